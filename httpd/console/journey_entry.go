@@ -107,8 +107,10 @@ func (m *message) HasRecovered() bool {
 }
 
 // isRetried reports whether a retry has voided an entry. A peek also shows an entry as void while
-// a dead-letter queue hides it.
-func isRetried(e *fsmpb.Step) bool { return e.VoidMs != 0 && e.VoidMs != e.HiddenMs }
+// a dead-letter queue hides it. A commit is void if it had no effect.
+func isRetried(e *fsmpb.Step) bool {
+	return e.VoidMs != 0 && e.VoidMs != e.HiddenMs && e.Kind != fsmpb.StepKind_COMMIT
+}
 
 // isVoidedAfter reports whether a retry has voided an entry between the failure i and the next one. The job had died of that entry.
 func (m *message) isVoidedAfter(i int) bool {
@@ -186,6 +188,10 @@ func entryStep(e *entry) step {
 		if e.Sent > 0 {
 			s.Text = "(sent " + count(e.Sent, "job") + ") " + s.Text
 		}
+	case fsmpb.StepKind_COMPENSATION:
+		s.Class, s.Icon, s.Title, s.state = "info", "retry", "On rollback", "leased"
+	case fsmpb.StepKind_COMMIT:
+		s.Class, s.Icon, s.Title, s.Text, s.state = "info", "right", "Commit", "begun "+s.Text, "leased"
 	case fsmpb.StepKind_SLEEP:
 		s.Class, s.Icon, s.Title, s.Text = "delayed", "schedule", "Waited", "for "+waited
 	case fsmpb.StepKind_SIGNAL:
@@ -243,7 +249,7 @@ func (m *message) withEntries(others []step) []step {
 
 // withWaitsForSignals guesses which signals have ended a wait, because the cluster does not record that. A signal changes nothing
 // within a period whose end is known. Before any other one, the job counts as waiting since its previous step.
-// It also does so before a stop at a wait.
+// It also does so before a stop at a wait, and before a rollback between two runs.
 func (m *message) withWaitsForSignals(steps []step) (all []step) {
 	isKnown := false
 	for _, s := range steps {
@@ -254,6 +260,8 @@ func (m *message) withWaitsForSignals(steps []step) (all []step) {
 			isKnown = false
 		case s.Entry != nil && (s.Entry.Ends == fsmpb.StepKind_SLEEP || s.Entry.Ends == fsmpb.StepKind_SIGNAL):
 			all, isKnown = append(all, step{Ms: all[len(all)-1].Ms, state: "delayed"}), false
+		case m.Rollback != nil && !isKnown && (s.state == "cancelled" || s.state == "dead") && all[len(all)-1].state == "leased":
+			all = append(all, step{Ms: all[len(all)-1].Ms, state: "delayed"})
 		case s.Entry == nil || s.Entry.Kind != fsmpb.StepKind_SIGNAL:
 			continuesAttempt := s.Entry != nil && s.state == "leased"
 			isKnown = continuesAttempt && isKnown || !continuesAttempt && s.state != "ready"

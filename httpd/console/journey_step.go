@@ -35,12 +35,13 @@ type death struct {
 
 // openAttempt returns when the attempt began that has no failure: the running one, or the one that has finished the job.
 // It is 0 if there is none. A worker can go on after its lease has expired, and that attempt is among the failures.
+// So is an attempt whose failure has rolled the job back.
 func (m *message) openAttempt() (ms int64, isLate bool) {
 	if ms = m.ReceivedMs; m.State == fsmpb.MessageState_LEASED {
 		ms = m.SinceMs
 	}
 	n := len(m.Failures)
-	return ms, ms != 0 && n > 0 && m.Failures[n-1].ReceivedMs == ms && m.Failures[n-1].Error == fsm.LeaseExpired
+	return ms, ms != 0 && n > 0 && m.Failures[n-1].ReceivedMs == ms && (m.Failures[n-1].Error == fsm.LeaseExpired || m.IsRolledBack())
 }
 
 // earlier returns how many failures are older than the job's count of attempts, which a retry, a move or fresh_attempts has
@@ -114,7 +115,9 @@ func (m *message) steps(sender string, d *death) []step {
 	}
 	earlier := m.earlier()
 	for i, f := range m.Failures {
-		steps = append(steps, m.attemptStep(i, f.ReceivedMs, f.Worker))
+		if m.Rollback == nil || f.ReceivedMs != f.FailedMs { // the cluster can kill such a job between runs
+			steps = append(steps, m.attemptStep(i, f.ReceivedMs, f.Worker))
+		}
 		diesHere := d != nil && d.failure == i
 		steps = append(steps, m.failureSteps(i, diesHere, i+1 == earlier)...)
 		if i+1 == earlier && !diesHere && !m.HasSteps() {
@@ -174,7 +177,7 @@ func (m *message) failureSteps(i int, diesHere, restarts bool) []step {
 			moved.Text = "with fresh attempts to"
 		}
 		return []step{s, moved}
-	case m.isVoidedAfter(i):
+	case m.isVoidedAfter(i), m.Rollback != nil && isUnsettledDeath(f.Error):
 		s.Class, s.Icon, s.Title, s.state = "dead", "dead", "Died", "dead"
 	case m.State == fsmpb.MessageState_DEAD && f.FailedMs == m.SinceMs:
 		s.Class, s.Icon, s.Title, s.Text, s.state = "dead", "dead", "Dead", "no attempts are left", "dead"
@@ -197,6 +200,8 @@ func (m *message) lastStep() step {
 	state := m.StateName()
 	s := step{Ms: m.SinceMs, Class: state, Icon: state, Title: capital(state), state: state}
 	switch {
+	case m.IsRolledBack():
+		s.Title, s.Text = "Rolled back", "and sent "+m.compensations()
 	case m.IsReplaced():
 		s.Title, s.Text, s.Who = "Replaced", "by the newer job", shortID(m.ReplacedBy)
 	case m.WaitsFor != 0:

@@ -359,6 +359,8 @@ var journeys = []struct {
 	{"redo steps after a retry with a warning", redoSteps},
 	{"redo a call and a child", redoChildren},
 	{"stop a job, and redo a timeout", stopAndRedo},
+	{"rollbacks: held, blocked, forced and dropped", rollbacks},
+	{"a retry and a cancel keep signals", keptSignals},
 	{"sends as signals, and notices of deaths", signalsAndNotices},
 	{"a schedule with IfExists", uniqueSchedule},
 	{"the runs of a schedule, and the error of one", runsOfASchedule},

@@ -103,6 +103,8 @@ func (m *message) IsReplaced() bool {
 // Remark says in a few words what the state alone would hide. It is empty for most messages.
 func (m *message) Remark() string {
 	switch {
+	case m.IsRolledBack():
+		return "rolled back"
 	case m.Stop != nil && m.Waiting != nil:
 		return "stop requested, waits for " + m.Awaited()
 	case m.Waiting != nil:

@@ -53,6 +53,9 @@ func changeMessages(a *action) error {
 		c = change{"DeleteMessage", object{}, []string{"delete", q.Name}, "from " + q.Name, "deleted from " + q.Name}
 		a.Text, a.Cancel, a.Danger = "Nobody can bring a deleted message back.", "Keep them", true
 	}
+	if a.Kind == "retry" || a.Kind == "redo" {
+		c.adaptRetry(a, q)
+	}
 	isTask := a.in.Has("all") && !a.in.Has("only") // the button of a single message ignores the selection
 	if !a.in.Has("only") {
 		a.Text += a.aboutWaits(q, isTask)

@@ -11,7 +11,7 @@ import (
 // CanRedo reports whether the job is dead, or a dead letter that neither runs nor waits, in a
 // cluster that knows redo.
 func (m *message) CanRedo() bool {
-	isIdle := !m.IsFinished() && m.State != fsmpb.MessageState_LEASED && m.Waiting == nil
+	isIdle := !m.IsFinished() && m.State != fsmpb.MessageState_LEASED && m.Waiting == nil && !m.MustRollBack()
 	isDead := m.State == fsmpb.MessageState_DEAD || m.Source != ""
 	return isIdle && isDead && m.Queue.page.needLevel(fsm.WorkflowLevel) == nil
 }
@@ -21,6 +21,9 @@ func (m *message) CanRedoEntry(s step) bool {
 	if s.Entry == nil || !m.CanRedo() {
 		return false
 	}
+	if s.Entry.Kind == fsmpb.StepKind_STEP && s.Entry.Error == "" && m.hasOptions(s.Entry.Name) {
+		return false
+	}
 	isRepeated := slices.ContainsFunc(m.Steps[s.Entry.Position+1:], func(e *fsmpb.Step) bool {
 		return e.Kind == s.Entry.Kind && e.Name == s.Entry.Name
 	})
@@ -28,6 +31,9 @@ func (m *message) CanRedoEntry(s step) bool {
 	isTimeout := s.Entry.Kind == fsmpb.StepKind_TIMEOUT && s.Entry.VoidMs == 0
 	return !isRepeated && (s.Entry.Kind == fsmpb.StepKind_STEP || isTimeout || slices.ContainsFunc(s.Children, hasFailed))
 }
+
+// OffersRedo reports whether one of the job's entries has a button for a redo.
+func (m *message) OffersRedo() bool { return slices.ContainsFunc(m.entrySteps(), m.CanRedoEntry) }
 
 // offersRedo reports whether one of the jobs in a list may have something to redo.
 func offersRedo(jobs []*message) bool {

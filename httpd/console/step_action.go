@@ -104,7 +104,7 @@ func endWait(a *action) error {
 	name := clip(fsm.MaxStepNameBytes, m.Awaited())
 	a.Button, a.Title, a.Text = m.EndOfWait(), "End the wait "+name+" now?", "The job continues as if the time were over."
 	if m.WaitsForSignal() {
-		a.Title, a.Text = "Let "+name+" time out now?", "The job continues as if no signal had come in time. If its code does not expect that, it dies."
+		a.Title, a.Text = "Let "+name+" time out now?", "The job continues as if no signal had come in time. If its code does not expect that, it dies or rolls back."
 	}
 	a.calls = []call{messageCall(m.Queue.Name, object{"Action": "ReturnMessage", "MessageId": m.ID()}, "return", m.Queue.Name, m.ID())}
 	a.done.Text = "The job no longer waits for " + name
@@ -125,12 +125,49 @@ func cancelJob(a *action) error {
 	} else if open := m.Waiting.GetOpen(); open > 0 {
 		a.Text += " " + plural(open, "open child goes", "open children go") + " on."
 	}
-	if m.CanStop() {
+	if m.CanStop() && !m.isCommitting() {
 		a.Text += " To let the job clean up, choose Stop instead."
 	}
-	a.calls = []call{messageCall(m.Queue.Name, object{"Action": "DeleteMessage", "MessageId": m.ID()}, "delete", m.Queue.Name, m.ID())}
+	c := change{fields: object{"Action": "DeleteMessage", "MessageId": m.ID()}, command: []string{"delete", m.Queue.Name, m.ID()}}
+	if m.needsForce() {
+		a.Text = "This drops " + m.compensations() + " for good, so the job can no longer roll back. " + a.Text
+		a.Button, a.Confirm = "Cancel without a rollback", forceWord
+		c.fields["Force"], c.command = true, append(c.command, "--force")
+	} else if a.in.Has("typed") {
+		a.Button = ""
+		return invalid("The job has left its commit in the meantime. Look at it again.")
+	}
+	if slices.ContainsFunc(m.Steps, func(e *fsmpb.Step) bool { return isSignal(e) && e.Sent > 0 }) {
+		c.askToKeepSignals(a, "Drop the sends that the job has not read", "Keep them, and start a new job with them")
+	}
+	a.calls = []call{messageCall(m.Queue.Name, c.fields, c.command...)}
 	a.done.Text = "The job is cancelled"
 	return nil
+}
+
+func isSignal(e *fsmpb.Step) bool { return e.Kind == fsmpb.StepKind_SIGNAL && e.VoidMs == 0 }
+
+// askToKeepSignals adds a choice with these two labels, if the cluster knows the option.
+func (c *change) askToKeepSignals(a *action, drop, keep string) {
+	choice := field{Name: "signals", Label: "Signals", Value: "drop", Choices: []pair{{"drop", drop}, {"keep", keep}}}
+	if a.page.needLevel(fsm.RollbackLevel) == nil && a.ask(choice) == "keep" {
+		c.fields["KeepSignals"], c.command = true, append(c.command, "--keep-signals")
+	}
+}
+
+// adaptRetry adds to a retry or redo what only jobs with steps need.
+func (c *change) adaptRetry(a *action, q *queue) {
+	mayHaveSignals := q.Settings.GetWorkflow() != 0
+	if a.in.Has("only") {
+		m, _ := q.message(a.in.Get("id")) // the retry itself reports a missing job
+		mayHaveSignals = m != nil && m.CanRedo() && slices.ContainsFunc(m.Steps, isSignal)
+		if m != nil && m.IsCommitUnknown() {
+			a.Text += " The commit " + m.commitName() + " runs again, although an earlier try may have taken effect."
+		}
+	}
+	if mayHaveSignals || a.in.Has("signals") {
+		c.askToKeepSignals(a, "If a job has died of a signal, drop that signal", "Keep it, because the handler can now read it")
+	}
 }
 
 // aboutWaits returns what a retry or a move does to the jobs of a queue that wait.

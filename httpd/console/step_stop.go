@@ -1,16 +1,22 @@
 package console
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// CanStop reports whether the job has steps or may be in its first one, and has no stop yet.
+// CanStop reports whether the job has steps or may be in its first one, and a stop has an effect.
 func (m *message) CanStop() bool {
 	isWorkflow := m.HasSteps() || m.Queue.Settings.GetWorkflow() != 0
-	return isWorkflow && m.Stop == nil && !m.IsFinished() && m.Queue.page.needLevel(fsm.WorkflowLevel) == nil
+	return isWorkflow && m.takesStop() && !m.IsFinished() && m.Queue.page.needLevel(fsm.WorkflowLevel) == nil
+}
+
+// takesStop is true for the first stop, and for one that repeats a blocked rollback.
+func (m *message) takesStop() bool {
+	return m.Stop == nil && !m.IsCommitUnknown() || m.isHeld() && m.State == fsmpb.MessageState_DEAD
 }
 
 // AboutStop says how far the stop of a job has come, or what a new one would do.
@@ -18,6 +24,12 @@ func (m *message) AboutStop() string {
 	switch {
 	case m.IsFinished():
 		return ""
+	case m.isCommitting():
+		return "The commit has begun, so the job rolls back only if the commit had no effect."
+	case m.MustRollBack() && m.State == fsmpb.MessageState_DEAD:
+		return "The rollback is blocked. Repair what the job's error names, and stop the job again."
+	case m.isHeld():
+		return "The job rolls back when no run or child is under way: it sends " + m.compensations() + " and is cancelled."
 	case m.State == fsmpb.MessageState_DEAD || m.Source != "":
 		return "The job has died, so it keeps the stop for its retry."
 	case m.Stop.GetRecorded():
@@ -51,21 +63,35 @@ func stopJob(a *action) error {
 	if err := a.page.needLevel(fsm.WorkflowLevel); err != nil {
 		return err
 	}
-	if a.Attempt() == "" { // a repeated request gets its stored result, even if the job has finished since
+	isForced := a.in.Has("force") // its value is the time of the death that the page has shown
+	if a.Attempt() == "" {        // a repeated request gets its stored result, even if the job has finished since
 		m, err := a.openJob()
 		if err != nil {
 			return err
 		}
-		if m.Stop != nil {
-			return invalid("The job has been stopped in the meantime.")
+		switch {
+		case isForced && (!m.IsCommitUnknown() || fmt.Sprint(m.SinceMs) != a.in.Get("force")):
+			return invalid("The job has changed in the meantime, so its commit may have run again.")
+		case isForced:
+			a.Text = "The commit " + m.commitName() + " may have taken effect. First ask the system that it calls. " +
+				"The job sends " + m.compensations() + " in either case, so you could refund an order that has shipped."
+		case !m.takesStop():
+			return invalid("The job has been stopped in the meantime, or has died in its commit.")
+		case m.Rollback.GetState() == fsmpb.RollbackState_COMMITTED:
+			a.Text = m.AboutRollback() + " " + m.AboutStop()
+		default:
+			a.Text = m.AboutStop()
 		}
-		a.Text = m.AboutStop()
 	}
 	queue, id := a.in.Get("queue"), a.in.Get("id")
 	a.Title = "Stop job " + clip(16, id) + "?"
 	a.Button, a.Cancel, a.Danger = "Stop the job", "Keep it", true
 	body, command := object{"Action": "StopMessage", "MessageId": id}, []string{"stop", queue, id}
-	reason := a.ask(field{Name: "reason", Label: "Reason", Hint: "Optional. The handler gets this text."})
+	if isForced {
+		a.Title, a.Button, a.Confirm = "Force job "+clip(16, id)+" to roll back?", "Roll back", forceWord
+		body["Force"], command = true, append(command, "--force")
+	}
+	reason := a.ask(field{Name: "reason", Label: "Reason", Hint: "Optional. The job keeps this text with its stop."})
 	if reason = strings.TrimSpace(reason); reason != "" {
 		body["Reason"], command = reason, append(command, "--reason", reason)
 	}

@@ -1,0 +1,83 @@
+package console
+
+import (
+	"slices"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// forceWord is what the user types before an action that can cost money.
+const forceWord = "force"
+
+// IsRolledBack reports whether the job has sent its compensations.
+func (m *message) IsRolledBack() bool {
+	return m.Rollback.GetState() == fsmpb.RollbackState_ROLLED_BACK
+}
+
+func (m *message) isHeld() bool { return m.Rollback.GetState() == fsmpb.RollbackState_HELD }
+
+func (m *message) isCommitting() bool { return m.Rollback.GetState() == fsmpb.RollbackState_COMMITTING }
+
+// IsCommitUnknown reports whether the job has died during its commit.
+func (m *message) IsCommitUnknown() bool {
+	return m.isCommitting() && m.State == fsmpb.MessageState_DEAD
+}
+
+// MustRollBack reports whether the job is stopped before its commit, so that no retry continues it.
+func (m *message) MustRollBack() bool { return m.isHeld() && m.Stop != nil && !m.IsFinished() }
+
+func (m *message) commitName() string { return `"` + m.Rollback.GetCommit() + `"` }
+
+// needsForce reports whether the cluster refuses a plain cancel.
+func (m *message) needsForce() bool {
+	return m.isCommitting() || m.isHeld() && m.Rollback.Compensations > 0 || m.MustRollBack()
+}
+
+func (m *message) compensations() string { return count(m.Rollback.GetCompensations(), "compensation") }
+
+// AboutRollback says whether the steps of the job can still be undone. It needs a Rollback.
+func (m *message) AboutRollback() string {
+	holds, commit := "It holds "+m.compensations(), m.commitName()
+	switch {
+	case m.IsRolledBack():
+		return "It has sent " + m.compensations() + "."
+	case m.Rollback.State == fsmpb.RollbackState_COMMITTED:
+		return "It has committed with " + commit + ", so nothing rolls back."
+	case m.IsFinished():
+		return "It has ended without a rollback, and has dropped " + m.compensations() + "."
+	case m.IsCommitUnknown():
+		return holds + ". Retry to run " + commit + " again, or force a rollback if you are sure that it had no effect."
+	case m.MustRollBack():
+		return holds + "."
+	case m.isCommitting():
+		return holds + ", but cannot roll back while its commit " + commit + " is under way."
+	}
+	return holds + " until its commit. A stop rolls it back."
+}
+
+// AboutCompensations says what has become of them, in the words before the name of a queue.
+func (m *message) AboutCompensations() string {
+	switch {
+	case m.IsRolledBack():
+		return "sent to"
+	case m.IsFinished() || m.Rollback.GetState() == fsmpb.RollbackState_COMMITTED:
+		return "dropped and never sent to"
+	}
+	return "held back for"
+}
+
+// IsCompensation reports whether the entry is a job that a rollback sends.
+func (e *entry) IsCompensation() bool { return e.Kind == fsmpb.StepKind_COMPENSATION }
+
+// hasOptions reports whether a step or call has a compensation, or is the commit.
+func (m *message) hasOptions(name string) bool {
+	compensates := func(e *fsmpb.Step) bool { return e.Kind == fsmpb.StepKind_COMPENSATION && e.Name == name }
+	return m.Rollback != nil && (m.Rollback.Commit == name || slices.ContainsFunc(m.Steps, compensates))
+}
+
+// isUnsettledDeath reports whether a failure has left its job dead instead of rolled back or done.
+func isUnsettledDeath(failure string) bool {
+	kind := reasonOf(failure).Kind
+	return kind == "commit_unknown" || kind == fsm.WarnNotCommitted || kind == fsm.WarnRollbackBlocked
+}
