@@ -2,6 +2,7 @@ package history
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -52,6 +53,8 @@ type Cases struct {
 	ReplayedStops   int // another run has got the same stop
 
 	AtQuota int // a follow-up job of the pipeline had no room
+
+	StepPurchases, CallPurchases PurchaseCases
 }
 
 // Cases returns what the last call of Findings has counted.
@@ -114,7 +117,8 @@ func (c Cases) counts(level uint32) []caseCount {
 	if level < DrainLevel {
 		return all
 	}
-	return append(all, caseCount{"follow-up jobs at twice their quota (I39)", c.AtQuota})
+	all = append(all, caseCount{"follow-up jobs at twice their quota (I39)", c.AtQuota})
+	return slices.Concat(all, c.StepPurchases.counts("steps"), c.CallPurchases.counts("calls"))
 }
 
 // Missing returns the names of the cases of a cluster level that have not occurred.

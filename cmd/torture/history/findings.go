@@ -84,6 +84,11 @@ const (
 	StopLost        Kind = "I38 stop lost"
 	PipelineStuck   Kind = "I39 pipeline stuck at its quota"
 	PipelineLost    Kind = "I39 job of a pipeline lost"
+
+	ShippedAndRefunded Kind = "I40 order shipped and refunded"
+	RefundedTwice      Kind = "I40 order with two refunds"
+	RefundLost         Kind = "I40 charged order neither shipped nor refunded"
+	PurchaseStuck      Kind = "I40 order without an end"
 )
 
 // Finding is one violation of a guarantee.
@@ -138,6 +143,7 @@ func (h *History) Findings() (findings []Finding, undecided []string) {
 	c.checkTopic()
 	c.checkTemporaries()
 	c.checkPipeline()
+	c.checkPurchases()
 	c.checkOperations()
 	h.cases = c.cases
 	return append(c.findings, h.seen...), c.undecided

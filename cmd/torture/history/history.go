@@ -49,6 +49,8 @@ type History struct {
 	inboxReads     []InboxRead
 	inboxesDrained time.Time
 
+	purchases map[string]*Purchase // by message ID
+
 	publishes   map[string]*Publish // by body
 	subscribers []*Subscriber
 	temporaries []*Temporary
@@ -64,6 +66,7 @@ func New() *History {
 		sends: map[string]*Send{}, tasks: map[string]*Task{}, queues: map[string]Queue{}, sets: map[string]*Set{}, memberEnds: map[string]time.Time{},
 		handled: map[string]*handled{}, workflows: map[string]*workflow{}, publishes: map[string]*Publish{},
 		sagas: map[string]*saga{}, onceIDs: map[string][]string{}, inboxSends: map[string]InboxSend{},
+		purchases: map[string]*Purchase{},
 	}
 }
 

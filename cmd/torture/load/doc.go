@@ -34,6 +34,7 @@
 //	plain-*     retry orders whose children save a step and die: in place, after a move, as dead letters, or before a late success
 //	workflow-*  do the same with the setting workflow
 //	sagas       send jobs with once, which send in steps, time out, restart, die or are stopped; saga-* get what they send
+//	purchases   charge with OnRollback and ship with Commit, in steps or calls that fail or are stopped; needs level 5
 //	inboxes     send with signal to jobs that read some messages, restart and end, or that die or are cancelled
 //	news        send to this topic: alone, in batches, repeatedly with a key, and as follow-up jobs of drafts
 //	listener-*  subscribe to news, receive, unsubscribe, and empty and delete the queue; some are temporary or often full

@@ -29,6 +29,7 @@ func (l *Load) Finish(ctx context.Context) error {
 	others.Go(func() { l.sagaOwner.finish(ctx) })
 	others.Go(func() { l.finishTenants(ctx) })
 	others.Go(func() { l.pipeline.finish(ctx) })
+	others.Go(func() { l.purchaseOwner.finish(ctx) })
 	err := l.emptyQueues(ctx)
 	if err != nil {
 		cancel()

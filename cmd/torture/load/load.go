@@ -88,6 +88,7 @@ type Load struct {
 
 	pipeline      *pipeline // nil without scenarios
 	sagaOwner     sagaOwner
+	purchaseOwner purchaseOwner
 	shopOwners    []*shopOwner
 	repeatedCalls sync.Map // has the ID of each job that has run with a void call
 
@@ -236,7 +237,7 @@ func (l *Load) workers() (all []*worker, err error) {
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.drainTeam }},
 	}
 	pipelines := []role{{min(l.o.Scenarios, 1), func(w *worker) func(context.Context) { return w.newPipeline().step }}}
-	for _, r := range slices.Concat(roles, l.shopRoles(false), l.shopRoles(true), l.sagaRoles(), pipelines) {
+	for _, r := range slices.Concat(roles, l.shopRoles(false), l.shopRoles(true), l.sagaRoles(), pipelines, l.purchaseRoles()) {
 		for range r.n {
 			w := &worker{Load: l, number: len(all), random: rand.New(rand.NewPCG(l.o.Seed, uint64(len(all)+1)))}
 			if err := w.connect(); err != nil {

@@ -30,7 +30,7 @@ type Options struct {
 	// Rates that of workers with a rate for each group. They wait until the cluster has level 3.
 	Named, Replacers, Rates int
 	// Steps is the number of workers that run jobs with steps, and of those that send them. They wait for level 3, too.
-	// With any, a fixed number of other workers send, run and retry orders, sagas and inboxes.
+	// With any, a fixed number of other workers send, run and retry orders, sagas, purchases and inboxes.
 	Steps int
 	// Topics is the number of workers that send to a topic, of those whose queues subscribe to it, and of those that
 	// keep a temporary queue. They wait for level 3, too.
