@@ -21,10 +21,9 @@ import (
 var shopEffects = map[string][]string{
 	"an approved order": {"charge order-4711", "label sofa", "label lamp", "call carrier for order-4711",
 		"ship order-4711 with label-sofa label-lamp", "ask for a review of order-4711"},
-	"a timeout": {"charge order-4712", "refund payment-order-4712"},
-	"a failed step": {"charge order-4713", "label piano", "call carrier for order-4713", "call carrier for order-4713",
-		"call carrier for order-4713", "refund payment-order-4713"},
-	"a failed child": {"charge order-4714", "refund payment-order-4714"},
+	"a timeout":      {"charge order-4712", "refund order-4712"},
+	"a failed step":  {"charge order-4713", "label piano", "call carrier for order-4713", "refund order-4713"},
+	"a failed child": {"charge order-4714", "refund order-4714"},
 	"a killed worker": {"charge order-4715", "label desk", "call carrier for order-4715", "call carrier for order-4715",
 		"ship order-4715 with label-desk", "ask for a review of order-4715"},
 	"a cancelled reminder": {"remind cart-2"},

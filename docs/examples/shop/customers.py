@@ -2,6 +2,8 @@
 
 import time
 
+from fastqueue import JobFailedError
+
 from shop import DAY, Order, export, fulfil, index, remind, renew
 
 remind.send_many(["cart-1", "cart-2"])
@@ -24,4 +26,8 @@ fulfil.send_many(orders)
 fulfil.job("order-4711").signal("approval", {"by": "ada"})
 print(len(orders), "orders placed")
 for order in orders:
-    print(order.id, fulfil.job(order.id).result(timeout=120))
+    job = fulfil.job(order.id)
+    try:
+        print(order.id, job.result(timeout=120))
+    except JobFailedError:
+        print(order.id, "refunded" if job.status().rolled_back else "failed")

@@ -4,7 +4,7 @@ import time
 from dataclasses import dataclass
 from datetime import timedelta
 
-from fastqueue import App, ChildFailed, Dead, Job, SignalTimeout, StepFailed
+from fastqueue import App, Dead, Job
 
 from services import charge, record, ship
 
@@ -18,24 +18,32 @@ class Order:
     items: list[str]
 
 
+@dataclass
+class Payment:
+    order_id: str
+    key: str
+
+
 app = App("shop")
 renewed = app.topic("renewed", Order)
 label = app.remote("label", str, str)  # warehouse.mts runs these two
 index = app.remote("index", str, key=lambda change: change.split()[0], debounce=5)
 
 
+@app.job
+def pay_back(job: Job[Payment]) -> None:
+    record(f"refund {job.data.order_id}")  # a real bank looks up the key, and blocks it
+
+
 @app.job(key=lambda order: order.id, if_exists="once")
 def fulfil(job: Job[Order]) -> str:
     order = job.data
-    payment = job.step("charge", charge, order.id)
-    try:
-        if order.total > 1000:
-            job.wait_for("approval", timeout=3 * DAY)
-        printed = job.call_many("labels", label, order.items)
-        job.step("ship", ship, order.id, printed, attempts=3)
-    except (SignalTimeout, ChildFailed, StepFailed):
-        job.step("refund", record, f"refund {payment}")
-        return "refunded"
+    payment = Payment(order.id, job.turn_id)
+    job.step("charge", charge, order.id, payment.key, on_rollback=(pay_back, payment))
+    if order.total > 1000:
+        job.wait_for("approval", timeout=3 * DAY)
+    printed = job.call_many("labels", label, order.items)
+    job.step("ship", ship, order.id, printed, attempts=3, commit=True)
     job.wait("delivery", 7 * DAY)
     job.step("review", record, f"ask for a review of {order.id}")
     return "done"
@@ -48,7 +56,7 @@ def remind(job: Job[str]) -> None:
 
 @app.job(key=lambda box: box.id, if_exists="once")
 def renew(job: Job[Order]) -> None:
-    job.step("charge", charge, job.data.id)
+    job.step("charge", charge, job.data.id, job.turn_id)
     job.send(renewed, job.data)
 
 
