@@ -21,16 +21,25 @@ class Order:
     id: int
     parcels: list[int]
 
-def charge(order):
-    print("step: charge", order.id, flush=True)
-    return "payment"
+class Bank:
+    payments = {}
 
-def ship(payment):
-    print("step: ship", payment, flush=True)
+    def charge(self, order, key):
+        self.payments[key] = order.id
+        print("step: charge", order.id, flush=True)
+
+    def refund(self, key):
+        print("step: refund", self.payments.pop(key), flush=True)
+
+bank = Bank()
+
+def ship(order, key):
+    print("step: ship", order.id, flush=True)
 `
 
 // firstCustomer plays the customer, the approver and the packer of that workflow.
 const firstCustomer = `
+import time
 from fastqueue import App, Job, testing
 from jobs import checkout
 from shop import Order
@@ -48,6 +57,11 @@ with testing.working(parcels):
     job.signal("delivery", True)
     job.result(timeout=60)
 assert sorted(packed) == [1, 2], packed
+
+withdrawn = checkout.send(Order(18, [3]))
+while not withdrawn.status().waiting:
+    time.sleep(0.05)
+withdrawn.stop("withdrawn")
 `
 
 // TestSystemFirstWorkflow runs the README's first screen with the wheel and with the Git URL.
@@ -68,9 +82,10 @@ func TestSystemFirstWorkflow(t *testing.T) {
 		dev := startDev(t, fixture.FreeDevPort(t), t.TempDir())
 		worker := dev.paste(t, dir, "exec "+work)
 		finish(t, dev.paste(t, dir, "python customer.py"))
+		must(t, worker.WaitOutput(t.Context(), "step: refund"))
 		stop(t, worker)
 		steps := regexp.MustCompile(`step: .*`).FindAllString(worker.Output(), -1)
-		if strings.Join(steps, ", ") != "step: charge 17, step: ship payment" {
+		if strings.Join(steps, ", ") != "step: charge 17, step: ship 17, step: charge 18, step: refund 18" {
 			t.Errorf("the workflow in %s printed %q", dir, steps)
 		}
 	}
