@@ -4241,8 +4241,8 @@ components:
 
     OnRollback:
       description: |
-        The compensation, a job of up to 256 KiB that is sent only by a rollback. It has no `MessageDeduplicationId`, `IfExists`
-        or `Set`. It needs `send` on its queue, and all that `Commit` needs.
+        The compensation, a job of up to 256 KiB that is sent only by a rollback. It has no `MessageDeduplicationId`, `IfExists`,
+        `Set` or `ReadyAt`, and its delay counts from the rollback. It needs `send` on its queue, and all that `Commit` needs.
       allOf: [{$ref: '#/components/schemas/FollowUp'}]
 
     Commit:

@@ -241,6 +241,7 @@ func TestInvalidRollbackOptionsChangeNothing(t *testing.T) {
 	rejects(valid+`,"MessageDeduplicationId":"k"`, 400, "invalid", "always sends it")
 	rejects(valid+`,"Set":"s"`, 400, "invalid", "always sends it")
 	rejects(valid+`,"Colour":1`, 400, "invalid", "OnRollback.Colour is not a field")
+	rejects(valid+`,"ReadyAt":"2027-01-16T08:00:00Z"`, 400, "invalid", "counts from the rollback")
 	rejects(large, 400, "invalid", "at most 262144 bytes")
 	rejects(`"Queue":"none","MessageBody":"x"`, 404, "queue_not_found", "queue none of on_rollback")
 	rejects(`"Queue":"events","MessageBody":"x"`, 400, "invalid_step", "cannot name events")

@@ -38,6 +38,8 @@ func (in RollbackOptions) encodeOptions(prefix string, clock Clock) (*fsmpb.Roll
 		return &fsmpb.RollbackOptions{Commit: true}, nil
 	case !decode.IsQueueName(job.Queue):
 		return nil, apierror.Invalid(field+".Queue", "be the name of a queue, %s", decode.QueueNameRule)
+	case job.ReadyAt != nil:
+		return nil, apierror.Invalid(field+".ReadyAt", "not be given. Use DelaySeconds, which counts from the rollback")
 	case job.Size() > fsm.MaxStepBytes:
 		return nil, apierror.Invalid(field, "have at most %d bytes; this one has %d. Pass only the key of what it undoes",
 			fsm.MaxStepBytes, job.Size())
