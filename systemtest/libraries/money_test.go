@@ -1,0 +1,104 @@
+//go:build system
+
+package libraries
+
+import (
+	"flag"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+var moneyOrders = flag.Int("orders", 1000, "orders of each test of the money")
+
+// These tests run the checkout of docs/rollback.md on a bad day. They know no rule of FastQueue,
+// and only read the ledgers of the bank and the carrier.
+
+func TestSystemMoneyInPython(t *testing.T) {
+	t.Parallel()
+	requireBalance(t, pythonShop.fromGuide(t))
+}
+
+func TestSystemMoneyInTypeScript(t *testing.T) {
+	t.Parallel()
+	requireBalance(t, typeScriptShop.fromGuide(t))
+}
+
+func TestSystemMoneyInGo(t *testing.T) {
+	t.Parallel()
+	requireBalance(t, goShop.fromGuide(t))
+}
+
+func TestSystemMoneyInJava(t *testing.T) {
+	t.Parallel()
+	requireBalance(t, javaShop.fromGuide(t))
+}
+
+func requireBalance(t *testing.T, versions [2]shopProgram) {
+	d := startBadDay(t, versions)
+	d.run(*moneyOrders)
+	evening := d.audit()
+	lost := d.services.repair()
+	d.settleDead()
+	morning := d.audit()
+	t.Logf("%d lost responses; before the operator: %+v; afterwards: %+v", lost, evening, morning)
+	if len(evening.wrong)+len(morning.wrong) > 0 || morning.held > 0 {
+		t.Error("the money does not balance")
+	}
+	if charged := morning.shipped + morning.refunded; charged < *moneyOrders*3/4 {
+		t.Errorf("only %d orders were charged", charged)
+	}
+	if min(lost, evening.shipped, evening.refunded, evening.held) == 0 {
+		t.Error("the day lacks one of the outcomes")
+	}
+}
+
+// The same audit must find the refunds that programs lose if they clean up in an except block.
+func TestSystemMoneyIsLostByPythonExceptBlocks(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"send_after_stop", "call_after_failure", "child_times_out"} {
+		t.Run(name, func(t *testing.T) {
+			p := pythonShop.build(t, fmt.Sprintf("from except_blocks import app, %s\napp.job(%[1]s, name='checkout')\n", name))
+			d := startBadDay(t, [2]shopProgram{p, p})
+			d.run(300)
+			if found := d.audit(); found.vanished == 0 {
+				t.Errorf("no refund is lost: %+v", found)
+			} else {
+				t.Logf("%d refunds are lost", found.vanished)
+			}
+		})
+	}
+}
+
+// balance counts the charged orders by their outcome.
+type balance struct {
+	shipped, refunded, held int
+	vanished                int // neither shipped nor refunded, and no job is left
+	wrong                   []string
+}
+
+func (d *badDay) audit() (b balance) {
+	holdsRefund := map[string]bool{} // by dead order
+	for _, job := range d.deadOrders() {
+		holdsRefund[strings.Trim(job.Body, `"`)] = job.Rollback != nil && job.Rollback.Compensations == 1
+	}
+	for order, a := range d.services.accounts() {
+		withdrawn, _ := d.withdrawn.Load(order)
+		isHeld, isDead := holdsRefund[order]
+		switch {
+		case a == account{}:
+		case a == account{charges: 1, parcels: 1} && withdrawn != true:
+			b.shipped++
+		case a == account{charges: 1, refunds: 1}:
+			b.refunded++
+		case a == account{charges: 1} && isHeld:
+			b.held++
+		default:
+			b.wrong = append(b.wrong, fmt.Sprintf("%s has %+v", order, a))
+			if a == (account{charges: 1}) && !isDead {
+				b.vanished++
+			}
+		}
+	}
+	return b
+}

@@ -1,0 +1,4 @@
+import { app } from "./checkout.mjs";
+
+await app.work();
+process.exit();
