@@ -15,7 +15,7 @@ import (
 // These texts are stored with the job, so they must be the same in every version.
 const (
 	notCommittedError = WarnNotCommitted + ": the handler has returned or restarted before a commit. " +
-		"Stop the job to roll it back, or mark a step as the commit and retry the job"
+		"If its work is done, add a new last step with commit, and retry the job. To undo its work, stop the job"
 	rollbackBlockedError = WarnRollbackBlocked + ": a compensation needs the queue %s. " +
 		"Create that queue as it was, and stop or retry the job"
 	waitsForNewerWorker = "waits for a worker of FastQueue 0.6 or later, because it uses on_rollback or commit"

@@ -233,11 +233,12 @@ var Explanations = map[string]explanation{
 		"Nothing was changed. Peek at the job to see its steps. A successful call needs --redo-call."},
 	fsm.CodeNoCallToRedo: {http.StatusBadRequest, `The job has no call "{name}". Nothing was changed. Peek at the job to see its calls.`},
 	fsm.CodeRedoOfOptions: {http.StatusBadRequest, `"{name}" has on_rollback or commit, so it cannot repeat what has succeeded. ` +
-		"Nothing was changed. Stop the job, and send a new one."},
+		"Nothing was changed. Retry the job without that name."},
 	fsm.CodeNeedsWorkflow: {http.StatusBadRequest, "on_rollback and commit need the queue setting workflow. " +
 		`Run "fastqueue queue update {name} --workflow", and retry the job.`},
 	fsm.CodeAfterCommit: {http.StatusBadRequest, `The commit "{name}" has begun, so no further step or call can have on_rollback or commit. ` +
-		"Move this one before the commit, or remove the option. A loop needs a restart after each commit."},
+		"Move this one before the commit, or remove the option. " +
+		"A renamed commit needs its old name, and a loop needs a restart after each commit."},
 	fsm.CodeCommitUnknown: {http.StatusBadRequest, "The step is the job's commit and may have taken effect, so its failure cannot be saved " +
 		"without NoEffect. Return the job as dead instead."},
 	fsm.CodeRollbackOfLetter: {http.StatusBadRequest, "The handler of a dead letter cannot use on_rollback or commit. Send a follow-up job that does."},

@@ -41,15 +41,16 @@ var WarningTexts = map[string]string{
 
 	fsm.WarnJobStopped: "The job is stopped, and rolls back at the end of this run.",
 	fsm.WarnNotCommitted: "The job is dead instead of done, because its handler has ended before a commit. It keeps its compensations, " +
-		"and has sent no follow-up jobs. Mark a step with commit, or let the handler give up to roll back.",
+		"and has sent no follow-up jobs. A saved step cannot become the commit, so this job needs a new last step with commit. " +
+		"To roll back instead of returning, a handler gives up.",
 	fsm.WarnCompensationsHeld: "The job was not cancelled, because it holds compensations or is in its commit. " +
 		"Stop it to roll it back, or cancel it with force to drop them.",
 	fsm.WarnRollbackBlocked: "The job is dead and keeps its compensations, because the queue {names} is missing or cannot take one. " +
 		"Create that queue as it was, and stop the job again.",
 	fsm.WarnCompensationChanged: "The compensation of {names} differs from that of its first try, which stays. " +
 		"Build its payload from turn_id, the job's payload and saved steps.",
-	fsm.WarnStopAfterCommit: "The job is not rolled back, because its commit {names} has begun. If the job is dead with " +
-		"commit_unknown, and you have made sure that the commit had no effect, stop it with force.",
+	fsm.WarnStopAfterCommit: "The job is not rolled back, because its commit {names} has begun or succeeded. The stop stays pending, " +
+		"and ends the first stoppable wait or call after the commit. Force rolls back only a job that is dead with commit_unknown.",
 	fsm.WarnAlreadyStopped: "This stop changes nothing, because the job has already got a stop at {names}. " +
 		"If its handler has caught that and goes on, cancel the job. With on_rollback, no handler can swallow a stop.",
 	fsm.WarnStopIgnored: "The job is done although it was stopped, because only a wait or call gets a stop. " +
