@@ -219,6 +219,48 @@ func hostileControls(r *fsmpb.Receipt) (entries [][]byte) {
 	return entries
 }
 
+// hostileRollbacks returns entries with compensations, commits and repairs that no handler creates,
+// for a leased job of q0.
+func hostileRollbacks(r *fsmpb.Receipt) (entries [][]byte) {
+	id, most := &fsmpb.Receipt{Number: r.Number}, new(uint32(1<<32-1))
+	hold := func(name, to string, n *fsmpb.NewMessage) *fsmpb.Command {
+		return tryWith("q0", r, name, &fsmpb.RollbackOptions{OnRollback: &fsmpb.QueuedMessage{Queue: to, Message: n}})
+	}
+	mark := &fsmpb.RollbackOptions{Commit: true}
+	wait := func(kind fsmpb.StepKind, children ...*fsmpb.NewMessage) *fsmpb.Command {
+		w := &fsmpb.Wait{Kind: kind, Name: "a", Queue: "new", Children: children, Rollback: mark}
+		return returnJobs("q0", &fsmpb.MessageReturn{Receipt: r, Wait: w})
+	}
+	fifo := createQueue("new")
+	fifo.GetCreateQueue().Settings.Fifo = 1
+	held, commit := hold("a", "new", &fsmpb.NewMessage{DelayS: most, Priority: 1}), tryWith("q0", r, "a", mark)
+	fail := returnJobs("q0", &fsmpb.MessageReturn{
+		Receipt: r, RollBack: true, Queue: "missing", Unread: &fsmpb.UnreadSignals{Positions: []uint32{0, *most}},
+	})
+	kill := returnJobs("q0", &fsmpb.MessageReturn{Receipt: id, Dead: true, RollBack: true, KeepSignals: true})
+	redo := returnJobs("q0", &fsmpb.MessageReturn{Receipt: id, Redo: []string{"a"}, RedoCalls: []string{"a", ""}})
+	for _, commands := range [][]*fsmpb.Command{
+		{hold("a", "q0", nil), hold("", "q0", &fsmpb.NewMessage{}), hold("a", "", nil), tryWith("q0", r, "", mark), fail},
+		{hold("\x00", "q0", &fsmpb.NewMessage{Content: []byte{0xff}}), hold("\x00", "q0", nil), fail},
+		{held, deleteQueue("new"), fifo, fail, redo, kill, forceStop("q0", r.Number)},
+		{held, commit, wait(signalEntry), wait(callEntry, &fsmpb.NewMessage{}), stopByID("q0", r.Number), purgeQueue("new")},
+		{commit, kill, redo, forceStop("q0", r.Number), forceStop("q0", 0)},
+		{commit, saveStep("q0", r, &fsmpb.Step{Kind: compensationEntry, Name: "a", Job: []byte{0xff}, NoEffect: true})},
+		{held, cancelWith("q0", r.Number, &fsmpb.Cancel{Force: true, KeepSignals: true})},
+	} {
+		e := &fsmpb.Entry{NowMs: 100}
+		setUp := []*fsmpb.Command{
+			raiseLevel(MaxLevel), createQueue("new"), updateQueue(&fsmpb.UpdateQueue{Name: "q0", Workflow: new(uint32(1))}),
+		}
+		for _, c := range append(setUp, commands...) {
+			c.Principal = &fsmpb.Principal{User: 1, Version: 1}
+			e.Commands = append(e.Commands, encode(c))
+		}
+		entries = append(entries, encode(e))
+	}
+	return entries
+}
+
 // hostileQuotas returns entries with extreme quotas, which change while a job of q0 grows.
 func hostileQuotas(r *fsmpb.Receipt) (entries [][]byte) {
 	save := saveStep("q0", r, &fsmpb.Step{Name: "a"})
@@ -286,6 +328,9 @@ func FuzzKnownCommands(f *testing.F) {
 		f.Add(entry)
 	}
 	for _, entry := range hostileQuotas(g.receipts[len(g.receipts)-1]) {
+		f.Add(entry)
+	}
+	for _, entry := range hostileRollbacks(g.receipts[len(g.receipts)-1]) {
 		f.Add(entry)
 	}
 	f.Add(hostileTopics(g.receipts[len(g.receipts)-1]))

@@ -162,7 +162,7 @@ func (m *model) auditAction(c *fsmpb.Command) (action, target string) {
 	case *fsmpb.Command_PauseCluster:
 		return map[bool]string{true: "pause_cluster", false: "resume_cluster"}[op.PauseCluster.Paused], ""
 	case *fsmpb.Command_SignalMessage:
-		if op.SignalMessage.Stop && op.SignalMessage.Job.Key == "" {
+		if op.SignalMessage.Stop && (op.SignalMessage.Job.Key == "" || op.SignalMessage.Force) {
 			return "stop_message", "queue " + op.SignalMessage.Queue
 		}
 	case *fsmpb.Command_TrimFinished:
@@ -184,7 +184,7 @@ func (m *model) auditAction(c *fsmpb.Command) (action, target string) {
 		return "", ""
 	}
 	verb, queue, _ := needs(c)
-	if verb != fsmpb.Verb_MANAGE || c.Principal == nil {
+	if verb != fsmpb.Verb_MANAGE && !c.GetDeleteMessage().GetCancel().GetForce() || c.Principal == nil {
 		return "", ""
 	}
 	switch op := c.Op.(type) {

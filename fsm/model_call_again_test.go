@@ -56,6 +56,10 @@ type modelRetry struct {
 }
 
 func (m *model) planRetry(x *modelMessage, void, record *fsmpb.Step, target string) modelRetry {
+	if record.Error == "redone" {
+		m.note("a successful child runs again", true)
+		return modelRetry{record: record, action: "leave"}
+	}
 	in, child := m.locate(record.Child)
 	tie := x.ties[record.Child]
 	m.note("a repeated call meets a child that has failed at level 3", tie == nil && child != nil)
@@ -161,11 +165,12 @@ func (m *model) revive(c modelCall, r modelRetry, item *fsmpb.NewMessage) {
 		}
 		m.join(set, x)
 	}
-	if !x.has(stopEntry) {
+	if !x.has(stopEntry) && !x.mustRollBack() {
 		x.stop, x.held, x.late = nil, nil, 0
 	}
 	x.cleanedUp = false
 	m.await(c, r.record.Index, r.home, x)
+	m.rollBackIfDue(r.home, x)
 }
 
 // voidCall gives children their late results, and voids the other failures. Then it voids the call
@@ -181,4 +186,5 @@ func (m *model) voidCall(x *modelMessage, call *fsmpb.Step) {
 			e.VoidMs, call.VoidMs = m.now, m.now
 		}
 	}
+	m.reviewCommit(x)
 }

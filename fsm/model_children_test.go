@@ -129,7 +129,7 @@ func (m *model) await(c modelCall, index uint32, q *modelQueue, child *modelMess
 func (m *model) dropChild(q *modelQueue, old *modelMessage) {
 	m.note("a new child replaces a dead letter", old.source != "")
 	m.note("a new child replaces a member of a set", old.set != "")
-	m.finish(q, old, "cancelled", "")
+	m.discard(q, old)
 }
 
 // deadChild finds the child of an item if it is dead, or rests in the dead-letter queue. call can be nil.

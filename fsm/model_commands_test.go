@@ -169,7 +169,7 @@ func (s *speaker) queueCommand(t *rapid.T) *fsmpb.Command {
 	case n < 72:
 		c.Op = &fsmpb.Command_ReceiveMessage{ReceiveMessage: s.receive(t, queue)}
 	case n < 84:
-		d := s.withResults(t, &fsmpb.DeleteMessage{Queue: queue, Receipts: s.some(t)})
+		d := s.withResults(t, &fsmpb.DeleteMessage{Queue: queue, Receipts: s.some(t), Cancel: s.cancelOptions(t)})
 		if draw(t, "with follow-up jobs", 0, 2) == 0 {
 			d = s.followUps(t, queue)
 		}
@@ -246,6 +246,7 @@ func (s *speaker) message(t *rapid.T, queue string, content []byte) *fsmpb.NewMe
 func (s *speaker) receive(t *rapid.T, queue string) *fsmpb.ReceiveMessage {
 	c := &fsmpb.ReceiveMessage{Queue: queue, Max: uint32(draw(t, "max", 1, 10)), Worker: one(t, "worker", []string{"", "w1", "w2"})}
 	c.History, c.Tries = s.atLevel3(t, "history", 2), s.atLevel4(t, "tries", 2)
+	c.Rollbacks = c.Tries && s.atLevel5(t, "rollbacks", 2)
 	if c.Pushed = s.atLevel2(t, "pushed"); !c.Pushed {
 		c.AttemptId = one(t, "attempt ID", []string{"", "r1", ""})
 	}

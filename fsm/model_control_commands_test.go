@@ -22,7 +22,7 @@ func (s *speaker) stop(t *rapid.T, queue string, x *modelMessage) *fsmpb.Command
 	if signal == nil {
 		signal = c.GetMerged().Parts[0].Operations[0].Signal
 	}
-	signal.Stop, signal.Name = true, ""
+	signal.Stop, signal.Name, signal.Force = true, "", s.atLevel5(t, "force", 6)
 	if k := signal.IdempotencyKey; k != nil {
 		k.RequestHash = append(k.RequestHash, " as a stop"...)
 	}
@@ -60,7 +60,7 @@ func (s *speaker) addWaitOptions(t *rapid.T, x *modelMessage, r *fsmpb.MessageRe
 // commands seldom give several of them to a job that has a rare feature already.
 func (c *comparison) tour(t *rapid.T, number uint64) {
 	stages := []func(*rapid.T, string, *modelMessage){
-		c.ask, c.choose, c.interruptCall, c.loop, c.sendToKey, c.dieWithNotice,
+		c.ask, c.choose, c.interruptCall, c.loop, c.sendToKey, c.dieWithNotice, c.chargeAndShip,
 	}
 	for _, stage := range rapid.Permutation(stages).Draw(t, "stages") {
 		if q, x := c.model.locate(number); x != nil {
@@ -172,5 +172,19 @@ func (c *comparison) dieWithNotice(t *rapid.T, queue string, x *modelMessage) {
 	}
 	if before.DeadLetterQueue != "" {
 		c.say(t, updateQueue(&fsmpb.UpdateQueue{Name: queue, OnDead: new(""), DeadLetterQueue: &to}))
+	}
+}
+
+// signalReplacement signals the key of a job that was replaced during its first run.
+func (c *comparison) signalReplacement(t *rapid.T) {
+	if c.model.level < 5 {
+		return
+	}
+	c.say(t, sendWithKey(one(t, "queue", sharedQueues), "j4", fsmpb.IfExists_REPLACE))
+	if queue, r := c.lease(t, c.model.sent); r != nil {
+		c.say(t, sendWithKey(queue, "j4", fsmpb.IfExists_REPLACE))
+		c.say(t, signalJob(queue, &fsmpb.Receipt{Key: "j4"}, "x", ""))
+		wait := &fsmpb.MessageReturn{Receipt: r, Wait: &fsmpb.Wait{Kind: signalEntry, Name: "x"}}
+		c.say(t, one(t, "next", []*fsmpb.Command{cancelJob(queue, c.model.sent), returnJobs(queue, wait)}))
 	}
 }

@@ -119,7 +119,8 @@ func (m *model) childEnds(q *modelQueue, x *modelMessage, value, reason string) 
 
 // tellParents runs after the timers and after each command.
 func (m *model) tellParents() {
-	for _, r := range m.reports {
+	for i := 0; i < len(m.reports); i++ { // a parent can end, and report to its own
+		r := m.reports[i]
 		switch q, x := m.locate(r.child.parent.number); {
 		case x == nil:
 		case r.isLate:
@@ -144,6 +145,9 @@ func (m *model) tell(q *modelQueue, x *modelMessage, r modelReport) {
 	x.open--
 	if x.wait.timedOut && r.reason == "cancelled" {
 		r.reason = "timeout"
+		if c := r.child; m.level >= 5 && r.ranIn != "" && c.began && !c.has(stopEntry) && !c.isSaga() && !x.isSaga() {
+			x.abandonedIn = x.wait.name
+		}
 	}
 	e := &fsmpb.Step{
 		Kind: childEntry, Name: x.wait.name, Index: r.child.parent.index, Child: r.child.number,
@@ -191,6 +195,7 @@ func (m *model) correct(x *modelMessage, r modelReport) {
 		return
 	}
 	delete(x.ties, r.child.number)
+	m.reviewCommit(x)
 }
 
 // isInOrDiedIn reports whether a job is in a queue or its dead-letter queue. Level 3 finds no others.

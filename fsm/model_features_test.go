@@ -52,6 +52,7 @@ func (m *model) featuresOf(q *modelQueue, x *modelMessage) []jobFeature {
 		{"stop", x.stop != nil},
 		{"timeout of a call", x.deadlineMS() != 0},
 		{"restart", x.restarts > 0},
+		{"saga", x.isSaga()},
 		{"sent signal", x.hasSends()},
 		{"once", x.once},
 		{"on_dead", x.place == "dead" && o.OnDead != ""},

@@ -56,13 +56,16 @@ func (m *model) finish(q *modelQueue, x *modelMessage, how, result string) {
 	q.messages = slices.DeleteFunc(q.messages, func(o *modelMessage) bool { return o == x })
 	m.endWait(q, x)
 	m.leaveShared(q, x)
+	m.adviseDeadChildren(x)
 	m.parentEnds(x)
 	x.stopsRunning()
 	q.jobLeaves(x)
 	if x.open > 0 && !x.wait.binds {
 		m.warn(WarnChildrenContinue, x.wait.name)
 	}
+	m.adviseAbandoned(x)
 	if x.wait = nil; how == "done" {
+		m.adviseIgnoredStop(x)
 		m.childEnds(q, x, result, "")
 	} else {
 		m.childEnds(q, x, "", how)

@@ -208,6 +208,7 @@ func (s *speaker) commandFor(t *rapid.T, q *modelQueue, x *modelMessage) *fsmpb.
 	receipt := &fsmpb.Receipt{Queue: q.id, Number: x.number, Delivery: max(1, x.deliveries)}
 	receipt.Lenient = rarely(t, "lenient", 20)
 	o := s.workOn(t, queue, x, receipt)
+	s.addRollbackFields(t, x, o)
 	switch {
 	case o.Return != nil && rarely(t, "with deaths", 8): // they share the budget of an entry
 		return returnJobs(queue, append([]*fsmpb.MessageReturn{o.Return}, s.deaths(t, queue)...)...)
@@ -233,6 +234,7 @@ func (s *speaker) receiveFrom(t *rapid.T, q *modelQueue) *fsmpb.Command {
 	r := c.GetReceiveMessage()
 	r.Pushed, r.History = rapid.Bool().Draw(t, "pushed"), rapid.Bool().Draw(t, "history")
 	r.Tries = s.model.level >= 4 && !rarely(t, "old worker", 4)
+	r.Rollbacks = r.Tries && s.model.level >= 5
 	r.VisibilityTimeoutS = one(t, "visibility", []*uint32{nil, new(uint32(8))})
 	return c
 }
@@ -252,6 +254,7 @@ func (s *speaker) retry(t *rapid.T, queue string, x *modelMessage) *fsmpb.Comman
 	for names := x.canRedo(); len(names) > 0 && s.atLevel4(t, "redo", 3); {
 		r.Redo = append(r.Redo, one(t, "name", slices.Concat(names, names, []string{"zz"})))
 	}
+	s.addRetryFields(t, x, r)
 	return returnJobs(queue, r)
 }
 
@@ -275,7 +278,7 @@ func (s *speaker) disturb(t *rapid.T, q *modelQueue, x *modelMessage) *fsmpb.Com
 	case "update":
 		return updateQueue(s.update(t, queue))
 	case "cancel":
-		return cancelJob(queue, x.number)
+		return cancelWith(queue, x.number, s.cancelOptions(t))
 	case "purge":
 		return purgeQueue(queue)
 	}

@@ -21,6 +21,13 @@ func (m *model) deleteAndSend(by *modelCaller, q *modelQueue, c *fsmpb.DeleteMes
 		if code != "" {
 			return coded(code), false
 		}
+		if m.resistsDelete(x, c.Receipts[0], c.Cancel) {
+			if code := m.deleteTooEarly(q, x, c.Receipts[0], c); code != "" {
+				return coded(code), false
+			}
+			result := &fsmpb.DeleteResult{Errors: []*fsmpb.Error{{}}, Warnings: m.takeWarnings()}
+			return &fsmpb.Result{Value: &fsmpb.Result_Delete{Delete: result}}, true
+		}
 		m.endingIn = m.home(q, x)
 		m.endingKey = m.endingIn.inGroup(x.group, x.key)
 		if i, err := m.cannotSend(by, q, x, x, c); err != nil {
@@ -39,11 +46,13 @@ func (m *model) deleteAndSend(by *modelCaller, q *modelQueue, c *fsmpb.DeleteMes
 				m.freeKeys(to, func(k *modelKey) bool { return k.number == x.number && k.text == to.keyOf(f.Message) })
 			}
 		}
-		last, how, unread := m.sent, "done", x.unread(c.UnreadSignals)
+		last, unread := m.sent, x.unread(c.UnreadSignals)
 		if c.Receipts[0].Delivery == 0 {
-			how, unread = "cancelled", nil
+			unread = nil
+			m.cancel(q, x, nil, strings.Join(c.Results, ""))
+		} else {
+			m.finish(q, x, "done", strings.Join(c.Results, ""))
 		}
-		m.finish(q, x, how, strings.Join(c.Results, ""))
 		result := &fsmpb.DeleteResult{Errors: []*fsmpb.Error{{}}, Sent: m.sendEach(by, x, c.Send)}
 		if lost := m.bequeath(q, x, last, unread); x.hasSends() {
 			m.warnOfLost(lost)

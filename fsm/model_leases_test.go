@@ -50,8 +50,15 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 		if bytes > 0 && bytes+size > m.budget.receiveBytes {
 			break
 		}
-		if x.has(stopEntry) && x.source == "" && !c.Tries {
-			m.note("an old worker does not get a stopped job", true)
+		isTooNew := x.isSaga() && !c.Rollbacks
+		if isTooNew {
+			x.output = waitsForNewerWorker
+		} else if x.output == waitsForNewerWorker {
+			x.output = ""
+		}
+		if isTooNew || x.has(stopEntry) && x.source == "" && !c.Tries {
+			m.note("an old worker does not get a stopped job", !isTooNew)
+			m.note("an old worker does not get a saga", isTooNew)
 			m.hold(q, x, "delayed", 5_000)
 			last = nil
 			continue
@@ -91,6 +98,9 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 		})
 	}
 	for i, x := range received {
+		if c.Rollbacks {
+			result.Deliveries[i].Restarts = x.restarts
+		}
 		last := q.isLast(x) && !c.Pushed
 		if to := m.queues[q.settings.DeadLetterQueue]; visibility == 0 && last && m.level >= 2 && q.canMoveTo(to) && !to.isTemporary() {
 			result.Deliveries[i].DeadLetterQueue = to.id
@@ -105,7 +115,7 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 
 func (q *modelQueue) addMaxAttempts(c *fsmpb.ReceiveMessage, result *fsmpb.ReceiveResult) {
 	if c.History && len(result.Deliveries) > 0 {
-		result.MaxAttempts = new(q.settings.MaxAttempts)
+		result.MaxAttempts, result.Rollbacks = new(q.settings.MaxAttempts), c.Rollbacks
 		if c.Tries {
 			result.Workflow = new(q.isWorkflow())
 		}
@@ -167,7 +177,8 @@ func (q *modelQueue) isLast(x *modelMessage) bool {
 
 func (m *model) changeVisibility(by *modelCaller, q *modelQueue, changes []*fsmpb.VisibilityChange) *fsmpb.DeleteResult {
 	all := &fsmpb.DeleteResult{}
-	for _, c := range changes {
+	for i, c := range changes {
+		m.warnings = nil
 		x, code := m.received(q, c.Receipt)
 		if x != nil && x.receivedMS == 0 {
 			code = CodeMessageNotLeased
@@ -178,9 +189,13 @@ func (m *model) changeVisibility(by *modelCaller, q *modelQueue, changes []*fsmp
 				continue
 			}
 		} else if code == "" && c.Try != nil {
-			code = m.setTry(x, c.Try)
+			if err := m.beginTry(by, q, x, c); err != nil {
+				all.Errors = append(all.Errors, err)
+				continue
+			}
 		}
 		if code == "" {
+			m.advise(x.mustRollBack(), WarnJobStopped)
 			if c.Progress != nil {
 				x.output = *c.Progress
 			}
@@ -193,6 +208,11 @@ func (m *model) changeVisibility(by *modelCaller, q *modelQueue, changes []*fsmp
 			code = ""
 		}
 		all.Errors = append(all.Errors, &fsmpb.Error{Code: code})
+		if c.Step != nil || c.Try != nil {
+			for _, w := range m.takeWarnings() {
+				w.Index, all.Warnings = uint32(i), append(all.Warnings, w)
+			}
+		}
 	}
 	return all
 }

@@ -133,7 +133,7 @@ func commandOf(p *fsmpb.Principal, queue string, o *fsmpb.Operation) *fsmpb.Comm
 	switch r := cmp.Or(o.Delete, o.Return.GetReceipt(), o.Change.GetReceipt()); {
 	case o.Send != nil:
 		c.Op = &fsmpb.Command_SendMessage{SendMessage: &fsmpb.SendMessage{Queue: queue, Messages: []*fsmpb.NewMessage{o.Send}, IdempotencyKey: o.IdempotencyKey}}
-	case o.Signal.GetStop() && o.Signal.Job.Key == "":
+	case o.Signal.GetStop() && o.Signal.Job.Key == "", o.Signal.GetForce():
 		return nil
 	case o.Signal != nil:
 		signal := proto.CloneOf(o.Signal)
@@ -157,7 +157,7 @@ func commandOf(p *fsmpb.Principal, queue string, o *fsmpb.Operation) *fsmpb.Comm
 func operationResultOf(r *fsmpb.Result) *fsmpb.OperationResult {
 	changed := cmp.Or(r.GetDelete(), r.GetChangeVisibility())
 	out := &fsmpb.OperationResult{Error: r.Error, Sent: changed.GetSent(), Replayed: r.Replayed == fsmpb.Replayed_BY_IDEMPOTENCY_KEY}
-	out.Message, out.Warnings = r.GetSignalled(), changed.GetWarnings()
+	out.Message, out.Warnings = r.GetSignalled(), slices.Concat(r.Warnings, changed.GetWarnings())
 	if sent := r.GetSend(); sent.GetStored() == 1 {
 		out.Message = sent.First
 	} else if sent.GetError() != nil {

@@ -193,6 +193,11 @@ func (m *model) messagesDue(d store.Due) (left int, more bool) {
 			}
 		} else if first.wait != nil {
 			left += m.waitDue(q, first)
+		} else if first.mustRollBack() {
+			if m.cannotMove(first) {
+				return m.budget.duePerEntry, true
+			}
+			m.rollBack(q, first)
 		} else {
 			first.waitsFor, first.dueMS = 0, 0
 			m.delay(q, first, 0)
@@ -304,15 +309,18 @@ func (m *model) deleteAll(q *modelQueue, c *fsmpb.DeleteMessage) *fsmpb.DeleteRe
 			code = ""
 		}
 		switch {
-		case x == nil || how != "done":
-			m.finish(q, x, how, result)
+		case x == nil:
+		case m.resistsDelete(x, r, c.Cancel):
+			code = m.deleteTooEarly(q, x, r, c)
+		case how != "done":
+			m.cancel(q, x, c.Cancel, result)
 		case x.hasSends():
 			code = m.deleteReceiver(q, x, c, result)
 		default:
 			m.warnOfUnread(q, x, x.unread(c.UnreadSignals))
 			m.finish(q, x, how, result)
 		}
-		if in, x := m.earlier(q, r); code != "" && x != nil && !x.hasSends() {
+		if in, x := m.earlier(q, r); code != "" && x != nil && !x.hasSends() && !x.isSaga() {
 			m.finish(in, x, how, result)
 			code = ""
 		}

@@ -19,11 +19,11 @@ func (m *model) target(q *modelQueue, x *modelMessage, name string, died, byID b
 	}
 	full = full || overQuota
 	other := to != nil && !q.canMoveTo(to)
-	isBusy := m.moved > 0 && m.moved+m.moveCost(x) > m.budget.movedBytes
+	isBusy := m.cannotMove(x)
 	switch {
 	case died && q.settings.OnDead != "" && isBusy:
 		return nil, "busy"
-	case name == "" || to == q || died && (to == nil || full || other || to.isTemporary() || x.hasSends()):
+	case name == "" || to == q || died && (to == nil || full || other || to.isTemporary() || x.hasSends() || x.isSaga()):
 		return q, ""
 	case to == nil:
 		return nil, CodeQueueNotFound
@@ -47,6 +47,11 @@ func (m *model) moveCost(x *modelMessage) int {
 	return max(x.weight(), m.budget.movedBytes/m.budget.moved)
 }
 
+// cannotMove reports whether the current entry has no budget left for a message.
+func (m *model) cannotMove(x *modelMessage) bool {
+	return m.moved > 0 && m.moved+m.moveCost(x) > m.budget.movedBytes
+}
+
 // move moves a message to another queue. It keeps everything but its position in time.
 func (m *model) move(from, to *modelQueue, x *modelMessage, died bool) {
 	m.note("a replaced job dies", x.replacedBy != 0 && died)
@@ -58,6 +63,7 @@ func (m *model) move(from, to *modelQueue, x *modelMessage, died bool) {
 	}
 	if died || from != to {
 		x.stopsRunning()
+		m.adviseAbandoned(x)
 	}
 	if from == to {
 		return
@@ -104,8 +110,16 @@ func (m *model) cannotDieIn(name, next string, fifo uint32) bool {
 
 // returnByID ends the lease or delay of a message, and gives it all its attempts again.
 func (m *model) returnByID(q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn) (to *modelQueue, code string) {
-	if code = x.cannotRedo(r.Redo); code != "" {
+	if code = x.cannotRedo(r); code != "" {
 		return nil, code
+	}
+	if x.mustRollBack() {
+		if x.open > 0 {
+			return nil, jobWaits
+		}
+		m.note("a retry rolls back", true)
+		m.rollBack(q, x)
+		return q, ""
 	}
 	if x.isReplaced() {
 		x.attempts = 0
@@ -143,6 +157,7 @@ func (m *model) returnByID(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 func (m *model) restart(q, to *modelQueue, x *modelMessage, r *fsmpb.MessageReturn, died bool) {
 	x.tries, x.resumes, x.overdue = nil, false, false
 	x.givenUp, x.returnedByID = false, true
+	x.forgetWorkerIfDead()
 	if x.wait == nil || died {
 		x.output = ""
 	}

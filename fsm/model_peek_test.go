@@ -119,7 +119,7 @@ func (m *model) wantPeek(t *rapid.T, f *FSM) {
 			got = append(got, p.Number)
 			x := cmp.Or(q.find(p.Number), q.findFinished(p.Number))
 			if p.WaitsFor != x.waitsFor || p.ReplacedBy != x.replacedBy || p.UntilMs != cmp.Or(x.dueMS, x.atMS) && x.place != "dead" && !x.isEndless() ||
-				!proto.Equal(p.Waiting, x.waiting()) || int(p.StepCount) != len(x.entries) ||
+				!proto.Equal(p.Waiting, x.waiting()) || int(p.StepCount) != len(x.entries) || !proto.Equal(p.Rollback, x.shownRollback()) ||
 				x.isEndless() && p.UntilMs != x.deadlineMS() || !proto.Equal(p.Stop, x.shownStop()) || p.Restarts != x.restarts ||
 				p.Attempts != x.attempts || p.Progress+p.Result != x.output || p.SinceMs < x.sentMS || !proto.Equal(&fsmpb.Failures{Failures: p.Failures}, &fsmpb.Failures{Failures: x.failures}) {
 				t.Fatalf("peek returned %v, the model has %+v", p, x)

@@ -95,7 +95,7 @@ func (c *comparison) meetQuota(t *rapid.T, queue string) {
 	}
 	stage := one(t, "stage", []func(*rapid.T, string, *modelMessage){
 		c.succeed, c.grow, c.ask, c.replaceAtQuota, c.choose, c.interruptCall,
-		c.loop, c.sendToKey, c.dieWithNotice, c.crowd, c.stall, c.passAlong,
+		c.loop, c.sendToKey, c.dieWithNotice, c.crowd, c.stall, c.passAlong, c.handOnBorrowed,
 	})
 	stage(t, queue, one(t, "job", jobs))
 }
@@ -177,5 +177,19 @@ func (c *comparison) passAlong(t *rapid.T, _ string, x *modelMessage) {
 			returnJobs(queue, &fsmpb.MessageReturn{Receipt: r, Wait: call}),
 			returnJobs(queue, &fsmpb.MessageReturn{Receipt: r, Queue: to}),
 		}))
+	}
+}
+
+// handOnBorrowed lets a job that has needed a share send to a queue that has used up its own.
+func (c *comparison) handOnBorrowed(t *rapid.T, _ string, x *modelMessage) {
+	job := &fsmpb.NewMessage{Group: "g1"}
+	jobs := []*fsmpb.QueuedMessage{{Queue: "ab", Message: job}, {Queue: "abc", Message: job}}
+	c.say(t, limitBytes("a", 10))
+	c.say(t, purgeQueue("ab"))
+	c.say(t, purgeQueue("abc"))
+	for number := x.number; len(jobs) > 0; number, jobs = c.model.sent, jobs[:len(jobs)-1] {
+		if queue, r := c.lease(t, number); r != nil {
+			c.say(t, mergedAlone(queue, &fsmpb.Operation{Delete: r, FollowUps: jobs}))
+		}
 	}
 }

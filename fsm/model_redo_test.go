@@ -40,12 +40,20 @@ func (x *modelMessage) canRedo() (names []string) {
 	return names
 }
 
-func (x *modelMessage) cannotRedo(names []string) (code string) {
-	switch {
-	case len(names) > 0 && (!x.hasDied() || x.place == "leased" || x.wait != nil):
+func (x *modelMessage) cannotRedo(r *fsmpb.MessageReturn) (code string) {
+	if len(r.Redo) > 0 && (!x.hasDied() || x.place == "leased" || x.wait != nil) {
 		return CodeNotDead
-	case slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(x.canRedo(), name) }):
-		return invalidStep
+	}
+	for _, name := range r.Redo {
+		e, meansParent := x.lastNamed(name), x.parent != nil && x.parent.call == name
+		isKnown := slices.Contains(x.canRedo(), name)
+		hadEffect := e != nil && e.Kind == stepEntry && e.Error == "" && !meansParent
+		if slices.Contains(r.RedoCalls, name) {
+			isKnown, hadEffect = e.GetKind() == callEntry, true
+		}
+		if !isKnown || hadEffect && cmp.Or(x.newest(compensationEntry, name), x.newest(commitEntry, name)) != nil {
+			return invalidStep
+		}
 	}
 	return ""
 }
@@ -79,6 +87,11 @@ func (m *model) cannotRetryChild(x *modelMessage, r *fsmpb.MessageReturn, moves 
 func (m *model) retry(q, to *modelQueue, x *modelMessage, r *fsmpb.MessageReturn) {
 	repeatsNothing := x.cause == nil && len(r.Redo) == 0
 	cause := x.cause.GetName()
+	if x.cause.GetKind() == signalEntry && r.KeepSignals {
+		m.note("a retry keeps a signal", true)
+		x.cause = nil
+	}
+	m.advise(x.cause.GetKind() == signalEntry, WarnSignalDropped, cause)
 	m.voidCause(x)
 	for i, name := range r.Redo {
 		e := x.lastNamed(name)
@@ -93,6 +106,11 @@ func (m *model) retry(q, to *modelQueue, x *modelMessage, r *fsmpb.MessageReturn
 		case e.Kind == callEntry:
 			m.moved += x.weight() - len(x.content)
 			m.voidCall(x, e)
+			for _, item := range x.itemsOf(e) {
+				if item.VoidMs == 0 && slices.Contains(r.RedoCalls, name) {
+					item.Value, item.Error, item.VoidMs, e.VoidMs = "", "redone", m.now, m.now
+				}
+			}
 			e.Redo = e.VoidMs != 0
 		case e.Error != "" || !meansParent:
 			e.VoidMs = cmp.Or(e.VoidMs, m.now)
@@ -181,8 +199,8 @@ func (m *model) isOfSource(q *modelQueue, x *modelMessage, e *fsmpb.Step) bool {
 }
 
 // redoesSource reports whether a valid redo names something that the handler of q has not saved.
-func (m *model) redoesSource(q *modelQueue, x *modelMessage, names []string) bool {
-	return x.cannotRedo(names) == "" && slices.ContainsFunc(names, func(name string) bool {
+func (m *model) redoesSource(q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn) bool {
+	return x.cannotRedo(r) == "" && slices.ContainsFunc(r.Redo, func(name string) bool {
 		meansParent := x.parent != nil && x.parent.call == name
 		return meansParent || m.isOfSource(q, x, cmp.Or(x.lastNamed(name), x.lastTimeout(name)))
 	})

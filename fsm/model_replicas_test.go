@@ -95,6 +95,9 @@ func (c *comparison) logActions() map[string]func(*rapid.T) {
 		"flows 4":      c.runFlows,
 		"calls":        c.retryCalls,
 		"calls 2":      c.retryCalls,
+		"sagas":        c.runSagas,
+		"clean-up":     c.loseCleanUp,
+		"replacement":  c.signalReplacement,
 		"publish":      c.publishJobs,
 		"limit rates":  c.limitRates,
 		"crowd sets":   c.crowdSets,
@@ -110,7 +113,7 @@ func modelRound(t *rapid.T) {
 	witnessRound(t)
 	one(t, "other witness", []func(*rapid.T){
 		callRound, boundChildrenRound, continuationsRound, sharedLettersRound, foreignStepsRound,
-		stepSendsRound, sentSignalsRound, stopRound, drainRound,
+		stepSendsRound, sentSignalsRound, stopRound, drainRound, sagaRound,
 	})(t)
 	c := newComparison(t, 3)
 	actions := c.logActions()

@@ -76,6 +76,11 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 		to = other
 		x, code = m.named(other, r.Receipt)
 	case x == nil, !byID && x.receivedMS == 0: // the first return decides
+	case (r.Stopped || r.Restart != nil) && x.cannotFinish():
+		if r.Stopped && x.stop == nil {
+			x.stop = &modelStop{"", x.worker, x.restarts}
+		}
+		m.finishTooEarly(q, x)
 	case r.Stopped:
 		m.endStopped(q, x)
 	case r.Restart != nil:
@@ -89,13 +94,20 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 		}
 	case by != nil && m.bringsSteps(q, x, r.Queue) && by.lacks(fsmpb.Verb_RECEIVE, r.Queue) != nil:
 		return &fsmpb.ReturnedMessage{Error: by.lacks(fsmpb.Verb_RECEIVE, r.Queue).Error}
-	case m.redoesSource(q, x, r.Redo) && m.lacksSource(by, fsmpb.Verb_MANAGE, x) != nil:
+	case m.redoesSource(q, x, r) && m.lacksSource(by, fsmpb.Verb_MANAGE, x) != nil:
 		return &fsmpb.ReturnedMessage{Error: m.lacksSource(by, fsmpb.Verb_MANAGE, x).Error}
 	case byID:
 		to, code = m.returnByID(q, x, r)
 	default:
 		x.voidIn = m.closedSources(by, fsmpb.Verb_RECEIVE, x)
-		to, code = m.endAttempt(q, x, r, true)
+		m.noteFailure(x, r)
+		before := x.read
+		if r.Unread != nil {
+			x.readsUpTo(append([]uint32{r.FailedSignal}, r.Unread.Positions...))
+		}
+		if to, code = m.endAttempt(q, x, r, true); code != "" {
+			x.read = before
+		}
 	}
 	if code != "" {
 		return &fsmpb.ReturnedMessage{Error: &fsmpb.Error{Code: code}}
@@ -122,6 +134,15 @@ func placeOf(state fsmpb.MessageState) string { return strings.ToLower(state.Str
 // endAttempt has the rules for attempts that did not delete their message. It returns the queue in which the message continues.
 func (m *model) endAttempt(q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn, returned bool) (to *modelQueue, code string) {
 	failed, name := r.Error != "", r.Queue
+	if x.mustRollBack() {
+		m.refund(q, x, r)
+		if failed {
+			x.recordFailure(m.now, r.Error)
+			x.failures[len(x.failures)-1].UntilMs = 0
+		}
+		m.rollBack(q, x)
+		return q, ""
+	}
 	if x.isReplaced() {
 		m.applyReturn(q, q, x, r, false)
 		return q, ""
@@ -146,8 +167,13 @@ func (m *model) endAttempt(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 
 // applyReturn is the part of endAttempt that cannot fail.
 func (m *model) applyReturn(q, to *modelQueue, x *modelMessage, r *fsmpb.MessageReturn, died bool) {
+	m.refund(q, x, r)
+	if died && x.commits() {
+		r = proto.CloneOf(r)
+		r.Error = x.commitUnknown(r.Error)
+	}
 	failed := r.Error != ""
-	if m.refund(q, x, r); !failed {
+	if !failed {
 		m.takeBackTries(x)
 		x.attempts--
 		if x.attempts == 0 {

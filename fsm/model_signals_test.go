@@ -89,6 +89,8 @@ func (m *model) signal(by *modelCaller, named *modelQueue, c *fsmpb.SignalMessag
 		m.note("a quota rejects a signal", true)
 		return coded(CodeQueueFull), false
 	}
+	m.adviseKey(q, x, c.Job)
+	result.Warnings = m.takeWarnings()
 	m.addSignal(q, x, e)
 	return result, true
 }

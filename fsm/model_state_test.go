@@ -42,7 +42,7 @@ func (m *model) wantState(t *rapid.T, f *FSM) {
 const (
 	finishedCounters = "finished in %d: %d with %d notes, %d to trim, %d trimmed; %d members"
 	noticeOfQueue    = "notice of %d: %x"
-	controlOfJob     = "control of %d/%d: stop %x, given up %v, deadline %d, %d restarts, content %.200q"
+	controlOfJob     = "control of %d/%d: stop %x, rollback %x, given up %v, deadline %d, %d restarts, content %.200q"
 	messageExtras    = "extras of %d/%d: sender %d, keep %d, joined %q, member of %d, progress %q"
 )
 
@@ -79,7 +79,7 @@ func (m *model) state() string {
 			}
 			lines = append(lines, fmt.Sprintf(messageExtras, q.id, x.number, x.sender, keep, x.set, set, x.output))
 			lines = append(lines, fmt.Sprintf(controlOfJob, q.id, x.number,
-				encode(x.shownStop()), x.givenUp, x.deadlineMS(), x.restarts, x.content))
+				encode(x.shownStop()), encode(x.shownRollback()), x.givenUp, x.deadlineMS(), x.restarts, x.content))
 			if x.unconfirmed && x.place == "leased" {
 				lines = append(lines, fmt.Sprintf("unconfirmed %d/%d", q.id, x.number))
 			}
@@ -326,7 +326,7 @@ func (s *stored) addMessage(queue, number uint64, content *fsmpb.Message) {
 		m = readySinceSent(number, content)
 	}
 	s.note(messageExtras, queue, number, content.Sender, m.keep, content.Set, m.set, m.output)
-	s.note(controlOfJob, queue, number, encode(m.shownStop()), m.mustEnd, m.deadlineMS, m.restarts, content.Content)
+	s.note(controlOfJob, queue, number, encode(m.shownStop()), encode(m.shownRollback()), m.mustEnd, m.deadlineMS, m.restarts, content.Content)
 	if w := m.waiting(); w != nil {
 		s.note(waitOfJob, queue, number, encode(w), m.isEndless())
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/store"
@@ -35,6 +36,11 @@ type modelFlow struct {
 	stop     *modelStop // nil: none
 	givenUp  bool       // by its parent, so it gets no retry
 	restarts uint32
+
+	committed, rolledBack bool
+	hasFailed             bool          // an uncaught failure has stopped it
+	read                  []*fsmpb.Step // some run has read the sends among these records
+	abandonedIn           string        // the call whose timeout has cancelled a child with steps
 
 	firstSource string   // in a chain of dead-letter queues
 	voidIn      []string // the sources that are closed to its latest worker
@@ -68,11 +74,15 @@ func (x *modelMessage) isReplaced() bool { return x.replacedBy != 0 && !x.hasSte
 
 func (x *modelMessage) isEndless() bool { return x.wait != nil && x.wait.endless }
 
+func recordBytes(e *fsmpb.Step) int {
+	return len(e.Name+e.Value+e.Error+e.GetLateValue()+strings.Join(e.OtherNames, "")) + len(e.Job)
+}
+
 // used returns the number and the size of a job's signals, or of its other entries.
 func (x *modelMessage) used(signals bool) (entries, bytes int) {
 	for _, e := range x.entries {
 		if (e.Kind == signalEntry) == signals {
-			entries, bytes = entries+1, bytes+len(e.Name+e.Value+e.Error+e.GetLateValue())
+			entries, bytes = entries+1, bytes+recordBytes(e)
 		}
 	}
 	return entries, bytes
@@ -82,7 +92,7 @@ func (x *modelMessage) used(signals bool) (entries, bytes int) {
 func (x *modelMessage) weight() int {
 	n := len(x.content)
 	for _, e := range x.entries {
-		n += len(e.Name+e.Value+e.Error+e.GetLateValue()) + 256
+		n += recordBytes(e) + 256
 	}
 	for _, t := range x.tries {
 		n += len(t.Name+t.Error) + 48
@@ -161,7 +171,7 @@ func (m *model) mustRead(x *modelMessage, r *fsmpb.MessageReturn, byID bool) boo
 	case r.Stopped:
 		return x.late > 0
 	}
-	return r.FailedStep != ""
+	return r.FailedStep != "" || r.Unread != nil && x.hasSends()
 }
 
 // lastNamed returns the newest step or call with a name, or nil.
@@ -185,6 +195,9 @@ func (m *model) save(by *modelCaller, q *modelQueue, x *modelMessage, c *fsmpb.V
 	case known != nil && counts(known):
 		m.note("a repeated save sends nothing", len(c.Send) > 0)
 		return nil
+	case x.commits() && x.commit().Name == step.Name && step.Error != "" && !step.NoEffect:
+		m.note("the failure of a commit cannot be saved", true)
+		return &fsmpb.Error{Code: invalidStep}
 	case !m.hasRoom(x, 1, len(step.Name+step.Value+step.Error)):
 		return &fsmpb.Error{Code: invalidStep}
 	}
@@ -192,11 +205,12 @@ func (m *model) save(by *modelCaller, q *modelQueue, x *modelMessage, c *fsmpb.V
 	if err != nil {
 		return err
 	}
-	result.Sent, result.Warnings = sent, m.takeWarnings()
+	result.Sent = sent
 	x.voidIn = m.closedSources(by, fsmpb.Verb_RECEIVE, x)
 	m.mayStall(q)
 	m.addEntry(x, &fsmpb.Step{Name: step.Name, Value: step.Value, Error: step.Error, By: x.worker, Sent: uint32(len(sent))})
 	x.dropTries(step.Name)
+	m.stepEnds(x, step)
 	m.advances(q, x)
 	x.attempts = 1
 	return nil
@@ -216,6 +230,18 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 		return &fsmpb.Error{Code: CodeInvalid}
 	}
 	x.voidIn = m.closedSources(by, fsmpb.Verb_RECEIVE, x)
+	options, err := m.optionRecords(by, q, x, r.Wait)
+	switch {
+	case x.mustRollBack():
+		m.rollBack(q, x)
+		return nil
+	case err.GetCode() == CodeJobStopped:
+		m.endStopped(q, x)
+		return nil
+	case err != nil:
+		return err
+	}
+	before := slices.Clone(x.entries)
 	stops := w.stoppable && x.mustStop()
 	hasCome := slices.ContainsFunc(x.unseen(), func(e *fsmpb.Step) bool {
 		return w.endsWith(e) && !(stops && slices.Contains(x.held, e))
@@ -242,6 +268,11 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 	if r.Wait.Progress != nil || x.postponed > 0 || m.level < 4 {
 		x.output = r.Wait.GetProgress()
 	}
+	m.saveOptions(q, x, options, before, x.tries)
+	m.reviewCommit(x)
+	if w.kind == signalEntry && w.isFor(SentSignal) && m.level >= 5 {
+		x.readsUpTo(nil)
+	}
 	m.endRun(q, x)
 	if w.kind == signalEntry && !stops {
 		x.held, x.late = nil, 0
@@ -250,6 +281,7 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 	case hasCome:
 		m.wakeJob(q, x, m.now)
 	case stops:
+		m.advise(w.kind == callEntry && slices.ContainsFunc(x.entries, isSetback), WarnStopSkipsCall, w.name)
 		m.wakeStopped(q, x, w.kind, w.name)
 	case w.deadlineMS != 0:
 		m.hold(q, x, "delayed", w.deadlineMS-m.now)
@@ -283,7 +315,7 @@ func (m *model) wakeJob(q *modelQueue, x *modelMessage, at int64) {
 
 func (m *model) timeOut(x *modelMessage) {
 	kind := map[fsmpb.StepKind]fsmpb.StepKind{sleepEntry: sleepEntry, signalEntry: timeoutEntry}[x.wait.kind]
-	m.addEntry(x, &fsmpb.Step{Kind: kind, Name: x.wait.name, BeganMs: x.wait.beganMS})
+	m.addEndOfWait(x, &fsmpb.Step{Kind: kind, Name: x.wait.name, BeganMs: x.wait.beganMS})
 	x.wait = nil
 }
 

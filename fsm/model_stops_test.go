@@ -21,7 +21,9 @@ func (x *modelMessage) has(kind fsmpb.StepKind) bool {
 }
 
 // mustStop reports whether a stoppable wait of a job ends with a stop.
-func (x *modelMessage) mustStop() bool { return x.stop != nil && !x.has(stopEntry) && x.source == "" }
+func (x *modelMessage) mustStop() bool {
+	return x.stop != nil && !x.has(stopEntry) && x.source == "" && !x.commits()
+}
 
 func (x *modelMessage) shownStop() *fsmpb.Stop {
 	if x.stop == nil {
@@ -38,6 +40,9 @@ func (m *model) stopMessage(by *modelCaller, named *modelQueue, c *fsmpb.SignalM
 	if len(c.Value) > 256 {
 		return coded(CodeInvalid), false
 	}
+	if err := by.lacks(fsmpb.Verb_MANAGE, c.Queue); err != nil && c.Force {
+		return err, false
+	}
 	q, x, code := m.toSignal(named, c)
 	isOwn := x != nil && x.sender == by.id && x.key != ""
 	if err := by.lacks(fsmpb.Verb_MANAGE, c.Queue); err != nil && c.Job.Key == "" && !isOwn {
@@ -53,13 +58,29 @@ func (m *model) stopMessage(by *modelCaller, named *modelQueue, c *fsmpb.SignalM
 	if err := m.lacksSource(by, verb, x); err != nil {
 		return err, false
 	}
+	if c.Force && x.commits() {
+		m.note("force cannot stop a commit that may go on", x.place != "dead")
+		if x.place != "dead" {
+			return coded(CodeNotDead), false
+		}
+		m.note("force rolls back a commit", true)
+		x.commit().VoidMs = m.now
+	}
+	m.advise(x.has(stopEntry), WarnAlreadyStopped, x.newest(stopEntry, "").GetName())
+	m.advise(!x.has(stopEntry) && x.commit() != nil, WarnStopAfterCommit, x.commit().GetName())
+	m.adviseKey(q, x, c.Job)
 	m.stop(q, x, c.Value, by.name)
-	return &fsmpb.Result{Value: &fsmpb.Result_Signalled{Signalled: x.number}}, true
+	result := &fsmpb.Result{Value: &fsmpb.Result_Signalled{Signalled: x.number}}
+	if m.level >= 5 {
+		result.Warnings = m.takeWarnings()
+	}
+	return result, true
 }
 
 func (m *model) stop(q *modelQueue, x *modelMessage, reason, by string) {
 	m.note("a second stop", x.stop != nil)
 	if x.stop != nil {
+		m.rollBackIfDue(q, x)
 		return
 	}
 	if x.place != "leased" && !x.began && len(x.failures) == 0 && !x.hasDied() {
@@ -71,6 +92,7 @@ func (m *model) stop(q *modelQueue, x *modelMessage, reason, by string) {
 	}
 	x.stop = &modelStop{reason, by, x.restarts}
 	switch {
+	case m.rollBackIfDue(q, x):
 	case x.place != "delayed" || !x.mustStop():
 	case x.wait == nil:
 		m.note("a stop ends a retry delay", true)
@@ -85,7 +107,7 @@ func (m *model) stop(q *modelQueue, x *modelMessage, reason, by string) {
 func (m *model) wakeStopped(q *modelQueue, x *modelMessage, ends fsmpb.StepKind, name string) {
 	m.note("a stop ends a sleep", ends == sleepEntry)
 	m.note("a stop ends a restart", ends == fsmpb.StepKind_RESTART)
-	m.addEntry(x, &fsmpb.Step{Kind: stopEntry, Name: name, Ends: ends, Value: x.stop.reason, By: x.stop.by})
+	m.addEndOfWait(x, &fsmpb.Step{Kind: stopEntry, Name: name, Ends: ends, Value: x.stop.reason, By: x.stop.by})
 	if ends == signalEntry { // the stop and the held signals share their places, and the stop is first
 		order := append([]*fsmpb.Step{x.entries[len(x.entries)-1]}, x.held...)
 		for i, next := 0, 0; i < len(x.entries); i++ {
@@ -103,6 +125,9 @@ func (m *model) wakeStopped(q *modelQueue, x *modelMessage, ends fsmpb.StepKind,
 func (m *model) endStopped(q *modelQueue, x *modelMessage) {
 	late := slices.Clone(x.held[len(x.held)-x.late:])
 	late = slices.DeleteFunc(late, func(e *fsmpb.Step) bool { return !wasSent(e) || !counts(e) })
+	if x.hasFailed { // nobody has withdrawn the earlier ones
+		late = x.unreadSends()
+	}
 	m.note("a send outlasts a stopped job", len(late) > 0)
 	m.finish(q, x, "cancelled", "")
 	x.place = "cancelled"
@@ -111,6 +136,15 @@ func (m *model) endStopped(q *modelQueue, x *modelMessage) {
 
 // endCall wakes a parent after its last child. A stop stays pending if all children have succeeded.
 func (m *model) endCall(q *modelQueue, x *modelMessage) {
+	if m.rollBackIfDue(q, x) {
+		return
+	}
+	if failure := m.reviewCommit(x); failure != "" {
+		m.note("a child of a commit fails", true)
+		x.cause = x.lastNamed(x.commit().Name)
+		m.kill(q, x, x.commitUnknown("a child has failed: "+failure))
+		return
+	}
 	items := x.itemsOf(x.lastNamed(x.wait.name))
 	failed := slices.ContainsFunc(items, func(e *fsmpb.Step) bool { return e.Error != "" })
 	stops := x.wait.stoppable && x.mustStop()
@@ -133,12 +167,16 @@ func (m *model) interruptCall(q *modelQueue, x *modelMessage) {
 		m.hold(q, x, "delayed", untilLeaseEnds)
 	}
 	for _, child := range m.jobs() {
-		if !child.isAwaited() || child.parent.number != x.number {
+		if !slices.Contains(x.lastNamed(w.name).Children, child.number) {
 			continue
 		}
 		in, _ := m.locate(child.number)
 		pauses := child.wait != nil || child.began && child.place == "ready" && child.attempts == 0
 		switch {
+		case w.timedOut && child.isSaga() && (child.isAwaited() || child.place == "dead"):
+			m.note("a timeout stops a saga", true)
+			m.stop(in, child, "timeout", "")
+		case !child.isAwaited():
 		case !w.timedOut:
 			m.stop(in, child, x.stop.reason, x.stop.by)
 		case child.has(stopEntry): // it is cleaning up
@@ -156,13 +194,13 @@ func (m *model) interruptCall(q *modelQueue, x *modelMessage) {
 func (m *model) release(parent *modelMessage, number uint64) {
 	switch q, x := m.locate(number); {
 	case !parent.ties[number].bound || x == nil || x.source != "":
-	case x.isAwaited() && x.counted && (x.began || x.place == "leased"):
+	case x.isAwaited() && (x.counted || x.isSaga()) && (x.began || x.place == "leased"):
 		m.note("the end of a parent stops a bound child", true)
 		x.givenUp = x.givenUp || !x.began
 		m.stop(q, x, "parent_ended", "")
 	case x.isAwaited() || x.place == "dead":
 		m.note("a bound child ends with its parent", true)
-		m.finish(q, x, "cancelled", "")
+		m.discard(q, x)
 	}
 	delete(parent.ties, number)
 }
@@ -220,6 +258,7 @@ func (m *model) beginAgain(by *modelCaller, q *modelQueue, x *modelMessage, r *f
 // forgetTurn removes what does not outlast a restart.
 func (m *model) forgetTurn(x *modelMessage) {
 	m.note("a restart releases a child", len(x.ties) > 0)
+	m.adviseDeadChildren(x)
 	for _, number := range slices.Sorted(maps.Keys(x.ties)) {
 		m.release(x, number)
 	}
@@ -229,4 +268,5 @@ func (m *model) forgetTurn(x *modelMessage) {
 	x.entries, x.failures, x.tries, x.cause = nil, nil, nil, nil
 	x.delivered, x.resumes, x.firstSource = 0, false, ""
 	x.held, x.late, x.withheld = nil, 0, nil
+	x.committed, x.read = false, nil
 }

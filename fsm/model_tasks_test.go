@@ -170,8 +170,12 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 	case x.isFinished():
 		m.removeEarly(q, x)
 		return ""
+	case c.Return == nil && m.resistsDelete(x, nil, c.Cancel):
+		m.note("a task skips a job with compensations", true)
+		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnCompensationsHeld}), t.Warned+1
+		return CodeCompensationsHeld
 	case c.Return == nil:
-		m.finish(q, x, "cancelled", "")
+		m.cancel(q, x, c.Cancel, "")
 		return ""
 	case (x.wait != nil || x.waitsFor != 0) && c.Return.Queue == "" && !c.Return.Dead:
 		return jobWaits
@@ -283,6 +287,8 @@ func (s *speaker) newTask(t *rapid.T, queue string) *fsmpb.CreateTask {
 		if draw(t, "with delay", 0, 3) == 0 {
 			c.Return.DelayS = proto.Uint32(uint32(draw(t, "delay", 0, 10)))
 		}
+	} else {
+		c.Cancel = s.cancelOptions(t)
 	}
 	return c
 }

@@ -85,6 +85,8 @@ type modelQueue struct {
 	toTrim   int
 	trimmed  uint64
 
+	rolledBack uint64
+
 	notices        []*fsmpb.NewMessage // that wait for the queue on_dead
 	droppedNotices uint64
 
@@ -418,7 +420,7 @@ func (m *model) showQueue(name string) *fsmpb.Result {
 		Expired: q.switches.expired, Finished: uint64(len(q.finished)), Trimmed: q.trimmed, Waiting: q.waiting(),
 		Topics: unlessEmpty(q.topics), PendingNotices: uint64(len(q.notices)), DroppedNotices: q.droppedNotices,
 		OpenBytes: m.openBytes(q), FinishedBytes: m.finishedBytes(q), Stalled: q.stalledAbove != 0,
-		HeldBack: q.heldBack(), Resuming: resuming,
+		HeldBack: q.heldBack(), Resuming: resuming, RolledBack: q.rolledBack,
 	}}}
 }
 

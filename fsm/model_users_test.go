@@ -155,6 +155,9 @@ func (m *model) queueCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result {
 	case *fsmpb.Command_ReceiveMessage:
 		return m.receive(by.id, q, op.ReceiveMessage)
 	case *fsmpb.Command_DeleteMessage:
+		if err := by.lacks(fsmpb.Verb_MANAGE, named); err != nil && op.DeleteMessage.Cancel.GetForce() {
+			return err
+		}
 		if len(op.DeleteMessage.Send) > 0 {
 			return m.deleteAndSend(by, q, op.DeleteMessage)
 		}

@@ -25,14 +25,14 @@ func (x *modelMessage) rank() int32 {
 	return x.priority
 }
 
-// warn adds a name to the warning with a code.
-func (m *model) warn(code, name string) {
+// warn adds a warning, or names to the one with this code.
+func (m *model) warn(code string, names ...string) {
 	switch i := slices.IndexFunc(m.warnings, func(w *fsmpb.Warning) bool { return w.Code == code }); {
 	case m.level < 4:
 	case i < 0:
-		m.warnings = append(m.warnings, &fsmpb.Warning{Code: code, Names: []string{name}})
-	case !slices.Contains(m.warnings[i].Names, name):
-		m.warnings[i].Names = append(m.warnings[i].Names, name)
+		m.warnings = append(m.warnings, &fsmpb.Warning{Code: code, Names: names})
+	default:
+		m.warnings[i].Names = append(m.warnings[i].Names, without(names, m.warnings[i].Names)...)
 	}
 }
 
@@ -58,10 +58,17 @@ func (m *model) inheritGroup(q *modelQueue, x *modelMessage, to *modelQueue, n *
 
 // advances notes that a job has saved a step or begins a wait.
 func (m *model) advances(q *modelQueue, x *modelMessage) {
+	m.begins(q, x)
+	m.adviseAbandoned(x)
+	x.progress = x.deliveries
+}
+
+// begins notes that a job may have had an effect.
+func (m *model) begins(q *modelQueue, x *modelMessage) {
 	if m.level >= 5 && q.stalledAbove != 0 {
 		q.draining = cmp.Or(q.draining, x)
 	}
-	x.began, x.progress, x.handled = true, x.deliveries, m.level >= 4 && x.source != ""
+	x.began, x.handled = true, m.level >= 4 && x.source != ""
 	if _, tie := m.tieOf(x); tie != nil && x.source == "" && (tie.bound || x.parent.knows) {
 		tie.began = true
 	}
@@ -76,8 +83,8 @@ func (x *modelMessage) stopsRunning() {
 func (m *model) postpone(q *modelQueue, x *modelMessage, target string) {
 	delay := min(30, uint32(1)<<min(x.postponed, 5))
 	x.began = x.began || q.isWorkflow() && !x.isReplaced()
-	m.warnings = nil
 	m.applyReturn(q, q, x, &fsmpb.MessageReturn{DelayS: &delay, NotBegun: x.postponed > 0}, false)
+	m.warnings = nil
 	if x.place == "delayed" {
 		x.postponed++
 		x.receivedMS, x.resumes = 0, m.resumesFirst(q)

@@ -52,9 +52,9 @@ func (r *workloadRun) wantReasons() {
 }
 
 // wantBound allows five quotas, and one more for the writes of running jobs. No quota bounds a
-// backlog from before it, or the results of children.
+// backlog from before it, the results of children, or sent compensations.
 func (r *workloadRun) wantBound() {
-	if r.peak > 6 && !r.backlog && r.stages[0].resultBytes == 0 {
+	if r.peak > 6 && !r.backlog && r.stages[0].resultBytes == 0 && !r.stages[0].rollsBack {
 		r.t.Errorf("a team has stored %.1f times its quota", r.peak)
 	}
 }

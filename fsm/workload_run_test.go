@@ -157,7 +157,7 @@ func (r *workloadRun) take(i int) {
 		return
 	}
 	c := receive(q.name, free)
-	c.GetReceiveMessage().Pushed = true
+	c.GetReceiveMessage().Pushed, c.GetReceiveMessage().Rollbacks = true, r.stages[0].rollsBack
 	result := r.must(c).GetReceive()
 	for _, receipt := range receiptsOf(result) {
 		j := r.begun[receipt.Number]
@@ -166,9 +166,24 @@ func (r *workloadRun) take(i int) {
 			j = &workloadJob{stage: int(contentOf(v.Message(receipt.Queue, receipt.Number).Content).Body[0] - '0')}
 			v.Close()
 			r.begun[receipt.Number] = j
+			r.holdCompensations(q.name, receipt, r.stages[j.stage])
 		}
 		j.receipt, j.rejectedAt = receipt, 0
 		r.running[i] = append(r.running[i], j)
+	}
+}
+
+func (r *workloadRun) holdCompensations(queue string, receipt *fsmpb.Receipt, s stage) {
+	if !s.rollsBack {
+		return
+	}
+	for i, index := range s.sends {
+		job := &fsmpb.QueuedMessage{Queue: r.queues[r.stages[index].queue].name, Message: r.message(index)}
+		job.Message.Key = ""
+		try := tryWith(queue, receipt, fmt.Sprint("charge", i), &fsmpb.RollbackOptions{OnRollback: job})
+		if err := r.must(try).GetChangeVisibility().Errors[0]; err.Code != "" {
+			r.t.Fatalf("a compensation in %s: %v", queue, err)
+		}
 	}
 }
 
@@ -181,6 +196,9 @@ func (r *workloadRun) run(queue string, j *workloadJob) bool {
 	case j.waits < len(s.waits):
 		r.wait(queue, j, s.waits[j.waits])
 		return true
+	case s.rollsBack:
+		r.giveBack(queue, &fsmpb.MessageReturn{Receipt: j.receipt, Error: "failed", Dead: true, RollBack: true})
+		r.ended[j.stage]++
 	case s.dies:
 		r.giveBack(queue, &fsmpb.MessageReturn{Receipt: j.receipt, Error: "failed", Dead: true})
 	case j.rejectedAt == r.progress && r.now/1000%20 != 0: // saves most of the futile tries

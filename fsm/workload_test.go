@@ -34,6 +34,7 @@ type stage struct {
 	waits                     []stageWait
 	sends                     []int // stages
 	sendsInStep               bool  // a last step sends them instead
+	rollsBack                 bool  // they are its compensations instead, and it fails after its waits
 	byTopic                   bool  // it gets its jobs as copies
 	dies                      bool
 }
@@ -46,7 +47,7 @@ type stageWait struct {
 }
 
 var (
-	kindsThatEnd     = []string{"chain", "fan-out", "teams", "backlog", "sleepers", "children", "mixed"}
+	kindsThatEnd     = []string{"chain", "fan-out", "teams", "backlog", "sleepers", "children", "mixed", "sagas"}
 	kindsThatMayStop = []string{"cycle", "dead"}
 )
 
@@ -105,12 +106,15 @@ func drawAnyWorkload(kind string, r *rand.Rand) *workload {
 		if is("fan-out", "teams", "backlog", "children") && i+2 < n && r.IntN(3) > 0 {
 			s.sends = append(s.sends, i+2+r.IntN(n-i-2))
 		}
-		if is("sleepers", "dead", "backlog") {
+		if is("sleepers", "dead", "backlog", "sagas") {
 			for range anyOf(r, 0, 0, 1, 2, 3) {
 				wait := stageWait{stepBytes: size(), kind: anyOf(r, sleepEntry, signalEntry)}
 				wait.seconds = anyOf[uint32](r, 5, 40)
 				s.waits = append(s.waits, wait)
 			}
+		}
+		if kind == "sagas" && i+1 < n && (i == 0 || r.IntN(2) == 0) {
+			s.rollsBack, w.queues[i].settings.Workflow = true, 1
 		}
 		if kind == "children" {
 			s.resultBytes = size()

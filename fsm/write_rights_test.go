@@ -33,6 +33,8 @@ const (
 	letterDied  = jobDied + "return dead m1 dead=yes;"
 	otherRuns   = jobDied + "send other x; receive other;"
 	taskRuns    = jobSent + "task delete pay;"
+	sagaRuns    = "update-queue pay workflow=1;" + jobRuns
+	refundHeld  = sagaRuns + "try pay r1 book on-rollback=other:x;"
 	hasSchedule = "schedule s pay x next=1h;"
 )
 
@@ -44,6 +46,7 @@ const (
 	waitsAtHome    = "receive pay tries=true; sleep pay r2 nap delay=1h stoppable=true; steps pay m1"
 	countsFromDead = "by=tenant saved-in=dead\n"
 	chargesAgain   = "step charge saved-in=pay void"
+	rollsBack      = "stop pay m1 why; tick 1m; show other"
 	hasOneJob      = "ready=1"
 	hasNoJob       = "ready=0 leased=0"
 )
@@ -57,6 +60,8 @@ var writes = []write{
 	{"signal by ID", "manage:pay", jobRuns + "!signal pay m1 go; steps pay m1", "by=tenant\n"},
 	{"stop", "send:pay", jobSent + "!stop pay name:k why; show pay", hasNoJob},
 	{"cancel", "send:pay", jobSent + "!delete pay name:k; show pay", hasNoJob},
+	{"cancel that keeps sends", "send:pay",
+		jobRuns + "send pay x" + signalsKey + "!delete pay name:k keep-signals=true; show pay", hasOneJob},
 	{"cancel by ID", "manage:pay", jobSent + "!delete pay m1; show pay", hasNoJob},
 	{"receive", "receive:pay", jobSent + "!receive pay; show pay", "leased=1"},
 	{"acknowledge", "receive:pay", jobRuns + "!delete pay r1; show pay", hasNoJob},
@@ -104,6 +109,20 @@ var writes = []write{
 	{"signal a dead-letter handler through the source", "send:pay send:dead",
 		jobDied + "!signal pay name:k go; steps dead m1", "by=tenant saved-in=pay\n"},
 
+	// Rollbacks. The worker who has held a compensation has allowed its send.
+	{"compensation of a step", "receive:pay send:other",
+		sagaRuns + "!try pay r1 book on-rollback=other:x;" + rollsBack, hasOneJob},
+	{"compensation of a call", "receive:pay send:last send:other",
+		sagaRuns + "!call pay r1 book to=last children=1 on-rollback=other:x; purge-queue last;" + rollsBack, hasOneJob},
+	{"commit", "receive:pay", refundHeld + "!try pay r1 ship commit=true;" + rollsBack, hasNoJob},
+	{"rollback by a stop", "send:pay", refundHeld + "return pay r1; !stop pay name:k why; show other", hasOneJob},
+	{"rollback by a failure", "receive:pay",
+		refundHeld + "!return pay r1 dead=yes roll-back=true; show other", hasOneJob},
+	{"forced stop", "manage:pay", refundHeld + "try pay r1 ship commit=true; return pay r1 dead=yes;" +
+		"!stop pay name:k why force=true; show other", hasOneJob},
+	{"forced cancel", "manage:pay", refundHeld + "!delete pay name:k force=true; show pay", hasNoJob},
+	{"forced bulk delete", "manage:pay", refundHeld + "!task delete pay force=true; step t1; show pay", hasNoJob},
+
 	// The manager of the second queue has allowed these with a setting.
 	{"publish", "send:news",
 		"create-topic news; update-queue pay topics=news; !send news x; show pay", hasOneJob},
@@ -150,6 +169,8 @@ var writes = []write{
 		jobDied + "schedule s dead x" + signalsKey + "!run-schedule s;" + stepsAtHome, countsFromDead},
 	{"source: redo", "manage:dead manage:pay",
 		jobDied + "!return dead m1 redo=charge; steps pay m1", chargesAgain},
+	{"source: redo of a whole call", "manage:dead manage:pay", jobRuns + "call pay r1 ask to=other children=1;" +
+		"receive other; delete other r2; return pay m1 dead=yes; !return dead m1 redo-calls=ask; steps pay m1", "redone"},
 	{"source: redo in place", "manage:dead manage:pay",
 		jobDied + "!return dead m1 redo=charge to=dead;" + stepsAtHome, chargesAgain},
 	{"source: bulk redo", "manage:dead manage:pay",

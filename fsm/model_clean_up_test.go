@@ -1,0 +1,99 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// From level 5, these rules keep or report what the end of a job would lose silently.
+
+func (m *model) advise(applies bool, code string, names ...string) {
+	if applies && m.level >= 5 {
+		m.warn(code, names...)
+	}
+}
+
+func (m *model) adviseKey(q *modelQueue, x *modelMessage, named *fsmpb.Receipt) {
+	newer := q.find(x.replacedBy)
+	hasTwo := named.Key != "" && newer != nil && newer.waitsFor == x.number
+	m.advise(hasTwo, WarnKeyHasTwoJobs, MessageID(x.replacedBy))
+}
+
+func (m *model) adviseAbandoned(x *modelMessage) {
+	m.advise(x.abandonedIn != "", WarnChildNotCleanedUp, x.abandonedIn)
+	x.abandonedIn = ""
+}
+
+// adviseIgnoredStop runs for a job that is done. A saga needs no clean-up from its children.
+func (m *model) adviseIgnoredStop(x *modelMessage) {
+	if !x.mustStop() || x.isSaga() {
+		return
+	}
+	parent, _ := m.tieOf(x)
+	isFound := parent != nil && (len(parent.ties) > 0 || m.isInOrDiedIn(x.parent.queue, parent.number))
+	m.advise(!isFound || !parent.isSaga(), WarnStopIgnored)
+}
+
+// adviseDeadChildren looks at the first children of a job that ends or restarts.
+func (m *model) adviseDeadChildren(x *modelMessage) {
+	for _, number := range sortedKeys(x.ties)[:min(len(x.ties), 10)] {
+		_, child := m.locate(number)
+		ends := child != nil && child.place == "dead" && child.source == "" && !m.outlastsParent(child)
+		tie := x.ties[number]
+		m.advise(ends && tie.bound && tie.began && !x.rolledBack, WarnDeadChildrenEnd, MessageID(number))
+	}
+}
+
+func (m *model) outlastsParent(x *modelMessage) bool {
+	return x.isSaga() || m.level >= 5 && x.place == "dead" && x.began && x.stop != nil
+}
+
+// discard ends a child that its parent no longer needs.
+func (m *model) discard(q *modelQueue, x *modelMessage) {
+	if m.outlastsParent(x) {
+		m.note("a child whose clean-up has failed outlasts its parent", !x.isSaga())
+		m.stop(q, x, "parent_ended", "")
+	} else {
+		m.finish(q, x, "cancelled", "")
+	}
+}
+
+// addEndOfWait adds a timeout or a stop, with the other names of its wait if they fit.
+func (m *model) addEndOfWait(x *modelMessage, e *fsmpb.Step) {
+	e.OtherNames = cmp.Or(x.wait, &modelWait{}).others
+	if m.level < 5 || !m.hasRoom(x, 0, recordBytes(e)) {
+		e.OtherNames = nil
+	}
+	m.note("the end of a wait has its other names", len(e.OtherNames) > 0)
+	m.addEntry(x, e)
+}
+
+// readsUpTo notes that a run has read its sends before the first one at these positions.
+func (x *modelMessage) readsUpTo(unread []uint32) {
+	for i, e := range x.entries {
+		if wasSent(e) && (slices.Contains(unread, uint32(i+1)) || slices.Contains(x.unseen(), e)) {
+			return
+		}
+		x.read = append(x.read, e)
+	}
+}
+
+func (x *modelMessage) unreadSends() []*fsmpb.Step {
+	return slices.DeleteFunc(slices.Clone(x.entries), func(e *fsmpb.Step) bool {
+		return !wasSent(e) || !counts(e) || slices.Contains(x.read, e)
+	})
+}
+
+// cancel ends a job for a producer or an operator. how can be nil.
+func (m *model) cancel(q *modelQueue, x *modelMessage, how *fsmpb.Cancel, result string) {
+	unread := x.unreadSends()
+	m.advise(len(unread) > 0 && !how.GetKeepSignals(), WarnSendsDropped, fmt.Sprint(len(unread)))
+	m.finish(q, x, "cancelled", result)
+	if how.GetKeepSignals() {
+		m.note("a cancel keeps unread sends", len(unread) > 0)
+		m.bequeath(q, x, m.sent, unread)
+	}
+}

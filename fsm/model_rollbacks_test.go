@@ -1,0 +1,313 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// These are the rules of compensations and commits. The model has no phases, and looks at the
+// records each time.
+
+const compensationEntry, commitEntry = fsmpb.StepKind_COMPENSATION, fsmpb.StepKind_COMMIT
+
+func (x *modelMessage) isSaga() bool { return x.has(compensationEntry) || x.has(commitEntry) }
+
+// newest returns the newest record of a kind that no retry has voided, or nil. The name "" is any.
+func (x *modelMessage) newest(kind fsmpb.StepKind, name string) (last *fsmpb.Step) {
+	for _, e := range x.entries {
+		if e.Kind == kind && e.VoidMs == 0 && (name == "" || e.Name == name) {
+			last = e
+		}
+	}
+	return last
+}
+
+// commit returns the record of the commit that has begun or succeeded, or nil.
+func (x *modelMessage) commit() *fsmpb.Step { return x.newest(commitEntry, "") }
+
+func (x *modelMessage) commits() bool { return x.commit() != nil && !x.committed }
+
+// compensations returns those that a rollback sends, from newest to oldest.
+func (x *modelMessage) compensations() (all []*fsmpb.Step) {
+	for _, e := range slices.Backward(x.entries) {
+		if e.Kind == compensationEntry && !x.committed {
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
+func (x *modelMessage) mustRollBack() bool { return x.stop != nil && x.isSaga() && x.commit() == nil }
+
+func (x *modelMessage) cannotFinish() bool {
+	return x.commits() || len(x.compensations()) > 0 || x.mustRollBack()
+}
+
+func (x *modelMessage) shownRollback() *fsmpb.Rollback {
+	r := &fsmpb.Rollback{Compensations: uint32(len(x.compensations())), Commit: x.commit().GetName()}
+	switch {
+	case !x.isSaga():
+		return nil
+	case x.rolledBack:
+		r.State = sagaRolledBack
+	case x.committed:
+		r.State = sagaCommitted
+	case x.commits():
+		r.State = sagaCommitting
+	default:
+		r.State = sagaHeld
+	}
+	return r
+}
+
+// optionRecords returns what the options of a try or a call add to a job, or why it must not begin.
+func (m *model) optionRecords(by *modelCaller, q *modelQueue, x *modelMessage, w *fsmpb.Wait) (added []*fsmpb.Step, err *fsmpb.Error) {
+	o, saved := w.Rollback, x.lastNamed(w.Name)
+	if o == nil || saved != nil && counts(saved) {
+		return nil, nil
+	}
+	first := x.newest(compensationEntry, w.Name)
+	holds, commits := o.OnRollback != nil && first == nil, o.Commit && x.commit().GetName() != w.Name
+	switch {
+	case x.source+x.firstSource != "", x.commit() != nil && (holds || commits):
+		m.note("an option is refused after a commit", x.committed)
+		m.note("an option is refused for a dead letter", x.source != "")
+		return nil, &fsmpb.Error{Code: invalidStep}
+	case x.commit() == nil && x.stop != nil:
+		m.note("a stop comes before a commit", commits && x.isSaga())
+		return nil, &fsmpb.Error{Code: CodeJobStopped}
+	case !x.isSaga() && !q.isWorkflow():
+		return nil, &fsmpb.Error{Code: invalidStep}
+	case holds:
+		e, err := m.compensation(by, q, x, proto.CloneOf(o.OnRollback))
+		if err != nil {
+			return nil, err
+		}
+		added = append(added, e)
+	case o.OnRollback == nil:
+	case first.Queue != o.OnRollback.Queue, first.Value != contentOf(o.OnRollback.Message.Content).Body:
+		m.warn(WarnCompensationChanged, w.Name)
+	}
+	if commits {
+		added = append(added, &fsmpb.Step{Kind: commitEntry})
+	}
+	bytes := len(w.Name) + len(w.Children)*(len(w.Name)+512)
+	for _, e := range added {
+		e.Name, e.By = w.Name, x.worker
+		bytes += recordBytes(e)
+	}
+	if added != nil && !m.hasRoom(x, len(added)+1+len(w.Children), bytes) {
+		return nil, &fsmpb.Error{Code: invalidStep}
+	}
+	return added, nil
+}
+
+func (m *model) compensation(by *modelCaller, q *modelQueue, x *modelMessage, job *fsmpb.QueuedMessage) (*fsmpb.Step, *fsmpb.Error) {
+	to, n := m.queues[job.Queue], job.Message
+	m.inheritGroup(q, x, to, n)
+	switch forbidden := by.lacks(fsmpb.Verb_SEND, job.Queue); {
+	case forbidden != nil:
+		return nil, forbidden.Error
+	case to == nil:
+		return nil, &fsmpb.Error{Code: CodeQueueNotFound}
+	case to.isTopic() || to.isTemporary():
+		return nil, &fsmpb.Error{Code: invalidStep}
+	case n.Key+n.Set != "" || n.IfExists != byWindow:
+		return nil, &fsmpb.Error{Code: CodeInvalid}
+	case to.invalid(n) != "":
+		return nil, &fsmpb.Error{Code: to.invalid(n)}
+	}
+	return &fsmpb.Step{
+		Kind: compensationEntry, Queue: job.Queue, Value: contentOf(n.Content).Body, Sender: new(by.id),
+		Job: encode(&fsmpb.NewMessage{DelayS: n.DelayS, Group: n.Group, Priority: n.Priority, KeepS: n.KeepS}),
+	}, nil
+}
+
+// saveOptions adds records. A stall counts only the entries and tries from before the write.
+func (m *model) saveOptions(q *modelQueue, x *modelMessage, added, entries []*fsmpb.Step, tries []*fsmpb.Try) {
+	if added == nil {
+		return
+	}
+	now := x.modelFlow
+	x.entries, x.tries = entries, tries
+	m.mayStall(q)
+	x.entries, x.tries, x.voidIn = now.entries, now.tries, nil
+	for _, e := range added {
+		m.addEntry(x, e)
+	}
+	m.begins(q, x)
+}
+
+// beginTry stores a try and its options, or nothing.
+func (m *model) beginTry(by *modelCaller, q *modelQueue, x *modelMessage, c *fsmpb.VisibilityChange) *fsmpb.Error {
+	added, err := m.optionRecords(by, q, x, &fsmpb.Wait{Name: c.Try.Name, Rollback: c.Rollback})
+	if err != nil {
+		return err
+	}
+	before := slices.Clone(x.tries)
+	if code := m.setTry(x, c.Try); code != "" {
+		return &fsmpb.Error{Code: code}
+	}
+	m.saveOptions(q, x, added, x.entries, before)
+	return nil
+}
+
+// stepEnds applies the saved outcome of a step, if that is the commit.
+func (m *model) stepEnds(x *modelMessage, step *fsmpb.Step) {
+	if !x.commits() || x.commit().Name != step.Name {
+		return
+	}
+	m.note("a commit succeeds despite a stop", x.stop != nil && step.Error == "")
+	m.note("a commit gives up after a stop", x.stop != nil && step.Error != "")
+	x.committed = step.Error == ""
+	if !x.committed {
+		x.commit().VoidMs = m.now
+	}
+}
+
+// reviewCommit commits a job if all children of its commit have succeeded. Otherwise it returns
+// the first failure, unless the call will be repeated.
+func (m *model) reviewCommit(x *modelMessage) (failure string) {
+	call := x.lastNamed(x.commit().GetName())
+	if !x.commits() || x.open > 0 || call.GetKind() != callEntry {
+		return ""
+	}
+	for _, e := range x.itemsOf(call) {
+		failure = cmp.Or(failure, e.Error)
+	}
+	x.committed = failure == ""
+	m.note("a call commits", x.committed)
+	if call.VoidMs != 0 {
+		return ""
+	}
+	return failure
+}
+
+func (x *modelMessage) commitUnknown(reason string) string {
+	return (&saga{commitName: x.commit().Name}).unknownCommit(reason)
+}
+
+// noteFailure lets an uncaught failure stop a job that has something to undo.
+func (m *model) noteFailure(x *modelMessage, r *fsmpb.MessageReturn) {
+	m.note("a failure cannot roll back a commit", r.RollBack && x.commits())
+	if r.RollBack && x.stop == nil && x.commit() == nil && x.has(compensationEntry) {
+		reason, _, _ := strings.Cut(r.Error, "\n")
+		x.stop, x.hasFailed = &modelStop{reason[:min(len(reason), 256)], x.worker, x.restarts}, true
+	}
+}
+
+// rollBackIfDue rolls a stopped job back, unless a run or a child is under way.
+func (m *model) rollBackIfDue(q *modelQueue, x *modelMessage) bool {
+	m.note("a rollback waits for a run", x.mustRollBack() && x.place == "leased")
+	m.note("a rollback waits for a child", x.mustRollBack() && x.open > 0)
+	isDue := x.mustRollBack() && x.place != "leased" && x.open == 0
+	if isDue {
+		m.rollBack(q, x)
+	}
+	return isDue
+}
+
+func jobOfCompensation(e *fsmpb.Step) *fsmpb.NewMessage {
+	n := &fsmpb.NewMessage{}
+	if err := decode(e.Job, n); err != nil {
+		panic(err)
+	}
+	n.Content = withBody(e.Value).Content
+	return n
+}
+
+// rollBack sends all compensations and cancels the job, or sends none.
+func (m *model) rollBack(q *modelQueue, x *modelMessage) {
+	x.wait = nil
+	x.forgetWorkerIfDead()
+	if m.cannotMove(x) {
+		m.note("a rollback waits for the next entry", true)
+		x.receivedMS = 0
+		m.changeMember(x.member, func() { m.hold(q, x, "delayed", 0) })
+		return
+	}
+	m.moved += m.moveCost(x)
+	for _, e := range x.compensations() {
+		to := m.queues[e.Queue]
+		if to == nil || to.isTopic() || to.isTemporary() || to.settings.Fifo != 0 && to.invalid(jobOfCompensation(e)) != "" {
+			m.warn(WarnRollbackBlocked, e.Queue)
+			m.kill(q, x, fmt.Sprintf(rollbackBlockedError, e.Queue))
+			return
+		}
+	}
+	m.note("a dead job rolls back", x.place == "dead")
+	m.note("a child rolls back", x.parent != nil)
+	m.note("a failure rolls back", x.hasFailed)
+	m.note("a rollback sends several jobs", len(x.compensations()) > 1)
+	place := x.place
+	x.place, x.joined = "", false // it is not in the way of its compensations
+	for _, e := range x.compensations() {
+		to := m.queues[e.Queue]
+		m.note("a compensation goes to a full queue", uint64(len(to.messages)) >= to.settings.MaxLength)
+		sent := m.push(*e.Sender, to, jobOfCompensation(e), "", nil, nil)
+		sent.kept, e.Child = true, sent.number
+	}
+	x.place, x.rolledBack = place, true
+	q.rolledBack++
+	m.endStopped(q, x)
+}
+
+// forgetWorkerIfDead runs before a job leaves the dead ones. Only a child still knows whether its
+// worker has counted tries.
+func (x *modelMessage) forgetWorkerIfDead() {
+	x.counted = x.counted && (x.place != "dead" || x.parent != nil)
+}
+
+// kill makes a job dead in its own queue.
+func (m *model) kill(q *modelQueue, x *modelMessage, reason string) {
+	x.wait, x.output, x.receivedMS = nil, "", cmp.Or(x.receivedMS, m.now)
+	m.notify(q, x, reason)
+	m.childEnds(q, x, "", "dead: "+reason)
+	m.move(q, q, x, true)
+	m.settle(q, q, x, true, 0)
+	x.recordFailure(m.now, reason)
+	x.receivedMS = 0
+}
+
+// finishTooEarly ends the run of a worker that takes a job for finished, although it cannot finish.
+func (m *model) finishTooEarly(q *modelQueue, x *modelMessage) {
+	if x.mustRollBack() {
+		m.rollBack(q, x)
+		return
+	}
+	reason := notCommittedError
+	if x.commits() {
+		reason = x.commitUnknown("The handler has ended without its outcome")
+	}
+	m.warn(WarnNotCommitted)
+	m.kill(q, x, reason)
+}
+
+// resistsDelete reports whether a delete with a receipt, an ID or a key cannot finish a job.
+func (m *model) resistsDelete(x *modelMessage, r *fsmpb.Receipt, how *fsmpb.Cancel) bool {
+	isForced := r.GetDelivery() == 0 && how.GetForce()
+	m.note("a forced cancel drops compensations", isForced && len(x.compensations()) > 0)
+	return x.cannotFinish() && !isForced
+}
+
+// deleteTooEarly applies such a delete.
+func (m *model) deleteTooEarly(q *modelQueue, x *modelMessage, r *fsmpb.Receipt, c *fsmpb.DeleteMessage) (code string) {
+	if r.Delivery == 0 || x.receivedMS == 0 {
+		m.note("a cancel would drop compensations", r.Delivery == 0)
+		return CodeCompensationsHeld
+	}
+	if x.mustRollBack() {
+		m.warn(WarnJobStopped)
+	}
+	if c.AllRead || len(c.UnreadSignals) > 0 {
+		x.readsUpTo(c.UnreadSignals)
+	}
+	m.finishTooEarly(q, x)
+	return ""
+}
