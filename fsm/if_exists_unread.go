@@ -49,21 +49,21 @@ func (s *state) sendsAmongNewest(q *queue, m *message, signals uint16) (sends []
 }
 
 // cancel ends a job for a producer or an operator. how can be nil.
-func (s *state) cancel(q *queue, m *message, how *fsmpb.Cancel) {
+func (s *state) cancel(q *queue, m *message, how *fsmpb.Cancel, result string) {
 	if !m.hasSends || !how.GetKeepSignals() {
 		s.adviseDroppedSends(q, m)
-		s.finish(q, m, cancelled, "")
+		s.finish(q, m, cancelled, result)
 		return
 	}
 	s.leave(q, m)
-	s.cancelAndPassOn(q, m, m.signals-m.readSignals)
+	s.cancelAndPassOn(q, m, m.signals-m.readSignals, result)
 }
 
 // cancelAndPassOn cancels a job that has left its state. The sends among its newest signals start
 // a successor.
-func (s *state) cancelAndPassOn(q *queue, m *message, signals uint16) {
+func (s *state) cancelAndPassOn(q *queue, m *message, signals uint16, result string) {
 	h := handover{s.content(q, m.number), s.nextNumber, s.sendsAmongNewest(q, m, signals)}
-	s.end(q, m, cancelled, "")
+	s.end(q, m, cancelled, result)
 	s.passOn(q, h)
 }
 

@@ -230,7 +230,7 @@ func (s *state) deleteMessage(q *queue, r *fsmpb.Receipt, result string, c *fsmp
 		s.warn(WarnUnreadSignals, names...)
 	}
 	if isID(r) && m.hasSends {
-		s.cancel(q, &m, c.GetCancel())
+		s.cancel(q, &m, c.GetCancel(), result)
 	} else {
 		s.finish(q, &m, endBy(r), result)
 	}

@@ -85,3 +85,15 @@ func TestMovedJobSendsItsKeyBackWithOnce(t *testing.T) {
 		}
 	})
 }
+
+// Older replicas store the result of any cancel, so a job with unread sends must keep it, too.
+func TestCancelOfAJobWithSendsKeepsItsResult(t *testing.T) {
+	compareScript(t, func(_ *rapid.T, _ *comparison, say func(*fsmpb.Command) *fsmpb.Result) {
+		say(keepingQueue("q", 60))
+		say(sendWithKey("q", "k", sendAsSignal))
+		say(sendWithKey("q", "k", sendAsSignal))
+		cancel := cancelJob("q", 1)
+		cancel.GetDeleteMessage().Results = []string{"withdrawn"}
+		say(cancel)
+	})
+}

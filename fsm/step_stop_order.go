@@ -71,7 +71,7 @@ func (s *state) endStopped(q *queue, m *message) {
 	if m.byFailure {
 		passed = m.signals - m.readSignals
 	}
-	s.cancelAndPassOn(q, m, passed)
+	s.cancelAndPassOn(q, m, passed, "")
 	s.countEnd(q, m, &q.activity.Deleted)
 	m.state = cancelled
 }

@@ -174,7 +174,7 @@ func (s *state) handleMessage(q *queue, m *message, t *fsmpb.Task) *fsmpb.Error 
 		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnCompensationsHeld}), t.Warned+1
 		return reject(CodeCompensationsHeld)
 	case r == nil:
-		s.cancel(q, m, c.Cancel)
+		s.cancel(q, m, c.Cancel, "")
 		return nil
 	}
 	if (m.waitsOn != noWait || m.waitsFor != 0) && r.Queue == "" && !r.Dead {
