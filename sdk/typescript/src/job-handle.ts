@@ -49,6 +49,11 @@ export interface CancelOptions {
   keepSignals?: boolean | undefined;
 }
 
+/** @internal As a callback, cancel can get any value. Such a value must neither fail nor force it. */
+export function cancelOptionsOf(given: CancelOptions | undefined): CancelOptions | undefined {
+  return Object.keys(given ?? {}).every((key) => key === "force" || key === "keepSignals") ? given : undefined;
+}
+
 /** @internal */
 export interface Peeked {
   MessageId: string;
@@ -68,6 +73,7 @@ export interface Peeked {
   WaitsFor?: string;
   ReplacedBy?: string;
   Until?: string;
+  StepCount?: number;
   Steps?: WireEntry[];
   Waiting?: { Kind: "sleep" | "signal" | "call"; Name: string; Children?: number; Open?: number; OtherNames?: string[] };
   Stop?: { Reason?: string; By?: string; Recorded?: boolean };
@@ -173,9 +179,14 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
   }
 
   /** Deletes the job and tells its worker, or returns false if it is finished. This needs the right manage, or send while it has its key. */
-  async cancel(options: CancelOptions = {}): Promise<boolean> {
-    // As a callback, this method can get an event or an error.
-    if (options?.constructor === Object) checkOptions(options, ["force", "keepSignals"]);
+  cancel(options: CancelOptions | undefined): Promise<boolean>;
+  /** Deletes the job as above. This form also fits where a callback gets an event or an error. */
+  cancel(): Promise<boolean>;
+  async cancel(given?: CancelOptions): Promise<boolean> {
+    const options = cancelOptionsOf(given);
+    if (!options && given?.constructor === Object) {
+      this.#source.warn("cancel ignores its argument, because it has other keys than force and keepSignals.");
+    }
     const Force = await this.#level5Switch("force", options?.force);
     const KeepSignals = await this.#level5Switch("keepSignals", options?.keepSignals);
     return this.#byIdOrKey((name) => this.#delete(name, { Force, KeepSignals }));

@@ -32,6 +32,8 @@ export interface TestRunOptions<In = unknown, Out = unknown, Sent = In, Returned
   lastAttempt?: boolean | undefined;
   /** The errors of `job.failures`, oldest first. Default: none. */
   failures?: readonly string[] | undefined;
+  /** The value of `job.id`, and so the base of `job.turnId`. Default: the same ID in each run. */
+  id?: string | undefined;
   /** The value of `job.diedIn`. Default: none. */
   diedIn?: string | undefined;
   /** The value of `job.topic`. Default: none. */
@@ -85,6 +87,7 @@ export interface TestRun<Out = unknown> {
 }
 
 const optionNames = [
+  "id",
   "queue",
   "middleware",
   "signal",
@@ -212,7 +215,7 @@ function messageOf(Body: string, options: Omit<TestRunOptions, "queue">): Pushed
   const { failures = [], attempt = failures.length + 1 } = options;
   const now = new Date();
   return {
-    MessageId: testId(1),
+    MessageId: options.id ?? testId(1),
     ReceiptHandle: "",
     Body,
     Attributes: options.attributes,

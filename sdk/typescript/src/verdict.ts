@@ -16,6 +16,17 @@ export function isUsersGiveUp(thrown: unknown): boolean {
   return verdict instanceof GiveUp && !(fatalKey in verdict);
 }
 
+/** Like isUsersGiveUp, but not in a group of errors, whose other work may have had an effect. */
+export function isLoneGiveUp(thrown: unknown): boolean {
+  if (!isUsersGiveUp(thrown)) return false;
+  let error = thrown;
+  for (let i = 0; i < maxErrors && membersOf(error).length === 0; i++) {
+    if (kindOf(error) === "GiveUp") return true;
+    error = Object(error).cause;
+  }
+  return false;
+}
+
 export function copyGiveUp(original: GiveUp, reason = original.reason): GiveUp {
   return fatalKey in original ? fatal(reason) : new GiveUp(reason);
 }

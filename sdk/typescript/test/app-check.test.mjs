@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers/promises";
 import { test } from "vitest";
 import { newApp, nothing } from "./app-helpers.mjs";
 
@@ -48,4 +49,38 @@ test("check replays waiting jobs, and changes nothing", async ({ expect }) => {
     await expect(check(changes, { sample: 2 })).rejects.toThrow(text);
   }
   expect([charges, (await child.queue.details()).ready]).toEqual([4, 2]);
+});
+
+test("check follows all branches, and compares what a rollback needs", async ({ expect }) => {
+  const { name } = newApp();
+  const version = ({ steps = ["reserve", "charge"], payload = { a: 1, b: 2 }, beforeWait = nothing }) => {
+    const app = newApp(name);
+    const refund = app.job("refund", nothing);
+    const pay = async (job) => {
+      for (const step of steps) {
+        await setImmediate();
+        await job.step(step, nothing, step === "charge" ? { onRollback: [refund, payload] } : {});
+      }
+    };
+    const order = app.job("order", { maxAttempts: 1 }, async (job) => {
+      const paid = pay(job);
+      await beforeWait(paid);
+      if (job.data === "bad") throw new Error("bad");
+      await Promise.all([job.waitFor("approval", Infinity), job.step("unsaved", nothing), paid]);
+    });
+    return { app, order };
+  };
+  const { app, order } = version({ beforeWait: (paid) => paid });
+  await order.sendMany([{ data: "good" }, { data: "bad" }]);
+  await app.work({ only: [order], untilEmpty: true });
+
+  const check = (changes) => version(changes).app.check();
+  const summary = "Waiting jobs checked: 1, failed: 0.\nRetrying or dead jobs with steps, not checked: 1.";
+  expect(await check({ payload: { b: 2, a: 1 } })).toBe(summary);
+  expect(await check({ steps: ["charge"] })).toMatch(/Note: .*"reserve"/);
+  await expect(check({ steps: ["reserve", "pay"] })).rejects.toThrow('does not reach "charge"');
+  await expect(check({ payload: { a: 1 } })).rejects.toThrow("another payload");
+  const renamed = newApp(name);
+  renamed.job("checkout", nothing);
+  await expect(renamed.check()).rejects.toThrow("order has 1 waiting jobs");
 });

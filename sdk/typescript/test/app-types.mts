@@ -1,6 +1,6 @@
 // guide.test.mjs compiles this file. It never runs.
 
-import { App, type Dead, deadOf, type Job } from "fastqueue";
+import { App, type Dead, deadOf, type Job, type JobHandle, type StoppedError } from "fastqueue";
 import { run } from "fastqueue/testing";
 import { z } from "zod";
 
@@ -66,3 +66,7 @@ app.job("saga", async (job) => {
   // @ts-expect-error
   await job.callMany("h", remote, [], { onRollback: [size.queue, 1] });
 });
+declare const fakeStop: Omit<StoppedError, "results">;
+fakeStop satisfies StoppedError;
+declare const running: JobHandle;
+running.cancel.bind(running) satisfies (event: { type: string }) => unknown;

@@ -97,3 +97,18 @@ test("each turn has its own turnId and commit", async ({ expect }) => {
   }, 0);
   expect(ids).toEqual(["id", "id-1", "id-2"]);
 });
+
+test("a commit that gives up after the job was told to end is unknown", async ({ expect }) => {
+  const controller = new AbortController();
+  const ship = () => {
+    controller.abort();
+    throw new GiveUp("aborted");
+  };
+  const ran = await run((job) => job.step("ship", ship, { ...undo, ...commit }), 0, { signal: controller.signal });
+  expect([ran.error.message, ran.heldCompensations]).toEqual([expect.stringMatching(/^commit_unknown/), refunds]);
+});
+
+test("a test run takes the ID of its job", async ({ expect }) => {
+  const ids = app.job("ids", (job) => [job.id, job.turnId]);
+  expect((await run(ids, 0, { id: "second" })).result).toEqual(["second", "second"]);
+});

@@ -156,3 +156,16 @@ test("a retry repeats a successful call, and keeps the turnId of a restart", asy
   await handle.retry({ redo: ["price"], redoCalls: ["render"] });
   t.expect(await handle.result()).toEqual([100, `${handle.id}-1`]);
 });
+
+test("cancel works as a callback, whose argument cannot force it", async ({ expect }) => {
+  const { app, refund } = newShop();
+  const order = app.job("order", (job) => job.step("charge", nothing, { onRollback: [refund, 1] }));
+  const event = { type: "closed", force: true };
+  for (const argument of [event, new Error("no"), "SIGINT", null]) {
+    expect(await (await order.send()).cancel(argument)).toBe(true);
+  }
+  expect(app.log).toContain("cancel ignores its argument");
+  const handle = await order.send();
+  await app.work({ only: [order], untilEmpty: true });
+  await expect(handle.cancel(event)).rejects.toThrow(ConflictError);
+});

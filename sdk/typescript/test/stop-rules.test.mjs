@@ -29,22 +29,29 @@ const order = (inside, before) => async (job) => {
 };
 const old = (job) => job.wait("old", 1);
 const approval = (job) => job.waitFor("yes", 1);
+const wider = (job, options) => job.waitAny(["new", "yes"], 1, options);
+const atYes = stop("signal", "yes");
 const yes = { Kind: "signal", Name: "yes" };
 const atOld = stop("sleep", "old");
 
 test.for([
-  ["a removed wait", order(pack), [atOld], "refund cancelled", /gets the stop here/],
-  ["a removed call", order((job) => job.call("new", "q", 1)), [call, stop("call", "old")], "refund cancelled", /gets the stop here/],
+  ["a removed wait", order(pack), [atOld], "pack", /stopped at "old".*app.check.*onRollback/],
+  ["a removed call", order((job) => job.call("new", "q", 1)), [call, stop("call", "old")], "new", /may miss/],
   ["a wait before the try block", order(old, pack), [atOld], "pack", /onRollback/],
   ["a call before the try block", order(old, (job) => job.call("new", "q", 1)), [atOld], "new", /onRollback/],
-  ["a new first name", order(nothing, (job) => job.waitAny(["c", "b"], 1)), [stop("signal", "a", "b")], "cancelled", /here/],
+  ["an inserted wait with its own catch", order(old, (job) => pack(job).catch(caught)), [atOld], "pack", /may miss/],
+  ["an inserted wait that is over", order(old, pack), [atOld, { Kind: "sleep", Name: "pack" }], "refund cancelled", /^$/],
+  ["an added name", order(wider), [atYes], "refund cancelled", /^$/],
+  ["an added name after a timeout", order(wider), [timeout("yes")], "new", /^$/],
+  ["a replaced name", order(wider), [stop("signal", "no", "yes")], "new", /may miss/],
+  ["a wider wait in another branch", order((job) => Promise.all([wider(job), approval(job)])), [atYes], "new", /^$/],
   ["swapped names", order((job) => job.waitAny(["b", "a"], 1)), [timeout("a", "b")], "refund end", /^$/],
-  ["a signal during its clean-up", order(approval), [atOld, { Kind: "step", Name: "refund" }, yes], "cancelled", /here/],
-  ["a late signal for the stopped wait", order(approval), [stop("signal", "no", "yes"), yes], "refund cancelled", /here/],
+  ["a signal after the stop", order(wider), [atYes, yes], "refund cancelled", /^$/],
+  ["a signal before the stop", order(approval, wider), [yes, atYes], "refund cancelled", /^$/],
   ["a signal for an inserted wait", order(old, approval), [atOld, yes], "refund cancelled", /^$/],
-  ["an unreached step", order(pack), [{ Kind: "step", Name: "later" }, atOld], "pack", /may miss/],
-  ["a running step", order((job) => Promise.all([job.step("s", nothing), pack(job)])), [atOld], "s pack", /may miss/],
-  ["an unstoppable wait", order((job) => pack(job, { stoppable: false })), [atOld], "pack", /^$/],
+  ["an unreached step", order(wider), [{ Kind: "step", Name: "later" }, atYes], "new", /may miss/],
+  ["a running step", order((job) => Promise.all([job.step("s", nothing), wider(job)])), [atYes], "s new", /may miss/],
+  ["an unstoppable wait", order((job) => wider(job, { stoppable: false })), [atYes], "new", /may miss/],
   ["no wait", order(nothing), [atOld], "ship end", /without reading its stop/],
   ["no wait for its timeout", order(nothing), [timeout("a")], "ship end", /without reading its timeout/],
 ])("a job meets new code with %s", async ([, handler, records, expected, log], { expect }) => {
@@ -53,11 +60,10 @@ test.for([
   expect(ending.log).toMatch(log);
 });
 
-test("a stop moves once in a run, and never in a dead letter", async ({ expect }) => {
-  const Steps = [atOld];
-  expect(summary(await deliver(pack, { Steps }))).toBe("cancelled");
-  expect(summary(await deliver((job) => pack(job).catch(() => job.call("undo", "q", 1)), { Steps }))).toBe("undo");
-  expect(summary(await deliver(pack, { Steps, attributes: { DeadLetterQueueSource: "q" } }))).toBe("pack");
+test("a wait with an added name uses the stop up, but not in a dead letter", async ({ expect }) => {
+  const Steps = [atYes];
+  expect(summary(await deliver((job) => wider(job).catch(() => approval(job)), { Steps }))).toBe("yes");
+  expect(summary(await deliver(wider, { Steps, attributes: { DeadLetterQueueSource: "q" } }))).toBe("new");
 });
 
 test("concurrent waits with the same names get their own records", async ({ expect }) => {

@@ -1,7 +1,7 @@
 import type { Client } from "../client.js";
 import type { QueueParts } from "../engine/work.js";
 import { hasCode, invalid } from "../errors.js";
-import type { CancelOptions, JobHandle } from "../job-handle.js";
+import { type CancelOptions, cancelOptionsOf, type JobHandle } from "../job-handle.js";
 import type { Message, SendOptions } from "../message.js";
 import type { Queue } from "../queue.js";
 import type { QueueSettings } from "../queue-settings.js";
@@ -151,8 +151,9 @@ export class AppJob<In = unknown, Out = unknown, Sent = In> extends Declared<In,
     const name = { key: labelOf("The key", key) };
     const handle = this.queue.job({ ...name, ended: true });
     // With `ended`, a cancel would need the permission manage, and delete a finished job.
-    const cancel = async (options?: CancelOptions) => {
-      if (await this.queue.job(name).cancel(options)) return true;
+    const cancel = async (given?: CancelOptions) => {
+      if (await this.queue.job(name).cancel(given)) return true;
+      const options = cancelOptionsOf(given);
       if (!options?.force && !options?.keepSignals) return false;
       // Both options are also meant for a dead job, which only `ended` finds.
       const found = await handle.status().catch((error) => (hasCode(error, "message_not_found") ? undefined : Promise.reject(error)));

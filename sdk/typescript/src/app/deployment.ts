@@ -171,13 +171,17 @@ export class Deployment {
     if (text && this.#mode === "work") this.#warn(`${what} differs from the code: ${text}. Run app.sync().`);
   }
 
-  async #findUnhandled(prune: boolean): Promise<void> {
+  /** Returns the queues with the App's tag that the code does not declare. */
+  async undeclared(): Promise<QueueDetails[]> {
     const { app, all } = this.#declared;
     const path = `/queues?details=true&tag=${encodeURIComponent(`${tagName}=${tagOf(app)}`)}`;
-    for (const fields of await this.#read<object[]>(path, "queues")) {
-      const actual = camelCase<QueueDetails>(fields);
+    const queues = (await this.#read<object[]>(path, "queues")).map((fields) => camelCase<QueueDetails>(fields));
+    return queues.filter(({ name }) => !all.some((one) => one.name === name));
+  }
+
+  async #findUnhandled(prune: boolean): Promise<void> {
+    for (const actual of await this.undeclared()) {
       const { name, messageCount, dead } = actual;
-      if (all.some((one) => one.name === name)) continue;
       const problem = `queue ${name} has ${messageCount - dead} open jobs and no handler.`;
       if (prune) {
         await this.#subscribe(actual, []);

@@ -6,7 +6,7 @@ import type { SendOptions } from "../message.js";
 import { collectFollowUps, type Destination, destinationOf, type FollowUp, maxOutgoing, toOutgoing } from "../outgoing.js";
 import { reasonOf } from "../reason.js";
 import { findUnread, isSend, unreadSignals } from "../steps/entries.js";
-import { Flow } from "../steps/flow.js";
+import { Flow, type Observer } from "../steps/flow.js";
 import type { End } from "../steps/run-end.js";
 import { failuresIn, isStop } from "../steps/step-errors.js";
 import { Trace } from "../trace.js";
@@ -33,6 +33,7 @@ export interface Task {
   /** In a child process, the worker applies the schema of the result. */
   isCheckedByWorker?: boolean;
   app?: AppRules | undefined;
+  observer?: Observer;
   handler: (job: Job) => unknown;
   /** The values of each AsyncLocalStorage at the call of work. */
   context: AsyncResource;
@@ -212,6 +213,7 @@ export class Attempt implements DurableJob {
   #steps(): Flow {
     this.#flow ??= new Flow({
       job: this,
+      observer: this.#task.observer,
       message: this.#message,
       payload: this.#task.payload,
       trace: this.#trace,
@@ -319,8 +321,6 @@ export class Attempt implements DurableJob {
     const failures = failuresIn(thrown);
     const failed = failures.find((failure) => !isStop(failure))?.step;
     if (failures.length > 0 && failed === undefined && flow.isStopped) {
-      const instead = await flow.afterUncaughtStop();
-      if (instead) return this.#return(instead);
       this.#thrown = thrown;
       return { action: "ReturnMessage", fields: { Stopped: true } };
     }

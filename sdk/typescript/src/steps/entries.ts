@@ -32,10 +32,6 @@ export function findUnread({ Steps, SystemAttributes }: Pushed, kind: "stop" | "
   return Steps?.find((entry) => entry.Kind === kind && !entry.Voided && !taken.has(entry));
 }
 
-export function sharesName(stop: WireEntry, signals: string[]): boolean {
-  return stop.Ends === "signal" && signals.some((name) => name === stop.Name || stop.OtherNames?.includes(name));
-}
-
 /** The entries of a delivery by name, and the room that the job has left. */
 export class Entries {
   /** The names of all entries that are not void. */
@@ -87,28 +83,21 @@ export class Entries {
     return this.#named.get(name)?.Kind === "step";
   }
 
-  /** Whether a step or call is saved, so that there can be something to undo. */
-  get hasWork(): boolean {
-    return [...this.#named.values()].some(({ Voided }) => !Voided);
-  }
-
-  /** Reports whether this run has reached each step, call, sleep and timeout before a stop, or before a later entry. */
-  hasReached(stop: WireEntry, end = stop): boolean {
-    return this.#all.slice(0, this.#all.indexOf(end)).every((entry) => {
-      const isStoppedCall = stop.Ends === "call" && entry.Kind === "call" && entry.Name === stop.Name;
-      if (entry.Voided || isStoppedCall) return true;
+  /** Reports whether this run has reached each step, call, sleep and timeout before a stop. */
+  hasReached(stop: WireEntry): boolean {
+    return this.#all.slice(0, this.#all.indexOf(stop)).every((entry) => {
+      if (entry.Voided) return true;
       if (entry.Kind === "step" || entry.Kind === "call") return this.#used.has(entry.Name);
       return taken.has(entry) || (entry.Kind !== "sleep" && entry.Kind !== "timeout");
     });
   }
 
-  /**
-   * A moved stop leaves no record at its new wait, so every replay must move it again. A newer signal must
-   * not end that wait instead if it is the stopped wait, or if the clean-up had begun when the signal came.
-   */
-  outranks(stop: WireEntry, signal: WireEntry, names: string[]): boolean {
-    if (this.#all.indexOf(signal) < this.#all.indexOf(stop) || !this.hasReached(stop)) return false;
-    return sharesName(stop, names) || !this.hasReached(stop, signal);
+  /** Reports whether a wait has all the names of a stop, and the stop is older than what `findWait` returns. */
+  endsWiderWait(stop: WireEntry, names: Names): boolean {
+    const { Ends, Name, OtherNames = [] } = stop;
+    if (Ends !== "signal" || ![Name, ...OtherNames].every((name) => names.includes(name))) return false;
+    const found = this.findWait("signal", names);
+    return !found || this.#all.indexOf(stop) < this.#all.indexOf(found);
   }
 
   /** Returns the newest entry of a call, even a void one. */
@@ -140,7 +129,10 @@ export class Entries {
 
   takeWait(kind: "sleep" | "signal", names: Names): WireEntry | undefined {
     const entry = this.findWait(kind, names);
-    if (!entry) return undefined;
+    return entry && this.takeEnd(kind, entry);
+  }
+
+  takeEnd(kind: "sleep" | "signal", entry: WireEntry): WireEntry {
     const list = this.#list(kind, entry.Name);
     list.splice(list.lastIndexOf(entry), 1);
     taken.add(entry);

@@ -10,7 +10,7 @@ import { Codec, type Schema } from "../values/codec.js";
 import { Watched } from "../watched.js";
 import { checkChildren, matchItems, risks } from "./call-items.js";
 import { decode, failureOf, resultsAtStop } from "./call-results.js";
-import { Entries, fewerChildren, findUnread, sharesName, unreadSignals } from "./entries.js";
+import { Entries, fewerChildren, findUnread, unreadSignals } from "./entries.js";
 import { ReplayOrder } from "./replay-order.js";
 import { type Marks, marksOf, Rollback } from "./rollback.js";
 import { awaitUpgrade, type End, invalidStep, isWait, notAwaited, Severity, severityOf } from "./run-end.js";
@@ -23,8 +23,17 @@ import { callSeconds, checkNames, type Names, sleepSeconds, timeoutSeconds } fro
 
 const awaitAll = "Await all branches first, for example with Promise.allSettled.";
 
+/** Follows a replay in which nothing may begin. */
+export interface Observer {
+  /** The handler has asked for a step or call. */
+  reach(name: string, marks: Marks | undefined): void;
+  /** Holds one branch forever at a new wait or at the name of an unsaved step, while the others go on. */
+  park(at: Wait | string): Promise<never>;
+}
+
 /** What steps, waits and calls need of their attempt. */
 export interface Host extends StepHost {
+  observer: Observer | undefined;
   payload: Pick<Codec, "encode" | "withoutSchema">;
   /** The jobs of job.send outside steps. */
   followUps(): Promise<FollowUp>[] | undefined;
@@ -56,8 +65,6 @@ export class Flow {
   /** The label of each step, wait and call whose promise nobody has looked at. */
   readonly #unawaited = new Map<Promise<unknown>, string>();
   #end: End | undefined;
-  /** Begins the wait or call to which a stop has moved, unless the handler has reacted with a step, wait or call. */
-  #beginInstead: (() => Promise<unknown>) | undefined;
 
   constructor(host: Host) {
     this.#host = host;
@@ -91,6 +98,7 @@ export class Flow {
       if (seconds !== Infinity) checkNumber("timeout", seconds, 0.001, longestTimer);
       const codec = new Codec("value", false, options.result);
       const marks = marksOf(options, this.#host.payload);
+      this.#host.observer?.reach(name, marks);
       const entry = this.#entries.take("step", name);
       let saved: StepOutcome;
       if (entry) {
@@ -177,17 +185,12 @@ export class Flow {
     return this.#end;
   }
 
-  /** Returns the end of a run that a stop has left, if that stop must not cancel the job. */
-  async afterUncaughtStop(): Promise<End | undefined> {
-    await this.#beginInstead?.().catch(() => {}); // its error is the end of the run
-    return this.#end;
-  }
-
   requireLevel5(feature: string): void {
     if (!this.#host.message.Rollbacks) throw this.#awaitUpgrade(feature);
   }
 
   #runStep(step: RunningStep, run: () => unknown, attempts: number, codec: Codec): Promise<StepOutcome> {
+    if (this.#host.observer) return this.#host.observer.park(step.name);
     if (step.marks) this.requireLevel5("onRollback and commit");
     this.#reserve(step.name, 1);
     this.begun++;
@@ -205,7 +208,6 @@ export class Flow {
   /** Checks the rules that hold with and without an entry. The body begins at once, so the order of the calls counts. */
   #enter<T>(noun: Noun, name: string, body: () => Promise<T>): Promise<T> {
     this.#warnIfLate(noun, name);
-    this.#beginInstead = undefined;
     if (this.isClosing && (!this.#end || severityOf(this.#end) === Severity.dead) && !this.#spoil()) {
       this.#finish(notAwaited(labelOf(noun, name)));
       return new Promise(() => {}); // nobody would catch an error, so it would end the process
@@ -335,52 +337,14 @@ export class Flow {
     throw new StoppedError(stop.Name, stop.Value ?? "", results);
   }
 
-  /**
-   * Begins a wait or call that has no record. A deploy can have removed the place of a recorded stop, which
-   * then moves here. But a deploy can also have inserted this wait before the try block that handles the stop.
-   * So if the handler lets a moved stop pass without any clean-up, the wait begins after all.
-   */
-  #beginOrStop(wait: Wait, begin: () => Promise<never>): Promise<never> {
-    const stop = wait.Stoppable && this.#unreadStop;
-    if (!stop) return begin();
-    const noun = wait.Kind === "call" ? "call" : "wait";
-    const goOn = async () => {
-      this.#warnOfStop(
-        noun,
-        wait.Name,
-        stop,
-        "The job goes on, and may miss its stop. With onRollback, a stop does not depend on the code.",
-      );
-      return begin();
-    };
-    if (this.siblings.names().length > 0) return goOn();
-    return this.#afterOtherBranches(noun, wait.Name).then(() => {
-      if (!this.#unreadStop) return begin();
-      if (this.siblings.names().length > 0 || !this.#entries.hasReached(stop)) return goOn();
-      const isSameWait = wait.Kind === "signal" && sharesName(stop, [wait.Name, ...(wait.OtherNames ?? [])]);
-      const hasWork = this.#entries.hasWork || this.hasSaved;
-      if (hasWork && !isSameWait) this.#beginInstead = () => this.#track(noun, wait.Name, goOn());
-      throw this.#moveStop(noun, wait.Name, stop);
-    });
-  }
-
   get #unreadStop(): WireEntry | undefined {
-    return this.isStopped || !this.#entries.hasStop ? undefined : findUnread(this.#host.message, "stop");
+    return this.#entries.hasStop ? findUnread(this.#host.message, "stop") : undefined;
   }
 
-  #stopAheadOf(entry: WireEntry | undefined, names: Names, { stoppable }: StopOptions): WireEntry | undefined {
-    const stop = entry?.Kind === "signal" && stoppable !== false && this.#unreadStop;
-    return stop && this.siblings.names().length === 0 && this.#entries.outranks(stop, entry, names) ? stop : undefined;
-  }
-
-  #moveStop(noun: Noun, name: string, stop: WireEntry): StoppedError {
-    this.#warnOfStop(noun, name, stop, "The handler gets the stop here.");
-    this.isStopped = true;
-    return new StoppedError(name, stop.Value ?? "");
-  }
-
-  #warnOfStop(noun: Noun, name: string, stop: WireEntry, effect: string): void {
-    this.#warn("stop", noun, name, `The job was stopped at "${stop.Name}", which this run has not reached. ${effect}`, "");
+  /** Returns an unread stop whose wait has gained a name in newer code, unless the wait has an older end. */
+  #stopAmong(names: Names, { stoppable = true }: StopOptions): WireEntry | undefined {
+    const stop = stoppable === true && this.#unreadStop;
+    return stop && this.siblings.names().length === 0 && this.#entries.endsWiderWait(stop, names) ? stop : undefined;
   }
 
   /** Lets the other branches of a replay take their own records first. */
@@ -400,10 +364,10 @@ export class Flow {
     const json = new Codec("value", false, options.result);
     const found = this.#entries.findWait("signal", names);
     const isReordered = found && found.Kind !== "signal" && found.Name !== names[0];
-    if (isReordered || this.#stopAheadOf(found, names, options)) {
+    if (isReordered || this.#stopAmong(names, options)) {
       await this.#afterOtherBranches("wait", names[0]);
-      const stop = this.#stopAheadOf(found, names, options);
-      if (stop) throw this.#moveStop("wait", names[0], stop);
+      const stop = this.#stopAmong(names, options);
+      if (stop && this.#entries.hasReached(stop)) return this.#throwStop("wait", this.#entries.takeEnd("signal", stop));
     }
     const entry = this.#takeWait("signal", names, timeoutSeconds(timeout), options);
     if (entry instanceof Promise) return entry;
@@ -427,17 +391,22 @@ export class Flow {
     if (entry) return entry;
     const Wait = this.#newWait(Kind, name, isStoppable);
     if (others.length > 0) Wait.OtherNames = others;
-    return this.#beginOrStop(Wait, () => {
-      this.#reserve(name, DelaySeconds === undefined ? 0 : 1);
-      throw this.#finish({ fields: { Wait, DelaySeconds } });
-    });
+    if (this.#host.observer) return this.#host.observer.park(Wait);
+    this.#reserve(name, DelaySeconds === undefined ? 0 : 1);
+    throw this.#finish({ fields: { Wait, DelaySeconds } });
   }
 
   #newWait(Kind: Wait["Kind"], Name: string, isStoppable: boolean): Wait {
+    const noun = Kind === "call" ? "call" : "wait";
+    const stop = this.#unreadStop;
+    if (stop) {
+      const risk = `The job was stopped at "${stop.Name}", which this run has not reached, so it may miss its stop.`;
+      this.#warn("stop", noun, Name, `${risk} Run app.check before a deploy, and clean up with onRollback.`, "");
+    }
     if (this.#host.followUps()?.length) {
       const rule = "The follow-up jobs of job.send are sent only when the job ends.";
       const advice = "To send them before this wait, call job.send inside a step.";
-      this.#warn("unsent", Kind === "call" ? "call" : "wait", Name, `${rule} ${advice}`);
+      this.#warn("unsent", noun, Name, `${rule} ${advice}`);
     }
     return isStoppable && this.#hasLevel4 ? { Kind, Name, Stoppable: true } : { Kind, Name };
   }
@@ -453,6 +422,7 @@ export class Flow {
     const seconds = callSeconds(timeout);
     const isStoppable = checkSwitch("stoppable", stoppable ?? true);
     const marks = marksOf({ onRollback, commit }, this.#host.payload);
+    this.#host.observer?.reach(name, marks);
     const ends = this.#entries.children(name);
     // A commit without items is saved as a step, because a call needs children.
     const isEmptyCommit = this.rollback.commit === name && this.#entries.hasStep(name);
@@ -487,7 +457,7 @@ export class Flow {
       const reusesEntries = voided && this.#hasLevel4;
       this.#reserve(name, reusesEntries ? 0 : 1 + messages.length - ends.length, fewerChildren);
       const wait = { ...this.#newWait("call", name, isStoppable), Queue: target.name };
-      return this.#beginOrStop(wait, () => this.#track("call", name, this.#beginCall(wait, seconds, target, messages, marks)));
+      return this.#host.observer?.park(wait) ?? this.#track("call", name, this.#beginCall(wait, seconds, target, messages, marks));
     }
     const ordered = this.#match(entry, children, target)?.flatMap((index) => ends[index] ?? []) ?? ends;
     await this.#replay("call", entry);

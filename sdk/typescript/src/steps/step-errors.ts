@@ -52,17 +52,19 @@ export class ChildFailedError extends FastQueueError {
 /** `handle.stop` has ended a wait, call or restart. If this error leaves the handler, the job is cancelled. */
 export class StoppedError extends StepFailedError {
   override name = "StoppedError";
+  /** For each item of a stopped call, its result or its ChildFailedError. The library always sets it, to [] if no children were sent. */
+  readonly results?: unknown[];
 
   constructor(
     /** The name of the wait or call, or "restart". */
     override readonly step: string,
     /** The argument of `stop`, or "". */
     override readonly reason: string,
-    /** For each item of a stopped call, its result or its ChildFailedError. Empty if no children were sent. */
-    readonly results: unknown[] = [],
+    results: unknown[] = [],
   ) {
     const detail = `The job was stopped at "${step}"${reason ? `: ${reason}` : "."}`;
     super(step, reason, { code: "job_stopped", detail });
+    this.results = results;
   }
 }
 

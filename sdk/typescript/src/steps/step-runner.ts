@@ -6,7 +6,7 @@ import { reasonOf } from "../reason.js";
 import type { Call, Pushed, StepOutcome, StepWrite, Unsaved } from "../run-protocol.js";
 import type { Trace } from "../trace.js";
 import type { Codec } from "../values/codec.js";
-import { fatal, isUsersGiveUp, verdictOf } from "../verdict.js";
+import { fatal, isLoneGiveUp, verdictOf } from "../verdict.js";
 import type { Entries } from "./entries.js";
 import type { Marks, Rollback } from "./rollback.js";
 import { type End, rollingBack, Severity, severityOf, stopping } from "./run-end.js";
@@ -173,8 +173,9 @@ export class StepRunner {
       throw new RunEnded();
     }
     const reason = reasonOf(verdict ? verdict.reason : error);
+    const wasInterrupted = step.timeout?.signal.aborted || this.#host.told();
     // A commit may have had its effect, so the handler must not undo anything. Only its GiveUp is ever held.
-    if (this.#owner.rollback.commit === step.name && !isUsersGiveUp(error) && !tries.holdsFailure) {
+    if (this.#owner.rollback.commit === step.name && (wasInterrupted || !isLoneGiveUp(error)) && !tries.holdsFailure) {
       throw this.#owner.finish({ error: fatal(reason), step: `step "${step.name}"` });
     }
     const hold = () => tries.hold(reason, isUnexpected);

@@ -1,5 +1,6 @@
 // Each case charges, goes on in its own way, and must end alike in a test run and on a node.
 
+import { once } from "node:events";
 import { GiveUp } from "../../dist/index.js";
 
 const nothing = () => {};
@@ -20,6 +21,12 @@ export const cases = {
   "a failed step": ["refunded", (job) => job.step("pack", fail, { attempts: 1 })],
   "a failed child": ["refunded", (job) => job.call("bad", queue(job, "child"), false)],
   "GiveUp in the commit": ["refunded", (job) => ship(job, giveUp)],
+  "GiveUp as a cause in the commit": ["refunded", (job) => ship(job, () => Promise.reject(new Error("no", { cause: new GiveUp() })))],
+  "GiveUp in a group in the commit": ["commit_unknown", (job) => ship(job, () => Promise.any([giveUp(), fail()]))],
+  "GiveUp after the commit's timeout": [
+    "commit_unknown",
+    (job) => job.step("ship", () => once(job.signal, "abort").then(giveUp), { timeout: 0.001, commit: true }),
+  ],
   "a caught failure of the commit": ["commit_unknown", (job) => ship(job, fail).catch(giveUp)],
   "a bad send in the commit": ["commit_unknown", (job) => ship(job, () => job.send("", 1))],
   "a failed child of the commit": ["commit_unknown", (job) => job.call("bad", queue(job, "child"), false, commit).catch(nothing)],

@@ -1,0 +1,112 @@
+// Replays one waiting job for app.check.
+
+import { isDeepStrictEqual } from "node:util";
+import { clearTimeout, nextTurn, setTimeout } from "../clock.js";
+import { Attempt, type Task } from "../engine/attempt.js";
+import { toOutgoing } from "../outgoing.js";
+import type { Pushed, Wait } from "../run-protocol.js";
+import type { Observer } from "../steps/flow.js";
+import type { Marks } from "../steps/rollback.js";
+import type { WireEntry } from "../steps/step-entry.js";
+import { untyped } from "../values/json.js";
+
+const replayMs = 30_000;
+/** Once a branch is parked, how long the others may stay silent before the job fails or gets a note. */
+const quietMs = { failure: 1000, note: 100 };
+
+export class Replay implements Observer {
+  readonly #message: Pushed;
+  readonly #wait: string;
+  readonly #records: WireEntry[];
+  readonly #reached = new Map<string, Marks | undefined>();
+  #isAtWait = false;
+  /** What the code does instead of reaching the wait. */
+  #instead: string | undefined;
+  /** Fails even a job that reaches its wait. */
+  #problem: string | undefined;
+  #onProgress = (): void => {};
+
+  constructor(message: Pushed, wait: string) {
+    this.#message = message;
+    this.#wait = wait;
+    const isDeadLetter = message.SystemAttributes.DeadLetterQueueSource; // has the records of another handler
+    this.#records = isDeadLetter ? [] : (message.Steps ?? []).filter(({ Voided }) => !Voided);
+  }
+
+  reach(name: string, marks: Marks | undefined): void {
+    this.#reached.set(name, marks);
+    this.#onProgress();
+  }
+
+  park(at: Wait | string): Promise<never> {
+    if (typeof at === "string") this.#instead ??= `the code first runs the unsaved step "${at}".`;
+    else if (describeWait(at) === this.#wait) this.#isAtWait = true;
+    else this.#instead ??= `the code reaches ${describeWait(at)}.`;
+    this.#onProgress();
+    return new Promise(() => {});
+  }
+
+  /** Returns the names of the records of these kinds whose step or call the code has not asked for. */
+  unreached(...kinds: WireEntry["Kind"][]): string[] {
+    return this.#records.filter(({ Kind, Name }) => kinds.includes(Kind) && !this.#reached.has(Name)).map(({ Name }) => Name);
+  }
+
+  /** Returns why the job fails the check, if it does. */
+  async run(task: Task): Promise<string | undefined> {
+    const attempt = new Attempt({ ...task, observer: this }, this.#message, (call) => {
+      if (call.type !== "log" || !call.once?.startsWith("options ")) return;
+      this.#problem ??= call.text.replace(/^job \S+/, "the code changes");
+    });
+    let timer: NodeJS.Timeout | undefined;
+    await new Promise<void>((resolve) => {
+      timer = setTimeout(resolve, replayMs);
+      this.#onProgress = () => {
+        if (!this.#isAtWait && !this.#instead) return;
+        clearTimeout(timer);
+        if (!this.#isAtWait || this.#lost) timer = setTimeout(resolve, quietMs.failure);
+        else if (this.unreached("step", "call").length > 0) timer = setTimeout(resolve, quietMs.note);
+        else resolve(nextTurn());
+      };
+      void this.#runHandler(attempt).then(resolve);
+    });
+    this.#onProgress = () => {};
+    clearTimeout(timer);
+    if (this.#problem) return this.#problem;
+    if (this.#isAtWait) return this.#lost ?? this.#changedPayload();
+    if (this.#instead) return this.#instead;
+    attempt.tell("time_limit");
+    return `the code has not reached a wait within ${replayMs / 1000} seconds.`;
+  }
+
+  async #runHandler(attempt: Attempt): Promise<void> {
+    const ending = await attempt.run();
+    if (ending?.action !== "ReturnMessage") {
+      this.#instead ??= "the code finishes the job.";
+      return;
+    }
+    const reason = ending.fields.Error;
+    const text = reason ? `the code fails: ${reason}` : "the code restarts, snoozes or cancels the job.";
+    this.#instead ??= text;
+    if (reason?.startsWith("invalid_step")) this.#problem ??= text;
+  }
+
+  get #lost(): string | undefined {
+    const [name] = this.unreached("compensation", "commit");
+    return name && `the code does not reach "${name}", which was saved with onRollback or commit.`;
+  }
+
+  async #changedPayload(): Promise<string | undefined> {
+    for (const { Kind, Name, Value = "" } of this.#records) {
+      const marks = this.#reached.get(Name);
+      if (Kind !== "compensation" || !marks?.target) continue;
+      const job = await toOutgoing(marks.target, marks.data, {}, true).catch(() => undefined);
+      if (job && isDeepStrictEqual(untyped(job.MessageBody), untyped(Value))) continue;
+      return `the code gives onRollback of "${Name}" ${job ? "another" : "an invalid"} payload. A rollback would send the saved one.`;
+    }
+  }
+}
+
+export function describeWait({ Kind, Name, OtherNames = [] }: Pick<Wait, "Kind" | "Name" | "OtherNames">): string {
+  const noun = { sleep: "wait", signal: "wait for", call: "call" }[Kind];
+  return `the ${noun} "${[Name, ...OtherNames].sort().join('" or "')}"`;
+}
