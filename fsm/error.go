@@ -87,6 +87,7 @@ const (
 	CodeRedoOfOptions      = "invalid_step.redo_options"
 	CodeNoCallToRedo       = "invalid_step.redo_call"
 	CodeNoRollbackQueue    = "queue_not_found.rollback"
+	CodeRollbackFull       = "queue_full.rollback"
 	CodeJobStopped         = "job_stopped"
 	CodeCompensationsHeld  = "compensations_held"
 	CodeStillCommits       = "job_not_dead.commit"

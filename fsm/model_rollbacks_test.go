@@ -89,6 +89,9 @@ func (m *model) optionRecords(by *modelCaller, q *modelQueue, x *modelMessage, w
 		if err != nil {
 			return nil, err
 		}
+		if to := m.queues[e.Queue]; m.isAt(to, 2) && !m.hasShare(q, to) {
+			return nil, &fsmpb.Error{Code: CodeQueueFull}
+		}
 		added = append(added, e)
 	case o.OnRollback == nil:
 	case first.Queue != o.OnRollback.Queue, first.Value != contentOf(o.OnRollback.Message.Content).Body:

@@ -238,6 +238,9 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 	case err.GetCode() == CodeJobStopped:
 		m.endStopped(q, x)
 		return nil
+	case err.GetCode() == CodeQueueFull && r.Wait.Postpone:
+		m.postpone(q, x, r.Wait.Rollback.OnRollback.Queue)
+		return nil
 	case err != nil:
 		return err
 	}

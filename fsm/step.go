@@ -240,7 +240,6 @@ func (s *state) saveStep(by *caller, q *queue, m *message, change *fsmpb.Visibil
 func (s *state) advances(q *queue, m *message) {
 	s.begins(q, m)
 	m.progressIn, m.attempts = m.deliveries, 1
-	q.noteUnblocked(m.number)
 	s.adviseAbandoned(m)
 }
 
@@ -254,6 +253,7 @@ func (s *state) begins(q *queue, m *message) {
 	}
 	m.began = true
 	s.beginDrain(q, m)
+	q.noteUnblocked(m.number)
 }
 
 // slots returns the slots of all records of a job under store.StepKey.

@@ -85,6 +85,13 @@ func (s *state) compensationOf(by *caller, q *queue, m *message, name string, jo
 	if err := to.invalid(n); err != nil {
 		return nil, err
 	}
+	if to.quota.isAt(forWorkers) { // a rollback cannot wait for room, so the first try does
+		if full := s.lacksShare(q, to); full != nil {
+			err := full.overQuota(CodeRollbackFull, forWorkers)
+			s.noteBlocked(q, m.number, job.Queue, err)
+			return nil, err
+		}
+	}
 	e := &fsmpb.Step{
 		Kind: fsmpb.StepKind_COMPENSATION, Name: name, Value: content.Body, Queue: job.Queue,
 		By: m.worker, Sender: new(by.id),

@@ -26,6 +26,9 @@ func (s *state) beginWait(by *caller, q *queue, m *message, r *fsmpb.MessageRetu
 	case err.GetCode() == CodeJobStopped:
 		s.finishStopped(q, m)
 		return nil
+	case err.GetCode() == CodeRollbackFull && w.Postpone:
+		s.postpone(q, m, w.Rollback.OnRollback.Queue)
+		return nil
 	case err != nil:
 		return err
 	}

@@ -52,9 +52,9 @@ func (r *workloadRun) wantReasons() {
 }
 
 // wantBound allows five quotas, and one more for the writes of running jobs. No quota bounds a
-// backlog from before it, the results of children, or sent compensations.
+// backlog from before it, or the results of children.
 func (r *workloadRun) wantBound() {
-	if r.peak > 6 && !r.backlog && r.stages[0].resultBytes == 0 && !r.stages[0].rollsBack {
+	if r.peak > 6 && !r.backlog && r.stages[0].resultBytes == 0 {
 		r.t.Errorf("a team has stored %.1f times its quota", r.peak)
 	}
 }
@@ -120,6 +120,8 @@ func TestRunawaysStopAndShowWhy(t *testing.T) {
 		"a job forks":                  {{bytes: 2_000, sends: []int{0, 0}}},
 		"a job grows and forks":        {{bytes: 2_000, waits: grow, sends: []int{0, 0}}},
 		"a job forks through a queue":  {{bytes: 2_000, sends: []int{1, 1}}, {queue: 1, bytes: 2_000, sends: []int{0}}},
+		"a compensation forks":         {{bytes: 2_000, rollsBack: true, sends: []int{0, 0}}},
+		"compensations remain":         {{bytes: 100, rollsBack: true, sends: []int{0, 1}}, {queue: 2, bytes: 5_000}},
 		"jobs die":                     {loop, {queue: 1, bytes: 5_000, dies: true}},
 		"jobs grow and die":            {loop, {queue: 1, bytes: 100, waits: grow, dies: true}},
 		"jobs become dead letters":     {loop, {queue: 3, bytes: 5_000, dies: true}},
@@ -127,7 +129,8 @@ func TestRunawaysStopAndShowWhy(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := startWorkload(t, &workload{jobs: 1, stages: stages, queues: []workloadQueue{
-				{name: "a.loop"}, {name: "a.next"}, {name: "a.idle", awayToS: endlessLeaseS},
+				{name: "a.loop", settings: &fsmpb.QueueSettings{Workflow: uint32(bitIf(stages[0].rollsBack, 1))}},
+				{name: "a.next"}, {name: "a.idle", awayToS: endlessLeaseS},
 				{name: "a.failing", settings: &fsmpb.QueueSettings{DeadLetterQueue: "a.idle"}},
 			}}, MaxLevel)
 			r.work()

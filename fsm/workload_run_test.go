@@ -33,6 +33,8 @@ type workloadRun struct {
 }
 
 type workloadJob struct {
+	compensations int // that it holds
+
 	stage, waits     int
 	receipt          *fsmpb.Receipt
 	saved, hasFailed bool
@@ -166,30 +168,33 @@ func (r *workloadRun) take(i int) {
 			j = &workloadJob{stage: int(contentOf(v.Message(receipt.Queue, receipt.Number).Content).Body[0] - '0')}
 			v.Close()
 			r.begun[receipt.Number] = j
-			r.holdCompensations(q.name, receipt, r.stages[j.stage])
 		}
 		j.receipt, j.rejectedAt = receipt, 0
 		r.running[i] = append(r.running[i], j)
 	}
 }
 
-func (r *workloadRun) holdCompensations(queue string, receipt *fsmpb.Receipt, s stage) {
-	if !s.rollsBack {
-		return
-	}
-	for i, index := range s.sends {
+// holdCompensations returns false if one of them has no room.
+func (r *workloadRun) holdCompensations(queue string, j *workloadJob, s stage) bool {
+	for ; j.compensations < len(s.sends); j.compensations++ {
+		index := s.sends[j.compensations]
 		job := &fsmpb.QueuedMessage{Queue: r.queues[r.stages[index].queue].name, Message: r.message(index)}
 		job.Message.Key = ""
-		try := tryWith(queue, receipt, fmt.Sprint("charge", i), &fsmpb.RollbackOptions{OnRollback: job})
-		if err := r.must(try).GetChangeVisibility().Errors[0]; err.Code != "" {
-			r.t.Fatalf("a compensation in %s: %v", queue, err)
+		if !r.fits(queue, &fsmpb.Operation{Change: &fsmpb.VisibilityChange{
+			Receipt: j.receipt, Renewal: true, Try: &fsmpb.Try{Name: fmt.Sprint("charge", j.compensations)},
+			Rollback: &fsmpb.RollbackOptions{OnRollback: job},
+		}}) {
+			return false
 		}
 	}
+	return true
 }
 
 // run continues a job, and reports whether its slot is free.
 func (r *workloadRun) run(queue string, j *workloadJob) bool {
 	switch s := r.stages[j.stage]; {
+	case s.rollsBack && !r.holdCompensations(queue, j, s):
+		return false
 	case j.receipt.Number%10 == 0 && !j.hasFailed:
 		j.hasFailed = true
 		r.giveBack(queue, &fsmpb.MessageReturn{Receipt: j.receipt, Error: "failed", DelayS: new(uint32(5))})

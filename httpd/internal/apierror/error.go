@@ -244,6 +244,7 @@ var Explanations = map[string]explanation{
 	fsm.CodeRollbackOfLetter: {http.StatusBadRequest, "The handler of a dead letter cannot use on_rollback or commit. Send a follow-up job that does."},
 	fsm.CodeRollbackTarget:   {http.StatusBadRequest, "on_rollback cannot name {name}, because a topic or a temporary queue could drop the compensation."},
 	fsm.CodeNoRollbackQueue:  {http.StatusNotFound, "The queue {name} of on_rollback does not exist. Nothing was changed. Create that queue."},
+	fsm.CodeRollbackFull:     {http.StatusTooManyRequests, "The queue {name} has no room for the compensation. Retry later."},
 	fsm.CodeJobStopped:       {http.StatusConflict, "The job is stopped, so no step with on_rollback or commit can begin. Return the job with Stopped."},
 	fsm.CodeCompensationsHeld: {http.StatusConflict, "The job holds compensations or is in its commit. Nothing was changed. " +
 		"Stop it to roll it back, or cancel it with force to drop its compensations."},

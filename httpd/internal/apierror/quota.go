@@ -6,6 +6,7 @@ import "github.com/fastqueue/fastqueue/fsm"
 var quotaEffects = map[string]string{
 	fsm.CodeTargetFull:     "The message was not moved, because the queue {name} has no room. ",
 	fsm.CodeSubscriberFull: "The subscriber {name} has no room, so no subscriber got the message. ",
+	fsm.CodeRollbackFull:   "The step or call cannot begin, because the queue {name} has no room for its compensation. ",
 	CodeChildrenBlocked:    "No child was sent, because the queue {name} has no room. ",
 }
 
