@@ -80,7 +80,7 @@ final class ChildCalls {
       wait.put("Postpone", true);
     }
     options.rollback.addTo(wait);
-    return Waits.begin(flow, wait, List.of(), options.timeout, options.isStoppable);
+    return Waits.begin(flow, wait, options.timeout, options.isStoppable);
   }
 
   /** After a stop, neither changed items nor an unreadable result may prevent the clean-up. */

@@ -58,7 +58,6 @@ final class Flow {
   final int maxAttempts;
   final WaitRecords waits;
   final RollbackRecords rollback = new RollbackRecords();
-  final MovedStop movedStop = new MovedStop(this);
   final ReentrantLock lock = new ReentrantLock();
   volatile boolean hasSaved;
 
@@ -157,7 +156,6 @@ final class Flow {
       throw leave(null);
     }
     checkName(what, name);
-    movedStop.handled();
     try {
       job.host.beforeStep();
     } catch (RuntimeException e) {
@@ -299,23 +297,12 @@ final class Flow {
     }
   }
 
-  /**
-   * Reports whether this run is past all that the job did before a record, apart from a stop and
-   * the call that it has ended. Needs the lock.
-   */
-  boolean hasReached(Fields record, Fields stop) {
-    String stoppedCall = stop.text("Ends").equals("call") ? stop.text("Name") : null;
+  /** Reports whether this run is past all that the job did before a record. Needs the lock. */
+  boolean hasReached(Fields record) {
     List<Fields> older = entries.subList(0, entries.indexOf(record));
     return running.isEmpty()
-        && waits.unreadEnds().stream().noneMatch(end -> !end.equals(stop) && older.contains(end))
-        && older.stream()
-            .filter(Flow::isSavedWork)
-            .map(entry -> entry.text("Name"))
-            .allMatch(name -> used.contains(name) || name.equals(stoppedCall));
-  }
-
-  boolean hasSavedWork() {
-    return hasSaved || entries.stream().anyMatch(Flow::isSavedWork);
+        && waits.unreadEnds().stream().noneMatch(older::contains)
+        && older.stream().filter(Flow::isSavedWork).allMatch(e -> used.contains(e.text("Name")));
   }
 
   private static boolean isSavedWork(Fields entry) {

@@ -41,9 +41,6 @@ final class Handling<I, O> {
     try {
       value = call(job, payload(job), 0);
     } catch (Throwable error) {
-      if (Ending.isStop(job, error)) {
-        job.flow().movedStop.leftHandler();
-      }
       if (!job.close(false)) {
         throw error;
       }

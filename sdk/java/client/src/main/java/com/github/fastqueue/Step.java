@@ -325,7 +325,7 @@ final class Step<T> {
   /** Only the user's GiveUp says that a commit has had no effect. No handler may catch the rest. */
   private Flow.End failCommit(Throwable error, String reason) {
     Log.error(job + ": step " + name + " has failed its last attempt", error);
-    if (!GiveUp.isFromUser(error)) {
+    if (!hasHadNoEffect(error)) {
       return Flow.End.of(new GiveUp(reason).fromLibrary());
     }
     Flow.End end = awaitTurn(false);
@@ -338,6 +338,17 @@ final class Step<T> {
       flow.rollback.commit = null;
     }
     return end;
+  }
+
+  /** The request of a function that was cut off, or that has a second error, may still arrive. */
+  private boolean hasHadNoEffect(Throwable error) {
+    boolean wasCutOff = error instanceof StepTimer.Expired || job.cancellation.cause() != null;
+    if (wasCutOff || !GiveUp.isFromUser(error)) {
+      return false;
+    }
+    List<Throwable> chain = Reason.chain(error);
+    List<Throwable> upToGiveUp = chain.subList(0, chain.indexOf(Reason.decision(error)) + 1);
+    return upToGiveUp.stream().allMatch(one -> one.getSuppressed().length == 0);
   }
 
   private Flow.End keepAndSave(String reason, boolean mayBeFromStop) {

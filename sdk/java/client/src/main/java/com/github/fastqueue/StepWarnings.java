@@ -2,6 +2,10 @@ package com.github.fastqueue;
 
 /** Warns of likely mistakes in a handler, once for each queue, kind of mistake and step. */
 final class StepWarnings {
+  private static final String KEEP_WAITS =
+      "Before you rename or remove a wait, check that no job is in it."
+          + " With onRollback, a stop does not depend on the handler's waits";
+
   private StepWarnings() {}
 
   static void tooManyAttempts(Job job, String name, int attempts, int maxAttempts) {
@@ -60,26 +64,17 @@ final class StepWarnings {
     }
   }
 
-  static void unreadStop(Job job, String name, String what, boolean moves) {
-    String text = "the job was stopped at \"%s\", which this run has not reached. The new %s %s";
-    String effect = moves ? "throws the stop instead" : "begins despite the stop";
-    warn(job, "unread stop", name + " " + moves, text.formatted(name, what, effect));
-  }
-
-  static void stopWithoutCleanUp(Job job, String what) {
-    String text =
-        " begins despite the stop, because the handler has run no clean-up for it."
-            + " With onRollback, a stop does not depend on the handler's waits";
-    warn(job, "no clean-up", what, what + text);
+  static void unreadStop(Job job, String name, String what) {
+    String text = "%s begins, but the job has not read its stop at \"%s\". %s";
+    warn(job, "unread stop", name, text.formatted(what, name, KEEP_WAITS));
   }
 
   /** Warns of the stops and timeouts that a finished job has never seen. */
   static void checkUnreadEnds(Job job) {
     for (Fields end : job.flow().waits.unreadEnds()) {
       String kind = end.text("Kind");
-      if (kind.equals("timeout") || (kind.equals("stop") && job.flow().stopped == null)) {
-        String text =
-            "the job is done, but has not read its %s at \"%s\". Was that wait renamed or removed?";
+      if (kind.equals("timeout") || kind.equals("stop")) {
+        String text = "the job is done, but has not read its %s at \"%s\". " + KEEP_WAITS;
         warn(
             job,
             "unread end",

@@ -77,6 +77,7 @@ public final class TestRun<I, O> {
   private final Map<String, List<?>> children = new HashMap<>();
   private Consumer<SendOptions> options = o -> {};
   private boolean isLast;
+  private String id = "00000000-0000-0000-0000-000000000001";
   private String diedIn;
   private String topic;
   private String stopAt;
@@ -109,6 +110,12 @@ public final class TestRun<I, O> {
   /** Adds an earlier attempt, which also raises {@link Job#attempt}. */
   public TestRun<I, O> failure(String error) {
     failures.add(Map.of("Error", error, "Worker", "test", "Failed", Instant.EPOCH.toString()));
+    return this;
+  }
+
+  /** Sets {@link Job#id}, and so {@link Job#turnId}. By default, all runs have the same ID. */
+  public TestRun<I, O> id(String id) {
+    this.id = id;
     return this;
   }
 
@@ -227,7 +234,7 @@ public final class TestRun<I, O> {
         new HashMap<String, Object>(
             Map.of(
                 "MessageId",
-                "00000000-0000-0000-0000-000000000001",
+                id,
                 "Body",
                 sent.body,
                 "SystemAttributes",

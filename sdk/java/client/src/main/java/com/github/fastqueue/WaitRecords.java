@@ -48,14 +48,14 @@ final class WaitRecords {
     return Stream.concat(Stream.of(wait.text("Name")), wait.texts("OtherNames").stream()).toList();
   }
 
-  /** Returns the oldest record that ends a wait, or null. */
-  synchronized Fields take(String kind, List<String> names) {
+  /** Returns the oldest record that ends a wait, or null. With takesStop, any stop does. */
+  synchronized Fields take(String kind, List<String> names, boolean takesStop) {
     Deque<Integer> oldest = kind.equals("signal") ? oldestSignals(names) : null;
     for (Integer index : ends) {
       if (oldest != null && oldest.element() < index) {
         break;
       }
-      if (isEndOf(entries.get(index), kind, names)) {
+      if ((takesStop && index == stop) || isEndOf(entries.get(index), kind, names)) {
         ends.remove(index);
         return entries.get(index);
       }
@@ -66,16 +66,6 @@ final class WaitRecords {
   /** Returns the job's stop unless a wait has taken it, or null. */
   synchronized Fields unreadStop() {
     return stop >= 0 && ends.contains(stop) ? entries.get(stop) : null;
-  }
-
-  /** Returns the signal that a wait would take if it is newer than the stop, or null. */
-  synchronized Fields signalAfterStop(List<String> names) {
-    Deque<Integer> oldest = oldestSignals(names);
-    boolean isNext =
-        oldest != null
-            && oldest.element() > stop
-            && ends.stream().noneMatch(i -> isEndOf(entries.get(i), "signal", names));
-    return isNext ? entries.get(oldest.element()) : null;
   }
 
   /** Returns the sleeps, timeouts and stops that no wait has taken, oldest first. */

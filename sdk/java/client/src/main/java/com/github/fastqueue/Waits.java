@@ -73,7 +73,11 @@ final class Waits {
   /** Returns the next entry that has ended a wait, or null. Throws a stop. Needs the lock. */
   static Fields take(
       Flow flow, String kind, List<String> names, Supplier<List<ChildResult<?>>> resultsAtStop) {
-    Fields end = flow.waits.take(kind, names);
+    return read(flow, kind, flow.waits.take(kind, names, false), resultsAtStop);
+  }
+
+  private static Fields read(
+      Flow flow, String kind, Fields end, Supplier<List<ChildResult<?>>> resultsAtStop) {
     if (end == null) {
       return null;
     }
@@ -89,12 +93,7 @@ final class Waits {
   }
 
   /** Ends the run with a wait or a call, whose delay can be null. Needs the lock. */
-  static Error begin(
-      Flow flow,
-      Map<String, Object> wait,
-      List<String> signalNames,
-      Duration delay,
-      boolean isStoppable) {
+  static Error begin(Flow flow, Map<String, Object> wait, Duration delay, boolean isStoppable) {
     List<String> sends = wait.get("Queue") instanceof String queue ? List.of(queue) : List.of();
     String what = (sends.isEmpty() ? "wait" : "call") + " \"" + wait.get("Name") + "\"";
     if (isStoppable && flow.job.rules.hasLevel4()) {
@@ -104,24 +103,35 @@ final class Waits {
     if (delay != null) {
       fields.put("DelaySeconds", delay.isNegative() ? 0 : Checks.wholeSeconds("delay", delay));
     }
-    var ending = new Ending("ReturnMessage", fields, sends, false, what);
-    boolean isRetriedCall =
-        !sends.isEmpty() && flow.recordedCall((String) wait.get("Name")) != null;
-    if (isStoppable && !isRetriedCall) {
-      flow.movedStop.check(ending, signalNames);
+    Fields stop = unreadStop(flow);
+    if (stop != null) {
+      StepWarnings.unreadStop(flow.job, stop.text("Name"), what);
     }
     if (!flow.job.followUps.list().isEmpty()) {
       StepWarnings.unsentFollowUps(flow.job, what);
     }
-    return endRun(flow, ending);
+    return endRun(flow, new Ending("ReturnMessage", fields, sends, false, what));
+  }
+
+  /** The stop of a dead letter belongs to the handler of another queue. */
+  private static Fields unreadStop(Flow flow) {
+    return flow.job.diedIn().isEmpty() ? flow.waits.unreadStop() : null;
+  }
+
+  /** Reports whether a wait for signals is the stopped one, to which a deploy has added names. */
+  private static boolean extendsStoppedWait(Flow flow, List<String> names) {
+    Fields stop = unreadStop(flow);
+    return stop != null
+        && stop.text("Ends").equals("signal")
+        && names.containsAll(WaitRecords.names(stop))
+        && flow.hasReached(stop);
   }
 
   private static Fields await(
       Flow flow, String kind, List<String> names, Duration delay, WaitOptions options) {
-    if (options.isStoppable && kind.equals("signal")) {
-      flow.movedStop.checkBeforeSignal(names);
-    }
-    Fields end = take(flow, kind, names, List::of);
+    boolean takesStop =
+        options.isStoppable && kind.equals("signal") && extendsStoppedWait(flow, names);
+    Fields end = read(flow, kind, flow.waits.take(kind, names, takesStop), List::of);
     if (end != null) {
       return end;
     }
@@ -134,7 +144,7 @@ final class Waits {
     if (names.size() > 1) {
       wait.put("OtherNames", names.subList(1, names.size()));
     }
-    throw begin(flow, wait, kind.equals("signal") ? names : List.of(), delay, options.isStoppable);
+    throw begin(flow, wait, delay, options.isStoppable);
   }
 
   private static <T> T value(Flow flow, Fields end, Format<T> format) {

@@ -187,6 +187,47 @@ class RollbackTest extends WorkflowFixture {
   }
 
   @Test
+  void giveUpAfterATimeoutDoesNotRefund() {
+    Job.Action late =
+        () -> {
+          try {
+            Thread.sleep(DAY.toMillis());
+          } catch (InterruptedException e) {
+            throw new GiveUp(e);
+          }
+        };
+    var order = order(job -> job.step("ship", late, o -> o.commit().timeout(Duration.ofMillis(1))));
+    assertHeld(order, testRun(), "commit_unknown: ");
+  }
+
+  @Test
+  void giveUpOfACancelledJobDoesNotRefund() {
+    Consumer<Job> rest =
+        job -> {
+          Job.Action cutOff =
+              () -> {
+                job.cancellation.tell(JobCancelled.TIME_LIMIT);
+                throw new GiveUp("no answer");
+              };
+          job.step("ship", cutOff, StepOptions::commit);
+        };
+    assertHeld(order(rest), testRun(), "commit_unknown: ");
+  }
+
+  @Test
+  void giveUpWithAnotherErrorDoesNotRefund() {
+    var both = new GiveUp("first parcel refused");
+    both.addSuppressed(new Exception("no answer for the second"));
+    var order = order(job -> job.step("ship", throwing(both), StepOptions::commit));
+    assertHeld(order, testRun(), "commit_unknown: ");
+  }
+
+  @Test
+  void testRunTakesAnId() {
+    assertEquals("b", TestRun.of(jobs, (text, job) -> job.turnId()).id("b").run("a").result());
+  }
+
+  @Test
   void failedCommitCannotBeCaught() {
     Consumer<Job> rest =
         job -> {

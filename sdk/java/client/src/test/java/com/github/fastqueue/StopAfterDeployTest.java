@@ -51,24 +51,31 @@ class StopAfterDeployTest extends WorkflowFixture {
   }
 
   @Test
-  void stopOfARemovedWaitEndsTheNextOne() throws Exception {
-    assertRefunded(deployAndStop(this::oldWait, refunding(job -> job.wait("new", DAY))));
-    assertEquals(1, warnings.with("throws the stop instead").size());
-  }
-
-  @Test
-  void stopOfARenamedCallSendsNoChildren() throws Exception {
-    assertRefunded(
-        deployAndStop(
-            job -> job.call("old", mails, "a"), refunding(job -> job.call("new", mails, ""))));
-    assertEquals(List.of(), takeMails());
+  void removedWaitIsLoggedAtTheNextCall() throws Exception {
+    untilWaiting(
+        deployAndStop(this::oldWait, refunding(job -> job.call("new", mails, "a"))), "new");
+    assertEquals(List.of("charge"), events);
+    assertEquals(1, warnings.with("has not read its stop at \"old\"").size());
   }
 
   @Test
   void waitBeforeTheTryBlockDoesNotSkipTheRefund() throws Exception {
     Consumer<Job> inserted = job -> job.wait("new", Duration.ZERO);
     assertRefunded(deployAndStop(this::oldWait, inserted.andThen(refunding(this::oldWait))));
-    assertEquals(1, warnings.with("no clean-up").size());
+    assertEquals(1, warnings.with("has not read its stop").size());
+  }
+
+  @Test
+  void insertedWaitWithItsOwnCleanUpLeavesTheStop() throws Exception {
+    Consumer<Job> inserted =
+        job -> {
+          try {
+            job.wait("new", Duration.ZERO);
+          } finally {
+            job.step("audit", () -> {});
+          }
+        };
+    assertRefunded(deployAndStop(this::oldWait, inserted.andThen(refunding(this::oldWait))));
   }
 
   @Test
@@ -77,11 +84,13 @@ class StopAfterDeployTest extends WorkflowFixture {
         refunding(
             job -> {
               job.step("pack", () -> {});
-              oldWait(job);
+              job.waitFor("old", String.class, DAY);
             });
-    assertRefunded(
-        deployAndStop(old, refunding(job -> job.wait("new", Duration.ZERO)).andThen(old)));
-    assertEquals(List.of(), warnings.with("throws the stop instead"));
+    Consumer<Job> inserted = job -> job.waitAny(List.of("new", "old"), String.class, DAY);
+    var order = deployAndStop(old, inserted.andThen(old));
+    untilWaiting(order, "new");
+    order.signal("new", "");
+    assertRefunded(order);
   }
 
   @Test
@@ -103,10 +112,10 @@ class StopAfterDeployTest extends WorkflowFixture {
   void signalDuringTheCleanUpDoesNotShip() throws Exception {
     var order =
         deployAndStop(
-            this::oldWait,
+            job -> job.waitFor("old", String.class, DAY),
             job -> {
               try {
-                job.waitFor("approval", String.class, DAY);
+                job.waitAny(List.of("approval", "old"), String.class, DAY);
               } catch (Stopped e) {
                 step(job, "refund", o -> {});
                 job.step("approve", () -> jobs.job(job.id()).signal("approval", "late"));
