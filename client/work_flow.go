@@ -87,7 +87,6 @@ type flow struct {
 	isStopped bool               // the handler has got a *StoppedError
 
 	stoppedChildren []*StepEntry // of the call that the stop has ended, in the order of its items
-	insteadOfStop   func() error // begins the wait or call that has got a moved stop; see moveStop
 
 	compensated   []string // the steps and calls whose compensations the cluster has saved
 	committing    string   // the step or call whose commit has begun
@@ -183,7 +182,6 @@ func describe(kind StepKind, name string) string {
 // enter checks the rules that hold whether or not a step, wait or call has its entry. The caller holds the mutex.
 func (f *flow) enter(ctx context.Context, kind StepKind, name string) error {
 	noun, isUnique := nounOf(kind), kind == KindStep || kind == KindCall
-	f.insteadOfStop = nil
 	switch known := f.named[name]; {
 	case f.running > 0 && (ctx.Value(insideStep{}) == f || isCalledByStep()):
 		return f.rejectNested(kind, name)
@@ -281,9 +279,6 @@ func (f *flow) outcome(err error) (*suspension, error) {
 	}
 	for f.running > 0 {
 		f.left.Wait()
-	}
-	if err != nil && f.ended == nil && f.insteadOfStop != nil {
-		_ = f.insteadOfStop()
 	}
 	if f.ended != nil {
 		return f.ended.wait, f.ended.err

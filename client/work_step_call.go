@@ -137,13 +137,7 @@ func (f *flow) call(ctx context.Context, w *JobWait, o stepOptions) ([]*StepEntr
 		entries = 0 // the cluster overwrites the void ones
 	}
 	w.Children = slices.Clone(w.Children)
-	begin := func() error {
-		return f.beginWait(ctx, ReturnOptions{Wait: w, Delay: deadlineAfter(o.timeout)}, o.rollbackOptions, entries)
-	}
-	if err := f.moveStop(ctx, KindCall, []string{w.Name}, begin); err != nil {
-		return nil, err
-	}
-	return nil, begin()
+	return nil, f.beginWait(ctx, ReturnOptions{Wait: w, Delay: deadlineAfter(o.timeout)}, o.rollbackOptions, entries)
 }
 
 // childrenSoFar returns an entry for each child of a stopped call. The caller holds the mutex.

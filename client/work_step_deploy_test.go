@@ -51,20 +51,20 @@ func TestStopOutlastsADeploy(t *testing.T) {
 		steps               entries
 		code, want, warning string
 	}{
-		"removed":         {stopped, "charge try ~pack ship", "[refund] true", "gets the stop"},
-		"reordered":       {stopped, "charge try ?b,a ship", "[refund] true", ""},
-		"another name":    {stopped, "charge ?c,b ship", "[] true", "gets the stop"},
-		"inserted":        {stopped, "charge ~new try ?a,b ship", "[refund] true", "begins after all"},
-		"inserted early":  {stopped, "~new charge try ?a,b ship", "[refund] true", "may still get there"},
-		"nothing to undo": {entries{stop}, "~new ship", "[] true", "gets the stop"},
-		"no wait left":    {stopped, "charge ship", "[ship] false", "has not read its stop"},
+		"removed":        {stopped, "charge try ~pack ship", "[ship] false", `begins, but the job has not read its stop at "a"`},
+		"reordered":      {stopped, "charge try ?b,a ship", "[refund] true", ""},
+		"added name":     {stopped, "charge try ?c,b,a ship", "[refund] true", ""},
+		"replaced name":  {stopped, "charge ?c,b ship", "[] false", "has not read its stop"},
+		"inserted":       {stopped, "charge try ~new pack ?a,b ship", "[pack refund] true", "has not read its stop"},
+		"inserted early": {stopped, "?c,b,a charge try ?a,b ship", "[] false", "has not read its stop"},
+		"no wait left":   {stopped, "charge ship", "[ship] false", "has not read its stop"},
+		"early signal": {
+			entries{charge, {Kind: client.KindSignal, Name: "c"}, stop},
+			"charge ?c,b,a try ?a,b ship", "[refund] true", "",
+		},
 		"late signal": {
 			entries{charge, stop, {Kind: client.KindStep, Name: "refund"}, {Kind: client.KindSignal, Name: "c"}},
-			"charge try ?c ship", "[] true", "gets the stop",
-		},
-		"removed call": {
-			entries{{Kind: client.KindCall, Name: "pay"}, {Kind: client.KindStop, Ends: client.KindCall, Name: "pay"}},
-			"try ~pack ship", "[refund] true", "gets the stop",
+			"charge try ?c,b,a ship", "[] true", "",
 		},
 		"reordered timeout": {entries{timeout, {Kind: client.KindSignal, Name: "b"}}, "try ?b,a ship", "[refund] false", ""},
 		"unread timeout":    {entries{timeout}, "ship", "[ship] false", "has not read its timeout"},

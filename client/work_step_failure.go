@@ -40,9 +40,10 @@ func (f *flow) judgeError(ctx context.Context, s *stepRun, err error) (string, e
 		}
 		return "", f.endTry(s, err)
 	}
-	// A function that was cut off cannot know that its request has had no effect.
+	// A function that was cut off, or has a second error, cannot know that it has had no effect.
 	_, isLate := err.(timedOut)
-	if f.isCommit(s.Name) && (!rollsBack(err) || isLate || ctx.Err() != nil) {
+	wasCutOff := isLate || ctx.Err() != nil || interrupted != nil
+	if f.isCommit(s.Name) && (!rollsBack(err) || wasCutOff || len(joined(err)) > 1) {
 		return "", f.commitUnknown(s.Name, verdict.Error)
 	}
 	s.isNewFailure = !verdict.Dead

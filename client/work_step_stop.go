@@ -64,53 +64,32 @@ func (f *flow) stoppedBy(stop *StepEntry) error {
 	return &StoppedError{Name: stop.Name, Reason: stop.Value}
 }
 
-// moveStop gives a new wait or call the stop of one that a deploy has removed, or returns nil. The
-// caller holds the mutex.
-//
-// The deploy may instead have inserted this wait before the recorded one and its clean-up. So the
-// entry stays unread, and if the handler returns an error without another step, wait or call, a
-// job with something to undo begins the wait after all.
-func (f *flow) moveStop(ctx context.Context, kind StepKind, names []string, begin func() error) error {
-	if f.stopIndex < 0 || f.isStopped || f.isDeadLetter || ctx.Value(withoutStopKey{}) != nil {
+// unreadStop returns the stop unless this run has taken it, or nil. The stop of a dead letter
+// belongs to the handler of another queue. The caller holds the mutex.
+func (f *flow) unreadStop() *StepEntry {
+	if f.stopIndex < 0 || f.isDeadLetter || !f.isUnread(f.stopIndex) {
 		return nil
 	}
-	stop, own := &f.delivered[f.stopIndex], f.find(kind, names)
-	isSameWait := kind == KindSignal && stop.Ends == KindSignal &&
-		slices.ContainsFunc(stop.names(), func(name string) bool { return slices.Contains(names, name) })
-	// A signal that has come after the stop must not let a job go on that has cleaned up already.
-	isNew := own == len(f.delivered)
-	isLate := !isNew && own > f.stopIndex && (isSameWait || !f.hasReached(f.stopIndex, own))
-	if !isNew && !isLate {
-		return nil
-	}
-	warn := func(result string) {
-		f.warn("stop "+result, names[0], "the job was stopped at %q, which this run has not reached, and %s %s. "+
-			"With OnRollback (on_rollback), a stop does not depend on the code", stop.Name, describe(kind, names[0]), result)
-	}
-	if f.running > 0 || !f.hasReached(0, f.stopIndex) {
-		warn("goes on, because the run may still get there")
-		return nil
-	}
-	warn("gets the stop instead")
-	hasSaved := len(f.named) > 0
-	for name := range f.used { // by this run
-		hasSaved = hasSaved || f.names[name]
-	}
-	if isNew && !isSameWait && hasSaved {
-		f.insteadOfStop = func() error {
-			warn("begins after all, because the handler has not cleaned up")
-			return begin()
-		}
-	}
-	return f.stoppedBy(&StepEntry{Name: names[0], Value: stop.Value})
+	return &f.delivered[f.stopIndex]
 }
 
-// hasReached reports whether this run has asked for the steps, calls, sleeps and timeouts in a range
-// of the entries, apart from the call that the stop has ended. The caller holds the mutex.
-func (f *flow) hasReached(from, to int) bool {
-	for i := from; i < to; i++ {
+// extendsStoppedWait reports whether a wait for signals is the stopped one, to which a deploy has
+// added names. The caller holds the mutex.
+func (f *flow) extendsStoppedWait(ctx context.Context, names []string) bool {
+	stop := f.unreadStop()
+	if stop == nil || stop.Ends != KindSignal || ctx.Value(withoutStopKey{}) != nil {
+		return false
+	}
+	isMissing := func(name string) bool { return !slices.Contains(names, name) }
+	return !slices.ContainsFunc(stop.names(), isMissing) && f.running == 0 && f.hasReached(f.stopIndex)
+}
+
+// hasReached reports whether this run has asked for the steps, calls, sleeps and timeouts before
+// an entry. The caller holds the mutex.
+func (f *flow) hasReached(index int) bool {
+	for i := range index {
 		switch e := &f.delivered[i]; {
-		case e.Voided != nil, waitKeyOf(e) == waitKeyOf(&f.delivered[f.stopIndex]) && e.Kind == KindCall:
+		case e.Voided != nil:
 		case (e.Kind == KindStep || e.Kind == KindCall) && !f.used[e.Name]:
 			return false
 		case (e.Kind == KindSleep || e.Kind == KindTimeout) && f.isUnread(i):

@@ -65,25 +65,22 @@ func (f *flow) wait(ctx context.Context, kind StepKind, names []string, delay *t
 			return nil, err
 		}
 	}
-	begin := func() error {
-		entries := 0
-		if delay != nil {
-			entries = 1
+	oldest := f.find(kind, names)
+	if kind == KindSignal && f.extendsStoppedWait(ctx, names) {
+		oldest = min(oldest, f.stopIndex)
+	}
+	if e := f.takeAt(oldest); e != nil {
+		if e.Kind == KindStop {
+			return nil, f.stoppedBy(e)
 		}
-		wait := &JobWait{Kind: kind, Name: names[0], OtherNames: names[1:]}
-		return f.beginWait(ctx, ReturnOptions{Wait: wait, Delay: delay}, rollbackOptions{}, entries)
-	}
-	if err := f.moveStop(ctx, kind, names, begin); err != nil {
-		return nil, err
-	}
-	switch e := f.take(kind, names...); {
-	case e == nil:
-		return nil, begin()
-	case e.Kind == KindStop:
-		return nil, f.stoppedBy(e)
-	default:
 		return e, nil
 	}
+	entries := 0
+	if delay != nil {
+		entries = 1
+	}
+	wait := &JobWait{Kind: kind, Name: names[0], OtherNames: names[1:]}
+	return nil, f.beginWait(ctx, ReturnOptions{Wait: wait, Delay: delay}, rollbackOptions{}, entries)
 }
 
 // find returns the index of the oldest entry for a wait that this run has not taken, or the number
@@ -124,12 +121,15 @@ func isSameSet(a, b []string) bool {
 
 // take uses up the entry that find chooses, or returns nil. The caller holds the mutex.
 func (f *flow) take(kind StepKind, names ...string) *StepEntry {
-	oldest := f.find(kind, names)
+	return f.takeAt(f.find(kind, names))
+}
+
+func (f *flow) takeAt(oldest int) *StepEntry {
 	if oldest == len(f.delivered) {
 		return nil
 	}
 	e := &f.delivered[oldest]
-	key := waitKey{kind, e.Name}
+	key := waitKeyOf(e)
 	at := slices.Index(f.waits[key], oldest)
 	f.waits[key] = slices.Delete(f.waits[key], at, at+1)
 	f.warnIfForeign(e)
@@ -151,6 +151,10 @@ func (f *flow) beginWait(ctx context.Context, o ReturnOptions, rollback rollback
 	}
 	if err := f.checkRoom(kind, name, entries+more); err != nil {
 		return err
+	}
+	if stop := f.unreadStop(); stop != nil {
+		f.warn("passed stop", stop.Name, "%s begins, but the job has not read its stop at %q. "+
+			adviceForUnreadEnd, describe(kind, name), stop.Name)
 	}
 	if len(f.output.unsentFollowUps()) > 0 {
 		f.warn("unsent", name, "%s %q begins with unsent follow-up jobs, because d.Send (job.send) "+

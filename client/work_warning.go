@@ -31,13 +31,16 @@ func (f *flow) warnOfDroppedSends() {
 	}
 }
 
+const adviceForUnreadEnd = "Keep a wait in the code while jobs can be in it, and check each deploy " +
+	"with App.Check. With OnRollback (on_rollback), a stop does not depend on the code"
+
 // warnOfUnreadEnds is for a job that is done. The caller holds the mutex.
 func (f *flow) warnOfUnreadEnds() {
 	for i := range f.delivered {
 		e := &f.delivered[i]
-		if (e.Kind == KindTimeout || e.Kind == KindStop && !f.isStopped) && !f.isDeadLetter && f.isUnread(i) {
+		if (e.Kind == KindTimeout || e.Kind == KindStop) && !f.isDeadLetter && f.isUnread(i) {
 			f.warn("unread "+string(e.Kind), e.Name, "the job is done, but has not read its %s at %q. "+
-				"Keep a wait in the code while jobs can be in it", e.Kind, e.Name)
+				adviceForUnreadEnd, e.Kind, e.Name)
 		}
 	}
 }

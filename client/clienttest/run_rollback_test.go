@@ -49,6 +49,8 @@ func TestRunRollsBack(t *testing.T) {
 		{call(parcel), clienttest.WithStop("deliver", ""), refunded + "the job was stopped"},
 		{careless, clienttest.WithStop("approval", ""), refunded + "the job was stopped"},
 		{ship(client.GiveUp(down)), none, refunded + `step "ship" has failed: down`},
+		{ship(errors.Join(client.GiveUp(down), nil)), none, refunded},
+		{ship(errors.Join(client.GiveUp(down), down)), none, held + "commit_unknown: "},
 		{ship(down), none, held + "commit_unknown: "},
 		{call(parcel), clienttest.WithChildren("deliver", down), held + "commit_unknown: "},
 		{careless, none, held + "not_committed: "},
