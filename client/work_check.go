@@ -6,8 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"sync"
+	"time"
 
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
+	"github.com/fastqueue/fastqueue/client/internal/dryrun"
 )
 
 func init() {
@@ -36,14 +39,59 @@ func (c checkedJob) Restarts() int64 { return c.restarts }
 func (checkedJob) SaveOptions(string, bool, any, bool) error { return nil }
 
 // BeginStep implements dryrun.Cluster.
-func (checkedJob) BeginStep(name string) error {
-	return fmt.Errorf("step %q is not saved, and would run", name)
+func (checkedJob) BeginStep(string) error { return nil }
+
+const replayTimeout = 30 * time.Second
+
+// replayCheck follows the branches of a replay. A wait or an unsaved step halts only its own
+// branch, so that the others reach their saved steps, whichever goroutine is first.
+type replayCheck struct {
+	present *Waiting
+	reached sync.Map // the rollbackOptions of each step and call, by name
+
+	// The mutex of the flow guards these fields.
+	halted map[string]bool // by goroutineID
+	ended  *runEnded       // the present wait, or else the first halt
+}
+
+// reach notes a step or call. c can be nil.
+func (c *replayCheck) reach(name string, o rollbackOptions) {
+	if c != nil {
+		c.reached.Store(name, o)
+	}
+}
+
+func (c *replayCheck) haltAtStep(name string) error {
+	return c.halt(&runEnded{err: fmt.Errorf("step %q is not saved, and would run", name)})
+}
+
+// halt ends a branch. A branch that ignores the error cannot reach the present wait afterwards.
+func (c *replayCheck) halt(end *runEnded) error {
+	branch := goroutineID()
+	hasArrived := end.wait != nil && c.isPresent(end.wait.Wait) && !c.halted[branch]
+	if c.ended == nil || hasArrived {
+		c.ended = end
+	}
+	c.halted[branch] = true
+	return end
+}
+
+func (c *replayCheck) isPresent(w *JobWait) bool {
+	return w.Kind == c.present.Kind && isSameSet(append([]string{w.Name}, w.OtherNames...), c.present.Names())
 }
 
 // replay returns what a handler does wrong, unless it leads a job to its present wait.
 func replay(ctx context.Context, m Peeked, job func(context.Context, Delivery) error) error {
-	attempt := &dryAttempt{cluster: checkedJob{m.Restarts}, isWorkflow: true, asked: map[string]rollbackOptions{}}
-	o := dryRun(ctx, attempt, deliveryOf(m), job)
+	check := &replayCheck{present: m.Waiting, halted: map[string]bool{}}
+	attempt := &dryAttempt{cluster: checkedJob{m.Restarts}, isWorkflow: true, check: check}
+	done := make(chan dryrun.Outcome, 1)
+	go func() { done <- dryRun(ctx, attempt, deliveryOf(m), job) }()
+	var o dryrun.Outcome
+	select {
+	case o = <-done:
+	case <-time.After(replayTimeout):
+		return fmt.Errorf("%w for %s", apphook.ErrHangs, replayTimeout)
+	}
 	returned, _ := o.Return.(ReturnOptions)
 	switch wait := returned.Wait; {
 	case o.Err != nil:
@@ -52,10 +100,10 @@ func replay(ctx context.Context, m Peeked, job func(context.Context, Delivery) e
 		return errors.New("restarts it")
 	case wait == nil:
 		return errors.New("finishes it")
-	case wait.Kind != m.Waiting.Kind || !isSameSet(append([]string{wait.Name}, wait.OtherNames...), m.Waiting.Names()):
+	case !check.isPresent(wait):
 		return fmt.Errorf("waits for %s %q", wait.Kind, append([]string{wait.Name}, wait.OtherNames...))
 	}
-	return compareOptions(m.Steps, attempt.asked)
+	return check.compareRecords(m)
 }
 
 // deliveryOf returns a waiting job as it was just before its wait.
@@ -75,34 +123,4 @@ func deliveryOf(m Peeked) Delivery {
 		}
 	}
 	return d
-}
-
-// compareOptions fails if a saved step or call was asked for with other options than it has.
-func compareOptions(entries []StepEntry, asked map[string]rollbackOptions) error {
-	saved := map[string]rollbackOptions{}
-	for _, e := range entries {
-		o := saved[e.Name]
-		if e.Kind == KindCompensation {
-			o.onRollback = &FollowUp{Queue: e.Queue}
-		}
-		o.commit = o.commit || e.Kind == KindCommit
-		saved[e.Name] = o
-	}
-	for _, e := range entries {
-		if o, ok := asked[e.Name]; ok && o.summary() != saved[e.Name].summary() {
-			return fmt.Errorf("gives %q %s, and the job has saved %s", e.Name, o.summary(), saved[e.Name].summary())
-		}
-	}
-	return nil
-}
-
-func (o rollbackOptions) summary() string {
-	text := "no OnRollback"
-	if o.onRollback != nil {
-		text = "OnRollback to " + o.onRollback.Queue
-	}
-	if o.commit {
-		return text + " and Commit"
-	}
-	return text + " and no Commit"
 }

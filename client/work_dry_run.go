@@ -112,7 +112,7 @@ var errReplay = RetryAfter(0, nil)
 // dryAttempt is what the dry runs of one attempt share.
 type dryAttempt struct {
 	isWorkflow bool
-	asked      map[string]rollbackOptions // as in runFacts
+	check      *replayCheck // as in runFacts
 
 	warnings warningLog
 	cluster  dryrun.Cluster // guarded by mu
@@ -133,7 +133,7 @@ func (h *dryHost) facts() runFacts {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return runFacts{warnings: &h.warnings, hasTries: true, hasRollbacks: true, tries: h.failed,
-		countsJobAttempts: true, isWorkflow: h.isWorkflow, asked: h.asked}
+		countsJobAttempts: true, isWorkflow: h.isWorkflow, check: h.check}
 }
 
 // saveTry keeps only last failures, because any other failure ends the attempt.

@@ -42,9 +42,8 @@ type runFacts struct {
 	tries      []stepTry
 	// countsJobAttempts says that tries may be missing, so the job's attempts count for its steps.
 	countsJobAttempts bool
-	hasRollbacks      bool // the cluster has version 0.6
-	// asked gets the options of each step and call, under the mutex of the flow. It is nil outside a check.
-	asked map[string]rollbackOptions
+	hasRollbacks      bool         // the cluster has version 0.6
+	check             *replayCheck // nil outside App.Check
 }
 
 // insideStep is the key under which the context of a step has its flow.
@@ -279,6 +278,9 @@ func (f *flow) outcome(err error) (*suspension, error) {
 	}
 	for f.running > 0 {
 		f.left.Wait()
+	}
+	if f.check != nil {
+		f.ended = cmp.Or(f.check.ended, f.ended)
 	}
 	if f.ended != nil {
 		return f.ended.wait, f.ended.err

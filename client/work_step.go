@@ -122,12 +122,13 @@ func (f *flow) beginStep(ctx context.Context, name string, o rollbackOptions) (*
 	if err := f.enter(ctx, KindStep, name); err != nil {
 		return nil, err
 	}
-	if f.asked != nil {
-		f.asked[name] = o
-	}
+	f.check.reach(name, o)
 	if e := f.named[name]; e != nil && e.Voided == nil {
 		f.warnIfForeign(e)
 		return e, nil
+	}
+	if f.check != nil {
+		return nil, f.check.haltAtStep(name)
 	}
 	if f.output.succeeded.Load() {
 		f.warn("unawaited", name, "step %q tries to begin after its handler has returned. "+

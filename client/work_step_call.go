@@ -103,12 +103,10 @@ func (f *flow) call(ctx context.Context, w *JobWait, o stepOptions) ([]*StepEntr
 	if err := f.enter(ctx, KindCall, w.Name); err != nil {
 		return nil, err
 	}
+	f.check.reach(w.Name, o.rollbackOptions)
 	if stop := f.take(KindCall, w.Name); stop != nil {
 		f.stoppedChildren = f.childrenSoFar(w)
 		return nil, f.stoppedBy(stop)
-	}
-	if f.asked != nil {
-		f.asked[w.Name] = o.rollbackOptions
 	}
 	e, ends := f.named[w.Name], f.children[w.Name]
 	isKnown := e != nil && e.Kind == KindCall

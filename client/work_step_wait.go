@@ -160,6 +160,10 @@ func (f *flow) beginWait(ctx context.Context, o ReturnOptions, rollback rollback
 		f.warn("unsent", name, "%s %q begins with unsent follow-up jobs, because d.Send (job.send) "+
 			"waits for the end of the job. To send them now, send inside a step", nounOf(kind), name)
 	}
-	f.ended = &runEnded{wait: &suspension{ReturnOptions: o, rollback: rollback, isStoppable: ctx.Value(withoutStopKey{}) == nil}}
-	return f.ended
+	end := &runEnded{wait: &suspension{ReturnOptions: o, rollback: rollback, isStoppable: ctx.Value(withoutStopKey{}) == nil}}
+	if f.check != nil {
+		return f.check.halt(end)
+	}
+	f.ended = end
+	return end
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 
@@ -19,7 +20,8 @@ type CheckOptions struct {
 
 // Check tells you before a deploy whether the handlers still fit the waiting jobs. It replays a
 // sample, and returns its size. The error names each job that does not reach its present wait with
-// the OnRollback and Commit that it has saved.
+// the OnRollback and Commit that it has saved, and each queue with waiting jobs that the App no
+// longer declares. Check logs how many retrying and dead jobs with steps it has left out.
 //
 // No step runs, but the code outside steps does. The sends of job types and topics are skipped, and
 // other writes with the handler's context fail. Run Check in a process of its own, because the App
@@ -34,12 +36,15 @@ func (a *App) Check(ctx context.Context, options ...CheckOptions) (checked int, 
 		return 0, err
 	}
 	defer a.Use(apphook.ReadOnly(c).(*client.Client))()
-	var failures []error
+	failures := a.checkUndeclared(ctx, c)
 	for _, q := range a.queues {
 		if q.isTopic || q.isRemote {
 			continue
 		}
-		ids, err := q.sample(ctx, c, size)
+		ids, unchecked, err := sample(ctx, c, q.name, size)
+		if unchecked > 0 {
+			slog.Info("fastqueue: retrying and dead jobs with steps were not checked", "queue", q.name, "jobs", unchecked)
+		}
 		if err != nil && !hasCode(err, client.CodeQueueNotFound) {
 			failures = append(failures, fmt.Errorf("%s: %w", q.name, advise(err)))
 		}
@@ -47,13 +52,34 @@ func (a *App) Check(ctx context.Context, options ...CheckOptions) (checked int, 
 			m, err := c.PeekOne(ctx, q.name, client.ByID(id))
 			if err == nil && m.Waiting != nil { // it may have gone on since
 				checked++
-				failures = append(failures, q.replay(ctx, m))
+				err = q.replay(ctx, m)
+				failures = append(failures, err)
+				if errors.Is(err, apphook.ErrHangs) {
+					break // each other job of the queue may take as long
+				}
 			} else if err != nil && !hasCode(err, client.CodeMessageNotFound) {
 				return checked, errors.Join(append(failures, advise(err))...)
 			}
 		}
 	}
 	return checked, errors.Join(failures...)
+}
+
+// checkUndeclared returns an error for each queue of the App whose waiting jobs would lose their handler.
+func (a *App) checkUndeclared(ctx context.Context, c *client.Client) (failures []error) {
+	for q, err := range c.EachQueue(ctx, client.QueueFilter{Tag: appTag + "=" + a.name + "/go"}) {
+		var ids []string
+		if err == nil && a.find(q.Name) == nil {
+			ids, _, err = sample(ctx, c, q.Name, 1)
+		}
+		if err != nil {
+			failures = append(failures, advise(err))
+		} else if len(ids) > 0 {
+			failures = append(failures, fmt.Errorf("%s: jobs wait in this queue, but the new code does not declare it. "+
+				"Keep its job type until they have finished", q.Name))
+		}
+	}
+	return failures
 }
 
 func (q *queue) replay(ctx context.Context, m client.Peeked) error {
@@ -71,19 +97,21 @@ func (q *queue) replay(ctx context.Context, m client.Peeked) error {
 }
 
 // sample returns the IDs of waiting jobs. It takes one of each wait in turn, so that it has the rare ones.
-func (q *queue) sample(ctx context.Context, c *client.Client, size int) (ids []string, err error) {
+// It also counts the retrying and dead jobs with steps, which have no wait that a replay could reach.
+func sample(ctx context.Context, c *client.Client, queue string, size int) (ids []string, unchecked int, err error) {
 	byWait := map[string][]string{}
-	for m, err := range c.Peek(ctx, q.name, client.Filter{State: client.Delayed}) {
-		if err != nil {
-			return nil, err
-		} else if m.Waiting == nil {
-			continue
-		}
-		if wait := fmt.Sprintf("%s %q", m.Waiting.Kind, union(m.Waiting.Names(), nil)); len(byWait[wait]) < size {
-			byWait[wait] = append(byWait[wait], m.MessageID)
-		}
-		if len(byWait) == size {
-			break
+	for _, state := range []client.State{client.Delayed, client.Dead} {
+		for m, err := range c.Peek(ctx, queue, client.Filter{State: state}) {
+			switch {
+			case err != nil:
+				return nil, 0, err
+			case m.Waiting == nil && m.StepCount > 0:
+				unchecked++
+			case m.Waiting != nil && len(byWait) < size:
+				if wait := fmt.Sprintf("%s %q", m.Waiting.Kind, union(m.Waiting.Names(), nil)); len(byWait[wait]) < size {
+					byWait[wait] = append(byWait[wait], m.MessageID)
+				}
+			}
 		}
 	}
 	for len(byWait) > 0 && len(ids) < size {
@@ -92,5 +120,5 @@ func (q *queue) sample(ctx context.Context, c *client.Client, size int) (ids []s
 		}
 		maps.DeleteFunc(byWait, func(_ string, left []string) bool { return len(left) == 0 })
 	}
-	return ids[:min(len(ids), size)], nil
+	return ids[:min(len(ids), size)], unchecked, nil
 }

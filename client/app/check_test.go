@@ -2,6 +2,7 @@ package app_test
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -70,4 +71,29 @@ func testCheck(s scene) {
 	}
 	equal(s, steps, 4)
 	equal(s, s.queue("check.mail").MessageCount, 1)
+}
+
+func testCheckOfASaga(s scene) {
+	a, payload := s.app("saga"), "old"
+	nothing := func(context.Context) error { return nil }
+	refund := app.Define[string, string](a, "refund")
+	order := app.Define[string, app.None](a, "order")
+	order.Handle(func(ctx context.Context, d client.Delivery, kind string) (app.None, error) {
+		err := d.Do(ctx, "charge", nothing, refund.OnRollback(payload))
+		if kind != "held" {
+			err = errors.Join(err, d.Do(ctx, "ship", nothing, client.Commit()))
+		}
+		if kind == "dead" {
+			return nil, client.GiveUp(errors.New("lost"))
+		}
+		return nil, errors.Join(err, d.Wait(ctx, "review", time.Hour))
+	})
+	log := captureLog(s.T)
+	must(order.SendBatch(s.ctx, []string{"held", "committed", "dead"}))
+	equal(s, s.drain(a, "order"), nil)
+	equal(s, must(a.Check(s.ctx)), 2)
+	says(s, errors.New(log.String()), "queue=saga.order jobs=1")
+	payload = "new"
+	says(s, errorOf(a.Check(s.ctx)), `the payload "new", and the job has saved "old"`)
+	says(s, errorOf(s.app("saga").Check(s.ctx)), "saga.order: jobs wait in this queue")
 }

@@ -45,7 +45,7 @@ func TestWithNode(t *testing.T) {
 		"race": testRace, "health": testHealth, "permissions": testPermissions,
 		"rollback": testRollback, "subscribers": testSubscribers, "cron": testCron,
 		"target": testMissingTarget, "unknown": testUnknownOutcome, "check": testCheck,
-		"compensation": testCompensation,
+		"compensation": testCompensation, "check of a saga": testCheckOfASaga,
 	} {
 		t.Run(name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

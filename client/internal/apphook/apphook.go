@@ -3,6 +3,7 @@ package apphook
 
 import (
 	"context"
+	"errors"
 	"sync"
 )
 
@@ -20,6 +21,9 @@ type Replaying struct{}
 
 // IsReplay reports whether ctx belongs to a handler that App.Check replays.
 func IsReplay(ctx context.Context) bool { return ctx.Value(Replaying{}) != nil }
+
+// ErrHangs is the error of a Replay whose handler has not returned in time.
+var ErrHangs = errors.New("hangs outside its steps")
 
 // Package client sets these functions. Its types are any.
 var (
