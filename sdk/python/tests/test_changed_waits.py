@@ -44,29 +44,39 @@ def approval(job, **options):
 
 @pytest.mark.parametrize("wait", [approval, lambda job: job.wait("pack", 1), lambda job: job.call("pack", "q", 1)])
 @pytest.mark.parametrize("records", [[STOP], [record("call", "old"), record("stop", "old", Ends="call")]])
-def test_new_wait_gets_the_stop(wait, records, warnings):
-    assert replay(order(wait), CHARGE, *records) == ({"Stopped": True}, ["Step refund"])
-    assert warnings("raises Stopped")
+def test_removed_wait_is_reported(wait, records, warnings):
+    fields, events = replay(order(wait), CHARGE, *records)
+    assert "Wait" in fields and not events
+    assert warnings(f'its stop at "{records[-1]["Name"]}"') and warnings("on_rollback")
 
 
-@pytest.mark.parametrize("records", [[STOP, REFUND, SIGNAL], [STOP_OF_TWO, SIGNAL]])
-def test_late_signal_does_not_ship_a_stopped_order(records):
-    assert replay(order(approval), CHARGE, *records)[0] == {"Stopped": True}
+def widened(job, **options):
+    return job.wait_any(["maybe", "yes", "no"], 1, **options)
+
+
+@pytest.mark.parametrize("later", [[], [SIGNAL], [REFUND, SIGNAL]])
+def test_wait_with_an_added_name_gets_the_stop(later):
+    assert replay(order(widened), CHARGE, STOP_OF_TWO, *later)[0] == {"Stopped": True}
 
 
 def test_stop_stays_at_its_place(warnings):
-    assert "Wait" in replay(order(lambda job: approval(job, stoppable=False)), CHARGE, STOP)[0]
-    assert "Wait" in replay(order(approval), CHARGE, STOP, SystemAttributes={"DeadLetterQueueSource": "q"})[0]
+    assert "Wait" in replay(order(widened), CHARGE, STOP_OF_TWO, SystemAttributes={"DeadLetterQueueSource": "q"})[0]
     assert not warnings()
-    assert "Wait" in replay(order(approval), CHARGE, record("step", "reserve"), STOP)[0]
-    assert warnings("goes on")
+    assert "Wait" in replay(order(lambda job: widened(job, stoppable=False)), CHARGE, STOP_OF_TWO)[0]
+    assert "Wait" in replay(order(widened), CHARGE, record("step", "reserve"), STOP_OF_TWO)[0]
+    assert "Wait" in replay(order(widened), CHARGE, TIMEOUT_OF_TWO)[0]
+    assert "Wait" in replay(order(lambda job: job.wait_any(["maybe", "no"], 1)), CHARGE, STOP_OF_TWO)[0]
+    handler = order(lambda job: job.wait_any(["no", "yes"], 1), before=widened)
+    assert replay(handler, CHARGE, SIGNAL, STOP_OF_TWO)[1] == ["Step refund"]
 
 
-def test_inserted_wait_does_not_skip_the_refund(warnings):
-    handler = order(lambda job: job.wait("cool off", 1), before=approval)
-    assert replay(handler, CHARGE, STOP)[0]["Wait"]["Name"] == "yes" and warnings("on_rollback")
-    assert replay(handler, CHARGE, STOP, SIGNAL) == ({"Stopped": True}, ["Step refund"])
-    assert replay(handler, CHARGE, STOP_OF_TWO)[0] == replay(approval, STOP)[0] == {"Stopped": True}
+@pytest.mark.parametrize(
+    ("wait", "stop"), [(lambda job: job.wait("cool off", 1), STOP), (lambda job: job.wait_any(["no", "yes"], 1), STOP_OF_TWO)]
+)
+def test_inserted_wait_does_not_skip_the_refund(wait, stop):
+    handler = order(wait, before=approval)
+    assert replay(handler, CHARGE, stop)[0]["Wait"]["Name"] == "yes"
+    assert replay(handler, CHARGE, stop, SIGNAL) == ({"Stopped": True}, ["Step refund"])
 
 
 def test_order_of_names_does_not_matter():

@@ -108,7 +108,7 @@ def after_return(job: "Job[Any]", value: object, results: Codec) -> Outcome:
                 raise
             warn_once(f"Queue {job.queue}: a job is done, but its result is dropped: {error}", (job.queue, "dropped"))
     if job._flow:
-        job._flow.warn_of_unread_ends()
+        job._flow.warn_of_unread("it is done", "stop", "timeout")
     if not fields:
         return DELETE
     return Outcome("DeleteMessage", as_fields(fields), queues_of(fields))
@@ -135,10 +135,6 @@ def _failed_outcome(job: "Job[Any]", flow: "Flow | None", error: BaseException) 
         log.error(f"Job %s in %s {fate}, because it has not caught the failure of %s", job.id, job.queue, name, exc_info=error)
         return failure(describe(error), **death, FailedStep=name)
     if flow and flow.is_uncaught_stop(error):
-        if wait := flow.displaced_wait:  # new code may have put it before the try block of the stopped wait
-            problem = f"{wait.wait} begins despite the stop, because the handler has undone nothing there"
-            flow.warn("displaced", wait.wait, f"{problem}. With on_rollback, a stop does not depend on waits")
-            return wait
         log.info("Job %s in %s is cancelled, because it was stopped", job.id, job.queue)
         return STOPPED
     explain_surplus_await(error, job)

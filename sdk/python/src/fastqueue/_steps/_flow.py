@@ -88,8 +88,6 @@ class Flow:
         self.has_sent_signals = False  # from if_exists="signal"
         self.has_raised_stop = False
         self.stop: tuple[int, Entry] | None = None  # its record, with the position
-        self.displaced_wait: Outcome | None = None
-        """The new wait that has raised the stop of another one, until the handler asks for a step, wait or call."""
         self.timeout_names: dict[str, str] = {}  # of the records, by the first names of the waits that took them
         self.children: dict[str, list[Entry]] = defaultdict(list)
         self.names: set[str] = set()  # of the entries that are not void
@@ -154,11 +152,11 @@ class Flow:
                 found.append((position, entry))
         return found
 
-    def warn_of_unread_ends(self) -> None:
-        for _, end in () if self.job.died_in else self._unread("stop", "timeout"):
-            if end["Kind"] == "timeout" or not self.has_raised_stop:
-                problem = f'it is done, but no wait has read its {end["Kind"]} at "{end["Name"]}"'
-                self.warn("unread end", end["Name"], f'{problem}. Run "python -m fastqueue check" before you change waits')
+    def warn_of_unread(self, event: str, *kinds: str) -> None:
+        for _, end in () if self.job.died_in else self._unread(*kinds):
+            problem = f'{event}, but no wait has read its {end["Kind"]} at "{end["Name"]}"'
+            advice = 'Run "python -m fastqueue check" before you change waits, and undo steps with on_rollback'
+            self.warn("unread end", end["Name"], f"{problem}. {advice}")
 
     def current_step(self) -> "Step | None":
         """Returns the step of this run whose function has called this, or has started its task."""
@@ -167,7 +165,6 @@ class Flow:
 
     def enter(self, noun: str, name: str) -> Entry | None:
         """Checks the rules for a step, wait or call. Returns the entry of a step or call that need not run again."""
-        self.displaced_wait = None
         if inside.get() in self.running:
             self.check_outside(f"{noun} {name!r}")
         if self.ended or self._is_closed or self.job._has_returned:

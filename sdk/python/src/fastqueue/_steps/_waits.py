@@ -20,7 +20,7 @@ from ._call_items import as_messages, item_hash, match_hashes, match_items
 from ._flow import FEWER_CHILDREN, Entry, Flow
 from ._rollback import RollbackOptions, rollback_fields
 from ._step_run import Step
-from ._stops import names_of, raise_stop, raise_unread_stop
+from ._stops import names_of, raise_stop, stop_of_fewer_names
 
 _MAX_CHILDREN = 500
 _MAX_NAMES = 16
@@ -51,30 +51,29 @@ def _begin(
     with flow.lock:
         flow.check_open(noun, name)
         flow.check_room(noun, name, entries)
-        beginning = Outcome("ReturnMessage", as_fields(fields), targets_of(wait), wait=f'{noun} "{name}"')
-        if stoppable:
-            raise_unread_stop(flow, wait, beginning=beginning)
+        flow.warn_of_unread(f'{noun} "{name}" begins', "stop")
         if flow.job._sends:
             problem = f'{noun} "{name}" begins, but the follow-up jobs of job.send are sent only when the job is done'
             advice = 'To send one now, do it inside a step: job.step("ask", job.send, queue, data)'
             flow.warn("unsent", name, f"{problem}. {advice}")
         if codecs:
             flow.codecs = codecs
-        flow.leave(beginning)
+        flow.leave(Outcome("ReturnMessage", as_fields(fields), targets_of(wait), wait=f'{noun} "{name}"'))
 
 
 def _take(flow: Flow, kind: str, name: str, other_names: Sequence[str] = (), stoppable: bool = False) -> Entry | None:
-    """Takes the oldest end of a wait. A timeout or stop needs the same first name, or the same names in any order."""
+    """Takes the oldest end of a wait. A timeout needs the same first name, or the same names in any order."""
     left, names = flow.waits.get((kind, name)), {name, *other_names}
     oldest = left[0] if left else None
     for other in other_names:
         ends = (end for end in flow.waits.get((kind, other), ()) if end[1]["Kind"] == "signal" or names_of(end[1]) == names)
         if (first := next(ends, None)) and (not oldest or first[0] < oldest[0]):
             oldest = first
+    stop = stop_of_fewer_names(flow, names) if stoppable and other_names else None
+    if stop and (not oldest or stop[0] < oldest[0]):
+        oldest = stop
     if not oldest:
         return None
-    if stoppable and oldest[1]["Kind"] == "signal":
-        raise_unread_stop(flow, {"Kind": kind, "Name": name, "OtherNames": other_names}, signal_position=oldest[0])
     flow.waits[kind, oldest[1]["Name"]].remove(oldest)
     flow.check_origin("call" if kind == "call" else "wait", oldest[1])
     return oldest[1]
