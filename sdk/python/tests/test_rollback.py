@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import threading
 from contextlib import suppress
 from functools import partial
 
@@ -9,6 +10,8 @@ import pytest
 from conftest import PATIENCE, eventually
 
 from fastqueue import App, AsyncClient, Client, ConflictError, GiveUp, Job, JobFailedError, Message, StepFailed, testing
+from fastqueue._endings import DRAINED, LEASE_LOST, TIME_LIMIT
+from fastqueue._warnings import log_node_warnings
 from fastqueue.testing import FollowUp, working
 
 
@@ -27,6 +30,12 @@ def ship(job, function=str, **options):
 def careless(job, error):
     with suppress(BaseException):
         ship(job, partial(throw, error), attempts=1)
+
+
+def give_up_when_interrupted(job):
+    with suppress(BaseException):
+        job.sleep(60)
+    raise GiveUp("no answer")
 
 
 def second_carrier(job):
@@ -66,6 +75,9 @@ PROGRAMS = {
     "bad step": (lambda job: job.step("", str), "held", "invalid_step"),
     "commit fails": (lambda job: careless(job, OSError()), "held", "commit_unknown"),
     "commit partly gives up": (lambda job: careless(job, ExceptionGroup("", [GiveUp("no"), OSError()])), "held", "commit_unknown"),
+    "commit gives up in a group": (lambda job: careless(job, ExceptionGroup("", [GiveUp("no")])), "held", "commit_unknown"),
+    "commit gives up late": (lambda job: ship(job, partial(give_up_when_interrupted, job), timeout=0.01), "held", "commit_unknown"),
+    "commit gives up in time": (lambda job: ship(job, partial(throw, GiveUp("no street")), timeout=60), "sent", "no street"),
     "commit times out": (lambda job: ship(job, partial(job.sleep, 60), timeout=0.01), "held", "commit_unknown"),
     "commit has a bad send": (lambda job: ship(job, lambda: job.send("parts", object())), "held", "commit_unknown"),
     "child of a commit fails": (lambda job: job.call("bad", "parts", 0, commit=True), "held", "commit_unknown"),
@@ -123,6 +135,51 @@ def test_bad_compensation_without_a_node(on_rollback, error):
     done = []
     run = testing.run(lambda job: job.step("charge", done.append, 1, on_rollback=on_rollback), 1)
     assert str(run.error).startswith("invalid_step: ") and error in str(run.error) and not done
+
+
+@pytest.mark.parametrize("cause", [TIME_LIMIT, DRAINED, LEASE_LOST])
+def test_interrupted_commit_cannot_give_up(cause):
+    def checkout(job):
+        charge(job)
+        ship(job, lambda: (job._tell(cause), give_up_when_interrupted(job)))
+
+    run = testing.run(checkout, 1)
+    assert "commit_unknown" in str(run.error) and not run.rolled_back
+
+
+@pytest.mark.parametrize("has_thread", [True, False])
+def test_cancelled_charge_ends_before_the_rollback(has_thread):
+    async def checkout(job):
+        async def pay():
+            begun.set()
+            await (asyncio.to_thread(answer.wait, PATIENCE) if has_thread else asyncio.Event().wait())
+            events.append("charged")
+
+        begun = asyncio.Event()
+        step = asyncio.create_task(job.step_async("charge", pay, on_rollback=("refunds", 1)))
+        await begun.wait()
+        for _ in range(10):
+            step.cancel()
+            await asyncio.sleep(0)
+        answer.set()
+        await asyncio.wait([step])
+        events.append("cancelled" if step.cancelled() else "went on")
+        raise GiveUp("fraud")
+
+    answer, events = threading.Event(), []
+    assert testing.run(checkout, 1).rolled_back
+    assert events == ["charged"] * has_thread + ["cancelled"]
+
+
+def test_run_can_have_its_own_id():
+    assert testing.run(charge, 1, id="order-2").compensations[0].data == "order-2"
+
+
+@pytest.mark.parametrize("code", ["rollback_blocked", "dead_children_cancelled"])
+def test_warning_is_logged_for_each_job(code, warnings):
+    for id in "12":
+        log_node_warnings({"Warnings": [{"Code": code, "Detail": ""}]}, "orders", id)
+    assert len(warnings(code)) == 2
 
 
 @pytest.fixture

@@ -80,6 +80,13 @@ def user_gives_up(error: BaseException) -> bool:
     return True
 
 
+def gives_up_alone(error: BaseException) -> bool:
+    """Like user_gives_up, but not in a group: a TaskGroup hides the tasks that it has cancelled."""
+    chain = next(chains(error, lambda one: _own_decision(one) is not None), [])
+    links = [error, *(one.__cause__ for one in chain[:-1])]
+    return user_gives_up(error) and not any(isinstance(one, BaseExceptionGroup) for one in links)
+
+
 def _text(error: BaseException) -> str:
     try:
         return str(error)

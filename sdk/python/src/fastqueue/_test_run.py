@@ -35,6 +35,8 @@ class RunOptions(TypedDict, total=False):
     Default: that of an App's job. Other handlers have none, so a dataclass arrives as a dict."""
     middleware: Sequence[Middleware]
     """As for a worker. Default: none."""
+    id: str
+    """The value of `job.id`, and so the base of `job.turn_id`. Default: the same ID in every run."""
     failures: Sequence[str]
     """The errors of `job.failures`, oldest first. Default: none."""
     attempt: int
@@ -145,7 +147,7 @@ def _message(body: str, options: RunOptions) -> dict[str, Any]:
         "Set": options.get("set"),
     }
     return {
-        "MessageId": "00000000-0000-0000-0000-000000000001",
+        "MessageId": options.get("id", "00000000-0000-0000-0000-000000000001"),
         "Body": body,
         "Rollbacks": True,
         "Uncounted": bool(errors) or "attempt" in options,

@@ -17,14 +17,14 @@ from .._forks import EndsForks
 from .._message import timeout_seconds
 from .._net._calls import log
 from .._outcome import STOPPED, UNUSED, Failed, shortened
-from .._reason import decision_of, describe, user_gives_up
+from .._reason import decision_of, describe, gives_up_alone
 from .._sends import Sends
 from .._step import StepOptions
 from .._values._codec import utf8_size
 from ._flow import End, Entry, Flow, inside, invalid_step, waker
 from ._rollback import RollbackOptions, rollback_fields
 from ._step_host import Refusal
-from ._step_timeout import StepTimeout, TimedOut
+from ._step_timeout import StepTimeout, TimedOut, cancel_after_thread
 from ._tries import Done, TryCounter
 
 _MAX_VALUE_BYTES = 256 << 10
@@ -190,7 +190,10 @@ class Step:
                         await _wait_async(self._tries.count)
                         end = self._obstacle()
                 if end is None and failure is None:
-                    value, failure = await self._call_async(arguments)
+                    call = self._call_async(arguments)
+                    if any(flow.rollback.options[self._name]):
+                        call = cancel_after_thread(flow.job, call)
+                    value, failure = await call
                     end = self._note_value(value) if failure is None else self._note_failure(failure)
                 if end is None and failure is not None:
                     end = await self._wait_for_turn(failure)
@@ -391,7 +394,10 @@ class Step:
                 return error
             self._is_new_failure = True
         reason = str(error) if isinstance(error, TimedOut) else error
-        return self._note_last_failure(describe(decision.reason if decision else reason), user_gives_up(error))
+        # An interrupted function cannot know whether its request still has an effect.
+        is_interrupted = job.cancelled or (self.timeout and self.timeout.seconds_left() <= 0)
+        has_given_up = gives_up_alone(error) and not is_interrupted
+        return self._note_last_failure(describe(decision.reason if decision else reason), has_given_up)
 
     def _after_refusal(self, refusal: Refusal) -> End:
         if refusal.kind == "lost":

@@ -3,13 +3,14 @@
 import asyncio
 import inspect
 import math
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Coroutine
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from .. import _clock as time
-from .._endings import GiveUp, RetryAfter, RunEnded, fatal
+from .._endings import GiveUp, RetryAfter, RunEnded
 from .._outcome import Failed
-from .._reason import decision_of, describe, user_gives_up
+from .._reason import decision_of, describe
 
 if TYPE_CHECKING:
     from .._job import Job
@@ -24,6 +25,20 @@ def _awaits_thread(value: object) -> bool:
             return True
         value = value.cr_await
     return False
+
+
+async def cancel_after_thread(job: "Job[Any]", call: Coroutine[Any, Any, Any]) -> Any:
+    """Delays the handler's cancellation during asyncio.to_thread, or a compensation could overtake the thread."""
+    task = asyncio.create_task(call)
+    try:
+        return await asyncio.shield(task)
+    except asyncio.CancelledError as error:
+        while _awaits_thread(call) and not job._cause:
+            with suppress(asyncio.CancelledError):
+                await asyncio.wait([task], timeout=_THREAD_POLL_SECONDS)
+        if not task.cancel(*error.args[:1]):
+            raise
+    return await task
 
 
 class StepTimeout:
@@ -58,7 +73,7 @@ class StepTimeout:
         if decision.reason is not None:
             reason += f": {describe(decision.reason)}"
         if decision.delay is None:
-            raise (GiveUp if user_gives_up(error) else fatal)(reason) from error
+            raise GiveUp(reason) from error
         raise RetryAfter(decision.delay, reason) from error  # with a reason, it uses the try
 
     async def limit(self, value: Awaitable[Any]) -> Any:
