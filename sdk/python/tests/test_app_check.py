@@ -26,6 +26,13 @@ CHANGES = {
     "gains": (CALL, CALL.replace("])", "], commit=True)"), "the code has commit=True"),
     "loses": (CHARGE + WAIT, 'job.step("charge", effect); ' + WAIT, "the code has on_rollback=None"),
     "target": (CHARGE + WAIT, CHARGE.replace("refund", '"idle"') + WAIT, "the code has on_rollback=idle"),
+    "moved": (CHARGE + WAIT, WAIT + "; " + CHARGE, 'saved a compensation for "charge"'),
+    "no_commit": ('job.step("ship", effect, commit=True); ' + WAIT, WAIT, 'saved a commit for "ship"'),
+    "payload": (CHARGE + WAIT, CHARGE.replace("1", "2") + WAIT, "payload 1, but the code has 2"),
+    "key_order": (CHARGE.replace("1", "dict(a=1, b=2)") + WAIT, CHARGE.replace("1", "dict(b=2, a=1)") + WAIT, ""),
+    "removed": (STEP + WAIT, WAIT, 'passes, but the replay does not reach the saved "a"'),
+    "slow_branch": ("return overtaken(job)",) * 2 + ("",),
+    "dead": (STEP + 'job.step("", effect)',) * 2 + ("",),
     "rare": ('job.wait(f"w{job.data}", 1000 + job.data * 1000)', 'job.wait("w0", 1)', 'waits for the sleep "w1"'),
 }
 
@@ -43,16 +50,26 @@ async def branches(job):
     async def wait():
         job.wait_for("yes", None)
     await asyncio.gather(steps(), wait())
+async def overtaken(job):
+    charged = asyncio.Event()
+    async def pay():
+        await asyncio.sleep(0.02)
+        await job.step_async("charge", charged.set, on_rollback=(refund, job.turn_id))
+    async def wait():
+        await job.step_async("ask", charged.wait)
+        job.wait_for("yes", None)
+    await asyncio.gather(pay(), wait())
 """
 
 
 def program(version):
-    return PROGRAM + "".join(f"@app.job\ndef {name}(job): {change[version]}\n" for name, change in CHANGES.items())
+    renamed = f"app.job(lambda job: {WAIT}, name='v{version}')\n"
+    return PROGRAM + renamed + "".join(f"@app.job\ndef {name}(job): {change[version]}\n" for name, change in CHANGES.items())
 
 
 def test_check_finds_the_breaking_changes(fastqueue_client, tmp_path):
-    def check(version):
-        (tmp_path / f"jobs{version}.py").write_text(program(version))
+    def check(version, source=None):
+        (tmp_path / f"jobs{version}.py").write_text(source or program(version))
         command = [sys.executable, "-m", "fastqueue", "check", f"jobs{version}:app", "--sample", "2"]
         return subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=PATIENCE)
 
@@ -60,14 +77,21 @@ def test_check_finds_the_breaking_changes(fastqueue_client, tmp_path):
     exec(program(0), old)
     old["rare"].send_many([0] * 5)
     handles = [old[name].send(1) for name in CHANGES]
+    fastqueue_client.queue("shop.v0").send(1)
     old["app"].work(until_empty=True)
     before = [one.status() for one in handles]
 
     same, changed = check(0), check(1)
-    assert (same.returncode, same.stdout, same.stderr) == (0, "Checked 17 of 21 waiting jobs: 0 failed.\n", "")
+    summary = "Checked 24 of 28 waiting jobs: 0 failed.\nNot checked: at least 1 jobs with steps that are retrying or dead.\n"
+    assert (same.returncode, same.stdout, same.stderr) == (0, summary, "")
     assert (changed.returncode, changed.stderr) == (1, "") and "EFFECT" not in changed.stdout
     lines = dict(line.split(": ", 1) for line in changed.stdout.splitlines())
+    assert "no function handles" in lines["shop.v0"] and "13 failed" in changed.stdout
     for name, (_, _, problem) in CHANGES.items():
         assert problem in lines[f"shop.{name}"] if problem else f"shop.{name}" not in lines
     assert [one.status() for one in handles] == before
     assert (old["refund"].queue.details()["ready"], idle.details()["ready"]) == (0, 6)
+
+    hanging = "from fastqueue._app import _check\n_check._MAX_REPLAY_SECONDS = 0\n@app.job\ndef same(job): job.sleep(9999)"
+    hung = check(2, PROGRAM + hanging)
+    assert hung.returncode == 1 and "has not ended its replay" in hung.stdout

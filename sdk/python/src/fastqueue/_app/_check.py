@@ -1,6 +1,8 @@
 """The command check: it replays a sample of the waiting jobs against the code of an App."""
 
 import asyncio
+import os
+import threading
 from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import suppress
@@ -14,9 +16,11 @@ from .._net._calls import Api, Call, log
 from .._threads import to_thread
 from ._app import App
 from ._declared import JobType
-from ._replay import problem_of
+from ._replay import replay
+from ._setup import Setup
 
 _MAX_PAGES = 100  # of 1,000 delayed jobs, for each queue
+_MAX_REPLAY_SECONDS = 30
 _NO_JOB = "00000000-0000-0000-0000-000000000000"
 
 
@@ -58,8 +62,36 @@ def _sample(job: JobType[Any, Any], size: int) -> Iterator[dict[str, Any]]:
             yield from (one for one in _peek(job, MessageId=id)["Messages"] if "Waiting" in one)
 
 
+def _count_unchecked(job: JobType[Any, Any], queue: dict[str, Any]) -> int:
+    """Counts the retrying and dead jobs with steps, in one page of each."""
+    states = [state for state in ("delayed", "dead") if queue.get(state)]
+    pages = (_peek(job, Filter={"State": state}, MaxNumberOfMessages=1000)["Messages"] for state in states)
+    return sum(1 for page in pages for one in page if one.get("StepCount") and "Waiting" not in one)
+
+
+def _exit_after_hang(subject: str) -> None:
+    """Nothing else can end a handler that blocks its thread or the event loop."""
+    problem = f"has not ended its replay within {_MAX_REPLAY_SECONDS} s, so the check ends here"
+    print(f"{subject} {problem}. Move slow work into steps.", flush=True)
+    os._exit(1)
+
+
+def _passes(job: JobType[Any, Any], queue: dict[str, Any], peeked: dict[str, Any], wait: Wait) -> bool:
+    subject = f"{job.name}: job {peeked['MessageId']}"
+    (timer := threading.Timer(_MAX_REPLAY_SECONDS, _exit_after_hang, [subject])).start()
+    try:
+        problem, missed = replay(job._handling(()), queue, peeked, wait)
+    finally:
+        timer.cancel()
+    if problem:
+        print(f"{subject} {problem}.")
+    elif names := ", ".join(f'"{name}"' for name in missed):
+        print(f"{subject} passes, but the replay does not reach the saved {names}. A renamed step would run again.")
+    return not problem
+
+
 def _check_jobs(app: App, size: int, wait: Wait) -> bool:
-    checked = failed = waiting = 0
+    checked = failed = waiting = unchecked = 0
     for job in (one for one in app._own() if isinstance(one, JobType)):
         try:
             queue = job.queue.details()
@@ -69,10 +101,15 @@ def _check_jobs(app: App, size: int, wait: Wait) -> bool:
         waiting += queue.get("waiting", 0)
         for peeked in _sample(job, size) if queue.get("waiting") else ():
             checked += 1
-            if problem := problem_of(job._handling(()), queue, peeked, wait):
-                failed += 1
-                print(f"{job.name}: job {peeked['MessageId']} {problem}.")
+            failed += not _passes(job, queue, peeked, wait)
+        unchecked += _count_unchecked(job, queue)
+    for left in app._api().run(Setup(app, app._api()).undeclared()):
+        if count := left.get("waiting", 0):
+            checked, failed, waiting = checked + count, failed + count, waiting + count
+            print(f"{left['name']}: no function handles its {count} waiting jobs. Keep the declaration until they have ended.")
     print(f"Checked {checked} of {waiting} waiting jobs: {failed} failed.")
+    if unchecked:
+        print(f"Not checked: at least {unchecked} jobs with steps that are retrying or dead.")
     return not failed
 
 

@@ -1,16 +1,22 @@
 """Replays a waiting job without running a step, and says why new code would break it."""
 
+import asyncio
 import json
+from collections.abc import Awaitable
 from datetime import datetime
 from typing import Any
 
+from .._awaiting import finished
 from .._engine._handler import Handling, Wait
+from .._errors import InvalidError
 from .._job import Job
-from .._outcome import UNUSED
+from .._outcome import RESTART, UNUSED, Outcome
 from .._steps._flow import End, Entry, Flow
+from .._steps._rollback import compensation
 from .._steps._step_host import Refusal, Saved
 from .._steps._stops import names_of
 
+_BRANCH_POLLS, _POLL_SECONDS = 200, 0.01
 _NEW_NAME = "Keep the old code for the waiting jobs, and declare the new code under another job name"
 _SYSTEM_ATTRIBUTES = ("DeadLetterQueueSource", "MessageDeduplicationId", "MessageGroupId", "Set")
 
@@ -20,6 +26,7 @@ class _Replay(Flow):
 
     until_empty = False
     new_step: str | None = None
+    reached_waits: tuple[str, ...] = ()
 
     def is_stopping(self, job: Job[Any]) -> bool:
         with self.lock:
@@ -27,14 +34,39 @@ class _Replay(Flow):
         return True
 
     def end(self, end: End) -> None:
-        if end is not UNUSED:  # an unsaved step ends only its branch, because another branch may have the wait
+        """A wait or an unsaved step ends only its branch, so that the others reach their records."""
+        if isinstance(end, Outcome) and end.wait and end.wait != RESTART:
+            self.reached_waits += (_describe_wait(_fields(end)["Wait"]),)
+        elif end is not UNUSED:
             super().end(end)
+
+    def missed(self, *kinds: str) -> list[Entry]:
+        """Returns the records from this queue whose steps and calls the handler has not asked for."""
+        queue, records = self.job.queue, self.job._message["Steps"]
+        own = (one for one in records if "Voided" not in one and (one.get("SavedIn") or queue) == queue)
+        return [one for one in own if one["Kind"] in kinds and one["Name"] not in self._used]
+
+    async def with_branches(self, handler: Awaitable[Any]) -> Any:
+        """Gives time to the tasks that asyncio.gather leaves behind. Other tasks may never end."""
+        earlier = asyncio.all_tasks()
+        try:
+            return await finished(await handler)
+        finally:
+            for _ in range(_BRANCH_POLLS):
+                is_complete = self.reached_waits and not self.missed("step", "call", "compensation", "commit")
+                if is_complete or asyncio.all_tasks() <= earlier:
+                    break
+                await asyncio.sleep(_POLL_SECONDS)
 
     def watch_step(self, job: Job[Any], name: str, timeout: float | None) -> None:
         pass
 
     def save(self, job: Job[Any], step: str, is_unexpected: bool, done: Saved) -> None:
         done(Refusal("stopped"))
+
+
+def _fields(outcome: Outcome | None) -> Any:
+    return json.loads("{" + outcome.fields[1:] + "}") if outcome else {}
 
 
 def _delivery(peeked: dict[str, Any], is_workflow: bool) -> dict[str, Any]:
@@ -54,7 +86,7 @@ def _describe_wait(wait: Entry) -> str:
 def _changed_option(flow: Flow) -> str | None:
     records = {(one["Kind"], one["Name"]): one for one in flow.job._message["Steps"]}
     for name, (on_rollback, commit) in flow.rollback.options.items():
-        if name not in flow.named:
+        if name not in flow.named and ("compensation", name) not in records and ("commit", name) not in records:
             continue
         target = on_rollback[0] if isinstance(on_rollback, tuple | list) and on_rollback else on_rollback
         for option, saved, given in (
@@ -63,23 +95,46 @@ def _changed_option(flow: Flow) -> str | None:
         ):
             if saved != given:
                 return f'has saved "{name}" with {option}={saved}, but the code has {option}={given}. {_NEW_NAME}'
+        if on_rollback and (held := records.get(("compensation", name), {}).get("Value")):
+            try:
+                body = compensation(on_rollback)["MessageBody"]
+            except InvalidError as error:
+                return f'has saved "{name}", whose on_rollback is not valid in the code: {error}'.removesuffix(".")
+            if not _is_same_payload(held, body):
+                problem = f'has saved "{name}" with the on_rollback payload {held:.200}, but the code has {body:.200}'
+                return f"{problem}. Keep the payload, and build it only from job.turn_id, job.data and saved values"
     return None
 
 
-def problem_of(handling: Handling, queue: dict[str, Any], peeked: dict[str, Any], wait: Wait) -> str | None:
-    """Returns what goes wrong, and the remedy. `queue` has the details of the job's queue."""
+def _is_same_payload(saved: str, given: str) -> bool:
+    try:
+        return saved == given or bool(json.loads(saved) == json.loads(given))
+    except ValueError:  # the target takes text
+        return False
+
+
+def replay(handling: Handling, queue: dict[str, Any], peeked: dict[str, Any], wait: Wait) -> tuple[str | None, list[str]]:
+    """Returns what goes wrong with its remedy, and the saved steps and calls that were not reached.
+
+    `queue` has the details of the job's queue.
+    """
     job = Job[Any](queue["name"], _delivery(peeked, bool(queue.get("workflow"))))
     job._host = job._flow = flow = _Replay(job, queue.get("max_attempts") or 0)
-    outcome = handling.run(job, wait)
-    fields = json.loads("{" + outcome.fields[1:] + "}") if outcome else {}
-    present = _describe_wait(peeked["Waiting"])
-    reached = _describe_wait(fields["Wait"]) if "Wait" in fields else None
-    if reached == present and not (flow.new_step and flow.unreached()):
+    outcome = handling.run(job, lambda job, value: wait(job, flow.with_branches(value)))
+    problem = _problem(flow, _describe_wait(peeked["Waiting"]), _fields(outcome))
+    return problem, [one["Name"] for one in flow.missed("step", "call")]
+
+
+def _problem(flow: _Replay, present: str, fields: dict[str, Any]) -> str | None:
+    reached = () if isinstance(flow.ended, BaseException) else flow.reached_waits
+    if present in reached:
+        for one in flow.missed("compensation", "commit"):
+            return f'has saved a {one["Kind"]} for "{one["Name"]}", which the replay does not reach. {_NEW_NAME}'
         return _changed_option(flow)
     if flow.new_step:
         instead = f'runs the unsaved step "{flow.new_step}". Keep the names of steps, and guard a new step with job.has'
     elif reached:
-        instead = f"reaches {reached}. Keep the names and the order of waits, or use another job name"
+        instead = f"reaches {reached[0]}. Keep the names and the order of waits, or use another job name"
     elif "Error" in fields:
         instead = f"fails with {fields['Error'].splitlines()[0]}. Let the code accept the saved payload and values"
     else:

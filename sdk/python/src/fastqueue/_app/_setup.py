@@ -56,12 +56,17 @@ class Setup:
         for one in self._app._declared.values():
             if not one._settings and (yield from self._read("queue", one.name)) == {}:
                 log.warning("%s", missing_remote(one.name).detail)
+        for queue in (yield from self.undeclared()):
+            yield from self._unhandled(queue, prune)
+
+    def undeclared(self) -> Call[list[Fields]]:
+        """Returns the details of the App's queues that its code does not declare."""
+        found: list[Fields] = []
         query = {"tag": f"{TAG}={self._app.name}/python", "details": "true"}
         while queues := (yield from self._api.request("GET", "/v1/queues?" + urlencode(query), effect="none"))["queues"]:
             query["after"] = queues[-1]["name"]
-            for queue in queues:
-                if queue["name"] not in self._app._declared:
-                    yield from self._unhandled(queue, prune)
+            found += [queue for queue in queues if queue["name"] not in self._app._declared]
+        return found
 
     def sync(self, prune: bool) -> Call[None]:
         self._app._check()

@@ -44,7 +44,7 @@ def rollback_fields(flow: "Flow", noun: str, name: str) -> dict[str, Any]:
         flow.reject(f'commit of {noun} "{name}" must be True or False, but is {commit!r:.200}')
     if on_rollback is not None:
         try:
-            fields["OnRollback"] = _compensation(on_rollback)
+            fields["OnRollback"] = compensation(on_rollback)
         except InvalidError as error:
             flow.reject(f'on_rollback of {noun} "{name}" is not valid: {error}')
     if fields and not flow.has_level_5:
@@ -56,7 +56,7 @@ def payloads_of(target: object) -> Codec:
     return target._payloads if isinstance(target, QueueCalls) else Codec("payload")
 
 
-def _compensation(given: OnRollback) -> dict[str, Any]:
+def compensation(given: OnRollback) -> dict[str, Any]:
     if not (isinstance(given, tuple | list) and len(given) == 2 and isinstance(given[0], QueueCalls | str)):
         raise invalid(f"It takes a declared job or a queue, and a payload, as in (refund, key), but is {given!r:.200}.")
     target, data = given
