@@ -171,7 +171,9 @@ def test_waiting_dead_letters_do_not_stop_other_tasks_and_outlast_a_shutdown(sta
     for b in ["x", 1] * 10:
         team.tasks["add"].delay(1, b)
     team.fill(5)
-    worker = team.start_worker()
+    worker = team.start_worker("--loglevel", "INFO")
+    # A task is deleted just before it begins, and a shutdown in between would send it back.
+    eventually(lambda: team._log.read_text().count("succeeded in") == 10)
     eventually(lambda: team.queue.details()["message_count"] == 0)
     worker.terminate()
     team.await_log("Warm shutdown")
