@@ -19,7 +19,7 @@ func (k paymentKey) Validate() error {
 }
 
 func testCompensation(s scene) {
-	log, a := captureLog(s), s.app("saga")
+	log, a := captureLog(s), s.app("undo")
 	once := app.Options[paymentKey]{Key: func(k paymentKey) string { return string(k) }, IfExists: client.IfExistsOnce}
 	pay := app.Define[paymentKey, paymentKey](a, "pay", once).Handle(echo)
 	refund := app.Define[paymentKey, app.None](a, "refund", once)
@@ -35,11 +35,11 @@ func testCompensation(s scene) {
 		equal(s, s.drain(a, only), nil)
 		must(a.Check(s.ctx))
 	}
-	changed := s.app("saga")
+	changed := s.app("undo")
 	app.Define[string, app.None](changed, "order").Handle(func(ctx context.Context, d client.Delivery, _ string) (app.None, error) {
 		return nil, errors.Join(errorOf(pay.Call(ctx, d, "pay", "k")), d.Wait(ctx, "approval", time.Hour))
 	})
-	says(s, errorOf(changed.Check(s.ctx)), "has saved OnRollback to saga.refund")
+	says(s, errorOf(changed.Check(s.ctx)), "has saved OnRollback to undo.refund")
 
 	equal(s, refs[0].Stop(s.ctx, "customer"), nil)
 	says(s, errorOf(refs[0].Result(s.ctx)), "rolled back: customer")

@@ -39,6 +39,7 @@ var limitRows = map[string]string{
 	"Names in one wait":         "MaxWaitNames MaxStopReasonBytes",
 	"Names in `Redo`":           "MaxRedo",
 	"Signals of":                "MaxSteps MaxSignalsBytes",
+	"A compensation":            "MaxStepBytes",
 	"Name of a step":            "MaxStepNameBytes MaxStepBytes",
 	"Children of a call":        "MaxChildren MaxMessageBytes",
 	"Payloads and entries":      "MaxCopiesBytes stepOverhead",
