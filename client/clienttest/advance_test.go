@@ -92,9 +92,11 @@ func TestAdvance(t *testing.T) {
 		must(t, err)
 	}
 	t.Run("three days", func(t *testing.T) {
+		t.Cleanup(func() { // runs after the worker has ended
+			must(t, c.DeleteSchedule(context.Background(), "shop.report"))
+			must(t, c.DeleteQueue(context.Background(), "shop.report"))
+		})
 		threeDays(t, node)
-		must(t, c.DeleteSchedule(t.Context(), "shop.report"))
-		must(t, c.DeleteQueue(t.Context(), "shop.report"))
 	})
 	t.Run("a date counts from the advanced clock", func(t *testing.T) {
 		date := node.Advance(t, day).Add(90 * time.Minute)
