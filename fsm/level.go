@@ -37,14 +37,21 @@ type fields struct{ byNumber []field }
 type field struct {
 	level   uint32 // 0: there is no field with this number
 	wire    protowire.Type
-	message *fields // nil: the field is not a message
-	newFrom uint64  // the first value of its enum that needs WorkflowLevel; 0: none
+	message *fields    // nil: the field is not a message
+	newFrom []newValue // of its enum
+}
+
+// newValue is the first value of an enum that needs a level.
+type newValue struct {
+	number uint64
+	level  uint32
 }
 
 // newValues has field.newFrom for each enum. A leader of 0.4 does not know it, so nodes also set
 // NewMessage.needs_level_4. They never put a new StepKind into a command.
-var newValues = map[protoreflect.Name]uint64{
-	"IfExists": uint64(fsmpb.IfExists_ONCE), "StepKind": uint64(fsmpb.StepKind_STOP),
+var newValues = map[protoreflect.Name][]newValue{
+	"IfExists": {{uint64(fsmpb.IfExists_ONCE), WorkflowLevel}},
+	"StepKind": {{uint64(fsmpb.StepKind_STOP), WorkflowLevel}, {uint64(fsmpb.StepKind_COMPENSATION), RollbackLevel}},
 }
 
 // fieldsOf reads a descriptor. Messages that contain themselves are the reason for known.
@@ -117,8 +124,10 @@ func (f *fields) level(b []byte) uint32 {
 			return unknownLevel
 		}
 		b = b[n:]
-		if one.newFrom != 0 && value >= one.newFrom {
-			highest = max(highest, WorkflowLevel)
+		for _, first := range one.newFrom {
+			if value >= first.number {
+				highest = max(highest, first.level)
+			}
 		}
 		if one.wire != protowire.BytesType {
 			continue
