@@ -79,7 +79,7 @@ class OutboxTest extends ImagesTest {
 }`
 
 // TestSystemSpringGuide installs the jars of a release, and runs the first job of the README and the project of docs/spring.md
-// outside the checkout.
+// outside the checkout, in strict mode.
 func TestSystemSpringGuide(t *testing.T) {
 	t.Parallel()
 	dist, maven := t.TempDir(), mavenWithoutFastQueue(t)
@@ -144,7 +144,8 @@ func mavenProject(t *testing.T, pom string, sources ...string) string {
 
 func runSpringGuide(t *testing.T, maven, pom, database string) {
 	r, db := harness.NewReader(t), harness.StartPostgres(t)
-	env := append(r.Env, "SPRING_DATASOURCE_URL=jdbc:postgresql://"+db.Address+"/postgres",
+	env := append(r.Env, "FASTQUEUE_STRICT=1",
+		"SPRING_DATASOURCE_URL=jdbc:postgresql://"+db.Address+"/postgres",
 		"SPRING_DATASOURCE_USERNAME=shop", "SPRING_DATASOURCE_PASSWORD="+harness.PostgresPassword)
 	in := func(dir string) terminal {
 		return terminal{t: t, enter: append([]string{"env", "--chdir", dir}, env...), before: maven}
@@ -163,6 +164,10 @@ func runSpringGuide(t *testing.T, maven, pom, database string) {
 	sources := append(codeOf(t, "docs/spring.md", "java"), readersTests,
 		"// src/main/java/shop/UploadTwice.java\n"+uploadTwice)
 	dir := mavenProject(t, pom, sources...)
+	resources := filepath.Join(dir, "src/main/resources")
+	properties := codeOf(t, "docs/spring.md", "properties")[0]
+	must(t, os.MkdirAll(resources, 0o755))
+	must(t, os.WriteFile(filepath.Join(resources, "application.properties"), []byte(properties), 0o644))
 	shop := in(dir)
 	out := shop.run("mvn --batch-mode package spring-boot:repackage")
 	if !strings.Contains(out, "Tests run: 7, Failures: 0, Errors: 0, Skipped: 0\n") {

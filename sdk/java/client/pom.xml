@@ -25,6 +25,13 @@
       <version>1.68.0</version>
       <optional>true</optional>
     </dependency>
+    <!-- Only for JobMdc. -->
+    <dependency>
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-api</artifactId>
+      <version>2.0.17</version>
+      <optional>true</optional>
+    </dependency>
     <!-- Only for FastQueueExtension. -->
     <dependency>
       <groupId>org.junit.jupiter</groupId>

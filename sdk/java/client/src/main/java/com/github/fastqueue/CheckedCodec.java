@@ -12,7 +12,7 @@ final class CheckedCodec implements Codec {
           + " Make a field transient if it need not arrive.";
 
   private final Codec codec;
-  private final ChangeWarnings warnings = new ChangeWarnings();
+  private final Mistakes mistakes = new Mistakes();
 
   CheckedCodec(Codec codec) {
     this.codec = Objects.requireNonNull(codec, "codec");
@@ -28,8 +28,12 @@ final class CheckedCodec implements Codec {
         check(value, json, value.getClass()); // the likely type of the wait for a signal
       }
     } catch (Exception | LinkageError | StackOverflowError e) {
+      Mistakes.rethrow(e);
       if (type != Object.class) {
-        warnings.unreadable(type, e);
+        String why = Reason.message(e).lines().findFirst().orElse("");
+        String name = type.getTypeName();
+        String text = "A value of %s is sent, but a Java worker could not read it as that type: %s";
+        mistakes.report("payload_mismatch", name, text.formatted(name, why));
       }
     }
     return json;
@@ -46,7 +50,14 @@ final class CheckedCodec implements Codec {
     if (path.isEmpty()) {
       path = FieldDifference.find(value, copy);
     }
-    path.ifPresent(where -> warnings.changed(type, where, ADVICE));
+    path.ifPresent(where -> reportChange(mistakes, type, where, ADVICE));
+  }
+
+  /** Warns once for each type, because a path can contain any key of a map. */
+  static void reportChange(Mistakes mistakes, Type type, String path, String advice) {
+    String name = type.getTypeName();
+    String text = "A value of %s arrives changed at %s. %s".formatted(name, path, advice);
+    mistakes.report("value_changes", name, text);
   }
 
   private static boolean namesItsWholeType(Class<?> type) {

@@ -47,6 +47,7 @@ final class ChildCalls {
           try {
             children = children(flow, to, messages);
           } catch (FastQueueException e) {
+            Mistakes.rethrow(e);
             throw flow.reject("call \"" + name + "\" cannot begin: " + e.getMessage());
           }
           if (children.isEmpty()) {

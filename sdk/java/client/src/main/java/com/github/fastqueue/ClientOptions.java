@@ -16,6 +16,8 @@ public final class ClientOptions {
   Duration retryTimeout;
   Codec codec;
   Tracer tracer;
+  boolean appDefaults;
+  Runnable beforeSend;
 
   ClientOptions() {}
 
@@ -96,6 +98,18 @@ public final class ClientOptions {
   /** Records sends, jobs and steps, such as an {@link OpenTelemetryTracer}. Default: none. */
   public ClientOptions tracer(Tracer tracer) {
     this.tracer = tracer;
+    return this;
+  }
+
+  /** Gives new queues the settings of App, and retries invalid payloads and missing queues. */
+  public ClientOptions appDefaults(boolean isOn) {
+    this.appDefaults = isOn;
+    return this;
+  }
+
+  /** A framework's check before each immediate send or signal, in the caller's thread. */
+  public ClientOptions beforeSend(Runnable check) {
+    this.beforeSend = check;
     return this;
   }
 }

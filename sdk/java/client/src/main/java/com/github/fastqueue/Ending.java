@@ -80,7 +80,9 @@ record Ending(
     }
     Flow flow = job.usedFlow();
     Throwable decision = Reason.decision(error);
-    if (decision instanceof GiveUp) {
+    // Without a flow, only the checks of the payload give this reason. A newer worker may read it.
+    boolean isMisfit = flow == null && Reason.describe(error).startsWith("invalid_payload:");
+    if (decision instanceof GiveUp && !(isMisfit && job.settings.appDefaults)) {
       Log.error(job + " is dead: " + Reason.describe(error));
       return dead(Reason.describe(error)).with(flow == null ? Map.of() : flow.voidedByRetry(error));
     }
@@ -175,6 +177,7 @@ record Ending(
     try {
       text = results.encode(value);
     } catch (FastQueueException e) {
+      Mistakes.rethrow(e);
       throw new GiveUp("invalid_result: " + e.getMessage()).fromLibrary();
     }
     if (Text.size(text) > MAX_VALUE_BYTES) {

@@ -94,6 +94,7 @@ record Format<T>(String what, Type type, Codec codec) {
     try {
       text = codec == null ? (String) value : codec.encode(value, type);
     } catch (Exception | StackOverflowError e) {
+      Mistakes.rethrow(e);
       String advice = isLazyEntity(e) ? " Use an ID or a record instead of an entity." : "";
       throw misfit(
           "cannot be JSON of " + type.getTypeName() + ": " + Reason.message(e) + advice, e);

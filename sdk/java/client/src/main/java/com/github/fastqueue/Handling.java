@@ -10,7 +10,8 @@ final class Handling<I, O> {
   private final Handler<I, O> handler;
   private final List<Middleware> outer; // the worker can still add some until it starts
   private final List<Middleware> inner;
-  private volatile boolean hasWarnedOfOpenWork;
+  private final Mistakes mistakes = new Mistakes();
+  private final String origin = Mistakes.place("");
 
   Handling(
       JobQueue<I, O> queue, Handler<I, O> handler, List<Middleware> outer, List<Middleware> inner) {
@@ -37,6 +38,7 @@ final class Handling<I, O> {
   /** Throws the error of the job. If its steps have ended the run, they decide. */
   Ending attempt(Job job) throws Exception {
     Object value = null;
+    job.origin = origin;
     job.cancellation.enter();
     try {
       value = call(job, payload(job), 0);
@@ -49,16 +51,16 @@ final class Handling<I, O> {
       JobSet.forgetFilling();
       boolean unused = Thread.interrupted(); // it must not reach the log or the next job
     }
-    if (!hasWarnedOfOpenWork && Unfinished.hasOpenWork(value)) {
-      hasWarnedOfOpenWork = true;
-      Log.warn(
-          job
-              + " counts as done, but its handler or middleware has returned work that may not"
-              + " be done, such as a list of futures. Wait for each with join() or block().");
+    if (job.close(true)) {
+      return job.usedFlow().ending();
     }
-    return job.close(true)
-        ? job.usedFlow().ending()
-        : Ending.afterReturn(job, value, queue.results);
+    if (Unfinished.hasOpenWork(value)) {
+      String text =
+          " counts as done, but its handler or middleware has returned work that may not"
+              + " be done, such as a list of futures. Wait for each with join() or block().";
+      mistakes.report("not_awaited", "", job + text, origin, Mistakes::rethrow);
+    }
+    return Ending.afterReturn(job, value, queue.results);
   }
 
   private I payload(Job job) {

@@ -57,6 +57,7 @@ public final class Job {
   final StepRules rules;
   final Settings settings;
   final Format<?> payloads;
+  String origin = ""; // where its handler was registered, for warnings
   final FollowUps followUps = new FollowUps();
   final Pauses pauses = new Pauses();
   final Cancellation cancellation = new Cancellation();
@@ -248,6 +249,7 @@ public final class Job {
     try {
       next = to.outgoing(data, options).to(to);
     } catch (FastQueueException.Invalid e) {
+      Mistakes.rethrow(e);
       throw new GiveUp(e).fromLibrary(); // a retry would only repeat the handler's work
     }
     JobSet.noteFollowUp(this, next);

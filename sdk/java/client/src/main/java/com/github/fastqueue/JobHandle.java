@@ -113,6 +113,7 @@ public final class JobHandle<O> {
               + idempotencyKey
               + "\".");
     }
+    api.settings.beforeSend.run();
     var format = new Format<Object>("value", Object.class, queue.client.settings.codec);
     var fields =
         Map.<String, Object>of(

@@ -33,7 +33,7 @@ public final class JobQueue<I, O> {
 
   /**
    * Creates the queue unless it exists. It then holds 10,000 jobs, retries them forever, and keeps
-   * no results.
+   * no results, unless the client has {@link ClientOptions#appDefaults}.
    */
   public JobQueue<I, O> create() {
     return create(s -> {});
@@ -105,10 +105,10 @@ public final class JobQueue<I, O> {
     if (messages.size() > 1
         && messages.get(0).sharesKeyWith(messages.get(1))
         && !"signal".equals(messages.get(0).option("IfExists"))) {
-      client.settings.warnings.warn(
-          "sendMany gives all jobs the same key, so the queue "
-              + name
-              + " keeps only one of them. Use sendMessages to give each job its own key.");
+      String text =
+          "sendMany gives all jobs the same key, so the queue %s keeps only one of them."
+              + " Use sendMessages to give each job its own key.";
+      client.settings.mistakes.report("shared_key", name, text.formatted(name));
     }
     return new Sender<>(this).many(messages);
   }
@@ -216,10 +216,12 @@ public final class JobQueue<I, O> {
       String start = "If a send to " + name + " with IfExists.SIGNAL finds a job with its key, ";
       boolean hasDelay = message.option("DelaySeconds") instanceof Long delay && delay > 0;
       if (hasDelay || message.option("ReadyAt") != null) {
-        client.settings.warnings.warn(start + "it arrives without its delay. Let the job wait.");
+        String text = start + "it arrives without its delay. Let the job wait.";
+        client.settings.mistakes.report("signal_ignores_delay", name, text);
       }
       if (message.option("Set") != null) {
-        client.settings.warnings.warn(start + "its set does not count it, and can end early.");
+        String text = start + "its set does not count it, and can end early.";
+        client.settings.mistakes.report("signal_ignores_set", name, text);
       }
     }
     return message;

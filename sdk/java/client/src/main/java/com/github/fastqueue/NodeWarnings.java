@@ -28,10 +28,9 @@ final class NodeWarnings {
       String names = warning.has("Names") ? " " + warning.texts("Names") : "";
       String text =
           "Job %s in %s: %s%s: %s".formatted(job, queue, code, names, warning.text("Detail"));
-      if (FOR_EACH_JOB.contains(code)) {
+      boolean isWanted = !isStop(warning) && !Mistakes.isSilenced(code);
+      if (isWanted && (FOR_EACH_JOB.contains(code) || settings.mistakes.isNew(code, queue))) {
         Log.warn(text);
-      } else if (!isStop(warning)) {
-        settings.warnings.warn("node", queue + " " + code, text);
       }
     }
   }

@@ -31,7 +31,10 @@ final class QueueSetup {
     if (fields.containsKey("nonblocking_topics")) {
       throw Errors.invalid("Only update takes nonblockingTopics.");
     }
-    var named = new LinkedHashMap<>(fields);
+    var named = withDefaults();
+    // A listener repeats the create of its queue's bean, without the settings that the bean chose.
+    boolean isFirst = api.settings.mistakes.isNew("create", name);
+    Map<String, Object> expected = isFirst ? withDefaults() : fields;
     named.put("name", name);
     try {
       configure("POST", "/v1/queues", named);
@@ -39,11 +42,23 @@ final class QueueSetup {
       if (!e.is("queue_exists") && !e.is("forbidden")) {
         throw e;
       }
-      if (!fields.isEmpty() || e.is("forbidden")) {
-        compare(e);
+      if (!expected.isEmpty() || e.is("forbidden")) {
+        compare(Fields.of(expected), e);
       }
     }
     checkDeadLetterQueue();
+  }
+
+  private Map<String, Object> withDefaults() {
+    var all = new LinkedHashMap<>(fields);
+    if (api.settings.appDefaults && !Fields.of(fields).flag("topic") && !isTemporary()) {
+      all.putIfAbsent("workflow", true);
+      all.putIfAbsent("max_length", 1_000_000);
+      all.putIfAbsent("keep_finished", 86_400);
+      all.putIfAbsent("max_attempts", 20);
+      all.putIfAbsent("max_retry_delay", Math.max(3600, Fields.of(fields).number("retry_delay")));
+    }
+    return all;
   }
 
   boolean isTemporary() {
@@ -58,7 +73,7 @@ final class QueueSetup {
   private void configure(String method, String path, Map<String, Object> body) {
     int checkedLevel = 0;
     for (var setting : QueueSettings.LEVELS) {
-      if (setting.getValue() > checkedLevel && fields.containsKey(setting.getKey())) {
+      if (setting.getValue() > checkedLevel && body.containsKey(setting.getKey())) {
         api.requireLevel(setting.getValue(), setting.getKey());
         checkedLevel = setting.getValue();
       }
@@ -69,8 +84,7 @@ final class QueueSetup {
   }
 
   /** Any right on a queue is enough to see that it exists. */
-  private void compare(FastQueueException rejected) {
-    Fields given = Fields.of(fields);
+  private void compare(Fields given, FastQueueException rejected) {
     Fields actual;
     try {
       actual = details(api, name);
@@ -114,7 +128,7 @@ final class QueueSetup {
               + name
               + " exists with other settings: "
               + differences
-              + ". queue.update changes them.");
+              + ". queue.update changes them. Run it once for each deploy, not at each start.");
     }
   }
 

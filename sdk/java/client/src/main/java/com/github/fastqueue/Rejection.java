@@ -7,7 +7,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** Explains why the cluster has rejected the follow-up jobs, the children or the wait of a run. */
-record Rejection(Ending ending, FastQueueException error) {
+record Rejection(Job job, Ending ending, FastQueueException error) {
   /** Nodes give the position of a follow-up job instead of its queue. */
   private static final Pattern POSITION =
       Pattern.compile(
@@ -77,6 +77,7 @@ record Rejection(Ending ending, FastQueueException error) {
   }
 
   boolean isFinal() {
-    return Set.of(400, 403, 404, 409, 413).contains(error.status);
+    boolean awaitsDeploy = job.settings.appDefaults && error.is("queue_not_found");
+    return !awaitsDeploy && Set.of(400, 403, 404, 409, 413).contains(error.status);
   }
 }

@@ -35,6 +35,7 @@ final class RollbackOptions {
         throw Errors.invalid("A compensation takes no key, ifExists, set or at.");
       }
     } catch (FastQueueException e) {
+      Mistakes.rethrow(e);
       throw flow.reject(
           "onRollback of %s \"%s\" is invalid: %s".formatted(noun, name, e.getMessage()));
     }

@@ -118,7 +118,7 @@ final class Saves implements Host {
     var save = new Ending("RenewLease", fields, FollowUps.queues(sends), false, null);
     String what = "step \"" + step.get("Name") + "\"";
     FastQueueException error = request(job, fields);
-    if (error != null && new Rejection(save, error).canPass()) {
+    if (error != null && new Rejection(job, save, error).canPass()) {
       job.pauses.begin();
       slots.lendSharedSlot(job);
       try {
@@ -136,12 +136,15 @@ final class Saves implements Host {
         || Receipts.isJobGone(error)) {
       return outcome(job, step, error);
     }
-    var rejection = new Rejection(save, error);
+    var rejection = new Rejection(job, save, error);
     if (rejection.canPass() && job.cancellation.cause() != null) {
       return Flow.End.of(new JobCancelled(job.cancellation.cause()));
     }
     String rejected = isTry ? "onRollback of " + what : "a job that " + what + " sends";
     String reason = error.code + ": " + rejected + " was rejected by ";
+    if (error.is("queue_not_found") && !rejection.isFinal()) {
+      return Flow.End.of(new FastQueueException(error.code, reason + rejection.obstacle()));
+    }
     return rejection.isFinal()
         ? Flow.End.of(new GiveUp(reason + rejection.obstacle()).fromLibrary())
         : outcome(job, step, error);

@@ -20,6 +20,7 @@ final class Sender<O> {
   }
 
   JobHandle<O> one(Outgoing message) {
+    client.settings.beforeSend.run();
     return client.settings.tracing.send(
         queue.name(),
         List.of(message),
@@ -33,6 +34,7 @@ final class Sender<O> {
   }
 
   List<JobHandle<O>> many(List<Outgoing> messages) {
+    client.settings.beforeSend.run();
     return client.settings.tracing.send(
         queue.name(),
         messages,

@@ -20,7 +20,9 @@ final class Settings {
   final Codec codec;
   final Tracing tracing;
   final Transport transport = new Transport(this::newHttpClient);
-  final OneTimeWarnings warnings = new OneTimeWarnings();
+  final Mistakes mistakes = new Mistakes();
+  final boolean appDefaults;
+  final Runnable beforeSend;
 
   private final SSLContext sslContext;
   private final Path caFile;
@@ -43,6 +45,8 @@ final class Settings {
                 file(null, env.get("FASTQUEUE_API_KEY_FILE")));
     codec = Objects.requireNonNullElseGet(options.codec, Codec::standard);
     tracing = new Tracing(options.tracer);
+    appDefaults = options.appDefaults;
+    beforeSend = Objects.requireNonNullElse(options.beforeSend, () -> {});
     sslContext = options.sslContext;
     caFile = file(options.caFile, env.get("FASTQUEUE_CA_FILE"));
     certFile = file(options.certFile, env.get("FASTQUEUE_CERT_FILE"));

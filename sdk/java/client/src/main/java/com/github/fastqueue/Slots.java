@@ -377,7 +377,7 @@ final class Slots {
   }
 
   private void settled(Lease lease, Ending ending, FastQueueException error) {
-    if (error != null && new Rejection(ending, error).canPass()) {
+    if (error != null && new Rejection(lease.job, ending, error).canPass()) {
       var delete =
           new WaitingDelete(lease.job, ending, receipts, last -> conclude(lease, ending, last));
       synchronized (GATE) {
@@ -396,7 +396,7 @@ final class Slots {
         && (!ending.sends().isEmpty() || ending.waitName() != null)
         && !error.isInDoubt()
         && !Receipts.isJobGone(error)) {
-      var rejection = new Rejection(ending, error);
+      var rejection = new Rejection(lease.job, ending, error);
       Log.error(lease.job + " has failed: " + rejection.reason());
       instead = rejection.instead();
     } else if (error != null

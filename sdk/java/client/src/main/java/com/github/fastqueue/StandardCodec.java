@@ -23,7 +23,7 @@ final class StandardCodec implements Codec {
 
   private static final String ADVICE = "Declare its own class, and no superclass.";
 
-  private final ChangeWarnings warnings = new ChangeWarnings();
+  private final Mistakes mistakes = new Mistakes();
   private final Gson gson =
       new GsonBuilder()
           .disableHtmlEscaping()
@@ -57,7 +57,7 @@ final class StandardCodec implements Codec {
           "it would arrive changed. " + ADVICE + " The change is at " + path.get() + ".");
     }
     // Programs for 0.4 can rely on a change of the same length being sent, such as a last digit.
-    warnings.changed(type, path.get(), ADVICE);
+    CheckedCodec.reportChange(mistakes, type, path.get(), ADVICE);
   }
 
   @Override

@@ -239,8 +239,10 @@ final class Step<T> {
       String text;
       try {
         text = format.encode(value);
+        StepWarnings.checkValue(job, name, format, value, text);
       } catch (FastQueueException e) {
-        return Flow.End.invalid("step \"" + name + "\" cannot be saved: " + e.getMessage());
+        String reason = "step \"" + name + "\" cannot be saved: " + e.getMessage();
+        return Mistakes.isStrictError(e) ? fail(e) : Flow.End.invalid(reason);
       }
       if (Text.size(text) > Ending.MAX_VALUE_BYTES) {
         return Flow.End.invalid(
@@ -266,7 +268,7 @@ final class Step<T> {
               + name
               + "\", where a replay would skip it. Move it out of the step");
     }
-    if (Reason.isSnooze(error)) {
+    if (Reason.isSnooze(error) || chain.stream().anyMatch(Mistakes::isStrictError)) {
       return withoutTry(Flow.End.of(error));
     }
     if (flow.hasFirmEnd() && chain.stream().anyMatch(RunEnded.class::isInstance)) {

@@ -1,7 +1,12 @@
 package com.github.fastqueue;
 
+import java.util.function.Consumer;
+import java.util.regex.Pattern;
+
 /** Warns of likely mistakes in a handler, once for each queue, kind of mistake and step. */
 final class StepWarnings {
+  private static final Pattern UNTYPED =
+      Pattern.compile("(java.util.List<|java.util.Map<java.lang.\\w+, )*java.lang.Object>*");
   private static final String KEEP_WAITS =
       "Before you rename or remove a wait, check that no job is in it."
           + " With onRollback, a stop does not depend on the handler's waits";
@@ -12,11 +17,11 @@ final class StepWarnings {
     String text =
         "step \"%s\" has %s attempts, but the queue's max_attempts ends it after %s."
             + " Raise that setting";
-    warn(job, "attempts", name, text.formatted(name, attempts, maxAttempts));
+    warn(job, "step_attempts", name, text.formatted(name, attempts, maxAttempts));
   }
 
   static void changedItems(Job job, String name, String text) {
-    warn(job, "items", name, text);
+    warn(job, "call_items", name, text);
   }
 
   /** A correct program can get it, so it comes once for a queue, whatever its calls are named. */
@@ -25,7 +30,7 @@ final class StepWarnings {
         "call \"%s\" has its items in another order than in an earlier run,"
             + " and its results follow the new order. A step that is named by position"
             + " can then repeat or skip an item, so sort the items";
-    warn(job, "order", "", text.formatted(name));
+    warn(job, "call_order", "", text.formatted(name));
   }
 
   /** Warns if a step, wait or call takes a record that the handler of another queue has saved. */
@@ -36,7 +41,7 @@ final class StepWarnings {
       String text =
           "%s \"%s\" takes a record that was saved in the queue %s."
               + " If it should run here, give it another name";
-      warn(job, "foreign", name, text.formatted(noun, name, origin));
+      warn(job, "foreign_step", name, text.formatted(noun, name, origin));
     }
   }
 
@@ -45,14 +50,14 @@ final class StepWarnings {
         "%s does not begin, because %s has already ended this run."
             + " Waits and calls happen one after another, and cannot race."
             + " To wait for one of several signals, use job.waitAny";
-    warn(job, "second wait", what, text.formatted(what, first));
+    warn(job, "second_wait", what, text.formatted(what, first), e -> failRun(job, e));
   }
 
   static void unsentFollowUps(Job job, String what) {
     String text =
         " begins with follow-up jobs of job.send, which are sent only when the job is done."
             + " To send them now, call job.send inside a step";
-    warn(job, "unsent", what, what + text);
+    warn(job, "unsent_follow_ups", what, what + text);
   }
 
   static void droppedFollowUps(Job job) {
@@ -60,13 +65,13 @@ final class StepWarnings {
       String text =
           "the follow-up jobs of job.send are dropped, because the job is not done."
               + " To undo a step, give it onRollback, or call job.send inside a step";
-      warn(job, "dropped", "", text);
+      warn(job, "dropped_follow_ups", "", text, e -> Log.error(e.getMessage()));
     }
   }
 
   static void unreadStop(Job job, String name, String what) {
     String text = "%s begins, but the job has not read its stop at \"%s\". %s";
-    warn(job, "unread stop", name, text.formatted(what, name, KEEP_WAITS));
+    warn(job, "unread_outcome", name, text.formatted(what, name, KEEP_WAITS));
   }
 
   /** Warns of the stops and timeouts that a finished job has never seen. */
@@ -75,11 +80,8 @@ final class StepWarnings {
       String kind = end.text("Kind");
       if (kind.equals("timeout") || kind.equals("stop")) {
         String text = "the job is done, but has not read its %s at \"%s\". " + KEEP_WAITS;
-        warn(
-            job,
-            "unread end",
-            kind + " " + end.text("Name"),
-            text.formatted(kind, end.text("Name")));
+        String name = end.text("Name");
+        warn(job, "unread_outcome", kind + " " + name, text.formatted(kind, name));
       }
     }
   }
@@ -88,27 +90,46 @@ final class StepWarnings {
     String text =
         "a step runs, but job.send is in another thread, so it is not saved with that step."
             + " If it belongs to the step, call it in the step's thread";
-    warn(job, "send", "", text);
+    warn(job, "send_beside_step", "", text);
   }
 
   static void cancelled(Job job, String name) {
     String text =
         "step \"%s\" was cancelled by an interrupt, so its work may be half done."
             + " Let steps end, and put timeouts inside them";
-    warn(job, "cancelled", name, text.formatted(name));
+    warn(job, "step_cancelled", name, text.formatted(name), e -> Log.error(e.getMessage()));
   }
 
   static void stillRunning(Job job, String name) {
     String text = "the handler has returned while step \"%s\" runs. Wait for all steps";
-    warn(job, "running", name, text.formatted(name));
+    warn(job, "not_awaited", name, text.formatted(name), e -> failRun(job, e));
   }
 
   static void tooLate(Job job, String what) {
     String text = " does not begin, because the handler has returned. Wait for all steps";
-    warn(job, "late", what, what + text);
+    warn(job, "not_awaited", what, what + text, e -> Log.error(e.getMessage()));
   }
 
-  private static void warn(Job job, String kind, String name, String text) {
-    job.settings.warnings.warn(kind, job.queue() + " " + name, job + ": " + text);
+  /** The codec checks declared types, but lets Object take any JSON. */
+  static void checkValue(Job job, String name, Format<?> type, Object value, String json) {
+    if (UNTYPED.matcher(type.type().getTypeName()).matches() && !value.equals(type.decode(json))) {
+      String text = "JSON changes the value of step \"%s\". Declare its type instead of Object";
+      warn(job, "step_value_changes", name, text.formatted(name), e -> failRun(job, e));
+    }
+  }
+
+  private static void warn(Job job, String code, String name, String text) {
+    warn(job, code, name, text, Mistakes::rethrow);
+  }
+
+  private static void warn(
+      Job job, String code, String name, String text, Consumer<RuntimeException> fail) {
+    String key = job.queue() + " " + name;
+    job.settings.mistakes.report(code, key, job + ": " + text, job.origin, fail);
+  }
+
+  /** Lets running steps be saved, and replaces a wait that has begun. */
+  private static void failRun(Job job, RuntimeException error) {
+    job.flow().end(Flow.End.of(error));
   }
 }

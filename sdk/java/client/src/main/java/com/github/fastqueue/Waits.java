@@ -167,6 +167,7 @@ final class Waits {
       flow.job.payloads.decode(body);
       return body;
     } catch (FastQueueException e) {
+      Mistakes.rethrow(e);
       throw flow.reject("job.restart cannot begin: " + e.getMessage());
     }
   }

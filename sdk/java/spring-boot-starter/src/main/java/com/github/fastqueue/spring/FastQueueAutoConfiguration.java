@@ -5,6 +5,7 @@ import com.github.fastqueue.Codec;
 import com.github.fastqueue.FastQueue;
 import com.github.fastqueue.JobQueue;
 import com.github.fastqueue.Middleware;
+import com.github.fastqueue.Mistakes;
 import com.github.fastqueue.TestNode;
 import com.github.fastqueue.Tracer;
 import com.github.fastqueue.WorkOptions;
@@ -71,7 +72,11 @@ public final class FastQueueAutoConfiguration {
     TestNode node = testNodes.getIfAvailable();
     return FastQueue.create(
         o -> {
-          o.codec(codec).tracer(tracer);
+          o.codec(codec).tracer(tracer).appDefaults(properties.appDefaults());
+          if (Listener.HAS_TRANSACTIONS) {
+            var mistakes = new Mistakes();
+            o.beforeSend(() -> Transactions.checkSend(mistakes));
+          }
           o.timeout(properties.timeout()).retryTimeout(properties.retryTimeout());
           if (node != null) {
             o.url(node.url()).apiKey(node.apiKey());
@@ -116,6 +121,10 @@ public final class FastQueueAutoConfiguration {
       FastQueueProperties properties,
       Environment environment,
       ConfigurableApplicationContext context) {
+    if (properties.appDefaults() && !client.hasAppDefaults()) {
+      throw new ListenerException(
+          "fastqueue.app-defaults needs appDefaults(true) in your own FastQueue bean.", null);
+    }
     ConfigurableListableBeanFactory beans = context.getBeanFactory();
     ThreadFactory threads = threads(environment, beans.getBeanClassLoader());
     return new Listeners(

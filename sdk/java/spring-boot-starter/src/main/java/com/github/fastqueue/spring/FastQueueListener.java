@@ -11,7 +11,7 @@ import java.lang.annotation.Target;
  *
  * <p>The method can have a parameter for the payload and one of the type {@link
  * com.github.fastqueue.Job}, in any order. Returning finishes the job, and the value is its result.
- * An exception fails the attempt. A payload that does not fit its type makes the job dead at once.
+ * An exception fails the attempt. Without fastqueue.app-defaults, an invalid payload is final.
  *
  * <p><b>A job can run twice,</b> so write it so that this does no harm. The texts of this
  * annotation can have placeholders, such as {@code "${resize.concurrency:8}"}.
@@ -43,7 +43,7 @@ public @interface FastQueueListener {
 
   /**
    * Whether the start creates a missing queue with the default settings, which needs the right
-   * {@code manage}. Otherwise the application does not start without the queue.
+   * {@code manage}. The property {@code fastqueue.app-defaults} does that for all listeners.
    *
    * @return true to create the queue
    */

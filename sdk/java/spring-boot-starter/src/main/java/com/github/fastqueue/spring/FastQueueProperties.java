@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.bind.ConstructorBinding;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 import org.springframework.boot.convert.DurationUnit;
 
@@ -18,6 +19,7 @@ import org.springframework.boot.convert.DurationUnit;
  * @param ssl Settings for HTTPS.
  * @param listeners Settings for all listeners.
  * @param outbox Settings for sends in a transaction.
+ * @param appDefaults Whether queues and listeners get the safe settings and retry rules of App.
  */
 @ConfigurationProperties(prefix = "fastqueue", ignoreUnknownFields = false)
 public record FastQueueProperties(
@@ -28,7 +30,25 @@ public record FastQueueProperties(
     @DefaultValue("10s") @DurationUnit(ChronoUnit.SECONDS) Duration retryTimeout,
     @DefaultValue Ssl ssl,
     @DefaultValue Listeners listeners,
-    @DefaultValue Outbox outbox) {
+    @DefaultValue Outbox outbox,
+    boolean appDefaults) {
+
+  /** Takes all properties. */
+  @ConstructorBinding
+  public FastQueueProperties {}
+
+  /** Leaves appDefaults off. */
+  public FastQueueProperties(
+      List<String> url,
+      String apiKey,
+      String apiKeyFile,
+      Duration timeout,
+      Duration retryTimeout,
+      Ssl ssl,
+      Listeners listeners,
+      Outbox outbox) {
+    this(url, apiKey, apiKeyFile, timeout, retryTimeout, ssl, listeners, outbox, false);
+  }
 
   /** Leaves out the API key. */
   @Override

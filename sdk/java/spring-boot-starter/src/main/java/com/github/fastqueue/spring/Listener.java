@@ -42,7 +42,7 @@ final class Listener {
 
   private static final boolean HAS_MDC =
       ClassUtils.isPresent("org.slf4j.MDC", Listener.class.getClassLoader());
-  private static final boolean HAS_TRANSACTIONS =
+  static final boolean HAS_TRANSACTIONS =
       ClassUtils.isPresent(
           "org.springframework.transaction.TransactionDefinition", Listener.class.getClassLoader());
 
@@ -96,7 +96,7 @@ final class Listener {
   void prepare() {
     try {
       restoreQueue();
-      if (annotation.create() || shared.createsQueues()) {
+      if (annotation.create() || shared.createsQueues() || shared.client().hasAppDefaults()) {
         queue.create();
       }
       writeSchedule.run();

@@ -1,9 +1,9 @@
 package com.github.fastqueue.spring;
 
+import com.github.fastqueue.Mistakes;
 import jakarta.validation.ConstraintDeclarationException;
 import jakarta.validation.ConstraintViolation;
 import jakarta.validation.Validator;
-import java.lang.System.Logger.Level;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.util.List;
@@ -17,8 +17,6 @@ import org.springframework.beans.factory.BeanFactory;
  * List<@Valid Item>}. It loads only if the application has Bean Validation.
  */
 final class ParameterConstraints {
-  private static final System.Logger LOG = System.getLogger("fastqueue");
-
   private final Validator validator;
   private final Object target;
   private final Method method;
@@ -31,12 +29,11 @@ final class ParameterConstraints {
     this.method = method;
     this.groups = Stream.of(hints).filter(Class.class::isInstance).toArray(Class<?>[]::new);
     if (Modifier.isStatic(method.getModifiers())) {
+      String text =
+          "Bean Validation skips the static method %s,"
+              + " so only @Valid on the parameter itself checks fields. Remove static.";
+      new Mistakes().report("unchecked_payload", "", text.formatted(method));
       isRejected = true;
-      LOG.log(
-          Level.WARNING,
-          "Bean Validation skips the static method "
-              + method
-              + ", so only @Valid on the parameter itself checks fields. Remove static.");
     }
   }
 
@@ -58,13 +55,11 @@ final class ParameterConstraints {
           .map(ParameterConstraints::describe)
           .toList();
     } catch (ConstraintDeclarationException e) {
+      String text =
+          "Only the fields of the payload of %s are checked,"
+              + " because Bean Validation rejects its annotations: %s";
+      new Mistakes().report("unchecked_payload", "", text.formatted(method, e.getMessage()));
       isRejected = true;
-      LOG.log(
-          Level.WARNING,
-          "Only the fields of the payload of "
-              + method
-              + " are checked, because Bean Validation rejects its annotations: "
-              + e.getMessage());
       return List.of();
     }
   }

@@ -1,10 +1,9 @@
 package com.github.fastqueue.spring;
 
-import java.lang.System.Logger.Level;
+import com.github.fastqueue.Mistakes;
 import java.util.ArrayList;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.transaction.TransactionExecution;
@@ -17,7 +16,6 @@ import org.springframework.util.ClassUtils;
 
 /** Follows the transactions of all managers that are beans, for the listeners and the outbox. */
 final class TransactionWatch implements BeanPostProcessor {
-  private static final System.Logger LOG = System.getLogger("fastqueue");
   private static final boolean HAS_POSTGRES =
       Stream.of(
               "org.postgresql.core.BaseConnection",
@@ -37,7 +35,7 @@ final class TransactionWatch implements BeanPostProcessor {
   private static final class Events implements TransactionExecutionListener {
     private final AbstractPlatformTransactionManager manager;
     private final Map<TransactionExecution, JobTransaction> committing = new ConcurrentHashMap<>();
-    private final AtomicBoolean hasWarned = new AtomicBoolean();
+    private final Mistakes mistakes = new Mistakes();
 
     Events(AbstractPlatformTransactionManager manager) {
       this.manager = manager;
@@ -53,7 +51,6 @@ final class TransactionWatch implements BeanPostProcessor {
       }
       JobScope scope = JobScope.current();
       if (scope == null) {
-        warnInPlainWorker();
         return;
       }
       if (transaction instanceof TransactionStatus status && status.isNewTransaction()) {
@@ -99,15 +96,16 @@ final class TransactionWatch implements BeanPostProcessor {
     /**
      * A Worker names its threads after its queues, and those of listeners are "fastqueue-job-N".
      */
-    private void warnInPlainWorker() {
+    @Override
+    public void beforeBegin(TransactionExecution transaction) {
       String thread = Thread.currentThread().getName();
       boolean isOfWorker = thread.startsWith("fastqueue-") && !thread.startsWith("fastqueue-job-");
-      if (isOfWorker && !hasWarned.getAndSet(true)) {
-        LOG.log(
-            Level.WARNING,
+      if (isOfWorker && JobScope.current() == null) {
+        String text =
             "A Worker uses transactions without the rules that listeners have, so a job can be"
                 + " done without its writes. Pass its options to applyTo of the bean"
-                + " FastQueueTransactions.");
+                + " FastQueueTransactions.";
+        mistakes.report("worker_transactions", "", text);
       }
     }
 

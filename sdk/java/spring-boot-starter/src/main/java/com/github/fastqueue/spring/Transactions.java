@@ -1,6 +1,8 @@
 package com.github.fastqueue.spring;
 
+import com.github.fastqueue.Mistakes;
 import java.util.Collections;
+import java.util.List;
 import java.util.Set;
 import java.util.WeakHashMap;
 import org.springframework.beans.BeanWrapperImpl;
@@ -58,6 +60,22 @@ final class Transactions {
     return TransactionSynchronizationManager.isActualTransactionActive()
         && TransactionSynchronizationManager.isSynchronizationActive()
         && !ENDED.get().contains(holder);
+  }
+
+  /** Only the stack tells a test's own transaction, and callbacks after a commit, from the rest. */
+  static void checkSend(Mistakes mistakes) {
+    if (!TransactionSynchronizationManager.isActualTransactionActive()
+        || TransactionSynchronizationManager.isCurrentTransactionReadOnly()) {
+      return;
+    }
+    List<String> calls = StackWalker.getInstance().walk(all -> all.map(Object::toString).toList());
+    if (calls.stream().noneMatch(call -> call.contains("SynchronizationUtils.invokeAfter"))
+        && calls.stream().anyMatch(call -> call.contains("org.springframework.transaction."))) {
+      String text =
+          "A send or signal does not wait for the open transaction, and a rollback does not undo"
+              + " it. Use FastQueueOutbox, job.send in a listener, or send after the commit.";
+      mistakes.report("send_in_transaction", null, text);
+    }
   }
 
   /** A step would stay saved after a rollback, so the retry would skip its writes. */

@@ -1,7 +1,7 @@
 package com.github.fastqueue.spring;
 
 import com.github.fastqueue.GiveUp;
-import java.lang.System.Logger.Level;
+import com.github.fastqueue.Mistakes;
 import java.lang.reflect.Method;
 import java.util.Arrays;
 import java.util.Collection;
@@ -26,7 +26,6 @@ import org.springframework.validation.annotation.ValidationAnnotationUtils;
  * Checks a payload whose parameter has {@code @Valid} or {@code @Validated}, as a controller does.
  */
 final class Validation {
-  private static final System.Logger LOG = System.getLogger("fastqueue");
   private static final boolean HAS_BEAN_VALIDATION =
       ClassUtils.isPresent("jakarta.validation.Validator", Validation.class.getClassLoader());
 
@@ -56,9 +55,8 @@ final class Validation {
             ? ParameterConstraints.of(beans, bean, method, nearestGroups)
             : null;
     if (isWanted && validator == null && constraints == null) {
-      LOG.log(
-          Level.WARNING,
-          "Nothing checks @Valid in " + method + ". Add spring-boot-starter-validation.");
+      String text = "Nothing checks @Valid in " + method + ". Add spring-boot-starter-validation.";
+      new Mistakes().report("unchecked_payload", "", text);
     }
   }
 
