@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"text/tabwriter"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -275,7 +276,7 @@ func newQueuePurgeCommand() *cobra.Command {
 		Args: cobra.ExactArgs(1),
 	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
 		if !yes {
-			if err := cli.Confirm(c, "delete all messages of the queue "+args[0], args[0]); err != nil {
+			if err := confirmLoss(c, api, "delete all messages of the queue "+args[0], args[0]); err != nil {
 				return err
 			}
 		}
@@ -312,7 +313,7 @@ other queues that need one of them stay, and can no longer send to it.`,
 			return many.delete(c, api, yes, func(name string) error { return remove(c.Context(), name) })
 		}
 		if !yes && !ifEmpty {
-			if err := cli.Confirm(c, "delete the queue "+args[0]+" with all its messages", args[0]); err != nil {
+			if err := confirmLoss(c, api, "delete the queue "+args[0]+" with all its messages", args[0]); err != nil {
 				return err
 			}
 		}
@@ -355,3 +356,16 @@ func (create CreateFlag) Try(ctx context.Context, api *client.Client, queue stri
 	}
 	return use()
 }
+
+// confirmLoss asks before the messages of a queue are deleted.
+func confirmLoss(c *cobra.Command, api *client.Client, what, name string) error {
+	ctx, cancel := context.WithTimeout(c.Context(), 3*time.Second)
+	defer cancel()
+	if q, err := api.Queue(ctx, name); err == nil && q.Workflow { // the deletion itself reports errors
+		c.PrintErrln(droppedCompensations)
+	}
+	return cli.Confirm(c, what, name)
+}
+
+const droppedCompensations = `Warning: the compensations (on_rollback) of jobs in a workflow queue are dropped, and not sent.
+To send them, first run "fastqueue stop QUEUE ID" for each job, and wait until its compensations have run.`
