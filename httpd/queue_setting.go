@@ -8,6 +8,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/console"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
@@ -146,9 +147,12 @@ func (q *queueChange) update() (*fsmpb.UpdateQueue, error) {
 	return u, q.put(u, false)
 }
 
-// warnOfSettings adds a warning to the response if settings of a queue contradict each other. q can be nil.
+// warnOfSettings adds a warning to the response for contradictory settings and wrong link tags. q can be nil.
 func (r *request) warnOfSettings(q *fsmpb.QueueInfo) {
 	r.warning = strings.TrimSpace(r.warning + " " + QueueWarning(fsm.SettingsByName(q.GetSettings())))
+	for _, tag := range q.GetSettings().GetTags() {
+		r.warning = strings.TrimSpace(r.warning + " " + console.TagWarning(tag.Name, tag.Value))
+	}
 }
 
 // viewOfSettings returns the JSON of all settings of a queue.

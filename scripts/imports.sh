@@ -24,7 +24,7 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
       commands["bench"] = commands["manifest/files"] = commands["relay"] = ""
       commands["manifest"] = "manifest/files"
       commands["job"] = "queue"
-      commands["worker"] = "job queue"
+      commands["find"] = commands["worker"] = "job queue"
       commands["dev"] = "node"
 
       # package below httpd/internal -> the others there that it may import

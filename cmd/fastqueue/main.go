@@ -13,6 +13,7 @@ import (
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/bench"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/dev"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/find"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/job"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/manifest"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/node"
@@ -60,7 +61,7 @@ func newRootCommand() *cobra.Command {
 	root.PersistentFlags().String(cli.ConfigFlag, "", "configuration file (default: $"+cli.ConfigVariable+", or fastqueue/config.yaml in your configuration directory)")
 	addGroup(root, "Commands for nodes:", node.NewServeCommand(), node.NewJoinCommand(), dev.NewCommand(), admin.NewClusterCommand(), node.NewBackupCommand(), node.NewRestoreCommand())
 	addGroup(root, "Commands for messages:", job.NewSendCommand(), job.NewWaitCommand(), worker.NewReceiveCommand(), job.NewPeekCommand(),
-		job.NewFindCommand(), job.NewSignalCommand(), job.NewStopCommand(),
+		find.NewCommand(), job.NewSignalCommand(), job.NewStopCommand(),
 		job.NewReturnCommand(), job.NewDeleteCommand(), job.NewTaskCommand(),
 		queue.NewCommand(), job.NewScheduleCommand(), job.NewSetCommand(), manifest.NewApplyCommand(), manifest.NewExportCommand(), relay.NewCommand())
 	root.AddCommand(admin.NewAuthCommand(), admin.NewQuotaCommand(), admin.NewAuditCommand(), bench.NewCommand(), newConfigCommand(), cli.NewVersionCommand())

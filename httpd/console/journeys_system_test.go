@@ -354,6 +354,7 @@ var journeys = []struct {
 	{"list finished jobs", finishedJobs},
 	{"a job moves to its dead-letter queue", movedJob},
 	{"find the failed shipment of an order", failedShipment},
+	{"from a customer to a job and its logs", customerAndLogs},
 	{"replace a running job", replacedJob},
 	{"follow a job with steps, and end its waits", runWithSteps},
 	{"redo steps after a retry with a warning", redoSteps},

@@ -1,10 +1,12 @@
 package console
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/internal/groupsearch"
 )
 
 // result is a row of the search.
@@ -29,7 +31,7 @@ type searchPage struct {
 	Notes   []string // what the search cannot find
 }
 
-// search finds jobs by their key or ID, queues and pages. Enter opens the first result, so jobs come first unless the text is
+// search finds jobs by their key, ID or group, queues and pages. Enter opens the first result, so jobs come first unless the text is
 // the whole name of a queue.
 func search(p *page) (any, error) {
 	text := strings.TrimSpace(p.Query.Get("q"))
@@ -40,6 +42,9 @@ func search(p *page) (any, error) {
 	var found, named []result
 	for _, m := range first(pageRows, jobs) {
 		found = append(found, m.result())
+	}
+	if name, group := parseCondition(text); name == "group" {
+		return p.searchGroup(strings.TrimSpace(group), found) // a key can begin with "group:", too
 	}
 	for _, q := range first(8, p.queuesWith(func(q *queue) bool { return p.matches(q.Name) })) {
 		named = append(named, result{Icon: "queues", Text: q.Name, Kind: "queue", Link: q.Link("")})
@@ -83,7 +88,8 @@ func (p *page) limitsOfSearch(text string, jobs int) (notes []string) {
 	case jobs > pageRows:
 		notes = append(notes, "More queues have such a job. These are the first "+number(pageRows)+".")
 	}
-	notes = append(notes, "A finished job is found only while it is kept. A key finds one job in each queue.")
+	notes = append(notes, "A finished job is found only while it is kept. A key finds one job in each queue.",
+		"For the jobs of a group, type group:NAME.")
 	if p.Cluster.Level < fsm.JobsLevel {
 		notes = append(notes, "The upgrade of the cluster is unfinished, so a key is found only during its deduplication window.")
 	}
@@ -149,4 +155,42 @@ func (p *page) findSome(query *fsmpb.FindJobs) (*fsmpb.FoundJobs, error) {
 		out.Jobs = append(out.Jobs, job)
 	}
 	return out, nil
+}
+
+// searchGroup adds to rows a summary, the queues that may have more, and the jobs of a group.
+func (p *page) searchGroup(group string, rows []result) (*searchPage, error) {
+	all, err := p.listQueues(true)
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	queues := map[string]*queue{}
+	for _, q := range all {
+		if q.Length() > 0 && p.Lacks("receive", q.Name) == "" {
+			names, queues[q.Name] = append(names, q.Name), q
+		}
+	}
+	jobs, incomplete, err := groupsearch.Search(names, func(name string, limit int) (jobs []result, more bool, err error) {
+		some, next, err := queues[name].peek(&fsmpb.MessageFilter{Group: group}, nil, limit)
+		if fsm.HasCode(err, fsm.CodeQueueNotFound) {
+			return nil, false, nil
+		}
+		for _, m := range some {
+			m.PeekedMessage.Queue = name
+			row := m.result()
+			row.Kind = strings.TrimSuffix(m.StateName()+", "+clip(80, cmp.Or(m.Remark(), m.Reason().Kind)), ", ")
+			jobs = append(jobs, row)
+		}
+		return jobs, next != nil, err
+	})
+	summary := result{Icon: "search", Text: count(len(jobs), "job") + " of " + group, Link: p.With()}
+	if len(incomplete) > 0 || len(all) >= maxItems {
+		summary.Icon, summary.Text = "warn", "The search is incomplete: "+summary.Text
+	}
+	rows = append(rows, summary)
+	for _, name := range first(pageRows, incomplete) {
+		rows = append(rows, result{Icon: "filter", Text: name + " may have more", Link: queues[name].Link("", "q", "group:"+group)})
+	}
+	const note = "The search leaves out finished jobs, and queues that you may not read."
+	return &searchPage{Results: append(rows, jobs...), Notes: []string{note}}, err
 }

@@ -117,6 +117,17 @@ func (o *peekOptions) list(c *cobra.Command, api *client.Client, queue string) e
 	})
 }
 
+// Table prints jobs of several queues.
+func Table(jobs []client.Peeked) func(*tabwriter.Writer) {
+	return func(t *tabwriter.Writer) {
+		fmt.Fprintln(t, "QUEUE\tID\tKEY\tSTATE\tSINCE\tATTEMPTS\tDETAILS\tBODY")
+		for _, m := range jobs {
+			fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%d\t%s\t%s\n", m.Queue, shortID(m.MessageID), cell(m.Key, maxShownBody), m.State,
+				cli.ShownTime(&m.Since), m.Attempts, cell(details(&m), maxDetails), cell(m.Body, maxShownBody))
+		}
+	}
+}
+
 // details returns the stateDetails of a message, after its stop, restarts and compensations.
 func details(m *client.Peeked) string {
 	text := stateDetails(m)

@@ -1,0 +1,119 @@
+package main
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
+)
+
+func TestSupportOfACustomer(t *testing.T) {
+	n := startFieldNode(t)
+	for name, test := range map[string]func(fieldTest){
+		"group": fieldTest.jobsOfAGroup,
+		"links": fieldTest.wrongLinkTag,
+		"saga":  fieldTest.droppedCompensations,
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := fieldTest{t, n, name}
+			f.createQueue()
+			test(f)
+		})
+	}
+}
+
+func (f fieldTest) jobsOfAGroup() {
+	find := []string{"find", "--group", "shop"}
+	f.sendKept("a", "--group", "shop")
+	f.runJobs(func(context.Context, client.Delivery) error { return client.GiveUp(nil) })
+	f.wantSaid(find, "dead") // also in a queue that has nothing else
+	f.sendKept("b", "--group", "shop")
+	f.receiptOfNextJob()
+	f.sendKept("c", "--group", "shop", "--delay", "1h")
+	f.out("send", "mails", "d", "--group", "shop", "--create")
+	f.wantSaid(find, "group", "dead", "leased", "delayed", "mails", "ready")
+	f.wantFailure(cli.ExitNotFound, "no unfinished job", "find", "--group", "sho")
+	f.wantFailure(cli.ExitUsage, "--group", "find")
+	f.wantFailure(cli.ExitUsage, "printable", "find", "--group", "a\n")
+
+	f.done(f.api.SendBatch(f.Context(), "mails", slices.Repeat([]client.Message{{Body: "e", Group: "shop"}}, 50)))
+	f.wantNotes([]string{"The search is incomplete", "for: mails\n"}, find...)
+	f.useRights("receive group", "look mails")
+	got := strings.Join(strings.Fields(f.out(append(find, "-o", "json")...)), "")
+	if strings.Count(got, `"MessageId"`) != 3 || !strings.Contains(got, `"incomplete_queues":[]`) {
+		f.Errorf("with one readable queue: %s", got)
+	}
+}
+
+func (f fieldTest) wrongLinkTag() {
+	const advice = "Set it to an http or https address"
+	f.wantNotes([]string{advice}, "queue", "update", f.name, "--tag", "fastqueue.link.logs=kibana")
+	f.wantOutput("kibana", "queue", "show", f.name)
+	tags := map[string]string{"fastqueue.link.logs": "https://a.example/{id}", "team": "a"}
+	if q, err := f.api.UpdateQueue(f.Context(), f.name, client.QueueUpdate{Tags: tags}); err != nil || q.Warning != "" {
+		f.Errorf("correct tags give %q, %v", q.Warning, err)
+	}
+}
+
+func (f fieldTest) droppedCompensations() {
+	wantWarning := func(want bool) {
+		for _, line := range []string{"queue purge saga", "queue delete saga", "queue delete --prefix saga"} {
+			_, asked, err := typed(f.T, "no\n", strings.Fields(line)...)
+			wantError(f.T, err, cli.ExitUsage, "not confirmed")
+			if strings.Contains(asked, "dropped, and not sent") != want {
+				f.Errorf("%s asks %q", line, asked)
+			}
+		}
+	}
+	wantWarning(false)
+	f.out("queue", "update", f.name, "--workflow")
+	wantWarning(true)
+
+	f.out("queue", "create", "refunds")
+	hold := func(body string) string {
+		id := f.sendKept(body)
+		f.runJobs(func(ctx context.Context, d client.Delivery) error {
+			_ = d.Do(ctx, "charge", func(context.Context) error { return nil }, client.OnRollback("refunds", client.Message{Body: body}))
+			return d.Wait(ctx, "approval", time.Hour)
+		})
+		return id
+	}
+	f.out("stop", f.name, hold("stopped"))
+	hold("purged")
+	f.out("queue", "purge", f.name, "--yes")
+	hold("deleted")
+	f.out("queue", "delete", f.name, "--yes")
+	refunds, err := cli.Collect(f.api.Peek(f.Context(), "refunds", client.Filter{}))
+	if err != nil || len(refunds) != 1 || refunds[0].Body != "stopped" {
+		f.Errorf("refunds: %+v, %v", refunds, err)
+	}
+}
+
+func TestVariablesOfTheLibrariesAreKnown(t *testing.T) {
+	environment := []string{"FASTQUEUE_STRICT=1", "FASTQUEUE_SILENCE=shared_key", "FASTQUEUE_STRIKT=1"}
+	got := cli.UnknownVariables(environment, cli.SettingNames(newRootCommand()))
+	if len(got) != 1 || !strings.Contains(got[0], "did you mean FASTQUEUE_STRICT?") {
+		t.Errorf("warnings %q, want only one for the misspelt variable", got)
+	}
+}
+
+func TestFindGivesUpOnAnEndlessQueue(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		time.Sleep(50 * time.Millisecond) // spares the CPU
+		_, _ = w.Write([]byte(`{"level": 4, "queues": [{"name": "long", "message_count": 1}], "Messages": [], "Next": "a"}`))
+	}))
+	defer node.Close()
+	fixture.WithoutCredentials(t)
+	t.Setenv(cli.TokenVariable, "t")
+	_, said, err := typed(t, "", "find", "--group", "shop", "--url", node.URL)
+	if err != nil || !strings.Contains(said, "The search is incomplete") {
+		t.Errorf("got %q, %v", said, err)
+	}
+}

@@ -1,0 +1,50 @@
+//go:build system
+
+package console
+
+import "github.com/fastqueue/fastqueue/client"
+
+func customerAndLogs(b *browser) {
+	const trace = "4bf92f3577b34da6a3ce929d0e0e4736"
+	b.queue("crm.bill", 0)
+	b.queue("crm.mail", 0)
+	_, err := b.api.UpdateQueue(b.Context(), "crm.bill", client.QueueUpdate{Workflow: new(true), Tags: map[string]string{
+		"fastqueue.link.logs": b.address + "/?trace={trace_id}&group={group}",
+		"fastqueue.link.wiki": "wiki/billing",
+	}})
+	b.must(err)
+	m := client.Message{Body: "invoice", Group: "Tea & Co", Attributes: map[string]client.Attribute{
+		"traceparent": client.StringAttribute("00-" + trace + "-00f067aa0ba902b7-01"),
+	}}
+	b.send("crm.bill", 3, m)
+	id := b.kill("crm.bill", 1, "card_declined: no funds")
+	b.lease("crm.bill", 1, "biller")
+	b.send("crm.mail", 1, m)
+	b.send("crm.mail", 1, client.Message{Body: "invoice", Group: "another"})
+	b.press("/")
+	b.filter("group:Tea & Co")
+	b.until("location.pathname.endsWith('/search')")
+	b.sees("4 jobs of Tea & Co", "crm.bill dead, card_declined", "crm.bill leased", "crm.mail ready")
+
+	b.open("/queue/message?name=crm.bill&id=" + id)
+	b.sees("The tag fastqueue.link.wiki gives no link.")
+	b.until("$('#links a').search == %q && $('#links a').innerText == location.host", "?trace="+trace+"&group=Tea%20%26%20Co")
+	intercepted := b.eval(`new Promise(done => {
+		addEventListener('click', e => { done(e.defaultPrevented); e.preventDefault() }, {once: true})
+		$('#links a').click()
+	})`)
+	b.check(intercepted == "false", "the script has kept the link from the browser")
+
+	b.send("crm.mail", 50, m)
+	b.click("Tea & Co")
+	b.sees("The search is incomplete: 53 jobs")
+	b.click("crm.mail may have more", "More", "Purge")
+	b.until("!$('#action').innerText.includes('compensations')")
+	for _, button := range []string{"Purge", "Delete crm.bill"} {
+		b.open("/queue?name=crm.bill")
+		b.click("More", button)
+		b.sees("are dropped, and not sent")
+	}
+	b.must(b.api.DeleteQueue(b.Context(), "crm.bill"))
+	b.must(b.api.DeleteQueue(b.Context(), "crm.mail"))
+}
