@@ -193,3 +193,12 @@ def test_send_in_doubt_is_not_repeated(lossy):
         patch.setattr(App, "_test_binding", None)
         App("a", client=Client(url)).job(nothing).send()
     assert raised.value.outcome == "unknown"
+
+
+def test_worker_does_not_ask_for_a_second_prune(fastqueue_client, warnings):
+    declare()[0].sync()
+    app = App("a")
+    app.job(report)
+    app.sync(prune=True)
+    app.work(until_empty=True)
+    assert warnings("No function handles a.nightly") and not warnings("still run")

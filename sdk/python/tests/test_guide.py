@@ -8,7 +8,8 @@ from pathlib import Path
 from conftest import PATIENCE
 
 
-def test_programs_of_the_guide(fastqueue_client, tmp_path):
+def test_programs_of_the_guide(fastqueue_client, tmp_path, monkeypatch):
+    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
     guide = "".join((Path(__file__).parents[3] / "docs" / page).read_text() for page in ("python.md", "python-reference.md"))
     guide = re.sub(r"(?s)## Inside a web server.*?\n## ", "## ", guide)  # systemtest/libraries runs those
     programs = re.findall(r"```python\n(# (\w+\.py)\n.*?)```(?:\n```text\n(.*?)```)?", guide, re.DOTALL)

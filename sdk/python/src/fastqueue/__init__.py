@@ -26,6 +26,7 @@ from ._errors import (
     WaitTimeoutError,
 )
 from ._job import Failure, Job
+from ._log_context import add_job_fields, add_job_to_logs
 from ._message import Message, SendOptions
 from ._queue_settings import QueueSettings, QueueUpdate
 from ._settings import ClientOptions
@@ -87,4 +88,6 @@ __all__ = [
     "Worker",
     "WorkerOptions",
     "__version__",
+    "add_job_fields",
+    "add_job_to_logs",
 ]

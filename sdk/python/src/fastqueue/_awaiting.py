@@ -13,7 +13,7 @@ from types import CoroutineType
 from typing import Any, TypeVar, cast
 
 from ._endings import fatal
-from ._warnings import warn_once
+from ._warnings import mistake
 
 Method = TypeVar("Method")
 
@@ -31,7 +31,7 @@ async def finished(value: Any) -> Any:
     """Awaits what an async handler has returned without `await`, as in `return deliver(mail)`."""
     while isinstance(value, UNFINISHED):
         if isinstance(value, asyncio.Task):  # it runs by itself, and may be meant for the background
-            warn_once("A handler has returned a task, and its job does not wait for that task. Use `return await`.")
+            mistake("not_awaited", "A handler has returned a task, and its job does not wait for that task. Use `return await`.")
             break
         value = await value
     return value

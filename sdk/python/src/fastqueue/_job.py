@@ -27,7 +27,7 @@ from ._steps._step_host import StepHost
 from ._steps._step_run import Step, start_async
 from ._steps._step_timeout import StepTimeout
 from ._values._codec import Codec
-from ._warnings import warn_of_signal_options, warn_once
+from ._warnings import Mistake, mistake, warn_of_signal_options
 
 In = TypeVar("In")
 Next = TypeVar("Next")
@@ -54,6 +54,7 @@ class Job(Generic[In]):
         "_cause",
         "_decided",
         "_flow",
+        "_handler",
         "_has_returned",
         "_host",
         "_interrupt",
@@ -81,6 +82,7 @@ class Job(Generic[In]):
         self.queue = queue
         self._message = message
         self._pid = os.getpid()
+        self._handler: object = None  # while it runs
         self._has_returned = False  # with success, so its follow-up jobs are on their way
         self._cause: str | None = None  # why the job must end
         self._told: threading.Event | None = None
@@ -202,7 +204,8 @@ class Job(Generic[In]):
     def progress(self, text: str) -> None:
         """Shows the first 1,024 bytes of a text in the status of the job. It does not block, so call it as often as you like."""
         if isinstance(text, (dict, list, tuple)):
-            warn_once(f"Queue {self.queue}: job.progress takes a text, and stores Python's repr of other values. Use json.dumps.")
+            problem = "job.progress takes a text, and stores Python's repr of other values"
+            mistake("value_changes", f"Queue {self.queue}: {problem}. Use json.dumps.")
         self._progress = str(text).encode(errors="replace")[:_MAX_PROGRESS_BYTES].decode(errors="ignore")
         if self._link:
             self._link("progress", self._progress)
@@ -234,6 +237,8 @@ class Job(Generic[In]):
                 fields = {"Queue": queue.name, **queue._entry(data, options)}
             _tracing.inject([fields])
             self._add_follow_up(step, fields, codec, options)
+        except Mistake:
+            raise
         except InvalidError as error:  # unless the handler catches it, a retry would only repeat its work
             raise error from fatal(f"follow_up_rejected: {error}")
 

@@ -5,11 +5,12 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import timedelta
 from functools import partial
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, ClassVar, Generic, NamedTuple, TypeVar
 from urllib.parse import quote
 
 from . import _clock as time
 from . import _tracing
+from ._databases._transactions import atomic, check_send
 from ._errors import (
     AuthError,
     BatchError,
@@ -33,7 +34,10 @@ from ._queue_setup import api_fields, check_topics, differences
 from ._status import JobStatus
 from ._values._codec import Codec, utf8_size
 from ._values._schema import SavedAsId
-from ._warnings import log_node_warnings, warn_of_signal_options, warn_once
+from ._warnings import log_node_warnings, mistake, warn_of_signal_options
+
+if TYPE_CHECKING:
+    from ._test_recording import Recording
 
 In = TypeVar("In")
 Out = TypeVar("Out")
@@ -45,6 +49,7 @@ _LONGEST_WAIT = 20  # seconds of one request
 _POLLS_PER_SECOND = 300  # of all waits outside their lane
 _LONGEST_OUTAGE = 60  # seconds for which a wait goes on without a node, once one has responded
 _CHECK_WORKER = "Check that a worker runs."
+_IN_TEST_CASE = " Workers cannot see the rows of this test's transaction. Use TransactionTestCase or django_db(transaction=True)."
 _KEY_OR_ID = " .job(...) takes a deduplication key. For the ID of a job, use .job(id=...)."
 _NOT_STORED = "This send has stored nothing, because its set was sealed already. set.jobs() has the members."
 
@@ -71,6 +76,7 @@ class Sent(NamedTuple):
 class QueueCalls(Generic[In, Out]):
     """The base of both kinds of queues."""
 
+    _recording: ClassVar["Recording | None"] = None
     _is_of_app = False
     _is_workflow = False  # known only for the jobs of an App
 
@@ -147,7 +153,13 @@ class QueueCalls(Generic[In, Out]):
         return deleted(self._api.request("DELETE", f"/v1/queues/{self.name}"), "queue_not_found")
 
     def _send(self, data: In, options: SendOptions) -> Call[Sent]:
-        entries = [self._entry(data, options)]
+        check_send(self.name)
+        return self._send_entry(self._entry(data, options), self._recording)
+
+    def _send_entry(self, fields: dict[str, Any], recording: "Recording | None") -> Call[Sent]:
+        if recording is not None:
+            return recording._add(self, fields)
+        entries = [fields]
         with _tracing.sending(self.name, entries, is_batch=False) as span:
             (sent,) = yield from self._send_batch(entries)
             if isinstance(sent, FastQueueError):
@@ -165,7 +177,12 @@ class QueueCalls(Generic[In, Out]):
             groups = [one.get("MessageGroupId") for one in jobs if one.get("MessageDeduplicationId") == key]
             if len(set(groups)) < len(groups):
                 advice = "Give each job its own with Message(data, key=...)."
-                warn_once(f"Queue {self.name}: send_many gives its key to all jobs, so they are duplicates of each other. {advice}")
+                problem = "send_many gives its key to all jobs, so they are duplicates of each other"
+                mistake("shared_key", f"Queue {self.name}: {problem}. {advice}")
+        if entries:
+            check_send(self.name)
+        if self._recording is not None:
+            return [handle(self._recording._add(self, one)) for one in entries]
         results: list[Sent | FastQueueError] = []
         with _tracing.sending(self.name, entries, is_batch=True):
             for batch in _batches(entries):
@@ -297,7 +314,8 @@ def wait_for(look: Callable[[int, float], Call[Out | None]], timeout: Timeout, w
             if is_in_lane:
                 lane.leave()
         if time.monotonic() >= deadline:
-            raise WaitTimeoutError(f"{what} has not ended within the timeout. {_CHECK_WORKER}", code="wait_timeout")
+            advice = _CHECK_WORKER + (_IN_TEST_CASE if atomic(of_test=True) else "")
+            raise WaitTimeoutError(f"{what} has not ended within the timeout. {advice}", code="wait_timeout")
         yield max(0.0, min(began + 0.05, deadline) - time.monotonic())
 
 

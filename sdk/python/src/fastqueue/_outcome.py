@@ -5,13 +5,14 @@ import math
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ._awaiting import explain_surplus_await
+from ._databases import _django
 from ._endings import DRAINED, LEASE_LOST, TIME_LIMIT, GiveUp, RetryAfter, fatal
 from ._errors import InvalidError
 from ._net._calls import log
 from ._reason import MAX_REASON_BYTES, decision_of, describe
 from ._sends import queues_of
 from ._values._codec import Codec, utf8_size
-from ._warnings import warn_once
+from ._warnings import Mistake, mistake
 
 if TYPE_CHECKING:
     from ._job import Job
@@ -85,6 +86,8 @@ def _result_text(value: object, results: Codec) -> str:
     try:
         text = results.encode(value)
         size = utf8_size(text, "result")
+    except Mistake:
+        raise
     except InvalidError as error:
         raise fatal(f"invalid_result: {error}") from None
     if size > _MAX_RESULT_BYTES:
@@ -96,6 +99,8 @@ def after_return(job: "Job[Any]", value: object, results: Codec) -> Outcome:
     """Raises GiveUp for a result that cannot be stored, because another attempt would do the work again for nothing."""
     if isinstance(value, (GiveUp, RetryAfter)):  # returned instead of raised
         raise value
+    if job._sends:
+        job._sends.check_committed(job.queue)
     job._has_returned = True
     fields = closing_fields(job) if job._sends or "Steps" in job._message else {}
     if (value is not None or results.has_type) and job._system("KeepSeconds"):
@@ -106,9 +111,10 @@ def after_return(job: "Job[Any]", value: object, results: Codec) -> Outcome:
         except GiveUp as error:
             if not results.can_drop(job):
                 raise
-            warn_once(f"Queue {job.queue}: a job is done, but its result is dropped: {error}", (job.queue, "dropped"))
+            mistake("result_dropped", f"Queue {job.queue}: a job is done, but its result is dropped: {error}", job.queue)
     if job._flow:
         job._flow.warn_of_unread("it is done", "stop", "timeout")
+        job._flow.outcome()  # raises in strict mode
     if not fields:
         return DELETE
     return Outcome("DeleteMessage", as_fields(fields), queues_of(fields))
@@ -116,6 +122,7 @@ def after_return(job: "Job[Any]", value: object, results: Codec) -> Outcome:
 
 def after_error(job: "Job[Any]", error: BaseException) -> Outcome | None:
     """Logs why a job has failed. Returns None if the worker no longer has its message."""
+    _django.prepare_retry(error)
     if job._cause == LEASE_LOST:
         return None
     flow = job._steps() if "Rollbacks" in job._message and "Steps" in job._message else job._flow
@@ -123,7 +130,7 @@ def after_error(job: "Job[Any]", error: BaseException) -> Outcome | None:
     is_dead = '"Dead":true' in outcome.fields or (job.last_attempt and outcome.fields.startswith(',"Error":'))
     if flow and job._sends and job._sends.jobs and (is_dead or outcome is STOPPED):
         problem = "the follow-up jobs of job.send are dropped, because the job was stopped or has failed"
-        flow.warn("dropped", "", f"{problem}. To undo a step, give it on_rollback, or send inside a step")
+        flow.warn("dropped_follow_ups", "", f"{problem}. To undo a step, give it on_rollback, or send inside a step")
     return with_unread_signals(job, outcome)
 
 

@@ -13,6 +13,7 @@ from ._engine._handler import Handler, Handling, Middleware, Wait, checked_middl
 from ._engine._runners import waiting_in
 from ._errors import invalid
 from ._job import Job
+from ._log_context import current_job
 from ._message import SendOptions, entry
 from ._operations import In, Out, QueueCalls
 from ._reason import decision_of
@@ -73,7 +74,7 @@ class RunOptions(TypedDict, total=False):
 
 @dataclass(frozen=True)
 class FollowUp:
-    """A call of `job.send`. `data` is what the next handler would get, and `options` are the given SendOptions."""
+    """A call of `job.send`, or a recorded send. `data` is what the next handler would get, and `options` are its SendOptions."""
 
     queue: str
     data: Any
@@ -127,9 +128,12 @@ class _TestJob(Job[Any]):
 
     def play(self, handling: Handling, wait: Wait) -> Any:
         """Runs the handler once, and returns the fields of its outcome."""
+        before, self._handler = current_job.set(self), handling._handler
         try:
             return json.loads("{" + handling.attempt(self, wait).fields[1:] + "}")
         finally:
+            self._handler = None
+            current_job.reset(before)
             self.run.follow_ups += [sent for step, sent in self.step_sends if step.has_succeeded]
 
 

@@ -13,10 +13,12 @@ from typing import Any, Self, Unpack
 from . import _clock as time
 from ._children import _program
 from ._children._pool import Pool
+from ._databases import _django
 from ._engine._event_loop import run_worker
 from ._engine._gevent import GreenletRunner, current_hub, start_real_thread
 from ._engine._handler import Handler as Handler
 from ._engine._handler import checked_middleware, handling_for
+from ._engine._lifespans import Lifespans
 from ._engine._runners import TaskRunner, ThreadRunner, waiting_in
 from ._engine._shape import annotated_record
 from ._engine._share import Share
@@ -29,7 +31,7 @@ from ._net._calls import log
 from ._net._stream import MAX_SUBSCRIBERS, Stream
 from ._operations import In, Out, QueueCalls
 from ._settings import Settings, check_names
-from ._warnings import warn_once
+from ._warnings import mistake, warn_once
 from ._work_options import WorkerOptions, count, pool_of, switch
 from ._work_options import WorkOptions as WorkOptions
 
@@ -82,6 +84,8 @@ class Worker:
         self._hurried = math.inf
         self._error: FastQueueError | None = None
         self._has_run = False
+        self._lifespans = Lifespans()
+        self._topic = object()  # each worker reports its own mistakes
         self._hub: Any = None  # of gevent
         self._handles_signals = True
         self._hang_seconds: float = _DRAINED_HANG_TIME
@@ -103,11 +107,13 @@ class Worker:
             raise invalid(f"visibility_timeout must be from 2 to 43,200 seconds, but is {visibility}.")
         time_limit = seconds("time_limit", limit) if (limit := options.get("time_limit")) else math.inf
         if not limit and limit is not None:
-            log.warning("Queue %s: time_limit=0 means no limit. Give None for that, or seconds above 0.", queue.name)
+            text = f"Queue {queue.name}: time_limit=0 means no limit. Give None for that, or seconds above 0."
+            mistake("ignored_argument", text, (self._topic, queue.name), at=handler if queue._is_of_app else None)
         drain_time = seconds("drain_time", options.get("drain_time", 30))
         keep_slot = switch("keep_slot", options.get("keep_slot", False))
         self._handles_signals &= switch("handle_signals", options.get("handle_signals", True))
         self._until_empty |= switch("until_empty", options.get("until_empty", False))
+        self._warn_of_mistakes(queue, handler)
         pool = own_pool or self._pool
         in_child = partial(pool.run, pool.add(handling)) if pool else None
 
@@ -125,15 +131,18 @@ class Worker:
         self._assignments.append(
             Assignment(queue, runner, is_async, concurrency, visibility, time_limit, drain_time, own_pool, keep_slot=keep_slot)
         )
-        self._warn_of_mistakes(queue, handler)
+        if handling.lifespan:
+            self._lifespans.functions.append(handling.lifespan)
         return self
 
     def _warn_of_mistakes(self, queue: QueueCalls[Any, Any], handler: object) -> None:
         if self._handlers.setdefault((queue.name, *queue._api.settings.addresses), handler) != handler:
-            log.warning("Queue %s has two handlers, and each job goes to either one. Give each type of job its own queue.", queue.name)
+            problem = f"Queue {queue.name} has two handlers, and each job goes to either one"
+            mistake("two_handlers", f"{problem}. Give each type of job its own queue.", (self._topic, queue.name))
         if not (queue._payloads.has_type or queue._is_of_app) and (record := annotated_record(handler)):
             advice = "Give the type to the queue: client.queue(name, payload=...)."
-            log.warning("Queue %s: the handler expects a %s, but an annotation converts no JSON. %s", queue.name, record.__name__, advice)
+            problem = f"the handler expects a {record.__name__}, but an annotation converts no JSON"
+            mistake("untyped_handler", f"Queue {queue.name}: {problem}. {advice}", (self._topic, queue.name))
 
     def run(self) -> None:
         """Runs jobs until stop, or in the main thread until SIGTERM or Ctrl-C. A second signal ends the drain time.
@@ -143,21 +152,23 @@ class Worker:
         """
         if asyncio._get_running_loop():
             raise invalid("This would block the event loop. Use AsyncClient and await queue.work(...), or await worker.run_async().")
-        if any(assignment.is_async for assignment in self._assignments):
-            run_worker(self._run_in_loop(is_guest=False))
-        else:
-            with self._signals(is_guest=False):
-                ended = self._start(None)
-                while not wait([ended], STEP).done:  # a signal that reaches another thread does not end a wait of this one
-                    pass
-            ended.result()
+        with self._lifespans.blocking():
+            if self._lifespans.for_loop or any(assignment.is_async for assignment in self._assignments):
+                run_worker(self._run_in_loop(is_guest=False))
+            else:
+                with self._signals(is_guest=False):
+                    ended = self._start(None)
+                    while not wait([ended], STEP).done:  # a signal that reaches another thread does not end a wait of this one
+                        pass
+                ended.result()
 
     async def run_async(self) -> None:
         """Like run, with async handlers in the current event loop. Cancelling its task is a graceful stop.
 
         The application's own handler for SIGTERM or Ctrl-C is called when the jobs have ended.
         """
-        await self._run_in_loop(is_guest=True)
+        with self._lifespans.blocking():
+            await self._run_in_loop(is_guest=True)
 
     def _signals(self, *, is_guest: bool) -> AbstractContextManager[None]:
         return stop_signals(self._stop, is_guest=is_guest) if self._handles_signals else nullcontext()
@@ -165,14 +176,15 @@ class Worker:
     async def _run_in_loop(self, *, is_guest: bool) -> None:
         if not is_guest:
             time.unfreeze_loop()
-        with self._signals(is_guest=is_guest):
-            ended, cancelled = asyncio.wrap_future(self._start(asyncio.get_running_loop())), None
-            while not ended.done():
-                try:
-                    await asyncio.wait([ended], timeout=STEP)
-                except asyncio.CancelledError as error:
-                    self.stop()
-                    cancelled = error
+        async with self._lifespans.in_loop():
+            with self._signals(is_guest=is_guest):
+                ended, cancelled = asyncio.wrap_future(self._start(asyncio.get_running_loop())), None
+                while not ended.done():
+                    try:
+                        await asyncio.wait([ended], timeout=STEP)
+                    except asyncio.CancelledError as error:
+                        self.stop()
+                        cancelled = error
         ended.result()
         if cancelled:
             raise cancelled
@@ -201,6 +213,9 @@ class Worker:
             raise invalid("A worker runs once, and needs a queue from add first.")
         if _program.is_loading:
             raise invalid(f"The program starts a worker while a child process imports it. {_program.ADVICE}")
+        log.disabled = False  # by default, dictConfig and fileConfig disable all earlier loggers
+        _django.watch()
+        _django.in_async_thread(_django.watch)
         self._hub = current_hub()
         for pool in self._pools():
             if self._hub is not None:

@@ -3,7 +3,9 @@
 With pytest, the fixtures `fastqueue_node` and `fastqueue_client` need no import.
 """
 
+import asyncio
 import math
+import multiprocessing.util
 import os
 import secrets
 import shutil
@@ -11,10 +13,11 @@ import socket
 import subprocess
 import tempfile
 import threading
-from collections.abc import Iterator, Sequence
-from concurrent.futures import Future
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import Future, wait
+from contextlib import ContextDecorator, ExitStack, contextmanager
 from datetime import datetime, timedelta
+from functools import cache
 from pathlib import Path
 from typing import Any, Self, Unpack
 
@@ -23,19 +26,22 @@ from ._app._app import App
 from ._app._declared import JobType
 from ._app._work import WorkerForTests, prepare_fake
 from ._client import Client
+from ._databases import _django
 from ._errors import FastQueueError, UnavailableError, invalid
 from ._message import seconds
 from ._net._calls import Api
 from ._operations import In, Out, QueueCalls
 from ._settings import Settings
+from ._test_recording import Recording, recording
 from ._test_run import FollowUp, Run, RunOptions, run, run_async
 from ._test_steps import TIMED_OUT
+from ._threads import _run
 from ._worker import Handler, Worker, WorkOptions
 
-__all__ = ["TIMED_OUT", "FollowUp", "Node", "Run", "RunOptions", "run", "run_async", "working"]
+__all__ = ["TIMED_OUT", "FollowUp", "Node", "Recording", "Run", "RunOptions", "bound", "recording", "run", "run_async", "working"]
 
 _START_SECONDS = 60
-_running: set[str] = set()  # the URLs of all nodes
+_running = App._test_nodes
 _workers: set[Worker] = set()  # those of `working` for which advance waits
 
 
@@ -159,16 +165,103 @@ class Node:
         self.close()
 
 
+@cache
+def _node_of_process(pid: int) -> Node:
+    node = Node()
+    multiprocessing.util.Finalize(None, node.close, exitpriority=0)  # parallel test runners skip atexit
+    return node
+
+
+def _set_environment(values: Mapping[str, str | None]) -> None:
+    for name, value in values.items():
+        if value is None:
+            os.environ.pop(name, None)
+        else:
+            os.environ[name] = value
+
+
 @contextmanager
-def working(queue: QueueCalls[In, Out] | App, handler: Handler[In, Out] | None = None, **options: Unpack[WorkOptions]) -> Iterator[None]:
+def _redirected(node: Node) -> Iterator[None]:
+    """PYTEST_FASTQUEUE tells the Apps of child processes that FASTQUEUE_URL is safe."""
+    values = {"FASTQUEUE_API_KEY_FILE": None, "FASTQUEUE_TOKEN": None, "PYTEST_FASTQUEUE": "1", **node.env}
+    with ExitStack() as stack:
+        stack.callback(_set_environment, {name: os.environ.get(name) for name in values})
+        _set_environment(values)
+        for settings in list(Settings.from_environment):  # such as those that a module has created on import
+            if settings.addresses[0].url not in _running:
+                stack.enter_context(settings.redirected(node.url, node.api_key))
+        yield
+
+
+@contextmanager
+def bound(node: Node | None = None) -> Iterator[Node]:
+    """Empties a `node`, and lets every App and all clients of FASTQUEUE_URL use it during a `with` block.
+
+    By default, the tests of a process share a node, which starts at the first call.
+    """
+    node = node or _node_of_process(os.getpid())
+    node.reset()
+    with _redirected(node), node.client() as client:
+
+        def bind(given: Api | None) -> Api:
+            """An App keeps its own client of a test node, which may have fewer permissions."""
+            return given if given and given.settings.addresses[0].url in _running else client._api
+
+        before, App._test_binding = App._test_binding, bind
+        try:
+            yield node
+        finally:
+            App._test_binding = before
+
+
+class _Working(ContextDecorator):
+    """The block begins when the lifespan is open."""
+
+    def __init__(self, create: Callable[[], Worker]) -> None:
+        self._create = create
+
+    def __enter__(self) -> None:
+        self._worker, self._ended = self._create(), Future[None]()
+        threading.Thread(target=_run, args=(self._worker.run, self._ended), daemon=True).start()
+        while self._worker._lifespans.functions and not self._worker._has_run:
+            if wait([self._ended], 0.01).done:
+                self.__exit__()
+
+    def __exit__(self, *_: object) -> None:
+        self._stop()
+        self._ended.result()
+        _django.in_async_thread(_django.release)  # or Django could not drop its test database
+
+    async def __aenter__(self) -> None:
+        self._worker = self._create()
+        self._task = asyncio.create_task(self._worker.run_async())
+        while not self._worker._has_run:
+            if (await asyncio.wait([self._task], timeout=0.01))[0]:
+                await self.__aexit__()
+
+    async def __aexit__(self, *_: object) -> None:
+        self._stop()
+        await self._task
+        _django.in_async_thread(_django.release)
+
+    def _stop(self) -> None:
+        _workers.discard(self._worker)
+        self._worker.stop()
+
+
+def working(queue: QueueCalls[In, Out] | App, handler: Handler[In, Out] | None = None, **options: Unpack[WorkOptions]) -> _Working:
     """Runs a worker in the background during a `with` block. Wait for its jobs with `job.result()` inside the block.
 
     Give it a queue and its `handler`, or an App, or one job of an App. An App creates its queues first, but no schedules:
     call `app.sync()` for those.
     With a job of an App, such as a remote one, `handler` is a fake, and the queue is created, too.
     It takes WorkOptions, but the default of `drain_time` is 1 second.
+    With `async with`, async jobs and the lifespan run in the event loop of the test.
     """
-    options.setdefault("drain_time", 1)
+    return _Working(lambda: _worker_for(queue, handler, {"drain_time": 1, "handle_signals": False, **options}))
+
+
+def _worker_for(queue: QueueCalls[In, Out] | App, handler: Handler[In, Out] | None, options: WorkOptions) -> Worker:
     worker: Worker
     if isinstance(queue, App) and handler is None:
         worker = WorkerForTests(queue, None, options)
@@ -180,21 +273,6 @@ def working(queue: QueueCalls[In, Out] | App, handler: Handler[In, Out] | None =
         worker = Worker().add(queue, prepare_fake(queue, handler), **options)
     else:
         worker = Worker().add(queue, handler, **options)
-    ended: Future[None] = Future()
-
-    def work() -> None:
-        try:
-            worker.run()
-            ended.set_result(None)
-        except BaseException as error:
-            ended.set_exception(error)
-
     if not options.get("until_empty"):
         _workers.add(worker)
-    threading.Thread(target=work, daemon=True).start()
-    try:
-        yield
-    finally:
-        _workers.discard(worker)
-        worker.stop()
-        ended.result()
+    return worker

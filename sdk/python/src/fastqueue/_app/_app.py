@@ -3,23 +3,32 @@
 import os
 import re
 import sys
+import traceback
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from functools import partial, update_wrapper
+from importlib import import_module
 from typing import Any, ClassVar, Protocol, Unpack, overload
 
 from .._async_client import AsyncClient
 from .._client import Client
+from .._databases import _django
+from .._engine._shape import can_be_middleware
 from .._errors import InvalidError, invalid
 from .._job import Job
 from .._net._calls import Api
 from .._operations import In, Out, checked_name
+from .._warnings import mistake
+from .._worker import Worker, WorkOptions
 from . import _options
 from ._declared import Declared, JobType, Topic
-from ._fit import warn_of_misfit
+from ._fit import asks_for_unset_fields, warn_of_misfit
 from ._options import JobDefaults, JobOptions, RemoteOptions, TopicOptions, check_combination, check_types, queue_fields
 from ._setup import TAG, Setup, schedule_of
 from ._types import DeadPayloads, hinted_types, is_bare_wrapper
 from ._work import AppWorker
+
+_Lifespan = Callable[["App"], AbstractContextManager[Any] | AbstractAsyncContextManager[Any]]
 
 
 class _Decorator(Protocol):
@@ -33,22 +42,33 @@ class App:
     """The jobs of an application, whose queues begin with its name and a dot. It makes no request until you use it.
 
     Without a `client`, it then reads FASTQUEUE_URL and FASTQUEUE_API_KEY. JobDefaults are QueueSettings and
-    WorkOptions for each of its jobs.
+    WorkOptions for each of its jobs. `lifespan` takes the app, and returns a context manager or an async one.
+    Each worker process enters it before its first job, and leaves it after its last one.
     """
 
     _test_binding: ClassVar[Callable[[Api | None], Api] | None] = None  # the fixture sets a new one for each test
+    _test_nodes: ClassVar[set[str]] = set()  # the URLs of those that run
 
-    def __init__(self, name: str, *, client: Client | AsyncClient | None = None, **defaults: Unpack[JobDefaults]) -> None:
+    def __init__(
+        self, name: str, *, client: Client | AsyncClient | None = None, lifespan: _Lifespan | None = None, **defaults: Unpack[JobDefaults]
+    ) -> None:
         self.name = checked_name("queue or app", name)
         if "." in name:
             raise invalid(f'The name of an app has no dot, but is {name!r}. Use "-" or "_".')
         check_types(f"App {name}", defaults, _options.OF_APP)
         if not isinstance(client, Client | AsyncClient | None):
             raise invalid(f"client must be a Client or an AsyncClient, but is a {type(client).__name__}.")
+        if lifespan is not None and not can_be_middleware(lifespan):
+            raise invalid("lifespan must be a function that takes the app, with one yield and @contextmanager or @asynccontextmanager.")
+        self._lifespan = partial(lifespan, self) if lifespan else None
         self._given_api = client._api if client else None
         self._default_api: Api | None = None
         self._defaults = defaults
         self._declared: dict[str, Declared[Any, Any]] = {}
+        self._origins: dict[str, tuple[object, object]] = {}  # the name and code of each declaring module
+        self._workers: list[Worker] = []  # those for all jobs
+        self._discovers = False
+        _django.watch()
 
     @overload
     def job(self, function: Callable[[Job[In]], Awaitable[Out]], /, **options: Unpack[JobOptions]) -> JobType[In, Out]: ...
@@ -78,6 +98,7 @@ class App:
         job = JobType[Any, Any](self, name, given, partial(hinted_types, name, function))
         update_wrapper(job, function, updated=())
         job._function = function
+        job._asks_for_unset_fields = asks_for_unset_fields(function)
         try:
             _check_hints(job)
             job._handling(())  # checks the shapes of the function and its middleware
@@ -121,6 +142,20 @@ class App:
         topic._settings = {"topic": True} | queue_fields(options)
         return self._add(topic)
 
+    def discover(self) -> None:
+        """Includes the module `jobs` of each installed Django app, and sets Django up if necessary.
+
+        That happens only when a worker, a command or a publish needs all jobs, so any module can call this.
+        """
+        self._discovers = True
+
+    def worker(self, *, only: Sequence[str] | None = None, health_port: int | None = None, **options: Unpack[WorkOptions]) -> Worker:
+        """Returns a Worker that you run and stop yourself, as in a web server with handle_signals=False.
+
+        `only` and `health_port` are as for work. WorkOptions override those of each job.
+        """
+        return AppWorker(self, only, health_port, options)
+
     def work(self, *, only: Sequence[str] | None = None, health_port: int | None = None, until_empty: bool = False) -> None:
         """Creates what is missing, and runs all jobs, or `only` the named ones, until SIGTERM or Ctrl-C.
 
@@ -151,6 +186,8 @@ class App:
     def _api(self) -> Api:
         if App._test_binding:
             return App._test_binding(self._given_api)
+        if Declared._recording is not None:
+            return Declared._recording._api
         if self._given_api:
             return self._given_api
         is_test = "PYTEST_CURRENT_TEST" in os.environ or ("_pytest" in sys.modules and "PYTEST_VERSION" in os.environ)
@@ -158,20 +195,33 @@ class App:
             advice = "Give the test the fixture fastqueue_client, use App(name, client=...), or set PYTEST_FASTQUEUE=1."
             raise invalid(f"Under pytest, the app {self.name} does not use FASTQUEUE_URL, which can be a real cluster. {advice}")
         self._default_api = self._default_api or Client()._api
+        if getattr(sys.modules.get("unittest.signals"), "_results", None):  # a test runner is active
+            self._check_test_node(self._default_api.settings.addresses[0].url)
         return self._default_api
+
+    def _check_test_node(self, url: str) -> None:
+        if url not in App._test_nodes and "PYTEST_FASTQUEUE" not in os.environ:
+            problem = f"In a test, the app {self.name} uses FASTQUEUE_URL ({url}), which can be a real cluster"
+            mistake("real_cluster_in_test", f"{problem}. Use testing.recording() or testing.bound().")
+
+    def _import_jobs(self) -> None:
+        if self._discovers:
+            _django.set_up()
+            import_module("django.utils.module_loading").autodiscover_modules("jobs")
 
     def _own(self) -> list[Declared[Any, Any]]:
         """Topics come first. The target of on_dead is always declared before the job that names it."""
         return sorted((one for one in self._declared.values() if one._settings), key=lambda one: isinstance(one, JobType))
 
     def _check(self) -> None:
+        self._import_jobs()
         for one in self._declared.values():
             _check_hints(one)
             for topic in one._given.get("on", ()):
                 if isinstance(topic, Topic):
-                    warn_of_misfit(topic._payloads, one._payloads)
+                    warn_of_misfit(topic._payloads, one._payloads, one._function)
             if target := one._given.get("on_dead"):
-                warn_of_misfit(one._payloads, target._payloads)
+                warn_of_misfit(one._payloads, target._payloads, target._function)
 
     def _own_name(self, name: str) -> str:
         if not isinstance(name, str) or not re.fullmatch(r"[A-Za-z0-9_-]+", name):
@@ -182,9 +232,27 @@ class App:
         return name if "." in checked_name("queue", name) else self._own_name(name)
 
     def _add(self, one: Declared[Any, Any]) -> Declared[Any, Any]:
-        if self._declared.setdefault(one.name, one) is not one:
-            raise invalid(f"{one.name} is declared twice. Give one of them another name, as in @app.job(name=...).")
+        module, code = _running_module()
+        if one.name in self._declared:
+            earlier_module, earlier_code = self._origins[one.name]
+            if module != earlier_module or code is earlier_code:
+                raise invalid(f"{one.name} is declared twice. Give one of them another name, as in @app.job(name=...).")
+            if not _django.has_set_up:  # which repeats the import that has failed without it
+                problem = f"{one.name} is declared twice, because its module has run again"
+                mistake("declared_twice", f"{problem}. The new declaration counts. Restart running workers.")
+        elif one._function and not all(worker._is_stopped() for worker in self._workers):
+            problem = f"{one.name} is declared after its worker was created, so it does not run there"
+            mistake("declared_late", f"{problem}. Import its module first.")
+        self._declared[one.name], self._origins[one.name] = one, (module, code)
         return one
+
+
+def _running_module() -> tuple[object, object]:
+    """Returns its name, and its code, which is another object after a reload."""
+    for frame, _ in traceback.walk_stack(sys._getframe()):
+        if frame.f_code.co_name == "<module>":
+            return frame.f_globals.get("__name__"), frame.f_code
+    return None, None
 
 
 def _check_hints(job: Declared[Any, Any]) -> None:

@@ -10,6 +10,7 @@ from itertools import zip_longest
 from typing import Any
 
 from .._engine._handler import Wait
+from .._engine._lifespans import Lifespans
 from .._engine._runners import waiting_in
 from .._errors import NotFoundError
 from .._net._calls import Api, Call, log
@@ -113,8 +114,9 @@ def _check_jobs(app: App, size: int, wait: Wait) -> bool:
     return not failed
 
 
-async def check(app: App, size: int) -> bool:
+async def check(app: App, size: int, lifespans: Lifespans) -> bool:
     """Prints each problem, and returns False if there is one. Async handlers share this event loop."""
     app._check()
     log.disabled = True  # it would report the replays as failed jobs
-    return await to_thread(_check_jobs, app, size, waiting_in(asyncio.get_running_loop()))
+    async with lifespans.in_loop():
+        return await to_thread(_check_jobs, app, size, waiting_in(asyncio.get_running_loop()))

@@ -8,7 +8,11 @@ import sys
 import traceback
 from contextlib import nullcontext, redirect_stdout
 
+from .._children import _program
+from .._databases import _django
+from .._engine._lifespans import Lifespans
 from .._errors import FastQueueError
+from .._net._calls import log
 from .._work_options import count
 from ._app import App
 from ._check import check, drop_writes
@@ -23,6 +27,7 @@ def _arguments() -> argparse.Namespace:
     work.add_argument("--only", action="extend", type=lambda text: text.replace(",", " ").split(), help="job names, with commas")
     work.add_argument("--reload", action="store_true", help="restart when a Python file changes")
     work.add_argument("--health-port", type=int, metavar="PORT", help="serve /health and /ready on all interfaces")
+    work.add_argument("--import-in-children", action="store_true", help="import MODULE in each child process, too")
     work.add_argument("--watched", action="store_true", help=argparse.SUPPRESS)
     sync = commands.add_parser("sync", help="make queues and schedules match the code")
     sync.add_argument("--prune", action="store_true", help="pause the schedules and end the subscriptions of removed jobs")
@@ -35,12 +40,18 @@ def _arguments() -> argparse.Namespace:
 
 def _load(module: str, name: str) -> App:
     try:
-        app = getattr(importlib.import_module(module), name, None)
+        app = getattr(_django.importing(lambda: importlib.import_module(module)), name, None)
+        if isinstance(app, App):
+            app._import_jobs()
+            if any(_django.imports_models(one._function) for one in app._own()):
+                _django.set_up()
     except Exception as error:
         if isinstance(error, ModuleNotFoundError) and f"{module}.".startswith(f"{error.name}."):
             sys.exit(f"There is no module {module}. Run the command in the folder that has it, or set PYTHONPATH.")
         traceback.print_exc()
-        sys.exit(f"Cannot import {module}. Correct the error above.")
+        advice = " Check DJANGO_SETTINGS_MODULE and the settings that it names."
+        lacks_django = "django.conf" in sys.modules and not sys.modules["django.conf"].settings.configured
+        sys.exit(f"Cannot import {module}. Correct the error above.{advice if lacks_django else ''}")
     if not isinstance(app, App):
         sys.exit(f'The module {module} has no App named "{name}". Give the name of its variable, as in {module}:app.')
     return app
@@ -59,15 +70,21 @@ def main() -> None:
             drop_writes()
         with redirect_stdout(sys.stderr) if given.command == "export" else nullcontext():
             app = _load(module, name or "app")
+        log.disabled = False  # the logging setup of the module may have disabled it
+        if given.command == "work":
+            _program.entry_module, _program.imports_entry = module, given.import_in_children
         if given.command == "export":
             print(json.dumps(app.export(), indent=2))
         elif given.command == "sync":
             app._api().run(Setup(app, app._api(), print).sync(given.prune))
         elif given.command == "check":
-            sys.exit(0 if asyncio.run(check(app, count("--sample", given.sample))) else 1)
+            with (lifespans := Lifespans(app._lifespan)).blocking():
+                sys.exit(0 if asyncio.run(check(app, count("--sample", given.sample), lifespans)) else 1)
         elif given.watched:
             ReloadedWorker(app, given.only, given.health_port, {"drain_time": 0}).run()
         else:
             app.work(only=given.only, health_port=given.health_port)
     except FastQueueError as error:
         sys.exit(f"Error: {error}")
+    finally:
+        _program.entry_module = None

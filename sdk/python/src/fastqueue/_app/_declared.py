@@ -1,12 +1,15 @@
 """What app.job, app.remote and app.topic return."""
 
 from collections.abc import Callable, Iterable, Mapping
-from functools import cached_property
+from functools import cached_property, partial
+from importlib import import_module
 from typing import TYPE_CHECKING, Any, Unpack, cast
 
 from .._async_client import AsyncJobHandle, AsyncQueue
 from .._awaiting import watched
 from .._client import JobHandle, Queue
+from .._databases._on_commit import database_of, send_on_commit
+from .._databases._outbox import TABLE, send_to_outbox
 from .._engine._handler import Handling, Middleware, TypedHandler
 from .._errors import FastQueueError, NotFoundError, invalid, missing_remote
 from .._job import Job
@@ -14,7 +17,8 @@ from .._message import Message, SendOptions
 from .._net._calls import Api, Call
 from .._operations import In, Out, QueueCalls, Sent, checked_name
 from .._values._codec import Codec
-from .._warnings import warn_once
+from .._warnings import mistake
+from ._fit import warn_of_unset_fields
 from ._options import NEEDS_IF_EXISTS, Key
 from ._setup import Setup
 from ._types import DEAD_ATTRIBUTES, AppHandling, Dead, payload_codec
@@ -43,6 +47,7 @@ class _PlainQueue(Queue[In, Out]):
 
 class Declared(QueueCalls[In, Out]):
     _function: Callable[[Job[In]], Any] | None = None
+    _asks_for_unset_fields = False
     _prepared_for: object = ()  # the test and the number of declarations when a topic last checked its subscribers
 
     def __init__(self, app: "App", name: str, given: Mapping[str, Any], types: Callable[[], tuple[object, object]]) -> None:
@@ -66,9 +71,11 @@ class Declared(QueueCalls[In, Out]):
 
     def _options(self, data: In, given: SendOptions, *, is_child: bool = False) -> SendOptions:
         options: Any = dict(given)
+        if self._asks_for_unset_fields and hasattr(data, "model_fields_set"):
+            warn_of_unset_fields(self._payloads, data)
         if is_child and self._given.get("if_exists") == "once":
             problem = 'if_exists="once" does not apply to a child job or a compensation, which has no key'
-            warn_once(f"Queue {self.name}: {problem}. Make its handler idempotent.")
+            mistake("once_in_child", f"Queue {self.name}: {problem}. Make its handler idempotent.")
         for name in ("group",) if is_child else ("key", "group"):
             if name in self._given and options.get(name) is None:
                 try:
@@ -92,6 +99,7 @@ class Declared(QueueCalls[In, Out]):
 
     def _send_batch(self, entries: list[dict[str, Any]], before: int | None = None) -> Call[list[Sent | FastQueueError]]:
         if isinstance(self, Topic) and self._prepared_for != (state := (type(self._app)._test_binding, len(self._app._declared))):
+            self._app._import_jobs()  # a subscriber without a queue would miss the message
             yield from Setup(self._app, self._api).for_send(self.name)
             self._prepared_for = state
         try:
@@ -121,6 +129,34 @@ class Declared(QueueCalls[In, Out]):
     async def send_many_async(self, items: Iterable[In | Message[In]], **options: Unpack[SendOptions]) -> list[AsyncJobHandle[Out]]:
         """Like send_many, in any event loop."""
         return await self._api.run_async(self._send_many(items, options, lambda sent: AsyncJobHandle(self, *sent)))
+
+    def send_on_commit(self, data: In = _NO_PAYLOAD, using: object = None, **options: Unpack[SendOptions]) -> None:
+        """Checks the job and its SendOptions now, and sends it after the commit, but not after a rollback.
+
+        `using` is a database alias of Django, by default "default", or a Session or AsyncSession of
+        SQLAlchemy. A failure after the commit is logged and loses the job, which send_to_outbox avoids.
+        """
+        send_on_commit(self, self._entry(data, options), database_of(using))
+
+    def send_to_outbox(self, data: In = _NO_PAYLOAD, using: object = None, table: str = TABLE, **options: Unpack[SendOptions]) -> None:
+        """Inserts the job into the outbox `table` in your transaction. "fastqueue relay" then sends it.
+
+        `using` is as for send_on_commit, or a Connection of SQLAlchemy. It takes SendOptions except `set`.
+        """
+        send_to_outbox(self, self._entry(data, options), database_of(using), table)
+
+    @watched
+    async def send_to_outbox_async(
+        self, data: In = _NO_PAYLOAD, using: object = None, table: str = TABLE, **options: Unpack[SendOptions]
+    ) -> None:
+        """Like send_to_outbox. `using` is an AsyncSession, an AsyncConnection or an alias of Django."""
+        insert = partial(self.send_to_outbox, data, table=table, **options)
+        if isinstance(database := database_of(using), str):
+            await import_module("asgiref.sync").sync_to_async(insert)(database)
+        elif hasattr(database, "run_sync"):
+            await database.run_sync(insert)
+        else:
+            raise invalid(f"A {type(database).__name__} is not async. Use send_to_outbox.")
 
 
 class Topic(Declared[In, None]):

@@ -1,10 +1,11 @@
-"""Warns if a job cannot read what its topic or a dead job gives it. Unclear cases pass."""
+"""Warns if a job cannot read what its sender, its topic or a dead job gives it. Unclear cases pass."""
 
+import inspect
 from dataclasses import MISSING, fields, is_dataclass
 from typing import Any, get_origin
 
 from .._values._codec import Codec
-from .._warnings import warn_once
+from .._warnings import mistake
 
 _JSON_TYPES = {str: str, int: float, float: float, bool: bool, list: list, dict: dict, type(None): type(None)}
 
@@ -19,9 +20,22 @@ def _shape(hint: Any) -> tuple[type | None, dict[str, bool]]:
     return _JSON_TYPES.get(get_origin(hint) or hint), {}
 
 
-def warn_of_misfit(sender: Codec, reader: Codec) -> None:
+def warn_of_misfit(sender: Codec, reader: Codec, handler: object) -> None:
     (sent, given), (read, wanted) = _shape(sender._path[1]), _shape(reader._path[1])
     missing = [name for name, is_required in wanted.items() if given and is_required and name not in given]
     if missing or (sent and read and sent is not read):
         why = f'it has no field "{missing[0]}"' if missing else "it is another kind of JSON value"
-        warn_once(f"The payload of {sender.queue} cannot fit {reader.queue}, because {why}. Give both the same type.")
+        text = f"The payload of {sender.queue} cannot fit {reader.queue}, because {why}. Give both the same type."
+        mistake("payload_mismatch", text, at=handler)
+
+
+def asks_for_unset_fields(handler: Any) -> bool:
+    code = getattr(inspect.unwrap(handler), "__code__", None)
+    return code is not None and ("'exclude_unset'" in repr(code.co_consts) or "model_fields_set" in code.co_names)
+
+
+def warn_of_unset_fields(payloads: Codec, model: Any) -> None:
+    arrived: set[str] = getattr(payloads.decode(payloads.encode(model)), "model_fields_set", set())
+    if arrived - model.model_fields_set:
+        problem = f"the unset fields of {type(model).__name__} arrive as set, but the handler tells them apart"
+        mistake("unset_fields", f'Queue {payloads.queue}: {problem}. Send model_dump(mode="json", exclude_unset=True).')

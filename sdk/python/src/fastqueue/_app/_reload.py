@@ -41,6 +41,14 @@ class ReloadedWorker(AppWorker):
         self._hang_seconds = 0.05
         self._orphan_check = asyncio.create_task(self._stop_with_watcher())
         await super()._serve(loop)
+        if not self._lifespans.functions:
+            self._exit()
+
+    def run(self) -> None:
+        super().run()
+        self._exit()
+
+    def _exit(self) -> None:
         flush_output()
         os._exit(0)
 

@@ -174,7 +174,9 @@ class Setup:
             yield from self._pause_schedule(queue["name"])
         if (count := queue["message_count"] - queue["dead"]) or not prune:
             problem = f"No function handles {queue['name']}, which has {count} open jobs."
-            problem += "" if prune else ' Its subscriptions and schedule still run until "sync --prune".'
+            schedule = yield from self._read("schedule", queue["name"])
+            if not prune and (queue["topics"] or (schedule and not schedule["paused"])):
+                problem += ' Its subscriptions and schedule still run until "sync --prune".'
             problem += "" if self._may_change else " A newer version may have declared it."
             rename = f'After a rename, use @app.job(name="{queue["name"].removeprefix(self._app.name + ".")}")'
             log.warning("%s Check for a missing import. %s. Otherwise delete the queue when it is empty.", problem, rename)

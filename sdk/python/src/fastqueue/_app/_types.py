@@ -94,6 +94,7 @@ class AppHandling(Handling):
         results = declared._results if declared._results.has_type else _UntypedResults(declared)
         super().__init__(declared._handler(), outer + checked_middleware(declared._given["middleware"]), declared._payloads, results)
         self._arguments = (declared, outer)
+        self.lifespan = declared._app._lifespan
 
     def __reduce__(self) -> tuple[Any, ...]:
         return AppHandling, self._arguments

@@ -51,6 +51,8 @@ class AppWorker(Worker):
             self.add(job, job, **{"concurrency": own_slots or _SLOTS, **options})
             self._assignments[-1].has_own_slots = bool(own_slots) or self._assignments[-1].is_async
         self._shared = _SLOTS
+        if only is None:
+            app._workers = [self, *(one for one in app._workers if not one._is_stopped())]
 
     def run(self) -> None:
         if not log.hasHandlers():
@@ -79,6 +81,7 @@ class AppWorker(Worker):
     async def _serve(self, loop: asyncio.AbstractEventLoop | None) -> None:
         time.unfreeze_loop()
         with ExitStack() as stack:
+            stack.callback(self.stop)
             try:
                 if self._port:
                     stack.callback((await asyncio.start_server(self._answer_probe, port=self._port)).close)

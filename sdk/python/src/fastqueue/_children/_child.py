@@ -8,6 +8,7 @@ or 0 with the cause for which the job must end. The child then ends, too. Before
 
 import asyncio
 import contextvars
+import importlib
 import io
 import itertools
 import json
@@ -21,15 +22,19 @@ import sys
 import threading
 import traceback
 from collections.abc import Awaitable, Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from queue import SimpleQueue
 from typing import Any, NamedTuple
 
 from .. import _clock as time
+from .._databases import _django
 from .._engine._handler import Handling
+from .._engine._lifespans import Lifespans
 from .._engine._runners import _await
 from .._forks import flush_output
 from .._job import Job
+from .._log_context import add_job_to_logs
+from .._net._calls import log
 from .._reason import headline
 from .._steps._step_host import Refusal, Saved
 from . import _program
@@ -46,6 +51,10 @@ class Start(NamedTuple):
     script: _program.Script | None
     handlings: list[bytes]  # they can be read only after the script has run
     log_levels: dict[str, int]
+    entry_module: str | None
+    imports_entry: bool
+    sets_up_django: bool
+    adds_job_to_logs: bool
 
 
 def _plain(value: object) -> object:
@@ -112,19 +121,33 @@ class _Child:
             return
         try:
             handlings = self._load(start)
+            resources = self._open(Lifespans(*(one.lifespan for one in handlings)))
         except BaseException as error:
             traceback.print_exc()
             self._reports.send("failed", headline(error))
             return
         _ignore_stops()  # again, because a handler of the program could end a job
         threading.Thread(target=self._listen, name="fastqueue-child", daemon=True).start()
-        self._reports.send("ready", os.getpgrp())
+        self._reports.send("ready", (os.getpgrp(), start.entry_module and start.entry_module not in sys.modules))
         while (message := self._next_message())[0] == "job":
             number, queue, fields, self.max_attempts, self.until_empty = message[1]
             if "Confirm" in fields:
                 self._reports.send("begins", None)
             self._run(handlings[number], Job(queue, fields))
+        resources.close()
         self._runner.close()
+
+    def _open(self, lifespans: Lifespans) -> ExitStack:
+        with ExitStack() as stack:
+            stack.enter_context(lifespans.blocking())
+            self._context = contextvars.copy_context()
+            if lifespans.for_loop:
+                self._loop = self._runner.get_loop()
+                stack.enter_context(lifespans.in_task(self._loop, self._context))
+            log.disabled = False
+            _django.watch()
+            _django.in_async_thread(_django.watch)
+            return stack.pop_all()
 
     def _next_message(self) -> tuple[str, Any]:
         """Background tasks and the heartbeats of connections go on between jobs, as in a worker without children."""
@@ -136,14 +159,20 @@ class _Child:
 
     def _load(self, start: Start) -> list[Handling]:
         sys.argv[:], _program.is_loading = start.argv, True
+        if start.adds_job_to_logs:
+            add_job_to_logs()
         if start.script:
             start.script.load()
+        if start.imports_entry and (entry := start.entry_module):
+            _django.importing(lambda: importlib.import_module(entry))
         try:
-            handlings = [pickle.loads(one) for one in start.handlings]
+            handlings = _django.importing(lambda: [pickle.loads(one) for one in start.handlings])
         except AttributeError as error:
             if "get attribute" not in str(error):  # it comes from the code of a module
                 raise
             raise ImportError(f"{error}. {_WHERE}") from None
+        if start.sets_up_django:
+            _django.set_up()
         _program.is_loading = False
         if not logging.root.handlers:
             logging.root.addHandler(_LogForwarder(self))
@@ -157,7 +186,7 @@ class _Child:
         if self._cause:
             job._tell(self._cause)
         with _tidy():
-            outcome = contextvars.copy_context().run(handling.run, job, self._wait)
+            outcome = self._context.copy().run(handling.run, job, self._wait)
         flush_output()
         if os.getpid() != self._pid:  # middleware has forked
             os._exit(1)

@@ -10,6 +10,8 @@ from collections.abc import Callable
 from queue import SimpleQueue
 
 from .. import _clock as time
+from .. import _log_context
+from .._databases import _django
 from .._endings import DRAINED, LEASE_LOST, TIME_LIMIT
 from .._engine._gate import gate
 from .._engine._handler import Handling
@@ -64,7 +66,8 @@ class Pool:
         loggers = [logging.root, *list(logging.root.manager.loggerDict.values())]
         levels = {one.name: one.level for one in loggers if isinstance(one, logging.Logger) and one.level}
         levels["root"] = logging.root.level
-        self._start = Start(sys.argv, _program.main_script(), self._handlings, levels)
+        setup = _program.entry_module, _program.imports_entry, _django.has_set_up, _log_context.is_in_logs
+        self._start = Start(sys.argv, _program.main_script(), self._handlings, levels, *setup)
 
     def open(self, resize: Callable[[int], None], fail: Callable[[FastQueueError], None]) -> None:
         """Starts the children. It calls resize with the lock, whenever the number of usable ones changes."""

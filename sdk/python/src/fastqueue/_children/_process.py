@@ -17,6 +17,7 @@ from .._job import Job
 from .._outcome import Outcome
 from .._warnings import warn_once
 from ._channel import Receiver, Sender
+from ._program import warn_of_skipped_entry
 
 _BOOT = "import sys; sys.path[:] = sys.argv[4:]; from {0}._child import main; main()"
 
@@ -57,8 +58,9 @@ class Process:
         self._jobs.send("start", start)
         kind, value = self._reports.receive()
         if kind == "ready":
-            self._group = value
-            return None
+            self._group, skips_entry = value
+            if not (value := skips_entry and warn_of_skipped_entry()):
+                return None
         self.kill()
         end = self.wait()
         return str(value or f"it {end}")

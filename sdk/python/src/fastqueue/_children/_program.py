@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from .._errors import invalid
+from .._warnings import Mistake, mistake
 
 ADVICE = 'Move the call of work or run, and all else that must happen only once, under if __name__ == "__main__":'
 
@@ -17,6 +18,16 @@ _DEFINITIONS = (ast.Import, ast.ImportFrom, ast.FunctionDef, ast.AsyncFunctionDe
 
 is_loading = False
 """Whether this is a child process that imports the program. A worker must not start then."""
+entry_module: str | None = None
+"""The module that the command work names."""
+imports_entry = False
+
+
+def warn_of_skipped_entry() -> Mistake | None:
+    problem = f"Child processes do not import {entry_module}, so their jobs run without what it sets up"
+    advice = "Add --import-in-children, or move the setup to the lifespan of the App."
+    place = f"{sys.modules[entry_module or ''].__file__}:1"
+    return mistake("entry_not_imported", f"{problem}. {advice}", at=place, can_raise=False)
 
 
 class Script(NamedTuple):

@@ -9,6 +9,7 @@ from concurrent.futures import Future, ThreadPoolExecutor, wait
 from functools import partial
 from typing import Any
 
+from .._databases import _django
 from .._net._calls import log
 
 _CLEANUP_TIME = 2  # seconds for what jobs have left behind
@@ -76,6 +77,7 @@ class _DaemonExecutor(ThreadPoolExecutor):
     def _serve(self) -> None:
         while self._run_next():
             pass
+        _django.release()
 
     def _run_next(self) -> bool:
         with self._changed:
@@ -85,6 +87,8 @@ class _DaemonExecutor(ThreadPoolExecutor):
                 return False
             self._running.add(call := self._waiting.popleft())
         call.run()
+        if _django.has_pool:
+            _django.release(only_pooled=True)
         with self._changed:
             if call in self._abandoned:  # another thread has taken the place of this one
                 self._abandoned.remove(call)

@@ -8,10 +8,12 @@ from typing import Any, TypeAlias
 
 from .. import _tracing
 from .._awaiting import check_sends, dropped_sends, finished
+from .._databases import _django
 from .._endings import fatal
 from .._errors import InvalidError, invalid
 from .._forks import EndsForks
 from .._job import Job
+from .._log_context import current_job
 from .._operations import In, Out
 from .._outcome import Outcome, after_error, after_return
 from .._values._codec import Codec
@@ -47,6 +49,8 @@ def cancel_when_told(job: Job[Any], task: asyncio.Task[Any]) -> None:
 
 
 class Handling:
+    lifespan: Callable[[], Any] | None = None  # of its App
+
     def __init__(self, handler: Callable[[Job[Any]], Any], middleware: tuple[Middleware, ...], payloads: Codec, results: Codec) -> None:
         if not takes_a_job(handler) or inspect.isgeneratorfunction(handler) or inspect.isasyncgenfunction(handler):
             raise invalid("The handler must be a function that takes a job, without yield.")
@@ -74,11 +78,17 @@ class Handling:
         return job
 
     def run(self, job: Job[Any], wait: Wait) -> Outcome | None:
+        before, job._handler = current_job.set(job), self._handler
         try:
             with _tracing.processing(job.queue, job._message):
                 return self.attempt(job, wait)
         except BaseException as error:
             return after_error(job, error)
+        finally:
+            job._handler = None
+            current_job.reset(before)
+            if _django.has_pool:
+                _django.release(only_pooled=True)
 
     def attempt(self, job: Job[Any], wait: Wait) -> Outcome:
         """Raises the error of the job. If its steps have ended the run, they decide, whatever the handler has done."""

@@ -11,9 +11,11 @@ from typing import Any
 from .. import _tracing
 from .._awaiting import UNFINISHED, finished
 from .._clock import unfreeze_loop
+from .._databases import _django
 from .._endings import DRAINED
 from .._forks import EndsForks
 from .._job import Job
+from .._log_context import current_job
 from .._outcome import Outcome, after_error, after_return
 from .._threads import to_thread
 from ._event_loop import run_job
@@ -87,7 +89,8 @@ class ThreadRunner:
             with gate.lock:
                 self._idle += 1
             if not self._turns.get():
-                return
+                break
+        _django.release()
 
     def _run_waiting(self) -> bool:
         """Runs jobs until none waits. Returns False if the worker has given up on one."""
@@ -138,6 +141,8 @@ class TaskRunner:
 
     async def _run(self, job: Job[Any], task: asyncio.Task[None]) -> Outcome | None:
         cancel_when_told(job, task)
+        current_job.set(job)
+        job._handler = self._handling._handler
         try:
             with _tracing.processing(job.queue, job._message):
                 try:
@@ -161,4 +166,4 @@ class TaskRunner:
                 job._cause = job._cause or DRAINED  # the event loop is shutting down
             return after_error(job, error)
         finally:
-            job._interrupt = None
+            job._interrupt = job._handler = None

@@ -57,7 +57,7 @@ def match_hashes(flow: Flow, call: Entry, count: int, hashes: Sequence[str], *, 
     name, recorded = call["Name"], call.get("Hashes") or []
     if hashes != recorded and sorted(hashes) == sorted(recorded):
         problem = f'call "{name}" has its items in another order than in an earlier run, and its results follow the new order'
-        flow.warn("order", "", f"{problem}. A step that is named by position can then repeat or skip an item, so sort the items")
+        flow.warn("call_order", "", f"{problem}. A step that is named by position can then repeat or skip an item, so sort the items")
         positions: dict[str, deque[int]] = defaultdict(deque)
         for position, one in enumerate(hashes):
             positions[one].append(position)
@@ -67,11 +67,11 @@ def match_hashes(flow: Flow, call: Entry, count: int, hashes: Sequence[str], *, 
         problem = f'the items of call "{name}" have changed and shifted since an earlier run'
         if flow.job._message.get("Workflow"):
             flow.reject(f"{problem}. {_ADVICE}")
-        flow.warn("items", name, f"{problem}. {_ADVICE}. With the queue setting workflow, such a job is dead")
+        flow.warn("call_items", name, f"{problem}. {_ADVICE}. With the queue setting workflow, such a job is dead")
     elif count_before and count != count_before:
         problem = f'call "{name}" has {count} items, but had {count_before} in an earlier run'
-        flow.warn("items", name, f"{problem}. {_ADVICE}")
+        flow.warn("call_items", name, f"{problem}. {_ADVICE}")
     elif is_iterator and hashes and hashes != recorded:
         problem = f'each run reads the iterator of call "{name}", and it has yielded other items than those that were sent'
-        flow.warn("iterator", "", f"{problem}. They are dropped, so if reading them has an effect, make the list in a step")
+        flow.warn("call_iterator", "", f"{problem}. They are dropped, so if reading them has an effect, make the list in a step")
     return None

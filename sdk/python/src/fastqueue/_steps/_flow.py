@@ -17,7 +17,7 @@ from .._net._calls import log
 from .._outcome import RESTART, STOPPED, Outcome, failure, with_unread_signals
 from .._reason import causes, decision_of, describe, user_gives_up
 from .._values._codec import Codec
-from .._warnings import warn_once
+from .._warnings import Mistake, mistake
 from ._replay_order import ReplayOrder
 from ._rollback import Rollback
 from ._step_host import SAVED_BUT_STOPPED, Refusal, Saved
@@ -67,6 +67,8 @@ def _severity(end: End) -> int:
         return 3
     if isinstance(end, Outcome):
         return -1 if end.wait else 0
+    if isinstance(end, Mistake):  # it holds against the rejection that it causes as an InvalidError
+        return 2
     decision = decision_of(end)
     return 2 if decision and decision.delay is None else int(not decision or decision.is_failure)
 
@@ -156,7 +158,7 @@ class Flow:
         for _, end in () if self.job.died_in else self._unread(*kinds):
             problem = f'{event}, but no wait has read its {end["Kind"]} at "{end["Name"]}"'
             advice = 'Run "python -m fastqueue check" before you change waits, and undo steps with on_rollback'
-            self.warn("unread end", end["Name"], f"{problem}. {advice}")
+            self.warn("unread_outcome", end["Name"], f"{problem}. {advice}")
 
     def current_step(self) -> "Step | None":
         """Returns the step of this run whose function has called this, or has started its task."""
@@ -183,31 +185,29 @@ class Flow:
             self.check_origin(noun, known)
         return known
 
-    def warn(self, kind: str, name: str, text: str) -> None:
-        """Logs a mistake once for each queue, kind and name. The worker does so for its child processes."""
+    def warn(self, code: str, name: str, text: str) -> Mistake | None:
+        """Reports a mistake once for each queue and name. In strict mode, that ends the run."""
         job = self.job
-        warning = f"Job {job.id} in {job.queue}: {text}.", (job.queue, kind, f"{name}")
-        if (link := job._link) and not job._is_test:
-            link("warning", warning)
-        else:
-            warn_once(*warning)
+        if error := mistake(code, f"Job {job.id} in {job.queue}: {text}.", (job.queue, f"{name}"), can_raise=False):
+            self.end(error)
+        return error
 
     def check_open(self, noun: str, name: str) -> None:
         """Leaves the handler if the run has ended."""
         if noun != "step" and (first := self._wait()):
             problem = f'{noun} "{name}" does not begin until {first} has ended'
             advice = "For one of several signals, use job.wait_any"
-            self.warn("second wait", name, f"{problem}, because a job waits for one thing at a time. {advice}")
+            self.warn("second_wait", name, f"{problem}, because a job waits for one thing at a time. {advice}")
         elif self.job._has_returned or (self._is_closed and self._has_returned and not self.ended):
             problem = f'{noun} "{name}" comes too late, because the handler has returned'
-            self.warn("late", name, f"{problem}. Wait for the task or thread that calls it")
+            self.warn("not_awaited", f"late {name}", f"{problem}. Wait for the task or thread that calls it")
         if self.ended or self._is_closed:
             self.leave()
 
     def check_origin(self, noun: str, entry: Entry) -> None:
         if (queue := entry.get("SavedIn")) and queue != self.job.queue:
             problem = f'{noun} "{entry["Name"]}" is skipped, because it finds a record from the queue {queue}'
-            self.warn("origin", entry["Name"], f"{problem}. If it is another {noun}, give it another name")
+            self.warn("foreign_step", entry["Name"], f"{problem}. If it is another {noun}, give it another name")
 
     def check_outside(self, what: str) -> None:
         if inside.get() in self.running:
@@ -235,7 +235,7 @@ class Flow:
         for name, what in left.items():
             problem = f'the handler has returned while {what} "{name}" runs, so later steps may never run'
             advice = "Wait for all branches, as asyncio.gather(..., return_exceptions=True) does"
-            self.warn("left behind", name, f"{problem}. {advice}")
+            self.warn("not_awaited", name, f"{problem}. {advice}")
 
     @property
     def max_entries(self) -> int:

@@ -3,14 +3,16 @@
 import asyncio
 import inspect
 import json
+import sys
 import threading
 from collections.abc import Callable, Coroutine
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from functools import partial
 from typing import Any
 
 from .. import _tracing
 from .._awaiting import check_sends
+from .._databases._transactions import atomic, watch_sqlalchemy
 from .._endings import LEASE_LOST, GiveUp, JobCancelled, RunEnded, StepFailed, fatal
 from .._errors import InvalidError, too_old
 from .._forks import EndsForks
@@ -21,6 +23,7 @@ from .._reason import decision_of, describe, gives_up_alone
 from .._sends import Sends
 from .._step import StepOptions
 from .._values._codec import utf8_size
+from .._warnings import Mistake
 from ._flow import End, Entry, Flow, inside, invalid_step, waker
 from ._rollback import RollbackOptions, rollback_fields
 from ._step_host import Refusal
@@ -44,6 +47,8 @@ async def _wait_async(write: Callable[[Done], None]) -> None:
 
 def _uses_no_attempt(end: End) -> bool:
     if isinstance(end, RunEnded):  # of another step, which this one has awaited
+        return True
+    if isinstance(end, Mistake):  # a step without tries left would roll the job back
         return True
     if isinstance(end, BaseException):
         decision = decision_of(end)
@@ -71,6 +76,7 @@ class Step:
         "_sends",
         "_tries",
         "timeout",
+        "uncommitted",
     )
 
     def __init__(self, flow: Flow, name: str, function: Callable[..., Any], options: StepOptions, task: asyncio.Task[Any] | None) -> None:
@@ -107,11 +113,20 @@ class Step:
         self._tries = TryCounter(flow, name, attempts, try_fields) if attempts or try_fields or name in flow.tries else None
         if attempts and 0 < (limit := flow.max_attempts or 0) < attempts and not flow.job._is_test:
             problem = f'step "{name}" has attempts={attempts}, but the queue allows only {limit}'
-            flow.warn("attempts", name, f"{problem}. Raise max_attempts of the queue")
+            flow.warn("step_attempts", name, f"{problem}. Raise max_attempts of the queue")
+        self.uncommitted: dict[object, Callable[[], object]] = {}  # a test for each session that it uses
+        if "sqlalchemy" in sys.modules:
+            watch_sqlalchemy(inside)
+        if atomic():
+            self._warn_of_transaction()
         if (end := self._obstacle()) is not None:
             flow.end(end)
             flow.remove(self)
             flow.leave()
+
+    def _warn_of_transaction(self) -> Mistake | None:
+        problem = f'step "{self._name}" is inside a transaction, so a wait or a failure can roll back its rows while it stays saved'
+        return self._flow.warn("step_in_transaction", "", f"{problem}. Begin and commit the transaction inside the step")
 
     def check_can_send(self) -> None:
         """An old cluster makes the job dead, because a delay would repeat the step every minute."""
@@ -138,8 +153,8 @@ class Step:
         job = self._flow.job
         if self._tries and self._tries.refusal:
             return self._after_refusal(self._tries.refusal)
-        if self._flow.ended is STOPPED:
-            return STOPPED
+        if self._flow.ended is STOPPED or isinstance(self._flow.ended, Mistake):
+            return self._flow.ended
         if job._cause:
             return JobCancelled(job._cause)
         return UNUSED if job._host.is_stopping(job) else None
@@ -246,7 +261,7 @@ class Step:
             if flow.ended:
                 advice = "A TaskGroup does that when another branch waits or fails, so use asyncio.gather"
             problem = f'the handler has cancelled step "{name}", which is not saved and can run again'
-            flow.warn("cancelled", name, f"{problem}. {advice}")
+            flow.warn("step_cancelled", name, f"{problem}. {advice}")
         remove = partial(flow.remove, self)
         if self._tries:
             flow.running[self] = None  # its task goes on without it
@@ -372,8 +387,12 @@ class Step:
             return invalid_step(f'the function of step "{self._name}" is async. Use await job.step_async(...)')
         try:
             check_sends()
+            if self._sends:
+                self._sends.check_committed(self._flow.job.queue)
             text = self._codec.encode(value)
             size = utf8_size(text, "value")
+        except Mistake as error:
+            return error
         except Exception as error:  # also from the validators of a type
             return invalid_step(
                 f'step "{self._name}" cannot be saved: {error if isinstance(error, InvalidError | GiveUp) else repr(error)}'
@@ -383,10 +402,23 @@ class Step:
             return invalid_step(f'the value of step "{self._name}" has {size} bytes, and the limit is {_MAX_VALUE_BYTES}. {advice}')
         if value is not None:
             self._entry["Value"] = text
+        return self._warn_of_value(value, text)
+
+    def _warn_of_value(self, value: object, text: str) -> Mistake | None:
+        if self.uncommitted:
+            with suppress(Exception):  # another branch may be using the session
+                if any(test() for test in self.uncommitted.values()) and (error := self._warn_of_transaction()):
+                    return error
+        if change := self._codec.untyped_change(value, text):
+            advice = "Give the step its type with result=, or return only JSON types"
+            error = self._flow.warn("step_value_changes", "", f'in step "{self._name}", {change}. {advice}')
+            return None if self._tries else error  # a step that limits its tries must not run again
         return None
 
     def _note_failure(self, error: BaseException) -> End | None:
         """After the time limit, no step could undo anything, so that is no saved failure."""
+        if isinstance(self._flow.ended, Mistake):
+            return self._flow.ended
         job, decision = self._flow.job, decision_of(error)
         if not (decision and decision.delay is None):
             is_last = job.last_attempt or (self._tries and self._tries.is_last())

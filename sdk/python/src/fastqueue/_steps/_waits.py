@@ -47,7 +47,7 @@ def _begin(
         wait["Progress"] = flow.job._progress
     if method := awaited_method():
         problem = f'job.{method} takes no await, so the job will fail after {noun} "{name}"'
-        flow.warn("await", name, f"{problem}. It never blocks, so remove the await")
+        flow.warn("needless_await", name, f"{problem}. It never blocks, so remove the await")
     with flow.lock:
         flow.check_open(noun, name)
         flow.check_room(noun, name, entries)
@@ -55,7 +55,7 @@ def _begin(
         if flow.job._sends:
             problem = f'{noun} "{name}" begins, but the follow-up jobs of job.send are sent only when the job is done'
             advice = 'To send one now, do it inside a step: job.step("ask", job.send, queue, data)'
-            flow.warn("unsent", name, f"{problem}. {advice}")
+            flow.warn("unsent_follow_ups", name, f"{problem}. {advice}")
         if codecs:
             flow.codecs = codecs
         flow.leave(Outcome("ReturnMessage", as_fields(fields), targets_of(wait), wait=f'{noun} "{name}"'))

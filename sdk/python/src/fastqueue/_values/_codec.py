@@ -6,7 +6,7 @@ from functools import partial
 from typing import Any
 
 from .._errors import InvalidError, invalid
-from .._warnings import warn_once
+from .._warnings import mistake
 from ._arrival import Change, find_changes
 from ._schema import plain, plain_or_id, plain_round_trip, read_with_decimals, reader_for
 
@@ -78,7 +78,15 @@ class Codec:
                 raise invalid(str(change), f"invalid_{self._what}")
         where = f"Queue {self.queue}: " if self.queue else ""
         for change in changes:
-            warn_once(f"{where}{change}", topic=(self.queue, self._what, change.how))
+            mistake("value_changes", f"{where}{change}", topic=(self.queue, self._what, change.how))
+
+    def untyped_change(self, value: object, text: str) -> str | None:
+        """Says how a value without a declared type differs from what its text becomes."""
+        if not (self.has_type or value is None or type(value) in (str, int)):
+            with suppress(Exception):  # from the comparisons of the value's class
+                if (read := _parse(text)) != value and (changes := find_changes(value, read, (self._what, Any))):
+                    return str(changes[0]).partition(". ")[0]
+        return None
 
     def can_drop(self, job: Any) -> bool:
         """Reports whether a job succeeds although its result cannot be stored.

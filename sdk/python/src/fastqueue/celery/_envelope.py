@@ -14,7 +14,7 @@ from kombu.utils import json
 
 from .._errors import InvalidError
 from .._message import MAX_MESSAGE_BYTES, entry, size
-from .._warnings import warn_once
+from .._warnings import mistake
 
 LONGEST_DELAY = 3650 * 86400
 HIGHEST_PRIORITY = 9
@@ -87,7 +87,7 @@ def after_rejection(rejected: dict[str, Any], error: InvalidError) -> dict[str, 
     elif "FIFO queue" in error.detail:  # like sqs://. The worker waits for an ETA itself
         other = {"MessageGroupId": "default"} | {name: value for name, value in other.items() if name not in ("Priority", "DelaySeconds")}
     elif "group" in error.detail.lower() and other.pop("MessageGroupId", None):
-        warn_once(f"{_BAD_GROUP} {error.detail}", _BAD_GROUP)
+        mistake("ignored_argument", f"{_BAD_GROUP} {error.detail}", _BAD_GROUP, can_raise=False)
     return None if other == rejected else other
 
 
@@ -96,7 +96,7 @@ def _group_of(envelope: Mapping[str, Any]) -> str | None:
     group = "" if given is None else str(given)
     if group.isprintable() and len(group.encode()) <= 128:
         return group or None
-    warn_once(f"{_BAD_GROUP} It is {group[:200]!r}.", _BAD_GROUP)
+    mistake("ignored_argument", f"{_BAD_GROUP} It is {group[:200]!r}.", _BAD_GROUP, can_raise=False)
     return None
 
 

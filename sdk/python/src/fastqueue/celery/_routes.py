@@ -13,7 +13,7 @@ from kombu.transport import virtual
 from .._client import Queue
 from .._errors import AuthError, FastQueueError, NotFoundError, QueueFullError, UnavailableError, invalid
 from .._net._calls import log
-from .._warnings import warn_once
+from .._warnings import mistake, warn_once
 from . import _cluster, _envelope, _repeatable, _revoked, _room
 from ._bindings import Binding, Bindings
 from ._bus import IDLE_SECONDS, LONGEST_IDLE, Bus, note_contact
@@ -164,7 +164,8 @@ class RoutingChannel(virtual.Channel):
             priority = -priority
         entry = _envelope.to_entry(envelope, priority, _envelope.delay_of(envelope))
         if message["properties"].get("MessageDeduplicationId"):
-            warn_once("MessageDeduplicationId has no effect with fastqueue://, so each task that you send runs.")
+            text = "MessageDeduplicationId has no effect with fastqueue://, so each task that you send runs."
+            mistake("ignored_argument", text, can_raise=False)
         _repeatable.add_key(entry, envelope.get("task"))
         try:
             self._route(message, entry, exchange or "", routing_key)

@@ -1,0 +1,1 @@
+"""Works with Django and SQLAlchemy, which it imports only if the program uses them."""

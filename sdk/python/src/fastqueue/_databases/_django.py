@@ -1,0 +1,169 @@
+"""Sets Django up, and keeps the database connections of jobs usable."""
+
+import asyncio
+import dis
+import inspect
+import os
+import select
+import sys
+import threading
+import time
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from typing import Any, TypeVar
+from weakref import WeakKeyDictionary
+
+from .._log_context import current_job
+from .._net._calls import log
+
+T = TypeVar("T")
+
+_TRUSTED_SECONDS = 1  # for which a connection without a sign of trouble needs no test query
+
+has_set_up = False  # by this library, and not by the program
+has_pool = False
+_by_thread = WeakKeyDictionary[threading.Thread, list[Any]]()  # Django's own lookup is slow
+
+
+def set_up() -> None:
+    global has_set_up
+    import django.apps
+
+    if not django.apps.apps.loading:  # it stays true afterwards
+        has_set_up = True
+        django.setup()
+
+
+def importing(load: Callable[[], T]) -> T:
+    """Tries without the setup first, because a module may prepare the environment for its own."""
+    try:
+        return load()
+    except Exception as error:
+        if type(error).__name__ != "AppRegistryNotReady":
+            raise
+    set_up()
+    return load()
+
+
+def imports_models(handler: Any) -> bool:
+    """Reports whether a function of a Django project imports models, and has no setup of its own."""
+    code = getattr(inspect.unwrap(handler), "__code__", None)
+    if not code or "DJANGO_SETTINGS_MODULE" not in os.environ or "setup" in code.co_names:
+        return False
+    return any(one.opname.startswith("IMPORT_") and "models" in one.argval.split(".") for one in dis.get_instructions(code))
+
+
+def prepare_retry(error: BaseException) -> None:
+    """A failed job may have been the first code to import Django."""
+    if type(error).__name__ == "AppRegistryNotReady":
+        try:
+            set_up()
+        except Exception:
+            log.exception("Cannot set Django up. Correct this error, and restart the worker")
+    watch()
+
+
+def _has_input(connection: Any) -> bool:
+    """A server that ends a session makes its socket readable. Some drivers hide the socket."""
+    with suppress(Exception):
+        poll = select.poll()
+        poll.register(connection.connection, select.POLLIN)
+        return bool(poll.poll(0))
+    return False
+
+
+def _is_usable(connection: Any) -> bool:
+    with suppress(Exception):
+        connection.connection.cursor().close()  # for SQLite, is_usable is always true
+        return bool(connection.is_usable())
+    return False
+
+
+class _HealthCheck:
+    """Closes a broken or aged connection when a job first uses it, in whichever thread.
+
+    Django calls it before each query and transaction. Later in a job, a new connection would
+    hide the loss of session state, such as a lock.
+    """
+
+    def __init__(self, connection: Any) -> None:
+        self.established: object = None  # Django also calls this while it connects
+        self._connection = connection
+        self._jobs = [job] if (job := current_job.get()) else []  # async jobs share a connection
+        self._checked = time.monotonic()
+
+    def __call__(self) -> None:
+        connection, job = self._connection, current_job.get()
+        if job and job not in self._jobs:
+            self._jobs = [job, *(one for one in self._jobs if one._handler)]
+            is_open = connection.connection and connection.connection is self.established
+            if is_open and not connection.in_atomic_block and self._must_close():
+                with suppress(Exception):
+                    connection.close()
+        type(connection).close_if_health_check_failed(connection)
+
+    def _must_close(self) -> bool:
+        connection, now = self._connection, time.monotonic()
+        has_age = connection.settings_dict["CONN_MAX_AGE"] and connection.close_at
+        if has_age and now >= connection.close_at and len(self._jobs) == 1:
+            return True
+        is_due = connection.autocommit and now > self._checked + _TRUSTED_SECONDS
+        if is_due or connection.errors_occurred or _has_input(connection):
+            connection.errors_occurred, self._checked = False, now
+            return not _is_usable(connection)
+        return False
+
+
+def _is_pooled(connection: Any) -> bool:
+    return bool(connection.settings_dict["OPTIONS"].get("pool"))
+
+
+def _connected(connection: Any, **_: object) -> None:
+    watch()
+    if current_job.get() and _is_pooled(connection) and _has_input(connection) and not _is_usable(connection):
+        connection.close()  # the pool drops it, and has another one
+        connection.connect()
+
+
+def watch() -> None:
+    """Notes the connections of this thread, and all that any thread opens later."""
+    global has_pool
+    handler = getattr(sys.modules.get("django.db"), "connections", None)
+    if handler is None or sys.modules["django"].VERSION < (4, 1):
+        return
+    from django.db.backends.signals import connection_created
+
+    connection_created.connect(_connected)
+    own = _by_thread.setdefault(threading.current_thread(), [])
+    if "settings" in vars(handler) and not asyncio._get_running_loop():  # never load them early
+        own[:] = handler.all(initialized_only=True)
+        for connection in own:
+            check = vars(connection).setdefault("close_if_health_check_failed", _HealthCheck(connection))
+            check.established = connection.connection
+            has_pool |= _is_pooled(connection)
+
+
+def connections() -> Sequence[Any]:
+    """Returns those of this thread, or of the thread that waits for this code in async_to_sync."""
+    if "django.db" not in sys.modules:
+        return ()
+    if (thread := threading.current_thread()) not in _by_thread:
+        watch()
+    if asyncio._get_running_loop() and (sync := sys.modules.get("asgiref.sync")):
+        thread = getattr(getattr(sync.AsyncToSync.executors, "current", None), "_work_thread", thread)
+    return _by_thread.get(thread, ())
+
+
+def release(*, only_pooled: bool = False) -> None:
+    """Closes the connections of this thread, which returns pooled ones to their pool."""
+    for connection in connections():
+        if not connection.in_atomic_block and (_is_pooled(connection) or not only_pooled):
+            with suppress(Exception):
+                connection.close()
+
+
+def in_async_thread(function: Callable[[], None]) -> None:
+    """Schedules a call in the one thread in which Django runs the queries of async code."""
+    with suppress(KeyError, AttributeError, RuntimeError):  # unused, or the program is exiting
+        if (executor := sys.modules["asgiref.sync"].SyncToAsync.single_thread_executor)._threads:
+            executor.submit(function)

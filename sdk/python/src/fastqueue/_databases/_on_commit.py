@@ -1,0 +1,88 @@
+"""Sends that wait for the commit of a transaction."""
+
+import asyncio
+import sys
+from typing import Any
+from weakref import WeakKeyDictionary
+
+from .._errors import invalid
+from .._net._calls import Call, log
+from .._operations import QueueCalls
+from ._django import connections
+from ._transactions import check_send
+
+_waiting = WeakKeyDictionary[Any, list["PendingSend"]]()  # by SQLAlchemy's transaction or savepoint
+
+
+class PendingSend:
+    """It logs its error, because an exception would skip the other hooks of the commit."""
+
+    def __init__(self, queue: QueueCalls[Any, Any], fields: dict[str, Any]) -> None:
+        self.api, self.recording = queue._api, queue._recording
+        self._queue, self._fields = queue, fields
+        self._has_run = False
+
+    def __call__(self) -> None:
+        if not self._has_run:  # both a recording and its test can run the hooks
+            self._has_run = True
+            self.api.run(self.send())
+
+    def send(self) -> Call[None]:
+        try:
+            yield from self._queue._send_entry(self._fields, self.recording)
+        except Exception as error:
+            problem = "The transaction is committed, but its job for %s with the payload %.200s was not sent: %s"
+            advice = "Send it again. With send_to_outbox, such a job cannot be lost."
+            log.exception(f"{problem} {advice}", self._queue.name, self._fields["MessageBody"], error)
+
+
+def database_of(using: Any) -> Any:
+    """Returns a checked alias of Django, or an object of SQLAlchemy."""
+    if callable(using) and hasattr(using, "registry"):  # a scoped_session
+        return using()
+    if hasattr(using, "in_nested_transaction"):
+        return using
+    alias = "default" if using is None else using
+    if "django.db" in sys.modules and alias in list(sys.modules["django.db"].connections):
+        return alias
+    raise invalid(f"using must be a Session of SQLAlchemy or an alias in Django's DATABASES, but is {using!r:.100}.")
+
+
+def send_on_commit(queue: QueueCalls[Any, Any], fields: dict[str, Any], database: Any) -> None:
+    if not isinstance(database, str):
+        _add_to_session(getattr(database, "sync_session", database), PendingSend(queue, fields))
+        return
+    for one in connections():
+        if one.alias == database and (one.in_atomic_block or (one.connection and not one.autocommit)):
+            one.on_commit(PendingSend(queue, fields))
+            return
+    check_send(queue.name)
+    queue._api.run(queue._send_entry(fields, queue._recording))
+
+
+def _add_to_session(session: Any, send: PendingSend) -> None:
+    from sqlalchemy import event, orm
+
+    if not isinstance(session, orm.Session):
+        raise invalid("A Connection does not report its commit. Use a Session, or send_to_outbox.")
+    if _committed not in session.dispatch.after_commit:
+        event.listen(session, "after_commit", _committed)
+    transaction = session.get_nested_transaction() or session.get_transaction() or session.begin()
+    _waiting.setdefault(transaction, []).append(send)
+
+
+def _committed(session: Any) -> None:
+    transaction = session.get_nested_transaction() or session.get_transaction()
+    sends = _waiting.pop(transaction, [])
+    if transaction.nested:
+        _waiting.setdefault(transaction.parent, []).extend(sends)
+    elif (extension := sys.modules.get("sqlalchemy.ext.asyncio")) and extension.async_session(session):
+        sys.modules["sqlalchemy.util"].await_only(asyncio.shield(_send_all(sends)))
+    else:
+        for send in sends:
+            send()
+
+
+async def _send_all(sends: list[PendingSend]) -> None:
+    for one in sends:
+        await one.api.run_async(one.send())

@@ -1,0 +1,42 @@
+"""Inserts a job into the table that "fastqueue relay" reads."""
+
+import json
+import re
+import sys
+from typing import Any
+
+from .. import _tracing
+from .._errors import invalid
+from .._operations import QueueCalls
+from ._on_commit import send_on_commit
+
+TABLE = "fastqueue_outbox"
+_COLUMNS = {"body": "MessageBody", "message_group": "MessageGroupId", "priority": "Priority", "delay_seconds": "DelaySeconds"}
+
+
+def send_to_outbox(queue: QueueCalls[Any, Any], fields: dict[str, Any], database: Any, table: str) -> None:
+    if hasattr(database, "run_sync"):
+        raise invalid(f"With an {type(database).__name__}, use await send_to_outbox_async(...).")
+    if "Set" in fields:
+        raise invalid("A job from the outbox cannot join a set, which may be sealed by then. Use send.")
+    if not isinstance(table, str) or not re.fullmatch(r"[\w -]{1,63}(\.[\w -]{1,63})?", table):
+        raise invalid(f"table must be TABLE or SCHEMA.TABLE, as for the relay, but is {table!r}.")
+    if queue._recording is None:
+        _insert(queue.name, fields, database, table.replace(".", '"."'))
+    elif hasattr(database, "dialect"):  # a Connection does not report its commit
+        queue._recording._add(queue, fields)
+    else:
+        send_on_commit(queue, fields, database)
+
+
+def _insert(queue: str, fields: dict[str, Any], database: Any, table: str) -> None:
+    _tracing.inject([fields])
+    row = {"queue": queue} | {column: fields.pop(field, None) for column, field in _COLUMNS.items()}
+    attributes = fields.pop("MessageAttributes", {})
+    row["attributes"] = json.dumps(attributes | {"fastqueue.options": fields})
+    insert = f'INSERT INTO "{table}" ({", ".join(row)}) VALUES'
+    if isinstance(database, str):
+        with sys.modules["django.db"].connections[database].cursor() as cursor:
+            cursor.execute(f"{insert} ({', '.join(['%s'] * len(row))})", list(row.values()))
+    else:
+        database.execute(sys.modules["sqlalchemy"].text(f"{insert} (:{', :'.join(row)})"), row)

@@ -1,0 +1,121 @@
+"""test_app_django.py runs these in strict mode, so a false warning fails them."""
+
+import asyncio
+import json
+import os
+import uuid
+from unittest import mock
+
+from asgiref.sync import async_to_sync, sync_to_async
+from django.db import connection, connections, transaction
+from django.test import TestCase, TransactionTestCase
+from site_jobs import paid
+
+from fastqueue import App, Client, InvalidError, WaitTimeoutError, testing
+from shop.models import Order
+
+receipt = App("mail").remote("receipt", int, key=str, if_exists="once", group=lambda _: "ada")
+
+
+class InTestTransaction(TestCase):
+    def test_recording_sees_what_would_be_committed(self):
+        with testing.recording() as sent:
+            receipt.send(1)
+            with transaction.atomic():
+                receipt.send_on_commit(2)
+                receipt.send_to_outbox(3)
+                with transaction.atomic():
+                    receipt.send_on_commit(4)
+                    transaction.set_rollback(True)
+                assert sent.of(receipt) == [1]
+            assert sent.of(receipt) == [1, 2, 3]
+            with self.captureOnCommitCallbacks(execute=True):
+                receipt.send_on_commit(5)
+        assert sent.of(receipt) == [1, 2, 3, 5]
+
+    def test_each_kind_of_send_is_reported(self):
+        for send in (
+            lambda: receipt.send(1),
+            lambda: receipt.send_many([1]),
+            lambda: paid.send(1),
+            lambda: Client().queue("plain").send(1),
+            lambda: asyncio.run(receipt.send_async(1)),
+            lambda: async_to_sync(receipt.send_async)(1),
+        ):
+            with testing.recording() as sent, transaction.atomic(), self.assertRaisesRegex(InvalidError, "send_in_transaction"):
+                send()
+            assert sent == []
+
+    def test_transaction_belongs_inside_a_step(self):
+        def create():
+            return Order.objects.create().pk
+
+        assert testing.run(transaction.atomic(lambda job: job.step("create", create)), 1).error.code == "step_in_transaction"
+        assert testing.run(lambda job: job.step("create", transaction.atomic(create)), 1).result == Order.objects.get().pk
+
+    def test_outbox_row(self):
+        with connection.cursor() as cursor:
+            cursor.execute("CREATE TABLE fastqueue_outbox (queue, body, message_group, priority, delay_seconds, attributes)")
+            receipt.send_to_outbox(7, delay=5)
+            async_to_sync(receipt.send_to_outbox_async)(7, delay=5)
+            first, second = cursor.execute("SELECT * FROM fastqueue_outbox").fetchall()
+        assert first == second and first[:5] == ("mail.receipt", "7", "ada", None, 5)
+        assert json.loads(first[5]) == {"fastqueue.options": {"MessageDeduplicationId": "7", "IfExists": "once"}}
+
+    def test_guard_and_binding(self):
+        with mock.patch.dict(os.environ):
+            del os.environ["PYTEST_FASTQUEUE"], os.environ["PYTEST_CURRENT_TEST"]
+            before = dict(os.environ)
+            with testing.bound() as node:
+                receipt.queue.create(keep_finished=60)
+                with self.assertRaisesRegex(WaitTimeoutError, "transaction=True"):
+                    receipt.send(1).result(0)
+                assert node.client().queue(receipt.name).details()["ready"] == 1
+            assert os.environ == before
+            with self.assertRaisesRegex(InvalidError, "real_cluster_in_test at .*tests.py"):
+                receipt.send(1)
+
+
+class WithCommits(TransactionTestCase):
+    def test_publish_discovers_its_subscribers(self):
+        paid.send(1)
+        assert Client().queue("shop.label").details()["ready"] == 1
+
+    def test_failed_send_skips_no_other(self):
+        works = App("a").job(lambda job: None, name="works")
+        with self.assertLogs("fastqueue", "ERROR") as logs, transaction.atomic():
+            receipt.send_on_commit(77)
+            works.send_on_commit(1)
+            transaction.on_commit(lambda: works.send(2))
+        works.send_on_commit(3)
+        self.assertRegex(logs.output[0], "mail.receipt with the payload 77 .*send_to_outbox")
+        assert works.queue.details()["ready"] == 3
+
+    def test_follow_up_of_a_rollback_is_reported(self):
+        @transaction.atomic
+        def handle(job):
+            job.send(receipt, 1)
+            transaction.set_rollback(job.data)
+
+        assert testing.run(handle, False).error is None
+        assert testing.run(handle, True).error.code == "send_in_transaction"
+
+    def test_only_broken_and_aged_connections_are_replaced(self):
+        def query(job):
+            Order.objects.count()
+            used.append(connection.connection)
+            if job.data == "break":
+                connection.connection.close()
+            connections["default"].settings_dict = connection.settings_dict | {"CONN_MAX_AGE": int(job.data == "age")}
+
+        async def in_loop(job):
+            await sync_to_async(query)(job)
+
+        self.enterContext(mock.patch("fastqueue._databases._django._TRUSTED_SECONDS", 0))  # SQLite has no socket
+        for handler in query, in_loop:
+            used = []
+            job = App("a").job(handler, name=uuid.uuid4().hex, concurrency=1, max_attempts=1)
+            with testing.working(job):
+                for action in "keep", "break", "age", "keep":
+                    job.send(action).result(60)
+            assert [used.index(one) for one in used] == [0, 0, 2, 3]

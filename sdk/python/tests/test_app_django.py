@@ -1,0 +1,70 @@
+"""Django stays in other processes, because its setup cannot be undone."""
+
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from conftest import PATIENCE
+
+
+@pytest.fixture(autouse=True)
+def project(fastqueue_client, tmp_path, monkeypatch):
+    monkeypatch.chdir(shutil.copytree(Path(__file__).with_name("django_project"), tmp_path / "project"))
+    monkeypatch.setenv("DJANGO_SETTINGS_MODULE", "settings")
+    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
+
+
+def python(*arguments):
+    return subprocess.run([sys.executable, *arguments], capture_output=True, text=True, timeout=3 * PATIENCE)
+
+
+def test_tests_of_a_project():
+    done = python("-m", "django", "test")
+    assert done.returncode == 0 and "Ran 0" not in done.stderr, done.stderr
+
+
+LATE_IMPORT = """
+from fastqueue import App
+app = App("shop")
+def label(job):
+    from shop.models import Order
+    return Order._meta.label
+"""
+
+
+@pytest.mark.parametrize(
+    ("program", "attempts"),
+    [
+        ("from shop.jobs import app", 1),
+        (LATE_IMPORT + "app.job(label)", 1),
+        (LATE_IMPORT + "app.job(lambda job: label(job), name='label')", 2),
+    ],
+    ids=["at the top, with a child", "in the job", "in a deeper call"],
+)
+def test_import_of_models_sets_django_up(fastqueue_client, program, attempts):
+    Path("entry.py").write_text(program)
+    job = fastqueue_client.queue("shop.label").create(max_attempts=attempts, retry_delay=0).send(1, keep=600)
+    with subprocess.Popen([sys.executable, "-m", "fastqueue", "work", "entry:app", "--import-in-children"]) as worker:
+        try:
+            assert job.result(PATIENCE) == "shop.Order"
+        finally:
+            worker.terminate()
+
+
+def test_broken_settings(monkeypatch):
+    monkeypatch.setenv("DJANGO_SETTINGS_MODULE", "absent")
+    done = python("-m", "fastqueue", "export", "site_jobs:app")
+    assert done.returncode == 1 and "Check DJANGO_SETTINGS_MODULE" in done.stderr.splitlines()[-1]
+
+
+def test_other_programs_import_no_framework():
+    program = """
+import sys, fastqueue.testing
+app = fastqueue.App("a")
+job = app.job(lambda job: job.step("one", int), name="one").send()
+app.work(until_empty=True)
+print(job.result(0), sys.modules.keys() & {"django", "asgiref", "sqlalchemy"})
+"""
+    assert python("-c", program).stdout == "0 set()\n"

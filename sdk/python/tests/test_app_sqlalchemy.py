@@ -1,0 +1,103 @@
+import asyncio
+import json
+
+import pytest
+from sqlalchemy import create_engine, select, text
+from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column, scoped_session, sessionmaker
+
+from fastqueue import App, InvalidError, testing
+
+receipt = App("mail").remote("receipt", int)
+
+
+class Base(DeclarativeBase):
+    pass
+
+
+class Order(Base):
+    __tablename__ = "orders"
+    id: Mapped[int] = mapped_column(primary_key=True)
+
+
+@pytest.fixture
+def engine(tmp_path):
+    engine = create_engine(f"sqlite:///{tmp_path}/db")
+    Base.metadata.create_all(engine)
+    with engine.begin() as connection:
+        connection.execute(text("CREATE TABLE fastqueue_outbox (queue, body, message_group, priority, delay_seconds, attributes)"))
+    yield engine
+    engine.dispose()
+
+
+def test_send_follows_commits_and_savepoints(engine):
+    session = scoped_session(sessionmaker(engine))
+    with testing.recording() as sent:
+        for drop in session.rollback, session.close:
+            receipt.send_on_commit(0, session)
+            drop()
+        receipt.send_on_commit(1, session, delay=5)
+        with session.begin_nested():
+            receipt.send_to_outbox(2, session)
+        with session.begin_nested() as savepoint:
+            receipt.send_on_commit(0, session)
+            savepoint.rollback()
+        assert sent == []
+        session.commit()
+        session.commit()
+    assert [(one.data, one.options) for one in sent] == [(1, {"delay": 5}), (2, {})]
+
+
+def test_async_session(engine, fastqueue_client):
+    async def order():
+        async_engine = create_async_engine(engine.url.set(drivername="sqlite+aiosqlite"))
+        async with AsyncSession(async_engine) as session:
+            for number, end in (1, session.rollback), (2, session.commit):
+                receipt.send_on_commit(number, session)
+                await receipt.send_to_outbox_async(number, session, priority=3, attributes={"from": "shop"})
+                await end()
+            with pytest.raises(InvalidError, match="send_to_outbox_async"):
+                receipt.send_to_outbox(1, session)
+        await async_engine.dispose()
+
+    receipt.queue.create()
+    asyncio.run(order())
+    with engine.connect() as connection:
+        *row, attributes = connection.execute(text("SELECT * FROM fastqueue_outbox")).one()
+    assert row == ["mail.receipt", "2", None, 3, None] and receipt.queue.details()["ready"] == 1
+    assert json.loads(attributes) == {"from": "shop", "fastqueue.options": {}}
+
+
+def test_bad_input_fails_before_the_commit(engine):
+    with testing.recording(), Session(engine) as session:
+        for advice, call in {
+            "whole number": lambda: receipt.send_on_commit("1", session),
+            "using must be": lambda: receipt.send_on_commit(1, engine),
+            "Use a Session": lambda: receipt.send_on_commit(1, session.connection()),
+            "cannot join a set": lambda: receipt.send_to_outbox(1, session, set="all"),
+            "SCHEMA.TABLE": lambda: receipt.send_to_outbox(1, session, table="a.b.c"),
+            "only records sends": lambda: receipt.send(1).result(),
+        }.items():
+            with pytest.raises(InvalidError, match=advice):
+                call()
+
+
+@pytest.mark.parametrize("in_test_transaction", [False, True])
+@pytest.mark.parametrize(
+    ("step", "warns"),
+    [
+        (lambda session: session.add(Order()), True),
+        (lambda session: session.add(Order()) or session.flush(), True),
+        (lambda session: session.connection().execute(text("DELETE FROM orders")).rowcount, True),
+        (lambda session: session.scalar(select(Order.id)), False),
+        (lambda session: session.add(Order()) or session.commit() or session.scalar(select(Order.id)), False),
+    ],
+)
+def test_step_with_uncommitted_writes(engine, warnings, step, warns, in_test_transaction):
+    def handle(job):
+        with Session(connection if in_test_transaction else engine) as session:
+            job.step("create", step, session)
+
+    with engine.begin() as connection:
+        assert testing.run(handle, 1).error is None
+    assert len(warnings("step_in_transaction")) == warns
