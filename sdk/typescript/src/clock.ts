@@ -5,7 +5,7 @@ import * as timers from "node:timers";
 import { scheduler } from "node:timers/promises";
 
 export const performance: { now(): number; timeOrigin: number } = {
-  now: Object.getPrototypeOf(real).now.bind(real),
+  now: (Object.getPrototypeOf(real).now ?? real.now).bind(real), // Bun has the methods on the objects
   timeOrigin: real.timeOrigin,
 };
 
@@ -13,7 +13,7 @@ export const performance: { now(): number; timeOrigin: number } = {
 export const { setTimeout, clearTimeout, setInterval, clearInterval } = timers;
 
 // Fake timers that were installed before this file was loaded leave the prototype of the scheduler alone.
-const { wait, yield: pass } = Object.getPrototypeOf(scheduler);
+const { wait = scheduler.wait, yield: pass = scheduler.yield } = Object.getPrototypeOf(scheduler);
 
 export const sleep: (ms: number, options?: { signal?: AbortSignal }) => Promise<void> = wait.bind(scheduler);
 

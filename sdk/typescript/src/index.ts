@@ -2,6 +2,7 @@ export { App } from "./app/app.js";
 export { type Dead, deadOf } from "./app/dead.js";
 export type { AppJob, AppTopic } from "./app/declared.js";
 export type { AppCheckOptions, AppOptions, AppWorkOptions, JobOptions, RemoteOptions, TopicOptions } from "./app/options.js";
+export type { OutboxConnection, OutboxOptions } from "./app/outbox.js";
 export { BatchError } from "./batch.js";
 export { Client } from "./client.js";
 export {
@@ -20,6 +21,8 @@ export {
 export { type DurableJob, GiveUp, type Job, type JobFailure, RetryAfter, type WorkflowJob } from "./job.js";
 export { type CancelOptions, JobHandle, type JobState, type JobStatus } from "./job-handle.js";
 export { JobSet, type SetCounts, type SetStatus } from "./job-set.js";
+export type { Lifespan } from "./lifespan.js";
+export { logFields } from "./log-fields.js";
 export type { IfExists, Message, SendOptions } from "./message.js";
 export type { Middleware } from "./middleware.js";
 export type { Module } from "./module.js";

@@ -1,5 +1,6 @@
 import { checkIdempotencyKey, checkOptions, checkStepName, checkSwitch, checkText } from "./check.js";
 import { FastQueueError, hasCode, invalid, JobFailedError, UpgradeError } from "./errors.js";
+import { mistake } from "./mistakes.js";
 import type { Http } from "./net/http.js";
 import { entriesOf, type StepEntry, type WireEntry } from "./steps/step-entry.js";
 import { Codec } from "./values/codec.js";
@@ -185,7 +186,7 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
   async cancel(given?: CancelOptions): Promise<boolean> {
     const options = cancelOptionsOf(given);
     if (!options && given?.constructor === Object) {
-      this.#source.warn("cancel ignores its argument, because it has other keys than force and keepSignals.");
+      mistake(this.#source.warn, "ignored_argument", "cancel ignores its argument, because it has other keys than force and keepSignals.");
     }
     const Force = await this.#level5Switch("force", options?.force);
     const KeepSignals = await this.#level5Switch("keepSignals", options?.keepSignals);

@@ -109,6 +109,11 @@ export async function toEntry(codec: Pick<Codec, "encode">, data: unknown, optio
   return entry;
 }
 
+export function checkMessage<Data>(message: Message<Data>): Message<Data> {
+  if (typeof message === "object" && message !== null && "data" in message) return message;
+  throw invalid("sendMany takes objects with the field data, such as [{ data: 1 }, { data: 2, delay: 60 }].");
+}
+
 function checkIfExists(value: IfExists, key: string | undefined): IfExists {
   if (value === "ignore" || value === "once") return value; // FIFO queues can make keys
   if (value !== "replace" && value !== "update" && value !== "signal") {

@@ -5,7 +5,8 @@ import { FastQueueError, hasCode, invalid, UnavailableError } from "./errors.js"
 import type { DurableJob } from "./job.js";
 import { JobHandle, type JobSource } from "./job-handle.js";
 import { JobSet } from "./job-set.js";
-import { type Entry, type Message, type SendOptions, toEntry } from "./message.js";
+import { checkMessage, type Entry, type Message, type SendOptions, toEntry } from "./message.js";
+import { checkSignalSend, mistake, type Report } from "./mistakes.js";
 import type { Module } from "./module.js";
 import type { Combiner } from "./net/combiner.js";
 import { camelCase, type Http, pathOf, snakeCase } from "./net/http.js";
@@ -16,7 +17,7 @@ import { checkTopics, differences, withNames } from "./queue-setup.js";
 import type { Logger, Settings } from "./settings.js";
 import { Trace } from "./trace.js";
 import { Codec, type Schema } from "./values/codec.js";
-import { type Warn, warnOfSignal, warnOnce } from "./warnings.js";
+import { type Warn, warnOnce } from "./warnings.js";
 import type { WorkOptions } from "./work-options.js";
 
 export interface QueueOptions<In = unknown, Out = unknown, Sent = In, Returned = Out> {
@@ -53,6 +54,7 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
   readonly #connection: Connection;
   readonly #source: JobSource;
   readonly #warn: Warn;
+  readonly #report: Report = (code, text) => mistake(this.#warn, code, text, { once: code });
 
   /** @internal */
   constructor(connection: Connection, name: string, options: QueueOptions<In, Out, Sent, Returned>) {
@@ -109,9 +111,9 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
 
   /** Sends a job. It is stored once, also if the request is retried. */
   send(data: Sent, options: SendOptions = {}): Promise<JobHandle<Out>> {
-    return this.#traced(async (trace) => {
+    return Trace.send(this.name, async (trace) => {
       const entry = await toEntry(this.payload, data, options);
-      warnOfSignal(entry, this.#warn);
+      checkSignalSend(entry, this.#report);
       trace?.inject(entry);
       const source = this.#source;
       const [job] =
@@ -126,15 +128,12 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
 
   /** Sends any number of jobs, with options for those that lack their own. If only some are stored, it throws BatchError. */
   sendMany(messages: Iterable<Message<Sent>>, options: SendOptions = {}): Promise<JobHandle<Out>[]> {
-    return this.#traced(async (trace) => {
+    return Trace.send(this.name, async (trace) => {
       const entries: Entry[] = [];
       for (const message of messages) {
-        if (typeof message !== "object" || message === null || !("data" in message)) {
-          throw invalid("sendMany takes objects with the field data, such as [{ data: 1 }, { data: 2, delay: 60 }].");
-        }
-        const { data, ...own } = message;
+        const { data, ...own } = checkMessage(message);
         const entry = await toEntry(this.payload, data, { ...options, ...own });
-        warnOfSignal(entry, this.#warn);
+        checkSignalSend(entry, this.#report);
         trace?.inject(entry);
         entries.push(entry);
       }
@@ -142,7 +141,8 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
         ? entries.filter((entry) => entry.MessageDeduplicationId === options.key && entry.IfExists !== "signal")
         : [];
       if (new Set(withKey.map((entry) => entry.MessageGroupId)).size < withKey.length) {
-        this.#warn("sendMany gives its key to all jobs, so they are duplicates of each other. Give each job its own: { data, key }");
+        const text = "sendMany gives its key to all jobs, so they are duplicates of each other. Give each job its own: { data, key }";
+        mistake(this.#warn, "shared_key", text);
       }
       trace?.set("messaging.batch.message_count", entries.length);
       const jobs = await sendEntries<Out>(this.#source, entries);
@@ -277,19 +277,6 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
     const found = differences(settings, actual).join("; ");
     if (found)
       this.#connection.logger.warn(`fastqueue: queue ${this.name} exists with other settings: ${found}. queue.update() changes them.`);
-  }
-
-  async #traced<T>(send: (trace: Trace | undefined) => Promise<T>): Promise<T> {
-    const trace = Trace.ofSend(this.name);
-    if (!trace) return send(undefined);
-    try {
-      return await trace.run(() => send(trace));
-    } catch (error) {
-      trace.fail(error);
-      throw error;
-    } finally {
-      trace.end();
-    }
   }
 
   /** Processes that start together update the same schedule at the same time. */

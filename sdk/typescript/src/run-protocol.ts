@@ -28,6 +28,8 @@ export interface Pushed {
   Tries?: Try[];
   /** One of its attempts has failed in a worker that did not count tries. */
   Uncounted?: boolean;
+  /** testing.run has made up its MaxAttempts. */
+  InTest?: true;
 }
 
 /** The value or the last failure of a step. */

@@ -102,7 +102,7 @@ const optionNames = [
   "set",
 ];
 
-/** Runs a job of an App like a handler, with its schemas, key and group. A module runs in this process. */
+/** Runs a job of an App like a handler, with its schemas, key, group and lifespan. A module runs in this process. */
 export function run<In, Out, Sent>(
   job: AppJob<In, Out, Sent>,
   data: NoInfer<Sent>,
@@ -133,11 +133,13 @@ export async function run(first: unknown, data: unknown, given: TestRunOptions =
   const { MessageBody } = await toEntry(payload, data, { attributes, group, key, set });
   const wrapped = wrap(handler as (job: Job) => unknown, options.middleware);
   const app = declared && { hasParent: async () => false };
-  const task = { queue, payload, result, app, handler: wrapped, context: new AsyncResource("fastqueue.work") };
+  const origin = declared?.origin ?? new Error();
+  const task = { queue, payload, result, app, origin, handler: wrapped, context: new AsyncResource("fastqueue.work") };
   const world = new World({ ...options, allowsRollback: !options.diedIn && declared?.settings.workflow !== false });
   const warn = warnOnce(options.queue?.parts.connection?.logger, queue);
   const message = { ...messageOf(MessageBody, options), Workflow: declared?.settings.workflow ?? false };
-  const { ending, error, progress } = await replay(task, message, world, warn, options.signal);
+  const attempt = () => replay(task, message, world, warn, options.signal);
+  const { ending, error, progress } = await (declared?.owner.lifespan.during(attempt) ?? attempt());
   const { followUps, restarts, sent: children } = world;
   const steps = entriesOf(world.entries);
   const done = { error, progress, steps, children, followUps, ...(restarts > 0 && { restarts }) };
@@ -180,8 +182,7 @@ async function replay(task: Task, message: Pushed, world: World, warn: Warn, sig
     let saves = 0;
     const channel: Channel = (call) => {
       if (call.type === "progress") progress.push(call.text);
-      // The max_attempts of a test is made up, so a warning about it would be wrong.
-      if (call.type === "log" && !call.once?.startsWith("attempts ")) warn(call.text, call.once);
+      if (call.type === "log") warn(call.text, call.once);
       if (call.type === "isStopping") return world.stopsBefore(call.step);
       if (call.type !== "save") return undefined;
       const unsaved = world.save(call.fields);
@@ -223,6 +224,7 @@ function messageOf(Body: string, options: Omit<TestRunOptions, "queue">): Pushed
     Confirm: options.lastAttempt,
     MaxAttempts: options.lastAttempt ? 1 : 0,
     Rollbacks: true,
+    InTest: true,
     Uncounted: attempt > 1,
     Failures: failures.map((text) => ({ Error: text, Worker: "test", Received: now.toISOString(), Failed: now.toISOString() })),
     SystemAttributes: {

@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { devNull, tmpdir } from "node:os";
 import { join } from "node:path";
+import { testUrls } from "./app/binding.js";
 import { Client } from "./client.js";
 import { performance, sleep } from "./clock.js";
 import { FastQueueError } from "./errors.js";
@@ -13,6 +14,7 @@ import { readSettings } from "./settings.js";
 import { type TestClock, testClock } from "./test-clock.js";
 
 export { bindApps } from "./app/binding.js";
+export { type Recording, recording } from "./app/recording.js";
 export type { TestClock } from "./test-clock.js";
 export { run, type TestRun, type TestRunOptions } from "./test-run.js";
 export { timedOut } from "./timed-out.js";
@@ -83,6 +85,7 @@ async function start(program: string, timeout: number): Promise<TestNode & TestC
     try {
       const apiKey = await createKey(url, password);
       keepProcessAlive(child, false);
+      testUrls.add(url);
       return { client: new Client({ url, apiKey }), url, apiKey, stop, ...testClock(url, apiKey) };
     } catch (error) {
       if (!hasEnded && performance.now() < end) continue;

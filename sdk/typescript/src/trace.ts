@@ -40,10 +40,19 @@ export class Trace {
   readonly #span: Span;
   readonly #context: Context;
 
-  /** Returns undefined without an SDK. */
-  static ofSend(queue: string): Trace | undefined {
+  /** Runs a send in its span, which is undefined without an SDK. */
+  static async send<T>(queue: string, send: (trace: Trace | undefined) => Promise<T>): Promise<T> {
     const api = registered();
-    return api && new Trace(api, "send", queue, api.context?.active() ?? rootContext);
+    if (!api) return await send(undefined); // await keeps the caller in stack traces
+    const trace = new Trace(api, "send", queue, api.context?.active() ?? rootContext);
+    try {
+      return await trace.run(() => send(trace));
+    } catch (error) {
+      trace.fail(error);
+      throw error;
+    } finally {
+      trace.end();
+    }
   }
 
   /** Returns undefined without an SDK. */

@@ -1,6 +1,5 @@
-// Warnings about mistakes that would otherwise be repeated for each job.
+// Logs warnings without repeating them for each job.
 
-import type { Entry } from "./message.js";
 import type { Logger } from "./settings.js";
 
 /** Of the texts with the same `once`, only the first is logged. */
@@ -14,20 +13,26 @@ export interface WireWarning {
 }
 
 const maxRemembered = 10_000;
-const given = new WeakMap<Logger, Set<string>>();
+const given = new WeakMap<object, Set<string>>();
 
 /** Returns a function that gives each text about a queue to the logger once. */
 export function warnOnce(logger: Logger = console, queue?: string): Warn {
   return (text, once = text) => {
-    const key = `${queue} ${once}`;
-    const line = queue ? `fastqueue: queue ${queue}: ${text}` : `fastqueue: ${text}`;
-    const keys = given.get(logger) ?? new Set();
-    if (keys.has(key)) return;
-    if (keys.size >= maxRemembered) keys.clear();
-    given.set(logger, keys.add(key));
-    logger.warn(line);
+    if (isFirst(logger, `${queue} ${once}`)) logger.warn(queue ? `fastqueue: queue ${queue}: ${text}` : `fastqueue: ${text}`);
   };
 }
+
+export const warnConsole: Warn = (text, once) => warnOnce()(text, once);
+
+export function isFirst(scope: object, key: string): boolean {
+  const keys = given.get(scope) ?? new Set();
+  if (keys.has(key)) return false;
+  if (keys.size >= maxRemembered) keys.clear();
+  given.set(scope, keys.add(key));
+  return true;
+}
+
+export const isSilenced = (code: string): boolean => (process.env.FASTQUEUE_SILENCE ?? "").split(/[\s,]+/).includes(code);
 
 /** These codes report lost data, or a job that needs attention, so they are logged for each job. */
 const aboutOneJob = [
@@ -38,16 +43,8 @@ const aboutOneJob = [
 
 export function logWarnings(job: string, warnings: WireWarning[] | undefined, warn: Warn): void {
   for (const { Code, Detail, Names = [] } of warnings ?? []) {
-    if (Code === "job_stopped") continue; // a rollback is no mistake
+    if (Code === "job_stopped" || isSilenced(Code)) continue; // a rollback is no mistake
     const names = Names.length > 0 ? ` (${Names.join(", ")})` : "";
     warn(`job ${job}: ${Code}${names}: ${Detail}`, aboutOneJob.includes(Code) ? undefined : Code);
   }
-}
-
-/** Warns of the options that a send loses if it becomes a signal. */
-export function warnOfSignal(entry: Entry, warn: Warn): void {
-  if (entry.IfExists !== "signal") return;
-  const rule = 'If a job has the key, a send with ifExists "signal"';
-  if (entry.DelaySeconds || entry.ReadyAt) warn(`${rule} ignores its delay. Let a delayed job make the send.`);
-  if (entry.Set) warn(`${rule} does not join its set, so the set can complete early.`);
 }

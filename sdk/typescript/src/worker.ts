@@ -2,8 +2,10 @@ import { checkOptions } from "./check.js";
 import { type Assignment, assign, work } from "./engine/work.js";
 import { invalid } from "./errors.js";
 import type { DurableJob } from "./job.js";
+import { mistake } from "./mistakes.js";
 import type { Module } from "./module.js";
 import type { Queue } from "./queue.js";
+import { warnOnce } from "./warnings.js";
 import { checkWorkerOptions, type HandlerOptions, handlerOptionNames, runOptionNames, type WorkerOptions } from "./work-options.js";
 
 /** Runs the jobs of several queues, which can share slots and stop together. For one queue, `queue.work` is shorter. */
@@ -31,7 +33,8 @@ export class Worker {
     const added = assign(queue.parts, handler, options, this.#options);
     if (this.#assignments.some((other) => areRivals(added, other))) {
       const { logger = added.connection.logger } = this.#options;
-      logger.warn(`fastqueue: queue ${queue.name} has two handlers, and each job goes to either one. Give each type of job its own queue`);
+      const text = `queue ${queue.name} has two handlers, and each job goes to either one. Give each type of job its own queue`;
+      mistake(warnOnce(logger), "two_handlers", text, { once: queue.name });
     }
     this.#assignments.push(added);
     return this;

@@ -1,7 +1,7 @@
 // guide.test.mjs compiles this file. It never runs.
 
 import { App, type Dead, deadOf, type Job, type JobHandle, type StoppedError } from "fastqueue";
-import { run } from "fastqueue/testing";
+import { recording, run } from "fastqueue/testing";
 import { z } from "zod";
 
 const app = new App("a");
@@ -70,3 +70,9 @@ declare const fakeStop: Omit<StoppedError, "results">;
 fakeStop satisfies StoppedError;
 declare const running: JobHandle;
 running.cancel.bind(running) satisfies (event: { type: string }) => unknown;
+
+new App("b", { lifespan: async () => async () => {} });
+new App("b", { lifespan: () => {} });
+(await recording(() => size.send("a"))).of(size) satisfies string[];
+// @ts-expect-error
+await size.sendToOutbox({ query: async () => {} }, 1);

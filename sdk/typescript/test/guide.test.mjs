@@ -35,10 +35,11 @@ test("the examples have correct types and print what the guide shows", async (t)
   await startProcess(t, [join(root, "node_modules/typescript/bin/tsc")], { cwd }).succeeds();
 
   const workers = [];
+  const env = { FASTQUEUE_STRICT: "1" };
   const run = async ({ name, code, output }) => {
     const file = `out/${name}.mjs`;
-    if (name.endsWith(".test")) return startProcess(t, ["node_modules/vitest/vitest.mjs", "run", file], { cwd }).succeeds();
-    const program = startProcess(t, [file], { cwd });
+    if (name.endsWith(".test")) return startProcess(t, ["node_modules/vitest/vitest.mjs", "run", file], { cwd, env }).succeeds();
+    const program = startProcess(t, [file], { cwd, env });
     await program.prints(output);
     if (code.includes(".work(")) workers.push(program);
     else await program.succeeds();

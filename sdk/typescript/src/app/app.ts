@@ -1,9 +1,12 @@
 import type { Client } from "../client.js";
 import { invalid, UnavailableError } from "../errors.js";
 import type { DurableJob } from "../job.js";
+import { SharedLifespan } from "../lifespan.js";
+import { mistake, placeOf } from "../mistakes.js";
 import { isModule, type Module } from "../module.js";
 import { snakeCase } from "../net/http.js";
 import type { Saved } from "../steps/step.js";
+import { type Warn, warnOnce } from "../warnings.js";
 import { planOf } from "../work-options.js";
 import { boundClient, defaultClient } from "./binding.js";
 import { checked, checkQueueName, checkTogether } from "./checks.js";
@@ -24,19 +27,23 @@ export class App {
   readonly #defaults: JobOptions;
   readonly #all: Declared[] = [];
   #client: Client | undefined;
-  readonly #owner: Owner = {
-    client: () => this.client,
-    countDeclarations: () => this.#all.length,
-    createMissing: async (target) => {
-      await new Deployment(this.#declarations(), "send").run([target]);
-    },
-  };
+  #declarationCount = 0;
+  readonly #workers = new Set<AppWorkOptions>();
+  readonly #owner: Owner;
 
   constructor(name: string, options: AppOptions = {}) {
     this.name = checkQueueName(name);
-    const { client, ...defaults } = checked("App", options, optionNames.app);
+    const { client, lifespan, ...defaults } = checked("App", options, optionNames.app);
     this.#client = client;
     this.#defaults = defaults;
+    this.#owner = {
+      lifespan: new SharedLifespan(lifespan),
+      client: () => this.client,
+      countDeclarations: () => this.#declarationCount,
+      createMissing: async (target) => {
+        await new Deployment(this.#declarations(), "send").run([target]);
+      },
+    };
   }
 
   /** The client that the App uses, for the lower level. */
@@ -99,7 +106,10 @@ export class App {
 
   /** Creates what is missing, and runs jobs until SIGTERM, SIGINT or options.signal. */
   async work(options: AppWorkOptions = {}): Promise<void> {
-    await workApp(this.#declarations(), options);
+    const declared = this.#declarations();
+    const worker = { ...options };
+    this.#workers.add(worker);
+    await workApp(declared, this.#owner.lifespan, options).finally(() => this.#workers.delete(worker));
   }
 
   /** Creates and updates queues and schedules, and returns a line for each change. It deletes nothing. */
@@ -121,7 +131,7 @@ export class App {
    * job reaches its present wait. No step runs and the cluster gets no write, but code outside steps does run.
    */
   async check(options: AppCheckOptions = {}): Promise<string> {
-    return checkApp(this.#declarations(), options);
+    return this.#owner.lifespan.during(() => checkApp(this.#declarations(), options));
   }
 
   /** Returns the queues and schedules as JSON for `fastqueue apply -f -`. It needs no node. */
@@ -136,12 +146,34 @@ export class App {
   }
 
   #add<T extends Declared>(added: T): T {
-    if (this.#all.some((one) => one.name === added.name)) {
-      throw invalid(`${added.name} is declared twice. Give each job and topic its own name.`);
-    }
     added.settings = settingsOf(this.name, added);
-    this.#all.push(added);
+    const old = this.#all.find((one) => one.name === added.name);
+    const worker = [...this.#workers].find(({ only, signal }) => !only && !signal?.aborted);
+    if (worker && !old && added.kind === "job") {
+      const text = `${added.name} is declared after app.work, so that worker does not run it. Import all jobs first.`;
+      mistake(this.#warner(worker), "declared_late", text, { once: added.name });
+    }
+    if (old) this.#replace(old, added);
+    else this.#all.push(added);
+    this.#declarationCount++;
     return added;
+  }
+
+  /** A development server evaluates an edited file again, which must also work in strict mode. */
+  #replace(old: Declared, added: Declared): void {
+    const text = `${added.name} is declared twice. Give each job and topic its own name.`;
+    if (process.env.NODE_ENV !== "development") throw invalid(text);
+    const [before, now] = [old, added].map(({ origin }) => placeOf(origin)?.replace(/\d+$/, ""));
+    const effect = "After a hot reload, sends use the new declaration, but a running worker needs a restart.";
+    mistake(this.#warner(), "declared_twice", `${text} ${effect}`, { once: added.name, fail: before === now ? () => {} : undefined });
+    added.takesDead ||= old.takesDead;
+    const index = this.#all.findLastIndex((one) => one === old || one.name === added.options.onDead?.name);
+    this.#all.splice(this.#all.indexOf(old), 1);
+    this.#all.splice(index, 0, added);
+  }
+
+  #warner(worker?: AppWorkOptions): Warn {
+    return warnOnce(worker?.logger ?? this.#client?.queue(this.name).parts.connection.logger);
   }
 
   /** `on` can name a topic that is declared later, but the target of onDead is always earlier. */

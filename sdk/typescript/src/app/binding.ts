@@ -2,10 +2,17 @@
 
 import { Client } from "../client.js";
 import { invalid } from "../errors.js";
+import { mistake } from "../mistakes.js";
+import { warnConsole } from "../warnings.js";
 
 /** An environment variable also reaches child processes and other copies of this module. */
 const variable = "FASTQUEUE_TEST_BINDING";
 let bound: { text: string; client: Client } | undefined;
+
+/** @internal The addresses of the nodes from startNode. */
+export const testUrls = new Set<string | undefined>();
+const testFile = /[._](test|spec)\.[cm]?[jt]sx?$/;
+const runnerFile = /node_modules\/(\.bin\/)?(_?mocha|jasmine|ava|tape|uvu|qunit|@cucumber|cucumber-js)(\/|$)/;
 
 /** Points every App at a test node, also in processes that start later. The result undoes that. */
 export function bindApps({ url, apiKey }: { url: string; apiKey: string }): () => void {
@@ -26,10 +33,18 @@ export function boundClient(): Client | undefined {
 
 /** @internal */
 export function defaultClient(): Client {
-  const { VITEST, JEST_WORKER_ID, NODE_TEST_CONTEXT } = process.env;
+  const { VITEST, JEST_WORKER_ID, NODE_TEST_CONTEXT, TEST_WORKER_INDEX, TAP_CHILD_ID, FASTQUEUE_URL } = process.env;
+  const main = process.argv[1]?.replaceAll("\\", "/") ?? "";
   // node:test sets no variable if a file runs without the flag --test.
   const hasNodeTest = Object(process).moduleLoadList?.includes("NativeModule test");
-  if (!(VITEST || JEST_WORKER_ID || NODE_TEST_CONTEXT || hasNodeTest)) return new Client();
   const advice = 'Call bindApps(await startNode()) of "fastqueue/testing", or give the App a client.';
-  throw invalid(`In a test, an App ignores FASTQUEUE_URL, which could be a real cluster. ${advice}`);
+  if (VITEST || JEST_WORKER_ID || NODE_TEST_CONTEXT || hasNodeTest || (process.versions.bun && testFile.test(main))) {
+    throw invalid(`In a test, an App ignores FASTQUEUE_URL, which could be a real cluster. ${advice}`);
+  }
+  // Programs of 0.5 use the variable under other runners, so those get only a warning.
+  const isTest = TEST_WORKER_INDEX || TAP_CHILD_ID || runnerFile.test(main) || testFile.test(main);
+  if (isTest && !testUrls.has(FASTQUEUE_URL)) {
+    mistake(warnConsole, "real_cluster_in_test", `This test uses FASTQUEUE_URL, which could be a real cluster. ${advice}`);
+  }
+  return new Client();
 }

@@ -3,6 +3,7 @@
 import { inspect } from "node:util";
 import { checkOptions } from "../check.js";
 import { invalid } from "../errors.js";
+import { isModule, moduleUrl } from "../module.js";
 import type { Schema } from "../values/codec.js";
 import type { JobOptions } from "./options.js";
 
@@ -18,6 +19,7 @@ const kinds: [options: string, expected: string, fits: (value: unknown) => boole
   ["on only", "an array of declarations or names", (value) => Array.isArray(value) && value.every(isNamed)],
   ["onDead", "a job from app.job or app.remote", (value) => ["job", "remote"].includes(Object(value).kind)],
   ["deadLetterQueue", "a queue or its name", (value) => value === "" || isNamed(value)],
+  ["lifespan", "a function or a module", (value) => typeof value === "function" || (isModule(value) && Boolean(moduleUrl(value)))],
   ["client", "a Client", (value) => typeof Object(value).queue === "function"],
   ["payload result", "a Standard Schema, such as one of Zod", (value) => "~standard" in Object(value)],
   ["tags sqsAttributes", "an object of strings", isTexts],

@@ -2,15 +2,24 @@ import type { Client } from "../client.js";
 import type { QueueParts } from "../engine/work.js";
 import { hasCode, invalid } from "../errors.js";
 import { type CancelOptions, cancelOptionsOf, type JobHandle } from "../job-handle.js";
-import type { Message, SendOptions } from "../message.js";
+import type { SharedLifespan } from "../lifespan.js";
+import { checkMessage, type Message, type SendOptions } from "../message.js";
+import { checkSignalSend, mistake } from "../mistakes.js";
+import { isDryRun } from "../net/dry-run.js";
+import { type Outgoing, toOutgoing } from "../outgoing.js";
 import type { Queue } from "../queue.js";
 import type { QueueSettings } from "../queue-settings.js";
+import { Trace } from "../trace.js";
 import { Codec, type Schema } from "../values/codec.js";
+import { warnConsole } from "../warnings.js";
 import { attributesOf, type Dead } from "./dead.js";
 import type { JobOptions } from "./options.js";
+import { type OutboxConnection, type OutboxOptions, prepareInsert } from "./outbox.js";
+import { record, recordings } from "./recording.js";
 
 /** @internal What a declaration needs of its App. */
 export interface Owner {
+  lifespan: SharedLifespan;
   client(): Client;
   countDeclarations(): number;
   createMissing(target: Declared): Promise<void>;
@@ -42,12 +51,15 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
   takesDead: boolean;
   /** @internal A sender has warned that it may not read this subscriber. */
   hasWarned = false;
-  readonly #owner: Owner;
+  /** @internal Its stack shows the declaration. */
+  readonly origin = new Error();
+  /** @internal */
+  readonly owner: Owner;
   #link: { client: Client; queue: Queue; creating?: Promise<void>; checkedCount?: number } | undefined;
 
   /** @internal */
   constructor(owner: Owner, kind: Declared["kind"], name: string, options: JobOptions) {
-    this.#owner = owner;
+    this.owner = owner;
     this.kind = kind;
     this.name = name;
     this.options = options;
@@ -63,18 +75,38 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
 
   /** Sends a job, and creates the App's queues if they are missing. Options override declared ones. */
   async send(data: Sent, options: SendOptions = {}): Promise<JobHandle<Out>> {
+    if (recordings.size > 0) return record(await this.#encode(data, options));
     const all = this.optionsFor(data, options);
-    return this.#sendWith((queue) => queue.send((data ?? null) as Sent, all));
+    return await this.#sendWith((queue) => queue.send((data ?? null) as Sent, all));
   }
 
   /** Like `send` for any number of jobs. If only some are stored, it throws BatchError. */
   async sendMany(messages: Iterable<Message<Sent>>, options: SendOptions = {}): Promise<JobHandle<Out>[]> {
     const all = Array.from(messages, (message) => {
-      if (!("data" in Object(message))) return message; // the queue explains the mistake
-      const { data = null as Sent, ...own } = message;
+      const { data = null as Sent, ...own } = checkMessage(message);
       return { data, ...this.optionsFor(data, { ...options, ...own }) };
     });
-    return this.#sendWith((queue) => queue.sendMany(all, options));
+    if (recordings.size > 0) return (await Promise.all(all.map(({ data, ...own }) => this.#encode(data, own)))).map(record<Out>);
+    return await this.#sendWith((queue) => queue.sendMany(all, options));
+  }
+
+  /** Inserts a job in the PostgreSQL transaction of `db`, and `fastqueue relay` sends it after the commit. */
+  async sendToOutbox(db: OutboxConnection, data: Sent, options: OutboxOptions = {}): Promise<void> {
+    const { table = "fastqueue_outbox", ...others } = options;
+    await Trace.send(this.name, async (trace) => {
+      const entry = await this.#encode(data, others);
+      trace?.inject(entry);
+      const insert = prepareInsert(db, table, this.name, entry);
+      if (recordings.size > 0) record(entry);
+      else if (!isDryRun()) await insert();
+    });
+  }
+
+  /** Makes the checks of a send without a client. */
+  async #encode(data: Sent, options: SendOptions): Promise<Outgoing> {
+    const entry = await toOutgoing(this, data, options);
+    checkSignalSend(entry, (code, text) => mistake(warnConsole, code, text));
+    return entry;
   }
 
   /** @internal Adds the declared options to those of a send. */
@@ -100,7 +132,7 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
   /** @internal It has no connection, because tests and child processes need none. */
   get parts(): Omit<QueueParts, "connection"> {
     const hasParent = async (id: string) => "parent" in (await this.queue.job(id).status());
-    return { queue: this.name, payload: this.payload, result: this.result, app: { hasParent } };
+    return { queue: this.name, payload: this.payload, result: this.result, origin: this.origin, app: { hasParent } };
   }
 
   #label(option: "key" | "group", data: unknown): string {
@@ -114,7 +146,7 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
   }
 
   #connect() {
-    const client = this.#owner.client();
+    const client = this.owner.client();
     const { payload, result } = this.options;
     if (this.#link?.client !== client) this.#link = { client, queue: client.queue(this.name, { payload, result }) };
     return this.#link;
@@ -122,7 +154,7 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
 
   async #sendWith<T>(send: (queue: Queue<In, Out, Sent>) => Promise<T>): Promise<T> {
     // A topic would accept the message although a subscriber is missing.
-    while (this.kind === "topic" && this.#connect().checkedCount !== this.#owner.countDeclarations()) await this.#create();
+    while (this.kind === "topic" && this.#connect().checkedCount !== this.owner.countDeclarations()) await this.#create();
     try {
       return await send(this.queue);
     } catch (error) {
@@ -135,8 +167,8 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
 
   async #create(): Promise<void> {
     const link = this.#connect();
-    const checkedCount = this.#owner.countDeclarations();
-    link.creating ??= this.#owner
+    const checkedCount = this.owner.countDeclarations();
+    link.creating ??= this.owner
       .createMissing(this as Declared)
       .then(() => void Object.assign(link, { checkedCount }))
       .finally(() => (link.creating = undefined));

@@ -142,10 +142,15 @@ export class Deployment {
     if (isPausedBySync && this.#mode === "sync") await this.#patch("queues", name, { remove_tags: [pausedTag] });
   }
 
-  /** Leaves the schedules that an operator has made. */
-  async #pauseSchedule(name: string): Promise<void> {
+  /** Leaves out the schedules that an operator has made. */
+  #runningSchedule(name: string): Schedule | undefined {
     const actual = this.#schedules.find((one) => one.name === name && one.queue === name);
-    if (actual?.message.MessageDeduplicationId !== "cron" || actual.paused) return;
+    return actual?.message.MessageDeduplicationId === "cron" && !actual.paused ? actual : undefined;
+  }
+
+  async #pauseSchedule(name: string): Promise<void> {
+    const actual = this.#runningSchedule(name);
+    if (!actual) return;
     // The tag comes first, so that the next sync can finish an interrupted one.
     if (this.#mode === "sync") await this.#patch("queues", name, { tags: { [pausedTag]: "sync" } });
     await this.#updateSchedule(actual, { paused: true });
@@ -186,11 +191,13 @@ export class Deployment {
       if (prune) {
         await this.#subscribe(actual, []);
         await this.#pauseSchedule(name);
-        if (messageCount > dead) this.#warn(`${problem} Declare a job with the old name to run them, or delete the queue.`);
-      } else {
+      }
+      const unless = this.#mode === "work" ? ", unless a newer version has declared the queue" : "";
+      if (!prune && (actual.topics?.length || this.#runningSchedule(name))) {
         const advice = "Declare a job with the old name, or run app.sync({ prune: true })";
-        const unless = this.#mode === "work" ? ", unless a newer version has declared the queue" : "";
         this.#warn(`${problem} Its subscriptions and schedule still run. ${advice}${unless}.`);
+      } else if (!prune || messageCount > dead) {
+        this.#warn(`${problem} Declare a job with the old name to run them, or delete the queue${unless}.`);
       }
     }
   }

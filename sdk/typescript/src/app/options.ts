@@ -1,5 +1,7 @@
 import type { Client } from "../client.js";
+import type { Lifespan } from "../lifespan.js";
 import type { IfExists } from "../message.js";
+import type { Module } from "../module.js";
 import type { GivenSettings } from "../queue-settings.js";
 import type { Schema } from "../values/codec.js";
 import type { HandlerOptions, WorkerOptions } from "../work-options.js";
@@ -13,6 +15,8 @@ type TopicSettings = Pick<GivenSettings, "fifo" | "maxMessageBytes" | "tags" | (
 export interface AppOptions extends JobSettings {
   /** The way to the cluster. Default: a client that reads the environment at the first request. */
   client?: Client | undefined;
+  /** Runs before the first job of a worker. As the default export of a module, it also runs in child processes. Default: none. */
+  lifespan?: Lifespan | Module | undefined;
 }
 
 interface PayloadOptions<In, Sent> {

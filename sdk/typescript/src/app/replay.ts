@@ -38,6 +38,10 @@ export class Replay implements Observer {
     this.#onProgress();
   }
 
+  changed(text: string): void {
+    this.#problem ??= `the code changes ${text}`;
+  }
+
   park(at: Wait | string): Promise<never> {
     if (typeof at === "string") this.#instead ??= `the code first runs the unsaved step "${at}".`;
     else if (describeWait(at) === this.#wait) this.#isAtWait = true;
@@ -53,10 +57,7 @@ export class Replay implements Observer {
 
   /** Returns why the job fails the check, if it does. */
   async run(task: Task): Promise<string | undefined> {
-    const attempt = new Attempt({ ...task, observer: this }, this.#message, (call) => {
-      if (call.type !== "log" || !call.once?.startsWith("options ")) return;
-      this.#problem ??= call.text.replace(/^job \S+/, "the code changes");
-    });
+    const attempt = new Attempt({ ...task, observer: this }, this.#message, () => {});
     let timer: NodeJS.Timeout | undefined;
     await new Promise<void>((resolve) => {
       timer = setTimeout(resolve, replayMs);

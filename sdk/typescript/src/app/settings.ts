@@ -13,7 +13,7 @@ const topicSettings = settingNames.filter((name) => /^(fifo$|maxMessageBytes|tag
 const remote = ["payload", "result", "key", "group", "ifExists", "debounce"];
 
 export const optionNames = {
-  app: ["client", ...queueNames, ...handlerOptionNames],
+  app: ["client", "lifespan", ...queueNames, ...handlerOptionNames],
   job: [...remote, "cron", "timeZone", "on", "onDead", ...queueNames, ...handlerOptionNames],
   topic: ["payload", "key", "group", ...topicSettings],
   remote,

@@ -5,9 +5,12 @@ import { sleep } from "../clock.js";
 import { onStopSignal } from "../engine/signals.js";
 import { assign, runningWorkers, work } from "../engine/work.js";
 import { invalid, UnavailableError } from "../errors.js";
-import { importFunction } from "../module.js";
+import type { SharedLifespan } from "../lifespan.js";
+import { mistake } from "../mistakes.js";
+import { importFunction, isModule, moduleUrl } from "../module.js";
 import { Http } from "../net/http.js";
 import type { Logger, Settings } from "../settings.js";
+import { warnOnce } from "../warnings.js";
 import { checkWorkerOptions, runOptionNames } from "../work-options.js";
 import { boundClient } from "./binding.js";
 import { checked, suggest } from "./checks.js";
@@ -20,7 +23,7 @@ const loopback = /^https?:\/\/(localhost|127(\.\d+){3}|\[::1\])([:/]|$)/;
 export const noNodeAdvice = "Set FASTQUEUE_URL to your cluster, or start a node with `fastqueue dev`.";
 
 /** Sets up the queues of an App, and runs its jobs until a stop. */
-export async function workApp(declared: Declarations, given: AppWorkOptions): Promise<void> {
+export async function workApp(declared: Declarations, lifespan: SharedLifespan, given: AppWorkOptions): Promise<void> {
   rejectInChild();
   const workerNames = ["concurrency", "order", ...runOptionNames];
   const { only, healthPort, reload, ...options } = checked("app.work", given, ["only", "healthPort", "reload"], workerNames);
@@ -36,6 +39,11 @@ export async function workApp(declared: Declarations, given: AppWorkOptions): Pr
     if (reload) plan.afterDrainMs = 100;
     // A watcher sees only the imports of this process. The child processes report any error.
     if (reload && plan.children) importFunction(plan.children.module).catch(() => {});
+    if (plan.children && isModule(lifespan.given)) plan.children.lifespan = moduleUrl(lifespan.given);
+    else if (plan.children && lifespan.given) {
+      const text = "Its child processes skip the lifespan, which is a function. Give a module that exports it as default.";
+      mistake(warnOnce(logger, plan.queue), "entry_not_imported", text);
+    }
   }
   const mode = reload && connection.settings.urls.every((url) => loopback.test(url)) ? "sync" : "work";
   const skipSchedules = boundClient() !== undefined;
@@ -48,14 +56,24 @@ export async function workApp(declared: Declarations, given: AppWorkOptions): Pr
   const stopping = () => stop.abort();
   const isReady = () => unsubscribed.size === 0 && !stop.signal.aborted;
   const closeHealth = healthPort === undefined ? undefined : await serveHealth(healthPort, isReady);
-  const cleanups = [closeHealth, signal && onAbort(signal, stopping), handleSignals ? onStopSignal(stopping) : undefined];
+  const ignoreSignals = handleSignals ? onStopSignal(stopping) : undefined;
+  const cleanups = [closeHealth, signal && onAbort(signal, stopping), ignoreSignals];
   try {
     if (signal?.aborted) return;
     runningWorkers.set(assignments, options);
     await Promise.race([whenReachable(deploy, connection.settings, logger, stop.signal), once(stop.signal, "abort")]);
     if (stop.signal.aborted) return;
-    logger.warn(`fastqueue: working on ${[...unsubscribed].join(", ")}`);
-    await work(assignments, options, { subscribed: (queue) => unsubscribed.delete(queue), stopping });
+    let isOpen = false;
+    const ended = lifespan.during(async () => {
+      if (stop.signal.aborted) return;
+      isOpen = true;
+      logger.warn(`fastqueue: working on ${[...unsubscribed].join(", ")}`);
+      await work(assignments, options, { subscribed: (queue) => unsubscribed.delete(queue), stopping });
+      ignoreSignals?.(); // another signal ends a process whose lifespan does not close
+    });
+    // A stop does not wait for a lifespan that has not opened, because it may hang.
+    await Promise.race([ended, once(stop.signal, "abort")]);
+    if (isOpen) await ended;
   } finally {
     runningWorkers.delete(assignments);
     for (const cleanup of cleanups) cleanup?.();

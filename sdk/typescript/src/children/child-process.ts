@@ -15,6 +15,7 @@ import type { Codec } from "../values/codec.js";
 import { verdictOf } from "../verdict.js";
 import {
   childVariable,
+  closeLifespanMs,
   type FromChild,
   type LastWords,
   lastWordsFd,
@@ -76,6 +77,7 @@ export class Child {
   readonly #spill: number | undefined;
   readonly #process: ChildProcess;
   readonly #owner: ChildOwner;
+  readonly #exitMs: number;
   #current: Current | undefined;
   #timer: NodeJS.Timeout;
   #uncaught: string | undefined;
@@ -86,6 +88,7 @@ export class Child {
 
   constructor(setup: Setup, importMs: number, owner: ChildOwner) {
     this.#owner = owner;
+    this.#exitMs = setup.lifespan ? closeLifespanMs : 2 * retireMs;
     const { execArgv, NODE_OPTIONS } = flagsOfChild();
     const entry = fileURLToPath(new URL("../children/child/main.js", import.meta.url));
     this.#spill = openSpill();
@@ -102,7 +105,7 @@ export class Child {
       throw error;
     }
     this.#timer = setTimeout(() => {
-      const advice = "Remove what blocks at its top level, or raise importTimeout.";
+      const advice = `Remove what blocks at its top level${setup.lifespan ? " or in the lifespan" : ""}, or raise importTimeout.`;
       this.#reject(`The module ${modulesOf(setup)} was not imported within ${importMs / 1000} s. ${advice}`);
     }, importMs);
     this.exited = new Promise((resolve) => {
@@ -154,7 +157,7 @@ export class Child {
     clearTimeout(this.#timer);
     if (this.isReady && !this.#current && this.#process.connected) {
       this.#process.disconnect();
-      this.#timer = setTimeout(() => this.#kill(), 2 * retireMs);
+      this.#timer = setTimeout(() => this.#kill(), this.#exitMs);
     } else this.#kill();
   }
 

@@ -14,11 +14,14 @@ export const lastWordsFd = 5;
 export const spillFd = 6;
 /** How long a child that is no longer needed can clean up. */
 export const retireMs = 1000;
+/** The same with a lifespan to close. */
+export const closeLifespanMs = 10_000;
 
 /** The only argument of a child, as JSON. */
 export interface Setup {
   queues: QueueSetup[];
   middleware: string | undefined;
+  lifespan: string | undefined;
   /** The shortest one of the queues. */
   leaseMs: number;
 }

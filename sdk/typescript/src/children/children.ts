@@ -67,6 +67,7 @@ export class Children implements ChildOwner {
         };
       }),
       middleware: plans[0]?.middleware,
+      lifespan: plans[0]?.lifespan,
       leaseMs: Math.min(...plans.map((plan) => plan.leaseMs)),
     };
     this.#owner = owner;

@@ -2,7 +2,9 @@ import { AsyncResource } from "node:async_hooks";
 import { FastQueueError, InvalidError, invalid } from "../errors.js";
 import { type DurableJob, GiveUp, type Job, type JobFailure, RetryAfter } from "../job.js";
 import { noteFollowUp, type SetCounts } from "../job-set.js";
+import { withLogFields } from "../log-fields.js";
 import type { SendOptions } from "../message.js";
+import { checkSignalSend, MistakeError, type MistakeOptions, mistake, type Origin } from "../mistakes.js";
 import { collectFollowUps, type Destination, destinationOf, type FollowUp, maxOutgoing, toOutgoing } from "../outgoing.js";
 import { reasonOf } from "../reason.js";
 import { findUnread, isSend, unreadSignals } from "../steps/entries.js";
@@ -12,7 +14,6 @@ import { failuresIn, isStop } from "../steps/step-errors.js";
 import { Trace } from "../trace.js";
 import type { Codec } from "../values/codec.js";
 import { fatal, isUsersGiveUp, verdictOf } from "../verdict.js";
-import { warnOfSignal } from "../warnings.js";
 import { type AppRules, bodyOf } from "./app-rules.js";
 import { cutProgress, progressText } from "./progress.js";
 import { type Call, type Cause, type Ending, leaseLost, type Pushed, type ReturnFields } from "./protocol.js";
@@ -34,6 +35,7 @@ export interface Task {
   isCheckedByWorker?: boolean;
   app?: AppRules | undefined;
   observer?: Observer;
+  origin?: Origin | undefined;
   handler: (job: Job) => unknown;
   /** The values of each AsyncLocalStorage at the call of work. */
   context: AsyncResource;
@@ -218,6 +220,8 @@ export class Attempt implements DurableJob {
       payload: this.#task.payload,
       trace: this.#trace,
       channel: this.#channel,
+      origin: this.#task.origin,
+      report: (code, text, options) => this.#warn(code, text, options),
       followUps: () => this.#followUps,
       told: () => this.#told,
       hasThrown: () => this.#hasThrown,
@@ -247,7 +251,7 @@ export class Attempt implements DurableJob {
     const set = typeof options?.set === "object" ? options.set?.name : options?.set;
     if (set && set !== this.set) noteFollowUp(step ?? this, set);
     const followUp = toOutgoing(target, data, options).then((entry) => {
-      warnOfSignal(entry, (text) => this.#warn(`job.send to ${target.name}: ${text}`, `${target.name} ${text}`));
+      checkSignalSend(entry, (code, text) => this.#warn(code, `job.send to ${target.name}: ${text}`, { once: target.name }));
       return { ...entry, Queue: target.name };
     });
     followUp.catch(() => {}); // its error fails the attempt when the step or the handler has returned
@@ -271,7 +275,7 @@ export class Attempt implements DurableJob {
 
   /** Never rejects. It returns undefined for a success with nothing to store. */
   run(): Promise<Ending | undefined> {
-    return this.#context.runInAsyncScope(this.#run, this);
+    return this.#context.runInAsyncScope(() => withLogFields(this, () => this.#run()));
   }
 
   async #run(): Promise<Ending | undefined> {
@@ -344,27 +348,29 @@ export class Attempt implements DurableJob {
     return Rollbacks && Steps?.some(isSend) ? unreadSignals(Steps) : {};
   }
 
-  #warn(text: string, once?: string): void {
-    this.#channel({ type: "log", text: `job ${this.id}: ${text}`, once });
+  #warn(code: string, text: string, options?: MistakeOptions): void {
+    const log = (text: string, once?: string) => void this.#channel({ type: "log", text, once });
+    mistake(log, code, `job ${this.id}: ${text}`, { once: "", scope: this.#task, origin: this.#task.origin, ...options });
   }
 
-  #warnOfUnread(): void {
+  #warnOfUnread(fail?: MistakeOptions["fail"]): void {
     if (!this.#message.Steps || this.#flow?.isStopped) return;
     const end = findUnread(this.#message, "stop") ?? findUnread(this.#message, "timeout");
     const advice = "Run app.check before a deploy, and clean up with onRollback.";
-    if (end) this.#warn(`It has finished without reading its ${end.Kind} at "${end.Name}". ${advice}`);
+    if (end) this.#warn("unread_outcome", `It has finished without reading its ${end.Kind} at "${end.Name}". ${advice}`, { fail });
   }
 
   #warnOfDroppedSends({ Stopped, Dead, Error: reason }: ReturnFields): void {
     const isFinal = Stopped || Dead || (reason && this.lastAttempt);
     if (!isFinal || (this.#followUps?.length ?? 0) <= (this.#flow?.sendsAtFailure ?? Infinity)) return;
     const advice = "To clean up, use onRollback, or call job.send inside a step.";
-    this.#warn(`The follow-up jobs of job.send are dropped, because the job has not succeeded. ${advice}`);
+    const text = `The follow-up jobs of job.send are dropped, because the job has not succeeded. ${advice}`;
+    this.#warn("dropped_follow_ups", text, { fail: () => {} });
   }
 
   #return(end: End): Return {
+    if ("fields" in end && end.fields.Restart) this.#warnOfUnread((error) => (end = { error }));
     const fields = this.#fieldsOf(end);
-    if (fields.Restart) this.#warnOfUnread();
     if ("fields" in end) return { action: "ReturnMessage", fields };
     this.#thrown = end.error;
     if (fields.Error) this.#trace?.fail(end.error);
@@ -386,14 +392,14 @@ export class Attempt implements DurableJob {
 
   async #encodeResult(value: unknown): Promise<string> {
     try {
-      const text = await this.#task.result.encode(value);
+      const text = await this.#task.result.encode(value, { origin: this.#task.origin });
       const size = Buffer.byteLength(text);
       if (size <= maxResultBytes) return text;
       throw invalid(`result too large: it has ${size} bytes, and the limit is ${maxResultBytes}. Store it elsewhere.`, "invalid_result");
     } catch (error) {
       const { app, result } = this.#task;
-      if (!app || result.hasSchema || (await app.hasParent(this.id))) throw final(error);
-      this.#warn(`its result is dropped: ${(error as Error).message}`, "dropped result");
+      if (!app || result.hasSchema || error instanceof MistakeError || (await app.hasParent(this.id))) throw final(error);
+      this.#warn("result_dropped", `its result is dropped: ${(error as Error).message}`, { once: this.queue });
       return "";
     }
   }
@@ -429,5 +435,5 @@ function retriable(error: unknown): unknown {
 
 /** Another attempt cannot repair an invalid payload, result or follow-up job. An exception inside a schema is an ordinary failure. */
 export function final(error: unknown): unknown {
-  return error instanceof InvalidError ? fatal(error.message) : error;
+  return error instanceof InvalidError && !(error instanceof MistakeError) ? fatal(error.message) : error;
 }

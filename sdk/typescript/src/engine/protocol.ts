@@ -94,6 +94,7 @@ export interface Plan {
 export interface ChildPlan {
   module: string;
   middleware: string | undefined;
+  lifespan?: string;
   maxJobs: number;
   importMs: number;
 }

@@ -3,7 +3,7 @@ import type { Worker } from "node:worker_threads";
 import { onAbort } from "../abort.js";
 import { checkOptions } from "../check.js";
 import { Children, rejectInChild } from "../children/children.js";
-import { FastQueueError, toError } from "../errors.js";
+import { FastQueueError, invalid, toError } from "../errors.js";
 import { type Middleware, wrap } from "../middleware.js";
 import { importFunction, isModule, moduleUrl } from "../module.js";
 import type { Connection } from "../queue.js";
@@ -36,6 +36,8 @@ export interface QueueParts {
   payload: Codec;
   result: Codec;
   app?: AppRules;
+  /** Its stack shows where the handler was registered. */
+  origin?: Error;
 }
 
 /** @internal Learns when a worker asks a node for the jobs of a queue, and when it begins to stop. */
@@ -66,7 +68,8 @@ export const runningWorkers = new Map<Assignment[], WorkerOptions>();
 
 /** @internal */
 export function assign(parts: QueueParts, handler: unknown, options: HandlerOptions, worker: WorkerOptions): Assignment {
-  return { ...parts, handler, plan: planOf(parts.queue, handler, options, worker) };
+  if (process.versions.bun) throw invalid("Workers need Node.js 20 or newer, so start this one with node. Bun can only send jobs.");
+  return { origin: new Error(), ...parts, handler, plan: planOf(parts.queue, handler, options, worker) };
 }
 
 /** @internal */
@@ -152,9 +155,9 @@ class Run {
   }
 
   #add(assignment: Assignment, middleware: Middleware | undefined, shared: SharedSlots | undefined): void {
-    const { queue, connection, payload, result, app, plan } = assignment;
+    const { queue, connection, payload, result, app, origin, plan } = assignment;
     const handler = wrap(assignment.handler as Task["handler"], middleware);
-    const task = { queue, payload, result, app, handler, context: new AsyncResource("fastqueue.work") };
+    const task = { queue, payload, result, app, origin, handler, context: new AsyncResource("fastqueue.work") };
     const runner = new Runner(++workers, task, plan, shared);
     const { logger = connection.logger } = this.#options;
     const warn = warnOnce(logger, queue);

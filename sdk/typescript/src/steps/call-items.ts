@@ -24,10 +24,10 @@ export interface Match {
 const advice = "Each run must give the same items, so save the list in a step.";
 
 export const risks = {
-  order:
+  call_order:
     "It has its items in another order than in an earlier run, and its results follow the new order. " +
     "A step that is named by position can then repeat or skip an item, so sort the items.",
-  iterator:
+  call_iterator:
     "Each run reads its iterator, which has yielded other items than those that were sent. " +
     "They are dropped, so if reading them has an effect, make the list in a step.",
 };
@@ -66,11 +66,11 @@ export function matchItems({ Children, Hashes = [] }: WireEntry, children: Items
   const hashAll = () => items.map(({ data }) => hashOf(plain.encode(data) as string));
   const hashes = Hashes.length > 0 ? unlessThrown(hashAll) : undefined;
   const order = hasSameCount && hashes && orderOf(hashes, Hashes);
-  if (order) return order.some((index, i) => index !== i) ? { order, risk: "order" } : { order };
+  if (order) return order.some((index, i) => index !== i) ? { order, risk: "call_order" } : { order };
 
   const shifted = hashes ? firstShifted(hashes, Hashes) : -1;
   const isShifted = shifted >= 0;
-  if (hasSameCount && !isShifted) return isIterator && hashes ? { risk: "iterator" } : {};
+  if (hasSameCount && !isShifted) return isIterator && hashes ? { risk: "call_iterator" } : {};
   const what = hasSameCount
     ? `Its list has changed, and item ${shifted} had another position when the call was made.`
     : `It has ${items.length} items, but had ${Children.length} when the call was made.`;

@@ -4,6 +4,7 @@ import { checkNumber, checkOptions, checkStepName, checkSwitch, longestTimer } f
 import { nextTurn } from "../clock.js";
 import { InvalidError, invalid, tooOld } from "../errors.js";
 import { type Message, toEntry } from "../message.js";
+import { MistakeError, type MistakeOptions, type Origin, type Report } from "../mistakes.js";
 import { collectFollowUps, type Destination, destinationOf, type FollowUp, fitTogether, toOutgoing } from "../outgoing.js";
 import type { Restart, ReturnFields, StepOutcome, Wait } from "../run-protocol.js";
 import { Codec, type Schema } from "../values/codec.js";
@@ -29,11 +30,15 @@ export interface Observer {
   reach(name: string, marks: Marks | undefined): void;
   /** Holds one branch forever at a new wait or at the name of an unsaved step, while the others go on. */
   park(at: Wait | string): Promise<never>;
+  /** The code gives a saved step or call other options. */
+  changed(text: string): void;
 }
 
 /** What steps, waits and calls need of their attempt. */
 export interface Host extends StepHost {
   observer: Observer | undefined;
+  origin: Origin | undefined;
+  report: Report;
   payload: Pick<Codec, "encode" | "withoutSchema">;
   /** The jobs of job.send outside steps. */
   followUps(): Promise<FollowUp>[] | undefined;
@@ -65,9 +70,13 @@ export class Flow {
   /** The label of each step, wait and call whose promise nobody has looked at. */
   readonly #unawaited = new Map<Promise<unknown>, string>();
   #end: End | undefined;
+  /** An error of strict mode that could not be thrown. It fails the attempt when the handler ends. */
+  #mistake: End | undefined;
+  readonly #failLater: MistakeOptions;
 
   constructor(host: Host) {
     this.#host = host;
+    this.#failLater = { origin: host.origin, fail: (error) => (this.#mistake ??= { error }) };
     this.#entries = new Entries(host.message);
     this.rollback = new Rollback(this.#entries, host.message.Steps);
     this.#order = new ReplayOrder(host.message.Steps);
@@ -75,7 +84,8 @@ export class Flow {
       rollback: this.rollback,
       end: () => this.#end,
       finish: (end) => this.#finish(end),
-      warn: (kind, name, text) => this.#warn(kind, "step", name, text),
+      warn: (code, name, text, options) => this.#warn(code, "step", name, text, options),
+      failLater: this.#failLater,
     });
   }
 
@@ -166,6 +176,7 @@ export class Flow {
   /** Waits for the running steps, and returns the end that holds whatever the handler has done. */
   async outcome(): Promise<End | undefined> {
     while (this.#busy.size > 0) await Promise.allSettled(this.#busy);
+    if (this.#mistake && !this.isClosing) this.#finish(this.#mistake);
     return this.#end;
   }
 
@@ -173,7 +184,7 @@ export class Flow {
   async close(): Promise<End | undefined> {
     this.isClosing = true;
     for (const name of this.#end ? [] : this.siblings.names()) {
-      this.#warn("running", "step", name, `It still runs, but the handler has returned. ${awaitAll}`);
+      this.#warn("not_awaited", "step", name, `It still runs, but the handler has returned. ${awaitAll}`, this.#failLater);
     }
     do {
       await this.outcome();
@@ -182,6 +193,7 @@ export class Flow {
     this.isClosing = false;
     const [label] = this.#unawaited.values();
     if (label) this.#finish(notAwaited(label));
+    if (this.#mistake) this.#finish(this.#mistake);
     return this.#end;
   }
 
@@ -199,10 +211,10 @@ export class Flow {
     return work.finally(() => this.siblings.end(step));
   }
 
-  /** app.check fails at this kind of warning. */
   #compare(noun: Noun, entry: WireEntry, marks: Marks | undefined): void {
     const change = !this.#host.job.diedIn && this.rollback.describeChange(entry, marks);
-    if (change) this.#warn("options", noun, entry.Name, change);
+    if (change && this.#host.observer) this.#host.observer.changed(`${labelOf(noun, entry.Name)}: ${change}`);
+    else if (change) this.#warn("step_options_changed", noun, entry.Name, change);
   }
 
   /** Checks the rules that hold with and without an entry. The body begins at once, so the order of the calls counts. */
@@ -226,19 +238,19 @@ export class Flow {
   }
 
   /** The worker logs each kind of warning once for a queue and a name, or each time if `once` is empty. */
-  #warn(kind: string, noun: Noun, name: string, text: string, once?: string): void {
+  #warn(code: string, noun: Noun, name: string, text: string, options?: MistakeOptions): void {
     const label = labelOf(noun, name);
-    this.#host.channel({ type: "log", text: `job ${this.#host.job.id}: ${label}: ${text}`, once: once ?? `${kind} ${label}` });
+    this.#host.report(code, `${label}: ${text}`, { once: label, ...options });
   }
 
   #warnIfLate(noun: Noun, name: string): void {
     const hasSucceeded = this.isClosing || (this.#host.job.hasReturned && !this.#host.hasThrown());
     if (hasSucceeded && !this.#end) {
-      this.#warn("late", noun, name, `It does not begin, because the handler has returned. ${awaitAll}`);
+      this.#warn("not_awaited", noun, name, `It does not begin, because the handler has returned. ${awaitAll}`, this.#failLater);
     } else if (noun !== "step" && isWait(this.#end)) {
       const rule = "A job has one wait or call at a time, so they run in turn, and Promise.race waits for all.";
       const advice = "For the first of several signals, use job.waitAny.";
-      this.#warn("second", noun, name, `Another wait or call has already ended this run. ${rule} ${advice}`);
+      this.#warn("second_wait", noun, name, `Another wait or call has already ended this run. ${rule} ${advice}`, this.#failLater);
     }
   }
 
@@ -246,7 +258,7 @@ export class Flow {
   #replay(noun: Noun, entry: WireEntry): Promise<void> | undefined {
     if (entry.SavedIn && entry.SavedIn !== this.#host.job.queue) {
       const advice = "If it should run in this queue, too, give it another name.";
-      this.#warn("foreign", noun, entry.Name, `It takes the record that was saved in queue ${entry.SavedIn}. ${advice}`);
+      this.#warn("foreign_step", noun, entry.Name, `It takes the record that was saved in queue ${entry.SavedIn}. ${advice}`);
     }
     return noun === "step" || !this.#order.isIdle ? this.#order.turnOf(entry) : undefined;
   }
@@ -280,6 +292,7 @@ export class Flow {
       this.sendsAtFailure ??= this.#host.followUps()?.length ?? 0;
       return error;
     }
+    if (error instanceof MistakeError) return this.#finish({ error });
     const label = labelOf(noun, name);
     if (!(error instanceof InvalidError)) return this.#finish({ error, step: label });
     const advice = blame.FailedSignal ? "\nA retry drops this signal, unless it has keepSignals (--keep-signals)." : "";
@@ -401,12 +414,12 @@ export class Flow {
     const stop = this.#unreadStop;
     if (stop) {
       const risk = `The job was stopped at "${stop.Name}", which this run has not reached, so it may miss its stop.`;
-      this.#warn("stop", noun, Name, `${risk} Run app.check before a deploy, and clean up with onRollback.`, "");
+      this.#warn("unread_outcome", noun, Name, `${risk} Run app.check before a deploy, and clean up with onRollback.`, { once: "" });
     }
     if (this.#host.followUps()?.length) {
       const rule = "The follow-up jobs of job.send are sent only when the job ends.";
       const advice = "To send them before this wait, call job.send inside a step.";
-      this.#warn("unsent", noun, Name, `${rule} ${advice}`);
+      this.#warn("unsent_follow_ups", noun, Name, `${rule} ${advice}`);
     }
     return isStoppable && this.#hasLevel4 ? { Kind, Name, Stoppable: true } : { Kind, Name };
   }
@@ -451,7 +464,7 @@ export class Flow {
       if (marks) this.requireLevel5("onRollback and commit");
       if (target.options?.ifExists === "once") {
         const text = `${target.name} is declared with ifExists "once", but a child has no key, so each call runs it again.`;
-        this.#warn("once", "call", name, text, `once ${target.name}`);
+        this.#warn("once_in_child", "call", name, text, { once: target.name });
       }
       if (seconds) this.#requireLevel4("the timeout of a call");
       const reusesEntries = voided && this.#hasLevel4;
@@ -474,11 +487,11 @@ export class Flow {
   #match(call: WireEntry, children: Iterable<Message<unknown>>, target: Destination): number[] | undefined {
     const { order, change, isShifted, risk } = matchItems(call, children, target.payload);
     // A correct program can get this warning, so it comes once for a queue, whatever its calls are named.
-    if (risk) this.#warn(risk, "call", call.Name, risks[risk], risk);
+    if (risk) this.#warn(risk, "call", call.Name, risks[risk], { once: risk });
     if (!change) return order;
     if (isShifted && this.#host.message.Workflow) throw invalid(change);
     const setting = isShifted ? " With the queue setting workflow, such a job is dead instead." : "";
-    this.#warn("items", "call", call.Name, `${change} The results go by position.${setting}`);
+    this.#warn("call_items", "call", call.Name, `${change} The results go by position.${setting}`);
     return undefined;
   }
 

@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { type FastQueueError, toError } from "../errors.js";
 import { GiveUp, type Job } from "../job.js";
+import { MistakeError, type MistakeOptions } from "../mistakes.js";
 import { collectFollowUps, type FollowUp } from "../outgoing.js";
 import { reasonOf } from "../reason.js";
 import type { Call, Pushed, StepOutcome, StepWrite, Unsaved } from "../run-protocol.js";
@@ -29,7 +30,9 @@ interface Owner {
   rollback: Rollback;
   end(): End | undefined;
   finish(end: End): RunEnded;
-  warn(kind: string, name: string, text: string): void;
+  warn(code: string, name: string, text: string, options?: MistakeOptions): void;
+  /** For a mistake in a value: the step has had its effect, so strict mode still saves it. */
+  failLater: MistakeOptions;
 }
 
 /** The function of a step. It is spoiled if it has done what a replay would skip, and is then not saved. */
@@ -78,8 +81,8 @@ export class StepRunner {
     const obstacle = this.#obstacle(await this.#host.channel({ type: "isStopping", step: name }));
     if (obstacle) throw this.#owner.finish(obstacle);
     const most = this.#host.message.MaxAttempts;
-    if (most && attempts > most && attempts < Infinity) {
-      this.#owner.warn("attempts", name, `It has ${attempts} attempts, but max_attempts of the queue is ${most}. Raise that setting.`);
+    if (most && attempts > most && attempts < Infinity && !this.#host.message.InTest) {
+      this.#owner.warn("step_attempts", name, `It has ${attempts} attempts, but max_attempts of the queue is ${most}. Raise that setting.`);
     }
     const tries = new Tries(name, attempts, this.#host, this.#write);
     const earlier = tries.earlierFailure();
@@ -93,9 +96,16 @@ export class StepRunner {
       outcome.Error = await this.#failStep(step, tries, result.error, isUnexpected);
       if (this.#owner.rollback.commit === name) outcome.NoEffect = true;
     } else {
-      outcome.Value = (await codec.encode(result.value)) || undefined;
-      if (step.followUps.length > 0) {
-        write.Send = await collectFollowUps(step.followUps, this.#host.trace);
+      outcome.Value = (await codec.encode(result.value, this.#owner.failLater)) || undefined;
+      if (typeof result.value === "object" && outcome.Value?.[0] === '"' && !codec.hasSchema) {
+        const text = "It returns an object, such as a Date, but you get a string. Return a string, or convert it with the option result.";
+        this.#owner.warn("step_value_changes", name, text, this.#owner.failLater);
+      }
+      try {
+        if (step.followUps.length > 0) write.Send = await collectFollowUps(step.followUps, this.#host.trace);
+      } catch (error) {
+        if (error instanceof MistakeError) await tries.takeBack();
+        throw error;
       }
       this.#siblings.run(step);
     }
@@ -164,12 +174,13 @@ export class StepRunner {
       throw error;
     }
     const verdict = verdictOf(error);
-    const isSnooze = severityOf({ error }) === Severity.unused;
+    // A snooze uses no try. Nor does strict mode, which must not cause a rollback.
+    const usesNoTry = severityOf({ error }) === Severity.unused || error instanceof MistakeError;
     // After a stop or the time limit, no step could undo anything.
-    const isLast = verdict instanceof GiveUp || (tries.areUsed && !isSnooze && !this.#host.told());
+    const isLast = verdict instanceof GiveUp || (tries.areUsed && !usesNoTry && !this.#host.told());
     if (!isLast) {
       this.#owner.finish({ error, step: `step "${step.name}"` });
-      if (isSnooze) await tries.takeBack();
+      if (usesNoTry) await tries.takeBack();
       throw new RunEnded();
     }
     const reason = reasonOf(verdict ? verdict.reason : error);

@@ -1,8 +1,10 @@
 import { checkText } from "../check.js";
 import { hasCode, invalid } from "../errors.js";
+import { type MistakeOptions, mistake } from "../mistakes.js";
 import { fatal } from "../verdict.js";
-import { type Warn, warnOnce } from "../warnings.js";
+import { type Warn, warnConsole } from "../warnings.js";
 import { changedNumbers, guardNumbers, type Loss, lostInText } from "./json.js";
+import { type Change, changesOf, effects, findUnstable, isCompared } from "./schema-changes.js";
 
 /** The part of Standard Schema that this library uses. Zod, Valibot and ArkType implement it. */
 export interface Schema<Input = unknown, Output = Input> {
@@ -21,6 +23,11 @@ interface Issue {
 
 type What = "payload" | "result" | "value";
 
+/** Unlike await, this stays synchronous if it can, so that concurrent sends keep their order. */
+function after<T, U>(value: T | Promise<T>, next: (value: T) => U | Promise<U>): U | Promise<U> {
+  return value instanceof Promise ? value.then(next) : next(value);
+}
+
 /** Converts payloads, results or the values of steps and signals to text and back. Only a schema can make its methods return promises. */
 export class Codec {
   readonly #what: What;
@@ -28,7 +35,7 @@ export class Codec {
   readonly #schema: Schema | undefined;
   readonly #warn: Warn;
 
-  constructor(what: What, isText: boolean, schema?: Schema, warn: Warn = warnOnce()) {
+  constructor(what: What, isText: boolean, schema?: Schema, warn: Warn = warnConsole) {
     if (schema !== undefined && typeof schema?.["~standard"]?.validate !== "function") {
       throw invalid(`The option ${what === "value" ? "result" : what} must be a Standard Schema, such as one of Zod or Valibot.`);
     }
@@ -51,11 +58,34 @@ export class Codec {
   }
 
   /** The schema checks what the reader will get, so a Date that JSON turns into a string fails here and not there. */
-  encode(value: unknown): string | Promise<string> {
+  encode(value: unknown, options?: MistakeOptions): string | Promise<string> {
     const isMissing = value === undefined && this.#what !== "payload";
-    const text = isMissing ? "" : this.#stringify(value);
-    const checked = this.#schema && (isMissing ? this.#validate(undefined) : this.decode(text));
-    return checked instanceof Promise ? checked.then(() => text) : text;
+    const text = isMissing ? "" : this.#stringify(value, options);
+    if (!this.#schema) return text;
+    const checked = isMissing ? this.#validate(undefined) : this.decode(text);
+    if (isMissing || !isCompared(this.#schema)) return after(checked, () => text);
+    const change = after(checked, (output) => this.#findChange(text, output));
+    return after(change, (found) => {
+      if (!found) return text;
+      const what = `The schema of the ${this.#what} ${found.kind} ${found.path ? `the field ${found.path}` : "the value"}`;
+      mistake(this.#warn, "schema_changes_value", `${what}, ${effects[found.kind]}`, options);
+      return text;
+    });
+  }
+
+  /** The value is valid, so an error in a getter or in the second run of the schema must not reject it. */
+  #findChange(text: string, output: unknown): Change | undefined | Promise<Change | undefined> {
+    try {
+      const stored = this.#isText ? text : JSON.parse(text);
+      const changes = changesOf(stored, output);
+      // The value of a step has no key, and passes its schema only once.
+      const harmful = changes.find(({ kind }) => kind === "drops" || (kind === "changes" && this.#what !== "value"));
+      if (harmful || changes.length === 0) return harmful;
+      const unstable = after(this.decode(text), (again) => findUnstable(changes, changesOf(stored, again)));
+      return unstable instanceof Promise ? unstable.catch(() => undefined) : unstable;
+    } catch {
+      return undefined;
+    }
   }
 
   decode(text: string): unknown {
@@ -78,7 +108,7 @@ export class Codec {
     return "then" in validated ? Promise.resolve(validated).then((v) => this.#accept(v)) : this.#accept(validated);
   }
 
-  #stringify(value: unknown): string {
+  #stringify(value: unknown, options?: MistakeOptions): string {
     let text: string | undefined;
     try {
       text = this.#isText ? checkText(`With the option text, the ${this.#what}`, value) : JSON.stringify(value);
@@ -88,17 +118,17 @@ export class Codec {
       throw this.#invalid(this.#isText ? why.replace("invalid: ", "") : `The ${this.#what} cannot be written as JSON: ${why}`);
     }
     if (text === undefined) throw this.#invalid(`The ${this.#what} has the type ${typeof value}, which JSON does not have. Use null.`);
-    if (!this.#isText) for (const loss of lostInText(value, text, this.#what === "value")) this.#report(loss);
+    if (!this.#isText) for (const loss of lostInText(value, text, this.#what === "value")) this.#report(loss, options);
     return text;
   }
 
-  #report({ name, isRejected }: Loss): void {
+  #report({ name, isRejected }: Loss, options?: MistakeOptions): void {
     let advice = ", which JSON does not have. Use null, a string or an array.";
     if (name === "a Promise") advice = ". Add await, or await Promise.all for a list.";
     if (name === "a Response") advice = ". Use its status, or await its json() or text().";
     const text = `The ${this.#what} contains ${name}${advice}`;
     if (isRejected) throw this.#invalid(text);
-    this.#warn(`${text} It arrives as null or as a plain object.`);
+    mistake(this.#warn, "value_changes", `${text} It arrives as null or as a plain object.`, { ...options, once: text });
   }
 
   #parse(text: string): unknown {

@@ -8,6 +8,7 @@ import { Attempt, type Task } from "../../engine/attempt.js";
 import { Progress } from "../../engine/progress.js";
 import type { Call } from "../../engine/protocol.js";
 import { startThread } from "../../engine/start-thread.js";
+import { openLifespan } from "../../lifespan.js";
 import { type Middleware, wrap } from "../../middleware.js";
 import { importFunction } from "../../module.js";
 import type { Queue } from "../../queue.js";
@@ -42,6 +43,7 @@ const calls = new Map<number, { resolve(value: unknown): void; reject(thrown: un
 let lastCall = 0;
 let attempt: Attempt | undefined;
 let unsent: LastWords | undefined;
+let closeLifespan: (() => Promise<unknown>) | undefined;
 
 delete process.env[childVariable];
 process.send = undefined; // modules would take the worker for a process manager
@@ -53,7 +55,8 @@ process.on("exit", () => {
   killDescendants(process.pid);
   if (unsent && process.connected) writeFileSync(lastWordsFd, JSON.stringify(unsent));
 });
-process.on("disconnect", () => {
+process.on("disconnect", async () => {
+  if (closeLifespan) await closeLifespan().catch((error) => console.warn(`fastqueue: ${error.message}`));
   setTimeout(exit, retireMs).unref();
   Trace.flush();
 });
@@ -99,7 +102,7 @@ function codecsOfWorker(setup: QueueSetup): Pick<Task, "payload" | "result" | "i
   };
   return {
     payload: setup.hasPayloadSchema ? { decode, encode, withoutSchema: () => payload } : payload,
-    result: setup.hasResultSchema ? { hasSchema: true, encode: (value) => result.encode(value) } : result,
+    result: setup.hasResultSchema ? { hasSchema: true, encode: (value, options) => result.encode(value, options) } : result,
     isCheckedByWorker: setup.hasResultSchema,
   };
 }
@@ -112,7 +115,14 @@ async function load(one: QueueSetup): Promise<Task> {
   const { payload, result, isCheckedByWorker = false } = codecs;
   const handler = withOrigin(wrap(module.default, middleware?.default));
   const app = one.isOfApp ? { hasParent: (id: string) => ask({ type: "hasParent", id }) as Promise<boolean> } : undefined;
-  return { queue: one.queue, payload, result, app, isCheckedByWorker, handler, context: new AsyncResource("fastqueue.work") };
+  const context = new AsyncResource("fastqueue.work");
+  return { queue: one.queue, payload, result, app, isCheckedByWorker, handler, origin: `${one.module}:1`, context };
+}
+
+async function start(): Promise<Task[]> {
+  const tasks = await Promise.all(setup.queues.map(load));
+  if (setup.lifespan) closeLifespan = await openLifespan(setup.lifespan);
+  return tasks;
 }
 
 function handle(tasks: Task[], message: ToChild): void {
@@ -156,7 +166,7 @@ function handle(tasks: Task[], message: ToChild): void {
   }
 }
 
-Promise.all([Promise.all(setup.queues.map(load)), once(watchdog, "message")]).then(
+Promise.all([start(), once(watchdog, "message")]).then(
   ([tasks]) => {
     watchdog.unref();
     ignoreStops(); // again, because a listener of a module could end a job

@@ -1,0 +1,48 @@
+// The cluster stores the input of a schema, and readers get its output. This file finds the
+// differences that do harm. Constant defaults and conversions to another type do none.
+
+import { inspect, types } from "node:util";
+import { isStrict } from "../mistakes.js";
+
+export interface Change {
+  kind: "drops" | "changes" | "fills";
+  path: string;
+  value?: unknown;
+}
+
+export const effects = {
+  drops: "but the cluster stores and shows it. Leave it out, or add it to the schema.",
+  changes: "but keys and groups use the original, and a forwarded value changes again. Change it in your own code instead.",
+  fills: "and each attempt or reader gets another value. Set it in your own code instead.",
+};
+
+const uses = new WeakMap<object, number>();
+
+/** Keeps busy senders fast: after 1,000 values of a schema, only a sample is compared. */
+export function isCompared(schema: object): boolean {
+  const count = uses.get(schema) ?? 0;
+  uses.set(schema, count + 1);
+  return count < 1000 || count % 101 === 0 || isStrict();
+}
+
+export function changesOf(stored: unknown, value: unknown, path = ""): Change[] {
+  if (stored == null) return value == null ? [] : [{ kind: "fills", path, value }];
+  if (value === undefined) return [{ kind: "drops", path }];
+  if (stored === value || typeof stored !== typeof value || Array.isArray(stored) !== Array.isArray(value)) return [];
+  if (typeof stored !== "object" || value === null) return [{ kind: "changes", path }];
+  // An instance of a class can hold the stored fields privately.
+  const isPlain = Array.isArray(value) || !Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value);
+  const names = Object.keys(isPlain ? { ...stored, ...value } : value);
+  return names.flatMap((name) => changesOf(Object(stored)[name], Object(value)[name], path ? `${path}.${name}` : name));
+}
+
+/** Compares what two runs of a schema have filled in. Both can read the same time from the clock. */
+export function findUnstable(first: Change[], second: Change[]): Change | undefined {
+  const show = (change?: Change) => inspect(change?.value, { depth: 8 });
+  return first.find((change, i) => isNow(change.value) || show(change) !== show(second[i]));
+}
+
+function isNow(value: unknown): boolean {
+  const time = typeof value === "string" || types.isDate(value) ? new Date(value).getTime() : value;
+  return typeof time === "number" && time > 1e9 && [time, 1000 * time].some((ms) => Math.abs(ms - Date.now()) < 2000);
+}
