@@ -1,11 +1,13 @@
 package relay
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -22,7 +24,8 @@ type Cluster interface {
 type batch struct {
 	cluster   Cluster
 	queue     client.QueueDetails
-	rejection string          // why the queue can take no row; empty if it can
+	rejection string          // why the queue can take no plain row; empty if it can
+	notReady  error           // why the rows of job types must wait
 	held      map[string]bool // groups of a FIFO queue whose later rows must wait
 }
 
@@ -42,6 +45,7 @@ func newBatch(ctx context.Context, cluster Cluster, name string) (*batch, error)
 	switch e, _ := errors.AsType[*client.Error](err); {
 	case e != nil && e.Code == client.CodeQueueNotFound:
 		b.rejection = fmt.Sprintf("%s: there is no queue %s", e.Code, name)
+		b.notReady = fmt.Errorf("start the worker of its App, or run its sync: %w", err)
 	case e != nil && e.Right == "look "+name: // enough for this request, but not for the next one
 		needed := *e
 		needed.Right = "send " + name
@@ -62,27 +66,29 @@ func (b *batch) isExclusive() bool { return b.queue.FIFO || b.rejection != "" }
 func (b *batch) inOrder() bool { return b.queue.FIFO }
 
 // send returns the temporary error that has left rows without a result.
-func (b *batch) send(ctx context.Context, rows []*row) error {
+func (b *batch) send(ctx context.Context, rows []*row) (waiting error) {
 	var valid []*row
 	last := map[string]bool{} // groups that get no more rows in this batch
 	for _, r := range rows {
-		if b.rejection != "" {
+		switch err := r.parse(); {
+		case b.rejection != "" && (r.options == nil || b.queue.Name == "" && b.notReady == nil):
 			r.reject(b.rejection)
-			continue
-		}
-		if last[r.group] {
-			continue
-		}
-		if err := r.parse(); err != nil {
+		case last[r.group]:
+		case err != nil:
 			r.reject(err.Error())
-		} else {
+		case b.notReady != nil:
+			waiting = b.notReady
+		default:
 			valid = append(valid, r)
 		}
 		if b.inOrder() && r.group != "" && (r.rejection != "" || r.mayFailAlone(&b.queue) || r.mayNotFitSubscribers(&b.queue)) {
 			last[r.group] = true
 		}
 	}
-	return b.request(ctx, valid)
+	if slices.ContainsFunc(valid, b.goesAlone) {
+		return b.requestEach(ctx, valid)
+	}
+	return cmp.Or(waiting, b.request(ctx, valid))
 }
 
 // request sends rows in one request. One invalid message makes a node reject all of them, so it then tries each half.
@@ -97,10 +103,17 @@ func (b *batch) request(ctx context.Context, candidates []*row) error {
 	if len(rows) == 0 {
 		return nil
 	}
-	results, err := b.cluster.SendBatch(ctx, b.queue.Name, messages)
+	var key string // empty: a random one
+	if b.goesAlone(rows[0]) {
+		key = rows[0].id
+	}
+	results, err := b.cluster.SendBatch(ctx, b.queue.Name, messages, client.IdempotencyKey(key))
 	switch reason := rejectionOf(err); {
 	case err == nil:
 		return b.note(rows, results)
+	case hasCode(err, client.CodeKeyReused): // the row was sent, and has been edited since
+		rows[0].confirmed = true
+		return nil
 	case reason == "":
 		return err
 	case len(rows) == 1:
@@ -119,7 +132,7 @@ func (b *batch) note(rows []*row, results []client.EntryResult) (temporary error
 		switch reason := rejectionOf(results[i].Err); {
 		case results[i].Err == nil:
 			r.confirmed = true
-		case reason != "" && (!b.inOrder() || r.mayFailAlone(&b.queue) || strings.HasPrefix(reason, fsm.CodeMessageTooLong)):
+		case reason != "" && (!b.inOrder() || b.goesAlone(r) || r.mayFailAlone(&b.queue) || strings.HasPrefix(reason, fsm.CodeMessageTooLong)):
 			b.reject(r, reason)
 		case temporary == nil:
 			temporary = results[i].Err

@@ -12,5 +12,6 @@
 //	neither    a temporary error or an unknown outcome; the row stays unchanged and is sent again
 //
 // relay.go has the loop, batch.go decides the results, table.go has all SQL, and report.go has the log and the metrics.
-// One goroutine owns the connection and all state. Only the metrics are read by others.
+// options.go has the rows of job types, which can have keys of their own, and sends them concurrently.
+// Otherwise one goroutine owns the connection and all state. Only the metrics are read by others.
 package relay

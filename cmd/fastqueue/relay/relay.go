@@ -12,11 +12,14 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/fsm"
 )
 
 const (
 	pollInterval = 100 * time.Millisecond // while no row can be sent
 	retryDelay   = time.Second            // after an error of a queue or the database
+	setupTime    = 5 * time.Second        // that an App gets to add the subscribers of a new topic
+	skipTime     = 10 * time.Second       // for which other rows can pass those of a blocked key
 
 	sendTimeout        = 30 * time.Second // for all requests of a batch
 	transactionTimeout = time.Minute
@@ -61,6 +64,9 @@ type queue struct {
 	limit     int       // rows to lock
 	notBefore time.Time // of the next batch
 	doubt     time.Time // of the first send that may have stored rows which are still in the table
+	missed    time.Time // when the queue was last missing
+	skipped   string    // SQL that leaves out blocked keys, whose rows could fill each batch
+	skipUntil time.Time
 }
 
 // New returns a relay. It does not connect.
@@ -209,6 +215,14 @@ func (r *Relay) visit(stop context.Context, q *queue) (finished int, err error) 
 	if err != nil {
 		return 0, err
 	}
+	if b.notReady != nil {
+		q.missed = time.Now()
+	} else if b.queue.Topic && time.Since(q.missed) < setupTime {
+		return 0, nil
+	}
+	if time.Now().After(q.skipUntil) {
+		q.skipped, q.skipUntil = "", time.Now().Add(skipTime)
+	}
 	window := time.Duration(b.queue.DeduplicationWindow) * time.Second
 	r.report.window(q.name, window)
 	ctx, cancel := outlasting(stop, 2*stopTimeout, transactionTimeout)
@@ -217,12 +231,13 @@ func (r *Relay) visit(stop context.Context, q *queue) (finished int, err error) 
 	var temporary error
 	doubt := q.doubt
 	err = r.transact(ctx, "queue = "+literal(q.name), func(t transaction) (err error) {
-		if b.isExclusive() {
-			if locked, err := t.lockQueue(ctx, q.name); !locked {
-				return err
-			}
+		held := q.skipped
+		if locked, err := t.lockQueue(ctx, q.name); err != nil || !locked && b.isExclusive() {
+			return err
+		} else if !locked { // two relays would mix up the rows of a key
+			held = "AND " + keySQL + " IS NULL"
 		}
-		if rows, err = t.lock(ctx, q.name, b.inOrder(), q.limit); err != nil || len(rows) == 0 {
+		if rows, err = t.lock(ctx, q.name, b.inOrder(), held, q.limit); err != nil || len(rows) == 0 {
 			return err
 		}
 		sending, cancel := outlasting(stop, stopTimeout, sendTimeout)
@@ -233,6 +248,14 @@ func (r *Relay) visit(stop context.Context, q *queue) (finished int, err error) 
 	})
 	if err != nil || len(rows) == 0 {
 		return 0, err
+	}
+	for _, row := range rows {
+		if row.blocksKey && len(q.skipped) < 16<<10 { // about 150 keys
+			q.skipped += " AND " + keySQL + " IS DISTINCT FROM " + literal(row.message.Key)
+		}
+		if b.goesAlone(row) {
+			window = fsm.MinKeyLifetime
+		}
 	}
 	finished = r.report.settled(q.name, rows)
 	switch {

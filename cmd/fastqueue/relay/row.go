@@ -28,6 +28,8 @@ type row struct {
 	delaySeconds *int32 // nil: the delay of the queue
 
 	message   client.Message
+	options   *sendOptions // nil: the row is not of a job type
+	blocksKey bool         // it waits for a reason that other keys may not have
 	confirmed bool
 	rejection string
 }
@@ -53,12 +55,12 @@ func (r *row) parse() (err error) {
 		}
 	}
 	if r.attributes != nil {
-		r.message.Attributes, err = parseAttributes(r.attributes)
+		r.message.Attributes, err = r.parseAttributes(r.attributes)
 	}
 	return err
 }
 
-func parseAttributes(text []byte) (map[string]client.Attribute, error) {
+func (r *row) parseAttributes(text []byte) (map[string]client.Attribute, error) {
 	var values map[string]jsontext.Value
 	if json.Unmarshal(text, &values) != nil {
 		return nil, errors.New(`invalid: attributes must be a JSON object, such as {"source": "shop"}`)
@@ -67,10 +69,13 @@ func parseAttributes(text []byte) (map[string]client.Attribute, error) {
 	for name, value := range values {
 		var a client.Attribute
 		// The client would send any other object as an empty string.
-		if a.UnmarshalJSON(value) != nil || value.Kind() != '"' && (a.DataType == "" || a.StringValue == "" && a.BinaryValue == nil) {
+		if a.UnmarshalJSON(value) == nil && (value.Kind() == '"' || a.DataType != "" && (a.StringValue != "" || a.BinaryValue != nil)) {
+			attributes[name] = a
+		} else if name != optionsName || value.Kind() != '{' {
 			return nil, fmt.Errorf("invalid: the attribute %+q must be a string, or an object with a DataType and a StringValue or BinaryValue", name)
+		} else if err := r.parseOptions(value); err != nil {
+			return nil, err
 		}
-		attributes[name] = a
 	}
 	return attributes, nil
 }

@@ -95,7 +95,7 @@ func (t Table) transact(ctx context.Context, conn *pgx.Conn, f func(transaction)
 
 // check runs all statements without an effect. A relay that can read rows but not delete them would send them forever.
 func (t transaction) check(ctx context.Context) error {
-	if _, err := t.lock(ctx, "", false, 0); err != nil {
+	if _, err := t.lock(ctx, "", false, "", 0); err != nil {
 		return err
 	}
 	if err := t.delete(ctx, []string{}); err != nil {
@@ -162,8 +162,9 @@ func (t transaction) lockQueue(ctx context.Context, queue string) (locked bool, 
 
 // lock locks the first rows of a queue, and returns as many as fit into one request, but at least one. In order, it leaves
 // out what follows a rejected row of the same group, and fails instead of skipping a row that another transaction has locked.
-func (t transaction) lock(ctx context.Context, queue string, inOrder bool, limit int) ([]*row, error) {
-	held, locked := "", "SKIP LOCKED"
+// Otherwise held can add conditions.
+func (t transaction) lock(ctx context.Context, queue string, inOrder bool, held string, limit int) ([]*row, error) {
+	locked := "SKIP LOCKED"
 	if inOrder {
 		held, locked = `AND NOT EXISTS (
       SELECT FROM {table} r WHERE r.error IS NOT NULL AND r.queue = o.queue AND r.message_group = o.message_group AND r.seq < o.seq)`, "NOWAIT"
