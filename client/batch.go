@@ -166,8 +166,10 @@ func (c *Client) SendBatch(ctx context.Context, queue string, messages []Message
 func (c *Client) sendBatch(ctx context.Context, o operation, key string, messages []Message) ([]EntryResult, error) {
 	entries := make([]entry, len(messages))
 	for i, m := range messages {
-		c.warnings.checkSignal(o.queue, &m)
-		var err error
+		err := c.warnings.checkSignal(o.queue, &m)
+		if err != nil {
+			return nil, err
+		}
 		if entries[i], err = newSendEntry(m); err != nil {
 			return nil, err
 		}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -93,9 +94,8 @@ func (c *Client) Send(ctx context.Context, queue string, m Message, options ...S
 }
 
 func (c *Client) send(ctx context.Context, o operation, key string, m Message) (Sent, error) {
-	c.warnings.checkSignal(o.queue, &m)
 	e, err := newSendEntry(m)
-	if err != nil {
+	if err = cmp.Or(err, c.warnings.checkSignal(o.queue, &m)); err != nil {
 		return Sent{}, err
 	}
 	r := c.one(ctx, o, key, e)

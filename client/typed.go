@@ -11,7 +11,7 @@ import (
 
 // JSONMessage returns a message whose body is the JSON of a value.
 func JSONMessage(value any) (Message, error) {
-	body, err := marshalValue(value)
+	body, err := marshalValue(value, nil)
 	if err != nil {
 		return Message{}, fmt.Errorf("encode job: %w", err)
 	}
@@ -30,7 +30,7 @@ func JSONJob[In, Out any](job func(ctx context.Context, d Delivery, in In) (Out,
 		if err != nil || !d.IsKept() {
 			return err
 		}
-		result, err := marshalValue(out)
+		result, err := marshalValue(out, job)
 		if err != nil {
 			return fatal(fmt.Errorf("invalid result: %w", err))
 		}

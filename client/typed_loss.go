@@ -3,9 +3,10 @@ package client
 import (
 	"bytes"
 	"encoding/json"
-	"log/slog"
+	"fmt"
 	"reflect"
-	"sync"
+	"runtime"
+	"slices"
 	"unicode/utf8"
 )
 
@@ -15,31 +16,28 @@ const maxExactInteger = 1 << 53
 // maxLossDepth ends the search in a cycle through a field that JSON leaves out.
 const maxLossDepth = 16
 
-// reportedLosses has a key for each type and loss that the log has named.
-var reportedLosses sync.Map
-
 // marshalValue is json.Marshal, but warns once if a reader with the same type would get another value.
-func marshalValue(value any) ([]byte, error) {
+// handler is the function that has returned the value, or nil.
+func marshalValue(value, handler any) ([]byte, error) {
 	text, err := json.Marshal(value)
-	if err != nil {
+	if err != nil || !mayHaveLoss(text) {
 		return text, err
 	}
-	v := reflect.ValueOf(value)
-	if loss := lossOf(value, text); loss != "" {
-		if _, isKnown := reportedLosses.LoadOrStore([2]any{v.Type(), loss}, nil); !isKnown {
-			slog.Warn("fastqueue: JSON changes "+loss, "type", v.Type())
+	v, at := reflect.ValueOf(value), ""
+	if loss := lossIn(v, false, false, maxLossDepth); loss != "" {
+		if handler != nil {
+			pc := reflect.ValueOf(handler).Pointer()
+			file, line := runtime.FuncForPC(pc).FileLine(pc)
+			at = fmt.Sprintf("%s:%d", file, line)
 		}
+		subject := fmt.Sprintf("%p %s", v.Type(), loss)
+		err = processWarnings.mistake("value_changes", subject, at, "JSON changes "+loss, "type", v.Type())
 	}
-	return text, nil
+	return text, err
 }
 
-// lossOf describes how the JSON text of a value differs from the value, or returns "".
-func lossOf(value any, text []byte) string {
-	if !mayHaveLoss(text) {
-		return ""
-	}
-	return lossIn(reflect.ValueOf(value), false, maxLossDepth)
-}
+// typesOfAny are the types that JSON decodes into an interface.
+var typesOfAny = []string{"bool", "float64", "string", "[]interface {}", "map[string]interface {}"}
 
 // mayHaveLoss looks for the traces of a loss, so that most values need no reflection.
 func mayHaveLoss(text []byte) bool {
@@ -56,19 +54,22 @@ func mayHaveLoss(text []byte) bool {
 }
 
 // lossIn describes the first part of a value that JSON changes, or returns "". Inside an interface,
-// a reader decodes all numbers as float64.
-func lossIn(v reflect.Value, inInterface bool, depth int) (loss string) {
+// a reader decodes all numbers as float64. Only for a step is it certain that the reader has an interface.
+func lossIn(v reflect.Value, isStep, inInterface bool, depth int) (loss string) {
 	if depth == 0 || !v.IsValid() || v.IsZero() || hasOwnJSON(v.Type()) {
 		return ""
 	}
 	visit := func(part reflect.Value) {
 		if loss == "" {
-			loss = lossIn(part, inInterface || v.Kind() == reflect.Interface, depth-1)
+			loss = lossIn(part, isStep, inInterface || v.Kind() == reflect.Interface, depth-1)
 		}
 	}
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:
 		visit(v.Elem())
+		if t := v.Elem().Type().String(); loss == "" && isStep && v.Kind() == reflect.Interface && !slices.Contains(typesOfAny, t) {
+			return "the type of a value in an any, which was " + t + ": use a concrete type, such as a struct"
+		}
 	case reflect.Map, reflect.Slice, reflect.Array:
 		if v.Kind() != reflect.Map && v.Type().Elem().Kind() == reflect.Uint8 {
 			break

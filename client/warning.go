@@ -53,6 +53,8 @@ func (l *warningLog) report(ctx context.Context, queue string, m Ref, r EntryRes
 	for _, w := range *r.Warnings {
 		if handle != nil {
 			handle(w)
+		} else if isSilenced(w.Code) {
+			continue
 		} else if slices.Contains(loggedForEachJob, w.Code) || w.Code != codeJobStopped && l.isFirst(queue, w.Code) {
 			attributes := []any{"code", w.Code, "queue", queue}
 			if m.field == idField || m.field == keyField { // a receipt handle does not belong in a log
@@ -65,18 +67,19 @@ func (l *warningLog) report(ctx context.Context, queue string, m Ref, r EntryRes
 }
 
 // checkSignal warns of the options that do not apply if a message becomes a signal.
-func (l *warningLog) checkSignal(queue string, m *Message) {
+func (l *warningLog) checkSignal(queue string, m *Message) (err error) {
 	if m.IfExists != IfExistsSignal {
-		return
+		return nil
 	}
-	if (m.Delay > 0 || !m.ReadyAt.IsZero()) && l.isFirst(queue, "signal with delay") {
-		slog.Warn("fastqueue: with IfExistsSignal, an open job gets the message without its delay. "+
-			"Let a delayed job send it, or give the wait a timeout", "queue", queue)
+	if m.Delay > 0 || !m.ReadyAt.IsZero() {
+		err = l.mistake("signal_ignores_delay", queue, "", "with IfExistsSignal, an open job gets the message "+
+			"without its delay. Let a delayed job send it, or give the wait a timeout", "queue", queue)
 	}
-	if m.Set != "" && l.isFirst(queue, "signal with set") {
-		slog.Warn("fastqueue: with IfExistsSignal, a message for an open job does not join its set, "+
-			"which can then complete too early", "queue", queue)
+	if m.Set != "" && err == nil {
+		err = l.mistake("signal_ignores_set", queue, "", "with IfExistsSignal, a message for an open job "+
+			"does not join its set, which can then complete too early", "queue", queue)
 	}
+	return err
 }
 
 func (l *warningLog) isFirst(queue, code string) bool {

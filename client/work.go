@@ -123,6 +123,8 @@ type worker struct {
 	o     WorkerOptions
 	job   func(context.Context, Delivery) error
 
+	startedAt string // FILE:LINE
+
 	receiving context.Context         // ends when no more jobs may begin
 	values    context.Context         // of the context of Work, for the jobs; it never ends
 	retries   context.Context         // ends with the drain time
@@ -182,7 +184,7 @@ func (c *Client) newWorker(ctx context.Context, queue string, o WorkerOptions, j
 		o.OnError = func(err error) { slog.Warn("fastqueue: worker", "queue", queue, "error", err) }
 	}
 	w := &worker{
-		c: c, queue: queue, name: workerName(), o: o, job: o.Middleware.around(queue, job), mu: mu,
+		c: c, queue: queue, name: workerName(), o: o, job: o.Middleware.around(queue, job), mu: mu, startedAt: userPlace(),
 		values: context.WithoutCancel(ctx), changed: make(chan struct{}, 1), left: math.MaxInt, stopped: make(chan struct{}),
 	}
 	if o.Limit > 0 {

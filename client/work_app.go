@@ -1,6 +1,8 @@
 package client
 
 import (
+	"cmp"
+	"context"
 	"log/slog"
 	"slices"
 	"time"
@@ -9,8 +11,24 @@ import (
 )
 
 func init() {
-	apphook.Fatal = fatal
+	apphook.Fatal, apphook.Mistake = fatal, processWarnings.mistake
+	apphook.Marshal, apphook.SendWith = marshalValue, sendWith
 	apphook.BadCompensation = func(err error) any { return StepOption(func(o *stepOptions) { o.mistake = err }) }
+}
+
+// sendWith implements apphook.SendWith.
+func sendWith(ctx context.Context, client any, queue string, message any, store func([]byte) error) (err error) {
+	c, m := client.(*Client), message.(Message)
+	if c != nil && c.tracer != nil {
+		trace, end := c.tracer.StartSend(ctx, queue, 0)
+		defer func() { end("", err) }()
+		m, _ = m.withTrace(trace, maxBatchBytes)
+	}
+	fields, err := m.MarshalJSON()
+	if err = cmp.Or(err, processWarnings.checkSignal(queue, &m)); err != nil {
+		return err
+	}
+	return store(fields)
 }
 
 // isOfApp reports whether package app has started the worker.

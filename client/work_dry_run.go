@@ -24,7 +24,7 @@ func dryRun(ctx context.Context, attempt *dryAttempt, d Delivery, run func(conte
 	j, host, progress := &job{}, &dryHost{dryAttempt: attempt}, new([]string)
 	j.Delivery, j.made.history, j.made.host = d, progress, host
 	j.output = &j.made
-	returned := withoutPanic(run)(ctx, j.Delivery)
+	returned := withoutPanic(run)(j.withLabel(ctx, ""), j.Delivery)
 	j.made.succeeded.Store(returned == nil)
 	wait, err := j.flowIfAny().outcome(returned)
 	unread := j.unreadSignals()

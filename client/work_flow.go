@@ -36,6 +36,7 @@ type stepHost interface {
 type runFacts struct {
 	skippedMs  int64  // how far the clock of a test node is ahead
 	queue      string // empty in a dry run
+	startedAt  string // where the program has started the worker
 	warnings   *warningLog
 	hasTries   bool // the cluster has version 0.5, with counters of tries and more room
 	isWorkflow bool // the queue's setting
@@ -186,7 +187,7 @@ func (f *flow) enter(ctx context.Context, kind StepKind, name string) error {
 		return f.rejectNested(kind, name)
 	case f.ended != nil:
 		if first := f.ended.wait; first != nil && kind != KindStep && !f.isRollbackDue {
-			f.warn("second wait", name, "%s cannot begin, because the job already waits for %q. "+
+			f.warn("second_wait", name, "%s cannot begin, because the job already waits for %q. "+
 				"Waits and calls run in turn, and cannot race. For the first of several signals, use WaitAny",
 				describe(kind, name), first.Wait.Name)
 		}
@@ -272,7 +273,7 @@ func (f *flow) outcome(err error) (*suspension, error) {
 	defer f.mu.Unlock()
 	if err == nil && f.ended == nil {
 		for _, name := range f.unfinished {
-			f.warn("unawaited", name, "the handler has returned while step %q runs. "+
+			f.warn("not_awaited", name, "the handler has returned while step %q runs. "+
 				"Wait for all steps before you return or compensate", name)
 		}
 	}
@@ -285,19 +286,22 @@ func (f *flow) outcome(err error) (*suspension, error) {
 	if f.ended != nil {
 		return f.ended.wait, f.ended.err
 	}
+	var stopped *suspension
 	name, ok := failedEntry(err)
 	// A failure that is joined to the stop wins, so that a failed clean-up does not go unnoticed.
 	if stop, isStop := errors.AsType[*StoppedError](err); isStop && f.isStopped && !ok {
-		f.warnOfDroppedSends()
-		return newSuspension(KindStop, stop.Name), nil
+		stopped, err = newSuspension(KindStop, stop.Name), nil
 	}
 	if decided, isDecided := errors.AsType[*jobError](err); ok && f.names[name] && !(isDecided && decided.step != "") {
 		err = &jobError{err: err, dead: true, rollsBack: true, step: cmp.Or(f.failedWith[name], name)}
 	}
-	if err == nil {
-		f.warnOfUnreadEnds()
-	} else if rollsBack(err) {
+	if stopped != nil || err != nil && rollsBack(err) {
 		f.warnOfDroppedSends()
+	} else if err == nil {
+		f.warnOfUnreadEnds()
 	}
-	return nil, err
+	if f.ended != nil { // by strict mode
+		return nil, f.ended.err
+	}
+	return stopped, err
 }

@@ -167,7 +167,7 @@ func (w *worker) run(j *job) {
 			w.startNext()
 		}
 	}()
-	ctx := j.ctx
+	ctx := j.withLabel(j.ctx, w.queue)
 	if w.c.tracer != nil {
 		ctx, j.trace, j.endTrace = w.c.tracer.StartJob(ctx, w.queue, j.Delivery)
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -52,7 +53,8 @@ func Attempts(n int) StepOption { return func(o *stepOptions) { o.attempts = n }
 //
 // Step needs a cluster of version 0.4, and panics outside a job of Work or clienttest.Run.
 func Step[T any](ctx context.Context, d Delivery, name string, run func(context.Context) (T, error), options ...StepOption) (T, error) {
-	var value T
+	var value, saved T
+	var mistake error // as the failure of the step, it could repeat its effect or cause a rollback
 	f := d.flow()
 	text, err := f.step(ctx, name, options, func(ctx context.Context) (string, error) {
 		value, err := run(ctx)
@@ -61,17 +63,19 @@ func Step[T any](ctx context.Context, d Delivery, name string, run func(context.
 		}
 		text, err := json.Marshal(value)
 		if err == nil {
-			err = json.Unmarshal(text, new(T)) // once it is saved, no run could go on
+			err = json.Unmarshal(text, &saved) // once it is saved, no run could go on
 		}
 		if err != nil {
 			return "", unsavable{err}
 		}
-		if loss := lossOf(value, text); loss != "" {
-			f.warn("loss", name, "JSON changes %s (step %q, type %T)", loss, name, value)
+		if !reflect.DeepEqual(&value, &saved) {
+			if loss := lossIn(reflect.ValueOf(&value), true, false, maxLossDepth); loss != "" {
+				mistake = f.warnLocking("step_value_changes", name, "JSON changes %s (step %q, type %T)", loss, name, value)
+			}
 		}
 		return string(text), nil
 	})
-	if err == nil {
+	if err = cmp.Or(err, mistake); err == nil {
 		err = f.decode(text, &value, "the value of step", name)
 	}
 	return value, err
@@ -124,14 +128,13 @@ func (f *flow) beginStep(ctx context.Context, name string, o rollbackOptions) (*
 	}
 	f.check.reach(name, o)
 	if e := f.named[name]; e != nil && e.Voided == nil {
-		f.warnIfForeign(e)
-		return e, nil
+		return e, f.warnIfForeign(e)
 	}
 	if f.check != nil {
 		return nil, f.check.haltAtStep(name)
 	}
 	if f.output.succeeded.Load() {
-		f.warn("unawaited", name, "step %q tries to begin after its handler has returned. "+
+		f.warn("not_awaited", name, "step %q tries to begin after its handler has returned. "+
 			"Wait for all steps before you return or compensate", name)
 	}
 	entries, err := f.checkRollback(KindStep, name, o)

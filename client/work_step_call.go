@@ -116,8 +116,7 @@ func (f *flow) call(ctx context.Context, w *JobWait, o stepOptions) ([]*StepEntr
 			return nil, err
 		}
 		if e.Voided == nil {
-			f.warnIfForeign(e)
-			return inItemOrder(ends, positions), nil
+			return inItemOrder(ends, positions), f.warnIfForeign(e)
 		}
 	}
 	switch {

@@ -22,7 +22,7 @@ func (f *flow) judgeError(ctx context.Context, s *stepRun, err error) (string, e
 		ended = f.endThatCaused(ctx.Err()) // not every library wraps the error of its context
 	}
 	if isCancelled && !errors.Is(ended, errReplay) {
-		f.warn("cancelled", s.Name, "the handler has cancelled step %q, which may have had its "+
+		f.warnLocking("step_cancelled", s.Name, "the handler has cancelled step %q, which may have had its "+
 			"effect and can run again. Let running steps end", s.Name)
 	}
 	switch {

@@ -12,7 +12,7 @@ func (j *job) facts() runFacts {
 	return runFacts{
 		queue: j.worker.queue, warnings: &j.worker.c.warnings, tries: j.Tries, skippedMs: j.skippedMs,
 		hasTries: j.workflow != nil, isWorkflow: j.workflow != nil && *j.workflow,
-		countsJobAttempts: j.workflow == nil || j.Uncounted, hasRollbacks: j.hasRollbacks,
+		countsJobAttempts: j.workflow == nil || j.Uncounted, hasRollbacks: j.hasRollbacks, startedAt: j.worker.startedAt,
 	}
 }
 

@@ -29,7 +29,7 @@ func (f *flow) matchItems(call *StepEntry, items []Message) ([]int, error) {
 			// A correct program can get this warning, so it comes once for a queue, whatever its
 			// calls are named.
 			if !slices.IsSorted(positions) {
-				f.warn("order", "", "call %q has its items in another order than in an earlier run, "+
+				return positions, f.warn("call_order", "", "call %q has its items in another order than in an earlier run, "+
 					"and its results follow the new order. A step that is named by position can then "+
 					"repeat or skip an item, so sort the items", call.Name)
 			}
@@ -41,13 +41,12 @@ func (f *flow) matchItems(call *StepEntry, items []Message) ([]int, error) {
 			if f.isWorkflow {
 				return nil, f.end(invalidStep(mistake, call.Name, i))
 			}
-			f.warn("items", call.Name, mistake+". With the queue setting workflow, such a job is dead",
+			return nil, f.warn("call_items", call.Name, mistake+". With the queue setting workflow, such a job is dead",
 				call.Name, i)
-			return nil, nil
 		}
 	}
 	if saved := max(len(call.Children), len(f.children[call.Name])); saved != len(items) {
-		f.warn("items", call.Name, "call %q has %d items, but had %d in an earlier run. "+adviceForItems,
+		return nil, f.warn("call_items", call.Name, "call %q has %d items, but had %d in an earlier run. "+adviceForItems,
 			call.Name, len(items), saved)
 	}
 	return nil, nil

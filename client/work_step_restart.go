@@ -39,9 +39,9 @@ func (d *Delivery) Restart(ctx context.Context, body string) error {
 
 // JSONRestart is Delivery.Restart with the JSON of a value, for a job of JSONJob.
 func JSONRestart(ctx context.Context, d Delivery, value any) error {
-	body, err := marshalValue(value)
+	body, err := marshalValue(value, nil)
 	if err != nil {
-		return d.flow().endLocking(invalidStep("the body of a restart cannot pass through JSON: %v", err))
+		return d.flow().endLocking(invalidStep("the body of a restart cannot pass through JSON: %w", err))
 	}
 	return d.Restart(ctx, string(body))
 }

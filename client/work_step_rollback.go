@@ -56,7 +56,7 @@ func (e entry) withRollback(o rollbackOptions) (entry, error) {
 func (f *flow) checkRollback(kind StepKind, name string, o rollbackOptions) (entries int, err error) {
 	switch {
 	case o.mistake != nil:
-		return 0, f.end(invalidStep("OnRollback of %s: %v", describe(kind, name), o.mistake))
+		return 0, f.end(invalidStep("OnRollback of %s: %w", describe(kind, name), o.mistake))
 	case o.isSet() && !f.hasRollbacks:
 		return 0, f.end(awaitUpgrade("OnRollback and Commit"))
 	}

@@ -21,7 +21,9 @@ type outboxKey struct{ flow *flow }
 // SendContext is the same as Send.
 func (d *Delivery) SendContext(ctx context.Context, queue string, m Message) {
 	if d.output != nil && d.output.host != nil {
-		d.output.host.facts().warnings.checkSignal(queue, &m)
+		if err := d.output.host.facts().warnings.checkSignal(queue, &m); err != nil {
+			_ = d.flow().endLocking(err)
+		}
 	}
 	if f := d.begunFlow(); f != nil && f.takeSend(ctx, FollowUp{queue, m}) {
 		return

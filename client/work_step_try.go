@@ -73,8 +73,11 @@ func (f *flow) isLastFailure(s *stepRun) bool {
 func (f *flow) countTry(ctx context.Context, s *stepRun) error {
 	// A dry run has no queue, and derives its limit from LastAttempt.
 	if limit := *f.maxAttempts; limit > 0 && s.attempts > limit && f.queue != "" {
-		f.warn("attempts", s.Name, "step %q has %d attempts, but max_attempts of the queue "+
+		err := f.warnLocking("step_attempts", s.Name, "step %q has %d attempts, but max_attempts of the queue "+
 			"allows only %d. Raise max_attempts", s.Name, s.attempts, limit)
+		if err != nil {
+			return err
+		}
 	}
 	try := stepTry{Name: s.Name}
 	if s.attempts > 0 && f.hasTries {

@@ -153,12 +153,15 @@ func (f *flow) beginWait(ctx context.Context, o ReturnOptions, rollback rollback
 		return err
 	}
 	if stop := f.unreadStop(); stop != nil {
-		f.warn("passed stop", stop.Name, "%s begins, but the job has not read its stop at %q. "+
+		f.warn("unread_outcome", stop.Name, "%s begins, but the job has not read its stop at %q. "+
 			adviceForUnreadEnd, describe(kind, name), stop.Name)
 	}
 	if len(f.output.unsentFollowUps()) > 0 {
-		f.warn("unsent", name, "%s %q begins with unsent follow-up jobs, because d.Send (job.send) "+
+		f.warn("unsent_follow_ups", name, "%s %q begins with unsent follow-up jobs, because d.Send (job.send) "+
 			"waits for the end of the job. To send them now, send inside a step", nounOf(kind), name)
+	}
+	if f.ended != nil { // by strict mode
+		return f.ended
 	}
 	end := &runEnded{wait: &suspension{ReturnOptions: o, rollback: rollback, isStoppable: ctx.Value(withoutStopKey{}) == nil}}
 	if f.check != nil {

@@ -18,6 +18,7 @@ type App struct {
 	defaults Defaults
 	queues   []*queue // in the order of declaration, so each comes after its On and OnDead
 	link     atomic.Pointer[link]
+	workers  atomic.Int32 // that run without Only
 }
 
 type link struct {

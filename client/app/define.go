@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"github.com/fastqueue/fastqueue/client"
 )
@@ -33,7 +32,6 @@ type queue struct {
 	topics            []string
 	schedule          client.ScheduleSettings // without a Cron: none
 	handler           client.Handler
-	wasCalled         atomic.Bool // as a child, although it has IfExistsOnce
 }
 
 // AnyJob is a *Job with any payload and result.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -21,6 +20,11 @@ type Job[In, Out any] struct {
 // "var _ = MyJob.Handle(...)" below the declaration, which avoids an initialization cycle.
 func (j *Job[In, Out]) Handle(f func(context.Context, client.Delivery, In) (Out, error)) *Job[In, Out] {
 	require(!j.isRemote && j.handle == nil, j.name, "it is remote, or has a handler already")
+	if j.app.workers.Load() > 0 {
+		err := apphook.Mistake("declared_late", j.name, "", "a job type gets its handler after Work has begun, "+
+			"so that worker never runs it. Call Define and Handle first", "queue", j.name)
+		require(err == nil, j.name, "%v", err)
+	}
 	j.handle, j.handler.Queue, j.handler.Job = f, j.name, j.Run
 	return j
 }
@@ -44,11 +48,11 @@ func (j *Job[In, Out]) Run(ctx context.Context, d client.Delivery) error {
 	if _, isNone := any(out).(None); err != nil || isNone || !d.IsKept() {
 		return err
 	}
-	result, err := client.JSONMessage(orEmpty(&out))
+	result, err := apphook.Marshal(orEmpty(&out), j.handle)
 	if err != nil {
-		return apphook.Fatal(fmt.Errorf("invalid result: %w", err))
+		return apphook.Fatal(fmt.Errorf("invalid result: encode job: %w", err))
 	}
-	d.SetResult(result.Body)
+	d.SetResult(string(result))
 	return nil
 }
 
@@ -128,11 +132,11 @@ func (c Caller[In, Out]) CallMany(
 	ctx context.Context, d client.Delivery, name string, items []In, options ...CallOptions,
 ) ([]Out, error) {
 	j, o := c.job, optional(options)
-	if j.ifExists == client.IfExistsOnce && !j.wasCalled.Swap(true) {
-		slog.Warn(`fastqueue: a child has no key, so "once" does not apply, and each call runs the job again`,
-			"queue", j.name)
-	}
 	children, err := j.withoutKey().messages(items, SendOptions{Group: o.Group, Priority: o.Priority})
+	if err == nil && j.ifExists == client.IfExistsOnce {
+		err = apphook.Mistake("once_in_child", fmt.Sprintf("%s %p", j.name, j), "",
+			`a child has no key, so "once" does not apply, and each call runs the job again`, "queue", j.name)
+	}
 	if err = cmp.Or(err, checkUnit("Timeout", o.Timeout)); err != nil {
 		return nil, err
 	}

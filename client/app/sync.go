@@ -45,6 +45,7 @@ func (a *App) Export(w io.Writer) error {
 
 // unhandled reports or prunes the queues that have the App's tag but no declaration.
 func (d *deployment) unhandled(ctx context.Context) error {
+	const afterPrune = "Define its name again to run its jobs, or delete it"
 	for q, err := range d.c.EachQueue(ctx, client.QueueFilter{Tag: appTag + "=" + d.name + "/go"}) {
 		if err != nil {
 			return err
@@ -54,11 +55,16 @@ func (d *deployment) unhandled(ctx context.Context) error {
 		switch {
 		case d.find(q.Name) != nil, !d.isWorker && !d.isSync:
 			continue
-		case d.isWorker:
-			advice += ", unless a newer version has declared the queue"
 		case d.prune:
-			advice = "Define its name again to run its jobs, or delete it"
+			advice = afterPrune
 			err = errors.Join(d.schedule(ctx, &q, client.ScheduleSettings{}), d.subscribe(ctx, &q, nil))
+		case len(q.Topics) == 0:
+			if s, err := d.c.Schedule(ctx, q.Name); s.Paused || hasCode(err, client.CodeScheduleNotFound) {
+				advice = afterPrune
+			}
+		}
+		if d.isWorker {
+			advice += ", unless a newer version has declared the queue"
 		}
 		if err != nil {
 			return err

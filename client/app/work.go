@@ -68,6 +68,10 @@ func (a *App) Work(ctx context.Context, options ...WorkOptions) error {
 	} else if err != nil {
 		return err
 	}
+	if len(o.Only) == 0 {
+		a.workers.Add(1)
+		defer a.workers.Add(-1)
+	}
 	var started atomic.Bool
 	if o.HealthPort != 0 {
 		server := healthServer(func() bool { return started.Load() && ctx.Err() == nil })

@@ -1,0 +1,58 @@
+package app_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/app"
+	"github.com/fastqueue/fastqueue/client/clienttest"
+)
+
+func testLateHandler(s scene) {
+	s.Setenv("FASTQUEUE_STRICT", "1")
+	a := s.app("late")
+	app.Define[int, int](a, "first").Handle(echo)
+	equal(s, s.drain(a), nil)
+	second := app.Define[int, int](a, "second").Handle(echo) // no worker runs
+	s.WorkApp(s, a)
+	must(must(second.Send(s.ctx, 1)).Result(s.ctx))
+	defer func() { says(s, recover(), "late.third", "[declared_late at ", "mistake_test.go:") }()
+	app.Define[int, int](a, "third").Handle(echo)
+}
+
+func testAdviceAfterPrune(s scene) {
+	old, _ := s.shop("advice")
+	must(old.Sync(s.ctx))
+	next := s.app("advice")
+	app.Define[doc, doc](next, "email").Handle(echo)
+	for _, running := range []int{2, 0} { // a subscription and a schedule
+		logged := captureLog(s)
+		equal(s, s.drain(next), nil)
+		equal(s, strings.Count(logged.String(), "still run"), running)
+		must(next.Sync(s.ctx, app.SyncOptions{Prune: true}))
+	}
+}
+
+func TestStrictModeFailsOnlyTheAttemptOfAJobType(t *testing.T) {
+	t.Setenv("FASTQUEUE_STRICT", "1")
+	captureLog(t)
+	a := app.New("strict")
+	child := app.Define[doc, string](a, "child", options{Key: docID, IfExists: "once"})
+	job := app.Define[string, string](a, "job")
+	job.Handle(func(ctx context.Context, d client.Delivery, mistake string) (string, error) {
+		switch mistake {
+		case "call":
+			return child.Call(ctx, d, "x", doc{ID: "1"})
+		case "undo":
+			return "", d.Do(ctx, "x", func(context.Context) error { return nil }, child.OnRollback(doc{ID: "\xff"}))
+		}
+		return "\xff", nil
+	})
+	for mistake, code := range map[string]string{"call": "once_in_child", "undo": "value_changes", "result": "value_changes"} {
+		_, attempt := clienttest.RunJob(t.Context(), job, mistake)
+		says(t, attempt.Err, "["+code+" at ", "mistake_test.go:")
+		equal(t, attempt.Dead, false)
+	}
+}

@@ -1,0 +1,63 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"encoding/json"
+	"errors"
+	"maps"
+	"strings"
+
+	"github.com/fastqueue/fastqueue/client/internal/apphook"
+)
+
+const outboxTable = "fastqueue_outbox"
+
+// Tx is a transaction of PostgreSQL: a *sql.Tx, or the result of Outbox.
+type Tx interface {
+	ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error)
+}
+
+// Outbox adapts a transaction of pgx, as in Outbox(tx.Exec), or names another table, as in
+// Outbox(tx.ExecContext, "billing.outbox"). The name is case-sensitive, like the relay's --table.
+func Outbox[R any](exec func(context.Context, string, ...any) (R, error), table ...string) Tx {
+	name := strings.NewReplacer(`"`, `""`, ".", `"."`).Replace(cmp.Or(optional(table), outboxTable))
+	return outbox[R]{exec, `"` + name + `"`}
+}
+
+type outbox[R any] struct {
+	exec  func(context.Context, string, ...any) (R, error)
+	table string
+}
+
+// ExecContext implements Tx for SendToOutbox, which needs no result.
+func (o outbox[R]) ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error) {
+	_, err := o.exec(ctx, strings.Replace(query, outboxTable, o.table, 1), args...)
+	return nil, err
+}
+
+// SendToOutbox inserts a row, which "fastqueue relay" sends if tx commits. It needs no node.
+func (s sender[In]) SendToOutbox(ctx context.Context, tx Tx, in In, o ...SendOptions) error {
+	m, err := s.Message(in, o...)
+	switch {
+	case err != nil || apphook.IsReplay(ctx):
+		return err
+	case m.Set != "":
+		return errors.New("a job of the outbox cannot join a set, which could complete before it: use Send")
+	}
+	c, _ := s.app.Client() // only for its tracer
+	return apphook.SendWith(ctx, c, s.name, m, func(fields []byte) error {
+		options := convert[map[string]json.RawMessage](json.RawMessage(fields))
+		attributes := map[string]any{"fastqueue.options": options}
+		maps.Copy(attributes, convert[map[string]any](options["MessageAttributes"]))
+		delay := convert[*int64](options["DelaySeconds"])
+		for _, column := range []string{"MessageBody", "MessageGroupId", "Priority", "DelaySeconds", "MessageAttributes"} {
+			delete(options, column)
+		}
+		_, err := tx.ExecContext(ctx, "INSERT INTO "+outboxTable+
+			" (queue, body, message_group, priority, delay_seconds, attributes) VALUES ($1, $2, nullif($3, ''), $4, $5, $6)",
+			s.name, m.Body, m.Group, m.Priority, delay, string(convert[json.RawMessage](attributes)))
+		return err
+	})
+}
