@@ -10,6 +10,7 @@ import threading
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Any, TypeVar
 from weakref import WeakKeyDictionary
 
@@ -118,9 +119,22 @@ def _is_pooled(connection: Any) -> bool:
     return bool(connection.settings_dict["OPTIONS"].get("pool"))
 
 
+def _check_in_pool(pool: Any, connection: Any) -> None:
+    """Drops all broken connections together. psycopg's pool would sleep 1, 2, 4... seconds between them."""
+    try:
+        pool.check_connection(connection)
+    except Exception:
+        pool.check()
+        raise
+
+
 def _connected(connection: Any, **_: object) -> None:
     watch()
-    if current_job.get() and _is_pooled(connection) and _has_input(connection) and not _is_usable(connection):
+    if not (current_job.get() and (pool := getattr(connection, "pool", None))):
+        return
+    if (check := getattr(pool, "_check", None)) and check is pool.check_connection:  # CONN_HEALTH_CHECKS
+        pool._check = partial(_check_in_pool, pool)
+    if _has_input(connection) and not _is_usable(connection):
         connection.close()  # the pool drops it, and has another one
         connection.connect()
 
