@@ -10,9 +10,11 @@ steps_of_path() {
   case $1 in
     *.md) steps_of_page "$1" ;;
 
+    sdk/python/django_tests/requirements.txt) echo django frameworks ;;
     sdk/python/django_tests/*) echo python django ;;
+    sdk/python/framework_tests/*) echo python frameworks ;;
     sdk/python/tests/test_*) echo python ;;
-    sdk/python/*) echo python django libraries:python "$(library_steps python)" ;;
+    sdk/python/*) echo python django frameworks libraries:python "$(library_steps python)" ;;
     sdk/typescript/test/*.test.*) echo typescript ;;
     sdk/typescript/* | package.json) echo typescript libraries:typescript "$(library_steps typescript)" ;;
     sdk/java/*Test.java) echo java java_slow ;;
@@ -40,9 +42,9 @@ steps_of_path() {
     fsm/*) echo "$node_steps" race_slow seeded_bugs model ;;
     cluster/*) echo "$node_steps" race_slow seeded_bugs deploy kubernetes ;;
     httpd/* | auth/*) echo "$node_steps" race_slow console deploy kubernetes sdk ;;
-    cmd/fastqueue/relay/*) echo test system relay spring ;;
+    cmd/fastqueue/relay/*) echo test system relay spring frameworks ;;
     cmd/fastqueue/worker/*) echo test system manual contract:go ;;
-    cmd/fastqueue/job/* | cmd/fastqueue/queue/* | cmd/fastqueue/bench/*) echo test system manual ;;
+    cmd/fastqueue/job/* | cmd/fastqueue/find/* | cmd/fastqueue/queue/* | cmd/fastqueue/bench/*) echo test system manual ;;
     cmd/fastqueue/manifest/*) echo test system manual libraries kubernetes ;;
     cmd/fastqueue/admin/*) echo test system system_slow manual deploy ;;
     cmd/torture/nodes/* | cmd/torture/load/*) echo all ;; # most system tests use them

@@ -17,18 +17,28 @@ step_python() {
 warm_python() { sdk/python/check.sh install && cd sdk/python && .venv/bin/mypy; }
 warm_typescript() { sdk/typescript/check.sh install; }
 
-# Runs the project of docs/django.md with three nodes. The library is installed as users install it.
-step_django() {
-  local python venv
+# Runs a folder of tests with its own requirements. The library is installed as users install it.
+test_installed_python() {
+  local folder=sdk/python/$1 python venv
   python=$(locked python_for_django)
   venv=$(mktemp -d)
   # shellcheck disable=SC2064 # the variable is local
   trap "rm -rf '$venv'" EXIT # of the subshell of this step
   "$python" -m venv "$venv"
-  "$venv/bin/pip" install --quiet --disable-pip-version-check --constraint sdk/python/requirements-dev.txt \
-    --requirement sdk/python/django_tests/requirements.txt './sdk/python[django]' pytest
+  grep -v '^django==' sdk/python/requirements-dev.txt >"$venv/constraints" # the quick tests have Django 5
+  "$venv/bin/pip" install --quiet --disable-pip-version-check --constraint "$venv/constraints" \
+    --requirement "$folder/requirements.txt" './sdk/python[django]' pytest
   go run -exec 'cp -f' ./cmd/fastqueue "$venv/bin/fastqueue"
-  PATH=$venv/bin:$PATH pytest --quiet sdk/python/django_tests
+  PATH=$venv/bin:$PATH pytest --quiet "$folder"
+}
+
+# Runs the project of docs/django.md with three nodes.
+step_django() { test_installed_python django_tests; }
+
+# Runs the projects of docs/app-django.md and docs/app-fastapi.md, and restarts their PostgreSQL.
+step_frameworks() {
+  locked need_postgresql
+  test_installed_python framework_tests
 }
 
 step_typescript() {
