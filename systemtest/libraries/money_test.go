@@ -59,6 +59,7 @@ func TestSystemMoneyIsLostByPythonExceptBlocks(t *testing.T) {
 	for _, name := range []string{"send_after_stop", "call_after_failure", "child_times_out"} {
 		t.Run(name, func(t *testing.T) {
 			p := pythonShop.build(t, fmt.Sprintf("from except_blocks import app, %s\napp.job(%[1]s, name='checkout')\n", name))
+			p.line = append([]string{"env", "-u", "FASTQUEUE_STRICT"}, p.line...) // wrong on purpose
 			d := startBadDay(t, [2]shopProgram{p, p})
 			d.run(300)
 			if found := d.audit(); found.vanished == 0 {

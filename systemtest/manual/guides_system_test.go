@@ -106,7 +106,7 @@ func typeScriptPrograms(t *testing.T, all []snippet) func(int) string {
 func TestSystemQuickOpeningExamples(t *testing.T) {
 	t.Parallel()
 	var all []snippet
-	for _, page := range guides(t) {
+	for _, page := range append(guides(t), "logs.md") {
 		opening, _ := cutOpeningExample(t, page)
 		all = append(all, opening...)
 	}
