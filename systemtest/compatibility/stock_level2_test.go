@@ -102,7 +102,9 @@ func (s *level2Stock) finish(queue, body, result string) {
 
 func (s *level2Stock) storeFinished() {
 	ctx := s.t.Context()
-	s.create("kept", client.QueueSettings{VisibilityTimeout: hour, KeepFinished: hour, MaxFinished: 50})
+	s.create("kept", client.QueueSettings{
+		VisibilityTimeout: hour, KeepFinished: hour, MaxFinished: 50, DeduplicationWindow: hour,
+	})
 	s.create("moved", client.QueueSettings{})
 	for _, body := range []string{"small", "large", "running", "cancelled", "moved"} {
 		s.kept[body] = client.ByID(s.send("kept", client.Message{Body: body, Key: body, Keep: 2 * time.Hour}).MessageID)
