@@ -60,7 +60,9 @@ class Flow:
                 return {"not-json": object(), "lossy": (1, 2)}[op["special"]]
             return "x" * op["size"] if "size" in op else op.get("value")
 
-        options = {"attempts": op.get("attempts"), "timeout": op.get("seconds")}
+        options = {"attempts": op.get("attempts"), "timeout": op.get("seconds"), "commit": op.get("commit", False)}
+        if "queue" in op:
+            options["on_rollback"] = (self.client.queue(op["queue"], text=True), op["name"])
         if self.is_async:
             value = await self.job.step_async(op["name"], function, **options)
         else:

@@ -20,7 +20,7 @@ type operation struct {
 	Seconds                               *int
 	Value                                 json.RawMessage
 	Items                                 []string
-	Errors                                bool
+	Errors, Commit                        bool
 	Do, Else                              []operation
 }
 
@@ -115,6 +115,12 @@ func (f flow) step(ctx context.Context, o operation) error {
 	options := []client.StepOption{client.Attempts(o.Attempts)}
 	if o.Seconds != nil {
 		options = append(options, client.Timeout(time.Duration(*o.Seconds)*time.Second))
+	}
+	if o.Queue != "" {
+		options = append(options, client.OnRollback(o.Queue, client.Message{Body: o.Name}))
+	}
+	if o.Commit {
+		options = append(options, client.Commit())
 	}
 	value, err := client.Step(ctx, f.d, o.Name, func(ctx context.Context) (any, error) {
 		fmt.Println("run", f.name, o.Name, f.d.IsLastAttempt())

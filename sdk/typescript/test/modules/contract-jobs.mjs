@@ -99,7 +99,8 @@ const durable = {
       await runAll(job, name, op.do);
       return op.size ? "x".repeat(op.size) : (specials[op.special] ?? op.value);
     };
-    const value = await job.step(op.name, run, { attempts: op.attempts, timeout: op.seconds });
+    const onRollback = op.queue && [op.queue, op.name];
+    const value = await job.step(op.name, run, { attempts: op.attempts, timeout: op.seconds, onRollback, commit: op.commit });
     if (op.special) return typeof value === "string";
     return op.size ? value.length : JSON.stringify(value ?? null);
   },

@@ -246,7 +246,15 @@ final class ContractWorker {
               }
               return op.has("size") ? "x".repeat(op.count("size")) : op.toMap().get("value");
             },
-            o -> o.attempts(op.count("attempts")).timeout(timeout));
+            o -> {
+              o.attempts(op.count("attempts")).timeout(timeout);
+              if (op.has("queue")) {
+                o.onRollback(CLIENT.textQueue(op.text("queue")), op.text("name"));
+              }
+              if (op.has("commit")) {
+                o.commit();
+              }
+            });
     say(
         "got",
         op.text("name"),
