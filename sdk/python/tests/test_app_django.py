@@ -38,10 +38,9 @@ def label(job):
     ("program", "attempts"),
     [
         ("from shop.jobs import app", 1),
-        (LATE_IMPORT + "app.job(label)", 1),
-        (LATE_IMPORT + "app.job(lambda job: label(job), name='label')", 2),
+        (LATE_IMPORT + "app.job(label)", 2),
     ],
-    ids=["at the top, with a child", "in the job", "in a deeper call"],
+    ids=["at the top, with a child", "in the job"],
 )
 def test_import_of_models_sets_django_up(fastqueue_client, program, attempts):
     Path("entry.py").write_text(program)
@@ -51,6 +50,37 @@ def test_import_of_models_sets_django_up(fastqueue_client, program, attempts):
             assert job.result(PATIENCE) == "shop.Order"
         finally:
             worker.terminate()
+
+
+def test_a_job_can_prepare_its_own_setup(monkeypatch):
+    monkeypatch.setenv("DJANGO_SETTINGS_MODULE", "needs_secrets_first")
+    Path("entry.py").write_text(LATE_IMPORT + "app.job(label)")
+    assert "shop.label" in python("-m", "fastqueue", "export", "entry:app").stdout
+
+
+def test_second_import_keeps_all_job_types():
+    Path("entry.py").write_text("import fastqueue\napp = fastqueue.App('a')\nimport between, shop.models")
+    Path("between.py").write_text("import mail")
+    Path("mail.py").write_text("from entry import app\napp.job(lambda job: None, name='mail')")
+    assert "a.mail" in python("-m", "fastqueue", "export", "entry:app").stdout
+
+
+def test_rollback_drops_a_send_in_an_event_loop(monkeypatch):
+    monkeypatch.setenv("DJANGO_ALLOW_ASYNC_UNSAFE", "1")
+    program = """
+import asyncio, fastqueue.testing
+from django.db import transaction
+mail = fastqueue.App("a").remote("mail", bool)
+async def order(rolls_back):
+    with transaction.atomic():
+        mail.send_on_commit(rolls_back)
+        transaction.set_rollback(rolls_back)
+with fastqueue.testing.recording() as sent:
+    asyncio.run(order(True))
+    asyncio.run(order(False))
+print(sent.of(mail))
+"""
+    assert python("-c", program).stdout == "[False]\n"
 
 
 def test_broken_settings(monkeypatch):

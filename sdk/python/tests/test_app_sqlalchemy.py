@@ -1,7 +1,10 @@
 import asyncio
 import json
+import subprocess
+import sys
 
 import pytest
+from conftest import PATIENCE
 from sqlalchemy import create_engine, select, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column, scoped_session, sessionmaker
@@ -101,3 +104,37 @@ def test_step_with_uncommitted_writes(engine, warnings, step, warns, in_test_tra
     with engine.begin() as connection:
         assert testing.run(handle, 1).error is None
     assert len(warnings("step_in_transaction")) == warns
+
+
+def python(program, *arguments):
+    command = [sys.executable, "-c", program, *arguments]
+    return subprocess.check_output(command, text=True, timeout=3 * PATIENCE)
+
+
+def test_first_step_of_a_process_does_not_disturb_a_commit(fastqueue_client):
+    program = """
+import fastqueue
+from sqlalchemy import event, orm
+app = fastqueue.App("a", max_attempts=1)
+@app.job
+def commit(job):
+    sessions = orm.sessionmaker()
+    event.listen(sessions, "after_commit", lambda _: job.step("first", int))
+    sessions().commit()
+    return "committed"
+job = commit.send()
+app.work(until_empty=True)
+print(job.result(0))
+"""
+    assert python(program) == "committed\n"
+
+
+def test_check_inserts_no_row(engine, fastqueue_client):
+    program = """
+import sys, sqlalchemy, fastqueue._app._check
+fastqueue._app._check.drop_writes()
+with sqlalchemy.create_engine(sys.argv[1]).begin() as connection:
+    fastqueue.App("a").remote("mail").send_to_outbox(1, connection)
+    print(connection.exec_driver_sql("SELECT count(*) FROM fastqueue_outbox").scalar())
+"""
+    assert python(program, str(engine.url)) == "0\n"

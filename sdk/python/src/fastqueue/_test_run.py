@@ -21,7 +21,7 @@ from ._settings import check_names
 from ._status import StepEntry
 from ._steps._flow import invalid_step
 from ._steps._rollback import RollbackOptions, payloads_of
-from ._steps._step_run import Step
+from ._steps._step_run import Step, watch_transactions
 from ._test_steps import Rehearsal, Signals
 from ._threads import to_thread
 from ._values._codec import Codec
@@ -165,6 +165,7 @@ def _message(body: str, options: RunOptions) -> dict[str, Any]:
 
 def _run(handler: Handler[In, Out], data: object, options: RunOptions, wait: Wait) -> Run:
     check_names(options, RunOptions)
+    watch_transactions()
     queue = options.get("queue") or (handler if isinstance(handler, QueueCalls) else None)
     if queue:
         names = ("key", "group", "attributes")

@@ -31,6 +31,7 @@ from ._net._calls import log
 from ._net._stream import MAX_SUBSCRIBERS, Stream
 from ._operations import In, Out, QueueCalls
 from ._settings import Settings, check_names
+from ._steps._step_run import watch_transactions
 from ._warnings import mistake, warn_once
 from ._work_options import WorkerOptions, count, pool_of, switch
 from ._work_options import WorkOptions as WorkOptions
@@ -214,6 +215,7 @@ class Worker:
         if _program.is_loading:
             raise invalid(f"The program starts a worker while a child process imports it. {_program.ADVICE}")
         log.disabled = False  # by default, dictConfig and fileConfig disable all earlier loggers
+        watch_transactions()
         _django.watch()
         _django.in_async_thread(_django.watch)
         self._hub = current_hub()

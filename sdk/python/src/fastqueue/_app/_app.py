@@ -68,6 +68,7 @@ class App:
         self._origins: dict[str, tuple[object, object]] = {}  # the name and code of each declaring module
         self._workers: list[Worker] = []  # those for all jobs
         self._discovers = False
+        self._module = _running_module()[0]
         _django.watch()
 
     @overload
@@ -244,6 +245,7 @@ class App:
             problem = f"{one.name} is declared after its worker was created, so it does not run there"
             mistake("declared_late", f"{problem}. Import its module first.")
         self._declared[one.name], self._origins[one.name] = one, (module, code)
+        _django.app_modules[str(module)] = self._module
         return one
 
 

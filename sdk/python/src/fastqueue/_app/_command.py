@@ -43,8 +43,6 @@ def _load(module: str, name: str) -> App:
         app = getattr(_django.importing(lambda: importlib.import_module(module)), name, None)
         if isinstance(app, App):
             app._import_jobs()
-            if any(_django.imports_models(one._function) for one in app._own()):
-                _django.set_up()
     except Exception as error:
         if isinstance(error, ModuleNotFoundError) and f"{module}.".startswith(f"{error.name}."):
             sys.exit(f"There is no module {module}. Run the command in the folder that has it, or set PYTHONPATH.")

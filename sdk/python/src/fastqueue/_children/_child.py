@@ -37,6 +37,7 @@ from .._log_context import add_job_to_logs
 from .._net._calls import log
 from .._reason import headline
 from .._steps._step_host import Refusal, Saved
+from .._steps._step_run import watch_transactions
 from . import _program
 from ._channel import Receiver, Sender
 
@@ -145,6 +146,7 @@ class _Child:
                 self._loop = self._runner.get_loop()
                 stack.enter_context(lifespans.in_task(self._loop, self._context))
             log.disabled = False
+            watch_transactions()
             _django.watch()
             _django.in_async_thread(_django.watch)
             return stack.pop_all()

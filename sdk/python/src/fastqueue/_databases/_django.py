@@ -1,9 +1,6 @@
 """Sets Django up, and keeps the database connections of jobs usable."""
 
 import asyncio
-import dis
-import inspect
-import os
 import select
 import sys
 import threading
@@ -11,6 +8,7 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
+from importlib import import_module
 from typing import Any, TypeVar
 from weakref import WeakKeyDictionary
 
@@ -23,6 +21,7 @@ _TRUSTED_SECONDS = 1  # for which a connection without a sign of trouble needs n
 
 has_set_up = False  # by this library, and not by the program
 has_pool = False
+app_modules: dict[str, object] = {}  # for each module that declares jobs, the module of their App
 _by_thread = WeakKeyDictionary[threading.Thread, list[Any]]()  # Django's own lookup is slow
 
 
@@ -42,16 +41,15 @@ def importing(load: Callable[[], T]) -> T:
     except Exception as error:
         if type(error).__name__ != "AppRegistryNotReady":
             raise
+    # If the failed import has dropped the module of an App, its jobs must be declared on the new one.
+    stale = [name for name, home in app_modules.items() if home not in sys.modules and name in sys.modules]
+    for name in stale:
+        del sys.modules[name]
     set_up()
-    return load()
-
-
-def imports_models(handler: Any) -> bool:
-    """Reports whether a function of a Django project imports models, and has no setup of its own."""
-    code = getattr(inspect.unwrap(handler), "__code__", None)
-    if not code or "DJANGO_SETTINGS_MODULE" not in os.environ or "setup" in code.co_names:
-        return False
-    return any(one.opname.startswith("IMPORT_") and "models" in one.argval.split(".") for one in dis.get_instructions(code))
+    loaded = load()
+    for name in stale:
+        import_module(name)
+    return loaded
 
 
 def prepare_retry(error: BaseException) -> None:

@@ -52,7 +52,7 @@ def send_on_commit(queue: QueueCalls[Any, Any], fields: dict[str, Any], database
     if not isinstance(database, str):
         _add_to_session(getattr(database, "sync_session", database), PendingSend(queue, fields))
         return
-    for one in connections():
+    for one in (*connections(), sys.modules["django.db"].connections[database]):
         if one.alias == database and (one.in_atomic_block or (one.connection and not one.autocommit)):
             one.on_commit(PendingSend(queue, fields))
             return

@@ -7,6 +7,7 @@ from typing import Any
 
 from .. import _tracing
 from .._errors import invalid
+from .._net._calls import Api
 from .._operations import QueueCalls
 from ._on_commit import send_on_commit
 
@@ -21,6 +22,8 @@ def send_to_outbox(queue: QueueCalls[Any, Any], fields: dict[str, Any], database
         raise invalid("A job from the outbox cannot join a set, which may be sealed by then. Use send.")
     if not isinstance(table, str) or not re.fullmatch(r"[\w -]{1,63}(\.[\w -]{1,63})?", table):
         raise invalid(f"table must be TABLE or SCHEMA.TABLE, as for the relay, but is {table!r}.")
+    if Api.instead_of_write:  # the command check only replays jobs
+        return
     if queue._recording is None:
         _insert(queue.name, fields, database, table.replace(".", '"."'))
     elif hasattr(database, "dialect"):  # a Connection does not report its commit

@@ -115,8 +115,6 @@ class Step:
             problem = f'step "{name}" has attempts={attempts}, but the queue allows only {limit}'
             flow.warn("step_attempts", name, f"{problem}. Raise max_attempts of the queue")
         self.uncommitted: dict[object, Callable[[], object]] = {}  # a test for each session that it uses
-        if "sqlalchemy" in sys.modules:
-            watch_sqlalchemy(inside)
         if atomic():
             self._warn_of_transaction()
         if (end := self._obstacle()) is not None:
@@ -460,3 +458,9 @@ def start_async(
     flow.order.unbegun += 1
     flow.coroutines.append((name, coroutine := step_async()))
     return coroutine
+
+
+def watch_transactions() -> None:
+    """Call it before any job runs, because a new listener breaks a commit that is under way."""
+    if "sqlalchemy" in sys.modules:
+        watch_sqlalchemy(inside)
