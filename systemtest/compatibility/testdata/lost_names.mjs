@@ -28,8 +28,8 @@ const host = ts.createCompilerHost(options);
 host.readFile = (path) => {
   const text = ts.sys.readFile(path)?.replaceAll("#private;", ""); // or else no two classes would match
   if (path !== join(released, "dist/test-run.d.ts")) return text;
-  // A program can pass only a Queue that today's library has made. That class has its own statements.
-  return text.replace('"./queue.js"', JSON.stringify(join(today, "dist/queue.js")));
+  // A program can pass only a Queue or AppJob that today's library has made. These classes have their own statements.
+  return text.replace(/"\.\/(queue\.js|app\/declared\.js)"/g, (_, file) => JSON.stringify(join(today, "dist", file)));
 };
 
 const entries = Object.entries(require(join(released, "package.json")).exports).filter(([, entry]) => entry.types);
