@@ -57,6 +57,8 @@ def test_task_in_the_pipe_of_a_process_is_not_sent_again_by_a_stop(node, tmp_pat
     queue = node.client().queue("piped.celery")
     with make("piped") as app, worker(node, "piped", "--concurrency", "1") as process:
         child, descriptor = app.tasks["pool_process"].delay().get(PATIENCE)
+        # The child stores its result before it reports that it is free, and a busy child gets no task.
+        eventually(lambda: list((app.control.inspect(limit=1).active() or {}).values()) == [[]])
         os.kill(child, signal.SIGSTOP)  # so Celery gets no report that the next task has begun
         app.tasks["mark"].delay(str(tmp_path / "runs"))
         with open(f"/proc/{child}/fd/{descriptor}", "rb") as pipe:
