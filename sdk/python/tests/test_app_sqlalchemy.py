@@ -138,3 +138,14 @@ with sqlalchemy.create_engine(sys.argv[1]).begin() as connection:
     print(connection.exec_driver_sql("SELECT count(*) FROM fastqueue_outbox").scalar())
 """
     assert python(program, str(engine.url)) == "0\n"
+
+
+@pytest.mark.parametrize("has_outer", [False, True])
+def test_send_before_an_outer_commit_warns(engine, fastqueue_client, warnings, monkeypatch, has_outer):
+    monkeypatch.delenv("PYTEST_FASTQUEUE")
+    receipt.queue.create()
+    with engine.begin() if has_outer else engine.connect() as connection, Session(connection) as session:
+        session.add(Order())
+        receipt.send_on_commit(1, session)
+        session.commit()
+    assert len(warnings("send_in_transaction")) == has_outer

@@ -1,6 +1,7 @@
 """Sends that wait for the commit of a transaction."""
 
 import asyncio
+import os
 import sys
 from typing import Any
 from weakref import WeakKeyDictionary
@@ -8,6 +9,7 @@ from weakref import WeakKeyDictionary
 from .._errors import invalid
 from .._net._calls import Call, log
 from .._operations import QueueCalls
+from .._warnings import mistake
 from ._django import connections
 from ._transactions import check_send
 
@@ -76,11 +78,21 @@ def _committed(session: Any) -> None:
     sends = _waiting.pop(transaction, [])
     if transaction.nested:
         _waiting.setdefault(transaction.parent, []).extend(sends)
-    elif (extension := sys.modules.get("sqlalchemy.ext.asyncio")) and extension.async_session(session):
+        return
+    if any(send.recording is None for send in sends):
+        _warn_of_outer_transaction(session.bind)
+    if (extension := sys.modules.get("sqlalchemy.ext.asyncio")) and extension.async_session(session):
         sys.modules["sqlalchemy.util"].await_only(asyncio.shield(_send_all(sends)))
     else:
         for send in sends:
             send()
+
+
+def _warn_of_outer_transaction(bind: Any) -> None:
+    """Tests often wrap their sessions in a transaction, so a bound test node turns this off."""
+    if hasattr(bind, "in_transaction") and bind.in_transaction() and "PYTEST_FASTQUEUE" not in os.environ:
+        problem = "send_on_commit sends at the session's commit, but its connection has an outer transaction"
+        mistake("send_in_transaction", f"{problem}, which can still roll back. Use send_to_outbox.", can_raise=False)
 
 
 async def _send_all(sends: list[PendingSend]) -> None:
