@@ -2457,7 +2457,7 @@ components:
         warning: {$ref: '#/components/schemas/Warning'}
     Warning:
       type: string
-      description: Only if FastQueue ignored a field that looks like a mistake, if settings of a queue contradict each other, or if a link tag is no web address.
+      description: Only if FastQueue ignored a field that looks like a mistake, if settings of a queue contradict each other, or if a link tag has an invalid URL.
     Confirmation:
       type: object
       required: [message]

@@ -19,7 +19,7 @@ var placeholder = regexp.MustCompile(`\{[A-Za-z_]+\}`)
 // jobLink leads from a job to another tool. A page shows its Problem instead, if it has one.
 type jobLink struct{ Name, Host, Address, Problem string }
 
-// TagWarning says what to do about a link tag that is no web address. It is empty for other tags.
+// TagWarning returns a warning if a link tag has an invalid URL, and otherwise an empty string.
 func TagWarning(name, value string) string {
 	u, err := url.Parse(value) // rejects braces in the scheme, host and port, so no job can change these
 	isWeb := err == nil && (u.Scheme == "http" || u.Scheme == "https")

@@ -69,7 +69,8 @@
 //	step       a step with "name", and perhaps "attempts". Its function prints "run NAME STEP LAST", where LAST says whether
 //	           this is the job's last attempt, and runs the operations "do". It returns "value", or null, or "size" times
 //	           "x". With "special", it returns what JSON cannot encode ("not-json") or what JSON changes ("lossy").
-//	           "seconds" is its timeout. With "queue", its compensation sends its name there. "commit" marks the commit
+//	           "seconds" is its timeout. "queue" sets on_rollback: a job for that queue, with the step's name as its body.
+//	           "commit" sets the option commit
 //	wait       wait under "name" for "seconds"
 //	wait_for   wait for the signal "name", for "seconds" or forever
 //	call       send the one body in "items" to "queue" as a child, exactly as it is, and perhaps in a "group"
