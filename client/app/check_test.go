@@ -3,6 +3,7 @@ package app_test
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -10,8 +11,8 @@ import (
 )
 
 func testCheck(s scene) {
-	steps := 0
-	count := func(context.Context) error { steps++; return nil }
+	var steps atomic.Int64
+	count := func(context.Context) error { steps.Add(1); return nil }
 	version := func(change string) (*app.App, *app.Job[string, app.None]) {
 		a := s.app("check")
 		mail := app.Define[string, string](a, "mail")
@@ -69,7 +70,7 @@ func testCheck(s scene) {
 		equal(s, checked, 2)
 		says(s, err, want)
 	}
-	equal(s, steps, 4)
+	equal(s, steps.Load(), 4)
 	equal(s, s.queue("check.mail").MessageCount, 1)
 }
 
