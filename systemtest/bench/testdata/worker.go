@@ -1,5 +1,5 @@
-// A worker of BenchmarkAppWorker. Its arguments are "sync", "app" or "client", the name of the App,
-// and the number of job types.
+// A worker of BenchmarkAppWorker. Its arguments are "sync", "send", "app" or "client", the name of
+// the App, and the number of job types.
 package main
 
 import (
@@ -27,9 +27,9 @@ func main() {
 	bench := app.New(os.Args[2])
 	types, err := strconv.Atoi(os.Args[3])
 	check(err)
-	var queues []string
+	var jobs []*app.Job[item, int]
 	for i := range types {
-		queues = append(queues, app.Define[item, int](bench, "job"+strconv.Itoa(i)).Handle(count).Queue())
+		jobs = append(jobs, app.Define[item, int](bench, "job"+strconv.Itoa(i)).Handle(count))
 	}
 	c, err := bench.Client()
 	check(err)
@@ -37,13 +37,18 @@ func main() {
 	case "sync":
 		_, err = bench.Sync(ctx)
 		check(err)
+	case "send":
+		for {
+			_, err = jobs[0].Send(ctx, item{7})
+			check(err)
+		}
 	case "app":
 		check(bench.Work(ctx))
 	default:
 		var workers sync.WaitGroup
 		options := client.WorkerOptions{Concurrency: 10}
-		for _, queue := range queues {
-			workers.Go(func() { check(c.Work(ctx, queue, options, client.JSONJob(count))) })
+		for _, job := range jobs {
+			workers.Go(func() { check(c.Work(ctx, job.Queue(), options, client.JSONJob(count))) })
 		}
 		workers.Wait()
 	}

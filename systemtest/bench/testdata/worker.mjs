@@ -1,6 +1,5 @@
-// A worker of BenchmarkAppWorker. Its arguments are "sync", "app" or "client", the name of the App,
-// and the number of job types.
-import { App, Client } from "../../../sdk/typescript/dist/index.js";
+// A worker of BenchmarkAppWorker. Its arguments are those of worker.go.
+const { App, Client } = await import(`${process.env.CHECKOUT ?? "../../.."}/sdk/typescript/dist/index.js`);
 
 const validate = (value) => (Number.isInteger(value?.number) ? { value } : { issues: [{ message: "no number" }] });
 const payload = { "~standard": { version: 1, vendor: "bench", validate } };
@@ -11,6 +10,7 @@ const app = new App(name);
 const jobs = Array.from({ length: Number(types) }, (_, i) => app.job(`job${i}`, { payload }, count));
 
 if (command === "sync") await app.sync();
+else if (command === "send") for (;;) await jobs[0].send({ number: 7 });
 else if (command === "app") await app.work();
 else {
   const client = new Client();

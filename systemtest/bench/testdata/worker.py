@@ -27,6 +27,9 @@ jobs = [app.job(name=f"job{i}")(handler) for i in range(int(types))]
 
 if command == "sync":
     app.sync()
+elif command == "send":
+    while True:
+        jobs[0].send(Item(7))
 elif command == "app":
     app.work()
 else:
