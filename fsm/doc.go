@@ -24,7 +24,7 @@
 // receive delivers (order.go).
 //
 // Each queue decides how long it keeps messages (retention.go), and how many of them it delivers (order.go, rate.go,
-// rate_group.go).
+// rate_group.go). A job can pause its queue or group (pause_job.go).
 //
 // A message can move to another queue. If its queue has a dead-letter queue, it does so instead of being dead (move.go).
 // Or it stays, and another queue gets a notice (on_dead.go).

@@ -97,7 +97,8 @@ func (s *state) enterGroup(q *queue, m *message) {
 	}
 	g := s.groupOf(q, m)
 	if g.rec.Ready == 0 && g.rec.Held == 0 && m.left != g {
-		g.rec.Name, g.rec.Limited = m.group, s.groupRate(q, g.hash).GetLimited()
+		r := s.groupRate(q, g.hash)
+		g.rec.Name, g.rec.Limited, g.rec.Paused = m.group, r.GetLimited(), r.GetPause() != nil
 		q.takeTurn(g) // as if it had just been served
 	}
 	if holds {
@@ -110,7 +111,9 @@ func (s *state) enterGroup(q *queue, m *message) {
 		} else {
 			g.insert(item, s.budget.firstOfGroup)
 		}
-		g.rec.Ready++
+		if g.rec.Ready++; g.rec.Paused {
+			q.rec.PausedReady++
+		}
 	}
 	q.change(g)
 	// The counters grow here, because the times of sortGroups differ between replicas.
@@ -132,7 +135,9 @@ func (s *state) leaveGroup(q *queue, m *message) {
 	} else {
 		item := m.ready()
 		s.batch.Delete(store.ReadyKey(q.rec.Id, g.hash, item.priority, item.number))
-		g.rec.Ready--
+		if g.rec.Ready--; g.rec.Paused {
+			q.rec.PausedReady--
+		}
 		if g.hash == 0 {
 			q.ready.remove(item)
 		} else if g.remove(item); len(g.rec.First) == 0 && g.rec.Ready > 0 {

@@ -21,8 +21,11 @@ func (v *View) listGroups(by *caller, c *fsmpb.ListGroups) *fsmpb.QueryResult {
 			return false
 		}
 		one := &fsmpb.GroupInfo{Name: g.Name, Ready: g.Ready, Leased: g.Held - g.Delayed}
-		if g.Limited {
-			one.LimitedUntilMs = get(v, store.GroupRateKey(q.Id, hashOfGroup(g.Name)), &fsmpb.GroupRate{}).GetDueMs()
+		if g.Limited || g.Paused {
+			r := get(v, store.GroupRateKey(q.Id, hashOfGroup(g.Name)), &fsmpb.GroupRate{})
+			if one.Pause = r.GetPause(); !g.Paused {
+				one.LimitedUntilMs = r.GetDueMs()
+			}
 		}
 		if g.Ready > 0 {
 			oldest.addGroup(hashOfGroup(g.Name), g)

@@ -236,6 +236,7 @@ func hostileRollbacks(r *fsmpb.Receipt) (entries [][]byte) {
 	held, commit := hold("a", "new", &fsmpb.NewMessage{DelayS: most, Priority: 1}), tryWith("q0", r, "a", mark)
 	fail := returnJobs("q0", &fsmpb.MessageReturn{
 		Receipt: r, RollBack: true, Queue: "missing", Unread: &fsmpb.UnreadSignals{Positions: []uint32{0, *most}},
+		Pause: &fsmpb.PauseRequest{Seconds: *most},
 	})
 	kill := returnJobs("q0", &fsmpb.MessageReturn{Receipt: id, Dead: true, RollBack: true, KeepSignals: true})
 	redo := returnJobs("q0", &fsmpb.MessageReturn{Receipt: id, Redo: []string{"a"}, RedoCalls: []string{"a", ""}})

@@ -39,6 +39,7 @@ const (
 	MaxSubscriptionWait  = 2 * time.Minute // of the long poll that a node keeps for a worker
 	MaxDelay             = 10 * 365 * 24 * time.Hour
 	MinRetention         = time.Minute
+	MaxJobPause          = 24 * time.Hour
 
 	MaxQueues         = 100_000
 	MaxLeasesPerQueue = 1_000_000 // leased messages. At the limit, receives return no messages

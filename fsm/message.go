@@ -324,7 +324,7 @@ func (s *state) applyChangeVisibility(by *caller, c *fsmpb.ChangeVisibility) *fs
 	result := &fsmpb.DeleteResult{Errors: make([]*fsmpb.Error, len(c.Changes))}
 	for i, change := range c.Changes {
 		result.Errors[i] = s.changeVisibility(by, q, change, result)
-		if isSave := change.Step != nil || change.Try != nil; isSave && result.Errors[i].Code == "" {
+		if result.Errors[i].Code == "" {
 			s.addWarnings(result, i)
 		}
 		s.warnings = nil
@@ -371,6 +371,12 @@ func (s *state) changeVisibility(by *caller, q *queue, c *fsmpb.VisibilityChange
 		s.expire(q, &m, &fsmpb.MessageReturn{Error: LeaseExpired, DelayS: new(uint32)})
 	} else {
 		s.enter(q, &m, leased, until)
+	}
+	if isSave := c.Step != nil || c.Try != nil; !isSave {
+		s.warnings = nil
+	}
+	if c.Pause != nil {
+		s.pauseBy(q, &m, c.Pause)
 	}
 	return noError
 }

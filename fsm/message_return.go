@@ -102,8 +102,9 @@ func (s *state) returnMessage(by *caller, q *queue, r *fsmpb.MessageReturn) *fsm
 			searched += newer.stepWeight()
 		}
 	}
+	pauses := r.Pause != nil && m.received != 0
 	switch {
-	case byID && r.Wait != nil, len(r.Redo) > 0 && (!byID || r.Dead), (r.Restart != nil || r.Stopped) && (byID || by == nil):
+	case byID && (r.Wait != nil || r.Pause != nil), len(r.Redo) > 0 && (!byID || r.Dead), (r.Restart != nil || r.Stopped) && (byID || by == nil):
 		err = reject(CodeInvalid)
 	case searched > 0 && s.moved > 0 && s.moved+searched > s.budget.movedBytes:
 		err = reject(CodeTooManyMoves)
@@ -126,6 +127,9 @@ func (s *state) returnMessage(by *caller, q *queue, r *fsmpb.MessageReturn) *fsm
 	}
 	if err.GetCode() != CodeTooManyMoves {
 		s.moved += searched
+	}
+	if pauses && err == nil {
+		s.pauseBy(q, &m, r.Pause)
 	}
 	warnings := s.takeWarnings()
 	if err != nil {

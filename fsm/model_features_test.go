@@ -41,6 +41,7 @@ func (m *model) featuresOf(q *modelQueue, x *modelMessage) []jobFeature {
 		{"returned by ID", x.returnedByID},
 		{"kept result", q.keeps(x) > 0},
 		{"pause", m.paused},
+		{"pause by a job", q.pause != nil || q.isPaused(x.group)},
 		{"task", m.activeTask(q) != nil},
 		{"workflow", q.isWorkflow()},
 		{"tries", len(x.tries) > 0},

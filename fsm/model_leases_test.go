@@ -204,11 +204,15 @@ func (m *model) changeVisibility(by *modelCaller, q *modelQueue, changes []*fsmp
 			} else {
 				m.lease(q, x, c.VisibilityTimeoutS, true)
 			}
+			if c.Step == nil && c.Try == nil {
+				m.warnings = nil
+			}
+			m.pauseBy(q, x, c.Pause)
 		} else if _, earlier := m.earlier(q, c.Receipt); x == nil && earlier != nil && c.Step == nil && c.Try == nil {
 			code = ""
 		}
 		all.Errors = append(all.Errors, &fsmpb.Error{Code: code})
-		if c.Step != nil || c.Try != nil {
+		if c.Step != nil || c.Try != nil || c.Pause != nil {
 			for _, w := range m.takeWarnings() {
 				w.Index, all.Warnings = uint32(i), append(all.Warnings, w)
 			}

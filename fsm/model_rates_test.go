@@ -50,6 +50,8 @@ type modelGroupRate struct {
 	deliveries modelDeliveries
 	limited    bool
 	dueMS      int64 // of the next look
+	pause      *fsmpb.JobPause
+	lifted     bool
 }
 
 func (q *modelQueue) isAtRate(group string) bool {
@@ -92,7 +94,12 @@ func (m *model) refund(q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn) {
 func (m *model) lookAtGroup(q *modelQueue, group string) {
 	r, limit, period := q.groupRates[group], q.settings.MaxPerPeriodPerGroup, q.periodMS()
 	used, idle := r.deliveries.used(m.now, period), r.deliveries.below(1, m.now, period)
-	switch r.limited = used >= int(limit); {
+	if r.lifted || r.pause.GetUntilMs() <= m.now {
+		r.pause, r.lifted = nil, false
+	}
+	switch r.limited = limit > 0 && used >= int(limit); {
+	case r.pause != nil:
+		r.dueMS = r.pause.UntilMs
 	case limit == 0 || used == 0:
 		delete(q.groupRates, group)
 		return
@@ -140,15 +147,15 @@ func (m *model) groupRatesDue(q *modelQueue) (work int, more bool) {
 }
 
 const (
-	ratesOfQueue = "rates of %d: deliveries %d, review from %d"
-	rateOfGroup  = "rate of %d/%d: deliveries %d, limited %v, due %d"
+	ratesOfQueue = "rates of %d: deliveries %d, review from %d, paused until %d"
+	rateOfGroup  = "rate of %d/%d: deliveries %d, limited %v, due %d, paused by %d"
 )
 
 // rateLines formats the rates as storedState does.
 func (q *modelQueue) rateLines() []string {
-	lines := []string{fmt.Sprintf(ratesOfQueue, q.id, q.inPeriod, q.reviewFrom)}
+	lines := []string{fmt.Sprintf(ratesOfQueue, q.id, q.inPeriod, q.reviewFrom, q.pause.GetUntilMs())}
 	for group, r := range q.groupRates {
-		lines = append(lines, fmt.Sprintf(rateOfGroup, q.id, hashOfGroup(group), r.deliveries, r.limited, r.dueMS))
+		lines = append(lines, fmt.Sprintf(rateOfGroup, q.id, hashOfGroup(group), r.deliveries, r.limited, r.dueMS, r.pause.GetJob()))
 	}
 	return lines
 }

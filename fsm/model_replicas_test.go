@@ -104,6 +104,7 @@ func (c *comparison) logActions() map[string]func(*rapid.T) {
 		"crowd timers": c.crowdTimers,
 		"quotas":       c.reachQuotas,
 		"pause":        c.pause,
+		"jobs pause":   c.pauseByJobs,
 		"stream":       c.stream,
 		"tick":         c.catchUp,
 	}

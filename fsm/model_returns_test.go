@@ -25,7 +25,7 @@ func (m *model) returnAll(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *fsmpb.Res
 		for name, q := range m.queues {
 			if p == nil && q.id == r.Receipt.GetQueue() || p != nil && name == c.Queue {
 				x, isPlain := q.find(r.Receipt.GetNumber()), r.Error == "" && r.GetDelayS() == 0 && !r.Dead && r.Queue == "" && r.Wait == nil
-				isPlain = isPlain && r.Restart == nil && !r.Stopped
+				isPlain = isPlain && r.Restart == nil && !r.Stopped && r.Pause == nil
 				if _, code := m.received(q, r.Receipt); code == CodeMessageNotLeased && m.level >= 3 && isPlain && (p == nil || x.unconfirmed) {
 					m.endAttempt(q, x, r, true) // it has expired on its way
 				}
@@ -48,7 +48,7 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 	}
 	x, code := m.named(q, r.Receipt)
 	to, byID := q, r.Receipt.GetDelivery() == 0 && r.Receipt.GetQueue() == 0
-	first, read := m.sent, 0
+	first, read, isRunning := m.sent, 0, x != nil && x.receivedMS != 0
 	if x != nil && m.mustRead(x, r, byID) {
 		read = x.weight() - len(x.content)
 		if r.Restart != nil && m.level >= 5 {
@@ -68,7 +68,7 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 	}()
 	switch other := m.queues[r.Queue]; {
 	case (byID || by == nil) && (r.Stopped || r.Restart != nil),
-		byID && r.Wait != nil, len(r.Redo) > 0 && (!byID || r.Dead):
+		byID && (r.Wait != nil || r.Pause != nil), len(r.Redo) > 0 && (!byID || r.Dead):
 		code = CodeInvalid
 	case read > 0 && m.moved > 0 && m.moved+read > m.budget.movedBytes:
 		code = "busy"
@@ -111,6 +111,9 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 	}
 	if code != "" {
 		return &fsmpb.ReturnedMessage{Error: &fsmpb.Error{Code: code}}
+	}
+	if isRunning {
+		m.pauseBy(q, x, r.Pause)
 	}
 	returned := &fsmpb.ReturnedMessage{State: x.state(), Children: uint32(m.sent - first), Warnings: m.takeWarnings()}
 	returned.UntilMs = x.deadlineMS()

@@ -166,11 +166,11 @@ func (s *stored) add(key, value []byte) {
 			encode(q.Settings), q.CreatedMs, q.Ready, q.Delayed, q.Leased, q.Dead)
 		all := q.Finished
 		s.note(finishedCounters, q.Id, all.GetCount(), all.GetNotes(), all.GetToTrim(), all.GetTrimmed(), q.Members)
-		s.note(ratesOfQueue, q.Id, deliveriesIn(q.InPeriod), q.GroupRates.GetReviewFrom())
+		s.note(ratesOfQueue, q.Id, deliveriesIn(q.InPeriod), q.GroupRates.GetReviewFrom(), q.Pause.GetUntilMs())
 		s.note(topicsOfQueue, q.Id, encode(q.Topics))
 	case store.GroupRateKey(0, 0)[0]:
 		r := decoded(s.t, value, &fsmpb.GroupRate{})
-		s.note(rateOfGroup, bigEndian(key[1:9]), store.Number(key), deliveriesIn(r.Recent), r.Limited, r.DueMs)
+		s.note(rateOfGroup, bigEndian(key[1:9]), store.Number(key), deliveriesIn(r.Recent), r.Limited, r.DueMs, r.Pause.GetJob())
 	case store.IndexOfKey(0, 0)[0]:
 		e, _ := decodeIndexEntry(value)
 		s.note(nameOfJob, bigEndian(key[1:9]), store.Number(key), e.text, e.ended)

@@ -80,7 +80,7 @@ func (m *model) unsendable(q *modelQueue, n *fsmpb.NewMessage) string {
 
 // room returns how many messages the next receive can get if they are ready and the rates allow it.
 func (m *model) room(q *modelQueue) int {
-	if q.settings.Paused != 0 || m.paused || q.stalledAbove != 0 && m.level < 5 {
+	if q.settings.Paused != 0 || q.pause != nil || m.paused || q.stalledAbove != 0 && m.level < 5 {
 		return 0
 	}
 	room := MaxLeasesPerQueue

@@ -78,6 +78,7 @@ type modelQueue struct {
 	fifoReadyMS int64             // when the newest message of a FIFO queue becomes ready
 
 	inPeriod   modelDeliveries
+	pause      *fsmpb.JobPause
 	groupRates map[string]*modelGroupRate
 	reviewFrom uint64 // the groups from this hash on have not seen the new settings; 0: all have
 
@@ -223,6 +224,7 @@ func (m *model) advance(now int64) {
 		case store.DueRate:
 			if delete(m.queueOf(d).timers, "rate"); m.level >= 2 {
 				m.awaitRate(m.queueOf(d))
+				m.lookAtPause(m.queueOf(d))
 			}
 		case store.DueGroupRate:
 			handled, more = m.groupRatesDue(m.queueOf(d))
@@ -338,6 +340,9 @@ func (m *model) updateQueue(by *modelCaller, c *fsmpb.UpdateQueue) *fsmpb.Result
 		return coded(CodeInvalid)
 	}
 	m.updateSwitches(q, c)
+	if c.LiftPauses {
+		m.liftPauses(q)
+	}
 	if m.unsubscribe(q, c.RemoveSubscribers); c.Topics != nil {
 		m.subscribe(by, q, c.Topics.Names)
 	}
@@ -410,6 +415,7 @@ func (m *model) deleteQueue(q *modelQueue) *fsmpb.Result {
 
 func (m *model) showQueue(name string) *fsmpb.Result {
 	q := m.queues[name]
+	pausedGroups, pausedReady := q.pausedGroups()
 	var resuming uint64
 	for _, n := range q.resuming() {
 		resuming += uint64(n)
@@ -421,6 +427,7 @@ func (m *model) showQueue(name string) *fsmpb.Result {
 		Topics: unlessEmpty(q.topics), PendingNotices: uint64(len(q.notices)), DroppedNotices: q.droppedNotices,
 		OpenBytes: m.openBytes(q), FinishedBytes: m.finishedBytes(q), Stalled: q.stalledAbove != 0,
 		HeldBack: q.heldBack(), Resuming: resuming, RolledBack: q.rolledBack,
+		Pause: q.pause, PausedGroups: pausedGroups, PausedReady: pausedReady,
 	}}}
 }
 

@@ -136,7 +136,7 @@ func (s *state) deleteMessages(q *queue) {
 	s.deleteAllSteps(q)
 	s.addBytes(q, -q.rec.OpenBytes, -q.rec.FinishedBytes)
 	q.rec.Ready, q.rec.Delayed, q.rec.Leased, q.rec.Dead = 0, 0, 0, 0
-	q.rec.Plain, q.rec.Grouped, q.rec.Turns = &fsmpb.Group{}, 0, nil
+	q.rec.Plain, q.rec.Grouped, q.rec.PausedReady, q.rec.Turns = &fsmpb.Group{}, 0, 0, nil
 	q.forgetGroups()
 	q.dropWindows(s.now)
 }

@@ -61,7 +61,7 @@ func (q *queue) publish(deliverable int64) {
 	q.published.ready.Store(deliverable)
 	q.published.topic.Store(q.isTopic())
 	q.published.leases.Store(q.rec.Leased > 0)
-	q.published.direct.Store(!q.isLimited() && !q.isFIFO() && !q.isTopic() && q.rec.Settings.GetPaused() == 0 && !q.isRestricted() && q.rec.Settings.GetDelayS() == 0)
+	q.published.direct.Store(!q.isLimited() && !q.isFIFO() && !q.isTopic() && !q.hasPause() && !q.isRestricted() && q.rec.Settings.GetDelayS() == 0)
 	q.published.room.Store(!q.isLimited() && !q.isFIFO() && q.takes(spareRoom, forSends) && !q.quota.isAt(forSends))
 	q.published.lease.Store(q.rec.Settings.GetVisibilityTimeoutS())
 	q.published.attempts.Store(q.rec.Settings.GetMaxAttempts())
@@ -244,6 +244,9 @@ func (s *state) applyUpdateQueue(by *caller, c *fsmpb.UpdateQueue) *fsmpb.Result
 	s.awaitRate(q)
 	s.reviewHold(q)
 	s.groupRatesChanged(q, before)
+	if c.LiftPauses {
+		s.liftPauses(q)
+	}
 	if q.hasTooManyFinished() {
 		s.schedule(q, store.DueFinished, s.now)
 	}
@@ -312,8 +315,8 @@ func info(rec *fsmpb.Queue) *fsmpb.QueueInfo {
 		Finished: rec.Finished.GetCount(), Trimmed: rec.Finished.GetTrimmed(), Waiting: rec.Steps.GetWaiting(),
 		PendingNotices: pendingNotices(rec), DroppedNotices: rec.Notices.GetDropped(),
 		OpenBytes: rec.OpenBytes, FinishedBytes: rec.FinishedBytes, Stalled: rec.StalledAbove != 0, HeldBack: heldBack(rec),
-		Resuming: rec.Steps.GetResuming(),
-		Topics:   proto.CloneOf(rec.Topics), // the next send changes it
+		Resuming: rec.Steps.GetResuming(), Pause: rec.Pause, PausedGroups: rec.GroupRates.GetPaused(), PausedReady: rec.PausedReady,
+		Topics: proto.CloneOf(rec.Topics), // the next send changes it
 	}
 }
 

@@ -56,8 +56,8 @@ func (s *state) deliversInStall(q *queue) bool {
 	return ok
 }
 
-// nextToDrain is next for a queue that takes one job to its end. Rates and holds still apply, and in
-// a FIFO queue, older jobs of its group come first.
+// nextToDrain is next for a queue that takes one job to its end. Rates, holds and pauses still apply,
+// and in a FIFO queue, older jobs of its group come first.
 func (s *state) nextToDrain(q *queue) (*group, message, bool) {
 	m, ok := s.stored(q, q.rec.Draining)
 	if !ok || m.state != ready {
@@ -68,7 +68,7 @@ func (s *state) nextToDrain(q *queue) (*group, message, bool) {
 		m = s.messageOf(q, g, s.first(q, g))
 	}
 	mayStart := m.resumes || !g.rec.Limited && q.allowedStarts(s.now) > 0
-	return g, m, mayStart && g.rec.Held == 0
+	return g, m, mayStart && g.rec.Held == 0 && !g.rec.Paused
 }
 
 // publishStalls tells long polls that stalled queues deliver from this level on.

@@ -155,9 +155,10 @@ func (s *state) awaitRate(q *queue) {
 	}
 }
 
-// rateDue handles the timer of awaitRate.
+// rateDue handles the timer of awaitRate and awaitPause.
 func (s *state) rateDue(q *queue) {
 	s.touch(q) // publishes that it can deliver again
+	s.awaitPause(q)
 	if s.hasLevel(burstLevel) {
 		s.awaitRate(q) // the limit may be lower now
 	}

@@ -65,6 +65,9 @@ func (s *state) reviewGroup(q *queue, hash uint64, r *fsmpb.GroupRate) {
 			due = idle
 		}
 	}
+	if s.reviewPause(q, hash, r); r.Pause != nil {
+		due = r.Pause.UntilMs
+	}
 	if limited != r.Limited {
 		if g := s.group(q, hash); g.rec.Ready+g.rec.Held > 0 {
 			g.rec.Limited = limited
@@ -104,9 +107,13 @@ func (s *state) listGroupRate(q *queue, hash uint64, from, to int64) {
 // groupRatesChanged begins a review of all groups if an update has changed their rate.
 func (s *state) groupRatesChanged(q *queue, before *fsmpb.QueueSettings) {
 	if q.rec.GroupRates.GetCount() > 0 && q.groupRate() != perPeriod(before, before.GetMaxPerPeriodPerGroup()) {
-		q.rec.GroupRates.ReviewFrom = 1
-		s.schedule(q, store.DueGroupRate, s.now)
+		s.beginReview(q)
 	}
+}
+
+func (s *state) beginReview(q *queue) {
+	q.rec.GroupRates.ReviewFrom = 1
+	s.schedule(q, store.DueGroupRate, s.now)
 }
 
 // groupRatesDue reviews the groups of one turn: those that have not seen new settings, or else those whose time has come.

@@ -163,6 +163,24 @@ receive limited
 	}
 }
 
+func TestRewindOfPauses(t *testing.T) {
+	for _, scope := range []string{"queue", "group"} {
+		s := newScenario(t)
+		right := s.now
+		s.run("create-queue q\ntick 8760h\nsend q a group=g\nreceive q\nreturn q r1 pause-" + scope + "=40s\n----")
+		s.fsm.Rewind(right, nil)
+		d := &driver{tb: t, fsm: s.fsm, index: s.fsm.Applied()}
+		for want, seconds := range []int64{38, 42} {
+			checkState(t, s.fsm)
+			d.now = right + seconds*1_000
+			d.apply()
+			if got, _ := s.fsm.ReadyMessages("q"); got != int64(want) {
+				t.Errorf("%s: %d messages can be received after %d seconds", scope, got, seconds)
+			}
+		}
+	}
+}
+
 // The delay of a job that waits for a lease is right if it began before the jump.
 func TestRewindKeepsTheDelayOfAWaitingJob(t *testing.T) {
 	s := newScenario(t)

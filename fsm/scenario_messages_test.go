@@ -225,7 +225,7 @@ func (s *scenario) returnMessages(queue string, names []string, a arguments) str
 		if a.options["unread"] != "" {
 			r.Unread = &fsmpb.UnreadSignals{Positions: unreadOf(a)}
 		}
-		r.NotBegun = a.options["not-begun"] == "true"
+		r.NotBegun, r.Pause = a.options["not-begun"] == "true", s.pauseOf(a)
 	}
 	if key := a.options["once"]; key != "" {
 		c.IdempotencyKey = &fsmpb.IdempotencyKey{Key: key, RequestHash: []byte("return")}

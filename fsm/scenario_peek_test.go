@@ -65,7 +65,7 @@ func (s *scenario) groups(queue string, a arguments) string {
 			if g.LimitedUntilMs != 0 {
 				fmt.Fprintf(&out, " limited for %s", s.until(g.LimitedUntilMs))
 			}
-			out.WriteString("\n")
+			out.WriteString(s.pauseMark(g.Pause) + "\n")
 			c.After = g.Name
 		}
 		if more = result.GetGroups().More; more {

@@ -348,7 +348,7 @@ func (s *scenario) command(line string) string {
 		if names, ok := a.options["topics"]; ok {
 			c.Topics = &fsmpb.TopicList{Names: splitList(names)}
 		}
-		c.NonblockingTopics = splitList(a.options["nonblocking"])
+		c.NonblockingTopics, c.LiftPauses = splitList(a.options["nonblocking"]), a.options["lift"] == "true"
 		s.putSettings(c, a)
 		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_UpdateQueue{UpdateQueue: c}})
 	case "delete-queue":
@@ -372,6 +372,8 @@ func (s *scenario) command(line string) string {
 		return s.peek(args, a)
 	case "find":
 		return s.find(args[0])
+	case "pauses":
+		return s.pauses(args[0])
 	case "groups":
 		return s.groups(args[0], a)
 	case "task", "step", "update-task", "cancel-task", "tasks":

@@ -150,7 +150,7 @@ func (v *queueVerifier) keys() {
 }
 
 func (v *queueVerifier) groups() {
-	rec := v.q.rec
+	rec, paused := v.q.rec, uint64(0)
 	inGroups, grouped, turns := uint64(0), uint64(0), make([]uint32, max(2*MaxPriority+1, len(rec.Turns)))
 	held, heldDelayed := rec.Plain.GetHeld()*weightOfGroup(0), rec.Plain.GetDelayed()*weightOfGroup(0)
 	n := eachRecord(v.verifier, between(store.Groups(v.id)), func(key []byte, record *fsmpb.Group) {
@@ -158,6 +158,9 @@ func (v *queueVerifier) groups() {
 		v.storedUnder(name, key, store.GroupKey(v.id, g.hash))
 		v.group(name, g)
 		inGroups += record.Ready
+		if record.Paused {
+			paused += record.Ready
+		}
 		held += record.Held * weightOfGroup(g.hash)
 		heldDelayed += record.Delayed * weightOfGroup(g.hash)
 		if turn, can := v.q.turnOf(g); can {
@@ -172,6 +175,7 @@ func (v *queueVerifier) groups() {
 	v.counts(v.name, "ready messages without a group", rec.Plain.GetReady(), plain)
 	v.counts(v.name, "ready messages in its groups", plain+inGroups, v.messages[ready])
 	v.counts(v.name, "messages of groups that can deliver", rec.Grouped, grouped)
+	v.counts(v.name, "ready messages of paused groups", rec.PausedReady, paused)
 	if held != v.held || heldDelayed != v.heldDelayed {
 		v.report("%s has a group with a wrong count of held messages", v.name)
 	}

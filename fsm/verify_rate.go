@@ -5,11 +5,13 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
-// groupRates checks that a timer will look at the recent deliveries of each group.
+// groupRates checks that a timer will look at the recent deliveries of each group, and end each pause.
 func (v *queueVerifier) groupRates() {
-	all := v.q.rec.GroupRates
+	all, paused := v.q.rec.GroupRates, uint64(0)
 	n := eachRecord(v.verifier, between(store.GroupRates(v.id)), func(key []byte, r *fsmpb.GroupRate) {
-		if len(r.Recent) == 0 {
+		if r.Pause != nil {
+			paused++
+		} else if len(r.Recent) == 0 {
 			v.damaged(key)
 		}
 		if !v.has(&v.reached.timeline, store.TimelineKey(v.id, byte(rated), r.DueMs, store.Number(key)), nil) {
@@ -18,6 +20,10 @@ func (v *queueVerifier) groupRates() {
 		v.wakesBy(store.DueGroupRate, r.DueMs)
 	})
 	v.counts(v.name, "groups with a rate", all.GetCount(), n)
+	v.counts(v.name, "paused groups", all.GetPaused(), paused)
+	if pause := v.q.rec.Pause; pause != nil {
+		v.wakesBy(store.DueRate, pause.UntilMs)
+	}
 	if all.GetReviewFrom() != 0 {
 		v.wakesBy(store.DueGroupRate, v.s.now)
 	}
@@ -31,6 +37,9 @@ func (v *queueVerifier) limitOfGroup(name string, g *group) {
 		if decode(value, r) != nil {
 			return // groupRates reports it
 		}
+	}
+	if g.rec.Paused != (r.Pause != nil) {
+		v.report("%s has two records that disagree about its pause", name)
 	}
 	if g.rec.Limited && !r.Limited {
 		v.report("%s is limited, although its rate allows deliveries", name)

@@ -270,6 +270,8 @@ func TestVerifyFindsWrongKeysAndRates(t *testing.T) {
 		"1 ended jobs in its index":  func(q *fsmpb.Queue) { q.KeyIndex.Ended++ },
 		"wrong in the index of keys": func(q *fsmpb.Queue) { q.KeyIndex.Highest-- },
 		"2 groups with a rate":       func(q *fsmpb.Queue) { q.GroupRates.Count++ },
+		"1 paused groups":            func(q *fsmpb.Queue) { q.GroupRates.Paused++ },
+		"messages of paused groups":  func(q *fsmpb.Queue) { q.PausedReady++ },
 		"ms late":                    func(q *fsmpb.Queue) { q.GroupRates.ReviewFrom = 1 },
 	})
 	findsEdits(s, store.GroupRateKey(q.rec.Id, hashOfGroup("g")), map[string]func(*fsmpb.GroupRate){
@@ -278,6 +280,7 @@ func TestVerifyFindsWrongKeysAndRates(t *testing.T) {
 	})
 	findsEdits(s, store.GroupKey(q.rec.Id, hashOfGroup("g")), map[string]func(*fsmpb.Group){
 		"has reached its rate": func(g *fsmpb.Group) { g.Limited = false },
+		"about its pause":      func(g *fsmpb.Group) { g.Paused = true },
 	})
 	key := store.StateKey(q.rec.Id, q.rec.KeyIndex.Highest)
 	older, _ := decodeMessage(q.rec.KeyIndex.Highest, s.records[string(key)])

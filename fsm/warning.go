@@ -37,6 +37,10 @@ const (
 	WarnKeyHasTwoJobs       = "key_has_two_jobs"
 	WarnSignalDropped       = "signal_dropped"
 	WarnSendsDropped        = "sends_dropped"
+
+	// From JobPauseLevel.
+	WarnPauseShortened    = "pause_shortened"
+	WarnPauseWithoutGroup = "pause_without_group"
 )
 
 // maxWarningNames limits the size of a warning, because results are stored for retries.

@@ -197,7 +197,11 @@ func (r *workloadRun) run(queue string, j *workloadJob) bool {
 		return false
 	case j.receipt.Number%10 == 0 && !j.hasFailed:
 		j.hasFailed = true
-		r.giveBack(queue, &fsmpb.MessageReturn{Receipt: j.receipt, Error: "failed", DelayS: new(uint32(5))})
+		back := &fsmpb.MessageReturn{Receipt: j.receipt, Error: "failed", DelayS: new(uint32(5))}
+		if n := j.receipt.Number / 10; n%2 == 0 && r.pauses && r.fsm.Level() >= JobPauseLevel {
+			back.Pause = &fsmpb.PauseRequest{Group: n%4 == 0, Seconds: 12}
+		}
+		r.giveBack(queue, back)
 	case j.waits < len(s.waits):
 		r.wait(queue, j, s.waits[j.waits])
 		return true

@@ -16,6 +16,7 @@ type workload struct {
 	jobs    int
 	groups  int
 	backlog bool // the jobs were there before the quota
+	pauses  bool // some failed attempts pause their queue or group
 }
 
 const workloadQuota = 100_000
@@ -74,6 +75,7 @@ func drawWorkload(kind string, seed uint64) *workload {
 			runs += n * (1 + len(w.stages[i].waits))
 		}
 		if runs <= 12 {
+			w.pauses = seed%2 == 1
 			return w
 		}
 	}

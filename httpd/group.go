@@ -15,6 +15,7 @@ type groupView struct {
 	Oldest int64  `json:"oldest_message_age"` // seconds; 0 if no message is ready
 
 	LimitedUntil *wire.Timestamp `json:"limited_until,omitempty"` // when its rate allows another delivery
+	Pause        *wire.JobPause  `json:"pause,omitempty"`
 }
 
 // groupList is the response to GET /v1/queues/{name}/groups.
@@ -40,6 +41,7 @@ func (s *Server) listGroups(ctx context.Context, r *request) (any, error) {
 	out := groupList{Groups: make([]groupView, len(groups))}
 	for i, g := range groups {
 		out.Groups[i] = groupView{Name: g.GetName(), Ready: g.GetReady(), Leased: g.GetLeased(), LimitedUntil: wire.TimestampOrNull(g.GetLimitedUntilMs())}
+		out.Groups[i].Pause = wire.JobPauseOf(g.GetPause())
 		if g.GetOldestMs() > 0 {
 			out.Groups[i].Oldest = s.ageOf(g.GetOldestMs())
 		}

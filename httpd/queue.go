@@ -71,6 +71,12 @@ func (d queueDetails) object() object {
 	if b := q.GetBlockedBy(); b != nil {
 		o = append(o, member{"blocked_by", object{{"queue", b.Queue}, {"limit", b.Limit}, {"quota", b.Quota}}})
 	}
+	if q.GetPause() != nil {
+		o = append(o, member{"pause", wire.JobPauseOf(q.Pause)})
+	}
+	if q.GetPausedGroups() > 0 {
+		o = append(o, member{"paused_groups", q.PausedGroups})
+	}
 	if n := q.GetNeededBy(); n != nil {
 		o = append(o, member{"needed_by", object{{"queues", n.Queues}, {"schedules", n.Schedules}, {"sets", n.Sets}, {"tasks", n.Tasks}, {"subscribers", n.Subscribers}}})
 	}

@@ -114,11 +114,12 @@ func (q *newQueue) settings() (*fsmpb.QueueSettings, error) {
 type queueChange struct {
 	queueSettings
 	removeTags, removeSubscribers, nonblockingTopics decode.BoundedList[string]
+	liftPauses                                       bool
 }
 
 func (q *queueChange) object() object {
 	return append(q.queueSettings.object(), member{"remove_tags", &q.removeTags}, member{"remove_subscribers", &q.removeSubscribers},
-		member{"nonblocking_topics", &q.nonblockingTopics})
+		member{"nonblocking_topics", &q.nonblockingTopics}, member{"lift_pauses", &q.liftPauses})
 }
 
 // update returns the command for a change, without the name of the queue.
@@ -138,7 +139,7 @@ func (q *queueChange) update() (*fsmpb.UpdateQueue, error) {
 	if err := checkQueueNames("remove_subscribers", u.RemoveSubscribers); err != nil {
 		return nil, err
 	}
-	u.NonblockingTopics = q.nonblockingTopics
+	u.NonblockingTopics, u.LiftPauses = q.nonblockingTopics, q.liftPauses
 	for _, name := range u.NonblockingTopics {
 		if !slices.Contains(u.Topics.GetNames(), name) {
 			return nil, apierror.Invalid("nonblocking_topics", "have only names that are also in the topics of this request, unlike %s", decode.Clip(name))

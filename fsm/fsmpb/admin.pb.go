@@ -1498,6 +1498,7 @@ type UpdateQueue struct {
 	NonblockingTopics    []string               `protobuf:"bytes,30,rep,name=nonblocking_topics,json=nonblockingTopics,proto3" json:"nonblocking_topics,omitempty"` // these subscriptions do not block, whoever names them
 	Workflow             *uint32                `protobuf:"varint,31,opt,name=workflow,proto3,oneof" json:"workflow,omitempty"`
 	OnDead               *string                `protobuf:"bytes,32,opt,name=on_dead,json=onDead,proto3,oneof" json:"on_dead,omitempty"`
+	LiftPauses           bool                   `protobuf:"varint,33,opt,name=lift_pauses,json=liftPauses,proto3" json:"lift_pauses,omitempty"` // that jobs have asked for
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -1754,6 +1755,13 @@ func (x *UpdateQueue) GetOnDead() string {
 		return *x.OnDead
 	}
 	return ""
+}
+
+func (x *UpdateQueue) GetLiftPauses() bool {
+	if x != nil {
+		return x.LiftPauses
+	}
+	return false
 }
 
 type TopicList struct {
@@ -5049,6 +5057,7 @@ type GroupInfo struct {
 	Leased         uint64                 `protobuf:"varint,3,opt,name=leased,proto3" json:"leased,omitempty"`
 	OldestMs       int64                  `protobuf:"varint,4,opt,name=oldest_ms,json=oldestMs,proto3" json:"oldest_ms,omitempty"`                     // when the oldest ready message was first ready; 0: there is none
 	LimitedUntilMs int64                  `protobuf:"varint,5,opt,name=limited_until_ms,json=limitedUntilMs,proto3" json:"limited_until_ms,omitempty"` // when max_per_period_per_group allows another delivery; 0: now
+	Pause          *JobPause              `protobuf:"bytes,6,opt,name=pause,proto3" json:"pause,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -5116,6 +5125,13 @@ func (x *GroupInfo) GetLimitedUntilMs() int64 {
 		return x.LimitedUntilMs
 	}
 	return 0
+}
+
+func (x *GroupInfo) GetPause() *JobPause {
+	if x != nil {
+		return x.Pause
+	}
+	return nil
 }
 
 type ScheduleList struct {
@@ -5779,6 +5795,9 @@ type QueueInfo struct {
 	Resuming       uint64                 `protobuf:"varint,24,opt,name=resuming,proto3" json:"resuming,omitempty"`                   // ready jobs that no rate applies to
 	BlockedBy      *Blocker               `protobuf:"bytes,25,opt,name=blocked_by,json=blockedBy,proto3" json:"blocked_by,omitempty"` // only queries set it. Absent: no worker waits for room
 	RolledBack     uint64                 `protobuf:"varint,26,opt,name=rolled_back,json=rolledBack,proto3" json:"rolled_back,omitempty"`
+	Pause          *JobPause              `protobuf:"bytes,27,opt,name=pause,proto3" json:"pause,omitempty"`
+	PausedGroups   uint64                 `protobuf:"varint,28,opt,name=paused_groups,json=pausedGroups,proto3" json:"paused_groups,omitempty"`
+	PausedReady    uint64                 `protobuf:"varint,29,opt,name=paused_ready,json=pausedReady,proto3" json:"paused_ready,omitempty"` // ready messages of these groups
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -5991,6 +6010,27 @@ func (x *QueueInfo) GetBlockedBy() *Blocker {
 func (x *QueueInfo) GetRolledBack() uint64 {
 	if x != nil {
 		return x.RolledBack
+	}
+	return 0
+}
+
+func (x *QueueInfo) GetPause() *JobPause {
+	if x != nil {
+		return x.Pause
+	}
+	return nil
+}
+
+func (x *QueueInfo) GetPausedGroups() uint64 {
+	if x != nil {
+		return x.PausedGroups
+	}
+	return 0
+}
+
+func (x *QueueInfo) GetPausedReady() uint64 {
+	if x != nil {
+		return x.PausedReady
 	}
 	return 0
 }
@@ -7999,7 +8039,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\"[\n" +
 	"\vCreateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
-	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\xa0\x0f\n" +
+	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\xc7\x0f\n" +
 	"\vUpdateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\"\n" +
 	"\n" +
@@ -8038,7 +8078,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x12remove_subscribers\x18\x1d \x03(\tB\x04\x88\xb5\x18\x03R\x11removeSubscribers\x123\n" +
 	"\x12nonblocking_topics\x18\x1e \x03(\tB\x04\x88\xb5\x18\x04R\x11nonblockingTopics\x12%\n" +
 	"\bworkflow\x18\x1f \x01(\rB\x04\x88\xb5\x18\x04H\x17R\bworkflow\x88\x01\x01\x12\"\n" +
-	"\aon_dead\x18  \x01(\tB\x04\x88\xb5\x18\x04H\x18R\x06onDead\x88\x01\x01B\r\n" +
+	"\aon_dead\x18  \x01(\tB\x04\x88\xb5\x18\x04H\x18R\x06onDead\x88\x01\x01\x12%\n" +
+	"\vlift_pauses\x18! \x01(\bB\x04\x88\xb5\x18\x05R\n" +
+	"liftPausesB\r\n" +
 	"\v_max_lengthB\x17\n" +
 	"\x15_visibility_timeout_sB\x0f\n" +
 	"\r_max_attemptsB\x10\n" +
@@ -8304,13 +8346,14 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x04more\x18\x02 \x01(\bR\x04more\"W\n" +
 	"\tGroupList\x126\n" +
 	"\x06groups\x18\x01 \x03(\v2\x1e.fastqueue.fsm.admin.GroupInfoR\x06groups\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\x9a\x01\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xcf\x01\n" +
 	"\tGroupInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05ready\x18\x02 \x01(\x04R\x05ready\x12\x16\n" +
 	"\x06leased\x18\x03 \x01(\x04R\x06leased\x12\x1b\n" +
 	"\toldest_ms\x18\x04 \x01(\x03R\boldestMs\x12.\n" +
-	"\x10limited_until_ms\x18\x05 \x01(\x03B\x04\x88\xb5\x18\x03R\x0elimitedUntilMs\"_\n" +
+	"\x10limited_until_ms\x18\x05 \x01(\x03B\x04\x88\xb5\x18\x03R\x0elimitedUntilMs\x123\n" +
+	"\x05pause\x18\x06 \x01(\v2\x17.fastqueue.fsm.JobPauseB\x04\x88\xb5\x18\x05R\x05pause\"_\n" +
 	"\fScheduleList\x12;\n" +
 	"\tschedules\x18\x01 \x03(\v2\x1d.fastqueue.fsm.admin.ScheduleR\tschedules\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\"\xfb\x02\n" +
@@ -8374,7 +8417,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\fsigning_keys\x18\x01 \x03(\v2\x1f.fastqueue.fsm.admin.SigningKeyR\vsigningKeys\x12\x1f\n" +
 	"\vreceipt_key\x18\x02 \x01(\fR\n" +
 	"receiptKey\x129\n" +
-	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\x87\b\n" +
+	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\x90\t\n" +
 	"\tQueueInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
 	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\x12\x14\n" +
@@ -8408,7 +8451,10 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"blocked_by\x18\x19 \x01(\v2\x1c.fastqueue.fsm.admin.BlockerB\x04\x88\xb5\x18\x05R\tblockedBy\x12%\n" +
 	"\vrolled_back\x18\x1a \x01(\x04B\x04\x88\xb5\x18\x05R\n" +
-	"rolledBackB\r\n" +
+	"rolledBack\x123\n" +
+	"\x05pause\x18\x1b \x01(\v2\x17.fastqueue.fsm.JobPauseB\x04\x88\xb5\x18\x05R\x05pause\x12)\n" +
+	"\rpaused_groups\x18\x1c \x01(\x04B\x04\x88\xb5\x18\x05R\fpausedGroups\x12'\n" +
+	"\fpaused_ready\x18\x1d \x01(\x04B\x04\x88\xb5\x18\x05R\vpausedReadyB\r\n" +
 	"\v_long_polls\"K\n" +
 	"\aBlocker\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
@@ -8741,16 +8787,17 @@ var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(*Error)(nil),             // 115: fastqueue.fsm.Error
 	(*SetList)(nil),           // 116: fastqueue.fsm.admin.SetList
 	(*Set)(nil),               // 117: fastqueue.fsm.admin.Set
-	(*NewMessage)(nil),        // 118: fastqueue.fsm.NewMessage
-	(*Message)(nil),           // 119: fastqueue.fsm.Message
-	(*Failure)(nil),           // 120: fastqueue.fsm.Failure
-	(*Waiting)(nil),           // 121: fastqueue.fsm.Waiting
-	(*Step)(nil),              // 122: fastqueue.fsm.Step
-	(*Stop)(nil),              // 123: fastqueue.fsm.Stop
-	(*Rollback)(nil),          // 124: fastqueue.fsm.Rollback
-	(*QueueTopics)(nil),       // 125: fastqueue.fsm.QueueTopics
-	(*Burst)(nil),             // 126: fastqueue.fsm.Burst
-	(*Warning)(nil),           // 127: fastqueue.fsm.Warning
+	(*JobPause)(nil),          // 118: fastqueue.fsm.JobPause
+	(*NewMessage)(nil),        // 119: fastqueue.fsm.NewMessage
+	(*Message)(nil),           // 120: fastqueue.fsm.Message
+	(*Failure)(nil),           // 121: fastqueue.fsm.Failure
+	(*Waiting)(nil),           // 122: fastqueue.fsm.Waiting
+	(*Step)(nil),              // 123: fastqueue.fsm.Step
+	(*Stop)(nil),              // 124: fastqueue.fsm.Stop
+	(*Rollback)(nil),          // 125: fastqueue.fsm.Rollback
+	(*QueueTopics)(nil),       // 126: fastqueue.fsm.QueueTopics
+	(*Burst)(nil),             // 127: fastqueue.fsm.Burst
+	(*Warning)(nil),           // 128: fastqueue.fsm.Warning
 }
 var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
 	84,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
@@ -8836,47 +8883,49 @@ var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
 	85,  // 80: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
 	83,  // 81: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
 	71,  // 82: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
-	73,  // 83: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
-	118, // 84: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
-	97,  // 85: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
-	76,  // 86: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
-	64,  // 87: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
-	119, // 88: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
-	113, // 89: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
-	120, // 90: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
-	121, // 91: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
-	122, // 92: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
-	123, // 93: fastqueue.fsm.admin.PeekedMessage.stop:type_name -> fastqueue.fsm.Stop
-	124, // 94: fastqueue.fsm.admin.PeekedMessage.rollback:type_name -> fastqueue.fsm.Rollback
-	79,  // 95: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
-	86,  // 96: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
-	85,  // 97: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	106, // 98: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
-	82,  // 99: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
-	125, // 100: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
-	81,  // 101: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
-	80,  // 102: fastqueue.fsm.admin.QueueInfo.blocked_by:type_name -> fastqueue.fsm.admin.Blocker
-	0,   // 103: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
-	32,  // 104: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
-	126, // 105: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
-	115, // 106: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
-	115, // 107: fastqueue.fsm.admin.Task.cannot_move_steps:type_name -> fastqueue.fsm.Error
-	127, // 108: fastqueue.fsm.admin.Task.warning:type_name -> fastqueue.fsm.Warning
-	104, // 109: fastqueue.fsm.admin.Task.can:type_name -> fastqueue.fsm.Right
-	104, // 110: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
-	95,  // 111: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
-	104, // 112: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
-	91,  // 113: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
-	107, // 114: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
-	104, // 115: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
-	90,  // 116: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
-	96,  // 117: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
-	102, // 118: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
-	119, // [119:119] is the sub-list for method output_type
-	119, // [119:119] is the sub-list for method input_type
-	119, // [119:119] is the sub-list for extension type_name
-	119, // [119:119] is the sub-list for extension extendee
-	0,   // [0:119] is the sub-list for field type_name
+	118, // 83: fastqueue.fsm.admin.GroupInfo.pause:type_name -> fastqueue.fsm.JobPause
+	73,  // 84: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
+	119, // 85: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
+	97,  // 86: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
+	76,  // 87: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
+	64,  // 88: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
+	120, // 89: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
+	113, // 90: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
+	121, // 91: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
+	122, // 92: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
+	123, // 93: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
+	124, // 94: fastqueue.fsm.admin.PeekedMessage.stop:type_name -> fastqueue.fsm.Stop
+	125, // 95: fastqueue.fsm.admin.PeekedMessage.rollback:type_name -> fastqueue.fsm.Rollback
+	79,  // 96: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
+	86,  // 97: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
+	85,  // 98: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	106, // 99: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
+	82,  // 100: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
+	126, // 101: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
+	81,  // 102: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
+	80,  // 103: fastqueue.fsm.admin.QueueInfo.blocked_by:type_name -> fastqueue.fsm.admin.Blocker
+	118, // 104: fastqueue.fsm.admin.QueueInfo.pause:type_name -> fastqueue.fsm.JobPause
+	0,   // 105: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
+	32,  // 106: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
+	127, // 107: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
+	115, // 108: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
+	115, // 109: fastqueue.fsm.admin.Task.cannot_move_steps:type_name -> fastqueue.fsm.Error
+	128, // 110: fastqueue.fsm.admin.Task.warning:type_name -> fastqueue.fsm.Warning
+	104, // 111: fastqueue.fsm.admin.Task.can:type_name -> fastqueue.fsm.Right
+	104, // 112: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
+	95,  // 113: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
+	104, // 114: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
+	91,  // 115: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
+	107, // 116: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
+	104, // 117: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
+	90,  // 118: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
+	96,  // 119: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
+	102, // 120: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
+	121, // [121:121] is the sub-list for method output_type
+	121, // [121:121] is the sub-list for method input_type
+	121, // [121:121] is the sub-list for extension type_name
+	121, // [121:121] is the sub-list for extension extendee
+	0,   // [0:121] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_admin_proto_init() }

@@ -1075,6 +1075,7 @@ type VisibilityChange struct {
 	Try                *Try                   `protobuf:"bytes,6,opt,name=try,proto3" json:"try,omitempty"`                                                            // to store. Absent: none
 	Send               []*QueuedMessage       `protobuf:"bytes,7,rep,name=send,proto3" json:"send,omitempty"`                                                          // with step, in a command with one change
 	Rollback           *RollbackOptions       `protobuf:"bytes,8,opt,name=rollback,proto3" json:"rollback,omitempty"`                                                  // of try
+	Pause              *PauseRequest          `protobuf:"bytes,9,opt,name=pause,proto3" json:"pause,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -1165,6 +1166,13 @@ func (x *VisibilityChange) GetRollback() *RollbackOptions {
 	return nil
 }
 
+func (x *VisibilityChange) GetPause() *PauseRequest {
+	if x != nil {
+		return x.Pause
+	}
+	return nil
+}
+
 // ReturnMessage ends attempts without deleting their messages. By their IDs, messages also return from
 // other states. A node uses it without a principal and a queue to return messages whose response did not
 // reach the client.
@@ -1247,6 +1255,7 @@ type MessageReturn struct {
 	Unread        *UnreadSignals `protobuf:"bytes,14,opt,name=unread,proto3" json:"unread,omitempty"`                               // of a failed run. Absent: unknown
 	RedoCalls     []string       `protobuf:"bytes,15,rep,name=redo_calls,json=redoCalls,proto3" json:"redo_calls,omitempty"`        // names in redo whose successful children run again
 	KeepSignals   bool           `protobuf:"varint,16,opt,name=keep_signals,json=keepSignals,proto3" json:"keep_signals,omitempty"` // a retry keeps the signal of which its job has died
+	Pause         *PauseRequest  `protobuf:"bytes,17,opt,name=pause,proto3" json:"pause,omitempty"`                                 // only with the receipt of a delivery
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1391,6 +1400,13 @@ func (x *MessageReturn) GetKeepSignals() bool {
 		return x.KeepSignals
 	}
 	return false
+}
+
+func (x *MessageReturn) GetPause() *PauseRequest {
+	if x != nil {
+		return x.Pause
+	}
+	return nil
 }
 
 // Wait delays a job until the delay of its return ends, a signal comes, or its children have ended. See fsm/step_wait.go.
@@ -1563,6 +1579,112 @@ func (x *RollbackOptions) GetCommit() bool {
 	return false
 }
 
+// PauseRequest stops the deliveries of a job's queue or group. See fsm/pause_job.go.
+type PauseRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Group         bool                   `protobuf:"varint,1,opt,name=group,proto3" json:"group,omitempty"`
+	Seconds       uint32                 `protobuf:"varint,2,opt,name=seconds,proto3" json:"seconds,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PauseRequest) Reset() {
+	*x = PauseRequest{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PauseRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PauseRequest) ProtoMessage() {}
+
+func (x *PauseRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
+func (*PauseRequest) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *PauseRequest) GetGroup() bool {
+	if x != nil {
+		return x.Group
+	}
+	return false
+}
+
+func (x *PauseRequest) GetSeconds() uint32 {
+	if x != nil {
+		return x.Seconds
+	}
+	return 0
+}
+
+// JobPause is a pause that a job has asked for. Results share it, so it never changes.
+type JobPause struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	UntilMs       int64                  `protobuf:"varint,1,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"`
+	Job           uint64                 `protobuf:"varint,2,opt,name=job,proto3" json:"job,omitempty"` // its number
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobPause) Reset() {
+	*x = JobPause{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobPause) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobPause) ProtoMessage() {}
+
+func (x *JobPause) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobPause.ProtoReflect.Descriptor instead.
+func (*JobPause) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *JobPause) GetUntilMs() int64 {
+	if x != nil {
+		return x.UntilMs
+	}
+	return 0
+}
+
+func (x *JobPause) GetJob() uint64 {
+	if x != nil {
+		return x.Job
+	}
+	return 0
+}
+
 // Cancel has the options of a delete that is no acknowledgement.
 type Cancel struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1574,7 +1696,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1586,7 +1708,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1599,7 +1721,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{16}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Cancel) GetForce() bool {
@@ -1626,7 +1748,7 @@ type UnreadSignals struct {
 
 func (x *UnreadSignals) Reset() {
 	*x = UnreadSignals{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1638,7 +1760,7 @@ func (x *UnreadSignals) String() string {
 func (*UnreadSignals) ProtoMessage() {}
 
 func (x *UnreadSignals) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1651,7 +1773,7 @@ func (x *UnreadSignals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnreadSignals.ProtoReflect.Descriptor instead.
 func (*UnreadSignals) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{17}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *UnreadSignals) GetPositions() []uint32 {
@@ -1674,7 +1796,7 @@ type Restart struct {
 
 func (x *Restart) Reset() {
 	*x = Restart{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1686,7 +1808,7 @@ func (x *Restart) String() string {
 func (*Restart) ProtoMessage() {}
 
 func (x *Restart) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1699,7 +1821,7 @@ func (x *Restart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restart.ProtoReflect.Descriptor instead.
 func (*Restart) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{18}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Restart) GetBody() string {
@@ -1746,7 +1868,7 @@ type SignalMessage struct {
 
 func (x *SignalMessage) Reset() {
 	*x = SignalMessage{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1758,7 +1880,7 @@ func (x *SignalMessage) String() string {
 func (*SignalMessage) ProtoMessage() {}
 
 func (x *SignalMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1771,7 +1893,7 @@ func (x *SignalMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignalMessage.ProtoReflect.Descriptor instead.
 func (*SignalMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{19}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SignalMessage) GetQueue() string {
@@ -1841,7 +1963,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1853,7 +1975,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1866,7 +1988,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{20}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Receipt) GetQueue() uint64 {
@@ -1935,7 +2057,7 @@ type Error struct {
 
 func (x *Error) Reset() {
 	*x = Error{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1947,7 +2069,7 @@ func (x *Error) String() string {
 func (*Error) ProtoMessage() {}
 
 func (x *Error) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1960,7 +2082,7 @@ func (x *Error) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Error.ProtoReflect.Descriptor instead.
 func (*Error) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{21}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Error) GetCode() string {
@@ -2035,7 +2157,7 @@ type SendResult struct {
 
 func (x *SendResult) Reset() {
 	*x = SendResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2047,7 +2169,7 @@ func (x *SendResult) String() string {
 func (*SendResult) ProtoMessage() {}
 
 func (x *SendResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2060,7 +2182,7 @@ func (x *SendResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendResult.ProtoReflect.Descriptor instead.
 func (*SendResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{22}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SendResult) GetQueue() uint64 {
@@ -2117,7 +2239,7 @@ type SendException struct {
 
 func (x *SendException) Reset() {
 	*x = SendException{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2129,7 +2251,7 @@ func (x *SendException) String() string {
 func (*SendException) ProtoMessage() {}
 
 func (x *SendException) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2142,7 +2264,7 @@ func (x *SendException) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendException.ProtoReflect.Descriptor instead.
 func (*SendException) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{23}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SendException) GetIndex() uint32 {
@@ -2182,7 +2304,7 @@ type ReceiveResult struct {
 
 func (x *ReceiveResult) Reset() {
 	*x = ReceiveResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2194,7 +2316,7 @@ func (x *ReceiveResult) String() string {
 func (*ReceiveResult) ProtoMessage() {}
 
 func (x *ReceiveResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2207,7 +2329,7 @@ func (x *ReceiveResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReceiveResult.ProtoReflect.Descriptor instead.
 func (*ReceiveResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{24}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ReceiveResult) GetQueue() uint64 {
@@ -2299,7 +2421,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2311,7 +2433,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2324,7 +2446,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{25}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Delivery) GetNumber() uint64 {
@@ -2485,7 +2607,7 @@ type DeleteResult struct {
 
 func (x *DeleteResult) Reset() {
 	*x = DeleteResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2497,7 +2619,7 @@ func (x *DeleteResult) String() string {
 func (*DeleteResult) ProtoMessage() {}
 
 func (x *DeleteResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2510,7 +2632,7 @@ func (x *DeleteResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteResult.ProtoReflect.Descriptor instead.
 func (*DeleteResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{26}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *DeleteResult) GetErrors() []*Error {
@@ -2543,7 +2665,7 @@ type ReturnResult struct {
 
 func (x *ReturnResult) Reset() {
 	*x = ReturnResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2555,7 +2677,7 @@ func (x *ReturnResult) String() string {
 func (*ReturnResult) ProtoMessage() {}
 
 func (x *ReturnResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2568,7 +2690,7 @@ func (x *ReturnResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReturnResult.ProtoReflect.Descriptor instead.
 func (*ReturnResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{27}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ReturnResult) GetMessages() []*ReturnedMessage {
@@ -2592,7 +2714,7 @@ type ReturnedMessage struct {
 
 func (x *ReturnedMessage) Reset() {
 	*x = ReturnedMessage{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2604,7 +2726,7 @@ func (x *ReturnedMessage) String() string {
 func (*ReturnedMessage) ProtoMessage() {}
 
 func (x *ReturnedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2617,7 +2739,7 @@ func (x *ReturnedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReturnedMessage.ProtoReflect.Descriptor instead.
 func (*ReturnedMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{28}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ReturnedMessage) GetError() *Error {
@@ -2681,7 +2803,7 @@ type Scope struct {
 
 func (x *Scope) Reset() {
 	*x = Scope{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2693,7 +2815,7 @@ func (x *Scope) String() string {
 func (*Scope) ProtoMessage() {}
 
 func (x *Scope) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2706,7 +2828,7 @@ func (x *Scope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scope.ProtoReflect.Descriptor instead.
 func (*Scope) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{29}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Scope) GetId() uint64 {
@@ -2793,7 +2915,7 @@ type StoredResults struct {
 
 func (x *StoredResults) Reset() {
 	*x = StoredResults{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2805,7 +2927,7 @@ func (x *StoredResults) String() string {
 func (*StoredResults) ProtoMessage() {}
 
 func (x *StoredResults) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2818,7 +2940,7 @@ func (x *StoredResults) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredResults.ProtoReflect.Descriptor instead.
 func (*StoredResults) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{30}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *StoredResults) GetBornMs() int64 {
@@ -2854,7 +2976,7 @@ type StoredResult struct {
 
 func (x *StoredResult) Reset() {
 	*x = StoredResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2866,7 +2988,7 @@ func (x *StoredResult) String() string {
 func (*StoredResult) ProtoMessage() {}
 
 func (x *StoredResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2879,7 +3001,7 @@ func (x *StoredResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredResult.ProtoReflect.Descriptor instead.
 func (*StoredResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{31}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *StoredResult) GetNumber() uint64 {
@@ -2949,7 +3071,7 @@ type QueueSettings struct {
 
 func (x *QueueSettings) Reset() {
 	*x = QueueSettings{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2961,7 +3083,7 @@ func (x *QueueSettings) String() string {
 func (*QueueSettings) ProtoMessage() {}
 
 func (x *QueueSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2974,7 +3096,7 @@ func (x *QueueSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueSettings.ProtoReflect.Descriptor instead.
 func (*QueueSettings) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{32}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *QueueSettings) GetMaxLength() uint64 {
@@ -3204,7 +3326,7 @@ type Tag struct {
 
 func (x *Tag) Reset() {
 	*x = Tag{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3216,7 +3338,7 @@ func (x *Tag) String() string {
 func (*Tag) ProtoMessage() {}
 
 func (x *Tag) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3229,7 +3351,7 @@ func (x *Tag) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tag.ProtoReflect.Descriptor instead.
 func (*Tag) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{33}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Tag) GetName() string {
@@ -3283,18 +3405,20 @@ type Queue struct {
 	HidesSteps  bool                   `protobuf:"varint,34,opt,name=hides_steps,json=hidesSteps,proto3" json:"hides_steps,omitempty"`      // whoever has set dead_letter_queue could not receive there
 	Notices     *Notices               `protobuf:"bytes,35,opt,name=notices,proto3" json:"notices,omitempty"`                               // absent: no notice has ever had to wait
 	// See fsm/bytes.go.
-	OpenBytes     int64  `protobuf:"varint,36,opt,name=open_bytes,json=openBytes,proto3" json:"open_bytes,omitempty"`
-	FinishedBytes int64  `protobuf:"varint,37,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
-	StalledAbove  int64  `protobuf:"varint,38,opt,name=stalled_above,json=stalledAbove,proto3" json:"stalled_above,omitempty"` // open_bytes at which it delivers again; 0: it delivers
-	HoldsFrom     uint64 `protobuf:"varint,39,opt,name=holds_from,json=holdsFrom,proto3" json:"holds_from,omitempty"`          // new jobs are held back while so many wait; 0: no hold
-	Draining      uint64 `protobuf:"varint,40,opt,name=draining,proto3" json:"draining,omitempty"`                             // the job that a stalled queue takes to its end; 0: none yet
+	OpenBytes     int64     `protobuf:"varint,36,opt,name=open_bytes,json=openBytes,proto3" json:"open_bytes,omitempty"`
+	FinishedBytes int64     `protobuf:"varint,37,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
+	StalledAbove  int64     `protobuf:"varint,38,opt,name=stalled_above,json=stalledAbove,proto3" json:"stalled_above,omitempty"` // open_bytes at which it delivers again; 0: it delivers
+	HoldsFrom     uint64    `protobuf:"varint,39,opt,name=holds_from,json=holdsFrom,proto3" json:"holds_from,omitempty"`          // new jobs are held back while so many wait; 0: no hold
+	Draining      uint64    `protobuf:"varint,40,opt,name=draining,proto3" json:"draining,omitempty"`                             // the job that a stalled queue takes to its end; 0: none yet
+	Pause         *JobPause `protobuf:"bytes,41,opt,name=pause,proto3" json:"pause,omitempty"`                                    // absent: none
+	PausedReady   uint64    `protobuf:"varint,42,opt,name=paused_ready,json=pausedReady,proto3" json:"paused_ready,omitempty"`    // ready messages of paused groups
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Queue) Reset() {
 	*x = Queue{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3306,7 +3430,7 @@ func (x *Queue) String() string {
 func (*Queue) ProtoMessage() {}
 
 func (x *Queue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3319,7 +3443,7 @@ func (x *Queue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Queue.ProtoReflect.Descriptor instead.
 func (*Queue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{34}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Queue) GetId() uint64 {
@@ -3595,6 +3719,20 @@ func (x *Queue) GetDraining() uint64 {
 	return 0
 }
 
+func (x *Queue) GetPause() *JobPause {
+	if x != nil {
+		return x.Pause
+	}
+	return nil
+}
+
+func (x *Queue) GetPausedReady() uint64 {
+	if x != nil {
+		return x.PausedReady
+	}
+	return 0
+}
+
 // Notices has the positions of the notices that wait for the queue on_dead. See fsm/on_dead.go.
 type Notices struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3609,7 +3747,7 @@ type Notices struct {
 
 func (x *Notices) Reset() {
 	*x = Notices{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3621,7 +3759,7 @@ func (x *Notices) String() string {
 func (*Notices) ProtoMessage() {}
 
 func (x *Notices) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3634,7 +3772,7 @@ func (x *Notices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notices.ProtoReflect.Descriptor instead.
 func (*Notices) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{35}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Notices) GetFirst() uint64 {
@@ -3685,7 +3823,7 @@ type QueueTopics struct {
 
 func (x *QueueTopics) Reset() {
 	*x = QueueTopics{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3697,7 +3835,7 @@ func (x *QueueTopics) String() string {
 func (*QueueTopics) ProtoMessage() {}
 
 func (x *QueueTopics) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3710,7 +3848,7 @@ func (x *QueueTopics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueTopics.ProtoReflect.Descriptor instead.
 func (*QueueTopics) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{36}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *QueueTopics) GetBlocking() []string {
@@ -3753,7 +3891,7 @@ type KeyIndex struct {
 
 func (x *KeyIndex) Reset() {
 	*x = KeyIndex{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3765,7 +3903,7 @@ func (x *KeyIndex) String() string {
 func (*KeyIndex) ProtoMessage() {}
 
 func (x *KeyIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3778,7 +3916,7 @@ func (x *KeyIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyIndex.ProtoReflect.Descriptor instead.
 func (*KeyIndex) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{37}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *KeyIndex) GetOpen() uint64 {
@@ -3808,13 +3946,15 @@ type GroupRates struct {
 	Count         uint64                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
 	DueMs         int64                  `protobuf:"varint,2,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`                // when the state machine looks at them; 0: there are none
 	ReviewFrom    uint64                 `protobuf:"varint,3,opt,name=review_from,json=reviewFrom,proto3" json:"review_from,omitempty"` // the groups from this hash on have not been compared with new settings; 0: all have
+	Paused        uint64                 `protobuf:"varint,4,opt,name=paused,proto3" json:"paused,omitempty"`                           // records with a pause
+	Lifts         uint64                 `protobuf:"varint,5,opt,name=lifts,proto3" json:"lifts,omitempty"`                             // how often their pauses were lifted
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GroupRates) Reset() {
 	*x = GroupRates{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3826,7 +3966,7 @@ func (x *GroupRates) String() string {
 func (*GroupRates) ProtoMessage() {}
 
 func (x *GroupRates) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3839,7 +3979,7 @@ func (x *GroupRates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRates.ProtoReflect.Descriptor instead.
 func (*GroupRates) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{38}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *GroupRates) GetCount() uint64 {
@@ -3863,19 +4003,35 @@ func (x *GroupRates) GetReviewFrom() uint64 {
 	return 0
 }
 
-// GroupRate has the deliveries of a group in the last rate_period.
+func (x *GroupRates) GetPaused() uint64 {
+	if x != nil {
+		return x.Paused
+	}
+	return 0
+}
+
+func (x *GroupRates) GetLifts() uint64 {
+	if x != nil {
+		return x.Lifts
+	}
+	return 0
+}
+
+// GroupRate has the deliveries of a group in the last rate_period, and its pause.
 type GroupRate struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Recent        []*Burst               `protobuf:"bytes,1,rep,name=recent,proto3" json:"recent,omitempty"`
 	Limited       bool                   `protobuf:"varint,2,opt,name=limited,proto3" json:"limited,omitempty"`          // the group has reached max_per_period_per_group
 	DueMs         int64                  `protobuf:"varint,3,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"` // when it can deliver again. Without limited: when the record may be obsolete
+	Pause         *JobPause              `protobuf:"bytes,4,opt,name=pause,proto3" json:"pause,omitempty"`               // due_ms is then its end. Absent: none
+	Lifts         uint64                 `protobuf:"varint,5,opt,name=lifts,proto3" json:"lifts,omitempty"`              // GroupRates.lifts when the pause began
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GroupRate) Reset() {
 	*x = GroupRate{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3887,7 +4043,7 @@ func (x *GroupRate) String() string {
 func (*GroupRate) ProtoMessage() {}
 
 func (x *GroupRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3900,7 +4056,7 @@ func (x *GroupRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRate.ProtoReflect.Descriptor instead.
 func (*GroupRate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{39}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *GroupRate) GetRecent() []*Burst {
@@ -3924,6 +4080,20 @@ func (x *GroupRate) GetDueMs() int64 {
 	return 0
 }
 
+func (x *GroupRate) GetPause() *JobPause {
+	if x != nil {
+		return x.Pause
+	}
+	return nil
+}
+
+func (x *GroupRate) GetLifts() uint64 {
+	if x != nil {
+		return x.Lifts
+	}
+	return 0
+}
+
 // FinishedJobs has the counters of the finished jobs of a queue. See fsm/finished.go.
 type FinishedJobs struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3940,7 +4110,7 @@ type FinishedJobs struct {
 
 func (x *FinishedJobs) Reset() {
 	*x = FinishedJobs{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3952,7 +4122,7 @@ func (x *FinishedJobs) String() string {
 func (*FinishedJobs) ProtoMessage() {}
 
 func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3965,7 +4135,7 @@ func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobs.ProtoReflect.Descriptor instead.
 func (*FinishedJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{40}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *FinishedJobs) GetCount() uint64 {
@@ -4028,7 +4198,7 @@ type Burst struct {
 
 func (x *Burst) Reset() {
 	*x = Burst{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4040,7 +4210,7 @@ func (x *Burst) String() string {
 func (*Burst) ProtoMessage() {}
 
 func (x *Burst) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4053,7 +4223,7 @@ func (x *Burst) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Burst.ProtoReflect.Descriptor instead.
 func (*Burst) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{41}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Burst) GetLastMs() int64 {
@@ -4085,13 +4255,14 @@ type Group struct {
 	First         []uint64 `protobuf:"varint,7,rep,packed,name=first,proto3" json:"first,omitempty"`
 	Details       []uint64 `protobuf:"varint,8,rep,packed,name=details,proto3" json:"details,omitempty"`
 	Limited       bool     `protobuf:"varint,10,opt,name=limited,proto3" json:"limited,omitempty"` // as in GroupRate
+	Paused        bool     `protobuf:"varint,11,opt,name=paused,proto3" json:"paused,omitempty"`   // its GroupRate has a pause
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4103,7 +4274,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4116,7 +4287,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{42}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Group) GetName() string {
@@ -4189,6 +4360,13 @@ func (x *Group) GetLimited() bool {
 	return false
 }
 
+func (x *Group) GetPaused() bool {
+	if x != nil {
+		return x.Paused
+	}
+	return false
+}
+
 // Message is the part of a message that never changes while it is in one queue.
 type Message struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -4211,7 +4389,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4223,7 +4401,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4236,7 +4414,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{43}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Message) GetSentMs() int64 {
@@ -4333,7 +4511,7 @@ type Failures struct {
 
 func (x *Failures) Reset() {
 	*x = Failures{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4345,7 +4523,7 @@ func (x *Failures) String() string {
 func (*Failures) ProtoMessage() {}
 
 func (x *Failures) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4358,7 +4536,7 @@ func (x *Failures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failures.ProtoReflect.Descriptor instead.
 func (*Failures) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{44}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Failures) GetFailures() []*Failure {
@@ -4383,7 +4561,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4395,7 +4573,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4408,7 +4586,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{45}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Failure) GetDelivery() uint32 {
@@ -4474,7 +4652,7 @@ type Content struct {
 
 func (x *Content) Reset() {
 	*x = Content{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4486,7 +4664,7 @@ func (x *Content) String() string {
 func (*Content) ProtoMessage() {}
 
 func (x *Content) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4499,7 +4677,7 @@ func (x *Content) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Content.ProtoReflect.Descriptor instead.
 func (*Content) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{46}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Content) GetBody() string {
@@ -4538,7 +4716,7 @@ type Attribute struct {
 
 func (x *Attribute) Reset() {
 	*x = Attribute{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4550,7 +4728,7 @@ func (x *Attribute) String() string {
 func (*Attribute) ProtoMessage() {}
 
 func (x *Attribute) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4563,7 +4741,7 @@ func (x *Attribute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attribute.ProtoReflect.Descriptor instead.
 func (*Attribute) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{47}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Attribute) GetName() string {
@@ -4702,7 +4880,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06cancel\x18\t \x01(\v2\x15.fastqueue.fsm.CancelB\x04\x88\xb5\x18\x05R\x06cancel\"c\n" +
 	"\x10ChangeVisibility\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x129\n" +
-	"\achanges\x18\x02 \x03(\v2\x1f.fastqueue.fsm.VisibilityChangeR\achanges\"\x9f\x03\n" +
+	"\achanges\x18\x02 \x03(\v2\x1f.fastqueue.fsm.VisibilityChangeR\achanges\"\xd8\x03\n" +
 	"\x10VisibilityChange\x120\n" +
 	"\areceipt\x18\x01 \x01(\v2\x16.fastqueue.fsm.ReceiptR\areceipt\x120\n" +
 	"\x14visibility_timeout_s\x18\x02 \x01(\rR\x12visibilityTimeoutS\x12\x1e\n" +
@@ -4711,12 +4889,13 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x04step\x18\x05 \x01(\v2\x13.fastqueue.fsm.StepB\x04\x88\xb5\x18\x03R\x04step\x12*\n" +
 	"\x03try\x18\x06 \x01(\v2\x12.fastqueue.fsm.TryB\x04\x88\xb5\x18\x04R\x03try\x126\n" +
 	"\x04send\x18\a \x03(\v2\x1c.fastqueue.fsm.QueuedMessageB\x04\x88\xb5\x18\x04R\x04send\x12@\n" +
-	"\brollback\x18\b \x01(\v2\x1e.fastqueue.fsm.RollbackOptionsB\x04\x88\xb5\x18\x05R\brollbackB\v\n" +
+	"\brollback\x18\b \x01(\v2\x1e.fastqueue.fsm.RollbackOptionsB\x04\x88\xb5\x18\x05R\brollback\x127\n" +
+	"\x05pause\x18\t \x01(\v2\x1b.fastqueue.fsm.PauseRequestB\x04\x88\xb5\x18\x05R\x05pauseB\v\n" +
 	"\t_progress\"\xab\x01\n" +
 	"\rReturnMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x126\n" +
 	"\areturns\x18\x02 \x03(\v2\x1c.fastqueue.fsm.MessageReturnR\areturns\x12L\n" +
-	"\x0fidempotency_key\x18\x03 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyB\x04\x88\xb5\x18\x04R\x0eidempotencyKey\"\xee\x04\n" +
+	"\x0fidempotency_key\x18\x03 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyB\x04\x88\xb5\x18\x04R\x0eidempotencyKey\"\xa7\x05\n" +
 	"\rMessageReturn\x120\n" +
 	"\areceipt\x18\x01 \x01(\v2\x16.fastqueue.fsm.ReceiptR\areceipt\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1c\n" +
@@ -4736,7 +4915,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06unread\x18\x0e \x01(\v2\x1c.fastqueue.fsm.UnreadSignalsB\x04\x88\xb5\x18\x05R\x06unread\x12#\n" +
 	"\n" +
 	"redo_calls\x18\x0f \x03(\tB\x04\x88\xb5\x18\x05R\tredoCalls\x12'\n" +
-	"\fkeep_signals\x18\x10 \x01(\bB\x04\x88\xb5\x18\x05R\vkeepSignalsB\n" +
+	"\fkeep_signals\x18\x10 \x01(\bB\x04\x88\xb5\x18\x05R\vkeepSignals\x127\n" +
+	"\x05pause\x18\x11 \x01(\v2\x1b.fastqueue.fsm.PauseRequestB\x04\x88\xb5\x18\x05R\x05pauseB\n" +
 	"\n" +
 	"\b_delay_s\"\x9e\x03\n" +
 	"\x04Wait\x12+\n" +
@@ -4757,7 +4937,13 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x0fRollbackOptions\x12C\n" +
 	"\von_rollback\x18\x01 \x01(\v2\x1c.fastqueue.fsm.QueuedMessageB\x04\x88\xb5\x18\x05R\n" +
 	"onRollback\x12\x1c\n" +
-	"\x06commit\x18\x02 \x01(\bB\x04\x88\xb5\x18\x05R\x06commit\"M\n" +
+	"\x06commit\x18\x02 \x01(\bB\x04\x88\xb5\x18\x05R\x06commit\"J\n" +
+	"\fPauseRequest\x12\x1a\n" +
+	"\x05group\x18\x01 \x01(\bB\x04\x88\xb5\x18\x05R\x05group\x12\x1e\n" +
+	"\aseconds\x18\x02 \x01(\rB\x04\x88\xb5\x18\x05R\aseconds\"C\n" +
+	"\bJobPause\x12\x1f\n" +
+	"\buntil_ms\x18\x01 \x01(\x03B\x04\x88\xb5\x18\x05R\auntilMs\x12\x16\n" +
+	"\x03job\x18\x02 \x01(\x04B\x04\x88\xb5\x18\x05R\x03job\"M\n" +
 	"\x06Cancel\x12\x1a\n" +
 	"\x05force\x18\x01 \x01(\bB\x04\x88\xb5\x18\x05R\x05force\x12'\n" +
 	"\fkeep_signals\x18\x02 \x01(\bB\x04\x88\xb5\x18\x05R\vkeepSignals\"3\n" +
@@ -4922,7 +5108,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\aon_dead\x18\x1f \x01(\tB\x04\x88\xb5\x18\x04R\x06onDead\"/\n" +
 	"\x03Tag\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\x9b\v\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xf9\v\n" +
 	"\x05Queue\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x128\n" +
@@ -4973,7 +5159,9 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\rstalled_above\x18& \x01(\x03B\x04\x88\xb5\x18\x04R\fstalledAbove\x12#\n" +
 	"\n" +
 	"holds_from\x18' \x01(\x04B\x04\x88\xb5\x18\x04R\tholdsFrom\x12 \n" +
-	"\bdraining\x18( \x01(\x04B\x04\x88\xb5\x18\x05R\bdraining\"z\n" +
+	"\bdraining\x18( \x01(\x04B\x04\x88\xb5\x18\x05R\bdraining\x123\n" +
+	"\x05pause\x18) \x01(\v2\x17.fastqueue.fsm.JobPauseB\x04\x88\xb5\x18\x05R\x05pause\x12'\n" +
+	"\fpaused_ready\x18* \x01(\x04B\x04\x88\xb5\x18\x05R\vpausedReady\"z\n" +
 	"\aNotices\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\x04R\x05first\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\x04R\x04next\x12\x15\n" +
@@ -4988,17 +5176,21 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\bKeyIndex\x12\x12\n" +
 	"\x04open\x18\x01 \x01(\x04R\x04open\x12\x14\n" +
 	"\x05ended\x18\x02 \x01(\x04R\x05ended\x12\x18\n" +
-	"\ahighest\x18\x03 \x01(\x04R\ahighest\"Z\n" +
+	"\ahighest\x18\x03 \x01(\x04R\ahighest\"\x94\x01\n" +
 	"\n" +
 	"GroupRates\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x15\n" +
 	"\x06due_ms\x18\x02 \x01(\x03R\x05dueMs\x12\x1f\n" +
 	"\vreview_from\x18\x03 \x01(\x04R\n" +
-	"reviewFrom\"|\n" +
+	"reviewFrom\x12\x1c\n" +
+	"\x06paused\x18\x04 \x01(\x04B\x04\x88\xb5\x18\x05R\x06paused\x12\x1a\n" +
+	"\x05lifts\x18\x05 \x01(\x04B\x04\x88\xb5\x18\x05R\x05lifts\"\xcd\x01\n" +
 	"\tGroupRate\x122\n" +
 	"\x06recent\x18\x01 \x03(\v2\x14.fastqueue.fsm.BurstB\x04\x88\xb5\x18\x03R\x06recent\x12\x1e\n" +
 	"\alimited\x18\x02 \x01(\bB\x04\x88\xb5\x18\x03R\alimited\x12\x1b\n" +
-	"\x06due_ms\x18\x03 \x01(\x03B\x04\x88\xb5\x18\x03R\x05dueMs\"\xb3\x01\n" +
+	"\x06due_ms\x18\x03 \x01(\x03B\x04\x88\xb5\x18\x03R\x05dueMs\x123\n" +
+	"\x05pause\x18\x04 \x01(\v2\x17.fastqueue.fsm.JobPauseB\x04\x88\xb5\x18\x05R\x05pause\x12\x1a\n" +
+	"\x05lifts\x18\x05 \x01(\x04B\x04\x88\xb5\x18\x05R\x05lifts\"\xb3\x01\n" +
 	"\fFinishedJobs\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x14\n" +
 	"\x05notes\x18\x02 \x01(\x04R\x05notes\x12\x14\n" +
@@ -5009,7 +5201,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\atrimmed\x18\a \x01(\x04R\atrimmed\"6\n" +
 	"\x05Burst\x12\x17\n" +
 	"\alast_ms\x18\x01 \x01(\x03R\x06lastMs\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\rR\x05count\"\xf1\x01\n" +
+	"\x05count\x18\x02 \x01(\rR\x05count\"\x8f\x02\n" +
 	"\x05Group\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05ready\x18\x02 \x01(\x04R\x05ready\x12\x12\n" +
@@ -5021,7 +5213,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x05first\x18\a \x03(\x04R\x05first\x12\x18\n" +
 	"\adetails\x18\b \x03(\x04R\adetails\x12\x1e\n" +
 	"\alimited\x18\n" +
-	" \x01(\bB\x04\x88\xb5\x18\x03R\alimited\"\xf7\x02\n" +
+	" \x01(\bB\x04\x88\xb5\x18\x03R\alimited\x12\x1c\n" +
+	"\x06paused\x18\v \x01(\bB\x04\x88\xb5\x18\x05R\x06paused\"\xf7\x02\n" +
 	"\aMessage\x12\x17\n" +
 	"\asent_ms\x18\x01 \x01(\x03R\x06sentMs\x12\x18\n" +
 	"\acontent\x18\x02 \x01(\fR\acontent\x12\x14\n" +
@@ -5104,7 +5297,7 @@ func file_fsm_fsmpb_message_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_message_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
+var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
 var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(Verb)(0),                // 0: fastqueue.fsm.Verb
 	(IfExists)(0),            // 1: fastqueue.fsm.IfExists
@@ -5125,44 +5318,46 @@ var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(*MessageReturn)(nil),    // 16: fastqueue.fsm.MessageReturn
 	(*Wait)(nil),             // 17: fastqueue.fsm.Wait
 	(*RollbackOptions)(nil),  // 18: fastqueue.fsm.RollbackOptions
-	(*Cancel)(nil),           // 19: fastqueue.fsm.Cancel
-	(*UnreadSignals)(nil),    // 20: fastqueue.fsm.UnreadSignals
-	(*Restart)(nil),          // 21: fastqueue.fsm.Restart
-	(*SignalMessage)(nil),    // 22: fastqueue.fsm.SignalMessage
-	(*Receipt)(nil),          // 23: fastqueue.fsm.Receipt
-	(*Error)(nil),            // 24: fastqueue.fsm.Error
-	(*SendResult)(nil),       // 25: fastqueue.fsm.SendResult
-	(*SendException)(nil),    // 26: fastqueue.fsm.SendException
-	(*ReceiveResult)(nil),    // 27: fastqueue.fsm.ReceiveResult
-	(*Delivery)(nil),         // 28: fastqueue.fsm.Delivery
-	(*DeleteResult)(nil),     // 29: fastqueue.fsm.DeleteResult
-	(*ReturnResult)(nil),     // 30: fastqueue.fsm.ReturnResult
-	(*ReturnedMessage)(nil),  // 31: fastqueue.fsm.ReturnedMessage
-	(*Scope)(nil),            // 32: fastqueue.fsm.Scope
-	(*StoredResults)(nil),    // 33: fastqueue.fsm.StoredResults
-	(*StoredResult)(nil),     // 34: fastqueue.fsm.StoredResult
-	(*QueueSettings)(nil),    // 35: fastqueue.fsm.QueueSettings
-	(*Tag)(nil),              // 36: fastqueue.fsm.Tag
-	(*Queue)(nil),            // 37: fastqueue.fsm.Queue
-	(*Notices)(nil),          // 38: fastqueue.fsm.Notices
-	(*QueueTopics)(nil),      // 39: fastqueue.fsm.QueueTopics
-	(*KeyIndex)(nil),         // 40: fastqueue.fsm.KeyIndex
-	(*GroupRates)(nil),       // 41: fastqueue.fsm.GroupRates
-	(*GroupRate)(nil),        // 42: fastqueue.fsm.GroupRate
-	(*FinishedJobs)(nil),     // 43: fastqueue.fsm.FinishedJobs
-	(*Burst)(nil),            // 44: fastqueue.fsm.Burst
-	(*Group)(nil),            // 45: fastqueue.fsm.Group
-	(*Message)(nil),          // 46: fastqueue.fsm.Message
-	(*Failures)(nil),         // 47: fastqueue.fsm.Failures
-	(*Failure)(nil),          // 48: fastqueue.fsm.Failure
-	(*Content)(nil),          // 49: fastqueue.fsm.Content
-	(*Attribute)(nil),        // 50: fastqueue.fsm.Attribute
-	(*Step)(nil),             // 51: fastqueue.fsm.Step
-	(*Try)(nil),              // 52: fastqueue.fsm.Try
-	(StepKind)(0),            // 53: fastqueue.fsm.StepKind
-	(*Warning)(nil),          // 54: fastqueue.fsm.Warning
-	(*QueueSteps)(nil),       // 55: fastqueue.fsm.QueueSteps
-	(*Parent)(nil),           // 56: fastqueue.fsm.Parent
+	(*PauseRequest)(nil),     // 19: fastqueue.fsm.PauseRequest
+	(*JobPause)(nil),         // 20: fastqueue.fsm.JobPause
+	(*Cancel)(nil),           // 21: fastqueue.fsm.Cancel
+	(*UnreadSignals)(nil),    // 22: fastqueue.fsm.UnreadSignals
+	(*Restart)(nil),          // 23: fastqueue.fsm.Restart
+	(*SignalMessage)(nil),    // 24: fastqueue.fsm.SignalMessage
+	(*Receipt)(nil),          // 25: fastqueue.fsm.Receipt
+	(*Error)(nil),            // 26: fastqueue.fsm.Error
+	(*SendResult)(nil),       // 27: fastqueue.fsm.SendResult
+	(*SendException)(nil),    // 28: fastqueue.fsm.SendException
+	(*ReceiveResult)(nil),    // 29: fastqueue.fsm.ReceiveResult
+	(*Delivery)(nil),         // 30: fastqueue.fsm.Delivery
+	(*DeleteResult)(nil),     // 31: fastqueue.fsm.DeleteResult
+	(*ReturnResult)(nil),     // 32: fastqueue.fsm.ReturnResult
+	(*ReturnedMessage)(nil),  // 33: fastqueue.fsm.ReturnedMessage
+	(*Scope)(nil),            // 34: fastqueue.fsm.Scope
+	(*StoredResults)(nil),    // 35: fastqueue.fsm.StoredResults
+	(*StoredResult)(nil),     // 36: fastqueue.fsm.StoredResult
+	(*QueueSettings)(nil),    // 37: fastqueue.fsm.QueueSettings
+	(*Tag)(nil),              // 38: fastqueue.fsm.Tag
+	(*Queue)(nil),            // 39: fastqueue.fsm.Queue
+	(*Notices)(nil),          // 40: fastqueue.fsm.Notices
+	(*QueueTopics)(nil),      // 41: fastqueue.fsm.QueueTopics
+	(*KeyIndex)(nil),         // 42: fastqueue.fsm.KeyIndex
+	(*GroupRates)(nil),       // 43: fastqueue.fsm.GroupRates
+	(*GroupRate)(nil),        // 44: fastqueue.fsm.GroupRate
+	(*FinishedJobs)(nil),     // 45: fastqueue.fsm.FinishedJobs
+	(*Burst)(nil),            // 46: fastqueue.fsm.Burst
+	(*Group)(nil),            // 47: fastqueue.fsm.Group
+	(*Message)(nil),          // 48: fastqueue.fsm.Message
+	(*Failures)(nil),         // 49: fastqueue.fsm.Failures
+	(*Failure)(nil),          // 50: fastqueue.fsm.Failure
+	(*Content)(nil),          // 51: fastqueue.fsm.Content
+	(*Attribute)(nil),        // 52: fastqueue.fsm.Attribute
+	(*Step)(nil),             // 53: fastqueue.fsm.Step
+	(*Try)(nil),              // 54: fastqueue.fsm.Try
+	(StepKind)(0),            // 55: fastqueue.fsm.StepKind
+	(*Warning)(nil),          // 56: fastqueue.fsm.Warning
+	(*QueueSteps)(nil),       // 57: fastqueue.fsm.QueueSteps
+	(*Parent)(nil),           // 58: fastqueue.fsm.Parent
 }
 var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	4,  // 0: fastqueue.fsm.Principal.subject:type_name -> fastqueue.fsm.Subject
@@ -5172,69 +5367,73 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	1,  // 4: fastqueue.fsm.NewMessage.if_exists:type_name -> fastqueue.fsm.IfExists
 	9,  // 5: fastqueue.fsm.NewMessage.omitted:type_name -> fastqueue.fsm.OmittedContent
 	8,  // 6: fastqueue.fsm.QueuedMessage.message:type_name -> fastqueue.fsm.NewMessage
-	23, // 7: fastqueue.fsm.ReceiveMessage.delete:type_name -> fastqueue.fsm.Receipt
-	23, // 8: fastqueue.fsm.DeleteMessage.receipts:type_name -> fastqueue.fsm.Receipt
+	25, // 7: fastqueue.fsm.ReceiveMessage.delete:type_name -> fastqueue.fsm.Receipt
+	25, // 8: fastqueue.fsm.DeleteMessage.receipts:type_name -> fastqueue.fsm.Receipt
 	10, // 9: fastqueue.fsm.DeleteMessage.send:type_name -> fastqueue.fsm.QueuedMessage
 	7,  // 10: fastqueue.fsm.DeleteMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	19, // 11: fastqueue.fsm.DeleteMessage.cancel:type_name -> fastqueue.fsm.Cancel
+	21, // 11: fastqueue.fsm.DeleteMessage.cancel:type_name -> fastqueue.fsm.Cancel
 	14, // 12: fastqueue.fsm.ChangeVisibility.changes:type_name -> fastqueue.fsm.VisibilityChange
-	23, // 13: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
-	51, // 14: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
-	52, // 15: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
+	25, // 13: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
+	53, // 14: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
+	54, // 15: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
 	10, // 16: fastqueue.fsm.VisibilityChange.send:type_name -> fastqueue.fsm.QueuedMessage
 	18, // 17: fastqueue.fsm.VisibilityChange.rollback:type_name -> fastqueue.fsm.RollbackOptions
-	16, // 18: fastqueue.fsm.ReturnMessage.returns:type_name -> fastqueue.fsm.MessageReturn
-	7,  // 19: fastqueue.fsm.ReturnMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	23, // 20: fastqueue.fsm.MessageReturn.receipt:type_name -> fastqueue.fsm.Receipt
-	17, // 21: fastqueue.fsm.MessageReturn.wait:type_name -> fastqueue.fsm.Wait
-	21, // 22: fastqueue.fsm.MessageReturn.restart:type_name -> fastqueue.fsm.Restart
-	20, // 23: fastqueue.fsm.MessageReturn.unread:type_name -> fastqueue.fsm.UnreadSignals
-	53, // 24: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
-	8,  // 25: fastqueue.fsm.Wait.children:type_name -> fastqueue.fsm.NewMessage
-	18, // 26: fastqueue.fsm.Wait.rollback:type_name -> fastqueue.fsm.RollbackOptions
-	10, // 27: fastqueue.fsm.RollbackOptions.on_rollback:type_name -> fastqueue.fsm.QueuedMessage
-	10, // 28: fastqueue.fsm.Restart.send:type_name -> fastqueue.fsm.QueuedMessage
-	23, // 29: fastqueue.fsm.SignalMessage.job:type_name -> fastqueue.fsm.Receipt
-	7,  // 30: fastqueue.fsm.SignalMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	5,  // 31: fastqueue.fsm.Error.missing:type_name -> fastqueue.fsm.Right
-	24, // 32: fastqueue.fsm.SendResult.error:type_name -> fastqueue.fsm.Error
-	26, // 33: fastqueue.fsm.SendResult.exceptions:type_name -> fastqueue.fsm.SendException
-	24, // 34: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
-	28, // 35: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
-	24, // 36: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
-	46, // 37: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
-	48, // 38: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
-	51, // 39: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
-	52, // 40: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
-	24, // 41: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
-	25, // 42: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
-	54, // 43: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
-	31, // 44: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
-	24, // 45: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
-	2,  // 46: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
-	54, // 47: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
-	34, // 48: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
-	36, // 49: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
-	36, // 50: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
-	35, // 51: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
-	45, // 52: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
-	44, // 53: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
-	43, // 54: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
-	44, // 55: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
-	41, // 56: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
-	40, // 57: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
-	55, // 58: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
-	39, // 59: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
-	38, // 60: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
-	44, // 61: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
-	56, // 62: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
-	48, // 63: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
-	50, // 64: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
-	65, // [65:65] is the sub-list for method output_type
-	65, // [65:65] is the sub-list for method input_type
-	65, // [65:65] is the sub-list for extension type_name
-	65, // [65:65] is the sub-list for extension extendee
-	0,  // [0:65] is the sub-list for field type_name
+	19, // 18: fastqueue.fsm.VisibilityChange.pause:type_name -> fastqueue.fsm.PauseRequest
+	16, // 19: fastqueue.fsm.ReturnMessage.returns:type_name -> fastqueue.fsm.MessageReturn
+	7,  // 20: fastqueue.fsm.ReturnMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
+	25, // 21: fastqueue.fsm.MessageReturn.receipt:type_name -> fastqueue.fsm.Receipt
+	17, // 22: fastqueue.fsm.MessageReturn.wait:type_name -> fastqueue.fsm.Wait
+	23, // 23: fastqueue.fsm.MessageReturn.restart:type_name -> fastqueue.fsm.Restart
+	22, // 24: fastqueue.fsm.MessageReturn.unread:type_name -> fastqueue.fsm.UnreadSignals
+	19, // 25: fastqueue.fsm.MessageReturn.pause:type_name -> fastqueue.fsm.PauseRequest
+	55, // 26: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
+	8,  // 27: fastqueue.fsm.Wait.children:type_name -> fastqueue.fsm.NewMessage
+	18, // 28: fastqueue.fsm.Wait.rollback:type_name -> fastqueue.fsm.RollbackOptions
+	10, // 29: fastqueue.fsm.RollbackOptions.on_rollback:type_name -> fastqueue.fsm.QueuedMessage
+	10, // 30: fastqueue.fsm.Restart.send:type_name -> fastqueue.fsm.QueuedMessage
+	25, // 31: fastqueue.fsm.SignalMessage.job:type_name -> fastqueue.fsm.Receipt
+	7,  // 32: fastqueue.fsm.SignalMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
+	5,  // 33: fastqueue.fsm.Error.missing:type_name -> fastqueue.fsm.Right
+	26, // 34: fastqueue.fsm.SendResult.error:type_name -> fastqueue.fsm.Error
+	28, // 35: fastqueue.fsm.SendResult.exceptions:type_name -> fastqueue.fsm.SendException
+	26, // 36: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
+	30, // 37: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
+	26, // 38: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
+	48, // 39: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
+	50, // 40: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
+	53, // 41: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
+	54, // 42: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
+	26, // 43: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
+	27, // 44: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
+	56, // 45: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
+	33, // 46: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
+	26, // 47: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
+	2,  // 48: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
+	56, // 49: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
+	36, // 50: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
+	38, // 51: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
+	38, // 52: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
+	37, // 53: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
+	47, // 54: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
+	46, // 55: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
+	45, // 56: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
+	46, // 57: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
+	43, // 58: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
+	42, // 59: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
+	57, // 60: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
+	41, // 61: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
+	40, // 62: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
+	20, // 63: fastqueue.fsm.Queue.pause:type_name -> fastqueue.fsm.JobPause
+	46, // 64: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
+	20, // 65: fastqueue.fsm.GroupRate.pause:type_name -> fastqueue.fsm.JobPause
+	58, // 66: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
+	50, // 67: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
+	52, // 68: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
+	69, // [69:69] is the sub-list for method output_type
+	69, // [69:69] is the sub-list for method input_type
+	69, // [69:69] is the sub-list for extension type_name
+	69, // [69:69] is the sub-list for extension extendee
+	0,  // [0:69] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_message_proto_init() }
@@ -5249,9 +5448,9 @@ func file_fsm_fsmpb_message_proto_init() {
 	file_fsm_fsmpb_message_proto_msgTypes[11].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[13].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[14].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[24].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[43].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[47].OneofWrappers = []any{
+	file_fsm_fsmpb_message_proto_msgTypes[26].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[45].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[49].OneofWrappers = []any{
 		(*Attribute_StringValue)(nil),
 		(*Attribute_BinaryValue)(nil),
 	}
@@ -5261,7 +5460,7 @@ func file_fsm_fsmpb_message_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_message_proto_rawDesc), len(file_fsm_fsmpb_message_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   48,
+			NumMessages:   50,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -23,7 +23,7 @@ import "encoding/binary"
 //	'O'    list ID, number                  empty                  a job with a record in 'F'
 //	'O'    list ID, 0                       number                 the purge of a queue with such jobs
 //	'Q'    prefix                           fsmpb.Quota            every command on the quota, and its timer
-//	'R'    queue ID, group                  fsmpb.GroupRate        a group with recent deliveries (see fsm/rate_group.go)
+//	'R'    queue ID, group                  fsmpb.GroupRate        a group with recent deliveries or a pause (see fsm/rate_group.go)
 //	'S'    set name                         fsmpb.Set              every command on the set or its members, once per batch
 //	'U'    -                                a key of 'm'           the count of the bytes of older jobs (see fsm/bytes_count.go)
 //	'a'    SHA-256 of the key               fsmpb.APIKey           every command on the API key, and its use once an hour

@@ -17,6 +17,7 @@ type VisibilityChange struct {
 	Step              *SavedStep     `json:"Step"`
 	Try               *NewTry        `json:"Try"`
 	Send              FollowUps      `json:"Send"`
+	Pause             *PauseRequest  `json:"Pause"`
 }
 
 // Change validates the request. The receipt is added later. field returns the name of a field for error messages.
@@ -30,6 +31,9 @@ func (c *VisibilityChange) Change(field func(name string) string, clock Clock) (
 	}
 	seconds, err := c.VisibilityTimeout.Between(field("VisibilityTimeout"), 0, most, 0)
 	out := &fsmpb.VisibilityChange{VisibilityTimeoutS: uint32(seconds), Progress: c.Progress}
+	if err == nil {
+		out.Pause, err = c.Pause.encode(field, c.Handle)
+	}
 	switch {
 	case err != nil:
 	case c.Step != nil && c.Try != nil:

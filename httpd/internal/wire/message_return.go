@@ -35,6 +35,8 @@ type MessageReturn struct {
 	Unread      Positions `json:"UnreadSignals"` // of a failed run
 	RedoCalls   redoNames `json:"RedoCalls"`     // their successful children run again, too
 	KeepSignals bool      `json:"KeepSignals"`   // a retry keeps the signal of which the job has died
+
+	Pause *PauseRequest `json:"Pause"`
 }
 
 // redoNames is a JSON array with the names of the steps and calls that run again.
@@ -148,6 +150,9 @@ func (m *MessageReturn) Options(field func(name string) string, clock Clock) (*f
 	}
 	out := &fsmpb.MessageReturn{Error: reason, Dead: m.Dead, Queue: m.Queue, NotBegun: m.NotBegun}
 	if err := m.addRepairs(out, field); err != nil {
+		return nil, err
+	}
+	if out.Pause, err = m.Pause.encode(field, m.Handle); err != nil {
 		return nil, err
 	}
 	if m.Delay.Given {

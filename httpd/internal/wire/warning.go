@@ -67,6 +67,9 @@ var WarningTexts = map[string]string{
 		"If corrected code can read such a signal, retry with --keep-signals.",
 	fsm.WarnSendsDropped: "The cancel has dropped confirmed sends that the job had got as signals and left unread: {count}. " +
 		"With --keep-signals, such sends start a new job.",
+
+	fsm.WarnPauseShortened:    "The pause ends after a day, which is the limit. For a longer one, use the queue setting paused.",
+	fsm.WarnPauseWithoutGroup: "The job has asked to pause its group, but has none, so other jobs continue. Give the jobs a group, or pause the queue.",
 }
 
 // WarningOf adds the sentences to a warning. It returns an empty one for nil.

@@ -1,0 +1,91 @@
+package fsm
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
+)
+
+// A job can pause its queue or its group for a time, for example after a 429. Unlike a rate, that
+// also stops jobs that resume. It is no setting, so a deploy does not lift it.
+//
+// Pauses use the timers and records of rates, so a paused group costs receives nothing.
+
+// JobPauseLevel is the level from which jobs can ask for a pause.
+const JobPauseLevel = 5
+
+// pauseBy applies the request of a job whose receipt is valid. The latest end wins.
+func (s *state) pauseBy(q *queue, m *message, c *fsmpb.PauseRequest) {
+	if c.Group && m.group == "" {
+		s.warn(WarnPauseWithoutGroup)
+		return
+	}
+	length := time.Duration(c.Seconds) * time.Second
+	if length > MaxJobPause {
+		s.warn(WarnPauseShortened)
+	}
+	pause := &fsmpb.JobPause{UntilMs: s.now + min(length, MaxJobPause).Milliseconds(), Job: m.number}
+	s.touch(q)
+	switch {
+	case length == 0:
+	case c.Group:
+		s.pauseGroup(q, hashOfGroup(m.group), pause)
+	case pause.UntilMs > q.rec.Pause.GetUntilMs():
+		q.rec.Pause = pause
+		s.awaitPause(q)
+	}
+}
+
+// awaitPause ends the pause of a queue, or sets the timer for that.
+func (s *state) awaitPause(q *queue) {
+	if until := q.rec.Pause.GetUntilMs(); until > s.now {
+		s.schedule(q, store.DueRate, until)
+	} else {
+		q.rec.Pause = nil
+	}
+}
+
+func (s *state) pauseGroup(q *queue, hash uint64, pause *fsmpb.JobPause) {
+	q.rec.GroupRates = cmp.Or(q.rec.GroupRates, &fsmpb.GroupRates{})
+	r, lifts := cmp.Or(s.groupRate(q, hash), &fsmpb.GroupRate{}), q.rec.GroupRates.Lifts
+	if r.Pause == nil {
+		s.markPaused(q, hash, 1)
+	}
+	if r.Lifts != lifts || pause.UntilMs > r.Pause.GetUntilMs() {
+		r.Pause, r.Lifts = pause, lifts
+		s.reviewGroup(q, hash, r)
+	}
+}
+
+// reviewPause ends the pause of a group if its time is over or it was lifted.
+func (s *state) reviewPause(q *queue, hash uint64, r *fsmpb.GroupRate) {
+	if r.Pause != nil && (r.Pause.UntilMs <= s.now || r.Lifts != q.rec.GroupRates.Lifts) {
+		r.Pause, r.Lifts = nil, 0
+		s.markPaused(q, hash, -1)
+	}
+}
+
+// markPaused counts the beginning (1) or the end (-1) of a group's pause.
+func (s *state) markPaused(q *queue, hash uint64, n int) {
+	q.rec.GroupRates.Paused += uint64(n)
+	if g := s.group(q, hash); g.rec.Ready+g.rec.Held > 0 {
+		g.rec.Paused = n > 0
+		q.rec.PausedReady += uint64(n) * g.rec.Ready
+		q.change(g)
+	}
+}
+
+// liftPauses ends all pauses that jobs have asked for. A timer reaches the groups.
+func (s *state) liftPauses(q *queue) {
+	q.rec.Pause = nil
+	if q.rec.GroupRates.GetPaused() > 0 {
+		q.rec.GroupRates.Lifts++
+		s.beginReview(q)
+	}
+}
+
+func (q *queue) hasPause() bool {
+	return q.rec.Settings.GetPaused() != 0 || q.rec.Pause != nil || q.rec.GroupRates.GetPaused() > 0
+}
