@@ -117,6 +117,9 @@ type ReturnOptions struct {
 	// RedoCalls names calls of a dead job whose children all run again, also the successful ones. The
 	// pointer keeps the options comparable. Both options need an ID or a key, and a cluster of version 0.6.
 	RedoCalls *[]string
+
+	// Pause needs ByReceipt and a cluster of version 0.6. In a job of Work, use PauseQueue.
+	Pause Pause
 }
 
 // MaxErrorBytes limits ReturnOptions.Error.
@@ -147,6 +150,14 @@ func (c *Client) Return(ctx context.Context, queue string, m Ref, o ReturnOption
 	}
 	if o.NotBegun {
 		if err := c.requireLevel(ctx, jobsLevel, "NotBegun"); err != nil {
+			return "", err
+		}
+	}
+	if o.Pause != (Pause{}) {
+		if o.Pause.Scope != ScopeQueue && o.Pause.Scope != ScopeGroup {
+			return "", fmt.Errorf("request: Pause.Scope is %q: use ScopeQueue or ScopeGroup", o.Pause.Scope)
+		}
+		if err := c.requireLevel(ctx, rollbackLevel, "Pause"); err != nil {
 			return "", err
 		}
 	}
@@ -208,5 +219,5 @@ func returnEntry(m Ref, o ReturnOptions) (entry, error) {
 	if o.FailedSignal != 0 {
 		e = e.withNumber("FailedSignal", int64(o.FailedSignal))
 	}
-	return e.withWait(o.Wait)
+	return e.withPause(o.Pause).withWait(o.Wait)
 }
