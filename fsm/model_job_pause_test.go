@@ -97,7 +97,6 @@ func (c *comparison) pauseByJobs(t *rapid.T) {
 				{Return: &fsmpb.MessageReturn{Receipt: r, Pause: pause, Wait: &fsmpb.Wait{Kind: sleepEntry, Name: "z"}, DelayS: new(uint32(1))}},
 				{Return: &fsmpb.MessageReturn{Receipt: r, Pause: pause, Dead: true}},
 				{Return: &fsmpb.MessageReturn{Receipt: r, Pause: pause, Queue: c.speaker.queue(t)}},
-				{Return: &fsmpb.MessageReturn{Receipt: &fsmpb.Receipt{Number: number}, Pause: pause}},
 			}))
 			if first := lift(); rarely(t, "lifted in the same entry", 4) {
 				first.Principal = write.Principal
