@@ -74,6 +74,8 @@ def misbehave(how):
             raise GiveUp("no use")
         case "retry":
             raise RetryAfter(0, "busy")
+        case "pause":
+            raise RetryAfter(600, "429", pause="queue")
         case "hang":
             time.sleep(600)
         case "crash":

@@ -209,3 +209,9 @@ def test_failed_send_after_a_commit_raises(site, cases):
     with site.using(api_key="wrong"), pytest.raises(AuthError), transaction.atomic():
         result = cases.welcome.enqueue(cases.User.objects.create_user("committed").pk)
     assert cases.User.objects.filter(username="committed").exists() and notes(result.id) == []
+
+
+def test_last_attempt_pauses_the_queue(site, cases):
+    site.worker()
+    assert ended(cases.misbehave.enqueue("pause")).status == "FAILED"
+    assert "pause" in site.queue.details()

@@ -1,8 +1,9 @@
 """The exceptions that leave a handler, and the causes for which a job must end."""
 
 from datetime import timedelta
-from typing import Any
+from typing import Any, Literal
 
+from ._errors import invalid
 from ._message import seconds
 
 _LONGEST_RETRY = 3650 * 86400
@@ -16,15 +17,20 @@ class RetryAfter(Exception):
     """Raise it to run the job again after `delay` seconds.
 
     Without a `reason`, the attempt does not count, so max_attempts never ends such a job.
+    With `pause`, the job's "queue" or "group" also delivers nothing for that long, up to a day.
     """
 
-    def __init__(self, delay: float | timedelta, reason: str | BaseException | None = None) -> None:
+    def __init__(
+        self, delay: float | timedelta, reason: str | BaseException | None = None, *, pause: Literal["queue", "group"] | None = None
+    ) -> None:
+        if pause not in ("queue", "group", None):
+            raise invalid(f'pause must be "queue" or "group", but is {pause!r}.')
         super().__init__(delay, reason)
         delay = delay.total_seconds() if isinstance(delay, timedelta) else delay
         if isinstance(delay, int | float) and delay < 0:  # the moment has passed
             delay = 0
         self.delay = min(seconds("delay", delay), _LONGEST_RETRY)
-        self.reason = reason
+        self.reason, self._pause_scope = reason, pause
 
 
 class GiveUp(Exception):

@@ -1,6 +1,7 @@
 """A running job, as its handler sees it."""
 
 import json
+import math
 import os
 import threading
 from collections.abc import Callable, Coroutine, Iterable
@@ -16,6 +17,7 @@ from ._errors import InvalidError, invalid, too_old
 from ._message import Message, SendOptions, entry, seconds
 from ._operations import QueueCalls, Timeout, checked_name
 from ._outcome import Outcome
+from ._reason import causes
 from ._sends import Sends
 from ._sets import note_follow_up
 from ._status import SetCounts
@@ -63,6 +65,7 @@ class Job(Generic[In]):
         "_is_stopped",
         "_link",
         "_message",
+        "_paused_by",
         "_payloads",
         "_pid",
         "_progress",
@@ -90,6 +93,7 @@ class Job(Generic[In]):
         self._is_abandoned = False  # it has hung, so its attempt has ended without it
         self._is_final = False  # if it hangs, it is dead, even with attempts left
         self._is_stopped = False  # a node has told the worker that a rollback waits for this run
+        self._paused_by: tuple[object, ...] = ()
         self._progress: str | None = None
         self._sends: Sends | None = None  # outside steps
         self._run_clock: RunClock | None = None
@@ -495,6 +499,14 @@ class Job(Generic[In]):
     def _system(self, name: str) -> str | None:
         value: str | None = self._message["SystemAttributes"].get(name)
         return value
+
+    def _request_pauses(self, error: BaseException) -> None:
+        """Sends the pause of each RetryAfter within an error, once."""
+        for one in causes(error):
+            fields = getattr(one, "__dict__", {})  # a vendored copy of this package has other classes
+            if fields.get("_pause_scope") and fields["delay"] and one not in self._paused_by:
+                self._paused_by += (one,)
+                self._host.pause(self, fields["_pause_scope"], math.ceil(fields["delay"]))
 
     def _tell(self, cause: str) -> None:
         """Tells the handler to end. The first cause counts."""

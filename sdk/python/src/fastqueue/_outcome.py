@@ -122,6 +122,7 @@ def after_return(job: "Job[Any]", value: object, results: Codec) -> Outcome:
 
 def after_error(job: "Job[Any]", error: BaseException) -> Outcome | None:
     """Logs why a job has failed. Returns None if the worker no longer has its message."""
+    job._request_pauses(error)
     _django.prepare_retry(error)
     if job._cause == LEASE_LOST:
         return None

@@ -89,6 +89,7 @@ class Run:
     `restarts` has the payload of each restart, and `steps` the entries of the steps, waits and calls since
     the last one. `children` has the jobs that its calls have sent, without their options.
     `compensations` has the jobs of on_rollback: sent if the job has `rolled_back`, and otherwise still held.
+    `pause` is "queue" or "group" if a RetryAfter has paused it.
     """
 
     result: Any = None
@@ -100,6 +101,7 @@ class Run:
     restarts: list[Any] = field(default_factory=list)
     rolled_back: bool = False
     compensations: list[FollowUp] = field(default_factory=list)
+    pause: str | None = None
 
 
 class _TestJob(Job[Any]):
@@ -223,6 +225,7 @@ def _run(handler: Handler[In, Out], data: object, options: RunOptions, wait: Wai
 def _end_with(error: Exception, job: _TestJob, host: Rehearsal) -> None:
     run, flow, decision = job.run, job._steps(), decision_of(error)
     run.error = error
+    job._request_pauses(error)
     run.rolled_back = host.must_roll_back() or (host.rollback.is_possible() and flow.asks_for_rollback(error))
     is_last_failure = job.last_attempt and (not decision or decision.is_failure)
     is_dead = is_last_failure or flow.uncaught(error) or (decision and decision.delay is None)

@@ -57,6 +57,9 @@ class Rehearsal:
         self._is_stop_pending = False
         self._has_stop_passed_restart = False
 
+    def pause(self, job: Any, scope: str, seconds: int) -> None:
+        job.run.pause = "queue" if job.run.pause == "queue" else scope
+
     def watch_step(self, job: Job[Any], name: str, timeout: float | None) -> None:
         """A test has no time limit to pause, and no process to kill."""
 

@@ -58,6 +58,9 @@ class _Replay(Flow):
                     break
                 await asyncio.sleep(_POLL_SECONDS)
 
+    def pause(self, job: Job[Any], scope: str, seconds: int) -> None:
+        pass
+
     def watch_step(self, job: Job[Any], name: str, timeout: float | None) -> None:
         pass
 

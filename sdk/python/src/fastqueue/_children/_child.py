@@ -1,7 +1,7 @@
 """The program of a child process, which runs one job at a time.
 
 The worker sends "start", then a "job" for each job, and "close". The child responds with "ready" or "failed", and ends
-each job with "outcome". In between, it sends "log", "watch", whatever the job passes to its link, and the questions "stopping"
+each job with "outcome". In between, it sends "log", "watch", "pause", whatever the job passes to its link, and the questions "stopping"
 and "save" of its steps. On a pipe of its own, the worker sends lines of JSON: the number of a question with its response,
 or 0 with the cause for which the job must end. The child then ends, too. Before a last attempt, it sends "begins".
 """
@@ -213,6 +213,10 @@ class _Child:
     def is_stopping(self, job: Job[Any]) -> bool:
         response: SimpleQueue[bool] = SimpleQueue()
         return not self._ask(job, "stopping", (), response.put) or response.get()
+
+    def pause(self, job: Job[Any], scope: str, seconds: int) -> None:
+        if job is self._job:
+            self.report("pause", (str.__str__(scope), seconds))
 
     def watch_step(self, job: Job[Any], name: str, timeout: float | None) -> None:
         if job is self._job:

@@ -92,6 +92,8 @@ class Process:
                 job._progress = value
             elif kind == "decided":
                 job._decided = value
+            elif kind == "pause":
+                job._host.pause(job, *value)
             elif kind == "watch":
                 job._host.watch_step(job, *value)
             elif kind == "stopping":

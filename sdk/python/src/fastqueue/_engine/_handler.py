@@ -98,7 +98,8 @@ class Handling:
             check_sends()
             if job._flow:
                 job._flow.check_awaited()
-        except BaseException:
+        except BaseException as error:
+            job._request_pauses(error)
             if not (job._flow and job._flow.close()):
                 raise
             value = None
@@ -123,9 +124,10 @@ class Handling:
                 with EndsForks():
                     started = self.start(job)
                 value = wait(job, started) if inspect.isawaitable(started) else started
-            except BaseException:
+            except BaseException as error:
                 if not (job._flow and job._flow.ended):
                     raise
+                job._request_pauses(error)
                 value = None
             return _for_middleware(job, value)
         return None  # middleware has suppressed an error
@@ -141,9 +143,10 @@ class Handling:
             try:
                 with EndsForks():
                     value = await finished(await self._handler(job))
-            except BaseException:
+            except BaseException as error:
                 if not (job._flow and job._flow.ended):
                     raise
+                job._request_pauses(error)
                 value = None
             return _for_middleware(job, value)
         return None

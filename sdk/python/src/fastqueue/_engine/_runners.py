@@ -36,6 +36,9 @@ async def _await(job: Job[Any], value: Awaitable[Any], *, in_own_loop: bool = Fa
         if job._flow:
             job._flow.check_awaited()
         return result
+    except BaseException as error:
+        job._request_pauses(error)
+        raise
     finally:
         if job._flow:
             await job._flow.join_async()
@@ -152,7 +155,8 @@ class TaskRunner:
                             value = await finished(value)
                     if job._flow:
                         job._flow.check_awaited()
-                except BaseException:
+                except BaseException as error:
+                    job._request_pauses(error)
                     if not (job._flow and await job._flow.close_async()):
                         raise
                     value = None

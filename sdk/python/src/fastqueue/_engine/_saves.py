@@ -36,7 +36,9 @@ class Saves:
         share: Share | None,
         lose: Callable[[Job[Any], FastQueueError], bool],
         is_stopped: Callable[[], bool],
+        pause: Callable[[Job[Any], str, int], None],
     ) -> None:
+        self.pause = pause
         self.max_attempts: int | None = None  # as in the latest delivery
         self.until_empty = False
         self.is_of_app = False

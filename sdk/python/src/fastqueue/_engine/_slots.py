@@ -15,7 +15,7 @@ from .._errors import FastQueueError, from_fields
 from .._job import Job
 from .._net._calls import log
 from .._net._stream import Stream, Write
-from .._outcome import RESTART, UNUSED, Outcome, failure, not_begun, with_unread_signals
+from .._outcome import RESTART, UNUSED, Outcome, as_fields, failure, not_begun, with_unread_signals
 from ._follow_ups import (
     GONE,
     WaitingDelete,
@@ -29,6 +29,7 @@ from ._follow_ups import (
 )
 from ._gate import gate
 from ._lease import Lease
+from ._pauses import Pauses
 from ._run_clock import STEP_GRACE_SECONDS, RunClock
 from ._saves import Saves
 from ._share import Share
@@ -94,7 +95,8 @@ class Slots:
         self._running: set[Lease] = set()  # all that have a slot
         self._failed: deque[tuple[float, Lease, Outcome]] = deque()  # they wait for a signal that would explain their errors
         self._deleting: dict[Lease, WaitingDelete] = {}  # they count for this queue's concurrency, but have no slot
-        self.saves = Saves(self._write_for, visibility, share, self._lose_if_gone, is_stopped)
+        self.saves = Saves(self._write_for, visibility, share, self._lose_if_gone, is_stopped, self._pause)
+        self._pauses = Pauses()
         self._is_drained = False
         self._notes: list[tuple[str, str, bool]] = []
         self._starting = 0  # calls of take that the runner is about to make
@@ -140,7 +142,9 @@ class Slots:
                 self._share.deliver(self, len(leases))
             for lease in leases:
                 lease.job._host = self.saves
-                if lease.is_alone and self.wants_jobs:
+                if self._pauses.open and self._pauses.affecting(lease.job):
+                    self._return_unbegun(lease)
+                elif lease.is_alone and self.wants_jobs:
                     self._add_alone(lease, now)
                 else:
                     self._waiting.append(lease)
@@ -266,9 +270,33 @@ class Slots:
                 self._share.free(self)
 
     def _write(self, lease: Lease, action: str, fields: str, deadline: float, done: Callable[[FastQueueError | None], None]) -> None:
+        if self._pauses.open and action != "RenewLease" and (keys := self._pauses.affecting(lease.job)):
+            self._pauses.deferred[keys[0]].append(partial(self._write, lease, action, fields, deadline, done))
+            return
         write = Write(action, f'{self._name},"ReceiptHandle":"{lease.job._message["ReceiptHandle"]}"{fields}', deadline, done)
         write.job = lease.job
         self._stream.write(write)
+
+    def _pause(self, job: Job[Any], scope: str, seconds: int) -> None:
+        def answered(error: FastQueueError | None) -> None:
+            with gate.lock:
+                self._pauses.close(key)
+            if error:
+                self._pauses.report(job, error)
+
+        key = None if scope == "queue" else job.group or job
+        fields = {"VisibilityTimeout": self._visibility, "Pause": {"Scope": scope, "Seconds": seconds}}
+        with gate.lock:
+            if job._cause != LEASE_LOST:
+                self._pauses.open[key] += 1
+                self._write_for(job, "RenewLease", as_fields(fields), answered)
+                self._return_unbegun_if(lambda lease: self._pauses.affecting(lease.job))
+
+    def _return_unbegun_if(self, applies: Callable[[Lease], object]) -> None:
+        for lease in [*self._waiting, *self._running]:
+            if not lease.began and not lease.is_over and applies(lease):  # one return can make the gate postpone others
+                self._return_unbegun(lease)
+        self._waiting = deque(lease for lease in self._waiting if not lease.is_over)
 
     def _settled(self, lease: Lease, outcome: Outcome, error: FastQueueError | None) -> None:
         is_full = error and (outcome.follow_ups or error.code == "disk_low") and needs_room(error)
@@ -478,9 +506,7 @@ class Slots:
         with gate.lock:
             self.wants_jobs = False
             self._return_waiting(math.inf)
-            for lease in list(self._running):
-                if not lease.began and not lease.is_over:  # one return can make the gate postpone others
-                    self._return_unbegun(lease)
+            self._return_unbegun_if(lambda _: True)
             self._stream.wake()
             return sum(not lease.is_over for lease in self._running) + len(self._deleting)
 

@@ -33,6 +33,8 @@ class StepHost(Protocol):
 
     def is_stopping(self, job: "Job[Any]") -> bool: ...
 
+    def pause(self, job: "Job[Any]", scope: str, seconds: int, /) -> None: ...
+
     def watch_step(self, job: "Job[Any]", name: str, timeout: float | None) -> None:
         """Learns that the function of a step with a timeout begins, or with None, that it has ended."""
 

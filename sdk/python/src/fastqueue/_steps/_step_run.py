@@ -415,6 +415,7 @@ class Step:
 
     def _note_failure(self, error: BaseException) -> End | None:
         """After the time limit, no step could undo anything, so that is no saved failure."""
+        self._flow.job._request_pauses(error)
         if isinstance(self._flow.ended, Mistake):
             return self._flow.ended
         job, decision = self._flow.job, decision_of(error)

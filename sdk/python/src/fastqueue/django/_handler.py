@@ -71,6 +71,7 @@ def _run(backend: Backend, result: TaskResult, job: Job[Any]) -> object:
         if job._is_abandoned and job._cause == TIME_LIMIT:  # after a lost lease, a late success can still count
             job.check()
     except BaseException as error:
+        job._request_pauses(error)
         decision = decision_of(error)
         if job._cause in (LEASE_LOST, DRAINED) or (decision and not decision.is_failure):
             raise

@@ -1,0 +1,40 @@
+"""The pauses that the jobs of one queue have requested, until a node has answered."""
+
+from collections import Counter, defaultdict
+from collections.abc import Callable
+from typing import Any
+
+from .._errors import FastQueueError, too_old
+from .._job import Job
+from .._net._calls import log
+
+
+class Pauses:
+    """The lock of the gate guards it. A key is None for the queue, a group, or a job without a group.
+
+    The deletes and returns of affected jobs wait for the answer. During a failover they could
+    otherwise overtake the pause, which would then have a stale receipt.
+    """
+
+    def __init__(self) -> None:
+        self.open: Counter[object] = Counter()
+        self.deferred: dict[object, list[Callable[[], None]]] = defaultdict(list)
+        self._has_reported_old_cluster = False
+
+    def affecting(self, job: Job[Any]) -> list[object]:
+        return [key for key in (None, job.group or job) if key in self.open]
+
+    def close(self, key: object) -> None:
+        self.open[key] -= 1
+        if not self.open[key]:
+            del self.open[key]
+            for write in self.deferred.pop(key, ()):
+                write()
+
+    def report(self, job: Job[Any], error: FastQueueError) -> None:
+        """Logs a rejection, so call it without the lock."""
+        if error.code not in ("invalid", "upgrade_unfinished"):
+            log.warning("The pause of job %s in %s has failed: %s", job.id, job.queue, error)
+        elif not self._has_reported_old_cluster:
+            self._has_reported_old_cluster = True
+            log.error("Queue %s is not paused. %s", job.queue, too_old("RetryAfter with pause").detail)
