@@ -18,7 +18,7 @@ export {
   UpgradeError,
   WaitTimeoutError,
 } from "./errors.js";
-export { type DurableJob, GiveUp, type Job, type JobFailure, RetryAfter, type WorkflowJob } from "./job.js";
+export { type DurableJob, GiveUp, type Job, type JobFailure, RetryAfter, type RetryAfterOptions, type WorkflowJob } from "./job.js";
 export { type CancelOptions, JobHandle, type JobState, type JobStatus } from "./job-handle.js";
 export { JobSet, type SetCounts, type SetStatus } from "./job-set.js";
 export type { Lifespan } from "./lifespan.js";

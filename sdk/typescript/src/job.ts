@@ -1,4 +1,5 @@
-import { checkNumber } from "./check.js";
+import { checkNumber, checkOptions } from "./check.js";
+import { invalid } from "./errors.js";
 import type { SetCounts } from "./job-set.js";
 import type { SendOptions } from "./message.js";
 import type { SignalOptions, Steps } from "./steps/step.js";
@@ -87,17 +88,30 @@ export interface Target<Data> {
 /** @internal All copies of the package share this key. */
 export const verdictKey = Symbol.for("fastqueue.verdict");
 
+export interface RetryAfterOptions {
+  /** Also stops the deliveries of the job's queue or group for that time, up to a day. */
+  pause: "queue" | "group" | undefined;
+}
+
+/** JavaScript can give any object as a reason, such as a response with a method pause. */
+const isOptions = (value: unknown): value is RetryAfterOptions => Object.hasOwn(Object(value), "pause") && !("message" in Object(value));
+
 /** Throw this to choose the seconds until the next attempt. A negative number means now. Without a reason, the attempt does not count. */
 export class RetryAfter extends Error {
   override name = "RetryAfter";
   readonly seconds: number;
+  readonly reason?: string | Error | undefined;
+  declare readonly pause?: "queue" | "group";
 
-  constructor(
-    seconds: number,
-    readonly reason?: string | Error,
-  ) {
+  constructor(seconds: number, reason?: string | Error | RetryAfterOptions, options?: RetryAfterOptions) {
     super(`retry after ${seconds} s`);
     this.seconds = Math.max(0, Math.ceil(checkNumber("The seconds of RetryAfter", seconds, -Infinity, 315_360_000)));
+    if (isOptions(reason)) options = reason;
+    else this.reason = reason;
+    if (options?.pause === undefined) return;
+    checkOptions(options, ["pause"]);
+    if (!["queue", "group"].includes(options.pause)) throw invalid(`pause must be "queue" or "group", but is ${String(options.pause)}.`);
+    this.pause = options.pause;
   }
 
   /** @internal */

@@ -40,6 +40,7 @@ async function runHandler(handler: (job: Job) => unknown, job: Attempt): Promise
   try {
     result = { value: await handler(job) };
   } catch (error) {
+    job.sendPauses(error);
     result = { error };
   }
   const last = (job.flow && (await ("value" in result ? job.flow.close() : job.flow.outcome()))) ?? result;

@@ -34,6 +34,10 @@ export interface QueueDetails extends Required<Omit<QueueSettings, NewerSetting>
   demand?: number;
   /** A job waits for room in that queue. The limit is "max_length", "signals", or "max_bytes" of the quota. Since version 0.6. */
   blockedBy?: { queue: string; limit: string; quota: string };
+  /** This job has paused the queue with RetryAfter, until a time in RFC 3339. */
+  pause?: { until: string; job: string };
+  /** How many groups are paused in that way, if any. */
+  pausedGroups?: number;
   /** The jobs that a topic has accepted. */
   published?: number;
   /** The jobs of a topic that found no subscriber. */

@@ -5,6 +5,8 @@ const maxErrorBytes = 4096;
 /** Leaves space for the stack after a huge message. */
 const maxMessageLength = 1000;
 const maxErrors = 20;
+/** Ends the search in errors that never end. */
+const maxSearched = 10_000;
 
 /** Returns the text for anything that a job can throw, in a form that the cluster accepts. */
 export function reasonOf(thrown: unknown): string {
@@ -24,6 +26,22 @@ export function membersOf(thrown: unknown): unknown[] {
   if (group.name === "SuppressedError") return [group.suppressed, group.error];
   const isGroup = group instanceof AggregateError || group.name === "AggregateError";
   return isGroup && Array.isArray(group.errors) ? group.errors : [];
+}
+
+/** Searches an error with its causes, reasons and members. */
+export function findErrors<T>(thrown: unknown, matches: (error: unknown) => error is T): T[] {
+  const found = [];
+  const errors = new Set([thrown]);
+  try {
+    for (const error of errors) {
+      if (matches(error)) found.push(error);
+      const { cause, reason } = Object(error);
+      if (errors.size < maxSearched) for (const inner of [...membersOf(error), cause, reason]) errors.add(inner);
+    }
+  } catch {
+    // A getter of the error has thrown.
+  }
+  return found;
 }
 
 /** All messages come before the stacks, so that the limit cuts no cause. */

@@ -68,6 +68,8 @@ export interface Rejection {
   Dead?: true;
 }
 
+export type Pause = { Scope: "queue" | "group"; Seconds: number };
+
 /** What a running job asks of its worker. A child process needs the last two for the schemas of the queue. */
 export type Call =
   | { type: "progress"; text: string }
@@ -75,6 +77,7 @@ export type Call =
   | { type: "isStopping"; step: string }
   /** The function of a step with a timeout begins, or has ended if ms is undefined. */
   | { type: "stepTimeout"; step: string; ms: number | undefined }
+  | { type: "pauseDeliveries"; pause: Pause }
   | { type: "decided"; ending: Ending }
   | { type: "save"; fields: StepWrite; isUnexpected: boolean }
   | { type: "hasParent"; id: string }

@@ -74,6 +74,8 @@ export interface TestRun<Out = unknown> {
   result: Out | undefined;
   /** What the handler has thrown, or a GiveUp for an invalid payload, result or follow-up job, not_committed or commit_unknown. */
   error: unknown;
+  /** What a RetryAfter has paused. */
+  pause?: "queue" | "group";
   /** Each text of `job.progress`, also in replays. */
   progress: string[];
   /** The jobs of `job.send` with their options. A failed attempt has only those of saved steps and restarts. */
@@ -142,7 +144,15 @@ export async function run(first: unknown, data: unknown, given: TestRunOptions =
   const { ending, error, progress } = await (declared?.owner.lifespan.during(attempt) ?? attempt());
   const { followUps, restarts, sent: children } = world;
   const steps = entriesOf(world.entries);
-  const done = { error, progress, steps, children, followUps, ...(restarts > 0 && { restarts }) };
+  const done = {
+    error,
+    progress,
+    steps,
+    children,
+    followUps,
+    ...(restarts > 0 && { restarts }),
+    ...(world.pause && { pause: world.pause }),
+  };
   if (ending?.action === "ReturnMessage" || world.rollback.canRollBack) {
     return { result: undefined, ...done, ...failureOf(ending, error, world, options.lastAttempt) };
   }
@@ -183,6 +193,7 @@ async function replay(task: Task, message: Pushed, world: World, warn: Warn, sig
     const channel: Channel = (call) => {
       if (call.type === "progress") progress.push(call.text);
       if (call.type === "log") warn(call.text, call.once);
+      if (call.type === "pauseDeliveries" && world.pause !== "queue") world.pause = call.pause.Scope;
       if (call.type === "isStopping") return world.stopsBefore(call.step);
       if (call.type !== "save") return undefined;
       const unsaved = world.save(call.fields);

@@ -28,6 +28,7 @@ export class World {
   readonly sent: TestSend[] = [];
   readonly followUps: TestSend[] = [];
   restarts = 0;
+  pause: "queue" | "group" | undefined;
   rollback = new FakeRollback(this.entries);
   readonly #allowsRollback: boolean;
   readonly #stopBefore: string | undefined;

@@ -27,6 +27,10 @@ export function isLoneGiveUp(thrown: unknown): boolean {
   return false;
 }
 
+export function asksForPause(error: unknown): error is Required<RetryAfter> {
+  return kindOf(error) === "RetryAfter" && ["queue", "group"].includes(Object(error).pause);
+}
+
 export function copyGiveUp(original: GiveUp, reason = original.reason): GiveUp {
   return fatalKey in original ? fatal(reason) : new GiveUp(reason);
 }

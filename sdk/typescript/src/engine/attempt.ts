@@ -6,14 +6,14 @@ import { withLogFields } from "../log-fields.js";
 import type { SendOptions } from "../message.js";
 import { checkSignalSend, MistakeError, type MistakeOptions, mistake, type Origin } from "../mistakes.js";
 import { collectFollowUps, type Destination, destinationOf, type FollowUp, maxOutgoing, toOutgoing } from "../outgoing.js";
-import { reasonOf } from "../reason.js";
+import { findErrors, reasonOf } from "../reason.js";
 import { findUnread, isSend, unreadSignals } from "../steps/entries.js";
 import { Flow, type Observer } from "../steps/flow.js";
 import type { End } from "../steps/run-end.js";
 import { failuresIn, isStop } from "../steps/step-errors.js";
 import { Trace } from "../trace.js";
 import type { Codec } from "../values/codec.js";
-import { fatal, isUsersGiveUp, verdictOf } from "../verdict.js";
+import { asksForPause, fatal, isUsersGiveUp, verdictOf } from "../verdict.js";
 import { type AppRules, bodyOf } from "./app-rules.js";
 import { cutProgress, progressText } from "./progress.js";
 import { type Call, type Cause, type Ending, leaseLost, type Pushed, type ReturnFields } from "./protocol.js";
@@ -73,6 +73,7 @@ export class Attempt implements DurableJob {
   #flow: Flow | undefined;
   #hasReturned = false;
   #hasThrown = false;
+  #sentPauses: Set<RetryAfter> | undefined;
   #progress: string | undefined;
 
   constructor(task: Task, message: Pushed, channel: Channel) {
@@ -273,6 +274,15 @@ export class Attempt implements DurableJob {
     this.#context.runInAsyncScope(() => this.#controller?.abort(this.#told));
   }
 
+  /** Sends each pause in an error once, whatever then becomes of the error. */
+  sendPauses(thrown: unknown): void {
+    for (const error of findErrors(thrown, asksForPause)) {
+      if (error.seconds === 0 || this.#sentPauses?.has(error)) continue;
+      this.#sentPauses = (this.#sentPauses ?? new Set()).add(error);
+      this.#channel({ type: "pauseDeliveries", pause: { Scope: error.pause, Seconds: error.seconds } });
+    }
+  }
+
   /** Never rejects. It returns undefined for a success with nothing to store. */
   run(): Promise<Ending | undefined> {
     return this.#context.runInAsyncScope(() => withLogFields(this, () => this.#run()));
@@ -306,6 +316,7 @@ export class Attempt implements DurableJob {
       if (hasResult && this.#task.isCheckedByWorker) await this.#channel({ type: "checkResult", ending, isMissing: value === undefined });
       return ending;
     } catch (thrown) {
+      this.sendPauses(thrown);
       const hasGivenUp = hasBegun && !this.#hasReturned && isUsersGiveUp(thrown);
       this.#hasThrown = true;
       this.#hasReturned = true;

@@ -13,12 +13,14 @@ import {
   fromWall,
   leaseLost,
   type Notice,
+  type Pause,
   type PauseKey,
   type Plan,
   type Pushed,
   type Sharing,
   State,
   type Unsaved,
+  withdraw,
 } from "./protocol.js";
 
 /** Jobs that never wait give the event loop a turn after this time, for the application's timers, sockets and signals. */
@@ -51,6 +53,8 @@ export class Runner {
   isStopping = false;
   /** The other thread fetches nothing until it gets "resume". */
   isPaused = false;
+  /** The pauses of handlers that no node has answered yet, by number. Each withdraws a job that it affects. */
+  readonly openPauses = new Map<number, (offer: Offer) => void>();
 
   constructor(
     readonly id: number,
@@ -129,6 +133,7 @@ export class Dispatcher {
     },
   });
   #lastSave = 0;
+  #lastPause = 0;
   #turn = 0;
   #yielded = 0;
   #isDispatching = false;
@@ -164,6 +169,7 @@ export class Dispatcher {
       if (Skipped) message.Skipped = Skipped;
       const id = firstId + index;
       const offer = { id, runner, message, states, index, beginBy, isActive: false, attempt: undefined, timer: undefined };
+      if (runner.openPauses.size > 0) for (const apply of runner.openPauses.values()) apply(offer);
       if (!message.Alone) runner.waiting.push(offer);
       else if (!runner.isStopping && changeState(offer, State.offered, State.reserved)) {
         this.#giveSlot(offer); // it needs no free one, because all are free when it begins
@@ -343,6 +349,18 @@ export class Dispatcher {
     this.#post({ type: "pauseLimit", worker: offer.runner.id, id: offer.id, key, ms });
   }
 
+  #pauseDeliveries({ id, runner, message }: Offer, pause: Pause): void {
+    const group = message.SystemAttributes.MessageGroupId;
+    const apply = (other: Offer) => {
+      const isInGroup = group && other.message.SystemAttributes.MessageGroupId === group;
+      if (other.runner === runner && (pause.Scope === "queue" || isInGroup)) withdraw(other);
+    };
+    runner.openPauses.set(++this.#lastPause, apply);
+    this.#post({ type: "pauseDeliveries", worker: runner.id, id, number: this.#lastPause, pause });
+    runner.waiting.forEach(apply);
+    this.#withSlot.forEach(apply);
+  }
+
   #activate(offer: Offer): Offer {
     offer.isActive = true;
     this.#gate.enter();
@@ -361,6 +379,7 @@ export class Dispatcher {
       if (call.type === "isStopping") return runner.isStopping;
       if (call.type === "save") return this.#save(offer, call);
       if (call.type === "stepTimeout") return this.#pauseLimit(offer, call.step, call.ms);
+      if (call.type === "pauseDeliveries") return this.#pauseDeliveries(offer, call.pause);
       if (call.type === "decided") return this.#post({ ...call, worker: runner.id, id });
       if (call.type === "log") return this.#post({ ...call, worker: runner.id });
       if (call.type !== "progress") return undefined;

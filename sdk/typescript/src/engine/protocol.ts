@@ -3,7 +3,7 @@
 
 import { performance } from "../clock.js";
 import type { Failure } from "../errors.js";
-import type { Ending, StepWrite, Unsaved } from "../run-protocol.js";
+import type { Ending, Pause, StepWrite, Unsaved } from "../run-protocol.js";
 import type { Settings } from "../settings.js";
 
 export type * from "../run-protocol.js";
@@ -31,6 +31,11 @@ export function stateOf(cell: Cell): number {
 
 export function changeState(cell: Cell, from: number, to: number): boolean {
   return Atomics.compareExchange(cell.states, cell.index, from, to) === from;
+}
+
+/** Lets the stream's thread return a job, unless the job has begun. */
+export function withdraw(cell: Cell): void {
+  for (const state of [State.offered, State.reserved, State.confirmed]) changeState(cell, state, State.returned);
 }
 
 const causes: Cause[] = ["lease_lost", "time_limit", "worker_stopping"];
@@ -122,6 +127,7 @@ export type Command =
   | { type: "save"; worker: number; id: number; number: number; fields: StepWrite; isUnexpected: boolean }
   | { type: "decided"; worker: number; id: number; ending: Ending }
   | { type: "pauseLimit"; worker: number; id: number; key: PauseKey; ms: number | undefined }
+  | { type: "pauseDeliveries"; worker: number; id: number; number: number; pause: Pause }
   | { type: "postpone"; worker: number; id: number; seconds: number }
   | { type: "log"; worker: number; text: string; once?: string }
   | { type: "progress"; worker: number; id: number; memory: SharedArrayBuffer }
@@ -134,6 +140,7 @@ export type Notice =
   | { type: "jobs"; worker: number; firstId: number; frame: string; states: Int32Array; leased: number }
   | { type: "confirmed"; id: number; leased: number }
   | { type: "saved"; number: number; unsaved: Unsaved | undefined }
+  | { type: "pauseAnswered"; worker: number; number: number }
   | { type: "saveWaits"; number: number }
   | { type: "stepOverdue"; id: number; step: string }
   | { type: "tell"; id: number; cause: Cause }

@@ -253,6 +253,7 @@ class StreamThread {
       const member = this.#members.get(notice.worker);
       if (!member) return;
       if (notice.type === "jobs") this.#dispatcher.offer(member.runner, notice);
+      else if (notice.type === "pauseAnswered") member.runner.openPauses.delete(notice.number);
       else if (notice.type === "log") member.log(notice.text, notice.once);
       else if (notice.type === "subscribed") member.observer?.subscribed(member.runner.plan.queue);
       else if (notice.type === "ended") this.#finish(member, notice.failure && toError(notice.failure));

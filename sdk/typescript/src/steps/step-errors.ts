@@ -1,5 +1,5 @@
 import { type Failure, FastQueueError } from "../errors.js";
-import { membersOf } from "../reason.js";
+import { findErrors } from "../reason.js";
 
 /** A step has failed its last attempt. Every later run gets this error, too, so the step's own error is not kept. */
 export class StepFailedError extends FastQueueError {
@@ -81,8 +81,6 @@ export class RunEnded extends Error {
 }
 
 const failureCodes: unknown[] = ["step_failed", "signal_timeout", "child_failed", "job_stopped"];
-/** Ends the search in errors that never end. */
-const maxErrors = 10_000;
 
 /**
  * Reports whether a step, wait or call has failed for good. The job can then go on, for example to undo earlier steps.
@@ -102,16 +100,5 @@ export function isStop(failure: { code: string }): boolean {
 
 /** @internal Returns the failures that have left a handler, also as a cause, a reason or in a group. */
 export function failuresIn(thrown: unknown): { code: string; step: string }[] {
-  const failures = [];
-  const errors = new Set([thrown]);
-  try {
-    for (const error of errors) {
-      if (isFailure(error)) failures.push(error);
-      const { cause, reason } = Object(error);
-      if (errors.size < maxErrors) for (const inner of [...membersOf(error), cause, reason]) errors.add(inner);
-    }
-  } catch {
-    // A getter of the error has thrown.
-  }
-  return failures;
+  return findErrors(thrown, isFailure);
 }

@@ -18,7 +18,7 @@ import { Tries } from "./tries.js";
 
 /** What a step needs of its attempt. */
 export interface StepHost {
-  job: Job & { readonly hasReturned: boolean };
+  job: Job & { readonly hasReturned: boolean; sendPauses(thrown: unknown): void };
   message: Pushed;
   trace: Trace | undefined;
   channel(call: Call): unknown;
@@ -156,6 +156,7 @@ export class StepRunner {
     try {
       return { value: await inside.run(step, async () => (trace ? trace.run(run) : run())) };
     } catch (thrown) {
+      this.#host.job.sendPauses(thrown);
       const error = step.timeout ? step.timeout.explain(thrown) : thrown;
       if (severityOf({ error }) >= Severity.failed) trace?.fail(error);
       return { error };

@@ -90,6 +90,9 @@ export class Consumer implements Member, Subscriber, Sharer {
       case "pauseLimit":
         this.#leases.pauseLimit(command);
         break;
+      case "pauseDeliveries":
+        void this.#leases.pauseDeliveries(command).then(() => this.#notify({ ...command, type: "pauseAnswered" }));
+        break;
       case "postpone":
         this.#leases.end(command.id, { action: "ReturnMessage", fields: { DelaySeconds: command.seconds, NotBegun: true } });
         break;

@@ -1,5 +1,5 @@
 import { killTree } from "../../children/process-tree.js";
-import { describe, type Failure } from "../../errors.js";
+import { describe, type Failure, toError } from "../../errors.js";
 import type { Receipt } from "../../net/thread/frame.js";
 import type { Writes } from "../../net/thread/writes.js";
 import { logWarnings, type Warn } from "../../warnings.js";
@@ -118,6 +118,8 @@ export class Leases {
   readonly #jobs = new Map<number, Lease>();
   /** Lost jobs without a slot. They can still succeed, because a receipt works until another worker has the job. */
   readonly #abandoned = new Map<number, Lease>();
+  /** Ends wait for the open pauses. A return that overtook one would invalidate its receipt, or be delivered again. */
+  #openPauses: Promise<unknown> | undefined;
   #keptSlots = 0;
   #isStopping = false;
   #giveUpAt = Infinity;
@@ -234,6 +236,20 @@ export class Leases {
     });
   }
 
+  async pauseDeliveries({ id, pause }: Command & { type: "pauseDeliveries" }): Promise<void> {
+    const job = this.#jobs.get(id) ?? this.#abandoned.get(id);
+    if (!job) return this.#owner.log(`a job has not paused its ${pause.Scope}, because its attempt was already over`, "late pause");
+    const answer = new Promise<Parameters<OnResult>>((resolve) => this.#renewWith(job, { Pause: pause }, (...all) => resolve(all)));
+    const open = Promise.all([answer, this.#openPauses]).then(() => {
+      if (this.#openPauses === open) this.#openPauses = undefined;
+    });
+    this.#openPauses = open;
+    const [failure, warnings] = await answer;
+    logWarnings(job.messageId, warnings, this.#owner.log);
+    if (!failure) return;
+    this.#owner.log(`job ${job.messageId} has not paused its ${pause.Scope}: ${toError(failure).message}`, `pause ${failure.code}`);
+  }
+
   pauseLimit({ id, key, ms }: Command & { type: "pauseLimit" }): void {
     const job = this.#jobs.get(id);
     if (!job) return;
@@ -292,7 +308,7 @@ export class Leases {
       if (state === State.done) this.end(job.id);
       else if (job.full) this.#checkParked(job, job.full, now);
       else if (state === State.begun) this.#checkRunning(job, now);
-      else if (this.#isStopping) this.#returnUnused(job, state);
+      else if (this.#isStopping || state === State.returned) this.#returnUnused(job, state);
       else if (now - job.offered >= (state === State.reserved ? this.#plan.leaseMs / 2 : longestWaitMs)) {
         if (this.#returnUnused(job, state)) this.#owner.notTaken();
       }
@@ -433,6 +449,11 @@ export class Leases {
   }
 
   #settle(job: Lease, ending: Ending, keepsSlot: boolean): void {
+    if (this.#openPauses) void this.#openPauses.then(() => this.#writeEnding(job, ending, keepsSlot));
+    else this.#writeEnding(job, ending, keepsSlot);
+  }
+
+  #writeEnding(job: Lease, ending: Ending, keepsSlot: boolean): void {
     const finish = () => {
       this.unsettled--;
       if (job.full) this.parked--;

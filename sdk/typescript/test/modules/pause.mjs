@@ -1,0 +1,5 @@
+import { RetryAfter } from "../../dist/index.js";
+
+export default function handler() {
+  throw new RetryAfter(600, { pause: "queue" });
+}
