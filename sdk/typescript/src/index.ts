@@ -1,7 +1,7 @@
 export { App } from "./app/app.js";
 export { type Dead, deadOf } from "./app/dead.js";
 export type { AppJob, AppTopic } from "./app/declared.js";
-export type { AppCheckOptions, AppOptions, AppWorkOptions, JobOptions, RemoteOptions, TopicOptions } from "./app/options.js";
+export type { AppCheckOptions, AppOptions, AppWorkOptions, BatchOptions, JobOptions, RemoteOptions, TopicOptions } from "./app/options.js";
 export type { OutboxConnection, OutboxOptions } from "./app/outbox.js";
 export { BatchError } from "./batch.js";
 export { Client } from "./client.js";

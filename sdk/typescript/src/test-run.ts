@@ -1,8 +1,9 @@
 import { AsyncResource } from "node:async_hooks";
 import { onAbort } from "./abort.js";
 import type { AppJob } from "./app/declared.js";
-import { checkOptions } from "./check.js";
+import { checkNumber, checkOptions } from "./check.js";
 import { Attempt, type Channel, type Task } from "./engine/attempt.js";
+import { BatchCall } from "./engine/batch-call.js";
 import type { Ending, Pushed } from "./engine/protocol.js";
 import { invalid } from "./errors.js";
 import type { DurableJob, Job } from "./job.js";
@@ -123,6 +124,24 @@ export function run<In, Returned, Out = Awaited<Returned>, Sent = In>(
   options?: TestRunOptions<In, Out, Sent, Returned>,
 ): Promise<TestRun<Out>>;
 export async function run(first: unknown, data: unknown, given: TestRunOptions = {}): Promise<TestRun> {
+  return await runJob(first, data, given);
+}
+
+/** Calls the handler of `app.batch` once, without a node, and returns an outcome for each payload. The options describe each job. */
+export async function runBatch<In, Out, Sent>(
+  job: AppJob<In, Out, Sent>,
+  payloads: readonly NoInfer<Sent>[],
+  options: Omit<TestRunOptions, "queue" | "id"> = {},
+): Promise<TestRun<Out>[]> {
+  if (!job?.batch || !Array.isArray(payloads)) throw invalid("runBatch takes a job from app.batch, and an array of payloads.");
+  const call = new BatchCall(job.batch.handler, checkNumber("The count of payloads", payloads.length, 1, job.batch.plan.size));
+  const runs = payloads.map((data, i) =>
+    runJob(job, data, { ...options, id: testId(i + 1) }, (one) => call.join(i, one)).finally(() => call.leave(i)),
+  );
+  return (await Promise.all(runs)) as TestRun<Out>[];
+}
+
+async function runJob(first: unknown, data: unknown, given: TestRunOptions, join?: Task["handler"]): Promise<TestRun> {
   const declared = typeof first === "object" && Object(first).kind === "job" ? (first as AppJob) : undefined;
   const handler = declared ? await functionOf(declared.handler) : first;
   if (typeof handler !== "function")
@@ -133,8 +152,8 @@ export async function run(first: unknown, data: unknown, given: TestRunOptions =
   const { queue, payload, result } = (declared ?? options.queue)?.parts ?? plain;
   const { attributes, group, key, set } = options;
   const { MessageBody } = await toEntry(payload, data, { attributes, group, key, set });
-  const wrapped = wrap(handler as (job: Job) => unknown, options.middleware);
-  const app = declared && { hasParent: async () => false };
+  const wrapped = join ?? wrap(handler as (job: Job) => unknown, declared?.batch ? undefined : options.middleware);
+  const app = declared && { ...declared.parts.app, hasParent: async () => false };
   const origin = declared?.origin ?? new Error();
   const task = { queue, payload, result, app, origin, handler: wrapped, context: new AsyncResource("fastqueue.work") };
   const world = new World({ ...options, allowsRollback: !options.diedIn && declared?.settings.workflow !== false });

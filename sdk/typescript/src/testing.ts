@@ -16,7 +16,7 @@ import { type TestClock, testClock } from "./test-clock.js";
 export { bindApps } from "./app/binding.js";
 export { type Recording, recording } from "./app/recording.js";
 export type { TestClock } from "./test-clock.js";
-export { run, type TestRun, type TestRunOptions } from "./test-run.js";
+export { run, runBatch, type TestRun, type TestRunOptions } from "./test-run.js";
 export { timedOut } from "./timed-out.js";
 
 export interface NodeOptions {

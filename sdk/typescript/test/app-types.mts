@@ -1,7 +1,7 @@
 // guide.test.mjs compiles this file. It never runs.
 
-import { App, type Dead, deadOf, type Job, type JobHandle, type StoppedError } from "fastqueue";
-import { recording, run } from "fastqueue/testing";
+import { App, type Dead, deadOf, GiveUp, type Job, type JobHandle, type StoppedError } from "fastqueue";
+import { recording, run, runBatch } from "fastqueue/testing";
 import { z } from "zod";
 
 const app = new App("a");
@@ -76,3 +76,18 @@ new App("b", { lifespan: () => {} });
 (await recording(() => size.send("a"))).of(size) satisfies string[];
 // @ts-expect-error
 await size.sendToOutbox({ query: async () => {} }, 1);
+
+const lengths = app.batch("lengths", { size: 9, payload: z.string() }, async (jobs) => jobs.map((job) => job.data.length || new GiveUp()));
+(await (await lengths.send("a")).result()) satisfies number;
+(await runBatch(lengths, ["a"]))[0]?.result satisfies number | undefined;
+await app.batch("insert", { size: 9, middleware: [] }, async (_jobs: Job<number>[]) => {}).send(1);
+(
+  await app
+    .batch("docs", { size: 9, result: Doc }, () => [doc, new Error()])
+    .job(1)
+    .result()
+).at satisfies Date;
+// @ts-expect-error
+app.batch("wrong", { size: 9, result: Doc }, () => [1]);
+// @ts-expect-error
+app.batch("count", { size: 9 }, async (jobs) => jobs.length);

@@ -1,6 +1,7 @@
 import type { Client } from "../client.js";
+import { BatchCall, type BatchHandler } from "../engine/batch-call.js";
 import { invalid, UnavailableError } from "../errors.js";
-import type { DurableJob } from "../job.js";
+import type { DurableJob, Job } from "../job.js";
 import { SharedLifespan } from "../lifespan.js";
 import { mistake, placeOf } from "../mistakes.js";
 import { isModule, type Module } from "../module.js";
@@ -8,11 +9,12 @@ import { snakeCase } from "../net/http.js";
 import type { Saved } from "../steps/step.js";
 import { type Warn, warnOnce } from "../warnings.js";
 import { planOf } from "../work-options.js";
+import { batchPlanOf } from "./batches.js";
 import { boundClient, defaultClient } from "./binding.js";
 import { checked, checkQueueName, checkTogether } from "./checks.js";
 import { AppJob, AppTopic, type Declared, type Owner } from "./declared.js";
 import { type Declarations, Deployment } from "./deployment.js";
-import type { AppCheckOptions, AppOptions, AppWorkOptions, JobOptions, RemoteOptions, TopicOptions } from "./options.js";
+import type { AppCheckOptions, AppOptions, AppWorkOptions, BatchOptions, JobOptions, RemoteOptions, TopicOptions } from "./options.js";
 import { checkApp } from "./replay-check.js";
 import { optionNames, scheduleOf, settingsOf, withDefaults } from "./settings.js";
 import { noNodeAdvice, workApp } from "./work.js";
@@ -20,6 +22,8 @@ import { noNodeAdvice, workApp } from "./work.js";
 // biome-ignore lint/suspicious/noConfusingVoidType: void lets send() omit its argument
 type None = null | void;
 type Handler<In, Sent, Returned> = ((job: DurableJob<In, NoInfer<Sent>>) => Returned | PromiseLike<Returned>) | Module;
+type Results<Returned> = None | readonly (Returned | Error)[];
+type HandlerOfBatch<In, Returned> = (jobs: Job<In>[]) => Results<Returned> | PromiseLike<Results<Returned>>;
 
 /** Declares each job type once, with its queue, settings and handler. Declaring makes no request. */
 export class App {
@@ -71,7 +75,33 @@ export class App {
   job(name: string, second: unknown, third?: unknown): unknown {
     const lacksOptions = third === undefined && (typeof second === "function" || isModule(second));
     const [given, handler] = lacksOptions ? [{}, second] : [second as JobOptions, third];
+    return this.#addJob(this.#queueName(name), given, handler);
+  }
+
+  /** Declares a batch handler whose results the schema `result` must accept. */
+  batch<In = None, Returned = unknown, Sent = In, Out = Returned>(
+    name: string,
+    options: BatchOptions & JobOptions<In, Returned, Sent, Out> & Record<"result", object>,
+    handler: HandlerOfBatch<In, NoInfer<Returned>>,
+  ): AppJob<In, Out, Sent>;
+  /** Declares a job type whose handler gets many jobs at once. It returns nothing, or a result or an Error for each. */
+  batch<In = None, Returned = unknown, Sent = In>(
+    name: string,
+    options: BatchOptions & JobOptions<In, unknown, Sent> & Partial<Record<"result", undefined>>,
+    handler: HandlerOfBatch<In, Returned>,
+  ): AppJob<In, Saved<Exclude<Awaited<Returned>, Error>>, Sent>;
+  batch(name: string, given: BatchOptions, handler: BatchHandler): unknown {
     const queue = this.#queueName(name);
+    const all = { concurrency: 2, ...checked(queue, given, ["size", ...optionNames.job], ["wait", "middleware"]) };
+    if (typeof handler !== "function" || "processes" in all) throw invalid(`${queue}: a batch needs a function, without processes.`);
+    const plan = batchPlanOf(queue, { ...this.#defaults, ...all }, this.#warner());
+    const { size: _size, wait: _wait, middleware, ...options } = all;
+    const added = this.#addJob(queue, options, (job: Job) => new BatchCall(handler, 1).join(0, job));
+    added.batch = { plan, handler, skipsMiddleware: middleware !== undefined };
+    return added;
+  }
+
+  #addJob(queue: string, given: JobOptions, handler: unknown): AppJob {
     const options = withDefaults(checked(queue, given, optionNames.job), this.#defaults, handler);
     const schemas = new Set(options.on?.flatMap((topic) => (typeof topic === "string" ? [] : [topic.schema])));
     if (options.on?.some((one) => one instanceof AppJob)) throw invalid(`${queue}: on takes topics, not jobs. Use app.topic.`);

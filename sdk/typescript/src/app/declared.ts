@@ -1,4 +1,6 @@
 import type { Client } from "../client.js";
+import type { BatchHandler } from "../engine/batch-call.js";
+import type { BatchPlan } from "../engine/protocol.js";
 import type { QueueParts } from "../engine/work.js";
 import { hasCode, invalid } from "../errors.js";
 import { type CancelOptions, cancelOptionsOf, type JobHandle } from "../job-handle.js";
@@ -47,6 +49,8 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
   settings: QueueSettings = {};
   /** @internal */
   handler: unknown;
+  /** @internal */
+  batch: { plan: BatchPlan; handler: BatchHandler; skipsMiddleware: boolean } | undefined;
   /** @internal It has a schema from deadOf, or is the target of an onDead. */
   takesDead: boolean;
   /** @internal A sender has warned that it may not read this subscriber. */
@@ -132,7 +136,13 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
   /** @internal It has no connection, because tests and child processes need none. */
   get parts(): Omit<QueueParts, "connection"> {
     const hasParent = async (id: string) => "parent" in (await this.queue.job(id).status());
-    return { queue: this.name, payload: this.payload, result: this.result, origin: this.origin, app: { hasParent } };
+    return {
+      queue: this.name,
+      payload: this.payload,
+      result: this.result,
+      origin: this.origin,
+      app: { hasParent, batchHandler: this.batch?.handler },
+    };
   }
 
   #label(option: "key" | "group", data: unknown): string {

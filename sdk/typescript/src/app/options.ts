@@ -52,6 +52,17 @@ export interface JobOptions<In = unknown, Returned = unknown, Sent = In, Out = R
   onDead?: { name: string; send: (data: Dead<NoInfer<Sent>>) => unknown };
 }
 
+export interface BatchOptions {
+  /** The most jobs in one call, from 1 to 1,000. */
+  size: number;
+  /** Seconds from the first job until a batch begins that is not full, up to 60. Default: 0.5. */
+  wait?: number | undefined;
+  /** How many batches run at a time, outside the worker's shared slots. Default: 2. */
+  concurrency?: number | undefined;
+  /** A worker with middleware needs [] here, because batches run without it. Default: none. */
+  middleware?: readonly [] | undefined;
+}
+
 export interface AppWorkOptions extends WorkerOptions {
   /** The jobs to run, or their names. Default: all. */
   only?: readonly (string | { name: string })[] | undefined;

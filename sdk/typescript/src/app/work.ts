@@ -32,7 +32,14 @@ export async function workApp(declared: Declarations, lifespan: SharedLifespan, 
   const { connection } = declared.client.queue(declared.app).parts;
   const { logger = connection.logger, signal, handleSignals = true } = options;
   const jobs = select(declared, only);
-  const assignments = jobs.map((job) => assign({ ...job.parts, connection }, job.handler, job.options, options));
+  const assignments = jobs.map(({ name, parts, handler, batch, options: own }) => {
+    if (batch && options.middleware && !batch.skipsMiddleware) {
+      throw invalid(`${name}: middleware wraps one job, so it cannot wrap a batch. Declare middleware: [] to run without it.`);
+    }
+    const assignment = assign({ ...parts, connection }, handler, own, batch ? { ...options, concurrency: undefined } : options);
+    assignment.plan.batch = batch?.plan;
+    return assignment;
+  });
   for (const { plan } of assignments) {
     plan.longRunMs = 600_000;
     plan.retriesMissingTarget = true;

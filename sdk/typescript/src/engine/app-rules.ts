@@ -1,11 +1,14 @@
 // How an attempt of an App's job differs from others, in a worker, a child process and a test.
 
+import type { BatchHandler } from "./batch-call.js";
 import type { Pushed } from "./protocol.js";
 
 /** With these, a wrong payload fails only the attempt, and an unneeded result may be dropped. */
 export interface AppRules {
   /** A delivery does not say this, so it takes a request. */
   hasParent(id: string): Promise<boolean>;
+  /** With it, the handler of the task runs a batch of one. */
+  batchHandler?: BatchHandler | undefined;
 }
 
 /** Returns the body of a job. That of a notice of onDead becomes the JSON of a Dead. */

@@ -216,6 +216,7 @@ export class Attempt implements DurableJob {
   #steps(): Flow {
     this.#flow ??= new Flow({
       job: this,
+      isInBatch: Boolean(this.#task.app?.batchHandler),
       observer: this.#task.observer,
       message: this.#message,
       payload: this.#task.payload,
@@ -361,7 +362,7 @@ export class Attempt implements DurableJob {
 
   #warn(code: string, text: string, options?: MistakeOptions): void {
     const log = (text: string, once?: string) => void this.#channel({ type: "log", text, once });
-    mistake(log, code, `job ${this.id}: ${text}`, { once: "", scope: this.#task, origin: this.#task.origin, ...options });
+    mistake(log, code, `job ${this.id}: ${text}`, { once: "", scope: this.#task.context, origin: this.#task.origin, ...options });
   }
 
   #warnOfUnread(fail?: MistakeOptions["fail"]): void {

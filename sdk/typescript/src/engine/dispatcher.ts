@@ -1,6 +1,8 @@
 import type { Children } from "../children/children.js";
 import { clearTimeout, nextTurn, performance, setTimeout } from "../clock.js";
 import { Attempt, type Channel, type Running, type Task } from "./attempt.js";
+import { BatchCall, type BatchHandler } from "./batch-call.js";
+import { Batcher } from "./batcher.js";
 import { Gate } from "./gate.js";
 import { Progress } from "./progress.js";
 import {
@@ -46,6 +48,7 @@ export class Runner {
   children: Children | undefined;
   /** Its index among the queues of these children. */
   childQueue = 0;
+  batcher: Batcher | undefined;
   /** Jobs with the state "done" that the other thread has not been told of. */
   done: number[] = [];
   /** The moving average of the time of a job. */
@@ -78,10 +81,11 @@ export class Runner {
   }
 }
 
-interface Offer extends Cell {
+export interface Offer extends Cell {
   readonly id: number;
   readonly runner: Runner;
   readonly message: Pushed;
+  readonly arrived: number;
   /** After a suspension of the process, this thread can see an old job before the other one has returned it. */
   beginBy: number;
   isActive: boolean;
@@ -145,6 +149,22 @@ export class Dispatcher {
 
   add(runner: Runner): void {
     this.#runners.push(runner);
+    if (!runner.plan.batch) return;
+    runner.batcher = new Batcher(runner, runner.plan.batch, {
+      post: this.#post,
+      isGateClosed: () => this.#gate.isClosed,
+      hasSlot: (offer) => this.#withSlot.has(offer.id),
+      admit: (offer) => {
+        this.#giveSlot(offer);
+        if (offer.message.Confirm) this.#confirm(offer);
+        else changeState(this.#activate(offer), State.reserved, State.confirmed);
+      },
+      begin: (offers) => {
+        const { app, context } = runner.task;
+        const batch = context.runInAsyncScope(() => new BatchCall(app?.batchHandler as BatchHandler, offers.length));
+        for (const offer of offers) this.#begin(offer, performance.now(), batch);
+      },
+    });
   }
 
   remove(runner: Runner): void {
@@ -162,13 +182,16 @@ export class Dispatcher {
     runner.waiting = runner.waiting.slice(runner.next);
     runner.next = 0;
     const { Messages, MaxAttempts, Workflow, Rollbacks, Skipped }: Partial<Pushed> & { Messages: Pushed[] } = JSON.parse(frame);
+    const arrived = performance.now();
+    if (runner.batcher) runner.batcher.arrived += Messages.length;
+    runner.batcher?.wake();
     Messages.forEach((message, index) => {
       message.MaxAttempts = MaxAttempts;
       message.Workflow = Workflow;
       message.Rollbacks = Rollbacks;
       if (Skipped) message.Skipped = Skipped;
       const id = firstId + index;
-      const offer = { id, runner, message, states, index, beginBy, isActive: false, attempt: undefined, timer: undefined };
+      const offer = { id, runner, message, states, index, arrived, beginBy, isActive: false, attempt: undefined, timer: undefined };
       if (runner.openPauses.size > 0) for (const apply of runner.openPauses.values()) apply(offer);
       if (!message.Alone) runner.waiting.push(offer);
       else if (!runner.isStopping && changeState(offer, State.offered, State.reserved)) {
@@ -180,10 +203,12 @@ export class Dispatcher {
   }
 
   confirmed(id: number, leased: number): void {
-    const offer = this.#withSlot.get(id);
+    let offer = this.#withSlot.get(id);
+    for (const { waiting } of this.#runners) offer ??= waiting.find((one) => one.id === id);
     if (!offer) return;
     offer.beginBy = fromWall(leased) + offer.runner.plan.leaseMs / 2;
-    this.#confirmed.push(offer);
+    if (offer.runner.batcher && !offer.message.Alone) offer.runner.batcher.wake();
+    else this.#confirmed.push(offer);
     void this.#dispatch();
   }
 
@@ -300,7 +325,7 @@ export class Dispatcher {
   }
 
   #takeFrom(runner: Runner, now: number): Offer | undefined {
-    while (!runner.isStopping && runner.hasFreeSlot) {
+    while (!runner.batcher && !runner.isStopping && runner.hasFreeSlot) {
       const offer = runner.waiting[runner.next];
       if (!offer) break;
       const { Confirm } = offer.message;
@@ -324,6 +349,7 @@ export class Dispatcher {
 
   #freeSlot(offer: Offer): void {
     offer.runner.slotsInUse--;
+    offer.runner.batcher?.wake();
     if (offer.runner.shared && !offer.hasLentSlot) offer.runner.shared.inUse--;
     this.#withSlot.delete(offer.id);
   }
@@ -372,7 +398,7 @@ export class Dispatcher {
     this.#post({ type: "confirm", worker: offer.runner.id, id: offer.id });
   }
 
-  #begin(offer: Offer, began: number): Running {
+  #begin(offer: Offer, began: number, batch?: BatchCall): Running {
     const { id, runner, message } = offer;
     let progress: Progress | undefined;
     const channel: Channel = (call) => {
@@ -389,7 +415,10 @@ export class Dispatcher {
       }
       return progress.write(call.text);
     };
-    const attempt = runner.children?.attempt(runner.childQueue, message, offer, channel) ?? new Attempt(runner.task, message, channel);
+    const attempt =
+      batch?.attempt(runner.task, message, channel) ??
+      runner.children?.attempt(runner.childQueue, message, offer, channel) ??
+      new Attempt(runner.task, message, channel);
     runner.begun++;
     offer.attempt = attempt;
     if (runner.plan.timeLimitMs < Infinity) offer.timer = setTimeout(() => attempt.tell("time_limit"), runner.plan.timeLimitMs);

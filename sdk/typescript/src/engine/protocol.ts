@@ -12,7 +12,7 @@ export type * from "../run-protocol.js";
  * Each job has one of these states in shared memory. Both threads change it with compare-and-swap, so a job either begins or returns.
  *
  *     offered ------------------------> begun -> done
- *     offered -> reserved -> confirmed -> begun          (a last attempt)
+ *     offered -> reserved -> confirmed -> begun          (a last attempt, or a job of a batch)
  *     offered, reserved or confirmed -> returned
  *
  * "done" is a success with nothing to store. The stream's thread sees it even if the next job blocks the event loop.
@@ -93,6 +93,15 @@ export interface Plan {
   keepSlot: boolean;
   untilEmpty: boolean;
   children: ChildPlan | undefined;
+  /** With it, concurrency counts batches. */
+  batch?: BatchPlan | undefined;
+}
+
+export interface BatchPlan {
+  size: number;
+  waitMs: number;
+  /** The most jobs that run or wait. */
+  slots: number;
 }
 
 /** The modules are URLs. */
@@ -120,6 +129,8 @@ export type Cause = "lease_lost" | "time_limit" | "worker_stopping";
 export type Command =
   | { type: "start"; worker: number; client: number; settings: Settings; plan: Plan; sharing: Sharing | undefined }
   | { type: "capacity"; worker: number; slots: number }
+  /** For batches: how many jobs may have arrived in all, and which waiting ones need a new lease. */
+  | { type: "fill"; worker: number; credit: number; renew: number[] }
   | { type: "done"; worker: number; ids: number[]; jobMs: number }
   | { type: "end"; worker: number; id: number; ending: Ending; keepsSlot: boolean; jobMs: number }
   | { type: "late"; worker: number; id: number; ending: Ending | undefined }

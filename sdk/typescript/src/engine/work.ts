@@ -126,7 +126,10 @@ class Run {
     if (signal.aborted) return;
     const sharing = concurrency ? { id: ++workers, slots: Math.floor(concurrency), isOrdered: order === "added" } : undefined;
     const shared = sharing && { ...sharing, inUse: 0, runners: [] };
-    for (const assignment of assignments) this.#add(assignment, middleware, shared);
+    for (const assignment of assignments) {
+      if (assignment.plan.batch) this.#add(assignment, undefined, undefined);
+      else this.#add(assignment, middleware, shared);
+    }
     const withChildren = this.#members.filter(({ runner }) => runner.plan.children);
     const groups = shared && withChildren.length > 0 ? [withChildren] : withChildren.map((member) => [member]);
     const pools = groups.map((members) => this.#childrenOf(members, shared?.slots ?? Infinity, assignments));
@@ -143,6 +146,7 @@ class Run {
     this.#stopped.abort();
     this.#observer?.stopping();
     for (const { runner } of this.#members) {
+      while (drainMs > 0 && runner.batcher?.beginNext(0));
       runner.isStopping = true;
       if (runner.children) runner.children.isStopping = true;
       this.#thread?.post({ type: "stop", worker: runner.id, drainMs, isSignal });

@@ -14,7 +14,7 @@ import { decode, failureOf, resultsAtStop } from "./call-results.js";
 import { Entries, fewerChildren, findUnread, unreadSignals } from "./entries.js";
 import { ReplayOrder } from "./replay-order.js";
 import { type Marks, marksOf, Rollback } from "./rollback.js";
-import { awaitUpgrade, type End, invalidStep, isWait, notAwaited, Severity, severityOf } from "./run-end.js";
+import { awaitUpgrade, type End, invalidStep, isWait, noStepsInBatch, notAwaited, Severity, severityOf } from "./run-end.js";
 import { Siblings } from "./siblings.js";
 import type { CallManyOptions, CallOptions, SignalOptions, StepOptions, StopOptions } from "./step.js";
 import type { WireEntry } from "./step-entry.js";
@@ -37,6 +37,7 @@ export interface Observer {
 /** What steps, waits and calls need of their attempt. */
 export interface Host extends StepHost {
   observer: Observer | undefined;
+  isInBatch: boolean;
   origin: Origin | undefined;
   report: Report;
   payload: Pick<Codec, "encode" | "withoutSchema">;
@@ -226,6 +227,7 @@ export class Flow {
     }
     const entered = async () => {
       try {
+        if (this.#host.isInBatch) throw invalid(noStepsInBatch);
         if (this.#spoil()) throw invalid("It is inside a step, where a replay would skip it. Move it out of the step.");
         if (this.#end || this.#host.job.hasReturned) throw new RunEnded();
         checkStepName(name);

@@ -29,6 +29,8 @@ export const rollingBack: End = { fields: { Stopped: true } };
 /** Failures would use up the attempts before the level rises. */
 export const awaitUpgrade: End = { fields: { DelaySeconds: 60 } };
 
+export const noStepsInBatch = "A batch handler cannot use steps, waits, calls or restarts. Use app.job.";
+
 export function notAwaited(label: string): End {
   return { error: invalidStep(`${label} was not awaited. Add await, and use Promise.all or a for loop instead of forEach.`) };
 }

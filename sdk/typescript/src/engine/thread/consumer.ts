@@ -30,8 +30,9 @@ export class Consumer implements Member, Subscriber, Sharer {
   readonly #notify: (notice: Notice) => void;
   readonly #leases: Leases;
   readonly #pool: Pool | undefined;
-  /** The concurrency without the child processes that are starting. */
+  /** The concurrency without the child processes that are starting. For batches, the credit of "fill". */
   #capacity: number;
+  #arrived = 0;
   #subscription = 0;
   #subscribeAt = 0;
   #failures = 0;
@@ -51,7 +52,7 @@ export class Consumer implements Member, Subscriber, Sharer {
     this.#stream = stream;
     this.#notify = notify;
     this.#pool = pool;
-    this.#capacity = plan.concurrency;
+    this.#capacity = plan.batch?.slots ?? plan.concurrency;
     pool?.join(this);
     this.#leases = new Leases(plan, stream.writes, {
       notify,
@@ -104,6 +105,10 @@ export class Consumer implements Member, Subscriber, Sharer {
         break;
       case "capacity":
         this.#capacity = command.slots;
+        break;
+      case "fill":
+        this.#capacity = command.credit;
+        for (const id of command.renew) this.#leases.renewWaiting(id);
         break;
       case "resume":
         this.#isPaused = false;
@@ -160,7 +165,7 @@ export class Consumer implements Member, Subscriber, Sharer {
     if (this.#subscription || this.#stop || !link?.isUsable || performance.now() < this.#subscribeAt) return;
     const { queue, concurrency, leaseMs } = this.#plan;
     const sharing = link.maxLevel >= 3 ? this.#pool?.sharing : undefined;
-    const slots = { Slots: concurrency, Pool: sharing && String(sharing.id), PoolSlots: sharing?.slots };
+    const slots = { Slots: this.#plan.batch?.slots ?? concurrency, Pool: sharing && String(sharing.id), PoolSlots: sharing?.slots };
     const fields = { QueueName: queue, Worker: workerName, ...slots, VisibilityTimeout: leaseMs / 1000 };
     this.#subscription = link.subscribe(link.maxLevel >= 3 ? { ...fields, Steps: true, Patient: true } : fields, this);
     this.#notify({ type: "subscribed", worker: this.#id });
@@ -178,13 +183,13 @@ export class Consumer implements Member, Subscriber, Sharer {
 
   demand(): [number, number] {
     if (this.#pool) return this.#pool.demand(this);
-    const free = this.#capacity - this.#leases.inUse;
+    const free = this.#capacity - (this.#plan.batch ? this.#arrived : this.#leases.inUse);
     return [this.#isPaused || this.#stop ? Math.min(free, 0) : free, this.#ahead()];
   }
 
   /** It also depends on the jobs that have just ended, because those that compute share one thread and not all slots. */
   #ahead(): number {
-    if (this.#isPaused || this.#stop || this.#leases.lentSlots > 0) return 0;
+    if (this.#isPaused || this.#stop || this.#plan.batch || this.#leases.lentSlots > 0) return 0;
     const bySlots = Math.floor((this.#capacity * aheadMs) / Math.max(this.#jobMs, 0.001));
     return Math.min(bySlots, Math.max(this.#endedNow, this.#endedBefore), maxAhead);
   }
@@ -195,6 +200,7 @@ export class Consumer implements Member, Subscriber, Sharer {
     const states = new Int32Array(new SharedArrayBuffer((this.#plan.children ? 8 : 4) * messages.length));
     const firstId = nextJobId;
     nextJobId += messages.length;
+    this.#arrived += messages.length;
     this.#failures = 0;
     this.#leases.add(messages, firstId, states, leased);
     this.#pool?.delivered(this, messages.length);

@@ -20,6 +20,7 @@ import {
   toWall,
   type Unsaved,
   type Wait,
+  withdraw,
 } from "../protocol.js";
 import { sameStopMs } from "../signals.js";
 import {
@@ -159,7 +160,7 @@ export class Leases {
   }
 
   running(): Lease[] {
-    return [...this.#jobs.values()].filter((job) => job.began > 0 && !job.isLost);
+    return [...this.#jobs.values()].filter((job) => (job.began > 0 || this.#plan.batch) && !job.isLost);
   }
 
   add(messages: Receipt[], firstId: number, states: Int32Array, leased: number): void {
@@ -197,6 +198,15 @@ export class Leases {
         job.offered = performance.now();
         this.#owner.notify({ type: "confirmed", id, leased: toWall(job.leased) });
       }
+    });
+  }
+
+  renewWaiting(id: number): void {
+    const job = this.#jobs.get(id);
+    if (!job || job.renewAt === Infinity) return;
+    this.#renew(job, undefined, (failure) => {
+      if (failure) this.#renewed(job, failure);
+      else this.#owner.notify({ type: "confirmed", id, leased: toWall(job.leased) });
     });
   }
 
@@ -276,6 +286,7 @@ export class Leases {
   lose(job: Lease, why: string): void {
     if (job.isLost || !this.#jobs.has(job.id)) return;
     job.isLost = true;
+    withdraw(job);
     job.lostAt = performance.now();
     this.#owner.notify({ type: "tell", id: job.id, cause: "lease_lost" });
     this.#owner.log(`job ${job.messageId} has lost its lease: ${why}`);
@@ -309,7 +320,9 @@ export class Leases {
       else if (job.full) this.#checkParked(job, job.full, now);
       else if (state === State.begun) this.#checkRunning(job, now);
       else if (this.#isStopping || state === State.returned) this.#returnUnused(job, state);
-      else if (now - job.offered >= (state === State.reserved ? this.#plan.leaseMs / 2 : longestWaitMs)) {
+      else if (this.#plan.batch) {
+        if (now - job.leased >= this.#plan.leaseMs / 2) this.#returnUnused(job, state);
+      } else if (now - job.offered >= (state === State.reserved ? this.#plan.leaseMs / 2 : longestWaitMs)) {
         if (this.#returnUnused(job, state)) this.#owner.notTaken();
       }
     }
@@ -412,7 +425,7 @@ export class Leases {
   #abandon(job: Lease): void {
     this.#jobs.delete(job.id);
     this.#abandoned.set(job.id, job);
-    this.#owner.log(`job ${job.messageId} has not returned, and loses its slot. Let its handler use job.signal`);
+    if (!this.#plan.batch) this.#owner.log(`job ${job.messageId} has not returned, and loses its slot. Let its handler use job.signal`);
     this.#owner.notify({ type: "release", id: job.id });
     this.#owner.settled(true);
   }

@@ -1,0 +1,81 @@
+import { inspect, types } from "node:util";
+import { invalid } from "../errors.js";
+import { GiveUp, type Job } from "../job.js";
+import { reasonOf } from "../reason.js";
+import { noStepsInBatch } from "../steps/run-end.js";
+import { RunEnded } from "../steps/step-errors.js";
+import { verdictOf } from "../verdict.js";
+import { Attempt, type Channel, type Running, type Task } from "./attempt.js";
+import type { Cause, Pushed } from "./protocol.js";
+
+export type BatchHandler = (jobs: Job[]) => unknown;
+
+const isError = (value: unknown) => value instanceof Error || types.isNativeError(value);
+
+/** One call of a batch handler. Each job has an ordinary attempt, whose handler is `join`. */
+export class BatchCall {
+  /** By position: the jobs whose payloads are read, and undefined for those that have left. */
+  readonly #jobs = new Map<number, Attempt | undefined>();
+  readonly #attempts: Attempt[] = [];
+  readonly #results: Promise<Map<Job, unknown>>;
+  #beginIfComplete = () => {};
+
+  constructor(handler: BatchHandler, count: number) {
+    const complete = new Promise<void>((resolve) => {
+      this.#beginIfComplete = () => this.#jobs.size === count && resolve();
+    });
+    this.#results = complete.then(() => {
+      const jobs = Array.from({ length: count }, (_, index) => this.#jobs.get(index) ?? []).flat();
+      return jobs.length > 0 ? callHandler(handler, jobs) : new Map();
+    });
+  }
+
+  /** Returns the attempt of the next job. Any job's signal can stand for the batch, so all abort together. */
+  attempt(task: Task, message: Pushed, channel: Channel): Running {
+    const index = this.#attempts.length;
+    const attempt = new Attempt({ ...task, handler: (job) => this.join(index, job) }, message, channel);
+    this.#attempts.push(attempt);
+    const tell = (cause: Cause) => {
+      if (cause === "lease_lost") this.leave(index);
+      const isNeeded = this.#jobs.size < this.#attempts.length || [...this.#jobs.values()].some(Boolean);
+      if (cause !== "lease_lost" || !isNeeded) for (const one of this.#attempts) one.tell(cause);
+    };
+    return { hasReturned: false, tell, run: () => attempt.run().finally(() => this.leave(index)) };
+  }
+
+  async join(index: number, job: Job): Promise<unknown> {
+    if (!this.#jobs.has(index)) this.#jobs.set(index, job as Attempt);
+    this.#beginIfComplete();
+    const results = await this.#results;
+    if (!results.has(job)) throw "The job has lost its lease before its batch began.";
+    const result = await results.get(job);
+    const { status, reason } = Object(result); // Promise.allSettled must not hide a failure
+    if (status === "rejected" && isError(reason)) throw reason;
+    if (isError(result)) throw result;
+    return result;
+  }
+
+  leave(index: number): void {
+    this.#jobs.set(index, undefined);
+    this.#beginIfComplete();
+  }
+}
+
+async function callHandler(handler: BatchHandler, jobs: Attempt[]): Promise<Map<Job, unknown>> {
+  try {
+    const given = [...jobs];
+    const results = (await handler(given)) ?? Array(jobs.length);
+    if (isError(results)) throw results;
+    if (given.length !== jobs.length || jobs.some((job, i) => job !== given[i])) {
+      throw invalid("The handler has changed its array of jobs. Sort or change a copy.", "invalid_result");
+    }
+    if (Array.isArray(results) && results.length === jobs.length) return new Map(jobs.map((job, i) => [job, results[i]]));
+    const found = Array.isArray(results) ? `${results.length} results` : inspect(results, { depth: -1 });
+    throw invalid(`The handler has returned ${found} for ${jobs.length} jobs. Return one for each, or nothing.`, "invalid_result");
+  } catch (error) {
+    for (const job of jobs) job.sendPauses(error);
+    if (error instanceof RunEnded) throw `invalid_step: ${noStepsInBatch}`;
+    // Nobody knows which job a thrown GiveUp means.
+    throw jobs.length > 1 && verdictOf(error) instanceof GiveUp ? reasonOf(error) : error;
+  }
+}

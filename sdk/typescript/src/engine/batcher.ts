@@ -1,0 +1,96 @@
+import { clearTimeout, nextTurn, performance, setTimeout } from "../clock.js";
+import type { Offer, Runner } from "./dispatcher.js";
+import { type BatchPlan, type Command, changeState, State, stateOf, withdraw } from "./protocol.js";
+
+/** How often waiting jobs are checked for due renewals, returns and an open gate. */
+const checkMs = 100;
+
+interface Owner {
+  post(command: Command): void;
+  isGateClosed(): boolean;
+  hasSlot(offer: Offer): boolean;
+  /** Gives the job a slot, and confirms a last attempt. */
+  admit(offer: Offer): void;
+  begin(offers: Offer[]): void;
+}
+
+/** Forms batches from the waiting jobs of one queue. A batch has its slot while any of its jobs has one. */
+export class Batcher {
+  /** How many jobs have arrived in all. */
+  arrived = 0;
+  #withSlot: Offer[][] = [];
+  /** A batch with a slot whose last attempts are not all confirmed yet. */
+  #starting: Offer[] | undefined;
+  #timer: NodeJS.Timeout | undefined;
+  #willCheck: Promise<void> | undefined;
+
+  constructor(
+    readonly runner: Runner,
+    readonly plan: BatchPlan,
+    readonly owner: Owner,
+  ) {}
+
+  /** One batch begins in each turn, so that its results or its pause go out before the next can block. */
+  wake(): void {
+    this.#willCheck ??= nextTurn().then(() => {
+      this.#willCheck = undefined;
+      if (this.beginNext(this.plan.waitMs)) this.wake();
+    });
+  }
+
+  /** Begins a batch that is full or has waited for waitMs, if a slot is free. Reports whether it has. */
+  beginNext(waitMs: number): boolean {
+    const { runner, owner } = this;
+    const now = performance.now();
+    clearTimeout(this.#timer);
+    if (runner.isStopping) return false;
+    this.#withSlot = this.#withSlot.filter((batch) => batch.some(owner.hasSlot));
+    runner.waiting = runner.waiting.filter((offer) => stateOf(offer) === State.offered);
+    const canBegin = !this.#starting && this.#withSlot.length < runner.plan.concurrency && !owner.isGateClosed();
+    const next = canBegin ? this.#nextBatch(waitMs) : undefined;
+    if (next && next.due <= now) {
+      this.#starting = next.offers.filter((offer) => changeState(offer, State.offered, State.reserved));
+      this.#starting.forEach(owner.admit);
+      this.#withSlot.push(this.#starting);
+    }
+    if (this.#starting?.every((offer) => stateOf(offer) !== State.reserved)) {
+      for (const offer of this.#starting) if (now > offer.beginBy) withdraw(offer);
+      owner.begin(this.#starting.filter((offer) => changeState(offer, State.confirmed, State.begun)));
+      this.#starting = undefined;
+      return true;
+    }
+    this.#fill(now);
+    const delayMs = Math.max(1, Math.min(checkMs, (next?.due ?? Infinity) - now));
+    if (runner.waiting.length > 0) this.#timer = setTimeout(() => this.wake(), delayMs).unref();
+    return false;
+  }
+
+  /** Returns the batch that is due first. Each retry gets a quarter of the size, so that a poison job ends up alone. */
+  #nextBatch(waitMs: number): { offers: Offer[]; due: number } | undefined {
+    const bySize = new Map<number, { offers: Offer[]; due: number }>();
+    for (const offer of this.runner.waiting) {
+      const { Confirm, SystemAttributes } = offer.message;
+      const retries = Number(SystemAttributes.ApproximateReceiveCount) - 1;
+      const size = Confirm && retries > 0 ? 1 : Math.max(1, Math.floor(this.plan.size / 4 ** retries));
+      const batch = bySize.get(size) ?? { offers: [], due: offer.arrived + waitMs };
+      bySize.set(size, batch);
+      if (batch.offers.length === size) continue;
+      if (batch.offers.push(offer) === size) batch.due = Math.min(batch.due, offer.arrived);
+      if (Confirm) batch.due = Math.min(batch.due, this.#renewAt(offer));
+    }
+    return [...bySize.values()].sort((a, b) => a.due - b.due)[0];
+  }
+
+  /** Asks for a batch for each free slot, and one more. A last attempt is not renewed, because it would then count. */
+  #fill(now: number): void {
+    const { id: worker, plan, waiting, slotsInUse } = this.runner;
+    const loneJobs = slotsInUse - this.#withSlot.flat().filter(this.owner.hasSlot).length;
+    const room = this.plan.size * (plan.concurrency - this.#withSlot.length + 1) - waiting.length - loneJobs;
+    const renew = waiting.filter((offer) => !offer.message.Confirm && now >= this.#renewAt(offer));
+    this.owner.post({ type: "fill", worker, credit: this.arrived + room, renew: renew.map(({ id }) => id) });
+  }
+
+  #renewAt(offer: Offer): number {
+    return offer.beginBy - this.runner.plan.leaseMs / 4;
+  }
+}
