@@ -36,6 +36,7 @@ Next = TypeVar("Next")
 Value = TypeVar("Value")
 Arguments = TypeVarTuple("Arguments")
 
+NO_STEPS = "invalid_step: a batch handler has no steps, waits, calls or restarts. Use job.send, or @app.job"
 _MAX_PROGRESS_BYTES = 1024
 _creating = threading.Lock()  # steps can begin in several threads
 
@@ -53,6 +54,7 @@ class Job(Generic[In]):
     """The argument of a handler. `data` is the payload."""
 
     __slots__ = (
+        "_batch",
         "_cause",
         "_decided",
         "_flow",
@@ -97,6 +99,7 @@ class Job(Generic[In]):
         self._progress: str | None = None
         self._sends: Sends | None = None  # outside steps
         self._run_clock: RunClock | None = None
+        self._batch: Job[Any] | None = None  # while it runs in one
         self._flow: Flow | None = None
         self._decided: Outcome | None = None  # by its steps; it also holds if the handler then hangs or crashes
         self._link: Callable[[str, Any], Any] | None = None  # to a worker in another process, or to a test
@@ -111,7 +114,7 @@ class Job(Generic[In]):
     @property
     def turn_id(self) -> str:
         """Names this piece of work, as for an idempotency key. It is `id` until `restart` changes it, and outlasts retries."""
-        if "Workflow" in self._message and "Rollbacks" not in self._message:  # level 4 hides its restarts
+        if "Workflow" in self._message and "Rollbacks" not in self._message and not self._batch:  # level 4 hides its restarts
             if self._steps().current_step():  # a delay would repeat the step every minute
                 raise too_old("job.turn_id")
             self._steps().await_upgrade("job.turn_id")
@@ -189,14 +192,15 @@ class Job(Generic[In]):
 
     def check(self) -> None:
         """Raises JobCancelled if the job or step must end. Call it in long loops, because a handler that returns has succeeded."""
-        if self._cause is not None:
+        if self._cause is not None and (self._batch or self)._cause:
             raise JobCancelled(self._cause)
         if self._flow and (timeout := self._step_timeout()) and timeout.seconds_left() <= 0:
             raise JobCancelled(timeout.cause)
 
     def sleep(self, delay: float | timedelta) -> None:
         """Like time.sleep, but raises JobCancelled as soon as the job or step must end."""
-        told = self._told = self._told or threading.Event()
+        running = self._batch or self
+        told = running._told = running._told or threading.Event()
         self.check()
         end, timeout = time.monotonic() + seconds("delay", delay), self._step_timeout()
         while timeout and timeout.seconds_left() < end - time.monotonic():
@@ -476,6 +480,8 @@ class Job(Generic[In]):
     def _steps(self) -> Flow:
         self._check_process()
         if self._flow is None:
+            if self._batch:
+                raise fatal(NO_STEPS)
             with _creating:
                 self._flow = self._flow or Flow(self, self._host.max_attempts)
         return self._flow

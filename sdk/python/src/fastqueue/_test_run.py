@@ -4,12 +4,14 @@ import asyncio
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, TypedDict, Unpack
+from typing import Any, TypedDict, Unpack, cast
+from uuid import UUID
 
 from . import _clock as time
 from ._awaiting import explain_surplus_await
 from ._endings import fatal
-from ._engine._handler import Handler, Handling, Middleware, Wait, checked_middleware, handling_for
+from ._engine._batch import Batch, BatchHandling
+from ._engine._handler import Handler, Handling, Middleware, TypedHandler, Wait, checked_middleware, handling_for
 from ._engine._runners import waiting_in
 from ._errors import invalid
 from ._job import Job
@@ -165,18 +167,43 @@ def _message(body: str, options: RunOptions) -> dict[str, Any]:
     }
 
 
+def _with_declared(queue: QueueCalls[Any, Any], data: object, options: RunOptions) -> RunOptions:
+    names = ("key", "group", "attributes")
+    given: Any = {name: value for name, value in options.items() if name in names}
+    given["if_exists"] = "ignore"  # an App rejects a key without it
+    sent: Any = {name: value for name, value in queue._options(data, given).items() if name in names}
+    return options | cast(RunOptions, sent)
+
+
+def _run_batch(declared: Any, payloads: Sequence[object], options: RunOptions, wait: Wait) -> list[Run]:
+    check_names(options, RunOptions)
+    handling = declared._handling(tuple(options.get("middleware", ()))) if isinstance(declared, TypedHandler) else None
+    if not isinstance(handling, BatchHandling) or not isinstance(payloads, list | tuple | range):
+        raise invalid("run_batch takes a job from @app.batch, and a list of payloads.")
+    count("The number of payloads", len(payloads), handling.size)
+    jobs: list[Any] = []
+    for number, data in enumerate(payloads, 1):
+        own = _with_declared(declared, data, {"id": str(UUID(int=number)), **options})
+        host = Rehearsal(0, (), {}, None, None, "", allows_rollbacks=False)
+        jobs.append(_TestJob(declared.name, _message(declared._payloads.encode(data), own), Run(), host))
+    for job, outcome in zip(jobs, handling.outcomes(batch := Batch(jobs), wait), strict=True):
+        if isinstance(error := batch.results[job], BaseException):
+            job.run.error = error
+        elif outcome:
+            text = json.loads("{" + outcome.fields[1:] + "}").get("Result")
+            job.run.result, job.run.follow_ups = text and handling.results.decode(text), job.follow_ups
+    return [job.run for job in jobs]
+
+
 def _run(handler: Handler[In, Out], data: object, options: RunOptions, wait: Wait) -> Run:
     check_names(options, RunOptions)
     watch_transactions()
     queue = options.get("queue") or (handler if isinstance(handler, QueueCalls) else None)
-    if queue:
-        names = ("key", "group", "attributes")
-        given: Any = {name: value for name, value in options.items() if name in names}
-        given["if_exists"] = "ignore"  # an App rejects a key without it
-        sent: Any = {name: value for name, value in queue._options(data, given).items() if name in names}
-        options = options | sent
+    options = _with_declared(queue, data, options) if queue else options
     payloads, results = (queue._payloads, queue._results) if queue else (Codec("payload"), Codec("result"))
     handling = handling_for(handler, checked_middleware(options.get("middleware", ())), payloads, results)
+    if isinstance(handling, BatchHandling):
+        return _run_batch(handler, [data], options, wait)[0]
     message, run = _message(payloads.encode(data), options), Run()
     message["Workflow"] = bool(queue and queue._is_workflow)
     host = Rehearsal(
@@ -267,6 +294,13 @@ def run(handler: Handler[In, Out], data: In, **options: Unpack[RunOptions]) -> R
     if asyncio._get_running_loop():
         raise invalid("This would block the event loop. Use await testing.run_async(...).")
     return _run(handler, data, options, waiting_in(None))
+
+
+def run_batch(job: QueueCalls[In, Out], payloads: Sequence[In], **options: Unpack[RunOptions]) -> list[Run]:
+    """Calls a batch handler once without a node, and returns a Run for each payload. RunOptions apply to all."""
+    if asyncio._get_running_loop():
+        raise invalid("This would block the event loop. Use await asyncio.to_thread(testing.run_batch, ...).")
+    return _run_batch(job, payloads, options, waiting_in(None))
 
 
 async def run_async(handler: Handler[In, Out], data: In, **options: Unpack[RunOptions]) -> Run:

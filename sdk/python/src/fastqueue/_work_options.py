@@ -86,6 +86,12 @@ def switch(name: str, value: object) -> bool:
     return value
 
 
+def check_batch(queue: str, size: int, concurrency: int, processes: object) -> None:
+    count(f"{queue}: size times concurrency", count(f"{queue}: size", size, 1000) * concurrency)
+    if processes:
+        raise invalid(f"{queue}: a batch handler cannot run in child processes. Use processes=None, and start more workers.")
+
+
 def pool_of(options: WorkOptions | WorkerOptions) -> Pool | None:
     jobs = options.get("jobs_per_process")
     if options.get("processes") is None:

@@ -14,6 +14,8 @@ from . import _clock as time
 from ._children import _program
 from ._children._pool import Pool
 from ._databases import _django
+from ._engine._batch import BatchHandling
+from ._engine._batch_slots import BatchSlots
 from ._engine._event_loop import run_worker
 from ._engine._gevent import GreenletRunner, current_hub, start_real_thread
 from ._engine._handler import Handler as Handler
@@ -33,7 +35,7 @@ from ._operations import In, Out, QueueCalls
 from ._settings import Settings, check_names
 from ._steps._step_run import watch_transactions
 from ._warnings import mistake, warn_once
-from ._work_options import WorkerOptions, count, pool_of, switch
+from ._work_options import WorkerOptions, check_batch, count, pool_of, switch
 from ._work_options import WorkOptions as WorkOptions
 
 _UNSUBSCRIBE_TIME = 2  # seconds for which a stop waits for the jobs that are on their way, to return them
@@ -54,7 +56,7 @@ class Assignment:
     time_limit: float
     drain_time: float
     pool: Pool | None = None  # its own child processes
-    slots: type[Slots] = Slots
+    slots: Callable[..., Slots] = Slots
     keep_slot: bool = False
     has_own_slots: bool = False  # even if the other queues of the worker share theirs
 
@@ -116,12 +118,19 @@ class Worker:
         self._until_empty |= switch("until_empty", options.get("until_empty", False))
         self._warn_of_mistakes(queue, handler)
         pool = own_pool or self._pool
+        slots_type: Callable[..., Slots] = Slots
+        if isinstance(handling, BatchHandling):
+            check_batch(queue.name, handling.size, concurrency, pool)
+            slots_type = partial(BatchSlots, handling)
         in_child = partial(pool.run, pool.add(handling)) if pool else None
 
         def runner(slots: Slots, loop: asyncio.AbstractEventLoop | None) -> Runner:
             if in_child:
                 return ThreadRunner(slots, in_child)
             wait = waiting_in(loop)
+            if isinstance(slots, BatchSlots):  # the thread of an async batch waits for the event loop
+                run = partial(slots.run, wait)
+                return ThreadRunner(slots, run) if self._hub is None else GreenletRunner(self._hub, slots, run)
             if self._hub is not None and not handling.is_async:
                 return GreenletRunner(self._hub, slots, lambda lease: handling.run(lease.job, wait))
             if handling.is_async and loop:
@@ -130,8 +139,9 @@ class Worker:
 
         is_async, concurrency = handling.is_async and not pool, min(concurrency, self._shared or concurrency)
         self._assignments.append(
-            Assignment(queue, runner, is_async, concurrency, visibility, time_limit, drain_time, own_pool, keep_slot=keep_slot)
+            Assignment(queue, runner, is_async, concurrency, visibility, time_limit, drain_time, own_pool, slots_type, keep_slot)
         )
+        self._assignments[-1].has_own_slots = slots_type is not Slots
         if handling.lifespan:
             self._lifespans.functions.append(handling.lifespan)
         return self
@@ -253,7 +263,9 @@ class Worker:
         for one in self._assignments:
             settings = one.queue._api.settings
             if not (stream := latest.get(settings)) or len(stream.subscribers) == MAX_SUBSCRIBERS:
-                stream = latest[settings] = Stream(settings, runs_steps=one.slots is Slots)  # unlike Celery and Django
+                stream = latest[settings] = Stream(
+                    settings, runs_steps=one.slots is Slots or one.queue._is_of_app
+                )  # unlike Celery and Django
                 streams.append(stream)
             fail = partial(self._fail, queue=one.queue.name)
             shared = None if one.has_own_slots else share

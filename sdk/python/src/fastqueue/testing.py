@@ -33,12 +33,25 @@ from ._net._calls import Api
 from ._operations import In, Out, QueueCalls
 from ._settings import Settings
 from ._test_recording import Recording, recording
-from ._test_run import FollowUp, Run, RunOptions, run, run_async
+from ._test_run import FollowUp, Run, RunOptions, run, run_async, run_batch
 from ._test_steps import TIMED_OUT
 from ._threads import _run
 from ._worker import Handler, Worker, WorkOptions
 
-__all__ = ["TIMED_OUT", "FollowUp", "Node", "Recording", "Run", "RunOptions", "bound", "recording", "run", "run_async", "working"]
+__all__ = [
+    "TIMED_OUT",
+    "FollowUp",
+    "Node",
+    "Recording",
+    "Run",
+    "RunOptions",
+    "bound",
+    "recording",
+    "run",
+    "run_async",
+    "run_batch",
+    "working",
+]
 
 _START_SECONDS = 60
 _running = App._test_nodes

@@ -6,6 +6,7 @@ import sys
 import traceback
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
+from datetime import timedelta
 from functools import partial, update_wrapper
 from importlib import import_module
 from typing import Any, ClassVar, Protocol, Unpack, overload
@@ -28,6 +29,7 @@ from ._setup import TAG, Setup, schedule_of
 from ._types import DeadPayloads, hinted_types, is_bare_wrapper
 from ._work import AppWorker
 
+_Results = Sequence[Out | BaseException]
 _Lifespan = Callable[["App"], AbstractContextManager[Any] | AbstractAsyncContextManager[Any]]
 
 
@@ -36,6 +38,13 @@ class _Decorator(Protocol):
     def __call__(self, function: Callable[[Job[In]], Awaitable[Out]], /) -> JobType[In, Out]: ...
     @overload
     def __call__(self, function: Callable[[Job[In]], Out], /) -> JobType[In, Out]: ...
+
+
+class _BatchDecorator(Protocol):
+    @overload
+    def __call__(self, function: Callable[[list[Job[In]]], _Results[Out] | Awaitable[_Results[Out]]], /) -> JobType[In, Out]: ...
+    @overload
+    def __call__(self, function: Callable[[list[Job[In]]], object], /) -> JobType[In, Any]: ...
 
 
 class App:
@@ -85,6 +94,17 @@ class App:
         """
         if function is None:
             return partial(self.job, **options)
+        return self._declare(options, None, function)
+
+    def batch(self, *, size: int, wait: float | timedelta = 0.5, **options: Unpack[JobOptions]) -> _BatchDecorator:
+        """Declares a job whose function takes a list of up to `size` jobs, collected for up to `wait` seconds.
+
+        The function returns None, or a result or an exception for each job, in their order. If it raises, all are
+        retried in smaller batches. JobOptions are as for job, but concurrency counts batches (default: 2).
+        """
+        return partial(self._declare, options, (size, wait))
+
+    def _declare(self, options: JobOptions, batch: tuple[int, object] | None, function: Any) -> Any:
         if not callable(function) or isinstance(function, Declared):
             raise invalid(f'app.job takes a function, but got {function!r}. Name a job with @app.job(name="...").')
         name = self._own_name(options.get("name", getattr(function, "__name__", "")))
@@ -96,7 +116,8 @@ class App:
             raise invalid(f"{name}: on takes topics from app.topic, and no jobs.")
         if "time_zone" in options and "cron" not in options:
             raise invalid(f"{name}: time_zone needs cron.")
-        job = JobType[Any, Any](self, name, given, partial(hinted_types, name, function))
+        given = _options.for_batches(name, given, options, *batch) if batch else given
+        job = JobType[Any, Any](self, name, given, partial(hinted_types, name, function, bool(batch)))
         update_wrapper(job, function, updated=())
         job._function = function
         job._asks_for_unset_fields = asks_for_unset_fields(function)

@@ -10,6 +10,7 @@ from .._awaiting import watched
 from .._client import JobHandle, Queue
 from .._databases._on_commit import database_of, send_on_commit
 from .._databases._outbox import TABLE, send_to_outbox
+from .._engine._batch import BatchHandling
 from .._engine._handler import Handling, Middleware, TypedHandler
 from .._errors import FastQueueError, NotFoundError, invalid, missing_remote
 from .._job import Job
@@ -177,7 +178,7 @@ class JobType(Declared[In, Out], TypedHandler):
         return AsyncJobHandle(self, id, False, None if id else _text("key", key), group)
 
     def __call__(self, job: Job[In]) -> Any:
-        if not hasattr(job, "data"):
+        if not (isinstance(job, list) if "batch" in self._given else hasattr(job, "data")):
             raise invalid(f"The function of {self.name} takes a Job. Use .send(payload), or testing.run in a test.")
         return self._handler()(job)
 
@@ -190,4 +191,8 @@ class JobType(Declared[In, Out], TypedHandler):
         return self._function
 
     def _handling(self, outer: tuple[Middleware, ...]) -> Handling:
-        return AppHandling(self, outer)
+        if "batch" not in self._given:
+            return AppHandling(self, outer)
+        if self._given["middleware"] or (outer and not self._given["skips_middleware"]):
+            raise invalid(f"{self.name}: middleware wraps one job, and not a batch. Turn it off with @app.batch(middleware=[]).")
+        return BatchHandling(AppHandling(self, ()), *self._given["batch"])

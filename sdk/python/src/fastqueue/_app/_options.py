@@ -7,11 +7,12 @@ from typing import Any, Literal, TypedDict, Union, get_args, get_origin
 from uuid import UUID
 
 from .._errors import invalid
-from .._message import IfExists, Named
+from .._message import IfExists, Named, seconds
 from .._operations import Timeout
 from .._queue_settings import QueueSettings
 from .._queue_setup import api_fields
-from .._work_options import WorkOptions, count, pool_of
+from .._warnings import mistake
+from .._work_options import WorkOptions, check_batch, count, pool_of
 
 Key = str | int | UUID
 
@@ -104,6 +105,23 @@ def check_combination(owner: str, options: Any) -> None:
         raise invalid(f'{owner}: a job with fifo cannot be replaced. Use if_exists="ignore" or "once".')
     count("concurrency", options.get("concurrency", 1))
     pool_of(options)
+
+
+def for_batches(owner: str, given: Mapping[str, Any], own: Mapping[str, Any], size: int, wait: object) -> dict[str, Any]:
+    """Checks and completes the options of a batch handler. `given` includes the defaults of its app."""
+    options = {"concurrency": 2, **given, "batch": (size, seconds(f"{owner}: wait", wait)), "skips_middleware": "middleware" in own}
+    options["middleware"] = own.get("middleware", given["middleware"])
+    check_batch(owner, size, options["concurrency"], given.get("processes"))
+    if options["batch"][1] > 60:
+        raise invalid(f"{owner}: wait must be from 0 to 60 seconds, but is {wait}.")
+    if given.get("fifo"):
+        raise invalid(f"{owner}: a batch handler cannot keep the order of fifo. Use fifo=False, or use @app.job.")
+    for name in ("max_leased", "max_per_second", "max_per_period"):
+        if 0 < given.get(name, 0) < size:
+            mistake("batch_limited", f"Queue {owner}: {name}={given[name]} counts jobs, and is below the size {size}. Raise it.")
+    if given.get("max_attempts") == 1 and size > 1:
+        mistake("batch_limited", f"Queue {owner}: with max_attempts=1, one bad job makes its whole batch dead. Raise it.")
+    return options
 
 
 def queue_fields(given: Mapping[str, Any]) -> dict[str, Any]:

@@ -3,11 +3,11 @@
 import asyncio
 import inspect
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
 from functools import partial
-from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any, Generic, Never, NoReturn, get_args, get_origin, get_type_hints
+from types import SimpleNamespace, UnionType
+from typing import TYPE_CHECKING, Any, Generic, Never, NoReturn, Union, get_args, get_origin, get_type_hints
 
 from .._endings import fatal
 from .._engine._handler import Handling, Middleware, checked_middleware
@@ -39,7 +39,7 @@ def is_bare_wrapper(function: Callable[..., Any]) -> bool:
     return is_nested and str(inspect.signature(function)).startswith("(*")
 
 
-def hinted_types(name: str, function: Callable[..., Any]) -> tuple[object, object]:
+def hinted_types(name: str, function: Callable[..., Any], is_batch: bool = False) -> tuple[object, object]:
     """Returns the types of the payload and the result. None means any JSON."""
     inner = function.func if isinstance(function, partial) else function
     inner = inspect.unwrap(inner if inspect.isroutine(inner) else type(inner).__call__)
@@ -54,12 +54,23 @@ def hinted_types(name: str, function: Callable[..., Any]) -> tuple[object, objec
     except (NameError, AttributeError) as error:
         advice = "Define or import the type at the top level of the module, and not under TYPE_CHECKING."
         raise invalid(f"Cannot read the hints of {name}: {error}. {advice}") from None
-    hint = hints.get("job")
+    hint, result = (_item_type(hints.get(key)) if is_batch else hints.get(key) for key in ("job", "return"))
     job = hint if (get_origin(hint) or hint) in (Job, Any) else None
     if job is None and signature.empty not in given:
-        raise invalid(f"The function of {name} must take a Job, such as job: Job[Doc]. The payload is job.data.")
-    result = hints.get("return")
+        wanted = "a list, such as jobs: list[Job[Doc]]" if is_batch else "a Job, such as job: Job[Doc]"
+        raise invalid(f"The function of {name} must take {wanted}. The payload is job.data.")
     return next(iter(get_args(job)), None), None if result in (type(None), Any, NoReturn, Never) else result
+
+
+def _item_type(hint: Any, is_item: bool = False) -> Any:
+    """Returns int for list[int | Exception], and None for an unknown container."""
+    if get_origin(hint) in (Union, UnionType):
+        kinds = tuple(filter(None, (_item_type(one, is_item) for one in get_args(hint))))
+        return Union[kinds] if kinds else None  # noqa: UP007
+    if is_item or hint in (Any, type(None)):
+        return None if isinstance(hint, type) and issubclass(hint, BaseException) else hint
+    is_list = (get_origin(hint) or hint) in (list, tuple, Sequence, Collection, Iterable)
+    return _item_type(next(iter(get_args(hint)), Any), True) if is_list else None
 
 
 class DeadPayloads(Codec):

@@ -65,6 +65,7 @@ class Slots:
 
     runner: Runner
     keep_slot = False  # see WorkOptions
+    _jobs_per_slot = 1
     _is_patient = True  # nothing waits for the result of a plain delete
 
     def __init__(
@@ -106,7 +107,8 @@ class Slots:
         self._last_heartbeat = time.monotonic()
         worker = f"{socket.gethostname().encode()[:100].decode(errors='ignore')}/{os.getpid()}"
         self._name = f'"QueueName":"{queue}"'
-        self.subscription = f'{self._name},"Worker":{json.dumps(worker)},"Slots":{concurrency},"VisibilityTimeout":{visibility}'
+        slots = concurrency * self._jobs_per_slot
+        self.subscription = f'{self._name},"Worker":{json.dumps(worker)},"Slots":{slots},"VisibilityTimeout":{visibility}'
         self.level_3_fields = (share.fields if share else "") + (',"Patient":true' if self._is_patient else "")
         with gate.lock:
             gate.members.append(self)
@@ -292,8 +294,11 @@ class Slots:
                 self._write_for(job, "RenewLease", as_fields(fields), answered)
                 self._return_unbegun_if(lambda lease: self._pauses.affecting(lease.job))
 
+    def _without_slot(self) -> list[Lease]:
+        return list(self._waiting)
+
     def _return_unbegun_if(self, applies: Callable[[Lease], object]) -> None:
-        for lease in [*self._waiting, *self._running]:
+        for lease in [*self._without_slot(), *self._running]:
             if not lease.began and not lease.is_over and applies(lease):  # one return can make the gate postpone others
                 self._return_unbegun(lease)
         self._waiting = deque(lease for lease in self._waiting if not lease.is_over)
@@ -346,7 +351,7 @@ class Slots:
             else:
                 waiting.check(now)
 
-    def check(self, now: float) -> None:
+    def check(self, now: float, *also_watched: Lease) -> None:
         """Does what is due. It replaces timers for each job."""
         self.saves.check(now)
         with gate.lock:
@@ -367,7 +372,7 @@ class Slots:
             (log.error if is_failure else log.warning)("Job %s in %s %s", id, self.queue, text)
         for lease in expired:
             log.warning("Job %s in %s must end, because no node has renewed its lease in time", lease.job.id, self.queue)
-        self._heartbeat([lease for lease in watched if now - lease.began >= 0.5], now)
+        self._heartbeat([lease for lease in (*watched, *also_watched) if now - lease.began >= 0.5], now)
 
     def _settle_failed(self, now: float) -> None:
         """A signal for all processes can end a child before this process notices it."""
@@ -451,8 +456,7 @@ class Slots:
             if not error:
                 lease.leased, lease.renew_at, lease.shown = asked, asked + self._visibility / 2, progress
                 if not lease.began:
-                    lease.since = time.monotonic()
-                    self._confirmed.append(lease)
+                    self._note_confirmed(lease)
             elif not lease.began:
                 self._settle(lease, None if _is_gone(error) else not_begun(lease.job))
             elif _is_gone(error):
@@ -462,6 +466,10 @@ class Slots:
             self.start_next()
         if error:
             log.warning("The lease of job %s in %s was not renewed: %s", lease.job.id, self.queue, error)
+
+    def _note_confirmed(self, lease: Lease) -> None:
+        lease.since = time.monotonic()
+        self._confirmed.append(lease)
 
     def _write_for(self, job: Job[Any], action: str, fields: str, done: Callable[[FastQueueError | None], None]) -> None:
         fields = f'{self._name},"ReceiptHandle":"{job._message["ReceiptHandle"]}"{fields}'
