@@ -135,7 +135,8 @@ type worker struct {
 	stopped   chan struct{} // closed when the context of Work has ended
 	stoppedAt time.Time     // set before that
 
-	pool *pool // nil: the worker has its slots to itself
+	pool    *pool    // nil: the worker has its slots to itself
+	batches *batcher // nil: each job runs by itself
 
 	mu       *sync.Mutex // the workers of a pool share it
 	offer    offer       // of the pool
@@ -150,6 +151,7 @@ type worker struct {
 	source   *subscription // nil: none
 
 	throttled bool // Throttle has taken slots since the latest check
+	pausing   int  // requests for a pause that the node has not answered
 }
 
 // Work receives messages and calls job for each one, in up to Concurrency goroutines. If job
@@ -249,10 +251,18 @@ func (w *worker) slots() int {
 }
 
 // room returns how many more jobs the worker needs for its slots. The caller holds the mutex.
-func (w *worker) room() int { return w.slots() - len(w.running) - len(w.waiting) }
+func (w *worker) room() int {
+	if w.batches != nil && w.slots() > 0 {
+		return w.batches.room()
+	}
+	return w.slots() - len(w.running) - len(w.waiting)
+}
 
 // ownSlots is like slots, but ignores jobs that must run alone.
 func (w *worker) ownSlots() int {
+	if w.pausing > 0 {
+		return 0
+	}
 	if w.o.Throttle == nil {
 		return w.o.Concurrency
 	}
@@ -264,7 +274,8 @@ func (w *worker) ownSlots() int {
 func (w *worker) runsJobs() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return slices.ContainsFunc(w.running, func(j *job) bool { return !j.over || j.blocked })
+	hasOpenBatch := w.batches != nil && len(w.waiting) > 0
+	return hasOpenBatch || slices.ContainsFunc(w.running, func(j *job) bool { return !j.over || j.blocked })
 }
 
 func (w *worker) heldMessages() int {

@@ -14,6 +14,17 @@ func init() {
 	apphook.Fatal, apphook.Mistake = fatal, processWarnings.mistake
 	apphook.Marshal, apphook.SendWith = marshalValue, sendWith
 	apphook.BadCompensation = func(err error) any { return StepOption(func(o *stepOptions) { o.mistake = err }) }
+	apphook.ForbidSteps = func(d any) {
+		if output := d.(Delivery).output; output != nil {
+			output.isInBatch = true
+		}
+	}
+	apphook.ShareError = func(err error, jobs int) error {
+		if jobs > 1 && returnAfter(err).Dead {
+			return batchError{err}
+		}
+		return err
+	}
 }
 
 // sendWith implements apphook.SendWith.

@@ -26,12 +26,13 @@ func dryRun(ctx context.Context, attempt *dryAttempt, d Delivery, run func(conte
 	j.output = &j.made
 	returned := withoutPanic(run)(j.withLabel(ctx, ""), j.Delivery)
 	j.made.succeeded.Store(returned == nil)
+	host.pause(returned)
 	wait, err := j.flowIfAny().outcome(returned)
 	unread := j.unreadSignals()
 	followUps, result, unfit := j.final()
 	j.made.mu.Lock()
 	defer j.made.mu.Unlock()
-	o := dryrun.Outcome{Progress: *progress, Saved: host.saved, Sent: host.sent}
+	o := dryrun.Outcome{Progress: *progress, Saved: host.saved, Sent: host.sent, Pause: string(host.paused)}
 	switch {
 	case err == errReplay:
 		o.Again = true
@@ -119,6 +120,7 @@ type dryAttempt struct {
 
 	mu     sync.Mutex
 	failed []stepTry
+	paused PauseScope // the widest one
 }
 
 // dryHost is a stepHost that saves steps in memory.
@@ -147,6 +149,16 @@ func (h *dryHost) saveTry(t stepTry, o rollbackOptions) error {
 		h.failed = append(h.failed, t)
 	}
 	return nil
+}
+
+func (h *dryHost) pause(err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, scope := range []PauseScope{ScopeGroup, ScopeQueue} {
+		if h.paused != ScopeQueue && longestPauseIn(err, scope) != nil {
+			h.paused = scope
+		}
+	}
 }
 
 func (h *dryHost) mayBeginStep(name string) error {

@@ -26,6 +26,8 @@ type stepHost interface {
 	mayBeginStep(name string) error
 	// interruption returns nil if a step has caused its error itself, so that it can be saved.
 	interruption(err error) error
+	// pause carries out the pauses in the error of a step or handler, which can be nil.
+	pause(err error)
 	saveStep(s StepOutcome, sends []FollowUp) error
 	saveTry(stepTry, rollbackOptions) error
 	restarts() (int64, error)
@@ -183,6 +185,8 @@ func describe(kind StepKind, name string) string {
 func (f *flow) enter(ctx context.Context, kind StepKind, name string) error {
 	noun, isUnique := nounOf(kind), kind == KindStep || kind == KindCall
 	switch known := f.named[name]; {
+	case f.output.isInBatch:
+		return f.end(invalidStep("%s is in a batch handler. Move it to a job type with Handle", describe(kind, name)))
 	case f.running > 0 && (ctx.Value(insideStep{}) == f || isCalledByStep()):
 		return f.rejectNested(kind, name)
 	case f.ended != nil:

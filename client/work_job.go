@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"runtime/debug"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/batchcall"
 )
 
 // job is a message that a worker holds. The mutex of the worker guards the fields after made.
@@ -31,10 +33,13 @@ type job struct {
 	cancel   context.CancelCauseFunc
 
 	polled    bool // it comes from a request
+	hasWaited bool // for its batch, so long that it may have been cancelled
 	verifying bool // see verify
 	isLong    bool // see warnIfLong
 
 	blockedSaves int16 // steps that wait for room for their messages
+	sentPauses   []*jobError
+	batch        *batchcall.Call // nil: it runs by itself, or still waits
 
 	inGate int                // index in the running jobs of the gate, whose mutex guards it
 	turn   chan time.Duration // of a lone job: 0 if it can run, or the delay for its return
@@ -57,9 +62,12 @@ func (w *worker) add(u *subscription, messages []pushedJob, leased time.Time) {
 		j.worker, j.made.host, j.LastAttempt = w, j, j.LastAttempt || j.Confirm
 		j.arrived, j.leased, j.renewAt, j.polled = now, leased, leased.Add(w.o.VisibilityTimeout/2), u == nil
 		switch {
+		case w.receiving.Err() != nil:
+			go w.returnUnused(j)
 		case !j.Alone:
+			j.cancel = func(error) {} // it can lose its lease before it has a context
 			w.waiting = append(w.waiting, j)
-		case w.receiving.Err() == nil && w.ownSlots() > 0:
+		case w.ownSlots() > 0:
 			w.addAlone(j)
 		default:
 			go w.returnUnused(j)
@@ -74,8 +82,8 @@ func (w *worker) add(u *subscription, messages []pushedJob, leased time.Time) {
 	if w.pool != nil {
 		w.pool.delivered(w, len(messages))
 	}
-	if w.receiving.Err() != nil {
-		w.returnWaiting(len(w.waiting))
+	if w.batches != nil {
+		time.AfterFunc(w.batches.Wait, w.resume)
 	}
 	w.startNext()
 }
@@ -83,7 +91,9 @@ func (w *worker) add(u *subscription, messages []pushedJob, leased time.Time) {
 // startNext starts a goroutine if a job waits and a slot is free. Each one starts the next, so short jobs need few of them. The
 // caller holds the mutex.
 func (w *worker) startNext() {
-	if !w.starting && w.chosen() != nil {
+	if w.batches != nil {
+		w.batches.advance()
+	} else if !w.starting && w.chosen() != nil {
 		w.starting = true
 		go func() {
 			for j := w.next(true); j != nil; j = w.next(false) {
@@ -142,6 +152,9 @@ func (w *worker) freeSlot(j *job) bool {
 	if j.blocked {
 		w.blocked--
 	}
+	if j.batch != nil {
+		w.batches.release(j)
+	}
 	last := len(w.running) - 1
 	w.running[j.slot], w.running[last].slot = w.running[last], j.slot
 	w.running[last], w.running, j.slot = nil, w.running[:last], -1
@@ -199,13 +212,13 @@ func (w *worker) begin(j *job) (begins, isLeased bool) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if j.polled {
+	if j.polled || j.hasWaited && !j.Confirm {
 		if err := w.verify(j); err != nil {
 			return false, !isGone(err)
 		}
 	}
 	now := time.Now()
-	if j.ctx.Err() != nil || w.receiving.Err() != nil || w.isHalfOver(j, now) { // the process may have been paused
+	if j.ctx.Err() != nil || w.receiving.Err() != nil && j.batch == nil || w.isHalfOver(j, now) { // the process may have been paused
 		return false, true
 	}
 	j.began = now
@@ -221,7 +234,7 @@ func (w *worker) isHalfOver(j *job, now time.Time) bool {
 // a second one asks for that much more time. The caller holds the mutex, which verify unlocks in between.
 func (w *worker) verify(j *job) (err error) {
 	var extra time.Duration
-	for try := 0; try < 2 && err == nil && w.isHalfOver(j, time.Now()); try++ {
+	for try := 0; try < 2 && err == nil && (try == 0 && j.hasWaited || w.isHalfOver(j, time.Now())); try++ {
 		j.verifying = true
 		w.mu.Unlock()
 		if err = w.renew(j.ctx, j, extra); err != nil && j.ctx.Err() == nil {
@@ -251,6 +264,9 @@ func (w *worker) notBegun(j *job, isLeased bool) {
 // ended handles the result of a job, unless the worker has given up on it.
 func (w *worker) ended(j *job, err error) {
 	j.made.succeeded.Store(err == nil)
+	if err != nil {
+		j.pause(err)
+	}
 	wait, err := j.flowIfAny().outcome(err)
 	cause := context.Cause(j.ctx)
 	j.cancel(nil)

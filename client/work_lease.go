@@ -58,7 +58,9 @@ func (w *worker) checkJobs(now time.Time) {
 	if late < 0 {
 		late = len(w.waiting)
 	}
-	w.returnWaiting(late)
+	if w.batches == nil {
+		w.returnWaiting(late)
+	}
 	w.forgetPace(now)
 	for i := len(w.running) - 1; i >= 0; i-- { // check can remove the job
 		w.check(w.running[i], now)
@@ -88,6 +90,18 @@ func (w *worker) returnWaiting(n int) {
 		w.pool.returned()
 	}
 	w.wake()
+}
+
+// returnWaitingIf returns the waiting jobs that match. The caller holds the mutex.
+func (w *worker) returnWaitingIf(matches func(*job) bool) {
+	w.waiting = slices.DeleteFunc(w.waiting, func(j *job) bool {
+		j.over = matches(j)
+		if j.over {
+			go w.returnUnused(j)
+			w.wakeSource()
+		}
+		return j.over
+	})
 }
 
 // check does what is due for a job with a slot. The caller holds the mutex.
@@ -250,13 +264,21 @@ func (w *worker) heard(jobs []*job, lost []int, err *Error) {
 	}
 }
 
-// startNoMore returns the jobs that have not begun.
+// startNoMore returns the jobs that have not begun, except for the batches that have a free slot.
 func (w *worker) startNoMore() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if w.batches != nil {
+		w.batches.advance()
+	}
 	w.returnWaiting(len(w.waiting))
+	w.cancelNotBegun(func(j *job) bool { return j.batch == nil })
+}
+
+// cancelNotBegun is returnWaitingIf for the jobs that already have a slot.
+func (w *worker) cancelNotBegun(matches func(*job) bool) {
 	for _, j := range w.running {
-		if j.began.IsZero() {
+		if j.began.IsZero() && matches(j) {
 			j.cancel(errNotBegun)
 		}
 	}

@@ -21,6 +21,7 @@ type jobOutput struct {
 	flow atomic.Pointer[flow] // nil: the job has not used steps
 
 	succeeded atomic.Bool // the handler has returned nil
+	isInBatch bool
 }
 
 // write changes the output of a job. method is the name of the caller.

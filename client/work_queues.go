@@ -10,6 +10,9 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/apphook"
+	"github.com/fastqueue/fastqueue/client/internal/batchcall"
 )
 
 // Handler is a queue of WorkQueues, and the function for its jobs.
@@ -48,6 +51,10 @@ func (c *Client) WorkQueues(ctx context.Context, o WorkerOptions, handlers ...Ha
 		own := o
 		own.Concurrency, own.TimeLimit = min(cmp.Or(h.Concurrency, o.Concurrency), o.Concurrency), cmp.Or(h.TimeLimit, o.TimeLimit)
 		workers[i] = c.newWorker(ctx, h.Queue, own, h.Job, mu)
+		if b, ok := ctx.Value(apphook.BatchOf(h.Queue)).(apphook.Batch); ok {
+			workers[i].batches = &batcher{b, workers[i], map[*batchcall.Call]int{}}
+			workers[i].job = h.Job // without middleware
+		}
 	}
 	if len(workers) > 1 && !workers[0].isOfApp() { // an App has slots for all its queues
 		shareSlots(workers, o)

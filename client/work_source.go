@@ -173,7 +173,7 @@ func (w *worker) need() int {
 
 // ahead returns how many jobs can start within aheadTime. The caller holds the mutex.
 func (w *worker) ahead() int {
-	if w.jobTime == 0 || w.slots() < w.o.Concurrency {
+	if w.jobTime == 0 || w.batches != nil || w.slots() < w.o.Concurrency {
 		return 0
 	}
 	n := int(min(int64(w.o.Concurrency)*int64(aheadTime)/int64(w.jobTime), MaxBatch))
@@ -245,7 +245,7 @@ func (w *worker) awaitNeed(ctx context.Context, fetchAhead bool) int {
 			ahead = w.ahead()
 		}
 		n := min(w.need()+ahead, w.left, MaxBatch)
-		isStocked := len(w.waiting) > ahead/2 // fewer and larger receives
+		isStocked := len(w.waiting) > ahead/2 && w.batches == nil // fewer and larger receives
 		isDone := w.left <= 0 && w.held == 0
 		w.mu.Unlock()
 		if isDone || n > 0 && !isStocked {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -28,7 +29,9 @@ func (e timedOut) Unwrap() error { return e.error }
 // callWithTimeout calls the function of a step, which may have a Timeout.
 func (f *flow) callWithTimeout(ctx context.Context, s *stepRun, run func(context.Context) (string, error)) (string, error) {
 	if s.timeout == 0 {
-		return callStep(ctx, run)
+		value, err := callStep(ctx, run)
+		f.host.pause(err)
+		return value, err
 	}
 	deadline := time.Now().Add(s.timeout)
 	ctx, cancel := context.WithDeadlineCause(ctx, deadline, ErrStepTimeout)
@@ -43,6 +46,7 @@ func (f *flow) callWithTimeout(ctx context.Context, s *stepRun, run func(context
 	value, err := callStep(ctx, run)
 	// A connection with the same deadline can fail just before the context ends.
 	isLate := context.Cause(ctx) == ErrStepTimeout || ctx.Err() == nil && time.Now().After(deadline)
+	f.host.pause(err)
 	if err == nil || !isLate {
 		return value, err
 	}
@@ -90,6 +94,9 @@ func (p *limitPauses) total(now time.Time) time.Duration {
 
 // timeUsed returns how much of its time limit a job has used. The caller holds the worker's mutex.
 func (j *job) timeUsed(now time.Time) time.Duration {
+	if j.batch != nil {
+		return now.Sub(*cmp.Or(j.batch.Began.Load(), new(now)))
+	}
 	used := now.Sub(j.began)
 	if f := j.begunFlow(); f != nil {
 		used -= f.pauses.total(now)

@@ -15,6 +15,7 @@ type jobError struct {
 	step string // as ReturnOptions.FailedStep
 
 	signal int // as ReturnOptions.FailedSignal
+	pause  PauseScope
 
 	rollsBack bool // the handler has given up, or has returned the failure of a step, wait or call
 }

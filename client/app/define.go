@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/internal/apphook"
 )
 
 const (
@@ -32,6 +33,8 @@ type queue struct {
 	topics            []string
 	schedule          client.ScheduleSettings // without a Cron: none
 	handler           client.Handler
+	batch             apphook.Batch // without a Size: none
+	skipsMiddleware   bool
 }
 
 // AnyJob is a *Job with any payload and result.
@@ -44,7 +47,7 @@ type AnyJob interface {
 func Define[In, Out any](a *App, name string, options ...Options[In]) *Job[In, Out] {
 	require(validName.MatchString(name), name, nameRule)
 	o := optional(options)
-	j := &Job[In, Out]{sender: declare(a, name, "job", &o)}
+	j := &Job[In, Out]{sender: declare(a, name, "job", &o), ownConcurrency: optional(options).Concurrency}
 	settings := map[string]any{
 		"workflow": true, "max_length": 1_000_000, "keep_finished": 86400, "max_attempts": 20,
 		"max_retry_delay": max(3600, int(o.RetryDelay.Seconds())),

@@ -14,6 +14,9 @@ import (
 type Job[In, Out any] struct {
 	sender[In]
 	handle func(context.Context, client.Delivery, In) (Out, error)
+
+	declared       any // the user's function, which warnings name
+	ownConcurrency int // without the App's default, which counts jobs
 }
 
 // Handle sets the handler and returns j. If the handler refers to its own job type, write
@@ -25,7 +28,7 @@ func (j *Job[In, Out]) Handle(f func(context.Context, client.Delivery, In) (Out,
 			"so that worker never runs it. Call Define and Handle first", "queue", j.name)
 		require(err == nil, j.name, "%v", err)
 	}
-	j.handle, j.handler.Queue, j.handler.Job = f, j.name, j.Run
+	j.handle, j.declared, j.handler.Queue, j.handler.Job = f, f, j.name, j.Run
 	return j
 }
 
@@ -48,7 +51,7 @@ func (j *Job[In, Out]) Run(ctx context.Context, d client.Delivery) error {
 	if _, isNone := any(out).(None); err != nil || isNone || !d.IsKept() {
 		return err
 	}
-	result, err := apphook.Marshal(orEmpty(&out), j.handle)
+	result, err := apphook.Marshal(orEmpty(&out), j.declared)
 	if err != nil {
 		return apphook.Fatal(fmt.Errorf("invalid result: encode job: %w", err))
 	}

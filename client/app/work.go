@@ -59,6 +59,12 @@ func (a *App) Work(ctx context.Context, options ...WorkOptions) error {
 			if q.handler.Job == nil {
 				return fmt.Errorf("%s has no handler: call Handle, or leave it out with Only", name)
 			}
+			if q.batch.Size > 0 {
+				if o.Middleware != nil && !q.skipsMiddleware {
+					return fmt.Errorf("middleware cannot wrap the batches of %s: set Batch.SkipMiddleware", name)
+				}
+				ctx = context.WithValue(ctx, apphook.BatchOf(q.name), q.batch)
+			}
 			handlers, d.needed = append(handlers, q.handler), append(d.needed, q.name)
 			worker.Concurrency += q.handler.Concurrency
 		}

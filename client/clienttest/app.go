@@ -3,12 +3,14 @@ package clienttest
 import (
 	"context"
 	"encoding/json"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/app"
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
+	"github.com/fastqueue/fastqueue/client/internal/batchcall"
 )
 
 // RunJob is Run for a job type of an App, and also returns its result. To set LastAttempt or Steps,
@@ -16,12 +18,36 @@ import (
 func RunJob[In, Out any](
 	ctx context.Context, job *app.Job[In, Out], in In, options ...RunOption,
 ) (out Out, attempt Attempt) {
+	return runJob(ctx, job, messageID(1), in, options...)
+}
+
+// RunBatch calls the function of HandleBatch once, and returns the result and attempt of each job.
+func RunBatch[In, Out any](ctx context.Context, job *app.Job[In, Out], items []In) ([]Out, []Attempt) {
+	results, attempts := make([]Out, len(items)), make([]Attempt, len(items))
+	call := &batchcall.Call{Context: ctx}
+	var jobs sync.WaitGroup
+	_, allAdded := call.Add(ctx)
+	for i, in := range items {
+		ctx, leave := call.Add(ctx)
+		jobs.Go(func() {
+			defer leave()
+			results[i], attempts[i] = runJob(ctx, job, messageID(i+1), in)
+		})
+	}
+	allAdded()
+	jobs.Wait()
+	return results, attempts
+}
+
+func runJob[In, Out any](
+	ctx context.Context, job *app.Job[In, Out], id string, in In, options ...RunOption,
+) (out Out, attempt Attempt) {
 	m, err := job.Message(in)
 	if err != nil {
 		return out, Attempt{Err: err}
 	}
 	system := map[string]string{"MessageGroupId": m.Group, "MessageDeduplicationId": m.Key}
-	d := client.Delivery{Body: m.Body, Attributes: m.Attributes, SystemAttributes: system}
+	d := client.Delivery{MessageID: id, Body: m.Body, Attributes: m.Attributes, SystemAttributes: system}
 	attempt = Run(ctx, d, job.Run, options...)
 	if attempt.Result != "" {
 		attempt.Err = json.Unmarshal([]byte(attempt.Result), &out)

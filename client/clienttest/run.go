@@ -29,6 +29,8 @@ type Attempt struct {
 	RolledBack    bool              // the job is cancelled because of Err, and not Dead
 	Compensations []client.FollowUp // those that the rollback has sent
 	Held          []client.FollowUp // the compensations that a failed or dead job keeps
+
+	Pause client.PauseScope // what the job has paused; empty: nothing
 }
 
 // Run runs one attempt of a job, without a node. Usually d needs only a Body, but LastAttempt, Failures, Steps,
@@ -84,7 +86,7 @@ func Run(ctx context.Context, d client.Delivery, job func(context.Context, clien
 		}
 		a.Err, a.Dead, a.RetryAfter = o.Err, returned.Dead || d.LastAttempt && returned.Error != "", returned.Delay
 		a.Result, a.Steps, a.Children = o.Result, d.Steps, w.sent
-		a.Stopped = o.Stopped
+		a.Stopped, a.Pause = o.Stopped, client.PauseScope(o.Pause)
 		w.settle(&a, o.RollsBack)
 		if a.Err == nil {
 			a.FollowUps, _ = o.FollowUps.([]client.FollowUp)

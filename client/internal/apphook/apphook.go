@@ -5,10 +5,20 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 )
 
 // Queues is the context key for the []string of queues that the worker of an App runs.
 type Queues struct{}
+
+// BatchOf is the context key for the Batch of a queue.
+type BatchOf string
+
+// Batch tells a worker how to form batches.
+type Batch struct {
+	Size, Concurrency int
+	Wait              time.Duration
+}
 
 // NoSchedules is a context key. With any value, an App creates no schedule.
 type NoSchedules struct{}
@@ -31,6 +41,10 @@ var (
 	Fatal func(error) error
 	// BadCompensation returns a client.StepOption with which a new step or call is invalid.
 	BadCompensation func(error) any
+	// ForbidSteps marks a client.Delivery as part of a batch.
+	ForbidSteps func(any)
+	// ShareError returns the error for each job of a batch whose function has failed.
+	ShareError func(err error, jobs int) error
 	// Replay returns what a handler does wrong, unless it leads a client.Peeked to its present wait.
 	Replay func(ctx context.Context, peeked, handler any) error
 	// ReadOnly returns a copy of a *client.Client that rejects all writes.

@@ -23,6 +23,7 @@ type Outcome struct {
 	Restart   string // the new body; empty: the run has not ended with a restart
 	Unread    []int  // the positions of the signals that a restart keeps, counted from 1
 	RollsBack bool   // Err is a cause for a rollback
+	Pause     string // the client.PauseScope of the attempt so far
 }
 
 // ErrStopped is the answer of a Cluster whose job is cancelled, whatever the handler does.

@@ -1,0 +1,94 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// PauseQueue is RetryAfter, and also stops the queue's deliveries to all workers for that time, up
+// to a day. Use it if an API answers 429. A cluster before version 0.6 delays only the job.
+func PauseQueue(wait time.Duration, err error) error {
+	return &jobError{err: err, wait: max(wait, 0), pause: ScopeQueue}
+}
+
+// PauseGroup is PauseQueue for the job's group. Without a group, it delays only the job.
+func PauseGroup(wait time.Duration, err error) error {
+	return &jobError{err: err, wait: max(wait, 0), pause: ScopeGroup}
+}
+
+// longestPauseIn searches err at any depth. It returns nil if there is no pause with the scope.
+func longestPauseIn(err error, scope PauseScope) (longest *jobError) {
+	causes := []error{errors.Unwrap(err)}
+	switch e := err.(type) {
+	case nil:
+		return nil
+	case *jobError:
+		if e.pause == scope && e.wait > 0 {
+			longest = e
+		}
+	case batchError:
+		causes[0] = e.error
+	case interface{ Unwrap() []error }:
+		causes = e.Unwrap()
+	}
+	for _, cause := range causes {
+		if e := longestPauseIn(cause, scope); e != nil && (longest == nil || e.wait > longest.wait) {
+			longest = e
+		}
+	}
+	return longest
+}
+
+// pause implements stepHost. The worker begins and fetches no job until the node has answered. It
+// returns its prefetched jobs only then, because other workers would otherwise get them.
+func (j *job) pause(err error) {
+	queue, group := longestPauseIn(err, ScopeQueue), longestPauseIn(err, ScopeGroup)
+	if queue == nil && group == nil || !j.hold() {
+		return
+	}
+	w := j.worker
+	defer w.settled()
+	defer w.resume()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, e := range []*jobError{queue, group} {
+		if e == nil || slices.Contains(j.sentPauses, e) { // a handler returns the error of its step
+			continue
+		}
+		isAffected := func(other *job) bool {
+			return e == queue || j.Group() != "" && other.Group() == j.Group()
+		}
+		j.sentPauses = append(j.sentPauses, e)
+		w.cancelNotBegun(isAffected)
+		w.pausing++
+		w.mu.Unlock()
+		w.requestPause(j, Pause{e.pause, e.wait})
+		w.mu.Lock()
+		w.pausing--
+		w.returnWaitingIf(isAffected)
+	}
+}
+
+// requestPause uses a renewal, so that the return or save that follows does not depend on it.
+func (w *worker) requestPause(j *job, p Pause) {
+	what := fmt.Sprintf("pause the %s of message %s", p.Scope, j.MessageID)
+	fields, _ := newEntry("ReceiptHandle", j.ReceiptHandle) // it is ASCII
+	fields = fields.withNumber("VisibilityTimeout", seconds(w.o.VisibilityTimeout)).withPause(p)
+	_ = w.retry(what, false, func() (err error) {
+		if !j.hasRollbacks {
+			err = w.c.requireLevel(w.requests, rollbackLevel, "a pause")
+		}
+		if err == nil {
+			err = w.c.named(j.endContext(), ByReceipt(j.ReceiptHandle), operation{w.queue, renewLease, true}, fields).Err
+		}
+		if !isTooNew(err) && !isInvalid(err) {
+			return err
+		}
+		if w.c.warnings.isFirst(w.queue, "pause") {
+			w.o.OnError(fmt.Errorf("cannot %s, so only the job is delayed: %w", what, err))
+		}
+		return nil
+	})
+}
