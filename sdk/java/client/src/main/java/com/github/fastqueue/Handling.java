@@ -1,6 +1,7 @@
 package com.github.fastqueue;
 
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 
 /** A handler with its middleware and its queue. Workers and tests call it. */
@@ -41,8 +42,9 @@ final class Handling<I, O> {
     job.origin = origin;
     job.cancellation.enter();
     try {
-      value = call(job, payload(job), 0);
+      value = call(job, payload(queue, job), 0);
     } catch (Throwable error) {
+      job.host.pauseFor(Map.of(job, error));
       if (!job.close(false)) {
         throw error;
       }
@@ -63,7 +65,7 @@ final class Handling<I, O> {
     return Ending.afterReturn(job, value, queue.results);
   }
 
-  private I payload(Job job) {
+  static <I> I payload(JobQueue<I, ?> queue, Job job) {
     try {
       return queue.payloads.decode(job.message.text("Body"));
     } catch (FastQueueException e) {
@@ -87,14 +89,19 @@ final class Handling<I, O> {
       if (job.usedFlow() == null || !job.usedFlow().hasEnded()) {
         throw error;
       }
+      job.host.pauseFor(Map.of(job, error));
     }
     if (job.usedFlow() != null) {
       job.usedFlow().ending(); // middleware sees the step's own error instead of RunEnded
     }
+    checkFinished(value);
+    return value;
+  }
+
+  static void checkFinished(Object value) {
     String problem = Unfinished.problem(value);
     if (problem != null) {
       throw new GiveUp("invalid_result: The handler" + problem).fromLibrary();
     }
-    return value;
   }
 }

@@ -36,6 +36,9 @@ interface Host {
     return false;
   }
 
+  /** Stores the pauses that the errors of jobs ask for, and waits for that. */
+  default void pauseFor(Map<Job, Throwable> errors) {}
+
   default void beforeStep() {}
 
   default Object callStep(Job job, Callable<Object> function) throws Exception {

@@ -31,6 +31,9 @@ final class QueueSetup {
     if (fields.containsKey("nonblocking_topics")) {
       throw Errors.invalid("Only update takes nonblockingTopics.");
     }
+    if (fields.containsKey("lift_pauses")) {
+      throw Errors.invalid("Only update takes liftPauses.");
+    }
     var named = withDefaults();
     // A listener repeats the create of its queue's bean, without the settings that the bean chose.
     boolean isFirst = api.settings.mistakes.isNew("create", name);

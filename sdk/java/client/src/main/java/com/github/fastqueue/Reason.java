@@ -35,6 +35,21 @@ final class Reason {
         .orElse(null);
   }
 
+  /** Returns each RetryAfter with a pause among an error, its causes and its suppressed errors. */
+  static List<RetryAfter> pauses(Throwable error) {
+    var all = new ArrayList<>(chain(error));
+    var pauses = new ArrayList<RetryAfter>();
+    for (int i = 0; i < all.size(); i++) {
+      for (Throwable suppressed : all.get(i).getSuppressed()) {
+        chain(suppressed).stream().filter(one -> !all.contains(one)).forEach(all::add);
+      }
+      if (all.get(i) instanceof RetryAfter retry && retry.pauseScope != null) {
+        pauses.add(retry);
+      }
+    }
+    return pauses;
+  }
+
   static boolean isSnooze(Throwable error) {
     return error != null && decision(error) instanceof RetryAfter retry && retry.isSnooze();
   }

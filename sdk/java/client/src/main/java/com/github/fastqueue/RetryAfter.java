@@ -9,6 +9,7 @@ public class RetryAfter extends RuntimeException {
   private static final Duration LONGEST = Duration.ofDays(3650);
 
   private final Duration delay;
+  String pauseScope; // "queue", "group" or null
 
   /** Snoozes. The attempt does not count, so {@code maxAttempts} never ends such a job. */
   public RetryAfter(Duration delay) {
@@ -33,6 +34,18 @@ public class RetryAfter extends RuntimeException {
   /** Returns the time until the next attempt. */
   public Duration delay() {
     return delay;
+  }
+
+  /** Also stops the deliveries of the job's queue for the delay, up to a day. */
+  public RetryAfter pauseQueue() {
+    pauseScope = "queue";
+    return this;
+  }
+
+  /** Like {@link #pauseQueue}, for the job's group. A job without a group pauses nothing. */
+  public RetryAfter pauseGroup() {
+    pauseScope = "group";
+    return this;
   }
 
   boolean isSnooze() {

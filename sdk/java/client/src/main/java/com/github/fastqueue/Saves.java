@@ -38,6 +38,11 @@ final class Saves implements Host {
   }
 
   @Override
+  public void pauseFor(Map<Job, Throwable> errors) {
+    slots.pauseRequests.send(errors).forEach(shift::await);
+  }
+
+  @Override
   public void beforeStep() {
     options.beforeStep.run();
   }

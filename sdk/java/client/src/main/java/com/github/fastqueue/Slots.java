@@ -16,6 +16,8 @@ import java.util.Set;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * The jobs that a worker holds for one queue, from their arrival until their messages are deleted
@@ -32,6 +34,7 @@ final class Slots {
   private record Failed(double at, Lease lease, Ending ending) {}
 
   final Handling<?, ?> handling;
+  final PauseRequests pauseRequests;
   final WorkOptions options;
   final int concurrency;
 
@@ -73,6 +76,7 @@ final class Slots {
     handling = assignment.handling();
     options = assignment.options();
     receipts = new Receipts(session, handling.queue.name(), options.visibility);
+    pauseRequests = new PauseRequests(this, receipts);
     saves = new Saves(shift, receipts, options, this);
     Consumer<Lease> lost = lease -> lose(lease, "it was cancelled or another worker has it");
     httpRenewals = new HttpRenewals(handling.queue, options.visibility, shift.loop, session, lost);
@@ -266,6 +270,7 @@ final class Slots {
 
   private boolean canStart() {
     return !shift.isStopped()
+        && pauseRequests.unanswered == 0
         && (!confirmed.isEmpty()
             || (!GATE.isClosed && ready() > 0 && (share == null || share.freeFor(this) > 0)));
   }
@@ -350,6 +355,7 @@ final class Slots {
   private void settle(Lease lease, Ending ending) {
     lease.isOver = true;
     if (!lease.hasBegun()) {
+      waiting.remove(lease);
       confirmed.remove(lease);
     }
     if (ending == null || !lease.hasBegun() || (!lease.isLast && ending.sends().isEmpty())) {
@@ -500,7 +506,7 @@ final class Slots {
 
   private void returnWaiting(double before) {
     while (!waiting.isEmpty() && waiting.element().since < before) {
-      settle(waiting.remove(), notBegun());
+      settle(waiting.element(), notBegun());
     }
   }
 
@@ -627,13 +633,17 @@ final class Slots {
   /** Returns the jobs that have not begun, and takes no more. */
   void stop() {
     wantsJobs = false;
-    returnWaiting(Clock.NEVER);
-    for (Lease lease : List.copyOf(running)) {
-      if (!lease.hasBegun() && !lease.isOver) { // one return can make the gate postpone others
+    returnUnbegun(lease -> true);
+    session.wake();
+  }
+
+  void returnUnbegun(Predicate<Lease> isAffected) {
+    for (Lease lease : Stream.concat(waiting.stream(), running.stream()).toList()) {
+      // One return can make the gate postpone others.
+      if (!lease.hasBegun() && !lease.isOver && isAffected.test(lease)) {
         settle(lease, notBegun());
       }
     }
-    session.wake();
   }
 
   long unfinished() {

@@ -169,6 +169,7 @@ final class Step<T> {
     try {
       value = call(function);
     } catch (Throwable error) {
+      job.host.pauseFor(Map.of(job, error));
       return flow.isSpoiled ? flow.ended() : fail(timer.explain(error));
     }
     return flow.isSpoiled ? flow.ended() : succeed(value);

@@ -44,7 +44,9 @@ final class StepTimer {
       return error;
     }
     if (Reason.decision(error) instanceof RetryAfter retry && retry.isSnooze()) {
-      return new RetryAfter(retry.delay(), cause); // with a reason, it uses the try
+      var counted = new RetryAfter(retry.delay(), cause); // with a reason, it uses the try
+      Reason.pauses(error).forEach(counted::addSuppressed);
+      return counted;
     }
     return new Expired(cause, error);
   }

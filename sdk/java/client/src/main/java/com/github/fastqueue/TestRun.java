@@ -58,6 +58,11 @@ public final class TestRun<I, O> {
       return steps.stream().anyMatch(StepEntry::isRollback);
     }
 
+    /** Returns "queue" or "group" if {@link #error} asks for that pause. */
+    public Optional<String> pause() {
+      return error.flatMap(e -> Reason.pauses(e).stream().findFirst()).map(e -> e.pauseScope);
+    }
+
     /** Returns the compensations that neither a rollback has sent nor a commit has dropped. */
     public List<StepEntry> heldCompensations() {
       return rolledBack()

@@ -1,0 +1,63 @@
+package com.github.fastqueue;
+
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.WeakHashMap;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Sends the pauses that the jobs of one queue ask for, as lease renewals. No job begins until the
+ * node has answered. Only then are the affected jobs returned, because a return could overtake the
+ * renewal. The gate guards this class.
+ */
+final class PauseRequests {
+  int unanswered;
+
+  private final Slots slots;
+  private final Receipts receipts;
+  // The error of a step comes again as the error of its run.
+  private final Map<Job, Set<RetryAfter>> seen = new WeakHashMap<>();
+
+  PauseRequests(Slots slots, Receipts receipts) {
+    this.slots = slots;
+    this.receipts = receipts;
+  }
+
+  List<CompletableFuture<?>> send(Map<Job, Throwable> errors) {
+    var answers = new ArrayList<CompletableFuture<?>>();
+    errors.forEach((job, error) -> Reason.pauses(error).forEach(p -> answers.add(send(job, p))));
+    return answers;
+  }
+
+  private CompletableFuture<?> send(Job job, RetryAfter retry) {
+    var answer = new CompletableFuture<FastQueueException>();
+    long seconds = Checks.wholeSeconds("delay", retry.delay());
+    var pause = Map.of("Scope", retry.pauseScope, "Seconds", seconds);
+    synchronized (Gate.GATE) {
+      if (seconds == 0 || !seen.computeIfAbsent(job, key -> new HashSet<>()).add(retry)) {
+        return CompletableFuture.completedFuture(null);
+      }
+      unanswered++;
+    }
+    double deadline = Clock.now() + receipts.visibility;
+    receipts.renew(job, Map.of("Pause", pause), deadline, answer::complete);
+    return answer.thenAccept(error -> answered(job, retry.pauseScope, error));
+  }
+
+  private void answered(Job job, String scope, FastQueueException error) {
+    synchronized (Gate.GATE) {
+      if (error == null && (scope.equals("queue") || job.group().isPresent())) {
+        slots.returnUnbegun(one -> scope.equals("queue") || one.job.group().equals(job.group()));
+      }
+      unanswered--;
+      slots.resume();
+    }
+    if (error != null && job.settings.mistakes.isNew("pause " + error.code, job.queue())) {
+      FastQueueException why = job.delivery.hasLevel5() ? error : Errors.tooOld("that");
+      Log.error(job + " cannot pause its " + scope + ". " + why.getMessage());
+    }
+  }
+}
