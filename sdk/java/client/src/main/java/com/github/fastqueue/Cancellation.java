@@ -10,6 +10,23 @@ final class Cancellation {
   private final List<Thread> threads = new ArrayList<>(1);
   private final CountDownLatch told = new CountDownLatch(1);
   private volatile String cause;
+  private Cancellation batch; // or null
+  private int untold = 1; // how many of its jobs can go on
+
+  /** Returns the cancellation of a batch, which is told once all its jobs are. */
+  static Cancellation afterAll(List<Job> jobs) {
+    var batch = new Cancellation();
+    batch.untold = jobs.size();
+    jobs.forEach(job -> job.cancellation.join(batch));
+    return batch;
+  }
+
+  private synchronized void join(Cancellation batch) {
+    this.batch = batch;
+    if (cause != null) {
+      batch.tell(cause);
+    }
+  }
 
   /** Returns why the job must end, or null. */
   String cause() {
@@ -18,10 +35,13 @@ final class Cancellation {
 
   /** The first cause counts. */
   synchronized void tell(String why) {
-    if (cause == null) {
+    if (cause == null && --untold == 0) {
       cause = why;
       threads.stream().distinct().forEach(Thread::interrupt);
       told.countDown();
+      if (batch != null) {
+        batch.tell(why);
+      }
     }
   }
 

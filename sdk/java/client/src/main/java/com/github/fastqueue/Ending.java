@@ -100,7 +100,7 @@ record Ending(
       return failure(Reason.describe(error)).with(delay);
     }
     String why = cause == null ? "" : ": " + cause;
-    Log.error(job + " has failed in attempt " + job.attempt() + why, error);
+    Log.error(job + " has failed in attempt " + job.attempt() + why, job.logsStack ? error : null);
     if (cause != null) {
       return failure("time_limit: " + cause + ": " + Reason.describe(error));
     }

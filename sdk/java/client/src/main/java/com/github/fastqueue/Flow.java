@@ -155,6 +155,9 @@ final class Flow {
       }
       throw leave(null);
     }
+    if (job.isInBatch) {
+      throw reject(what + " cannot be used in a batch. Move it to a follow-up job");
+    }
     checkName(what, name);
     try {
       job.host.beforeStep();

@@ -6,8 +6,7 @@ import java.util.Objects;
 
 /** A handler with its middleware and its queue. Workers and tests call it. */
 final class Handling<I, O> {
-  final JobQueue<I, O> queue;
-
+  private final JobQueue<I, O> queue;
   private final Handler<I, O> handler;
   private final List<Middleware> outer; // the worker can still add some until it starts
   private final List<Middleware> inner;

@@ -63,6 +63,8 @@ public final class Job {
   final Cancellation cancellation = new Cancellation();
   volatile String progress = "";
   volatile boolean hasProgress;
+  boolean isInBatch;
+  boolean logsStack = true; // false if another job of its batch logs the same error
 
   /** The response to a write has said that a rollback waits for the end of this run. */
   volatile boolean mustRollBack;

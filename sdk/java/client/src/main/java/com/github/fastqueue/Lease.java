@@ -12,6 +12,7 @@ final class Lease {
   double giveUpAt = Clock.NEVER;
   double reported = Clock.LONG_AGO;
   String shown = ""; // the progress that the cluster has
+  int batchSize = 1; // of the largest batch that it may join
   boolean isOver; // the handler has returned, or the worker has given up on it
 
   Lease(Job job, double now, double leased, double renewAt) {
@@ -25,6 +26,10 @@ final class Lease {
 
   boolean hasBegun() {
     return began < Clock.NEVER;
+  }
+
+  boolean isFresh(double now) {
+    return now <= renewAt && renewAt < Clock.NEVER;
   }
 
   boolean isHeld() {

@@ -22,7 +22,9 @@ final class Shift {
 
   private static final double UNSUBSCRIBE_TIME = 2; // for the jobs on their way, to return them
 
-  record Assignment(Handling<?, ?> handling, WorkOptions options) {}
+  /** Either handling or batch is null. */
+  record Assignment(
+      JobQueue<?, ?> queue, Handling<?, ?> handling, BatchHandling<?> batch, WorkOptions options) {}
 
   final CompletableFuture<Void> ended = new CompletableFuture<>();
 
@@ -51,7 +53,7 @@ final class Shift {
     this.endsWhenEmpty = endsWhenEmpty;
     var latest = new HashMap<Settings, Session>();
     for (Assignment one : assignments) {
-      Settings settings = one.handling().queue.client.settings;
+      Settings settings = one.queue().client.settings;
       Session session = latest.get(settings);
       if (session == null || session.subscribers.size() == Session.MAX_SUBSCRIBERS) {
         session = new Session(settings, loop, this::fail);
@@ -59,12 +61,13 @@ final class Shift {
         sessions.add(session);
       }
       int own = one.options().concurrency;
-      int concurrency = shared == 0 ? Math.max(own, 1) : own == 0 ? shared : Math.min(own, shared);
-      var added = new Slots(this, session, share, one, concurrency);
+      boolean shares = share != null && one.batch() == null;
+      int concurrency = !shares ? Math.max(own, 1) : own == 0 ? shared : Math.min(own, shared);
+      var added = new Slots(this, session, shares ? share : null, one, concurrency);
       session.add(added, one.options().visibility);
       slots.add(added);
       patience = Math.max(patience, settings.timeout);
-      if (share != null) {
+      if (shares) {
         share.add(added);
       }
     }
@@ -85,10 +88,7 @@ final class Shift {
   /** Ends the worker if only a proxy responds, or a node without a leader. */
   void expectConfirmation() {
     double retryTimeout =
-        slots.stream()
-            .mapToDouble(one -> one.handling.queue.client.settings.retryTimeout)
-            .max()
-            .orElse(0);
+        slots.stream().mapToDouble(one -> one.queue.client.settings.retryTimeout).max().orElse(0);
     loop.execute(() -> confirmBy = Clock.now() + patience + retryTimeout);
   }
 
@@ -175,7 +175,7 @@ final class Shift {
               + " s for "
               + awaited
               + " jobs in "
-              + one.handling.queue.name());
+              + one.queue.name());
     }
   }
 

@@ -25,7 +25,7 @@ import java.util.stream.Stream;
  * guards it: methods that do not enter that monitor need it from their callers.
  */
 final class Slots {
-  private static final double LONGEST_AHEAD = 0.8; // seconds; then a job returns for other workers
+  static final double LONGEST_AHEAD = 0.8; // seconds; then a job returns for other workers
   private static final double HANG_TIME = 2; // for a job that was told to end
   private static final double IDLE_HEARTBEAT = 20;
   private static final int MAX_BATCH = 1000;
@@ -33,7 +33,7 @@ final class Slots {
   /** An error that waits for a signal which would explain it. */
   private record Failed(double at, Lease lease, Ending ending) {}
 
-  final Handling<?, ?> handling;
+  final JobQueue<?, ?> queue;
   final PauseRequests pauseRequests;
   final WorkOptions options;
   final int concurrency;
@@ -46,6 +46,8 @@ final class Slots {
   /** Whether a node has confirmed the right on the queue. Only the loop uses it. */
   boolean isConfirmed;
 
+  private final Handling<?, ?> handling; // null with batches
+  private final Batches batches; // or null
   private final Shift shift;
   private final Session session;
   private final Share share; // or null
@@ -53,11 +55,11 @@ final class Slots {
   private final Saves saves;
   private final HttpRenewals httpRenewals;
   private final ExecutorService threads;
-  private final Deque<Lease> waiting = new ArrayDeque<>();
+  final Deque<Lease> waiting = new ArrayDeque<>();
   private final Deque<Lease> confirmed = new ArrayDeque<>(); // last attempts that can begin
-  private final Set<Lease> running = new LinkedHashSet<>(); // all that have a slot
+  final Set<Lease> running = new LinkedHashSet<>(); // all that have a slot
   private final Deque<Failed> failed = new ArrayDeque<>();
-  private final Map<Lease, WaitingDelete> deleting = new LinkedHashMap<>(); // without shared slots
+  final Map<Lease, WaitingDelete> deleting = new LinkedHashMap<>(); // without shared slots
   private final Map<Job, Integer> lent = new HashMap<>(); // the waiting saves of running jobs
   private final List<Runnable> notes = new ArrayList<>(); // for the log, outside the monitor
   private boolean wantsJobs = true;
@@ -73,17 +75,19 @@ final class Slots {
     this.session = session;
     this.share = share;
     this.concurrency = concurrency;
+    queue = assignment.queue();
     handling = assignment.handling();
+    batches = handling == null ? new Batches(assignment.batch(), this) : null;
     options = assignment.options();
-    receipts = new Receipts(session, handling.queue.name(), options.visibility);
+    receipts = new Receipts(session, queue.name(), options.visibility);
     pauseRequests = new PauseRequests(this, receipts);
     saves = new Saves(shift, receipts, options, this);
     Consumer<Lease> lost = lease -> lose(lease, "it was cancelled or another worker has it");
-    httpRenewals = new HttpRenewals(handling.queue, options.visibility, shift.loop, session, lost);
+    httpRenewals = new HttpRenewals(queue, options.visibility, shift.loop, session, lost);
     threads =
         Executors.newCachedThreadPool(
             Objects.requireNonNullElseGet(
-                options.threadFactory, () -> Threads.factory(handling.queue.name(), true)));
+                options.threadFactory, () -> Threads.factory(queue.name(), true)));
   }
 
   String subscription(boolean hasLevel3) {
@@ -94,7 +98,7 @@ final class Slots {
                     "Worker",
                     Shift.PROCESS,
                     "Slots",
-                    concurrency,
+                    batches == null ? concurrency : (concurrency + 1) * batches.handling.size(),
                     "VisibilityTimeout",
                     options.visibility));
     // No slot waits for the result of a plain delete, so the node may hold it.
@@ -111,10 +115,10 @@ final class Slots {
   }
 
   void fail(FastQueueException error) {
-    Errors.nameQueue(error, handling.queue.name());
+    Errors.nameQueue(error, queue.name());
     shift.fail(
         error.status == 403
-            ? error.advise("The worker needs the right \"receive " + handling.queue.name() + "\".")
+            ? error.advise("The worker needs the right \"receive " + queue.name() + "\".")
             : error);
   }
 
@@ -129,7 +133,7 @@ final class Slots {
   }
 
   Share.Room ownRoom() {
-    int free = ownFree() - waiting.size();
+    int free = batches == null ? ownFree() - waiting.size() : batches.room();
     if (isStalled || (GATE.isClosed && GATE.running > 0)) {
       return new Share.Room(Math.min(free, 0), 0);
     }
@@ -203,8 +207,7 @@ final class Slots {
         messages.stream()
             .map(
                 message ->
-                    new Lease(
-                        new Job(handling.queue, message, saves, delivery), now, leased, renewAt))
+                    new Lease(new Job(queue, message, saves, delivery), now, leased, renewAt))
             .toList();
     synchronized (GATE) {
       held += leases.size();
@@ -215,6 +218,8 @@ final class Slots {
       for (Lease lease : leases) {
         if (lease.isAlone && wantsJobs) {
           addAlone(lease, now);
+        } else if (batches != null) {
+          batches.add(lease);
         } else {
           waiting.add(lease);
         }
@@ -246,6 +251,9 @@ final class Slots {
         delay -> {
           if (delay == 0) {
             renew(lease);
+            if (batches != null) {
+              batches.reserve(List.of(lease));
+            }
             return;
           }
           if (isNew) {
@@ -262,7 +270,11 @@ final class Slots {
   }
 
   void startNext() {
-    if (!isStarting && canStart()) {
+    if (batches != null) {
+      if (pauseRequests.unanswered == 0) {
+        batches.start(Clock.now(), shift.isStopped());
+      }
+    } else if (!isStarting && canStart()) {
       threads.execute(shift.loop.guarded(this::runJobs));
       isStarting = true;
     }
@@ -305,14 +317,9 @@ final class Slots {
       double now = Clock.now();
       Lease lease = confirmed.poll();
       if (lease == null) {
-        lease = waiting.remove();
-        running.add(lease);
-        GATE.running++;
-        if (share != null) {
-          share.begin(this, now);
-        }
+        lease = waiting.element();
+        occupy(lease, now);
         if (lease.isLast) {
-          renew(lease);
           continue;
         }
       }
@@ -327,6 +334,41 @@ final class Slots {
       return lease;
     }
     return null;
+  }
+
+  /** Gives a waiting job its slot, and asks the node to confirm a last attempt. */
+  void occupy(Lease lease, double now) {
+    waiting.remove(lease);
+    running.add(lease);
+    GATE.running++;
+    if (share != null) {
+      share.begin(this, now);
+    }
+    if (lease.isLast) {
+      renew(lease);
+    }
+  }
+
+  void beginBatch(List<Lease> batch, double now) {
+    if (!batch.isEmpty()) {
+      batch.forEach(lease -> lease.began = now);
+      batch.forEach(httpRenewals::add);
+      threads.execute(shift.loop.guarded(() -> runBatch(batch)));
+      session.wake();
+    }
+  }
+
+  private void runBatch(List<Lease> batch) {
+    var endings = new HashMap<Job, Ending>();
+    try {
+      endings.putAll(batches.handling.run(batch.stream().map(lease -> lease.job).toList()));
+    } catch (RuntimeException | Error e) { // such as no memory for the reason
+      batch.forEach(lease -> endings.put(lease.job, Ending.failure(e.getClass().getName())));
+    }
+    synchronized (GATE) {
+      batch.forEach(lease -> finish(lease, endings.get(lease.job)));
+      resume();
+    }
   }
 
   private void finish(Lease lease, Ending ending) {
@@ -352,7 +394,7 @@ final class Slots {
    * A last attempt keeps its slot until the result, because a crash of the next job would make it
    * dead.
    */
-  private void settle(Lease lease, Ending ending) {
+  void settle(Lease lease, Ending ending) {
     lease.isOver = true;
     if (!lease.hasBegun()) {
       waiting.remove(lease);
@@ -431,7 +473,7 @@ final class Slots {
   }
 
   /** The delivery then counts for no rate either. Only a cluster with steps knows that field. */
-  private Ending notBegun() {
+  Ending notBegun() {
     return saves.maxAttempts == Host.NO_STEPS
         ? Ending.UNUSED
         : Ending.returned(Map.of("NotBegun", true));
@@ -451,7 +493,9 @@ final class Slots {
       }
       begunBefore = begun;
       begun = 0;
-      if (!waiting.isEmpty() && waiting.element().since < now - LONGEST_AHEAD) {
+      if (batches != null) {
+        batches.checkWaiting(now);
+      } else if (!waiting.isEmpty() && waiting.element().since < now - LONGEST_AHEAD) {
         isStalled = isStarting;
         returnWaiting(now - LONGEST_AHEAD);
       }
@@ -465,8 +509,8 @@ final class Slots {
         }
       }
       startNext();
-      watched =
-          running.stream().filter(lease -> lease.isHeld() && now - lease.began >= 0.5).toList();
+      Stream<Lease> slow = running.stream().filter(one -> one.isHeld() && now - one.began >= 0.5);
+      watched = (batches == null ? slow : Stream.concat(slow, waiting.stream())).toList();
       lines = List.copyOf(notes);
       notes.clear();
     }
@@ -513,7 +557,8 @@ final class Slots {
   private void check(Lease lease, double now) {
     if (!lease.hasBegun()) {
       boolean canBegin = confirmed.contains(lease);
-      if (now - lease.since > (canBegin ? LONGEST_AHEAD : options.visibility / 2.0)) {
+      boolean isTooOld = batches != null && now > lease.renewAt;
+      if (isTooOld || now - lease.since > (canBegin ? LONGEST_AHEAD : options.visibility / 2.0)) {
         isStalled |= canBegin && isStarting;
         settle(lease, notBegun());
       }
@@ -547,7 +592,9 @@ final class Slots {
   }
 
   private void lose(Lease lease, String why) {
-    if (lease.isHeld()) {
+    if (lease.isHeld() && !lease.hasBegun()) {
+      settle(lease, null);
+    } else if (lease.isHeld()) {
       note(lease, "must end, because " + why);
       lease.leased = Clock.NEVER;
       lease.renewAt = Clock.NEVER;
@@ -561,7 +608,7 @@ final class Slots {
     }
   }
 
-  private void renew(Lease lease) {
+  void renew(Lease lease) {
     double now = Clock.now();
     String progress = lease.job.progress;
     lease.renewAt = Clock.NEVER;
@@ -584,7 +631,7 @@ final class Slots {
       lease.leased = Math.max(lease.leased, asked);
       lease.renewAt = lease.leased + options.visibility / 2.0;
       lease.shown = progress;
-      if (!lease.hasBegun()) {
+      if (!lease.hasBegun() && batches == null) {
         lease.since = Clock.now();
         confirmed.add(lease);
       }
@@ -630,10 +677,11 @@ final class Slots {
     }
   }
 
-  /** Returns the jobs that have not begun, and takes no more. */
+  /** Takes no more jobs. Returns those that have not begun, except batches that get a slot. */
   void stop() {
+    startNext();
     wantsJobs = false;
-    returnUnbegun(lease -> true);
+    returnUnbegun(lease -> batches == null || lease.isAlone || !running.contains(lease));
     session.wake();
   }
 

@@ -211,8 +211,8 @@ public final class TestNode implements AutoCloseable {
     synchronized (Gate.GATE) {
       return Gate.GATE.members.stream()
           .filter(Slots::wantsJobs)
-          .filter(slots -> slots.handling.queue.client.settings.addresses.contains(url))
-          .map(slots -> slots.handling.queue.name())
+          .filter(slots -> slots.queue.client.settings.addresses.contains(url))
+          .map(slots -> slots.queue.name())
           .distinct()
           .toList();
     }

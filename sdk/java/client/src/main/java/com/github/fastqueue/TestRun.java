@@ -6,6 +6,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.function.Consumer;
 
 /**
@@ -211,15 +212,36 @@ public final class TestRun<I, O> {
           host.endWait(request, job.usedFlow());
         } else if (!host.hasNewEntries()) {
           host.checkCommitted();
-          return host.result(
-              queue.results.decodeStored((String) ending.fields().getOrDefault("Result", "")),
-              null,
-              job.followUps.list());
+          return outcome(queue, job, ending, null);
         }
       } catch (Exception | JobCancelled e) {
         return host.failed(job, e);
       }
     }
+  }
+
+  /** Calls a batch handler once in this thread, and returns the outcome of each job. */
+  public static <I, O> List<Result<O>> runBatch(
+      JobQueue<I, O> queue, BatchHandler<I> handler, List<I> data) {
+    var jobs = new ArrayList<Job>();
+    for (I payload : data) {
+      var run = of(queue, null).id(new UUID(0, jobs.size() + 1L).toString());
+      var host = new Rehearsal(0, queue.client.settings.codec, List.of(), Map.of());
+      Fields message = run.message(queue.outgoing(payload, run.options), 1, 0, host);
+      jobs.add(new Job(queue, message, host, StepRules.STANDARD));
+    }
+    var errors = new HashMap<Job, Throwable>();
+    var done = new BatchHandling<>(queue, handler, data.size(), 0).attempt(jobs, errors);
+    return jobs.stream().map(job -> outcome(queue, job, done.get(job), errors.get(job))).toList();
+  }
+
+  private static <O> Result<O> outcome(JobQueue<?, O> queue, Job job, Ending end, Throwable error) {
+    var host = (Rehearsal) job.host;
+    if (error != null) {
+      return host.failed(job, error);
+    }
+    O result = queue.results.decodeStored((String) end.fields().getOrDefault("Result", ""));
+    return host.result(result, null, job.followUps.list());
   }
 
   private Fields message(Outgoing sent, int attempt, int restarts, Rehearsal host) {

@@ -44,7 +44,7 @@ record UntilEmpty(Shift shift, List<Slots> slots) implements Runnable {
   }
 
   private static boolean isEmpty(Slots slots) {
-    JobQueue<?, ?> queue = slots.handling.queue;
+    JobQueue<?, ?> queue = slots.queue;
     try {
       Fields details = QueueSetup.details(queue.client.api, queue.name());
       return details.flag("paused") || details.number("ready") + details.number("leased") == 0;

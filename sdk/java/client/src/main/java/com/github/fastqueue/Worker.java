@@ -1,5 +1,6 @@
 package com.github.fastqueue;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -72,9 +73,39 @@ public final class Worker implements AutoCloseable {
   /** Adds a queue with options. */
   public <I, O> Worker add(
       JobQueue<I, O> queue, Handler<I, O> handler, Consumer<WorkOptions> options) {
+    WorkOptions given = prepare(queue, options);
+    var handling = new Handling<>(queue, handler, middleware, given.middleware);
+    assignments.add(new Shift.Assignment(queue, handling, null, given));
+    return this;
+  }
+
+  /**
+   * Adds a queue whose jobs run in batches, without steps or middleware. Its concurrency counts
+   * batches, is 2 by default, and is apart from {@link #concurrency}.
+   *
+   * @param size the most jobs in a batch, up to 1,000
+   * @param wait how long the first job waits for its batch to fill, up to a minute
+   */
+  public <I> Worker addBatch(
+      JobQueue<I, ?> queue,
+      int size,
+      Duration wait,
+      BatchHandler<I> handler,
+      Consumer<WorkOptions> options) {
+    WorkOptions given = prepare(queue, o -> options.accept(o.concurrency(2)));
+    Objects.requireNonNull(handler, "handler");
+    Checks.range("The batch size", size, 1, 1000);
+    Checks.range("With this batch size, concurrency", given.concurrency, 1, 100_000 / size - 1);
+    Checks.range("The batch wait in seconds", Checks.wholeSeconds("The batch wait", wait), 0, 60);
+    var batch = new BatchHandling<>(queue, handler, size, Checks.seconds("wait", wait));
+    assignments.add(new Shift.Assignment(queue, null, batch, given));
+    return this;
+  }
+
+  private WorkOptions prepare(JobQueue<?, ?> queue, Consumer<WorkOptions> options) {
     checkNew();
     for (Shift.Assignment other : assignments) {
-      JobQueue<?, ?> known = other.handling().queue;
+      JobQueue<?, ?> known = other.queue();
       if (known.name().equals(queue.name())
           && known.client.settings.addresses.equals(queue.client.settings.addresses)) {
         throw Errors.invalid(
@@ -87,9 +118,7 @@ public final class Worker implements AutoCloseable {
     var given = new WorkOptions();
     options.accept(given);
     untilEmpty |= given.untilEmpty;
-    assignments.add(
-        new Shift.Assignment(new Handling<>(queue, handler, middleware, given.middleware), given));
-    return this;
+    return given;
   }
 
   /**
@@ -178,6 +207,14 @@ public final class Worker implements AutoCloseable {
       throw Errors.invalid(
           "inOrder needs concurrency, because each queue has its own slots without it.");
     }
+    for (Shift.Assignment one : assignments) {
+      if (one.batch() != null) {
+        if (!middleware.isEmpty() || !one.options().middleware.isEmpty()) {
+          throw Errors.invalid("Middleware wraps one job, so batches need a worker without it.");
+        }
+        one.batch().checkQueue();
+      }
+    }
     Signals.watchShutdown();
     shift.start(assignments, concurrency, !inOrder, untilEmpty);
     hasStarted = true;
@@ -186,7 +223,7 @@ public final class Worker implements AutoCloseable {
   /** The stream confirms only the rights, and can reject a queue at any later time. */
   private void checkQueues() throws InterruptedException {
     for (Shift.Assignment one : assignments) {
-      JobQueue<?, ?> queue = one.handling().queue;
+      JobQueue<?, ?> queue = one.queue();
       try {
         if (Boolean.TRUE.equals(queue.details().get("topic"))) {
           throw Errors.invalid(queue.name() + " is a topic. Use a queue that subscribes to it.");

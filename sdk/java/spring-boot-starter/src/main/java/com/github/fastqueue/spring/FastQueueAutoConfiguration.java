@@ -142,11 +142,11 @@ public final class FastQueueAutoConfiguration {
               o -> {
                 o.threadFactory(threads).drainTime(properties.listeners().drainTime());
                 o.visibilityTimeout(properties.listeners().visibilityTimeout());
-                middleware.forEach(o::middleware);
               };
           boolean isTest = beans.getBeanNamesForType(TestNode.class, false, false).length > 0;
           return ListenerSearch.find(
-              beans, new Listener.Shared(client, codec, beans, queues, isTest, options));
+              beans,
+              new Listener.Shared(client, codec, beans, queues, isTest, middleware, options));
         });
   }
 

@@ -28,11 +28,33 @@ public @interface FastQueueListener {
   String queue();
 
   /**
-   * How many jobs of the queue this process runs at a time.
+   * How many jobs of the queue this process runs at a time. Default: one job, or two batches.
    *
    * @return a number of 1 or more
    */
-  String concurrency() default "1";
+  String concurrency() default "";
+
+  /**
+   * Passes up to this many jobs to one call. The method then takes a {@code List} of payloads, a
+   * {@code List<Job>} or both, and returns nothing or a list with a result or exception for each.
+   *
+   * @return a number from 1 to 1,000
+   */
+  String batchSize() default "";
+
+  /**
+   * How long the first job waits for its batch to fill. Default: {@code "500ms"}.
+   *
+   * @return a duration with its unit, up to a minute
+   */
+  String batchWait() default "";
+
+  /**
+   * Whether beans of the type {@code Middleware} wrap this listener. They cannot wrap a batch.
+   *
+   * @return false to run without them
+   */
+  boolean middleware() default true;
 
   /**
    * The time after which a job is interrupted and its attempt fails. By default, there is no limit.

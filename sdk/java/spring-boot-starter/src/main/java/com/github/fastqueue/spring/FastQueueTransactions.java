@@ -2,6 +2,7 @@ package com.github.fastqueue.spring;
 
 import com.github.fastqueue.Middleware;
 import com.github.fastqueue.WorkOptions;
+import java.util.List;
 import org.springframework.beans.factory.BeanFactory;
 
 /**
@@ -33,7 +34,7 @@ public final class FastQueueTransactions {
 
   /** The name of the listener is null for a worker of the application. */
   static void follow(WorkOptions options, String listener) {
-    Middleware scope = (job, next) -> JobScope.around(listener, job, next);
+    Middleware scope = (job, next) -> JobScope.around(listener, List.of(job), next);
     options.middleware(scope).aroundStep(scope);
     options.beforeStep(Transactions::checkOutside).afterFollowUp(FollowUp::joinTransaction);
   }

@@ -4,6 +4,7 @@ import com.github.fastqueue.Job;
 import java.lang.System.Logger.Level;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.function.BooleanSupplier;
 
@@ -16,19 +17,19 @@ final class JobScope implements AutoCloseable {
   private static final ThreadLocal<JobScope> CURRENT = new ThreadLocal<>();
 
   final String listener; // also the name of its own transaction; null in a plain Worker
-  final Job job;
   boolean hasCommittedAfterInterrupt;
 
+  private final List<Job> jobs; // several in a batch
   private final JobScope outer = CURRENT.get();
   private final Deque<Transaction> transactions = new ArrayDeque<>(); // the innermost is first
 
-  private JobScope(String listener, Job job) {
+  private JobScope(String listener, List<Job> jobs) {
     this.listener = listener;
-    this.job = job;
+    this.jobs = jobs;
   }
 
-  static Object around(String listener, Job job, Callable<Object> next) throws Exception {
-    try (var scope = new JobScope(listener, job)) {
+  static Object around(String listener, List<Job> jobs, Callable<Object> next) throws Exception {
+    try (var scope = new JobScope(listener, jobs)) {
       CURRENT.set(scope);
       try {
         return next.call();
@@ -41,6 +42,11 @@ final class JobScope implements AutoCloseable {
   /** Returns null outside jobs. */
   static JobScope current() {
     return CURRENT.get();
+  }
+
+  /** Prefers a job that can go on, because a batch is interrupted only when none can. */
+  Job job() {
+    return jobs.stream().filter(job -> !job.cancelled()).findFirst().orElse(jobs.get(0));
   }
 
   void addTransaction(BooleanSupplier hasEnded, Runnable rollBack) {
@@ -66,7 +72,7 @@ final class JobScope implements AutoCloseable {
     if (hasCommittedAfterInterrupt && Thread.currentThread().isInterrupted()) {
       LOG.log(
           Level.WARNING,
-          job
+          job()
               + " has committed a transaction after its interrupt, and a retry would repeat these"
               + " writes. Call job.check() before a transaction, unless it only cleans up.");
     }

@@ -35,7 +35,7 @@ final class JobTransaction implements TransactionSynchronization {
   JobTransaction(JobScope scope, TransactionExecution execution) {
     this.scope = scope;
     this.execution = execution;
-    beganAfterInterrupt = scope.job.cancelled();
+    beganAfterInterrupt = scope.job().cancelled();
   }
 
   /** Finds the object for an open transaction of this thread. */
@@ -75,7 +75,7 @@ final class JobTransaction implements TransactionSynchronization {
   /** An interrupt during the listener's own commit is too late to undo its work. */
   @Override
   public void afterCommit() {
-    if (!scope.job.cancelled()) {
+    if (!scope.job().cancelled()) {
       return;
     }
     if (!beganAfterInterrupt && execution.getTransactionName().equals(scope.listener)) {
@@ -104,7 +104,7 @@ final class JobTransaction implements TransactionSynchronization {
 
   private void checkJob() {
     if (!beganAfterInterrupt) {
-      scope.job.check();
+      scope.job().check();
     }
   }
 }

@@ -2,12 +2,14 @@ package com.github.fastqueue.spring;
 
 import static java.util.Objects.requireNonNullElse;
 
+import com.github.fastqueue.BatchHandler;
 import com.github.fastqueue.Codec;
 import com.github.fastqueue.FastQueue;
 import com.github.fastqueue.FastQueueException;
 import com.github.fastqueue.GiveUp;
 import com.github.fastqueue.Job;
 import com.github.fastqueue.JobQueue;
+import com.github.fastqueue.Middleware;
 import com.github.fastqueue.SendOptions.IfExists;
 import com.github.fastqueue.WorkOptions;
 import com.github.fastqueue.Worker;
@@ -15,6 +17,7 @@ import java.lang.reflect.Method;
 import java.lang.reflect.Type;
 import java.time.Duration;
 import java.time.ZoneId;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -38,6 +41,7 @@ final class Listener {
       ConfigurableBeanFactory beans,
       List<JobQueue<?, ?>> queues,
       boolean createsQueues,
+      List<Middleware> middleware,
       Consumer<WorkOptions> options) {}
 
   private static final boolean HAS_MDC =
@@ -52,6 +56,7 @@ final class Listener {
   private final ListenerMethod method;
   private final Validation validation;
   private final JobQueue<Object, Object> queue;
+  private final boolean isBatch;
   private final int concurrency;
   private final Duration timeLimit;
   private final String scheduleName;
@@ -65,14 +70,23 @@ final class Listener {
     if (annotation == null) {
       throw new IllegalArgumentException("@FastQueueSchedule also needs @FastQueueListener");
     }
-    method = new ListenerMethod(bean, type, annotated);
+    isBatch = !annotation.batchSize().isEmpty();
+    if (!isBatch && !annotation.batchWait().isEmpty()) {
+      throw new IllegalArgumentException("batchWait also needs batchSize");
+    }
+    if (isBatch && annotation.middleware() && !shared.middleware().isEmpty()) {
+      throw new IllegalArgumentException(
+          "Middleware beans wrap one job, not a batch. Set middleware = false to run without them");
+    }
+    method = new ListenerMethod(bean, type, annotated, isBatch);
     validation = new Validation(shared.beans(), bean, annotated);
     if (HAS_TRANSACTIONS) {
       RollbackRules.install(shared.beans());
     }
     queue = annotation.text() ? textQueue() : jsonQueue();
-    concurrency = parseConcurrency(resolve(annotation.concurrency()));
-    timeLimit = parseTimeLimit(resolve(annotation.timeLimit()));
+    concurrency =
+        parseCount("concurrency", resolveOr(annotation.concurrency(), isBatch ? "2" : "1"));
+    timeLimit = parseDuration("timeLimit", resolve(annotation.timeLimit()));
     newWorker(); // checks the ranges of the options
     var schedule = AnnotatedElementUtils.findMergedAnnotation(annotated, FastQueueSchedule.class);
     scheduleName = schedule == null ? null : resolveOr(schedule.name(), queue());
@@ -113,6 +127,11 @@ final class Listener {
   }
 
   Worker newWorker() {
+    if (isBatch) {
+      int size = parseCount("batchSize", resolve(annotation.batchSize()));
+      Duration wait = parseDuration("batchWait", resolveOr(annotation.batchWait(), "500ms"));
+      return new Worker().addBatch(queue, size, wait, new Batch(), this::configure);
+    }
     return new Worker().add(queue, this::handle, this::configure);
   }
 
@@ -150,17 +169,22 @@ final class Listener {
 
   private void configure(WorkOptions options) {
     options.concurrency(concurrency).timeLimit(timeLimit);
-    if (HAS_MDC) {
-      options.middleware(Listener::restoreMdc);
+    if (HAS_MDC && !isBatch) {
+      options.middleware((job, next) -> restoreMdc(next));
     }
-    if (HAS_TRANSACTIONS) {
+    if (HAS_TRANSACTIONS && isBatch) {
+      options.afterFollowUp(FollowUp::joinTransaction);
+    } else if (HAS_TRANSACTIONS) {
       FastQueueTransactions.follow(options, name);
+    }
+    if (annotation.middleware()) {
+      shared.middleware().forEach(options::middleware);
     }
     shared.options().accept(options);
   }
 
   /** The thread runs other jobs afterwards. The IDs of the trace stay until its span ends. */
-  private static Object restoreMdc(Job job, Callable<Object> next) throws Exception {
+  private static Object restoreMdc(Callable<Object> next) throws Exception {
     Map<String, String> before = MDC.getCopyOfContextMap();
     try {
       return next.call();
@@ -169,12 +193,34 @@ final class Listener {
     }
   }
 
+  private final class Batch implements BatchHandler<Object> {
+    @Override
+    public void check(Object payload, Job job) {
+      validate(payload, method.arguments(Collections.singletonList(payload), List.of(job)));
+    }
+
+    @Override
+    public List<?> handle(List<Object> payloads, List<Job> jobs) throws Exception {
+      Object[] arguments = method.arguments(payloads, jobs);
+      Callable<Object> call = () -> JobScope.around(name, jobs, () -> invoke(arguments));
+      return (List<?>) (HAS_MDC ? restoreMdc(call) : call.call());
+    }
+  }
+
   private Object handle(Object payload, Job job) throws Exception {
+    Object[] arguments = method.arguments(payload, job);
+    validate(payload, arguments);
+    return invoke(arguments);
+  }
+
+  private void validate(Object payload, Object[] arguments) {
     if (payload == null && method.payloadType() != null) {
       throw new GiveUp("invalid_payload: it is null, but " + name + " needs a value");
     }
-    Object[] arguments = method.arguments(payload, job);
     validation.check(payload, arguments);
+  }
+
+  private Object invoke(Object[] arguments) throws Exception {
     threads.add(Thread.currentThread());
     try {
       return method.invoke(arguments);
@@ -190,7 +236,8 @@ final class Listener {
 
   @SuppressWarnings("unchecked") // the method takes and returns only strings
   private JobQueue<Object, Object> textQueue() {
-    if (Stream.of(method.payloadType(), method.resultType())
+    boolean mayHaveErrors = isBatch && method.resultType() == Object.class;
+    if (Stream.of(method.payloadType(), mayHaveErrors ? null : method.resultType())
         .anyMatch(type -> type != null && type != String.class)) {
       throw new IllegalArgumentException("with text = true, its payload and result are strings");
     }
@@ -224,17 +271,16 @@ final class Listener {
     }
   }
 
-  private static int parseConcurrency(String text) {
+  private static int parseCount(String option, String text) {
     if (!text.matches("[0-9]{1,9}")) {
-      throw new IllegalArgumentException(
-          "concurrency must be a number, but it is \"" + text + "\"");
+      throw new IllegalArgumentException(option + " must be a number, but it is \"" + text + "\"");
     }
     return Integer.parseInt(text);
   }
 
-  private static Duration parseTimeLimit(String text) {
+  private static Duration parseDuration(String option, String text) {
     if (text.matches("[0-9]+")) { // Spring would read milliseconds
-      throw new IllegalArgumentException("timeLimit needs a unit, as in \"" + text + "s\"");
+      throw new IllegalArgumentException(option + " needs a unit, as in \"" + text + "s\"");
     }
     return text.isEmpty() ? null : DurationStyle.detectAndParse(text);
   }

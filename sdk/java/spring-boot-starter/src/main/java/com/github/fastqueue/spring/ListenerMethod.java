@@ -5,7 +5,9 @@ import java.lang.reflect.AnnotatedElement;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
+import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
+import java.lang.reflect.WildcardType;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
@@ -26,11 +28,11 @@ import org.springframework.util.ReflectionUtils;
 final class ListenerMethod {
   private final Object bean;
   private final Method invocable;
-  private final List<Class<?>> parameters;
+  private final List<Type> parameters;
   private final Type payloadType;
   private final Type resultType;
 
-  ListenerMethod(Object bean, Class<?> type, Method method) {
+  ListenerMethod(Object bean, Class<?> type, Method method, boolean isBatch) {
     checkThatItBlocks(type, method);
     if (AopUtils.isCglibProxy(bean) && Modifier.isFinal(method.getModifiers())) {
       throw new IllegalArgumentException("it is final, so its proxy cannot call it: remove final");
@@ -41,7 +43,14 @@ final class ListenerMethod {
     this.bean = bean;
     invocable = throughProxy(bean, type, method);
     ReflectionUtils.makeAccessible(invocable);
-    parameters = List.of(method.getParameterTypes());
+    parameters =
+        Stream.of(method.getGenericParameterTypes())
+            .map(declared -> GenericTypeResolver.resolveType(declared, type))
+            .map(resolved -> isBatch ? itemType(resolved) : resolved)
+            .toList();
+    if (isBatch && parameters.contains(Job.class) && isRetried(type, method)) {
+      throw new IllegalArgumentException("a retry would send its follow-up jobs twice: remove it");
+    }
     if (isAnnotated(method, "SendTo")) {
       throw new IllegalArgumentException("nothing would send its result to @SendTo. Use job.send");
     }
@@ -51,24 +60,28 @@ final class ListenerMethod {
               + " the cluster gives each job to one process");
     }
 
-    List<Type> payloads =
-        Arrays.stream(method.getParameters())
-            .filter(parameter -> parameter.getType() != Job.class)
-            .map(
-                parameter ->
-                    GenericTypeResolver.resolveType(parameter.getParameterizedType(), type))
-            .toList();
+    List<Type> payloads = parameters.stream().filter(one -> one != Job.class).toList();
     if (payloads.size() > 1 || parameters.size() - payloads.size() > 1) {
       throw new IllegalArgumentException(
           "it can have one parameter for the payload and one of the type "
               + Job.class.getName()
               + ", but it has "
-              + parameters.stream().map(Class::getName).toList()
+              + Stream.of(method.getParameterTypes()).map(Class::getName).toList()
               + ". Put several values into a record");
     }
     payloadType = payloads.isEmpty() ? null : boxed(payloads.get(0));
     Type declared = GenericTypeResolver.resolveType(method.getGenericReturnType(), type);
-    resultType = declared == void.class || declared == Void.class ? null : declared;
+    boolean isVoid = declared == void.class || declared == Void.class;
+    resultType = isVoid ? null : isBatch ? itemType(declared) : declared;
+  }
+
+  private static Type itemType(Type type) {
+    if (type instanceof ParameterizedType list && list.getRawType() == List.class) {
+      Type item = list.getActualTypeArguments()[0];
+      return item instanceof WildcardType wildcard ? wildcard.getUpperBounds()[0] : item;
+    }
+    throw new IllegalArgumentException(
+        "with batchSize, it takes and returns only List<...>, but has " + type.getTypeName());
   }
 
   /**
@@ -76,8 +89,11 @@ final class ListenerMethod {
    * Resilience4j each have their own annotation.
    */
   static boolean retriesAJob(Class<?> type, Method method) {
-    return List.of(method.getParameterTypes()).contains(Job.class)
-        && Stream.of(type, method).anyMatch(place -> isAnnotated(place, "Retry(able)?"));
+    return List.of(method.getParameterTypes()).contains(Job.class) && isRetried(type, method);
+  }
+
+  private static boolean isRetried(Class<?> type, Method method) {
+    return Stream.of(type, method).anyMatch(place -> isAnnotated(place, "Retry(able)?"));
   }
 
   private static boolean isAnnotated(AnnotatedElement place, String namePattern) {
@@ -135,7 +151,8 @@ final class ListenerMethod {
     return resultType;
   }
 
-  Object[] arguments(Object payload, Job job) {
+  /** For a batch, both values are lists. */
+  Object[] arguments(Object payload, Object job) {
     Object[] arguments = new Object[parameters.size()];
     Arrays.setAll(arguments, i -> parameters.get(i) == Job.class ? job : payload);
     return arguments;

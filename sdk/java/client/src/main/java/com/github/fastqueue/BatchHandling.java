@@ -1,0 +1,131 @@
+package com.github.fastqueue;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** A batch handler with its queue. Workers and tests call it. */
+record BatchHandling<I>(
+    JobQueue<I, ?> queue, BatchHandler<I> handler, int size, double waitSeconds) {
+  /** Rejects or warns of settings that do not suit batches. */
+  void checkQueue() {
+    Fields details;
+    try {
+      details = QueueSetup.details(queue.client.api, queue.name());
+    } catch (FastQueueException e) {
+      if (e.isTemporary()) {
+        return; // the stream decides whether an outage ends the worker
+      }
+      throw e;
+    }
+    if (details.flag("fifo")) {
+      throw Errors.invalid("The " + queue + " is FIFO, so its jobs cannot run in batches.");
+    }
+    for (String limit : List.of("max_leased", "max_per_second", "max_per_period")) {
+      if (details.number(limit) > 0 && details.number(limit) < size) {
+        warn(
+            limit + " of the " + queue + " counts jobs, and is below the batch size " + size + ".");
+      }
+    }
+    if (details.number("max_attempts") == 1 && size > 1) {
+      warn("max_attempts of the " + queue + " is 1, so one bad job makes its whole batch dead.");
+    }
+  }
+
+  private void warn(String text) {
+    queue.client.settings.mistakes.report("batch_limited", text, text);
+  }
+
+  /** An ending is null if the worker no longer has the message. */
+  Map<Job, Ending> run(List<Job> jobs) {
+    var errors = new LinkedHashMap<Job, Throwable>();
+    var spans = new ArrayDeque<Map.Entry<Job, Tracer.Span>>();
+    try {
+      jobs.forEach(job -> spans.push(Map.entry(job, job.settings.tracing.process(job))));
+      Map<Job, Ending> endings = attempt(jobs, errors);
+      jobs.get(0).host.pauseFor(errors);
+      errors.forEach((job, error) -> endings.put(job, Ending.afterError(job, error)));
+      return endings;
+    } finally {
+      spans.forEach(span -> span.getValue().end(errors.get(span.getKey())));
+    }
+  }
+
+  /** Returns the endings of the jobs that are done, and adds the errors of the others. */
+  Map<Job, Ending> attempt(List<Job> all, Map<Job, Throwable> errors) {
+    var data = new ArrayList<I>();
+    var jobs = new ArrayList<Job>();
+    for (Job job : all) {
+      job.isInBatch = true;
+      try {
+        I payload = Handling.payload(queue, job);
+        handler.check(payload, job);
+        job.check();
+        data.add(payload);
+        jobs.add(job);
+      } catch (Throwable error) {
+        errors.put(job, error);
+      }
+    }
+    List<?> results = jobs.isEmpty() ? List.of() : call(data, jobs);
+    var endings = new HashMap<Job, Ending>();
+    for (int i = 0; i < jobs.size(); i++) {
+      try {
+        endings.put(jobs.get(i), end(jobs.get(i), results.get(i)));
+      } catch (Throwable error) {
+        errors.put(jobs.get(i), error);
+      }
+    }
+    return endings;
+  }
+
+  /** Returns one result or error for each job. */
+  private List<?> call(List<I> data, List<Job> jobs) {
+    Cancellation cancellation = Cancellation.afterAll(jobs);
+    cancellation.enter();
+    try {
+      List<?> results = handler.handle(Collections.unmodifiableList(data), List.copyOf(jobs));
+      cancellation.checkReturn();
+      if (results != null && results.size() != jobs.size()) {
+        String text = "invalid_result: The handler has returned %s results for %s jobs.";
+        throw new IllegalStateException(text.formatted(results.size(), jobs.size()));
+      }
+      return results == null ? Collections.nCopies(jobs.size(), null) : new ArrayList<>(results);
+    } catch (Throwable error) {
+      jobs.stream().filter(job -> !job.cancelled()).skip(1).forEach(job -> job.logsStack = false);
+      return Collections.nCopies(jobs.size(), jobs.size() == 1 ? error : shared(error));
+    } finally {
+      cancellation.leave();
+      JobSet.forgetFilling();
+      boolean unused = Thread.interrupted(); // it must not reach the log or the next batch
+    }
+  }
+
+  /** What makes one job dead is an ordinary error for its batch, whose other jobs may be fine. */
+  private static Throwable shared(Throwable error) {
+    if (error instanceof RunEnded) {
+      return new IllegalStateException("invalid_step: a job of the batch has used a step or wait");
+    }
+    if (Reason.decision(error) instanceof GiveUp) {
+      var ordinary = new IllegalStateException(Reason.describe(error));
+      ordinary.addSuppressed(error);
+      return ordinary;
+    }
+    return error;
+  }
+
+  private Ending end(Job job, Object result) throws Throwable {
+    if (job.close(!(result instanceof Throwable))) {
+      return job.usedFlow().ending();
+    }
+    if (result instanceof Throwable error) {
+      throw error;
+    }
+    Handling.checkFinished(result);
+    return Ending.afterReturn(job, result, queue.results);
+  }
+}
