@@ -85,6 +85,9 @@ func (b *batch) send(ctx context.Context, rows []*row) (waiting error) {
 			last[r.group] = true
 		}
 	}
+	if err := b.awaitSubscribers(ctx, valid); err != nil {
+		return err
+	}
 	if slices.ContainsFunc(valid, b.goesAlone) {
 		return b.requestEach(ctx, valid)
 	}

@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/go-json-experiment/json"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
 const (
@@ -47,6 +49,16 @@ func (r *row) parseOptions(text []byte) error {
 // key of a batch would not do, because a batch has other rows after a crash.
 func (b *batch) goesAlone(r *row) bool {
 	return r.options != nil && (*r.options != sendOptions{} || b.queue.DeduplicationWindow < defaultWindow)
+}
+
+// awaitSubscribers delays the events of an App while their topic is new. A longer wait would mean
+// that the clocks differ.
+func (b *batch) awaitSubscribers(ctx context.Context, rows []*row) error {
+	left, isOfApp := time.Until(b.queue.Created.Add(setupTime)), func(r *row) bool { return r.options != nil }
+	if !b.queue.Topic || left <= 0 || left > 2*setupTime || !slices.ContainsFunc(rows, isOfApp) {
+		return nil
+	}
+	return cli.PauseFor(ctx, left)
 }
 
 // requestEach sends a request for each row. The rows of one key or FIFO group go in turn, until one

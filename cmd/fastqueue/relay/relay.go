@@ -64,7 +64,6 @@ type queue struct {
 	limit     int       // rows to lock
 	notBefore time.Time // of the next batch
 	doubt     time.Time // of the first send that may have stored rows which are still in the table
-	missed    time.Time // when the queue was last missing
 	skipped   string    // SQL that leaves out blocked keys, whose rows could fill each batch
 	skipUntil time.Time
 }
@@ -214,11 +213,6 @@ func (r *Relay) visit(stop context.Context, q *queue) (finished int, err error) 
 	b, err := newBatch(reading, r.Cluster, q.name) // before the transaction, so that nothing is locked while the cluster is down
 	if err != nil {
 		return 0, err
-	}
-	if b.notReady != nil {
-		q.missed = time.Now()
-	} else if b.queue.Topic && time.Since(q.missed) < setupTime {
-		return 0, nil
 	}
 	if time.Now().After(q.skipUntil) {
 		q.skipped, q.skipUntil = "", time.Now().Add(skipTime)

@@ -69,7 +69,7 @@ func (r *row) parseAttributes(text []byte) (map[string]client.Attribute, error) 
 	for name, value := range values {
 		var a client.Attribute
 		// The client would send any other object as an empty string.
-		if a.UnmarshalJSON(value) == nil && (value.Kind() == '"' || a.DataType != "" && (a.StringValue != "" || a.BinaryValue != nil)) {
+		if a.UnmarshalJSON(value) == nil && (value.Kind() == '"' || a.DataType != "" && (hasStringValue(value) || a.BinaryValue != nil)) {
 			attributes[name] = a
 		} else if name != optionsName || value.Kind() != '{' {
 			return nil, fmt.Errorf("invalid: the attribute %+q must be a string, or an object with a DataType and a StringValue or BinaryValue", name)
@@ -78,6 +78,13 @@ func (r *row) parseAttributes(text []byte) (map[string]client.Attribute, error) 
 		}
 	}
 	return attributes, nil
+}
+
+func hasStringValue(attribute jsontext.Value) bool {
+	var a struct {
+		StringValue *string `json:",case:ignore"`
+	}
+	return json.Unmarshal(attribute, &a) == nil && a.StringValue != nil
 }
 
 // mayFailAlone reports whether a FIFO queue may reject the row and store the later ones of its batch.
