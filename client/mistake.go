@@ -27,7 +27,7 @@ func (l *warningLog) mistake(code, subject, at, text string, attributes ...any) 
 	}
 	at, level := cmp.Or(userPlace(), at), slog.LevelWarn
 	if isStrict {
-		e := entryError(CodeInvalid, fmt.Sprintf("%s [%s at %s]", text, code, at))
+		e := entryError(code, fmt.Sprintf("%s [%s at %s]", text, code, at))
 		e.Err, err, level = errStrict, e, slog.LevelError // another failure of the job can hide err
 	}
 	slog.Log(context.Background(), level, "fastqueue: "+text, append(attributes, "code", code, "at", at)...)

@@ -90,6 +90,7 @@ func TestStrictModeWithANode(t *testing.T) {
 		_, err := s.c.Send(s.Context(), s.queue, delayedSignal)
 		_, batchErr := s.c.SendBatch(s.Context(), s.queue, []client.Message{delayedSignal})
 		wantEqual(s, "rejected", err != nil && batchErr != nil, true)
+		wantEqual(s, "code", err.(*client.Error).Code, "signal_ignores_delay")
 		wantEqual(s, "jobs", checked(s.c.Queue(s.Context(), s.queue)).MessageCount, 1)
 		s.work(s.queue, client.WorkerOptions{}, client.JSONJob(func(context.Context, client.Delivery, int) (string, error) {
 			return "\xff", nil

@@ -33,7 +33,7 @@ final class CheckedCodec implements Codec {
         String why = Reason.message(e).lines().findFirst().orElse("");
         String name = type.getTypeName();
         String text = "A value of %s is sent, but a Java worker could not read it as that type: %s";
-        mistakes.report("payload_mismatch", name, text.formatted(name, why));
+        mistakes.report("unreadable_value", name, text.formatted(name, why));
       }
     }
     return json;
