@@ -85,6 +85,11 @@ export class DeadAttributes {
 const optionNames = ["delay", "at", "priority", "group", "key", "ifExists", "attributes", "keep", "set"];
 
 export async function toEntry(codec: Pick<Codec, "encode">, data: unknown, options: SendOptions): Promise<Entry> {
+  return await encodeEntry(codec, data, options);
+}
+
+/** Like toEntry, but only an asynchronous schema makes it return a promise. */
+export function encodeEntry(codec: Pick<Codec, "encode">, data: unknown, options: SendOptions): Entry | Promise<Entry> {
   checkOptions(options, optionNames);
   const { delay, at, priority, group, key, ifExists, attributes, keep, set } = options;
   const entry: Entry = { MessageBody: "" };
@@ -100,8 +105,13 @@ export async function toEntry(codec: Pick<Codec, "encode">, data: unknown, optio
   if (keep != null) entry.KeepSeconds = Math.ceil(checkNumber("keep", keep, 0, 2_592_000));
   if (set != null) entry.Set = checkName("set", typeof set === "object" ? set.name : set);
   if (attributes != null) entry.MessageAttributes = checkAttributes(attributes);
-  entry.MessageBody = await codec.encode(data);
-  if (attributes instanceof DeadAttributes) entry.MessageBody = JSON.stringify(Object(data).payload ?? null);
+  const finish = (body: string) => withBody(entry, attributes instanceof DeadAttributes ? JSON.stringify(Object(data).payload ?? null) : body);
+  const body = codec.encode(data);
+  return typeof body === "string" ? finish(body) : body.then(finish);
+}
+
+function withBody(entry: Entry, body: string): Entry {
+  entry.MessageBody = body;
   const size = sizeOf(entry);
   if (size > maxMessageBytes) {
     throw invalid(`The message has ${size} bytes, and the limit is ${maxMessageBytes}. Store the data elsewhere.`, "message_too_long");

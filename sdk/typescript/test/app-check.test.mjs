@@ -1,5 +1,6 @@
 import { setImmediate } from "node:timers/promises";
 import { test } from "vitest";
+import { z } from "zod";
 import { newApp, nothing } from "./app-helpers.mjs";
 
 test("check replays waiting jobs, and changes nothing", async ({ expect }) => {
@@ -53,9 +54,9 @@ test("check replays waiting jobs, and changes nothing", async ({ expect }) => {
 
 test("check follows all branches, and compares what a rollback needs", async ({ expect }) => {
   const { name } = newApp();
-  const version = ({ steps = ["reserve", "charge"], payload = { a: 1, b: 2 }, beforeWait = nothing }) => {
+  const version = ({ steps = ["reserve", "charge"], payload = { a: 1, b: 2 }, schema, beforeWait = nothing }) => {
     const app = newApp(name);
-    const refund = app.job("refund", nothing);
+    const refund = app.job("refund", { payload: schema }, nothing);
     const pay = async (job) => {
       for (const step of steps) {
         await setImmediate();
@@ -80,6 +81,7 @@ test("check follows all branches, and compares what a rollback needs", async ({ 
   expect(await check({ steps: ["charge"] })).toMatch(/Note: .*"reserve"/);
   await expect(check({ steps: ["reserve", "pay"] })).rejects.toThrow('does not reach "charge"');
   await expect(check({ payload: { a: 1 } })).rejects.toThrow("another payload");
+  expect(await check({ payload: { a: 1, b: 2, c: 3 }, schema: z.looseObject({ c: z.number().default(3) }) })).toBe(summary);
   const renamed = newApp(name);
   renamed.job("checkout", nothing);
   await expect(renamed.check()).rejects.toThrow("order has 1 waiting jobs");

@@ -1,6 +1,7 @@
 // Sends without a node. A recording covers the process, so these tests run in turn.
 
 import { test as concurrent, vi } from "vitest";
+import { z } from "zod";
 import { App } from "../dist/index.js";
 import { recording } from "../dist/testing.js";
 import { Doc, doc } from "./app-helpers.mjs";
@@ -49,4 +50,24 @@ test("a recording has all checked sends, and ends with its function", async ({ e
   expect([sent.of(paid), query.mock.calls]).toEqual([[1, 2, 3], []]);
   await expect(recording(() => index.send({}))).rejects.toThrow("invalid_payload");
   await expect(paid.send()).rejects.toThrow("ignores FASTQUEUE_URL");
+});
+
+test("a rollback cannot overtake a row", async ({ expect }) => {
+  const query = vi.fn();
+  await Promise.all([index.sendToOutbox({ query }, doc), paid.sendToOutbox({ query }), query("ROLLBACK")]);
+  const slow = app.remote("slow", { payload: z.number().refine(async () => true) });
+  await expect(slow.sendToOutbox({ query }, 1)).rejects.toThrow("synchronous schema");
+  expect(query.mock.calls.map(([text]) => text.split(" ")[0])).toEqual(["INSERT", "INSERT", "ROLLBACK"]);
+});
+
+test("a key that reads a default gets a warning, as does each kind of change on one line", async ({ expect, onTestFinished }) => {
+  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  const payload = z.object({ at: z.coerce.date(), name: z.string().trim().optional(), currency: z.string().default("EUR") });
+  const safe = app.remote("safe", { payload, ifExists: "once", key: (p) => `${p.at}-${p.currency ?? "EUR"}` });
+  const unsafe = app.remote("unsafe", { payload, ifExists: "once", key: (p) => `${p.at}-${p.currency}` });
+  for (const [job, more] of [[safe], [unsafe], [safe, { name: " a" }], [safe, { secret: 1 }]]) {
+    await recording(() => job.send({ at: "2020-01-01", ...more }));
+  }
+  expect(warn.mock.calls.flat()).toEqual(["a.unsafe depends on a default", "changes", "drops"].map((text) => expect.stringContaining(text)));
 });

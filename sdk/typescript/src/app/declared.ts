@@ -5,14 +5,15 @@ import type { QueueParts } from "../engine/work.js";
 import { hasCode, invalid } from "../errors.js";
 import { type CancelOptions, cancelOptionsOf, type JobHandle } from "../job-handle.js";
 import type { SharedLifespan } from "../lifespan.js";
-import { checkMessage, type Message, type SendOptions } from "../message.js";
+import { checkMessage, encodeEntry, type Message, type SendOptions } from "../message.js";
 import { checkSignalSend, mistake } from "../mistakes.js";
 import { isDryRun } from "../net/dry-run.js";
-import { type Outgoing, toOutgoing } from "../outgoing.js";
+import { type Outgoing, origin, toOutgoing } from "../outgoing.js";
 import type { Queue } from "../queue.js";
 import type { QueueSettings } from "../queue-settings.js";
 import { Trace } from "../trace.js";
 import { Codec, type Schema } from "../values/codec.js";
+import { isCompared, readsDefault } from "../values/schema-changes.js";
 import { warnConsole } from "../warnings.js";
 import { attributesOf, type Dead } from "./dead.js";
 import type { JobOptions } from "./options.js";
@@ -98,10 +99,17 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
   async sendToOutbox(db: OutboxConnection, data: Sent, options: OutboxOptions = {}): Promise<void> {
     const { table = "fastqueue_outbox", ...others } = options;
     await Trace.send(this.name, async (trace) => {
-      const entry = await this.#encode(data, others);
+      // Nothing is awaited before the insert, because a ROLLBACK could overtake it.
+      const all = this.optionsFor(data, others);
+      const entry = encodeEntry(this.payload, data, all);
+      if (entry instanceof Promise) {
+        await entry;
+        throw invalid(`sendToOutbox of ${this.name} needs a synchronous schema, or the row could outlast a rollback. Make asynchronous checks first.`);
+      }
+      checkSignalSend(entry, (code, text) => mistake(warnConsole, code, text));
       trace?.inject(entry);
       const insert = prepareInsert(db, table, this.name, entry);
-      if (recordings.size > 0) record(entry);
+      if (recordings.size > 0) record({ ...entry, [origin]: { target: this, options: all } });
       else if (!isDryRun()) await insert();
     });
   }
@@ -146,6 +154,11 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
   }
 
   #label(option: "key" | "group", data: unknown): string {
+    const { payload, [option]: label } = this.options;
+    if (payload && label && isCompared(label) && readsDefault(payload, label, data)) {
+      const effect = "but gets the payload before its schema fills that in. Set the field in the sender.";
+      mistake(warnConsole, "schema_changes_value", `The ${option} of ${this.name} depends on a default, ${effect}`, { topic: this.name });
+    }
     try {
       return labelOf(`The ${option} of ${this.name}`, this.options[option]?.(data ?? null));
     } catch (error) {

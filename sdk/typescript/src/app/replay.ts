@@ -8,6 +8,7 @@ import type { Pushed, Wait } from "../run-protocol.js";
 import type { Observer } from "../steps/flow.js";
 import type { Marks } from "../steps/rollback.js";
 import type { WireEntry } from "../steps/step-entry.js";
+import type { Codec } from "../values/codec.js";
 import { untyped } from "../values/json.js";
 
 const replayMs = 30_000;
@@ -101,9 +102,18 @@ export class Replay implements Observer {
       const marks = this.#reached.get(Name);
       if (Kind !== "compensation" || !marks?.target) continue;
       const job = await toOutgoing(marks.target, marks.data, {}, true).catch(() => undefined);
-      if (job && isDeepStrictEqual(untyped(job.MessageBody), untyped(Value))) continue;
+      if (job && (await meansTheSame(marks.target.payload, job.MessageBody, Value))) continue;
       return `the code gives onRollback of "${Name}" ${job ? "another" : "an invalid"} payload. A rollback would send the saved one.`;
     }
+  }
+}
+
+/** A new field with a default changes the text, but not what the compensation reads. */
+async function meansTheSame(codec: Codec, text: string, saved: string): Promise<boolean> {
+  try {
+    return isDeepStrictEqual(untyped(text), untyped(saved)) || isDeepStrictEqual(await codec.decode(text), await codec.decode(saved));
+  } catch {
+    return false;
   }
 }
 

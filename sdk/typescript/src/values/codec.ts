@@ -68,7 +68,7 @@ export class Codec {
     return after(change, (found) => {
       if (!found) return text;
       const what = `The schema of the ${this.#what} ${found.kind} ${found.path ? `the field ${found.path}` : "the value"}`;
-      mistake(this.#warn, "schema_changes_value", `${what}, ${effects[found.kind]}`, options);
+      mistake(this.#warn, "schema_changes_value", `${what}, ${effects[found.kind]}`, { ...options, topic: found.kind });
       return text;
     });
   }

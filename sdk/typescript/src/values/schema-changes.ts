@@ -3,6 +3,7 @@
 
 import { inspect, types } from "node:util";
 import { isStrict } from "../mistakes.js";
+import type { Schema } from "./codec.js";
 
 export interface Change {
   kind: "drops" | "changes" | "fills";
@@ -34,6 +35,25 @@ export function changesOf(stored: unknown, value: unknown, path = ""): Change[] 
   const isPlain = Array.isArray(value) || !Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value);
   const names = Object.keys(isPlain ? { ...stored, ...value } : value);
   return names.flatMap((name) => changesOf(Object(stored)[name], Object(value)[name], path ? `${path}.${name}` : name));
+}
+
+/** Reports whether a key or group would differ with the defaults of a synchronous schema, as in a forwarded payload. */
+export function readsDefault(schema: Schema, label: (data: unknown) => unknown, data: unknown): boolean {
+  try {
+    const stored = JSON.parse(JSON.stringify(data));
+    const checked = schema["~standard"].validate(structuredClone(stored));
+    if ("then" in checked) checked.then(undefined, () => {});
+    if (!("value" in checked) || !changesOf(stored, checked.value).some(({ kind }) => kind === "fills")) return false;
+    return label(stored) !== label(withDefaults(stored, checked.value));
+  } catch {
+    return false; // the send reports its own errors
+  }
+}
+
+function withDefaults(stored: unknown, value: unknown): unknown {
+  if (typeof stored !== "object" || typeof value !== "object" || !stored || !value) return stored ?? value;
+  const filled = Object.entries(value).map(([name, one]) => [name, withDefaults(Object(stored)[name], one)]);
+  return Object.assign(stored, Object.fromEntries(filled));
 }
 
 /** Compares what two runs of a schema have filled in. Both can read the same time from the clock. */
