@@ -63,7 +63,21 @@ func isSameJSON(a, b string) bool {
 			return a == b
 		}
 	}
+	dropNewZeros(values[0], values[1])
 	return reflect.DeepEqual(values[0], values[1])
+}
+
+// dropNewZeros removes the fields that a struct has gained, because it reads the same without them.
+func dropNewZeros(given, saved any) {
+	fields, _ := given.(map[string]any)
+	before, _ := saved.(map[string]any)
+	for name, value := range fields {
+		if old, ok := before[name]; ok {
+			dropNewZeros(value, old)
+		} else if value == nil || value == false || value == "" || value == json.Number("0") {
+			delete(fields, name)
+		}
+	}
 }
 
 func (o rollbackOptions) summary() string {

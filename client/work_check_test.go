@@ -50,6 +50,8 @@ func TestCheckComparesRecords(t *testing.T) {
 		{branches(same, code("~cool")), "<nil>", 1},
 		{wait, `does not reach "charge"`, 0},
 		{branches(charge(`{"a":1}`), wait), `the payload {"a":1}`, 0},
+		{branches(charge(`{"a":1,"b":2,"new":""}`), wait), "<nil>", 0},
+		{branches(charge(`{"a":1,"b":2,"new":"x"}`), wait), `"new":"x"`, 0},
 		{branches(same, careless), `step "new" is not saved`, 0},
 	} {
 		log := collectLog(t)

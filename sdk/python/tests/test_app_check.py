@@ -30,6 +30,7 @@ CHANGES = {
     "no_commit": ('job.step("ship", effect, commit=True); ' + WAIT, WAIT, 'saved a commit for "ship"'),
     "payload": (CHARGE + WAIT, CHARGE.replace("1", "2") + WAIT, "payload 1, but the code has 2"),
     "key_order": (CHARGE.replace("1", "dict(a=1, b=2)") + WAIT, CHARGE.replace("1", "dict(b=2, a=1)") + WAIT, ""),
+    "default": (CHARGE.replace("refund, 1", '"shop.undo", {}') + WAIT, CHARGE.replace("refund, 1", "undo, Undo()") + WAIT, ""),
     "removed": (STEP + WAIT, WAIT, 'passes, but the replay does not reach the saved "a"'),
     "slow_branch": ("return overtaken(job)",) * 2 + ("",),
     "dead": (STEP + 'job.step("", effect)',) * 2 + ("",),
@@ -37,9 +38,14 @@ CHANGES = {
 }
 
 PROGRAM = """
-import asyncio
-from fastqueue import App, Client
+import asyncio, dataclasses
+from fastqueue import App, Client, Job
 app = App("shop")
+@dataclasses.dataclass
+class Undo:
+    currency: str = "EUR"
+@app.job
+def undo(job: Job[Undo]): ...
 refund = app.job(lambda job: None, name="refund")
 def effect():
     print("EFFECT")
@@ -82,7 +88,7 @@ def test_check_finds_the_breaking_changes(fastqueue_client, tmp_path):
     before = [one.status() for one in handles]
 
     same, changed = check(0), check(1)
-    summary = "Checked 24 of 28 waiting jobs: 0 failed.\nNot checked: at least 1 jobs with steps that are retrying or dead.\n"
+    summary = "Checked 25 of 29 waiting jobs: 0 failed.\nNot checked: at least 1 jobs with steps that are retrying or dead.\n"
     assert (same.returncode, same.stdout, same.stderr) == (0, summary, "")
     assert (changed.returncode, changed.stderr) == (1, "") and "EFFECT" not in changed.stdout
     lines = dict(line.split(": ", 1) for line in changed.stdout.splitlines())

@@ -12,9 +12,10 @@ from .._errors import InvalidError
 from .._job import Job
 from .._outcome import RESTART, UNUSED, Outcome
 from .._steps._flow import End, Entry, Flow
-from .._steps._rollback import compensation
+from .._steps._rollback import compensation, payloads_of
 from .._steps._step_host import Refusal, Saved
 from .._steps._stops import names_of
+from .._values._codec import Codec
 
 _BRANCH_POLLS, _POLL_SECONDS = 200, 0.01
 _NEW_NAME = "Keep the old code for the waiting jobs, and declare the new code under another job name"
@@ -103,16 +104,17 @@ def _changed_option(flow: Flow) -> str | None:
                 body = compensation(on_rollback)["MessageBody"]
             except InvalidError as error:
                 return f'has saved "{name}", whose on_rollback is not valid in the code: {error}'.removesuffix(".")
-            if not _is_same_payload(held, body):
+            if not _is_same_payload(held, body, payloads_of(on_rollback[0])):
                 problem = f'has saved "{name}" with the on_rollback payload {held:.200}, but the code has {body:.200}'
                 return f"{problem}. Keep the payload, and build it only from job.turn_id, job.data and saved values"
     return None
 
 
-def _is_same_payload(saved: str, given: str) -> bool:
+def _is_same_payload(saved: str, given: str, codec: Codec) -> bool:
+    """A new field with a default changes the text, but not what the compensation reads."""
     try:
-        return saved == given or bool(json.loads(saved) == json.loads(given))
-    except ValueError:  # the target takes text
+        return saved == given or bool(json.loads(saved) == json.loads(given) or codec.decode(saved) == codec.decode(given))
+    except ValueError:  # the target takes text, or cannot read the saved payload
         return False
 
 
