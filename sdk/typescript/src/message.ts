@@ -105,7 +105,8 @@ export function encodeEntry(codec: Pick<Codec, "encode">, data: unknown, options
   if (keep != null) entry.KeepSeconds = Math.ceil(checkNumber("keep", keep, 0, 2_592_000));
   if (set != null) entry.Set = checkName("set", typeof set === "object" ? set.name : set);
   if (attributes != null) entry.MessageAttributes = checkAttributes(attributes);
-  const finish = (body: string) => withBody(entry, attributes instanceof DeadAttributes ? JSON.stringify(Object(data).payload ?? null) : body);
+  const finish = (body: string) =>
+    withBody(entry, attributes instanceof DeadAttributes ? JSON.stringify(Object(data).payload ?? null) : body);
   const body = codec.encode(data);
   return typeof body === "string" ? finish(body) : body.then(finish);
 }

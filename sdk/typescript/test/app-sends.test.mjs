@@ -69,5 +69,7 @@ test("a key that reads a default gets a warning, as does each kind of change on 
   for (const [job, more] of [[safe], [unsafe], [safe, { name: " a" }], [safe, { secret: 1 }]]) {
     await recording(() => job.send({ at: "2020-01-01", ...more }));
   }
-  expect(warn.mock.calls.flat()).toEqual(["a.unsafe depends on a default", "changes", "drops"].map((text) => expect.stringContaining(text)));
+  expect(warn.mock.calls.flat()).toEqual(
+    ["a.unsafe depends on a default", "changes", "drops"].map((text) => expect.stringContaining(text)),
+  );
 });

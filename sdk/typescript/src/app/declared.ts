@@ -104,7 +104,9 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
       const entry = encodeEntry(this.payload, data, all);
       if (entry instanceof Promise) {
         await entry;
-        throw invalid(`sendToOutbox of ${this.name} needs a synchronous schema, or the row could outlast a rollback. Make asynchronous checks first.`);
+        throw invalid(
+          `sendToOutbox of ${this.name} needs a synchronous schema, or the row could outlast a rollback. Make asynchronous checks first.`,
+        );
       }
       checkSignalSend(entry, (code, text) => mistake(warnConsole, code, text));
       trace?.inject(entry);
