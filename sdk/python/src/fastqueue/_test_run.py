@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import sys
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, TypedDict, Unpack, cast
@@ -9,10 +10,11 @@ from uuid import UUID
 
 from . import _clock as time
 from ._awaiting import explain_surplus_await
+from ._databases import _django, _django_tests
 from ._endings import fatal
 from ._engine._batch import Batch, BatchHandling
 from ._engine._handler import Handler, Handling, Middleware, TypedHandler, Wait, checked_middleware, handling_for
-from ._engine._runners import waiting_in
+from ._engine._runners import _await, waiting_in
 from ._errors import invalid
 from ._job import Job
 from ._log_context import current_job
@@ -283,6 +285,13 @@ def _end_wait(fields: Mapping[str, Any], codecs: tuple[Codec, Codec], run: Run, 
     host.end_wait(wait, names, "DelaySeconds" in fields, results)
 
 
+def _wait(job: Job[Any], value: Any) -> Any:
+    """Django must run the queries of an async job in this thread, which has the test's transaction."""
+    if _django_tests.is_testing() and _django.connections():
+        return sys.modules["asgiref.sync"].async_to_sync(_await)(job, value, in_own_loop=True)
+    return waiting_in(None)(job, value)
+
+
 def run(handler: Handler[In, Out], data: In, **options: Unpack[RunOptions]) -> Run:
     """Runs one attempt of a job without a node. RunOptions give it the types of a queue, and earlier attempts.
 
@@ -293,14 +302,14 @@ def run(handler: Handler[In, Out], data: In, **options: Unpack[RunOptions]) -> R
     """
     if asyncio._get_running_loop():
         raise invalid("This would block the event loop. Use await testing.run_async(...).")
-    return _run(handler, data, options, waiting_in(None))
+    return _run(handler, data, options, _wait)
 
 
 def run_batch(job: QueueCalls[In, Out], payloads: Sequence[In], **options: Unpack[RunOptions]) -> list[Run]:
     """Calls a batch handler once without a node, and returns a Run for each payload. RunOptions apply to all."""
     if asyncio._get_running_loop():
         raise invalid("This would block the event loop. Use await asyncio.to_thread(testing.run_batch, ...).")
-    return _run_batch(job, payloads, options, waiting_in(None))
+    return _run_batch(job, payloads, options, _wait)
 
 
 async def run_async(handler: Handler[In, Out], data: In, **options: Unpack[RunOptions]) -> Run:

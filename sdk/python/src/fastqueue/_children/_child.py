@@ -27,7 +27,7 @@ from queue import SimpleQueue
 from typing import Any, NamedTuple
 
 from .. import _clock as time
-from .._databases import _django
+from .._databases import _django, _django_tests
 from .._engine._handler import Handling
 from .._engine._lifespans import Lifespans
 from .._engine._runners import _await
@@ -56,6 +56,7 @@ class Start(NamedTuple):
     imports_entry: bool
     sets_up_django: bool
     adds_job_to_logs: bool
+    test_databases: dict[str, str]
 
 
 def _plain(value: object) -> object:
@@ -175,6 +176,8 @@ class _Child:
             raise ImportError(f"{error}. {_WHERE}") from None
         if start.sets_up_django:
             _django.set_up()
+        if start.test_databases:
+            _django_tests.use_databases(start.test_databases)
         _program.is_loading = False
         if not logging.root.handlers:
             logging.root.addHandler(_LogForwarder(self))

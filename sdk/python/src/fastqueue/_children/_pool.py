@@ -11,7 +11,7 @@ from queue import SimpleQueue
 
 from .. import _clock as time
 from .. import _log_context
-from .._databases import _django
+from .._databases import _django, _django_tests
 from .._endings import DRAINED, LEASE_LOST, TIME_LIMIT
 from .._engine._gate import gate
 from .._engine._handler import Handling
@@ -67,7 +67,7 @@ class Pool:
         levels = {one.name: one.level for one in loggers if isinstance(one, logging.Logger) and one.level}
         levels["root"] = logging.root.level
         setup = _program.entry_module, _program.imports_entry, _django.has_set_up, _log_context.is_in_logs
-        self._start = Start(sys.argv, _program.main_script(), self._handlings, levels, *setup)
+        self._start = Start(sys.argv, _program.main_script(), self._handlings, levels, *setup, _django_tests.database_names())
 
     def open(self, resize: Callable[[int], None], fail: Callable[[FastQueueError], None]) -> None:
         """Starts the children. It calls resize with the lock, whenever the number of usable ones changes."""

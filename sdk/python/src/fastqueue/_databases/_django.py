@@ -90,21 +90,24 @@ class _HealthCheck:
         self._connection = connection
         self._jobs = [job] if (job := current_job.get()) else []  # async jobs share a connection
         self._checked = time.monotonic()
+        self._had_autocommit = bool(job and connection.autocommit)  # when a job first used it
 
     def __call__(self) -> None:
         connection, job = self._connection, current_job.get()
         if job and job not in self._jobs:
             self._jobs = [job, *(one for one in self._jobs if one._handler)]
             is_open = connection.connection and connection.connection is self.established
-            if is_open and not connection.in_atomic_block and self._must_close():
+            if is_open and not connection.in_atomic_block and self._must_close(job._is_test):
                 with suppress(Exception):
                     connection.close()
+            self._had_autocommit |= connection.autocommit
         type(connection).close_if_health_check_failed(connection)
 
-    def _must_close(self) -> bool:
+    def _must_close(self, is_test: bool) -> bool:
         connection, now = self._connection, time.monotonic()
         has_age = connection.settings_dict["CONN_MAX_AGE"] and connection.close_at
-        if has_age and now >= connection.close_at and len(self._jobs) == 1:
+        would_lose_writes = self._had_autocommit and not connection.autocommit and not is_test
+        if (would_lose_writes or (has_age and now >= connection.close_at)) and len(self._jobs) == 1:
             return True
         is_due = connection.autocommit and now > self._checked + _TRUSTED_SECONDS
         if is_due or connection.errors_occurred or _has_input(connection):

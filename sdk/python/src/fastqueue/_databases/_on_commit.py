@@ -3,10 +3,12 @@
 import asyncio
 import os
 import sys
+from contextvars import ContextVar
 from typing import Any
 from weakref import WeakKeyDictionary
 
-from .._errors import invalid
+from .. import _clock
+from .._errors import UnavailableError, invalid, is_temporary
 from .._net._calls import Call, log
 from .._operations import QueueCalls
 from .._warnings import mistake
@@ -14,6 +16,7 @@ from ._django import connections
 from ._transactions import check_send
 
 _waiting = WeakKeyDictionary[Any, list["PendingSend"]]()  # by SQLAlchemy's transaction or savepoint
+_outage = ContextVar[tuple[object, float] | None]("outage", default=None)  # the latest: its client and time
 
 
 class PendingSend:
@@ -23,6 +26,7 @@ class PendingSend:
         self.api, self.recording = queue._api, queue._recording
         self._queue, self._fields = queue, fields
         self._has_run = False
+        self._earlier_outage = _outage.get()
 
     def __call__(self) -> None:
         if not self._has_run:  # both a recording and its test can run the hooks
@@ -30,11 +34,17 @@ class PendingSend:
             self.api.run(self.send())
 
     def send(self) -> Call[None]:
+        outage = _outage.get()
         try:
+            # If each send of a commit waited in turn, the web server would kill the request.
+            if outage and outage is not self._earlier_outage and outage[0] is self.api and _clock.monotonic() < outage[1] + 1:
+                raise UnavailableError("The cluster was unavailable for the previous job.", code="no_response")
             yield from self._queue._send_entry(self._fields, self.recording)
         except Exception as error:
+            if isinstance(error, UnavailableError) and is_temporary(error):
+                _outage.set((self.api, _clock.monotonic()))
             problem = "The transaction is committed, but its job for %s with the payload %.200s was not sent: %s"
-            advice = "Send it again. With send_to_outbox, such a job cannot be lost."
+            advice = "Nothing retries it. With send_to_outbox, such a job cannot be lost."
             log.exception(f"{problem} {advice}", self._queue.name, self._fields["MessageBody"], error)
 
 

@@ -10,6 +10,7 @@ from .._errors import invalid
 from .._net._calls import Api
 from .._operations import QueueCalls
 from ._on_commit import send_on_commit
+from ._transactions import check_send
 
 TABLE = "fastqueue_outbox"
 _COLUMNS = {"body": "MessageBody", "message_group": "MessageGroupId", "priority": "Priority", "delay_seconds": "DelaySeconds"}
@@ -22,9 +23,14 @@ def send_to_outbox(queue: QueueCalls[Any, Any], fields: dict[str, Any], database
         raise invalid("A job from the outbox cannot join a set, which may be sealed by then. Use send.")
     if not isinstance(table, str) or not re.fullmatch(r"[\w -]{1,63}(\.[\w -]{1,63})?", table):
         raise invalid(f"table must be TABLE or SCHEMA.TABLE, as for the relay, but is {table!r}.")
+    longest = max(len(fields.get(name, "").encode()) for name in ("MessageGroupId", "MessageDeduplicationId"))
+    if longest > 128 or abs(fields.get("Priority", 0)) > 9:
+        raise invalid("A key or group can have up to 128 bytes, and a priority must be from -9 to 9.")
     if Api.instead_of_write:  # the command check only replays jobs
         return
     if queue._recording is None:
+        if isinstance(database, str) and not sys.modules["django.db"].connections[database].in_atomic_block:
+            check_send(queue.name)  # the transaction can be that of another database
         _insert(queue.name, fields, database, table.replace(".", '"."'))
     elif hasattr(database, "dialect"):  # a Connection does not report its commit
         queue._recording._add(queue, fields)

@@ -27,7 +27,7 @@ def check_send(queue: str) -> None:
         return
     if not any(frame.f_code.co_name in _COMMIT_HOOKS for frame, _ in traceback.walk_stack(sys._getframe())):
         problem = "a job is sent inside a transaction, so it can run before the commit, or after a rollback"
-        advice = "Use send_on_commit or send_to_outbox of a job type, or transaction.on_commit."
+        advice = f'Use send_on_commit or send_to_outbox of a job type, or transaction.on_commit, with using="{atomic()[0].alias}".'
         advice += " If this transaction empties your own outbox, keep the send, and set FASTQUEUE_SILENCE."
         mistake("send_in_transaction", f"Queue {queue}: {problem}. {advice}")
 

@@ -11,13 +11,30 @@ from django.db import connection, connections, transaction
 from django.test import TestCase, TransactionTestCase
 from site_jobs import paid
 
-from fastqueue import App, Client, InvalidError, WaitTimeoutError, testing
+from fastqueue import App, Client, InvalidError, UnavailableError, WaitTimeoutError, testing
 from shop.models import Order
 
 receipt = App("mail").remote("receipt", int, key=str, if_exists="once", group=lambda _: "ada")
 
 
+@App("children").job(processes=1, max_attempts=1)
+def create_order(job):
+    return Order.objects.create().pk
+
+
 class InTestTransaction(TestCase):
+    def test_async_job_sees_the_rows_of_its_test(self):
+        async def count(job):
+            return await job.step_async("count", Order.objects.acount)
+
+        Order.objects.create()
+        assert testing.run(count, 1).result == 1
+
+    def test_outbox_rejects_what_the_relay_would(self):
+        for options in {"priority": 10}, {"key": "é" * 65}, {"group": "g" * 129}:
+            with testing.recording(), self.assertRaises(InvalidError):
+                receipt.send_to_outbox(1, **options)
+
     def test_recording_sees_what_would_be_committed(self):
         with testing.recording() as sent:
             receipt.send(1)
@@ -77,6 +94,30 @@ class InTestTransaction(TestCase):
 
 
 class WithCommits(TransactionTestCase):
+    def test_child_process_uses_the_test_database(self):
+        with testing.working(create_order):
+            assert create_order.send(1).result(60) == Order.objects.get().pk
+
+    def test_next_job_gets_autocommit_back(self):
+        def write(job):
+            if job.data:
+                transaction.set_autocommit(False)
+            return Order.objects.create(pk=1 + job.data).pk
+
+        job = App("a").job(write, concurrency=1, max_attempts=1)
+        with testing.working(job):
+            assert [job.send(one).result(60) for one in (1, 0)] == [2, 1]
+        assert Order.objects.get().pk == 1
+
+    def test_a_commit_waits_only_once_for_an_outage(self):
+        down = UnavailableError("down", code="unreachable")
+        with mock.patch.object(type(receipt), "_send_entry", side_effect=down) as send:
+            for commits in 1, 2:
+                with self.assertLogs("fastqueue", "ERROR") as logs, transaction.atomic():
+                    receipt.send_on_commit(1)
+                    receipt.send_on_commit(2)
+                assert (send.call_count, len(logs.output)) == (commits, 2)
+
     def test_publish_discovers_its_subscribers(self):
         paid.send(1)
         assert Client().queue("shop.label").details()["ready"] == 1
