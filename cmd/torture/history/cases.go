@@ -54,6 +54,9 @@ type Cases struct {
 
 	AtQuota int // a follow-up job of the pipeline had no room
 
+	QueuePaused int // a receive has got nothing from a queue that a job had paused
+	GroupPaused int // one has got only the jobs of other groups
+
 	StepPurchases, CallPurchases PurchaseCases
 }
 
@@ -118,6 +121,8 @@ func (c Cases) counts(level uint32) []caseCount {
 		return all
 	}
 	all = append(all, caseCount{"follow-up jobs at twice their quota (I39)", c.AtQuota})
+	all = append(all, caseCount{"receives from a paused queue (I41)", c.QueuePaused})
+	all = append(all, caseCount{"receives that passed a paused group (I41)", c.GroupPaused})
 	return slices.Concat(all, c.StepPurchases.counts("steps"), c.CallPurchases.counts("calls"))
 }
 

@@ -89,6 +89,8 @@ const (
 	RefundedTwice      Kind = "I40 order with two refunds"
 	RefundLost         Kind = "I40 charged order neither shipped nor refunded"
 	PurchaseStuck      Kind = "I40 order without an end"
+
+	PauseBroken Kind = "I41 delivered during a job's pause"
 )
 
 // Finding is one violation of a guarantee.
@@ -144,6 +146,7 @@ func (h *History) Findings() (findings []Finding, undecided []string) {
 	c.checkTemporaries()
 	c.checkPipeline()
 	c.checkPurchases()
+	c.checkJobPauses()
 	c.checkOperations()
 	h.cases = c.cases
 	return append(c.findings, h.seen...), c.undecided

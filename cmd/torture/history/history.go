@@ -58,6 +58,7 @@ type History struct {
 	sendsOK, deletesOK, begins int
 	cases                      Cases // of the last call of Findings
 	pipeline                   *Pipeline
+	jobPauses                  []*JobPause
 }
 
 // New returns an empty history.

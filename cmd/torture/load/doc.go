@@ -13,6 +13,7 @@
 //	named       do the same, and peek by key, at jobs that outlast the deduplication window; some sends use ignore
 //	replaced    replace and update jobs, while others finish them, fail or let their leases expire
 //	rated-*     send more than the rate of some groups allows, and single messages in other groups
+//	paused-*    let a job pause its queue or group, and keep sending and receiving; needs level 5
 //	died-*      let a job die, and die again in a dead-letter queue with fresh attempts
 //	full-*      send follow-up jobs into a full queue, with and without Overflow
 //	team-*      fill a quota, lower it, and drain the queue with a follow-up job

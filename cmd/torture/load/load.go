@@ -237,7 +237,8 @@ func (l *Load) workers() (all []*worker, err error) {
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.drainTeam }},
 	}
 	pipelines := []role{{min(l.o.Scenarios, 1), func(w *worker) func(context.Context) { return w.newPipeline().step }}}
-	for _, r := range slices.Concat(roles, l.shopRoles(false), l.shopRoles(true), l.sagaRoles(), pipelines, l.purchaseRoles()) {
+	pauses := []role{{4 * min(l.o.Scenarios, 1), func(w *worker) func(context.Context) { return w.pauseByJob }}}
+	for _, r := range slices.Concat(roles, l.shopRoles(false), l.shopRoles(true), l.sagaRoles(), pipelines, l.purchaseRoles(), pauses) {
 		for range r.n {
 			w := &worker{Load: l, number: len(all), random: rand.New(rand.NewPCG(l.o.Seed, uint64(len(all)+1)))}
 			if err := w.connect(); err != nil {
