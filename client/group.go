@@ -15,6 +15,14 @@ type Group struct {
 
 	// LimitedUntil is when MaxPerPeriodPerGroup allows the next delivery. nil means that the rate allows one now.
 	LimitedUntil *time.Time `json:"limited_until,omitempty"`
+	// Pause is nil unless a job has paused the group.
+	Pause *JobPause `json:"pause,omitzero"`
+}
+
+// JobPause is a pause that a job has asked for. QueueUpdate.LiftPauses ends it early.
+type JobPause struct {
+	Until time.Time `json:"until"`
+	Job   string    `json:"job"` // the ID of the job, which may have finished since
 }
 
 // Groups returns the groups of a queue that have ready or leased messages. It ends after an error.

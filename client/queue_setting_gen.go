@@ -65,6 +65,9 @@ type QueueDetails struct {
 
 	// BlockedBy is nil unless a job waits for room. Nodes before version 0.6 do not report it.
 	BlockedBy *Blocker `json:"blocked_by,omitzero"`
+
+	Pause        *JobPause `json:"pause,omitzero"`         // nil unless a job has paused the queue
+	PausedGroups int64     `json:"paused_groups,omitzero"` // groups that jobs have paused
 }
 
 // QueueSettings are the settings of a new queue. Zero values mean the defaults of the cluster, and
@@ -314,4 +317,7 @@ type QueueUpdate struct {
 	// it. It cannot be combined with DeadLetterQueue. An empty name means none. It needs a cluster
 	// of version 0.5.
 	OnDead *string `json:"on_dead,omitzero"`
+	// Whether to end the pauses that jobs have asked for, also those of groups. Only an update
+	// takes it. It needs a cluster of version 0.6.
+	LiftPauses *bool `json:"lift_pauses,omitzero"`
 }

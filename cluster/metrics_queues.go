@@ -33,7 +33,7 @@ var (
 	descQueueOldest    = queueDescs.add("queue_oldest_message_age_seconds", "Time since the oldest ready message was first ready, or 0 if there is none.", "queue")
 	descQueueMaxLength = queueDescs.add("queue_max_length", "Maximum number of messages in the queue.", "queue")
 	descQueueLongPolls = queueDescs.add("queue_long_polls", "Long polls that are waiting for messages. Leader only.", "queue")
-	descQueuePaused    = queueDescs.add("queue_paused", "1 if the queue is paused, otherwise 0.", "queue")
+	descQueuePaused    = queueDescs.add("queue_paused", "1 if an operator has paused the queue, otherwise 0.", "queue")
 	descQueueExpired   = queueDescs.add("queue_expired_messages_total", "Messages deleted at the end of their retention.", "queue")
 	descQueueFinished  = queueDescs.add("queue_finished_jobs", "Finished jobs that the queue keeps.", "queue")
 	descQueueWaiting   = queueDescs.add("queue_waiting_jobs", "Delayed jobs that wait for a time, a signal or their children.", "queue")
@@ -45,6 +45,9 @@ var (
 	descQueueMissed    = queueDescs.add("queue_missed_messages_total", "Messages that a subscriber could not take. A topic counts those of its temporary subscribers.", "queue")
 
 	descQueueRolledBack = queueDescs.add("queue_rolled_back_jobs_total", "Jobs that were cancelled by a rollback, which sends their compensations.", "queue")
+
+	descQueuePauseEnd     = queueDescs.add("queue_pause_end_timestamp_seconds", "End of the pause that a job has asked for, or 0. _other shows the latest.", "queue")
+	descQueuePausedGroups = queueDescs.add("queue_paused_groups", "Groups that jobs have paused.", "queue")
 
 	descQueuePendingNotices = queueDescs.add("queue_pending_notices", "Notices of deaths that wait because the queue in on_dead is full or missing.", "queue")
 	descQueueDroppedNotices = queueDescs.add("queue_dropped_notices_total", "Notices of deaths that were dropped because too many were waiting.", "queue")
@@ -79,6 +82,8 @@ type queueSum struct {
 	demand, heldBack         uint64
 	hasBytes, isStalled      bool
 	blockedBy                *fsmpb.Blocker
+	pauseEndMs               int64
+	pausedGroups             uint64
 }
 
 func (s *queueSum) add(q *fsmpb.QueueInfo, longPolls int, clusterPaused bool) {
@@ -88,6 +93,8 @@ func (s *queueSum) add(q *fsmpb.QueueInfo, longPolls int, clusterPaused bool) {
 	s.isStalled = s.isStalled || q.GetStalled()
 	s.blockedBy = cmp.Or(s.blockedBy, q.GetBlockedBy())
 	s.heldBack += q.GetHeldBack()
+	s.pauseEndMs = max(s.pauseEndMs, q.GetPause().GetUntilMs())
+	s.pausedGroups += q.GetPausedGroups()
 	s.ready += q.GetReady()
 	s.leased += q.GetLeased()
 	s.delayed += q.GetDelayed()
@@ -166,6 +173,8 @@ func (c *queueCollector) show(out chan<- prometheus.Metric, queue string, s queu
 	gauge(out, descQueueDemand, float64(s.demand), queue)
 	gauge(out, descQueueStalled, boolValue(s.isStalled), queue)
 	gauge(out, descQueueHeldBack, float64(s.heldBack), queue)
+	gauge(out, descQueuePauseEnd, float64(s.pauseEndMs)/1000, queue)
+	gauge(out, descQueuePausedGroups, float64(s.pausedGroups), queue)
 	if b := s.blockedBy; b != nil {
 		gauge(out, descQueueBlocked, 1, queue, b.Queue, b.Limit, b.Quota)
 	}

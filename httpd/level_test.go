@@ -206,7 +206,7 @@ func TestFieldsOfLevel3DuringAnUpgrade(t *testing.T) {
 }
 
 func TestSettingsHaveTheirLevels(t *testing.T) {
-	levels := since.Fields{"remove_subscribers": fsm.TopicsLevel, "nonblocking_topics": 4} // only in an update
+	levels := since.Fields{"remove_subscribers": fsm.TopicsLevel, "nonblocking_topics": 4, "lift_pauses": fsm.JobPauseLevel} // only in an update
 	fields := (&fsmpb.QueueSettings{}).ProtoReflect().Descriptor().Fields()
 	for i := range fields.Len() {
 		if level, _ := proto.GetExtension(fields.Get(i).Options(), fsmpb.E_Level).(uint32); level > 1 {

@@ -2851,6 +2851,11 @@ components:
             Those of `topics` whose messages the queue misses while it is full, even if the caller
             manages the topic or the subscription has blocked so far. Only an update takes it. It
             needs a cluster of version 0.5.
+        lift_pauses:
+          type: boolean
+          description: >-
+            Whether to end the pauses that jobs have asked for, also those of groups. Only an update
+            takes it. It needs a cluster of version 0.6.
         fifo:
           type: boolean
           description: An error, because only a new queue can have this setting.
@@ -3100,6 +3105,14 @@ components:
         leased: {type: integer, description: Messages that a consumer has received but not deleted.}
         oldest_message_age: {type: integer, description: 'Seconds since the oldest ready message was first ready, or 0 if there is none.'}
         limited_until: {type: string, format: date-time, description: 'Only at `max_per_period_per_group`: when the group can deliver again.'}
+        pause: {$ref: '#/components/schemas/JobPause'}
+    JobPause:
+      type: object
+      description: The pause that a job has asked for. It is missing if there is none.
+      required: [until, job]
+      properties:
+        until: {type: string, format: date-time}
+        job: {type: string, description: 'The ID of the job, which may have finished since.'}
     WorkerProcesses:
       type: object
       required: [workers, missing_nodes]
@@ -3387,6 +3400,8 @@ components:
         stalled: {type: boolean, description: 'The queue runs one job at a time to its end (none below level 5), because its jobs keep growing at three times its quota.'}
         held_back: {type: integer, format: int64, description: 'Ready jobs that cannot begin yet, because other jobs wait at 1.5 times the quota.'}
         demand: {type: integer, description: 'The leased jobs, and the ready ones that pauses and limits allow to start. Autoscale workers on it.'}
+        pause: {$ref: '#/components/schemas/JobPause'}
+        paused_groups: {type: integer, description: The number of groups that jobs have paused. It is missing if there are none.}
         blocked_by:
           type: object
           description: The limit for which a job of this queue waits. It is missing if no job waits for room, and below level 5.
@@ -3748,6 +3763,7 @@ components:
         Progress: {$ref: '#/components/schemas/Progress'}
         Step: {$ref: '#/components/schemas/SavedStep'}
         Try: {$ref: '#/components/schemas/NewTry'}
+        Pause: {$ref: '#/components/schemas/PauseRequest'}
         Send: {$ref: '#/components/schemas/SendsOfRun'}
     VisibilityTimeout:
       type: integer
@@ -3777,6 +3793,7 @@ components:
         FailedStep: {$ref: '#/components/schemas/FailedStep'}
         FailedSignal: {$ref: '#/components/schemas/FailedSignal'}
         NotBegun: {$ref: '#/components/schemas/NotBegun'}
+        Pause: {$ref: '#/components/schemas/PauseRequest'}
         Filter: {$ref: '#/components/schemas/MessageFilter'}
         PerSecond: {$ref: '#/components/schemas/TaskRate'}
         MaxNumberOfMessages: {$ref: '#/components/schemas/TaskMaximum'}
@@ -3887,6 +3904,7 @@ components:
         Progress: {$ref: '#/components/schemas/Progress'}
         Step: {$ref: '#/components/schemas/SavedStep'}
         Try: {$ref: '#/components/schemas/NewTry'}
+        Pause: {$ref: '#/components/schemas/PauseRequest'}
         Send: {$ref: '#/components/schemas/SendsOfRun'}
     ReturnMessageBatch:
       type: object
@@ -3920,6 +3938,7 @@ components:
         FailedStep: {$ref: '#/components/schemas/FailedStep'}
         FailedSignal: {$ref: '#/components/schemas/FailedSignal'}
         NotBegun: {$ref: '#/components/schemas/NotBegun'}
+        Pause: {$ref: '#/components/schemas/PauseRequest'}
         Redo: {$ref: '#/components/schemas/Redo'}
         Restart: {$ref: '#/components/schemas/Restart'}
         Stopped: {$ref: '#/components/schemas/Stopped'}
@@ -4315,6 +4334,20 @@ components:
       description: A child job. `MessageDeduplicationId` and `IfExists` are rejected.
       properties:
         <<: *messageFields
+    PauseRequest:
+      type: object
+      additionalProperties: false
+      description: |
+        Only with `ReceiptHandle`: if the operation succeeds, the queue or the job's group delivers nothing for a time.
+        The latest end wins. It needs level 5.
+      required: [Scope, Seconds]
+      properties:
+        Scope: {type: string, enum: [queue, group]}
+        Seconds:
+          type: integer
+          minimum: 0
+          maximum: 315360000
+          description: 0 pauses nothing. More than a day becomes a day, with the warning `pause_shortened`.
     NotBegun:
       type: boolean
       description: |

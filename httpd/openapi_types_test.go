@@ -27,6 +27,7 @@ var requestTypes = map[string]any{
 	"ReturnMessage": wire.ReturnRequest{}, "ReturnMessageBatch": wire.BatchOf[wire.ReturnEntry]{}, "ReturnEntry": wire.ReturnEntry{}, "NewSet": newSet{},
 	"NewIssuer": newIssuer{}, "SavedStep": wire.SavedStep{}, "Wait": wire.JobWait{}, "Child": wire.SendFields{}, "SignalMessage": wire.SignalRequest{},
 	"NewTry": wire.NewTry{}, "StopMessage": wire.StopRequest{}, "Restart": wire.Restart{}, "QuotaChange": quotaChange{},
+	"PauseRequest": wire.PauseRequest{},
 }
 
 // responseTypes are the Go types of the documented responses, by schema.
@@ -47,12 +48,14 @@ var responseTypes = map[string]any{
 	"Groups": groupList{}, "Group": groupView{}, "Tasks": taskList{}, "Task": taskView{}, "PeekedMessages": wire.PeekResponse{}, "PeekedMessage": wire.PeekedMessage{}, "Failure": wire.Failure{},
 	"Step": wire.StepView{}, "Waiting": wire.WaitingView{}, "Parent": wire.ParentView{}, "SignalledMessage": signalledMessage{},
 	"Try": wire.TryView{}, "JobWarning": wire.Warning{}, "Stop": wire.StopView{}, "Rollback": wire.RollbackView{},
+	"JobPause": wire.JobPause{},
 }
 
 // detailsType returns a struct with the fields of queueDetails. Those that not every queue has are optional.
 func detailsType() any {
 	always := queueDetails{info: &fsmpb.QueueInfo{}}.object()
-	all := queueDetails{hasBytes: true, info: &fsmpb.QueueInfo{NeededBy: &fsmpb.QueueNeeds{}, LongPolls: new(uint32), PendingNotices: 1, BlockedBy: &fsmpb.Blocker{}, Topics: &fsmpb.QueueTopics{}}}.object()
+	all := queueDetails{hasBytes: true, info: &fsmpb.QueueInfo{NeededBy: &fsmpb.QueueNeeds{}, LongPolls: new(uint32), PendingNotices: 1, BlockedBy: &fsmpb.Blocker{},
+		Pause: &fsmpb.JobPause{}, PausedGroups: 1, Topics: &fsmpb.QueueTopics{}}}.object()
 	all = slices.DeleteFunc(all, func(m member) bool { return m.name == "missed" }) // a topic has it, too
 	all = append(all, viewOfTopics(&fsmpb.QueueInfo{Settings: &fsmpb.QueueSettings{Topic: 1}, Subscribers: []*fsmpb.Subscriber{{}}})...)
 	for i := range all {

@@ -105,7 +105,7 @@ func (f fieldTest) queueSettings() {
 
 	var update client.QueueUpdate
 	for name := range f.fill(&update, allSettings(true)) {
-		if name != "remove_tags" && name != "remove_subscribers" && name != "nonblocking_topics" && name != "on_dead" {
+		if name != "remove_tags" && name != "remove_subscribers" && name != "nonblocking_topics" && name != "lift_pauses" && name != "on_dead" {
 			f.Errorf("this test needs a value for %s of client.QueueUpdate", name)
 		}
 	}

@@ -21,6 +21,7 @@ var limitRows = map[string]string{
 	"Priority":                  "MaxPriority MaxPriority",
 	"Group,":                    "MaxGroupBytes=MaxKeyBytes=MaxIdempotencyKeyBytes",
 	"Delay":                     "MaxDelay",
+	"Pause by a job":            "MaxJobPause",
 	"Entries of":                "MaxBatchEntries",
 	"Message of a schedule":     "MaxScheduleBytes=MaxSetBytes",
 	"Remembering":               "ResultLifetime MaxIdempotencyKeys MinKeyLifetime",

@@ -218,7 +218,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The oldest ready message in {{ $labels.queue }} is {{ $value | humanizeDuration }} old
-          description: There are too few workers, or a message fails again and again.
+          description: A pause or a rate holds it back, there are too few workers, or it fails again and again.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuequeueoldestmessage
 
       - alert: FastQueueQueueNearLimit
@@ -233,11 +233,14 @@ groups:
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuequeuenearlimit
 
       # If all workers are busy, the queue has leased messages and no long polls. A subscription with a free slot counts as a long poll.
+      # While jobs have paused all ready messages, an autoscaler is right to stop the workers.
       - alert: FastQueueNoConsumers
         expr: |
           max by (job, queue) (fastqueue_queue_messages{state="ready",queue!~".*celery[.](results|chords|bus[.]_revoked(_ids)?)"}) > 0
             and on (job, queue) max by (job, queue) (fastqueue_queue_messages{state="leased"}) == 0
             and on (job, queue) max by (job, queue) (fastqueue_queue_long_polls) == 0
+            unless on (job, queue) (max by (job, queue) (fastqueue_queue_demand) == 0
+              and on (job, queue) (fastqueue_queue_pause_end_timestamp_seconds > 0 or fastqueue_queue_paused_groups > 0))
         for: 10m
         labels: {severity: info}
         annotations:
@@ -251,7 +254,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the received messages were received before"
-          description: Workers fail, or need more time than the visibility timeout.
+          description: Workers fail, return jobs for later, or need more time than the visibility timeout.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueueredeliveryrate
 
       - alert: FastQueueDeadMessages

@@ -360,6 +360,44 @@ tests:
           - {labels: '{alertname="FastQueueMessagesExpired",queue="forgotten",severity="warning"}', value: 1}
           - {labels: '{alertname="FastQueueQueuePaused",queue="forgotten",severity="warning"}', value: 1}
 
+  - name: pauses by jobs need no consumers, unless other groups wait or the pause has ended
+    interval: 1m
+    input_series:
+      - {series: 'fastqueue_queue_messages{job="a",queue="whole",state="ready"}', values: '7x80'}
+      - {series: 'fastqueue_queue_messages{job="a",queue="whole",state="leased"}', values: '0x80'}
+      - {series: 'fastqueue_queue_long_polls{job="a",queue="whole"}', values: '0x80'}
+      - {series: 'fastqueue_queue_paused{job="a",queue="whole"}', values: '0x80'}
+      - {series: 'fastqueue_queue_pause_end_timestamp_seconds{job="a",queue="whole"}', values: '9000x80'}
+      - {series: 'fastqueue_queue_paused_groups{job="a",queue="whole"}', values: '0x80'}
+      - {series: 'fastqueue_queue_demand{job="a",queue="whole"}', values: '0x80'}
+      - {series: 'fastqueue_queue_messages{job="a",queue="groups",state="ready"}', values: '7x80'}
+      - {series: 'fastqueue_queue_messages{job="a",queue="groups",state="leased"}', values: '0x80'}
+      - {series: 'fastqueue_queue_long_polls{job="a",queue="groups"}', values: '0x80'}
+      - {series: 'fastqueue_queue_paused{job="a",queue="groups"}', values: '0x80'}
+      - {series: 'fastqueue_queue_pause_end_timestamp_seconds{job="a",queue="groups"}', values: '0x80'}
+      - {series: 'fastqueue_queue_paused_groups{job="a",queue="groups"}', values: '2x80'}
+      - {series: 'fastqueue_queue_demand{job="a",queue="groups"}', values: '0x80'}
+      - {series: 'fastqueue_queue_messages{job="a",queue="others",state="ready"}', values: '7x80'}
+      - {series: 'fastqueue_queue_messages{job="a",queue="others",state="leased"}', values: '0x80'}
+      - {series: 'fastqueue_queue_long_polls{job="a",queue="others"}', values: '0x80'}
+      - {series: 'fastqueue_queue_paused{job="a",queue="others"}', values: '0x80'}
+      - {series: 'fastqueue_queue_pause_end_timestamp_seconds{job="a",queue="others"}', values: '0x80'}
+      - {series: 'fastqueue_queue_paused_groups{job="a",queue="others"}', values: '2x80'}
+      - {series: 'fastqueue_queue_demand{job="a",queue="others"}', values: '3x80'}
+      - {series: 'fastqueue_queue_messages{job="a",queue="ended",state="ready"}', values: '7x80'}
+      - {series: 'fastqueue_queue_messages{job="a",queue="ended",state="leased"}', values: '0x80'}
+      - {series: 'fastqueue_queue_long_polls{job="a",queue="ended"}', values: '0x80'}
+      - {series: 'fastqueue_queue_paused{job="a",queue="ended"}', values: '0x80'}
+      - {series: 'fastqueue_queue_pause_end_timestamp_seconds{job="a",queue="ended"}', values: '3000x49 0x30'}
+      - {series: 'fastqueue_queue_paused_groups{job="a",queue="ended"}', values: '0x80'}
+      - {series: 'fastqueue_queue_demand{job="a",queue="ended"}', values: '0x49 7x30'}
+    promql_expr_test:
+      - expr: sum by (alertname, queue) (ALERTS{alertstate="firing"})
+        eval_time: 75m
+        exp_samples:
+          - {labels: '{alertname="FastQueueNoConsumers",queue="others"}', value: 1}
+          - {labels: '{alertname="FastQueueNoConsumers",queue="ended"}', value: 1}
+
   - name: a subscriber that misses its first message, one that has missed some long ago, and a topic without subscribers
     interval: 1m
     input_series:

@@ -76,7 +76,7 @@ func (q *queue) note() (n note, err error) {
 	case q.Flag == isBehind:
 		var all []*fsmpb.GroupInfo
 		n.Text += fmt.Sprintf(" Per second, %s jobs arrive and %s are done.", rate(q.In), rate(q.Out))
-		if all, err = q.groups(); len(all) > 0 && all[0].Name != "" && all[0].Ready > q.Ready/2 {
+		if all, err = q.groups(); len(all) > 0 && all[0].Name != "" && all[0].Pause == nil && all[0].Ready > q.Ready/2 {
 			n.Text = fmt.Sprintf("%s of its ready messages belong to one group, %s.", percent(all[0].Ready, max(q.Ready, all[0].Ready)), all[0].Name)
 			n.Button, n.Link = "Show groups", q.Link("/groups")
 		}
@@ -126,7 +126,7 @@ var columns = []column{
 }
 
 func queueList(p *page) (any, error) {
-	paused := func(q *queue) bool { return q.Settings.GetPaused() != 0 }
+	paused := (*queue).HasPause
 	view := p.Query.Get("view")
 	rows := slices.Clone(p.Queues)
 	if view == "temporary" && p.KnowsTopics() {

@@ -23,7 +23,7 @@ type queue struct {
 	Idle         uint32 // long polls
 	Flag         flag
 	IsLimited    bool   // a rate holds the ready messages back
-	IsLate       bool   // a message has waited for long, and not because of a rate
+	IsLate       bool   // a message has waited for long, and not because of a rate or a job's pause
 	Blocker      *queue // of a topic: a full blocking subscriber
 
 	workers *processes // only of the sum on the overview
@@ -46,6 +46,8 @@ var (
 	hasDead     = flag{"Dead letters", "warn", 4}
 	isRetrying  = flag{"Retrying", "info", 3}
 	isPaused    = flag{"Paused", "off", 2}
+	hasJobPause = flag{"Paused by a job", "off", 2}
+	groupPaused = flag{"Paused groups", "off", 1}
 	isLimited   = flag{"At its rate", "off", 1}
 	isFIFO      = flag{"FIFO", "off", 0}
 	isTopic     = flag{"Topic", "off", 0}
@@ -95,8 +97,12 @@ func (p *page) newQueue(info *fsmpb.QueueInfo) *queue {
 	if q.OldestMs != 0 && !strings.HasSuffix(q.Name, "celery.results") && !strings.HasSuffix(q.Name, "celery.chords") {
 		q.Wait = p.Since(q.OldestMs)
 	}
-	q.IsLimited = q.waitsForRate()
-	q.IsLate = q.Wait > behindAfter && !q.IsLimited
+	unpaused := q.unpausedWait()
+	if unpaused > noWorkerAfter { // a warning must not quote the wait of a paused group
+		q.Wait = unpaused
+	}
+	q.IsLimited = q.Pause == nil && q.PausedReady < q.Ready && q.waitsForRate()
+	q.IsLate = unpaused > behindAfter && !q.IsLimited
 	retries := func(t *fsmpb.Task) bool { return t.EndedMs == 0 && t.Create.Queue == q.Name && t.Create.Return != nil }
 	switch {
 	case q.IsTopic():
@@ -115,12 +121,16 @@ func (p *page) newQueue(info *fsmpb.QueueInfo) *queue {
 		q.Flag = isFailing
 	case q.HeldBack > 0:
 		q.Flag = isHeldBack
-	case q.Wait > noWorkerAfter && q.Leased == 0 && q.Idle == 0 && out == 0 && !p.Stale && !q.IsLimited:
+	case unpaused > noWorkerAfter && q.Leased == 0 && q.Idle == 0 && out == 0 && !p.Stale && !q.IsLimited:
 		q.Flag = hasNoWorker
 	case q.IsLate:
 		q.Flag = isBehind
 	case q.Dead > 0:
 		q.Flag = hasDead
+	case q.Pause != nil:
+		q.Flag = hasJobPause
+	case q.PausedGroups > 0:
+		q.Flag = groupPaused
 	case q.IsLimited:
 		q.Flag = isLimited
 	case q.DeletedAfter() > 0:
@@ -179,6 +189,11 @@ func (p *page) Pinned() []*queue {
 
 // IsPinned reports whether the queue is in the side bar.
 func (q *queue) IsPinned() bool { return slices.Contains(q.page.Pinned(), q) }
+
+// HasPause reports whether Resume has a pause to end.
+func (q *queue) HasPause() bool {
+	return q.Settings.GetPaused() != 0 || q.Pause != nil || q.PausedGroups > 0
+}
 
 func (q *queue) isTroubled() bool { return q.Flag.rank >= hasDead.rank }
 

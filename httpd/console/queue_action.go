@@ -3,6 +3,8 @@ package console
 import (
 	"fmt"
 	"net/http"
+
+	"github.com/fastqueue/fastqueue/internal/since"
 )
 
 func createQueue(a *action) error {
@@ -26,8 +28,12 @@ func pauseQueues(a *action) error {
 	if len(names) == 0 {
 		return invalid("Select at least one queue.")
 	}
+	body := object{"paused": a.Kind == "pause"}
+	if a.Kind == "resume" && a.page.Cluster.Level >= since.Setting["lift_pauses"] {
+		body["lift_pauses"] = true
+	}
 	for _, name := range names {
-		a.sends(http.MethodPatch, apiPath("queues", name), object{"paused": a.Kind == "pause"}, "queue", a.Kind, name)
+		a.sends(http.MethodPatch, apiPath("queues", name), body, "queue", a.Kind, name)
 	}
 	target := names[0]
 	if len(names) > 1 {

@@ -59,11 +59,9 @@ func (q *queue) hasUsed(limit uint32, period time.Duration) bool {
 
 // groupsAreAtRate reports whether some groups are at their rate, and no other group has waited for long.
 func (q *queue) groupsAreAtRate() (some bool) {
-	query := &fsmpb.Query_ListGroups{ListGroups: &fsmpb.ListGroups{Queue: q.Name, Limit: rateSample}}
-	found, _ := q.page.read(&fsmpb.Query{Op: query}) // after an error, the queue has its usual flag
-	for _, g := range found.GetGroups().GetGroups() {
+	for _, g := range q.sampleGroups() {
 		switch {
-		case g.Ready == 0:
+		case g.Ready == 0, g.Pause != nil:
 		case g.LimitedUntilMs != 0:
 			some = true
 		case q.page.Since(g.OldestMs) > noWorkerAfter && g.Leased == 0:
@@ -71,6 +69,28 @@ func (q *queue) groupsAreAtRate() (some bool) {
 		}
 	}
 	return some
+}
+
+// unpausedWait returns the longest wait among the ready messages that no job has paused.
+func (q *queue) unpausedWait() (wait time.Duration) {
+	switch {
+	case q.Pause != nil, q.PausedReady == q.Ready:
+		return 0
+	case q.PausedReady == 0, q.Wait <= noWorkerAfter:
+		return q.Wait
+	}
+	for _, g := range q.sampleGroups() {
+		if g.Ready > 0 && g.Pause == nil {
+			wait = max(wait, q.page.Since(g.OldestMs))
+		}
+	}
+	return wait
+}
+
+func (q *queue) sampleGroups() []*fsmpb.GroupInfo {
+	query := &fsmpb.Query_ListGroups{ListGroups: &fsmpb.ListGroups{Queue: q.Name, Limit: rateSample}}
+	found, _ := q.page.read(&fsmpb.Query{Op: query}) // an error only makes the flag less exact
+	return found.GetGroups().GetGroups()
 }
 
 // Per returns a limit with the period of the queue, such as "100 per minute".

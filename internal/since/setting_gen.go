@@ -17,4 +17,5 @@ var Setting = Fields{
 	"nonblocking_topics":       4,
 	"workflow":                 4,
 	"on_dead":                  4,
+	"lift_pauses":              5,
 }

@@ -1,7 +1,7 @@
 # The settings of a queue. After a change, run scripts/generate.sh. table.go explains the keys.
 # Add a new setting at the end, because responses and Go structs keep the order of this list.
 
-versions: {2: "0.3", 3: "0.4", 4: "0.5"}
+versions: {2: "0.3", 3: "0.4", 4: "0.5", 5: "0.6"}
 
 sections:
   - title: Attempts
@@ -340,3 +340,7 @@ settings:
     guide: failed-jobs.md
     label: Notices of deaths
     hint: "This queue gets a new job for each death, and the dead job stays. Empty: none."
+
+  - name: lift_pauses
+    value: {type: switch, level: 5, only: update}
+    doc: Whether to end the pauses that jobs have asked for, also those of groups.

@@ -91,8 +91,14 @@ func (p *prefixFlags) setPaused(c *cobra.Command, api *client.Client, paused boo
 	if err != nil {
 		return err
 	}
-	queues = slices.DeleteFunc(queues, func(q client.QueueDetails) bool { return q.Topic || q.Paused == paused })
+	queues = slices.DeleteFunc(queues, func(q client.QueueDetails) bool {
+		lifts := !paused && hasJobPause(&q)
+		return q.Topic || q.Paused == paused && !lifts
+	})
 	return p.forEach(c, queues, done, func(name string) error {
+		if !paused {
+			return resume(c.Context(), api, name)
+		}
 		_, err := api.UpdateQueue(c.Context(), name, client.QueueUpdate{Paused: &paused})
 		return err
 	})

@@ -141,6 +141,8 @@ func stateOf(q *client.QueueDetails) string {
 		state = "topic"
 	case q.Paused:
 		state = "paused"
+	case q.Pause != nil:
+		state = "paused " + shownPause(q.Pause)
 	case q.Stalled:
 		state = "stalled"
 	case q.HeldBack > 0:
@@ -148,6 +150,9 @@ func stateOf(q *client.QueueDetails) string {
 	}
 	if q.DeleteWhenIdle > 0 {
 		state += ", temporary"
+	}
+	if q.PausedGroups > 0 {
+		state += fmt.Sprint(", paused groups: ", q.PausedGroups)
 	}
 	if q.BlockedBy != nil {
 		state += ", blocked by " + shownBlocker(q.BlockedBy)
@@ -247,6 +252,7 @@ func newQueueResumeCommand() *cobra.Command {
 	c := cli.NewAPICommand(&cobra.Command{
 		Use:   "resume QUEUE",
 		Short: "Resume a paused queue",
+		Long:  "Resume a paused queue. This also ends the pauses that jobs have asked for, including those of groups.",
 		Example: `  fastqueue queue resume jobs
   fastqueue queue resume --prefix ads.`,
 	}, nil, func(c *cobra.Command, api *client.Client, args []string) error {
@@ -254,7 +260,7 @@ func newQueueResumeCommand() *cobra.Command {
 			defer cli.NoteClusterPause(c, api)
 			return many.setPaused(c, api, false, "Resumed")
 		}
-		if _, err := api.UpdateQueue(c.Context(), args[0], client.QueueUpdate{Paused: new(false)}); err != nil {
+		if err := resume(c.Context(), api, args[0]); err != nil {
 			return fmt.Errorf("resume queue %s: %w", args[0], err)
 		}
 		c.PrintErrf("Resumed the queue %s.\n", args[0])

@@ -53,6 +53,9 @@ func DetailTable(q *client.QueueDetails) func(*tabwriter.Writer) {
 		if q.Paused {
 			fmt.Fprintln(t, "paused\tyes, so consumers receive no messages")
 		}
+		if q.Pause != nil {
+			fmt.Fprintf(t, "paused\t%s\n", shownPause(q.Pause))
+		}
 		if q.Stalled {
 			fmt.Fprintln(t, "stalled\tyes, its quota allows one job at a time, and a waiting or dead job holds up the others; see \"fastqueue quota list\"")
 		}
@@ -95,6 +98,7 @@ func specialSettings(q *client.QueueDetails) (settings [][2]string) {
 	number := func(name string, value, most int64) {
 		add(name, strconv.FormatInt(value, 10), value > 0 && value != most)
 	}
+	number("paused groups", q.PausedGroups, 0)
 	add("order", "FIFO", q.FIFO)
 	add("temporary", "deleted after "+cli.ShownSeconds(q.DeleteWhenIdle)+" without a consumer", q.DeleteWhenIdle > 0)
 	for _, topic := range q.Topics {
@@ -138,7 +142,7 @@ func newQueueGroupsCommand() *cobra.Command {
 		Long: `List the groups of a queue with their ready and leased messages.
 
 The group of a message names the customer, order or import that it belongs to. "fastqueue send --group" sets it. While a group
-has reached --max-per-period-per-group, the list shows until when.`,
+has reached --max-per-period-per-group, or a job has paused the group, the list shows until when.`,
 		Example: `  fastqueue queue groups webhooks
   fastqueue queue groups webhooks -o json`,
 		Args: cobra.ExactArgs(1),
@@ -152,9 +156,13 @@ has reached --max-per-period-per-group, the list shows until when.`,
 		})
 		return out.Print(c.OutOrStdout(), map[string][]client.Group{"groups": groups}, func(t *tabwriter.Writer) {
 			limited := slices.ContainsFunc(groups, func(g client.Group) bool { return g.LimitedUntil != nil })
+			paused := slices.ContainsFunc(groups, func(g client.Group) bool { return g.Pause != nil })
 			fmt.Fprint(t, "GROUP\tREADY\tLEASED\tOLDEST READY MESSAGE")
 			if limited {
 				fmt.Fprint(t, "\tLIMITED UNTIL")
+			}
+			if paused {
+				fmt.Fprint(t, "\tPAUSED")
 			}
 			fmt.Fprintln(t)
 			for _, g := range groups {
@@ -165,6 +173,9 @@ has reached --max-per-period-per-group, the list shows until when.`,
 				fmt.Fprintf(t, "%s\t%d\t%d\t%s", cmp.Or(g.Name, "-"), g.Ready, g.Leased, oldest)
 				if limited {
 					fmt.Fprint(t, "\t", cli.ShownTime(g.LimitedUntil))
+				}
+				if paused {
+					fmt.Fprint(t, "\t", shownPause(g.Pause))
 				}
 				fmt.Fprintln(t)
 			}

@@ -221,7 +221,12 @@ func whyEmpty(ctx context.Context, api *client.Client, queue string) string {
 		return cluster.PausedText
 	case err == nil && q.Paused:
 		return fmt.Sprintf("The queue %s is paused. To continue: fastqueue queue resume %[1]s", queue)
+	case err == nil && q.Pause != nil:
+		return fmt.Sprintf("The queue %s is paused until %s by job %s. To continue now: fastqueue queue resume %[1]s",
+			queue, cli.ShownTime(&q.Pause.Until), q.Pause.Job)
 	case err != nil || q.Ready == 0:
+	case q.PausedGroups > 0:
+		return "Jobs have paused some groups. To see until when: fastqueue queue groups " + queue
 	case q.Leased >= q.MaxLeased || q.MaxLeasedPerGroup > 0 || q.MaxPerSecond > 0 || q.MaxPerPeriod > 0 || q.MaxPerPeriodPerGroup > 0:
 		return fmt.Sprintf("The messages wait, because the queue %s has reached a limit. To see its limits: fastqueue queue show %[1]s", queue)
 	case q.FIFO:

@@ -221,6 +221,11 @@ export interface QueueUpdate extends Omit<GivenSettings, FixedSetting> {
    * version 0.5. Default: none.
    */
   nonblockingTopics?: readonly (string | { name: string })[];
+  /**
+   * Whether to end the pauses that jobs have asked for, also those of groups. Only an update takes
+   * it. It needs a cluster of version 0.6. Default: false.
+   */
+  liftPauses?: boolean;
 }
 
 // biome-ignore format: one name on each line
@@ -271,7 +276,7 @@ export const settingNames = [
 ];
 
 /** @internal The names that `update` accepts. */
-export const updateNames = [...settingNames, "removeSubscribers", "nonblockingTopics"];
+export const updateNames = [...settingNames, "removeSubscribers", "nonblockingTopics", "liftPauses"];
 
 /** @internal A cluster below the level of a setting ignores that setting. */
 export const settingLevels = {
@@ -286,4 +291,5 @@ export const settingLevels = {
   nonblockingTopics: 4,
   workflow: 4,
   onDead: 4,
+  liftPauses: 5,
 };

@@ -21,6 +21,7 @@ SETTING_LEVELS = {
     "nonblocking_topics": 4,
     "workflow": 4,
     "on_dead": 4,
+    "lift_pauses": 5,
 }
 
 
@@ -159,3 +160,6 @@ class QueueUpdate(QueueSettings, total=False):
     """Those of `topics` whose jobs the queue misses while it is full, even if the caller manages
     the topic or the subscription has blocked so far. Only an update takes it. It needs a cluster of
     version 0.5. Default: none."""
+    lift_pauses: bool
+    """Whether to end the pauses that jobs have asked for, also those of groups. Only an update
+    takes it. It needs a cluster of version 0.6. Default: False."""

@@ -25,7 +25,8 @@ public final class QueueSettings {
           Map.entry("remove_subscribers", 3),
           Map.entry("nonblocking_topics", 4),
           Map.entry("workflow", 4),
-          Map.entry("on_dead", 4));
+          Map.entry("on_dead", 4),
+          Map.entry("lift_pauses", 5));
 
   final Map<String, Object> fields = new LinkedHashMap<>();
 
@@ -327,6 +328,14 @@ public final class QueueSettings {
    */
   public QueueSettings onDead(String name) {
     return put("on_dead", name);
+  }
+
+  /**
+   * Whether to end the pauses that jobs have asked for, also those of groups. Only an update takes
+   * it. It needs a cluster of version 0.6. Default: false.
+   */
+  public QueueSettings liftPauses(boolean isOn) {
+    return put("lift_pauses", isOn);
   }
 
   private QueueSettings put(String name, Object value) {
