@@ -88,9 +88,15 @@ func pythonPrograms(t *testing.T, all []snippet) func(int) string {
 
 // typeScriptPrograms checks the types of the snippets and compiles them. It needs "sdk/typescript/check.sh install".
 func typeScriptPrograms(t *testing.T, all []snippet) func(int) string {
+	paths := writeSnippets(t, all, "ts", ".mts")
+	compileTypeScript(t, paths...)
+	return func(i int) string { return "node " + paths[i][:len(paths[i])-len("mts")] + "mjs" }
+}
+
+// compileTypeScript compiles files of one folder.
+func compileTypeScript(t *testing.T, paths ...string) {
 	library, err := filepath.Abs("../../sdk/typescript")
 	must(t, err)
-	paths := writeSnippets(t, all, "ts", ".mts")
 	modules := filepath.Join(filepath.Dir(paths[0]), "node_modules")
 	must(t, os.Mkdir(modules, 0o700))
 	must(t, os.Symlink(library, filepath.Join(modules, "fastqueue")))
@@ -99,7 +105,6 @@ func typeScriptPrograms(t *testing.T, all []snippet) func(int) string {
 	if out, err := exec.Command(library+"/node_modules/.bin/tsc", append(options, paths...)...).CombinedOutput(); err != nil {
 		t.Fatalf("the TypeScript snippets do not compile: %v\n%s", err, out)
 	}
-	return func(i int) string { return "node " + paths[i][:len(paths[i])-len("mts")] + "mjs" }
 }
 
 // TestSystemQuickOpeningExamples runs the examples with App that open the guides. They must print the same when a reader runs them again.
