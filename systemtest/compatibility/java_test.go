@@ -4,7 +4,9 @@ package compatibility
 
 import (
 	"encoding/xml"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -65,7 +67,18 @@ func (m javaModule) lostNames(t *testing.T, released, today string) (lost []stri
 	for _, class := range report.Classes {
 		lost = append(lost, class.breaks(class.Class)...)
 	}
-	return slices.Compact(lost)
+	return slices.DeleteFunc(slices.Compact(lost), func(change string) bool {
+		method, isNew := strings.CutSuffix(change, ": METHOD_ABSTRACT_ADDED_TO_CLASS")
+		return isNew && hasAnnotationDefault(t, m.jar(t, today), method)
+	})
+}
+
+// hasAnnotationDefault reports whether CLASS.METHOD is an optional element of an annotation. No use
+// of the annotation needs it, but japicmp sees only an abstract method.
+func hasAnnotationDefault(t *testing.T, jar, method string) bool {
+	dot := strings.LastIndex(method, ".")
+	listing := outputOf(t, exec.CommandContext(t.Context(), "javap", "-v", "-cp", jar, method[:dot]))
+	return regexp.MustCompile(" " + method[dot+1:] + `\(\);\n(    .*\n)*?    AnnotationDefault:`).MatchString(listing)
 }
 
 // japicmpElement is a class in the report of japicmp, or any part of one.
