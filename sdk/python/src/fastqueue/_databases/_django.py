@@ -14,6 +14,7 @@ from weakref import WeakKeyDictionary
 
 from .._log_context import current_job
 from .._net._calls import log
+from .._warnings import mistake
 
 T = TypeVar("T")
 
@@ -78,6 +79,13 @@ def _is_usable(connection: Any) -> bool:
     return False
 
 
+def _has_manual_transaction(connection: Any) -> bool:
+    """Only the drivers of PostgreSQL and SQLite tell whether a transaction has begun."""
+    if connection.autocommit or connection.in_atomic_block or not (driver := connection.connection):
+        return False
+    return bool(getattr(getattr(driver, "info", None), "transaction_status", getattr(driver, "in_transaction", True)))
+
+
 class _HealthCheck:
     """Closes a broken or aged connection when a job first uses it, in whichever thread.
 
@@ -97,17 +105,19 @@ class _HealthCheck:
         if job and job not in self._jobs:
             self._jobs = [job, *(one for one in self._jobs if one._handler)]
             is_open = connection.connection and connection.connection is self.established
-            if is_open and not connection.in_atomic_block and self._must_close(job._is_test):
+            if is_open and not connection.in_atomic_block and self._must_close():
                 with suppress(Exception):
                     connection.close()
+            if self._had_autocommit and is_open and not job._is_test and _has_manual_transaction(connection):
+                problem = "An earlier job has left autocommit off and a transaction open, so the writes of other jobs can be lost"
+                mistake("autocommit_off", f"{problem}. Use transaction.atomic, or restore autocommit in a finally block.")
             self._had_autocommit |= connection.autocommit
         type(connection).close_if_health_check_failed(connection)
 
-    def _must_close(self, is_test: bool) -> bool:
+    def _must_close(self) -> bool:
         connection, now = self._connection, time.monotonic()
         has_age = connection.settings_dict["CONN_MAX_AGE"] and connection.close_at
-        would_lose_writes = self._had_autocommit and not connection.autocommit and not is_test
-        if (would_lose_writes or (has_age and now >= connection.close_at)) and len(self._jobs) == 1:
+        if has_age and now >= connection.close_at and len(self._jobs) == 1:
             return True
         is_due = connection.autocommit and now > self._checked + _TRUSTED_SECONDS
         if is_due or connection.errors_occurred or _has_input(connection):

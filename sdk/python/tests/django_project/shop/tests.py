@@ -11,7 +11,7 @@ from django.db import connection, connections, transaction
 from django.test import TestCase, TransactionTestCase
 from site_jobs import paid
 
-from fastqueue import App, Client, InvalidError, UnavailableError, WaitTimeoutError, testing
+from fastqueue import App, Client, InvalidError, JobFailedError, UnavailableError, WaitTimeoutError, testing
 from shop.models import Order
 
 receipt = App("mail").remote("receipt", int, key=str, if_exists="once", group=lambda _: "ada")
@@ -98,16 +98,20 @@ class WithCommits(TransactionTestCase):
         with testing.working(create_order):
             assert create_order.send(1).result(60) == Order.objects.get().pk
 
-    def test_next_job_gets_autocommit_back(self):
+    def test_transaction_that_outlasts_its_job_is_reported(self):
         def write(job):
-            if job.data:
+            if job.data == "commit":
                 transaction.set_autocommit(False)
-            return Order.objects.create(pk=1 + job.data).pk
+            Order.objects.create()
+            getattr(transaction, job.data, int)()
 
         job = App("a").job(write, concurrency=1, max_attempts=1)
         with testing.working(job):
-            assert [job.send(one).result(60) for one in (1, 0)] == [2, 1]
-        assert Order.objects.get().pk == 1
+            for end in "commit", "rollback", "nothing":
+                job.send(end).result(60)
+            with self.assertRaisesRegex(JobFailedError, "autocommit_off"):
+                job.send("nothing").result(60)
+        assert Order.objects.count() == 1
 
     def test_a_commit_waits_only_once_for_an_outage(self):
         down = UnavailableError("down", code="unreachable")
