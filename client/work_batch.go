@@ -60,7 +60,12 @@ func (b *batcher) advance() {
 		}
 	}
 	w.waiting = slices.DeleteFunc(w.waiting, func(j *job) bool { return j.batch != nil })
-	w.returnWaitingIf(func(*job) bool { return isStopping })
+	places := map[int]int{} // other workers get the jobs beyond the next batch of each size
+	w.returnWaitingIf(func(j *job) bool {
+		size := b.sizeFor(j)
+		places[size]++
+		return isStopping || places[size] > size && now.Sub(j.arrived) >= longestAhead
+	})
 }
 
 // start returns how many of the jobs the gate has let in.

@@ -7,15 +7,15 @@ import (
 	"time"
 )
 
-// PauseQueue is RetryAfter, and also stops the queue's deliveries to all workers for that time, up
-// to a day. Use it if an API answers 429. A cluster before version 0.6 delays only the job.
+// PauseQueue is RetryAfter, and also stops the queue's deliveries to all workers for that time, from
+// a second to a day. Use it if an API answers 429. A cluster before 0.6 delays only the job.
 func PauseQueue(wait time.Duration, err error) error {
-	return &jobError{err: err, wait: max(wait, 0), pause: ScopeQueue}
+	return &jobError{err: err, wait: max(wait, time.Second), pause: ScopeQueue}
 }
 
 // PauseGroup is PauseQueue for the job's group. Without a group, it delays only the job.
 func PauseGroup(wait time.Duration, err error) error {
-	return &jobError{err: err, wait: max(wait, 0), pause: ScopeGroup}
+	return &jobError{err: err, wait: max(wait, time.Second), pause: ScopeGroup}
 }
 
 // longestPauseIn searches err at any depth. It returns nil if there is no pause with the scope.
@@ -25,7 +25,7 @@ func longestPauseIn(err error, scope PauseScope) (longest *jobError) {
 	case nil:
 		return nil
 	case *jobError:
-		if e.pause == scope && e.wait > 0 {
+		if e.pause == scope {
 			longest = e
 		}
 	case batchError:

@@ -48,8 +48,10 @@ func (j *Job[In, Out]) HandleBatch(b Batch, f BatchFunc[In, Out]) *Job[In, Out] 
 	require(concurrency < 100_000/b.Size, j.name, "Size × (Concurrency + 1) is above 100000: lower one")
 	require(j.settings["fifo"] != true, j.name, "FIFO excludes batches: use Handle")
 	for _, name := range []string{"max_leased", "max_per_second", "max_per_period", "max_attempts"} {
-		if n, _ := j.settings[name].(int); n > 0 && n < b.Size && (name != "max_attempts" || n == 1) {
-			err := apphook.Mistake("batch_limited", j.name, "", fmt.Sprintf("%s is %d, so raise it: a batch of %d "+
+		n, _ := j.settings[name].(int)
+		fillsInTime := name == "max_per_second" && float64(n)*wait.Seconds() >= float64(b.Size)
+		if !fillsInTime && n > 0 && n < b.Size && (name != "max_attempts" || n == 1) {
+			err := apphook.Mistake("batch_limited", j.name, "", fmt.Sprintf("%s is %d, so raise it or lower Size: a batch of %d "+
 				"needs that many jobs to fill, and retries to survive a bad job", name, n, b.Size), "queue", j.name)
 			require(err == nil, j.name, "%v", err)
 		}

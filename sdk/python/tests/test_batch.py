@@ -171,7 +171,7 @@ def test_invalid_option(options):
     (name,) = options
     with pytest.raises(InvalidError, match=name):
         App("a").batch(name="a", **{"size": 1000, **options})(lambda jobs: None)
-    with pytest.raises(InvalidError, match=name):
+    with nullcontext() if name == "concurrency" else pytest.raises(InvalidError, match=name):  # an app's counts jobs
         App("a", **options).batch(name="a", size=1000)(lambda jobs: None)
 
 
@@ -186,3 +186,18 @@ def test_function_must_take_a_list():
 def test_low_limit_is_reported(warnings, name):
     App("a").batch(name="a", size=2, **{name: 1})(lambda jobs: None)
     assert name in warnings("batch_limited")[0]
+
+
+def test_rate_that_fills_a_batch_within_its_wait(monkeypatch):
+    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
+    App("a").batch(name="a", size=20, wait=4, max_per_second=5)(lambda jobs: None)
+    with pytest.raises(InvalidError, match="batch_limited"):
+        App("a").batch(name="a", size=20, wait=3, max_per_second=5)(lambda jobs: None)
+
+
+def test_columns_of_a_table_are_no_results():
+    class Table(list):
+        columns = ("score",)
+
+    job = App("a").batch(name="a", size=2)(lambda jobs: Table(Table.columns))
+    assert "invalid_result" in str(testing.run(job, 1).error)

@@ -112,6 +112,7 @@ export class RetryAfter extends Error {
     checkOptions(options, ["pause"]);
     if (!["queue", "group"].includes(options.pause)) throw invalid(`pause must be "queue" or "group", but is ${String(options.pause)}.`);
     this.pause = options.pause;
+    this.seconds ||= 1; // a missing header must not cause a loop of requests
   }
 
   /** @internal */

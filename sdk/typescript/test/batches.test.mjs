@@ -150,6 +150,8 @@ test.for([
   ["changed its array", (jobs) => dataOf(jobs.reverse())],
   ["gave up", () => new GiveUp()],
   ["bad", failAll],
+  ["1 results", (jobs) => failAll(jobs.slice(1))],
+  ["no Error", (jobs) => Promise.allSettled(jobs.map(() => Promise.reject("no Error")))],
   ["bad", (jobs) => Promise.allSettled(failAll(jobs))],
   [/invalid_step: .*A batch handler cannot/, (jobs) => jobs[0].step("a", nothing), "dead"],
   [/invalid_step: .*A batch handler cannot/, (jobs) => jobs[0].wait("a", 1), "dead"],
@@ -179,4 +181,9 @@ test("low limits get a warning, and middleware is never skipped silently", async
   app.batch("b", { size: 9, maxPerSecond: 8, maxAttempts: 1 }, nothing);
   expect(app.log).toMatch(/maxPerSecond.*batch_limited.*\n.*maxAttempts.*batch_limited/);
   await expect(app.work({ middleware: nothing })).rejects.toThrow("Declare middleware: []");
+});
+
+test("the results of Promise.allSettled are unwrapped", async ({ expect }) => {
+  const job = newApp().batch("b", { size: 2 }, (jobs) => Promise.allSettled(dataOf(jobs)));
+  expect((await runBatch(job, [1, 2])).map(({ result }) => result)).toEqual([1, 2]);
 });

@@ -17,7 +17,7 @@ class RetryAfter(Exception):
     """Raise it to run the job again after `delay` seconds.
 
     Without a `reason`, the attempt does not count, so max_attempts never ends such a job.
-    With `pause`, the job's "queue" or "group" also delivers nothing for that long, up to a day.
+    With `pause`, the job's "queue" or "group" also delivers nothing for that long, from a second to a day.
     """
 
     def __init__(
@@ -29,7 +29,7 @@ class RetryAfter(Exception):
         delay = delay.total_seconds() if isinstance(delay, timedelta) else delay
         if isinstance(delay, int | float) and delay < 0:  # the moment has passed
             delay = 0
-        self.delay = min(seconds("delay", delay), _LONGEST_RETRY)
+        self.delay = min(max(seconds("delay", delay), 1 if pause else 0), _LONGEST_RETRY)
         self.reason, self._pause_scope = reason, pause
 
 

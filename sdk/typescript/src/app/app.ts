@@ -23,6 +23,7 @@ import { noNodeAdvice, workApp } from "./work.js";
 type None = null | void;
 type Handler<In, Sent, Returned> = ((job: DurableJob<In, NoInfer<Sent>>) => Returned | PromiseLike<Returned>) | Module;
 type Results<Returned> = None | readonly (Returned | Error)[];
+type Fulfilled<T> = T extends PromiseFulfilledResult<infer Value> ? Value : Exclude<T, PromiseRejectedResult>;
 type HandlerOfBatch<In, Returned> = (jobs: Job<In>[]) => Results<Returned> | PromiseLike<Results<Returned>>;
 
 /** Declares each job type once, with its queue, settings and handler. Declaring makes no request. */
@@ -82,14 +83,14 @@ export class App {
   batch<In = None, Returned = unknown, Sent = In, Out = Returned>(
     name: string,
     options: BatchOptions & JobOptions<In, Returned, Sent, Out> & Record<"result", object>,
-    handler: HandlerOfBatch<In, NoInfer<Returned>>,
+    handler: HandlerOfBatch<In, NoInfer<Returned | PromiseSettledResult<Returned>>>,
   ): AppJob<In, Out, Sent>;
   /** Declares a job type whose handler gets many jobs at once. It returns nothing, or a result or an Error for each. */
   batch<In = None, Returned = unknown, Sent = In>(
     name: string,
     options: BatchOptions & JobOptions<In, unknown, Sent> & Partial<Record<"result", undefined>>,
     handler: HandlerOfBatch<In, Returned>,
-  ): AppJob<In, Saved<Exclude<Awaited<Returned>, Error>>, Sent>;
+  ): AppJob<In, Saved<Exclude<Fulfilled<Awaited<Returned>>, Error>>, Sent>;
   batch(name: string, given: BatchOptions, handler: BatchHandler): unknown {
     const queue = this.#queueName(name);
     const all = { concurrency: 2, ...checked(queue, given, ["size", ...optionNames.job], ["wait", "middleware"]) };

@@ -17,7 +17,7 @@ export function batchPlanOf(queue: string, options: BatchOptions & JobOptions, w
   if (options.fifo) throw invalid(`${queue}: a batch handler excludes fifo. Use app.job.`);
   if (!Array.isArray(middleware) || middleware.length > 0) throw invalid(`${queue}: the middleware of a batch can only be [].`);
   const report = (text: string) => mistake(warn, "batch_limited", `${queue}: ${text}`, { once: queue + text });
-  const limit = limits.find((name) => (options[name] || size) < size);
+  const limit = limits.find((name) => (options[name] || size) * (name === "maxPerSecond" ? Math.max(wait, 1) : 1) < size);
   if (limit) report(`${limit} counts jobs, and is below the size ${size}. Raise it, or lower the size.`);
   if (options.maxAttempts === 1 && size > 1) report("With maxAttempts: 1, one bad job kills its whole batch. Allow at least 2.");
   return { size, waitMs: 1000 * wait, slots: size * (concurrency + 1) };

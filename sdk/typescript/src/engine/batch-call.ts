@@ -12,6 +12,12 @@ export type BatchHandler = (jobs: Job[]) => unknown;
 
 const isError = (value: unknown) => value instanceof Error || types.isNativeError(value);
 
+/** Recognizes an item of Promise.allSettled, which must not hide a failure. */
+function isSettled(value: unknown): value is PromiseSettledResult<unknown> {
+  const { status } = Object(value);
+  return typeof status === "string" && /^(fulfilled status,value|rejected status,reason)$/.test(`${status} ${Object.keys(Object(value))}`);
+}
+
 /** One call of a batch handler. Each job has an ordinary attempt, whose handler is `join`. */
 export class BatchCall {
   /** By position: the jobs whose payloads are read, and undefined for those that have left. */
@@ -49,10 +55,10 @@ export class BatchCall {
     const results = await this.#results;
     if (!results.has(job)) throw "The job has lost its lease before its batch began.";
     const result = await results.get(job);
-    const { status, reason } = Object(result); // Promise.allSettled must not hide a failure
-    if (status === "rejected" && isError(reason)) throw reason;
-    if (isError(result)) throw result;
-    return result;
+    if (isSettled(result) && result.status === "rejected") throw result.reason;
+    const value = isSettled(result) && result.status === "fulfilled" ? result.value : result;
+    if (isError(value)) throw value;
+    return value;
   }
 
   leave(index: number): void {
@@ -66,10 +72,12 @@ async function callHandler(handler: BatchHandler, jobs: Attempt[]): Promise<Map<
     const given = [...jobs];
     const results = (await handler(given)) ?? Array(jobs.length);
     if (isError(results)) throw results;
-    if (given.length !== jobs.length || jobs.some((job, i) => job !== given[i])) {
-      throw invalid("The handler has changed its array of jobs. Sort or change a copy.", "invalid_result");
+    const isChanged = given.length !== jobs.length || jobs.some((job, i) => job !== given[i]);
+    if (Array.isArray(results)) {
+      if (!isChanged && results.length === jobs.length) return new Map(jobs.map((job, i) => [job, results[i]]));
+      await Promise.allSettled(results); // an unhandled rejection would end the process
     }
-    if (Array.isArray(results) && results.length === jobs.length) return new Map(jobs.map((job, i) => [job, results[i]]));
+    if (isChanged) throw invalid("The handler has changed its array of jobs. Sort or change a copy.", "invalid_result");
     const found = Array.isArray(results) ? `${results.length} results` : inspect(results, { depth: -1 });
     throw invalid(`The handler has returned ${found} for ${jobs.length} jobs. Return one for each, or nothing.`, "invalid_result");
   } catch (error) {

@@ -4,6 +4,7 @@ import { type BatchPlan, type Command, changeState, State, stateOf, withdraw } f
 
 /** How often waiting jobs are checked for due renewals, returns and an open gate. */
 const checkMs = 100;
+const surplusMs = 800;
 
 interface Owner {
   post(command: Command): void;
@@ -59,26 +60,42 @@ export class Batcher {
       this.#starting = undefined;
       return true;
     }
+    this.#returnSurplus(now);
     this.#fill(now);
     const delayMs = Math.max(1, Math.min(checkMs, (next?.due ?? Infinity) - now));
     if (runner.waiting.length > 0) this.#timer = setTimeout(() => this.wake(), delayMs).unref();
     return false;
   }
 
-  /** Returns the batch that is due first. Each retry gets a quarter of the size, so that a poison job ends up alone. */
+  /** Returns the batch that is due first. */
   #nextBatch(waitMs: number): { offers: Offer[]; due: number } | undefined {
     const bySize = new Map<number, { offers: Offer[]; due: number }>();
     for (const offer of this.runner.waiting) {
-      const { Confirm, SystemAttributes } = offer.message;
-      const retries = Number(SystemAttributes.ApproximateReceiveCount) - 1;
-      const size = Confirm && retries > 0 ? 1 : Math.max(1, Math.floor(this.plan.size / 4 ** retries));
+      const size = this.#sizeFor(offer);
       const batch = bySize.get(size) ?? { offers: [], due: offer.arrived + waitMs };
       bySize.set(size, batch);
       if (batch.offers.length === size) continue;
       if (batch.offers.push(offer) === size) batch.due = Math.min(batch.due, offer.arrived);
-      if (Confirm) batch.due = Math.min(batch.due, this.#renewAt(offer));
+      if (offer.message.Confirm) batch.due = Math.min(batch.due, this.#renewAt(offer));
     }
     return [...bySize.values()].sort((a, b) => a.due - b.due)[0];
+  }
+
+  /** Each retry gets a quarter of the size, so that a poison job ends up alone. */
+  #sizeFor({ message }: Offer): number {
+    const retries = Number(message.SystemAttributes.ApproximateReceiveCount) - 1;
+    return message.Confirm && retries > 0 ? 1 : Math.max(1, Math.floor(this.plan.size / 4 ** retries));
+  }
+
+  /** Other workers get the jobs beyond the next batch of each size. */
+  #returnSurplus(now: number): void {
+    const places = new Map<number, number>();
+    for (const offer of this.runner.waiting.filter((one) => stateOf(one) === State.offered)) {
+      const size = this.#sizeFor(offer);
+      const place = (places.get(size) ?? 0) + 1;
+      places.set(size, place);
+      if (place > size && now > offer.arrived + surplusMs) withdraw(offer);
+    }
   }
 
   /** Asks for a batch for each free slot, and one more. A last attempt is not renewed, because it would then count. */

@@ -109,16 +109,17 @@ def check_combination(owner: str, options: Any) -> None:
 
 def for_batches(owner: str, given: Mapping[str, Any], own: Mapping[str, Any], size: int, wait: object) -> dict[str, Any]:
     """Checks and completes the options of a batch handler. `given` includes the defaults of its app."""
-    options = {"concurrency": 2, **given, "batch": (size, seconds(f"{owner}: wait", wait)), "skips_middleware": "middleware" in own}
+    options = {**given, "batch": (size, seconds(f"{owner}: wait", wait)), "skips_middleware": "middleware" in own}
     options["middleware"] = own.get("middleware", given["middleware"])
+    options["concurrency"] = own.get("concurrency", 2)  # that of the app counts jobs
     check_batch(owner, size, options["concurrency"], given.get("processes"))
     if options["batch"][1] > 60:
         raise invalid(f"{owner}: wait must be from 0 to 60 seconds, but is {wait}.")
     if given.get("fifo"):
         raise invalid(f"{owner}: a batch handler cannot keep the order of fifo. Use fifo=False, or use @app.job.")
     for name in ("max_leased", "max_per_second", "max_per_period"):
-        if 0 < given.get(name, 0) < size:
-            mistake("batch_limited", f"Queue {owner}: {name}={given[name]} counts jobs, and is below the size {size}. Raise it.")
+        if 0 < given.get(name, 0) * (max(options["batch"][1], 1) if name == "max_per_second" else 1) < size:
+            mistake("batch_limited", f"Queue {owner}: {name}={given[name]} counts jobs, so a batch of {size} cannot fill. Lower the size.")
     if given.get("max_attempts") == 1 and size > 1:
         mistake("batch_limited", f"Queue {owner}: with max_attempts=1, one bad job makes its whole batch dead. Raise it.")
     return options

@@ -98,7 +98,7 @@ async def _value_or_error(batch: Batch, started: Awaitable[Any]) -> Any:
 
 def _checked(value: Any, count: int) -> list[object]:
     rule = f"invalid_result: the handler must return None or a list of {count} results, one for each job"
-    if not hasattr(value, "__len__") or isinstance(value, str | bytes | Mapping | Set):
+    if not hasattr(value, "__len__") or hasattr(value, "columns") or isinstance(value, str | bytes | Mapping | Set):
         raise Failed(f"{rule}, but has returned a {type(value).__name__}")
     results = list(value.tolist() if hasattr(value, "tolist") else value)  # the items of an array are not JSON
     if len(results) != count:

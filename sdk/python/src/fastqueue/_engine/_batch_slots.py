@@ -11,7 +11,7 @@ from ._batch import Batch, BatchHandling
 from ._gate import gate
 from ._handler import Wait
 from ._lease import Lease
-from ._slots import _LIMIT_HANG_TIME, Slots
+from ._slots import _LIMIT_HANG_TIME, _LONGEST_AHEAD, Slots
 
 
 class BatchSlots(Slots):
@@ -134,6 +134,8 @@ class BatchSlots(Slots):
     def check(self, now: float, *also_watched: Lease) -> None:
         with gate.lock:
             self._return_unbegun_if(self._is_unfit)
+            surplus = {one for (size, _), line in self._lines.items() for one in islice(line, size, None)}
+            self._return_unbegun_if(lambda one: one in surplus and now > one.since + _LONGEST_AHEAD)
             for lease in self._without_slot():
                 if gate.is_closed:  # the job that must run alone needs room to arrive
                     self._return_unbegun(lease)

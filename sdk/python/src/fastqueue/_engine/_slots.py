@@ -289,10 +289,9 @@ class Slots:
         key = None if scope == "queue" else job.group or job
         fields = {"VisibilityTimeout": self._visibility, "Pause": {"Scope": scope, "Seconds": seconds}}
         with gate.lock:
-            if job._cause != LEASE_LOST:
-                self._pauses.open[key] += 1
-                self._write_for(job, "RenewLease", as_fields(fields), answered)
-                self._return_unbegun_if(lambda lease: self._pauses.affecting(lease.job))
+            self._pauses.open[key] += 1
+            self._write_for(job, "RenewLease", as_fields(fields), answered)
+            self._return_unbegun_if(lambda lease: self._pauses.affecting(lease.job))
 
     def _without_slot(self) -> list[Lease]:
         return list(self._waiting)

@@ -26,7 +26,8 @@ record BatchHandling<I>(
       throw Errors.invalid("The " + queue + " is FIFO, so its jobs cannot run in batches.");
     }
     for (String limit : List.of("max_leased", "max_per_second", "max_per_period")) {
-      if (details.number(limit) > 0 && details.number(limit) < size) {
+      double periods = limit.equals("max_per_second") ? Math.max(waitSeconds, 1) : 1;
+      if (details.number(limit) > 0 && details.number(limit) * periods < size) {
         warn(
             limit + " of the " + queue + " counts jobs, and is below the batch size " + size + ".");
       }

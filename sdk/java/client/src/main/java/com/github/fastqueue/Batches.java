@@ -81,8 +81,10 @@ final class Batches {
   /** Renews the waiting jobs, or returns those that other workers should get. */
   void checkWaiting(double now) {
     int keep = Gate.GATE.isClosed ? 0 : slots.waiting.size() + room();
+    var places = new LinkedHashMap<Integer, Integer>(); // by the size of the batch
     for (Lease lease : List.copyOf(slots.waiting)) {
-      boolean isSurplus = --keep < 0 && now - lease.since > Slots.LONGEST_AHEAD;
+      boolean isNext = places.merge(lease.batchSize, 1, Integer::sum) <= lease.batchSize;
+      boolean isSurplus = (--keep < 0 || !isNext) && now - lease.since > Slots.LONGEST_AHEAD;
       if (isSurplus || now > lease.renewAt) {
         slots.settle(lease, slots.notBegun());
       } else if (!lease.isLast && isAging(lease, now)) { // a renewal would use a last attempt

@@ -10,7 +10,7 @@ final class Cancellation {
   private final List<Thread> threads = new ArrayList<>(1);
   private final CountDownLatch told = new CountDownLatch(1);
   private volatile String cause;
-  private Cancellation batch; // or null
+  private volatile Cancellation batch; // or null
   private int untold = 1; // how many of its jobs can go on
 
   /** Returns the cancellation of a batch, which is told once all its jobs are. */
@@ -26,6 +26,11 @@ final class Cancellation {
     if (cause != null) {
       batch.tell(cause);
     }
+  }
+
+  /** Returns that of the job's batch if it has one, because one job must not end the others. */
+  Cancellation ofHandler() {
+    return batch == null ? this : batch;
   }
 
   /** Returns why the job must end, or null. */

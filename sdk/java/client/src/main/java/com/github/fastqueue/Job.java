@@ -203,9 +203,10 @@ public final class Job {
     return cancellation.cause() != null || Step.reachedTimeout(this) != null;
   }
 
-  /** Throws {@link JobCancelled} if {@link #cancelled} is true. Call it in long loops. */
+  /** Throws {@link JobCancelled} if the job, or its whole batch, must end. Call it in loops. */
   public void check() {
-    String cause = cancellation.cause() != null ? cancellation.cause() : Step.reachedTimeout(this);
+    String told = cancellation.ofHandler().cause();
+    String cause = told != null ? told : Step.reachedTimeout(this);
     if (cause != null) {
       throw new JobCancelled(cause);
     }
@@ -214,7 +215,8 @@ public final class Job {
   /** Sleeps in any thread, but throws {@link JobCancelled} as soon as the job must end. */
   public void sleep(Duration time) throws InterruptedException {
     try {
-      cancellation.await(Step.reachedTimeout(this) == null ? Checks.seconds("time", time) : 0);
+      double seconds = Step.reachedTimeout(this) == null ? Checks.seconds("time", time) : 0;
+      cancellation.ofHandler().await(seconds);
     } catch (InterruptedException e) {
       check();
       throw e;

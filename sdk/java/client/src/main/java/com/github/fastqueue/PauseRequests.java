@@ -37,7 +37,7 @@ final class PauseRequests {
     long seconds = Checks.wholeSeconds("delay", retry.delay());
     var pause = Map.of("Scope", retry.pauseScope, "Seconds", seconds);
     synchronized (Gate.GATE) {
-      if (seconds == 0 || !seen.computeIfAbsent(job, key -> new HashSet<>()).add(retry)) {
+      if (!seen.computeIfAbsent(job, key -> new HashSet<>()).add(retry)) {
         return CompletableFuture.completedFuture(null);
       }
       unanswered++;

@@ -33,10 +33,10 @@ public class RetryAfter extends RuntimeException {
 
   /** Returns the time until the next attempt. */
   public Duration delay() {
-    return delay;
+    return pauseScope != null && delay.isZero() ? Duration.ofSeconds(1) : delay;
   }
 
-  /** Also stops the deliveries of the job's queue for the delay, up to a day. */
+  /** Also stops the deliveries of the job's queue for the delay, from a second to a day. */
   public RetryAfter pauseQueue() {
     pauseScope = "queue";
     return this;
