@@ -15,6 +15,8 @@
 //	in-order     the queues do not take turns for shared slots
 //	until-empty  the worker ends with exit code 0 when its queues are empty
 //	keep-slot    a cancelled job keeps its slot until it returns
+//	batch SIZE WAIT
+//	             see "Batches" below. It is the only option then
 //
 // It is one process. SIGTERM and SIGINT stop it gracefully, with exit code 0. If the worker ends with an error, the program prints
 // it and exits with another code.
@@ -43,6 +45,9 @@
 //	             A missing DIED_IN or ERROR is "-"
 //	give-up TEXT fail with GiveUp; likewise
 //	snooze       return the job for a second, without a failure; likewise
+//	ask URL SCOPE HOW
+//	             GET the URL. After a 429, pause the "queue" or "group" for its Retry-After; likewise. HOW is "snooze",
+//	             "fail" with the reason "limited", or "nested" for that failure inside a group of errors (Java: as a cause)
 //	restart BODY restart the job with this body; likewise
 //	progress P   report the progress P, and succeed; likewise
 //	flow JSON    run a list of operations with steps, print "end NAME", and succeed; likewise
@@ -60,6 +65,15 @@
 // "leave": succeed, and leave a child that keeps standard input open for a minute without reading it, with its ID after PID.
 //
 // The jobs of "receive --post" run in application_test.go, and PID is that of the worker. They have no actions spawn and report.
+//
+// # Batches
+//
+// With the option batch, QUEUE is "APP.JOB", SLOTS counts batches, WAIT is in milliseconds, and bodies
+// and results are JSON strings. The handler prints "batch" and the names of its jobs. It then runs their
+// actions in turn, without "begin", and returns the result or error of each. There are two more actions:
+//
+//	raise ACTION  run the action, and raise its error for the whole batch
+//	omit          leave out this job's result, so the list is too short
 //
 // # The operations of a flow
 //

@@ -98,8 +98,12 @@ type cluster struct {
 }
 
 func startCluster(t *testing.T, size int, flags ...string) *cluster {
+	return startClusterOf(t, harness.Program(t), size, flags...)
+}
+
+func startClusterOf(t *testing.T, program string, size int, flags ...string) *cluster {
 	must(t, buildGoWorker())
-	c := harness.StartNodes(t, harness.Program(t), size, append(flags, "--disk-reserve=64MiB")...)
+	c := harness.StartNodes(t, program, size, append(flags, "--disk-reserve=64MiB")...)
 	return &cluster{c, harness.AdminClient(t, c)}
 }
 
@@ -144,7 +148,10 @@ func ofLibrary(v variant) bool     { return v.isLibrary }
 
 // runChecks runs cases on one node. The variants of a case run together, because they mostly wait.
 func runChecks(t *testing.T, checks ...check) {
-	c := startCluster(t, 1)
+	runChecksOn(t, startCluster(t, 1), checks...)
+}
+
+func runChecksOn(t *testing.T, c *cluster, checks ...check) {
 	for _, check := range checks {
 		t.Run(check.name, func(t *testing.T) {
 			var running sync.WaitGroup

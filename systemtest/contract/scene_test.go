@@ -34,6 +34,8 @@ type scene struct {
 	workers []*nodes.Process
 	output  *os.File          // standard output of all workers. Their errors go elsewhere, because a shell writes one line in several pieces
 	ids     map[string]string // of the messages, by the names of their jobs
+
+	sendsJSON bool // each body is sent as a JSON string
 }
 
 var scenes atomic.Int64
@@ -93,10 +95,19 @@ func (s *scene) allow(right string, to ...*scene) {
 // send sends jobs. In a FIFO queue, the group is the part of the name before "/".
 func (s *scene) send(bodies ...string) {
 	s.Helper()
+	s.sendInGroup("", bodies...)
+}
+
+func (s *scene) sendInGroup(group string, bodies ...string) {
+	s.Helper()
 	isFIFO := s.details().FIFO
 	messages := make([]client.Message, len(bodies))
 	for i, body := range bodies {
-		if messages[i].Body = body; isFIFO {
+		messages[i] = client.Message{Body: body, Group: group}
+		if s.sendsJSON {
+			messages[i].Body = asJSON(body)
+		}
+		if isFIFO {
 			messages[i].Key = nameOf(body)
 			messages[i].Group, _, _ = strings.Cut(nameOf(body), "/")
 		}
@@ -249,7 +260,7 @@ func (s *scene) dead() (names []string) {
 	s.Helper()
 	for m, err := range s.admin.Peek(s.Context(), s.queue, client.Filter{State: client.Dead}) {
 		must(s.T, err)
-		names = append(names, nameOf(m.Body))
+		names = append(names, nameOf(strings.TrimPrefix(m.Body, `"`)))
 	}
 	return names
 }

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import http.client
 import itertools
 import os
 import re
@@ -9,11 +10,12 @@ import signal
 import subprocess
 import sys
 import time
+from urllib.parse import urlsplit
 
 from contract_flow import Flow, at_once
 from contract_program import Program
 
-from fastqueue import Client, GiveUp, JobCancelled, RetryAfter, Worker
+from fastqueue import App, Client, GiveUp, Job, JobCancelled, RetryAfter, Worker
 
 style, names = sys.argv[1:3]
 slots, visibility, time_limit, drain_time = map(int, sys.argv[3:7])
@@ -27,6 +29,16 @@ def say(text):
     os.write(1, f"{text}\n".encode())
 
 
+def ask(url, scope, how):
+    with contextlib.closing(http.client.HTTPConnection(urlsplit(url).netloc)) as api:
+        api.request("GET", "/")
+        response = api.getresponse()
+    if response.status == 429:
+        reason = None if how == "snooze" else RuntimeError("limited")
+        error = RetryAfter(int(response.headers["Retry-After"]), reason, pause=scope)
+        raise ExceptionGroup("both", [OSError("other"), error]) if how == "nested" else error
+
+
 def steps(job, name, action, argument):
     """Yields the seconds of each pause, and returns the result."""
     match action:
@@ -34,6 +46,8 @@ def steps(job, name, action, argument):
             raise GiveUp(argument)
         case "snooze":
             raise RetryAfter(1)
+        case "ask":
+            ask(*argument.split())
         case "restart":
             job.restart(argument)
         case "progress":
@@ -96,6 +110,10 @@ def words(job):
 def in_thread(job):
     name, action, argument = words(job)
     say(f"begin {name} {os.getpid()}")
+    return run_in_thread(job, name, action, argument)
+
+
+def run_in_thread(job, name, action, argument):
     if action == "flow":
         return Flow(job, name, client, act_in_thread).run_in_thread(argument)
     if action == "program":
@@ -125,6 +143,10 @@ async def hang(seconds):
 async def in_loop(job):
     name, action, argument = words(job)
     say(f"begin {name} {os.getpid()}")
+    return await run_in_loop(job, name, action, argument)
+
+
+async def run_in_loop(job, name, action, argument):
     if action == "flow":
         return await Flow(job, name, client, act_in_loop).run_in_loop(argument)
     if action == "program":
@@ -146,10 +168,43 @@ async def act_in_loop(job, name, action, argument):
         raise
 
 
+async def batch(jobs: list[Job[str]]):
+    async def run(*what):
+        return await run_in_loop(*what) if style == "async" else run_in_thread(*what)
+
+    say("batch " + " ".join(words(job)[0] for job in jobs))
+    results = []
+    for job in jobs:
+        name, action, argument = words(job)
+        if action == "raise":
+            action, _, argument = argument.partition(" ")
+            results.append(await run(job, name, action, argument))
+        elif action != "omit":
+            try:
+                results.append(await run(job, name, action, argument))
+            except Exception as error:
+                results.append(error)
+    return results
+
+
+def batch_in_thread(jobs: list[Job[str]]):
+    return at_once(batch(jobs))
+
+
+def work_in_batches(options):
+    app_name, name = names.split(".")
+    app = App(app_name)
+    declare = app.batch(name=name, size=int(flags[1]), wait=int(flags[2]) / 1000, **options)
+    declare(batch if style == "async" else batch_in_thread)
+    app.work()
+
+
 if __name__ == "__main__":
     size = {"processes" if style == "process" else "concurrency": slots or 1}
     times = {"visibility_timeout": visibility, "time_limit": time_limit, "drain_time": drain_time}
     options = {name: value for name, value in times.items() if value} | ({} if "shared" in flags else size)
+    if "batch" in flags:
+        sys.exit(work_in_batches(options))
     options["keep_slot"] = "keep-slot" in flags
     order = "added" if "in-order" in flags else "turns"
     worker = Worker(**(size if "shared" in flags else {}), order=order, until_empty="until-empty" in flags)

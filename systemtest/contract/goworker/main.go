@@ -45,6 +45,9 @@ func main() {
 func queues() []string { return strings.Split(os.Args[1], ",") }
 
 func work(ctx context.Context, c *client.Client, o client.WorkerOptions) error {
+	if slices.Contains(os.Args[6:], "batch") {
+		return workInBatches(ctx, c, o)
+	}
 	if len(queues()) == 1 {
 		return c.Work(ctx, os.Args[1], o, job)
 	}
@@ -79,6 +82,9 @@ func act(ctx context.Context, d client.Delivery, name, text string) error {
 		return client.GiveUp(errors.New(argument))
 	case "snooze":
 		return client.RetryAfter(time.Second, nil)
+	case "ask":
+		words := strings.Fields(argument)
+		return askAPI(words[0], words[1], words[2])
 	case "restart":
 		return d.Restart(ctx, argument)
 	case "progress":

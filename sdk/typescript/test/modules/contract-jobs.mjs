@@ -3,6 +3,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, writeSync } from "node:fs";
+import { get } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { GiveUp, isFailure, RetryAfter } from "../../dist/index.js";
 import { program } from "./contract-program.mjs";
@@ -35,6 +36,15 @@ const actions = {
   },
   snooze() {
     throw new RetryAfter(1);
+  },
+  async ask(_job, _name, argument) {
+    const [url, pause, how] = argument.split(" ");
+    const [response] = await once(get(url), "response");
+    if (response.resume().statusCode !== 429) return;
+    const delay = Number(response.headers["retry-after"]);
+    if (how === "snooze") throw new RetryAfter(delay, { pause });
+    const error = new RetryAfter(delay, new Error("limited"), { pause });
+    throw how === "nested" ? new AggregateError([new Error("other"), error]) : error;
   },
   restart: (job, _name, body) => job.restart(body),
   progress: (job, _name, text) => job.progress(text),
@@ -146,6 +156,23 @@ async function runAll(job, name, operations = []) {
 }
 
 const act = (job, name, [action, ...argument]) => actions[action](job, name, argument.join(" "));
+
+export async function batch(jobs) {
+  print(`batch ${jobs.map((job) => job.data.split(" ")[0]).join(" ")}`);
+  const results = [];
+  for (const job of jobs) {
+    const [name, ...words] = job.data.split(" ");
+    if (words[0] === "omit") continue;
+    const raises = words[0] === "raise";
+    try {
+      results.push(await act(job, name, words.slice(raises ? 1 : 0)));
+    } catch (error) {
+      if (raises) throw error;
+      results.push(error);
+    }
+  }
+  return results;
+}
 
 export default function (job) {
   const [name, ...words] = job.data.split("\n", 1)[0].split(" ");

@@ -6,9 +6,12 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonParser;
 import java.io.IOException;
+import java.net.HttpURLConnection;
+import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -59,23 +62,29 @@ final class ContractWorker {
     }
     List<JobQueue<String, String>> queues =
         Arrays.stream(args[0].split(",")).map(CLIENT::textQueue).toList();
-    for (JobQueue<String, String> queue : queues) {
-      worker.add(
-          queue,
-          (body, job) -> actions.handle(body, job, queues.get(0)),
-          o -> {
-            if (!flags.contains("shared")) {
-              o.concurrency(slots);
-            }
-            if (flags.contains("keep-slot")) {
-              o.keepSlot();
-            }
-            List<Consumer<Duration>> options =
-                List.of(o::visibilityTimeout, o::timeLimit, o::drainTime);
-            IntStream.range(0, 3)
-                .filter(i -> !times.get(i).isZero())
-                .forEach(i -> options.get(i).accept(times.get(i)));
-          });
+    Consumer<WorkOptions> configure =
+        o -> {
+          if (!flags.contains("shared")) {
+            o.concurrency(slots);
+          }
+          if (flags.contains("keep-slot")) {
+            o.keepSlot();
+          }
+          List<Consumer<Duration>> options =
+              List.of(o::visibilityTimeout, o::timeLimit, o::drainTime);
+          IntStream.range(0, 3)
+              .filter(i -> !times.get(i).isZero())
+              .forEach(i -> options.get(i).accept(times.get(i)));
+        };
+    if (flags.contains("batch")) {
+      int size = Integer.parseInt(flags.get(1));
+      Duration wait = Duration.ofMillis(Long.parseLong(flags.get(2)));
+      var queue = CLIENT.queue(args[0], String.class, String.class);
+      worker.addBatch(queue, size, wait, (bodies, jobs) -> batch(bodies, jobs, queue), configure);
+    } else {
+      for (JobQueue<String, String> queue : queues) {
+        worker.add(queue, (body, job) -> actions.handle(body, job, queues.get(0)), configure);
+      }
     }
     worker.run();
   }
@@ -85,6 +94,27 @@ final class ContractWorker {
     var running = new ContractWorker(job, words[0], first);
     running.say("begin", ProcessHandle.current().pid());
     return running.act(words[1]);
+  }
+
+  private static List<Object> batch(
+      List<String> bodies, List<Job> jobs, JobQueue<String, String> queue) throws Exception {
+    List<String> names = bodies.stream().map(body -> body.split(" ", 2)[0]).toList();
+    System.out.writeBytes(("batch " + String.join(" ", names) + "\n").getBytes(UTF_8));
+    List<Object> results = new ArrayList<>();
+    for (int i = 0; i < jobs.size(); i++) {
+      var running = new ContractWorker(jobs.get(i), names.get(i), queue);
+      String action = bodies.get(i).split(" ", 2)[1];
+      if (action.startsWith("raise ")) {
+        results.add(running.act(action.split(" ", 2)[1]));
+      } else if (!action.equals("omit")) {
+        try {
+          results.add(running.act(action));
+        } catch (IOException | RuntimeException e) {
+          results.add(e);
+        }
+      }
+    }
+    return results;
   }
 
   private void say(String event, Object... words) {
@@ -111,6 +141,7 @@ final class ContractWorker {
       case "ok" -> {}
       case "give-up" -> throw new GiveUp(argument);
       case "snooze" -> throw new RetryAfter(Duration.ofSeconds(1));
+      case "ask" -> ask(argument.split(" ", 3));
       case "restart" -> job.restart(argument);
       case "progress" -> job.progress(argument);
       case "fail" -> throw new IOException(argument);
@@ -152,6 +183,18 @@ final class ContractWorker {
       case "binary" -> "\ud800";
       default -> null;
     };
+  }
+
+  private static void ask(String[] words) throws IOException {
+    var api = (HttpURLConnection) URI.create(words[0]).toURL().openConnection();
+    if (api.getResponseCode() != 429) {
+      return;
+    }
+    Duration delay = Duration.ofSeconds(api.getHeaderFieldInt("Retry-After", 0));
+    var reason = new IOException("limited");
+    var retry = words[2].equals("snooze") ? new RetryAfter(delay) : new RetryAfter(delay, reason);
+    RetryAfter pause = words[1].equals("group") ? retry.pauseGroup() : retry.pauseQueue();
+    throw words[2].equals("nested") ? new IllegalStateException("other", pause) : pause;
   }
 
   private void spawn(String seconds) throws Exception {
