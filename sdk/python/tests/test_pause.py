@@ -3,6 +3,7 @@
 import asyncio
 import pickle
 import time
+from email.utils import formatdate
 
 import pytest
 from conftest import PATIENCE, eventually
@@ -117,3 +118,9 @@ def test_affected_jobs_return_after_the_answer(process, caplog, code):  # noqa: 
     assert caplog.text.count("too old") == (code in ("invalid", "upgrade_unfinished"))
     deliver("a5")
     assert slots.take(False).job.id == "a5"
+
+
+def test_pause_takes_the_header_as_it_is():
+    headers = ["7", " 2.5 ", "0", "Sun, 06 Nov 1994 08:49:37 GMT", None, "", "soon", "nan"]
+    assert [RetryAfter(one, pause="queue").delay for one in headers] == [7, 2.5, 1, 1, 30, 30, 30, 30]
+    assert 3000 < RetryAfter(formatdate(time.time() + 3600, usegmt=True), pause="group").delay <= 3600

@@ -96,6 +96,11 @@ export interface RetryAfterOptions {
 /** JavaScript can give any object as a reason, such as a response with a method pause. */
 const isOptions = (value: unknown): value is RetryAfterOptions => Object.hasOwn(Object(value), "pause") && !("message" in Object(value));
 
+function secondsInHeader(text: string): number {
+  const seconds = /^[\d. ]+$/.test(text) ? Number(text) : (Date.parse(text) - Date.now()) / 1000;
+  return Number.isNaN(seconds) ? 30 : Math.min(seconds, 315_360_000);
+}
+
 /** Throw this to choose the seconds until the next attempt. A negative number means now. Without a reason, the attempt does not count. */
 export class RetryAfter extends Error {
   override name = "RetryAfter";
@@ -103,16 +108,20 @@ export class RetryAfter extends Error {
   readonly reason?: string | Error | undefined;
   declare readonly pause?: "queue" | "group";
 
-  constructor(seconds: number, reason?: string | Error | RetryAfterOptions, options?: RetryAfterOptions) {
-    super(`retry after ${seconds} s`);
-    this.seconds = Math.max(0, Math.ceil(checkNumber("The seconds of RetryAfter", seconds, -Infinity, 315_360_000)));
+  /** With `pause`, the delay can be the header Retry-After. A missing or unreadable one means 30 seconds. */
+  constructor(header: string | number | null | undefined, ...rest: [RetryAfterOptions] | [string | Error, RetryAfterOptions]);
+  constructor(seconds: number, reason?: string | Error | RetryAfterOptions, options?: RetryAfterOptions);
+  constructor(given: unknown, reason?: string | Error | RetryAfterOptions, options?: RetryAfterOptions) {
+    super(`retry after ${given} s`);
     if (isOptions(reason)) options = reason;
     else this.reason = reason;
+    const seconds = options?.pause && !Number.isFinite(given) ? secondsInHeader(String(given)) : (given as number);
+    this.seconds = Math.max(0, Math.ceil(checkNumber("The seconds of RetryAfter", seconds, -Infinity, 315_360_000)));
     if (options?.pause === undefined) return;
     checkOptions(options, ["pause"]);
     if (!["queue", "group"].includes(options.pause)) throw invalid(`pause must be "queue" or "group", but is ${String(options.pause)}.`);
     this.pause = options.pause;
-    this.seconds ||= 1; // a missing header must not cause a loop of requests
+    this.seconds ||= 1; // a time that has passed must not cause a loop of requests
   }
 
   /** @internal */

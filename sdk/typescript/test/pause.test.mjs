@@ -9,7 +9,7 @@ import { Leases } from "../dist/engine/thread/leases.js";
 import { GiveUp, RetryAfter } from "../dist/index.js";
 import * as copy from "../dist/job.js?copy";
 import { run } from "../dist/testing.js";
-import { client, newQueue, request, startWorker, until } from "./helpers.mjs";
+import { client, newQueue, startWorker, until } from "./helpers.mjs";
 
 const limited = (pause = "queue") => new RetryAfter(600, "429", { pause });
 const fail = () => Promise.reject(limited());
@@ -42,7 +42,7 @@ test("other groups go on, and a resume needs no new worker", async (t) => {
   await until(async () => calls.b === 50 && (await queue.details()).leased === 0);
   t.expect(calls.a).toBe(20);
   t.expect(await queue.details()).toMatchObject({ pausedGroups: 1, ready: 30 });
-  await request("PATCH", `/queues/${queue.name}`, { lift_pauses: true });
+  await queue.update({ liftPauses: true });
   await until(() => calls.a === 50);
 });
 
@@ -106,4 +106,10 @@ test("options are checked, and other objects stay reasons", ({ expect }) => {
   expect(() => new RetryAfter(1, { pause: "queue", reason: "a" })).toThrow("no option reason");
   expect(new RetryAfter(1, { pause: undefined }).reason).toBeUndefined();
   for (const reason of [new Readable(), { status: 429 }, limited()]) expect(new RetryAfter(1, reason).reason).toBe(reason);
+});
+
+test("a pause takes the header as it is", ({ expect }) => {
+  const secondsOf = (header) => new RetryAfter(header, { pause: "queue" }).seconds;
+  expect(["7", " 2.5 ", "0", "Sun, 06 Nov 1994 08:49:37 GMT", null, "", "soon", NaN].map(secondsOf)).toEqual([7, 3, 1, 1, 30, 30, 30, 30]);
+  expect(secondsOf(new Date(Date.now() + 3_600_000).toUTCString())).toBeCloseTo(3600, -3);
 });

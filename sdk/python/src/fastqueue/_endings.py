@@ -1,16 +1,29 @@
 """The exceptions that leave a handler, and the causes for which a job must end."""
 
+from contextlib import suppress
 from datetime import timedelta
+from email.utils import mktime_tz, parsedate_tz
 from typing import Any, Literal
 
+from . import _clock
 from ._errors import invalid
 from ._message import seconds
 
 _LONGEST_RETRY = 3650 * 86400
+_UNKNOWN_PAUSE_SECONDS = 30
 
 LEASE_LOST = "the job was cancelled, or has lost its lease"
 TIME_LIMIT = "the job has reached its time limit"
 DRAINED = "the worker is stopping, and the job took too long"
+
+
+def _seconds_in_header(text: str) -> float:
+    with suppress(ValueError, OverflowError):
+        if text.strip().replace(".", "", 1).isdigit():
+            return float(text)
+        if date := parsedate_tz(text):
+            return mktime_tz(date) - _clock.time()
+    return _UNKNOWN_PAUSE_SECONDS
 
 
 class RetryAfter(Exception):
@@ -18,14 +31,21 @@ class RetryAfter(Exception):
 
     Without a `reason`, the attempt does not count, so max_attempts never ends such a job.
     With `pause`, the job's "queue" or "group" also delivers nothing for that long, from a second to a day.
+    `delay` can then be the header Retry-After, where a missing or unreadable one means 30 seconds.
     """
 
     def __init__(
-        self, delay: float | timedelta, reason: str | BaseException | None = None, *, pause: Literal["queue", "group"] | None = None
+        self,
+        delay: float | timedelta | str | None,
+        reason: str | BaseException | None = None,
+        *,
+        pause: Literal["queue", "group"] | None = None,
     ) -> None:
         if pause not in ("queue", "group", None):
             raise invalid(f'pause must be "queue" or "group", but is {pause!r}.')
         super().__init__(delay, reason)
+        if pause and isinstance(delay, str | None):
+            delay = _seconds_in_header(delay or "")
         delay = delay.total_seconds() if isinstance(delay, timedelta) else delay
         if isinstance(delay, int | float) and delay < 0:  # the moment has passed
             delay = 0

@@ -110,6 +110,7 @@ export class Leases {
   parked = 0;
   /** The cluster accepts that field in a return. */
   knowsNotBegun = false;
+  #lastError: string | undefined;
   hasLevel4 = false;
   readonly #plan: Plan;
   readonly #writes: Writes;
@@ -481,7 +482,10 @@ export class Leases {
       if (ending.fields.NotBegun && !this.knowsNotBegun) ending = { ...ending, fields: { ...ending.fields, NotBegun: undefined } };
       if (ending.fields.Wait && this.hasLevel4)
         ending = { ...ending, fields: { ...ending.fields, Wait: this.#waitOf(job, ending.fields.Wait) } };
-      if (ending.fields.Error) this.#owner.log(`job ${job.messageId} has failed: ${ending.fields.Error}`);
+      const error = ending.fields.Error;
+      const isRepeat = this.#plan.batch && error === this.#lastError; // a batch logs its stack once
+      if (error) this.#owner.log(`job ${job.messageId} has failed: ${isRepeat ? error.split("\n", 1)[0] : error}`);
+      this.#lastError = error;
     }
     const deadline = performance.now() + Math.max(this.#plan.leaseMs, shortestRetryMs);
     const fields = this.#fields(job, ending === plainDelete ? undefined : ending.fields);

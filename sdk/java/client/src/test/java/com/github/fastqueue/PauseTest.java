@@ -46,7 +46,7 @@ class PauseTest {
     try (var worker = new Worker().add(jobs, handler).start()) {
       until("the pause", () -> count(jobs, "delayed") == 1 && count(jobs, "leased") == 0);
       assertEquals(pausedAt.get(), calls.get());
-      jobs.update(s -> s.fields.put("lift_pauses", true));
+      jobs.update(s -> s.liftPauses(true));
       until("the others have run", () -> calls.get() == 1000);
     }
   }
