@@ -174,7 +174,7 @@ func eachJobHasItsOwnEnd(s *scene) {
 func batchPauses(s *scene) {
 	api := s.limitedAPI(0, hourSeconds)
 	s.createForBatches(5)
-	s.send("limited "+api.ask("queue", "snooze"), "neighbour ok", "next0 ok", "next1 ok")
+	s.send("limited "+api.ask("queue", "snooze"), "neighbour sleep 1", "next0 ok", "next1 ok")
 	s.start(options{words: batchOf(2, time.Minute)})
 	s.ends("neighbour", 0)
 	s.pauses()

@@ -17,6 +17,10 @@ const (
 
 	// After this many fast jobs, a worker has prefetched others.
 	warmUpJobs = 30
+
+	// The running job can get a 429. So can one that the node has leased just before the pause,
+	// because its push can arrive after the result of the pause.
+	refusalsPerSlot = 2
 )
 
 // Rule 15.
@@ -30,7 +34,7 @@ func TestSystemWorkerPauses(t *testing.T) {
 }
 
 // Each worker has a queue that it pauses, and another one in which it pauses a group. Only the jobs
-// that already run can get a 429.
+// that are already leased can get a 429.
 func TestSystemWorkerPauseOutlivesLeader(t *testing.T) {
 	t.Parallel()
 	const jobs, slots = 2 * warmUpJobs, 2
@@ -66,6 +70,11 @@ func TestSystemWorkerPauseOutlivesLeader(t *testing.T) {
 		}
 	}
 	onlyOtherGroupsRun("before")
+	refused := map[*scene]int64{}
+	for _, p := range all {
+		refused[p.whole] = p.whole.wasRefused(p.wholeAPI, refusalsPerSlot*slots)
+		refused[p.grouped] = p.grouped.wasRefused(p.groupAPI, refusalsPerSlot*slots)
+	}
 	leader, err := c.WaitLeader(t.Context())
 	must(t, err)
 	must(t, leader.Kill())
@@ -75,7 +84,7 @@ func TestSystemWorkerPauseOutlivesLeader(t *testing.T) {
 		for s, api := range map[*scene]*limitedAPI{p.whole: p.wholeAPI, p.grouped: p.groupAPI} {
 			api.reopen()
 			s.liftPauses()
-			s.leaves(s.wasRefused(api, slots)) // these keep their own delay
+			s.leaves(s.wasRefused(api, int(refused[s]))) // these keep their own delay
 		}
 	}
 }
@@ -96,7 +105,7 @@ func pauseEndsByItself(s *scene) {
 	s.send(jobs...)
 	s.start(options{slots: slots})
 	s.leaves(0)
-	s.wasRefused(api, slots)
+	s.wasRefused(api, refusalsPerSlot*slots)
 	for _, body := range jobs {
 		if m := s.message(nameOf(body)); m.State != client.Done || m.Attempts != 1 {
 			s.Errorf("job %s is %s after %d attempts", nameOf(body), m.State, m.Attempts)
