@@ -27,8 +27,10 @@ const backlogQueue = "backlog"
 
 // Level 1 stores each message in its own records, and later levels pack them into blocks. A queue of level 1 gets both kinds.
 func TestSystemUpgradeWithBacklog(t *testing.T) {
-	t.Parallel()
-	eachReleaseInParallel(t, release.Level1, upgradeWithBacklog)
+	// Runs alone, because one such cluster takes all CPUs, and requests time out beside others.
+	for _, commit := range releasesFrom(release.Level1) {
+		t.Run(commit, func(t *testing.T) { upgradeWithBacklog(t, commit) })
+	}
 }
 
 func upgradeWithBacklog(t *testing.T, commit string) {
