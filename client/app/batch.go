@@ -96,11 +96,11 @@ func (f BatchFunc[In, Out]) call(ctx context.Context, items []*batchItem[In, Out
 	case err != nil:
 		all.Err = apphook.ShareError(err, len(jobs))
 	case !slices.EqualFunc(jobs, items, isSame):
-		all.Err = errors.New("the batch handler has reordered its jobs: sort or filter a copy")
+		all.Err = errors.New("invalid_result: the batch handler has reordered its jobs: sort or filter a copy")
 	case results == nil && (zero == nil || zero == None(nil)):
 		all.Err = nil
 	case len(results) != len(jobs):
-		all.Err = fmt.Errorf("the batch handler has returned %d results for %d jobs: "+
+		all.Err = fmt.Errorf("invalid_result: the batch handler has returned %d results for %d jobs: "+
 			"return one for each job", len(results), len(jobs))
 	default:
 		for i, result := range results {

@@ -19,6 +19,7 @@ func TestSystemWorkerBatches(t *testing.T) {
 	checks := []check{
 		{name: "1 a backlog fills the batches", run: backlogFillsBatches},
 		{name: "1 and 5 an open batch keeps its leases until a stop", run: openBatchWaits},
+		{name: "1 a busy worker does not hoard retries", run: retriesReachOtherWorkers},
 		{name: "2 a killed worker loses no job", run: killedInBatch},
 		{name: "2 a wrong number of results", run: missingResultFailsAll},
 		{name: "3, 5 and 7 each job has its own end", run: eachJobHasItsOwnEnd},
@@ -106,6 +107,27 @@ func openBatchWaits(s *scene) {
 	s.stops(nodes.Timeout, w)
 	s.shows("batch", "kept")
 	s.ends("kept", 0)
+}
+
+// Third attempts run singly, so the first worker has room for many more jobs than it can begin.
+func retriesReachOtherWorkers(s *scene) {
+	s.createForBatches(9)
+	s.send(s.waiting("a"), s.waiting("b"), s.waiting("c"), s.waiting("d"))
+	failed := client.ReturnOptions{Error: "down", Delay: new(time.Duration)}
+	for range 2 {
+		jobs, err := s.admin.Receive(s.Context(), s.queue, client.ReceiveOptions{Max: 4})
+		must(s.T, err)
+		for _, job := range jobs {
+			_, err := s.admin.Return(s.Context(), s.queue, client.ByReceipt(job.ReceiptHandle), failed)
+			must(s.T, err)
+		}
+	}
+	for workers := 1; workers <= 2; workers++ {
+		s.start(options{visibility: 300, words: batchOf(10, time.Minute)})
+		within(s.T, nodes.Timeout, "each worker runs a job", func() bool { return len(s.events("batch")) == workers })
+	}
+	s.release()
+	s.leaves(0)
 }
 
 func killedInBatch(s *scene) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"testing"
+	"time"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
@@ -28,6 +29,7 @@ func TestSystemWorkerPauses(t *testing.T) {
 	t.Parallel()
 	runLibraryChecks(t,
 		check{name: "a pause ends by itself, and uses no attempt", run: pauseEndsByItself},
+		check{name: "a delay of 0 pauses, too", run: shortestPause},
 		check{name: "other workers wait too", run: pauseHoldsOtherWorkers},
 		check{name: "last attempts, steps and nested errors", run: pauseComesFromAnyFailure},
 	)
@@ -111,6 +113,17 @@ func pauseEndsByItself(s *scene) {
 			s.Errorf("job %s is %s after %d attempts", nameOf(body), m.State, m.Attempts)
 		}
 	}
+}
+
+func shortestPause(s *scene) {
+	api := s.limitedAPI(-1, 0)
+	api.until = time.Now().Add(time.Hour)
+	s.createForSteps(2)
+	s.send("job " + api.ask("queue", "snooze"))
+	s.start(options{})
+	s.pauses()
+	api.reopen()
+	s.ends("job", 0)
 }
 
 func pauseHoldsOtherWorkers(s *scene) {
