@@ -208,6 +208,7 @@ class BatchHandlerTest {
           try {
             sent.get(0).cancel();
             until("one job is gone", () -> held() == 1);
+            jobs.get(0).check(); // the batch goes on
             sent.get(1).cancel();
             return blocked(data, jobs);
           } finally {
