@@ -18,9 +18,9 @@ import (
 var appBaseline = flag.String("app-baseline", "../..", "the other checkout of BenchmarkAppBaseline")
 
 // BenchmarkAppBaseline compares the workers and senders of this checkout with those of another one,
-// on the same node. TypeScript's library must be built in both.
+// on the same node. Both need "check.sh install" of the libraries for TypeScript and Java.
 func BenchmarkAppBaseline(b *testing.B) {
-	for _, kind := range []string{"threads", "asyncio", "typescript", "go"} {
+	for _, kind := range []string{"threads", "asyncio", "typescript", "go", "java"} {
 		b.Run(kind+"/worker", func(b *testing.B) {
 			compareCheckouts(b, kind, "app", func(n appNode, p *nodes.Process, queue string) (float64, float64) {
 				return n.drain(p, queue, 1000)
@@ -80,6 +80,8 @@ func programOf(b *testing.B, checkout, kind string) []string {
 		node, err := exec.LookPath("node")
 		must(b, err)
 		return []string{"env", "CHECKOUT=" + checkout, node, "testdata/worker.mjs"}
+	case "java":
+		return []string{"java", "@" + checkout + "/sdk/java/client/target/programs.args", "testdata/Program.java"}
 	case "go":
 		source, err := filepath.Abs("testdata/worker.go")
 		must(b, err)
