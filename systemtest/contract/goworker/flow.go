@@ -18,7 +18,7 @@ type operation struct {
 	Op, Name, Special, Queue, Group, File string
 	Attempts, Size                        int
 	Seconds                               *int
-	Value                                 json.RawMessage
+	Value                                 any
 	Items                                 []string
 	Errors, Commit                        bool
 	Do, Else                              []operation
