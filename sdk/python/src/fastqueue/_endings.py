@@ -50,7 +50,8 @@ class RetryAfter(Exception):
         if isinstance(delay, int | float) and delay < 0:  # the moment has passed
             delay = 0
         self.delay = min(max(seconds("delay", delay), 1 if pause else 0), _LONGEST_RETRY)
-        self.reason, self._pause_scope = reason, pause
+        self.reason = reason
+        self._pause_scope = pause
 
 
 class GiveUp(Exception):
