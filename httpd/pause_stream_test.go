@@ -3,6 +3,7 @@ package httpd
 import (
 	"fmt"
 	"strings"
+	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -42,6 +43,28 @@ func (r *rig) pauses() {
 	if gauges = r.queueGauges(); gauges["pause_end_timestamp_seconds"]+gauges["paused_groups"] != 0 {
 		r.t.Errorf("the metrics after the lift: %v", gauges)
 	}
+}
+
+func (r *rig) noPushFollowsAPause() {
+	_, receipt := r.startJob(r.queue, "")
+	r.fill(1)
+	leased := func(want float64) func() bool {
+		return func() bool { return r.do("GET", "/v1/queues/"+r.queue, "").fields["leased"] == want }
+	}
+	held := make(chan struct{})
+	release := sync.OnceFunc(func() { close(held) })
+	defer release()
+	r.node.holdJobs.Store(&held)
+	p := r.dial()
+	p.send(`{"Subscribe":[{"Number":1,$Q,"VisibilityTimeout":600,"Credit":1}]}`)
+	r.until("the second job is on its way", leased(2))
+	p.send(renewalFrame, 2, receipt, pauseOf("queue", 600))
+	p.expect(2, "")
+	release()
+	r.until("the node has requeued it", leased(1))
+	p.expectJobs(0)
+	r.must("PATCH", "/v1/queues/"+r.queue, `{"lift_pauses":true}`)
+	p.expectJobs(1)
 }
 
 func (r *rig) queueGauges() map[string]float64 {

@@ -50,6 +50,7 @@ func TestStream(t *testing.T) {
 		{"rollbacks", (*rig).rollbacks},
 		{"end before the commit", (*rig).endBeforeTheCommit},
 		{"pauses", (*rig).pauses},
+		{"no push follows a pause", (*rig).noPushFollowsAPause},
 		{"long polls in a pause", (*rig).longPollsInAPause},
 		{"pause during an upgrade", (*rig).pauseDuringAnUpgrade},
 		{"topics", (*rig).topics},
@@ -156,6 +157,8 @@ type hinderedNode struct {
 	distant, stateless              atomic.Bool
 	open, asked                     atomic.Int64 // receives in progress, and the messages that they ask for
 	onePoll                         atomic.Bool  // its leader rejects the next long poll that overlaps another
+
+	holdJobs atomic.Pointer[chan struct{}] // the next receive returns only when this is closed
 }
 
 func (n *hinderedNode) IsDistant() bool { return n.distant.Load() }
@@ -224,6 +227,9 @@ func (n *hinderedNode) Receive(ctx context.Context, c *fsmpb.Command, wait time.
 		return nil, &fsm.Error{Code: fsm.CodeTooManyLongPolls}
 	}
 	defer time.Sleep(time.Duration(n.stall.Swap(0)))
+	if release := n.holdJobs.Swap(nil); release != nil {
+		defer func() { <-*release }()
+	}
 	return n.Node.Receive(ctx, c, wait)
 }
 

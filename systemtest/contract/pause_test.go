@@ -18,10 +18,6 @@ const (
 
 	// After this many fast jobs, a worker has prefetched others.
 	warmUpJobs = 30
-
-	// The running job can get a 429. So can one that the node has leased just before the pause,
-	// because its push can arrive after the result of the pause.
-	refusalsPerSlot = 2
 )
 
 // Rule 15.
@@ -36,7 +32,7 @@ func TestSystemWorkerPauses(t *testing.T) {
 }
 
 // Each worker has a queue that it pauses, and another one in which it pauses a group. Only the jobs
-// that are already leased can get a 429.
+// that already run can get a 429.
 func TestSystemWorkerPauseOutlivesLeader(t *testing.T) {
 	t.Parallel()
 	const jobs, slots = 2 * warmUpJobs, 2
@@ -74,8 +70,8 @@ func TestSystemWorkerPauseOutlivesLeader(t *testing.T) {
 	onlyOtherGroupsRun("before")
 	refused := map[*scene]int64{}
 	for _, p := range all {
-		refused[p.whole] = p.whole.wasRefused(p.wholeAPI, refusalsPerSlot*slots)
-		refused[p.grouped] = p.grouped.wasRefused(p.groupAPI, refusalsPerSlot*slots)
+		refused[p.whole] = p.whole.wasRefused(p.wholeAPI, slots)
+		refused[p.grouped] = p.grouped.wasRefused(p.groupAPI, slots)
 	}
 	leader, err := c.WaitLeader(t.Context())
 	must(t, err)
@@ -107,7 +103,7 @@ func pauseEndsByItself(s *scene) {
 	s.send(jobs...)
 	s.start(options{slots: slots})
 	s.leaves(0)
-	s.wasRefused(api, refusalsPerSlot*slots)
+	s.wasRefused(api, slots)
 	for _, body := range jobs {
 		if m := s.message(nameOf(body)); m.State != client.Done || m.Attempts != 1 {
 			s.Errorf("job %s is %s after %d attempts", nameOf(body), m.State, m.Attempts)

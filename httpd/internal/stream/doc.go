@@ -8,6 +8,7 @@
 //	write.go          validates each write as its request would be, and proposes it
 //	subscription.go   keeps a long poll while a worker has credit, and pushes the jobs
 //	poll.go           one long poll, and the credit that it reserves
+//	pause.go          keeps older jobs from following the result of a pause
 //	poll_overlap.go   gives a busy subscription a second poll if the nodes are distant
 //	heartbeat.go      tells a worker which jobs it has lost
 //	peek.go           reads a message or waits for it

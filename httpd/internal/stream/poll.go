@@ -22,6 +22,8 @@ type poll struct {
 	lowered bool          // the credit has fallen since the poll began. The stream's mutex guards it
 	done    chan struct{} // closed after the receive; nil unless the poll can overlap another one
 
+	outdated bool // it began before a pause. The stream's lock pushing guards it
+
 	// The outcome of the receive.
 	received *fsmpb.ReceiveResult
 	lease    cluster.Lease

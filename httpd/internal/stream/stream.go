@@ -39,6 +39,8 @@ var errMove = &fsm.Error{Code: apierror.CodeMove}
 // stream is the WebSocket of one client (docs/stream.md). One goroutine reads it. Each subscription has a goroutine that writes its
 // jobs, and another one exists while there are results to write.
 type stream struct {
+	pushing sync.RWMutex // pushes share it (see pause.go). Take it before mu
+
 	hub         *Hub
 	caller      auth.Caller
 	id          string // of the request that opened it

@@ -323,6 +323,11 @@ func (u *subscription) write(ctx context.Context, p *poll) error {
 	if b, err = appendJobs(b, received, fsm.NewReceipts(keys.GetReceiptKey())); err != nil {
 		return err
 	}
+	st.pushing.RLock()
+	defer st.pushing.RUnlock()
+	if p.outdated {
+		return wire.ErrLate
+	}
 	if !u.spend(p) {
 		return errNoCredit
 	}

@@ -242,10 +242,19 @@ func (p *pendingPart) done(results []*fsmpb.OperationResult, doubt bool, err *fs
 	if again != nil {
 		again.propose()
 	}
-	if succeeded > 0 {
-		st.hub.Metrics.Applied(operations, results, doubt)
-		st.respondSoon(succeeded, p.patient, func(b []byte) []byte { return appendSuccesses(b, operations, results) })
+	if succeeded == 0 {
+		return
 	}
+	st.hub.Metrics.Applied(operations, results, doubt)
+	if queues := pausedQueues(&p.part, results); queues != nil {
+		text, count := appendSuccesses(nil, operations, results), succeeded
+		go func() { // a slow client must not block the results of others
+			st.outdatePolls(queues)
+			st.respond(count, func(b []byte) []byte { return append(b, text...) })
+		}()
+		return
+	}
+	st.respondSoon(succeeded, p.patient, func(b []byte) []byte { return appendSuccesses(b, operations, results) })
 }
 
 // rejectionOf returns the error that an operation would get as a request.
