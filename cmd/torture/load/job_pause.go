@@ -46,7 +46,7 @@ func (w *worker) pauseByJob(ctx context.Context) {
 	})
 }
 
-// receiveDuring goes on after failures, so that the pause spans elections and restarts.
+// receiveDuring retries failed receives, so that the pause spans elections and restarts.
 func (s *scenario) receiveDuring(p *history.JobPause) {
 	for s.ctx.Err() == nil && time.Since(p.Start) < p.Length {
 		s.always(s.send(jobOfGroup(pausedGroup), jobOfGroup("other")))

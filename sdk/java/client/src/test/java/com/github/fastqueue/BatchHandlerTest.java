@@ -208,7 +208,7 @@ class BatchHandlerTest {
           try {
             sent.get(0).cancel();
             until("one job is gone", () -> held() == 1);
-            jobs.get(0).check(); // the batch goes on
+            jobs.get(0).check(); // must not throw while the other job still runs
             sent.get(1).cancel();
             return blocked(data, jobs);
           } finally {
