@@ -75,7 +75,7 @@ func (r *results) measureBase(ctx context.Context, o *options, c contender, shap
 	text, err := output(ctx, ".", c.base.program, "--json", "--rounds", "1", "--duration", o.duration.String(),
 		"--expiring-duration", o.expiringDuration.String(), "--key-window", o.keyWindow.String(),
 		"--memory-duration", o.memoryDuration.String(), "--program", c.system.(*fastQueue).program,
-		"--dir", work, "--systems", system, "--shapes", strings.Join(names, ","))
+		"--scale", fmt.Sprint(o.scale), "--dir", work, "--systems", system, "--shapes", strings.Join(names, ","))
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,7 @@ import (
 // baseTable divides each round by the same round of the base, because the speed of the machine drifts.
 func baseTable(r *results) *table {
 	t := &table{text: 2}
-	t.add("× base: median (range)", "", "rate", "worst 10 s", "p50", "p99", "CPU/message: servers", "client", "RssAnon")
+	t.add("× base: median (range)", "", "rate", "worst 10 s", "p50", "p99", "CPU/message: servers", "client", "RssAnon", "state")
 	for _, c := range r.ours() {
 		for _, s := range r.shapes {
 			now, before := r.figures[c.name][s.name], r.figures[c.name+baseSuffix][s.name]
@@ -25,7 +25,8 @@ func baseTable(r *results) *table {
 				ratios(now, before, func(f figure) float64 { return f.P99.Seconds() }),
 				ratios(now, before, func(f figure) float64 { return f.ServerCPU.Seconds() }),
 				ratios(now, before, func(f figure) float64 { return f.ClientCPU.Seconds() }),
-				ratios(now, before, func(f figure) float64 { return float64(f.Anonymous) }))
+				ratios(now, before, func(f figure) float64 { return float64(f.Anonymous) }),
+				ratios(now, before, func(f figure) float64 { return float64(f.State) }))
 		}
 	}
 	return t

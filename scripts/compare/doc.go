@@ -17,6 +17,8 @@
 // Some shapes need nodes of their own (cluster.go): those with 2 ms between the nodes, the one for memory, the long one whose keys
 // expire (expiring.go), and those that send through the libraries of other languages (producer.go).
 //
+// The shapes app, once and workers also have their own nodes. They measure a number of jobs (counted.go) in the queues of an App (app.go).
+//
 // A run saves its results in a file after each step (record.go).
 //
 // Some differences remain:

@@ -17,23 +17,39 @@ const (
 // chartPath is the place of the chart in the repository.
 const chartPath = "docs/images/comparison.svg"
 
+// resourcesPath is the page for the longest table, and resourcesLink leads there from the benchmark page.
+const (
+	resourcesPath = "docs/measurements/resources.md"
+	resourcesLink = "[A page of its own](measurements/resources.md) has the range of the rounds, CPU time, memory and disk writes of each load.\n"
+)
+
 // write draws the chart, shows it in the README, and writes all measurements into the benchmark page.
 func write(tree string, r *results, c circumstances) error {
-	page := replace(filepath.Join(tree, "docs", "benchmarks.md"), measurements(r, c))
+	page := writePages(tree, r, c)
 	panels := chartPanels(r)
 	if len(panels) == 0 {
 		return page
 	}
 	return errors.Join(page,
 		os.WriteFile(filepath.Join(tree, chartPath), []byte(chart(panels)), 0o644),
-		replace(filepath.Join(tree, "README.md"), headline(panels, c)),
+		replace(filepath.Join(tree, "README.md"), headline(panels, appHeadline(r), c)),
 	)
 }
 
+// writePages writes the tables. In a tree without the page for resources, the benchmark page gets all.
+func writePages(tree string, r *results, c circumstances) error {
+	page := filepath.Join(tree, "docs", "benchmarks.md")
+	err := replace(filepath.Join(tree, resourcesPath), resourceTable(r).String())
+	if errors.Is(err, os.ErrNotExist) {
+		return replace(page, measurements(r, c))
+	}
+	return errors.Join(err, replace(page, reportWith(r, c, resourcesLink)))
+}
+
 // headline returns the chart and how it was measured, as Markdown.
-func headline(panels []panel, c circumstances) string {
-	return fmt.Sprintf("![%s](%s)\n\nMedians of %d rounds from `%s`, with all nodes and clients on one machine: %s.\n",
-		describe(panels), chartPath, c.options.rounds, c.command, c.machine)
+func headline(panels []panel, app string, c circumstances) string {
+	return fmt.Sprintf("![%s](%s)\n\n%sMedians of %d rounds from `%s`, with all nodes and clients on one machine: %s.\n",
+		describe(panels), chartPath, app, c.options.rounds, c.command, c.machine)
 }
 
 // replace replaces the text between the markers of a file.

@@ -150,6 +150,9 @@ func (f *fastQueue) newQueue(ctx context.Context, s shape) (leader int, err erro
 			return 0, err
 		}
 	}
+	if s.count > 0 {
+		return f.newAppQueues(ctx, s)
+	}
 	settings := client.QueueSettings{MaxLength: 100_000_000, DeduplicationWindow: int64(s.keyWindow.Seconds()), MaxFinished: s.maxFinished()}
 	f.queues = make([]string, max(1, s.queues))
 	for i := range f.queues {
@@ -178,8 +181,12 @@ func (f *fastQueue) connect(ctx context.Context, node int, s shape, number int) 
 	if err != nil {
 		return nil, err
 	}
+	share := newQueueShare(f.queues, number, s.clients)
+	if s.count > 0 {
+		share.served, share.skew = f.queues, newSkew(len(f.queues))
+	}
 	_, err = c.Queue(ctx, f.queues[0]) // the client connects with its first request
-	return &fastQueueConnection{client: c, plain: plain, shape: s, queueShare: newQueueShare(f.queues, number, s.clients)}, err
+	return &fastQueueConnection{client: c, plain: plain, shape: s, number: number, queueShare: share}, err
 }
 
 // logIndex returns how many log entries the cluster has applied.

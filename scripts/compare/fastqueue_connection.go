@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -18,6 +19,9 @@ type fastQueueConnection struct {
 	plain  *client.Client // never opens a stream
 	shape  shape
 	queueShare
+
+	number   int           // position among the clients
+	onceKeys atomic.Uint64 // keys sent so far
 }
 
 // message returns a new message of the shape.
@@ -31,6 +35,9 @@ func (c *fastQueueConnection) message() client.Message {
 	}
 	if c.shape.keys {
 		m.Key = "order-" + strconv.FormatUint(rand.Uint64(), 16)
+	}
+	if c.shape.once {
+		m.Key, m.IfExists = c.onceKey(c.onceKeys.Add(1)), client.IfExistsOnce
 	}
 	if c.shape.kept {
 		m.Keep = time.Hour
@@ -79,6 +86,8 @@ func (c *fastQueueConnection) work(ctx context.Context, n int, started func(stam
 				started(stampOf(d.Body))
 				if c.shape.kept {
 					d.SetResult(d.Body)
+				} else if c.shape.history > 0 {
+					d.SetResult(`{"ok":true}`)
 				}
 				finished(nil)
 				return nil

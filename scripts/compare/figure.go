@@ -22,6 +22,9 @@ type figure struct {
 	Resident       int64         // highest RSS (VmHWM) of all nodes in bytes
 	Written        float64       // bytes written to disk for each message
 	Entries        float64       // log entries for each message; only FastQueue has them
+	State          int64         // mean bytes of a node's state; only shapes with a count have it
+	IdleCPU        time.Duration // of this program for a second without jobs; only manyWorkers has it
+	ListCPU        time.Duration // of the nodes for a list of the workers; only manyWorkers has it
 	Failed         int           // failed calls
 	Failure        string        // first error
 }
@@ -105,6 +108,9 @@ func medianFigure(rounds []figure) figure {
 		Resident:    medianOf(rounds, func(f figure) int64 { return f.Resident }),
 		Written:     medianOf(rounds, func(f figure) float64 { return f.Written }),
 		Entries:     medianOf(rounds, func(f figure) float64 { return f.Entries }),
+		State:       medianOf(rounds, func(f figure) int64 { return f.State }),
+		IdleCPU:     medianOf(rounds, func(f figure) time.Duration { return f.IdleCPU }),
+		ListCPU:     medianOf(rounds, func(f figure) time.Duration { return f.ListCPU }),
 	}
 	for _, f := range rounds {
 		m.Failed += f.Failed

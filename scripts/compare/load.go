@@ -18,6 +18,8 @@ const (
 	dialers = 16
 	// silence is the pause before each burst.
 	silence = time.Second
+	// javaWarmUp is the time that the JVM gets to compile the producer.
+	javaWarmUp = 30 * time.Second
 )
 
 // load runs a shape against one system. Calls during the warm-up do not count.
@@ -42,7 +44,12 @@ func newLoad(o *options, system system, disk *disk, s shape) *load {
 	case s.name == jobsMemory:
 		l.warmUp = o.memoryDuration / 3
 		l.duration = o.memoryDuration - l.warmUp
-	case s.library == java, s.library == typeScript: // they compile while they run
+	case s.count > 0:
+		l.shape = s.scaled(o.scale)
+		l.duration = time.Duration(s.fill+s.count) * timePerJob
+	case s.library == java:
+		l.warmUp = javaWarmUp
+	case s.library == typeScript: // it compiles while it runs
 		l.warmUp = l.duration
 	}
 	return l
@@ -66,6 +73,9 @@ func (l *load) measure(ctx context.Context) (figure, error) {
 	}
 	if ours, ok := l.system.(*fastQueue); ok {
 		m.logIndex = func() (uint64, error) { return ours.logIndex(ctx) }
+	}
+	if l.shape.count > 0 {
+		return l.measureCounted(ctx, m, connections)
 	}
 	before, err := l.disk.written()
 	if err != nil {
@@ -107,7 +117,12 @@ func (l *load) run(ctx context.Context, m *meter, connections []connection) (cal
 
 // connect opens the connections of all clients.
 func (l *load) connect(ctx context.Context) ([]connection, error) {
-	connections := make([]connection, l.shape.clients)
+	return l.open(ctx, l.shape.clients)
+}
+
+// open opens n connections.
+func (l *load) open(ctx context.Context, n int) ([]connection, error) {
+	connections := make([]connection, n)
 	var g errgroup.Group
 	g.SetLimit(dialers)
 	for i := range connections {
@@ -150,7 +165,7 @@ func (l *load) withWorkers(ctx context.Context, do func(context.Context) error) 
 	if !l.shape.jobs {
 		return do(ctx)
 	}
-	connections, err := l.connect(ctx)
+	connections, err := l.open(ctx, cmp.Or(l.shape.workers, l.shape.clients))
 	defer closeAll(connections)
 	if err != nil {
 		return err

@@ -16,6 +16,7 @@ import (
 type options struct {
 	rounds   int
 	duration time.Duration
+	scale    float64 // of the shapes with a count
 	systems  []string
 	shapes   []string
 	waiting  []int
@@ -62,7 +63,7 @@ func parseOptions(args []string) (*options, error) {
 	f.StringVar(&o.profiles, "profiles", "", "absolute path of a directory for CPU profiles of FastQueue's nodes and client, from an extra run of each of --shapes and --waiting")
 	f.BoolVar(&o.sizing, "sizing", false, "also measure FastQueue with five nodes, and with a round trip of 2 ms between the nodes")
 	f.StringVar(&o.from, "from", "", "absolute path of the results file of an earlier run; uses its flags, and measures only what it lacks")
-	f.BoolVar(&o.write, "write", false, "write the results to README.md, docs/benchmarks.md and "+chartPath)
+	f.BoolVar(&o.write, "write", false, "write the results to README.md, docs/benchmarks.md, "+resourcesPath+" and "+chartPath)
 	f.BoolVar(&o.json, "json", false, "print only the figures of the rounds, as JSON")
 	f.StringVar(&o.dir, "dir", os.TempDir(), "directory for the servers' files and the results file; must be on a disk")
 	f.StringVar(&o.tree, "tree", "../..", "directory of the FastQueue repository")
@@ -72,14 +73,15 @@ func parseOptions(args []string) (*options, error) {
 	f.DurationVar(&o.expiringDuration, "expiring-duration", 3*time.Minute, "duration of "+jobsExpiring+"; at least 10s more than --key-window")
 	f.DurationVar(&o.keyWindow, "key-window", 20*time.Second, "deduplication window of "+jobsExpiring+", in whole seconds")
 	f.DurationVar(&o.memoryDuration, "memory-duration", 30*time.Second, "duration of "+jobsMemory+", of which the first third is the warm-up")
+	f.Float64Var(&o.scale, "scale", 1, "factor for the counts of app, once and workers, from 0.001 to 1, for a smoke test")
 	if err := f.Parse(args); err != nil {
 		return nil, err
 	}
 	var given []string
 	f.Visit(func(set *flag.Flag) { given = append(given, set.Name) })
-	if o.rounds > 0 && !otherThan(given, "write", "tree", "dir", "rounds", "duration", "expiring-duration", "key-window", "memory-duration") { // the whole comparison
+	if o.rounds > 0 && !otherThan(given, "write", "tree", "dir", "rounds", "duration", "expiring-duration", "key-window", "memory-duration", "scale") { // the whole comparison
 		waiting, o.sizing = strconv.Itoa(tenMillion), true
-		chosen += ",zones,producers," + jobsMemory + "," + jobsExpiring
+		chosen = strings.Join([]string{chosen, "zones", "producers", jobsMemory, jobsExpiring, appJobs, onceJobs, manyWorkers}, ",")
 	}
 	if o.from != "" && otherThan(given, "from", "write", "tree", "dir") {
 		return nil, errors.New("--from uses the flags of its file: give only --write, --tree or --dir with it")
@@ -124,6 +126,10 @@ func (o *options) validate(rest []string) error {
 		return fmt.Errorf("--expiring-duration %s: want at least %ds more than --key-window %s", o.expiringDuration, worstSeconds, o.keyWindow)
 	case o.memoryDuration <= 0:
 		return fmt.Errorf("--memory-duration %s: want more than 0", o.memoryDuration)
+	case !(o.scale >= 0.001 && o.scale <= 1):
+		return fmt.Errorf("--scale %g: want 0.001 to 1", o.scale)
+	case o.write && o.scale != 1:
+		return fmt.Errorf("--write needs the full counts: measure without --scale %g", o.scale)
 	case o.duration <= 0:
 		return fmt.Errorf("--duration %s: want more than 0", o.duration)
 	}

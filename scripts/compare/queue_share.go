@@ -9,6 +9,7 @@ import (
 type queueShare struct {
 	queues []string // all queues of the shape
 	served []string // the queues of this client's workers
+	skew   skew     // nil if all queues get equally many messages
 }
 
 func newQueueShare(queues []string, number, clients int) queueShare {
@@ -16,7 +17,12 @@ func newQueueShare(queues []string, number, clients int) queueShare {
 }
 
 // queue returns the queue for the next send.
-func (q queueShare) queue() string { return q.queues[rand.N(len(q.queues))] }
+func (q queueShare) queue() string {
+	if q.skew != nil {
+		return q.queues[q.skew.pick(rand.Float64())]
+	}
+	return q.queues[rand.N(len(q.queues))]
+}
 
 // shareOf returns the queues that one of several clients works on. Each client gets at least one
 // queue, and each queue at least one client.

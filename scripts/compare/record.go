@@ -51,7 +51,7 @@ func openRecord(args []string, o *options) (*record, *options, error) {
 		return nil, nil, fmt.Errorf("--from %s: %w", o.from, err)
 	}
 	earlier.write, earlier.tree, earlier.dir = o.write, o.tree, o.dir
-	return file, earlier, nil
+	return file, earlier, earlier.validate(nil)
 }
 
 // results returns the results so far. Their systems cannot be started.

@@ -39,11 +39,20 @@ func releases(r *results) string {
 // measurements returns all results as Markdown. Each figure is in one table: where another run repeats a load, its
 // table has ratios to the base of that run.
 func measurements(r *results, c circumstances) string {
+	return reportWith(r, c, resourceTable(r).String())
+}
+
+// reportWith is like measurements, with the given text as the section about resources.
+func reportWith(r *results, c circumstances, resources string) string {
 	var b strings.Builder
 	b.WriteString(summary(r, c))
+	section(&b, "With the queues of an App", countedTable(r))
+	section(&b, "2,000 idle workers", idleTable(r))
 	section(&b, "While keys expire and results are trimmed", expiringTable(r, c.options))
 	section(&b, "Latency", latencyTable(r))
-	section(&b, "Spread and resources", resourceTable(r))
+	if resources != "" {
+		b.WriteString("\n### Spread and resources\n\n" + resources)
+	}
 	section(&b, "CPU time of FastQueue by layer", budgetTable(r))
 	section(&b, "Jobs with ready messages, 512 at a time", waitingTable(r))
 	section(&b, "How far one cluster goes", sizingTable(r))
@@ -68,7 +77,7 @@ func rateTable(r *results) *table {
 	t.add(head...)
 	ours := r.ours()
 	for _, s := range r.shapes {
-		if !s.hasRate() || len(r.figures) == 0 {
+		if !s.hasRate() || s.count > 0 || len(r.figures) == 0 {
 			continue
 		}
 		row := []string{s.title}

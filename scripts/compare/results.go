@@ -112,6 +112,9 @@ func show(progress io.Writer, when string, c contender, s shape, f figure) {
 	if s.name == jobsExpiring {
 		fmt.Fprintf(progress, ", worst 10 s %.0f/s", f.WorstRate)
 	}
+	if s.count > 0 {
+		fmt.Fprintf(progress, ", nodes %.0f µs/job, state %s MB", f.ServerCPU.Seconds(), megabytes(f.State))
+	}
 	if f.RoundTrip > 0 {
 		fmt.Fprintf(progress, ", round trip %s", milliseconds(f.RoundTrip))
 	}

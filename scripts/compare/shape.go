@@ -33,6 +33,14 @@ type shape struct {
 
 	library   string        // a program with this library makes the calls (producer.go)
 	keyWindow time.Duration // if set, keys expire after this time, and results are trimmed
+
+	// A shape with a count has the queues of an App, and each of its workers serves all of them.
+	count   int  // jobs that are measured
+	fill    int  // jobs that run before them
+	history int  // finished jobs that all queues keep together
+	workers int  // connections of workers; 0 means clients
+	maxRate int  // jobs per second, or 0
+	once    bool // each job has its own key, and IfExistsOnce
 }
 
 func (s shape) bodyBytes() int {
@@ -60,6 +68,9 @@ const (
 	jobsSlow       = "jobs-slow"
 	jobsExpiring   = "jobs-expiring"
 	jobsMemory     = "jobs-memory"
+	appJobs        = "app"
+	onceJobs       = "once"
+	manyWorkers    = "workers"
 )
 
 // documentedShapes returns the names of the short shapes in docs/benchmarks.md that share a cluster.
@@ -101,6 +112,12 @@ func shapes() []shape {
 		{name: "zones-16", title: "2 ms apart: jobs, 16 at a time", clients: 16, callers: 1, slots: 32, messages: 1, call: connection.send, jobs: true, apart: true},
 		{name: jobsMemory, title: "new nodes, 100 jobs a second", clients: 16, callers: 32, messages: 1, jobs: true, pace: 100},
 		{name: jobsExpiring, title: "jobs with expiring keys and results", clients: 16, callers: 32, messages: 1, call: connection.send, jobs: true, oursOnly: true, keys: true, kept: true},
+		{name: appJobs, title: "App: 20 job types, 500,000 kept jobs", clients: 4, callers: 128, messages: 1, call: connection.send, jobs: true, oursOnly: true,
+			workers: 4, slots: 64, queues: 20, history: 500_000, fill: 550_000, count: 450_000},
+		{name: onceJobs, title: "jobs that run once for a key", clients: 4, callers: 128, messages: 1, call: connection.send, jobs: true, oursOnly: true,
+			workers: 4, slots: 64, once: true, history: 1_000_000, fill: 20_000, count: 60_000},
+		{name: manyWorkers, title: "2,000 workers, up to 1,000 jobs a second", clients: 4, callers: 16, messages: 1, call: connection.send, jobs: true, oursOnly: true,
+			workers: 2000, slots: 1, maxRate: 1000, fill: 2000, count: 10_000},
 	}
 }
 
