@@ -4,7 +4,7 @@
 #   scripts/check.sh                    the quick steps
 #   scripts/check.sh slow               the slow steps; some need root
 #   scripts/check.sh all                both
-#   scripts/check.sh nightly            both, and Airflow, fuzzing and the build for macOS
+#   scripts/check.sh nightly            both, and Airflow, fuzzing, the soak test and the build for macOS
 #   scripts/check.sh changed [COMMIT]   the steps that the changes since a commit need
 #   scripts/check.sh vet race           only these two steps
 #   scripts/check.sh contract:java      one step, for one library
@@ -31,12 +31,12 @@ quick_steps=("${static_steps[@]}" test system race java python typescript)
 slow_steps=(alone contract system_slow compatibility libraries race_slow java_slow deploy
   kubernetes sdk release spring console relay django frameworks manual seeded_bugs model)
 # These run only at night or by name: airflow installs some 150 packages, fuzzing has no seed,
-# and macos compiles everything again.
-nightly_steps=(airflow fuzz macos)
+# macos compiles everything again, and soak takes 45 minutes.
+nightly_steps=(airflow fuzz macos soak)
 
 # These steps keep all CPUs busy, and their nodes have real timeouts. So they run first and in turn,
-# and only the static steps run at the same time.
-exclusive_steps=(alone test)
+# and only the static steps run at the same time. soak is here because it compares latencies.
+exclusive_steps=(alone test soak)
 
 # These come next, in turn. They run only one test for each CPU, which leaves room for a waiting step.
 race_steps=(race race_slow)

@@ -10,6 +10,6 @@
 //   - Parts of the product: cli, cluster, deploy, relay, and manual for the guides.
 //   - Clients: contract (workers), producers, libraries (as installed) and sdk (the AWS SDKs).
 //   - Earlier releases: compatibility and migration.
-//   - Measurements: bench, and scale for very large clusters.
+//   - Measurements: bench, soak for slow growth, and scale for very large clusters.
 //   - Support: fixture, kubernetes and release.
 package systemtest

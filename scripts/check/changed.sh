@@ -24,7 +24,8 @@ steps_of_path() {
     client/*) echo test race libraries:go "$(library_steps go)" ;;
     sdk/go/*) echo test libraries:go compatibility:go ;;
 
-    systemtest/bench/testdata/*) echo python typescript ;;
+    systemtest/bench/testdata/* | systemtest/soak/testdata/*) echo python typescript ;;
+    systemtest/soak/*) echo test ;;
     systemtest/bench/* | systemtest/scale/*) ;; # the static steps compile these benchmarks
     systemtest/cli/* | systemtest/migration/*) echo test system system_slow ;;
     systemtest/cluster/*) echo test system alone system_slow ;;

@@ -11,7 +11,7 @@ tests_that_run_alone() {
 }
 
 # Tests with these names or in these folders have a step of their own.
-named_step_tests='^TestSystem(Quick|Airflow|Kubernetes|Relay|Spring|Release$)'
+named_step_tests='^TestSystem(Quick|Airflow|Kubernetes|Relay|Soak|Spring|Release$)'
 alone_tests="^\$$(tests_that_run_alone || true)"
 own_step_names="$named_step_tests|$alone_tests"
 own_step_folders=(httpd/console systemtest/{compatibility,contract,deploy,libraries,manual,producers})
@@ -181,6 +181,13 @@ step_airflow() {
     touch "$CHECK_AIRFLOW/installed"
   fi
   system_tests '^TestSystemAirflow' '^$' {lock}<&-
+}
+
+# Checks that nodes and workers stay level under a steady load, and prints each sample.
+step_soak() {
+  need_libraries
+  scripts/go.sh test -tags system -vet=off -count 1 -v -timeout 0 ./systemtest/soak \
+    -duration "${SOAK_TIME:-45m}"
 }
 
 step_sdk() {
