@@ -22,7 +22,7 @@ type indexedKey struct {
 // newestWithKey returns the highest number among the open or the ended jobs with a key, or 0. It
 // passes over the job with the number except.
 func (s *state) newestWithKey(q *queue, e indexEntry, except uint64) uint64 {
-	if q.rec.KeyIndex == nil || *e.counter(q.rec.KeyIndex) == 0 {
+	if q.rec.KeyIndex == nil || *e.counter(q.rec.KeyIndex) == 0 || !s.batch.MayBeIndexed(q.rec.Id, e.text, e.ended) {
 		return 0
 	}
 	scan := func(from uint64, count int) (numbers []uint64) {

@@ -166,8 +166,8 @@ func (b *Batch) Commit(p Position) {
 	}
 	b.s.position.Store(&p)
 	b.Close()
-	if b.g.needsFilter() {
-		b.s.renewFilter(b.g)
+	if words := b.g.nextFilter(); words > 0 {
+		b.s.renewFilter(b.g, words)
 	}
 }
 

@@ -17,13 +17,14 @@ const (
 	engineFormat = pebble.FormatTableFormatV6
 
 	memTableBytes  = 32 << 20
-	firstFileBytes = 2 << 20 // Pebble's default for the top level
-	openFiles      = 500     // half of the file descriptors that the HTTP server leaves free (ownFiles in httpd/limits.go)
+	firstFileShare = 16  // of a memtable, which gives Pebble's default for the top level
+	openFiles      = 500 // half of the file descriptors that the HTTP server leaves free (ownFiles in httpd/limits.go)
 )
 
 // engineOptions returns the settings of Pebble. The first error of its background work ends the
 // process, because Pebble itself would retry forever and block writers.
 func engineOptions(o *Options, cache *pebble.Cache) *pebble.Options {
+	memTable := int64(o.Sizes.MemTableBytes)
 	space := &compactionSpace{FS: o.FS}
 	opts := &pebble.Options{
 		FS:                          bufferedFS{space},
@@ -31,9 +32,11 @@ func engineOptions(o *Options, cache *pebble.Cache) *pebble.Options {
 		Logger:                      engineLogger{o},
 		DisableWAL:                  true,
 		FormatMajorVersion:          engineFormat,
-		MemTableSize:                memTableBytes,
+		MemTableSize:                uint64(memTable),
+		LBaseMaxBytes:               2 * memTable,
 		MemTableStopWritesThreshold: 4,
-		L0CompactionThreshold:       2,
+		L0CompactionThreshold:       8,  // four flushes share a compaction, because each can overlap all kept jobs
+		L0CompactionFileThreshold:   64, // files that overlap nothing must leave, too
 		L0StopWritesThreshold:       64,
 		MaxOpenFiles:                openFiles,
 		BytesPerSync:                1 << 20,
@@ -52,6 +55,8 @@ func engineOptions(o *Options, cache *pebble.Cache) *pebble.Options {
 			},
 		},
 	}
+	// By default, a file with a tenth of deletions sinks through all levels. Without this rule, deleted bodies would stay.
+	opts.Experimental.TombstoneDenseCompactionThreshold = 0.9
 	space.listen(opts.EventListener)
 	for i := range opts.Levels {
 		opts.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
@@ -61,9 +66,9 @@ func engineOptions(o *Options, cache *pebble.Cache) *pebble.Options {
 	// Pebble moves files without overlapping keys between levels instead of rewriting them.
 	// Messages arrive in the order of their keys, so each table gets its own files, and one file
 	// can hold a whole flush.
-	opts.TargetFileSizes[0] = memTableBytes
+	opts.TargetFileSizes[0] = memTable
 	for i := 1; i < len(opts.TargetFileSizes); i++ {
-		opts.TargetFileSizes[i] = firstFileBytes << i
+		opts.TargetFileSizes[i] = memTable / firstFileShare << i
 	}
 	opts.Experimental.SpanPolicyFunc = func(first []byte) (pebble.SpanPolicy, []byte, error) {
 		return pebble.SpanPolicy{}, o.splits.end(first), nil

@@ -67,3 +67,37 @@ func TestKeyFilterKnowsEveryKeyAndForgetsDeletedOnes(t *testing.T) {
 	b.Commit(at(end))
 	wantKeys(t, other.Store, end-live, end)
 }
+
+func TestKeyFilterKnowsTheIndexAndGrows(t *testing.T) {
+	fs, end := vfs.NewMem(), uint64(0)
+	text := func(n uint64) string { return strconv.FormatUint(n, 10) }
+	next := func(b *Batch, _ uint64) {
+		b.Add(IndexKey(1, text(end), end%2 == 0, end+1), nil)
+		end++
+	}
+	for range 3 { // 15,000 keys would fill the first filter completely
+		s, err := tryOpen(t, fs, smallFilter)
+		if err != nil {
+			t.Fatal(err)
+		}
+		change(s.Store, 5_000, next)
+		for g := s.current(); !g.filter.complete.Load() || g.nextFilter() > 0; time.Sleep(time.Millisecond) {
+			change(s.Store, 1, next)
+		}
+		b, needless := s.NewBatch(), uint64(0)
+		for n := range end {
+			if !b.MayBeIndexed(1, text(n), n%2 == 0) {
+				t.Fatalf("the filter lacks key %d of %d", n, end)
+			}
+			if b.MayBeIndexed(1, text(end+n), true) {
+				needless++
+			}
+		}
+		if needless > end/5 {
+			t.Errorf("%d of %d absent keys need a scan", needless, end)
+		}
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

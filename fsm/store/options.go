@@ -72,26 +72,28 @@ type Options struct {
 
 // Sizes decide how the store keeps records, but never what a read returns. Tests lower them. 0 is the default.
 type Sizes struct {
-	MinPacked    int // see minPacked
-	PackedBytes  int // at most maxPackedBytes
-	InlineBytes  int // see maxInlineBytes
-	BufferBytes  int // see maxBufferBytes
-	OverlayPages int // see maxOverlayPages
-	BatchBytes   int // see batchBytes
-	FilterWords  int // see filterWords
+	MinPacked     int // see minPacked
+	PackedBytes   int // at most maxPackedBytes
+	InlineBytes   int // see maxInlineBytes
+	BufferBytes   int // see maxBufferBytes
+	OverlayPages  int // see maxOverlayPages
+	BatchBytes    int // see batchBytes
+	FilterWords   int // see filterWords
+	MemTableBytes int // see memTableBytes. The sizes of files and levels follow it
 
 	ReadsBeforeScan int // see readsBeforeScan
 }
 
 func (s Sizes) withDefaults() Sizes {
 	return Sizes{
-		MinPacked:    cmp.Or(s.MinPacked, minPacked),
-		PackedBytes:  cmp.Or(s.PackedBytes, maxPackedBytes),
-		InlineBytes:  cmp.Or(s.InlineBytes, maxInlineBytes),
-		BufferBytes:  cmp.Or(s.BufferBytes, maxBufferBytes),
-		OverlayPages: cmp.Or(s.OverlayPages, maxOverlayPages),
-		BatchBytes:   cmp.Or(s.BatchBytes, batchBytes),
-		FilterWords:  cmp.Or(s.FilterWords, filterWords),
+		MinPacked:     cmp.Or(s.MinPacked, minPacked),
+		PackedBytes:   cmp.Or(s.PackedBytes, maxPackedBytes),
+		InlineBytes:   cmp.Or(s.InlineBytes, maxInlineBytes),
+		BufferBytes:   cmp.Or(s.BufferBytes, maxBufferBytes),
+		OverlayPages:  cmp.Or(s.OverlayPages, maxOverlayPages),
+		BatchBytes:    cmp.Or(s.BatchBytes, batchBytes),
+		FilterWords:   cmp.Or(s.FilterWords, filterWords),
+		MemTableBytes: cmp.Or(s.MemTableBytes, memTableBytes),
 
 		ReadsBeforeScan: cmp.Or(s.ReadsBeforeScan, readsBeforeScan),
 	}
