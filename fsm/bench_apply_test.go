@@ -16,6 +16,7 @@ type applyLoad struct {
 	name        string
 	windowS     uint32 // 0: jobs have no keys
 	maxFinished uint64 // 0: jobs are not kept
+	once        bool
 
 	d                *driver
 	operations       uint64
@@ -39,6 +40,8 @@ func BenchmarkApplyLoop(b *testing.B) {
 		{name: "expiring", windowS: 3},
 		{name: "trimmed", maxFinished: 50_000},
 		{name: "both", windowS: 3, maxFinished: 50_000},
+		{name: "once", windowS: 3, maxFinished: 50_000, once: true},
+		{name: "once-app", windowS: 3_600, maxFinished: 50_000, once: true},
 	} {
 		b.Run(load.name, func(b *testing.B) { load.measure(b) })
 	}
@@ -68,7 +71,7 @@ func (l applyLoad) measure(b *testing.B) {
 	b.ReportMetric(float64(cpuTime(b)-before)/jobs, "process-ns/job")
 	b.ReportMetric(l.longest.Seconds()*1e3, "max-ms/entry")
 	q := l.d.fsm.state.queues["q"].rec
-	if q.Ready > 0 || q.Keys > uint64(l.windowS+2)*10_000 || q.Finished.GetCount() != l.maxFinished {
+	if q.Ready > 0 || !l.once && q.Keys > uint64(l.windowS+2)*10_000 || q.Finished.GetCount() != l.maxFinished {
 		b.Errorf("the queue is not in a steady state: %v", q)
 	}
 }
@@ -98,6 +101,9 @@ func (l *applyLoad) nextEntry() []byte {
 		job := &fsmpb.NewMessage{Content: content}
 		if l.windowS > 0 {
 			job.Key = fmt.Sprintf("order-%016x", l.operations*0x9e3779b97f4a7c15) // in no order
+		}
+		if l.once {
+			job.IfExists, job.NeedsLevel_4 = fsmpb.IfExists_ONCE, true
 		}
 		sends.Operations = append(sends.Operations, &fsmpb.Operation{Number: l.operations, TimeMs: l.d.now, Send: job})
 		if i < len(l.running) {

@@ -249,10 +249,10 @@ func (s *state) trimOldest(q *queue) {
 	all := q.rec.Finished
 	all.ToTrim, all.Trimmed = max(all.ToTrim, 1)-1, all.Trimmed+1
 	oldest, _ := s.firstFinished(q, finishedLine)
-	text := s.onceKeyOf(q, oldest)
+	text, sent := s.onceKeyOf(q, oldest)
 	s.removeFinished(q, oldest)
 	if text != "" {
-		s.rememberOnce(q, text, takenKey{oldest.number, oldest.until})
+		s.rememberOnce(q, text, sent, takenKey{oldest.number, oldest.until})
 	}
 }
 

@@ -27,8 +27,10 @@ func (s *state) earlierRun(q *queue, n *fsmpb.NewMessage, key string, except uin
 		return 0
 	}
 	for _, number := range [...]uint64{s.takenBy(q, text), s.newestWithKey(q, indexEntry{text, true}, except)} {
-		m, _ := s.storedOrFinished(q, number)
-		if number != 0 && number != except && !m.freesOnceKey(m.state) {
+		if number == 0 || number == except {
+			continue
+		}
+		if m, _ := s.storedOrFinished(q, number); !m.freesOnceKey(m.state) {
 			return number
 		}
 	}
@@ -65,27 +67,42 @@ func (s *state) forgetOnce(q *queue, m *message) {
 }
 
 // onceKeyOf returns the text of the key that must outlast a finished job if it is trimmed, or "".
-func (s *state) onceKeyOf(q *queue, j finishedJob) string {
+// sent is the time of its send, or 0 if its window has ended.
+func (s *state) onceKeyOf(q *queue, j finishedJob) (text string, sent int64) {
 	if !j.once || j.until <= s.now || q.rec.Keys+q.rec.KeyIndex.GetEnded() == 0 {
-		return ""
+		return "", 0
 	}
 	if j.flags.state() != done {
 		if m, _ := s.storedOrFinished(q, j.number); m.freesOnceKey(m.state) {
-			return ""
+			return "", 0
 		}
 	}
-	value, _ := s.batch.Get(store.IndexOfKey(q.rec.Id, j.number))
-	if e, ok := decodeIndexEntry(value); ok { // saves reading the content
-		return e.text
+	if e, ok := s.indexEntryOf(q, j.number); ok { // saves reading the content
+		return e.text, 0
 	}
-	m, _ := s.storedOrFinished(q, j.number)
-	return keyText(q.rec.Settings, m.group, s.content(q, j.number).Key)
+	var m message
+	if q.rec.Settings.GetDeduplicatePerGroup() != 0 {
+		m, _ = s.storedOrFinished(q, j.number)
+	}
+	content := s.content(q, j.number)
+	return keyText(q.rec.Settings, m.group, content.Key), content.SentMs
 }
 
 // rememberOnce takes the key of a trimmed job, unless it has it for as long or another job has it.
-func (s *state) rememberOnce(q *queue, text string, k takenKey) {
-	value, isTaken := s.batch.Get(store.KeyKey(q.rec.Id, text))
-	old, _ := decodeKey(value)
+func (s *state) rememberOnce(q *queue, text string, sent int64, k takenKey) {
+	// Usually the job still has the window of its send. The timeline shows that cheaply, because it
+	// is in about the order of trimming, while the keys are in no order.
+	old := takenKey{k.number, sent + int64(q.rec.Settings.GetDeduplicationWindowS())*1000}
+	isTaken := sent != 0 && k.moment().at == k.until && s.isInTimeline(q, old.moment(), text)
+	if isTaken && old.moment() == k.moment() {
+		s.batch.Set(store.KeyKey(q.rec.Id, text), k.encode())
+		return
+	}
+	if !isTaken {
+		var value []byte
+		value, isTaken = s.batch.Get(store.KeyKey(q.rec.Id, text))
+		old, _ = decodeKey(value)
+	}
 	if isTaken && (old.number != k.number || old.until >= k.until) {
 		return
 	}
@@ -96,4 +113,10 @@ func (s *state) rememberOnce(q *queue, text string, k takenKey) {
 	if _, exists := s.batch.Get(store.TimelineKey(q.rec.Id, byte(taken), k.until, k.number)); !exists {
 		s.writeKey(q, text, k)
 	}
+}
+
+// isInTimeline reports whether a job holds a key until some time in the second before a moment.
+func (s *state) isInTimeline(q *queue, at moment, text string) bool {
+	value, _ := s.batch.Get(store.TimelineKey(q.rec.Id, byte(taken), at.at, at.number))
+	return string(value) == text
 }

@@ -62,18 +62,22 @@ func (s *state) addToIndex(q *queue, number uint64, e indexEntry) {
 	}
 }
 
-// removeFromIndex removes a job from the index, and returns its entry if it had one.
-func (s *state) removeFromIndex(q *queue, number uint64) (e indexEntry, ok bool) {
+// indexEntryOf returns the entry of a job if it has one.
+func (s *state) indexEntryOf(q *queue, number uint64) (e indexEntry, ok bool) {
 	all := q.rec.KeyIndex
 	if all == nil || number > all.Highest || all.Open+all.Ended == 0 {
 		return e, false
 	}
-	key := store.IndexOfKey(q.rec.Id, number)
-	value, _ := s.batch.Get(key)
-	if e, ok = decodeIndexEntry(value); ok {
+	value, _ := s.batch.Get(store.IndexOfKey(q.rec.Id, number))
+	return decodeIndexEntry(value)
+}
+
+// removeFromIndex removes a job from the index, and returns its entry if it had one.
+func (s *state) removeFromIndex(q *queue, number uint64) (e indexEntry, ok bool) {
+	if e, ok = s.indexEntryOf(q, number); ok {
 		s.touch(q)
-		*e.counter(all)--
-		s.batch.Delete(key)
+		*e.counter(q.rec.KeyIndex)--
+		s.batch.Delete(store.IndexOfKey(q.rec.Id, number))
 		s.batch.Delete(store.IndexKey(q.rec.Id, e.text, e.ended, number))
 		if w := s.indexWindows[indexedKey{q.rec.Id, e}]; w != nil {
 			w.remove(number)
