@@ -51,7 +51,32 @@ func expiryDue(k *fsmpb.APIKey) store.Due {
 
 func (s *state) cacheAPIKey(k *fsmpb.APIKey) { s.apiKeys[string(k.Hash)], s.keyIDs[k.Id] = k, k }
 
-func (s *state) saveAPIKey(k *fsmpb.APIKey) { s.batch.Set(store.APIKey(k.Hash), s.encode(k)) }
+func (s *state) saveAPIKey(k *fsmpb.APIKey) {
+	s.batch.Set(store.APIKey(k.Hash), s.encode(k))
+	s.changedKeys = append(s.changedKeys, string(k.Hash))
+}
+
+// publishAPIKeys gives other goroutines copies of the changed keys, because each long poll needs its key.
+func (f *FSM) publishAPIKeys() {
+	s := f.state
+	for _, hash := range s.changedKeys {
+		if k := s.apiKeys[hash]; k != nil {
+			s.publishedKeys.Store(hash, proto.CloneOf(k))
+		} else {
+			s.publishedKeys.Delete(hash)
+		}
+	}
+	s.changedKeys = nil
+	f.apiKeys.Store(s.publishedKeys)
+}
+
+// apiKeyByHash returns a key as of the last batch, or nil. Do not change it.
+func (v *View) apiKeyByHash(hash []byte) *fsmpb.APIKey {
+	if k, ok := v.f.apiKeys.Load().Load(string(hash)); ok && !v.closed {
+		return k.(*fsmpb.APIKey)
+	}
+	return nil
+}
 
 func (s *state) loadAPIKeys(r scanner) (err error) {
 	lower, upper := store.APIKeys()
@@ -62,6 +87,7 @@ func (s *state) loadAPIKeys(r scanner) (err error) {
 			return false
 		}
 		s.cacheAPIKey(k)
+		s.changedKeys = append(s.changedKeys, string(k.Hash))
 		return true
 	})
 	return err
@@ -136,6 +162,7 @@ func (s *state) applyDeleteAPIKey(c *fsmpb.DeleteAPIKey) *fsmpb.Result {
 	s.batch.Delete(store.APIKey(k.Hash))
 	delete(s.apiKeys, string(k.Hash))
 	delete(s.keyIDs, k.Id)
+	s.changedKeys = append(s.changedKeys, string(k.Hash))
 	return &fsmpb.Result{}
 }
 

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -41,6 +43,27 @@ func TestAPIKeyExpiresInAPausedCluster(t *testing.T) {
 		s.tick("24h")
 		if got := s.command("check as=" + key); got != errorLine(reject(CodeAPIKeyInvalid)) {
 			t.Errorf("the expired key %s: %s", key, got)
+		}
+	}
+}
+
+func TestQueriesSeeChangedAPIKeysAtOnce(t *testing.T) {
+	s, other := newScenario(t), openTestFSM(t, vfs.NewMem(), 512)
+	s.run("create-api-key worker can=receive:q\n----\n")
+	right := &fsmpb.CheckPrincipal{Right: &fsmpb.Right{Verb: fsmpb.Verb_RECEIVE, Pattern: "q"}}
+	check := &fsmpb.Query{Principal: s.principal("k1"), Op: &fsmpb.Query_CheckPrincipal{CheckPrincipal: right}}
+	for _, step := range [][2]string{
+		{"tick 1s", ""},
+		{"update-api-key k1 can=send:q", CodeForbidden},
+		{"update-api-key k1 can=receive:q", ""},
+		{"delete-api-key k1", CodeAPIKeyInvalid},
+	} {
+		s.run(step[0] + "\n----\n")
+		install(t, s.fsm, other)
+		for way, f := range map[string]*FSM{"the log": s.fsm, "a snapshot": other} {
+			if got := f.Query(check).Error.GetCode(); got != step[1] {
+				t.Errorf("%s through %s: got %q, want %q", step[0], way, got, step[1])
+			}
 		}
 	}
 }

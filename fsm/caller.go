@@ -108,7 +108,7 @@ func (s *state) queueFor(c *caller, verb fsmpb.Verb, name string) (*queue, *fsmp
 // caller does the same as state.caller with the committed records.
 func (v *View) caller(p *fsmpb.Principal) (caller, *fsmpb.Error) {
 	if len(p.GetApiKey()) > 0 {
-		if k := get(v, store.APIKey(p.ApiKey), &fsmpb.APIKey{}); admits(k, p, v.now()) {
+		if k := v.apiKeyByHash(p.ApiKey); admits(k, p, v.f.Now()) {
 			if k.Owner == "" {
 				return keyCaller(k), nil
 			}

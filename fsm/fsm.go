@@ -68,6 +68,7 @@ type FSM struct {
 	plan    atomic.Pointer[plan]
 	hashes  hashes
 	keys    atomic.Pointer[fsmpb.Keys]
+	apiKeys atomic.Pointer[sync.Map] // state.publishedKeys
 	issuers atomic.Pointer[fsmpb.IssuerList]
 	level   atomic.Uint32
 	paused  atomic.Bool
@@ -278,6 +279,7 @@ func (f *FSM) publish(applied uint64) {
 	f.keys.Store(f.state.keys)
 	f.issuers.Store(f.state.issuers)
 	f.nextDue.Store(next)
+	f.publishAPIKeys()
 	f.publishTasks()
 	f.publishSchedules()
 	f.publishSets()

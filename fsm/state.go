@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/history"
@@ -62,6 +63,9 @@ type state struct {
 
 	tasksChanged, schedulesChanged bool // since they were published
 
+	publishedKeys *sync.Map // hash -> copy of the API key after the last batch
+	changedKeys   []string  // hashes of the API keys that have changed since
+
 	scopes   map[uint64]*scope      // lists of stored results
 	sessions map[sessionName]*scope // the scopes that belong to sessions
 	numbered []numberedCommand      // commands of the current entry whose results will be stored
@@ -87,10 +91,12 @@ type scanner interface {
 // load reads the state from the store.
 func load(r scanner, windowMax int) (*state, error) {
 	s := &state{
-		users:      map[string]*fsmpb.User{},
-		userIDs:    map[uint64]*fsmpb.User{},
-		queues:     map[string]*queue{},
-		byID:       map[uint64]*queue{},
+		users:         map[string]*fsmpb.User{},
+		userIDs:       map[uint64]*fsmpb.User{},
+		queues:        map[string]*queue{},
+		byID:          map[uint64]*queue{},
+		publishedKeys: &sync.Map{},
+
 		apiKeys:    map[string]*fsmpb.APIKey{},
 		keyIDs:     map[uint64]*fsmpb.APIKey{},
 		scopes:     map[uint64]*scope{},
