@@ -36,12 +36,19 @@ type recentPolls struct {
 	idle     bool    // the last poll got no job
 	emptied  bool    // the last poll got all jobs that were ready
 	busy     bool    // the last poll soon got jobs, and none was a last attempt
+	sparse   bool    // the last job took so long to come that a poll with Ahead would end empty
 	meanJobs float64 // a moving average of the jobs in a poll
+
+	waitBegan time.Time // the start of the first poll after a job
 }
 
 func (r *recentPolls) add(p *poll) {
 	jobs := p.received.GetDeliveries()
+	if !r.idle || r.waitBegan.IsZero() {
+		r.waitBegan = p.began
+	}
 	r.idle = len(jobs) == 0
+	r.sparse = !r.idle && p.lease.Began.Sub(r.waitBegan) > aheadLife
 	r.emptied = !p.received.GetLimited() && int64(len(jobs)) < p.most
 	r.busy = !r.idle && time.Since(p.began) < busyPollTime && !slices.ContainsFunc(jobs, (*fsmpb.Delivery).GetConfirm)
 	r.meanJobs += (float64(len(jobs)) - r.meanJobs) / 8
@@ -55,7 +62,8 @@ func (u *subscription) beginPoll(ctx context.Context, overlaps bool) *poll {
 	u.st.mu.Lock()
 	defer u.st.mu.Unlock()
 	wanted, wait := u.credit-u.pushed, pollTime(u.recent.idle)
-	if left := time.Until(u.aheadUntil); !u.recent.limited && u.ahead > 0 && left > 0 {
+	ignoresAhead := u.recent.limited || u.recent.sparse && wanted > 0
+	if left := time.Until(u.aheadUntil); !ignoresAhead && u.ahead > 0 && left > 0 {
 		wanted, wait = wanted+u.ahead, min(wait, left)
 	}
 	free := wanted
