@@ -39,6 +39,7 @@ type Node struct {
 	drainedTerm atomic.Uint64 // last term with a leadership transfer by Drain
 	held        sync.Map      // heldKey -> *func(): cancels a long poll or a wait on this leader
 	lastWait    atomic.Uint64 // numbers the waits of this node, which can share a context
+	pausedPolls atomic.Int64  // long polls that wait for a leader
 
 	disk          atomic.Pointer[diskSpace] // last sample
 	earlierDisk   atomic.Pointer[diskSpace] // the one before it

@@ -17,8 +17,11 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// retryPause is the longest pause between two attempts to find the leader. A new leader ends it.
+// retryPause is the usual pause between two attempts to find the leader. A new leader ends it.
 const retryPause = 50 * time.Millisecond
+
+// pollRetrySpacing is how much each long poll that waits for a leader lengthens the pause of the next.
+const pollRetrySpacing = 500 * time.Microsecond
 
 // leaderWait is how long a long poll waits for a leader.
 const leaderWait = 4 * time.Second
@@ -109,9 +112,9 @@ func (n *Node) receiveOnce(ctx context.Context, c *fsmpb.Command, wait time.Dura
 	first := time.Now()
 	until := first.Add(wait)
 	var lease Lease
-	lane := commandSession
+	lane, pause := commandSession, n.pause
 	if wait > 0 {
-		lane = longPollSession
+		lane, pause = longPollSession, n.pausePoll
 	}
 	if receive := c.GetReceiveMessage(); receive.GetPushed() && wait > 0 {
 		if n.polls.begin(receive.Queue, foundNoMore(ctx)) {
@@ -142,7 +145,7 @@ func (n *Node) receiveOnce(ctx context.Context, c *fsmpb.Command, wait time.Dura
 		if failing.IsZero() {
 			failing = time.Now()
 		}
-		return time.Since(failing) < leaderWait && n.pause(ctx)
+		return time.Since(failing) < leaderWait && pause(ctx)
 	}
 	tolerant := len(c.GetReceiveMessage().GetDelete()) == 0 // otherwise the client needs the results of the deletes
 	result, err := n.retryInSession(ctx, n.sessions[lane], c, tolerant, try, mayRetry)
@@ -275,8 +278,18 @@ func (n *Node) callFailed(err error) *fsm.Error {
 }
 
 // pause waits for a new leader or retryPause. It returns false if ctx has ended.
-func (n *Node) pause(ctx context.Context) bool {
-	timer := time.NewTimer(retryPause)
+func (n *Node) pause(ctx context.Context) bool { return n.pauseFor(ctx, retryPause) }
+
+// pausePoll is pause for a long poll, and takes up to a second if many wait. Otherwise the retries of
+// 10,000 workers would take the CPU time that the election needs.
+func (n *Node) pausePoll(ctx context.Context) bool {
+	defer n.pausedPolls.Add(-1)
+	spaced := time.Duration(n.pausedPolls.Add(1)) * pollRetrySpacing
+	return n.pauseFor(ctx, min(max(retryPause, spaced), time.Second))
+}
+
+func (n *Node) pauseFor(ctx context.Context, most time.Duration) bool {
+	timer := time.NewTimer(most)
 	defer timer.Stop()
 	var changed <-chan struct{}
 	if r := n.replica.Load(); r != nil {
