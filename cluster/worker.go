@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"iter"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -44,11 +45,20 @@ type workerLister struct {
 	isStandby func(replica.Member) bool
 	call      func(ctx context.Context, id string, req *clusterpb.Request) *clusterpb.Response
 
-	local atomic.Pointer[func(queue string) []*Worker]
+	local atomic.Pointer[WorkerSource]
 }
 
-// ServeWorkers sets the function that returns the workers of a queue at this node, or all of them for an empty name.
-func (n *Node) ServeWorkers(local func(queue string) []*Worker) { n.workers.local.Store(&local) }
+// WorkerSource yields the workers of a queue at this node, or all of them for an empty name. They
+// come in the order of their IDs, beginning after an ID.
+type WorkerSource func(queue, after string) iter.Seq[*Worker]
+
+// ServeWorkersInOrder sets the source of this node's workers.
+func (n *Node) ServeWorkersInOrder(local WorkerSource) { n.workers.local.Store(&local) }
+
+// ServeWorkers is ServeWorkersInOrder for a function that returns the workers in any order.
+func (n *Node) ServeWorkers(local func(queue string) []*Worker) {
+	n.ServeWorkersInOrder(func(queue, after string) iter.Seq[*Worker] { return slices.Values(workersAfter(local(queue), after)) })
+}
 
 // Workers asks all members for the workers of a queue with an ID after the given one. It needs no leader, and checks no right.
 func (n *Node) Workers(ctx context.Context, queue, after string, limit uint32) WorkerList {
@@ -98,10 +108,14 @@ func (l *workerLister) askForWorkers(ctx context.Context, id string, query *clus
 func (l *workerLister) ownWorkers(query *clusterpb.ListWorkers) *clusterpb.ListWorkersResult {
 	var all []*Worker
 	if local := l.local.Load(); local != nil {
-		all = (*local)(query.GetQueue())
-	}
-	if query.GetQueue() == "" {
-		all = slices.DeleteFunc(all, func(w *Worker) bool { return !fsm.Allows(query.Can, fsmpb.Verb_LOOK, w.Queue) })
+		for w := range (*local)(query.GetQueue(), query.GetAfter()) {
+			if query.GetQueue() != "" || fsm.Allows(query.Can, fsmpb.Verb_LOOK, w.Queue) {
+				all = append(all, w)
+			}
+			if len(all) > int(min(query.GetLimit(), MaxWorkers)) {
+				break
+			}
+		}
 	}
 	page, name := pageOfWorkers(all, query), l.name()
 	page.AllQueues = query.GetQueue() == ""
@@ -113,8 +127,14 @@ func (l *workerLister) ownWorkers(query *clusterpb.ListWorkers) *clusterpb.ListW
 
 // pageOfWorkers returns the workers that a query selects. It changes all.
 func pageOfWorkers(all []*Worker, query *clusterpb.ListWorkers) *clusterpb.ListWorkersResult {
-	all = slices.DeleteFunc(all, func(w *Worker) bool { return w.GetId() <= query.GetAfter() })
-	slices.SortFunc(all, func(a, b *Worker) int { return strings.Compare(a.Id, b.Id) })
+	all = workersAfter(all, query.GetAfter())
 	limit := min(int(min(query.GetLimit(), MaxWorkers)), len(all))
 	return &clusterpb.ListWorkersResult{Workers: all[:limit], More: limit < len(all)}
+}
+
+// workersAfter returns the workers with a higher ID, in the order of their IDs. It changes all.
+func workersAfter(all []*Worker, after string) []*Worker {
+	all = slices.DeleteFunc(all, func(w *Worker) bool { return w.GetId() <= after })
+	slices.SortFunc(all, func(a, b *Worker) int { return strings.Compare(a.Id, b.Id) })
+	return all
 }

@@ -142,7 +142,7 @@ func newServer(cfg Config, node Node, table []route) *Server {
 	}
 	s.rejections.PerSecond = 1
 	s.streams = stream.NewHub(s.streamOptions())
-	node.ServeWorkers(s.streams.Workers)
+	s.shareWorkers()
 	s.shareCallers()
 	api := s.engine(table, (*Server).unknownPath)
 	serving := port.Config{

@@ -67,6 +67,7 @@ type unsubscribe struct{ numbered }
 type subscription struct {
 	st            *stream
 	number        uint64
+	id            string // in lists of workers
 	queue, worker string
 	slots         int64
 	pool          string // names the subscriptions of a process that share poolSlots; empty: it shares none
@@ -156,7 +157,7 @@ func (st *stream) addSubscription(u *subscription) error {
 	case st.subscriptions == nil:
 		st.subscriptions = map[uint64]*subscription{}
 	}
-	st.subscriptions[u.number] = u
+	st.subscriptions[u.number], u.id = u, u.newID()
 	if u.pool != "" {
 		st.watchHeld(u.queue)
 	}

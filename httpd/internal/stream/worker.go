@@ -6,8 +6,10 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"hash/maphash"
+	"iter"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -62,25 +64,41 @@ func (x *workerIndex) list(queue string) (all []*subscription) {
 // workerSeed makes the IDs of workers differ between nodes.
 var workerSeed = maphash.MakeSeed()
 
-// Workers returns the subscriptions to a queue at this node. For an empty name, it returns all, each with its process.
-func (h *Hub) Workers(queue string) (all []*cluster.Worker) {
-	for _, u := range h.workerIndex.list(queue) {
-		if fsm.HasCode(u.checkRight(u.st.ctx, u.st.caller.ReadStale), fsm.CodeForbidden) { // it can lose the right while it has no credit
-			continue
-		}
-		w := &cluster.Worker{
-			Id:   fmt.Sprintf("%016x", maphash.Comparable(workerSeed, u)), // of its address, which no client can choose
-			Name: u.worker, Slots: u.slots, SinceMs: u.since.UnixMilli(), Caller: u.st.callerName(),
-		}
-		u.st.mu.Lock()
-		w.Running = u.running()
+// Workers yields the subscriptions to a queue at this node in the order of their IDs, beginning
+// after an ID. For an empty name, it yields all, each with its process.
+func (h *Hub) Workers(queue, after string) iter.Seq[*cluster.Worker] {
+	idOf := func(u *subscription) string {
 		if queue == "" {
-			w.Id, w.Queue, w.Pool, w.PoolSlots = u.processID()+"/"+w.Id, u.queue, u.pool, u.poolSlots
+			return u.id
 		}
-		u.st.mu.Unlock()
-		all = append(all, w)
+		return u.id[len(u.id)-workerDigits:]
 	}
-	return all
+	return func(yield func(*cluster.Worker) bool) {
+		rest := slices.DeleteFunc(h.workerIndex.list(queue), func(u *subscription) bool { return idOf(u) <= after })
+		slices.SortFunc(rest, func(a, b *subscription) int { return strings.Compare(idOf(a), idOf(b)) })
+		for _, u := range rest {
+			if fsm.HasCode(u.checkRight(u.st.ctx, u.st.caller.ReadStale), fsm.CodeForbidden) { // it can lose the right while it has no credit
+				continue
+			}
+			w := &cluster.Worker{Id: idOf(u), Name: u.worker, Slots: u.slots, SinceMs: u.since.UnixMilli(), Caller: u.st.callerName()}
+			if queue == "" {
+				w.Queue, w.Pool, w.PoolSlots = u.queue, u.pool, u.poolSlots
+			}
+			u.st.mu.Lock()
+			w.Running = u.running()
+			u.st.mu.Unlock()
+			if !yield(w) {
+				return
+			}
+		}
+	}
+}
+
+const workerDigits = 16
+
+// newID returns the ID of the process, a slash, and a hash of the subscription's address, which no client can choose.
+func (u *subscription) newID() string {
+	return fmt.Sprintf("%s/%0*x", u.processID(), workerDigits, maphash.Comparable(workerSeed, u))
 }
 
 // authorize checks that a subscriber may receive. A receive checks that too, but a subscription
