@@ -132,6 +132,7 @@ type worker struct {
 	stop      context.CancelCauseFunc // ends receiving
 
 	changed   chan struct{} // holds a token after a slot has become free or held has fallen
+	roused    chan struct{} // see rest
 	stopped   chan struct{} // closed when the context of Work has ended
 	stoppedAt time.Time     // set before that
 
@@ -188,6 +189,7 @@ func (c *Client) newWorker(ctx context.Context, queue string, o WorkerOptions, j
 	w := &worker{
 		c: c, queue: queue, name: workerName(), o: o, job: o.Middleware.around(queue, job), mu: mu, startedAt: userPlace(),
 		values: context.WithoutCancel(ctx), changed: make(chan struct{}, 1), left: math.MaxInt, stopped: make(chan struct{}),
+		roused: make(chan struct{}, 1),
 	}
 	if o.Limit > 0 {
 		w.left = o.Limit

@@ -13,7 +13,8 @@ var process gate
 // gate lets any number of jobs run together, or one alone. For that it closes, as long as its budget allows. A lone job returns to its
 // queue after half of its lease, so the gate can be closed without one. Callers can hold the mutex of a worker.
 type gate struct {
-	closed atomic.Bool // changes only under the mutex
+	closed  atomic.Bool // changes only under the mutex
+	resting sync.Map    // workers that must be roused when it closes
 
 	mu         sync.Mutex
 	running    []*job
@@ -76,6 +77,9 @@ func (g *gate) enterAlone(j *job, now time.Time) (isNew bool, wait time.Duration
 		}
 		g.closedAt, g.until, g.hasRun, g.heldUp = now, now.Add(granted), false, map[*worker]bool{}
 		g.closed.Store(true)
+		for w := range g.resting.Range {
+			w.(*worker).rouse()
+		}
 	}
 	g.line = append(g.line, j)
 	g.advance(now)

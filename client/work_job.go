@@ -73,6 +73,7 @@ func (w *worker) add(u *subscription, messages []pushedJob, leased time.Time) {
 			go w.returnUnused(j)
 		}
 	}
+	w.rouse()
 	w.held += len(messages)
 	w.left -= len(messages)
 	w.received += len(messages)

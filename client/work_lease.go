@@ -35,10 +35,12 @@ func (w *worker) watch() {
 	defer tick.Stop()
 	lastBeat := time.Now()
 	for {
-		select {
-		case <-tick.C:
-		case <-w.requests.Done():
-			return
+		if !w.rest(tick, lastBeat.Add(idleHeartbeat-time.Second/2)) {
+			select {
+			case <-tick.C:
+			case <-w.requests.Done():
+				return
+			}
 		}
 		now := time.Now()
 		w.checkJobs(now)

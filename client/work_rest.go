@@ -1,0 +1,38 @@
+package client
+
+import "time"
+
+// rest lets the watch of a worker without jobs sleep until its next heartbeat. A job wakes it, and
+// so does a lone job of another worker, for which this one must lower its credit. rest reports
+// whether it has slept the whole time.
+func (w *worker) rest(tick *time.Ticker, heartbeat time.Time) bool {
+	w.mu.Lock()
+	isIdle := w.held == 0 && len(w.running) == 0 && w.jobTime == 0 && w.o.Throttle == nil
+	w.mu.Unlock()
+	if !isIdle {
+		return false
+	}
+	process.resting.Store(w, nil)
+	defer process.resting.Delete(w)
+	if process.closed.Load() { // after the store, so that a gate that closes now finds the worker
+		return false
+	}
+	wait := max(0, time.Until(heartbeat))
+	tick.Reset(wait + time.Second - time.Duration(time.Now().Add(wait).Nanosecond())) // see watch
+	defer tick.Reset(watchStep)
+	select {
+	case <-tick.C:
+		return true
+	case <-w.roused:
+	case <-w.requests.Done():
+	}
+	return false
+}
+
+// rouse ends the current or the next rest.
+func (w *worker) rouse() {
+	select {
+	case w.roused <- struct{}{}:
+	default:
+	}
+}
