@@ -1,7 +1,6 @@
 package main
 
 import (
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,7 +10,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
-	"github.com/fastqueue/fastqueue/fsm"
 )
 
 // flagRow is what the reference says of a flag. Commands with the same text share it.
@@ -21,30 +19,16 @@ func rowOfFlag(f *pflag.Flag) flagRow {
 	return flagRow{f.Name, strings.Trim(f.DefValue, "[]"), f.Usage}
 }
 
-// commandsByFlag returns the flags that help shows, with the commands at or below c that have them. A command stands for its
-// subcommands if most of them, and at least two, have the flag.
-func commandsByFlag(c *cobra.Command) map[flagRow][]string {
+// commandsByFlag returns the flags that help shows, with the commands that have them.
+func commandsByFlag(root *cobra.Command) map[flagRow][]string {
 	all := map[flagRow][]string{}
-	name := strings.TrimPrefix(c.CommandPath(), c.Root().Name()+" ")
-	if cli.HasSettings(c) {
+	for _, c := range cli.AllCommands(root) {
+		name := strings.TrimPrefix(c.CommandPath(), root.Name()+" ")
 		c.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
-			if !f.Hidden && f.Name != "help" && f.Name != "version" {
-				all[rowOfFlag(f)] = []string{name}
+			if cli.HasSettings(c) && !f.Hidden && f.Name != "help" {
+				all[rowOfFlag(f)] = append(all[rowOfFlag(f)], name)
 			}
 		})
-	}
-	subcommands := slices.DeleteFunc(slices.Clone(c.Commands()), func(sub *cobra.Command) bool { return !sub.IsAvailableCommand() })
-	count := map[flagRow]int{}
-	for _, sub := range subcommands {
-		for row, commands := range commandsByFlag(sub) {
-			all[row] = append(all[row], commands...)
-			count[row]++
-		}
-	}
-	for row, n := range count {
-		if c.HasParent() && n > max(1, len(subcommands)/2) {
-			all[row] = []string{name}
-		}
 	}
 	return all
 }
@@ -57,18 +41,11 @@ func (r flagRow) item() string {
 	return "- `--" + r.name + "` (`" + r.value + "`): " + r.usage
 }
 
-// isQueueSetting reports whether the table of queue settings has the flag.
-func (r flagRow) isQueueSetting(commands []string) bool {
-	hasName := func(s fsm.QueueSetting) bool { return s.Name == strings.ReplaceAll(r.name, "-", "_") }
-	return slices.Contains(commands, "queue create") && slices.ContainsFunc(fsm.QueueSettings, hasName)
-}
-
 func (p *referencePage) writeFlags() {
 	var ofClients pflag.FlagSet
 	new(cli.Connection).AddFlags(&ofClients)
 	new(cli.Output).AddFlags(&ofClients)
-	var nodes, clients, singles []string
-	byCommands := map[string][]string{}
+	var nodes, clients []string
 	root := newRootCommand()
 	for row, commands := range commandsByFlag(root) {
 		if f := ofClients.Lookup(row.name); f != nil && rowOfFlag(f) == row {
@@ -77,18 +54,10 @@ func (p *referencePage) writeFlags() {
 		}
 		if slices.Contains(commands, "serve") && slices.Contains(commands, "join") {
 			nodes = append(nodes, row.item())
-			commands = slices.DeleteFunc(commands, func(c string) bool { return c == "serve" || c == "join" })
 		}
-		if title := strings.Join(slices.Sorted(slices.Values(commands)), ", "); title != "" && !row.isQueueSetting(commands) {
-			byCommands[title] = append(byCommands[title], row.item())
-		}
-	}
-	for _, title := range slices.Sorted(maps.Keys(byCommands)) {
-		singles = slices.Concat(singles, []string{"**" + title + "**", ""}, sortedItems(byCommands[title]))
 	}
 	p.writeList("### Nodes", sortedItems(nodes))
 	p.writeList("### Clients", sortedItems(clients))
-	p.writeList("### Single commands", singles)
 	const onlyTyped = "- **Only on the command line:** "
 	p.lines[p.find(onlyTyped)] = onlyTyped + "`" + strings.Join(cli.CommandLineFlags(root), "`, `") + "`."
 }
