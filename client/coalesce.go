@@ -228,7 +228,7 @@ func (c *Client) each(ctx context.Context, o operation, entries []entry) []Entry
 		return []EntryResult{c.single(ctx, o, "", entries[0])}
 	}
 	r := o.call("", batchBody(o.action, entries), nil)
-	r.shared = true
+	r.shared, r.needsProbe = true, o.action == sendMessage && r.key != ""
 	results, err := c.doBatch(ctx, o, &r, len(entries))
 	switch half := len(entries) / 2; {
 	case isInvalid(err), isTooNew(err):
@@ -253,6 +253,15 @@ func (r *call) goesAlone(err error) bool {
 		return false
 	}
 	return e.foreign && e.Status >= 300 && !meansLater(e.Status) || e.Status == http.StatusForbidden
+}
+
+// reachesNode sends an empty batch, which a node rejects with 400. A proxy's rejection can replace
+// the response to a stored batch, so the sends keep their key for as long as no request passes.
+func (c *Client) reachesNode(ctx context.Context, r *call, base string) bool {
+	probe := call{method: r.method, path: r.path, token: r.token, id: r.id, inLane: r.inLane}
+	_, err := c.attempt(ctx, &probe, base, batchBody(sendMessage, nil))
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Status == http.StatusBadRequest
 }
 
 // isInvalid reports whether the cluster has rejected the content of a request.

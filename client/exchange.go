@@ -35,6 +35,7 @@ type call struct {
 	keyHeader    string                // replaces Idempotency-Key if not empty
 	isSend       bool                  // only the key prevents a second effect
 	shared       bool                  // it combines several calls, which go alone after a rejection
+	needsProbe   bool                  // they go alone only after reachesNode, and one more attempt
 	urgent       bool                  // it does not queue behind other calls
 	inLane       bool                  // one of the lanes counts it
 	features     string                // the header FastQueue-Features; empty: none
@@ -171,6 +172,11 @@ func (c *Client) tryNodes(ctx context.Context, r *call, body []byte) error {
 	for i := range c.bases {
 		node, began, isAsked := (int(first)+i)%len(c.bases), time.Now(), ctx.Err() == nil
 		leaving, err := c.attempt(ctx, r, c.bases[node], body)
+		isRejected := r.needsProbe && r.goesAlone(err) && mayGoElsewhere(ctx, r, err)
+		if isRejected && c.reachesNode(ctx, r, c.bases[node]) {
+			r.needsProbe = false
+			leaving, err = c.attempt(ctx, r, c.bases[node], body)
+		}
 		if e, ok := errors.AsType[*Error](err); ok {
 			if e.Outcome == Unknown && r.doubt.IsZero() {
 				r.doubt = began
@@ -219,7 +225,7 @@ func mayGoElsewhere(ctx context.Context, r *call, err error) bool {
 	if !errors.As(err, &e) || ctx.Err() != nil || !r.lastTry.IsZero() && time.Now().After(r.lastTry) {
 		return false
 	}
-	if r.goesAlone(e) || !isUnavailable(e) && e.Code != CodeBusy && !isWrongAddress(e) {
+	if r.goesAlone(e) && !r.needsProbe || !isUnavailable(e) && e.Code != CodeBusy && !isWrongAddress(e) {
 		return false
 	}
 	if r.doubt.IsZero() {

@@ -16,7 +16,7 @@ import (
 )
 
 // A filter gets the body of each send. It can delay the request, and returns the status of its own
-// page, or 0 to pass on the node's response. A request with 502 reaches the node first.
+// page, or 0 to pass on the node's response. A request with 502 or 404 reaches the node first.
 type filter func(r *http.Request, body string) (status int)
 
 // startBehind starts the driver behind a gateway that reads requests, as a firewall does.
@@ -39,7 +39,7 @@ func (s *scene) startBehind(decide filter) {
 		switch status {
 		case 0:
 			node.ServeHTTP(w, r)
-		case http.StatusBadGateway:
+		case http.StatusBadGateway, http.StatusNotFound:
 			node.ServeHTTP(httptest.NewRecorder(), r)
 			fallthrough
 		default:
@@ -135,6 +135,26 @@ func storedBatchStaysTogether(s *scene) {
 		return statuses[attempts.(*atomic.Int64).Add(1)]
 	})
 	s.storesBurst(append(others, odd)...)
+}
+
+// The node stores each batch, but the gateway replaces the response. In an outage, it does so three
+// times, and also rejects the empty batches with which the library looks for a node.
+func replacedResponseStoresOnce(isOutage bool) func(*scene) {
+	return func(s *scene) {
+		var attemptsByKey sync.Map
+		others, odd := s.sendBurst(func(r *http.Request, body string) int {
+			if messagesIn(body) == 0 && isOutage {
+				return http.StatusForbidden
+			}
+			attempts, _ := attemptsByKey.LoadOrStore(r.Header.Get("Idempotency-Key"), new(atomic.Int64))
+			attempt := attempts.(*atomic.Int64).Add(1)
+			if messagesIn(body) > 1 && (attempt == 1 || isOutage && attempt <= 3) {
+				return http.StatusNotFound
+			}
+			return 0
+		})
+		s.storesBurst(append(others, odd)...)
+	}
 }
 
 // No request with a frozen send gets a response before the healthy send has ended, not even a repeat.

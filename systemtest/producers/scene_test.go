@@ -38,6 +38,8 @@ func TestSystemProducerContract(t *testing.T) {
 	run("batch gets a redirect", rejectedBatchGoesAlone(302))
 	run("batch with a blocked send", blockedSendWaitsAlone)
 	run("batch that may be stored", storedBatchStaysTogether)
+	run("batch with a replaced response", replacedResponseStoresOnce(false))
+	run("batch before an outage of the proxy", replacedResponseStoresOnce(true))
 	run("send behind hanging ones", sendPassesHangingOnes)
 }
 

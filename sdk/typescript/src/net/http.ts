@@ -25,7 +25,7 @@ export interface Call {
   keyHeader?: "Return-Idempotency-Key";
   /** Replaces the random one. */
   idempotencyKey?: string | undefined;
-  /** Several sends share it. It is not retried after a rejection, unless an earlier attempt may have had an effect. */
+  /** Several sends share it. It ends if it is rejected while others pass, unless an attempt may have had an effect. */
   isShared?: boolean;
   /** Is called after an attempt that may have had an effect. */
   onDoubt?: () => void;
@@ -107,6 +107,7 @@ export class Http {
     let deadline = call.deadline ?? Infinity;
     let hasDoubt = false;
     let wasRejected = false;
+    let othersPass = false;
     const nextAuthorization = () => {
       const current = this.#credential.header();
       const last = headers.Authorization ?? current;
@@ -137,8 +138,15 @@ export class Http {
           i--; // the file has just changed, so the same node gets another attempt
           continue;
         }
-        if (call.isShared && !hasDoubt && isRejection(failure.status)) throw errorOf(failure);
         if (!isTemporary(failure) && !isWrongAddress(failure)) throw errorOf(failure);
+        if (call.isShared && !hasDoubt && isRejection(failure.status)) {
+          if (othersPass) throw errorOf(failure);
+          othersPass = await this.#reachesNode(urls[node] as string, call, headers.Authorization, deadline);
+          if (othersPass) {
+            i--;
+            continue;
+          }
+        }
         this.#leave(node);
         retryUntil = Math.min(retryUntil, performance.now() + retryMs);
         failures.push(failure);
@@ -150,6 +158,16 @@ export class Http {
       await sleep(Math.min(backoff(round, failure), left));
       if (performance.now() >= deadline) throw errorOf(failure); // the process may have been frozen
     }
+  }
+
+  /**
+   * Sends an empty batch, which a node rejects with 400. A proxy's rejection can replace the
+   * response to a stored batch, so the sends keep their key for as long as no request passes.
+   */
+  async #reachesNode(url: string, call: Call, Authorization: string, deadline: number): Promise<boolean> {
+    const headers = { "Content-Type": "application/json", Authorization };
+    const probe = await this.#attempt(url, call, headers, '{"Action":"SendMessageBatch","Entries":[]}', deadline);
+    return "failure" in probe && probe.failure.status === 400;
   }
 
   #leave(node: number): void {

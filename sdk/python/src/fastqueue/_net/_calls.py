@@ -38,6 +38,7 @@ Call = Generator[Request | float | Turn | None, Any, T]
 log = logging.getLogger("fastqueue")
 
 IN_DOUBT = "in doubt"  # a field that a response gets if an earlier attempt may have had an effect
+_EMPTY_BATCH = b'{"Action":"SendMessageBatch","Entries":[]}'
 _LONGEST_DOUBT = 90  # seconds; the cluster remembers an idempotency key for at least two minutes
 
 
@@ -102,7 +103,7 @@ class Api:
 
         The effect is "none", "repeatable", "once" (not repeated after an unknown outcome) or "keyed" (an idempotency key makes it safe).
         expect is a field that every success of a node has.
-        A shared request is not retried after a rejection, unless an earlier attempt may have had an effect.
+        A shared request ends if it is rejected while others pass, unless an attempt may have had an effect.
         """
         try:
             body = b"" if fields is None else json.dumps(fields, separators=(",", ":"), allow_nan=False).encode()
@@ -155,6 +156,7 @@ class Api:
         if time.monotonic() > forgotten:
             raise UnavailableError("No node has confirmed the request in time.", code="no_response", outcome="unknown")
         give_up, doubt, rounds, was_rejected = forgotten, forgotten < math.inf, 0, False
+        others_pass = False
         while True:
             errors: list[FastQueueError] = []
             while len(errors) < len(settings.addresses):
@@ -196,9 +198,17 @@ class Api:
                     if self._authorization(authorization, keeps_caller=doubt and bool(key)) != authorization:
                         continue  # its file has just changed
                 is_of_address = error.code in ("bad_response", "certificate") and error.status not in TOO_LARGE
-                goes_alone = shared and not doubt and is_rejection(error)
-                if goes_alone or not (is_temporary(error) or is_of_address):
+                if not (is_temporary(error) or is_of_address):
                     raise error
+                if shared and not doubt and is_rejection(error):
+                    if others_pass:
+                        raise error
+                    # The rejection can have replaced the response to a stored batch. So the sends
+                    # keep their key until an empty batch gets a node's 400, and for one more attempt.
+                    probe = yield Request(address, method, path, [("Authorization", authorization)], _EMPTY_BATCH, timeout)
+                    others_pass = probe.status == 400
+                    if others_pass:
+                        continue
                 errors.append(error)
                 self._node = (node + 1) % len(settings.addresses)
                 if error.retry_after and error.request_id and error.code != "no_leader":

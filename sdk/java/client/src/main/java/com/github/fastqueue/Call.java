@@ -19,7 +19,7 @@ final class Call {
   /** Whether an attempt without a response may have had an effect. */
   boolean isInDoubt;
 
-  /** Several sends share the request, so it is not retried after a rejection. */
+  /** Several sends share the request, so it ends if it is rejected while others pass. */
   boolean isShared;
 
   private final Api api;
@@ -28,6 +28,7 @@ final class Call {
   private final byte[] body;
   private String authorization = "";
   private boolean wasRejected;
+  private boolean othersPass;
   private double giveUp = Clock.NEVER;
   private double forgotten = Clock.NEVER;
 
@@ -78,7 +79,7 @@ final class Call {
       authorization = nextAuthorization();
       double began = Clock.now();
       try {
-        return attempt(node);
+        return attempt(node, body, key);
       } catch (FastQueueException failure) {
         FastQueueException error = judge(settings.addresses.get(node), failure, began);
         if (error.status == 401 && !wasRejected && Clock.now() < forgotten) {
@@ -87,9 +88,13 @@ final class Call {
             continue; // its file has just changed
           }
         }
-        boolean goesAlone = isShared && Errors.isRejection(error);
-        if (goesAlone || (!error.isTemporary() && !Errors.isOfAddress(error))) {
+        boolean mayGoAlone = isShared && Errors.isRejection(error);
+        if ((mayGoAlone && othersPass) || (!error.isTemporary() && !Errors.isOfAddress(error))) {
           throw error;
+        }
+        if (mayGoAlone && reachesNode(node)) {
+          othersPass = true;
+          continue;
         }
         errors.add(error);
         api.leaveNode(node);
@@ -135,7 +140,21 @@ final class Call {
     }
   }
 
-  private Fields attempt(int node) throws InterruptedException {
+  /**
+   * Sends an empty batch, which a node rejects with 400. A proxy's rejection can replace the
+   * response to a stored batch, so the sends keep their key for as long as no request passes.
+   */
+  private boolean reachesNode(int node) throws InterruptedException {
+    String empty = "{\"Action\":\"SendMessageBatch\",\"Entries\":[]}";
+    try {
+      attempt(node, empty.getBytes(UTF_8), null);
+      return false;
+    } catch (FastQueueException e) {
+      return e.status == 400;
+    }
+  }
+
+  private Fields attempt(int node, byte[] body, String key) throws InterruptedException {
     String url = settings.addresses.get(node);
     double began = Clock.now();
     double seconds =
