@@ -119,3 +119,34 @@ func TestLogHandlerNamesTheJob(t *testing.T) {
 		wantEqual(s, "outside", s.logged("msg=outside own=1\n"), 1)
 	})
 }
+
+func TestMiddlewareThatSwallowsARetry(t *testing.T) {
+	limited := client.PauseQueue(time.Hour, errOutage)
+	swallow := func(ctx context.Context, _ string, d client.Delivery, next func(context.Context, client.Delivery) error) error {
+		_ = next(ctx, d)
+		return nil
+	}
+	inStep := func(ctx context.Context, d client.Delivery) error {
+		return d.Do(ctx, "ask", func(context.Context) error { return limited })
+	}
+	for name, c := range map[string]struct {
+		job                handler
+		attempts, warnings int
+		state              client.State
+	}{
+		"retry":        {failsWith(limited), 2, 1, client.Done},
+		"last attempt": {failsWith(limited), 1, 0, client.Done},
+		"give up":      {failsWith(client.GiveUp(limited)), 2, 0, client.Done},
+		"step":         {inStep, 2, 0, client.Delayed},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onBothProtocols(t, client.QueueSettings{MaxAttempts: int64(c.attempts)}, func(s *stepScene) {
+				stop := s.work(s.queue, client.WorkerOptions{Middleware: swallow}, c.job)
+				s.reaches(c.state)
+				stop()
+				wantEqual(s, "warnings", s.logged("code=swallowed_retry"), c.warnings)
+				wantEqual(s, "paused", s.isPaused(), true)
+			})
+		})
+	}
+}

@@ -20,8 +20,9 @@ type jobOutput struct {
 	host stepHost             // nil: a test has created the delivery
 	flow atomic.Pointer[flow] // nil: the job has not used steps
 
-	succeeded atomic.Bool // the handler has returned nil
-	isInBatch bool
+	succeeded  atomic.Bool // the handler has returned nil
+	wantsRetry atomic.Bool // the middleware's latest call of next has returned a RetryAfter
+	isInBatch  bool
 }
 
 // write changes the output of a job. method is the name of the caller.

@@ -27,8 +27,11 @@ type Handler struct {
 	TimeLimit time.Duration
 }
 
-// Middleware wraps a job, for example in a database transaction. It calls next to run the job, and returns what
-// decides the attempt. If the job panics, next returns a *PanicError.
+// Middleware wraps a job, for example to report its errors. It calls next to run the job, and returns what
+// decides the attempt: after nil, the job is done. If the job panics, next returns a *PanicError.
+//
+// Do not open a database transaction around a job with steps. A step stays saved after a rollback,
+// so the retry would skip its writes.
 //
 // If a job with steps waits, or is returned because the worker stops, next returns nil. The middleware cannot change
 // these outcomes, or that of a step that has failed its attempt.
@@ -97,6 +100,9 @@ func (m Middleware) around(queue string, job func(context.Context, Delivery) err
 	safe := withoutPanic(job)
 	next := func(ctx context.Context, d Delivery) error {
 		err := safe(ctx, d)
+		if err != nil && d.output != nil && d.output.host != nil {
+			d.output.host.pause(err) // the middleware may replace the error
+		}
 		if f := d.begunFlow(); f != nil {
 			switch wait, decided := f.outcome(err); {
 			case decided == errStepAfterStop:
@@ -109,14 +115,42 @@ func (m Middleware) around(queue string, job func(context.Context, Delivery) err
 	}
 	return func(ctx context.Context, d Delivery) error {
 		kept := math.MaxInt // follow-up messages from before the first call of next
-		return m(ctx, queue, d, func(ctx context.Context, inner Delivery) error {
+		err := m(ctx, queue, d, func(ctx context.Context, inner Delivery) error {
 			d.output.mu.Lock()
 			kept = min(kept, len(d.output.followUps))
 			d.output.followUps = d.output.followUps[:kept]
 			d.output.mu.Unlock()
-			return next(ctx, inner)
+			err := next(ctx, inner)
+			d.output.wantsRetry.Store(wantsRetry(err, d.LastAttempt))
+			return err
 		})
+		if err == nil && d.output.wantsRetry.Load() {
+			return d.warnOfSwallowedRetry()
+		}
+		return err
 	}
+}
+
+// wantsRetry reports whether err has a RetryAfter that would make the job run again.
+func wantsRetry(err error, isLastAttempt bool) bool {
+	if _, ok := errors.AsType[*jobError](err); !ok {
+		return false
+	}
+	o := returnAfter(err)
+	return o.Delay != nil && (o.Error == "" || !isLastAttempt)
+}
+
+func (d *Delivery) warnOfSwallowedRetry() error {
+	if f := d.begunFlow(); f != nil {
+		if wait, decided := f.outcome(nil); wait != nil || decided != nil {
+			return nil // middleware cannot change what the steps have decided
+		}
+	}
+	facts := d.output.host.facts()
+	const text = "middleware has dropped a RetryAfter, so the job counts as done, and does not " +
+		"run again. Return the error of next"
+	return facts.warnings.mistake("swallowed_retry", facts.queue, facts.startedAt, text,
+		"queue", facts.queue, "job", d.MessageID)
 }
 
 // withoutPanic returns a job that returns a *PanicError instead.

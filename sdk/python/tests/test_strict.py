@@ -3,12 +3,13 @@
 import asyncio
 import enum
 import re
+from contextlib import suppress
 from decimal import Decimal
 
 import pytest
 from pydantic import BaseModel
 
-from fastqueue import App, InvalidError, Job, testing
+from fastqueue import App, GiveUp, InvalidError, Job, RetryAfter, testing
 
 Verdict = enum.Enum("Verdict", ["FRAUD"])
 cart = App("a").remote("cart", dict)
@@ -111,3 +112,27 @@ def test_job_that_is_declared_too_late(fastqueue_client, warnings):
         app.job(lambda job: 1, name="late")
     app.job(lambda job: 1, name="afterwards")
     assert [one.split()[0] for one in warnings("declared_late")] == ["a.late"]
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+@pytest.mark.parametrize(
+    ("error", "is_last", "warns"),
+    [
+        (RetryAfter(9, pause="queue"), True, True),
+        (RetryAfter(9, "busy", pause="queue"), False, True),
+        (RetryAfter(9, "busy", pause="queue"), True, False),
+        (GiveUp("obsolete"), False, False),
+        (ValueError(), False, False),
+    ],
+)
+def test_middleware_that_swallows_a_retry(warnings, is_async, error, is_last, warns):
+    def handle(job):
+        raise error
+
+    async def handle_async(job):
+        raise error
+
+    swallow = [lambda job: suppress(Exception)]
+    run = testing.run(handle_async if is_async else handle, 1, middleware=swallow, last_attempt=is_last)
+    assert (run.error, run.pause) == (None, "queue" if isinstance(error, RetryAfter) else None)
+    assert len(warnings("swallowed_retry")) == warns

@@ -1,5 +1,5 @@
 import type { Attempt } from "./engine/attempt.js";
-import type { Job } from "./job.js";
+import { GiveUp, type Job, RetryAfter } from "./job.js";
 import { Watched } from "./watched.js";
 
 /**
@@ -26,7 +26,10 @@ export function wrap(handler: (job: Job) => unknown, middleware: Middleware | un
     };
     try {
       const own = await middleware(job, begin);
-      return !next || (next.hasFailed && next.isAwaited) ? own : await next.outcome;
+      if (next && !(next.hasFailed && next.isAwaited)) return await next.outcome;
+      if (!(own instanceof GiveUp || own instanceof RetryAfter))
+        await next?.outcome.catch((error) => (job as Attempt).checkSwallowed(error));
+      return own;
     } catch (error) {
       await next?.outcome.catch(() => {}); // the retry must not begin beside the handler
       throw error;

@@ -3,7 +3,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { afterEach, beforeEach, test as concurrent, vi } from "vitest";
 import { z } from "zod";
-import { App, InvalidError, Worker } from "../dist/index.js";
+import { App, InvalidError, RetryAfter, Worker } from "../dist/index.js";
 import { run } from "../dist/testing.js";
 import { newApp, nothing, working } from "./app-helpers.mjs";
 import { deliver } from "./deliver.mjs";
@@ -106,4 +106,19 @@ test("so is a lifespan that cannot reach child processes", async ({ expect }) =>
   const app = new App("a", { client: newApp().client, lifespan: nothing });
   app.job("b", new URL("./modules/app-job.mjs", import.meta.url));
   await expect(app.work()).rejects.toThrow("entry_not_imported");
+});
+
+test("middleware must not swallow a RetryAfter that would run the job again", async ({ expect }) => {
+  const busy = () => Promise.reject(new RetryAfter(9, "busy"));
+  const swallow = (_, next) => next().catch(nothing);
+  const end = async (handler, middleware, lastAttempt = false) => {
+    const { state, error } = await run(handler, 1, { middleware, lastAttempt });
+    return error?.code ?? state;
+  };
+  expect(await end(busy, swallow)).toBe("swallowed_retry");
+  expect(await end(busy, swallow, true)).toBe("done");
+  expect(await end(() => Promise.reject(new Error("obsolete")), swallow)).toBe("done");
+  expect(await end((job) => job.step("ask", busy), swallow)).toBe("retry");
+  expect(await end(busy, (_, next) => next().catch((error) => error))).toBe("retry");
+  expect(await end(vi.fn().mockImplementationOnce(busy), (_, next) => next().catch(next))).toBe("done");
 });

@@ -284,6 +284,15 @@ export class Attempt implements DurableJob {
     }
   }
 
+  /** Gets an error that middleware has caught. A failure of the last attempt gets no retry anyway. */
+  async checkSwallowed(thrown: unknown): Promise<void> {
+    const verdict = verdictOf(thrown);
+    if (!(verdict instanceof RetryAfter) || (verdict.reason && this.lastAttempt)) return;
+    if (await this.#flow?.outcome()) return; // the retry of a step holds
+    const problem = "middleware has caught its RetryAfter, so it counts as done, and does not run again";
+    this.#warn("swallowed_retry", `${problem}. Throw the error again.`, { once: this.queue });
+  }
+
   /** Never rejects. It returns undefined for a success with nothing to store. */
   run(): Promise<Ending | undefined> {
     return this.#context.runInAsyncScope(() => withLogFields(this, () => this.#run()));

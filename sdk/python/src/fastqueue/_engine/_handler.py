@@ -16,7 +16,9 @@ from .._job import Job
 from .._log_context import current_job
 from .._operations import In, Out
 from .._outcome import Outcome, after_error, after_return
+from .._reason import decision_of
 from .._values._codec import Codec
+from .._warnings import mistake
 from ._shape import can_be_middleware, takes_a_job
 
 Handler: TypeAlias = Callable[[Job[In]], Out] | Callable[[Job[In]], Awaitable[Out]]
@@ -114,6 +116,7 @@ class Handling:
             with EndsForks():
                 value = self.start(job)
             return wait(job, value) if value is not None and inspect.isawaitable(value) else value
+        wants_retry = False
         with ExitStack() as stack:
             for one in self._around:
                 manager = one(job)
@@ -125,14 +128,18 @@ class Handling:
                     started = self.start(job)
                 value = wait(job, started) if inspect.isawaitable(started) else started
             except BaseException as error:
-                if not (job._flow and job._flow.ended):
-                    raise
                 job._request_pauses(error)
+                if not (job._flow and job._flow.ended):
+                    wants_retry = _wants_retry(job, error)
+                    raise
                 value = None
             return _for_middleware(job, value)
+        if wants_retry:
+            _warn_of_swallowed_retry(job)
         return None  # middleware has suppressed an error
 
     async def _await_inside_middleware(self, job: Job[Any]) -> Any:
+        wants_retry = False
         async with AsyncExitStack() as stack:
             for one in self._middleware:
                 manager = one(job)
@@ -144,11 +151,14 @@ class Handling:
                 with EndsForks():
                     value = await finished(await self._handler(job))
             except BaseException as error:
-                if not (job._flow and job._flow.ended):
-                    raise
                 job._request_pauses(error)
+                if not (job._flow and job._flow.ended):
+                    wants_retry = _wants_retry(job, error)
+                    raise
                 value = None
             return _for_middleware(job, value)
+        if wants_retry:
+            _warn_of_swallowed_retry(job)
         return None
 
 
@@ -163,6 +173,20 @@ def handling_for(handler: Callable[[Job[Any]], Any], middleware: tuple[Middlewar
     if isinstance(handler, TypedHandler):
         return handler._handling(middleware)
     return Handling(handler, middleware, payloads, results)
+
+
+def _wants_retry(job: Job[Any], error: BaseException) -> bool:
+    """A failure of the last attempt gets no retry anyway, so middleware may discard that job."""
+    decision = decision_of(error)
+    if decision is None or decision.delay is None:
+        return False
+    return not (decision.is_failure and job.last_attempt)
+
+
+def _warn_of_swallowed_retry(job: Job[Any]) -> None:
+    problem = "middleware has caught its RetryAfter, so it counts as done, and does not run again"
+    text = f"Job {job.id} in {job.queue}: {problem}. Raise the error again."
+    mistake("swallowed_retry", text, job.queue, at=job._handler)
 
 
 def _for_middleware(job: Job[Any], value: Any) -> Any:

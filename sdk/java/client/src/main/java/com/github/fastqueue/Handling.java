@@ -55,6 +55,9 @@ final class Handling<I, O> {
     if (job.close(true)) {
       return job.usedFlow().ending();
     }
+    if (job.wantsRetry) {
+      StepWarnings.swallowedRetry(job);
+    }
     if (Unfinished.hasOpenWork(value)) {
       String text =
           " counts as done, but its handler or middleware has returned work that may not"
@@ -78,6 +81,7 @@ final class Handling<I, O> {
       return next.around(job, job.followUps.repeatable(() -> call(job, data, depth + 1)));
     }
     Object value = null;
+    job.wantsRetry = false;
     try {
       value = handler.handle(data, job);
       if (value instanceof GiveUp || value instanceof RetryAfter) {
@@ -85,10 +89,13 @@ final class Handling<I, O> {
       }
       job.cancellation.checkReturn();
     } catch (Throwable error) {
+      job.host.pauseFor(Map.of(job, error));
       if (job.usedFlow() == null || !job.usedFlow().hasEnded()) {
+        job.wantsRetry =
+            Reason.decision(error) instanceof RetryAfter retry
+                && (retry.isSnooze() || !job.lastAttempt());
         throw error;
       }
-      job.host.pauseFor(Map.of(job, error));
     }
     if (job.usedFlow() != null) {
       job.usedFlow().ending(); // middleware sees the step's own error instead of RunEnded

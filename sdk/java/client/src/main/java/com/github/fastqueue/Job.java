@@ -58,6 +58,7 @@ public final class Job {
   final Settings settings;
   final Format<?> payloads;
   String origin = ""; // where its handler was registered, for warnings
+  boolean wantsRetry; // the handler's latest call has thrown a RetryAfter that would run it again
   final FollowUps followUps = new FollowUps();
   final Pauses pauses = new Pauses();
   final Cancellation cancellation = new Cancellation();

@@ -93,6 +93,13 @@ final class StepWarnings {
     warn(job, "send_beside_step", "", text);
   }
 
+  static void swallowedRetry(Job job) {
+    String text =
+        "middleware has caught its RetryAfter, so it counts as done, and does not run again."
+            + " Throw the error again";
+    warn(job, "swallowed_retry", "", text);
+  }
+
   static void cancelled(Job job, String name) {
     String text =
         "step \"%s\" was cancelled by an interrupt, so its work may be half done."

@@ -82,6 +82,29 @@ class MistakesTest extends WorkflowFixture {
   }
 
   @Test
+  void swallowedRetryWarnsAndStillPauses() {
+    Middleware swallow =
+        (job, next) -> {
+          try {
+            return next.call();
+          } catch (RuntimeException e) {
+            return "caught";
+          }
+        };
+    Handler<String, String> handler =
+        (text, job) -> {
+          throw text.equals("busy") ? new RetryAfter(DAY).pauseQueue() : new GiveUp(text);
+        };
+    worker.add(jobs, handler, o -> o.middleware(swallow)).start();
+    assertEquals("caught", jobs.send("obsolete", Support::keep).result(Support.PATIENCE));
+    assertEquals(List.of(), warnings.with("swallowed_retry"));
+    var busy = jobs.send("busy", Support::keep);
+    assertEquals("caught", busy.result(Support.PATIENCE));
+    assertEquals(1, warnings.with("swallowed_retry").size());
+    assertEquals(busy.id(), Fields.of(jobs.details()).part("pause").orElseThrow().text("job"));
+  }
+
+  @Test
   void secondWaitFailsTheAttemptInsteadOfWaiting() {
     System.setProperty("fastqueue.strict", "1");
     var sent =
