@@ -91,6 +91,7 @@ record BatchHandling<I>(
     try {
       List<?> results = handler.handle(Collections.unmodifiableList(data), List.copyOf(jobs));
       cancellation.checkReturn();
+      StepWarnings.checkLateReturn(jobs.get(0), "its batch", cancellation.cause());
       if (results != null && results.size() != jobs.size()) {
         String text = "invalid_result: The handler has returned %s results for %s jobs.";
         throw new IllegalStateException(text.formatted(results.size(), jobs.size()));

@@ -55,6 +55,7 @@ final class Handling<I, O> {
     if (job.close(true)) {
       return job.usedFlow().ending();
     }
+    StepWarnings.checkLateReturn(job, "the handler", job.cancellation.cause());
     if (job.wantsRetry) {
       StepWarnings.swallowedRetry(job);
     }

@@ -37,6 +37,14 @@ final class StepTimer {
     return ended.getCount() > 0 ? cancellation.cause() : null;
   }
 
+  /** Call it after a success. */
+  void warnIfLate() {
+    String cause = cancellation.cause() != null ? cancellation.cause() : job.cancellation.cause();
+    if (cause != null) {
+      StepWarnings.checkLateReturn(job, "step \"" + name + "\"", cause);
+    }
+  }
+
   /** Marks an error if the timeout has come before it. */
   Throwable explain(Throwable error) {
     String cause = cancellation.cause();

@@ -100,6 +100,17 @@ final class StepWarnings {
     warn(job, "swallowed_retry", "", text);
   }
 
+  /** A late success can be real, so this names each job, and is no error in strict mode. */
+  static void checkLateReturn(Job job, String what, String cause) {
+    if (cause != null && !cause.equals(JobCancelled.LEASE_LOST)) {
+      String text =
+          what
+              + " has returned after an interrupt (%s), which counts as a success.".formatted(cause)
+              + " If its work is not done, let the InterruptedException pass";
+      warn(job, "returned_after_interrupt", job.id(), text, e -> Log.warn(e.getMessage()));
+    }
+  }
+
   static void cancelled(Job job, String name) {
     String text =
         "step \"%s\" was cancelled by an interrupt, so its work may be half done."

@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import java.lang.reflect.Type;
 import java.math.BigDecimal;
 import java.time.DayOfWeek;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -102,6 +103,34 @@ class MistakesTest extends WorkflowFixture {
     assertEquals("caught", busy.result(Support.PATIENCE));
     assertEquals(1, warnings.with("swallowed_retry").size());
     assertEquals(busy.id(), Fields.of(jobs.details()).part("pause").orElseThrow().text("job"));
+  }
+
+  @Test
+  void returnAfterAnInterruptIsLoggedButNoError() {
+    System.setProperty("fastqueue.strict", "1");
+    Job.Action hang =
+        () -> {
+          try {
+            Thread.sleep(DAY.toMillis());
+          } catch (InterruptedException e) {
+            events.add("interrupted");
+          }
+        };
+    Handler<String, String> handler =
+        (text, job) -> {
+          if (job.queue().equals(jobs.name())) {
+            job.step("quick", () -> {}, o -> o.timeout(DAY));
+            job.step("pay", hang, o -> o.timeout(Duration.ofMillis(1)));
+          } else {
+            hang.run();
+          }
+          return text;
+        };
+    worker.add(jobs, handler).add(mails, handler, o -> o.timeLimit(Duration.ofMillis(100))).start();
+    assertEquals("a", jobs.send("a", Support::keep).result(Support.PATIENCE));
+    assertEquals(1, warnings.with("step \"pay\" has returned after an interrupt").size());
+    assertEquals("b", mails.send("b", Support::keep).result(Support.PATIENCE));
+    assertEquals(2, warnings.with("returned_after_interrupt").size());
   }
 
   @Test
