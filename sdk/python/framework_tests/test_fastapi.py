@@ -56,3 +56,9 @@ def test_tests_of_the_guide_pass(site, postgres):
     assert "2 passed in" in site.run(TEST)
     assert postgres.query("SELECT queue FROM fastqueue_outbox") == []
     assert "shop." not in site.run("fastqueue queue list")
+
+
+def test_commit_after_a_caught_sql_error_sends_nothing(site):
+    site.write("caught.py", addition("caught_sql_error.py"))
+    for driver in "asyncpg", "psycopg":
+        assert site.run(f"python caught.py {driver}").splitlines() == ["failed 1", "sent 2"]

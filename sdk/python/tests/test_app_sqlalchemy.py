@@ -5,7 +5,7 @@ import sys
 
 import pytest
 from conftest import PATIENCE
-from sqlalchemy import create_engine, select, text
+from sqlalchemy import create_engine, event, select, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column, scoped_session, sessionmaker
 
@@ -149,3 +149,46 @@ def test_send_before_an_outer_commit_warns(engine, fastqueue_client, warnings, m
         receipt.send_on_commit(1, session)
         session.commit()
     assert len(warnings("send_in_transaction")) == has_outer
+
+
+@pytest.mark.parametrize("level", ["SERIALIZABLE", "AUTOCOMMIT"])
+def test_send_warns_only_between_a_write_and_its_commit(engine, fastqueue_client, warnings, monkeypatch, level):
+    receipt.queue.create()
+    with Session(engine.execution_options(isolation_level=level)) as session:
+        event.listen(session, "after_commit", lambda _: receipt.send(1))
+        session.add(Order())
+        session.flush()
+        receipt.send(2)  # the row can be a fixture of a test
+        monkeypatch.delenv("PYTEST_FASTQUEUE")
+        session.commit()
+        session.scalar(select(Order.id))
+        receipt.send(3)
+        assert not warnings()
+        session.add(Order())
+        session.flush()
+        receipt.send(4)
+        session.rollback()
+        receipt.send(5)
+    assert len(warnings("send_in_transaction")) == (level != "AUTOCOMMIT")
+
+
+def test_send_warns_only_in_the_task_that_has_written(engine, fastqueue_client, warnings, monkeypatch):
+    async def other_request(flushed):
+        await flushed.wait()
+        await receipt.send_async(1)
+
+    async def order():
+        other = asyncio.create_task(other_request(flushed := asyncio.Event()))
+        async_engine = create_async_engine(engine.url.set(drivername="sqlite+aiosqlite"))
+        async with AsyncSession(async_engine) as session:
+            session.add(Order())
+            await session.flush()
+            flushed.set()
+            await other
+            await receipt.send_async(2)
+        await async_engine.dispose()
+
+    monkeypatch.delenv("PYTEST_FASTQUEUE")
+    receipt.queue.create()
+    asyncio.run(order())
+    assert len(warnings("send_in_transaction")) == 1

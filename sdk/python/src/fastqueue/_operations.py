@@ -152,8 +152,11 @@ class QueueCalls(Generic[In, Out]):
     def _delete(self) -> Call[bool]:
         return deleted(self._api.request("DELETE", f"/v1/queues/{self.name}"), "queue_not_found")
 
-    def _send(self, data: In, options: SendOptions) -> Call[Sent]:
+    def _check_transactions(self) -> None:
         check_send(self.name)
+
+    def _send(self, data: In, options: SendOptions) -> Call[Sent]:
+        self._check_transactions()
         return self._send_entry(self._entry(data, options), self._recording)
 
     def _send_entry(self, fields: dict[str, Any], recording: "Recording | None") -> Call[Sent]:
@@ -180,7 +183,7 @@ class QueueCalls(Generic[In, Out]):
                 problem = "send_many gives its key to all jobs, so they are duplicates of each other"
                 mistake("shared_key", f"Queue {self.name}: {problem}. {advice}")
         if entries:
-            check_send(self.name)
+            self._check_transactions()
         if self._recording is not None:
             return [handle(self._recording._add(self, one)) for one in entries]
         results: list[Sent | FastQueueError] = []

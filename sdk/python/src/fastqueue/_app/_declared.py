@@ -10,6 +10,7 @@ from .._awaiting import watched
 from .._client import JobHandle, Queue
 from .._databases._on_commit import database_of, send_on_commit
 from .._databases._outbox import TABLE, send_to_outbox
+from .._databases._sessions import check_flushed, watch_sessions
 from .._engine._batch import BatchHandling
 from .._engine._handler import Handling, Middleware, TypedHandler
 from .._errors import FastQueueError, NotFoundError, invalid, missing_remote
@@ -57,6 +58,7 @@ class Declared(QueueCalls[In, Out]):
         """The queue at the lower level. It adds no key or group, and creates nothing by itself."""
         self._app, self._given, self._types = app, given, types
         self._settings: dict[str, Any] = {}  # as the API takes them; a remote job has none
+        watch_sessions()
 
     @property
     def _api(self) -> Api:  # type: ignore[override]
@@ -97,6 +99,11 @@ class Declared(QueueCalls[In, Out]):
             notice = {name: text for field, name in DEAD_ATTRIBUTES.items() if (text := getattr(data, field))}
             options["attributes"] = {**(given.get("attributes") or {}), **notice}
         return options  # type: ignore[no-any-return]
+
+    def _check_transactions(self) -> None:
+        super()._check_transactions()
+        if self._recording is None:
+            check_flushed(self.name)
 
     def _send_batch(self, entries: list[dict[str, Any]], before: int | None = None) -> Call[list[Sent | FastQueueError]]:
         if isinstance(self, Topic) and self._prepared_for != (state := (type(self._app)._test_binding, len(self._app._declared))):

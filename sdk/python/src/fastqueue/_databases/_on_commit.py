@@ -13,6 +13,7 @@ from .._net._calls import Call, log
 from .._operations import QueueCalls
 from .._warnings import mistake
 from ._django import connections
+from ._sessions import raise_if_aborted
 from ._transactions import check_send
 
 _waiting = WeakKeyDictionary[Any, list["PendingSend"]]()  # by SQLAlchemy's transaction or savepoint
@@ -78,9 +79,15 @@ def _add_to_session(session: Any, send: PendingSend) -> None:
     if not isinstance(session, orm.Session):
         raise invalid("A Connection does not report its commit. Use a Session, or send_to_outbox.")
     if _committed not in session.dispatch.after_commit:
+        event.listen(session, "before_commit", _before_commit)
         event.listen(session, "after_commit", _committed)
     transaction = session.get_nested_transaction() or session.get_transaction() or session.begin()
     _waiting.setdefault(transaction, []).append(send)
+
+
+def _before_commit(session: Any) -> None:
+    if _waiting.get(transaction := session.get_transaction()) and not session.in_nested_transaction():
+        raise_if_aborted(transaction)
 
 
 def _committed(session: Any) -> None:
