@@ -3,6 +3,7 @@
 import asyncio
 import enum
 import re
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from decimal import Decimal
 
@@ -136,3 +137,15 @@ def test_middleware_that_swallows_a_retry(warnings, is_async, error, is_last, wa
     run = testing.run(handle_async if is_async else handle, 1, middleware=swallow, last_attempt=is_last)
     assert (run.error, run.pause) == (None, "queue" if isinstance(error, RetryAfter) else None)
     assert len(warnings("swallowed_retry")) == warns
+
+
+@pytest.mark.parametrize("is_branch", [False, True])
+def test_send_in_another_thread_while_a_step_runs(warnings, is_branch):
+    def handle(job):
+        with ThreadPoolExecutor(1) as pool:
+            if is_branch:
+                pool.submit(job.step, "first", int).result()
+            job.step("fan out", lambda: pool.submit(job.send, cart, {}).result())
+
+    assert testing.run(handle, 1).error is None
+    assert len(warnings("send_beside_step")) == (not is_branch)

@@ -234,6 +234,8 @@ class Job(Generic[In]):
         step = self._flow.current_step() if self._flow else None
         if step:
             step.check_can_send()
+        elif self._flow:
+            self._flow.check_send_outside()
         try:
             if isinstance(queue, str):
                 own = getattr(self, "_payloads", None) if queue == self.queue else None

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 from .._endings import ChildFailed, GiveUp, JobCancelled, RunEnded, SignalTimeout, StepFailed, Stopped, fatal
 from .._errors import InvalidError, too_old
+from .._log_context import current_job
 from .._net._calls import log
 from .._outcome import RESTART, STOPPED, Outcome, failure, with_unread_signals
 from .._reason import causes, decision_of, describe, user_gives_up
@@ -110,6 +111,7 @@ class Flow:
         self._turn: object = None  # the failing step that saves now
         self._first_failure: str | None = None  # of those that are being saved in a row
         self._retry_from: dict[str, str] = {}  # for each failure that this run has saved, the first of its row
+        self._has_branch_threads = False  # a thread without the job's context has entered a step
         self._is_closed = False
         self._has_returned = False  # the handler, with success
         for position, entry in enumerate(job._message.get("Steps", ()), 1):
@@ -165,6 +167,13 @@ class Flow:
         step = inside.get()
         return step if step and step._flow is self else None
 
+    def check_send_outside(self) -> None:
+        """If the handler runs branches in threads, a send between two of their steps is correct."""
+        if self.running and current_job.get() is None and not self._has_branch_threads:
+            problem = "a step runs, but job.send is in another thread, so it is not saved with that step"
+            if error := self.warn("send_beside_step", "", f"{problem}. Call it in the step's thread"):
+                raise error
+
     def enter(self, noun: str, name: str) -> Entry | None:
         """Checks the rules for a step, wait or call. Returns the entry of a step or call that need not run again."""
         if inside.get() in self.running:
@@ -179,6 +188,8 @@ class Flow:
         if name in self._used or (known and known["Kind"] != noun and ("Voided" not in known or noun == "step")):
             self.reject(f'the job already has a step or a call with the name "{name}". Give each one its own name')
         self._used.add(name)
+        if current_job.get() is None:
+            self._has_branch_threads = True
         if not known or "Voided" in known:
             return None
         if "SavedIn" in known:
