@@ -3,6 +3,8 @@
 import asyncio
 import enum
 import re
+import subprocess
+import sys
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from decimal import Decimal
@@ -149,3 +151,24 @@ def test_send_in_another_thread_while_a_step_runs(warnings, is_branch):
 
     assert testing.run(handle, 1).error is None
     assert len(warnings("send_beside_step")) == (not is_branch)
+
+
+def test_forks_that_share_a_temporary_subscriber(fastqueue_client):
+    program = """
+import os, sys, fastqueue
+client = fastqueue.Client()
+own = client.queue("own").create(topics=[client.queue("changed").create(topic=True)], delete_when_idle=60)
+def consume(name):
+    print(name, file=sys.stderr)
+    fastqueue.Worker().add(own, lambda job: None)
+def in_fork(name):
+    if not os.fork():
+        consume(name)
+        os._exit(0)
+    os.wait()
+in_fork("first")
+consume("replacement")
+in_fork("second")
+"""
+    *names, warning = subprocess.check_output([sys.executable, "-c", program], stderr=subprocess.STDOUT, text=True).splitlines()
+    assert names == ["first", "replacement", "second"] and "[forked_subscriber" in warning

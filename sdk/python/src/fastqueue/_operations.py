@@ -32,6 +32,7 @@ from ._option_names import with_position
 from ._queue_settings import SETTING_LEVELS, QueueSettings, QueueUpdate
 from ._queue_setup import api_fields, check_topics, differences
 from ._status import JobStatus
+from ._temporary_queues import note_subscriber
 from ._values._codec import Codec, utf8_size
 from ._values._schema import SavedAsId
 from ._warnings import log_node_warnings, mistake, warn_of_signal_options
@@ -100,6 +101,8 @@ class QueueCalls(Generic[In, Out]):
 
     def _create(self, settings: QueueSettings) -> Call[None]:
         fields = api_fields(settings)
+        if fields.get("delete_when_idle") and fields.get("topics"):
+            note_subscriber(self)
         try:
             yield from self._configure("POST", "/v1/queues", {**fields, "name": self.name})
         except FastQueueError as error:

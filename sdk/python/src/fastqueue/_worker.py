@@ -34,6 +34,7 @@ from ._net._stream import MAX_SUBSCRIBERS, Stream
 from ._operations import In, Out, QueueCalls
 from ._settings import Settings, check_names
 from ._steps._step_run import watch_transactions
+from ._temporary_queues import check_consumer
 from ._warnings import mistake, warn_once
 from ._work_options import WorkerOptions, check_batch, count, pool_of, switch
 from ._work_options import WorkOptions as WorkOptions
@@ -147,6 +148,7 @@ class Worker:
         return self
 
     def _warn_of_mistakes(self, queue: QueueCalls[Any, Any], handler: object) -> None:
+        check_consumer(queue, queue.name)
         if self._handlers.setdefault((queue.name, *queue._api.settings.addresses), handler) != handler:
             problem = f"Queue {queue.name} has two handlers, and each job goes to either one"
             mistake("two_handlers", f"{problem}. Give each type of job its own queue.", (self._topic, queue.name))
