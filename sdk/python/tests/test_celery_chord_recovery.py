@@ -187,3 +187,13 @@ def test_chords_count_as_soon_as_they_can(node, as_admin, missing):
     time.sleep(1)  # for which a process relies on a refusal
     one.end(0)
     assert (one.unlock(), one.sent()) == (None, [[0]])
+
+
+def test_chord_without_progress_is_logged(node, warnings, monkeypatch):
+    monkeypatch.setattr("fastqueue.celery._chords._STALLED_SECONDS", 12)
+    one = Chord(node, 3)
+    assert one.unlock() == 10
+    one.end(0)
+    assert one.unlock() == 20 and not warnings("none has ended")
+    one.unlock()
+    assert len(warnings("waits for 2 of 3 tasks, and none has ended")) == 1

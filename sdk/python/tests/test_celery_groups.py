@@ -59,6 +59,16 @@ def test_fifo_queue_takes_retries_countdowns_and_dead_letters(node):
         eventually(lambda: queue.details()["dead"] == 1)
 
 
+def test_fifo_queue_without_acks_late_warns(node, tmp_path):
+    node.client().queue("early.celery").create(fifo=True)
+    log = tmp_path / "log"
+    with make("early") as app, worker(node, "early", "--pool", "threads", "--concurrency", "2", "--logfile", log):
+        app.tasks["read_late"].delay(str(log)).get(PATIENCE)
+        app.tasks["add"].delay(1, 2)
+        eventually(lambda: "fifo_without_acks_late" in log.read_text())
+    assert "while add still runs" in log.read_text()
+
+
 def test_declaration_reports_the_length_of_a_queue(node, key_with):
     with make("length") as app, app.connection() as connection:
         channel, reported = connection.default_channel, []

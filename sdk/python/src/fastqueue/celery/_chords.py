@@ -35,6 +35,7 @@ _FIRST_PAUSE = 5  # seconds until the first check. Each later pause is twice as 
 _LONGEST_PAUSE = 60
 _PAUSE_PER_TASK = 0.01  # is added to the longest pause, because a check reads all events
 _LONG_CHORD = 16
+_STALLED_SECONDS = 86400
 
 # The last task of a closed chord is lost if this many checks in a row find no new heartbeat.
 # It counts checks instead of seconds, because an outage holds up both the task and the check.
@@ -138,6 +139,7 @@ class ChordBackend(WaitingBackend):
         """Runs as chord_unlock. Only a check has a pause."""
         chord, size = self._log(group_id), 0
         seen: list[int] = []  # the last event of a closed chord, once for each check that found it last
+        ended, idle = options.get("idle", (0, 0))  # how many tasks had ended, and for how many seconds
         route = {"exchange_type": kind} if (kind := options.get("_chord_unlock_exchange_type")) else {}
         if not pause:
             try:
@@ -158,6 +160,12 @@ class ChordBackend(WaitingBackend):
             if tally.closer in (HEADER, POLLED):
                 ChordEnd(self, chord, events, callback).by_check()
                 return
+            ended, idle = tally.ended, idle + pause if tally.ended == ended else 0
+            if idle >= _STALLED_SECONDS:
+                idle = 0
+                problem = "The chord %s waits for %d of %d tasks, and none has ended for a day."
+                advice = "Look for a revoked or dead task. A chord that expires never runs its callback."
+                log.warning(f"{problem} {advice}", group_id, size - ended, size)
             if tally.closer:
                 closer = next(event for event in events if event["name"] == tally.closer)
                 if not closer.get("beats"):  # a worker of 0.4, whose send a second one would duplicate
@@ -173,6 +181,7 @@ class ChordBackend(WaitingBackend):
         if seen:
             pause = _CLOSED_PAUSE + size * _PAUSE_PER_TASK
         check = {"result": [((NEVER, None), None)], "pause": pause, "seen": seen, "_chord_unlock_exchange_type": kind}
+        check["idle"] = ended, idle
         task.signature_from_request(kwargs=check, countdown=pause, task_id=uuid(), **route).apply_async()  # a retry looks like an error
 
     def _has_stored_the_rest(self, chord: ChordLog, events: list[Event]) -> bool:

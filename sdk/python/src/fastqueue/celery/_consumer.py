@@ -7,6 +7,7 @@ import sys
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future
+from contextlib import suppress
 from functools import partial
 from typing import Any, cast
 
@@ -22,6 +23,7 @@ from .._net._calls import log
 from .._outcome import DELETE, UNUSED, Outcome, failure
 from .._reason import describe
 from .._shared_queue import delay_for_other_worker
+from .._warnings import mistake
 from .._worker import Assignment, Worker
 from . import _envelope, _room
 from ._prefetch import PrefetchSlots
@@ -102,6 +104,7 @@ class Consumer:
         self.is_woken = False
         self._queue = queue
         self._keeps_failed = keeps_failed
+        self._has_checked_fifo = False
         self._wake_loop = wake_loop
         self._prefetch = min(prefetch or _DEFAULT_PREFETCH, _MAX_PREFETCH)
         self._slots: PrefetchSlots | None = None
@@ -154,6 +157,19 @@ class Consumer:
             self.finish(lease, outcome)
             return None
         return message
+
+    def check_fifo(self, task: Any) -> None:
+        """Gets a task with a group and without acks_late. A request must not block Celery's loop."""
+        if not self._has_checked_fifo:
+            self._has_checked_fifo = True
+            threading.Thread(target=self._warn_if_fifo, args=(task,), daemon=True).start()
+
+    def _warn_if_fifo(self, task: Any) -> None:
+        with suppress(FastQueueError):
+            if self._queue.details()["fifo"]:
+                problem = f"the next task of a group can begin while {task.name} still runs"
+                text = f"Queue {self._queue.name} is FIFO, but {problem}. Set acks_late."
+                mistake("fifo_without_acks_late", text, self._queue.name, at=task.run, can_raise=False)
 
     def finish(self, lease: Lease, outcome: Outcome) -> None:
         self.slots.finish(lease, outcome, takes_next=False)

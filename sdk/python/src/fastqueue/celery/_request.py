@@ -25,6 +25,8 @@ def watch(sender: Any, request: Any, **_: object) -> None:
     _room.note_queue(request, message.lease.job.queue)
     if sender.task_buckets.get(request.task.name):  # under a rate limit, a last attempt would always return before its turn
         message.claim(deletes=False)
+    if message.lease.job.group and not request.task.acks_late and sender.pool.limit != 1:
+        message.consumer.check_fifo(request.task)
     hooks = _Hooks(request, message, sender)
     request.on_accepted, request.on_success, request.on_failure = hooks.on_accepted, hooks.on_success, hooks.on_failure
     if hooks.has_children:
