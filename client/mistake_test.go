@@ -150,3 +150,16 @@ func TestMiddlewareThatSwallowsARetry(t *testing.T) {
 		})
 	}
 }
+
+func TestStepThatDropsAFieldIsReported(t *testing.T) {
+	type charge struct {
+		ID     string
+		amount int
+		cached string `json:"-"`
+	}
+	for want, value := range []charge{{ID: "a", cached: "b"}, {ID: "a", amount: 5}} {
+		log := collectLog(t)
+		check(clienttest.Run(t.Context(), client.Delivery{}, stepReturning(value)).Err)
+		wantEqual(t, "warnings", log.logged("step_value_changes"), want)
+	}
+}

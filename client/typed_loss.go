@@ -6,7 +6,10 @@ import (
 	"fmt"
 	"reflect"
 	"runtime"
+	"runtime/debug"
 	"slices"
+	"strings"
+	"sync"
 	"unicode/utf8"
 )
 
@@ -84,6 +87,8 @@ func lossIn(v reflect.Value, isStep, inInterface bool, depth int) (loss string) 
 			hasExported = hasExported || field.IsExported() || field.Anonymous
 			if (field.IsExported() || field.Anonymous) && field.Tag.Get("json") != "-" {
 				visit(part)
+			} else if isStep && loss == "" && isForgottenField(field) && !part.IsZero() {
+				loss = "the field " + field.Name + ` to its zero value: export it, or tag it with json:"-"`
 			}
 		}
 		if !hasExported {
@@ -101,6 +106,21 @@ func lossIn(v reflect.Value, isStep, inInterface bool, depth int) (loss string) 
 	}
 	return loss
 }
+
+// isForgottenField reports whether a field that JSON leaves out looks like data. Other modules and
+// protobuf keep caches in such fields, and users cannot change those types.
+func isForgottenField(field reflect.StructField) bool {
+	isBasic := field.Type.Kind() <= reflect.Float64 || field.Type.Kind() == reflect.String
+	isOwn := field.PkgPath == "main" || strings.HasPrefix(field.PkgPath+"/", mainModule()+"/")
+	return isBasic && isOwn && field.Tag.Get("json") != "-" && field.Name != "sizeCache"
+}
+
+var mainModule = sync.OnceValue(func() string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		return info.Main.Path
+	}
+	return ""
+})
 
 func hasOwnJSON(t reflect.Type) bool {
 	t = reflect.PointerTo(t)
