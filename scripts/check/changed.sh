@@ -18,7 +18,7 @@ steps_of_path() {
     sdk/typescript/test/*.test.*) echo typescript ;;
     sdk/typescript/* | package.json) echo typescript libraries:typescript "$(library_steps typescript)" ;;
     sdk/java/*Test.java) echo java java_slow ;;
-    sdk/java/spring-boot-starter/*) echo java java_slow spring documents compatibility:java ;;
+    sdk/java/spring-boot-starter/*) echo java java_slow spring documents manual libraries:java compatibility:java ;;
     sdk/java/*) echo java java_slow spring manual "$(library_steps java)" ;;
     client/*_test.go) echo test race ;;
     client/*) echo test race libraries:go "$(library_steps go)" ;;

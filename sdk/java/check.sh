@@ -4,6 +4,7 @@
 #   sdk/java/check.sh            formatter, static analysis and the quick tests
 #   sdk/java/check.sh slow       the tests with the tag "slow", the Javadoc, and the starter with Spring Boot 4
 #   sdk/java/check.sh install    only compiles the programs that systemtest runs
+#   sdk/java/check.sh classpath  compiles the starter, and prints the class path for the examples of the guides
 #
 # Further arguments go to Maven, such as: sdk/java/check.sh quick --projects client
 set -euo pipefail
@@ -24,10 +25,10 @@ newest_java() {
 
 mode=${1:-quick}
 case $mode in
-  install) ;;
+  install | classpath) ;;
   quick) options=(--activate-profiles lint) ;;
   slow) options=(--activate-profiles 'release,boot4' -Dgroups=slow -DexcludedGroups= -Dboot4.java="$(newest_java)") ;;
-  *) echo "unknown argument \"$mode\"; use quick, slow or install" >&2 && exit 2 ;;
+  *) echo "unknown argument \"$mode\"; use quick, slow, install or classpath" >&2 && exit 2 ;;
 esac
 
 # The programs are compiled in a copy, because the other modes replace classes while they run. Clones
@@ -52,6 +53,18 @@ install_programs() {
   ln -s "$copy" "$target/programs"
 }
 
+print_starter_classpath() {
+  local copy sources=(.mvn pom.xml {client,spring-boot-starter}/{pom.xml,src/main})
+  copy=$CHECK_CACHE/java-programs/starter-$(find "${sources[@]}" -type f -exec cksum {} + | sort | cksum | tr ' ' -)
+  if [[ ! -f $copy/spring-boot-starter/classpath ]]; then
+    mkdir -p "$copy"
+    cp -R --parents "${sources[@]}" "$copy"
+    maven --file "$copy/pom.xml" compile dependency:build-classpath -Dmdep.outputFile=classpath -DincludeScope=runtime >&2
+  fi
+  touch "$copy"
+  echo "$copy/spring-boot-starter/target/classes:$(<"$copy/spring-boot-starter/classpath"):$(<"$copy/client/classpath")"
+}
+
 run_tests() {
   bin=$(mktemp -d)
   trap 'rm -rf "$bin"' EXIT
@@ -64,6 +77,9 @@ run_tests() {
 if [[ $mode == install ]]; then
   mkdir -p "$CHECK_CACHE/java-programs"
   { flock 9 && install_programs; } 9<"$CHECK_CACHE/java-programs"
+elif [[ $mode == classpath ]]; then
+  mkdir -p "$CHECK_CACHE/java-programs"
+  { flock 9 && print_starter_classpath; } 9<"$CHECK_CACHE/java-programs"
 else
   { flock 9 && run_tests "${@:2}" 9<&-; } 9<pom.xml
 fi

@@ -64,8 +64,7 @@ var javaShop = shopLanguage{
 	timeout: [2]string{`ofDays\(3\)`, "ofSeconds(3)"},
 	deploy:  [2]string{`job.waitFor`, `job.step("new", () -> {});` + "\n$0"},
 	compile: func(t *testing.T, dir string) []string {
-		programs := repository + "/sdk/java/client/target/programs"
-		classes := ".:" + programs + "/client/target/classes:" + harness.ReadText(t, programs+"/classpath")
+		classes := ".:" + harness.SpringClasspath(t)
 		run(t, dir, "javac", "-cp", classes, "-d", ".", "Checkout.java", "Services.java")
 		return []string{"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", classes, "shop.Services"}
 	},

@@ -5,8 +5,7 @@ package manual
 import (
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -14,51 +13,73 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
-// javaFrame is a program whose argument selects a snippet.
-const javaFrame = `import com.github.fastqueue.*;
-import java.time.*;
-import java.util.*;
-import java.util.function.*;
-
-class Snippets {
-  public static void main(String[] args) {
-    switch (args[0]) {
-%s
-    }
-  }
-}
-`
-
-// TestSystemGuidesInJava runs the Java snippets of the guides. It starts a JVM for each, which is too slow for the quick tests.
+// TestSystemGuidesInJava runs each Spring snippet as an application, in turn and in one JVM. They
+// must print what the pages show, and leave the queues, jobs and schedules that App leaves.
 func TestSystemGuidesInJava(t *testing.T) {
 	t.Parallel()
-	all := slices.DeleteFunc(snippets(t), func(s snippet) bool { return s.code["java"] == "" })
-	if len(all) == 0 {
-		t.Fatal("no guide has a Java snippet")
+	r, all, dir := harness.NewReader(t), snippets(t), t.TempDir()
+	jvm, classes := startSpringSnippets(r, dir, all)
+	for i, s := range all {
+		printed := func() []string {
+			_, text, _ := strings.Cut(jvm.Output(), "begin "+classes[i]+"\n")
+			text, _, _ = strings.Cut(text, "end "+classes[i]+"\n")
+			lines := slices.Collect(strings.Lines(text))
+			if s.page == "topics.md" { // its subscribers run concurrently
+				slices.Sort(lines)
+			}
+			return lines
+		}
+		compare := func() error {
+			if got := strings.Join(printed(), ""); got != s.output+"\n" {
+				return fmt.Errorf("it prints\n%sthe page has\n%s", got, s.output)
+			}
+			return nil
+		}
+		harness.Eventually(t, s.page+" shows the output of "+classes[i], compare)
+		if s.hasOnDead() {
+			sendInvalidPayload(r)
+			s.output += "\nwages.pay failed: \"" + invalidPayload + `"`
+			harness.Eventually(t, "the invalid payload is reported", compare)
+		}
+		must(t, os.WriteFile(dir+"/"+classes[i], nil, 0o600))
+		jvm.Says("end " + classes[i])
+		must(t, compare())
 	}
-	r, command := harness.NewReader(t), javaProgram(t, all)
-	for i := range all { // one at a time, because many JVMs that start together delay each other by seconds
-		runSnippets(r, all[i:i+1], func(int) string { return command(i) })
+	if log := harness.ReadText(t, dir+"/log"); strings.Contains(log, "with other settings") {
+		t.Errorf("the starter warns about the settings of a snippet:\n%s", log)
+	}
+
+	withApp, command := harness.NewReader(t), goProgram(t, all)
+	runSnippets(withApp, all, command)
+	// Only Spring has got the invalid payload.
+	hasOtherJobs := func(line string) bool { return strings.Contains(line, "Name:wages.") }
+	left, want := leftovers(r), slices.DeleteFunc(leftovers(withApp), hasOtherJobs)
+	if missing := lacking(want, left); len(missing) > 0 {
+		t.Errorf("App leaves\n%q\nbut Spring leaves\n%q", missing, lacking(left, want))
 	}
 }
 
-// javaProgram compiles the snippets as one program, and returns the command for each. It needs "sdk/java/check.sh install".
-func javaProgram(t *testing.T, all []snippet) func(int) string {
-	target, err := filepath.Abs("../../sdk/java/client/target")
-	must(t, err)
-	cases := ""
-	for i, s := range all {
-		cases += fmt.Sprintf("case \"%d\" -> {\n%s}\n", i, s.code["java"])
+func startSpringSnippets(r *harness.Reader, dir string, all []snippet) (*harness.Process, []string) {
+	t := r.T
+	var classes []string
+	source := harness.ReadText(t, "testdata/Snippets.java")
+	for _, s := range all {
+		class := regexp.MustCompile(`^@Component\nclass (\w+)`).FindStringSubmatch(s.code["java"])
+		if class == nil {
+			t.Fatalf("%s: want a class with @Component, got\n%s", s.page, s.code["java"])
+		}
+		classes, source = append(classes, class[1]), source+s.code["java"]+"\n"
 	}
-	dir := t.TempDir()
-	source := filepath.Join(dir, "Snippets.java")
-	must(t, os.WriteFile(source, fmt.Appendf(nil, javaFrame, cases), 0o600))
-	classes := strings.Join([]string{dir, target + "/programs/client/target/classes", harness.ReadText(t, target+"/programs/classpath")}, ":")
-	if out, err := exec.Command("javac", "-cp", classes, source).CombinedOutput(); err != nil {
-		t.Fatalf("the Java snippets do not compile: %v\n%s", err, out)
-	}
-	// With -Xrs, SIGTERM ends a JVM like any other program, instead of with the exit code 143.
-	return func(i int) string {
-		return fmt.Sprintf("java -Xrs -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp %q Snippets %d", classes, i)
-	}
+	must(t, os.WriteFile(dir+"/Snippets.java", []byte(source), 0o600))
+	classpath := dir + ":" + harness.SpringClasspath(t)
+	build(t, "javac", "-J-XX:TieredStopAtLevel=1", "-parameters", "-cp", classpath, dir+"/Snippets.java")
+	script := fmt.Sprintf("cd %s; exec java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC "+
+		"-Dlogging.threshold.console=OFF -Dlogging.file.name=log -cp %q Snippets %s",
+		dir, classpath, strings.Join(classes, " "))
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(harness.Tail(harness.ReadText(t, dir+"/log"), 8<<10))
+		}
+	})
+	return harness.StartProcess(t, "Spring", "bash", r.Env, []string{"-c", script}), classes
 }

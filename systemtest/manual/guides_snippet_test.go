@@ -14,62 +14,50 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
-var snippetLanguages = []string{"python", "ts", "go"}
+var snippetLanguages = []string{"python", "ts", "go", "java"}
 
-// snippet is one example of a guide: a block in each of the snippetLanguages, and then a block of text with what each of them
-// prints. If they print nothing, a block of commands comes before the text, and shows what they have done.
-// A block of Java can follow that of Go, and a second block of Python, which uses App, can come first.
+// snippet is one example of a guide: a block in each of the snippetLanguages or only in Python, and
+// then a block of text with what each of them prints.
 type snippet struct {
-	page     string
-	code     map[string]string // by language
-	commands string
-	output   string
+	page   string
+	code   map[string]string // by language
+	exits  bool              // by itself, so the test does not stop it
+	output string
 }
 
-// snippets returns the examples of all guides. Each guide must begin with one.
+// snippets returns the examples that are in all languages. Each guide must begin with one.
 func snippets(t *testing.T) (all []snippet) {
 	t.Helper()
-	isCode := func(b harness.Example) bool { return slices.Contains(snippetLanguages, b.Language) }
 	for _, page := range guides(t) {
-		_, blocks := cutOpeningExample(t, page)
-		blocks = append(blocks, harness.Example{}) // the last one ends the page
-		for i := 0; i >= 0; i = slices.IndexFunc(blocks, isCode) {
-			blocks = blocks[i:]
-			s := snippet{page: page, code: map[string]string{}}
-			if blocks[0].Language == "python" && blocks[1].Language == "python" {
-				s.code["app"], blocks = blocks[0].Text, blocks[1:]
-			}
-			for _, language := range snippetLanguages {
-				if blocks[0].Language != language {
-					t.Fatalf("%s: want a block of %s, got %q: a guide begins with blocks of %q, and so does each other example",
-						page, language, blocks[0].Language, snippetLanguages)
-				}
-				s.code[language], blocks = blocks[0].Text, blocks[1:]
-			}
-			if blocks[0].Language == "java" {
-				s.code["java"], blocks = blocks[0].Text, blocks[1:]
-			}
-			if blocks[0].Language == "sh" {
-				s.commands, blocks = blocks[0].Text, blocks[1:]
-			}
-			if blocks[0].Language != "text" {
-				t.Fatalf("%s: no block of text shows the output of\n%s", page, s.code["go"])
-			}
-			s.output = blocks[0].Text
-			all = append(all, s)
+		found := snippetsOf(t, page)
+		if len(found) == 0 || found[0].isOnlyInPython() {
+			t.Fatalf("%s does not begin with an example in %q", page, snippetLanguages)
 		}
+		all = append(all, slices.DeleteFunc(found, snippet.isOnlyInPython)...)
 	}
 	return all
 }
 
-// cutOpeningExample separates the example with App that can open a guide, a block of Python with its own output, from the other blocks.
-func cutOpeningExample(t *testing.T, page string) (opening []snippet, rest []harness.Example) {
+func (s snippet) isOnlyInPython() bool { return len(s.code) == 1 }
+
+func snippetsOf(t *testing.T, page string) (all []snippet) {
 	t.Helper()
-	blocks := harness.BlocksOf(t, "docs/"+page)
-	if len(blocks) < 2 || blocks[0].Language != "python" || blocks[1].Language != "text" {
-		return nil, blocks
+	var languages []string
+	code := map[string]string{}
+	for _, b := range append(harness.BlocksOf(t, "docs/"+page), harness.Example{}) {
+		if slices.Contains(snippetLanguages, b.Language) {
+			languages, code[b.Language] = append(languages, b.Language), b.Text
+		} else if len(languages) > 0 {
+			isPython := slices.Equal(languages, []string{"python"})
+			if b.Language != "text" || !isPython && !slices.Equal(languages, snippetLanguages) {
+				t.Fatalf("%s has blocks of %q and %q: want Python or all of %q, and then text",
+					page, languages, b.Language, snippetLanguages)
+			}
+			all = append(all, snippet{page: page, code: code, output: b.Text})
+			languages, code = nil, map[string]string{}
+		}
 	}
-	return []snippet{{page: page, code: map[string]string{"python": blocks[0].Text}, output: blocks[1].Text}}, blocks[2:]
+	return all
 }
 
 // goFrame is a program whose argument selects a snippet.
@@ -78,6 +66,7 @@ const goFrame = `package main
 import (
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -86,19 +75,15 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/app"
 	"github.com/fastqueue/fastqueue/client/clienttest"
 )
 
-var _ = []any{rand.Text, errors.New, fmt.Println, time.Hour, clienttest.Run}
+var _ = []any{rand.Text, json.Unmarshal, errors.New, fmt.Println, time.Hour, clienttest.Run}
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	c, err := client.New(client.Config{URLs: []string{os.Getenv("FASTQUEUE_URL")}, APIKey: os.Getenv("FASTQUEUE_API_KEY")})
-	if err != nil {
-		panic(err)
-	}
-	defer c.Close()
 	switch os.Args[1] {
 %s
 	}
@@ -133,7 +118,7 @@ func runSnippets(r *harness.Reader, all []snippet, command func(i int) string) {
 		programs = append(programs, harness.StartProcess(t, s.page, "bash", r.Env, []string{"-c", script}))
 	}
 	for i, p := range programs {
-		if all[i].commands != "" {
+		if all[i].exits {
 			p.MustWait()
 		} else if err := p.WaitOutput(t.Context(), all[i].output); err != nil {
 			t.Fatalf("%s: %s: %v\n%s", p.Name, command(i), err, harness.ReadText(t, stderr(i)))
@@ -141,7 +126,7 @@ func runSnippets(r *harness.Reader, all []snippet, command func(i int) string) {
 	}
 	harness.Eventually(t, "no job of a snippet is leased", func() error {
 		for q, err := range r.Client.EachQueue(t.Context(), client.QueueFilter{}) {
-			if err != nil || q.Leased > 0 && !q.FIFO { // the guide to FIFO queues leaves leases in the shell
+			if err != nil || q.Leased > 0 {
 				return fmt.Errorf("%s has %d leased jobs: %v", q.Name, q.Leased, err)
 			}
 		}
@@ -156,9 +141,6 @@ func runSnippets(r *harness.Reader, all []snippet, command func(i int) string) {
 			t.Fatalf("%s: %s: exit code %d\n%s", p.Name, command(i), code, harness.ReadText(t, stderr(i)))
 		}
 		printed := strings.TrimSpace(p.Output())
-		if all[i].commands != "" {
-			printed += r.Bash(all[i].commands)
-		}
 		if harness.Changing.ReplaceAllString(printed, "?") != harness.Changing.ReplaceAllString(all[i].output, "?") {
 			t.Errorf("%s: after %s, the output is\n%s\nthe page has\n%s", p.Name, command(i), printed, all[i].output)
 		}

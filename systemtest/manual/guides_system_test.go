@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -22,7 +23,7 @@ func TestSystemQuickGuidesInAllLanguages(t *testing.T) {
 	all := snippets(t)
 	programs := map[string]func(*testing.T, []snippet) func(int) string{"python": pythonPrograms, "ts": typeScriptPrograms, "go": goProgram}
 	var first []string
-	for _, language := range snippetLanguages {
+	for _, language := range []string{"python", "ts", "go"} {
 		t.Run(language, func(t *testing.T) {
 			r, command := harness.NewReader(t), programs[language](t, all)
 			runSnippets(r, all, command)
@@ -30,15 +31,32 @@ func TestSystemQuickGuidesInAllLanguages(t *testing.T) {
 			if first == nil {
 				first = left
 			}
-			lacking := func(a, b []string) []string {
-				return slices.DeleteFunc(slices.Clone(a), func(line string) bool { return slices.Contains(b, line) })
-			}
 			if !slices.Equal(left, first) {
 				t.Errorf("the snippets leave\n%q\nbut those of the first language leave\n%q", lacking(left, first), lacking(first, left))
 			}
 			runSnippets(r, all, command)
+			reportsInvalidPayload(r, all, command)
 		})
 	}
+}
+
+// lacking returns the lines of a that b lacks.
+func lacking(a, b []string) []string {
+	return slices.DeleteFunc(slices.Clone(a), func(line string) bool { return slices.Contains(b, line) })
+}
+
+// invalidPayload does not fit the job type with on_dead, which takes a number.
+const invalidPayload = "seventeen"
+
+func (s snippet) hasOnDead() bool { return strings.Contains(s.code["python"], "on_dead=") }
+
+func sendInvalidPayload(r *harness.Reader) { r.OK("send", "wages.pay", `"`+invalidPayload+`"`) }
+
+// reportsInvalidPayload runs the snippet with on_dead again, and gives it a job that it cannot read.
+func reportsInvalidPayload(r *harness.Reader, all []snippet, command func(int) string) {
+	sendInvalidPayload(r)
+	script := "exec " + command(slices.IndexFunc(all, snippet.hasOnDead)) + " 2>/dev/null"
+	harness.StartProcess(r.T, "on_dead", "bash", r.Env, []string{"-c", script}).Says(invalidPayload)
 }
 
 // leftovers describes the queues, messages and schedules of the node, without what differs between two runs.
@@ -48,6 +66,7 @@ func leftovers(r *harness.Reader) (lines []string) {
 		must(r.T, err)
 		q.Created, q.Modified, q.OldestMessageAge = time.Time{}, time.Time{}, 0
 		q.Bytes, q.FinishedBytes = 0, 0 // the languages encode their payloads differently
+		delete(q.Tags, "fastqueue.app") // it names the language
 		lines = append(lines, fmt.Sprintf("%+v", q))
 		for _, state := range []client.State{"any", "finished"} {
 			for m, err := range r.Client.Peek(ctx, q.Name, client.Filter{State: state}) {
@@ -62,6 +81,7 @@ func leftovers(r *harness.Reader) (lines []string) {
 	}
 	for s, err := range r.Client.Schedules(ctx) {
 		must(r.T, err)
+		s.Message.Body, s.Message.Key = "", "" // Spring chooses others than App
 		lines = append(lines, fmt.Sprintf("%s %+v", s.Name, s.ScheduleSettings))
 	}
 	return lines
@@ -107,16 +127,19 @@ func compileTypeScript(t *testing.T, paths ...string) {
 	}
 }
 
-// TestSystemQuickOpeningExamples runs the examples with App that open the guides. They must print the same when a reader runs them again.
-func TestSystemQuickOpeningExamples(t *testing.T) {
+// TestSystemQuickExamplesOnlyInPython runs the other snippets, twice as a reader may.
+func TestSystemQuickExamplesOnlyInPython(t *testing.T) {
 	t.Parallel()
 	var all []snippet
 	for _, page := range append(guides(t), "logs.md") {
-		opening, _ := cutOpeningExample(t, page)
-		all = append(all, opening...)
+		for _, s := range snippetsOf(t, page) {
+			if s.isOnlyInPython() {
+				all = append(all, s)
+			}
+		}
 	}
 	if len(all) == 0 {
-		t.Fatal("no guide opens with an example with App")
+		t.Fatal("no example is only in Python")
 	}
 	r, command := harness.NewReader(t), pythonPrograms(t, all)
 	runSnippets(r, all, command)

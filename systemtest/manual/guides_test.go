@@ -23,17 +23,23 @@ var withoutLibraryCall = map[string]string{
 	"tracing.md":           "the libraries trace by themselves",
 }
 
-// guides returns the file names of the feature guides, which docs/README.md lists below "Jobs".
-func guides(t *testing.T) (pages []string) {
+// guides returns the feature guides that have snippets.
+func guides(t *testing.T) []string {
+	t.Helper()
+	return slices.DeleteFunc(featureGuides(t), func(page string) bool { return withoutLibraryCall[page] != "" })
+}
+
+// featureGuides returns the file names that docs/README.md lists below "Jobs".
+func featureGuides(t *testing.T) (pages []string) {
 	t.Helper()
 	_, part, _ := strings.Cut(fixture.RepositoryFile(t, "docs/README.md"), "\n## Jobs\n")
 	part, _, _ = strings.Cut(part, "\n## ")
 	for _, link := range linkPattern.FindAllStringSubmatch(part, -1) {
-		if withoutLibraryCall[link[1]] == "" && !slices.Contains(pages, link[1]) {
+		if !slices.Contains(pages, link[1]) {
 			pages = append(pages, link[1])
 		}
 	}
-	if len(pages) < 9 {
+	if len(pages) < 9+len(withoutLibraryCall) {
 		t.Fatalf("docs/README.md lists only these guides below \"Jobs\": %q", pages)
 	}
 	return pages

@@ -23,6 +23,7 @@ var handlerGuides = map[string]string{"chat": "api-rate-limits.md", "search": "b
 const springFrame = `import com.github.fastqueue.*;
 import com.github.fastqueue.spring.*;
 import java.util.*;
+import org.springframework.context.annotation.Bean;
 
 abstract class Listeners {
   abstract static class TooManyRequests extends Exception {
@@ -70,8 +71,7 @@ func TestSystemHandlerGuides(t *testing.T) {
 			listeners += codeOf(t, page, "java")
 		}
 		must(t, os.WriteFile(dir+"/Listeners.java", fmt.Appendf(nil, springFrame, listeners), 0o600))
-		build(t, "javac", "-d", dir, "-cp", sdk+"/java/client/target/programs/client/target/classes",
-			"-sourcepath", sdk+"/java/spring-boot-starter/src/main/java", dir+"/Listeners.java")
+		build(t, "javac", "-cp", harness.SpringClasspath(t), dir+"/Listeners.java")
 	})
 }
 

@@ -1,12 +1,14 @@
 package shop;
 
-import com.github.fastqueue.FastQueue;
 import com.github.fastqueue.GiveUp;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.net.URI;
+import org.springframework.boot.SpringApplication;
+import org.springframework.boot.autoconfigure.SpringBootApplication;
 
 /** The bank, the carrier and the mail of the checkout, and its worker. */
+@SpringBootApplication(proxyBeanMethods = false)
 class Services {
   static final Services bank = new Services();
   static final Services carrier = bank;
@@ -39,6 +41,6 @@ class Services {
   }
 
   public static void main(String[] args) {
-    Checkout.worker(FastQueue.create()).concurrency(20).run();
+    SpringApplication.run(Services.class, "--fastqueue.app-defaults=true");
   }
 }
