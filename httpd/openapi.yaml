@@ -21,12 +21,18 @@ info:
     - `not_applied`: the request had no effect. You can send it again.
     - `unknown`: the request may have had an effect. Check before you send it again.
 
-    Every response has the header `X-Request-Id`. It identifies the request in the logs of the nodes.
+    Every response has the header `X-Request-Id`. It identifies the request in the logs of the nodes. You can
+    set your own with 1 to 128 letters, digits, `-`, `_` and `.`.
 
     **Requests:** bodies are JSON objects in UTF-8. A field that is `null` counts as absent. Another letter case or
     separator, such as `delay_seconds` for `DelaySeconds`, means the same field. Only `ReadyAt`, `KeepSeconds`, `Set`,
-    `IfExists`, `Continues`, `Result`, `Ended`, `Overflow`, `UnreadSignals`, `History`, `sqs`, and `Force` and
-    `KeepSignals` of a delete must match exactly. Every path that accepts `GET` also accepts `HEAD`.
+    `IfExists`, `Continues`, `Result`, `Ended`, `Overflow`, `UnreadSignals`, `History`, `sqs` and `key` of an
+    API key, and `Force` and `KeepSignals` of a delete must match exactly.
+
+    If a request that ignores unknown fields spells a field in
+    two ways, only its exact names count. A whole number can be `600` or `600.0`, but not `"600"`. A
+    byte-order mark is ignored, and so are line ends around a password. Responses have times in UTC. Every
+    path that accepts `GET` also accepts `HEAD`.
 tags:
   - name: Users
     description: Log in and manage users. Admins also manage the cluster and other users.
@@ -356,7 +362,14 @@ paths:
       summary: Create or replace a trusted issuer (admins only)
       description: |
         Clients then send a token of the issuer as `Authorization: Bearer`. Changed rights apply at once. If you change `url`,
-        `audience` or the claims of a rule, their streams and console logins end. A cluster can have 16 issuers, from level 2.
+        `audience` or the claims of a rule, their streams and console logins end. A cluster can have 16
+        issuers, from level 2.
+
+        A node fetches the signing keys again when no key fits a token or its copy is
+        older than five minutes, but at most every five seconds. Until then, a token whose key may be newer
+        gets `issuer_unavailable`. The issuer has 10 seconds for each response. A request waits 3 seconds for
+        the keys and then gets that error, while the fetch continues. Nodes follow five redirects, but only
+        with the same scheme, host and port.
       parameters: [{$ref: '#/components/parameters/IssuerInPath'}]
       requestBody:
         required: true
@@ -784,7 +797,9 @@ paths:
       operationId: listGroups
       tags: [Queues]
       summary: List the groups of a queue
-      description: Lists each `MessageGroupId` that has messages. The groups are in no particular order.
+      description: |
+        Lists each `MessageGroupId` that has ready or leased messages, so a paused group can be missing. The
+        groups are in no particular order.
       parameters:
         - $ref: '#/components/parameters/QueueName'
         - $ref: '#/components/parameters/Limit'
@@ -810,7 +825,8 @@ paths:
       summary: List the connected workers of a queue
       description: |
         Lists the subscriptions to the queue on the streams of all nodes, in no particular order. Consumers that receive with
-        requests are not connected. With `consistency=stale`, the list needs no leader.
+        requests are not connected. The list waits at most two seconds for a node. With `consistency=stale`,
+        the list needs no leader.
       parameters:
         - $ref: '#/components/parameters/QueueName'
         - $ref: '#/components/parameters/Limit'
@@ -1534,10 +1550,12 @@ paths:
         - name: Idempotency-Key
           in: header
           description: |
-            Makes it safe to repeat `SendMessage`, `SendMessageBatch` and `SignalMessage`. Use a new key for each request, for example a
-            UUID. If you send the same request with the same key again, you get the first response, and FastQueue stores
+            Makes it safe to repeat `SendMessage`, `SendMessageBatch`, `SignalMessage` and `StopMessage`. Use
+            a new key for each request, for example a UUID.
+            If you send the same request with the same key again, you get the first response, and FastQueue stores
             nothing. Keys are valid for 10 minutes if they are among the latest 10,000 keys of a user, and otherwise for at least
-            2 minutes. The header also protects a delete with follow-up jobs. Other actions ignore it.
+            2 minutes. The header also protects a delete with follow-up jobs. Other actions ignore it. A key
+            is printable UTF-8, and is compared byte by byte.
           schema: {type: string, minLength: 1, maxLength: 128, pattern: '^[^\x00-\x1f\x7f]+$'}
         - name: FastQueue-Features
           in: header
@@ -1849,7 +1867,8 @@ paths:
       summary: Show who changed the cluster (admins only)
       description: |
         The audit trail has each request that needs the right `manage` or `admin`, also if it was rejected, and each backup,
-        new leader and new node. Records are deleted after 400 days, or when there are more than 100,000.
+        new leader and new node. It leaves out signals, and has only the forbidden requests for temporary
+        queues. Records are deleted after 400 days, or when there are more than 100,000.
       parameters:
         - $ref: '#/components/parameters/Limit'
         - $ref: '#/components/parameters/After'
@@ -1972,7 +1991,8 @@ paths:
       summary: List the busiest callers (admins only)
       description: |
         Lists up to 100 users, API keys and subjects with their last minute, added up over all nodes. The busiest comes first.
-        A request, an open poll and 1,000 received bytes weigh the same.
+        A request, an open poll and 1,000 received bytes weigh the same. SQS requests count, but requests
+        without a credential, such as health checks, do not. Nodes before 0.5 are `older` for this list.
       responses:
         '200':
           description: The callers.
@@ -2158,7 +2178,8 @@ paths:
       operationId: readyz
       tags: [Node]
       summary: Check whether the node is ready for requests
-      description: Use it for load balancers.
+      description: |
+        Use it for load balancers. After its start, a node is ready when it has caught up with the leader.
       security: []
       responses:
         '200':
@@ -2599,7 +2620,11 @@ components:
         open_bytes: {type: integer, format: int64, description: 'Unfinished jobs, also dead ones. At `max_bytes`, sends get `queue_full`.'}
         finished_bytes: {type: integer, format: int64, description: Finished jobs. They are trimmed while `bytes` exceeds `max_bytes`.}
         objects: {type: integer, format: int64, description: 'Queues, schedules, and sets that have not ended.'}
-        trimming: {type: boolean, description: 'Only in the list, if the quota has deleted finished jobs in the last 15 minutes.'}
+        trimming:
+          type: boolean
+          description: |
+            Only in the list, if the quota has deleted finished jobs in the last 15 minutes. A node forgets
+            this when it restarts.
     Quotas:
       type: object
       required: [quotas, counting]
@@ -3111,7 +3136,7 @@ components:
       description: The pause that a job has asked for. It is missing if there is none.
       required: [until, job]
       properties:
-        until: {type: string, format: date-time}
+        until: {type: string, format: date-time, description: The end of the pause.}
         job: {type: string, description: 'The ID of the job, which may have finished since.'}
     WorkerProcesses:
       type: object
@@ -3392,7 +3417,12 @@ components:
         dead: {type: integer, description: Messages that have failed and get no more attempts.}
         finished: {type: integer, description: 'Kept jobs that are done, cancelled or expired. They are not in `message_count`.'}
         waiting: {type: integer, description: 'The delayed jobs that wait for a time, a signal or their children.'}
-        oldest_message_age: {type: integer, description: 'Seconds since the oldest ready message was first ready, or 0 if there is none.'}
+        oldest_message_age:
+          type: integer
+          description: |
+            Seconds since the oldest ready message was first ready, or 0 if there is none. A retry keeps the
+            age. It starts again when a message enters a dead-letter queue, and when a return by ID revives
+            the message or changes its delay.
         created: {type: string, format: date-time}
         modified: {type: string, format: date-time, description: When the settings were last updated.}
         bytes: {type: integer, format: int64, description: 'The size of all jobs, as a quota counts it. It is missing below level 4.'}
@@ -3404,7 +3434,9 @@ components:
         paused_groups: {type: integer, description: The number of groups that jobs have paused. It is missing if there are none.}
         blocked_by:
           type: object
-          description: The limit for which a job of this queue waits. It is missing if no job waits for room, and below level 5.
+          description: |
+            The limit for which a job of this queue waits. It is missing if no job waits for room, and below
+            level 5. It disappears when that job continues, or two minutes after its last try.
           required: [queue, limit, quota]
           properties:
             queue: {type: string, description: The queue that has no room.}
@@ -3417,7 +3449,10 @@ components:
           description: Counts what needs this queue, including what you cannot see. It is missing if nothing does.
           required: [queues, schedules, sets, tasks, subscribers]
           properties:
-            queues: {type: integer, description: Queues that have it as their dead-letter queue.}
+            queues:
+              type: integer
+              description: |
+                Queues that have it as `dead_letter_queue` or `on_dead`.
             schedules: {type: integer, description: 'Its schedules, including paused ones.'}
             sets: {type: integer, description: Its sets that have not ended.}
             tasks: {type: integer, description: 'Tasks that move messages to it, or return those of its dead-letter queue.'}
@@ -3540,12 +3575,15 @@ components:
       type: string
       maxLength: 262144
       description: |
-        What the job has returned, in up to 256 KiB of UTF-8. Only with `ReceiptHandle`. It is dropped if the job is not kept.
+        What the job has returned, in up to 256 KiB of UTF-8. Only with `ReceiptHandle`. It is dropped unless
+        the job is kept or a child.
         The results of a batch can have 1 MiB together.
     Progress:
       type: string
       maxLength: 1024
-      description: A text of up to 1 KiB that `PeekMessage` shows during this attempt. Without it, the previous text stays.
+      description: |
+        A text of up to 1 KiB that `PeekMessage` shows until the job ends or is returned without a wait.
+        Without it, the previous text stays.
     TypedAttribute:
       type: object
       additionalProperties: false
@@ -3606,7 +3644,12 @@ components:
       properties:
         Messages:
           type: array
-          description: The received messages, at most 1 MiB. The list is empty if no message is ready.
+          description: |
+            The received messages, at most 1 MiB. The list is empty if no message is ready. If your client
+            disconnects before the response, the messages return immediately. They also return if half of
+            their lease is over before the node can respond, unless it is their last attempt. The node then
+            receives again, or responds with 503. If the request has already deleted messages, the node
+            confirms those deletes with an empty list instead of the 503.
           items: {$ref: '#/components/schemas/Message'}
         MaxAttempts:
           type: integer
@@ -3634,7 +3677,9 @@ components:
         ReceiptHandle: {type: string, description: Use it to delete the message or to extend its lease.}
         SystemAttributes:
           type: object
-          description: The requested system attributes. Times are in milliseconds since 1970. Only kept jobs have `KeepSeconds`.
+          description: |
+            The requested system attributes. Times are in milliseconds since 1970. Only kept jobs and children
+            have `KeepSeconds`. `SenderId` is the ID of the user or API key that sent the message.
           additionalProperties: {type: string}
         Steps: {$ref: '#/components/schemas/Steps'}
         Topic: {type: string, description: 'The topic from which the message is a copy, if any.'}
@@ -3651,7 +3696,7 @@ components:
       required: [ReceiptHandle, Deleted]
       properties:
         ReceiptHandle: {type: string}
-        Deleted: {type: boolean}
+        Deleted: {type: boolean, description: Whether the delete has succeeded.}
         Code: {type: string, description: The error code if the message was not deleted.}
         Message: {type: string, description: Why the message was not deleted.}
 
@@ -3689,7 +3734,7 @@ components:
           type: boolean
           description: |
             The sends that the cancelled job has got as signals and not read start a successor. It cannot be combined with `Send`,
-            and has no effect with `ReceiptHandle`.
+            and has no effect with `ReceiptHandle`. Below level 5, a delete ignores this field and `Force`.
         UnreadSignals:
           type: array
           maxItems: 1000
@@ -3751,7 +3796,7 @@ components:
       minLength: 1
       description: |
         The receipt handle from the latest receive of the message. It works after the visibility timeout, too, until
-        another consumer receives the message.
+        another consumer receives the message. In a FIFO queue, it expires with the lease.
     ChangeMessageVisibility:
       type: object
       additionalProperties: false
@@ -3981,13 +4026,25 @@ components:
           description: '`finished` is `done`, `cancelled` or `expired`. Finished jobs match only these four, and cannot be returned.'
         MessageGroupId: {type: string, minLength: 1, description: The group of the message.}
         Worker: {type: string, minLength: 1, description: The worker that received the message last.}
-        Error: {type: string, minLength: 1, description: The beginning of the newest error. A whole short name also matches after the class of an exception. Peeks and retries also match the outermost exception and the error of a failed step or child job.}
+        Error:
+          type: string
+          minLength: 1
+          description: |
+            The beginning of the newest error. A whole short name also matches after the class of an
+            exception. Peeks, and returns without `Dead`, also match the outermost exception, which is the
+            last line that begins with `raised as`, `in AggregateError` or `in SuppressedError`. They also
+            match the error of a failed step or child job, after `has failed:`.
         Attributes: {$ref: '#/components/schemas/MessageAttributes'}
         Text: {type: string, minLength: 1, description: 'A part of the body, with the same upper and lower case.'}
         MinAttempts: {type: integer, minimum: 1, maximum: 2147483647}
         SentBefore: {type: string, format: date-time}
         SentAfter: {type: string, format: date-time, description: Includes this time.}
-        Set: {type: string, minLength: 1, description: The set that the job has joined.}
+        Set:
+          type: string
+          minLength: 1
+          description: |
+            The set that the job has joined. If no set has the name, the members of deleted sets with that
+            name match.
         WaitName: {type: string, minLength: 1, description: 'The name of the sleep, signal or call for which the job waits.'}
     StartedTask:
       type: object
@@ -4130,12 +4187,24 @@ components:
       properties:
         Kind: {type: string, enum: [step, sleep, signal, timeout, call, child, stop, compensation, commit]}
         Name: {type: string}
-        Time: {type: string, format: date-time}
+        Time: {type: string, format: date-time, description: When the entry was saved.}
         Value: {type: string, description: 'Of a step, a signal, a child or a compensation. A peek shows it only with the right `receive`.'}
-        Error: {type: string, description: Why a step or a child has failed.}
-        Voided: {type: string, format: date-time, description: When a retry has made the entry void. Workers skip it.}
+        Error:
+          type: string
+          description: |
+            Why a step or a child has failed. For a child, it is `cancelled`, `expired`, `timeout`,
+            `result_too_large`, `dead` or `dead: REASON`.
+        Voided:
+          type: string
+          format: date-time
+          description: |
+            When the entry became void, for example in a retry, or because a commit had no effect. Workers
+            skip it.
         Began: {type: string, format: date-time, description: The start of the wait that a `sleep` or `timeout` has ended.}
-        By: {type: string, description: 'The worker of a step or a call, or the sender of a signal.'}
+        By:
+          type: string
+          description: |
+            The worker of a step or a call, or the sender of a signal or stop.
         Queue: {type: string, description: 'The queue of the children of a call, or of a compensation.'}
         Children: {type: array, items: {type: string}, description: The ID of the job for each item of a call.}
         Index: {type: integer, description: 'The position of a child among the items, from 0.'}
@@ -4177,7 +4246,9 @@ components:
       additionalProperties: false
       required: [Action]
       oneOf: [{required: [MessageId]}, {required: [MessageDeduplicationId]}]
-      description: Needs `send` with a key, and `manage` with an ID. `Idempotency-Key` makes it safe to repeat.
+      description: |
+        Needs `send` with a key, and `manage` with an ID, unless you have sent that job with a key.
+        `Idempotency-Key` makes it safe to repeat.
       properties:
         Action: {type: string, enum: [StopMessage]}
         MessageId: {$ref: '#/components/schemas/MessageID'}
@@ -4189,8 +4260,9 @@ components:
     Stop:
       type: object
       required: [Reason, By]
+      description: Only for a job that was stopped or has rolled back.
       properties:
-        Reason: {type: string}
+        Reason: {type: string, description: 'The reason of the stop, or of the failure that has caused a rollback.'}
         By: {type: string, description: 'Who has stopped the job. Empty for a timeout, or the end of its parent.'}
         Recorded: {type: boolean, enum: [true], description: 'The stop has ended a wait, a call or a restart.'}
 
@@ -4238,14 +4310,15 @@ components:
       type: array
       maxItems: 100
       description: |
-        The steps that run again, and the calls whose failed children do, whatever has followed them. Only for dead jobs and dead
-        letters, and not with `ReceiptHandle` or `Dead`. A step from the source of a dead letter needs the right `manage` there.
+        The steps and timed-out waits that run again, and the calls whose failed children do, whatever has
+        followed them. Only for dead jobs and dead letters, and not with `ReceiptHandle` or `Dead`.
+        A step from the source of a dead letter needs the right `manage` there.
       items: {$ref: '#/components/schemas/StepName'}
 
     RedoCalls:
       type: array
       maxItems: 100
-      description: Like `Redo`, but the successful children of these calls run again, too. Both lists share the limit.
+      description: Like `Redo`, but the successful children of these calls run again, too. Both lists share the limit. It needs level 5.
       items: {$ref: '#/components/schemas/StepName'}
 
     RetryKeepsSignals:
@@ -4339,7 +4412,8 @@ components:
       additionalProperties: false
       description: |
         Only with `ReceiptHandle`: if the operation succeeds, the queue or the job's group delivers nothing for a time.
-        The latest end wins. It needs level 5.
+        The latest end wins. It needs level 5. Below that, the whole request fails with `upgrade_unfinished`,
+        or with `invalid` on nodes before 0.6, so repeat it without `Pause`.
       required: [Scope, Seconds]
       properties:
         Scope: {type: string, enum: [queue, group]}
@@ -4364,7 +4438,7 @@ components:
       maximum: 2100
       description: |
         Only with `FailedStep`: the job dies of a signal with that name, which has this position in `Steps`, counted from 1. A retry
-        makes the signal void, whatever follows it.
+        makes the signal void, whatever follows it, unless the retry has `KeepSignals`.
     SignalMessage:
       type: object
       additionalProperties: false

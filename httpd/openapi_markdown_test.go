@@ -43,7 +43,7 @@ func curlRequest(command string) (x exchange, ok bool) {
 }
 
 // TestExamplesOfTheMarkdown compares the curl commands of docs/api.md and the responses below them
-// with openapi.yaml. Every operation and action must have an example. It can leave out its response if an earlier
+// with openapi.yaml. An example can leave out its response if an earlier
 // example has shown one of the same schema.
 func TestExamplesOfTheMarkdown(t *testing.T) {
 	c := documentOf(t)
@@ -60,7 +60,6 @@ func TestExamplesOfTheMarkdown(t *testing.T) {
 			t.Errorf("not in the document:\n%s", b.text)
 			continue
 		}
-		shown[op.OperationID] = true
 		var in wire.ActionRequest
 		if json.Unmarshal(x.request, &in) == nil {
 			shown[in.Action] = true
@@ -95,47 +94,95 @@ func TestExamplesOfTheMarkdown(t *testing.T) {
 			t.Errorf("%v in\n%s", err, b.text)
 		}
 	}
-	for _, item := range c.doc.Paths.Map() {
-		for method, op := range item.Operations() {
-			if !shown[op.OperationID] && op.OperationID != "showDocs" { // a page for browsers
-				t.Errorf("docs/api.md has no example of %s (%s)", op.OperationID, method)
+	if !shown["SendMessage"] || !shown["ReceiveMessage"] || !shown["DeleteMessage"] {
+		t.Errorf("docs/api.md does not show the life of a message, but only %v", shown)
+	}
+}
+
+// examplesOfTheDocument returns the examples of openapi.yaml as JSON. Every request and
+// successful response with fields must have one, and so must every action.
+func examplesOfTheDocument(t *testing.T) string {
+	t.Helper()
+	var all []any
+	add := func(name string, media *openapi3.MediaType) {
+		if media == nil {
+			return
+		}
+		all = append(all, media.Example, media.Examples)
+		if media.Examples["SendMessage"] != nil {
+			for _, act := range actions() {
+				if media.Examples[act.name] == nil {
+					t.Errorf("%s has no example of %s", name, act.name)
+				}
+			}
+		} else if s := media.Schema.Value; media.Example == nil && len(s.Properties)+len(s.OneOf) > 0 {
+			t.Errorf("%s has no example", name)
+		}
+	}
+	for _, item := range documentOf(t).doc.Paths.Map() {
+		for _, op := range item.Operations() {
+			if op.RequestBody != nil {
+				add("the request of "+op.OperationID, op.RequestBody.Value.Content["application/json"])
+			}
+			for status, r := range op.Responses.Map() {
+				if strings.HasPrefix(status, "2") {
+					add("the response of "+op.OperationID, r.Value.Content["application/json"])
+				}
+			}
+		}
+	}
+	text, err := json.Marshal(all)
+	noError(t, err)
+	return string(text)
+}
+
+// TestMarkdownNamesEverything checks that docs/api.md contains every path and action, and
+// docs/errors.md every field of an error.
+func TestMarkdownNamesEverything(t *testing.T) {
+	c, text := documentOf(t), readDocs(t, "api.md")
+	for path, item := range c.doc.Paths.Map() {
+		for method := range item.Operations() {
+			if path != metrics.PatternOf(messagePath) && !mentions(text, method+" "+path) {
+				t.Errorf("docs/api.md does not have `%s %s`", method, path)
 			}
 		}
 	}
 	for _, act := range actions() {
-		if !shown[act.name] {
-			t.Errorf("docs/api.md has no example of %s", act.name)
+		if !mentions(text, act.name) {
+			t.Errorf("docs/api.md does not have the action %s", act.name)
+		}
+	}
+	for field := range c.doc.Components.Schemas["Error"].Value.Properties {
+		if !mentions(readDocs(t, "errors.md"), field) {
+			t.Errorf("docs/errors.md does not have the field %s", field)
 		}
 	}
 }
 
-// TestMarkdownNamesEverything checks that docs/api.md contains every path, parameter and field that is not deprecated.
-// The fields of an error are in docs/errors.md.
-func TestMarkdownNamesEverything(t *testing.T) {
-	c, text := documentOf(t), readDocs(t, "api.md")
-	for path, item := range c.doc.Paths.Map() {
-		for method, op := range item.Operations() {
-			if path != metrics.PatternOf(messagePath) && !strings.Contains(text, "`"+method+" "+path+"`") {
-				t.Errorf("docs/api.md does not have `%s %s`", method, path)
-			}
+// TestEveryFieldIsExplained checks that each parameter has a description in openapi.yaml. A field
+// can instead appear in an example or in docs/api.md.
+func TestEveryFieldIsExplained(t *testing.T) {
+	c, text := documentOf(t), examplesOfTheDocument(t)+readDocs(t, "api.md")
+	for _, item := range c.doc.Paths.Map() {
+		for _, op := range item.Operations() {
 			for _, p := range op.Parameters {
-				if p.Value.In == "query" && !p.Value.Deprecated && !strings.Contains(text, "`"+p.Value.Name+"`") {
-					t.Errorf("docs/api.md does not have the parameter `%s`", p.Value.Name)
+				if p.Value.Description == "" {
+					t.Errorf("the parameter %s of %s has no description", p.Value.Name, op.OperationID)
 				}
 			}
 		}
 	}
 	for name, s := range c.doc.Components.Schemas {
-		text := text
-		if name == "Error" {
-			text = readDocs(t, "errors.md")
-		}
 		for field, p := range s.Value.Properties {
-			if !p.Value.Deprecated && !strings.Contains(text, `"`+field+`"`) && !strings.Contains(text, "`"+field+"`") {
-				t.Errorf("docs/api.md does not have the field %s of %s", field, name)
+			if p.Value.Description == "" && !mentions(text, field) {
+				t.Errorf("the field %s of %s has neither a description nor an example", field, name)
 			}
 		}
 	}
+}
+
+func mentions(text, name string) bool {
+	return strings.Contains(text, `"`+name+`"`) || strings.Contains(text, "`"+name+"`")
 }
 
 // TestAnchorsOfTheMarkdown checks the links of docs/api.md to its own headings.
