@@ -1,5 +1,5 @@
 // Package app declares each job type once, with its payload, result, settings and handler.
-// A wrong declaration panics when the program starts. The guide is docs/app-go.md.
+// A wrong declaration panics when the program starts. The guide is docs/go.md.
 package app
 
 import (

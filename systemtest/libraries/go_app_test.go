@@ -14,35 +14,46 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
-// TestSystemGoAppGuide runs the commands, the program and the tests of docs/app-go.md.
-func TestSystemGoAppGuide(t *testing.T) {
+// TestSystemGoGuide follows docs/go.md from an empty directory to passing tests and a deploy.
+func TestSystemGoGuide(t *testing.T) {
 	t.Parallel()
-	guide, dir := fixture.RepositoryFile(t, "docs/app-go.md"), t.TempDir()
-	names, programs := []string{"jobs.go", "main.go", "jobs_test.go"}, codeIn(guide, "go")
-	if len(programs) != len(names) {
-		t.Fatalf("docs/app-go.md has %d programs, want %q", len(programs), names)
-	}
-	for i, name := range names {
-		must(t, os.WriteFile(filepath.Join(dir, name), []byte(programs[i]), 0o644))
-	}
-	dev, commands := startDev(t, fixture.FreeDevPort(t), t.TempDir()), codeIn(guide, "sh")
+	guide, dir := fixture.RepositoryFile(t, "docs/go.md"), t.TempDir()
+	dev, blocks := startDev(t, fixture.FreeDevPort(t), t.TempDir()), codeIn(guide, "go")
 
-	// "go run" would not pass the signal on.
-	build := strings.NewReplacer("/src/fastqueue", repository, "go run .", "go build")
-	finish(t, dev.paste(t, dir, build.Replace(commands[0])))
-	apply := strings.Replace(commands[1], "go run .", "./shop", 1)
+	must(t, os.WriteFile(filepath.Join(dir, "main.go"), []byte(blocks[0]), 0o644))
+	commands := strings.Join(codeIn(guide, "sh"), "")
+	finish(t, dev.paste(t, dir, strings.ReplaceAll(commands, "/src/fastqueue", repository)))
+	worker := dev.paste(t, dir, "exec ./shop")
+	if got := finish(t, dev.paste(t, dir, "./shop Ada")); !strings.HasSuffix(got, "Hello, Ada!") {
+		t.Errorf("the producer printed %q", got)
+	}
+	stop(t, worker)
+
+	files := map[string]string{}
+	for _, block := range blocks { // each begins with a comment that names its file
+		name := strings.TrimSuffix(strings.Fields(block)[1], ",")
+		files[name] += strings.Replace(block, "run(ctx);", "command(ctx);", 1)
+	}
+	for name, code := range files {
+		must(t, os.WriteFile(filepath.Join(dir, name), []byte(code), 0o644))
+	}
+	const apply = "go build && ./shop export | fastqueue apply -f -"
 	if got := finish(t, dev.paste(t, dir, apply)); !strings.Contains(got, "create schedule shop.report") {
 		t.Errorf("apply printed %q", got)
 	}
-	worker := dev.paste(t, dir, "FASTQUEUE_URL=$FASTQUEUE_URL,$FASTQUEUE_URL exec ./shop")
+	worker = dev.paste(t, dir, "FASTQUEUE_URL=$FASTQUEUE_URL,$FASTQUEUE_URL exec ./shop")
 	_, err := dev.api.Send(t.Context(), "shop.checkout", client.Message{Body: `{"id":"17","items":["tea"]}`})
 	must(t, err)
-	must(t, worker.WaitOutput(t.Context(), "receipt order=17"))
+	must(t, worker.WaitOutput(t.Context(), "receipt for 17"))
+	_, err = dev.api.Send(t.Context(), "shop.pack", client.Message{Body: `{"id":"18"}`})
+	must(t, err)
+	must(t, worker.WaitOutput(t.Context(), "shop.pack has failed:"))
 	stop(t, worker)
 	if got := worker.Output(); strings.Contains(got, "run sync") || !strings.Contains(got, "changes=[]") {
 		t.Errorf("the export differs from the declarations: %s", got)
 	}
-	if got := finish(t, dev.paste(t, dir, "go test -vet=off -v")); strings.Count(got, "--- PASS") != 2 {
+	finish(t, dev.paste(t, dir, "./shop check && ./shop sync"))
+	if got := finish(t, dev.paste(t, dir, "go test -v")); strings.Count(got, "--- PASS") != 2 {
 		t.Errorf("the tests printed %q", got)
 	}
 

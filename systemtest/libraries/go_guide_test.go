@@ -23,31 +23,6 @@ func codeIn(text, language string) (blocks []string) {
 	return blocks
 }
 
-// TestSystemGoGuide follows docs/go.md from an empty directory to passing tests.
-func TestSystemGoGuide(t *testing.T) {
-	t.Parallel()
-	guide, dir := fixture.RepositoryFile(t, "docs/go.md"), t.TempDir()
-	programs := codeIn(guide, "go")
-	if len(programs) != 2 {
-		t.Fatalf("docs/go.md has %d programs, want main.go and its test", len(programs))
-	}
-	dev := startDev(t, fixture.FreeDevPort(t), t.TempDir())
-
-	must(t, os.WriteFile(filepath.Join(dir, "main.go"), []byte(programs[0]), 0o644))
-	commands := strings.Join(codeIn(guide, "sh"), "")
-	finish(t, dev.paste(t, dir, strings.ReplaceAll(commands, "/src/fastqueue", repository)))
-	worker := dev.paste(t, dir, "exec ./hello")
-	if got := finish(t, dev.paste(t, dir, "./hello Ada")); !strings.HasSuffix(got, "Hello, Ada!") {
-		t.Errorf("the producer printed %q", got)
-	}
-	stop(t, worker)
-
-	must(t, os.WriteFile(filepath.Join(dir, "main_test.go"), []byte(programs[1]), 0o644))
-	if got := finish(t, dev.paste(t, dir, "go test -v")); strings.Count(got, "--- PASS: Test") != 2 {
-		t.Errorf("the test printed %q", got)
-	}
-}
-
 // TestSystemGoReference runs the commands, the programs and the test of docs/go-reference.md in a module of their own.
 func TestSystemGoReference(t *testing.T) {
 	t.Parallel()

@@ -180,13 +180,30 @@ if __name__ == "__main__":
 
 
 def test_guide():
-    guide = (Path(__file__).parents[3] / "docs/app.md").read_text()
-    programs = re.findall(r"```python\n(# (\w+\.py)\n.*?)```(?:\n```text\n(.*?)```)?", guide, re.DOTALL)
-    assert [name for _, name, _ in programs] == ["jobs.py", "send.py", "test_jobs.py"]
-    for code, name, _ in programs:
-        Path(name).write_text(code)
-    python("-m", "pytest", "test_jobs.py")
-    assert "create schedule docs.billing\n" in python("-m", "fastqueue", "sync", "jobs:app", "--prune")
+    guide = (Path(__file__).parents[3] / "docs/python.md").read_text()
+    programs = re.findall(r"```python\n(# (\w+\.py).*?)```(?:\n```text\n(.*?)```)?", guide, re.DOTALL)
+    assert len(programs) == guide.count("```python")
+
+    def save(blocks):
+        for file in {name for _, name, _ in blocks}:
+            Path(file).write_text("".join(code for code, name, _ in blocks if name == file))
+
+    save(programs[:2])
     with work() as worker:
         assert python("send.py") == programs[1][2]
         worker.terminate()
+
+    save(programs)
+    assert "3 passed" in python("-m", "pytest", "test_jobs.py")
+    assert "create schedule shop.report\n" in python("-m", "fastqueue", "sync", "jobs:app", "--prune")
+    reader = """
+from jobs import *
+order = Order("17", [])
+for job_type in pack, invoice, checkout:
+    job_type.send(order)
+assert invoice.send(order).duplicate
+app.work(until_empty=True)
+assert invoice.job("17").status().state == "done"
+"""
+    printed = python("-c", reader)
+    assert "empty order" in printed and "receipt for" in printed

@@ -10,7 +10,7 @@ from conftest import PATIENCE
 
 def test_programs_of_the_guide(fastqueue_client, tmp_path, monkeypatch):
     monkeypatch.setenv("FASTQUEUE_STRICT", "1")
-    guide = "".join((Path(__file__).parents[3] / "docs" / page).read_text() for page in ("python.md", "python-reference.md"))
+    guide = (Path(__file__).parents[3] / "docs/python-reference.md").read_text()
     guide = re.sub(r"(?s)## Inside a web server.*?\n## ", "## ", guide)  # systemtest/libraries runs those
     programs = re.findall(r"```python\n(# (\w+\.py)\n.*?)```(?:\n```text\n(.*?)```)?", guide, re.DOTALL)
     assert len(programs) == guide.count("```python")
@@ -27,16 +27,15 @@ def test_programs_of_the_guide(fastqueue_client, tmp_path, monkeypatch):
         return printed
 
     outputs = {name: output for _, name, output in programs}
-    senders = {"worker.py": "send.py", "process_worker.py": "send.py", "timed_worker.py": "send.py", "async_worker.py": "async_send.py"}
-    assert {*senders, *senders.values(), "hello.py", "jobs.py", "test_hello.py", "test_jobs.py"} == set(outputs)
-    senders["-m fastqueue work hello:app"] = "hello.py"
-    run("-m", "pytest", "test_hello.py", "test_jobs.py")
+    senders = {"worker.py": "send.py", "process_worker.py": "send.py", "async_worker.py": "async_send.py"}
+    assert {*senders, *senders.values(), "jobs.py", "test_jobs.py"} == set(outputs)
+    run("-m", "pytest", "test_jobs.py")
     for name, sender in senders.items():  # one at a time, so that each must run the jobs
-        with start(*name.split()) as worker:
+        with start(name) as worker:
             try:
                 assert run(sender) == outputs[sender], name
                 worker.send_signal(signal.SIGTERM)
-                printed = worker.communicate(timeout=PATIENCE)[0]
+                worker.communicate(timeout=PATIENCE)
             finally:
                 worker.kill()
-        assert worker.returncode == 0 and (" took " in printed) == (name == "timed_worker.py"), name
+        assert worker.returncode == 0, name

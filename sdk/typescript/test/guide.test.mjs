@@ -6,11 +6,14 @@ import { join } from "node:path";
 import { test } from "vitest";
 import { newFolder, root, startProcess } from "./helpers.mjs";
 
-const pages = ["typescript-reference.md", "typescript.md", "app-typescript.md"];
+const pages = ["typescript-reference.md", "typescript.md"];
 const guide = pages.map((page) => readFileSync(join(root, "../../docs", page), "utf8")).join("");
-const examples = [...guide.matchAll(/^```ts\n(.*?)^```\n(?:```text\n(.*?)^```)?/gms)].map(([, code, output = ""], i) => {
+const blocks = [...guide.matchAll(/^```ts\n(.*?)^```\n(?:```text\n(.*?)^```)?/gms)].map(([, code, output = ""], i) => {
   return { code, output, name: code.match(/^\/\/ (\w+)\.mts/)?.[1] ?? `example${i}${code.includes('"vitest"') ? ".test" : ""}` };
 });
+const isContinued = ({ code }) => /^\/\/ \S+, continued/.test(code);
+const examples = blocks.filter((block) => !isContinued(block));
+for (const { name, code } of blocks.filter(isContinued)) examples.find((example) => example.name === name).code += code;
 
 function install(folder) {
   const modules = join(folder, "node_modules");
@@ -24,7 +27,7 @@ function install(folder) {
 }
 
 test("the examples have correct types and print what the guide shows", async (t) => {
-  t.expect(examples.length).toBe(guide.split("```ts").length - 1);
+  t.expect(blocks.length).toBe(guide.split("```ts").length - 1);
   t.expect(new Set(examples.map(({ name }) => name)).size).toBe(examples.length);
   const cwd = newFolder(t);
   install(cwd);
