@@ -58,6 +58,32 @@ func TestSystemRelayReportsRowSecurity(t *testing.T) {
 	awaitRelayMetric(t, address, "database_up 0")
 }
 
+func TestSystemRelayWarnsOfHiddenAndOldRows(t *testing.T) {
+	t.Parallel()
+	o := startOutbox(t, 1)
+	o.queue("jobs", client.QueueSettings{})
+	o.Exec(`CREATE USER relay PASSWORD 'sesame'; CREATE ROLE viewer; ALTER TABLE fastqueue_outbox ENABLE ROW LEVEL SECURITY;
+		CREATE VIEW below AS TABLE fastqueue_outbox; CREATE VIEW above AS TABLE below; GRANT ALL ON fastqueue_outbox, below, above TO relay, viewer`)
+	const oldRow = "INSERT INTO fastqueue_outbox (queue, body, created_at) VALUES ('jobs', 'x', now() - interval '1 day');"
+	for _, c := range []struct{ change, hiddenFrom string }{
+		{"", ""},
+		{"ALTER VIEW below OWNER TO viewer", "viewer"},
+		{"ALTER TABLE fastqueue_outbox OWNER TO viewer", ""},
+		{"ALTER TABLE fastqueue_outbox FORCE ROW LEVEL SECURITY", "viewer"},
+		{"CREATE POLICY a ON fastqueue_outbox TO viewer USING (true)", ""},
+		{"ALTER VIEW below SET (security_invoker = on)", "relay"},
+	} {
+		o.Exec(oldRow + c.change)
+		p := o.relay("--once", "--table", "above", "--postgres", o.URLOf("relay:sesame", "postgres"))
+		code, hides := p.MustWait(), c.hiddenFrom != ""
+		advises := strings.Contains(p.Output(), "ON fastqueue_outbox TO "+c.hiddenFrom)
+		if code != 0 || advises != hides || (o.Exec(countRows) != "0") != hides || strings.Contains(p.Output(), "two jobs") {
+			t.Errorf("%+v: exit code %d, %s", c, code, p.Output())
+		}
+	}
+	o.relay().Says("if the previous relay was killed")
+}
+
 func TestSystemRelaySchemaCanRunAgain(t *testing.T) {
 	t.Parallel()
 	db := harness.StartPostgres(t)

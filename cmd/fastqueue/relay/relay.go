@@ -56,6 +56,8 @@ type Relay struct {
 	started bool      // the table has passed its check once
 	queues  map[string]*queue
 	problem error // the first temporary error of the last round
+
+	hiddenBy *restriction // nil: the relay sees all rows, or need not
 }
 
 // queue is what the relay remembers of a queue while the table has rows for it.
@@ -66,6 +68,10 @@ type queue struct {
 	doubt     time.Time // of the first send that may have stored rows which are still in the table
 	skipped   string    // SQL that leaves out blocked keys, whose rows could fill each batch
 	skipUntil time.Time
+
+	// leftSince is the time of the oldest row that the relay found at its start, until it has sent a batch. A killed relay may
+	// have sent such rows. It is zero with Once, where old rows are usual.
+	leftSince time.Time
 }
 
 // New returns a relay. It does not connect.
@@ -105,7 +111,8 @@ func (r *Relay) finish(ctx context.Context) error {
 	if rejected := r.report.rejectedRows.Load(); r.problem == nil && (rejected > 0 || len(r.queues) > 0) {
 		return fmt.Errorf("%w: %d are rejected (see their column error), and %d queues have waiting rows", ErrRowsLeft, rejected, len(r.queues))
 	}
-	if r.problem == nil && r.report.isRestricted.Load() {
+	// Scripts rely on the success of a run with a view, so that gets only the warning.
+	if r.problem == nil && r.hiddenBy != nil && !r.hiddenBy.behindView {
 		return fmt.Errorf("cannot tell whether %w, because row-level security can hide them: use --accept-row-security if other relays send those", ErrRowsLeft)
 	}
 	return r.problem
@@ -187,17 +194,21 @@ func (r *Relay) look(ctx context.Context, count bool) error {
 		queues := make(map[string]*queue, len(heads))
 		for _, h := range heads {
 			queues[h.queue] = cmp.Or(r.queues[h.queue], &queue{name: h.queue, limit: growth * minRows})
+			if r.queues == nil && !r.Once {
+				queues[h.queue].leftSince = time.Now().Add(-h.age)
+			}
 		}
 		r.queues = queues
 		r.report.waiting(heads)
 		if !count {
 			return nil
 		}
-		restricted, err := t.isRestricted(ctx)
-		if err != nil {
-			return err
+		if !r.AcceptRowSecurity {
+			if r.hiddenBy, err = t.restriction(ctx); err != nil {
+				return err
+			}
+			r.report.restricted(r.hiddenBy)
 		}
-		r.report.restricted(restricted && !r.AcceptRowSecurity, t.rowSecurityAdvice(r.Database.config.User))
 		rejected, err := t.countRejected(ctx)
 		if err == nil {
 			r.report.counted(rejected)
@@ -260,7 +271,11 @@ func (r *Relay) visit(stop context.Context, q *queue) (finished int, err error) 
 		if late := time.Since(doubt); !doubt.IsZero() && window > 0 && late > window {
 			r.Log.Warn("rows were sent again after the deduplication window, so some may have become two jobs", "queue", q.name, "after", late.Round(time.Second))
 		}
-		q.doubt = time.Time{}
+		if age := time.Since(q.leftSince); !q.leftSince.IsZero() && window > 0 && age > window {
+			r.Log.Warn("the first rows were older than the deduplication window: if the previous relay was killed, some may have become two jobs",
+				"queue", q.name, "age", age.Round(time.Second))
+		}
+		q.doubt, q.leftSince = time.Time{}, time.Time{}
 	}
 	return finished, temporary
 }

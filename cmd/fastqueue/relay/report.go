@@ -62,9 +62,9 @@ func (r *report) databaseFailed(err error) {
 	r.warn(databaseWarning, "", "error", strings.Join(strings.Fields(err.Error()), " "))
 }
 
-func (r *report) restricted(isRestricted bool, advice string) {
-	if r.isRestricted.Store(isRestricted); isRestricted {
-		r.warn("row-level security can hide rows, which are then never sent: "+advice, "")
+func (r *report) restricted(by *restriction) {
+	if r.isRestricted.Store(by != nil); by != nil {
+		r.warn("row-level security can hide rows, which are then never sent: "+by.advice(), "")
 	}
 }
 

@@ -134,24 +134,47 @@ func (t transaction) countRejected(ctx context.Context) (n int64, err error) {
 	return n, err
 }
 
-// isRestricted reports whether row-level security can hide rows from the relay. Hidden rows cannot be counted, so it reads the
+// restriction is a table whose row-level security can hide rows from a user. The names are quoted.
+type restriction struct {
+	table, user string
+	behindView  bool
+}
+
+// restriction returns what can hide rows from the relay, or nil. Hidden rows cannot be counted, so it reads the
 // policies: SELECT (r), UPDATE (w) and DELETE (d) each need one that allows all rows, and none that restricts them.
-func (t transaction) isRestricted(ctx context.Context) (restricted bool, err error) {
-	err = t.tx.QueryRow(ctx, `
-SELECT row_security_active($1::text::regclass::oid) AND EXISTS (
+// A view reads its tables as its owner, unless it has security_invoker.
+func (t transaction) restriction(ctx context.Context) (*restriction, error) {
+	var r restriction
+	err := t.tx.QueryRow(ctx, `
+WITH RECURSIVE reads (relation, reader) AS (
+  SELECT $1::text::regclass::oid, current_user
+  UNION
+  SELECT refobjid, CASE
+    WHEN (SELECT option_value::boolean FROM pg_options_to_table(reloptions) WHERE option_name = 'security_invoker')
+    THEN current_user ELSE pg_get_userbyid(relowner) END
+  FROM reads JOIN pg_class v ON v.oid = relation JOIN pg_rewrite w ON ev_class = v.oid AND ev_type = '1'
+    JOIN pg_depend ON classid = 'pg_rewrite'::regclass AND objid = w.oid AND refclassid = 'pg_class'::regclass
+)
+SELECT relation::regclass::text, quote_ident(reader), relation <> $1::text::regclass
+FROM reads JOIN pg_class c ON c.oid = relation JOIN pg_roles ON rolname = reader
+WHERE relrowsecurity AND NOT (rolsuper OR rolbypassrls)
+AND (relforcerowsecurity OR NOT pg_has_role(reader, relowner, 'USAGE')) AND EXISTS (
   SELECT FROM unnest(ARRAY['r', 'w', 'd']) command WHERE (
     SELECT bool_or(polpermissive AND allows_all) AND bool_and(polpermissive OR allows_all)
     FROM pg_policy, LATERAL (SELECT pg_get_expr(polqual, polrelid) = 'true' AS allows_all) a
-    WHERE polrelid = $1::text::regclass AND polcmd::text IN ('*', command) AND polqual IS NOT NULL
-      AND EXISTS (SELECT FROM unnest(polroles) r WHERE r = 0 OR pg_has_role(r, 'USAGE'))
-  ) IS NOT TRUE)`, t.quoted).Scan(&restricted)
-	return restricted, err
+    WHERE polrelid = relation AND polcmd::text IN ('*', command) AND polqual IS NOT NULL
+      AND EXISTS (SELECT FROM unnest(polroles) r WHERE r = 0 OR pg_has_role(reader, r, 'USAGE'))
+  ) IS NOT TRUE)`, t.quoted).Scan(&r.table, &r.user, &r.behindView)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return nil, nil
+	}
+	return &r, err
 }
 
-// rowSecurityAdvice says how a user gets all rows.
-func (t Table) rowSecurityAdvice(user string) string {
+// advice says how the user gets all rows.
+func (r *restriction) advice() string {
 	return fmt.Sprintf("run `CREATE POLICY fastqueue_relay ON %s TO %s USING (true)` and exempt this user from restrictive policies, or give it BYPASSRLS",
-		t.quoted, pgx.Identifier{user}.Sanitize())
+		r.table, r.user)
 }
 
 // lockQueue takes the advisory lock of a queue until the transaction ends. It returns false if another relay has it.
