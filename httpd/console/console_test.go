@@ -66,3 +66,19 @@ func TestCancelledTaskShowsItsReason(t *testing.T) {
 		t.Errorf("%s, %v", &html, err)
 	}
 }
+
+func TestSendFormExplainsCeleryArguments(t *testing.T) {
+	for body, want := range map[string]bool{
+		`{"task": "add", "args": "(1,)", "body": "[[1], {}, {}]", "content-type": "application/json", "properties": {}}`: true,
+		`{"task": "add", "args": [1]}`: false,
+	} {
+		p := pageOfJob(&fsmpb.PeekedMessage{}, fsmpb.Verb_ADMIN)
+		p.Action = &action{page: p, Kind: "send", in: url.Values{"body": {body}}}
+		p.Data, _ = sendForm(p)
+		var html bytes.Buffer
+		err := templates().ExecuteTemplate(&html, "send.html", p)
+		if err != nil || bytes.Contains(html.Bytes(), []byte("only for display")) != want {
+			t.Errorf("%s: %s, %v", body, &html, err)
+		}
+	}
+}

@@ -72,6 +72,7 @@ func purgeQueue(a *action) error {
 		return err
 	}
 	a.Title, a.Button, a.Cancel, a.done.Text = "Purge "+messages+" from "+queue+"?", "Purge "+messages, "Keep them", queue+" is purged"
+	a.Text += " A purge also frees all deduplication keys, so a repeated send runs a finished job again."
 	a.sends(http.MethodPost, apiPath("queues", queue)+"/purge", nil, "queue", "purge", queue)
 	return nil
 }

@@ -48,6 +48,12 @@ type sendPage struct {
 	IfExists   []pair
 }
 
+// IsCeleryTask reports whether the body is a task of Celery with a copy of its arguments for display.
+func (d *sendPage) IsCeleryTask() bool {
+	lacks := func(field string) bool { return !strings.Contains(d.Text, `"`+field+`":`) }
+	return d.IsJSON && !slices.ContainsFunc([]string{"task", "args", "content-type", "properties"}, lacks)
+}
+
 func sendForm(p *page) (data any, err error) {
 	d := &sendPage{Action: p.Action, IfExists: ifExistsChoices}
 	q := p.Find(p.Query.Get("name"))
