@@ -71,6 +71,7 @@ var (
 	descDiskLow      = nodeDescs.add("disk_low", "1 if the free disk space is below the reserve, otherwise 0.")
 	descSets         = nodeDescs.add("sets", "Sets by status: running or ended.", "status")
 	descFailingSets  = nodeDescs.add("sets_failing", "Sets that cannot send their message.")
+	descExpiredSets  = nodeDescs.add("sets_expired", "Sets with members that have expired without a seal, and never send their message.")
 	descWaits        = nodeDescs.add("waits", "Callers that are waiting for a job or a set. Leader only.")
 	descVoters       = nodeDescs.add("voters", "Number of voters in the cluster.")
 	descVotersUp     = nodeDescs.add("voters_up", "Number of voters that responded to this node in the last three seconds.")
@@ -148,6 +149,7 @@ func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
 	gauge(out, descSets, float64(sets.Running), "running")
 	gauge(out, descSets, float64(sets.Ended), "ended")
 	gauge(out, descFailingSets, float64(sets.Failing))
+	gauge(out, descExpiredSets, float64(r.FSM().ExpiredSets()))
 	gauge(out, descPending, float64(pending))
 	c.collectMembers(out)
 }

@@ -40,6 +40,7 @@ var (
 	descQueueTrimmed   = queueDescs.add("queue_trimmed_jobs_total", "Finished jobs removed before their time, because of max_finished, a quota or low disks.", "queue")
 	descQueueTaskIdle  = queueDescs.add("queue_task_idle_seconds", "Time since the running task of the queue made progress. Leader only.", "queue")
 	descQueueSchedules = queueDescs.add("queue_schedules_failing", "Schedules of the queue that could not send their last message. Missing if there are none.", "queue")
+	descQueueSkipping  = queueDescs.add("queue_schedules_skipping", "Schedules of the queue whose last message was dropped as a duplicate, by cause: job or window. Missing if there are none.", "queue", "cause")
 	descQueuePublished = queueDescs.add("queue_published_messages_total", "Messages that the topic has accepted. Topics only.", "queue")
 	descQueueUnheard   = queueDescs.add("queue_unheard_messages_total", "Published messages that found no subscriber. Topics only.", "queue")
 	descQueueMissed    = queueDescs.add("queue_missed_messages_total", "Messages that a subscriber could not take. A topic counts those of its temporary subscribers.", "queue")
@@ -144,6 +145,11 @@ func (c *queueCollector) Collect(out chan<- prometheus.Metric) {
 	others, summed, paused := empty, 0, r.FSM().Paused()
 	v := r.FSM().View()
 	defer v.Close()
+	for skip, count := range v.SkippingSchedules() {
+		if c.match == nil || c.match(skip.Queue) {
+			gauge(out, descQueueSkipping, float64(count), skip.Queue, skip.Cause)
+		}
+	}
 	c.chooseQueues(v, func(q *fsmpb.QueueInfo) {
 		s := empty
 		s.add(q, waiting[q.GetName()], paused)

@@ -63,6 +63,25 @@ fastqueue_queue_messages{queue="orders",state="ready"} 2
 	})
 }
 
+func TestSkippingScheduleMetrics(t *testing.T) {
+	t.Parallel()
+	virtual(t, "bolt", 1, measured, func(c *virtualCluster) {
+		c.createQueue(0, "q")
+		const planned = 1 << 42 // so late that the leader does not fire it
+		message := &fsmpb.NewMessage{Key: "cron", IfExists: fsmpb.IfExists_IGNORE}
+		schedule := &fsmpb.Schedule{Name: "s", Queue: "q", Message: message, NextMs: planned}
+		c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_CreateSchedule{CreateSchedule: &fsmpb.CreateSchedule{Schedule: schedule}}})
+		for run := range int64(2) {
+			fire := &fsmpb.FireSchedule{Name: "s", PlannedMs: planned + run, NextMs: planned + run + 1}
+			c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_FireSchedule{FireSchedule: fire}})
+			series, err := testutil.GatherAndCount(c.nodes[0].registry(), "fastqueue_queue_schedules_skipping")
+			if err != nil || series != int(run) {
+				c.t.Errorf("after run %d, there are %d series: %v", run, series, err)
+			}
+		}
+	})
+}
+
 func TestTopicMetrics(t *testing.T) {
 	t.Parallel()
 	virtual(t, "bolt", 1, measured, func(c *virtualCluster) {

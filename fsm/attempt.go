@@ -72,6 +72,7 @@ func (s *state) returnByID(q, to *queue, m *message, r *fsmpb.MessageReturn) *fs
 	s.leave(q, m)
 	if m.hasDied() && m.waitsOn == noWait && !dies(q, m, r) && s.hasLevel(WorkflowLevel) {
 		s.retry(q, to, m, r)
+		s.adviseNewerJob(q, to, m)
 	}
 	s.restart(q, to, m, r)
 	if key != "" {

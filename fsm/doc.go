@@ -100,6 +100,7 @@
 //     step_signal_shared.go lets a job and its replacement share the signals for their key.
 //   - Rollbacks: step_saga.go has their states, step_commit.go saves compensations and commits, and
 //     step_rollback.go sends the compensations. step_advice.go warns handlers that clean up themselves.
+//     advice.go has such warnings for keys and sets.
 //     if_exists_unread.go counts or passes on the unread sends of a cancelled job.
 //   - Children: step_link.go finds them, step_call_again.go revives them, and step_list.go tells
 //     parents and children of a purge.

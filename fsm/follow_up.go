@@ -63,6 +63,7 @@ func (s *state) sendChecked(by *caller, room *followUpRoom, jobs []*fsmpb.Queued
 		sent = append(sent, s.send(by, s.queues[f.Queue], []*fsmpb.NewMessage{f.Message}, room.sender).GetSend())
 	}
 	s.borrowers = nil
+	s.adviseFollowUps(room.sender, jobs, sent)
 	return sent
 }
 

@@ -80,6 +80,7 @@ type FSM struct {
 	finishedBytes atomic.Int64
 	allBytes      atomic.Int64
 	setCounters   atomic.Pointer[SetCounters]
+	expiredSets   atomic.Int64
 	needs         atomic.Pointer[queueNeeds]
 	topics        atomic.Pointer[topics]
 

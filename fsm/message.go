@@ -150,7 +150,7 @@ func (s *state) deliver(m *message, worker string, until int64, d *fsmpb.Deliver
 	m.deliveries++
 	m.attempts++
 	m.received, m.worker, m.unconfirmed, m.seen = s.now, worker, false, m.signals-m.held
-	m.cleanedUp = m.child != noChild && m.source != ""
+	m.cleanedUp = m.source != "" && (m.child != noChild || m.began && s.hasLevel(RollbackLevel))
 	if m.first == 0 {
 		m.first = s.now
 	}
@@ -207,7 +207,7 @@ func endBy(r *fsmpb.Receipt) fsmpb.MessageState {
 // deleteMessage deletes a message by its latest receipt, its ID or its key. The lease may have expired,
 // and the message may be dead. A key for ended jobs also removes a kept one. c can be nil.
 func (s *state) deleteMessage(q *queue, r *fsmpb.Receipt, result string, c *fsmpb.DeleteMessage) *fsmpb.Error {
-	ended := r.GetEnded() && isKey(r)
+	given, ended := r, r.GetEnded() && isKey(r)
 	r, err := s.withoutKey(q, r)
 	if err != nil {
 		return err
@@ -228,6 +228,9 @@ func (s *state) deleteMessage(q *queue, r *fsmpb.Receipt, result string, c *fsmp
 	}
 	if names := s.unreadNames(q, &m, r, c.GetUnreadSignals()); names != nil {
 		s.warn(WarnUnreadSignals, names...)
+	}
+	if isKey(given) {
+		s.adviseOtherJob(q, &m, given)
 	}
 	if isID(r) && m.hasSends {
 		s.cancel(q, &m, c.GetCancel(), result)

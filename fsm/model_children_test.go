@@ -170,6 +170,7 @@ func (m *model) cannotCall(c modelCall, n int) *fsmpb.Error {
 	}
 	for i, item := range items {
 		_, err := m.setToJoin(by, item.Set, x)
+		m.adviseMissingSet(x, item.Set)
 		switch code := m.unsendable(to, item); {
 		case code != "":
 			err = &fsmpb.Error{Code: code}

@@ -86,6 +86,7 @@ func (m *model) sendEach(by *modelCaller, x *modelMessage, jobs []*fsmpb.QueuedM
 			job.borrowed = job.borrowed || borrows && job.number > last
 		}
 	}
+	m.adviseFollowUps(x, jobs, sent)
 	return sent
 }
 

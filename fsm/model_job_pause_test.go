@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"fmt"
 
 	"pgregory.net/rapid"
 
@@ -20,6 +21,7 @@ func (m *model) pauseBy(q *modelQueue, x *modelMessage, c *fsmpb.PauseRequest) {
 	noGroup := c.Group && x.group == ""
 	m.advise(noGroup, WarnPauseWithoutGroup)
 	m.advise(!noGroup && c.Seconds > 86_400, WarnPauseShortened)
+	m.advise(!c.Group && c.Seconds > 3_600 && c.Seconds <= 86_400, WarnLongPause, fmt.Sprint(c.Seconds/60))
 	if noGroup || c.Seconds == 0 {
 		return
 	}
@@ -88,7 +90,7 @@ func (c *comparison) pauseByJobs(t *rapid.T) {
 		lift := func() *fsmpb.Command { return updateQueue(&fsmpb.UpdateQueue{Name: queue, LiftPauses: true}) }
 		longest := uint32(0)
 		for range draw(t, "pauses", 1, 4) {
-			pause := &fsmpb.PauseRequest{Group: !rarely(t, "queue", 3), Seconds: one(t, "seconds", []uint32{2, 5, 20, 0, 1 << 31})}
+			pause := &fsmpb.PauseRequest{Group: !rarely(t, "queue", 3), Seconds: one(t, "seconds", []uint32{2, 5, 20, 0, 1 << 31, 7_200})}
 			longest = max(longest, pause.Seconds)
 			write := commandOf(c.speaker.users[0], queue, one(t, "write", []*fsmpb.Operation{
 				{Change: &fsmpb.VisibilityChange{Receipt: r, Pause: pause, Renewal: true, VisibilityTimeoutS: 5}},
@@ -103,6 +105,10 @@ func (c *comparison) pauseByJobs(t *rapid.T) {
 				c.add(c.speaker.now, []*fsmpb.Command{first, write})
 			} else {
 				c.say(t, write)
+			}
+			if !pause.Group && pause.Seconds > 0 {
+				shorter := &fsmpb.VisibilityChange{Receipt: r, Pause: &fsmpb.PauseRequest{Seconds: 1}, Renewal: true, VisibilityTimeoutS: 5}
+				c.add(c.speaker.now, []*fsmpb.Command{commandOf(c.speaker.users[0], queue, &fsmpb.Operation{Change: shorter})})
 			}
 			c.say(t, one(t, "next", []*fsmpb.Command{receive(queue, 3), tick(), receive(queue, 1), purgeQueue(queue)}))
 		}

@@ -72,7 +72,7 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 		x.borrowed = x.borrowed || q.stalledAbove != 0
 		m.note("a stalled queue delivers the job that has grown", q.draining == x)
 		x.deliveries++
-		x.cleanedUp, x.counted = x.source != "", c.Tries
+		x.cleanedUp, x.counted = x.source != "" && (x.parent != nil || x.began && m.level >= 5), c.Tries
 		x.attempts++
 		x.receivedMS, x.worker, x.unconfirmed, x.delivered = m.now, c.Worker, c.Pushed, len(x.entries)
 		x.withheld = slices.Clone(x.held)

@@ -313,6 +313,7 @@ func (m *model) deleteAll(q *modelQueue, c *fsmpb.DeleteMessage) *fsmpb.DeleteRe
 		case m.resistsDelete(x, r, c.Cancel):
 			code = m.deleteTooEarly(q, x, r, c)
 		case how != "done":
+			m.adviseOtherJob(q, x, r)
 			m.cancel(q, x, c.Cancel, result)
 		case x.hasSends():
 			code = m.deleteReceiver(q, x, c, result)

@@ -148,6 +148,7 @@ func (m *model) returnByID(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 	}
 	if m.level >= 4 && x.hasDied() && x.wait == nil && !died {
 		m.retry(q, to, x, r)
+		m.adviseNewerJob(q, to, x)
 	}
 	m.restart(q, to, x, r, died)
 	return to, ""

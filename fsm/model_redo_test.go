@@ -119,6 +119,8 @@ func (m *model) retry(q, to *modelQueue, x *modelMessage, r *fsmpb.MessageReturn
 	m.note("a dead letter is retried in place", x.handled && to == q)
 	if x.handled && to != q && r.Queue == "" && len(r.Redo) == 0 {
 		m.warn(WarnDeadLetterReturned, m.nameOf(to))
+	} else if to != q && r.Queue == "" && len(r.Redo) == 0 {
+		m.advise(x.cleanedUp && x.began, WarnDeadLetterTried, m.nameOf(to))
 	}
 	for _, e := range x.entries {
 		ofNextHandler := x.source == "" || (e.SavedIn == m.nameOf(q)) == (to == q)

@@ -97,6 +97,7 @@ func (c *comparison) logActions() map[string]func(*rapid.T) {
 		"calls 2":      c.retryCalls,
 		"sagas":        c.runSagas,
 		"clean-up":     c.loseCleanUp,
+		"mistakes":     c.makeMistakes,
 		"replacement":  c.signalReplacement,
 		"publish":      c.publishJobs,
 		"limit rates":  c.limitRates,

@@ -112,6 +112,7 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 	if code != "" {
 		return &fsmpb.ReturnedMessage{Error: &fsmpb.Error{Code: code}}
 	}
+	m.advise(q.hidesSteps && x.began && x.source == m.nameOf(q), WarnStepsHidden, m.nameOf(to))
 	if isRunning {
 		m.pauseBy(q, x, r.Pause)
 	}

@@ -340,6 +340,7 @@ func (m *model) wantSets(t *rapid.T, f *FSM) {
 	v := f.View()
 	defer v.Close()
 	var counters SetCounters
+	var expired int64
 	for name, want := range m.sets {
 		got := v.getSet(&caller{can: []*fsmpb.Right{{Verb: fsmpb.Verb_ADMIN}}}, &fsmpb.GetSet{Name: name}).GetSet()
 		complete := want.SealedMs != 0 && want.counts()["open"] == 0 && (want.EndedMs != 0 || want.DueMs == 0 || want.DueMs > m.now)
@@ -354,11 +355,17 @@ func (m *model) wantSets(t *rapid.T, f *FSM) {
 				t.Fatalf("set %s has sent %q, the model %v", name, sent.Content, want.content())
 			}
 		}
+		if want.hasExpired() && want.HasMessage && got.Total > 0 {
+			expired++
+		}
 		if want.EndedMs != 0 {
 			counters.Ended++
 		} else if counters.Running++; want.Error != nil {
 			counters.Failing++
 		}
+	}
+	if f.ExpiredSets() != expired {
+		t.Fatalf("%d sets have lost their message, in the model %d", f.ExpiredSets(), expired)
 	}
 	if f.SetCounters() != counters || f.state.nextNumber != m.sent+1 {
 		t.Fatalf("the sets are %+v and the next message is %d; the model has %+v after message %d", f.SetCounters(), f.state.nextNumber, counters, m.sent)

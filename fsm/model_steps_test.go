@@ -265,6 +265,7 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 	} else if hasDelay && !hasCome && !stops && !m.hasRoom(x, 1, len(w.name)) {
 		return &fsmpb.Error{Code: invalidStep}
 	}
+	m.adviseSwallowedStop(x, r.Wait)
 	if q.hasRate() && !q.isWorkflow() {
 		m.warn(WarnRateCountsRuns, w.name)
 	}

@@ -87,7 +87,7 @@ func (m *model) stop(q *modelQueue, x *modelMessage, reason, by string) {
 		if x.once {
 			x.stop = &modelStop{reason, by, x.restarts}
 		}
-		m.finish(q, x, "cancelled", "")
+		m.cancel(q, x, nil, "")
 		return
 	}
 	x.stop = &modelStop{reason, by, x.restarts}

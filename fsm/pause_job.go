@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"strconv"
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -16,6 +17,9 @@ import (
 // JobPauseLevel is the level from which jobs can ask for a pause.
 const JobPauseLevel = 5
 
+// maxQuietPause is the longest pause of a queue without a warning. Many APIs have hourly limits.
+const maxQuietPause = time.Hour
+
 // pauseBy applies the request of a job whose receipt is valid. The latest end wins.
 func (s *state) pauseBy(q *queue, m *message, c *fsmpb.PauseRequest) {
 	if c.Group && m.group == "" {
@@ -25,6 +29,8 @@ func (s *state) pauseBy(q *queue, m *message, c *fsmpb.PauseRequest) {
 	length := time.Duration(c.Seconds) * time.Second
 	if length > MaxJobPause {
 		s.warn(WarnPauseShortened)
+	} else if length > maxQuietPause && !c.Group {
+		s.warn(WarnLongPause, strconv.Itoa(int(length.Minutes())))
 	}
 	pause := &fsmpb.JobPause{UntilMs: s.now + min(length, MaxJobPause).Milliseconds(), Job: m.number}
 	s.touch(q)

@@ -382,6 +382,10 @@ func (s *scenario) command(line string) string {
 		return s.queueQuery(verb, args, a)
 	case "schedule", "update-schedule", "delete-schedule", "run-schedule", "fire-schedules", "schedules":
 		return s.scheduleCommand(verb, args, a)
+	case "lost-messages":
+		v := s.fsm.View()
+		defer v.Close()
+		return fmt.Sprintf("skipping=%v expired-sets=%d\n", v.SkippingSchedules(), s.fsm.ExpiredSets())
 	case "delete-and-send":
 		return s.deleteAndSend(args[0], args[1], args[2:], a)
 	case "merged", "clients", "check-leases":

@@ -272,6 +272,30 @@ func (f *FSM) FailingSchedules() map[string]int {
 	return failing
 }
 
+// ScheduleSkip says where and why the message of a schedule was a duplicate.
+type ScheduleSkip struct {
+	Queue string
+	Cause string // "job": an earlier job has the key. "window": the deduplication window has it
+}
+
+// SkippingSchedules counts the active schedules whose last message was dropped as a duplicate.
+func (v *View) SkippingSchedules() map[ScheduleSkip]int {
+	skipping := map[ScheduleSkip]int{}
+	for _, r := range v.f.plan.Load().schedules {
+		if r.DuplicateOf == 0 || r.Paused {
+			continue
+		}
+		how := get(v, store.ScheduleKey(r.Name), &fsmpb.Schedule{}).GetMessage().GetIfExists()
+		settings := get(v, store.QueueKey(r.Queue), &fsmpb.Queue{}).GetSettings()
+		if how == byWindow && settings.GetDeduplicationWindowS() > 0 {
+			skipping[ScheduleSkip{r.Queue, "window"}]++
+		} else if how != fsmpb.IfExists_AS_SIGNAL {
+			skipping[ScheduleSkip{r.Queue, "job"}]++
+		}
+	}
+	return skipping
+}
+
 // checkScheduleName is only for callers who could also find out by creating the schedule.
 func (v *View) checkScheduleName(by *caller, name string) *fsmpb.Error {
 	if !ManagesAny(by.can) {

@@ -26,6 +26,7 @@ type sets struct {
 	complete []*set // sealed sets whose last open member has just ended
 	sent     int    // sets that have ended in the current entry without a timer
 	failing  int    // sets with an error
+	expired  int64  // see ExpiredSets
 }
 
 type set struct {
@@ -42,8 +43,12 @@ type SetCounters struct {
 // SetCounters counts the sets after the last batch.
 func (f *FSM) SetCounters() SetCounters { return *f.setCounters.Load() }
 
+// ExpiredSets counts the sets with members that have expired instead of sending their message.
+func (f *FSM) ExpiredSets() int64 { return f.expiredSets.Load() }
+
 func (f *FSM) publishSets() {
 	all := &f.state.sets
+	f.expiredSets.Store(all.expired)
 	now := SetCounters{Running: len(all.byID) - all.ended.len(), Ended: all.ended.len(), Failing: all.failing}
 	if old := f.setCounters.Load(); old == nil || *old != now {
 		f.setCounters.Store(new(now))

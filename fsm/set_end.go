@@ -24,6 +24,8 @@ const (
 // hasExpired reports whether a set has ended without its seal. It sends no message, and goes on counting the members that it has.
 func hasExpired(t *fsmpb.Set) bool { return t.EndedMs != 0 && t.SealedMs == 0 }
 
+func hasLostMessage(t *fsmpb.Set) bool { return hasExpired(t) && t.HasMessage && t.Total > 0 }
+
 // isComplete reports whether a set must send its message now.
 func isComplete(t *fsmpb.Set) bool { return t.SealedMs != 0 && t.EndedMs == 0 && len(t.Open) == 0 }
 

@@ -48,12 +48,18 @@ func (all *sets) countEnd(rec *fsmpb.Set) {
 	end := moment{rec.EndedMs, rec.Id}
 	all.ended.insert(end)
 	all.byCreator[rec.Creator].ended.insert(end)
+	if hasLostMessage(rec) {
+		all.expired++
+	}
 }
 
 func (all *sets) uncount(rec *fsmpb.Set) {
 	own, end := all.byCreator[rec.Creator], moment{rec.EndedMs, rec.Id}
 	all.ended.remove(end)
 	own.ended.remove(end)
+	if hasLostMessage(rec) {
+		all.expired--
+	}
 	if own.count--; own.count == 0 {
 		delete(all.byCreator, rec.Creator)
 	}

@@ -90,3 +90,19 @@ func (s *state) adviseDeadChildren(m *message) {
 		}
 	}
 }
+
+// adviseSwallowedStop warns of a loop that goes on after its stop. A clean-up can repeat the stopped
+// wait once, for example for a late payment, so the wait must have timed out since the stop.
+func (s *state) adviseSwallowedStop(q *queue, m *message, w *fsmpb.Wait) {
+	if m.stop != stopRecorded || !w.Stoppable || m.source != "" {
+		return
+	}
+	hasLooped := false
+	stop := s.newestStep(q, m, func(e *fsmpb.Step) bool {
+		hasLooped = hasLooped || e.Name == w.Name && (isTimeout(e) || e.Kind == fsmpb.StepKind_SLEEP)
+		return e.Kind == fsmpb.StepKind_STOP
+	})
+	if hasLooped && stop.GetName() == w.Name {
+		s.advise(WarnStopSwallowed, w.Name)
+	}
+}

@@ -138,6 +138,7 @@ func (s *state) checkChildren(c *call, count uint64) *fsmpb.Error {
 			err = reject(CodeChildInOwnGroup)
 		default:
 			_, err = s.setToJoin(c.by, n.Set, m)
+			s.adviseMissingSet(m, n.Set)
 		}
 		if err != nil {
 			err.FollowUp = uint32(i) + 1

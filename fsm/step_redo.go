@@ -112,8 +112,10 @@ func (s *state) retry(q, to *queue, m *message, r *fsmpb.MessageReturn) {
 			s.void(q, m, position, e)
 		}
 	}
-	if m.handled && to != q && r.Queue == "" && len(r.Redo) == 0 {
+	if returns := to != q && r.Queue == "" && len(r.Redo) == 0; returns && m.handled {
 		s.warn(WarnDeadLetterReturned, to.rec.Name)
+	} else if returns && m.cleanedUp && m.began {
+		s.advise(WarnDeadLetterTried, to.rec.Name)
 	}
 	for position := uint16(0); repeatsNothing && m.began && position < m.entries; position++ {
 		e := s.step(q, m, position)

@@ -7,6 +7,7 @@ type workflow struct {
 	began bool // it has saved a step or has waited, so it never expires
 	child childState
 	// cleanedUp is set for a child whose latest delivery was in a dead-letter queue (see step_call_again.go).
+	// From RollbackLevel, it is also set for other jobs that have begun.
 	cleanedUp bool
 
 	resumes bool // its wait has ended, so no rate applies (see workflow.go). Never changes while it is ready

@@ -64,6 +64,7 @@ func (s *state) stopJob(q *queue, m *message, text string) {
 		if m.once { // see freesOnceKey
 			m.requestStop(text)
 		}
+		s.adviseDroppedSends(q, m)
 		s.finish(q, m, cancelled, "")
 		return
 	}

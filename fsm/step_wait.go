@@ -62,6 +62,7 @@ func (s *state) beginCheckedWait(by *caller, q *queue, m *message, r *fsmpb.Mess
 	if err != nil {
 		return err
 	}
+	s.adviseSwallowedStop(q, m, w)
 	if q.hasRate() && !q.isWorkflow() {
 		s.warn(WarnRateCountsRuns, w.Name)
 	}

@@ -37,10 +37,19 @@ const (
 	WarnKeyHasTwoJobs       = "key_has_two_jobs"
 	WarnSignalDropped       = "signal_dropped"
 	WarnSendsDropped        = "sends_dropped"
+	WarnOwnKeyDropped       = "own_key_dropped"
+	WarnNewerJobHasKey      = "newer_job_has_key"
+	WarnKeyHasMoreJobs      = "key_has_more_jobs"
+	WarnSetMissing          = "set_missing"
+	WarnDuplicateOutsideSet = "duplicate_outside_set"
+	WarnDeadLetterTried     = "dead_letter_tried"
+	WarnStepsHidden         = "steps_hidden"
+	WarnStopSwallowed       = "stop_swallowed"
 
 	// From JobPauseLevel.
 	WarnPauseShortened    = "pause_shortened"
 	WarnPauseWithoutGroup = "pause_without_group"
+	WarnLongPause         = "long_pause"
 )
 
 // maxWarningNames limits the size of a warning, because results are stored for retries.

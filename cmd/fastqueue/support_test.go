@@ -75,6 +75,11 @@ func (f fieldTest) droppedCompensations() {
 	wantWarning(false)
 	f.out("queue", "update", f.name, "--workflow")
 	wantWarning(true)
+	for state, want := range map[string]bool{"finished": true, "ready": false} {
+		if _, asked, _ := typed(f.T, "no\n", "delete", f.name, "--state", state); strings.Contains(asked, "frees its key") != want {
+			f.Errorf("a delete of %s jobs asks %q", state, asked)
+		}
+	}
 
 	f.out("queue", "create", "refunds")
 	hold := func(body string) string {

@@ -295,6 +295,18 @@ groups:
           description: The queue, or a temporary subscriber of this topic, was full or rejected the messages. It will never get them.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuemessagesmissed
 
+      # Only for a topic whose messages all found a subscriber during the day before. Celery's listeners come and go.
+      - alert: FastQueueTopicUnheard
+        expr: |
+          max by (job, queue) (increase(fastqueue_queue_unheard_messages_total{queue!~".*celery[.]bus[.].*"}[1h])) > 0
+            and max by (job, queue) (increase(fastqueue_queue_unheard_messages_total[1d] offset 1h)) == 0
+            and max by (job, queue) (increase(fastqueue_queue_published_messages_total[1d] offset 1h)) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Topic {{ $labels.queue }} has lost its last subscriber
+          description: Messages that find no subscriber are accepted and dropped.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuetopicunheard
+
       # Paused tasks have no such metric.
       - alert: FastQueueTaskStalled
         expr: max by (job, queue) (fastqueue_queue_task_idle_seconds) > 900
@@ -311,6 +323,26 @@ groups:
           summary: "{{ $value | humanize }} schedules could not send their last message to {{ $labels.queue }}"
           description: The queue is full or was deleted. The next planned time is another attempt.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueueschedulefailed
+
+      # A slow job may skip some runs, so each real run resets the time. A window keeps skipping between real runs.
+      - alert: FastQueueScheduleSkips
+        expr: |
+          max by (job, queue, cause) (fastqueue_queue_schedules_skipping{cause="job"}
+            or max_over_time(fastqueue_queue_schedules_skipping{cause="window"}[15m])) > 0
+        for: 90m
+        labels: {severity: warning}
+        annotations:
+          summary: A schedule of {{ $labels.queue }} skips its runs
+          description: Its messages are dropped as duplicates, because an earlier job or the deduplication window has their key.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuescheduleskips
+
+      - alert: FastQueueSetExpired
+        expr: max by (job) (fastqueue_sets_expired) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanize }} sets have expired without sending their message"
+          description: Nobody has sealed them within a day of their last new member, so their callbacks never run.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuesetexpired
 
       - alert: FastQueueSetFailed
         expr: max by (job) (fastqueue_sets_failing) > 0

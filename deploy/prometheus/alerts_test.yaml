@@ -454,6 +454,40 @@ tests:
         exp_samples:
           - {labels: '{alertname="FastQueueScheduleFailed",queue="deleted",severity="warning"}', value: 1}
 
+  - name: schedules behind a stuck job, a slow job and a window, and an expired set
+    interval: 4m
+    input_series:
+      - {series: 'fastqueue_queue_schedules_skipping{job="fastqueue",instance="n1",queue="stuck",cause="job"}', values: '1x26'}
+      - {series: 'fastqueue_queue_schedules_skipping{job="fastqueue",instance="n1",queue="slow",cause="job"}', values: '1x7 stale 1x7 stale 1x7 stale'}
+      - {series: 'fastqueue_queue_schedules_skipping{job="fastqueue",instance="n1",queue="keyed",cause="window"}', values: '1x7 stale 1x7 stale 1x7 stale'}
+      - {series: 'fastqueue_sets_expired{job="fastqueue",instance="n1"}', values: '0x20 1x6'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 70m, exp_samples: []}
+      - expr: sum by (alertname, queue) (ALERTS{alertstate="firing"})
+        eval_time: 96m
+        exp_samples:
+          - {labels: '{alertname="FastQueueScheduleSkips",queue="stuck"}', value: 1}
+          - {labels: '{alertname="FastQueueScheduleSkips",queue="keyed"}', value: 1}
+          - {labels: '{alertname="FastQueueSetExpired"}', value: 1}
+
+  - name: a topic that loses its subscribers, and topics that often have none
+    interval: 4m
+    input_series:
+      - {series: 'fastqueue_queue_published_messages_total{job="fastqueue",instance="n1",queue="lost"}', values: '0+9x26'}
+      - {series: 'fastqueue_queue_unheard_messages_total{job="fastqueue",instance="n1",queue="lost"}', values: '0x20 9+9x5'}
+      - {series: 'fastqueue_queue_published_messages_total{job="fastqueue",instance="n1",queue="often"}', values: '0+9x26'}
+      - {series: 'fastqueue_queue_unheard_messages_total{job="fastqueue",instance="n1",queue="often"}', values: '0+1x26'}
+      - {series: 'fastqueue_queue_published_messages_total{job="fastqueue",instance="n1",queue="new"}', values: '0x20 9+9x5'}
+      - {series: 'fastqueue_queue_unheard_messages_total{job="fastqueue",instance="n1",queue="new"}', values: '0x20 9+9x5'}
+      - {series: 'fastqueue_queue_published_messages_total{job="fastqueue",instance="n1",queue="celery.bus._events"}', values: '0+9x26'}
+      - {series: 'fastqueue_queue_unheard_messages_total{job="fastqueue",instance="n1",queue="celery.bus._events"}', values: '0x20 9+9x5'}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 70m, exp_samples: []}
+      - expr: sum by (alertname, queue) (ALERTS{alertstate="firing"})
+        eval_time: 96m
+        exp_samples:
+          - {labels: '{alertname="FastQueueTopicUnheard",queue="lost"}', value: 1}
+
   - name: a set that cannot send its message for a moment, and then one that stays so
     interval: 1m
     input_series:

@@ -282,6 +282,7 @@ func newQueuePurgeCommand() *cobra.Command {
 		Args: cobra.ExactArgs(1),
 	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
 		if !yes {
+			c.PrintErrln("A purge also frees all deduplication keys, so a repeated send runs a finished job again.")
 			if err := confirmLoss(c, api, "delete all messages of the queue "+args[0], args[0]); err != nil {
 				return err
 			}

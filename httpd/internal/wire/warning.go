@@ -65,11 +65,29 @@ var WarningTexts = map[string]string{
 		"To replace a job that has steps, stop it before you send the new one.",
 	fsm.WarnSignalDropped: "The retry has dropped the signal {names}, which the handler could not read. Peek at the job to see its value. " +
 		"If corrected code can read such a signal, retry with --keep-signals.",
-	fsm.WarnSendsDropped: "The cancel has dropped confirmed sends that the job had got as signals and left unread: {count}. " +
-		"With --keep-signals, such sends start a new job.",
+	fsm.WarnSendsDropped: "The cancel or stop has dropped confirmed sends that the job had got as signals and left unread: {count}. " +
+		"After a cancel with --keep-signals, such sends start a new job.",
+	fsm.WarnOwnKeyDropped: "The job has sent its own deduplication key to {names}, so the new job is dropped as a duplicate. " +
+		"To continue a chain, send it outside of steps and with if_exists, or give it another key.",
+	fsm.WarnNewerJobHasKey: "The job runs again, although the newer job {names} has the same deduplication key. " +
+		"If the old payload must not run last, cancel the retried job or send the newest payload again.",
+	fsm.WarnKeyHasMoreJobs: "The cancel has removed one job, but {names} has the same deduplication key and is still open. " +
+		"Cancel it, too. To have only one job for each key, send with if_exists.",
+	fsm.WarnSetMissing: "The set {names} does not exist, so the new jobs were sent without it, and no callback waits for them. " +
+		"Create the set first, or correct its name.",
+	fsm.WarnDuplicateOutsideSet: "A job for the set {names} is a duplicate of an open job outside that set, so the set can " +
+		"complete before the work is done. Put the set's name into the deduplication key.",
+	fsm.WarnDeadLetterTried: "The dead letter returns to {names} and continues after its saved steps, although a dead-letter handler " +
+		"has received it. If that handler may have undone a step, as with a refund, cancel the job.",
+	fsm.WarnStepsHidden: "A dead-letter handler in {names} cannot see the job's steps, because whoever set dead_letter_queue could not " +
+		"receive there. If the handler needs them, set it again as a caller with that permission.",
+	fsm.WarnStopSwallowed: "The job has got its stop at {names}, but keeps repeating that wait. Let the stop leave the loop, or cancel the job. " +
+		"If the wait is part of a clean-up, turn off stoppable for it.",
 
 	fsm.WarnPauseShortened:    "The pause ends after a day, which is the limit. For a longer one, use the queue setting paused.",
 	fsm.WarnPauseWithoutGroup: "The job has asked to pause its group, but has none, so other jobs continue. Give the jobs a group, or pause the queue.",
+	fsm.WarnLongPause: "The job has paused its queue for {count} minutes, so no worker gets a job from it. " +
+		"To end the pause early, run fastqueue queue resume.",
 }
 
 // WarningOf adds the sentences to a warning. It returns an empty one for nil.

@@ -1,0 +1,75 @@
+package fsm
+
+import (
+	"cmp"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
+)
+
+// Some rules of keys and sets can lose or repeat work. Programs rely on them, so the request that
+// meets one only gets a warning. Nothing here changes the state.
+
+// adviseFollowUps looks at the results of the jobs that sender has sent.
+func (s *state) adviseFollowUps(sender *message, jobs []*fsmpb.QueuedMessage, sent []*fsmpb.SendResult) {
+	for i, f := range jobs {
+		s.adviseMissingSet(sender, f.Message.GetSet())
+		if len(sent[i].GetExceptions()) == 0 || f.Message.GetIfExists() == fsmpb.IfExists_AS_SIGNAL {
+			continue
+		}
+		original := sent[i].Exceptions[0].Duplicate
+		if original == sender.number && isAloneInQueue(jobs, i) {
+			s.advise(WarnOwnKeyDropped, f.Queue)
+		}
+		if t := s.sets.byName[f.Message.GetSet()]; t != nil && original != sender.number {
+			m, exists := s.find(s.queues[f.Queue], original)
+			if exists && m.state != dead && m.set != t.rec.Id {
+				s.advise(WarnDuplicateOutsideSet, t.rec.Name)
+			}
+		}
+	}
+}
+
+// isAloneInQueue reports whether no other job goes to the queue of job i. That tells a poller from a
+// crawler, which sends all links of a page and wants the link to the page itself dropped.
+func isAloneInQueue(jobs []*fsmpb.QueuedMessage, i int) bool {
+	for j, f := range jobs {
+		if j != i && f.Queue == jobs[i].Queue {
+			return false
+		}
+	}
+	return true
+}
+
+// adviseMissingSet warns if a follow-up or child job names a set that does not exist. The members
+// of a deleted set still pass on its name, which is no mistake.
+func (s *state) adviseMissingSet(sender *message, name string) {
+	if name != "" && s.sets.byName[name] == nil && (sender.set == 0 || s.sets.byID[sender.set] != nil) {
+		s.advise(WarnSetMissing, name)
+	}
+}
+
+// adviseNewerJob warns if a retry revives a job whose key a newer job has used. A job that is not
+// in the index has no key, or still holds it.
+func (s *state) adviseNewerJob(q, to *queue, m *message) {
+	e, ok := s.indexEntryOf(q, m.number)
+	if !ok || to.rec.Name != cmp.Or(m.source, q.rec.Name) {
+		return
+	}
+	value, _ := s.batch.Get(store.KeyKey(to.rec.Id, e.text))
+	holder, _ := decodeKey(value)
+	open := s.newestWithKey(to, indexEntry{e.text, false}, 0)
+	ended := s.newestWithKey(to, indexEntry{e.text, true}, 0)
+	if newest := max(holder.number, open, ended); newest > m.number {
+		s.advise(WarnNewerJobHasKey, MessageID(newest))
+	}
+}
+
+// adviseOtherJob warns if a cancel by key is about to leave another open job with that key. The job
+// that a replacement waits for is expected to go on.
+func (s *state) adviseOtherJob(q *queue, m *message, named *fsmpb.Receipt) {
+	open := indexEntry{text: keyText(q.rec.Settings, named.Group, named.Key)}
+	if other := s.newestWithKey(q, open, m.number); other != 0 && other != m.waitsFor {
+		s.advise(WarnKeyHasMoreJobs, MessageID(other))
+	}
+}

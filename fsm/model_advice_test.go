@@ -1,0 +1,93 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+
+	"pgregory.net/rapid"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// From level 5, these rules report what keys, sets and stops would lose silently.
+
+func (m *model) adviseFollowUps(x *modelMessage, jobs []*fsmpb.QueuedMessage, sent []*fsmpb.SendResult) {
+	perQueue := map[string]int{}
+	for _, f := range jobs {
+		perQueue[f.Queue]++
+	}
+	for i, f := range jobs {
+		m.adviseMissingSet(x, f.Message.Set)
+		first := only(sent[i].GetExceptions()).GetDuplicate()
+		if f.Message.IfExists == sendAsSignal {
+			continue
+		}
+		m.advise(first == x.number && perQueue[f.Queue] == 1, WarnOwnKeyDropped, f.Queue)
+		if other, set := m.queues[f.Queue].find(first), m.sets[f.Message.Set]; other != nil && set != nil {
+			m.advise(other != x && other.isOpen() && other.member != set, WarnDuplicateOutsideSet, set.Name)
+		}
+	}
+}
+
+func (m *model) adviseMissingSet(x *modelMessage, name string) {
+	hasLostSet := x.member != nil && m.sets[x.member.Name] != x.member
+	m.advise(name != "" && m.sets[name] == nil && !hasLostSet, WarnSetMissing, name)
+}
+
+func (m *model) adviseNewerJob(q, to *modelQueue, x *modelMessage) {
+	newest := x.number
+	for _, other := range slices.Concat(to.messages, to.finished) {
+		if other.name == x.name {
+			newest = max(newest, other.number)
+		}
+	}
+	for _, k := range to.keys {
+		if k.text == x.name {
+			newest = max(newest, k.number)
+		}
+	}
+	isHome := m.nameOf(to) == cmp.Or(x.source, m.nameOf(q))
+	m.advise(x.name != "" && isHome && newest != x.number, WarnNewerJobHasKey, MessageID(newest))
+}
+
+func (m *model) adviseOtherJob(q *modelQueue, x *modelMessage, r *fsmpb.Receipt) {
+	other := q.newest(false, func(o *modelMessage) bool { return o != x && o.name == q.inGroup(r.Group, r.Key) })
+	m.advise(r.Key != "" && other != 0 && other != x.waitsFor, WarnKeyHasMoreJobs, MessageID(other))
+}
+
+func (m *model) adviseSwallowedStop(x *modelMessage, w *fsmpb.Wait) {
+	stop := slices.Index(x.entries, x.newest(stopEntry, w.Name))
+	loops := stop >= 0 && slices.ContainsFunc(x.entries[stop:], func(e *fsmpb.Step) bool {
+		return e.Name == w.Name && (e.Kind == sleepEntry || e.Kind == timeoutEntry && e.VoidMs == 0)
+	})
+	m.advise(loops && w.Stoppable && x.source == "", WarnStopSwallowed, w.Name)
+}
+
+// makeMistakes lets a job swallow its stop, or send a duplicate of itself or of another job.
+func (c *comparison) makeMistakes(t *rapid.T) {
+	if c.model.level < 5 {
+		return
+	}
+	queue := one(t, "queue", sharedQueues)
+	c.say(t, sendWithKey(queue, "j5", byWindow))
+	c.say(t, sendWithKey(queue, "j6", byWindow))
+	number := c.model.sent
+	in, r := c.lease(t, number)
+	if r == nil {
+		return
+	}
+	if rarely(t, "stop", 2) {
+		c.say(t, stopByID(in, number))
+		for range 3 {
+			wait := &fsmpb.Wait{Kind: sleepEntry, Name: "z", Stoppable: true}
+			c.work(t, number, &fsmpb.MessageReturn{Wait: wait, DelayS: new(uint32(0))})
+		}
+		return
+	}
+	next := sendWithKey(queue, one(t, "key", []string{"j5", "j6"}), byWindow).GetSendMessage().Messages[0]
+	next.Set = one(t, "set", setNames)
+	c.say(t, createSet(next.Set, queue))
+	c.say(t, &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: &fsmpb.DeleteMessage{
+		Queue: in, Receipts: []*fsmpb.Receipt{r}, Send: []*fsmpb.QueuedMessage{{Queue: queue, Message: next}},
+	}}})
+}
