@@ -81,6 +81,7 @@ for platform in "${platforms[@]}"; do
   env GOFLAGS= GOEXPERIMENT= GOAMD64=v1 GOARM64=v8.0 GOOS="$os" GOARCH="$arch" \
     scripts/go.sh build -buildvcs=false -ldflags=-s -o "$out/fastqueue-$version-$os-$arch" ./cmd/fastqueue
   build_archive "fastqueue-$version-$os-$arch"
+  scripts/release_server.py "$version" "$out" "$platform"
   if [[ $os == linux ]]; then
     scripts/release_packages.sh "$version" "$out" "$arch"
     scripts/release_image.sh "$version" "$out" "$arch"

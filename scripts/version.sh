@@ -38,5 +38,5 @@ edit sdk/java/pom.xml "/<revision>/ s/$form/$version/"
 for file in docs/java.md docs/spring.md; do
   edit "$file" "/<artifactId>fastqueue-/,/<version>/ s/$form/$version/"
 done
-edit docs/install.md "s/(fastqueue[-:]v?|chart-|client-|starter-|version )$form/\\1$version/g
-  s/fastqueue-[^ ]*-py3/fastqueue-$python_version-py3/"
+edit docs/install.md "s/(fastqueue[-:]v?|chart-|client-|starter-|amd64-|version )$form/\\1$version/g
+  s/(fastqueue(_server)?)-[^ ]*-py3/\\1-$python_version-py3/"

@@ -53,6 +53,7 @@ steps_of_path() {
     deploy/helm/* | deploy/kubernetes*) echo test system kubernetes release ;;
     deploy/*) echo test deploy manual alone compatibility sdk release ;;
     scripts/compare/*) echo test python typescript ;;
+    scripts/release_server.py) echo python libraries release ;;
     scripts/migrate/*) echo test system system_slow ;;
     *) echo all ;;
   esac

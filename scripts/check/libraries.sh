@@ -12,6 +12,8 @@ step_python() {
   for folder in "${library_users[@]}"; do
     (cd "$folder" && ruff check && ruff format --check && mypy --strict ./*.py)
   done
+  local script=$PWD/scripts/release_server.py
+  (cd sdk/python && ruff check "$script" && ruff format --check "$script" && mypy "$script")
 }
 
 warm_python() { sdk/python/check.sh install && cd sdk/python && .venv/bin/mypy; }

@@ -46,8 +46,8 @@ func TestSystemRelease(t *testing.T) {
 	repository.run(fmt.Sprintf("IMAGE_REPOSITORY=example.com/team/fastqueue scripts/release.sh %s %q linux/%s",
 		releaseTag, dist, runtime.GOARCH))
 	files := inDirectory(t, dist)
-	if checked, all := strings.Count(files.run(installGuide(t, "Install FastQueue")), ": OK"), strings.Fields(files.run("ls")); checked != 17 || len(all) != 18 {
-		t.Errorf("%d files have a checksum, want 17 of the 18 in %q", checked, all)
+	if checked, all := strings.Count(files.run(installGuide(t, "Install FastQueue")), ": OK"), strings.Fields(files.run("ls")); checked != 19 || len(all) != 20 {
+		t.Errorf("%d files have a checksum, want 19 of the 20 in %q", checked, all)
 	}
 	if strings.Contains(harness.ReadText(t, dist+"/"+releaseBinary), repository.run("pwd")+"/") {
 		t.Error("the binary contains the path of the repository, so another machine cannot reproduce it")
@@ -100,6 +100,8 @@ func TestSystemRelease(t *testing.T) {
 		inPython := strings.NewReplacer("-alpha.", "a", "-beta.", "b", "-rc.", "rc").Replace(client.Version)
 		s.prints(`python -c 'import fastqueue, importlib.metadata as m; print(m.version("fastqueue"))'`, inPython)
 		s.prints(`node --input-type=module -e 'import "fastqueue"' && npm ls --parseable --long | grep --only-matching 'fastqueue@.*'`, "fastqueue@"+client.Version)
+		s.run(installGuide(t, "The server with pip") + "npm install ./fastqueue-server-*.tgz")
+		s.run("cmp venv/bin/fastqueue " + releaseBinary + "\ncmp node_modules/.bin/fastqueue " + releaseBinary)
 	})
 }
 

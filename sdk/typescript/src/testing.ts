@@ -12,6 +12,7 @@ import { FastQueueError } from "./errors.js";
 import { Http } from "./net/http.js";
 import { readSettings } from "./settings.js";
 import { type TestClock, testClock } from "./test-clock.js";
+import { findProgram, installAdvice } from "./test-program.js";
 
 export { bindApps } from "./app/binding.js";
 export { type Recording, recording } from "./app/recording.js";
@@ -20,7 +21,7 @@ export { run, runBatch, type TestRun, type TestRunOptions } from "./test-run.js"
 export { timedOut } from "./timed-out.js";
 
 export interface NodeOptions {
-  /** The path of the server, which this package does not contain. Default: fastqueue in the PATH. */
+  /** The path of the server. Default: fastqueue in the PATH, or else that of the package fastqueue-server-PLATFORM. */
   program?: string | undefined;
   /** Seconds until the node must be ready. Your test runner may end a hook earlier. Default: 60. */
   timeout?: number | undefined;
@@ -42,7 +43,7 @@ export interface TestNode {
 export async function startNode(options: NodeOptions = {}): Promise<TestNode & TestClock> {
   for (let left = 3; ; left--) {
     try {
-      return await start(options.program ?? "fastqueue", options.timeout ?? 60);
+      return await start(findProgram(options.program ?? "fastqueue"), options.timeout ?? 60);
     } catch (error) {
       // Another process can take a port before the node does.
       if (left === 0 || !/address already in use|is in use/.test(String(error))) throw error;
@@ -65,7 +66,7 @@ async function start(program: string, timeout: number): Promise<TestNode & TestC
   let hasEnded = false;
   child.stderr.on("data", (chunk) => (log = (log + chunk).slice(-4000)));
   child.on("error", (error) => {
-    log = `${error.message}. Build the program with "go install ./cmd/fastqueue" in FastQueue's repository, and add it to PATH or give the option program.`;
+    log = `${error.message}. ${installAdvice}`;
   });
   const ended = new Promise((resolve) => child.on("close", resolve)).then(() => (hasEnded = true));
   const remove = () => {

@@ -32,6 +32,7 @@ from ._message import seconds
 from ._net._calls import Api
 from ._operations import In, Out, QueueCalls
 from ._settings import Settings
+from ._test_program import find_program
 from ._test_recording import Recording, recording
 from ._test_run import FollowUp, Run, RunOptions, run, run_async, run_batch
 from ._test_steps import TIMED_OUT
@@ -66,17 +67,14 @@ def _free_address() -> str:
 class Node:
     """Starts a real node in a temporary folder. Close it, or use it with `with`.
 
-    `program` is the path of the server, which this package does not contain. By default, it is fastqueue in the PATH.
+    `program` is the path of the server. By default, it is fastqueue in the PATH, or else that of the package fastqueue-server.
     `flags` are added to "fastqueue serve", which ignores your configuration file and FASTQUEUE_ variables.
 
     `url` and `api_key` give all rights for queues. `env` has them as variables for other processes.
     """
 
     def __init__(self, program: str | os.PathLike[str] = "fastqueue", *, flags: Sequence[str] = ()) -> None:
-        path = shutil.which(program)
-        if path is None:
-            raise invalid(f'There is no program "{program}". Put that of a release in the PATH, or run "go install ./cmd/fastqueue".')
-        self._program, self._flags = path, flags
+        self._program, self._flags = find_program(program), flags
         self.admin_password = secrets.token_hex(16)
         for attempts_left in reversed(range(5)):  # another program can take a free port first
             try:

@@ -1,0 +1,43 @@
+// Finds the server that a test node runs.
+
+import { accessSync, constants, statSync } from "node:fs";
+import { createRequire } from "node:module";
+import { delimiter, dirname, join, resolve } from "node:path";
+import { VERSION } from "./version.js";
+
+const architecture = process.arch === "x64" ? "amd64" : process.arch;
+const serverPackage = `fastqueue-server-${process.platform}-${architecture}`;
+
+/** @internal */
+export const installAdvice: string =
+  `Build the program with "go install ./cmd/fastqueue" in FastQueue's repository, and add it to PATH or give the option program. ` +
+  (process.platform === "win32"
+    ? "On Windows, run the tests in WSL 2 (docs/install.md)."
+    : `Or download the server of a release, and run "npm install --save-dev ./${serverPackage}-${VERSION}.tgz" (docs/install.md).`);
+
+/** @internal The PATH comes first. The server's package stands in only for the default name. */
+export function findProgram(program: string): string {
+  if (program !== "fastqueue") return program;
+  const folders = (process.env.PATH ?? "/usr/bin:/bin").split(delimiter); // the default of spawn
+  if (folders.some((folder) => isExecutable(join(folder, program)))) return program;
+  // In a workspace, or if this library is linked, only the working directory leads to the package.
+  return packagedProgram(resolve("package.json")) ?? packagedProgram(String(import.meta.url)) ?? program;
+}
+
+function packagedProgram(importer: string): string | undefined {
+  try {
+    const manifest = createRequire(importer).resolve(`${serverPackage}/package.json`);
+    return join(dirname(manifest), "bin", "fastqueue");
+  } catch {
+    return undefined;
+  }
+}
+
+function isExecutable(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK);
+    return statSync(path).isFile();
+  } catch {
+    return false;
+  }
+}
