@@ -159,6 +159,12 @@ func TestSystemServerPackageForTypeScript(t *testing.T) {
 	n.run("npm uninstall fastqueue-server-" + thisPlatform)
 	n.fails(test, install)
 	n.run(n.documented("npm install --save-optional") + "\nnpm ci\nnode_modules/.bin/fastqueue version\n" + test)
+
+	// In place of this link, pnpm has a script that passes on no signals, so startNode must skip it.
+	link := n.dir + "/node_modules/.bin/fastqueue"
+	must(t, os.Remove(link))
+	must(t, os.WriteFile(link, []byte("#!/bin/sh\nexit 1\n"), 0o755))
+	n.run("PATH=node_modules/.bin:$PATH " + test)
 	n.prefersPath(test)
 }
 

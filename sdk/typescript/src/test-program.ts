@@ -19,7 +19,10 @@ export const installAdvice: string =
 export function findProgram(program: string): string {
   if (program !== "fastqueue") return program;
   const folders = (process.env.PATH ?? "/usr/bin:/bin").split(delimiter); // the default of spawn
-  if (folders.some((folder) => isExecutable(join(folder, program)))) return program;
+  const found = folders.map((folder) => resolve(folder, program)).find(isExecutable);
+  // pnpm puts a shell script there. Killing that script would leave the server running.
+  if (found?.endsWith("/node_modules/.bin/fastqueue")) return packagedProgram(found) ?? program;
+  if (found) return program;
   // In a workspace, or if this library is linked, only the working directory leads to the package.
   return packagedProgram(resolve("package.json")) ?? packagedProgram(String(import.meta.url)) ?? program;
 }
