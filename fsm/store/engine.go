@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/sstable"
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
 )
 
@@ -27,7 +28,7 @@ func engineOptions(o *Options, cache *pebble.Cache) *pebble.Options {
 	memTable := int64(o.Sizes.MemTableBytes)
 	space := &compactionSpace{FS: o.FS}
 	opts := &pebble.Options{
-		FS:                          bufferedFS{space},
+		FS:                          narrowFS{bufferedFS{space}},
 		Cache:                       cache,
 		Logger:                      engineLogger{o},
 		DisableWAL:                  true,
@@ -75,6 +76,15 @@ func engineOptions(o *Options, cache *pebble.Cache) *pebble.Options {
 	}
 	return opts
 }
+
+// narrowFS tells Pebble that no space is free, which is the only way to keep its compactions to
+// the files that overlap. With room, it adds their neighbours, and so would write a backlog again
+// whose files it can simply move. compactionSpace, below it, sees the real space.
+type narrowFS struct{ vfs.FS }
+
+func (narrowFS) GetDiskUsage(string) (vfs.DiskUsage, error) { return vfs.DiskUsage{}, nil }
+
+func (fs narrowFS) Unwrap() vfs.FS { return fs.FS }
 
 // openEngine opens the Pebble database in dir after it has checked the format.
 func openEngine(o *Options, cache *pebble.Cache, dir string, readOnly bool) (*pebble.DB, error) {

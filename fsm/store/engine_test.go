@@ -51,7 +51,7 @@ func (f *fixture) compacted() {
 	f.t.Helper()
 	for began := time.Now(); ; time.Sleep(time.Millisecond) {
 		m := f.gen.db.Metrics()
-		if m.Compact.NumInProgress == 0 && m.Levels[0].TablesCount == 0 {
+		if m.Compact.NumInProgress == 0 && m.Levels[0].FillFactor < 1 {
 			return
 		}
 		if time.Since(began) > time.Minute {

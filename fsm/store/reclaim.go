@@ -1,7 +1,6 @@
 package store
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -86,10 +85,11 @@ func (s *Store) Reclaim(ctx context.Context, space Space) {
 	defer g.release()
 	busy := g.db.Metrics().Flush.Count != g.flushesSeen
 	defer func() { g.flushesSeen = g.db.Metrics().Flush.Count }()
-	if busy && !space.Low {
-		return
+	err := sinkLoneFiles(ctx, g.db)
+	if err == nil && (!busy || space.Low) {
+		err = s.reclaim(ctx, g, space)
 	}
-	if err := s.reclaim(ctx, g, space); err != nil && ctx.Err() == nil && !errors.Is(err, errNoRoomToCompact) {
+	if err != nil && ctx.Err() == nil && !errors.Is(err, errNoRoomToCompact) {
 		_ = s.o.fail(wrap("free the space of deleted records", err)) // fail reports the error to Fatal
 	}
 }
@@ -100,6 +100,9 @@ func (s *Store) reclaim(ctx context.Context, g *generation, space Space) error {
 	}
 	for left := maxMerges; left > 0 && ctx.Err() == nil; left-- {
 		levels, err := g.db.SSTables()
+		if err == nil {
+			err = estimateTop(g.db, levels[0])
+		}
 		if err != nil {
 			return err
 		}
@@ -107,7 +110,7 @@ func (s *Store) reclaim(ctx context.Context, g *generation, space Space) error {
 		if !ok {
 			break
 		}
-		if err := g.db.Compact(ctx, m.first, append(bytes.Clone(m.last), 0), false); err != nil {
+		if err := g.db.Compact(ctx, m.first, after(m.last), false); err != nil {
 			return err
 		}
 	}
@@ -151,7 +154,7 @@ func bestMerge(levels [][]pebble.SSTableInfo, space Space) (merge, bool) {
 		}
 		m := merge{first: f.Smallest.UserKey, last: f.Largest.UserKey}
 		for i := range all {
-			if other := &all[i]; bytes.Compare(other.Smallest.UserKey, m.last) <= 0 && bytes.Compare(m.first, other.Largest.UserKey) <= 0 {
+			if other := &all[i]; overlap(&f, other) {
 				m.read += other.Size
 			}
 		}
