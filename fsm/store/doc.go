@@ -13,6 +13,7 @@
 // its own (write_buffer.go). A batch reads neighbouring records with one scan (read_ahead.go).
 //
 // Deleted records stay on disk until Pebble merges their files. [Store.Reclaim] starts that if few writes arrive.
+// reclaim_top.go has its part for the files that wait for their first compaction.
 //
 // # Snapshots
 //
