@@ -19,6 +19,7 @@ type generation struct {
 	buffer writeBuffer
 
 	flushesSeen int64 // of Pebble, when Reclaim last returned
+	quiet       int   // calls of Reclaim since a flush that was not its own
 	ranges      int   // range deletions since countRanges last flushed. Only Raft's FSM goroutine uses it
 
 	// Only that goroutine uses these, too.

@@ -75,7 +75,7 @@ type Space struct {
 }
 
 // Reclaim frees the disk space of deleted records until ctx ends. Call it every few seconds from one goroutine, because Pebble
-// needs a moment to find out what a flush has deleted. Unless the space is low, it only does work that frees much, and none
+// needs a moment to find out what a flush has deleted. Unless the space is low, it only does work that frees much, and almost none
 // while writes keep Pebble flushing.
 func (s *Store) Reclaim(ctx context.Context, space Space) {
 	g, ok := s.tryAcquire()
@@ -85,11 +85,17 @@ func (s *Store) Reclaim(ctx context.Context, space Space) {
 	defer g.release()
 	busy := g.db.Metrics().Flush.Count != g.flushesSeen
 	defer func() { g.flushesSeen = g.db.Metrics().Flush.Count }()
-	err := sinkLoneFiles(ctx, g.db)
-	if err == nil && (!busy || space.Low) {
+	if g.quiet++; busy {
+		g.quiet = 0
+	}
+	var err error
+	if !busy || space.Low {
 		err = s.reclaim(ctx, g, space)
 	}
-	if err != nil && ctx.Err() == nil && !errors.Is(err, errNoRoomToCompact) {
+	if err == nil || errors.Is(err, errNoRoomToCompact) {
+		err = sinkTop(ctx, g.db, g.quiet, space)
+	}
+	if err != nil && ctx.Err() == nil {
 		_ = s.o.fail(wrap("free the space of deleted records", err)) // fail reports the error to Fatal
 	}
 }
@@ -100,9 +106,6 @@ func (s *Store) reclaim(ctx context.Context, g *generation, space Space) error {
 	}
 	for left := maxMerges; left > 0 && ctx.Err() == nil; left-- {
 		levels, err := g.db.SSTables()
-		if err == nil {
-			err = estimateTop(g.db, levels[0])
-		}
 		if err != nil {
 			return err
 		}
@@ -152,12 +155,7 @@ func bestMerge(levels [][]pebble.SSTableInfo, space Space) (merge, bool) {
 		if f.TableStats.NumDeletions == 0 {
 			continue
 		}
-		m := merge{first: f.Smallest.UserKey, last: f.Largest.UserKey}
-		for i := range all {
-			if other := &all[i]; overlap(&f, other) {
-				m.read += other.Size
-			}
-		}
+		m := merge{first: f.Smallest.UserKey, last: f.Largest.UserKey, read: overlapBytes(&f, all)}
 		m.freed = min(m.read, f.TableStats.PointDeletionsBytesEstimate+f.TableStats.RangeDeletionsBytesEstimate)
 		// The estimate assumes records of equal size, so a low disk does not rely on it.
 		if m.read >= minMergeBytes && m.read-m.freed <= space.Free/2 && (space.Low || m.freed >= m.read/mergeShare) {

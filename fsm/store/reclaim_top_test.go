@@ -15,7 +15,7 @@ func TestReclaimFreesTheTopLevel(t *testing.T) {
 			b.Delete(MessageKey(1, number))
 		}
 		for number := range uint64(10 * backlogMessages) {
-			b.Add(MessageKey(2, number), []byte("small"))
+			b.Add(MessageKey(4, number), []byte("small"))
 		}
 	}
 	for name, remove := range map[string]func(*Batch){"a purge": purge, "single deletions": amongNewOnes} {
@@ -23,6 +23,7 @@ func TestReclaimFreesTheTopLevel(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := openStore(t, vfs.NewMem())
 				f.sendBacklog(1, backlogMessages, backlogBytes)
+				f.sendBacklog(2, 20*backlogMessages, 1) // so that records differ in size
 				b := f.NewBatch()
 				remove(b)
 				b.Commit(at(f.Position().Index + 1))
@@ -46,4 +47,33 @@ func TestBacklogLeavesTheTopLevelUnwritten(t *testing.T) {
 			t.Errorf("the top level has %d bytes, and compactions wrote %d", top, written)
 		}
 	})
+}
+
+// Pebble takes the deleted bodies for as small as the average record.
+func TestReclaimFreesLargeBodiesAmongSmallOnes(t *testing.T) {
+	for calls, space := range map[int]Space{longQuiet + 1: {Free: 1 << 40}, 1: {Free: 1 << 20, Low: true}} {
+		synctest.Test(t, func(t *testing.T) {
+			f := openStore(t, vfs.NewMem())
+			addSmall := func(first uint64) {
+				b := f.NewBatch()
+				for number := range uint64(3_000) {
+					b.Add(MessageKey(2, first+number), []byte("small"))
+				}
+				b.Commit(at(f.Position().Index + 1))
+			}
+			addSmall(0)
+			f.sendBacklog(1, 20, 256<<10)
+			f.reclaimed(Space{Free: 1 << 40})
+			f.deleteEach(20, 1)
+			addSmall(3_000)
+			f.sendBacklog(3, 1, 1)
+			for range calls {
+				f.Reclaim(t.Context(), space)
+				synctest.Wait()
+			}
+			if size := f.Stats().DiskBytes; size > 1<<20 {
+				t.Errorf("with %+v, %d bytes are left", space, size)
+			}
+		})
+	}
 }
