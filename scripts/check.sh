@@ -29,7 +29,7 @@ source scripts/check/run.sh
 static_steps=(gofmt shellcheck imports seeds layout determinism generated licenses vet staticcheck)
 quick_steps=("${static_steps[@]}" test system race java python typescript)
 slow_steps=(alone contract system_slow compatibility libraries race_slow java_slow deploy
-  kubernetes sdk release spring console relay django frameworks manual seeded_bugs model)
+  kubernetes sdk release spring console site relay django frameworks manual seeded_bugs model)
 # These run only at night or by name: airflow installs some 150 packages, fuzzing has no seed,
 # macos compiles everything again, and soak takes 45 minutes.
 nightly_steps=(airflow fuzz macos soak)

@@ -237,6 +237,9 @@ expected[links]='SECURITY\.md.*mistake\.md'
 mistake_links() { echo '[A page](mistake.md)' >>SECURITY.md; }
 expected[macos]='undefined: syscall\.Fdatasync'
 mistake_macos() { printf 'package main\n\nimport "syscall"\n\nvar _ = syscall.Fdatasync\n' >cmd/fastqueue/mistake.go; }
+cases+=(site)
+expected[site]='SECURITY\.html: mistake\.html does not exist'
+mistake_site() { mistake_links; }
 # Airflow then does not know the URL scheme.
 cases+=(airflow)
 expected[airflow]='No such transport: fastqueue'

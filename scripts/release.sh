@@ -61,11 +61,12 @@ build_chart() {
   mv "$work/fastqueue-${version#v}.tgz" "$out/fastqueue-chart-${version#v}.tgz"
 }
 
-# Packs a binary into a directory of the same name. For Linux, it adds the files that deploy/README.md installs.
+# Packs a binary and the manual into a directory of the same name. For Linux, it adds the files that deploy/README.md installs.
 build_archive() {
   local name=$1
   install -D --mode=755 "$out/$name" "$work/$name/fastqueue"
   install --mode=644 "$out/LICENSES.txt" "$work/$name"
+  scripts/copy_manual.sh "$work/$name"
   [[ $name != *-linux-a??64 ]] || install -D --mode=644 --target-directory="$work/$name/deploy" deploy/fastqueue.{service,env.example}
   tar --create --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner --directory="$work" "$name" |
     gzip --no-name >"$out/$name.tar.gz"
@@ -73,6 +74,7 @@ build_archive() {
 
 build_chart
 scripts/licenses.sh >"$out/LICENSES.txt"
+scripts/release_site.sh "$out"
 scripts/release_libraries.sh "$out"
 scripts/release_java.sh "$out"
 for platform in "${platforms[@]}"; do

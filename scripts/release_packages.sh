@@ -12,8 +12,11 @@ binary=$out/fastqueue-$VERSION-linux-$ARCH
 
 files=$(mktemp -d)
 trap 'rm -rf "$files"' EXIT
-cp deploy/packages/* deploy/fastqueue.env.example "$out/LICENSES.txt" "$files"
+cp deploy/packages/* "$out/LICENSES.txt" "$files"
 cp "$binary" "$files/fastqueue"
+scripts/copy_manual.sh "$files/share"
+install --mode=644 deploy/fastqueue.env.example "$files/share"
+find "$files/share" -exec touch --date="@${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}" {} +
 # A package must not write to /usr/local.
 sed 's|/usr/local/bin/|/usr/bin/|' deploy/fastqueue.service >"$files/fastqueue.service"
 

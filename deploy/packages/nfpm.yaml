@@ -7,7 +7,7 @@ maintainer: The FastQueue authors
 license: Apache-2.0
 description: |-
   Replicated job queue with an HTTP API
-  The package contains the server, the command line and a systemd unit.
+  The package contains the server, the command line, a systemd unit and the manual.
 rpm:
   buildhost: localhost # the name of the machine would change the checksum
 contents:
@@ -15,8 +15,8 @@ contents:
   - {src: fastqueue.service, dst: /usr/lib/systemd/system/fastqueue.service, file_info: {mode: 0644}}
   - {dst: /etc/fastqueue, type: dir, file_info: {mode: 0755}}
   - {src: fastqueue.env, dst: /etc/fastqueue/fastqueue.env, type: config|noreplace, file_info: {mode: 0600}}
-  - {dst: /usr/share/fastqueue, type: dir, file_info: {mode: 0755}}
-  - {src: fastqueue.env.example, dst: /usr/share/fastqueue/fastqueue.env.example, file_info: {mode: 0644}}
+  # fastqueue.env.example and the manual. Minimal systems would not install them in /usr/share/doc.
+  - {src: share, dst: /usr/share/fastqueue, type: tree}
   - {src: LICENSES.txt, dst: /usr/share/doc/fastqueue/copyright, packager: deb, file_info: {mode: 0644}}
   - {src: LICENSES.txt, dst: /usr/share/licenses/fastqueue/LICENSES.txt, packager: rpm, type: license, file_info: {mode: 0644}}
 scripts:

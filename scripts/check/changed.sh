@@ -37,6 +37,8 @@ steps_of_path() {
     systemtest/manual/*) echo documents system manual ;;
     systemtest/relay/*) echo relay ;;
     systemtest/sdk/*) echo sdk ;;
+    systemtest/site/* | scripts/site/*) echo site ;;
+    scripts/copy_manual.sh | scripts/release_site.sh) echo site release ;;
 
     httpd/console/*) echo test race console ;;
     httpd/sqs/*) echo test race race_slow sdk ;;
@@ -64,6 +66,7 @@ steps_of_path() {
 steps_of_page() {
   local reader
   echo links
+  if grep -qs '^<details' "$1"; then echo site; fi # these become tabs
   if [[ $1 == docs/* && $(sed -n '/^## Jobs/,/^## /p' docs/README.md) == *"(${1#docs/}"* ]]; then
     echo documents system manual
   fi

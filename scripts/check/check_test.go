@@ -96,7 +96,8 @@ func TestChangedPathsSelectSteps(t *testing.T) {
 		"docs/guide.md":            "links documents system manual -test",
 		"docs/api.md":              "links test -contract",
 		"cmd/fastqueue/job/a.go":   "vet test system manual -contract -alone",
-		"docs/new.md":              "links -test -manual -relay -vet",
+		"docs/new.md":              "links -test -manual -relay -vet -site",
+		"scripts/site/tabs.py":     "site -release -contract",
 	} {
 		t.Run(paths, func(t *testing.T) {
 			r := newRepository(t)

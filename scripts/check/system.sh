@@ -14,7 +14,7 @@ tests_that_run_alone() {
 named_step_tests='^TestSystem(Quick|Airflow|Kubernetes|Relay|Soak|Spring|Release$)'
 alone_tests="^\$$(tests_that_run_alone || true)"
 own_step_names="$named_step_tests|$alone_tests"
-own_step_folders=(httpd/console systemtest/{compatibility,contract,deploy,libraries,manual,producers})
+own_step_folders=(httpd/console systemtest/{compatibility,contract,deploy,libraries,manual,producers,site})
 
 # A test of only one library has one of these words in its name.
 declare -A library_words=(
@@ -122,6 +122,20 @@ step_console() {
   locked need_chromium
   need_libraries
   system_tests . "$own_step_names" httpd/console
+}
+
+# Lints the generator of the manual's site, builds the site, and uses it in a browser.
+step_site() {
+  local tools linters=$PWD/sdk/python/.venv/bin
+  locked need_chromium
+  locked need_python
+  locked need_node
+  sdk/python/check.sh install
+  tools=$(scripts/site/install.sh)
+  "$linters/ruff" check scripts/site
+  "$linters/ruff" format --check scripts/site
+  "$linters/mypy" --config-file scripts/site/mypy.ini --python-executable "$tools/bin/python" scripts/site
+  system_tests . "$own_step_names" systemtest/site
 }
 
 # Floods, measurements of memory, and rolling upgrades under full load. With a library, only the

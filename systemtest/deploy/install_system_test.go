@@ -22,6 +22,8 @@ const (
 	waitForNode   = "curl --fail --silent --retry 60 --retry-delay 1 --retry-all-errors http://127.0.0.1:9080/readyz >/dev/null\n"
 	// Prints the addresses that accept connections, in the kernel's hexadecimal form.
 	listeners = `awk '$4 == "0A" {print $2}' /proc/net/tcp* | sort | xargs`
+	// Fails without these pages, which errors and alerts name, or the files that the manual needs.
+	listManual = "ls docs/standby.md docs/operations.md docs/images/run.png deploy/README.md httpd/openapi.yaml"
 )
 
 // installGuide returns the commands under a heading of docs/install.md.
@@ -46,8 +48,8 @@ func TestSystemRelease(t *testing.T) {
 	repository.run(fmt.Sprintf("IMAGE_REPOSITORY=example.com/team/fastqueue scripts/release.sh %s %q linux/%s",
 		releaseTag, dist, runtime.GOARCH))
 	files := inDirectory(t, dist)
-	if checked, all := strings.Count(files.run(installGuide(t, "Install FastQueue")), ": OK"), strings.Fields(files.run("ls")); checked != 19 || len(all) != 20 {
-		t.Errorf("%d files have a checksum, want 19 of the 20 in %q", checked, all)
+	if checked, all := strings.Count(files.run(installGuide(t, "Install FastQueue")), ": OK"), strings.Fields(files.run("ls")); checked != 20 || len(all) != 21 {
+		t.Errorf("%d files have a checksum, want 20 of the 21 in %q", checked, all)
 	}
 	if strings.Contains(harness.ReadText(t, dist+"/"+releaseBinary), repository.run("pwd")+"/") {
 		t.Error("the binary contains the path of the repository, so another machine cannot reproduce it")
@@ -79,6 +81,10 @@ func TestSystemRelease(t *testing.T) {
 			t.Errorf("the program of %s prints %s", releaseTag, out)
 		}
 		m.run("systemd-analyze verify " + releaseBinary + "/deploy/fastqueue.service")
+		m.run("cd " + releaseBinary + "\n" + listManual)
+	})
+	t.Run("site", func(t *testing.T) {
+		inDirectory(t, dist).run(installGuide(t, "The manual") + "test -s fastqueue-" + releaseTag + "-manual/index.html")
 	})
 	t.Run("image", func(t *testing.T) { checkReleaseImage(t, dist) })
 	t.Run("chart", func(t *testing.T) {
@@ -111,6 +117,7 @@ func checkPackage(t *testing.T, m terminal, install, remove, purge string) {
 	m.run(install)
 	m.prints(state, "ActiveState=inactive", "UnitFileState=disabled")
 	m.prints("stat --format '%U %a' /etc/fastqueue/fastqueue.env", "root 600")
+	m.run("cd /usr/share/fastqueue\n" + listManual)
 	if out := m.run("systemd-analyze verify fastqueue.service"); out != "" {
 		t.Errorf("systemd-analyze verify: %s", out)
 	}

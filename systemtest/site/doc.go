@@ -1,0 +1,2 @@
+// Package site builds the static site of the manual, and uses it in a browser.
+package site
