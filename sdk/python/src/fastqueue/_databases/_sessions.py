@@ -35,7 +35,8 @@ def _note_error(context: Any) -> None:
 
 
 def _connections(transaction: Any) -> set[Any]:
-    return {one[0] for one in list(transaction._connections.values())}
+    """SQLAlchemy has no public name for them. A version without this one must not break sends."""
+    return {one[0] for one in list(getattr(transaction, "_connections", {}).values())}
 
 
 def check_flushed(queue: str) -> None:
@@ -43,7 +44,7 @@ def check_flushed(queue: str) -> None:
     transaction = (latest := _flushed.get()) and latest()
     if not (transaction and transaction.is_active) or "PYTEST_FASTQUEUE" in os.environ:
         return
-    if not all(one._is_autocommit_isolation() for one in _connections(transaction)):
+    if not all(getattr(one, "_is_autocommit_isolation", lambda: True)() for one in _connections(transaction)):
         problem = "a job is sent while a session has uncommitted writes, so it can run before the commit, or after a rollback"
         advice = "Use send_on_commit or send_to_outbox with using=session."
         mistake("send_in_transaction", f"Queue {queue}: {problem}. {advice}")
