@@ -61,6 +61,14 @@ def test_with_a_pool_and_atomic_requests(site, check_shop, size, health_checks):
     check_shop("--preload --threads 2")
 
 
+@pytest.mark.parametrize(("threads", "expected"), [(2, "12 jobs, 2 connects"), (4, "12 jobs, ")])
+def test_plain_worker_keeps_pooled_connections_unless_threads_would_starve(project, threads, expected):
+    project.write("plain.py", addition("django_plain_worker.py"))
+    output = project.run(f"python plain.py {threads}")
+    assert expected in output
+    assert ("no connection left" in output) == (threads > 2)
+
+
 def test_wired_by_hand(site, check_shop):
     """The project uses only what version 0.5 had."""
     site.write("mysite/jobs.py", addition("django_by_hand.py"))

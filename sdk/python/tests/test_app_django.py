@@ -83,6 +83,27 @@ print(sent.of(mail))
     assert python("-c", program).stdout == "[False]\n"
 
 
+def test_without_discover_only_broken_connections_are_replaced():
+    program = """
+import django, fastqueue, settings
+settings.DATABASES["default"]["CONN_MAX_AGE"] = 1e-9
+django.setup()
+from django.db import connection
+fastqueue._databases._django._TRUSTED_SECONDS = 0  # SQLite has no socket
+def count_in_session(job):
+    cursor = connection.cursor()
+    cursor.execute("CREATE TEMP TABLE IF NOT EXISTS seen (job)")
+    print(cursor.execute("INSERT INTO seen VALUES (1)").lastrowid)
+    if job.data == "break":
+        connection.connection.close()
+queue = fastqueue.Client().queue("sessions").create(max_attempts=1)
+for action in "keep", "break", "keep":
+    queue.send(action)
+queue.work(count_in_session, concurrency=1, until_empty=True)
+"""
+    assert python("-c", program).stdout.split() == ["1", "2", "1"]
+
+
 def test_broken_settings(monkeypatch):
     monkeypatch.setenv("DJANGO_SETTINGS_MODULE", "absent")
     done = python("-m", "fastqueue", "export", "site_jobs:app")

@@ -168,8 +168,9 @@ class App:
         """Includes the module `jobs` of each installed Django app, and sets Django up if necessary.
 
         That happens only when a worker, a command or a publish needs all jobs, so any module can call this.
+        All workers of this process then follow CONN_MAX_AGE, and return pooled connections after each job.
         """
-        self._discovers = True
+        self._discovers = _django.recycles = True
 
     def worker(self, *, only: Sequence[str] | None = None, health_port: int | None = None, **options: Unpack[WorkOptions]) -> Worker:
         """Returns a Worker that you run and stop yourself, as in a web server with handle_signals=False.

@@ -55,6 +55,7 @@ class Start(NamedTuple):
     entry_module: str | None
     imports_entry: bool
     sets_up_django: bool
+    recycles_connections: bool
     adds_job_to_logs: bool
     test_databases: dict[str, str]
 
@@ -174,6 +175,7 @@ class _Child:
             if "get attribute" not in str(error):  # it comes from the code of a module
                 raise
             raise ImportError(f"{error}. {_WHERE}") from None
+        _django.recycles |= start.recycles_connections
         if start.sets_up_django:
             _django.set_up()
         if start.test_databases:

@@ -66,7 +66,7 @@ class Pool:
         loggers = [logging.root, *list(logging.root.manager.loggerDict.values())]
         levels = {one.name: one.level for one in loggers if isinstance(one, logging.Logger) and one.level}
         levels["root"] = logging.root.level
-        setup = _program.entry_module, _program.imports_entry, _django.has_set_up, _log_context.is_in_logs
+        setup = _program.entry_module, _program.imports_entry, _django.has_set_up, _django.recycles, _log_context.is_in_logs
         self._start = Start(sys.argv, _program.main_script(), self._handlings, levels, *setup, _django_tests.database_names())
 
     def open(self, resize: Callable[[int], None], fail: Callable[[FastQueueError], None]) -> None:

@@ -14,7 +14,7 @@ from weakref import WeakKeyDictionary
 
 from .._log_context import current_job
 from .._net._calls import log
-from .._warnings import mistake
+from .._warnings import mistake, warn_once
 
 T = TypeVar("T")
 
@@ -22,6 +22,8 @@ _TRUSTED_SECONDS = 1  # for which a connection without a sign of trouble needs n
 
 has_set_up = False  # by this library, and not by the program
 has_pool = False
+recycles = False  # healthy connections. A program without App.discover may rely on their session state
+_exhausted_pools: set[str] = set()  # by the alias of their database
 app_modules: dict[str, object] = {}  # for each module that declares jobs, the module of their App
 _by_thread = WeakKeyDictionary[threading.Thread, list[Any]]()  # Django's own lookup is slow
 
@@ -114,9 +116,13 @@ class _HealthCheck:
             self._had_autocommit |= connection.autocommit
         type(connection).close_if_health_check_failed(connection)
 
+    @property
+    def has_served_job(self) -> bool:
+        return bool(self._jobs)
+
     def _must_close(self) -> bool:
         connection, now = self._connection, time.monotonic()
-        has_age = connection.settings_dict["CONN_MAX_AGE"] and connection.close_at
+        has_age = recycles and connection.settings_dict["CONN_MAX_AGE"] and connection.close_at
         if has_age and now >= connection.close_at and len(self._jobs) == 1:
             return True
         is_due = connection.autocommit and now > self._checked + _TRUSTED_SECONDS
@@ -128,6 +134,35 @@ class _HealthCheck:
 
 def _is_pooled(connection: Any) -> bool:
     return bool(connection.settings_dict["OPTIONS"].get("pool"))
+
+
+def _count_kept(alias: str) -> int:
+    """Counts the open connections of jobs and of the main thread. Those of web requests soon return."""
+    return sum(
+        thread is threading.main_thread() or getattr(one.close_if_health_check_failed, "has_served_job", False)
+        for reference in _by_thread.keyrefs()  # a copy, because other threads add themselves
+        if (thread := reference())
+        for one in _by_thread[thread]
+        if one.alias == alias and one.connection
+    )
+
+
+def _must_return(connection: Any) -> bool:
+    """Reports whether a connection goes back to its pool after a job."""
+    if not (connection.connection and _is_pooled(connection)):
+        return False
+    if recycles or connection.alias in _exhausted_pools:
+        return True
+    stats = connection.pool.get_stats()
+    is_wanted = stats.get("requests_waiting") or stats.get("requests_errors")
+    if not is_wanted or _count_kept(connection.alias) < stats["pool_max"]:
+        return False
+    _exhausted_pools.add(connection.alias)
+    warn_once(
+        f'The pool of the database "{connection.alias}" has no connection left for other threads, so jobs now return theirs, '
+        "and cannot rely on session state. Raise its max_size, or lower the concurrency."
+    )
+    return True
 
 
 def _check_in_pool(pool: Any, connection: Any) -> None:
@@ -182,8 +217,8 @@ def connections() -> Sequence[Any]:
 def release(*, only_pooled: bool = False) -> None:
     """Closes the connections of this thread, which returns pooled ones to their pool."""
     for connection in connections():
-        if not connection.in_atomic_block and (_is_pooled(connection) or not only_pooled):
-            with suppress(Exception):
+        with suppress(Exception):  # only psycopg's pool has statistics
+            if not connection.in_atomic_block and (not only_pooled or _must_return(connection)):
                 connection.close()
 
 
