@@ -18,6 +18,7 @@ from fastqueue import InvalidError
 # ruff: noqa: F811
 
 FORMATS = [{}, {"serializer": "pickle"}, {"compression": "gzip"}, {"serializer": "pickle", "compression": "bzip2"}]
+FOR_SQS = {"sqs_workers": True}
 
 
 @pytest.fixture(scope="module")
@@ -58,7 +59,7 @@ def send_like_sqs(node, signature, queue="mixed.celery", is_base64=True, protoco
 @pytest.mark.parametrize("options", FORMATS)
 def test_sqs_worker_can_read_a_task(node, options):
     prefix = uuid()
-    with make(prefix) as app:
+    with make(prefix, broker_transport_options=FOR_SQS if options else {}) as app:
         result = app.tasks["add"].apply_async(("ü", "ж"), countdown=600, **options)
     body = stored_body(node, f"{prefix}.celery")
     message = as_sqs_worker_reads(body)
@@ -90,11 +91,11 @@ def test_get_reads_a_task_of_an_sqs_producer(app, node):
         assert connection.default_channel.basic_get("fetched", no_ack=True).headers["id"] == id
 
 
-@pytest.mark.parametrize(("size", "limit"), [(700_000, 1 << 20), (2000, 4096)])
-def test_binary_task_without_room_for_its_copy_is_sent_and_no_sqs_worker_takes_it(node, size, limit):
+@pytest.mark.parametrize(("size", "limit", "options"), [(700_000, 1 << 20, FOR_SQS), (2000, 4096, FOR_SQS), (10, 4096, {})])
+def test_binary_task_without_its_copy_is_sent_and_no_sqs_worker_takes_it(node, size, limit, options):
     prefix, data = uuid(), os.urandom(size)
     node.client().queue(f"{prefix}.celery").create(max_message_bytes=limit)
-    with make(prefix) as app:
+    with make(prefix, broker_transport_options=options) as app:
         app.tasks["add"].apply_async((data, b""), serializer="pickle", argsrepr="()")
     body = stored_body(node, f"{prefix}.celery")
     assert data in as_worker_of_0_5_reads(body)[1]
@@ -110,9 +111,10 @@ def test_message_of_0_5_with_properties_from_another_broker_is_read(app, node):
         assert connection.default_channel.basic_get("forwarded", no_ack=True).payload == {"a": 1}
 
 
-def test_large_binary_task_is_stored_once(node):
-    prefix, data = uuid(), os.urandom(30_000)
-    with make(prefix) as app:
+@pytest.mark.parametrize(("size", "options"), [(2500, {}), (30_000, FOR_SQS)])
+def test_binary_task_is_stored_once(node, size, options):
+    prefix, data = uuid(), os.urandom(size)
+    with make(prefix, broker_transport_options=options) as app:
         app.tasks["add"].apply_async((data, b""), serializer="pickle", argsrepr="()")
     assert len(stored_body(node, f"{prefix}.celery")) < len(base64.b64encode(data)) + 3000
 

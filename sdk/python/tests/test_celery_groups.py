@@ -14,13 +14,25 @@ from fastqueue._net._calls import Api
 # ruff: noqa: F811
 
 
-def send_with_group(node, group, **settings):
+def send_with_group(node, group, is_on=True, fifo=False):
     """Returns the group that the task has in the queue."""
     prefix = uuid.uuid4().hex
-    with make(prefix, **settings) as app:
+    node.client().queue(f"{prefix}.celery").create(fifo=fifo)
+    options = {} if is_on is None else {"message_groups": is_on}
+    with make(prefix, broker_transport_options=options) as app:
         app.tasks["now"].apply_async(MessageGroupId=group)
     (message,) = action(node, f"{prefix}.celery", Action="PeekMessage", Filter={"State": "ready"})["Messages"]
     return message.get("MessageGroupId")
+
+
+@pytest.mark.parametrize(("is_on", "warned"), [(None, 1), (False, 0)])
+def test_group_is_ignored_without_the_option(node, warnings, is_on, warned):
+    assert not send_with_group(node, "a", is_on)
+    assert len(warnings("message_groups")) == warned
+
+
+def test_fifo_queue_gets_the_group_without_the_option(node):
+    assert send_with_group(node, "a", is_on=False, fifo=True) == "a"
 
 
 @pytest.mark.parametrize("group", ["Acme Inc", "ü" * 64, 0, 17, uuid.UUID(int=1)], ids=ascii)
@@ -36,8 +48,10 @@ def test_task_is_sent_without_a_group_that_cannot_be_stored(node, warnings, grou
 
 
 def test_task_is_sent_without_a_group_that_only_the_cluster_rejects(node, warnings):
-    with patch("fastqueue.celery._envelope._group_of", return_value="two\nlines"):
+    with patch("fastqueue.celery._envelope.group_of", return_value="two\nlines"):
         assert not send_with_group(node, "any")
+        for is_on in True, False:
+            assert send_with_group(node, "any", is_on, fifo=True) == "default"
     assert len(warnings("MessageGroupId")) == 1
 
 

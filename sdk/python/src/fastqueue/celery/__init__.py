@@ -11,6 +11,8 @@ The broker warns of options that have no effect, and also takes these:
 
 - `lease_time`: seconds until others get the tasks of a worker that has died, from 2.
   The option visibility_timeout is ignored. Default: 30.
+- `message_groups`: makes `MessageGroupId` the group of a task. Set it in producers and workers. Default: False.
+- `sqs_workers`: stores a binary task of up to 3 KB twice, so that workers with sqs:// can read it. Default: False.
 - `redis_priorities`: runs priority 0 first, as Redis does, instead of 9. Set it in producers and workers. Default: False.
 - `queue_order_strategy`: "priority" or "sorted" make a worker prefer earlier queues, as on Redis. Default: "round_robin".
 - `keep_failed`: keeps failed tasks as dead letters, which stay until you delete them. Default: True.

@@ -261,13 +261,13 @@ def send_if_exists(queue: Queue[str, str], entry: dict[str, Any]) -> bool:
     return True
 
 
-def _send(queue: Queue[str, str], entry: dict[str, Any]) -> Sent:
+def _send(queue: Queue[str, str], entry: dict[str, Any], has_tried_group: bool = False) -> Sent:
     try:
         (sent,) = queue._api.run(queue._send_batch([entry]))
         if isinstance(sent, FastQueueError):
             raise sent
         return sent
     except InvalidError as error:
-        if not (other := _envelope.after_rejection(entry, error)):
+        if not (other := _envelope.after_rejection(entry, error, has_tried_group)):
             raise
-    return _send(queue, other)
+    return _send(queue, other, has_tried_group or "MessageGroupId" in entry)

@@ -192,7 +192,7 @@ class Consumer:
         priority = int(message.lease.job._system("Priority") or 0)
         report = partial(log.error, "The task %s is lost, because the worker has stopped just before it: %s", message.headers.get("id"))
         try:
-            _room.send_back(self._queue, _envelope.to_entry(message.envelope, priority, None), report)
+            _room.send_back(self._queue, _copy_of(message, priority), report)
         except FastQueueError as error:
             report(error)
 
@@ -202,7 +202,7 @@ class Consumer:
             return
         report = partial(log.error, "The failed task %s will not be among the dead letters: %s", message.headers.get("id"))
         try:
-            copy = _envelope.to_entry(message.envelope | {"failure": reason}, _envelope.HIGHEST_PRIORITY, None)
+            copy = _copy_of(message, _envelope.HIGHEST_PRIORITY, failure=reason)
             _room.send_back(self._queue, copy | {"MessageDeduplicationId": _COPY_KEY + message.lease.job.id}, report)
         except FastQueueError as error:
             report(error)
@@ -210,6 +210,10 @@ class Consumer:
     def stop(self) -> None:
         """Takes no more jobs. The thread of the stream ends when Celery has finished with all messages."""
         self._worker.stop()
+
+
+def _copy_of(message: TaskMessage, priority: int, **more: str) -> dict[str, Any]:
+    return _envelope.to_entry(message.envelope | more, priority, None, message.lease.job.group, message.channel._options)
 
 
 def end_of_foreign_message(job: Job[Any], error: Exception) -> Outcome:

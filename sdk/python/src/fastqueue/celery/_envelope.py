@@ -66,14 +66,17 @@ def unwrap(envelope: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-def to_entry(envelope: Mapping[str, Any], priority: int, delay: int | None) -> dict[str, Any]:
+def to_entry(
+    envelope: Mapping[str, Any], priority: int, delay: int | None, group: str | None, options: Mapping[str, Any]
+) -> dict[str, Any]:
     """The attributes let operators filter by the name or ID of a task."""
     attributes = {name: str(envelope[name]) for name in ("task", "id") if envelope.get(name)}
-    body = _text_within(envelope, MAX_MESSAGE_BYTES - size({"MessageBody": "", "MessageAttributes": attributes}))
-    return entry(body, {"priority": priority or None, "delay": delay, "attributes": attributes, "group": _group_of(envelope)})
+    room = MAX_MESSAGE_BYTES - size({"MessageBody": "", "MessageAttributes": attributes})
+    body = _text_within(envelope, room, _LONGEST_COPY if options.get("sqs_workers") else 0)
+    return entry(body, {"priority": priority or None, "delay": delay, "attributes": attributes, "group": group})
 
 
-def after_rejection(rejected: dict[str, Any], error: InvalidError) -> dict[str, Any] | None:
+def after_rejection(rejected: dict[str, Any], error: InvalidError, has_tried_group: bool) -> dict[str, Any] | None:
     """Returns another entry for the same task, if the settings of its queue or an old cluster may accept that one."""
     try:
         envelope = read(rejected["MessageBody"])
@@ -85,13 +88,15 @@ def after_rejection(rejected: dict[str, Any], error: InvalidError) -> dict[str, 
         if len((text := _text_within(envelope, room)).encode()) <= room:
             other["MessageBody"] = text
     elif "FIFO queue" in error.detail:  # like sqs://. The worker waits for an ETA itself
-        other = {"MessageGroupId": "default"} | {name: value for name, value in other.items() if name not in ("Priority", "DelaySeconds")}
+        other = {name: value for name, value in other.items() if name not in ("Priority", "DelaySeconds")}
+        group = None if has_tried_group else group_of(envelope)
+        other.setdefault("MessageGroupId", group or "default")
     elif "group" in error.detail.lower() and other.pop("MessageGroupId", None):
         mistake("ignored_argument", f"{_BAD_GROUP} {error.detail}", _BAD_GROUP, can_raise=False)
     return None if other == rejected else other
 
 
-def _group_of(envelope: Mapping[str, Any]) -> str | None:
+def group_of(envelope: Mapping[str, Any]) -> str | None:
     given = envelope["properties"].get("MessageGroupId")
     group = "" if given is None else str(given)
     if group.isprintable() and len(group.encode()) <= 128:
@@ -100,15 +105,15 @@ def _group_of(envelope: Mapping[str, Any]) -> str | None:
     return None
 
 
-def _text_within(envelope: Mapping[str, Any], room_bytes: int) -> str:
+def _text_within(envelope: Mapping[str, Any], room_bytes: int, longest_copy: int = 0) -> str:
     """Returns the first text that fits, or else the shortest."""
-    for text in _texts(dict(envelope)):
+    for text in _texts(dict(envelope), longest_copy):
         if len(text.encode()) <= room_bytes:
             break
     return text
 
 
-def _texts(envelope: dict[str, Any]) -> Iterator[str]:
+def _texts(envelope: dict[str, Any], longest_copy: int) -> Iterator[str]:
     """Yields ever shorter texts. Workers of 0.5 read a binary body only from "base64", and those with sqs:// only from "body"."""
 
     def dumps(more: dict[str, Any], body_encoding: str | None) -> str:
@@ -120,7 +125,7 @@ def _texts(envelope: dict[str, Any]) -> Iterator[str]:
         envelope["base64"] = base64.b64encode(envelope.pop("body").encode()).decode()
     encoding, body = ("base64", {"body": envelope["base64"]}) if "base64" in envelope else (None, {})
     copies = body | {"headers": envelope["headers"] | {name: envelope[name] for name in ("task", "id") if name in envelope}}
-    if len(envelope.get("base64", "")) <= _LONGEST_COPY:
+    if len(envelope.get("base64", "")) <= longest_copy:
         yield dumps(copies, encoding)
         if not encoding and (envelope["content-type"], envelope["content-encoding"]) == ("application/json", "utf-8"):
             envelope["body"] = unescaped(envelope["body"])

@@ -19,6 +19,10 @@ from ._bindings import Binding, Bindings
 from ._bus import IDLE_SECONDS, LONGEST_IDLE, Bus, note_contact
 
 _UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
+_IGNORED_GROUP = (
+    "MessageGroupId is ignored, except in a FIFO queue, where it costs a second request. "
+    'Set the transport option "message_groups" to True in producers and workers, or to False to keep it that way.'
+)
 
 
 def is_mailbox(exchange: str) -> bool:
@@ -160,9 +164,13 @@ class RoutingChannel(virtual.Channel):
         message["properties"]["delivery_info"].update(exchange=exchange, routing_key=routing_key)
         _inherit_group(message)
         envelope, priority = _envelope.wrap(message), self._get_message_priority(message)
-        if self._client.transport_options.get("redis_priorities"):
+        options = self._client.transport_options
+        if options.get("redis_priorities"):
             priority = -priority
-        entry = _envelope.to_entry(envelope, priority, _envelope.delay_of(envelope))
+        group = _envelope.group_of(envelope) if options.get("message_groups") else None
+        entry = _envelope.to_entry(envelope, priority, _envelope.delay_of(envelope), group, options)
+        if "message_groups" not in options and message["properties"].get("MessageGroupId") is not None:
+            mistake("ignored_argument", _IGNORED_GROUP, can_raise=False)
         if message["properties"].get("MessageDeduplicationId"):
             text = "MessageDeduplicationId has no effect with fastqueue://, so each task that you send runs."
             mistake("ignored_argument", text, can_raise=False)

@@ -21,7 +21,7 @@ from ._channel import Channel
 
 _FULL_SECONDS = 0.01
 _MESSAGES_AT_ONCE = 100  # then the event loop gets a turn
-_OWN_OPTIONS = {"lease_time", "redis_priorities", "keep_failed", "queue_order_strategy"}
+_OWN_OPTIONS = {"lease_time", "redis_priorities", "keep_failed", "queue_order_strategy", "message_groups", "sqs_workers"}
 _KOMBU_OPTIONS = {"max_retries", "interval_start", "interval_step", "interval_max", "connect_retries_timeout", "errback", "callback"}
 
 
