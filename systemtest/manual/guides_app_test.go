@@ -31,6 +31,7 @@ func workerWithoutApp(code string) string {
 
 // Readers copy the examples, and the client alone retries forever and keeps no results.
 func TestGuidesStartWorkersWithApp(t *testing.T) {
+	t.Parallel()
 	for _, page := range featureGuides(t) {
 		for _, b := range harness.BlocksOf(t, "docs/"+page) {
 			if call := workerWithoutApp(b.Text); call != "" {
@@ -41,6 +42,7 @@ func TestGuidesStartWorkersWithApp(t *testing.T) {
 }
 
 func TestWorkerWithoutAppIsFound(t *testing.T) {
+	t.Parallel()
 	for _, code := range []string{
 		`Client().queue("mails").work(send)`,
 		`Thread(target=mails.work).start()`,
