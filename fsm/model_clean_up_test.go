@@ -41,22 +41,19 @@ func (m *model) adviseIgnoredStop(x *modelMessage) {
 func (m *model) adviseDeadChildren(x *modelMessage) {
 	for _, number := range sortedKeys(x.ties)[:min(len(x.ties), 10)] {
 		_, child := m.locate(number)
-		ends := child != nil && child.place == "dead" && child.source == "" && !m.outlastsParent(child)
+		ends := child != nil && child.place == "dead" && child.source == "" && !child.isSaga()
 		tie := x.ties[number]
-		m.advise(ends && tie.bound && tie.began && !x.rolledBack, WarnDeadChildrenEnd, MessageID(number))
+		isLost := ends && (!x.rolledBack || child.stop != nil)
+		m.advise(isLost && tie.bound && tie.began, WarnDeadChildrenEnd, MessageID(number))
 	}
-}
-
-func (m *model) outlastsParent(x *modelMessage) bool {
-	return x.isSaga() || m.level >= 5 && x.place == "dead" && x.began && x.stop != nil
 }
 
 // discard ends a child that its parent no longer needs.
 func (m *model) discard(q *modelQueue, x *modelMessage) {
-	if m.outlastsParent(x) {
-		m.note("a child whose clean-up has failed outlasts its parent", !x.isSaga())
+	if x.isSaga() {
 		m.stop(q, x, "parent_ended", "")
 	} else {
+		m.note("a child whose clean-up has failed is cancelled", x.place == "dead" && x.stop != nil)
 		m.finish(q, x, "cancelled", "")
 	}
 }

@@ -77,14 +77,16 @@ func (s *state) adviseAbandoned(m *message) {
 }
 
 // adviseDeadChildren names dead children with steps that the end or restart of a parent will cancel.
+// A rollback has undone their steps, so it names only those whose own clean-up has failed.
 func (s *state) adviseDeadChildren(m *message) {
-	if !s.hasLevel(RollbackLevel) || m.phase == sagaRolledBack {
+	if !s.hasLevel(RollbackLevel) {
 		return
 	}
 	for _, number := range s.linkedChildren(m.number, 0, min(int(m.links), maxWarningNames)) {
 		if link := s.link(m.number, number); link.Bound && link.Began {
 			in, child := s.locate(s.byID[link.Queue], number)
-			if in != nil && child.state == dead && child.source == "" && !s.outlastsParent(&child) {
+			ends := in != nil && child.state == dead && child.source == "" && !child.isSaga()
+			if ends && (m.phase != sagaRolledBack || child.stop != noStop) {
 				s.advise(WarnDeadChildrenEnd, MessageID(number))
 			}
 		}

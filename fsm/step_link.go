@@ -164,15 +164,9 @@ func (s *state) release(link *fsmpb.Link, number uint64) {
 	}
 }
 
-// outlastsParent reports whether the cancel of a child would erase its compensations, or a clean-up
-// that has failed.
-func (s *state) outlastsParent(m *message) bool {
-	return m.isSaga() || m.state == dead && m.stop != noStop && m.began && s.hasLevel(RollbackLevel)
-}
-
 // discardChild ends a child that its parent no longer needs.
 func (s *state) discardChild(q *queue, m *message) {
-	if s.outlastsParent(m) {
+	if m.isSaga() { // a cancel would erase its compensations
 		s.stopJob(q, m, stopText(stopByParent, ""))
 	} else {
 		s.finish(q, m, cancelled, "")
