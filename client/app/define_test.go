@@ -108,6 +108,18 @@ func TestRunJob(t *testing.T) {
 	equal(t, got, dead)
 }
 
+func TestUntypedNoticeTakesText(t *testing.T) {
+	report := app.Define[app.Dead[any], any](app.New("a"), "report")
+	report.Handle(func(_ context.Context, _ client.Delivery, dead app.Dead[any]) (any, error) {
+		return dead.Payload, nil
+	})
+	for body, want := range map[string]string{`{oops`: `"{oops"`, `[1]`: `[1]`} {
+		equal(t, clienttest.Run(t.Context(), client.Delivery{Body: body}, report.Run).Result, want)
+	}
+	checkPayloads[app.Dead[string]](t, `"hi"`, `hi`)
+	checkPayloads[any](t, `"hi"`, `hi`)
+}
+
 type positive int
 
 func (p *positive) Validate() error {

@@ -38,6 +38,9 @@ func (j *Job[In, Out]) Run(ctx context.Context, d client.Delivery) error {
 	var in In
 	body, attributes := partsOf(&in)
 	err := decode(d.Body, body)
+	if untyped, ok := body.(*any); ok && attributes != nil && err != nil {
+		*untyped, err = d.Body, nil // the job may have died because its body is not JSON
+	}
 	if err == nil {
 		err = validate(&in)
 	}

@@ -12,6 +12,7 @@ import (
 type None *struct{}
 
 // Dead is the payload of a job in Options.OnDead. It describes the job that has died.
+// In a Dead[any], a payload that is not JSON is a string.
 type Dead[T any] struct {
 	Payload          T
 	ID, Queue, Error string

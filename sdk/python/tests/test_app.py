@@ -3,6 +3,7 @@
 import asyncio
 import threading
 from dataclasses import dataclass
+from typing import Any
 
 import pytest
 from conftest import PATIENCE, eventually
@@ -107,6 +108,24 @@ def test_on_dead():
         sent = fail.send(Doc("a"))
         eventually(lambda: seen)
     assert seen == [Dead(Doc("a"), sent.id, "a.fail", "boom")]
+
+
+@pytest.mark.parametrize("notice", [Dead, Dead[Any], Dead[object]])
+def test_untyped_notice_takes_text(fastqueue_client, notice):
+    app, seen = App("a"), []
+
+    @app.job
+    def report(job: Job[notice]):
+        seen.append(job.data.payload)
+
+    @app.job(on_dead=report, max_attempts=1)
+    def fail(job: Job[Doc]): ...
+
+    with working(app):
+        for body in "{oops", "1":
+            fastqueue_client.queue("a.fail", text=True).send(body)
+        eventually(lambda: len(seen) == 2)
+    assert set(seen) == {"{oops", 1}
 
 
 def test_result_that_cannot_be_stored(warnings):

@@ -25,7 +25,10 @@ DEAD_ATTRIBUTES = {field: f"fastqueue.dead.{field}" for field in ("id", "queue",
 
 @dataclass(frozen=True)
 class Dead(Generic[In]):
-    """What the job of `on_dead` gets: the `payload`, `id`, `queue` and last `error` of the dead job."""
+    """What the job of `on_dead` gets: the `payload`, `id`, `queue` and last `error` of the dead job.
+
+    Without a type, a payload that is not JSON is a str.
+    """
 
     payload: In
     id: str = ""
@@ -80,6 +83,15 @@ class DeadPayloads(Codec):
         if not isinstance(value, Dead):
             raise invalid(f"The payload of {self.queue} must be a Dead, such as Dead(doc, error=...).", "invalid_payload")
         return super().encode(value.payload)
+
+    def decode(self, text: str) -> Any:
+        try:
+            return super().decode(text)
+        except InvalidError:
+            _, kind = self._path
+            if kind in (None, Any, object):
+                return text  # the job may have died because its body is not JSON
+            raise
 
 
 def payload_codec(queue: str, kind: object) -> Codec:
