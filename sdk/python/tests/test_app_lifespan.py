@@ -50,10 +50,26 @@ def test_lifespan_closes_after_the_drain(fastqueue_client, monkeypatch, caplog):
         raise ValueError("no template")
 
     job, worker = stops.send(), app.worker(handle_signals=False)
-    monkeypatch.setattr(logging.getLogger("fastqueue"), "disabled", True)
+    for name in list(logging.root.manager.loggerDict):  # as dictConfig does
+        monkeypatch.setattr(logging.getLogger(name), "disabled", True)
     worker.run()
     assert events == ["a", {"job_id": job.id, "job_queue": "a.stops", "job_attempt": 1}, "closed"]
     assert "no template" in caplog.text and add_job_fields(None, "info", {}) == {}
+
+
+def test_logger_that_is_disabled_by_name_stays_silent(fastqueue_client, caplog, monkeypatch):
+    app = App("a")
+
+    @app.job
+    def stops(job):
+        worker.stop()
+        raise ValueError("private")
+
+    stops.send()
+    worker = app.worker(handle_signals=False)
+    monkeypatch.setattr(logging.getLogger("fastqueue"), "disabled", True)
+    worker.run()
+    assert "private" not in caplog.text
 
 
 def test_async_test_shares_its_loop(fastqueue_client):

@@ -29,7 +29,7 @@ from ._engine._slots import STEP, Runner, Slots
 from ._engine._until_empty import wait_until_empty
 from ._errors import FastQueueError, invalid, name_queue
 from ._message import seconds
-from ._net._calls import log
+from ._net._calls import log, restore_log
 from ._net._stream import MAX_SUBSCRIBERS, Stream
 from ._operations import In, Out, QueueCalls
 from ._settings import Settings, check_names
@@ -226,7 +226,7 @@ class Worker:
             raise invalid("A worker runs once, and needs a queue from add first.")
         if _program.is_loading:
             raise invalid(f"The program starts a worker while a child process imports it. {_program.ADVICE}")
-        log.disabled = False  # by default, dictConfig and fileConfig disable all earlier loggers
+        restore_log()
         watch_transactions()
         _django.watch()
         _django.in_async_thread(_django.watch)

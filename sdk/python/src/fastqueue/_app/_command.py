@@ -12,7 +12,7 @@ from .._children import _program
 from .._databases import _django
 from .._engine._lifespans import Lifespans
 from .._errors import FastQueueError
-from .._net._calls import log
+from .._net._calls import restore_log
 from .._work_options import count
 from ._app import App
 from ._check import check, drop_writes
@@ -68,7 +68,7 @@ def main() -> None:
             drop_writes()
         with redirect_stdout(sys.stderr) if given.command == "export" else nullcontext():
             app = _load(module, name or "app")
-        log.disabled = False  # the logging setup of the module may have disabled it
+        restore_log()
         if given.command == "work":
             _program.entry_module, _program.imports_entry = module, given.import_in_children
         if given.command == "export":

@@ -34,7 +34,7 @@ from .._engine._runners import _await
 from .._forks import flush_output
 from .._job import Job
 from .._log_context import add_job_to_logs
-from .._net._calls import log
+from .._net._calls import restore_log
 from .._reason import headline
 from .._steps._step_host import Refusal, Saved
 from .._steps._step_run import watch_transactions
@@ -147,7 +147,7 @@ class _Child:
             if lifespans.for_loop:
                 self._loop = self._runner.get_loop()
                 stack.enter_context(lifespans.in_task(self._loop, self._context))
-            log.disabled = False
+            restore_log()
             watch_transactions()
             _django.watch()
             _django.in_async_thread(_django.watch)

@@ -36,10 +36,17 @@ T = TypeVar("T")
 Call = Generator[Request | float | Turn | None, Any, T]
 
 log = logging.getLogger("fastqueue")
+_unused_log = log.getChild("_unused")  # only a setup that disables all loggers hits this one
 
 IN_DOUBT = "in doubt"  # a field that a response gets if an earlier attempt may have had an effect
 _EMPTY_BATCH = b'{"Action":"SendMessageBatch","Entries":[]}'
 _LONGEST_DOUBT = 90  # seconds; the cluster remembers an idempotency key for at least two minutes
+
+
+def restore_log() -> None:
+    """Undoes `disable_existing_loggers`, the default of dictConfig and fileConfig, for our logger."""
+    if _unused_log.disabled:
+        log.disabled = _unused_log.disabled = False
 
 
 def pause_after(error: FastQueueError, failures: int) -> float:
