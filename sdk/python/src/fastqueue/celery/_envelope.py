@@ -67,12 +67,12 @@ def unwrap(envelope: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def to_entry(
-    envelope: Mapping[str, Any], priority: int, delay: int | None, group: str | None, options: Mapping[str, Any]
+    envelope: Mapping[str, Any], priority: int, delay: int | None, group: str | None, transport_options: Mapping[str, Any]
 ) -> dict[str, Any]:
     """The attributes let operators filter by the name or ID of a task."""
     attributes = {name: str(envelope[name]) for name in ("task", "id") if envelope.get(name)}
     room = MAX_MESSAGE_BYTES - size({"MessageBody": "", "MessageAttributes": attributes})
-    body = _text_within(envelope, room, _LONGEST_COPY if options.get("sqs_workers") else 0)
+    body = _text_within(envelope, room, _LONGEST_COPY if transport_options.get("sqs_workers") else 0)
     return entry(body, {"priority": priority or None, "delay": delay, "attributes": attributes, "group": group})
 
 

@@ -164,12 +164,12 @@ class RoutingChannel(virtual.Channel):
         message["properties"]["delivery_info"].update(exchange=exchange, routing_key=routing_key)
         _inherit_group(message)
         envelope, priority = _envelope.wrap(message), self._get_message_priority(message)
-        options = self._client.transport_options
-        if options.get("redis_priorities"):
+        transport_options = self._client.transport_options
+        if transport_options.get("redis_priorities"):
             priority = -priority
-        group = _envelope.group_of(envelope) if options.get("message_groups") else None
-        entry = _envelope.to_entry(envelope, priority, _envelope.delay_of(envelope), group, options)
-        if "message_groups" not in options and message["properties"].get("MessageGroupId") is not None:
+        group = _envelope.group_of(envelope) if transport_options.get("message_groups") else None
+        entry = _envelope.to_entry(envelope, priority, _envelope.delay_of(envelope), group, transport_options)
+        if "message_groups" not in transport_options and message["properties"].get("MessageGroupId") is not None:
             mistake("ignored_argument", _IGNORED_GROUP, can_raise=False)
         if message["properties"].get("MessageDeduplicationId"):
             text = "MessageDeduplicationId has no effect with fastqueue://, so each task that you send runs."
