@@ -88,15 +88,12 @@ type scanner interface {
 	Scan(lower, upper []byte, f func(key, value []byte) bool)
 }
 
-// load reads the state from the store.
-func load(r scanner, windowMax int) (*state, error) {
-	s := &state{
-		users:         map[string]*fsmpb.User{},
-		userIDs:       map[uint64]*fsmpb.User{},
-		queues:        map[string]*queue{},
-		byID:          map[uint64]*queue{},
-		publishedKeys: &sync.Map{},
-
+func emptyState(windowMax int) *state {
+	return &state{
+		users:      map[string]*fsmpb.User{},
+		userIDs:    map[uint64]*fsmpb.User{},
+		queues:     map[string]*queue{},
+		byID:       map[uint64]*queue{},
 		apiKeys:    map[string]*fsmpb.APIKey{},
 		keyIDs:     map[uint64]*fsmpb.APIKey{},
 		scopes:     map[uint64]*scope{},
@@ -109,7 +106,14 @@ func load(r scanner, windowMax int) (*state, error) {
 		cache:      defaultCaches,
 		nextID:     1,
 		nextNumber: 1,
+
+		publishedKeys: &sync.Map{},
 	}
+}
+
+// load reads the state from the store.
+func load(r scanner, windowMax int) (*state, error) {
+	s := emptyState(windowMax)
 	dueLow := int64(0)
 	if v, ok := r.Get(store.ClockKey()); ok {
 		if len(v) != 40 {
