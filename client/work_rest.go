@@ -2,9 +2,9 @@ package client
 
 import "time"
 
-// rest lets the watch of a worker without jobs sleep until its next heartbeat. A job wakes it, and
-// so does a lone job of another worker, for which this one must lower its credit. rest reports
-// whether it has slept the whole time.
+// rest sleeps until the next heartbeat if the worker is idle, and reports whether it has slept that
+// long. It returns early if a job arrives. It also does so if a suspected poison job must run in
+// isolation, because all workers of the process must then stop fetching.
 func (w *worker) rest(tick *time.Ticker, heartbeat time.Time) bool {
 	w.mu.Lock()
 	isIdle := w.held == 0 && len(w.running) == 0 && w.jobTime == 0 && w.o.Throttle == nil
