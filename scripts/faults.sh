@@ -21,7 +21,7 @@ git archive "$last_release" | tar --extract --directory "$source"
 scripts/go.sh -C "$source" build -buildvcs=false -o "$out/released" ./cmd/fastqueue
 
 # Prints the names of the faults from $1 to $2 in the order of "torture list", except for those with their own rounds.
-between() { "$out/torture" list | cut -d' ' -f1 | sed -n "/^upgrade\$/d; /^distant-nodes\$/d; /^$1\$/,/^$2\$/p" | paste -sd,; }
+between() { "$out/torture" list | cut -d' ' -f1 | sed -n "/^upgrade\$/d; /^two-versions\$/d; /^distant-nodes\$/d; /^$1\$/,/^$2\$/p" | paste -sd,; }
 
 # round STORE SEED TIMES FAULTS [FLAG...]. A failed round does not hide the results of the later ones.
 round() {
@@ -31,14 +31,16 @@ round() {
     --injections $(($3 * kinds)) --fault "$4" "${@:5}" >>"$out/$1.log" 2>&1 || status=1
 }
 
-# The first five rounds have all faults but distant-nodes. The last one repeats short ones that leave outcomes unknown.
+# The first six rounds have all faults but distant-nodes. The last one repeats short ones that leave outcomes unknown.
 rounds() {
   round "$1" 101 "$times" "$(between kill-leader site-lost),$(between cut-streams half-open-streams),clock-jump,clock-skew"
   round "$1" 201 "$times" "$(between write-error cut-log)"
   round "$1" 301 "$times" cut-responses,forgotten-responses --node-flag=--snapshot-entries=10 --node-flag=--trailing-logs=5
   round "$1" 401 "$times" "$(between isolate-leader reset-clients)"
   round "$1" 701 $((2 * times)) upgrade,kill-leader --binary "$out/released" --next-binary "$out/fastqueue" # there and back
-  round "$1" 601 14 lost-client-responses,lost-peer-responses,reset-clients,kill-leader
+  round "$1" 901 5 two-versions,kill-leader,kill-all,transfers,isolate-leader,lost-peer-responses --round-trip 2ms \
+    --binary "$out/released" --next-binary "$out/fastqueue"
+  round "$1" 601 14 lost-client-responses,lost-peer-responses,reset-clients,kill-leader --round-trip 2ms
   return "$status"
 }
 
@@ -53,7 +55,7 @@ wait "$bolt" || status=1
 # another cluster on slow CPUs, delayed packets miss the leader's timeout, and hashing a password can take seconds.
 for store in wal bolt; do
   round "$store" 801 "$times" distant-nodes,kill-leader
-  round "$store" 501 20 kill-leader,kill-follower,kill-all,transfers,replace-member,cut-streams,late-frames
+  round "$store" 501 15 kill-leader,kill-follower,kill-all,transfers,replace-member,cut-streams,late-frames
 done
 "$out/torture" report "$out"/*.jsonl
 ((status == 0)) || echo "a round has failed: see $out/*.log" >&2

@@ -63,7 +63,7 @@ queues and checks what the clients saw.`,
 	f.StringVar(&o.record, "record", "", "append the result of each round to this file as a line of JSON")
 	f.StringVar(&o.dir, "dir", "", "directory for data and logs; the command keeps those of failed rounds (default: a temporary directory)")
 	f.StringVar(&o.binary, "binary", "", "FastQueue binary to test (default: built from this checkout)")
-	f.StringVar(&o.next, "next-binary", "", "FastQueue binary of another version for the fault upgrade (default: the same binary)")
+	f.StringVar(&o.next, "next-binary", "", "FastQueue binary of another version for the faults upgrade and two-versions (default: the same binary)")
 	f.DurationVar(&o.roundTrip, "round-trip", 0, "add this time to all round trips between nodes, as across zones; needs a fault between the nodes")
 	f.IntVar(&o.nodes, "nodes", 3, "number of nodes")
 	f.DurationVar(&o.interval, "interval", 0, "let all clients start their next requests together at this interval, which leaves CPU time for other rounds (default: no pause)")

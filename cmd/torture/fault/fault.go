@@ -39,7 +39,7 @@ type Needs struct {
 // All returns new values of all faults.
 func All() []Fault {
 	return slices.Concat([]Fault{
-		newKillLeader(), newKillFollower(), newKillAll(), newPauseLeader(), newPauseFollower(), newTransfers(), newRollingRestart(), newUpgrade(),
+		newKillLeader(), newKillFollower(), newKillAll(), newPauseLeader(), newPauseFollower(), newTransfers(), newRollingRestart(), newUpgrade(), newTwoVersions(),
 		newLagLeads(), newWipeLeads(), newReplaceMember(), newAddMember(), newKillInChange(), newSmallLogs(), newBackup(), newSiteLost(),
 	}, proxyFaults(), streamFaults(), diskFaults(), damageFaults(), networkFaults(), clockFaults())
 }

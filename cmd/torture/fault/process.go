@@ -181,6 +181,11 @@ func newUpgrade() Fault {
 
 // Inject implements Fault. The outage is the longest one of all restarts.
 func (f rollingRestart) Inject(ctx context.Context, s *Scene) (Evidence, error) {
+	return f.restartSome(ctx, s, func(all []*nodes.Node) []*nodes.Node { return all })
+}
+
+// restartSome restarts the nodes that choose returns.
+func (f rollingRestart) restartSome(ctx context.Context, s *Scene, choose func([]*nodes.Node) []*nodes.Node) (Evidence, error) {
 	e, err := s.inject(ctx, func() error { return nil })
 	if err != nil {
 		return e, err
@@ -193,6 +198,7 @@ func (f rollingRestart) Inject(ctx context.Context, s *Scene) (Evidence, error) 
 	if f.upgrade {
 		s.Random.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 	}
+	order = choose(order)
 	for _, n := range order {
 		logged := len(n.Process().Output())
 		if err := n.Terminate(); err != nil {
