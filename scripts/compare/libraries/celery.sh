@@ -9,6 +9,9 @@
 #   scripts/compare/libraries/celery.sh idle                  what 100 idle workers cost the nodes of FastQueue
 #   scripts/compare/libraries/celery.sh move                  the CPU time and memory of a move from Redis
 #
+# On a busy machine, test_mutable_errback_called_by_chord_from_group_fail_multiple_on_body_failure
+# can fail, because it allows about two seconds for 42 failures.
+#
 # Celery's source package and all other files are in a temporary folder. FASTQUEUE_PROGRAM names a program that is built already.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
