@@ -2,6 +2,7 @@ import asyncio
 import json
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from conftest import PATIENCE
@@ -192,3 +193,42 @@ def test_send_warns_only_in_the_task_that_has_written(engine, fastqueue_client, 
     receipt.queue.create()
     asyncio.run(order())
     assert len(warnings("send_in_transaction")) == 1
+
+
+@pytest.mark.parametrize("of_factory", [False, True])
+@pytest.mark.parametrize("hook", ["before_commit", "after_flush", "after_commit"])
+def test_send_on_commit_in_a_hook_of_the_session(engine, hook, of_factory):
+    factory = sessionmaker(engine)
+    with testing.recording() as sent, factory() as session:
+        event.listen(factory if of_factory else session, hook, lambda *_: receipt.send_on_commit(1, session))
+        session.add(Order())
+        session.commit()
+        assert sent.of(receipt) == [1]
+        session.add(Order())
+        receipt.send_on_commit(2, session)
+        session.commit()
+        assert sent.of(receipt) == [1, 2, 1]
+        assert session.scalars(select(Order.id)).all() == [1, 2]
+
+
+def test_send_in_the_hook_of_a_savepoint_waits_for_the_commit(engine):
+    with testing.recording() as sent, Session(engine) as session:
+        event.listen(session, "after_commit", lambda _: receipt.send_on_commit(1, session), once=True)
+        session.begin_nested().commit()
+        assert sent == []
+        session.commit()
+    assert sent.of(receipt) == [1]
+
+
+def test_job_is_declared_while_another_thread_runs_a_hook(engine, monkeypatch):
+    def declare_elsewhere(*_):
+        with ThreadPoolExecutor() as threads:
+            threads.submit(App("late").remote, "mail").result()
+
+    monkeypatch.setattr("fastqueue._databases._sessions._is_watching", False)
+    factory = sessionmaker(engine)
+    event.listen(factory, "after_flush", declare_elsewhere)
+    with factory() as session:
+        session.add(Order())
+        session.commit()
+        assert session.scalars(select(Order.id)).all() == [1]

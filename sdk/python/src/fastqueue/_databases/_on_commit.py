@@ -13,7 +13,7 @@ from .._net._calls import Call, log
 from .._operations import QueueCalls
 from .._warnings import mistake
 from ._django import connections
-from ._sessions import raise_if_aborted
+from ._sessions import raise_if_aborted, running_hooks
 from ._transactions import check_send
 
 _waiting = WeakKeyDictionary[Any, list["PendingSend"]]()  # by SQLAlchemy's transaction or savepoint
@@ -74,18 +74,27 @@ def send_on_commit(queue: QueueCalls[Any, Any], fields: dict[str, Any], database
 
 
 def _add_to_session(session: Any, send: PendingSend) -> None:
-    from sqlalchemy import event, orm
+    from sqlalchemy import orm
 
     if not isinstance(session, orm.Session):
         raise invalid("A Connection does not report its commit. Use a Session, or send_to_outbox.")
-    if _committed not in session.dispatch.after_commit:
-        event.listen(session, "before_commit", _before_commit)
-        event.listen(session, "after_commit", _committed)
     transaction = session.get_nested_transaction() or session.get_transaction() or session.begin()
     _waiting.setdefault(transaction, []).append(send)
+    running = running_hooks(session)
+    for hook, listener in ("before_commit", _before_commit), ("after_commit", _committed):
+        if hook in running:  # a new listener would break that event, or miss it
+            listener(session)
+        else:
+            _listen(session, hook, listener)
+
+
+def _listen(session: Any, hook: str, listener: object) -> None:
+    if listener not in getattr(session.dispatch, hook):
+        sys.modules["sqlalchemy.event"].listen(session, hook, listener)
 
 
 def _before_commit(session: Any) -> None:
+    _listen(session, "after_commit", _committed)  # a send in that hook of a savepoint could not add it
     if _waiting.get(transaction := session.get_transaction()) and not session.in_nested_transaction():
         raise_if_aborted(transaction)
 

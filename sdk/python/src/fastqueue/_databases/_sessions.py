@@ -15,18 +15,26 @@ _is_watching = False
 
 
 def watch_sessions() -> None:
-    """A new listener breaks an event that is under way, as when a hook imports the jobs."""
+    """A new listener breaks an event that is under way in any thread, as when a hook imports the jobs."""
     global _is_watching
     session = getattr(sys.modules.get("sqlalchemy.orm"), "Session", None)
     if _is_watching or not hasattr(session, "get_transaction"):  # since version 1.4
         return
-    packages = (frame.f_globals.get("__package__") for frame, _ in traceback.walk_stack(sys._getframe()))
+    stacks = map(traceback.walk_stack, sys._current_frames().values())
+    packages = (frame.f_globals.get("__package__") for stack in stacks for frame, _ in stack)
     if not {"sqlalchemy.event", "sqlalchemy.engine"}.intersection(packages):
         from sqlalchemy import engine, event
 
         _is_watching = True
         event.listen(session, "after_flush", lambda one, _: _flushed.set(ref(one.get_transaction())))
         event.listen(engine.Engine, "handle_error", _note_error)
+
+
+def running_hooks(session: Any) -> set[str]:
+    """Returns the names of the session's events whose listeners have led to this call."""
+    frames = (frame for frame, _ in traceback.walk_stack(sys._getframe()))
+    calls = (one.f_locals for one in frames if one.f_globals.get("__name__") == "sqlalchemy.event.attr")
+    return {getattr(call.get("self"), "name", "") for call in calls if any(one is session for one in call.get("args", ()))}
 
 
 def _note_error(context: Any) -> None:
