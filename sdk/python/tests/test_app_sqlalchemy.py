@@ -232,3 +232,18 @@ def test_job_is_declared_while_another_thread_runs_a_hook(engine, monkeypatch):
         session.add(Order())
         session.commit()
         assert session.scalars(select(Order.id)).all() == [1]
+
+
+def test_worker_starts_while_another_thread_runs_a_hook(fastqueue_client):
+    program = """
+import fastqueue
+from concurrent.futures import ThreadPoolExecutor
+from sqlalchemy import event, orm
+app = fastqueue.App("a")
+job = app.job(lambda job: "done", name="mail").send()
+sessions = orm.sessionmaker()
+event.listen(sessions, "after_commit", lambda _: ThreadPoolExecutor().submit(app.work, until_empty=True).result())
+sessions().commit()
+print(job.result(0))
+"""
+    assert python(program) == "done\n"

@@ -14,15 +14,19 @@ _had_error = WeakSet[Any]()  # connections
 _is_watching = False
 
 
-def watch_sessions() -> None:
+def can_add_listeners() -> bool:
     """A new listener breaks an event that is under way in any thread, as when a hook imports the jobs."""
+    stacks = map(traceback.walk_stack, sys._current_frames().values())
+    packages = (frame.f_globals.get("__package__") for stack in stacks for frame, _ in stack)
+    return {"sqlalchemy.event", "sqlalchemy.engine", "sqlalchemy.orm"}.isdisjoint(packages)
+
+
+def watch_sessions() -> None:
     global _is_watching
     session = getattr(sys.modules.get("sqlalchemy.orm"), "Session", None)
     if _is_watching or not hasattr(session, "get_transaction"):  # since version 1.4
         return
-    stacks = map(traceback.walk_stack, sys._current_frames().values())
-    packages = (frame.f_globals.get("__package__") for stack in stacks for frame, _ in stack)
-    if not {"sqlalchemy.event", "sqlalchemy.engine"}.intersection(packages):
+    if can_add_listeners():
         from sqlalchemy import engine, event
 
         _is_watching = True

@@ -12,6 +12,7 @@ from typing import Any
 
 from .. import _tracing
 from .._awaiting import check_sends
+from .._databases._sessions import can_add_listeners
 from .._databases._transactions import atomic, watch_sqlalchemy
 from .._endings import LEASE_LOST, GiveUp, JobCancelled, RunEnded, StepFailed, fatal
 from .._errors import InvalidError, too_old
@@ -463,5 +464,5 @@ def start_async(
 
 def watch_transactions() -> None:
     """Call it before any job runs, because a new listener breaks a commit that is under way."""
-    if "sqlalchemy" in sys.modules:
+    if "sqlalchemy" in sys.modules and can_add_listeners():
         watch_sqlalchemy(inside)
