@@ -1,10 +1,13 @@
 """Finds the server that a test node runs."""
 
 import os
+import re
 import shutil
 from importlib import metadata
 
 from ._errors import invalid
+
+_PNPM_CALL = rb'(?m)^"\$basedir/(.*/fastqueue-server-[\w-]+/bin/fastqueue)" +"\$@"$'
 
 
 def find_program(program: str | os.PathLike[str]) -> str:
@@ -18,7 +21,17 @@ def find_program(program: str | os.PathLike[str]) -> str:
             '"go install ./cmd/fastqueue". Or download the wheel fastqueue_server of a release, and '
             'run "pip install --no-index --find-links . fastqueue-server" (docs/install.md).'
         )
-    return path
+    return _behind_pnpm_script(path) or path
+
+
+def _behind_pnpm_script(path: str) -> str | None:
+    """pnpm wraps the binary in a script. Killing that script would leave the server running."""
+    try:
+        with open(path, "rb") as file:
+            call = re.search(_PNPM_CALL, file.read(65536))
+    except OSError:
+        return None
+    return shutil.which(os.path.join(os.path.dirname(path), os.fsdecode(call[1]))) if call else None
 
 
 def _packaged_program() -> str | None:
