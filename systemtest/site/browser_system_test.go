@@ -120,7 +120,8 @@ func TestSystemSiteInBrowser(t *testing.T) {
 			t.Fatalf("%s: %v\n%s", command, err, out)
 		}
 	}
-	contains(t, harness.ReadText(t, site+"/LICENSES.txt"), "Zensical", "iframe-worker", "Zeno Rocha", "Lucide")
+	contains(t, harness.ReadText(t, site+"/LICENSES.txt"), "Zensical", "iframe-worker", "Zeno Rocha", "Lucide",
+		"tslib", "The full text of this NOTICE")
 
 	root := "file://" + site + "/"
 	b := startBrowser(t, root)
