@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -17,6 +18,7 @@ type Job[In, Out any] struct {
 
 	declared       any // the user's function, which warnings name
 	ownConcurrency int // without the App's default, which counts jobs
+	hasMissedKey   atomic.Bool
 }
 
 // Handle sets the handler and returns j. If the handler refers to its own job type, write
@@ -35,6 +37,7 @@ func (j *Job[In, Out]) Handle(f func(context.Context, client.Delivery, In) (Out,
 // Run calls the handler, for Client.Work or clienttest.Run. A wrong payload fails only the attempt.
 func (j *Job[In, Out]) Run(ctx context.Context, d client.Delivery) error {
 	require(j.handle != nil, j.name, "it has no handler: call Handle")
+	j.checkKey(d)
 	var in In
 	body, attributes := partsOf(&in)
 	err := decode(d.Body, body)

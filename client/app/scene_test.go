@@ -46,7 +46,7 @@ func TestWithNode(t *testing.T) {
 		"rollback": testRollback, "subscribers": testSubscribers, "cron": testCron,
 		"target": testMissingTarget, "unknown": testUnknownOutcome, "check": testCheck,
 		"compensation": testCompensation, "check of a saga": testCheckOfASaga,
-		"late": testLateHandler, "advice": testAdviceAfterPrune,
+		"late": testLateHandler, "advice": testAdviceAfterPrune, "missing key": testMissingKey,
 	} {
 		t.Run(name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -17,6 +17,7 @@ import { checked, suggest } from "./checks.js";
 import type { Declared } from "./declared.js";
 import { type Declarations, Deployment } from "./deployment.js";
 import { serveHealth } from "./health.js";
+import { keyChecker } from "./missing-key.js";
 import type { AppWorkOptions } from "./options.js";
 
 const loopback = /^https?:\/\/(localhost|127(\.\d+){3}|\[::1\])([:/]|$)/;
@@ -36,6 +37,7 @@ export async function workApp(declared: Declarations, lifespan: SharedLifespan, 
     if (batch && options.middleware && !batch.skipsMiddleware) {
       throw invalid(`${name}: middleware wraps one job, so it cannot wrap a batch. Declare middleware: [] to run without it.`);
     }
+    if (parts.app && own.ifExists === "once") parts.app.checkKey = keyChecker(warnOnce(logger, name), parts.origin);
     const assignment = assign({ ...parts, connection }, handler, own, batch ? { ...options, concurrency: undefined } : options);
     assignment.plan.batch = batch?.plan;
     return assignment;

@@ -9,6 +9,8 @@ export interface AppRules {
   hasParent(id: string): Promise<boolean>;
   /** With it, the handler of the task runs a batch of one. */
   batchHandler?: BatchHandler | undefined;
+  /** Sees each delivery before its run, in the process of the worker. */
+  checkKey?(message: Pushed): void;
 }
 
 /** Returns the body of a job. That of a notice of onDead becomes the JSON of a Dead. */

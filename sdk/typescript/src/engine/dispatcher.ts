@@ -415,6 +415,7 @@ export class Dispatcher {
       }
       return progress.write(call.text);
     };
+    runner.task.app?.checkKey?.(message);
     const attempt =
       batch?.attempt(runner.task, message, channel) ??
       runner.children?.attempt(runner.childQueue, message, offer, channel) ??

@@ -16,6 +16,7 @@ from .._job import Job
 from .._operations import In
 from .._outcome import Failed
 from .._values._codec import Codec
+from .._warnings import warn
 
 if TYPE_CHECKING:
     from ._declared import JobType
@@ -118,11 +119,27 @@ class AppHandling(Handling):
         super().__init__(declared._handler(), outer + checked_middleware(declared._given["middleware"]), declared._payloads, results)
         self._arguments = (declared, outer)
         self.lifespan = declared._app._lifespan
+        # The other modes suit child jobs and compensations, which look like sends without a key.
+        self._expects_key = declared._given.get("if_exists") == "once"
 
     def __reduce__(self) -> tuple[Any, ...]:
         return AppHandling, self._arguments
 
+    def _warn_of_missing_key(self, job: Job[Any]) -> None:
+        sender = job._system("SenderId")  # schedules, notices of on_dead and tests have none
+        if not sender or job.topic or job.died_in or "fastqueue.set" in job.attributes:
+            return
+        self._expects_key = False
+        text = (
+            f'Job {job.id} of sender {sender} in {job.queue} has no key, so "once" does not apply, '
+            "and duplicates can run. Give each sender the key and if_exists, also in app.remote. "
+            "A child job or compensation never has a key, and needs an idempotent handler."
+        )
+        warn("missing_key", text, job, self._arguments[0]._handler())
+
     def decode(self, job: Job[Any]) -> Job[Any]:
+        if self._expects_key and not job.key:
+            self._warn_of_missing_key(job)
         job._payloads = self._payloads
         try:
             job.data = self._payloads.decode(job._message["Body"])
