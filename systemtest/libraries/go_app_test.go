@@ -53,6 +53,20 @@ func TestSystemGoGuide(t *testing.T) {
 		t.Errorf("the export differs from the declarations: %s", got)
 	}
 	finish(t, dev.paste(t, dir, "./shop check && ./shop sync"))
+	for _, args := range []string{"snyc", "sync --prun", "--prune sync"} {
+		if got := finish(t, dev.paste(t, dir, "! ./shop "+args)); !strings.Contains(got, "unknown arguments") {
+			t.Errorf("./shop %s printed %q", args, got)
+		}
+	}
+	finish(t, dev.paste(t, dir, "./shop export | sed s/shop.report/shop.gone/g | fastqueue apply -f -"))
+	for _, args := range []string{"sync", "sync --prune"} {
+		finish(t, dev.paste(t, dir, "exec ./shop "+args))
+		gone, err := dev.api.Schedule(t.Context(), "shop.gone")
+		must(t, err)
+		if gone.Paused != (args == "sync --prune") {
+			t.Errorf("after %s, the schedule of a removed job type is %+v", args, gone)
+		}
+	}
 	if got := finish(t, dev.paste(t, dir, "go test -v")); strings.Count(got, "--- PASS") != 2 {
 		t.Errorf("the tests printed %q", got)
 	}
