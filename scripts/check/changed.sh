@@ -16,7 +16,7 @@ steps_of_path() {
     sdk/python/tests/test_*) echo python ;;
     sdk/python/*) echo python django frameworks libraries:python "$(library_steps python)" ;;
     sdk/typescript/test/*.test.*) echo typescript ;;
-    sdk/typescript/* | package.json) echo typescript libraries:typescript "$(library_steps typescript)" ;;
+    sdk/typescript/* | package.json) echo typescript relay libraries:typescript "$(library_steps typescript)" ;;
     sdk/java/*Test.java) echo java java_slow ;;
     sdk/java/spring-boot-starter/*) echo java java_slow spring documents manual libraries:java compatibility:java ;;
     sdk/java/*) echo java java_slow spring manual "$(library_steps java)" ;;

@@ -172,7 +172,10 @@ step_kubernetes() {
 }
 
 # Runs "fastqueue relay" and docs/outbox.md with PostgreSQL, and kills the relay, the leader and the database.
+# It also runs the project of docs/app-express.md.
 step_relay() {
+  locked need curl
+  locked need_node
   locked need_postgresql
   system_tests '^TestSystemRelay' '^$'
 }
