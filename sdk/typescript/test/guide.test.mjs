@@ -55,4 +55,8 @@ test("the examples have correct types and print what the guide shows", async (t)
   await run(examples[0]); // the worker of the next one
   await Promise.all(examples.slice(1).map(run));
   await stopWorkers();
+  await startProcess(t, ["out/main.mjs", "sync", "--prune"], { cwd, env }).succeeds();
+  const typo = startProcess(t, ["out/main.mjs", "snyc"], { cwd, env });
+  t.expect(await typo.exit).toBe(1);
+  t.expect(typo.stderr).toContain("unknown arguments: snyc");
 });
