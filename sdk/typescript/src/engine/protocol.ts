@@ -159,5 +159,5 @@ export type Notice =
   | { type: "parked"; id: number }
   | { type: "subscribed"; worker: number }
   | { type: "paused"; worker: number }
-  | { type: "log"; worker: number; text: string; once?: string }
+  | { type: "log"; worker: number; text: string; once?: string; isRepeat?: boolean }
   | { type: "ended"; worker: number; failure: Failure | undefined };

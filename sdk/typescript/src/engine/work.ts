@@ -8,7 +8,7 @@ import { type Middleware, wrap } from "../middleware.js";
 import { importFunction, isModule, moduleUrl } from "../module.js";
 import type { Connection } from "../queue.js";
 import type { Codec } from "../values/codec.js";
-import { type Warn, warnOnce } from "../warnings.js";
+import { warnOnce } from "../warnings.js";
 import {
   checkWorkerOptions,
   type HandlerOptions,
@@ -55,7 +55,7 @@ export interface Assignment extends QueueParts {
 interface Member {
   runner: Runner;
   connection: Connection;
-  log: Warn;
+  log: (text: string, once?: string, isRepeat?: boolean) => void;
   observer: Observer | undefined;
   finish: (error: Error | undefined) => void;
 }
@@ -165,7 +165,8 @@ class Run {
     const runner = new Runner(++workers, task, plan, shared);
     const { logger = connection.logger } = this.#options;
     const warn = warnOnce(logger, queue);
-    const log = AsyncResource.bind((text: string, once?: string) => {
+    const log = AsyncResource.bind((text: string, once?: string, isRepeat?: boolean) => {
+      if (isRepeat && logger === console) return;
       if (once) warn(text, once);
       else logger.warn(`fastqueue: queue ${queue}: ${text}`);
     });
@@ -258,7 +259,7 @@ class StreamThread {
       if (!member) return;
       if (notice.type === "jobs") this.#dispatcher.offer(member.runner, notice);
       else if (notice.type === "pauseAnswered") member.runner.openPauses.delete(notice.number);
-      else if (notice.type === "log") member.log(notice.text, notice.once);
+      else if (notice.type === "log") member.log(notice.text, notice.once, notice.isRepeat);
       else if (notice.type === "subscribed") member.observer?.subscribed(member.runner.plan.queue);
       else if (notice.type === "ended") this.#finish(member, notice.failure && toError(notice.failure));
       else {

@@ -177,8 +177,8 @@ export class Consumer implements Member, Subscriber, Sharer {
     this.#beginStop(this.#plan.drainMs);
   }
 
-  log(text: string, once?: string): void {
-    this.#notify({ type: "log", worker: this.#id, text, once });
+  log(text: string, once?: string, isRepeat = false): void {
+    this.#notify({ type: "log", worker: this.#id, text, once, isRepeat });
   }
 
   demand(): [number, number] {

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, type Failure, isTemporary } from "../../errors.js";
 import { Credential, type Settings } from "../../settings.js";
+import { isFirst } from "../../warnings.js";
 import { mostUseful } from "../http.js";
 import { backoff } from "../response.js";
 import { type Connection, Dialer, isRejection } from "./dialer.js";
@@ -12,7 +13,7 @@ export interface Member {
   connected(): void;
   /** The stream has ended forever. */
   fail(failure: Failure): void;
-  log(text: string): void;
+  log(text: string, once?: string, isRepeat?: boolean): void;
 }
 
 /** A connection that has lasted this long is replaced without a pause. */
@@ -70,6 +71,7 @@ export class Stream {
   async #run(): Promise<void> {
     let giveUpAt: number | undefined; // Infinity after the first response of a node or proxy
     let hasConnected = false;
+    let outage = {}; // the scope in which an error counts as a repeat
     for (let round = 0; !this.isClosed; round++) {
       const sent = this.#credential.header();
       const found = this.#takeFound();
@@ -78,6 +80,7 @@ export class Stream {
       if (!Array.isArray(dialed)) {
         giveUpAt = Infinity;
         hasConnected = true;
+        outage = {};
         const began = performance.now();
         failure = await this.#use(dialed);
         if (this.#found || performance.now() - began > stableMs) round = -1;
@@ -92,7 +95,8 @@ export class Stream {
       if (this.isClosed) return;
       if (!["move", "token_expired", "unauthenticated"].includes(failure.code)) {
         const [first] = this.#members;
-        first?.log(`no connection, will try again: ${describe({ ...failure, outcome: undefined })}`);
+        const text = `no connection, will try again: ${describe({ ...failure, outcome: undefined })}`;
+        first?.log(text, undefined, !isFirst(outage, text));
       }
       if (round >= 0) await sleep(Math.min(backoff(round, failure), Math.max(giveUpAt - performance.now(), 0)));
     }
