@@ -127,7 +127,7 @@ type slowStore struct {
 
 // hold delays appends until the test calls release with their result.
 func (s *slowStore) hold() (release func(error)) {
-	held := make(chan error)
+	held := make(chan error, 1) // the release can come before the first append
 	s.held.Store(&held)
 	return func(err error) {
 		s.held.Store(nil)
