@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the fault test of docs/reliability.md and prints its table. It needs root, and one to two hours on two CPUs.
+# Runs the fault test of docs/reliability.md and prints its table. It needs root, and one to two hours on two idle CPUs.
 #
 #   scripts/faults.sh DIR [TIMES]    DIR gets the logs and records; TMPDIR gets the files of the nodes
 #
