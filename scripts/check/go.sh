@@ -51,10 +51,13 @@ concurrent_fsm_tests() {
   grep -lE '^\s*go |\.Go\(' fsm/*_test.go | xargs sed -n 's/^func \(Test\w*\)(.*/\1/p' | paste -sd '|'
 }
 
+# These tests of the store write much data from one goroutine. Smaller ones run the same background work.
+bulk_store_tests='^Test(SizeStaysLevelThroughTurnovers|BatchBehavesLikeMap)$'
+
 step_race_slow() {
   local packages tests
   mapfile -t packages < <(comm -23 <(go list ./cluster/... ./fsm/... | sort) <(go list ./fsm "${quick_race_packages[@]}" | sort))
-  race -skip "$quick_race_tests" "${packages[@]}"
+  race -skip "$quick_race_tests|$bulk_store_tests" "${packages[@]}"
   race -run "$slow_race_tests" "${quick_race_packages[@]}"
   tests=$(concurrent_fsm_tests)
   race -run "^($tests)\$" ./fsm
