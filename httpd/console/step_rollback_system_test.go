@@ -114,6 +114,6 @@ func keptSignals(b *browser) {
 	dieOfASignal()
 	b.until(`$('aside[aria-label=Content]').innerText.includes('desk')`) // only the chair was dropped
 	b.click("Cancel", "Cancel the job")
-	b.sees("Warning. The cancel has dropped confirmed sends")
+	b.sees("Warning. The cancel or stop has dropped confirmed sends")
 	b.must(b.api.DeleteQueue(b.Context(), "baskets"))
 }
