@@ -5,7 +5,6 @@ import com.github.fastqueue.Worker;
 import java.lang.System.Logger.Level;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -19,6 +18,7 @@ import java.util.concurrent.TimeoutException;
 final class Supervisor {
   private static final System.Logger LOG = System.getLogger("fastqueue");
   private static final long RESTART_DELAY_MILLIS = 5000;
+  private static final long START_POLL_MILLIS = 100;
 
   private final Listener listener;
   private final Thread thread;
@@ -44,12 +44,42 @@ final class Supervisor {
     return listener.queue();
   }
 
-  /** Waits until a node has accepted the first worker, or throws why none has. */
+  /**
+   * Waits until a node has accepted the first worker or the JVM shuts down, or throws why no node
+   * has.
+   *
+   * <p>Each wait has a timeout. Otherwise Spring's shutdown hook takes this thread for stuck and
+   * does not close the context, so the JVM ends in the middle of the jobs that have begun.
+   */
   void awaitStart() {
+    boolean isInterrupted = false;
     try {
-      started.join();
-    } catch (CompletionException e) {
+      while (!isJvmShuttingDown()) {
+        try {
+          started.get(START_POLL_MILLIS, TimeUnit.MILLISECONDS);
+          return;
+        } catch (InterruptedException e) {
+          isInterrupted = true;
+        } catch (TimeoutException expected) {
+          // The loop asks the JVM again.
+        }
+      }
+    } catch (ExecutionException e) {
       throw listener.cannotStart(e.getCause());
+    } finally {
+      if (isInterrupted) {
+        Thread.currentThread().interrupt();
+      }
+    }
+  }
+
+  /** The JVM tells this only by refusing changes to its hooks. */
+  private boolean isJvmShuttingDown() {
+    try {
+      Runtime.getRuntime().removeShutdownHook(thread);
+      return false;
+    } catch (IllegalStateException e) {
+      return true;
     }
   }
 
