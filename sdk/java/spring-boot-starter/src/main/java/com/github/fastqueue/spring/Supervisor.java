@@ -5,9 +5,11 @@ import com.github.fastqueue.Worker;
 import java.lang.System.Logger.Level;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
 
 /**
  * Keeps the worker of one listener running, in a thread that an interrupt stops.
@@ -18,7 +20,7 @@ import java.util.concurrent.TimeoutException;
 final class Supervisor {
   private static final System.Logger LOG = System.getLogger("fastqueue");
   private static final long RESTART_DELAY_MILLIS = 5000;
-  private static final long START_POLL_MILLIS = 100;
+  private static final long POLL_MILLIS = 100;
 
   private final Listener listener;
   private final Thread thread;
@@ -44,28 +46,35 @@ final class Supervisor {
     return listener.queue();
   }
 
-  /**
-   * Waits until a node has accepted the first worker or the JVM shuts down, or throws why no node
-   * has.
-   *
-   * <p>Each wait has a timeout. Otherwise Spring's shutdown hook takes this thread for stuck and
-   * does not close the context, so the JVM ends in the middle of the jobs that have begun.
-   */
+  /** Waits until a node has accepted the first worker, or throws why none has. */
   void awaitStart() {
+    awaitDone(started, this::isJvmShuttingDown);
+    if (!started.isDone()) {
+      throw listener.cannotStart(new IllegalStateException("the JVM is shutting down"));
+    }
+    try {
+      started.join();
+    } catch (CompletionException e) {
+      throw listener.cannotStart(e.getCause());
+    }
+  }
+
+  /**
+   * Each wait has a timeout. Otherwise Spring's shutdown hook takes this thread for stuck and does
+   * not wait for it, so the JVM ends in the middle of the jobs that have begun.
+   */
+  private static void awaitDone(CompletableFuture<Void> future, BooleanSupplier givesUp) {
     boolean isInterrupted = false;
     try {
-      while (!isJvmShuttingDown()) {
+      while (!future.isDone() && !givesUp.getAsBoolean()) {
         try {
-          started.get(START_POLL_MILLIS, TimeUnit.MILLISECONDS);
-          return;
+          future.get(POLL_MILLIS, TimeUnit.MILLISECONDS);
         } catch (InterruptedException e) {
           isInterrupted = true;
-        } catch (TimeoutException expected) {
-          // The loop asks the JVM again.
+        } catch (ExecutionException | TimeoutException expected) {
+          // The loop asks the future itself.
         }
       }
-    } catch (ExecutionException e) {
-      throw listener.cannotStart(e.getCause());
     } finally {
       if (isInterrupted) {
         Thread.currentThread().interrupt();
@@ -93,7 +102,7 @@ final class Supervisor {
    */
   void awaitStop() {
     if (!listener.isExiting()) {
-      stopped.join();
+      awaitDone(stopped, () -> false);
     }
   }
 

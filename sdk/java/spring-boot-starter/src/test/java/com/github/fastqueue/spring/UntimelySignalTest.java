@@ -13,6 +13,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
+import org.springframework.context.event.ContextRefreshedEvent;
+import org.springframework.context.event.EventListener;
 
 /** Jobs drain if SIGTERM comes while the main thread starts or closes the context. */
 @Tag("slow")
@@ -31,11 +33,23 @@ class UntimelySignalTest extends Fixture {
       Thread.sleep(600_000);
     }
 
-    /** A listener logs this line when it already runs jobs, but before its start has ended. */
-    private static boolean holdStart(LogRecord line) {
-      if (line.getMessage().contains("listens to the queue")) {
-        System.out.println("the start hangs");
+    @FastQueueListener(queue = "${q}-other", text = true, create = true)
+    void other(String what) {}
+
+    @EventListener(ContextRefreshedEvent.class)
+    void started() {
+      System.out.println("the start has ended");
+    }
+
+    /** A listener logs this line before its start has ended. */
+    private static boolean disturbStart(String phase, LogRecord line) {
+      if (line.getMessage().matches(".* listens to the queue .*-other")) {
         try {
+          BEGUN.await();
+          if (phase.equals("failure")) {
+            throw new IllegalStateException("the start fails");
+          }
+          System.out.println("the start hangs");
           Thread.sleep(600_000);
         } catch (InterruptedException e) {
           Thread.currentThread().interrupt();
@@ -45,13 +59,13 @@ class UntimelySignalTest extends Fixture {
     }
 
     public static void main(String[] args) throws InterruptedException {
-      if (args[0].equals("start")) {
-        LOG.setFilter(Application::holdStart);
-        SpringApplication.run(Application.class, args);
-      } else {
+      if (args[0].equals("close")) {
         var context = SpringApplication.run(Application.class, args);
         BEGUN.await();
         context.close();
+      } else {
+        LOG.setFilter(line -> disturbStart(args[0], line));
+        SpringApplication.run(Application.class, args);
       }
     }
   }
@@ -59,6 +73,12 @@ class UntimelySignalTest extends Fixture {
   @Test
   void duringTheStart() throws Exception {
     expectDrain("start", "the start hangs");
+    assertThat(folder.resolve("log")).content().doesNotContain("the start has ended");
+  }
+
+  @Test
+  void afterAFailedStart() throws Exception {
+    expectDrain("failure", "Stopping: waiting");
   }
 
   @Test
@@ -74,6 +94,7 @@ class UntimelySignalTest extends Fixture {
       eventually(() -> assertThat(log).content().contains("begun: long", lineBeforeSignal));
       process.destroy();
       eventually(() -> assertThat(process.isAlive()).isFalse());
+      assertThat(process.exitValue()).as("the exit code of SIGTERM").isEqualTo(143);
       assertThat(job.status().state()).isEqualTo(JobStatus.State.READY);
     } finally {
       process.destroyForcibly().waitFor();
