@@ -28,7 +28,7 @@ source scripts/check/run.sh
 # Steps start in this order. Long ones come first, so that none is left to run alone at the end.
 static_steps=(gofmt shellcheck imports seeds layout determinism generated licenses vet staticcheck)
 quick_steps=("${static_steps[@]}" test system race java python typescript)
-slow_steps=(alone contract system_slow compatibility libraries race_slow java_slow deploy
+slow_steps=(alone java_heap race_slow contract compatibility system_slow libraries java_slow deploy
   kubernetes sdk release spring console site relay django frameworks manual seeded_bugs model)
 # These run only at night or by name: airflow installs some 150 packages, fuzzing has no seed,
 # macos compiles everything again, and soak takes 45 minutes.
@@ -36,10 +36,11 @@ nightly_steps=(airflow fuzz macos soak)
 
 # These steps keep all CPUs busy, and their nodes have real timeouts. So they run first and in turn,
 # and only the static steps run at the same time. soak is here because it compares latencies.
-exclusive_steps=(alone test soak)
+exclusive_steps=(alone java_heap test soak)
 
-# These come next, in turn. They run only one test for each CPU, which leaves room for a waiting step.
-race_steps=(race race_slow)
+# These come next, in turn, because they leave room only for a waiting step. Each test of contract
+# starts all kinds of workers at once.
+heavy_steps=(race race_slow contract)
 
 # These steps mostly wait. One of them runs in addition to the others.
 waiting_steps=(java java_slow sdk relay django manual)

@@ -17,6 +17,7 @@ import (
 const maxMissed = 2
 
 func TestSystemShortRun(t *testing.T) {
+	// Runs alone, because its load takes all CPUs. Starved nodes keep losing their leader, so none can join.
 	dependOnAllSources(t)
 	dir := t.TempDir()
 	binary := filepath.Join(dir, "fastqueue")

@@ -17,9 +17,9 @@ steps_of_path() {
     sdk/python/*) echo python django frameworks libraries:python "$(library_steps python)" ;;
     sdk/typescript/test/*.test.*) echo typescript ;;
     sdk/typescript/* | package.json) echo typescript relay libraries:typescript "$(library_steps typescript)" ;;
-    sdk/java/*Test.java) echo java java_slow ;;
-    sdk/java/spring-boot-starter/*) echo java java_slow spring documents manual libraries:java compatibility:java ;;
-    sdk/java/*) echo java java_slow spring manual "$(library_steps java)" ;;
+    sdk/java/*Test.java) echo java java_heap java_slow ;;
+    sdk/java/spring-boot-starter/*) echo java java_heap java_slow spring documents manual libraries:java compatibility:java ;;
+    sdk/java/*) echo java java_heap java_slow spring manual "$(library_steps java)" ;;
     client/*_test.go) echo test race ;;
     client/*) echo test race libraries:go "$(library_steps go)" ;;
     sdk/go/*) echo test libraries:go compatibility:go ;;
@@ -51,7 +51,7 @@ steps_of_path() {
     cmd/fastqueue/manifest/*) echo test system manual libraries kubernetes ;;
     cmd/fastqueue/admin/*) echo test system system_slow manual deploy ;;
     cmd/torture/nodes/* | cmd/torture/load/*) echo all ;; # most system tests use them
-    cmd/torture/* | scripts/seeded_bugs/*) echo test system system_slow seeded_bugs ;;
+    cmd/torture/* | scripts/seeded_bugs/*) echo test system alone system_slow seeded_bugs ;;
     deploy/helm/* | deploy/kubernetes*) echo test system kubernetes release ;;
     deploy/*) echo test deploy manual alone compatibility sdk release ;;
     scripts/compare/*) echo test python typescript ;;

@@ -59,6 +59,12 @@ step_java() {
   sdk/java/check.sh
 }
 
+step_java_heap() {
+  locked need_java
+  # Maven must accept that the client lacks this test, so it would also accept that nothing ran.
+  sdk/java/check.sh heap | awk '{ print } /Tests run: .*FullHeapTest/ { ran = 1 } END { exit !ran }'
+}
+
 step_java_slow() {
   locked need_java
   locked need openssl

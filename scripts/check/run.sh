@@ -114,7 +114,7 @@ choose_seed() {
 print_seed() { ((CHECK_SEED == 1)) || echo "==> to repeat this run, set CHECK_SEED=$CHECK_SEED"; }
 
 run_steps() {
-  local step exclusive=() racing=() waiting=() foreground=() background=()
+  local step exclusive=() heavy=() waiting=() foreground=() background=()
   [[ ${CHECK_STEPS:=2} =~ ^[1-9][0-9]*$ ]] || usage_error "CHECK_STEPS must be a number from 1"
   if [[ -z ${CHECK_LOGS:-} ]]; then
     CHECK_LOGS=$(mktemp -d)
@@ -128,8 +128,8 @@ run_steps() {
       background+=("$step")
     elif [[ " ${exclusive_steps[*]} " == *" ${step%%:*} "* ]]; then
       exclusive+=("$step")
-    elif [[ " ${race_steps[*]} " == *" $step "* ]]; then
-      racing+=("$step")
+    elif [[ " ${heavy_steps[*]} " == *" $step "* ]]; then
+      heavy+=("$step")
     elif [[ " ${waiting_steps[*]} " == *" $step "* && $CHECK_STEPS != 1 ]]; then
       waiting+=("$step")
     else
@@ -145,7 +145,7 @@ run_steps() {
     } | {
       take_steps "${exclusive[@]}"
       { take_steps "${waiting[@]}" >&3; } | {
-        take_steps "${racing[@]}"
+        take_steps "${heavy[@]}"
         take_concurrently "$CHECK_STEPS" "${foreground[@]}" "${waiting[@]}" "${background[@]}"
       }
     }

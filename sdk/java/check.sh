@@ -3,6 +3,7 @@
 #
 #   sdk/java/check.sh            formatter, static analysis and the quick tests
 #   sdk/java/check.sh slow       the tests with the tag "slow", the Javadoc, and the starter with Spring Boot 4
+#   sdk/java/check.sh heap       the starter's test with a full heap, whose garbage collections need idle CPUs
 #   sdk/java/check.sh install    only compiles the programs that systemtest runs
 #   sdk/java/check.sh classpath  compiles the starter, and prints the class path for the examples of the guides
 #
@@ -23,12 +24,15 @@ newest_java() {
   if [[ -n $newest ]]; then echo "${newest%/release:*}/bin/java"; else command -v java; fi
 }
 
+slow_tests=(-Dgroups=slow -DexcludedGroups= -Dboot4.java="$(newest_java)")
+heap_test='**/spring/FullHeapTest.java'
 mode=${1:-quick}
 case $mode in
   install | classpath) ;;
   quick) options=(--activate-profiles lint) ;;
-  slow) options=(--activate-profiles 'release,boot4' -Dgroups=slow -DexcludedGroups= -Dboot4.java="$(newest_java)") ;;
-  *) echo "unknown argument \"$mode\"; use quick, slow, install or classpath" >&2 && exit 2 ;;
+  slow) options=(--activate-profiles 'release,boot4' "${slow_tests[@]}" -Dsurefire.excludes="$heap_test") ;;
+  heap) options=(--activate-profiles boot4 "${slow_tests[@]}" -Dtest="$heap_test" -Dsurefire.failIfNoSpecifiedTests=false) ;;
+  *) echo "unknown argument \"$mode\"; use quick, slow, heap, install or classpath" >&2 && exit 2 ;;
 esac
 
 # The programs are compiled in a copy, because the other modes replace classes while they run. Clones
