@@ -38,8 +38,7 @@ nightly_steps=(airflow fuzz macos soak)
 # and only the static steps run at the same time. soak is here because it compares latencies.
 exclusive_steps=(alone java_heap test soak)
 
-# These come next, in turn, because they leave room only for a waiting step. Each test of contract
-# starts all kinds of workers at once.
+# These come next, in turn, because they leave room only for a waiting step.
 heavy_steps=(race race_slow contract)
 
 # These steps mostly wait. One of them runs in addition to the others.

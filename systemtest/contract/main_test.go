@@ -152,14 +152,18 @@ func runChecks(t *testing.T, checks ...check) {
 }
 
 func runChecksOn(t *testing.T, c *cluster, checks ...check) {
+	isQuick := strings.HasPrefix(t.Name(), "TestSystemQuick")
 	for _, check := range checks {
 		t.Run(check.name, func(t *testing.T) {
 			var running sync.WaitGroup
 			for _, v := range variants() {
-				if v.isSlow && strings.HasPrefix(t.Name(), "TestSystemQuick") {
+				if v.isSlow && isQuick {
 					continue
 				}
 				if v.works() != check.refused && (check.applies == nil || check.applies(v)) {
+					if !isQuick { // quick tests have no slow variants, and share the CPUs with other steps
+						waitForCPU()
+					}
 					running.Go(func() { t.Run(v.String(), func(t *testing.T) { check.run(newScene(t, c, v)) }) })
 				}
 			}
