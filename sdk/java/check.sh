@@ -30,7 +30,7 @@ mode=${1:-quick}
 case $mode in
   install | classpath) ;;
   quick) options=(--activate-profiles lint) ;;
-  slow) options=(--activate-profiles 'release,boot4' "${slow_tests[@]}" -Dsurefire.excludes="$heap_test") ;;
+  slow) options=(--activate-profiles 'release,boot4' "${slow_tests[@]}") ;;
   heap) options=(--activate-profiles boot4 "${slow_tests[@]}" -Dtest="$heap_test" -Dsurefire.failIfNoSpecifiedTests=false) ;;
   *) echo "unknown argument \"$mode\"; use quick, slow, heap, install or classpath" >&2 && exit 2 ;;
 esac

@@ -125,6 +125,11 @@
           <systemPropertyVariables>
             <fastqueue.guide>${project.basedir}/../../../docs/spring-reference.md</fastqueue.guide>
           </systemPropertyVariables>
+          <excludes>
+            <!-- "check.sh heap" runs it by name. -->
+            <exclude>**/FullHeapTest</exclude>
+            <exclude>**/*$*</exclude>
+          </excludes>
           <classpathDependencyExcludes>
             <exclude>org.springframework.boot:spring-boot-health</exclude>
             <exclude>tools.jackson.core:jackson-core</exclude>

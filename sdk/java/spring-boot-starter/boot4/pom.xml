@@ -97,6 +97,7 @@
               <failIfNoTests>true</failIfNoTests>
               <groups>any() | none()</groups>
               <excludes>
+                <exclude>**/FullHeapTest</exclude>
                 <exclude>**/Jackson2Test</exclude>
                 <exclude>**/*$*</exclude>
               </excludes>
