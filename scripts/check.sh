@@ -13,6 +13,7 @@
 # CHECK_STEPS (2) steps with tests run concurrently, and CHECK_TESTS (3) system tests in each.
 # CHECK_LOGS names an empty directory that keeps the output of each step.
 # CHECK_SEED (1) selects the cases of the random tests. "new" draws a seed, and prints it.
+# CHECK_RELEASES (all) can be "latest". The longest compatibility tests then skip the older releases.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 command -v go >/dev/null || { echo "install Go first: https://go.dev/doc/install" >&2; exit 1; }

@@ -141,6 +141,7 @@ func TestWrongArguments(t *testing.T) {
 	r.fails("check vet:java", "takes no argument")
 	r.fails("CHECK_STEPS=0 check vet", "CHECK_STEPS must be")
 	r.fails("CHECK_SEED=0 check vet", "CHECK_SEED must be")
+	r.fails("CHECK_RELEASES=last check vet", "CHECK_RELEASES must be")
 }
 
 // replaceSteps adds functions after those of the scripts.

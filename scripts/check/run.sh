@@ -116,6 +116,7 @@ print_seed() { ((CHECK_SEED == 1)) || echo "==> to repeat this run, set CHECK_SE
 run_steps() {
   local step exclusive=() heavy=() waiting=() foreground=() background=()
   [[ ${CHECK_STEPS:=2} =~ ^[1-9][0-9]*$ ]] || usage_error "CHECK_STEPS must be a number from 1"
+  [[ ${CHECK_RELEASES:-all} =~ ^(all|latest)$ ]] || usage_error 'CHECK_RELEASES must be "all" or "latest"'
   if [[ -z ${CHECK_LOGS:-} ]]; then
     CHECK_LOGS=$(mktemp -d)
     trap 'rm -rf "$CHECK_LOGS"' EXIT

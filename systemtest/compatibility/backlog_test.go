@@ -34,6 +34,7 @@ func TestSystemUpgradeWithBacklog(t *testing.T) {
 }
 
 func upgradeWithBacklog(t *testing.T, commit string) {
+	skipUnlessSelected(t, commit)
 	n, began := *backlogMessages, time.Now()
 	step := func(what string) { t.Logf("%s after %s", what, time.Since(began).Round(time.Second)) }
 	u := startUpgrade(t, commit, "wal", load.Options{Plain: 8, Interval: 50 * time.Millisecond}, "--log-level=info")

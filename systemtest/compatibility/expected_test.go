@@ -205,7 +205,7 @@ func expectFailures(t *testing.T) *expectations {
 			return
 		}
 		for i, entry := range e.entries {
-			if !e.occurred[i].Load() && entry.outlook != dependsOnTiming {
+			if !e.occurred[i].Load() && entry.outlook != dependsOnTiming && isSelected(entry.commit) {
 				t.Errorf("the expected failure %q of release %s did not occur: "+
 					"if it is repaired, remove it from expectedFailures", entry.failure, entry.commit)
 			}

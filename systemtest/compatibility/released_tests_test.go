@@ -48,6 +48,7 @@ type testResult struct {
 
 func (s suite) check(t *testing.T, expected *expectations) {
 	eachReleaseInParallel(t, s.first, func(t *testing.T, commit string) {
+		skipUnlessSelected(t, commit)
 		start := func(name string, r suiteRun, prefix string) {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()

@@ -3,6 +3,7 @@
 package compatibility
 
 import (
+	"os"
 	"slices"
 	"testing"
 
@@ -46,6 +47,18 @@ func (r releases) eachInParallel(t *testing.T, test func(t *testing.T, commit st
 // eachReleaseInParallel runs a parallel subtest for each release from first on.
 func eachReleaseInParallel(t *testing.T, first string, test func(t *testing.T, commit string)) {
 	releasesFrom(first).eachInParallel(t, test)
+}
+
+// isSelected reports whether the longest tests take a release. All other tests ignore CHECK_RELEASES.
+func isSelected(commit string) bool {
+	return commit == release.Latest || os.Getenv("CHECK_RELEASES") != "latest"
+}
+
+func skipUnlessSelected(t *testing.T, commit string) {
+	t.Helper()
+	if !isSelected(commit) {
+		t.Skip("CHECK_RELEASES=latest")
+	}
 }
 
 // releasedSince reports whether a commit is the release first or a later one.

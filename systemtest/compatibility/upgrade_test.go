@@ -49,6 +49,7 @@ func TestSystemRollingUpgrade(t *testing.T) {
 		t.Run(logStore, func(t *testing.T) {
 			t.Parallel()
 			eachReleaseInParallel(t, release.Level1, func(t *testing.T, commit string) {
+				skipUnlessSelected(t, commit)
 				loaded.Lock()
 				unlock := sync.OnceFunc(loaded.Unlock)
 				defer unlock()
