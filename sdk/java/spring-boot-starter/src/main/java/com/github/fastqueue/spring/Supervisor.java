@@ -102,7 +102,9 @@ final class Supervisor {
    */
   void awaitStop() {
     if (!listener.isExiting()) {
-      awaitDone(stopped, () -> false);
+      // If the JVM is already shutting down, an exit has no effect, and the other jobs go on.
+      boolean canExit = !isJvmShuttingDown();
+      awaitDone(stopped, () -> canExit && isJvmShuttingDown() && listener.isExiting());
     }
   }
 

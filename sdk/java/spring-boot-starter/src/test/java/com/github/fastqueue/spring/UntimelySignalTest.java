@@ -1,10 +1,12 @@
 package com.github.fastqueue.spring;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.github.fastqueue.JobStatus;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Scanner;
 import java.util.concurrent.CountDownLatch;
 import java.util.logging.LogRecord;
 import java.util.logging.Logger;
@@ -30,6 +32,10 @@ class UntimelySignalTest extends Fixture {
     void run(String what) throws InterruptedException {
       System.out.println("begun: " + what);
       BEGUN.countDown();
+      if (what.equals("exit")) {
+        new Scanner(System.in, UTF_8).nextLine();
+        System.exit(3);
+      }
       Thread.sleep(600_000);
     }
 
@@ -86,10 +92,26 @@ class UntimelySignalTest extends Fixture {
     expectDrain("close", "Stopping: waiting");
   }
 
+  @Test
+  void aJobThatExitsDuringTheCloseIsACrash() throws Exception {
+    var job = queue.send("exit");
+    Path log = folder.resolve("log");
+    Process process = launch("close", log, "10m");
+    try {
+      eventually(() -> assertThat(log).content().contains("Stopping: waiting"));
+      process.outputWriter(UTF_8).append('\n').flush();
+      eventually(() -> assertThat(process.isAlive()).isFalse());
+      assertThat(process.exitValue()).isEqualTo(3);
+      assertThat(job.status().attempts()).isEqualTo(1);
+    } finally {
+      process.destroyForcibly().waitFor();
+    }
+  }
+
   private void expectDrain(String phase, String lineBeforeSignal) throws Exception {
     var job = queue.send("long");
     Path log = folder.resolve("log");
-    Process process = launch(phase, log);
+    Process process = launch(phase, log, "3s");
     try {
       eventually(() -> assertThat(log).content().contains("begun: long", lineBeforeSignal));
       process.destroy();
@@ -101,7 +123,7 @@ class UntimelySignalTest extends Fixture {
     }
   }
 
-  private Process launch(String phase, Path log) throws IOException {
+  private Process launch(String phase, Path log, String drainTime) throws IOException {
     var builder =
         new ProcessBuilder(
             System.getProperty("java.home") + "/bin/java",
@@ -112,7 +134,7 @@ class UntimelySignalTest extends Fixture {
             phase,
             "--q=" + name,
             "--logging.level.fastqueue=INFO",
-            "--fastqueue.listeners.drain-time=3s");
+            "--fastqueue.listeners.drain-time=" + drainTime);
     builder.environment().keySet().removeIf(variable -> variable.startsWith("FASTQUEUE_"));
     builder.environment().put("FASTQUEUE_URL", NODE.url());
     builder.environment().put("FASTQUEUE_API_KEY", NODE.apiKey());
