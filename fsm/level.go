@@ -16,7 +16,7 @@ import (
 // at MaxLevel.
 const (
 	MinLevel = 1 // the lowest level that this version supports
-	MaxLevel = 5 // the highest level that this version supports
+	MaxLevel = 6 // the highest level that this version supports
 )
 
 // SQSLevel is the level of Receipt.lenient, Content.trace_header and CreateTask.must_move. Below it, nodes must leave them out.

@@ -62,7 +62,7 @@ func (r *rig) dialWith(scheme, session string, options *websocket.DialOptions) *
 	r.t.Cleanup(func() { _ = ws.CloseNow() })
 	ws.SetReadLimit(-1)
 	p := &peer{t: r.t, ws: ws, queue: r.queue, results: map[int]peerResult{}}
-	if noError(r.t, p.read()); string(p.last) != fmt.Sprintf(`{"Time":%d,"MaxLevel":5}`, p.time) {
+	if noError(r.t, p.read()); string(p.last) != fmt.Sprintf(`{"Time":%d,"MaxLevel":6}`, p.time) {
 		r.t.Errorf("the first frame is %s", p.last)
 	}
 	return p

@@ -25,13 +25,14 @@ const (
 	Level2  = "151b220"  // version 0.3: cluster level 2, the stream, the libraries for Python and TypeScript, the Helm chart
 	Level3  = "de36f777" // version 0.4: cluster level 3, step records, topics, standbys, the library for Java
 	Level4  = "4f776c21" // version 0.5: cluster level 4, quotas, stops, the tags of App
+	Level5  = "50bb336c" // version 0.6: cluster level 5, compensations, pauses by jobs
 
 	// Latest can run in one cluster with the working tree.
-	Latest = Level4
+	Latest = Level5
 )
 
 // Commits lists all releases, the oldest first.
-var Commits = []string{Schema2, Level1, Level2, Level3, Level4}
+var Commits = []string{Schema2, Level1, Level2, Level3, Level4, Level5}
 
 // Source returns a directory with the files of a commit. The caller must not change them.
 func Source(t testing.TB, commit string) string {
