@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the checks, and installs the programs that they need on Debian and Ubuntu.
+# Runs the checks.
 #
 #   scripts/check.sh                    the quick steps
 #   scripts/check.sh slow               the slow steps; some need root
@@ -10,11 +10,16 @@
 #   scripts/check.sh contract:java      one step, for one library
 #   scripts/check.sh --list ...         prints the steps instead of running them
 #
+# CHECK_INSTALL=1 installs missing programs on Debian and Ubuntu. Otherwise a step only names them.
 # CHECK_STEPS (2) steps with tests run concurrently, and CHECK_TESTS (3) system tests in each.
 # CHECK_LOGS names an empty directory that keeps the output of each step.
 # CHECK_SEED (1) selects the cases of the random tests. "new" draws a seed, and prints it.
 # CHECK_RELEASES (all) can be "latest". The longest compatibility tests then skip the older releases.
+#
+# The steps python, typescript and java must work without Git, and use only what macOS has: Bash 3.2
+# and the BSD tools. The other steps can rely on Linux.
 set -euo pipefail
+((BASH_VERSINFO[0] >= 5)) || set +u # older versions can take an empty array for an unset variable
 cd "$(dirname "$0")/.."
 command -v go >/dev/null || { echo "install Go first: https://go.dev/doc/install" >&2; exit 1; }
 source scripts/check/environment.sh
@@ -57,7 +62,7 @@ check_step() {
   case $1 in
     fuzz:?*) ;;
     alone:* | system:* | contract:* | compatibility:* | libraries:*)
-      [[ " ${!library_words[*]} " == *" $argument "* ]] ||
+      [[ " ${libraries[*]} " == *" $argument "* ]] ||
         usage_error "$1: the libraries are go, python, typescript and java"
       ;;
     *:*) usage_error "$1: the step $name takes no argument" ;;
@@ -85,6 +90,7 @@ main() {
   wanted=("${@:-quick}")
   if [[ ${1:-} == changed ]]; then
     (($# <= 2)) || usage_error "usage: scripts/check.sh changed [COMMIT]"
+    locked need_clone >&2
     word=$(changed_steps "${2:-}")
     read -ra wanted <<<"$word"
   fi
@@ -98,7 +104,7 @@ main() {
       *) check_step "$word" && steps+=("$word") ;;
     esac
   done
-  mapfile -t steps < <(in_order "${steps[@]}")
+  read -ra steps <<<"$(in_order "${steps[@]}" | tr '\n' ' ')"
   "$action" "${steps[@]}"
 }
 

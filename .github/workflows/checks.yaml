@@ -30,7 +30,6 @@ jobs:
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
-        with: {fetch-depth: 0}
       - uses: actions/setup-go@v5
         with: {go-version: 1.26.x, check-latest: true}
       - run: scripts/go.sh test ./...
@@ -72,7 +71,8 @@ jobs:
       # Some tests mount file systems and create network namespaces, which needs root.
       - run: |
           sudo git config --system --add safe.directory "$PWD"
-          sudo env "PATH=$PATH" CHECK_SEED=new FUZZ_TIME=1m MODEL_TIME=15m scripts/check.sh ${{ matrix.step }}
+          sudo env "PATH=$PATH" CI=true CHECK_INSTALL=1 CHECK_SEED=new FUZZ_TIME=1m MODEL_TIME=15m \
+            scripts/check.sh ${{ matrix.step }}
   vulnerabilities:
     runs-on: ubuntu-latest
     steps:

@@ -35,7 +35,7 @@ jobs:
       - name: Install a release in containers
         run: |
           sudo git config --system --add safe.directory "$PWD"
-          sudo env "PATH=$PATH" scripts/check.sh release
+          sudo env "PATH=$PATH" CI=true CHECK_INSTALL=1 scripts/check.sh release
   publish:
     needs: build
     runs-on: ubuntu-24.04

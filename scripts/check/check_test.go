@@ -17,8 +17,8 @@ type repository struct {
 
 func newRepository(t *testing.T) repository {
 	t.Parallel()
-	if exec.Command("bash", "-c", "hash git curl flock && declare -A a").Run() != nil {
-		t.Skip("the checks need Bash 4, git, curl and flock")
+	if exec.Command("bash", "-c", "hash git timeout && declare -A a").Run() != nil {
+		t.Skip("these tests need Bash 4, git and timeout")
 	}
 	r := repository{t, t.TempDir()}
 	scripts, _ := filepath.Glob("*.sh")
@@ -230,3 +230,58 @@ func TestGoRunsWithTheSettingsOfARelease(t *testing.T) {
 	}
 	r.ok("GOFLAGS=-race sh scripts/go.sh env CGO_ENABLED | grep 1")
 }
+
+// limitPrograms fills the folder "bin" with the basic programs of any Unix, which include neither
+// git nor flock. Each fake program only adds its command line to the file "calls".
+func (r repository) limitPrograms(fakes string) {
+	r.write("fake", "#!/bin/sh\necho \"${0##*/} $*\" >>'"+r.dir+"/calls'\n")
+	r.ok(`mkdir bin && chmod +x fake
+		for name in awk bash dirname env grep ls mkdir mktemp rm sed sort tail tee touch tr; do
+			ln -s "$(command -v $name)" bin
+		done
+		for name in go sudo apt-get micromamba ` + fakes + `; do ln -s ../fake bin/$name; done`)
+}
+
+func TestLibraryStepsRunInADownload(t *testing.T) {
+	r := newRepository(t)
+	r.limitPrograms("python3 ruff mypy node npm biome tsc javac mvn openssl")
+	r.ok(`rm -rf .git && source scripts/check/libraries.sh && mkdir -p "${library_users[@]}"`)
+	for _, library := range []string{"python", "typescript", "java"} {
+		r.write("sdk/"+library+"/check.sh", "#!/bin/sh\necho tested\n")
+		out := r.ok("chmod +x sdk/*/check.sh && PATH=$PWD/bin check " + library)
+		if !strings.Contains(out, "["+library+"] tested") || strings.Contains(out, "not found") {
+			t.Errorf("the step %s printed:\n%s", library, out)
+		}
+	}
+	r.ok("! grep apt-get calls")
+	for _, step := range []string{"compatibility", "gofmt", "changed"} {
+		r.fails("PATH=$PWD/bin check "+step, "not a Git clone")
+	}
+}
+
+func TestProgramsAreInstalledOnlyOnRequest(t *testing.T) {
+	r := newRepository(t)
+	r.limitPrograms("")
+	r.replaceSteps(`step_sdk() { locked need javac:jdk mvn:maven; }`)
+	const check = "XDG_CACHE_HOME=$PWD/cache PATH=$PWD/bin check "
+	r.fails(check+"java", "missing: javac mvn", "CHECK_INSTALL=1")
+	r.fails(check+"django", "missing: Python 3.12", "CHECK_INSTALL=1")
+	r.ok("! grep -E 'sudo|apt-get|micromamba' calls")
+	r.ok("CHECK_INSTALL=1 " + check + "sdk && grep 'apt-get install.* jdk maven' calls")
+}
+
+func TestOnlyStepsWithReleasesFetchTheHistory(t *testing.T) {
+	r := newRepository(t)
+	r.write("steps", "step_java() { :; }\n"+printedSystemTests)
+	r.ok(`cat steps >>scripts/check/run.sh && git add . && commit
+		git clone --depth 1 "file://$PWD" shallow && mv .git offline`)
+	r.ok("cd shallow && check java")
+	r.fails("cd shallow && check compatibility", "needs the released commits")
+	r.ok("mv offline .git && cd shallow && check compatibility && git rev-parse HEAD~1")
+}
+
+// printedSystemTests lets the steps install nothing, and print which tests they would run.
+const printedSystemTests = `
+	for name in need need_{libraries,postgresql,kubernetes,traefik}; do eval "$name() { :; }"; done
+	system_tests() { echo "release=${CHECK_RELEASE:-} $* ${test_flags[*]};"; }
+`

@@ -26,3 +26,9 @@ export npm_config_prefer_offline=true
 # What does not depend on the checkout is kept here, so that a fresh clone does not build it again.
 CHECK_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/fastqueue
 export CHECK_CACHE
+
+# Locks the file of a descriptor until that descriptor is closed. macOS has no flock, so checks of
+# the same library must not overlap there.
+lock_descriptor() {
+  if command -v flock >/dev/null; then flock "$1"; fi
+}

@@ -83,6 +83,7 @@ fuzz() {
 # The argument is a folder.
 step_fuzz() {
   local targets file target status=0
+  locked need_clone
   targets=$(git grep --untracked --only-matching '^func Fuzz[A-Za-z0-9_]*' -- "${1:-.}/*_test.go") ||
     { echo "$1 has no fuzz target" >&2; return 1; }
   while IFS=: read -r file target; do

@@ -1,14 +1,32 @@
 # shellcheck shell=bash
-# Installs the programs that the steps need, on Debian and Ubuntu.
+# Looks for what the steps need. With CHECK_INSTALL=1, it installs missing programs.
+
+# Usage: may_install INSTALLER WHAT
+# Fails with advice, unless the user has asked for installations and the machine has the installer.
+may_install() {
+  if [[ ${CHECK_INSTALL:-} == 1 ]] && command -v "$1" >/dev/null; then return 0; fi
+  echo "missing: $2" >&2
+  echo "Install that yourself. On a machine with $1, CHECK_INSTALL=1 does it for you." >&2
+  return 1
+}
+
+# Usage: from_conda WHAT PREFIX PACKAGE...
+from_conda() {
+  may_install micromamba "$1" || return
+  micromamba create --yes --quiet --prefix "$2" --channel conda-forge "${@:3}" >&2
+}
 
 # Installs the packages of missing programs. Each argument is PROGRAM or PROGRAM:PACKAGE,PACKAGE.
 need() {
-  local wanted packages missing=() service sudo=()
+  local wanted packages programs=() missing=() service sudo=()
   for wanted in "$@"; do
     IFS=, read -ra packages <<<"${wanted#*:}"
-    command -v "${wanted%:*}" >/dev/null || missing+=("${packages[@]}")
+    ! command -v "${wanted%:*}" >/dev/null || continue
+    programs+=("${wanted%:*}")
+    missing+=("${packages[@]}")
   done
   ((${#missing[@]} > 0)) || return 0
+  may_install apt-get "${programs[*]} (Debian packages: ${missing[*]})" || return
   ((EUID == 0)) || sudo=(sudo)
   "${sudo[@]}" apt-get update
   "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends "${missing[@]}"
@@ -20,14 +38,30 @@ need() {
   done
 }
 
+# Many steps ask Git for the list of the project's files.
+need_clone() {
+  if [[ ! -e .git ]]; then
+    echo "this check needs ${1:-Git}, but this folder is not a Git clone: use \"git clone\"" >&2
+    return 1
+  fi
+  need git
+}
+
+# Tests build the released programs from the history.
+need_history() {
+  need_clone 'the released commits'
+  [[ $(git rev-parse --is-shallow-repository) == true ]] || return 0
+  echo "fetching the history, because this check needs the released commits"
+  git fetch --quiet --unshallow
+}
+
 # SeaweedFS is the S3 server of the tests. Debian has no package, so it comes from conda-forge.
 need_seaweedfs() {
   local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/fastqueue/seaweedfs
   ! command -v "${SEAWEEDFS:-weed}" >/dev/null || return 0
   export SEAWEEDFS=$prefix/bin/weed
   [[ ! -x $SEAWEEDFS ]] || return 0
-  command -v micromamba >/dev/null || { echo "install SeaweedFS (weed), or micromamba, which then installs it" >&2; return 1; }
-  micromamba create --yes --quiet --prefix "$prefix" --channel conda-forge seaweedfs
+  from_conda 'SeaweedFS (weed)' "$prefix" seaweedfs
 }
 
 # Helm and the control plane of Kubernetes also come from conda-forge.
@@ -35,8 +69,8 @@ need_kubernetes() {
   local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/fastqueue/kubernetes
   [[ ! -d $prefix ]] || export PATH=$prefix/bin:$PATH
   ! hash helm kubectl etcd kube-apiserver kube-controller-manager 2>/dev/null || return 0
-  command -v micromamba >/dev/null || { echo "install helm, etcd and the programs of Kubernetes, or micromamba, which then installs them" >&2; return 1; }
-  micromamba create --yes --quiet --prefix "$prefix" --channel conda-forge kubernetes-helm=4 kubernetes-server=1.34 kubernetes-client=1.34 etcd
+  from_conda 'helm, etcd and the programs of Kubernetes' "$prefix" \
+    kubernetes-helm=4 kubernetes-server=1.34 kubernetes-client=1.34 etcd
   export PATH=$prefix/bin:$PATH
 }
 
@@ -44,14 +78,14 @@ need_traefik() {
   local prefix=$CHECK_CACHE/traefik
   export PATH=$PATH:$prefix/bin
   ! command -v traefik >/dev/null || return 0
-  command -v micromamba >/dev/null || { echo "install Traefik 3.4 or newer, or micromamba, which then installs it" >&2; return 1; }
-  micromamba create --yes --quiet --prefix "$prefix" --channel conda-forge traefik=3.7
+  from_conda 'Traefik 3.4 or newer' "$prefix" traefik=3.7
 }
 
 # The tests start their own PostgreSQL. Without this setting, Debian's package would create a database and start a server.
 need_postgresql() {
   local sudo=() setting=/etc/postgresql-common/createcluster.d/fastqueue-check.conf
   ! command -v initdb >/dev/null && ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || return 0
+  may_install apt-get PostgreSQL || return
   ((EUID == 0)) || sudo=(sudo)
   need pg_createcluster:postgresql-common
   "${sudo[@]}" mkdir -p "${setting%/*}"
@@ -62,6 +96,8 @@ need_postgresql() {
 
 need_python() {
   need python3
+  python3 -c 'import sys; sys.exit(sys.version_info < (3, 11))' ||
+    { echo "$(python3 --version) is too old: install version 3.11 or newer" >&2; return 1; }
   python3 -c 'import ensurepip' 2>/dev/null || need python3-venv
 }
 
@@ -95,8 +131,7 @@ python_for_django() {
       return 0
     fi
   done
-  command -v micromamba >/dev/null || { echo "install Python 3.12 or newer, or micromamba, which then installs it" >&2; return 1; }
-  micromamba create --yes --quiet --prefix "$prefix" --channel conda-forge python=3.12 >&2 && echo "$prefix/bin/python"
+  from_conda 'Python 3.12 or newer' "$prefix" python=3.12 && echo "$prefix/bin/python"
 }
 
 need_chromium() { command -v google-chrome >/dev/null || need chromium; }
@@ -106,10 +141,6 @@ need_protoc() { need protoc:protobuf-compiler,libprotobuf-dev; }
 # Runs one of these functions while no other step installs anything. Without the lock, apt would
 # fail, and a step could find a program that is only half installed.
 locked() {
-  local lock
-  exec {lock}<scripts/check/install.sh
-  flock "$lock"
-  "$@"
-  flock --unlock "$lock"
-  exec {lock}<&-
-}
+  lock_descriptor 7
+  "$@" 7<&- # a server that apt starts must not inherit the lock
+} 7<scripts/check/install.sh

@@ -10,7 +10,7 @@ step_python() {
   sdk/python/check.sh
   export PATH=$PWD/sdk/python/.venv/bin:$PATH MYPY_CACHE_DIR=$PWD/sdk/python/.mypy_cache
   for folder in "${library_users[@]}"; do
-    (cd "$folder" && ruff check && ruff format --check && mypy --strict ./*.py)
+    (cd "$folder" && ruff check && ruff format --check && mypy --strict ./*.py) || return
   done
   local script=$PWD/scripts/release_server.py
   (cd sdk/python && ruff check "$script" && ruff format --check "$script" && mypy "$script")
@@ -49,7 +49,7 @@ step_typescript() {
   sdk/typescript/check.sh
   PATH=$PWD/sdk/typescript/node_modules/.bin:$PATH
   for folder in "${library_users[@]}"; do
-    (cd "$folder" && biome ci --error-on-warnings)
+    (cd "$folder" && biome ci --error-on-warnings) || return
   done
   tsc --project docs/examples
 }

@@ -46,6 +46,7 @@ take_concurrently() {
 
 # The static steps have no time limits, so they can use the CPU time that the tests leave.
 take_in_background() {
+  (($# > 0)) || return 0
   renice -n 10 -p "$BASHPID" >/dev/null || true
   take_steps "$@"
 }
@@ -60,12 +61,7 @@ warm_up() {
 }
 
 # Concurrent Go commands do not share their work, so the program is compiled before the steps.
-prepare() {
-  locked need git curl
-  # Some steps build the released commits.
-  [[ $(git rev-parse --is-shallow-repository) == false ]] || git fetch --quiet --unshallow
-  (($# == 1)) || go run -exec true ./cmd/fastqueue
-}
+prepare() { (($# == 1)) || go run -exec true ./cmd/fastqueue; }
 
 print_slowest_tests() {
   compgen -G "$CHECK_LOGS/*.tests" >/dev/null || return 0
@@ -81,8 +77,8 @@ print_slowest_tests() {
 print_failed_tests() {
   local step
   for step in "$@"; do
-    grep --text --no-messages --no-group-separator -A 4 -E '^ *--- FAIL|^(panic|fatal error): |^FAIL\s+\S' "$(step_directory "$step")/output" || true
-  done | awk '!/^(ok|\?) / && ++printed <= 18 { print substr($0, 1, 200) }'
+    grep --text --no-messages -A 4 -E '^ *--- FAIL|^(panic|fatal error): |^FAIL\s+\S' "$(step_directory "$step")/output" || true
+  done | awk '!/^(ok|\?) |^--$/ && ++printed <= 18 { print substr($0, 1, 200) }'
 }
 
 # A step without a result has failed, too. Its process may have been killed.

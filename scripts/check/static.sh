@@ -5,10 +5,11 @@ other_modules=(scripts/compare sdk/go/otelfastqueue) # "./..." does not include 
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 # Lists the files that match a pattern, without those that Git ignores, such as installed packages.
-own_files() { git grep --untracked --files-with-matches '' -- "$1"; }
+own_files() { git grep --untracked --files-with-matches '' -- "$@"; }
 
 step_gofmt() { # gofmt exits with 0 even if it lists files
   local found
+  locked need_clone
   found=$(own_files '*.go' | xargs gofmt -l)
   if [[ -n $found ]]; then
     echo "run gofmt -w on these files:" >&2
@@ -19,10 +20,11 @@ step_gofmt() { # gofmt exits with 0 even if it lists files
 
 # Checks the scripts that are newer than release 0.2.
 step_shellcheck() {
+  locked need_clone
   locked need shellcheck
-  local scripts
-  scripts=$(git diff --name-only --find-renames --diff-filter=A 2e21edc -- '*.sh' && git ls-files --others --exclude-standard '*.sh')
-  xargs --no-run-if-empty shellcheck --external-sources <<<"$scripts"
+  own_files '*.sh' ':!systemtest/sdk/'{cli,nodes,test}.sh \
+    ':!scripts/'{check,check_fails,compare/run,generate,imports,layout,licenses,release}.sh |
+    xargs shellcheck --external-sources
 }
 
 # The tag "system" only adds files, so these commands see all code. The slower test steps do not repeat vet.
@@ -70,6 +72,7 @@ step_determinism() {
 
 # The repository contains the generated code, so that a build needs only Go. The version of protoc may differ.
 step_generated() {
+  locked need_clone
   locked need_protoc
   local trees status=0
   trees=$(mktemp -d)

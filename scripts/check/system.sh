@@ -6,8 +6,9 @@ gotestsum=gotest.tools/gotestsum@v1.13.0
 
 # Prints a pattern for the tests whose first line is a comment that begins with "Runs alone".
 tests_that_run_alone() {
-  git grep --untracked -h -B 1 '^[[:space:]]// Runs alone, because' -- '*_test.go' |
-    sed -n 's/^func \(TestSystem\w*\)(.*/|^\1$/p' | tr -d '\n'
+  grep -rh -B 1 --include '*_test.go' --exclude-dir node_modules --exclude-dir .venv \
+    '^[[:space:]]// Runs alone, because' ./*/ |
+    sed -n 's/^func \(TestSystem[[:alnum:]_]*\)(.*/|^\1$/p' | tr -d '\n'
 }
 
 # Tests with these names or in these folders have a step of their own.
@@ -16,16 +17,26 @@ alone_tests="^\$$(tests_that_run_alone || true)"
 own_step_names="$named_step_tests|$alone_tests"
 own_step_folders=(httpd/console systemtest/{compatibility,contract,deploy,libraries,manual,producers,site})
 
+libraries=(go python typescript java)
+
 # A test of only one library has one of these words in its name.
-declare -A library_words=(
-  [go]='Go([A-Z]|$)' [python]='Python|Celery' [typescript]='TypeScript|Jest' [java]='Java'
-)
-declare -A worker_kinds=(
-  [go]='go,exec,post'
-  [python]='python,asyncio,python-processes'
-  [typescript]='typescript,typescript-processes'
-  [java]=java
-)
+library_words() {
+  case $1 in
+    go) echo 'Go([A-Z]|$)' ;;
+    python) echo 'Python|Celery' ;;
+    typescript) echo 'TypeScript|Jest' ;;
+    java) echo Java ;;
+  esac
+}
+
+worker_kinds() {
+  case $1 in
+    go) echo go,exec,post ;;
+    python) echo python,asyncio,python-processes ;;
+    typescript) echo typescript,typescript-processes ;;
+    java) echo java ;;
+  esac
+}
 
 # Usage: system_tests RUN SKIP [PATHSPEC...]
 #
@@ -34,12 +45,14 @@ declare -A worker_kinds=(
 test_flags=()
 system_tests() {
   local files names name any_name packages log status=0
+  locked need_clone
   mapfile -t files < <(git grep --untracked -l '^//go:build.*\bsystem\b' -- "${@:3}" | grep '_test\.go$')
   mapfile -t names < <(sed -n 's/^func \(Test\w*\)(t .*/\1/p' "${files[@]}" </dev/null |
     grep -E "$1" | grep -Ev "$2")
   ((${#names[@]} > 0)) || { echo "no system test matches $1" >&2; return 1; }
   any_name=$(IFS='|' && echo "${names[*]}")
   mapfile -t packages < <(grep -lE "^func ($any_name)\(" "${files[@]}" | xargs dirname | sort -u)
+  locked need curl
   log=$(mktemp "$CHECK_LOGS/XXXXXX.tests")
   # Unlike "go test", gotestsum prints each result when the test ends, and the output of failures.
   go run "$gotestsum" --format testname --hide-summary output --no-color -- \
@@ -56,8 +69,8 @@ system_tests() {
 other_libraries() {
   local library
   printf '^$'
-  for library in "${!library_words[@]}"; do
-    [[ -z $1 || $library == "$1" ]] || printf '|%s' "${library_words[$library]}"
+  for library in "${libraries[@]}"; do
+    [[ -z $1 || $library == "$1" ]] || printf '|%s' "$(library_words "$library")"
   done
 }
 
@@ -67,6 +80,7 @@ other_libraries() {
 # comparison with the releases.
 step_system() {
   local folders=()
+  locked need_history
   locked need_protoc
   need_libraries
   [[ -z $1 ]] || folders=("${own_step_folders[@]}")
@@ -75,6 +89,7 @@ step_system() {
 
 # The contracts of producers and workers.
 step_contract() {
+  locked need_history
   need_libraries
   # The producers mostly wait, so both run concurrently.
   { system_tests . "$own_step_names" systemtest/producers >&2; } | worker_contract "$1"
@@ -82,22 +97,24 @@ step_contract() {
 
 worker_contract() {
   test_flags=(-seed "$CHECK_SEED")
-  [[ -z $1 ]] || test_flags+=(-kinds "${worker_kinds[$1]}")
+  [[ -z $1 ]] || test_flags+=(-kinds "$(worker_kinds "$1")")
   system_tests . "$own_step_names" systemtest/contract
 }
 
 # The data, the upgrades and the tests of all releases.
 step_compatibility() {
   local run=.
+  locked need_history
   locked need openssl promtool:prometheus
   locked need_postgresql
   need_libraries
-  [[ -z $1 ]] || run=${library_words[$1]}
+  [[ -z $1 ]] || run=$(library_words "$1")
   system_tests "$run" "$own_step_names" systemtest/compatibility
 }
 
 # Installs the packages of the libraries outside the checkout, and runs applications with them.
 step_libraries() {
+  locked need_history
   locked need redis-check-rdb:redis-tools
   need_libraries
   system_tests . "$own_step_names|$(other_libraries "$1")" systemtest/libraries
@@ -112,6 +129,7 @@ step_manual() {
 
 # Runs the programs that read the files in deploy/.
 step_deploy() {
+  locked need_history
   locked need haproxy promtool:prometheus systemd-analyze:systemd
   need_libraries
   system_tests . "$own_step_names" systemtest/deploy
@@ -141,14 +159,16 @@ step_site() {
 # Floods, measurements of memory, and rolling upgrades under full load. With a library, only the
 # cases of its worker contract.
 step_alone() {
+  locked need_history
   locked need haproxy
   need_libraries
-  [[ -z $1 ]] || test_flags=(-kinds "${worker_kinds[$1]}")
+  [[ -z $1 ]] || test_flags=(-kinds "$(worker_kinds "$1")")
   system_tests "$alone_tests" "$named_step_tests" ${1:+systemtest/contract}
 }
 
 # Clusters with crashes and damaged or full disks, the command line, and the migration.
 step_system_slow() {
+  locked need_history
   locked need jq
   locked need_seaweedfs
   need_libraries
@@ -164,6 +184,7 @@ step_spring() {
 
 # Gives the Helm chart and deploy/kubernetes.yaml to a real API server, and runs their pods as processes.
 step_kubernetes() {
+  locked need_history
   locked need openssl
   locked need_kubernetes
   locked need_traefik

@@ -9,13 +9,23 @@
 #
 # Further arguments go to Maven, such as: sdk/java/check.sh quick --projects client
 set -euo pipefail
+((BASH_VERSINFO[0] >= 5)) || set +u # older versions can take an empty list for an unset variable
 cd "$(dirname "$0")"
 # shellcheck source=scripts/check/environment.sh
 source ../../scripts/check/environment.sh
 
 # These runs are too short for the optimizing compiler.
 export MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}"
-maven() { mvn --batch-mode --no-transfer-progress "$@" | sed --unbuffered 's/\x1b\[0m//g; /^\[INFO]/{/Tests run/!d}'; }
+maven() {
+  local line reset_color=$'\033[0m'
+  mvn --batch-mode --no-transfer-progress "$@" | while IFS= read -r line; do
+    line=${line//"$reset_color"/}
+    [[ $line == '[INFO]'* && $line != *'Tests run'* ]] || printf '%s\n' "$line"
+  done
+}
+
+# Usage: copy_into FOLDER PATH...
+copy_into() { tar -cf - "${@:2}" | tar -xf - -C "$1"; }
 
 # Virtual threads need Java 21, so the tests with Boot 4 use the newest JDK of the machine.
 newest_java() {
@@ -43,7 +53,7 @@ install_programs() {
   if [[ ! -f $copy/classpath ]]; then
     find "${copy%/*}" -mindepth 1 -maxdepth 1 -mtime +7 -exec rm -rf {} +
     mkdir -p "$copy"
-    cp -R --parents .mvn pom.xml client/pom.xml client/src "$copy"
+    copy_into "$copy" .mvn pom.xml client/pom.xml client/src
     maven --file "$copy/client/pom.xml" test-compile dependency:build-classpath \
       -Dmdep.outputFile="$copy/classpath" -DincludeArtifactIds=gson
   fi
@@ -62,7 +72,7 @@ print_starter_classpath() {
   copy=$CHECK_CACHE/java-programs/starter-$(find "${sources[@]}" -type f -exec cksum {} + | sort | cksum | tr ' ' -)
   if [[ ! -f $copy/spring-boot-starter/classpath ]]; then
     mkdir -p "$copy"
-    cp -R --parents "${sources[@]}" "$copy"
+    copy_into "$copy" "${sources[@]}"
     maven --file "$copy/pom.xml" compile dependency:build-classpath -Dmdep.outputFile=classpath -DincludeScope=runtime >&2
   fi
   touch "$copy"
@@ -80,10 +90,10 @@ run_tests() {
 # Several steps of scripts/check.sh can run this script concurrently, so each build has a lock.
 if [[ $mode == install ]]; then
   mkdir -p "$CHECK_CACHE/java-programs"
-  { flock 9 && install_programs; } 9<"$CHECK_CACHE/java-programs"
+  { lock_descriptor 9 && install_programs; } 9<"$CHECK_CACHE/java-programs"
 elif [[ $mode == classpath ]]; then
   mkdir -p "$CHECK_CACHE/java-programs"
-  { flock 9 && print_starter_classpath; } 9<"$CHECK_CACHE/java-programs"
+  { lock_descriptor 9 && print_starter_classpath; } 9<"$CHECK_CACHE/java-programs"
 else
-  { flock 9 && run_tests "${@:2}" 9<&-; } 9<pom.xml
+  { lock_descriptor 9 && run_tests "${@:2}" 9<&-; } 9<pom.xml
 fi

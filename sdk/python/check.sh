@@ -10,13 +10,15 @@ source ../../scripts/check/environment.sh
 
 # Copies the environment that an earlier clone has installed, and corrects the paths in it.
 install_from() {
-  local origin
+  local origin file
   rm -rf .venv
   if [[ -f $1/origin ]]; then
     origin=$(<"$1/origin")
     cp -a "$1/venv" .venv
-    grep -rlIFZ "$origin" .venv/bin .venv/pyvenv.cfg .venv/lib/*/site-packages/*fastqueue* |
-      xargs -0 sed -i "s|$origin|$PWD|g"
+    grep -rlIF "$origin" .venv/bin .venv/pyvenv.cfg .venv/lib/*/site-packages/*fastqueue* |
+      while IFS= read -r file; do
+        sed "s|$origin|$PWD|g" "$1/venv/${file#.venv/}" >"$file"
+      done
   else
     python3 -m venv .venv
     .venv/bin/pip install --quiet --disable-pip-version-check --requirement requirements-dev.txt --editable .
@@ -29,12 +31,12 @@ install_from() {
 
 # Several steps of scripts/check.sh can run this script concurrently, and only one may install.
 exec 9<check.sh
-flock 9
+lock_descriptor 9
 wanted=$(python3 -VV && command -v python3 && cat requirements-dev.txt pyproject.toml)
 if [[ "$PWD $wanted" != "$(cat .venv/installed 2>/dev/null)" ]]; then
   template=$CHECK_CACHE/python-venv/$(cksum <<<"$wanted" | tr ' ' -)
   mkdir -p "$template"
-  { flock 8 && install_from "$template"; } 8<"${template%/*}"
+  { lock_descriptor 8 && install_from "$template"; } 8<"${template%/*}"
   echo "$PWD $wanted" >.venv/installed
 fi
 exec 9<&-

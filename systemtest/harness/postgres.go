@@ -34,7 +34,7 @@ func StartPostgres(t testing.TB) *Postgres {
 		initdb, err = found[len(found)-1], nil
 	}
 	if err != nil {
-		t.Fatal("PostgreSQL is missing: `scripts/check.sh relay` installs it")
+		t.Fatal("PostgreSQL is missing: `CHECK_INSTALL=1 scripts/check.sh relay` installs it")
 	}
 	p := &Postgres{t: t, Bin: filepath.Dir(initdb)}
 	p.Address, err = nodes.FreeAddress()

@@ -1,6 +1,6 @@
 // Package kubernetes starts a real Kubernetes control plane on loopback for a test. It has no machines, so no pod runs by itself.
 //
-// The programs must be in the PATH. "scripts/check.sh kubernetes" installs them.
+// The programs must be in the PATH. "CHECK_INSTALL=1 scripts/check.sh kubernetes" installs them.
 package kubernetes
 
 import (
@@ -72,7 +72,7 @@ func (c *Cluster) start(program string, args ...string) {
 	c.t.Helper()
 	p, err := nodes.StartProcess(program, exec.Command(program, args...), filepath.Join(c.t.TempDir(), "log"), nil)
 	if err != nil {
-		c.t.Fatalf("%v: \"scripts/check.sh kubernetes\" installs the programs of this test", err)
+		c.t.Fatalf("%v: \"CHECK_INSTALL=1 scripts/check.sh kubernetes\" installs the programs of this test", err)
 	}
 	c.t.Cleanup(func() {
 		if output := p.Output(); p.Exited() || c.t.Failed() {

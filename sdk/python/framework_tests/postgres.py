@@ -19,7 +19,7 @@ def free_port():
 class Postgres:
     def __init__(self, folder):
         found = sorted(Path("/usr/lib/postgresql").glob("*/bin/initdb")) or [shutil.which("initdb")]
-        assert found[-1], 'PostgreSQL is missing: "scripts/check.sh frameworks" installs it'
+        assert found[-1], 'PostgreSQL is missing: "CHECK_INSTALL=1 scripts/check.sh frameworks" installs it'
         self.bin, self._folder = Path(found[-1]).parent, folder
         self._user = "nobody" if os.geteuid() == 0 else None  # PostgreSQL does not run as root
         if self._user:

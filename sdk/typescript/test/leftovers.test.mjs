@@ -100,14 +100,16 @@ test("children work without a temporary folder", async (t) => {
   await job.result();
 });
 
-test("a child without file descriptors is replaced", async (t) => {
+const testWithPrlimit = test.runIf(process.platform === "linux");
+
+testWithPrlimit("a child without file descriptors is replaced", async (t) => {
   const { jobs, logs } = await start(t, ["leak", "readFile", "leakMost", "pid"]);
   const pids = await Promise.all([0, 1, 3].map((i) => jobs[i].result()));
   t.expect(new Set(pids).size).toBe(3);
   t.expect(logs.join().match(/file descriptors/g)).toHaveLength(2);
 });
 
-test("a failed attempt without file descriptors ends with its processes", async (t) => {
+testWithPrlimit("a failed attempt without file descriptors ends with its processes", async (t) => {
   const { jobs } = await start(t, ["leakWithProcess"]);
   const detached = Number((await failure(jobs[0].result())).reason);
   t.expect(detached).toBeGreaterThan(0);
