@@ -9,15 +9,18 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/fastqueue/fastqueue/systemtest/asroot"
 )
 
 // With DynamicUser, systemd makes the data directory a symbolic link.
 func TestSystemRestoreThroughALinkKeepsTheOwner(t *testing.T) {
+	asroot.Require(t, "to change the owner of a directory")
 	const service = 65532
 	c := newTestCluster(t, "wal", 1, nil)
 	private, link := t.TempDir(), filepath.Join(t.TempDir(), "fastqueue")
 	if err := errors.Join(os.Chown(private, service, service), os.Symlink(private, link)); err != nil {
-		t.Fatalf("%v: this test needs root", err)
+		t.Fatal(err)
 	}
 	if _, err := Restore(openBytes(c.backup(0)), c.restoreOptions(link)); err != nil {
 		t.Fatal(err)

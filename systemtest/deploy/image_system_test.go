@@ -22,6 +22,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/asroot"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
@@ -30,6 +31,7 @@ import (
 // Dockerfile copies.
 func TestSystemImageServes(t *testing.T) {
 	t.Parallel()
+	asroot.Require(t, "for chroot")
 	bucket, uploads := startBucket(t)
 	i := buildImage(t, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: bucket.Certificate().Raw}))
 	c := harness.NewCluster(t, harness.Program(t), 1)
@@ -113,7 +115,7 @@ func buildImage(t *testing.T, authority []byte) image {
 		cmd := exec.Command("bash", "-ec", "umask 022; "+command)
 		cmd.Dir = "../.."
 		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v (this test needs root)\n%s", command, err, out)
+			t.Fatalf("%s: %v\n%s", command, err, out)
 		}
 	}
 	bash(fmt.Sprintf("chmod 755 %s; mkdir -p %s/out %[2]s/etc/ssl/certs", i.root, stage))

@@ -4,13 +4,13 @@ package deploy
 
 import (
 	"fmt"
-	"os"
 	"regexp"
 	"runtime"
 	"strings"
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/systemtest/asroot"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
@@ -41,9 +41,7 @@ func installGuide(t *testing.T, heading string) string {
 // TestSystemRelease builds a release for this platform, and installs its files as docs/install.md says.
 func TestSystemRelease(t *testing.T) {
 	t.Parallel()
-	if os.Geteuid() != 0 {
-		t.Fatal("this test needs root, because it starts containers")
-	}
+	asroot.Require(t, "to start containers")
 	dist, repository := t.TempDir(), inDirectory(t, "../..")
 	repository.run(fmt.Sprintf("IMAGE_REPOSITORY=example.com/team/fastqueue scripts/release.sh %s %q linux/%s",
 		releaseTag, dist, runtime.GOARCH))

@@ -5,11 +5,14 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/fastqueue/fastqueue/systemtest/asroot"
 )
 
 // MountDisk returns a directory on a file system of its own. It needs root.
 func MountDisk(t *testing.T, size string) string {
 	t.Helper()
+	asroot.Require(t, "to mount a file system")
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size="+size); err != nil {
 		t.Fatalf("mount of a small file system (root is needed): %v", err)

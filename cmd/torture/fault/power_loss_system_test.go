@@ -18,11 +18,13 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/logstore"
 	"github.com/fastqueue/fastqueue/cmd/torture/faultfs"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/asroot"
 )
 
 // A single node loses power right after its start. It must still have the same cluster and all
 // acknowledged messages.
 func TestSystemNewNodeSurvivesPowerLoss(t *testing.T) {
+	asroot.Require(t, "to mount a file system")
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	dir := t.TempDir()
@@ -100,6 +102,7 @@ func losePowerAtOnce(ctx context.Context, t *testing.T, binary, store string, lo
 // A killed process can leave entries that are written but not synced. The next process reads them and confirms them to the
 // leader, so they must survive a power loss from then on.
 func TestSystemOpenedLogSurvivesPowerLoss(t *testing.T) {
+	asroot.Require(t, "to mount a file system")
 	// Another process opens the log, because mapping a file of its own FUSE server can block a Go program.
 	if kind, dir, ok := strings.Cut(os.Getenv("OPEN_LOG"), ":"); ok {
 		if _, err := logstore.Open(dir, logstore.Kind(kind), logstore.Options{Fatal: func(err error) { t.Error(err) }}); err != nil {

@@ -10,10 +10,13 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/fastqueue/fastqueue/systemtest/asroot"
 )
 
 func openDisk(t *testing.T, o Options) *Disk {
 	t.Helper()
+	asroot.Require(t, "to mount a file system")
 	d, err := Open(t.TempDir(), o)
 	if err != nil {
 		t.Fatal(err)

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/fastqueue/fastqueue/systemtest/asroot"
 )
 
 const patience = 30 * time.Second
@@ -40,6 +42,7 @@ func eventually(t testing.TB, what string, condition func() bool) {
 
 func open(t testing.TB, nodes int) *Network {
 	t.Helper()
+	asroot.Require(t, "to create network namespaces")
 	n, err := Open(nodes, 1)
 	check(t, err)
 	t.Cleanup(func() {
@@ -218,6 +221,7 @@ func TestSystemTCPSurvivesBadNetwork(t *testing.T) {
 }
 
 func TestSystemCloseNetwork(t *testing.T) {
+	asroot.Require(t, "to create network namespaces")
 	n, err := Open(2, 1)
 	check(t, err)
 	check(t, n.Close())
