@@ -4,7 +4,8 @@
 #   scripts/check.sh                    the quick steps
 #   scripts/check.sh slow               the slow steps; some need root
 #   scripts/check.sh all                both
-#   scripts/check.sh nightly            both, and Airflow, fuzzing, the soak test and the build for macOS
+#   scripts/check.sh nightly            both in full size, and the nightly steps
+#   scripts/check.sh rotation           all compatibility tests for each older release
 #   scripts/check.sh changed [COMMIT]   the steps that the changes since a commit need
 #   scripts/check.sh vet race           only these two steps
 #   scripts/check.sh contract:java      one step, for one library
@@ -14,7 +15,8 @@
 # CHECK_STEPS (2) steps with tests run concurrently, and CHECK_TESTS (3) system tests in each.
 # CHECK_LOGS names an empty directory that keeps the output of each step.
 # CHECK_SEED (1) selects the cases of the random tests. "new" draws a seed, and prints it.
-# CHECK_RELEASES (all) can be "latest". The longest compatibility tests then skip the older releases.
+# CHECK_FULL=1 runs 1,000 random programs and 1,000 orders instead of 100 and 200. "nightly" and
+# any seed but 1 imply it.
 #
 # The steps python, typescript and java must work without Git, and use only what macOS has: Bash 3.2
 # and the BSD tools. The other steps can rely on Linux.
@@ -37,12 +39,13 @@ quick_steps=("${static_steps[@]}" test system race java python typescript)
 slow_steps=(alone java_heap race_slow contract compatibility system_slow libraries java_slow deploy
   kubernetes sdk release spring console site relay django frameworks manual seeded_bugs model)
 # These run only at night or by name: airflow installs some 150 packages, fuzzing has no seed,
-# macos compiles everything again, and soak takes 45 minutes.
-nightly_steps=(airflow fuzz macos soak)
+# macos compiles everything again, soak takes 45 minutes, and the last two repeat the
+# compatibility tests.
+nightly_steps=(airflow fuzz macos soak older_release seeded_breaks)
 
 # These steps keep all CPUs busy, and their nodes have real timeouts. So they run first and in turn,
 # and only the static steps run at the same time. soak is here because it compares latencies.
-exclusive_steps=(alone java_heap test soak)
+exclusive_steps=(alone java_heap test soak older_release)
 
 # These come next, in turn, because they leave room only for a waiting step.
 heavy_steps=(race race_slow contract)
@@ -58,9 +61,13 @@ usage_error() {
 check_step() {
   local name=${1%%:*} argument=${1#*:}
   [[ $(type -t "step_$name") == function ]] ||
-    usage_error "unknown step \"$1\"; use slow, all, nightly, changed or some of: ${quick_steps[*]} ${slow_steps[*]} ${nightly_steps[*]}"
+    usage_error "unknown step \"$1\"; use slow, all, nightly, rotation, changed or some of: ${quick_steps[*]} ${slow_steps[*]} ${nightly_steps[*]}"
   case $1 in
-    fuzz:?*) ;;
+    fuzz:?* | older_release:rotation) ;;
+    older_release:*)
+      [[ " $(older_releases) " == *" $argument "* ]] ||
+        usage_error "$1: the older releases are $(older_releases)"
+      ;;
     alone:* | system:* | contract:* | compatibility:* | libraries:*)
       [[ " ${libraries[*]} " == *" $argument "* ]] ||
         usage_error "$1: the libraries are go, python, typescript and java"
@@ -70,10 +77,11 @@ check_step() {
 }
 
 # Prints steps in the order of the lists. "contract" includes "contract:java", so that is left out.
+# "older_release" stands for only one release, so named releases replace it.
 in_order() {
   local name
   for name in "${slow_steps[@]}" "${quick_steps[@]}" "${nightly_steps[@]}" documents links; do
-    if [[ " $* " == *" $name "* ]]; then
+    if [[ " $* " == *" $name "* && ($name != older_release || $* != *older_release:*) ]]; then
       echo "$name"
     else
       printf '%s\n' "$@" | sed -n "/^$name:/p" | sort -u
@@ -82,7 +90,7 @@ in_order() {
 }
 
 main() {
-  local action=run_steps wanted=() steps=() word
+  local action=run_steps wanted=() steps=() word versions version
   if [[ ${1:-} == --list ]]; then
     action='echo'
     shift
@@ -100,7 +108,14 @@ main() {
       quick) steps+=("${quick_steps[@]}") ;;
       slow) steps+=("${slow_steps[@]}") ;;
       all) steps+=("${quick_steps[@]}" "${slow_steps[@]}") ;;
-      nightly) steps+=("${quick_steps[@]}" "${slow_steps[@]}" "${nightly_steps[@]}") ;;
+      nightly)
+        steps+=("${quick_steps[@]}" "${slow_steps[@]}" "${nightly_steps[@]}")
+        export CHECK_FULL=1
+        ;;
+      rotation)
+        versions=$(older_releases)
+        for version in $versions; do steps+=("older_release:$version"); done
+        ;;
       *) check_step "$word" && steps+=("$word") ;;
     esac
   done

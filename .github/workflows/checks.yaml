@@ -52,7 +52,7 @@ jobs:
   nightly:
     needs: plan
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 200
     strategy:
       fail-fast: false
       matrix:
@@ -71,8 +71,8 @@ jobs:
       # Some tests mount file systems and create network namespaces, which needs root.
       - run: |
           sudo git config --system --add safe.directory "$PWD"
-          sudo env "PATH=$PATH" CI=true CHECK_INSTALL=1 CHECK_SEED=new FUZZ_TIME=1m MODEL_TIME=15m \
-            scripts/check.sh ${{ matrix.step }}
+          sudo env "PATH=$PATH" CI=true CHECK_INSTALL=1 CHECK_FULL=1 CHECK_SEED=new \
+            FUZZ_TIME=1m MODEL_TIME=15m scripts/check.sh ${{ matrix.step }}
   vulnerabilities:
     runs-on: ubuntu-latest
     steps:

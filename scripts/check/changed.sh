@@ -42,7 +42,8 @@ steps_of_path() {
 
     httpd/console/*) echo test race console ;;
     httpd/sqs/*) echo test race race_slow sdk ;;
-    fsm/*) echo "$node_steps" race_slow seeded_bugs model ;;
+    fsm/*_system_test.go) echo system_slow ;;
+    fsm/*) echo quick model ;;
     cluster/*) echo "$node_steps" race_slow seeded_bugs deploy kubernetes ;;
     httpd/* | auth/*) echo "$node_steps" race_slow console deploy kubernetes sdk ;;
     cmd/fastqueue/relay/*) echo test system relay spring frameworks ;;
@@ -54,6 +55,7 @@ steps_of_path() {
     cmd/torture/* | scripts/seeded_bugs/*) echo test system alone system_slow seeded_bugs ;;
     deploy/helm/* | deploy/kubernetes*) echo test system kubernetes release ;;
     deploy/*) echo test deploy manual alone compatibility sdk release ;;
+    scripts/seeded_breaks/* | scripts/check_guard.sh) echo seeded_breaks ;;
     scripts/compare/*) echo test python typescript ;;
     scripts/release_server.py) echo python libraries release ;;
     scripts/migrate/*) echo test system system_slow ;;

@@ -77,6 +77,16 @@ func (r repository) fails(commands string, texts ...string) {
 	}
 }
 
+func (r repository) prints(commands string, texts ...string) {
+	r.Helper()
+	out := r.ok(commands)
+	for _, text := range texts {
+		if !strings.Contains(out, text) {
+			r.Errorf("%s does not print %q:\n%s", commands, text, out)
+		}
+	}
+}
+
 // selects checks the steps of "changed". A name after a minus sign must be missing.
 func (r repository) selects(arguments, want string) {
 	r.Helper()
@@ -90,14 +100,14 @@ func (r repository) selects(arguments, want string) {
 
 func TestChangedPathsSelectSteps(t *testing.T) {
 	for paths, want := range map[string]string{
-		"sdk/java/client/A.java":   "java java_slow alone:java contract:java compatibility:java -contract -python",
-		"sdk/python/a.py fsm/a.go": "contract -contract:python libraries:python -fuzz:fsm model vet",
-		"docs/outbox.md":           "links relay -contract",
-		"docs/guide.md":            "links documents system manual -test",
-		"docs/api.md":              "links test -contract",
-		"cmd/fastqueue/job/a.go":   "vet test system manual -contract -alone",
-		"docs/new.md":              "links -test -manual -relay -vet -site",
-		"scripts/site/tabs.py":     "site -release -contract",
+		"sdk/java/client/A.java":    "java java_slow alone:java contract:java compatibility:java -contract -python",
+		"sdk/python/a.py auth/a.go": "contract -contract:python libraries:python -fuzz:auth vet",
+		"docs/outbox.md":            "links relay -contract",
+		"docs/guide.md":             "links documents system manual -test",
+		"docs/api.md":               "links test -contract",
+		"cmd/fastqueue/job/a.go":    "vet test system manual -contract -alone",
+		"docs/new.md":               "links -test -manual -relay -vet -site",
+		"scripts/site/tabs.py":      "site -release -contract",
 	} {
 		t.Run(paths, func(t *testing.T) {
 			r := newRepository(t)
@@ -115,6 +125,45 @@ func TestPathWithoutRuleRunsEverything(t *testing.T) {
 	if got, want := r.ok("check --list changed"), r.ok("check --list all"); got != want {
 		t.Errorf("the steps are %s, want %s", got, want)
 	}
+}
+
+func TestStateMachineNeedsQuickStepsAndModel(t *testing.T) {
+	r := newRepository(t)
+	r.write("fsm/a.go", "new")
+	if got, want := r.ok("check --list changed"), r.ok("check --list quick model"); got != want {
+		t.Errorf("the steps are %s, want %s", got, want)
+	}
+}
+
+func TestRandomTestsHaveFullSizeAtNight(t *testing.T) {
+	r := newRepository(t)
+	r.replaceSteps(printedSystemTests + `in_order() { echo contract libraries; }`)
+	r.prints("check slow", "-programs 100;", "-orders 200;")
+	for _, command := range []string{"check nightly", "CHECK_FULL=1 check", "CHECK_SEED=7 check"} {
+		if out := r.ok(command); strings.Contains(out, "-programs") || strings.Contains(out, "-orders") {
+			t.Errorf("%s limits the tests:\n%s", command, out)
+		}
+	}
+}
+
+func TestRotationTakesEachOlderRelease(t *testing.T) {
+	r := newRepository(t)
+	r.ok("mkdir -p systemtest/compatibility/testdata/recorded/0.{1,9,10}")
+	r.replaceSteps(printedSystemTests + `go() { :; }`)
+	r.prints("check --list nightly", " older_release seeded_breaks")
+	r.prints("check --list nightly rotation", "soak older_release:0.1 older_release:0.9 seeded_breaks")
+	r.prints("check older_release", "release=rotation . ^$ systemtest/compatibility")
+	r.prints("check rotation", "release=0.1 ", "release=0.9 ", "2 steps passed")
+	r.fails("check older_release:0.10", "the older releases are 0.1 0.9\n")
+}
+
+func TestSeededBreaksMustApply(t *testing.T) {
+	r := newRepository(t)
+	r.replaceSteps(`go() { :; }`)
+	r.write("fsm/old.go", "package broken")
+	r.ok("mkdir scripts/seeded_breaks && git diff fsm >scripts/seeded_breaks/a.patch")
+	r.fails("check seeds", "a.patch does not apply")
+	r.ok("git checkout fsm && check seeds")
 }
 
 func TestAirflowRunsOnlyAtNight(t *testing.T) {
@@ -141,7 +190,7 @@ func TestWrongArguments(t *testing.T) {
 	r.fails("check vet:java", "takes no argument")
 	r.fails("CHECK_STEPS=0 check vet", "CHECK_STEPS must be")
 	r.fails("CHECK_SEED=0 check vet", "CHECK_SEED must be")
-	r.fails("CHECK_RELEASES=last check vet", "CHECK_RELEASES must be")
+	r.fails("CHECK_FULL=yes check vet", "CHECK_FULL must be")
 }
 
 // replaceSteps adds functions after those of the scripts.

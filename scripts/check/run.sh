@@ -103,6 +103,8 @@ report() {
 choose_seed() {
   [[ ${CHECK_SEED:=1} != new ]] || CHECK_SEED=$((2 + RANDOM * 32768 + RANDOM))
   [[ $CHECK_SEED =~ ^[1-9][0-9]{0,17}$ ]] || usage_error 'CHECK_SEED must be a number from 1, or "new"'
+  # With another seed, 100 random programs may lack one of the situations that their test requires.
+  ((CHECK_SEED == 1)) || CHECK_FULL=1
   export RAPID_SEED=$CHECK_SEED
   print_seed
 }
@@ -112,7 +114,7 @@ print_seed() { ((CHECK_SEED == 1)) || echo "==> to repeat this run, set CHECK_SE
 run_steps() {
   local step exclusive=() heavy=() waiting=() foreground=() background=()
   [[ ${CHECK_STEPS:=2} =~ ^[1-9][0-9]*$ ]] || usage_error "CHECK_STEPS must be a number from 1"
-  [[ ${CHECK_RELEASES:-all} =~ ^(all|latest)$ ]] || usage_error 'CHECK_RELEASES must be "all" or "latest"'
+  [[ ${CHECK_FULL:-0} == [01] ]] || usage_error "CHECK_FULL must be 0 or 1"
   if [[ -z ${CHECK_LOGS:-} ]]; then
     CHECK_LOGS=$(mktemp -d)
     trap 'rm -rf "$CHECK_LOGS"' EXIT

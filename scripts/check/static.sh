@@ -47,7 +47,13 @@ step_staticcheck() {
 step_imports() { scripts/imports.sh; }
 
 # Without internal/fixedseed, rapid draws new cases in each run, and an unchanged commit can fail.
+# The seeded breaks run only at night, so this step reports a patch that no longer applies.
 step_seeds() {
+  local patch
+  locked need_clone
+  for patch in scripts/seeded_breaks/*.patch; do
+    git apply --check "$patch" || { echo "$patch does not apply: update it" >&2; return 1; }
+  done
   go list -tags system -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... |
     awk '/pgregory.net\/rapid/ && !/internal\/fixedseed/ { print "the tests of " $1 " must import internal/fixedseed"; bad = 1 }
       END { exit bad }'

@@ -97,17 +97,22 @@ step_contract() {
 
 worker_contract() {
   test_flags=(-seed "$CHECK_SEED")
+  [[ ${CHECK_FULL:-} == 1 ]] || test_flags+=(-programs 100)
   [[ -z $1 ]] || test_flags+=(-kinds "$(worker_kinds "$1")")
   system_tests . "$own_step_names" systemtest/contract
 }
 
-# The data, the upgrades and the tests of all releases.
-step_compatibility() {
-  local run=.
+need_for_compatibility() {
   locked need_history
   locked need openssl promtool:prometheus
   locked need_postgresql
   need_libraries
+}
+
+# The data, the upgrades and the tests of the latest release, and the cheap checks of older ones.
+step_compatibility() {
+  local run=.
+  need_for_compatibility
   [[ -z $1 ]] || run=$(library_words "$1")
   system_tests "$run" "$own_step_names" systemtest/compatibility
 }
@@ -117,6 +122,7 @@ step_libraries() {
   locked need_history
   locked need redis-check-rdb:redis-tools
   need_libraries
+  [[ ${CHECK_FULL:-} == 1 ]] || test_flags=(-orders 200)
   system_tests . "$own_step_names|$(other_libraries "$1")" systemtest/libraries
 }
 
@@ -164,6 +170,33 @@ step_alone() {
   need_libraries
   [[ -z $1 ]] || test_flags=(-kinds "$(worker_kinds "$1")")
   system_tests "$alone_tests" "$named_step_tests" ${1:+systemtest/contract}
+}
+
+# Prints the versions of all releases but the latest one.
+older_releases() {
+  (cd systemtest/compatibility/testdata/recorded && printf '%s\n' [0-9]*/) |
+    tr -d / | sort -V | sed '$d' | paste -sd ' ' -
+}
+
+# Gives an older release all tests that otherwise only the latest one gets. The argument is its
+# version. By default, the date chooses the release.
+step_older_release() {
+  need_for_compatibility
+  locked need_protoc
+  locked need haproxy
+  locked need_kubernetes
+  locked need_traefik
+  export CHECK_RELEASE=${1:-rotation}
+  test_flags=(-timeout 3h)
+  system_tests . '^$' systemtest/compatibility
+  go test -vet=off -count 1 ./systemtest/compatibility # the tests without a build tag
+}
+
+# The compatibility tests must find each break in scripts/seeded_breaks.
+step_seeded_breaks() {
+  need_for_compatibility
+  locked need_protoc
+  scripts/check_guard.sh
 }
 
 # Clusters with crashes and damaged or full disks, the command line, and the migration.
