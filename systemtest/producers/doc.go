@@ -13,9 +13,11 @@
 //	{"id": 4, "call": "wait", "queue": "jobs", "name": "ID of a job"}
 //	{"id": 5, "call": "wait_for_set", "queue": "jobs", "name": "name of a set"}
 //	{"id": 6, "call": "signal", "queue": "jobs", "name": "ID of a job"}
+//	{"id": 7, "call": "advance", "queue": "jobs", "seconds": 89}
 //
 // Settings and messages have the names of the API. The program passes each one to the library's public option for it.
 // A signal has the name "go" and the JSON value 1.
+// "advance" stops the clock of the library, and moves it forward. Pauses still take real time.
 // When a call ends, the program prints one line. A batch fails with the error of its first failed message:
 //
 //	{"id": 2}

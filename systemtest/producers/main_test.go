@@ -69,6 +69,7 @@ type call struct {
 	Call     string   `json:"call"`
 	Queue    string   `json:"queue"`
 	Name     string   `json:"name,omitempty"`
+	Seconds  int      `json:"seconds"`
 	Settings fields   `json:"settings,omitempty"`
 	Messages []fields `json:"messages,omitempty"`
 }

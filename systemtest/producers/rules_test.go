@@ -14,14 +14,27 @@ import (
 )
 
 func repeatsEnd(s *scene) {
+	if strings.HasPrefix(s.library.name, "go-") {
+		s.Skip("TestRetriesOfASendEndAfter90Seconds in client checks this in virtual time")
+	}
+	advance := func(seconds int) {
+		s.expect("advance", s.begin(call{Call: "advance", Queue: s.queue, Seconds: seconds}), success)
+	}
 	s.start(forever)
-	began := time.Now()
+	advance(0)
 	pending := s.heldSend("send", "MessageId")
 	s.proxy.show(page(503, "", "<html>"))
-	s.expect("send", pending, client.Unknown)
-	if took := time.Since(began); took < 85*time.Second || took > 110*time.Second {
-		s.Errorf("the repeats have ended after %s, want 90 s", took)
+	// The time passes in parts, because a later attempt must not restart the 90 seconds.
+	for _, seconds := range []int{0, 45, 44} {
+		advance(seconds)
+		enough := s.proxy.shown.Load() + 3 // two attempts may have begun before the clock moved
+		until(s.T, "more repeats", func() bool { return s.proxy.shown.Load() >= enough || len(pending) > 0 })
+		if len(pending) > 0 {
+			s.Fatalf("the repeats have ended before 90 s: %+v", <-pending)
+		}
 	}
+	advance(2)
+	s.expect("send after 91 s", pending, client.Unknown)
 }
 
 func repeatsAsSameCaller(s *scene) {

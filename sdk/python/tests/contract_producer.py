@@ -5,10 +5,11 @@ import json
 import os
 import sys
 import threading
+from collections.abc import Awaitable
 from contextlib import contextmanager
 from datetime import datetime
 
-from fastqueue import AsyncClient, Client, Message
+from fastqueue import AsyncClient, Client, Message, _clock
 
 OPTIONS = {
     "MessageAttributes": "attributes",
@@ -33,6 +34,12 @@ def message(fields):
     return Message(body, **{OPTIONS[name]: value for name, value in fields.items()})
 
 
+def advance(seconds: int) -> Awaitable[None] | None:
+    now = _clock.monotonic() + seconds
+    _clock.monotonic = lambda: now
+    return asyncio.sleep(0) if is_async else None
+
+
 def begin(call):
     queue = client.queue(call["queue"], text=True)
     messages = [message(fields) for fields in call.get("messages", ())]
@@ -43,6 +50,7 @@ def begin(call):
         "signal": lambda: queue.job(call["name"]).signal("go", 1),
         "wait": lambda: queue.job(call["name"]).result(),
         "wait_for_set": lambda: client.set(call["name"]).wait(),
+        "advance": lambda: advance(call["seconds"]),
     }[call["call"]]()
 
 

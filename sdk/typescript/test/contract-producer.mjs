@@ -1,6 +1,7 @@
 // The driver for systemtest/producers, whose doc.go describes it.
 
 import { createInterface } from "node:readline";
+import { performance } from "../dist/clock.js";
 import { Client } from "../dist/index.js";
 
 const client = new Client({ retryTimeout: Number(process.argv[2]) });
@@ -30,6 +31,10 @@ const calls = {
   signal: (queue, { name }) => queue.job(name).signal("go", 1),
   wait: (queue, { name }) => queue.job(name).result(),
   wait_for_set: (_, { name }) => client.set(name).wait(),
+  advance: (_, { seconds }) => {
+    const now = performance.now() + 1000 * seconds;
+    performance.now = () => now;
+  },
 };
 
 createInterface({ input: process.stdin }).on("line", async (line) => {

@@ -1,6 +1,7 @@
 package com.github.fastqueue;
 
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 
 /** The monotonic time in seconds. All times inside the library have this form. */
 final class Clock {
@@ -8,11 +9,12 @@ final class Clock {
   static final double LONG_AGO = Double.NEGATIVE_INFINITY;
 
   private static final long ORIGIN = System.nanoTime();
+  static volatile LongSupplier nanoTime = System::nanoTime; // tests can replace it
 
   private Clock() {}
 
   static double now() {
-    return (System.nanoTime() - ORIGIN) / 1e9;
+    return (nanoTime.getAsLong() - ORIGIN) / 1e9;
   }
 
   static long nanos(double seconds) {

@@ -61,6 +61,10 @@ final class ContractProducer {
       case "signal" -> queue.job(call.text("name")).signal("go", 1);
       case "wait" -> queue.job(call.text("name")).result();
       case "wait_for_set" -> client.set(call.text("name")).await(null);
+      case "advance" -> {
+        long now = Clock.nanoTime.getAsLong() + Clock.nanos(call.count("seconds"));
+        Clock.nanoTime = () -> now;
+      }
       default -> throw new IllegalArgumentException(call.text("call"));
     }
   }
