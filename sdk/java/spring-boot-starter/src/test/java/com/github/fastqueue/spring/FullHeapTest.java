@@ -82,7 +82,11 @@ class FullHeapTest extends Fixture {
     try {
       assertThat(run("first")).isEqualTo("first");
       queue.send("fill");
-      eventually(() -> assertThat(log).content().contains("the heap is free"));
+      // The garbage collections take as long as the machine needs. Only the recovery has a limit.
+      while (!Files.readString(log).contains("the heap is free")) {
+        assertThat(process.isAlive()).as("the application runs").isTrue();
+        Thread.sleep(100);
+      }
       String sent = other.send(name).result(PATIENCE);
       assertThat(queue.job(sent).result(PATIENCE)).isEqualTo("again");
     } finally {
