@@ -8,9 +8,11 @@ import (
 	"time"
 )
 
+// A free slot waits for a job of one queue for a time in this range, before the next queue gets it.
+// Only systemtest/contract/goworker changes these variables.
+var leastPatience, firstPatience, mostPatience = 30 * time.Millisecond, 100 * time.Millisecond, 400 * time.Millisecond
+
 const (
-	// A free slot waits for a job of one queue for a time in this range, before the next queue gets it.
-	leastPatience, firstPatience, mostPatience = 30 * time.Millisecond, 100 * time.Millisecond, 400 * time.Millisecond
 	// unaskedPatience is that time if the worker of the queue has not asked a node, because it has no connection.
 	unaskedPatience = time.Second
 	// emptyLife is for how many times the patience a queue counts as empty without a new offer.

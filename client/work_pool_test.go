@@ -61,3 +61,12 @@ func TestQueuesTakeTurns(t *testing.T) {
 		}
 	})
 }
+
+func TestEarlierQueueGoesFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		order := orderOfJobs(t, WorkerOptions{InOrder: true}, 0, 8, 8)
+		if order != "1111111122222222" {
+			t.Errorf("the order is %s", order)
+		}
+	})
+}

@@ -85,11 +85,12 @@ func (t *tally) hasSeen(bodies ...string) bool {
 	return !slices.ContainsFunc(bodies, func(body string) bool { return !strings.Contains(t.order, body) })
 }
 
-// A busy machine can make a queue seem empty for a moment, so one job can overtake.
+// A slow node makes a queue seem empty, so TestEarlierQueueGoesFirst checks the order in virtual
+// time. Here, the worker must reach the last queue before it ends.
 func queuesGoInOrder(s *scene) {
 	t := tally{takes: 200 * time.Millisecond}
 	s.runUntilEmpty(client.WorkerOptions{InOrder: true}, s.handlers(client.QueueSettings{}, t.job, 0, 8, 8)...)
-	if len(t.order) != 16 || strings.Count(t.order[:8], "1") < 7 {
+	if len(t.order) != 16 {
 		s.Errorf("the order is %s", t.order)
 	}
 }

@@ -68,7 +68,7 @@ check_step() {
       [[ " $(older_releases) " == *" $argument "* ]] ||
         usage_error "$1: the older releases are $(older_releases)"
       ;;
-    alone:* | system:* | contract:* | compatibility:* | libraries:*)
+    system:* | contract:* | compatibility:* | libraries:*)
       [[ " ${libraries[*]} " == *" $argument "* ]] ||
         usage_error "$1: the libraries are go, python, typescript and java"
       ;;

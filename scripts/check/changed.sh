@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Says which steps a change needs. The first rule that matches a path counts.
 
-library_steps() { echo "documents alone:$1 system:$1 contract:$1 compatibility:$1"; }
+library_steps() { echo "documents system:$1 contract:$1 compatibility:$1"; }
 
 steps_of_path() {
   local node_steps='quick alone system_slow compatibility contract'

@@ -100,7 +100,7 @@ func (r repository) selects(arguments, want string) {
 
 func TestChangedPathsSelectSteps(t *testing.T) {
 	for paths, want := range map[string]string{
-		"sdk/java/client/A.java":    "java java_slow alone:java contract:java compatibility:java -contract -python",
+		"sdk/java/client/A.java":    "java java_slow system:java contract:java compatibility:java -contract -python",
 		"sdk/python/a.py auth/a.go": "contract -contract:python libraries:python -fuzz:auth vet",
 		"docs/outbox.md":            "links relay -contract",
 		"docs/guide.md":             "links documents system manual -test",
@@ -137,7 +137,8 @@ func TestStateMachineNeedsQuickStepsAndModel(t *testing.T) {
 
 func TestRandomTestsHaveFullSizeAtNight(t *testing.T) {
 	r := newRepository(t)
-	r.replaceSteps(printedSystemTests + `in_order() { echo contract libraries; }`)
+	r.replaceSteps(printedSystemTests + `eval "real_$(declare -f run_steps)"
+		run_steps() { real_run_steps contract libraries; }`)
 	r.prints("check slow", "-programs 100;", "-orders 200;")
 	for _, command := range []string{"check nightly", "CHECK_FULL=1 check", "CHECK_SEED=7 check"} {
 		if out := r.ok(command); strings.Contains(out, "-programs") || strings.Contains(out, "-orders") {

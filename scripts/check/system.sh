@@ -162,14 +162,12 @@ step_site() {
   system_tests . "$own_step_names" systemtest/site
 }
 
-# Floods, measurements of memory, and rolling upgrades under full load. With a library, only the
-# cases of its worker contract.
+# Floods, measurements of memory, and rolling upgrades under full load.
 step_alone() {
   locked need_history
   locked need haproxy
   need_libraries
-  [[ -z $1 ]] || test_flags=(-kinds "$(worker_kinds "$1")")
-  system_tests "$alone_tests" "$named_step_tests" ${1:+systemtest/contract}
+  system_tests "$alone_tests" "$named_step_tests"
 }
 
 # Prints the versions of all releases but the latest one.

@@ -13,6 +13,7 @@
 //
 //	shared       SLOTS is the concurrency of the worker, and the queues have none of their own
 //	in-order     the queues do not take turns for shared slots
+//	long-turns   a free slot waits 40 times as long for a queue, so a slow node changes no order
 //	until-empty  the worker ends with exit code 0 when its queues are empty
 //	keep-slot    a cancelled job keeps its slot until it returns
 //	batch SIZE WAIT

@@ -25,7 +25,7 @@ func TestSystemQueuesShareSlots(t *testing.T) {
 }
 
 func TestSystemQueuesShareSlotsInOrder(t *testing.T) {
-	// Runs alone, because a free slot may wait only 30 ms for the node before the next queue gets it.
+	t.Parallel()
 	runChecks(t, check{name: "in order", run: earlierQueueGoesFirst, applies: ofLibrary})
 }
 
@@ -87,7 +87,7 @@ func fourSlotsRunFourJobs(s *scene) {
 func earlierQueueGoesFirst(s *scene) {
 	all := s.queues(2, client.QueueSettings{})
 	fill(all, 8)
-	s.start(options{more: all[1:], words: "shared in-order"})
+	s.start(options{more: all[1:], words: "shared in-order long-turns"})
 	if order := s.oneByOne(1, 11); strings.Count(order[:8], "b") > 2 || !strings.Contains(order, "b") {
 		s.Errorf("the order is %s", order)
 	}

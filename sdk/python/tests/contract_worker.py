@@ -16,6 +16,7 @@ from contract_flow import Flow, at_once
 from contract_program import Program
 
 from fastqueue import App, Client, GiveUp, Job, JobCancelled, RetryAfter, Worker
+from fastqueue._engine import _share
 
 style, names = sys.argv[1:3]
 slots, visibility, time_limit, drain_time = map(int, sys.argv[3:7])
@@ -206,6 +207,8 @@ if __name__ == "__main__":
     if "batch" in flags:
         sys.exit(work_in_batches(options))
     options["keep_slot"] = "keep-slot" in flags
+    if "long-turns" in flags:
+        _share._SOON *= 40
     order = "added" if "in-order" in flags else "turns"
     worker = Worker(**(size if "shared" in flags else {}), order=order, until_empty="until-empty" in flags)
     for queue in queues:

@@ -1,5 +1,6 @@
 // The program for systemtest/contract, whose doc.go describes it. With --processes first, jobs run in child processes.
 
+import { setEnvironmentData } from "node:worker_threads";
 import { App, Client, Worker } from "../dist/index.js";
 import handler, { batch } from "./modules/contract-jobs.mjs";
 
@@ -7,6 +8,7 @@ const hasProcesses = process.argv[2] === "--processes";
 const [names, ...words] = process.argv.slice(hasProcesses ? 3 : 2);
 const [slots, visibilityTimeout, timeLimit, drainTime] = words.slice(0, 4).map((text) => Number(text) || undefined);
 const has = (option) => words.includes(option);
+if (has("long-turns")) setEnvironmentData("fastqueue.test.turnFactor", 40);
 const client = new Client();
 const jobs = hasProcesses ? new URL("./modules/contract-jobs.mjs", import.meta.url) : handler;
 Object.assign(process.env, { CONTRACT_WORKER: process.pid, CONTRACT_QUEUE: names.split(",")[0] });

@@ -37,6 +37,9 @@ func main() {
 	}
 	o.InOrder, o.UntilEmpty = slices.Contains(os.Args[6:], "in-order"), slices.Contains(os.Args[6:], "until-empty")
 	o.KeepSlot = slices.Contains(os.Args[6:], "keep-slot")
+	if slices.Contains(os.Args[6:], "long-turns") {
+		lengthenTurns()
+	}
 	if err := work(ctx, c, o); err != nil {
 		log.Fatal(err)
 	}

@@ -1,7 +1,8 @@
+import { getEnvironmentData } from "node:worker_threads";
 import type { Sharing } from "../protocol.js";
 
 /** A queue that has delivered nothing for this long after an offer counts as empty. */
-const soonMs = 50;
+const soonMs = 50 * Number(getEnvironmentData("fastqueue.test.turnFactor") ?? 1);
 /** For this long, other queues do not wait for it again. */
 const staysEmptyMs = 500;
 

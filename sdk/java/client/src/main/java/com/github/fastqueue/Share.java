@@ -24,7 +24,7 @@ final class Share {
     double emptyAt = Clock.NEVER; // when the queue was last empty; NEVER: it seems to have jobs
   }
 
-  private static final double SOON = 0.05; // seconds in which a queue that has jobs delivers one
+  static double soon = 0.05; // seconds in which a queue that has jobs delivers one; tests raise it
   private static final double FRESH = 0.7; // seconds for which an empty queue is not asked first
   private static final double SHORTEST_TURN = 0.005; // each change of the turn wakes a thread
   private static final AtomicInteger NAMES = new AtomicInteger();
@@ -119,7 +119,7 @@ final class Share {
     for (Slots one : line) {
       Offer offer = offers.get(one);
       Room room = one.ownRoom();
-      if (now - offer.since >= SOON) {
+      if (now - offer.since >= soon) {
         offer.emptyAt = now;
       }
       boolean seemsEmpty = offer.emptyAt < Clock.NEVER;
@@ -136,8 +136,8 @@ final class Share {
       }
       offer.size = room.free();
       offer.since = room.free() > 0 ? Math.min(offer.since, now) : Clock.NEVER;
-      if (now - offer.since < SOON) {
-        due = Math.min(due, offer.since + SOON);
+      if (now - offer.since < soon) {
+        due = Math.min(due, offer.since + soon);
       }
       rooms.put(one, room);
     }

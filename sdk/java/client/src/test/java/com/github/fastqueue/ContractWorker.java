@@ -57,6 +57,9 @@ final class ContractWorker {
     if (flags.contains("in-order")) {
       worker.inOrder();
     }
+    if (flags.contains("long-turns")) {
+      Share.soon *= 40;
+    }
     if (flags.contains("until-empty")) {
       worker.untilEmpty();
     }
