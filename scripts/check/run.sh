@@ -61,7 +61,7 @@ warm_up() {
 }
 
 # Concurrent Go commands do not share their work, so the program is compiled before the steps.
-prepare() { (($# == 1)) || go run -exec true ./cmd/fastqueue; }
+prepare() { (($# == 1)) || (tune_go_tools && go run -exec true ./cmd/fastqueue); }
 
 print_slowest_tests() {
   compgen -G "$CHECK_LOGS/*.tests" >/dev/null || return 0

@@ -4,6 +4,9 @@
 other_modules=(scripts/compare sdk/go/otelfastqueue) # "./..." does not include them
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
+# Lets the compiler and the analyzers use more memory, so that they collect their garbage less often.
+tune_go_tools() { export GOGC=400 GOMEMLIMIT=3GiB; }
+
 # Lists the files that match a pattern, without those that Git ignores, such as installed packages.
 own_files() { git grep --untracked --files-with-matches '' -- "$@"; }
 
@@ -29,6 +32,7 @@ step_shellcheck() {
 
 # The tag "system" only adds files, so these commands see all code. The slower test steps do not repeat vet.
 step_vet() {
+  tune_go_tools
   scripts/go.sh vet -tags system ./...
   scripts/go.sh vet -tags faultclock ./cmd/fastqueue/node
   go vet scripts/screenshots.go
@@ -39,6 +43,7 @@ step_vet() {
 step_macos() { GOOS=darwin GOARCH=arm64 go vet ./...; }
 
 step_staticcheck() {
+  tune_go_tools
   scripts/go.sh run "$staticcheck" -tags system ./...
   scripts/go.sh run "$staticcheck" -tags faultclock ./cmd/fastqueue/node
   for module in "${other_modules[@]}"; do go -C "$module" run "$staticcheck" ./...; done
