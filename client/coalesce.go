@@ -1,10 +1,12 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"net/http"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 )
@@ -229,12 +231,13 @@ func (c *Client) each(ctx context.Context, o operation, entries []entry) []Entry
 	}
 	r := o.call("", batchBody(o.action, entries), nil)
 	r.shared, r.needsProbe = true, o.action == sendMessage && r.key != ""
+	r.hasKeys = r.needsProbe && !slices.ContainsFunc(entries, entry.canBeStoredTwice)
 	results, err := c.doBatch(ctx, o, &r, len(entries))
 	switch half := len(entries) / 2; {
 	case isInvalid(err), isTooNew(err):
 		return append(c.each(ctx, o, entries[:half]), c.each(ctx, o, entries[half:])...)
 	case err != nil:
-		if r.goesAlone(err) {
+		if mayBeStored := r.wasRejected && r.needsProbe; r.goesAlone(err) && !mayBeStored {
 			err = errGoAlone
 		}
 		results = make([]EntryResult, len(entries))
@@ -255,13 +258,24 @@ func (r *call) goesAlone(err error) bool {
 	return e.foreign && e.Status >= 300 && !meansLater(e.Status) || e.Status == http.StatusForbidden
 }
 
-// reachesNode sends an empty batch, which a node rejects with 400. A proxy's rejection can replace
-// the response to a stored batch, so the sends keep their key for as long as no request passes.
-func (c *Client) reachesNode(ctx context.Context, r *call, base string) bool {
-	probe := call{method: r.method, path: r.path, token: r.token, id: r.id, inLane: r.inLane}
-	_, err := c.attempt(ctx, &probe, base, batchBody(sendMessage, nil))
+func (e entry) canBeStoredTwice() bool {
+	return !bytes.Contains(e, []byte(`"`+keyField+`":"`)) || bytes.Contains(e, []byte(`"IfExists":"signal"`))
+}
+
+// probe asks whether a proxy's rejection has replaced the response to a stored batch. It uses the
+// batch's idempotency key for a message to a missing set, which no node stores.
+func (c *Client) probe(ctx context.Context, r *call, base string, began time.Time) {
+	probe := call{method: r.method, path: r.path, token: r.token, id: r.id, inLane: r.inLane,
+		key: r.key, expect: r.expect}
+	unstorable := entry(`"MessageBody":"` + r.key + `","Set":"` + r.key + `"`)
+	_, err := c.attempt(ctx, &probe, base, batchBody(sendMessage, []entry{unstorable}))
 	e, ok := errors.AsType[*Error](err)
-	return ok && e.Status == http.StatusBadRequest
+	switch isStored := ok && e.Status == http.StatusConflict; {
+	case isStored && !r.hasKeys:
+		r.doubt = began
+	case isStored, err == nil, isInvalid(err):
+		r.needsProbe = false
+	}
 }
 
 // isInvalid reports whether the cluster has rejected the content of a request.

@@ -35,7 +35,9 @@ type call struct {
 	keyHeader    string                // replaces Idempotency-Key if not empty
 	isSend       bool                  // only the key prevents a second effect
 	shared       bool                  // it combines several calls, which go alone after a rejection
-	needsProbe   bool                  // they go alone only after reachesNode, and one more attempt
+	needsProbe   bool                  // they go alone only once a probe has allowed it
+	wasRejected  bool                  // a proxy has rejected an attempt of the shared request
+	hasKeys      bool                  // deduplication keys make a repeat of its messages harmless
 	urgent       bool                  // it does not queue behind other calls
 	inLane       bool                  // one of the lanes counts it
 	features     string                // the header FastQueue-Features; empty: none
@@ -172,10 +174,13 @@ func (c *Client) tryNodes(ctx context.Context, r *call, body []byte) error {
 	for i := range c.bases {
 		node, began, isAsked := (int(first)+i)%len(c.bases), time.Now(), ctx.Err() == nil
 		leaving, err := c.attempt(ctx, r, c.bases[node], body)
-		isRejected := r.needsProbe && r.goesAlone(err) && mayGoElsewhere(ctx, r, err)
-		if isRejected && c.reachesNode(ctx, r, c.bases[node]) {
-			r.needsProbe = false
+		isRejected := func() bool { return r.needsProbe && r.goesAlone(err) && mayGoElsewhere(ctx, r, err) }
+		if isRejected() && !r.wasRejected {
+			r.wasRejected = true
 			leaving, err = c.attempt(ctx, r, c.bases[node], body)
+		}
+		if isRejected() {
+			c.probe(ctx, r, c.bases[node], began)
 		}
 		if e, ok := errors.AsType[*Error](err); ok {
 			if e.Outcome == Unknown && r.doubt.IsZero() {

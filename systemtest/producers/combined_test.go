@@ -4,6 +4,7 @@ package producers
 
 import (
 	"bytes"
+	"cmp"
 	"io"
 	"log"
 	"net/http"
@@ -13,6 +14,9 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
+
+	"github.com/fastqueue/fastqueue/client"
 )
 
 // A filter gets the body of each send. It can delay the request, and returns the status of its own
@@ -47,13 +51,20 @@ func (s *scene) startBehind(decide filter) {
 		}
 	}))
 	s.Cleanup(gateway.Close)
-	s.driver = startDriver(s.T, s.library, gateway.URL, s.key.Key, forever)
+	s.driver = startDriver(s.T, s.library, gateway.URL, s.key.Key, cmp.Or(s.retryTimeout, forever))
 	s.expect("first send", s.send("send"), success)
 }
 
 func (s *scene) sendBody(body string) chan result {
-	return s.begin(call{Call: "send", Queue: s.queue, Messages: []fields{{"MessageBody": body}}})
+	message := fields{"MessageBody": body}
+	if s.hasKeys {
+		message["MessageDeduplicationId"] = newName()
+	}
+	return s.begin(call{Call: "send", Queue: s.queue, Messages: []fields{message}})
 }
+
+// isProbe recognizes the send with which a library asks whether its batch is stored.
+func isProbe(body string) bool { return strings.Contains(body, `"Set"`) }
 
 func messagesIn(body string) int { return strings.Count(body, `"MessageBody"`) }
 
@@ -138,12 +149,12 @@ func storedBatchStaysTogether(s *scene) {
 }
 
 // The node stores each batch, but the gateway replaces the response. In an outage, it does so three
-// times, and also rejects the empty batches with which the library looks for a node.
+// times, and also rejects the probes.
 func replacedResponseStoresOnce(isOutage bool) func(*scene) {
 	return func(s *scene) {
 		var attemptsByKey sync.Map
 		others, odd := s.sendBurst(func(r *http.Request, body string) int {
-			if messagesIn(body) == 0 && isOutage {
+			if isProbe(body) && isOutage {
 				return http.StatusForbidden
 			}
 			attempts, _ := attemptsByKey.LoadOrStore(r.Header.Get("Idempotency-Key"), new(atomic.Int64))
@@ -155,6 +166,32 @@ func replacedResponseStoresOnce(isOutage bool) func(*scene) {
 		})
 		s.storesBurst(append(others, odd)...)
 	}
+}
+
+// The gateway replaces the response to every batch until the retries end, and maybe to every probe.
+func hiddenBatchIsStoredOnce(hidesProbes bool) func(*scene) {
+	return func(s *scene) {
+		s.retryTimeout = time.Second
+		others, odd := s.sendBurst(func(_ *http.Request, body string) int {
+			if messagesIn(body) > 1 || hidesProbes && isProbe(body) {
+				return http.StatusNotFound
+			}
+			return 0
+		})
+		outcomes := map[client.Outcome]int{}
+		for _, pending := range append(others, odd) {
+			outcomes[s.await("send of a burst", pending).Outcome]++
+		}
+		s.hasMessages(1 + burstSize)
+		if !hidesProbes && outcomes[client.NotApplied] > 0 {
+			s.Errorf("the outcomes are %v, although all messages are stored", outcomes)
+		}
+	}
+}
+
+func hiddenBatchWithKeysGoesAlone(s *scene) {
+	s.hasKeys = true
+	rejectedBatchGoesAlone(http.StatusNotFound)(s)
 }
 
 // No request with a frozen send gets a response before the healthy send has ended, not even a repeat.

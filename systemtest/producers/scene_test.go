@@ -40,6 +40,9 @@ func TestSystemProducerContract(t *testing.T) {
 	run("batch that may be stored", storedBatchStaysTogether)
 	run("batch with a replaced response", replacedResponseStoresOnce(false))
 	run("batch before an outage of the proxy", replacedResponseStoresOnce(true))
+	run("batch that stays hidden", hiddenBatchIsStoredOnce(false))
+	run("batch and probe that stay hidden", hiddenBatchIsStoredOnce(true))
+	run("batch with keys that stays hidden", hiddenBatchWithKeysGoesAlone)
 	run("send behind hanging ones", sendPassesHangingOnes)
 }
 
@@ -52,6 +55,9 @@ type scene struct {
 	queue   string
 	key     client.APIKey
 	proxy   *proxy
+
+	retryTimeout time.Duration // of a driver behind a gateway; 0: forever
+	hasKeys      bool          // sendBody gives each message its own deduplication key
 }
 
 var names atomic.Int64

@@ -6,7 +6,6 @@ import { type Entry, sizeOf } from "../message.js";
 import { isDryRun } from "./dry-run.js";
 import type { Http } from "./http.js";
 import { laneWidth } from "./lane.js";
-import { isRejection } from "./response.js";
 import { requestSend, type SendResponse } from "./send-request.js";
 
 const freeRequests = 4;
@@ -134,7 +133,7 @@ function split({ Successful, Failed, hasDoubt }: SendResponse): Share[] {
 function shareOfError(error: unknown): Share {
   if (!(error instanceof FastQueueError)) return Object.assign(unconfirmed(), { cause: error });
   const isFinal = error.status && !(error instanceof UnavailableError);
-  if ((isFinal || isRejection(error.status)) && error.outcome === "not_applied") return "alone";
+  if (isFinal && error.outcome === "not_applied") return "alone";
   // Every node rejects invalid content, so no attempt has stored it.
   if (isFinal && error.code === "invalid") return "alone";
   if (isFinal && (error instanceof InvalidError || error instanceof UpgradeError)) return unconfirmed();

@@ -25,8 +25,10 @@ export interface Call {
   keyHeader?: "Return-Idempotency-Key";
   /** Replaces the random one. */
   idempotencyKey?: string | undefined;
-  /** Several sends share it. It ends if it is rejected while others pass, unless an attempt may have had an effect. */
+  /** Several sends share it. It ends if a proxy keeps rejecting it, unless it may be stored. */
   isShared?: boolean;
+  /** Deduplication keys make a repeat of its messages harmless. */
+  hasKeys?: boolean;
   /** Is called after an attempt that may have had an effect. */
   onDoubt?: () => void;
   /** The seconds for which the node may wait. */
@@ -107,7 +109,7 @@ export class Http {
     let deadline = call.deadline ?? Infinity;
     let hasDoubt = false;
     let wasRejected = false;
-    let othersPass = false;
+    let hasRepeated = false;
     const nextAuthorization = () => {
       const current = this.#credential.header();
       const last = headers.Authorization ?? current;
@@ -128,6 +130,17 @@ export class Http {
         if ("value" in attempt || attempt.failure.requestId) this.#heard = performance.now();
         if ("value" in attempt) return attempt.value as T;
         const failure = this.#heard ? asOutage(urls[node] as string, attempt.failure) : attempt.failure;
+        if (call.isShared && !hasDoubt && isWrongAddress(attempt.failure) && isRejection(failure.status)) {
+          if (!hasRepeated) {
+            hasRepeated = true;
+            i--;
+            continue;
+          }
+          const isStored = await this.#isStored(urls[node] as string, call, headers, deadline);
+          const goesAlone = isStored === false || (isStored && call.hasKeys);
+          if (goesAlone) throw errorOf(attempt.failure); // unlike an outage, this error is final
+          if (isStored) failure.outcome = "unknown";
+        }
         if (failure.outcome === "unknown" && !call.isRead) {
           hasDoubt = true;
           call.onDoubt?.();
@@ -139,14 +152,6 @@ export class Http {
           continue;
         }
         if (!isTemporary(failure) && !isWrongAddress(failure)) throw errorOf(failure);
-        if (call.isShared && !hasDoubt && isRejection(failure.status)) {
-          if (othersPass) throw errorOf(failure);
-          othersPass = await this.#reachesNode(urls[node] as string, call, headers.Authorization, deadline);
-          if (othersPass) {
-            i--;
-            continue;
-          }
-        }
         this.#leave(node);
         retryUntil = Math.min(retryUntil, performance.now() + retryMs);
         failures.push(failure);
@@ -161,13 +166,15 @@ export class Http {
   }
 
   /**
-   * Sends an empty batch, which a node rejects with 400. A proxy's rejection can replace the
-   * response to a stored batch, so the sends keep their key for as long as no request passes.
+   * Asks whether a proxy's rejection has replaced the response to a stored batch. It uses the
+   * batch's idempotency key for a message to a missing set, which no node stores.
    */
-  async #reachesNode(url: string, call: Call, Authorization: string, deadline: number): Promise<boolean> {
-    const headers = { "Content-Type": "application/json", Authorization };
-    const probe = await this.#attempt(url, call, headers, '{"Action":"SendMessageBatch","Entries":[]}', deadline);
-    return "failure" in probe && probe.failure.status === 400;
+  async #isStored(url: string, call: Call, headers: Record<string, string>, deadline: number): Promise<boolean | undefined> {
+    const key = headers["Idempotency-Key"];
+    const body = { Action: "SendMessageBatch", Entries: [{ Id: "0", MessageBody: key, Set: key }] };
+    const probe = await this.#attempt(url, call, headers, JSON.stringify(body), deadline);
+    if ("value" in probe || (probe.failure.status === 400 && probe.failure.requestId)) return false;
+    return probe.failure.status === 409 ? true : undefined;
   }
 
   #leave(node: number): void {

@@ -14,7 +14,8 @@ export async function requestSend(http: Http, path: string, entries: Entry[], is
   const body = { Action: "SendMessageBatch", Entries: entries.map((entry, i) => ({ Id: String(i), ...entry })) };
   let hasDoubt = false;
   const onDoubt = () => (hasDoubt = true);
-  const call = { method: "POST", path, body, expect: "Successful", hasIdempotencyKey: true, isShared, onDoubt } as const;
+  const hasKeys = entries.every((entry) => entry.MessageDeduplicationId && entry.IfExists !== "signal");
+  const call = { method: "POST", path, body, expect: "Successful", hasIdempotencyKey: true, isShared, hasKeys, onDoubt } as const;
   const { Successful, Failed } = await http.call<SendResponse>(call);
   return { Successful, Failed: Failed ?? [], hasDoubt };
 }

@@ -39,7 +39,6 @@ log = logging.getLogger("fastqueue")
 _unused_log = log.getChild("_unused")  # only a setup that disables all loggers hits this one
 
 IN_DOUBT = "in doubt"  # a field that a response gets if an earlier attempt may have had an effect
-_EMPTY_BATCH = b'{"Action":"SendMessageBatch","Entries":[]}'
 _LONGEST_DOUBT = 90  # seconds; the cluster remembers an idempotency key for at least two minutes
 
 
@@ -54,15 +53,26 @@ def pause_after(error: FastQueueError, failures: int) -> float:
     return (error.retry_after or min(0.05 * 2.0 ** min(failures, 10), 1)) * random.uniform(0.5, 1.5)
 
 
-def is_rejection(error: FastQueueError) -> bool:
-    """Reports whether the content of a request can be the cause, as at a firewall. 408 and 429 only ask for patience."""
-    return 300 <= error.status < 500 and error.status not in (408, 429)
+def _is_stored(batch: Request, key: str) -> Call[bool | None]:
+    """Asks whether a proxy's rejection has replaced the response to a stored batch. None: unknown.
+
+    It uses the batch's idempotency key for a message to a missing set, which no node stores.
+    """
+    probe = {"Action": "SendMessageBatch", "Entries": [{"Id": "0", "MessageBody": key, "Set": key}]}
+    response = yield batch._replace(body=json.dumps(probe).encode())
+    if isinstance(response, FastQueueError):
+        return None
+    if response.status == 409:
+        return True
+    has_no_sets = response.status == 400 and from_response("", 400, response.body, None).request_id
+    return False if has_no_sets or "Successful" in (_decode(response) or ()) else None
 
 
 @dataclass(slots=True)
 class Shared:
     """The state of a request for several sends, with which another task can continue it."""
 
+    has_keys: bool = False  # deduplication keys make a repeat of its messages harmless
     key: str = field(default_factory=lambda: os.urandom(16).hex())
     authorization: str = ""  # of an attempt that may have had an effect
     forgotten: float = math.inf  # when the cluster may have forgotten that attempt
@@ -163,7 +173,7 @@ class Api:
         if time.monotonic() > forgotten:
             raise UnavailableError("No node has confirmed the request in time.", code="no_response", outcome="unknown")
         give_up, doubt, rounds, was_rejected = forgotten, forgotten < math.inf, 0, False
-        others_pass = False
+        has_repeated = False
         while True:
             errors: list[FastQueueError] = []
             while len(errors) < len(settings.addresses):
@@ -171,8 +181,9 @@ class Api:
                 node, began = self._node, time.monotonic()
                 address = settings.addresses[node]
                 timeout = min(settings.timeout + wait, max(deadline - began, 0) + 1)
+                request = Request(address, method, path, [("Authorization", authorization), *key], body, timeout)
                 try:
-                    response = yield Request(address, method, path, [("Authorization", authorization), *key], body, timeout)
+                    response = yield request
                 except GeneratorExit:  # the caller has given up, maybe on a frozen node
                     self.leave_node(node)
                     if shared:
@@ -188,6 +199,15 @@ class Api:
                     error = explain_unknown_field(from_response(address.url, response.status, response.body, response.retry_after))
                     if path.startswith(("/v1/queue/", "/v1/queues/")):
                         name_queue(error, path.split("/")[3])
+                is_of_address = error.code in ("bad_response", "certificate") and error.status not in TOO_LARGE
+                if shared and not doubt and is_of_address and 300 <= error.status < 500:
+                    if not has_repeated:
+                        has_repeated = True
+                        continue
+                    if (is_stored := (yield from _is_stored(request, shared.key))) is not None:
+                        if not is_stored or shared.has_keys:
+                            raise error  # it is final, so each send goes alone
+                        error.outcome = "unknown"
                 if error.request_id:
                     self._heard = time.monotonic()
                 elif self._heard > -math.inf:
@@ -204,18 +224,8 @@ class Api:
                     was_rejected = True
                     if self._authorization(authorization, keeps_caller=doubt and bool(key)) != authorization:
                         continue  # its file has just changed
-                is_of_address = error.code in ("bad_response", "certificate") and error.status not in TOO_LARGE
                 if not (is_temporary(error) or is_of_address):
                     raise error
-                if shared and not doubt and is_rejection(error):
-                    if others_pass:
-                        raise error
-                    # The rejection can have replaced the response to a stored batch. So the sends
-                    # keep their key until an empty batch gets a node's 400, and for one more attempt.
-                    probe = yield Request(address, method, path, [("Authorization", authorization)], _EMPTY_BATCH, timeout)
-                    others_pass = probe.status == 400
-                    if others_pass:
-                        continue
                 errors.append(error)
                 self._node = (node + 1) % len(settings.addresses)
                 if error.retry_after and error.request_id and error.code != "no_leader":

@@ -10,7 +10,7 @@ from typing import Any
 
 from .._errors import FastQueueError, InvalidError, UnavailableError, UpgradeError
 from .._message import size
-from ._calls import IN_DOUBT, Api, Call, Shared, is_rejection
+from ._calls import IN_DOUBT, Api, Call, Shared
 from ._lanes import WIDTH, Lanes, Turn
 
 Fields = dict[str, Any]
@@ -116,7 +116,9 @@ class _Line:
             if self._requests >= _FREE_REQUESTS and not is_crowded and not is_overdue:
                 break
             if batch := self._take_batch():
-                self._start(batch, Shared())
+                entries = (send.entry for send in batch)
+                keyed = ("MessageDeduplicationId" in one and one.get("IfExists") != "signal" for one in entries)
+                self._start(batch, Shared(has_keys=all(keyed)))
         if self._waiting and not self._timer:
             self._timer = self._loop.call_later(_LONGEST_WAIT, self._end_wait)
         elif self._timer and not self._waiting:
@@ -194,7 +196,7 @@ def _share_of_error(error: BaseException) -> _Share:
     """One entry can cause the rejection of a whole request, and the other sends must not get its error."""
     if isinstance(error, FastQueueError):
         is_final = error.status and not isinstance(error, UnavailableError)
-        if (is_final or is_rejection(error)) and error.outcome == "not_applied":
+        if is_final and error.outcome == "not_applied":
             return None
         # Every node rejects invalid content, so no attempt has stored it.
         if is_final and error.code == "invalid":

@@ -8,6 +8,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 
 /** The attempts of one request, which keep the producer contract. One thread runs it at a time. */
@@ -19,8 +20,11 @@ final class Call {
   /** Whether an attempt without a response may have had an effect. */
   boolean isInDoubt;
 
-  /** Several sends share the request, so it ends if it is rejected while others pass. */
+  /** Several sends share the request, so it ends if a proxy rejects it and they can go alone. */
   boolean isShared;
+
+  /** Deduplication keys make a repeat of its messages harmless. */
+  boolean hasKeys;
 
   private final Api api;
   private final Settings settings;
@@ -28,7 +32,7 @@ final class Call {
   private final byte[] body;
   private String authorization = "";
   private boolean wasRejected;
-  private boolean othersPass;
+  private boolean hasRepeated;
   private double giveUp = Clock.NEVER;
   private double forgotten = Clock.NEVER;
 
@@ -79,7 +83,7 @@ final class Call {
       authorization = nextAuthorization();
       double began = Clock.now();
       try {
-        return attempt(node, body, key);
+        return attempt(node, body);
       } catch (FastQueueException failure) {
         FastQueueException error = judge(settings.addresses.get(node), failure, began);
         if (error.status == 401 && !wasRejected && Clock.now() < forgotten) {
@@ -88,13 +92,17 @@ final class Call {
             continue; // its file has just changed
           }
         }
-        boolean mayGoAlone = isShared && Errors.isRejection(error);
-        if ((mayGoAlone && othersPass) || (!error.isTemporary() && !Errors.isOfAddress(error))) {
+        if (!error.isTemporary() && !Errors.isOfAddress(error)) {
           throw error;
         }
-        if (mayGoAlone && reachesNode(node)) {
-          othersPass = true;
-          continue;
+        if (isShared && Errors.isOfAddress(failure) && Errors.isRejection(error)) {
+          if (!hasRepeated) {
+            hasRepeated = true;
+            continue;
+          }
+          if (canGoAlone(node, began)) {
+            throw failure; // unlike an outage, this error is final
+          }
         }
         errors.add(error);
         api.leaveNode(node);
@@ -141,20 +149,24 @@ final class Call {
   }
 
   /**
-   * Sends an empty batch, which a node rejects with 400. A proxy's rejection can replace the
-   * response to a stored batch, so the sends keep their key for as long as no request passes.
+   * Asks whether a proxy's rejection has replaced the response to a stored batch. It uses the
+   * batch's idempotency key for a message to a missing set, which no node stores.
    */
-  private boolean reachesNode(int node) throws InterruptedException {
-    String empty = "{\"Action\":\"SendMessageBatch\",\"Entries\":[]}";
+  private boolean canGoAlone(int node, double began) throws InterruptedException {
+    var entries = List.of(Map.of("Id", "0", "MessageBody", key, "Set", key));
+    String probe = Json.write(Map.of("Action", "SendMessageBatch", "Entries", entries));
     try {
-      attempt(node, empty.getBytes(UTF_8), null);
-      return false;
+      attempt(node, probe.getBytes(UTF_8));
+      return true;
     } catch (FastQueueException e) {
-      return e.status == 400;
+      if (e.status == 409 && !hasKeys) {
+        doubt(began);
+      }
+      return e.status == 409 ? hasKeys : e.status == 400 && !e.requestId.isEmpty();
     }
   }
 
-  private Fields attempt(int node, byte[] body, String key) throws InterruptedException {
+  private Fields attempt(int node, byte[] body) throws InterruptedException {
     String url = settings.addresses.get(node);
     double began = Clock.now();
     double seconds =

@@ -130,7 +130,7 @@ final class Combiner {
     if (cause instanceof FastQueueException error) {
       boolean isFinal = error.status > 0 && !(error instanceof FastQueueException.Unavailable);
       // Every node rejects invalid content, so no attempt has stored it.
-      if (Errors.isRejection(error) || (isFinal && (!error.isInDoubt() || error.is("invalid")))) {
+      if (isFinal && (!error.isInDoubt() || error.is("invalid"))) {
         return null;
       }
       boolean isOfContent =

@@ -71,6 +71,10 @@ final class Outgoing {
     return "replace".equals(option("IfExists")) || "update".equals(option("IfExists"));
   }
 
+  boolean isDeduplicated() {
+    return option("MessageDeduplicationId") != null && !"signal".equals(option("IfExists"));
+  }
+
   boolean needsLevel4() {
     return "once".equals(option("IfExists")) || "signal".equals(option("IfExists"));
   }

@@ -34,6 +34,7 @@ final class SendRequest {
     var body = Map.of("Action", "SendMessageBatch", "Entries", entries);
     this.api = api;
     this.call = new Call(api, new Request("POST", path, body, Request.Effect.KEYED, "Successful"));
+    call.hasKeys = messages.stream().allMatch(Outgoing::isDeduplicated);
     this.size = messages.size();
   }
 
