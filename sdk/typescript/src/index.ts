@@ -20,7 +20,7 @@ export {
 } from "./errors.js";
 export { type DurableJob, GiveUp, type Job, type JobFailure, RetryAfter, type RetryAfterOptions, type WorkflowJob } from "./job.js";
 export { type CancelOptions, JobHandle, type JobState, type JobStatus } from "./job-handle.js";
-export { JobSet, type SetCounts, type SetStatus } from "./job-set.js";
+export { JobSet, type SetStatus } from "./job-set.js";
 export type { Lifespan } from "./lifespan.js";
 export { logFields } from "./log-fields.js";
 export type { IfExists, Message, SendOptions } from "./message.js";
@@ -30,6 +30,7 @@ export { Queue, type QueueOptions } from "./queue.js";
 export type { QueueDetails, Subscriber } from "./queue-details.js";
 export type { GivenSettings, QueueSettings, QueueUpdate } from "./queue-settings.js";
 export type { FoundJob } from "./search.js";
+export type { SetCounts } from "./set-members.js";
 export type { ClientOptions, Logger } from "./settings.js";
 export type {
   CallManyOptions,
@@ -43,7 +44,7 @@ export type {
 } from "./steps/step.js";
 export type { StepEntry } from "./steps/step-entry.js";
 export { ChildFailedError, isFailure, RunEnded, SignalTimeoutError, StepFailedError, StoppedError } from "./steps/step-errors.js";
-export type { Schema } from "./values/codec.js";
+export type { Schema } from "./values/schema.js";
 export { VERSION } from "./version.js";
 export type { WaitOptions } from "./wait.js";
 export type { HandlerOptions, RunOptions, WorkerOptions, WorkOptions } from "./work-options.js";

@@ -4,18 +4,9 @@ import { isDryRun } from "./net/dry-run.js";
 import { camelCase, type Http, pathOf } from "./net/http.js";
 import type { Queue } from "./queue.js";
 import { type FoundJob, membersOf } from "./search.js";
+import { awaited, type SetCounts } from "./set-members.js";
 import type { Logger } from "./settings.js";
 import { type WaitOptions, waitFor } from "./wait.js";
-
-/** How the members of a set have ended. */
-export interface SetCounts {
-  name: string;
-  total: number;
-  done: number;
-  dead: number;
-  cancelled: number;
-  expired: number;
-}
 
 export interface SetStatus extends SetCounts {
   queue: string;
@@ -40,17 +31,6 @@ interface NewSet {
   name: string;
   queue: string;
   message: object | undefined;
-}
-
-/** The names of the sets to which running handlers will send follow-up jobs, although their own jobs are no members. */
-const awaited = new Map<{ readonly hasReturned: boolean }, Set<string>>();
-
-/** @internal */
-export function noteFollowUp(attempt: { readonly hasReturned: boolean }, set: string): void {
-  if (!awaited.has(attempt)) {
-    for (const other of awaited.keys()) if (other.hasReturned) awaited.delete(other);
-  }
-  awaited.set(attempt, (awaited.get(attempt) ?? new Set<string>()).add(set));
 }
 
 /** A set counts jobs, and can send one when all have ended. */

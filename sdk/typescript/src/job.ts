@@ -1,7 +1,7 @@
 import { checkNumber, checkOptions } from "./check.js";
 import { invalid } from "./errors.js";
-import type { SetCounts } from "./job-set.js";
 import type { SendOptions } from "./message.js";
+import type { SetCounts } from "./set-members.js";
 import type { SignalOptions, Steps } from "./steps/step.js";
 
 /** One attempt of a job, as its handler gets it. */

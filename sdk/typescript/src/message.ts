@@ -1,6 +1,7 @@
 import { checkKey, checkName, checkNumber, checkOptions, checkText } from "./check.js";
 import { invalid } from "./errors.js";
-import type { Codec } from "./values/codec.js";
+
+type Encoder = { encode(value: unknown): string | Promise<string> };
 
 export const maxMessageBytes = 1 << 20;
 export const maxAttributes = 10;
@@ -84,12 +85,12 @@ export class DeadAttributes {
 
 const optionNames = ["delay", "at", "priority", "group", "key", "ifExists", "attributes", "keep", "set"];
 
-export async function toEntry(codec: Pick<Codec, "encode">, data: unknown, options: SendOptions): Promise<Entry> {
+export async function toEntry(codec: Encoder, data: unknown, options: SendOptions): Promise<Entry> {
   return await encodeEntry(codec, data, options);
 }
 
 /** Like toEntry, but only an asynchronous schema makes it return a promise. */
-export function encodeEntry(codec: Pick<Codec, "encode">, data: unknown, options: SendOptions): Entry | Promise<Entry> {
+export function encodeEntry(codec: Encoder, data: unknown, options: SendOptions): Entry | Promise<Entry> {
   checkOptions(options, optionNames);
   const { delay, at, priority, group, key, ifExists, attributes, keep, set } = options;
   const entry: Entry = { MessageBody: "" };

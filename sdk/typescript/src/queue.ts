@@ -16,7 +16,8 @@ import { type GivenSettings, type QueueSettings, type QueueUpdate, settingLevels
 import { checkTopics, differences, withNames } from "./queue-setup.js";
 import type { Logger, Settings } from "./settings.js";
 import { Trace } from "./trace.js";
-import { Codec, type Schema } from "./values/codec.js";
+import { Codec } from "./values/codec.js";
+import type { Schema } from "./values/schema.js";
 import { type Warn, warnOnce } from "./warnings.js";
 import type { WorkOptions } from "./work-options.js";
 

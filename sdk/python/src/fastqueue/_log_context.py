@@ -1,16 +1,31 @@
 """The running job, and its fields for log records."""
 
 import logging
-from collections.abc import MutableMapping
+from collections.abc import Callable, MutableMapping
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
-if TYPE_CHECKING:
-    from ._job import Job
+
+class RunningJob(Protocol):
+    """What logs and warnings need of a Job, whose module imports them."""
+
+    queue: str
+    _flow: Any
+    _handler: object
+    _is_test: bool
+    _link: Callable[[str, Any], Any] | None
+
+    @property
+    def id(self) -> str: ...
+    @property
+    def attempt(self) -> int: ...
+    @property
+    def group(self) -> str | None: ...
+
 
 _NO_JOB = dict.fromkeys(("job_id", "job_queue", "job_attempt", "job_group"), "-")
 
-current_job: ContextVar["Job[Any] | None"] = ContextVar("fastqueue_job", default=None)
+current_job: ContextVar[RunningJob | None] = ContextVar("fastqueue_job", default=None)
 is_in_logs = False
 
 

@@ -5,7 +5,7 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Any, ClassVar, Generic, NamedTuple, TypeVar
+from typing import Any, ClassVar, Generic, NamedTuple, Protocol, TypeVar
 from urllib.parse import quote
 
 from . import _clock as time
@@ -36,9 +36,6 @@ from ._temporary_queues import note_subscriber
 from ._values._codec import Codec, utf8_size
 from ._values._schema import SavedAsId
 from ._warnings import log_node_warnings, mistake, warn_of_signal_options
-
-if TYPE_CHECKING:
-    from ._test_recording import Recording
 
 In = TypeVar("In")
 Out = TypeVar("Out")
@@ -74,10 +71,18 @@ class Sent(NamedTuple):
     group: str | None
 
 
+class Recorder(Protocol):
+    """Takes the sends during testing.recording."""
+
+    _api: Api
+
+    def _add(self, queue: "QueueCalls[Any, Any]", fields: dict[str, Any]) -> Sent: ...
+
+
 class QueueCalls(Generic[In, Out]):
     """The base of both kinds of queues."""
 
-    _recording: ClassVar["Recording | None"] = None
+    _recording: ClassVar[Recorder | None] = None
     _is_of_app = False
     _is_workflow = False  # known only for the jobs of an App
 
@@ -162,7 +167,7 @@ class QueueCalls(Generic[In, Out]):
         self._check_transactions()
         return self._send_entry(self._entry(data, options), self._recording)
 
-    def _send_entry(self, fields: dict[str, Any], recording: "Recording | None") -> Call[Sent]:
+    def _send_entry(self, fields: dict[str, Any], recording: Recorder | None) -> Call[Sent]:
         if recording is not None:
             return recording._add(self, fields)
         entries = [fields]

@@ -25,7 +25,7 @@ class Recording(Sequence[FollowUp]):
     """The sends so far, each with its `queue`, `data` and `options`."""
 
     def __init__(self) -> None:
-        self._api = _NoNode(Settings("http://127.0.0.1", {"api_key": "none"}))
+        self._api: Api = _NoNode(Settings("http://127.0.0.1", {"api_key": "none"}))
         self._sends: list[FollowUp] = []
 
     def of(self, queue: QueueCalls[In, Any]) -> list[In]:

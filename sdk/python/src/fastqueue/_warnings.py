@@ -5,14 +5,11 @@ import os
 import sys
 import traceback
 from collections.abc import Hashable, Mapping
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ._errors import InvalidError
-from ._log_context import current_job
+from ._log_context import RunningJob, current_job
 from ._net._calls import log
-
-if TYPE_CHECKING:
-    from ._job import Job
 
 _MAX_REMEMBERED = 10_000
 _FOR_EACH_JOB = ("unread_signals", "failure_stays", "not_committed", "child_not_cleaned_up", "signal_dropped", "sends_dropped")
@@ -48,13 +45,13 @@ def mistake(code: str, text: str, topic: Hashable = None, *, at: object = None, 
     return None
 
 
-def warn(code: str, text: str, job: "Job[Any]", at: object) -> None:
+def warn(code: str, text: str, job: RunningJob, at: object) -> None:
     """Logs the mistake of a job's sender once for each queue. It is no error even in strict mode."""
     if not _is_silenced(code):
         _log_in_worker(job, (f"{text} [{code} at {_place_of(at)}]", (code, job.queue)))
 
 
-def _log_in_worker(job: "Job[Any] | None", warning: tuple[str, Hashable]) -> None:
+def _log_in_worker(job: RunningJob | None, warning: tuple[str, Hashable]) -> None:
     if job and (link := job._link) and not job._is_test:
         link("warning", warning)  # the worker remembers it for all its child processes
     else:

@@ -4,7 +4,7 @@ import { inspect } from "node:util";
 import { checkOptions } from "../check.js";
 import { invalid } from "../errors.js";
 import { isModule, moduleUrl } from "../module.js";
-import type { Schema } from "../values/codec.js";
+import type { Schema } from "../values/schema.js";
 import type { JobOptions } from "./options.js";
 
 const isText = (value: unknown) => typeof value === "string" && value !== "";

@@ -1,5 +1,5 @@
 import { DeadAttributes } from "../message.js";
-import type { Schema } from "../values/codec.js";
+import type { Schema } from "../values/schema.js";
 
 /** What the target of `onDead` gets: the payload, ID, queue and last error of the dead job. */
 export interface Dead<T = unknown> {

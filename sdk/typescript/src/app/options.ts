@@ -3,7 +3,7 @@ import type { Lifespan } from "../lifespan.js";
 import type { IfExists } from "../message.js";
 import type { Module } from "../module.js";
 import type { GivenSettings } from "../queue-settings.js";
-import type { Schema } from "../values/codec.js";
+import type { Schema } from "../values/schema.js";
 import type { HandlerOptions, WorkerOptions } from "../work-options.js";
 import type { Dead } from "./dead.js";
 

@@ -1,12 +1,12 @@
 import { AsyncResource } from "node:async_hooks";
 import { FastQueueError, InvalidError, invalid } from "../errors.js";
 import { type DurableJob, GiveUp, type Job, type JobFailure, RetryAfter } from "../job.js";
-import { noteFollowUp, type SetCounts } from "../job-set.js";
 import { withLogFields } from "../log-fields.js";
 import type { SendOptions } from "../message.js";
 import { checkSignalSend, MistakeError, type MistakeOptions, mistake, type Origin } from "../mistakes.js";
 import { collectFollowUps, type Destination, destinationOf, type FollowUp, maxOutgoing, toOutgoing } from "../outgoing.js";
 import { findErrors, reasonOf } from "../reason.js";
+import { noteFollowUp, type SetCounts } from "../set-members.js";
 import { findUnread, isSend, unreadSignals } from "../steps/entries.js";
 import { Flow, type Observer } from "../steps/flow.js";
 import type { End } from "../steps/run-end.js";

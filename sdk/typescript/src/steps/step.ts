@@ -1,6 +1,6 @@
 import type { Target } from "../job.js";
 import type { Message, SendOptions } from "../message.js";
-import type { Schema } from "../values/codec.js";
+import type { Schema } from "../values/schema.js";
 import type { ChildFailedError } from "./step-errors.js";
 
 type Json = string | number | boolean | null | undefined | readonly Json[] | { readonly [name: string]: Json };

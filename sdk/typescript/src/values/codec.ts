@@ -4,22 +4,8 @@ import { type MistakeOptions, mistake } from "../mistakes.js";
 import { fatal } from "../verdict.js";
 import { type Warn, warnConsole } from "../warnings.js";
 import { changedNumbers, guardNumbers, type Loss, lostInText } from "./json.js";
+import type { Schema, Validated } from "./schema.js";
 import { type Change, changesOf, effects, findUnstable, isCompared } from "./schema-changes.js";
-
-/** The part of Standard Schema that this library uses. Zod, Valibot and ArkType implement it. */
-export interface Schema<Input = unknown, Output = Input> {
-  readonly "~standard": {
-    readonly validate: (value: unknown) => Validated<Output> | Promise<Validated<Output>>;
-    readonly types?: { readonly input: Input; readonly output: Output } | undefined;
-  };
-}
-
-type Validated<T> = { readonly value: T; readonly issues?: undefined } | { readonly issues: readonly Issue[] };
-
-interface Issue {
-  readonly message: string;
-  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
-}
 
 type What = "payload" | "result" | "value";
 

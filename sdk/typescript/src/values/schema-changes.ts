@@ -3,7 +3,7 @@
 
 import { inspect, types } from "node:util";
 import { isStrict } from "../mistakes.js";
-import type { Schema } from "./codec.js";
+import type { Schema } from "./schema.js";
 
 export interface Change {
   kind: "drops" | "changes" | "fills";
