@@ -25,6 +25,15 @@ class Order(Base):
 
 
 @pytest.fixture
+def listeners(monkeypatch):
+    """Lets strict mode add its listeners. They stay after its end, and then cause warnings."""
+    monkeypatch.setattr("fastqueue._databases._sessions._is_watching", False)
+    with monkeypatch.context() as strict:
+        strict.setenv("FASTQUEUE_STRICT", "1")
+        testing.run(App("a").job(lambda job: 1, name="b"), None)
+
+
+@pytest.fixture
 def engine(tmp_path):
     engine = create_engine(f"sqlite:///{tmp_path}/db")
     Base.metadata.create_all(engine)
@@ -97,6 +106,7 @@ def test_bad_input_fails_before_the_commit(engine):
         (lambda session: session.add(Order()) or session.commit() or session.scalar(select(Order.id)), False),
     ],
 )
+@pytest.mark.usefixtures("listeners")
 def test_step_with_uncommitted_writes(engine, warnings, step, warns, in_test_transaction):
     def handle(job):
         with Session(connection if in_test_transaction else engine) as session:
@@ -107,12 +117,24 @@ def test_step_with_uncommitted_writes(engine, warnings, step, warns, in_test_tra
     assert len(warnings("step_in_transaction")) == warns
 
 
+def test_step_that_changes_a_loaded_object(engine, monkeypatch):
+    def renumber(session):
+        session.scalar(select(Order)).id = 7
+
+    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
+    with Session(engine) as session:
+        session.execute(text("INSERT INTO orders VALUES (1)"))
+        session.commit()
+        assert testing.run(lambda job: job.step("s", renumber, session), 1).error.code == "step_in_transaction"
+
+
 def python(program, *arguments):
     command = [sys.executable, "-c", program, *arguments]
     return subprocess.check_output(command, text=True, timeout=3 * PATIENCE)
 
 
-def test_first_step_of_a_process_does_not_disturb_a_commit(fastqueue_client):
+def test_first_step_of_a_process_does_not_disturb_a_commit(fastqueue_client, monkeypatch):
+    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
     program = """
 import fastqueue
 from sqlalchemy import event, orm
@@ -153,6 +175,7 @@ def test_send_before_an_outer_commit_warns(engine, fastqueue_client, warnings, m
 
 
 @pytest.mark.parametrize("level", ["SERIALIZABLE", "AUTOCOMMIT"])
+@pytest.mark.usefixtures("listeners")
 def test_send_warns_only_between_a_write_and_its_commit(engine, fastqueue_client, warnings, monkeypatch, level):
     receipt.queue.create()
     with Session(engine.execution_options(isolation_level=level)) as session:
@@ -173,6 +196,7 @@ def test_send_warns_only_between_a_write_and_its_commit(engine, fastqueue_client
     assert len(warnings("send_in_transaction")) == (level != "AUTOCOMMIT")
 
 
+@pytest.mark.usefixtures("listeners")
 def test_send_warns_only_in_the_task_that_has_written(engine, fastqueue_client, warnings, monkeypatch):
     async def other_request(flushed):
         await flushed.wait()
@@ -226,6 +250,7 @@ def test_job_is_declared_while_another_thread_runs_a_hook(engine, monkeypatch):
             threads.submit(App("late").remote, "mail").result()
 
     monkeypatch.setattr("fastqueue._databases._sessions._is_watching", False)
+    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
     factory = sessionmaker(engine)
     event.listen(factory, "after_flush", declare_elsewhere)
     with factory() as session:
@@ -234,7 +259,8 @@ def test_job_is_declared_while_another_thread_runs_a_hook(engine, monkeypatch):
         assert session.scalars(select(Order.id)).all() == [1]
 
 
-def test_worker_starts_while_another_thread_runs_a_hook(fastqueue_client):
+def test_worker_starts_while_another_thread_runs_a_hook(fastqueue_client, monkeypatch):
+    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
     program = """
 import fastqueue
 from concurrent.futures import ThreadPoolExecutor

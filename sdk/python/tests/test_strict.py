@@ -81,7 +81,8 @@ def test_untyped_step_value_that_changes(warnings, value, warns):
     assert [one.endswith(place) and "result=" in one for one in warnings()] == [True] * warns
 
 
-def test_unset_fields_matter_only_to_a_job_that_asks_for_them(warnings):
+def test_unset_fields_matter_only_to_a_job_that_asks_for_them(monkeypatch, warnings):
+    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
     app, patch = App("a"), Patch(name="Ada")
 
     @app.job
@@ -94,8 +95,8 @@ def test_unset_fields_matter_only_to_a_job_that_asks_for_them(warnings):
 
     assert testing.run(greet, patch).result == "Ada"
     assert testing.run(update, patch.model_dump(exclude_unset=True)).result == {"name": "Ada"} and not warnings()
-    testing.run(update, patch)
-    assert warnings("unset_fields")
+    with pytest.raises(InvalidError, match="unset_fields"):
+        testing.run(update, patch)
 
 
 def test_module_that_runs_again_replaces_its_jobs(warnings):

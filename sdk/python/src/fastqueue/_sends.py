@@ -6,7 +6,7 @@ from typing import Any
 from ._databases._transactions import atomic
 from ._errors import invalid
 from ._message import MAX_MESSAGE_BYTES, size
-from ._warnings import mistake
+from ._warnings import is_strict, mistake
 
 _MAX_SENDS = 500
 
@@ -30,7 +30,7 @@ class Sends:
         self.jobs.append(fields)
         self._bytes = total
         for connection in atomic():
-            if connection not in atomic(of_test=True):
+            if is_strict("send_in_transaction") and connection not in atomic(of_test=True):
                 self._uncommitted.append(connection)
                 connection.on_commit(partial(self._uncommitted.remove, connection))
 

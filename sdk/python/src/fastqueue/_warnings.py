@@ -33,7 +33,7 @@ def mistake(code: str, text: str, topic: Hashable = None, *, at: object = None, 
     job = current_job.get()
     place = _place_of(at or _caller() or (job and job._handler))
     warning = f"{text} [{code} at {place}]", (code, place, text if topic is None else topic)
-    if os.environ.get("FASTQUEUE_STRICT", "").lower() in ("1", "true"):
+    if is_strict(code):
         error = Mistake(warning[0], code=code)
         if not can_raise:
             log.error("%s", error)
@@ -56,6 +56,11 @@ def _log_in_worker(job: RunningJob | None, warning: tuple[str, Hashable]) -> Non
         link("warning", warning)  # the worker remembers it for all its child processes
     else:
         warn_once(*warning)
+
+
+def is_strict(code: str) -> bool:
+    """Only in strict mode may a check hook into another library, or call the user's code again."""
+    return os.environ.get("FASTQUEUE_STRICT", "").lower() in ("1", "true") and not _is_silenced(code)
 
 
 def _is_silenced(code: str) -> bool:

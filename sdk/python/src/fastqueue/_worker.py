@@ -35,7 +35,7 @@ from ._operations import In, Out, QueueCalls
 from ._settings import Settings, check_names
 from ._steps._step_run import watch_transactions
 from ._temporary_queues import check_consumer
-from ._warnings import mistake, warn_once
+from ._warnings import is_strict, mistake, warn_once
 from ._work_options import WorkerOptions, check_batch, count, pool_of, switch
 from ._work_options import WorkOptions as WorkOptions
 
@@ -149,7 +149,9 @@ class Worker:
 
     def _warn_of_mistakes(self, queue: QueueCalls[Any, Any], handler: object) -> None:
         check_consumer(queue, queue.name)
-        if self._handlers.setdefault((queue.name, *queue._api.settings.addresses), handler) != handler:
+        first = self._handlers.setdefault((queue.name, *queue._api.settings.addresses), handler)
+        has_own_eq = any(hasattr(type(one).__eq__, "__code__") for one in (first, handler))
+        if (is_strict("two_handlers") or not has_own_eq) and first != handler:
             problem = f"Queue {queue.name} has two handlers, and each job goes to either one"
             mistake("two_handlers", f"{problem}. Give each type of job its own queue.", (self._topic, queue.name))
         if not (queue._payloads.has_type or queue._is_of_app) and (record := annotated_record(handler)):

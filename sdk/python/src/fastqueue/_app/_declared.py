@@ -19,7 +19,7 @@ from .._message import Message, SendOptions
 from .._net._calls import Api, Call
 from .._operations import In, Out, QueueCalls, Sent, checked_name
 from .._values._codec import Codec
-from .._warnings import mistake
+from .._warnings import is_strict, mistake
 from ._fit import warn_of_unset_fields
 from ._options import NEEDS_IF_EXISTS, Key
 from ._setup import Setup
@@ -74,7 +74,7 @@ class Declared(QueueCalls[In, Out]):
 
     def _options(self, data: In, given: SendOptions, *, is_child: bool = False) -> SendOptions:
         options: Any = dict(given)
-        if self._asks_for_unset_fields and hasattr(data, "model_fields_set"):
+        if self._asks_for_unset_fields and is_strict("unset_fields") and hasattr(data, "model_fields_set"):
             warn_of_unset_fields(self._payloads, data)
         if is_child and self._given.get("if_exists") == "once":
             problem = 'if_exists="once" does not apply to a child job or a compensation, which has no key'

@@ -10,11 +10,22 @@ from .._warnings import mistake
 _JSON_TYPES = {str: str, int: float, float: float, bool: bool, list: list, dict: dict, type(None): type(None)}
 
 
+def _maps_fields(model: Any) -> bool:
+    """Reports whether a model can read or write other names than its fields and their aliases."""
+    hooks = getattr(model, "__pydantic_decorators__", None)
+    if not hooks or hooks.model_serializers or any(one.info.mode != "after" for one in hooks.model_validators.values()):
+        return True
+    by_name = model.model_config.get("populate_by_name") or model.model_config.get("validate_by_name")
+    return by_name or any(one.validation_alias != one.serialization_alias for one in model.model_fields.values())
+
+
 def _shape(hint: Any) -> tuple[type | None, dict[str, bool]]:
     """Returns the JSON type if it is known, and for each field of a class whether it is required."""
     if is_dataclass(hint):
         return dict, {one.name: one.init and one.default is one.default_factory is MISSING for one in fields(hint)}
     if hasattr(hint, "model_fields") and "root" not in hint.model_fields:
+        if _maps_fields(hint):
+            return None, {}
         own = {one.alias or name: one.is_required() for name, one in hint.model_fields.items()}
         return dict, dict.fromkeys(hint.model_computed_fields, False) | own
     return _JSON_TYPES.get(get_origin(hint) or hint), {}

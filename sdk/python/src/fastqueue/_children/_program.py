@@ -4,6 +4,7 @@ import ast
 import sys
 import threading
 import types
+from contextlib import suppress
 from importlib.machinery import ModuleSpec
 from pathlib import Path
 from typing import NamedTuple
@@ -24,10 +25,20 @@ imports_entry = False
 
 
 def warn_of_skipped_entry() -> Mistake | None:
+    file = sys.modules[entry_module or ""].__file__
+    with suppress(OSError, SyntaxError, ValueError):
+        if not any(map(_can_set_up, ast.parse(Path(file or "").read_bytes()).body)):
+            return None
     problem = f"Child processes do not import {entry_module}, so their jobs run without what it sets up"
     advice = "Add --import-in-children, or move the setup to the lifespan of the App."
-    place = f"{sys.modules[entry_module or ''].__file__}:1"
-    return mistake("entry_not_imported", f"{problem}. {advice}", at=place, can_raise=False)
+    return mistake("entry_not_imported", f"{problem}. {advice}", at=f"{file}:1", can_raise=False)
+
+
+def _can_set_up(statement: ast.stmt) -> bool:
+    if isinstance(statement, ast.Assign) and not isinstance(statement.targets[0], ast.Name):
+        return True  # as in settings.DEBUG = False
+    is_passive = _only_defines(statement) or _guards(statement, statement.lineno)
+    return not is_passive or bool(getattr(statement, "decorator_list", None))
 
 
 class Script(NamedTuple):

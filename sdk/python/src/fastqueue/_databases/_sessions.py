@@ -7,7 +7,7 @@ from contextvars import ContextVar
 from typing import Any
 from weakref import WeakSet, ref
 
-from .._warnings import mistake
+from .._warnings import is_strict, mistake
 
 _flushed = ContextVar[Any]("flushed", default=None)  # a weak reference to the latest transaction
 _had_error = WeakSet[Any]()  # connections
@@ -30,8 +30,9 @@ def watch_sessions() -> None:
         from sqlalchemy import engine, event
 
         _is_watching = True
-        event.listen(session, "after_flush", lambda one, _: _flushed.set(ref(one.get_transaction())))
-        event.listen(engine.Engine, "handle_error", _note_error)
+        event.listen(engine.Engine, "handle_error", _note_error)  # for send_on_commit
+        if is_strict("send_in_transaction"):
+            event.listen(session, "after_flush", lambda one, _: _flushed.set(ref(one.get_transaction())))
 
 
 def running_hooks(session: Any) -> set[str]:

@@ -4,6 +4,7 @@ import re
 import sys
 import traceback
 from collections.abc import Callable
+from contextlib import suppress
 from contextvars import ContextVar
 from functools import cache
 from typing import Any
@@ -42,9 +43,10 @@ def watch_sqlalchemy(current_step: ContextVar[Any]) -> None:
             step.uncommitted[owner] = is_uncommitted
 
     def executed(connection: Any, cursor: object, statement: str, *_: object) -> None:
-        if current_step.get() and _WRITE.match(statement) and not connection._is_autocommit_isolation():
-            transaction = connection.get_transaction()
-            note(connection, lambda: transaction and transaction.is_active)
+        with suppress(Exception):  # a driver can take statements that are no str
+            if current_step.get() and _WRITE.match(statement) and not connection._is_autocommit_isolation():
+                transaction = connection.get_transaction()
+                note(connection, lambda: transaction and transaction.is_active)
 
     def used(session: Any, *_: object) -> None:
         note(session, lambda: session.new or session.deleted or any(map(session.is_modified, session.dirty)))
@@ -56,5 +58,6 @@ def watch_sqlalchemy(current_step: ContextVar[Any]) -> None:
     if hasattr(engine.Connection, "_is_autocommit_isolation"):  # since version 1.4
         event.listen(engine.Engine, "after_cursor_execute", executed)
         event.listen(orm.Session, "after_attach", used)
-        event.listen(orm.Session, "do_orm_execute", lambda state: used(state.session))
+        # Any listener for do_orm_execute would break yield_per before SQLAlchemy 2.0.50.
+        event.listen(orm.Session, "loaded_as_persistent", used)
         event.listen(orm.Session, "after_commit", committed)

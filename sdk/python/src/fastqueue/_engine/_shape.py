@@ -3,10 +3,13 @@
 import dataclasses
 import dis
 import inspect
+import re
 import typing
 from contextlib import AsyncContextDecorator, ContextDecorator, asynccontextmanager, contextmanager
 from itertools import pairwise
 from typing import Any
+
+from .._warnings import is_strict
 
 _DECORATED = [decorator(iter).__code__ for decorator in list[Any]([contextmanager, asynccontextmanager])]
 
@@ -27,7 +30,11 @@ def takes_a_job(function: Any) -> bool:
 def annotated_record(handler: Any) -> type | None:
     """Returns the dataclass or model in a handler's annotation, such as Doc for Job[Doc] or Job[list[Doc]]."""
     try:
-        hints = list(typing.get_args(next(iter(inspect.signature(handler, eval_str=True).parameters.values())).annotation))
+        signature = inspect.signature(handler, eval_str=is_strict("untyped_handler"))
+        annotation = next(iter(signature.parameters.values())).annotation
+        hints = list(typing.get_args(annotation))
+        if isinstance(annotation, str):  # evaluating it could run any code
+            hints = [handler.__globals__.get(name) for name in re.findall(r"\[([\w.]+)", annotation)]
     except Exception:  # annotations can name what only a type checker imports
         return None
     while hints:

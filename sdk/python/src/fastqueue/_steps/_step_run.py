@@ -24,7 +24,7 @@ from .._reason import decision_of, describe, gives_up_alone
 from .._sends import Sends
 from .._step import StepOptions
 from .._values._codec import utf8_size
-from .._warnings import Mistake
+from .._warnings import Mistake, is_strict
 from ._flow import End, Entry, Flow, inside, invalid_step, waker
 from ._rollback import RollbackOptions, rollback_fields
 from ._step_host import Refusal
@@ -401,14 +401,14 @@ class Step:
             return invalid_step(f'the value of step "{self._name}" has {size} bytes, and the limit is {_MAX_VALUE_BYTES}. {advice}')
         if value is not None:
             self._entry["Value"] = text
-        return self._warn_of_value(value, text)
+        return self._warn_of_value(value)
 
-    def _warn_of_value(self, value: object, text: str) -> Mistake | None:
+    def _warn_of_value(self, value: object) -> Mistake | None:
         if self.uncommitted:
             with suppress(Exception):  # another branch may be using the session
                 if any(test() for test in self.uncommitted.values()) and (error := self._warn_of_transaction()):
                     return error
-        if change := self._codec.untyped_change(value, text):
+        if change := self._codec.untyped_change(value):
             advice = "Give the step its type with result=, or return only JSON types"
             error = self._flow.warn("step_value_changes", "", f'in step "{self._name}", {change}. {advice}')
             return None if self._tries else error  # a step that limits its tries must not run again
@@ -464,5 +464,5 @@ def start_async(
 
 def watch_transactions() -> None:
     """Call it before any job runs, because a new listener breaks a commit that is under way."""
-    if "sqlalchemy" in sys.modules and can_add_listeners():
+    if is_strict("step_in_transaction") and "sqlalchemy" in sys.modules and can_add_listeners():
         watch_sqlalchemy(inside)

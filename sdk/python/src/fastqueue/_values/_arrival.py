@@ -15,7 +15,7 @@ from ._schema import SavedAsId, plain
 
 Path = tuple[Any, ...]  # the name and the type of the whole value, and then keys and indexes
 
-_SCALARS = frozenset((str, int, float, bool, type(None)))
+_SCALARS: frozenset[type] = frozenset((str, int, float, bool, type(None)))
 _SEQUENCES = (list, tuple, deque)
 _MAPPINGS = (dict, Mapping)
 _ASTERISKS = "**********"  # what Pydantic writes for a secret
@@ -44,6 +44,21 @@ def find_changes(sent: Any, read: Any, path: Path) -> list[Change]:
     if changes and _masks_a_secret(sent, read):  # also inside a part whose class has changed
         changes.append(Change(path, "have a secret " + _AS_ASTERISKS, destroys=True))
     return changes
+
+
+def find_conversions(value: Any, path: Path) -> Iterator[Change]:
+    """Yields the parts that are no JSON types or IDs. It calls no method of the user's classes."""
+    kind = type(value)
+    if issubclass(kind, dict):
+        for key, part in dict.items(value):
+            if not isinstance(key, str):
+                yield Change(path, f"arrive with keys that are str, but has {type(key).__name__}")
+            yield from find_conversions(part, (*path, key))
+    elif kind in (list, tuple):
+        for i, part in enumerate(value):
+            yield from find_conversions(part, (*path, i))
+    elif not issubclass(kind, (*_SCALARS, list, tuple, UUID, SavedAsId)):
+        yield Change(path, f"arrive as plain JSON, but is {kind.__name__}")
 
 
 def _compare(sent: Any, read: Any, path: Path, changes: list[Change]) -> None:

@@ -7,7 +7,7 @@ from typing import Any
 
 from .._errors import InvalidError, invalid
 from .._warnings import mistake
-from ._arrival import Change, find_changes
+from ._arrival import Change, find_changes, find_conversions
 from ._schema import plain, plain_or_id, plain_round_trip, read_with_decimals, reader_for
 
 _encoder = partial(json.JSONEncoder, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
@@ -80,12 +80,11 @@ class Codec:
         for change in changes:
             mistake("value_changes", f"{where}{change}", topic=(self.queue, self._what, change.how))
 
-    def untyped_change(self, value: object, text: str) -> str | None:
-        """Says how a value without a declared type differs from what its text becomes."""
-        if not (self.has_type or value is None or type(value) in (str, int)):
-            with suppress(Exception):  # from the comparisons of the value's class
-                if (read := _parse(text)) != value and (changes := find_changes(value, read, (self._what, Any))):
-                    return str(changes[0]).partition(". ")[0]
+    def untyped_change(self, value: object) -> str | None:
+        """Says how JSON changes a value without a declared type."""
+        with suppress(RuntimeError):  # the value is too deep, or another thread changes it
+            if not self.has_type and (change := next(find_conversions(value, self._path), None)):
+                return str(change).removesuffix(".")
         return None
 
     def can_drop(self, job: Any) -> bool:

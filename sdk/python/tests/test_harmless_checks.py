@@ -1,0 +1,190 @@
+"""A check for a mistake must neither change a correct program nor warn about it."""
+
+import enum
+import subprocess
+import sys
+from collections import defaultdict
+from dataclasses import dataclass
+from typing import Annotated
+from uuid import uuid4
+
+import pytest
+from conftest import PATIENCE
+from pydantic import BaseModel, Field, field_validator, model_validator
+
+from fastqueue import App, Job, Worker, testing
+
+calls = []
+
+
+@pytest.fixture(autouse=True)
+def _forget_calls():
+    calls.clear()
+
+
+def python(program):
+    return subprocess.check_output([sys.executable, "-c", program], text=True, timeout=3 * PATIENCE)
+
+
+@pytest.mark.parametrize(
+    ("strict", "silence", "listens"),
+    [("", "", False), ("1", "", True), ("1", "step_in_transaction,send_in_transaction", False)],
+)
+def test_sqlalchemy_gets_listeners_only_in_strict_mode(monkeypatch, strict, silence, listens):
+    monkeypatch.setenv("FASTQUEUE_STRICT", strict)
+    monkeypatch.setenv("FASTQUEUE_SILENCE", silence)
+    events = python("""
+from sqlalchemy import create_engine, orm
+from fastqueue import App, testing
+testing.run(App("a").job(lambda job: 1, name="b"), None)
+for events in orm.Session().dispatch, create_engine("sqlite://").dispatch:
+    print(*(name for name in events._event_names if getattr(events, name)))
+""").split()
+    assert bool(events) == listens
+    assert "do_orm_execute" not in events  # it breaks yield_per before SQLAlchemy 2.0.50
+
+
+def test_statement_of_a_driver_need_not_be_a_string(monkeypatch):
+    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
+    program = """
+from sqlalchemy import create_engine, event
+from fastqueue import testing
+engine = create_engine("sqlite://")
+event.listen(engine, "do_execute", lambda cursor, sql, *_: bool(cursor.execute(sql.decode())))
+def query():
+    with engine.connect() as connection:
+        return connection.exec_driver_sql(b"SELECT 7").scalar()
+print(testing.run(lambda job: job.step("query", query), None).result)
+"""
+    assert python(program) == "7\n"
+
+
+def test_follow_up_adds_no_commit_hook_to_django():
+    program = """
+from django.conf import settings
+settings.configure(DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}})
+from django.db import connection, transaction
+from fastqueue import testing
+@transaction.atomic
+def handle(job):
+    job.send("mail", 1)
+    return len(connection.run_on_commit)
+print(testing.run(handle, None).result)
+"""
+    assert python(program) == "0\n"
+
+
+class Patch(BaseModel):
+    name: str = ""
+
+    @field_validator("name")
+    @classmethod
+    def note(cls, name):
+        calls.append(name)
+        return name
+
+
+def test_job_that_asks_for_unset_fields_runs_no_more_validators():
+    app, patch, counts = App("a"), Patch(name="Ada"), []
+
+    @app.job
+    def update(job: Job[Patch]):
+        return job.data.model_dump(exclude_unset=True)
+
+    for target in update, app.remote("other", Patch):
+        calls.clear()
+        with testing.recording():
+            target.send(patch)
+        counts.append(len(calls))
+    assert counts[0] == counts[1] > 0
+
+
+@dataclass
+class Compared:
+    def __eq__(self, other):
+        if not isinstance(other, type):  # inspect.signature compares with classes
+            calls.append(other)
+        return isinstance(other, Compared)
+
+    def __hash__(self):
+        return 0
+
+    def __call__(self, job):
+        pass
+
+
+def test_step_value_is_not_compared(warnings):
+    assert testing.run(lambda job: job.step("s", lambda: [Compared()]), 1).result == [{}]
+    assert not calls and warnings("value[0] would arrive")
+
+
+def test_handlers_are_not_compared(queue, warnings):
+    Worker().add(queue, Compared()).add(queue, Compared())
+    assert not calls and not warnings()
+
+
+def test_annotation_is_not_evaluated(queue, warnings):
+    def handle(job: "Job[Annotated[Patch, calls.append(1)]]"):
+        pass
+
+    Worker().add(queue, handle)
+    assert not calls and warnings("expects a Patch")
+
+
+@pytest.mark.parametrize("value", [{"id": uuid4()}, defaultdict(int, a=1), enum.StrEnum("Size", "S").S])
+def test_step_value_that_keeps_its_meaning(monkeypatch, value):
+    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
+    assert testing.run(lambda job: job.step("s", lambda: value), 1).error is None
+
+
+class Aliased(BaseModel):
+    title: str = Field(validation_alias="name")
+
+
+class ByName(BaseModel, populate_by_name=True):
+    name: str = Field(alias="title")
+
+
+class Converted(BaseModel):
+    title: str
+
+    @model_validator(mode="before")
+    @classmethod
+    def convert(cls, data):
+        return {"title": data["name"]}
+
+
+@pytest.mark.parametrize("reader", [Aliased, ByName, Converted])
+def test_subscriber_that_maps_the_fields_itself(warnings, reader):
+    app = App("a")
+
+    @app.job(on=[app.topic("changed", Patch)])
+    def index(job: Job[reader]):
+        pass
+
+    app.export()
+    assert not warnings()
+
+
+def test_entry_module_without_setup(fastqueue_client, tmp_path, monkeypatch):
+    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
+    (tmp_path / "jobs.py").write_text("""
+import fastqueue
+app = fastqueue.App("a")
+@app.job(processes=1)
+def render(job):
+    return "done"
+""")
+    (tmp_path / "entry.py").write_text("""
+"The worker."
+from jobs import app
+__all__ = ["app"]
+if __name__ == "__main__":
+    app.work()
+""")
+    job = fastqueue_client.queue("a.render").create().send(1, keep=600)
+    with subprocess.Popen([sys.executable, "-m", "fastqueue", "work", "entry:app"], cwd=tmp_path) as worker:
+        try:
+            assert job.result(PATIENCE) == "done"
+        finally:
+            worker.terminate()
