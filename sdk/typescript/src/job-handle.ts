@@ -233,7 +233,8 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
       idempotencyKey?: string | undefined;
     } = {},
   ): Promise<void> {
-    const signal = { Action: "SignalMessage", Name: checkStepName(name), Value: new Codec("value", false).encode(value) || undefined };
+    const codec = new Codec("value", false, undefined, this.#source.warn);
+    const signal = { Action: "SignalMessage", Name: checkStepName(name), Value: codec.encode(value) || undefined };
     checkOptions(options, ["idempotencyKey"]);
     await this.#tell(signal, options, 3, "signals");
   }

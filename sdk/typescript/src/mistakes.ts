@@ -13,8 +13,6 @@ export type Origin = Error | string;
 export interface MistakeOptions {
   /** Replaces "once for each code and place", so that a repeat needs no stack. "" logs each time. */
   once?: string;
-  /** Tells mistakes with the same code and place apart. */
-  topic?: string;
   /** What remembers `once`. Default: the function `warn`. */
   scope?: object;
   /** The place if the user's code is not on the stack. */
@@ -29,7 +27,7 @@ export const isStrict = (): boolean => /^(1|true)$/i.test(process.env.FASTQUEUE_
 
 /** Logs a mistake with its code and place, or throws it in strict mode. */
 export function mistake(warn: Warn, code: string, text: string, options: MistakeOptions = {}): void {
-  const { once, topic = "", scope = warn, origin, fail } = options;
+  const { once, scope = warn, origin, fail } = options;
   if (isSilenced(code) || (once && !isStrict() && !isFirst(scope, `${code} ${once}`))) return;
   const place = placeOf(deepStack()) ?? placeOf(origin);
   const detail = `${text} [${code}${place ? ` at ${place}` : ""}]`;
@@ -38,7 +36,7 @@ export function mistake(warn: Warn, code: string, text: string, options: Mistake
     if (!fail) throw error;
     fail(error);
   }
-  warn(detail, once === "" ? undefined : `${code} ${once ?? place}${topic}`);
+  warn(detail, once === "" ? undefined : `${code} ${once ?? place}`);
 }
 
 /** Returns FILE:LINE of the first frame outside this library and other packages. */

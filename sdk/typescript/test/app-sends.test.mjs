@@ -59,17 +59,3 @@ test("a rollback cannot overtake a row", async ({ expect }) => {
   await expect(slow.sendToOutbox({ query }, 1)).rejects.toThrow("synchronous schema");
   expect(query.mock.calls.map(([text]) => text.split(" ")[0])).toEqual(["INSERT", "INSERT", "ROLLBACK"]);
 });
-
-test("a key that reads a default gets a warning, as does each kind of change on one line", async ({ expect, onTestFinished }) => {
-  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
-  const payload = z.object({ at: z.coerce.date(), name: z.string().trim().optional(), currency: z.string().default("EUR") });
-  const safe = app.remote("safe", { payload, ifExists: "once", key: (p) => `${p.at}-${p.currency ?? "EUR"}` });
-  const unsafe = app.remote("unsafe", { payload, ifExists: "once", key: (p) => `${p.at}-${p.currency}` });
-  for (const [job, more] of [[safe], [unsafe], [safe, { name: " a" }], [safe, { secret: 1 }]]) {
-    await recording(() => job.send({ at: "2020-01-01", ...more }));
-  }
-  expect(warn.mock.calls.flat()).toEqual(
-    ["a.unsafe depends on a default", "changes", "drops"].map((text) => expect.stringContaining(text)),
-  );
-});

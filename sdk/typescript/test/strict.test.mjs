@@ -16,7 +16,7 @@ beforeEach(() => {
 });
 afterEach(() => void vi.unstubAllEnvs().restoreAllMocks());
 
-const trimmed = new App("a").remote("trimmed", { payload: z.string().trim() });
+const cents = new App("a").remote("cents", { payload: z.number().transform((dollars) => 100 * dollars) });
 const undo = { attempts: 1, onRollback: ["undo", 1] };
 
 test("a mistake throws each time before its effect, unless it is silenced", async ({ expect }) => {
@@ -43,9 +43,9 @@ test("a mistake throws each time before its effect, unless it is silenced", asyn
 test.for([
   ["value_changes", () => NaN],
   ["result_dropped", () => 1n],
-  ["schema_changes_value", (job) => job.send(trimmed, " a")],
-  ["schema_changes_value", (job) => job.call("c", trimmed, " a")],
-  ["step_value_changes", (job) => job.step("s", () => new Date())],
+  ["schema_changes_value", (job) => job.send(cents, 1)],
+  ["schema_changes_value", (job) => job.call("c", cents, 1)],
+  ["step_value_changes", (job) => job.step("s", () => new URL("file:///a"))],
   ["unsent_follow_ups", (job) => job.send("q", 1) ?? job.wait("w", 1)],
   ["second_wait", (job) => Promise.all([job.wait("a", 1), job.wait("b", 1)])],
   ["not_awaited", (job) => Promise.race([job.step("s", () => nextTurn()), 1])],
@@ -61,7 +61,7 @@ test.for([
 
 test("a mistake inside a step uses none of its tries, and one in its value does not repeat it", async ({ expect }) => {
   const queue = await newQueue();
-  for (const send of [(job) => job.send(trimmed, " a"), () => queue.send(NaN)]) {
+  for (const send of [(job) => job.send(cents, 1), () => queue.send(NaN)]) {
     const ending = await deliver((job) => job.step("s", () => send(job), undo), { Rollbacks: true });
     expect([ending.Dead, ending.writes.at(-1).Try.Count]).toEqual([undefined, 0]);
   }

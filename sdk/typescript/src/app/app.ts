@@ -43,6 +43,7 @@ export class App {
     this.#defaults = defaults;
     this.#owner = {
       lifespan: new SharedLifespan(lifespan),
+      warn: (text, once) => this.#warner()(text, once),
       client: () => this.client,
       countDeclarations: () => this.#declarationCount,
       createMissing: async (target) => {

@@ -14,8 +14,8 @@ import type { QueueSettings } from "../queue-settings.js";
 import { Trace } from "../trace.js";
 import { Codec } from "../values/codec.js";
 import type { Schema } from "../values/schema.js";
-import { isCompared, readsDefault } from "../values/schema-changes.js";
-import { warnConsole } from "../warnings.js";
+import { isCompared, readsChange } from "../values/schema-changes.js";
+import type { Warn } from "../warnings.js";
 import { attributesOf, type Dead } from "./dead.js";
 import type { JobOptions } from "./options.js";
 import { type OutboxConnection, type OutboxOptions, prepareInsert } from "./outbox.js";
@@ -24,6 +24,7 @@ import { record, recordings } from "./recording.js";
 /** @internal What a declaration needs of its App. */
 export interface Owner {
   lifespan: SharedLifespan;
+  warn: Warn;
   client(): Client;
   countDeclarations(): number;
   createMissing(target: Declared): Promise<void>;
@@ -70,8 +71,8 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
     this.name = name;
     this.options = options;
     this.takesDead = "isDead" in Object(options.payload);
-    this.payload = new PayloadCodec("payload", false, options.payload);
-    this.result = new Codec("result", false, options.result);
+    this.payload = new PayloadCodec("payload", false, options.payload, owner.warn);
+    this.result = new Codec("result", false, options.result, owner.warn);
   }
 
   /** The plain queue, which applies no key or group. `queue.job(id)` finds a job by its ID. */
@@ -109,7 +110,7 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
           `sendToOutbox of ${this.name} needs a synchronous schema, or the row could outlast a rollback. Make asynchronous checks first.`,
         );
       }
-      checkSignalSend(entry, (code, text) => mistake(warnConsole, code, text));
+      checkSignalSend(entry, (code, text) => mistake(this.owner.warn, code, text));
       trace?.inject(entry);
       const insert = prepareInsert(db, table, this.name, entry);
       if (recordings.size > 0) record({ ...entry, [origin]: { target: this, options: all } });
@@ -120,7 +121,7 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
   /** Makes the checks of a send without a client. */
   async #encode(data: Sent, options: SendOptions): Promise<Outgoing> {
     const entry = await toOutgoing(this, data, options);
-    checkSignalSend(entry, (code, text) => mistake(warnConsole, code, text));
+    checkSignalSend(entry, (code, text) => mistake(this.owner.warn, code, text));
     return entry;
   }
 
@@ -158,9 +159,9 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
 
   #label(option: "key" | "group", data: unknown): string {
     const { payload, [option]: label } = this.options;
-    if (payload && label && isCompared(label) && readsDefault(payload, label, data)) {
-      const effect = "but gets the payload before its schema fills that in. Set the field in the sender.";
-      mistake(warnConsole, "schema_changes_value", `The ${option} of ${this.name} depends on a default, ${effect}`, { topic: this.name });
+    if (payload && label && isCompared() && readsChange(payload, label, data)) {
+      const problem = `The ${option} of ${this.name} depends on a default or a change of its schema, but gets the original payload.`;
+      mistake(this.owner.warn, "schema_changes_value", `${problem} Set the field in the sender.`);
     }
     try {
       return labelOf(`The ${option} of ${this.name}`, this.options[option]?.(data ?? null));

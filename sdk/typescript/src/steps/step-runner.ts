@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks";
+import { types } from "node:util";
 import { type FastQueueError, toError } from "../errors.js";
 import { GiveUp, type Job } from "../job.js";
 import { MistakeError, type MistakeOptions } from "../mistakes.js";
@@ -97,8 +98,8 @@ export class StepRunner {
       if (this.#owner.rollback.commit === name) outcome.NoEffect = true;
     } else {
       outcome.Value = (await codec.encode(result.value, this.#owner.failLater)) || undefined;
-      if (typeof result.value === "object" && outcome.Value?.[0] === '"' && !codec.hasSchema) {
-        const text = "It returns an object, such as a Date, but you get a string. Return a string, or convert it with the option result.";
+      if (typeof result.value === "object" && !types.isDate(result.value) && outcome.Value?.[0] === '"' && !codec.hasSchema) {
+        const text = "It returns an object, such as a URL, but you get a string. Return a string, or convert it with the option result.";
         this.#owner.warn("step_value_changes", name, text, this.#owner.failLater);
       }
       try {

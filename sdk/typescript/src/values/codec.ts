@@ -3,9 +3,9 @@ import { hasCode, invalid } from "../errors.js";
 import { type MistakeOptions, mistake } from "../mistakes.js";
 import { fatal } from "../verdict.js";
 import { type Warn, warnConsole } from "../warnings.js";
-import { changedNumbers, guardNumbers, type Loss, lostInText } from "./json.js";
+import { changedNumbers, guardNumbers, type Loss, stringify } from "./json.js";
 import type { Schema, Validated } from "./schema.js";
-import { type Change, changesOf, effects, findUnstable, isCompared } from "./schema-changes.js";
+import { type Change, changesOf, effects, findUnstable, isCompared, isSecret } from "./schema-changes.js";
 
 type What = "payload" | "result" | "value";
 
@@ -49,12 +49,12 @@ export class Codec {
     const text = isMissing ? "" : this.#stringify(value, options);
     if (!this.#schema) return text;
     const checked = isMissing ? this.#validate(undefined) : this.decode(text);
-    if (isMissing || !isCompared(this.#schema)) return after(checked, () => text);
+    if (isMissing || !isCompared()) return after(checked, () => text);
     const change = after(checked, (output) => this.#findChange(text, output));
     return after(change, (found) => {
       if (!found) return text;
       const what = `The schema of the ${this.#what} ${found.kind} ${found.path ? `the field ${found.path}` : "the value"}`;
-      mistake(this.#warn, "schema_changes_value", `${what}, ${effects[found.kind]}`, { ...options, topic: found.kind });
+      mistake(this.#warn, "schema_changes_value", `${what}, ${effects[found.kind]}`, options);
       return text;
     });
   }
@@ -64,14 +64,24 @@ export class Codec {
     try {
       const stored = this.#isText ? text : JSON.parse(text);
       const changes = changesOf(stored, output);
-      // The value of a step has no key, and passes its schema only once.
-      const harmful = changes.find(({ kind }) => kind === "drops" || (kind === "changes" && this.#what !== "value"));
-      if (harmful || changes.length === 0) return harmful;
-      const unstable = after(this.decode(text), (again) => findUnstable(changes, changesOf(stored, again)));
-      return unstable instanceof Promise ? unstable.catch(() => undefined) : unstable;
+      const secret = changes.find(isSecret);
+      if (secret || changes.length === 0) return secret;
+      const found = after(
+        this.decode(text),
+        (again) => findUnstable(changes, changesOf(stored, again)) ?? this.#findRepeated(changes, output),
+      );
+      return found instanceof Promise ? found.catch(() => undefined) : found;
     } catch {
       return undefined;
     }
+  }
+
+  /** Finds what changes again in a forwarded value. The value of a step passes its schema only once. */
+  #findRepeated(changes: Change[], output: unknown): Change | undefined | Promise<Change | undefined> {
+    if (this.#what === "value" || !changes.some(({ kind }) => kind === "changes")) return undefined;
+    const forwarded = JSON.stringify(output);
+    const again = this.#validate(JSON.parse(forwarded));
+    return after(again, (value) => changesOf(JSON.parse(forwarded), value).find(({ kind }) => kind === "changes"));
   }
 
   decode(text: string): unknown {
@@ -95,16 +105,17 @@ export class Codec {
   }
 
   #stringify(value: unknown, options?: MistakeOptions): string {
+    const losses: Loss[] = [];
     let text: string | undefined;
     try {
-      text = this.#isText ? checkText(`With the option text, the ${this.#what}`, value) : JSON.stringify(value);
+      text = this.#isText ? checkText(`With the option text, the ${this.#what}`, value) : stringify(value, losses, this.#what === "value");
     } catch (error) {
       if (hasCode(error, "invalid_payload")) throw error; // of a number that the job has received
       const why = error instanceof Error ? error.message : "toJSON has failed";
       throw this.#invalid(this.#isText ? why.replace("invalid: ", "") : `The ${this.#what} cannot be written as JSON: ${why}`);
     }
     if (text === undefined) throw this.#invalid(`The ${this.#what} has the type ${typeof value}, which JSON does not have. Use null.`);
-    if (!this.#isText) for (const loss of lostInText(value, text, this.#what === "value")) this.#report(loss, options);
+    for (const loss of losses) this.#report(loss, options);
     return text;
   }
 

@@ -12,31 +12,34 @@ export interface Loss {
   isRejected: boolean;
 }
 
-/** Only the values of steps and signals are strict. In payloads and results, NaN becomes null, as usual in JSON. */
-export function lostInText(value: unknown, text: string, isStrict: boolean): Loss[] {
-  const losses: Loss[] = [];
-  if (!text.includes("null") && !text.includes("{}") && !text.includes('{"0":')) return losses;
+/**
+ * Is JSON.stringify, but adds to `losses`. It makes one pass, so that toJSON and getters run once.
+ * Only the values of steps and signals are strict. In payloads and results, NaN becomes null, as usual in JSON.
+ */
+export function stringify(value: unknown, losses: Loss[], isStrict: boolean): string | undefined {
   const lose = (name: string, isRejected: boolean) => losses.push({ name, isRejected });
-  for (const parts = [value]; parts.length > 0; ) {
-    let part = parts.pop();
-    if (typeof part === "object" && part !== null && "toJSON" in part && typeof part.toJSON === "function") {
-      if (types.isDate(part) && Number.isNaN(part.getTime())) lose("an invalid Date", isStrict);
-      part = part.toJSON("");
-    }
+  const text: string | undefined = JSON.stringify(value, function (this: object, key, part) {
     if (typeof part === "number" && !Number.isFinite(part)) lose(String(part), isStrict);
-    if (typeof part !== "object" || part === null) continue;
-    const members = Array.isArray(part) ? part : Object.values(part);
-    if (types.isPromise(part)) lose("a Promise", true);
-    else if (Object(part)[Symbol.toStringTag] === "Response") lose("a Response", isStrict);
-    else if (ArrayBuffer.isView(part) || types.isAnyArrayBuffer(part)) lose("binary data", false);
-    else if (members.length === 0) {
-      const kind = Object.prototype.toString.call(part).slice(8, -1);
-      if (types.isMap(part) || types.isSet(part)) lose("a Map or Set", isStrict || part.size > 0);
-      else if (!["Object", "Array", "Number", "Boolean", "String"].includes(kind)) lose(`an instance of ${kind}`, false);
+    if (typeof part !== "object" || Array.isArray(part)) return part;
+    if (part === null) {
+      const original = Object.getOwnPropertyDescriptor(this, key)?.value;
+      if (original && types.isDate(original) && Number.isNaN(original.getTime())) lose("an invalid Date", isStrict);
+      return part;
     }
-    for (const member of members) parts.push(member);
-  }
-  return losses;
+    const kind = Object.prototype.toString.call(part).slice(8, -1);
+    if (["Object", "Number", "Boolean", "String"].includes(kind)) return part;
+    if (types.isPromise(part)) lose("a Promise", true);
+    else if (kind === "Response") lose("a Response", isStrict);
+    else if (ArrayBuffer.isView(part) || types.isAnyArrayBuffer(part)) lose("binary data", false);
+    else if (Object.keys(part).length === 0) {
+      if (types.isMap(part) || types.isSet(part)) lose("a Map or Set", isStrict || part.size > 0);
+      else lose(`an instance of ${kind}`, false);
+    }
+    return part;
+  });
+  // A Promise or Response with fields of its own is accepted if the text shows no trace of a loss.
+  if (losses.length > 0 && !/null|\{\}|\{"0":/.test(text ?? "")) losses.length = 0;
+  return text;
 }
 
 /** Returns the text of each number that gets other digits, by its parsed value. Fractions may be rounded. */

@@ -3,6 +3,7 @@
 
 import { inspect, types } from "node:util";
 import { isStrict } from "../mistakes.js";
+import { isSilenced } from "../warnings.js";
 import type { Schema } from "./schema.js";
 
 export interface Change {
@@ -13,18 +14,15 @@ export interface Change {
 
 export const effects = {
   drops: "but the cluster stores and shows it. Leave it out, or add it to the schema.",
-  changes: "but keys and groups use the original, and a forwarded value changes again. Change it in your own code instead.",
+  changes: "and a forwarded value changes again. Change it in your own code instead.",
   fills: "and each attempt or reader gets another value. Set it in your own code instead.",
 };
 
-const uses = new WeakMap<object, number>();
+/** A comparison runs the user's schema, key and group again, which only strict mode may do. */
+export const isCompared = (): boolean => isStrict() && !isSilenced("schema_changes_value");
 
-/** Keeps busy senders fast: after 1,000 values of a schema, only a sample is compared. */
-export function isCompared(schema: object): boolean {
-  const count = uses.get(schema) ?? 0;
-  uses.set(schema, count + 1);
-  return count < 1000 || count % 101 === 0 || isStrict();
-}
+/** Picking fields is harmless, unless the sender relies on it to keep one out of the cluster. */
+export const isSecret = ({ kind, path }: Change): boolean => kind === "drops" && /passw|secret|token|hash|api_?key/i.test(path);
 
 export function changesOf(stored: unknown, value: unknown, path = ""): Change[] {
   if (stored == null) return value == null ? [] : [{ kind: "fills", path, value }];
@@ -37,22 +35,25 @@ export function changesOf(stored: unknown, value: unknown, path = ""): Change[] 
   return names.flatMap((name) => changesOf(Object(stored)[name], Object(value)[name], path ? `${path}.${name}` : name));
 }
 
-/** Reports whether a key or group would differ with the defaults of a synchronous schema, as in a forwarded payload. */
-export function readsDefault(schema: Schema, label: (data: unknown) => unknown, data: unknown): boolean {
+/** Reports whether a key or group would differ with the defaults and changes of a synchronous schema, as in a forwarded payload. */
+export function readsChange(schema: Schema, label: (data: unknown) => unknown, data: unknown): boolean {
   try {
     const stored = JSON.parse(JSON.stringify(data));
     const checked = schema["~standard"].validate(structuredClone(stored));
     if ("then" in checked) checked.then(undefined, () => {});
-    if (!("value" in checked) || !changesOf(stored, checked.value).some(({ kind }) => kind === "fills")) return false;
-    return label(stored) !== label(withDefaults(stored, checked.value));
+    if (!("value" in checked) || !changesOf(stored, checked.value).some(({ kind }) => kind !== "drops")) return false;
+    const original = label(stored);
+    const isStable = original === label(stored);
+    return isStable && original !== label(withChanges(stored, checked.value));
   } catch {
     return false; // the send reports its own errors
   }
 }
 
-function withDefaults(stored: unknown, value: unknown): unknown {
+function withChanges(stored: unknown, value: unknown): unknown {
+  if (typeof stored !== "object" && typeof stored === typeof value) return value;
   if (typeof stored !== "object" || typeof value !== "object" || !stored || !value) return stored ?? value;
-  const filled = Object.entries(value).map(([name, one]) => [name, withDefaults(Object(stored)[name], one)]);
+  const filled = Object.entries(value).map(([name, one]) => [name, withChanges(Object(stored)[name], one)]);
   return Object.assign(stored, Object.fromEntries(filled));
 }
 
