@@ -27,7 +27,7 @@ public final class Mistakes {
   /** {@code origin} is the place to name if the stack has only frames of libraries. */
   void report(
       String code, String key, String text, String origin, Consumer<RuntimeException> fail) {
-    boolean isStrict = setting("strict").matches("(?i)1|true");
+    boolean isStrict = isStrict();
     if (isSilenced(code) || !(isStrict || isNew(code, key == null ? place(origin) : key))) {
       return;
     }
@@ -39,6 +39,11 @@ public final class Mistakes {
     } else {
       Log.warn(message);
     }
+  }
+
+  /** Reports whether strict mode is on. Only then may a check call the user's code again. */
+  public static boolean isStrict() {
+    return setting("strict").matches("(?i)1|true");
   }
 
   boolean isNew(String code, String key) {

@@ -130,7 +130,8 @@ final class StepWarnings {
 
   /** The codec checks declared types, but lets Object take any JSON. */
   static void checkValue(Job job, String name, Format<?> type, Object value, String json) {
-    if (UNTYPED.matcher(type.type().getTypeName()).matches() && !value.equals(type.decode(json))) {
+    boolean isUntyped = UNTYPED.matcher(type.type().getTypeName()).matches();
+    if (isUntyped && Mistakes.isStrict() && !value.equals(type.decode(json))) {
       String text = "JSON changes the value of step \"%s\". Declare its type instead of Object";
       warn(job, "step_value_changes", name, text.formatted(name), e -> failRun(job, e));
     }

@@ -172,24 +172,47 @@ class MistakesTest extends WorkflowFixture {
 
   @Test
   void untypedStepWarnsOnlyIfItsValueChanges() {
-    Handler<String, String> handler =
-        (text, job) -> {
-          job.step("same", Object.class, () -> Map.of("a", List.of("b", 1L, true)));
-          job.step("typed", DayOfWeek.class, () -> DayOfWeek.MONDAY);
-          job.step("enum", Object.class, () -> DayOfWeek.MONDAY);
-          job.step("keys", Object.class, () -> Map.of(7, "a"));
-          job.step(
-              "price", new TypeRef<Map<String, Object>>() {}, () -> Map.of("a", BigDecimal.TEN));
-          return "done";
-        };
-    assertEquals("done", TestRun.of(jobs, handler).run("a").result());
-    List<String> logged = warnings.with("[step_value_changes");
-    assertEquals(3, logged.size());
-    assertContains(logged.toString(), "\"enum\"", "\"keys\"", "\"price\"");
     System.setProperty("fastqueue.strict", "1");
-    var strict = TestRun.of(jobs, handler).run("a");
-    assertContains(strict.error().orElseThrow().getMessage(), "[step_value_changes");
-    assertEquals(3, strict.steps().size());
+    List<Handler<String, String>> changing =
+        List.of(
+            Handler.of((text, job) -> job.step("enum", Object.class, () -> DayOfWeek.MONDAY)),
+            Handler.of((text, job) -> job.step("keys", Object.class, () -> Map.of(7, "a"))),
+            Handler.of(
+                (text, job) ->
+                    job.step(
+                        "price",
+                        new TypeRef<Map<String, Object>>() {},
+                        () -> Map.of("a", BigDecimal.TEN))));
+    for (var last : changing) {
+      Handler<String, String> handler =
+          (text, job) -> {
+            job.step("same", Object.class, () -> Map.of("a", List.of("b", 1L, true)));
+            job.step("typed", DayOfWeek.class, () -> DayOfWeek.MONDAY);
+            return last.handle(text, job);
+          };
+      var run = TestRun.of(jobs, handler).run("a");
+      assertContains(run.error().orElseThrow().getMessage(), "[step_value_changes");
+      assertEquals(3, run.steps().size());
+    }
+  }
+
+  record Incomparable(int id) {
+    @Override
+    public boolean equals(Object other) {
+      throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public int hashCode() {
+      return id;
+    }
+  }
+
+  @Test
+  void stepValueIsNotComparedOutsideStrictMode() {
+    Handler<String, String> handler =
+        (text, job) -> job.step("s", Object.class, () -> new Incomparable(1)).toString();
+    assertEquals("{id=1}", TestRun.of(jobs, handler).run("a").result());
   }
 
   private static final class Trimming implements Codec {

@@ -197,7 +197,8 @@ public final class FastQueueAutoConfiguration {
     @ConditionalOnMissingBean
     @ConditionalOnBean(JsonMapper.class)
     Codec fastQueueJackson3Codec(JsonMapper jsonMapper) {
-      return Codec.checked(new Jackson3Codec(jsonMapper));
+      Codec codec = new Jackson3Codec(jsonMapper);
+      return Mistakes.isStrict() ? Codec.checked(codec) : codec;
     }
   }
 
@@ -209,7 +210,8 @@ public final class FastQueueAutoConfiguration {
     @ConditionalOnMissingBean(value = Codec.class, type = "tools.jackson.databind.json.JsonMapper")
     @ConditionalOnBean(ObjectMapper.class)
     Codec fastQueueJackson2Codec(ObjectMapper objectMapper) {
-      return Codec.checked(new Jackson2Codec(objectMapper));
+      Codec codec = new Jackson2Codec(objectMapper);
+      return Mistakes.isStrict() ? Codec.checked(codec) : codec;
     }
   }
 

@@ -1,6 +1,7 @@
 package com.github.fastqueue.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.github.fastqueue.Codec;
@@ -57,7 +58,7 @@ class CodecTest extends Fixture {
 
   private Codec codec(String kind) {
     if (ofBoot == null) {
-      ofBoot = start().getBean(Codec.class);
+      ofBoot = Codec.checked(start().getBean(Codec.class));
     }
     return kind.equals("Jackson") ? ofBoot : Codec.standard();
   }
@@ -207,6 +208,32 @@ class CodecTest extends Fixture {
           .singleElement()
           .asString()
           .contains(field);
+    }
+  }
+
+  static class Counting {
+    private int reads;
+
+    public int getReads() {
+      return ++reads;
+    }
+  }
+
+  @Test
+  void valueIsNotReadBackOutsideStrictMode() throws Exception {
+    assertThat(start().getBean(Codec.class).encode(new Counting(), Counting.class)).contains("1");
+    assertThat(warnings.with("Counting")).isEmpty();
+  }
+
+  @Test
+  void valueIsReadBackInStrictMode() {
+    System.setProperty("fastqueue.strict", "1");
+    try {
+      Codec codec = start().getBean(Codec.class);
+      assertThatThrownBy(() -> codec.encode(new Counting(), Counting.class))
+          .hasMessageContaining("[value_changes");
+    } finally {
+      System.clearProperty("fastqueue.strict");
     }
   }
 
