@@ -8,9 +8,6 @@ import "github.com/fastqueue/fastqueue/fsm/store"
 // An open job counts while it is in the list of a state. A finished one has its bytes in its
 // timelines, so that its removal needs no read.
 
-// QuotaLevel is the level of these counts and of quotas.
-const QuotaLevel = 4
-
 // JobOverhead is what a job counts in addition to its content, entries and result.
 const JobOverhead = 100
 

@@ -12,9 +12,6 @@ import (
 // users who are no admins create. An owned key has no rights of its own. It can do what its owner can do now, except what only
 // admins can. It is deleted with its owner, so a new user with the same name has no keys.
 
-// ownedKeysLevel is the level of APIKey.owner. Below it, only admins manage API keys.
-const ownedKeysLevel = 2
-
 // maxOwnedKeys is the number of keys that one user can own, including expired ones.
 const maxOwnedKeys = 100
 

@@ -82,6 +82,7 @@
 //   - Commands: apply.go has a line for each, budget.go limits the work of a log entry, and
 //     entry_error.go names the log entry of a panic. Only timer.go sets and removes timers.
 //     A result can have warnings (warning.go).
+//   - Upgrades: level.go lists the features of each level, and level_wire.go finds that of a command.
 //   - Messages: message_send.go, probe.go, message.go (lease, extend, delete), message_return.go,
 //     follow_up.go, position.go (keys in the store), time.go (expiry), skip.go (test nodes)
 //     and find.go (search).

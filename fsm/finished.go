@@ -17,9 +17,6 @@ import (
 // The timeline finishedLine has all finished jobs of a queue from oldest to newest, which is the order in which they are trimmed. Most
 // of them also expire in this order. The others are in earlyLine, too.
 
-// ResultsLevel is the level of finished jobs, progress and sets.
-const ResultsLevel = 2
-
 const (
 	finishedLine = fsmpb.MessageState(store.DueFinished)
 	earlyLine    = fsmpb.MessageState(store.DueEarly)

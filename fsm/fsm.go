@@ -23,9 +23,6 @@ import (
 // store with another version.
 const schema = 4
 
-// blocksLevel is the level from which the store packs messages into blocks.
-const blocksLevel = 2
-
 // defaultReadyWindow is the number of ready messages that a busy queue keeps in memory.
 const defaultReadyWindow = 4_096
 

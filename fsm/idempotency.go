@@ -18,9 +18,6 @@ import (
 // keyExpiryStep rounds the times at which keys end early, so that few log entries delete many of them.
 const keyExpiryStep = 100 // ms
 
-// restResultLevel is the level from which the rest of a split batch also stores a rejection.
-const restResultLevel = 4
-
 // applySendMessage sends messages. A retry with the same idempotency key gets the stored result.
 func (s *state) applySendMessage(by *caller, c *fsmpb.SendMessage) *fsmpb.Result {
 	q, err := s.queueFor(by, fsmpb.Verb_SEND, c.Queue)

@@ -21,8 +21,6 @@ import (
 // So the index changes no result.
 
 const (
-	keyIndexLevel = 2
-
 	// A retry reads a whole record, so a record ends at this many keys, or bytes of results.
 	maxRecordKeys  = 100
 	maxRecordBytes = 16 << 10

@@ -16,9 +16,6 @@ import (
 // A trusted issuer signs tokens for programs and people that have no record here. A node checks such a token, and names the rules that
 // its claims match. The state machine gives the subject what these rules allow now, so a removed rule ends its rights at once.
 
-// IssuerLevel is the level of trusted issuers.
-const IssuerLevel = 2
-
 // SubjectID returns the ID under which a subject has sessions, idempotency keys and messages. It is a hash, so the first request of a
 // subject needs no registration. The IDs of users and API keys never reach its highest bit.
 func SubjectID(s *fsmpb.Subject) uint64 {

@@ -82,9 +82,6 @@ func (s *state) takenKey(q *queue, text string) takenKey {
 	return k
 }
 
-// returnedKeyLevel is the level from which a message that is returned by its ID takes its key again.
-const returnedKeyLevel = 2
-
 // keyToTake returns the key that a message must take if a return by its ID revives it, or moves it to the queue to. It returns
 // an error if another message has this key. Dead letters take none, because many of them can have the same one.
 func (s *state) keyToTake(q, to *queue, m *message, r *fsmpb.MessageReturn) (string, *fsmpb.Error) {

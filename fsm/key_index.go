@@ -13,9 +13,6 @@ import (
 // The index has open jobs, which are ready, delayed or leased, apart from ended ones, which are dead or kept. Several jobs can have
 // the same key. A key finds, in this order: the job that has taken it, the newest open job, and on request the newest ended one.
 
-// JobsLevel is the level of the index, IfExists, the overflow and history of workers, and rates with a period.
-const JobsLevel = 3
-
 // indexEntry is the value under store.IndexOfKey.
 type indexEntry struct {
 	text  string // see keyText

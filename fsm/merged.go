@@ -10,12 +10,6 @@ import (
 // A node merges the operations of many clients into one command, because a command costs far more than an operation. Each operation
 // is applied as the command that it would be alone, so merging changes no result.
 
-// StreamLevel is the level of merged commands and of pushed jobs.
-const StreamLevel = 2
-
-// AfterLevel is the level from which a part can name the operations that it must follow.
-const AfterLevel = 4
-
 // PartDone gets one result for each operation of a part, or an error for all of them. With doubt, an earlier attempt of the node
 // may have been applied. It must not block.
 type PartDone func(results []*fsmpb.OperationResult, doubt bool, err *Error)

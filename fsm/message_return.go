@@ -2,9 +2,6 @@ package fsm
 
 import "github.com/fastqueue/fastqueue/fsm/fsmpb"
 
-// ReturnKeyLevel is the level of the idempotency keys of returns.
-const ReturnKeyLevel = 4
-
 // applyReturnMessage returns messages to their queue. A node does so without a principal if the
 // response to a receive did not reach the client.
 func (s *state) applyReturnMessage(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *fsmpb.Result {

@@ -143,9 +143,6 @@ func (s *state) isDeadLetter(q *queue, number uint64) bool {
 	return in != nil && in != q && m.deliveries > 0
 }
 
-// deadLetterLevel is the level of Delivery.dead_letter_queue and Message.dead_letter_ms.
-const deadLetterLevel = 2
-
 // deadLetterQueueOf returns the ID of the queue to which a message moves if its lease expires, or 0.
 func (s *state) deadLetterQueueOf(q *queue, m *message) uint64 {
 	if to := s.deadLettersOf(q); to != nil && dies(q, m, nil) && s.hasLevel(deadLetterLevel) {

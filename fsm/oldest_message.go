@@ -14,9 +14,6 @@ import (
 // No table has the messages in this order, because each job would pay for it. But most are ready since they were sent, and no
 // message with a higher number can be older than such a one. So a search only reads the states of those in front of it.
 
-// readyTimeLevel is the level of extras.readyMS.
-const readyTimeLevel = 3
-
 // The search for the oldest message of a queue examines at most this many groups. A group whose record does not have all ready
 // messages counts as several.
 const (

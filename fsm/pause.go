@@ -11,9 +11,6 @@ import (
 // A restored cluster can begin with a pause, so that operators can look at it before jobs run again. It delivers no message, fires no
 // schedule and handles no timer but those of pause_cleanup.go. All other commands work. The pause is no setting of queues or schedules, so its end leaves those as they are.
 
-// StandbyLevel is the level of Member.standby and Cluster.paused.
-const StandbyLevel = 3
-
 func (s *state) isPaused() bool { return s.cluster.GetPaused() }
 
 // room returns how many messages of a queue receives can lease now, if enough are ready and the rates allow it.

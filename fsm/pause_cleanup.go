@@ -7,7 +7,6 @@ import (
 )
 
 const (
-	pauseCleanupLevel = 4
 	// pauseCleanupMS is the shortest time between two cleanups, each of which looks at all sessions
 	// and queues. Their timers wait behind those that the pause has stopped.
 	pauseCleanupMS = 100

@@ -14,9 +14,6 @@ import (
 //
 // Pauses use the timers and records of rates, so a paused group costs receives nothing.
 
-// JobPauseLevel is the level from which jobs can ask for a pause.
-const JobPauseLevel = 5
-
 // maxQuietPause is the longest pause of a queue without a warning. Many APIs have hourly limits.
 const maxQuietPause = time.Hour
 

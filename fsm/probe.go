@@ -11,9 +11,6 @@ import (
 // if that send would store nothing. Otherwise it gets CodeNeedsContent, which neither an idempotency
 // key nor a client's session remembers.
 
-// ProbeLevel is the level of probes.
-const ProbeLevel = 4
-
 // maxProbeRepeats limits the messages that OmittedContent.repeats adds to one batch.
 const maxProbeRepeats = 10_000
 

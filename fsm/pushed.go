@@ -54,9 +54,6 @@ func (v *View) checkLeases(by *caller, c *fsmpb.CheckLeases) *fsmpb.QueryResult 
 	return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_LostLeases{LostLeases: lost}}
 }
 
-// lateReturnLevel is the level from which a late message of a FIFO queue gets its attempt back.
-const lateReturnLevel = 3
-
 // returnLate takes back the attempt of a FIFO message whose lease has expired on its way to a consumer. It returns false for other
 // returns with an expired receipt, which must not delay or move a message.
 func (s *state) returnLate(q *queue, r *fsmpb.MessageReturn, byNode bool) bool {

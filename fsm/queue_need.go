@@ -6,9 +6,6 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// NeedsLevel is the level of DeleteQueue.if_unused and CheckScheduleName.
-const NeedsLevel = 3
-
 // need is a reason why a queue is in use, mostly because the cluster itself will send to it.
 type need int
 

@@ -14,9 +14,6 @@ import "github.com/fastqueue/fastqueue/fsm/fsmpb"
 // follow-up jobs that are no larger, the share would be free again, and the team could grow without
 // a bound. So from three times the quota, borrowed bytes reach another queue only through a share.
 
-// drainLevel is the level of shares, and of deliveries in a stalled queue.
-const drainLevel = 5
-
 // isBelowShare is for a queue with a quota.
 func (s *state) isBelowShare(q *queue) bool {
 	share := q.quota.rec.Load().MaxBytes / int64(len(q.quota.queues))

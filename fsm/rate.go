@@ -13,12 +13,7 @@ import (
 // Each event counts against the limit for one period. Events in the same burst share a record and count from the last of them, so
 // there are few records at any rate, and at most 2 % of the rate is lost.
 
-const (
-	burstsPerPeriod = 50
-
-	// burstLevel is the level of Burst. Below it, all events of a second of the clock count until that second ends.
-	burstLevel = 2
-)
+const burstsPerPeriod = 50
 
 // rate allows limit events in each period.
 type rate struct {

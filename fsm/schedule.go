@@ -134,9 +134,6 @@ func (s *state) runSchedule(p *fsmpb.Principal, name string) *fsmpb.Result {
 	return result
 }
 
-// duplicateLevel is the level of Schedule.duplicate_of.
-const duplicateLevel = 2
-
 // duplicateOf returns Schedule.duplicate_of for a result of sendScheduled.
 func (s *state) duplicateOf(r *fsmpb.Result) uint64 {
 	if skipped := r.GetSend().GetExceptions(); len(skipped) > 0 && s.hasLevel(duplicateLevel) {

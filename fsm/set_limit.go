@@ -2,9 +2,6 @@ package fsm
 
 import "github.com/fastqueue/fastqueue/fsm/fsmpb"
 
-// setShareLevel is the level from which one caller can have only a share of MaxSets.
-const setShareLevel = 3
-
 // ownSets are the sets that one caller has created.
 type ownSets struct {
 	count int

@@ -9,9 +9,6 @@ import (
 
 // Clients know a set only by its name, which a new set can take while jobs of the old one still exist. This file keeps the two apart.
 
-// SetNameLevel is the level from which follow-up jobs, deliveries, filters and waits tell two sets with one name apart.
-const SetNameLevel = 3
-
 // reusedSetName returns the name of the set that a message has joined, if another set has this name now. Otherwise it returns "".
 func (s *state) reusedSetName(q *queue, m *message) string {
 	if s.sets.byID[m.set] != nil || !s.hasLevel(SetNameLevel) {

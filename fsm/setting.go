@@ -26,9 +26,6 @@ type QueueSetting struct {
 // DefaultMaxRetryDelay returns the default of max_retry_delay, which never cuts retry_delay. Both are in seconds.
 func DefaultMaxRetryDelay(retryDelay int64) int64 { return max(defaultMaxRetryDelay, retryDelay) }
 
-// retryDelayLevel is the level from which an update of retry_delay can raise max_retry_delay.
-const retryDelayLevel = 3
-
 // raisesMaxRetryDelay reports whether a default would cut the retry_delay of an update. Records do not say whether a user has
 // chosen a value, so one that equals the default counts as the default.
 func (s *state) raisesMaxRetryDelay(before *fsmpb.QueueSettings, update *fsmpb.UpdateQueue) bool {

@@ -7,9 +7,6 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// SkipLevel is the level from which a Tick can have SkipMs.
-const SkipLevel = 5
-
 // BusyQueues returns the queues that have leased messages or can deliver one, in no order.
 func (f *FSM) BusyQueues() (names []string) {
 	for name, value := range f.queues.Load().Range {

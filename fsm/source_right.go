@@ -14,10 +14,6 @@ import (
 // dead-letter handler. A stop, a redo and a send as a signal are rejected, because ignoring them
 // would lose a confirmed request. step_move.go guards the opposite direction.
 
-// isolationLevel is the level of these rules, of Step.sender and Set.of_producer, and from which the
-// content of a restart counts for maxMovedBytes.
-const isolationLevel = 5
-
 // closedSources returns the sources of a job on which a caller lacks a permission. In a chain of
 // dead-letter queues, the sources are the first and the last queue in which the job has died.
 // A nil caller is the cluster itself.

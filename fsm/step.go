@@ -17,9 +17,6 @@ import (
 // Entries are stored by position, so a job is moved or deleted by counting. Steps and calls are also found by their names: up to
 // nameBuckets more records list the hash and the position of each.
 
-// StepsLevel is the level of steps, waits, signals and children.
-const StepsLevel = 3
-
 const (
 	nameBuckets = 16
 	nameBytes   = 4 + 2 // hash and position

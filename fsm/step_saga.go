@@ -2,9 +2,6 @@ package fsm
 
 import "github.com/fastqueue/fastqueue/fsm/fsmpb"
 
-// RollbackLevel is the level of compensations and commits, and of the warnings in step_advice.go.
-const RollbackLevel = 5
-
 // saga says whether the steps of a job can still be undone. A compensation is an ordinary job that
 // is held back as an entry of its sender, so a rollback needs no worker and replays nothing.
 //

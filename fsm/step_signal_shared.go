@@ -11,9 +11,6 @@ import (
 // stored at the replacement, and a wait of the older job takes it from there. The older job thus
 // stays replaceable, and cannot take the signal to its end unread.
 
-// sharedSignalsLevel is the level from which signals are shared. At level 4, the older job gets them.
-const sharedSignalsLevel = 5
-
 // sharesSignal reports whether a signal by key is stored at the replacement of a job. After the
 // first one, the others follow it there, so that the older job reads them in their order.
 func (s *state) sharesSignal(q *queue, older, newer *message, c *fsmpb.SignalMessage) bool {

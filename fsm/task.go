@@ -147,9 +147,6 @@ func (s *state) ofTask(q *queue, number uint64, f *fsmpb.MessageFilter) (message
 	return m, nil
 }
 
-// taskErrorLevel is the level of Task.error. Below it, a task skips every message that cannot move.
-const taskErrorLevel = 2
-
 // stops reports whether the error of one message ends a task.
 func (s *state) stops(t *fsmpb.Task, err *fsmpb.Error) bool {
 	switch err.GetCode() {

@@ -10,9 +10,6 @@ import (
 // A topic is a queue that stores nothing. A send to it stores a copy in each subscriber, in the same command. If a blocking
 // subscriber cannot take its copy, nobody gets one. Other subscribers miss the message instead (see topic_subscriber.go).
 
-// TopicsLevel is the level of topics and temporary queues.
-const TopicsLevel = 3
-
 // topicSettings are the numbers and switches that have an effect in a topic.
 var topicSettings = []string{"topic", "fifo", "max_message_bytes", "deduplication_window", "deduplicate_content", "deduplicate_per_group"}
 

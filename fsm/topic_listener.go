@@ -10,8 +10,6 @@ import (
 // A listener is a subscriber that is not blocking. From listenersLevel on, listeners have their own
 // limits, so that they can stop neither a publisher nor the subscriptions of the topic's owner.
 
-const listenersLevel = 4
-
 func countBlocking(all []subscriber) (count int) {
 	for _, one := range all {
 		if one.Blocking {

@@ -6,9 +6,6 @@ import "github.com/fastqueue/fastqueue/fsm/fsmpb"
 // queues treat each run as a job, because programs rely on that. Each caller of isWorkflow is one
 // of these differences, which docs/workflow-reference.md lists.
 
-// WorkflowLevel is the level of the setting workflow, links to children, tries, redo and warnings.
-const WorkflowLevel = 4
-
 func (q *queue) isWorkflow() bool { return q != nil && q.rec.Settings.GetWorkflow() != 0 }
 
 // inheritGroup gives a child or a follow-up job the group of its sender. In a FIFO queue, a group

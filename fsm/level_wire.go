@@ -1,0 +1,145 @@
+package fsm
+
+import (
+	"math"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// unknownLevel is the level of fields that this version does not know.
+const unknownLevel = math.MaxUint32
+
+var (
+	entryFields   = fieldsOf((&fsmpb.Entry{}).ProtoReflect().Descriptor(), map[protoreflect.FullName]*fields{})
+	commandFields = fieldsOf((&fsmpb.Command{}).ProtoReflect().Descriptor(), map[protoreflect.FullName]*fields{})
+)
+
+// fields are the fields of a protobuf message by number. With them, the level of an encoded message can be found without
+// decoding it.
+type fields struct{ byNumber []field }
+
+type field struct {
+	level   uint32 // 0: there is no field with this number
+	wire    protowire.Type
+	message *fields    // nil: the field is not a message
+	newFrom []newValue // of its enum
+}
+
+// newValue is the first value of an enum that needs a level.
+type newValue struct {
+	number uint64
+	level  uint32
+}
+
+// newValues has field.newFrom for each enum. A leader of 0.4 does not know it, so nodes also set
+// NewMessage.needs_level_4. They never put a new StepKind into a command.
+var newValues = map[protoreflect.Name][]newValue{
+	"IfExists": {{uint64(fsmpb.IfExists_ONCE), WorkflowLevel}},
+	"StepKind": {{uint64(fsmpb.StepKind_STOP), WorkflowLevel}, {uint64(fsmpb.StepKind_COMPENSATION), RollbackLevel}},
+}
+
+// fieldsOf reads a descriptor. Messages that contain themselves are the reason for known.
+func fieldsOf(d protoreflect.MessageDescriptor, known map[protoreflect.FullName]*fields) *fields {
+	if f := known[d.FullName()]; f != nil {
+		return f
+	}
+	all := &fields{}
+	known[d.FullName()] = all
+	for i := range d.Fields().Len() {
+		fd := d.Fields().Get(i)
+		f := field{level: 1, wire: wireType(fd)}
+		if level, ok := proto.GetExtension(fd.Options(), fsmpb.E_Level).(uint32); ok && level > 0 {
+			f.level = level
+		}
+		if fd.Message() != nil {
+			f.message = fieldsOf(fd.Message(), known)
+		}
+		if fd.Enum() != nil {
+			f.newFrom = newValues[fd.Enum().Name()]
+		}
+		for len(all.byNumber) <= int(fd.Number()) {
+			all.byNumber = append(all.byNumber, field{})
+		}
+		all.byNumber[fd.Number()] = f
+	}
+	return all
+}
+
+func wireType(fd protoreflect.FieldDescriptor) protowire.Type {
+	switch fd.Kind() {
+	case protoreflect.MessageKind, protoreflect.StringKind, protoreflect.BytesKind:
+		return protowire.BytesType
+	case protoreflect.Fixed32Kind, protoreflect.Sfixed32Kind, protoreflect.FloatKind:
+		return protowire.Fixed32Type
+	case protoreflect.Fixed64Kind, protoreflect.Sfixed64Kind, protoreflect.DoubleKind:
+		return protowire.Fixed64Type
+	}
+	if fd.IsPacked() {
+		return protowire.BytesType
+	}
+	return protowire.VarintType
+}
+
+// level returns the level that an encoded message needs, which is the highest one of its fields. Replicas call it for each
+// command, so it only skips values.
+func (f *fields) level(b []byte) uint32 {
+	highest := uint32(1)
+	for len(b) > 0 {
+		tag, n := uint64(b[0]), 1
+		if tag >= 0x80 { // most tags and values have one byte, and need no call
+			tag, n = protowire.ConsumeVarint(b)
+		}
+		if n < 0 || n == len(b) || tag>>3 >= uint64(len(f.byNumber)) {
+			return unknownLevel
+		}
+		one := &f.byNumber[tag>>3]
+		if one.level == 0 || one.wire != protowire.Type(tag&7) {
+			return unknownLevel
+		}
+		highest = max(highest, one.level)
+		b = b[n:]
+		value, n := uint64(b[0]), 1 // or the length
+		if one.wire != protowire.VarintType && one.wire != protowire.BytesType {
+			n = protowire.ConsumeFieldValue(protowire.Number(tag>>3), one.wire, b)
+		} else if value >= 0x80 {
+			value, n = protowire.ConsumeVarint(b)
+		}
+		if n < 0 {
+			return unknownLevel
+		}
+		b = b[n:]
+		for _, first := range one.newFrom {
+			if value >= first.number {
+				highest = max(highest, first.level)
+			}
+		}
+		if one.wire != protowire.BytesType {
+			continue
+		}
+		if value > uint64(len(b)) {
+			return unknownLevel
+		}
+		if one.message != nil {
+			highest = max(highest, one.message.level(b[:value]))
+		}
+		b = b[value:]
+	}
+	return highest
+}
+
+// Known reports whether every member of a cluster with this level can apply an encoded command. The leader asks before it
+// adds a command to the log, because an unknown or damaged command stops every replica. Only the leader itself raises the level.
+func Known(command []byte, level uint32) bool {
+	c := &fsmpb.Command{}
+	if commandFields.level(command) > level || proto.Unmarshal(command, c) != nil {
+		return false
+	}
+	if level < ResultsLevel && c.GetCreateTask().GetFilter().GetState() > dead { // values of enums have no levels
+		return false
+	}
+	return c.Op != nil && c.GetRaiseLevel() == nil
+}
