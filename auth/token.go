@@ -3,6 +3,7 @@ package auth
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -119,6 +120,7 @@ func parse(keys []Key, text, use string, now time.Time) (Claims, error) {
 	// Accept only the algorithm of sign, and never "none".
 	parser := jwt.NewParser(jwt.WithValidMethods([]string{jwt.SigningMethodHS256.Alg()}), jwt.WithStrictDecoding(),
 		jwt.WithExpirationRequired(), jwt.WithTimeFunc(func() time.Time { return now }))
+	text = strings.TrimRight(text, "\r\n") // a token from a file can have a line end
 	var w wire
 	token, err := parser.ParseWithClaims(text, &w, func(t *jwt.Token) (any, error) { return secretOf(keys, t) })
 	switch {

@@ -46,6 +46,14 @@ func TestTokensHaveTheirClaims(t *testing.T) {
 	}
 }
 
+func TestRefreshTokenFromAFileCanHaveALineEnd(t *testing.T) {
+	for _, end := range []string{"\n", "\r\n"} {
+		if _, err := ParseRefresh([]Key{testKey}, signed(t, SignRefresh)+end, issued()); err != nil {
+			t.Errorf("with %q: %v", end, err)
+		}
+	}
+}
+
 func TestInvalidTokensAreRejected(t *testing.T) {
 	access := signed(t, SignAccess)
 	parts := strings.Split(access, ".")
