@@ -41,6 +41,27 @@ func TestFlagsThatWorkOnlyOnTheCommandLine(t *testing.T) {
 	}
 }
 
+// A variable for one command must not break another that has got a flag with the same name later.
+func TestSettingsOfOtherCommands(t *testing.T) {
+	for _, tc := range []struct{ command, flag, value, want string }{
+		{"queue list", "prefix", "ads.", "ads."},
+		{"queue pause", "prefix", "ads.", ""},
+		{"queue resume", "prefix", "ads.", ""},
+		{"queue delete", "prefix", "ads.", ""},
+		{"queue delete", "dry-run", "true", "true"},
+		{"bench", "callers", "8", "8"},
+		{"queue workers", "callers", "8", "false"},
+		{"queue workers", "callers", "yes", "true"},
+	} {
+		variable, cmd := cli.VariableName(tc.flag), command(t, tc.command)
+		c := cli.Configuration{Lookup: func(name string) (string, bool) { return tc.value, name == variable }}
+		err := c.Resolve(cmd)
+		if got := cmd.Flag(tc.flag).Value.String(); err != nil || got != tc.want {
+			t.Errorf("%s=%s gives %s the value %q, want %q: %v", variable, tc.value, tc.command, got, tc.want, err)
+		}
+	}
+}
+
 func TestPortVariableOfKubernetesIsIgnored(t *testing.T) {
 	c := cli.Configuration{Lookup: func(name string) (string, bool) { return "tcp://10.0.0.1:9080", name == "FASTQUEUE_PORT" }}
 	dev := dev.NewCommand()

@@ -19,6 +19,7 @@ const (
 	originAnnotation = "fastqueue_origin"
 	// noSettingAnnotation marks a flag that ignores the setting with its name, which is for another command.
 	noSettingAnnotation = "fastqueue_no_setting"
+	sharedAnnotation    = "fastqueue_shared_setting"
 	ConfigFlag          = "config"
 )
 
@@ -156,6 +157,9 @@ func setFlag(f *pflag.Flag, origin string, values []string, list bool) error {
 	default:
 		err = f.Value.Set(strings.TrimRight(values[0], "\r\n"))
 	}
+	if err != nil && f.Annotations[sharedAnnotation] != nil {
+		return nil
+	}
 	if err != nil {
 		return fmt.Errorf("%s: %q is not a valid value of --%s (%s): %w", origin, strings.Join(values, ","), f.Name, f.Usage, err)
 	}
@@ -187,6 +191,11 @@ func IsSetting(f *pflag.Flag) bool {
 // IgnoreSetting makes a flag ignore the setting with its name, which is for another command.
 func IgnoreSetting(f *pflag.FlagSet, name string) {
 	f.Lookup(name).Annotations = map[string][]string{noSettingAnnotation: {"true"}}
+}
+
+// ShareSetting makes a flag ignore the values of its setting that only another command can read.
+func ShareSetting(f *pflag.FlagSet, name string) {
+	f.Lookup(name).Annotations = map[string][]string{sharedAnnotation: {"true"}}
 }
 
 // Origin returns where the value of a flag comes from.

@@ -23,6 +23,7 @@ type prefixFlags struct {
 // add gives a command the flags, and lets it take either them or the name of a queue.
 func (p *prefixFlags) add(c *cobra.Command) {
 	c.Flags().StringVar(&p.prefix, "prefix", "", c.Name()+" all queues whose names begin with this text, instead of QUEUE")
+	cli.IgnoreSetting(c.Flags(), "prefix") // FASTQUEUE_PREFIX is for "queue list"
 	c.Flags().BoolVar(&p.dryRun, "dry-run", false, "only list the queues of --prefix, and change nothing")
 	c.Args = func(c *cobra.Command, args []string) error {
 		if c.Flags().Changed("prefix") {

@@ -50,6 +50,7 @@ list lacks consumers that receive with HTTP requests. SINCE begins again wheneve
 		})
 	})
 	c.Flags().BoolVar(&withCallers, "callers", false, "add a column with the user or API key of each worker, which only admins see")
+	cli.ShareSetting(c.Flags(), "callers") // a number in FASTQUEUE_CALLERS is for "bench"
 	return c
 }
 
