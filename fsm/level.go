@@ -69,6 +69,9 @@ const (
 	isolationLevel = 5
 )
 
+// The features of level 6, which came with version 0.7.
+const sharedWarningLevel = 6 // a shared signal gets WarnKeyHasTwoJobs
+
 // Level returns the level of the cluster.
 func (f *FSM) Level() uint32 { return f.level.Load() }
 

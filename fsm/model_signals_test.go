@@ -90,6 +90,7 @@ func (m *model) signal(by *modelCaller, named *modelQueue, c *fsmpb.SignalMessag
 		return coded(CodeQueueFull), false
 	}
 	m.adviseKey(q, x, c.Job)
+	m.advise(m.level >= 6 && e.Shared, WarnKeyHasTwoJobs, MessageID(x.number))
 	result.Warnings = m.takeWarnings()
 	m.addSignal(q, x, e)
 	return result, true

@@ -138,6 +138,9 @@ func (s *state) signal(by *caller, named *queue, c *fsmpb.SignalMessage) *fsmpb.
 		return &fsmpb.Result{Error: err}
 	}
 	s.adviseKey(q, &m, c.Job)
+	if e.Shared && s.hasLevel(sharedWarningLevel) {
+		s.warn(WarnKeyHasTwoJobs, MessageID(m.number))
+	}
 	s.addSignal(q, &m, e)
 	return result
 }

@@ -62,7 +62,8 @@ var WarningTexts = map[string]string{
 	fsm.WarnDeadChildrenEnd: "The dead children {names} have saved steps, and are cancelled because their parent has ended or restarted. " +
 		"To undo such steps, use on_rollback.",
 	fsm.WarnKeyHasTwoJobs: "The key names two jobs. This request has reached the older one, and its replacement {names} begins afterwards. " +
-		"To replace a job that has steps, stop it before you send the new one.",
+		"To replace a job that has steps, stop it before you send the new one. " +
+		"If the older job has no steps yet and ends without waiting for a signal, the replacement gets that signal.",
 	fsm.WarnSignalDropped: "The retry has dropped the signal {names}, which the handler could not read. Peek at the job to see its value. " +
 		"If corrected code can read such a signal, retry with --keep-signals.",
 	fsm.WarnSendsDropped: "The cancel or stop has dropped confirmed sends that the job had got as signals and left unread: {count}. " +
