@@ -38,7 +38,7 @@ func (s *state) sendInto(sent *fsmpb.SendResult, by *caller, q *queue, messages 
 				e = &fsmpb.SendException{Error: err}
 			}
 		}
-		fits := a.older != nil || hasRoom || q.takes(1, lengthFactor(m))
+		fits := a.older != nil || hasRoom || q.takes(1, lengthFactor(q, m))
 		if isProbe && e == nil && (fits || a.receiver != nil) {
 			return needsContent()
 		}

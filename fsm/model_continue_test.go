@@ -12,6 +12,7 @@ func (s *speaker) continuing(t *rapid.T, c *fsmpb.SendMessage) *fsmpb.SendMessag
 		from := one(t, "continued queue", teamQueues)
 		for _, n := range c.Messages[draw(t, "plain messages", 0, 1):] {
 			n.Continues = from
+			n.OverflowOwnQueue = s.model.level >= 6 && rarely(t, "overflows", 2)
 		}
 	}
 	return c
@@ -21,6 +22,7 @@ func (c *comparison) continueAtQuota(t *rapid.T, queue string) {
 	if c.model.level >= 5 && rarely(t, "continues", 3) {
 		n := c.speaker.message(t, queue, []byte("retry"))
 		n.Continues = one(t, "continued queue", []string{queue, "b"})
+		n.OverflowOwnQueue = c.model.level >= 6 && rarely(t, "overflows", 2)
 		c.say(t, sendAll(queue, n))
 	}
 }
@@ -39,7 +41,10 @@ func (m *model) isAtWorkersLimit(q *modelQueue, n *fsmpb.NewMessage) bool {
 	return m.isAt(q, 2)
 }
 
-func (q *modelQueue) isTooLongFor(n *fsmpb.NewMessage) bool {
+func (m *model) isTooLongFor(q *modelQueue, n *fsmpb.NewMessage) bool {
+	if n.OverflowOwnQueue && n.Continues == m.nameOf(q) {
+		return uint64(len(q.messages)) >= 1000*q.settings.GetMaxLength()
+	}
 	if n.Continues != "" {
 		return uint64(len(q.messages)) >= 2*q.settings.GetMaxLength()
 	}

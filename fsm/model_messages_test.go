@@ -60,7 +60,7 @@ func (m *model) send(by *modelCaller, q *modelQueue, messages []*fsmpb.NewMessag
 			result.Exceptions = append(result.Exceptions, &fsmpb.SendException{Index: uint32(i), Error: err})
 			continue
 		}
-		if older == nil && parent == nil && q.isTooLongFor(n) {
+		if older == nil && parent == nil && m.isTooLongFor(q, n) {
 			full := &fsmpb.Error{Code: CodeQueueFull}
 			if slices.ContainsFunc(messages, continuesJob) || len(messages) > 1 && slices.ContainsFunc(messages, isReplacement) { // then the stored ones need not be the first
 				result.Exceptions = append(result.Exceptions, &fsmpb.SendException{Index: uint32(i), Error: full})

@@ -108,7 +108,7 @@ func (m *model) publish(by *modelCaller, topic *modelQueue, messages []*fsmpb.Ne
 	m.sent += uint64(len(messages))
 	for i, n := range messages {
 		isFull := func(q *modelQueue) bool {
-			return m.blocks(q, topic) && (q.isTooLongFor(n) || m.isAtWorkersLimit(q, n))
+			return m.blocks(q, topic) && (m.isTooLongFor(q, n) || m.isAtWorkersLimit(q, n))
 		}
 		if !isFollowUp && len(subscribers) > 0 && m.copied >= m.budget.copiesBytes {
 			result.Error = &fsmpb.Error{Code: "busy"}

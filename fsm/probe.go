@@ -24,6 +24,7 @@ func OmitContent(n *fsmpb.NewMessage) *fsmpb.NewMessage {
 	return &fsmpb.NewMessage{
 		DelayS: n.DelayS, Group: n.Group, Key: n.Key, Priority: n.Priority, KeepS: n.KeepS, Set: n.Set,
 		IfExists: n.IfExists, NeedsLevel_4: n.NeedsLevel_4, Continues: n.Continues, Omitted: omitted,
+		OverflowOwnQueue: n.OverflowOwnQueue,
 	}
 }
 
@@ -46,7 +47,8 @@ func OmitContents(c *fsmpb.SendMessage) *fsmpb.SendMessage {
 func canShareProbe(a, b *fsmpb.NewMessage) bool {
 	isPlain := func(n *fsmpb.NewMessage) bool { return n.Key == "" && n.Group == "" && n.IfExists == byWindow }
 	sameTimes := a.GetDelayS() == b.GetDelayS() && a.GetKeepS() == b.GetKeepS()
-	return isPlain(a) && isPlain(b) && sameTimes && a.Priority == b.Priority && a.Set == b.Set && a.Continues == b.Continues
+	sameRoom := a.Continues == b.Continues && a.OverflowOwnQueue == b.OverflowOwnQueue
+	return isPlain(a) && isPlain(b) && sameTimes && a.Priority == b.Priority && a.Set == b.Set && sameRoom
 }
 
 // applySendOrProbe gives each message of a probe its own item again, and applies the send.

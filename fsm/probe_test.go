@@ -15,7 +15,7 @@ import (
 func TestProbeHasEveryOption(t *testing.T) {
 	n := &fsmpb.NewMessage{
 		DelayS: new(uint32(1)), Group: "g", Key: "k", Priority: 2, KeepS: new(uint32(3)), Set: "s",
-		IfExists: fsmpb.IfExists_ONCE, NeedsLevel_4: true, Continues: "q",
+		IfExists: fsmpb.IfExists_ONCE, NeedsLevel_4: true, Continues: "q", OverflowOwnQueue: true,
 	}
 	probe := OmitContent(n).ProtoReflect()
 	for i := range probe.Descriptor().Fields().Len() {

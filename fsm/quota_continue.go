@@ -12,8 +12,12 @@ const forContinuing fillFactor = 5
 
 func continuesJob(n *fsmpb.NewMessage) bool { return n.GetContinues() != "" }
 
-// lengthFactor returns how many times its max_length a direct send can fill a queue.
-func lengthFactor(n *fsmpb.NewMessage) fillFactor {
+// lengthFactor returns how many times its max_length a direct send can fill a queue. A worker
+// can ask for more in its own queue, because it cannot make room there while it waits for room.
+func lengthFactor(to *queue, n *fsmpb.NewMessage) fillFactor {
+	if n.GetOverflowOwnQueue() && n.Continues == to.rec.Name {
+		return forOwnChildren
+	}
 	if continuesJob(n) {
 		return forWorkers
 	}

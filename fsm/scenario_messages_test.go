@@ -25,6 +25,7 @@ func (s *scenario) send(queue string, bodies []string, a arguments) string {
 		m := &fsmpb.NewMessage{Content: content, Key: a.options["name"], Group: a.options["group"], Priority: s.priority(a)}
 		m.KeepS, m.Set = s.seconds(a, "keep"), a.options["set"]
 		m.IfExists, m.Continues = ifExistsOf(a), a.options["continues"]
+		m.OverflowOwnQueue = a.options["overflow-own-queue"] == "true"
 		m.NeedsLevel_4 = m.IfExists > fsmpb.IfExists_UPDATE
 		if d := s.seconds(a, "delay"); d != nil {
 			m.DelayS = d

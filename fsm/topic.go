@@ -119,8 +119,8 @@ func copiesTooLarge(size, limit int) *fsmpb.Error {
 // fullSubscriber returns an error if a blocking subscriber is full.
 func (s *state) fullSubscriber(all []subscriber, n *fsmpb.NewMessage) *fsmpb.Error {
 	for _, one := range all {
-		if one.Blocking && !one.q.takes(1, lengthFactor(n)) {
-			return one.q.noRoom(CodeSubscriberFull, one.q.length(), lengthFactor(n))
+		if one.Blocking && !one.q.takes(1, lengthFactor(one.q, n)) {
+			return one.q.noRoom(CodeSubscriberFull, one.q.length(), lengthFactor(one.q, n))
 		}
 		if one.Blocking && one.q.quota.isAt(s.bytesFactor(one.q, n)) {
 			return one.q.overQuota(CodeSubscriberFull, forWorkers)

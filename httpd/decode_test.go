@@ -68,7 +68,7 @@ func TestUnknownFieldsListTheAllowedOnes(t *testing.T) {
 	for body, want := range map[string]string{
 		`{"Action":"SendMessageBatch","Entry":[]}`: "Entry is not a field of this request. Allowed fields: Action, Entries.",
 		`{"Action":"SendMessageBatch","Entries":[{"Id":"1","MessageText":"x"}]}`: "Entries[0].MessageText is not a field of this request. " +
-			"Allowed fields: Id, MessageBody, MessageAttributes, DelaySeconds, Priority, MessageGroupId, MessageDeduplicationId, KeepSeconds, IfExists, ReadyAt, Set, Continues.",
+			"Allowed fields: Id, MessageBody, MessageAttributes, DelaySeconds, Priority, MessageGroupId, MessageDeduplicationId, KeepSeconds, IfExists, ReadyAt, Set, Continues, OverflowOwnQueue.",
 		`{"Action":"DeleteMessageBatch","Entries":[{"Id":"1"},{"Handle":"x"}]}`: "Entries[1].Handle is not a field of this request. " +
 			"Allowed fields: Id, ReceiptHandle, MessageId, MessageDeduplicationId, MessageGroupId, Ended, Result.",
 		`{"Action":"DeleteMessageBatch","Entries":[{"Id":"1","RecieptHandle":"x"}]}`: "Entries[0].RecieptHandle is not a field of this request. " +

@@ -1,6 +1,8 @@
 package httpd
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm"
@@ -27,4 +29,36 @@ func TestContinuingSendDuringAnUpgrade(t *testing.T) {
 		t.Errorf("%d %s, ignored %s", r.status, r.body, ignored)
 	}
 	a.expectError(a.action("q", "SendMessageBatch", `"Entries":[{"Id":"a",%s}]`, continuingFields), 409, fsm.CodeUpgradeUnfinished)
+}
+
+const overflowingFields = continuingFields + `,"OverflowOwnQueue":true`
+
+func TestOverflowOfTheOwnQueueHasABound(t *testing.T) {
+	a := newQueueAPI(t, "")
+	a.must("PATCH", "/v1/queues/q", `{"max_length":1}`)
+	entries := make([]string, 999)
+	for i := range entries {
+		entries[i] = fmt.Sprintf(`{"Id":"%d",%s}`, i, overflowingFields)
+	}
+	a.shows(a.action("q", "SendMessageBatch", `"Entries":[%s]`, strings.Join(entries, ",")), `{"Failed":[]}`)
+	a.expectError(a.action("q", "SendMessage", continuingFields), 429, fsm.CodeQueueFull)
+	a.shows(a.action("q", "SendMessage", overflowingFields), `{"status":"sent"}`)
+	a.expectError(a.action("q", "SendMessage", overflowingFields), 429, fsm.CodeQueueFull)
+}
+
+// Nodes of 0.6 ignore the field in a single send, and reject it in a batch.
+func TestOverflowOfTheOwnQueueDuringAnUpgrade(t *testing.T) {
+	a := newUpgradingAPI(t, 5)
+	a.undocumented = true // one value is invalid on purpose
+	for _, fields := range []string{
+		overflowingFields,
+		`"MessageBody":"x","OverflowOwnQueue":"yes"`,
+		`"MessageBody":"x","OverflowOwnQueue":true,"MessageDeduplicationId":"k","IfExists":"once"`,
+	} {
+		r := a.action("q", "SendMessage", "%s", fields)
+		if ignored := r.header.Get(ignoredHeader); r.status != 200 || ignored != `["OverflowOwnQueue"]` {
+			t.Errorf("%s: %d %s, ignored %s", fields, r.status, r.body, ignored)
+		}
+	}
+	a.expectError(a.action("q", "SendMessageBatch", `"Entries":[{"Id":"a",%s}]`, overflowingFields), 409, fsm.CodeUpgradeUnfinished)
 }

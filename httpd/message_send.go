@@ -24,7 +24,8 @@ func (s *Server) sendMessage(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	sent, err := s.send(ctx, r, &one)
-	if one.Messages[0].NeedsLevel_4 && in.Continues == nil && fsm.HasCode(err, fsm.CodeUpgradeUnfinished) {
+	hasNewerFields := in.Continues != nil || in.OverflowOwnQueue
+	if one.Messages[0].NeedsLevel_4 && !hasNewerFields && fsm.HasCode(err, fsm.CodeUpgradeUnfinished) {
 		return nil, &fsm.Error{Code: codeValueTooNew}
 	}
 	if err != nil {

@@ -26,7 +26,7 @@ info:
 
     **Requests:** bodies are JSON objects in UTF-8. A field that is `null` counts as absent. Another letter case or
     separator, such as `delay_seconds` for `DelaySeconds`, means the same field. Only `ReadyAt`, `KeepSeconds`, `Set`,
-    `IfExists`, `Continues`, `Result`, `Ended`, `Overflow`, `UnreadSignals`, `History`, `sqs` and `key` of an
+    `IfExists`, `Continues`, `OverflowOwnQueue`, `Result`, `Ended`, `Overflow`, `UnreadSignals`, `History`, `sqs` and `key` of an
     API key, and `Force` and `KeepSignals` of a delete must match exactly.
 
     If a request that ignores unknown fields spells a field in
@@ -3485,6 +3485,7 @@ components:
       properties:
         Action: {type: string, enum: [SendMessage]}
         Continues: {$ref: '#/components/schemas/Continues'}
+        OverflowOwnQueue: {$ref: '#/components/schemas/OverflowOwnQueue'}
         <<: &messageFields
           MessageBody: {$ref: '#/components/schemas/MessageBody'}
           MessageAttributes: {$ref: '#/components/schemas/MessageAttributes'}
@@ -3523,6 +3524,11 @@ components:
       description: |
         The queue whose job this message continues, on which you need the right `receive`. The message passes `full`, can fill
         the quota of that queue to five times its `max_bytes`, and another quota or a `max_length` twice. It needs level 5.
+    OverflowOwnQueue:
+      type: boolean
+      description: |
+        With `true`, the message can fill the queue in `Continues` to 1,000 times its `max_length`. It has no effect in
+        other queues, or on quotas. It needs level 6.
     ReadyAt:
       type: string
       format: date-time
@@ -3904,6 +3910,7 @@ components:
       properties:
         Id: {$ref: '#/components/schemas/EntryID'}
         Continues: {$ref: '#/components/schemas/Continues'}
+        OverflowOwnQueue: {$ref: '#/components/schemas/OverflowOwnQueue'}
         <<: *messageFields
     EntryID:
       type: string

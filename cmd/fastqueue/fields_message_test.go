@@ -161,7 +161,7 @@ func (f fieldTest) storedMessage() {
 	f.createSchedule(sent)
 	result := f.stored(&fsmpb.Query{Op: &fsmpb.Query_ListSchedules{ListSchedules: &fsmpb.ListSchedules{Name: f.name, Limit: 1}}})
 	m := result.GetSchedules().GetSchedules()[0].GetMessage()
-	f.wantFilled(m, "set", "omitted", "continues") // only probes omit a content, and a schedule continues no job
+	f.wantFilled(m, "set", "omitted", "continues", "overflow_own_queue") // only probes omit a content, and a schedule continues no job
 	var content fsmpb.Content
 	f.check(proto.Unmarshal(m.GetContent(), &content))
 	f.wantFilled(&content)

@@ -549,20 +549,21 @@ func (x *IdempotencyKey) GetRequestHash() []byte {
 }
 
 type NewMessage struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Content       []byte                 `protobuf:"bytes,1,opt,name=content,proto3" json:"content,omitempty"`                    // an encoded Content, stored as it is
-	DelayS        *uint32                `protobuf:"varint,2,opt,name=delay_s,json=delayS,proto3,oneof" json:"delay_s,omitempty"` // absent: that of the queue
-	Group         string                 `protobuf:"bytes,3,opt,name=group,proto3" json:"group,omitempty"`                        // the customer, order or import that the message belongs to. Empty: none
-	Key           string                 `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`                            // deduplication key. Empty: none
-	Priority      int32                  `protobuf:"zigzag32,5,opt,name=priority,proto3" json:"priority,omitempty"`               // higher values come first
-	KeepS         *uint32                `protobuf:"varint,6,opt,name=keep_s,json=keepS,proto3,oneof" json:"keep_s,omitempty"`    // how long the job stays when it is finished. Absent: keep_finished of the queue
-	Set           string                 `protobuf:"bytes,7,opt,name=set,proto3" json:"set,omitempty"`                            // Set.name. Empty: none
-	IfExists      IfExists               `protobuf:"varint,8,opt,name=if_exists,json=ifExists,proto3,enum=fastqueue.fsm.IfExists" json:"if_exists,omitempty"`
-	NeedsLevel_4  bool                   `protobuf:"varint,9,opt,name=needs_level_4,json=needsLevel4,proto3" json:"needs_level_4,omitempty"` // because of if_exists, since values of enums have no levels
-	Omitted       *OmittedContent        `protobuf:"bytes,10,opt,name=omitted,proto3" json:"omitted,omitempty"`                              // replaces content in a probe. See fsm/probe.go
-	Continues     string                 `protobuf:"bytes,11,opt,name=continues,proto3" json:"continues,omitempty"`                          // the queue of the job that a direct send continues. See fsm/quota_continue.go
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Content          []byte                 `protobuf:"bytes,1,opt,name=content,proto3" json:"content,omitempty"`                    // an encoded Content, stored as it is
+	DelayS           *uint32                `protobuf:"varint,2,opt,name=delay_s,json=delayS,proto3,oneof" json:"delay_s,omitempty"` // absent: that of the queue
+	Group            string                 `protobuf:"bytes,3,opt,name=group,proto3" json:"group,omitempty"`                        // the customer, order or import that the message belongs to. Empty: none
+	Key              string                 `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`                            // deduplication key. Empty: none
+	Priority         int32                  `protobuf:"zigzag32,5,opt,name=priority,proto3" json:"priority,omitempty"`               // higher values come first
+	KeepS            *uint32                `protobuf:"varint,6,opt,name=keep_s,json=keepS,proto3,oneof" json:"keep_s,omitempty"`    // how long the job stays when it is finished. Absent: keep_finished of the queue
+	Set              string                 `protobuf:"bytes,7,opt,name=set,proto3" json:"set,omitempty"`                            // Set.name. Empty: none
+	IfExists         IfExists               `protobuf:"varint,8,opt,name=if_exists,json=ifExists,proto3,enum=fastqueue.fsm.IfExists" json:"if_exists,omitempty"`
+	NeedsLevel_4     bool                   `protobuf:"varint,9,opt,name=needs_level_4,json=needsLevel4,proto3" json:"needs_level_4,omitempty"`                 // because of if_exists, since values of enums have no levels
+	Omitted          *OmittedContent        `protobuf:"bytes,10,opt,name=omitted,proto3" json:"omitted,omitempty"`                                              // replaces content in a probe. See fsm/probe.go
+	Continues        string                 `protobuf:"bytes,11,opt,name=continues,proto3" json:"continues,omitempty"`                                          // the queue of the job that a direct send continues. See fsm/quota_continue.go
+	OverflowOwnQueue bool                   `protobuf:"varint,12,opt,name=overflow_own_queue,json=overflowOwnQueue,proto3" json:"overflow_own_queue,omitempty"` // in that queue, the message has the room of children
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *NewMessage) Reset() {
@@ -670,6 +671,13 @@ func (x *NewMessage) GetContinues() string {
 		return x.Continues
 	}
 	return ""
+}
+
+func (x *NewMessage) GetOverflowOwnQueue() bool {
+	if x != nil {
+		return x.OverflowOwnQueue
+	}
+	return false
 }
 
 // OmittedContent has what the checks of a send need to know about a content.
@@ -4829,7 +4837,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"needs_keys\x18\x04 \x01(\bR\tneedsKeys\"E\n" +
 	"\x0eIdempotencyKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12!\n" +
-	"\frequest_hash\x18\x02 \x01(\fR\vrequestHash\"\xa2\x03\n" +
+	"\frequest_hash\x18\x02 \x01(\fR\vrequestHash\"\xd6\x03\n" +
 	"\n" +
 	"NewMessage\x12\x18\n" +
 	"\acontent\x18\x01 \x01(\fR\acontent\x12\x1c\n" +
@@ -4843,7 +4851,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\rneeds_level_4\x18\t \x01(\bB\x04\x88\xb5\x18\x04R\vneedsLevel4\x12=\n" +
 	"\aomitted\x18\n" +
 	" \x01(\v2\x1d.fastqueue.fsm.OmittedContentB\x04\x88\xb5\x18\x04R\aomitted\x12\"\n" +
-	"\tcontinues\x18\v \x01(\tB\x04\x88\xb5\x18\x05R\tcontinuesB\n" +
+	"\tcontinues\x18\v \x01(\tB\x04\x88\xb5\x18\x05R\tcontinues\x122\n" +
+	"\x12overflow_own_queue\x18\f \x01(\bB\x04\x88\xb5\x18\x06R\x10overflowOwnQueueB\n" +
 	"\n" +
 	"\b_delay_sB\t\n" +
 	"\a_keep_s\"]\n" +

@@ -62,6 +62,7 @@ func TestSendFormHasEveryOption(t *testing.T) {
 	delete(want, "ReadyAt")   // shares its input with DelaySeconds
 	delete(want, "Set")       // only programs add members
 	delete(want, "Continues") // only workers continue jobs
+	delete(want, "OverflowOwnQueue")
 	got := a.calls[0].body["Entries"].([]object)[0]
 	if got, want := slices.Sorted(maps.Keys(got)), slices.Sorted(maps.Keys(want)); !slices.Equal(got, want) {
 		t.Errorf("the form sends %v, want %v", got, want)

@@ -11,7 +11,7 @@ var (
 	// Message has the options of a message.
 	Message = Fields{"KeepSeconds": 2, "Set": 2, "IfExists": 3}
 	// Send has the fields of SendMessage.
-	Send = with(Message, "Continues", 5)
+	Send = with(with(Message, "Continues", 5), "OverflowOwnQueue", 6)
 	// Delete has the fields of DeleteMessage.
 	Delete = Fields{"Result": 2, "Ended": 3, "Overflow": 3, "UnreadSignals": 3, "Force": 5, "KeepSignals": 5}
 	// Receive has the fields of ReceiveMessage.

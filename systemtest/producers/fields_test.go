@@ -38,6 +38,7 @@ func TestSystemQuickLibrariesHaveEveryField(t *testing.T) {
 	options := map[string]fields{"send": samples(t, schemas, "SendMessage"), "batch": samples(t, schemas, "SendEntry")}
 	for _, all := range options {
 		delete(all, "Continues") // the handlers of the libraries have follow-up jobs instead
+		delete(all, "OverflowOwnQueue")
 	}
 	forEachLibrary(t, func(t *testing.T, l library) {
 		if l.usesStream {

@@ -235,6 +235,7 @@ func (l *Load) workers() (all []*worker, err error) {
 		{l.o.Topics, func(w *worker) func(context.Context) { return w.withTopic(w.newTenant().step) }},
 		{min(l.o.Topics, 2), func(w *worker) func(context.Context) { return w.withTopic(w.newLeaver().step) }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.drainTeam }},
+		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.overflowOwnQueue }},
 	}
 	pipelines := []role{{min(l.o.Scenarios, 1), func(w *worker) func(context.Context) { return w.newPipeline().step }}}
 	pauses := []role{{4 * min(l.o.Scenarios, 1), func(w *worker) func(context.Context) { return w.pauseByJob }}}

@@ -44,7 +44,8 @@ type SendFields struct {
 // DirectFields are the fields of a message that is no follow-up job or child job.
 type DirectFields struct {
 	SendFields
-	Continues *string `json:"Continues,case:strict"`
+	Continues        *string `json:"Continues,case:strict"`
+	OverflowOwnQueue bool    `json:"OverflowOwnQueue,case:strict"`
 }
 
 // IfExistsNames are the values of IfExists, in the order of fsmpb.IfExists.
@@ -143,15 +144,21 @@ func (o *Outgoing) Add(in *SendFields, prefix string, clock Clock) error {
 	return nil
 }
 
-// AddDirect is Add for a direct send. The hash of a request leaves out Continues, so a retry can add it.
+// AddDirect is Add for a direct send. The hash of a request leaves out Continues and
+// OverflowOwnQueue, so a retry can add them.
 func (o *Outgoing) AddDirect(in *DirectFields, prefix string, clock Clock) error {
-	if err := o.Add(&in.SendFields, prefix, clock); err != nil || in.Continues == nil {
+	if err := o.Add(&in.SendFields, prefix, clock); err != nil {
 		return err
+	}
+	added := o.Messages[len(o.Messages)-1]
+	added.OverflowOwnQueue = in.OverflowOwnQueue
+	if in.Continues == nil {
+		return nil
 	}
 	if !decode.IsQueueName(*in.Continues) {
 		return apierror.Invalid(prefix+"Continues", "be the name of a queue, %s", decode.QueueNameRule)
 	}
-	o.Messages[len(o.Messages)-1].Continues = *in.Continues
+	added.Continues = *in.Continues
 	return nil
 }
 

@@ -230,3 +230,13 @@ def test_trimmable_results_are_replaced_and_forgotten_like_others(start):
     assert backend.get_state("id") == "SUCCESS"
     backend.forget("id")
     assert backend.get_state("id") == "PENDING"
+
+
+def test_fan_out_passes_the_max_length_of_its_own_queue(start):
+    team = start(task_acks_late=True)
+    add = team.tasks["add"]
+    parts = (add.s(0, 0) | group(add.s(i) for i in range(30))).delay()
+    team.queue.update(max_length=5)
+    team.start_worker("--concurrency", "1")
+    assert parts.get(PATIENCE) == list(range(30))
+    assert "waits for room" not in team._log.read_text()

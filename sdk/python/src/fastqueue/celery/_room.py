@@ -18,12 +18,12 @@ from celery.exceptions import SoftTimeLimitExceeded
 
 from .. import _clock as time
 from .._client import Queue
-from .._errors import FastQueueError, UpgradeError
+from .._errors import FastQueueError
 from .._net._calls import log
 from . import _cluster
 
 T = TypeVar("T")
-Send = Callable[[dict[str, str]], T]  # gets the fields to add to its messages
+Send = Callable[[dict[str, Any]], T]  # gets the fields to add to its messages
 
 _FIRST_PAUSE, _LONGEST_PAUSE, _LOG_PAUSE = 0.1, 5, 60  # seconds
 _QUEUE_PROPERTY = "fastqueue_queue"
@@ -81,15 +81,16 @@ def is_sent_by_celery(_: FastQueueError) -> bool:
     return False
 
 
-def _send_continuing(send: Send[T], *queues: str) -> T:
-    """Names the first of the queues from which this process may receive."""
-    for queue in dict.fromkeys(filter(None, queues)):
+def _send_continuing(send: Send[T], target: str, task_queue: str = "") -> T:
+    """Asks for the most room that the cluster's version and the rights of this process allow."""
+    choices: list[dict[str, Any]] = [{"Continues": name} for name in (task_queue, target) if name]
+    if task_queue == target:
+        choices[0]["OverflowOwnQueue"] = True
+    for fields in choices:
         try:
-            return send({"Continues": queue})
-        except UpgradeError:
-            break
+            return send(fields)
         except FastQueueError as error:
-            if error.code != "forbidden":
+            if error.code not in ("forbidden", "upgrade_unfinished"):
                 raise
     return send({})
 
@@ -122,7 +123,7 @@ def send_or_wait(
 def send_back(queue: Queue[str, str], entry: dict[str, Any], on_error: Callable[[Exception], None]) -> None:
     """Sends a task to its own queue. A thread waits for room, because the event loop has to make it."""
 
-    def send(more: dict[str, str]) -> None:
+    def send(more: dict[str, Any]) -> None:
         _cluster.send(queue, entry | more, {})
 
     def wait() -> None:
@@ -147,7 +148,7 @@ def _wait_for_room(target: Queue[str, str], send: Send[T], task_queue: str) -> T
     while True:
         try:
             try:
-                return _send_continuing(send, task_queue, target.name)
+                return _send_continuing(send, target.name, task_queue)
             except FastQueueError as error:
                 if not lacks_room(error):
                     raise

@@ -223,7 +223,7 @@ class RoutingChannel(virtual.Channel):
     def _send(self, name: str, entry: dict[str, Any], creates: bool = True) -> bool:
         queue = self._cluster.queue(name)
 
-        def send(more: dict[str, str]) -> bool:
+        def send(more: dict[str, Any]) -> bool:
             return _cluster.send(queue, entry | more, {}) if creates else _cluster.send_if_exists(queue, entry | more)
 
         exists = _room.send_or_wait(queue, send, _room.is_sent_by_celery)
