@@ -240,3 +240,90 @@ def test_fan_out_passes_the_max_length_of_its_own_queue(start):
     team.start_worker("--concurrency", "1")
     assert parts.get(PATIENCE) == list(range(30))
     assert "waits for room" not in team._log.read_text()
+
+
+ONE_SLOT = ("--concurrency", "1", "--prefetch-multiplier", "1", "--loglevel", "INFO")
+POOLS = [("prefork", False), ("prefork", True), ("threads", False), ("solo", True)]
+
+
+def successes(team):
+    return team._log.read_text().count("succeeded in")
+
+
+def fan_out(team, queue):
+    """Sends a task whose ten next tasks do not fit into that queue together."""
+    team.client.queue(f"ads.{queue}").create().update(max_length=3)
+    add = team.tasks["add"]
+    return (add.s(0, 0) | group(add.s(i).set(queue=queue) for i in range(10))).delay()
+
+
+@pytest.mark.parametrize(("pool", "acks_late"), POOLS)
+def test_only_slot_makes_the_room_for_which_its_task_waits(start, pool, acks_late):
+    team = start(task_acks_late=acks_late)
+    parts = fan_out(team, "parts")
+    team.start_worker("--pool", pool, "--queues", "celery,parts", *ONE_SLOT)
+    assert parts.get(PATIENCE) == list(range(10))
+    eventually(lambda: (successes(team), team.queue.details()["message_count"]) == (11, 0))
+    assert not team.queue.details()["dead"]
+
+
+@pytest.mark.skipif("OLD_PROGRAM" not in os.environ, reason="needs the program of version 0.5")
+def test_only_slot_makes_room_in_an_older_cluster(start):
+    team = start(os.environ["OLD_PROGRAM"], task_acks_late=True)
+    parts = fan_out(team, "celery")
+    team.start_worker(*ONE_SLOT)
+    assert parts.get(PATIENCE) == list(range(10))
+
+
+def test_deferred_writes_of_every_kind_arrive(start):
+    team = start(task_acks_late=True, task_track_started=True)
+    check = team.send_every_kind()
+    team.tasks["text"].delay(7)
+    accepted = team.queue.details()["message_count"]
+    team.fill(5)
+    team.start_worker(*ONE_SLOT, "--concurrency", "5")
+    team.await_log("'xxxxxxx'")
+    assert team.queue.details()["message_count"] >= accepted - 1  # one task has expired
+    team.quota(max_bytes=0)
+    check()
+
+
+@pytest.mark.parametrize(("pool", "acks_late"), POOLS)
+def test_shutdown_keeps_a_waiting_task(start, pool, acks_late):
+    team = start(task_acks_late=acks_late)
+    parts = fan_out(team, "parts")
+    worker = team.start_worker("--pool", pool, *ONE_SLOT)
+    team.await_log("waits for room")
+    worker.terminate()
+    assert worker.wait(PATIENCE) == 0
+    assert (team.queue.details()["ready"], parts.parent.state) == (1, "PENDING")
+
+
+def test_remote_shutdown_logs_a_task_that_has_no_room_anywhere(start):
+    team = start()
+    team.queue.update(paused=True)
+    result = team.tasks["add"].delay(1, 2)
+    worker = team.start_worker(*ONE_SLOT)
+    eventually(lambda: team.app.control.ping(limit=1))
+    team.node._call(team._token, "PATCH", "/v1/quotas/ads.celery.bus.", {"max_bytes": 10 * QUOTA})
+    team.fill(5)
+    team.queue.update(paused=False)
+    team.await_log("succeeded in")
+    team.app.control.shutdown()
+    assert worker.wait(PATIENCE) == 0
+    body = team._log.read_text().split("send this body to ads.celery: ")[1].splitlines()[0]
+    team.quota(max_bytes=0)
+    team.client.queue("ads.celery", text=True).send(body)
+    team.start_worker()
+    assert result.get(PATIENCE) == 3
+
+
+@pytest.mark.parametrize("acks_late", [False, True])
+def test_task_is_dead_if_the_process_with_its_writes_is_killed(start, acks_late):
+    team = start(task_acks_late=acks_late)
+    fan_out(team, "parts")
+    team.start_worker(*ONE_SLOT)
+    assert team.tasks["add"].delay(1, 2).get(PATIENCE) == 3
+    (stats,) = team.app.control.inspect(limit=1, timeout=PATIENCE).stats().values()
+    os.kill(stats["pool"]["processes"][0], signal.SIGKILL)
+    eventually(lambda: team.queue.details()["dead"] == 1)

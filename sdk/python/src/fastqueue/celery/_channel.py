@@ -19,13 +19,14 @@ from .._net._calls import log
 from .._outcome import UNUSED, failure
 from .._reason import describe
 from .._warnings import warn_once
-from . import _cluster, _revoked
+from . import _backlog, _cluster, _revoked
 from ._bus import Private, note_command, note_contact
-from ._consumer import Consumer, TaskMessage
+from ._consumer import FINISHER_NAME, Consumer, TaskMessage
 from ._fetched import Fetched, as_message
 from ._listener import Listener, join
 from ._order import Order
 from ._routes import RoutingChannel
+from ._time_limit import join_threads
 
 _CLOSE_SECONDS = 10  # for the last acknowledgements
 _PUSH_SECONDS = 0.1  # for a message that is on its way to a consumer
@@ -260,7 +261,8 @@ class Channel(RoutingChannel):
 
     def basic_ack(self, delivery_tag: str, multiple: bool = False) -> None:
         if message := self._held.pop(delivery_tag, None):
-            message.consumer.finish(message.lease, message.after_ack())
+            if not message.has_backlog:
+                message.consumer.finish(message.lease, message.after_ack())
             self._resume()
         else:
             self._fetched.ack(delivery_tag)
@@ -285,7 +287,8 @@ class Channel(RoutingChannel):
     def basic_recover(self, requeue: bool = False) -> None:
         while self._held:
             message = self._held.popitem()[1]
-            message.consumer.finish(message.lease, UNUSED)
+            if not message.has_backlog:
+                message.consumer.finish(message.lease, UNUSED)
         self._fetched.return_all()
 
     def close(self) -> None:
@@ -293,6 +296,8 @@ class Channel(RoutingChannel):
         for tag in [*self._subscribed, *self._listeners, *self._postponed]:
             self.basic_cancel(tag)
         self._calls.clear()
+        if self._stopped and _backlog.is_stopping():
+            join_threads(FINISHER_NAME)
         unbegun = [message for message in list(self._held.values()) if message.deletion and not message.has_begun]
         self.basic_recover()
         stopped, self._stopped = self._stopped, []

@@ -12,7 +12,7 @@ from celery.exceptions import Ignore, Reject, Retry, TaskRevokedError
 
 from .._engine._gevent import current_hub
 from .._net._calls import log
-from . import _room
+from . import _backlog, _room
 from ._consumer import TaskMessage
 
 
@@ -42,6 +42,8 @@ class _Hooks:
         self._message = message
         self._consumer = consumer
         self._acks_late = bool(request.task.acks_late)
+        self._cell = _backlog.reserve_cell(message)
+        request.request_dict["properties"][_backlog.CELL_PROPERTY] = self._cell
 
     def execute_using_pool(self, pool: Any, **options: Any) -> None:
         """The task keeps its slot of the pool during the claim, and the event loop goes on."""
@@ -78,8 +80,13 @@ class _Hooks:
         """Celery calls it for a task that has raised an error, too."""
         request, message = self._request, self._message
         message.lease = message.consumer.slots.latest(message.lease)  # the slots forget it with the acknowledgement
-        type(request).on_success(request, ending, **options)
-        if self._acks_late:
+        message.has_backlog = _backlog.has_writes(self._cell)
+        try:
+            type(request).on_success(request, ending, **options)
+        finally:
+            if message.has_backlog:
+                message.consumer.finish_after_backlog(message, self._cell)
+        if self._acks_late and not message.has_backlog:
             message.consumer.end_late(message, has_succeeded=not ending[0])
         for name in ("on_accepted", "on_success", "on_failure", "execute_using_pool"):
             vars(request).pop(name, None)  # the cycle would keep every task's arguments until the next collection

@@ -2,15 +2,13 @@
 
 Celery has usually deleted a task's message before it sends the retry, the next task or the result.
 If a limit rejects such a send, the worker repeats it with the option Continues, which has more room.
-Beyond that room, and in a cluster without the option, the worker waits.
+Beyond that room, and in a cluster without the option, the worker waits (see _backlog.py).
 """
 
 import math
 import sys
-import threading
 import traceback
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
 from typing import Any, TypeVar
 
 from celery._state import get_current_worker_task
@@ -20,7 +18,7 @@ from .. import _clock as time
 from .._client import Queue
 from .._errors import FastQueueError
 from .._net._calls import log
-from . import _cluster
+from . import _backlog, _cluster
 
 T = TypeVar("T")
 Send = Callable[[dict[str, Any]], T]  # gets the fields to add to its messages
@@ -33,13 +31,12 @@ _CONTINUING_FUNCTIONS = {
     "celery.app.builtins": {"unlock_chord"},
     "celery.backends.base": {"mark_as_done", "mark_as_failure", "mark_as_revoked"},
     "celery.worker.request": {"_retry_worker_lost"},
+    "fastqueue.celery._backlog": {"_run"},
     "fastqueue.celery._chords": {"_unlock"},
     "fastqueue.celery._chord_end": {"_end_or_hand_over"},
 }
 
 _latest_queue = ""  # for what the main process stores outside a task, such as the state REVOKED
-_background = ThreadPoolExecutor(1, "fastqueue-room")  # Python waits for it before it exits
-_background_slots = threading.Semaphore(1000)
 
 
 def lacks_room(error: FastQueueError) -> bool:
@@ -66,7 +63,7 @@ def _callers() -> list[tuple[str, str]]:
     return [(frame.f_globals.get("__name__", ""), frame.f_code.co_name) for frame, _ in frames]
 
 
-def is_sent_by_celery(_: FastQueueError) -> bool:
+def is_sent_by_celery() -> bool:
     """Tells a retry, chain link or callback from a task's own `delay`, whose message looks the same.
 
     The latter is new work, so a limit must be able to stop it.
@@ -120,6 +117,12 @@ def send_or_wait(
     return _wait_for_room(target, send, _task_queue())
 
 
+def send_task(target: Queue[str, str], send: Send[bool]) -> bool:
+    """Returns the result of `send`, or True if the send is deferred."""
+    send_or_defer = _backlog.deferrable(send_or_wait, when=is_sent_by_celery)
+    return send_or_defer(target, send, lambda _: is_sent_by_celery()) is not False
+
+
 def send_back(queue: Queue[str, str], entry: dict[str, Any], on_error: Callable[[Exception], None]) -> None:
     """Sends a task to its own queue. A thread waits for room, because the event loop has to make it."""
 
@@ -131,20 +134,18 @@ def send_back(queue: Queue[str, str], entry: dict[str, Any], on_error: Callable[
             _wait_for_room(queue, send, queue.name)
         except Exception as error:
             on_error(error)
-        finally:
-            _background_slots.release()
+            log.error("To run that task, send this body to %s: %s", queue.name, entry["MessageBody"])
 
     try:
         send_now(queue, send)
     except FastQueueError as error:
         if not lacks_room(error):
             raise
-        _background_slots.acquire()
-        _background.submit(wait)
+        _backlog.of_main_process.add(wait)
 
 
 def _wait_for_room(target: Queue[str, str], send: Send[T], task_queue: str) -> T:
-    pause, logged = _FIRST_PAUSE, -math.inf
+    pause, logged, began = _FIRST_PAUSE, -math.inf, time.monotonic()
     while True:
         try:
             try:
@@ -155,6 +156,8 @@ def _wait_for_room(target: Queue[str, str], send: Send[T], task_queue: str) -> T
                 if time.monotonic() - logged > _LOG_PAUSE:
                     logged = time.monotonic()
                     log.warning("A task waits for room in %s: %s", target.name, error)
+                if not _backlog.may_wait(time.monotonic() - began):
+                    raise
             time.sleep(pause)
         except SoftTimeLimitExceeded:  # it is meant for a task that still has work to do
             if ("celery.app.task", "update_state") in _callers():

@@ -4,6 +4,7 @@ import contextvars
 import math
 import threading
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 from celery._state import _task_stack, get_current_task
@@ -11,7 +12,7 @@ from celery._state import _task_stack, get_current_task
 from .. import _clock as time
 from .._net._calls import log
 
-_THREAD_NAME = "fastqueue-after-task"
+THREAD_NAME = "fastqueue-after-task"
 
 _worker_limits: tuple[float | None, float | None] = (None, None)  # hard and soft
 
@@ -45,10 +46,25 @@ def run_after_task(work: Callable[[], None], seconds: float) -> None:
     """Does work that can take that long. Near a time limit, a thread does it and can outlast the task."""
     task = get_current_task()
     left = _seconds_left(task)
-    if left > seconds:
+    if left > seconds or threading.current_thread().name.startswith(THREAD_NAME):
         work()
         return
-    request = task.request
+
+    def run() -> None:
+        try:
+            work()
+        except Exception:
+            log.exception("Cannot end the chord of the task %s", task.request.id)
+
+    thread = threading.Thread(target=bind_to_task(run), name=THREAD_NAME)
+    thread.start()
+    thread.join(left / 2)
+
+
+def bind_to_task(work: Callable[[], None]) -> Callable[[], None]:
+    """Lets another thread do work as a part of the current task, if there is one."""
+    task = get_current_task()
+    request = task and task.request
 
     def run() -> None:
         task.app.set_current()
@@ -56,20 +72,14 @@ def run_after_task(work: Callable[[], None], seconds: float) -> None:
         task.request_stack.push(request)
         try:
             work()
-        except Exception:
-            log.exception("Cannot end the chord of the task %s", request.id)
         finally:
             task.request_stack.pop()
             _task_stack.pop()
 
-    context = contextvars.copy_context()
-    thread = threading.Thread(target=context.run, args=(run,), name=_THREAD_NAME)
-    thread.start()
-    thread.join(left / 2)
+    return partial(contextvars.copy_context().run, run if task else work)
 
 
-def finish_work(**_: object) -> None:
-    """Handles the signal worker_process_shutdown, because a pool process does not wait for threads."""
+def join_threads(prefix: str) -> None:
     for thread in threading.enumerate():
-        if thread.name == _THREAD_NAME:
+        if thread.name.startswith(prefix):
             thread.join()
