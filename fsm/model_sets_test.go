@@ -86,7 +86,8 @@ func (t *modelSet) content() *fsmpb.Content {
 	n := t.counts()
 	counts := fmt.Sprintf(`{"name":%q,"total":%d,"done":%d,"dead":%d,"cancelled":%d,"expired":%d}`,
 		t.Name, len(t.members), n["done"], n["dead"], n["cancelled"], n["expired"])
-	return &fsmpb.Content{Body: setBody, Attributes: []*fsmpb.Attribute{{Name: "fastqueue.set", Value: &fsmpb.Attribute_StringValue{StringValue: counts}}}}
+	body := contentOf(t.message.GetContent()).Body
+	return &fsmpb.Content{Body: body, Attributes: []*fsmpb.Attribute{{Name: "fastqueue.set", Value: &fsmpb.Attribute_StringValue{StringValue: counts}}}}
 }
 
 func (t *modelSet) withCounts() *fsmpb.NewMessage {
