@@ -34,6 +34,9 @@ type RestoreOptions struct {
 	Logger    hclog.Logger
 	ResetTime bool // sets the time of the state back to that of this machine
 	Paused    bool // the new cluster begins with a pause, see fsm/pause.go. This raises an older level
+
+	// Wall is the clock of the machine, as in Config. The default is time.Now.
+	Wall func() time.Time
 }
 
 // Restored is what a backup contains.
@@ -211,10 +214,13 @@ func (o RestoreOptions) found(f *fsm.FSM, m *storepb.Manifest, fatal func(error)
 	if o.Paused {
 		first.Cluster.Level, first.Cluster.Paused = max(m.Backup.Level, fsm.StandbyLevel), true
 	}
-	if o.ResetTime {
-		resetTime(f, time.Now())
+	if o.Wall == nil {
+		o.Wall = time.Now
 	}
-	f.Found(first, time.Now())
+	if o.ResetTime {
+		resetTime(f, o.Wall())
+	}
+	f.Found(first, o.Wall())
 	if err := replica.CreateLog(filepath.Join(o.DataDir, logDir), o.LogStore, f.Position().Term, fatal); err != nil {
 		return err
 	}

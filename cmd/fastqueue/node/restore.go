@@ -108,7 +108,7 @@ func (r *restore) run(c *cobra.Command, source string, out *cli.Output) error {
 	} else {
 		found, err = cluster.Restore(open, cluster.RestoreOptions{
 			DataDir: r.dataDir, NodeName: r.nodeName, LogStore: r.logStore, Version: cli.Version(), Logger: log, JoinToken: r.secrets, ResetTime: r.resetTime,
-			Paused: r.paused,
+			Paused: r.paused, Wall: wallClock(),
 		})
 	}
 	if err != nil {
