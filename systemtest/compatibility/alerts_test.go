@@ -27,6 +27,7 @@ import (
 func TestSystemReleasedAlerts(t *testing.T) {
 	t.Parallel()
 	expected := expectFailures(t)
+	expected.coversAllReleases = true
 	c := newCluster(t, harness.Program(t), 3, "--metrics-open")
 	must(t, c.Open(t.Context()))
 	s := &stock{t: t, c: c, api: c.admin()}
@@ -52,6 +53,9 @@ func TestSystemReleasedAlerts(t *testing.T) {
 		case release.Level4:
 			s.setQuota("full", client.QuotaUpdate{MaxBytes: new(int64(100))})
 			want.add("FastQueueQuotaNearLimit for the cluster")
+		case release.Level5:
+			s.setQuota("idle", client.QuotaUpdate{Full: new(true)})
+			want.add("FastQueueQuotaMarkedFull for the cluster")
 		}
 		firing := firingAlerts(t, commit, c.scrapeSettled())
 		for _, alert := range firing.without(want) {
@@ -101,8 +105,9 @@ var alertLabels = regexp.MustCompile(`alertname="(\w+)"(?:, queue="(.*?)")?`)
 // minutes, which is longer than any rule waits. So it does not exercise rules about rates.
 func firingAlerts(t *testing.T, commit string, samples map[string]string) facts {
 	type object = map[string]any
-	rules := filepath.Join(release.Source(t, commit), "deploy/prometheus/alerts.yaml")
-	text := readFile(t, rules)
+	rules := filepath.Join(t.TempDir(), "alerts.yaml")
+	text := recordedFile(t, commit, "deploy/prometheus/alerts.yaml")
+	must(t, os.WriteFile(rules, []byte(text), 0o600))
 	var input []object
 	for series, value := range samples {
 		if name, _, _ := strings.Cut(series, "{"); strings.Contains(text, name) {

@@ -25,18 +25,15 @@ var apiExceptions = map[string][]string{
 // The tests of httpd compare each version's OpenAPI document and table of errors with its handlers.
 func TestSystemQuickRoutesFieldsAndErrors(t *testing.T) {
 	t.Parallel()
-	compareAPI(t, latestRelease)
-}
-
-func TestSystemOlderRoutesFieldsAndErrors(t *testing.T) {
-	t.Parallel()
-	compareAPI(t, olderReleasesFrom(release.Schema2))
-}
-
-func compareAPI(t *testing.T, commits releases) {
-	today := describeAPI(t, harness.Program(t), todaysSource(t))
-	commits.each(t, func(t *testing.T, commit string) {
-		released := describeAPI(t, release.Program(t, commit), release.Source(t, commit))
+	today := describeAPI(t, openAPIOf(t, harness.Program(t)), errorCodes(t, todaysSource(t)))
+	releasesFrom(release.Schema2).each(t, func(t *testing.T, commit string) {
+		document := recording(t, commit, "openapi.json", func() []byte {
+			return openAPIOf(t, release.Program(t, commit))
+		})
+		codes := recorded(t, commit, "errors", func() facts {
+			return errorCodes(t, release.Source(t, commit))
+		})
+		released := describeAPI(t, document, codes)
 		lost := released.facts.requireSome(t, 300).without(today.facts)
 		for _, field := range today.required.without(released.required) {
 			if released.facts[today.parents[field]] {
@@ -61,16 +58,24 @@ var (
 	errorRow      = regexp.MustCompile("(?m)^\\| (\\d{3}) \\| `(\\w+)` \\|")
 )
 
-func describeAPI(t *testing.T, program, source string) *api {
+func openAPIOf(t *testing.T, program string) []byte {
+	return []byte(startNode(t, program).request(http.MethodGet, "/openapi.json", ""))
+}
+
+func describeAPI(t *testing.T, openAPI []byte, errorCodes facts) *api {
 	t.Helper()
-	document, err := openapi3.NewLoader().LoadFromData([]byte(startNode(t, program).request(http.MethodGet, "/openapi.json", "")))
+	document, err := openapi3.NewLoader().LoadFromData(openAPI)
 	must(t, err)
-	a := &api{facts{}, facts{}, map[string]string{}}
+	a := &api{errorCodes, facts{}, map[string]string{}}
 	for path, item := range document.Paths.Map() {
 		for method, op := range item.Operations() {
 			a.addOperation(method+" "+pathParameter.ReplaceAllString(path, "{}"), op, item.Parameters)
 		}
 	}
+	return a
+}
+
+func errorCodes(t *testing.T, source string) facts {
 	codes := facts{}
 	page := "docs/errors.md"
 	if _, err := os.Stat(filepath.Join(source, page)); err != nil {
@@ -79,10 +84,7 @@ func describeAPI(t *testing.T, program, source string) *api {
 	for _, row := range errorRow.FindAllStringSubmatch(readFile(t, source, page), -1) {
 		codes.add("error code %s has status %s", row[2], row[1])
 	}
-	for code := range codes.requireSome(t, 30) {
-		a.facts[code] = true
-	}
-	return a
+	return codes.requireSome(t, 30)
 }
 
 func (a *api) addOperation(name string, op *openapi3.Operation, shared openapi3.Parameters) {

@@ -33,28 +33,27 @@ func TestSystemAppsTakeTurnsInTypeScript(t *testing.T) {
 // alternateApps deploys the same App with the library of a release and with today's, as in an
 // upgrade and in a rollback. The node is upgraded while a workflow of each App waits.
 func alternateApps(t *testing.T, language string) {
-	eachReleaseInParallel(t, release.Level4, func(t *testing.T, commit string) {
-		released := appCommand(t, language, release.Source(t, commit))
-		today := appCommand(t, language, todaysSource(t))
-		c := startReleased(t, commit, 1)
-		key := get(c.admin().CreateAPIKey(t.Context(), "apps", []string{"manage *"}, 0))(t)
-		released, today = c.withKey(released, key), c.withKey(today, key)
-		apps := []*sharedApp{
-			{t: t, api: c.admin(), name: "upgrade", first: released, second: today},
-			{t: t, api: c.admin(), name: "rollback", first: today, second: released},
-		}
-		for _, app := range apps {
-			app.beginOrders()
-		}
-		c.stop(c.Nodes...)
-		c.shortenLevelDelay()
-		c.start(harness.Program(t), c.Nodes...)
-		c.waitLevel(fsm.MaxLevel)
-		for _, app := range apps {
-			app.finishOrders()
-			app.pruneAndRestore()
-		}
-	})
+	commit := fullReleaseFrom(t, release.Level4)
+	released := appCommand(t, language, release.Source(t, commit))
+	today := appCommand(t, language, todaysSource(t))
+	c := startReleased(t, commit, 1)
+	key := get(c.admin().CreateAPIKey(t.Context(), "apps", []string{"manage *"}, 0))(t)
+	released, today = c.withKey(released, key), c.withKey(today, key)
+	apps := []*sharedApp{
+		{t: t, api: c.admin(), name: "upgrade", first: released, second: today},
+		{t: t, api: c.admin(), name: "rollback", first: today, second: released},
+	}
+	for _, app := range apps {
+		app.beginOrders()
+	}
+	c.stop(c.Nodes...)
+	c.shortenLevelDelay()
+	c.start(harness.Program(t), c.Nodes...)
+	c.waitLevel(fsm.MaxLevel)
+	for _, app := range apps {
+		app.finishOrders()
+		app.pruneAndRestore()
+	}
 }
 
 // appCommand prepares testdata/shop.* with the library in source. The arguments of the program are

@@ -28,13 +28,7 @@ const backlogQueue = "backlog"
 // Level 1 stores each message in its own records, and later levels pack them into blocks. A queue of level 1 gets both kinds.
 func TestSystemUpgradeWithBacklog(t *testing.T) {
 	// Runs alone, because one such cluster takes all CPUs, and requests time out beside others.
-	for _, commit := range releasesFrom(release.Level1) {
-		t.Run(commit, func(t *testing.T) { upgradeWithBacklog(t, commit) })
-	}
-}
-
-func upgradeWithBacklog(t *testing.T, commit string) {
-	skipUnlessSelected(t, commit)
+	commit := fullReleaseFrom(t, release.Level1)
 	n, began := *backlogMessages, time.Now()
 	step := func(what string) { t.Logf("%s after %s", what, time.Since(began).Round(time.Second)) }
 	u := startUpgrade(t, commit, "wal", load.Options{Plain: 8, Interval: 50 * time.Millisecond}, "--log-level=info")

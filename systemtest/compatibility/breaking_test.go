@@ -30,6 +30,9 @@ var admittedBreaks = map[string]string{
 func TestSystemQuickAdmittedBreaksHaveTests(t *testing.T) {
 	t.Parallel()
 	guide, _, _ := strings.Cut(readFile(t, tree, "docs/upgrading.md"), "\n## Upgrade from 0.3\n")
+	if recent, _, _ := strings.Cut(guide, "\n## Upgrade from 0.5\n"); strings.Contains(recent, "Breaking:") {
+		t.Error("the upgrade from 0.6 or later has a break: put the new behaviour behind an option")
+	}
 	untested := slices.DeleteFunc(strings.Split(guide, "\n"), func(line string) bool {
 		return !strings.Contains(line, "Breaking:")
 	})
@@ -54,8 +57,10 @@ type scenario func(t *testing.T, source, binary string) (failures []string)
 
 // showBreak checks that a scenario works with a release, and has only the expected failures today.
 func showBreak(t *testing.T, expected *expectations, commit string, run scenario) {
-	t.Run(commit, func(t *testing.T) {
+	expected.coversAllReleases = true
+	t.Run(release.Versions[commit], func(t *testing.T) {
 		t.Parallel()
+		skipUnlessFull(t, commit)
 		for _, failure := range run(t, release.Source(t, commit), release.Program(t, commit)) {
 			t.Errorf("the release itself fails: %s", failure)
 		}

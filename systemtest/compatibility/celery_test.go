@@ -13,19 +13,18 @@ import (
 // Each chord sends its callback or its error callback once, whichever library starts it, runs its tasks and ends it.
 func TestSystemCeleryChordsDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
-	eachReleaseInParallel(t, release.Level2, func(t *testing.T, commit string) {
-		for name, program := range map[string]string{"released node": release.Program(t, commit), "today's node": harness.Program(t)} {
-			t.Run(name, func(t *testing.T) {
-				t.Parallel() // it mostly waits for the checks of the chords
-				c, today := newCluster(t, program, 1), todaysSource(t)
-				must(t, c.Open(t.Context()))
-				key := get(c.admin().CreateAPIKey(t.Context(), "celery", []string{"manage *"}, 0))(t)
-				cmd := python(t, today, get(filepath.Abs("testdata/celery_chords.py"))(t), release.Source(t, commit), today)
-				cmd.Dir = t.TempDir()
-				outputOf(t, c.withKey(cmd, key))
-			})
-		}
-	})
+	commit := fullReleaseFrom(t, release.Level2)
+	for name, program := range map[string]string{"released node": release.Program(t, commit), "today's node": harness.Program(t)} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel() // it mostly waits for the checks of the chords
+			c, today := newCluster(t, program, 1), todaysSource(t)
+			must(t, c.Open(t.Context()))
+			key := get(c.admin().CreateAPIKey(t.Context(), "celery", []string{"manage *"}, 0))(t)
+			cmd := python(t, today, get(filepath.Abs("testdata/celery_chords.py"))(t), release.Source(t, commit), today)
+			cmd.Dir = t.TempDir()
+			outputOf(t, c.withKey(cmd, key))
+		})
+	}
 }
 
 // Real workers finish their tasks at each limit. In a cluster of 0.5, they wait for room.

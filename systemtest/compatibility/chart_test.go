@@ -20,35 +20,34 @@ import (
 func TestSystemKubernetesReleasedValues(t *testing.T) {
 	t.Parallel()
 	expected := expectFailures(t)
-	eachReleaseInParallel(t, release.Level2, func(t *testing.T, commit string) {
-		releasedChart := filepath.Join(release.Source(t, commit), chart)
-		todaysChart := filepath.Join(todaysSource(t), chart)
-		compare := func(name, values, newChart string) {
-			released, err := renderChart(t, releasedChart, values)
-			if err != nil {
-				t.Fatalf("%s: the release itself rejects the values: %v", name, err)
-			}
-			today, err := renderChart(t, newChart, values)
-			if err != nil {
-				expected.report(t, commit, fmt.Sprintf("%s: rejected: %v", name, err))
-				return
-			}
-			for _, fact := range released.requireSome(t, 20).without(today) {
-				expected.report(t, commit, fmt.Sprintf("lost %s (%s)", fact, name))
-			}
+	commit := fullReleaseFrom(t, release.Level2)
+	releasedChart := filepath.Join(release.Source(t, commit), chart)
+	todaysChart := filepath.Join(todaysSource(t), chart)
+	compare := func(name, values, newChart string) {
+		released, err := renderChart(t, releasedChart, values)
+		if err != nil {
+			t.Fatalf("%s: the release itself rejects the values: %v", name, err)
 		}
-		all := releasedValues(t, commit)
-		for name, values := range all {
-			compare(name, values, todaysChart)
+		today, err := renderChart(t, newChart, values)
+		if err != nil {
+			expected.report(t, commit, fmt.Sprintf("%s: rejected: %v", name, err))
+			return
 		}
+		for _, fact := range released.requireSome(t, 20).without(today) {
+			expected.report(t, commit, fmt.Sprintf("lost %s (%s)", fact, name))
+		}
+	}
+	all := releasedValues(t, commit)
+	for name, values := range all {
+		compare(name, values, todaysChart)
+	}
 
-		// With "helm upgrade --reuse-values", the templates do not get the defaults of new values.
-		reusing := filepath.Join(t.TempDir(), "chart")
-		output(t, "", "cp", "-RL", todaysChart, reusing)
-		output(t, "", "cp", filepath.Join(releasedChart, "values.yaml"), reusing)
-		compare("reused defaults", "", reusing)
-		compare("reused helm_values.yaml", all["helm_values.yaml"], reusing)
-	})
+	// With "helm upgrade --reuse-values", the templates do not get the defaults of new values.
+	reusing := filepath.Join(t.TempDir(), "chart")
+	output(t, "", "cp", "-RL", todaysChart, reusing)
+	output(t, "", "cp", filepath.Join(releasedChart, "values.yaml"), reusing)
+	compare("reused defaults", "", reusing)
+	compare("reused helm_values.yaml", all["helm_values.yaml"], reusing)
 }
 
 var yamlBlock = regexp.MustCompile("(?s)```yaml\n(.*?)```")

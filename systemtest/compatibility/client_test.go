@@ -45,12 +45,7 @@ var clientExceptions = map[string][]string{
 
 func TestSystemQuickClientNames(t *testing.T) {
 	t.Parallel()
-	comparePackage(t, "client", latestRelease, clientExceptions)
-}
-
-func TestSystemOlderGoClientNames(t *testing.T) {
-	t.Parallel()
-	comparePackage(t, "client", olderReleasesFrom(release.Schema2), clientExceptions)
+	comparePackage(t, "client", release.Schema2, clientExceptions)
 }
 
 func TestSystemNamesOfOtherGoPackages(t *testing.T) {
@@ -58,7 +53,7 @@ func TestSystemNamesOfOtherGoPackages(t *testing.T) {
 	for _, dir := range []string{"client/clienttest", "sdk/go/otelfastqueue"} {
 		t.Run(filepath.Base(dir), func(t *testing.T) {
 			t.Parallel()
-			comparePackage(t, dir, releasesFrom(release.Level2), nil)
+			comparePackage(t, dir, release.Level2, nil)
 		})
 	}
 }
@@ -74,17 +69,15 @@ var (
 // apidiff itself ignores internal packages.
 func TestSystemNamesOfTheGoModule(t *testing.T) {
 	t.Parallel()
-	eachReleaseInParallel(t, release.Level3, func(t *testing.T, commit string) {
-		lost := slices.DeleteFunc(lostGoNames(t, commit, "."), inTool.MatchString)
-		reportLost(t, lost, nil)
-	})
+	commit := fullReleaseFrom(t, release.Level3)
+	lost := slices.DeleteFunc(lostGoNames(t, commit, "."), inTool.MatchString)
+	reportLost(t, lost, nil)
 }
 
-// comparePackage compares the exported names of a Go package with those of some releases.
-func comparePackage(t *testing.T, dir string, commits releases, exceptions map[string][]string) {
-	commits.eachInParallel(t, func(t *testing.T, commit string) {
-		reportLost(t, lostGoNames(t, commit, dir), exceptions[commit])
-	})
+// comparePackage compares the exported names of a Go package with those of fullRelease.
+func comparePackage(t *testing.T, dir, first string, exceptions map[string][]string) {
+	commit := fullReleaseFrom(t, first)
+	reportLost(t, lostGoNames(t, commit, dir), exceptions[commit])
 }
 
 // lostGoNames returns the incompatible changes of a package, or of the whole module if dir is ".".
@@ -106,42 +99,29 @@ func lostGoNames(t *testing.T, commit, dir string) (lost []string) {
 
 func TestSystemQuickReleasedClientWithTodaysNode(t *testing.T) {
 	t.Parallel()
-	runReleasedClients(t, latestRelease)
-}
-
-func TestSystemOlderGoClientsWithTodaysNode(t *testing.T) {
-	t.Parallel()
-	runReleasedClients(t, olderReleasesFrom(release.Schema2))
-}
-
-func runReleasedClients(t *testing.T, commits releases) {
-	commits.eachInParallel(t, func(t *testing.T, commit string) {
-		runUsersProgram(t, commit, release.Source(t, commit), harness.Program(t))
-	})
+	commit := fullReleaseFrom(t, release.Schema2)
+	runUsersProgram(t, commit, release.Source(t, commit), harness.Program(t))
 }
 
 func TestSystemQuickTodaysClientWithReleasedNode(t *testing.T) {
 	t.Parallel()
-	runTodaysClient(t, latestRelease)
+	commit := fullReleaseFrom(t, release.Level1)
+	runUsersProgram(t, commit, todaysSource(t), release.Program(t, commit))
 }
 
-func TestSystemOlderNodesWithTodaysGoClient(t *testing.T) {
+// The program for 0.1 does not compile today, as clientExceptions shows.
+func TestSystemOlderGoPrograms(t *testing.T) {
 	t.Parallel()
-	runTodaysClient(t, olderReleasesFrom(release.Level1))
-}
-
-func runTodaysClient(t *testing.T, commits releases) {
-	commits.eachInParallel(t, func(t *testing.T, commit string) {
-		runUsersProgram(t, commit, todaysSource(t), release.Program(t, commit))
+	olderReleasesFrom(release.Level1).eachInParallel(t, func(t *testing.T, commit string) {
+		runUsersProgram(t, commit, todaysSource(t), harness.Program(t))
 	})
 }
 
 // The programs expect nothing that their own release did not do.
 func TestSystemReleasedGoClientWithReleasedNode(t *testing.T) {
 	t.Parallel()
-	eachReleaseInParallel(t, release.Schema2, func(t *testing.T, commit string) {
-		runUsersProgram(t, commit, release.Source(t, commit), release.Program(t, commit))
-	})
+	commit := namedReleaseFrom(t, release.Schema2)
+	runUsersProgram(t, commit, release.Source(t, commit), release.Program(t, commit))
 }
 
 // runUsersProgram compiles the program that was written for a release with the client in source, and runs it against a node.

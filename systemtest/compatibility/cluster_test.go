@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
@@ -25,7 +26,11 @@ type cluster struct {
 
 	// standby is nil until addStandby.
 	standby *nodes.Node
+	// clockOffset is how far the clocks of the nodes are ahead of the real time.
+	clockOffset time.Duration
 }
+
+func (c *cluster) now() time.Time { return time.Now().Add(c.clockOffset) }
 
 // newCluster prepares nodes without starting them.
 func newCluster(t *testing.T, program string, size int, flags ...string) *cluster {
@@ -54,6 +59,9 @@ func (c *cluster) hasLevel3Data() bool { return releasedSince(c.origin, release.
 
 // hasLevel4Data reports whether the cluster has had quotas, stops and notices from its start.
 func (c *cluster) hasLevel4Data() bool { return releasedSince(c.origin, release.Level4) }
+
+// hasLevel5Data reports whether the cluster has had rollbacks, shares and pauses by jobs from its start.
+func (c *cluster) hasLevel5Data() bool { return releasedSince(c.origin, release.Level5) }
 
 // connect returns a client for all nodes.
 func (c *cluster) connect(config client.Config) *client.Client {

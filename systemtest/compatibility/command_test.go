@@ -44,26 +44,16 @@ var choices = map[string][]string{
 // Nothing here runs a command: each command line has --help.
 func TestSystemQuickCommandsAndFlags(t *testing.T) {
 	t.Parallel()
-	compareCommands(t, latestRelease)
-}
-
-func TestSystemOlderCommandsAndFlags(t *testing.T) {
-	t.Parallel()
-	compareCommands(t, olderReleasesFrom(release.Schema2))
-}
-
-func compareCommands(t *testing.T, commits releases) {
-	today := &cli{t: t, program: harness.Program(t), pages: map[string]helpPage{}}
-	commits.each(t, func(t *testing.T, commit string) {
+	today := newCLI(t, harness.Program(t))
+	releasesFrom(release.Schema2).each(t, func(t *testing.T, commit string) {
 		today.t = t
-		released := &cli{t: t, program: release.Program(t, commit), pages: map[string]helpPage{}}
+		released := releasedCLI(t, commit)
 		lost := released.lostIn(today, nil)
 		if len(released.pages) < 30 {
 			t.Fatalf("found only %d commands", len(released.pages))
 		}
 		for _, line := range choices[commit] {
 			args := append(strings.Fields(line), "--help")
-			output(t, "", released.program, args...)
 			if out, err := command(t, today.program, args...).CombinedOutput(); err != nil {
 				lost = append(lost, fmt.Sprintf("fastqueue %s: %s", line, out))
 			}
@@ -77,6 +67,26 @@ type cli struct {
 	t       *testing.T
 	program string
 	pages   map[string]helpPage
+	// texts has the printed help of each command. With all texts, the program is not needed.
+	texts map[string]string
+}
+
+func newCLI(t *testing.T, program string) *cli {
+	return &cli{t, program, map[string]helpPage{}, map[string]string{}}
+}
+
+// releasedCLI answers from the recorded help of a release.
+func releasedCLI(t *testing.T, commit string) *cli {
+	released := newCLI(t, "")
+	released.texts = recorded(t, commit, "help", func() map[string]string {
+		c := newCLI(t, release.Program(t, commit))
+		for _, line := range choices[commit] {
+			output(t, "", c.program, append(strings.Fields(line), "--help")...)
+		}
+		reportLost(t, c.lostIn(c, nil), nil) // visits each command
+		return c.texts
+	})
+	return released
 }
 
 // helpPage is the help of a command.
@@ -101,7 +111,10 @@ func (c *cli) help(path []string) helpPage {
 	if page, ok := c.pages[name]; ok {
 		return page
 	}
-	text := output(c.t, "", c.program, append(slices.Clone(path), "--help")...)
+	if c.texts[name] == "" {
+		c.texts[name] = output(c.t, "", c.program, append(slices.Clone(path), "--help")...)
+	}
+	text := c.texts[name]
 	usage := usageLine.FindStringSubmatchIndex(text)
 	if usage == nil {
 		c.t.Fatalf("the help of %q has no usage:\n%s", name, text)
@@ -132,7 +145,7 @@ func (c *cli) help(path []string) helpPage {
 
 // has reports whether a command exists. For an unknown one, the program prints the help of its parent.
 func (c *cli) has(path []string) bool {
-	if len(path) == 1 && command(c.t, c.program, path[0], "--help").Run() != nil {
+	if len(path) == 1 && c.texts[path[0]] == "" && command(c.t, c.program, path[0], "--help").Run() != nil {
 		return false
 	}
 	return len(c.help(path).path) == len(path)
@@ -176,21 +189,13 @@ func (c *cli) lostIn(other *cli, path []string) (lost []string) {
 // A setting is a key of the configuration file, and a variable.
 func TestSystemQuickSettings(t *testing.T) {
 	t.Parallel()
-	compareSettings(t, latestRelease)
-}
-
-func TestSystemOlderSettings(t *testing.T) {
-	t.Parallel()
-	compareSettings(t, olderReleasesFrom(release.Schema2))
-}
-
-func compareSettings(t *testing.T, commits releases) {
 	today := harness.Program(t)
 	listed, topics := settingsOf(t, today), helpTopics(t, today)
-	commits.each(t, func(t *testing.T, commit string) {
-		program := release.Program(t, commit)
-		lost := helpTopics(t, program).without(topics)
-		for name, value := range settingsOf(t, program) {
+	releasesFrom(release.Schema2).each(t, func(t *testing.T, commit string) {
+		lost := recorded(t, commit, "help-topics", func() facts {
+			return helpTopics(t, release.Program(t, commit))
+		}).without(topics)
+		for name, value := range releasedSettings(t, commit) {
 			if _, ok := listed[name]; ok {
 				continue
 			}
@@ -201,6 +206,12 @@ func compareSettings(t *testing.T, commits releases) {
 			}
 		}
 		reportLost(t, lost, settingExceptions[commit])
+	})
+}
+
+func releasedSettings(t *testing.T, commit string) map[string]string {
+	return recorded(t, commit, "settings", func() map[string]string {
+		return settingsOf(t, release.Program(t, commit))
 	})
 }
 

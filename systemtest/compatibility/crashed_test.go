@@ -19,6 +19,7 @@ import (
 // The release of level 2 can leave a timer of a deleted queue behind. It panics when the timer is due, and again at each start.
 func TestSystemDirectoryThatCrashesItsRelease(t *testing.T) {
 	t.Parallel()
+	skipUnlessFull(t, release.Level2)
 	eachLogStore(t, func(t *testing.T, logStore string) {
 		today := harness.Program(t)
 		c := startReleased(t, release.Level2, 1, "--log-store="+logStore)

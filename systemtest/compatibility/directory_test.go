@@ -19,14 +19,7 @@ import (
 
 func TestSystemQuickDirectoryAfterKill(t *testing.T) {
 	t.Parallel()
-	openDirectoriesOf(t, release.Latest, "wal", (*cluster).kill)
-}
-
-func TestSystemOlderDirectoryAfterKill(t *testing.T) {
-	t.Parallel()
-	olderReleasesFrom(release.Level1).eachInParallel(t, func(t *testing.T, commit string) {
-		openDirectoriesOf(t, commit, "wal", (*cluster).kill)
-	})
+	openDirectories(t, "wal", (*cluster).kill)
 }
 
 func TestSystemDirectoryAfterKillWithBolt(t *testing.T) {
@@ -53,21 +46,12 @@ func startReleased(t *testing.T, commit string, size int, flags ...string) *clus
 	return c
 }
 
+// openDirectories ends all nodes of a release at once, and starts today's program in their directories.
 func openDirectories(t *testing.T, logStore string, end func(*cluster, ...*nodes.Node)) {
-	eachReleaseInParallel(t, release.Level1, func(t *testing.T, commit string) { openDirectoriesOf(t, commit, logStore, end) })
-}
-
-// openDirectoriesOf ends all nodes of a release at once, and starts today's program in their directories.
-func openDirectoriesOf(t *testing.T, commit, logStore string, end func(*cluster, ...*nodes.Node)) {
+	commit := fullReleaseFrom(t, release.Level1)
 	today := harness.Program(t)
 	c := startReleased(t, commit, 3, "--log-store="+logStore)
-	flushed := c.newStock("flushed")
-	c.stop(c.Nodes...) // writes the state to disk
-	c.start(c.Binary, c.Nodes...)
-	if flushed.level2 != nil {
-		flushed.level2.thinBlocks()
-	}
-	logged := c.newStock("logged") // after a kill, only the Raft log has it
+	flushed, logged := c.storeOnDiskAndInLog()
 	before := c.contents()
 	end(c, c.Nodes...)
 
@@ -76,58 +60,69 @@ func openDirectoriesOf(t *testing.T, commit, logStore string, end func(*cluster,
 	c.waitLevel(releasedLevel(t, commit))
 	logged.use()
 
-	before = c.contents()
-	end(c, c.Nodes...)
-	c.shortenLevelDelay()
-	c.start(today, c.Nodes...)
-	c.waitLevel(fsm.MaxLevel)
-	c.requireContents("after the level has risen", before)
+	c.raiseLevel(today, end)
 	flushed.use()
 	flushed.join(today)
 	c.waitSameState()
 }
 
-func TestSystemQuickBackup(t *testing.T) {
-	t.Parallel()
-	restoreBackup(t, latestRelease, "wal")
+func (c *cluster) storeOnDiskAndInLog() (flushed, logged *stock) {
+	flushed = c.newStock("flushed")
+	c.stop(c.Nodes...) // writes the state to disk
+	c.start(c.Binary, c.Nodes...)
+	if flushed.level2 != nil {
+		flushed.level2.thinBlocks()
+	}
+	logged = c.newStock("logged") // after a kill, only the Raft log has it
+	return flushed, logged
 }
 
-func TestSystemOlderBackup(t *testing.T) {
+// raiseLevel restarts all nodes, and checks that the rise of the level changes no contents.
+func (c *cluster) raiseLevel(today string, end func(*cluster, ...*nodes.Node)) {
+	before := c.contents()
+	end(c, c.Nodes...)
+	c.shortenLevelDelay()
+	c.start(today, c.Nodes...)
+	c.waitLevel(fsm.MaxLevel)
+	c.requireContents("after the level has risen", before)
+}
+
+func TestSystemQuickBackup(t *testing.T) {
 	t.Parallel()
-	restoreBackup(t, olderReleasesFrom(release.Level1), "wal")
+	restoreBackup(t, "wal")
 }
 
 func TestSystemBackupWithBolt(t *testing.T) {
 	t.Parallel()
-	restoreBackup(t, releasesFrom(release.Level1), "bolt")
+	restoreBackup(t, "bolt")
 }
 
-func restoreBackup(t *testing.T, commits releases, logStore string) {
-	commits.eachInParallel(t, func(t *testing.T, commit string) { restoreBackupOf(t, commit, logStore) })
-}
-
-func restoreBackupOf(t *testing.T, commit, logStore string) {
-	old := startReleased(t, commit, 1, "--log-store="+logStore)
+func restoreBackup(t *testing.T, logStore string) {
+	old := startReleased(t, fullReleaseFrom(t, release.Level1), 1, "--log-store="+logStore)
 	s := old.newStock("saved")
 	before := old.contents()
-	file := get(os.Create(filepath.Join(t.TempDir(), "cluster.fqb")))(t)
-	must(t, s.api.Backup(t.Context(), file, false))
-	must(t, file.Close())
+	file := filepath.Join(t.TempDir(), "cluster.fqb")
+	old.backUp(file)
 	old.kill(old.Nodes...)
-	restore(s, before, file.Name(), logStore)
+	restore(s, before, file, logStore)
+}
+
+func (c *cluster) backUp(path string) {
+	file := get(os.Create(path))(c.t)
+	must(c.t, c.admin().Backup(c.t.Context(), file, false))
+	must(c.t, file.Close())
 }
 
 // After the loss of a majority, the directory of a stopped node is the source of a restore.
 func TestSystemRestoreDirectory(t *testing.T) {
 	t.Parallel()
 	eachLogStore(t, func(t *testing.T, logStore string) {
-		eachReleaseInParallel(t, release.Level1, func(t *testing.T, commit string) {
-			old := startReleased(t, commit, 1, "--log-store="+logStore)
-			s := old.newStock("saved")
-			before := old.contents()
-			old.kill(old.Nodes...)
-			restore(s, before, old.Nodes[0].DataDir, logStore)
-		})
+		commit := fullReleaseFrom(t, release.Level1)
+		old := startReleased(t, commit, 1, "--log-store="+logStore)
+		s := old.newStock("saved")
+		before := old.contents()
+		old.kill(old.Nodes...)
+		restore(s, before, old.Nodes[0].DataDir, logStore)
 	})
 }
 
@@ -136,14 +131,22 @@ func restore(s *stock, before facts, source, logStore string) {
 	t := s.t
 	c := newCluster(t, harness.Program(t), 1, "--log-store="+logStore)
 	c.origin = s.c.origin
+	c.restore(source, logStore, before)
+	s.c, s.api = c, c.admin()
+	s.useRestored()
+}
+
+// restore starts a prepared node from a backup or a directory, which must have some contents.
+func (c *cluster) restore(source, logStore string, before facts) {
+	t := c.t
 	c.shortenLevelDelay()
 	n := c.Nodes[0]
 	output(t, "", c.Binary, "restore", source, "--check") // nothing that a release leaves is a problem
-	output(t, "", c.Binary, "restore", source, "--data-dir", n.DataDir, "--node-name", n.Name, "--log-store", logStore)
+	cmd := command(t, c.Binary, "restore", source, "--data-dir", n.DataDir, "--node-name", n.Name, "--log-store", logStore)
+	cmd.Env = append(cmd.Env, n.Env...)
+	outputOf(t, cmd)
 	must(t, c.Open(t.Context()))
 	maps.DeleteFunc(before, func(fact string, _ bool) bool { return strings.HasPrefix(fact, "/v1/cluster/join-tokens ") })
 	c.requireContents("after the restore", before)
 	c.waitLevel(fsm.MaxLevel)
-	s.c, s.api = c, c.admin()
-	s.useRestored()
 }

@@ -82,10 +82,10 @@ var expectedFailures = []expectedFailure{
 	{"TestSystemReleasedTypeScriptTests", release.Level2,
 		"worker.test.mjs: follow-up jobs are sent only with a success",
 		intended, "The test expects an error for 11 follow-up jobs, and the limit is now 500."},
-	{"TestSystemOlderTypeScriptNames", release.Level2,
+	{"TestSystemQuickTypeScriptNames", release.Level2,
 		"151b220-fakes.mts:6:",
 		irreparable, "Job has ten more required members, which a user's fake lacks."},
-	{"TestSystemOlderTypeScriptNames", release.Level2,
+	{"TestSystemQuickTypeScriptNames", release.Level2,
 		"151b220-fakes.mts:22: Property 'errors' is missing",
 		irreparable, "JobStatus has one more required member, which a user's fake lacks."},
 
@@ -188,10 +188,12 @@ const (
 type expectations struct {
 	entries  []expectedFailure
 	occurred []atomic.Bool
+	// coversAllReleases says that the test also finds all failures of the other releases.
+	coversAllReleases bool
 }
 
 // expectFailures returns the entries of a top-level test. After the test and all its subtests,
-// each entry must have matched a reported failure.
+// each entry of fullRelease must have matched a reported failure.
 func expectFailures(t *testing.T) *expectations {
 	e := &expectations{}
 	for _, entry := range expectedFailures {
@@ -205,7 +207,8 @@ func expectFailures(t *testing.T) *expectations {
 			return
 		}
 		for i, entry := range e.entries {
-			if !e.occurred[i].Load() && entry.outlook != dependsOnTiming && isSelected(entry.commit) {
+			isCovered := e.coversAllReleases || entry.commit == fullRelease
+			if isCovered && !e.occurred[i].Load() && entry.outlook != dependsOnTiming {
 				t.Errorf("the expected failure %q of release %s did not occur: "+
 					"if it is repaired, remove it from expectedFailures", entry.failure, entry.commit)
 			}

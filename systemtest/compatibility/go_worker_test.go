@@ -18,7 +18,7 @@ import (
 // Version 0.3 knows neither Overflow nor the pool of a subscription, so the worker must do without them.
 func TestSystemGoWorkerWaitsForRoomOnAReleasedNode(t *testing.T) {
 	t.Parallel()
-	eachReleaseInParallel(t, release.Level2, checkWorkerWaitsForRoom)
+	checkWorkerWaitsForRoom(t, fullReleaseFrom(t, release.Level2))
 }
 
 func checkWorkerWaitsForRoom(t *testing.T, commit string) {

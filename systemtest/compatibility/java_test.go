@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
@@ -18,15 +19,21 @@ const japicmp = "com.github.siom79.japicmp:japicmp:0.27.0"
 
 func TestSystemJavaProgramWithOtherNodes(t *testing.T) {
 	t.Parallel()
-	bothWays(t, releasesFrom(release.Level3), runJavaProgram)
+	bothWays(t, release.Level3, runJavaProgram)
+}
+
+func TestSystemOlderJavaPrograms(t *testing.T) {
+	t.Parallel()
+	olderReleasesFrom(release.Level3).eachInParallel(t, func(t *testing.T, commit string) {
+		runJavaProgram(t, commit, todaysSource(t), harness.Program(t))
+	})
 }
 
 // The program expects nothing that its own release did not do.
 func TestSystemReleasedJavaClientWithReleasedNode(t *testing.T) {
 	t.Parallel()
-	eachReleaseInParallel(t, release.Level3, func(t *testing.T, commit string) {
-		runJavaProgram(t, commit, release.Source(t, commit), release.Program(t, commit))
-	})
+	commit := namedReleaseFrom(t, release.Level3)
+	runJavaProgram(t, commit, release.Source(t, commit), release.Program(t, commit))
 }
 
 // runJavaProgram compiles and runs the program for a release with the client in source.
@@ -40,11 +47,10 @@ func runJavaProgram(t *testing.T, writtenFor, source, node string) {
 
 func TestSystemJavaNames(t *testing.T) {
 	t.Parallel()
-	eachReleaseInParallel(t, release.Level3, func(t *testing.T, commit string) {
-		for _, module := range []javaModule{javaClient, javaStarter} {
-			reportLost(t, module.lostNames(t, release.Source(t, commit), todaysSource(t)), nil)
-		}
-	})
+	commit := fullReleaseFrom(t, release.Level3)
+	for _, module := range []javaModule{javaClient, javaStarter} {
+		reportLost(t, module.lostNames(t, release.Source(t, commit), todaysSource(t)), nil)
+	}
 }
 
 // lostNames returns the changes after which a program no longer links or no longer compiles.

@@ -26,12 +26,12 @@ const (
 var leftOut = []omission{
 	{
 		reason:  "They test private modules.",
-		commits: []string{release.Level2, release.Level3, release.Level4},
+		commits: []string{release.Level2, release.Level3, release.Level4, release.Level5},
 		tests:   []releasedTest{{file: pytestDir + "test_http.py"}},
 	},
 	{
 		reason:  "They test private modules.",
-		commits: []string{release.Level3, release.Level4},
+		commits: []string{release.Level3, release.Level4, release.Level5},
 		tests: []releasedTest{
 			{file: pytestDir + "test_gate.py"},
 			{file: pytestDir + "test_slots.py"},
@@ -43,7 +43,7 @@ var leftOut = []omission{
 	},
 	{
 		reason:  "They test private modules.",
-		commits: []string{release.Level4},
+		commits: []string{release.Level4, release.Level5},
 		tests: []releasedTest{
 			{file: pytestDir + "test_old_cluster.py"},
 			{pytestDir + "test_option_names.py", "test_each_option_has_its_name"},
@@ -52,10 +52,31 @@ var leftOut = []omission{
 	{
 		reason: "Their fixtures import a private name, and Django 6 needs a newer Python than the " +
 			"one that the library's tools are installed for.",
-		commits: []string{release.Level2, release.Level3, release.Level4},
+		commits: []string{release.Level2, release.Level3, release.Level4, release.Level5},
 		tests: []releasedTest{
 			{file: "sdk/python/django_tests/test_failures.py"},
 			{file: "sdk/python/django_tests/test_tasks.py"},
+		},
+	},
+	{
+		reason:  "They test private modules, or read the imports in the library's source.",
+		commits: []string{release.Level5},
+		tests: []releasedTest{
+			{file: pytestDir + "test_batch_slots.py"},
+			{file: pytestDir + "test_layers.py"},
+			{file: vitestDir + "imports.test.mjs"},
+		},
+	},
+	{
+		reason: "They need Django 6, web servers or Redis, which the library's tools lack. The steps " +
+			"django, frameworks and libraries run today's versions of these files.",
+		commits: []string{release.Level5},
+		tests: []releasedTest{
+			{file: "sdk/python/django_tests/test_limits.py"},
+			{file: "sdk/python/framework_tests/test_django.py"},
+			{file: "sdk/python/framework_tests/test_fastapi.py"},
+			{file: "sdk/python/redis_tests/test_move_results.py"},
+			{file: "sdk/python/redis_tests/test_move_tasks.py"},
 		},
 	},
 	{
@@ -96,7 +117,7 @@ var leftOut = []omission{
 	},
 	{
 		reason:  "They compare files of the repository with each other, and do not use the library.",
-		commits: []string{release.Level3, release.Level4},
+		commits: []string{release.Level3, release.Level4, release.Level5},
 		tests: []releasedTest{
 			{file: "client/explanation_test.go"},
 			{pytestDir + "test_explanations.py", "test_the_django_backend_explains_its_options"},

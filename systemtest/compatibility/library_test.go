@@ -19,48 +19,27 @@ import (
 
 func TestSystemQuickPythonNames(t *testing.T) {
 	t.Parallel()
-	comparePythonNames(t, latestRelease)
-}
-
-func TestSystemOlderPythonNames(t *testing.T) {
-	t.Parallel()
-	comparePythonNames(t, olderReleasesFrom(release.Level2))
-}
-
-func comparePythonNames(t *testing.T, commits releases) {
 	today := todaysSource(t)
-	commits.each(t, func(t *testing.T, commit string) {
-		lost := outputOf(t, python(t, today, "testdata/lost_names.py", release.Source(t, commit), today))
-		reportLost(t, slices.Collect(strings.Lines(lost)), nil)
-		cache := filepath.Join(today, "sdk/python/.mypy_cache")
-		outputOf(t, python(t, today, "-m", "mypy", "--strict", "--cache-dir", cache, "testdata/program/"+commit+".py"))
-	})
+	commit := fullReleaseFrom(t, release.Level2)
+	lost := outputOf(t, python(t, today, "testdata/lost_names.py", release.Source(t, commit), today))
+	reportLost(t, slices.Collect(strings.Lines(lost)), nil)
+	cache := filepath.Join(today, "sdk/python/.mypy_cache")
+	outputOf(t, python(t, today, "-m", "mypy", "--strict", "--cache-dir", cache, "testdata/program/"+commit+".py"))
 }
 
 func TestSystemQuickTypeScriptNames(t *testing.T) {
 	t.Parallel()
-	compareTypeScriptNames(t, latestRelease, expectFailures(t))
-}
-
-func TestSystemOlderTypeScriptNames(t *testing.T) {
-	t.Parallel()
-	compareTypeScriptNames(t, olderReleasesFrom(release.Level2), expectFailures(t))
-}
-
-func compareTypeScriptNames(t *testing.T, commits releases, expected *expectations) {
+	commit := fullReleaseFrom(t, release.Level2)
 	today := typeScriptPackage(t, todaysSource(t))
-	commits.eachInParallel(t, func(t *testing.T, commit string) {
-		expected.report(t, commit, lostTypeScriptNames(t, commit, today)...)
-	})
+	expectFailures(t).report(t, commit, lostTypeScriptNames(t, commit, today)...)
 }
 
 // A type error of a program is a break only if the program compiles with its own release.
 func TestSystemTypeScriptProgramsCompileWithTheirRelease(t *testing.T) {
 	t.Parallel()
-	eachReleaseInParallel(t, release.Level2, func(t *testing.T, commit string) {
-		released := typeScriptPackage(t, release.Source(t, commit))
-		reportLost(t, lostTypeScriptNames(t, commit, released), nil)
-	})
+	commit := namedReleaseFrom(t, release.Level2)
+	released := typeScriptPackage(t, release.Source(t, commit))
+	reportLost(t, lostTypeScriptNames(t, commit, released), nil)
 }
 
 // lostTypeScriptNames compares a package with a release, and compiles the release's programs with it.
@@ -71,36 +50,36 @@ func lostTypeScriptNames(t *testing.T, commit, library string) []string {
 	return slices.Collect(strings.Lines(lost))
 }
 
-// bothWays combines the libraries of each release with today's node, and today's libraries with its node.
-func bothWays(t *testing.T, commits releases, test func(t *testing.T, commit, source, node string)) {
-	commits.eachInParallel(t, func(t *testing.T, commit string) {
-		t.Run("released library", func(t *testing.T) {
-			t.Parallel()
-			test(t, commit, release.Source(t, commit), harness.Program(t))
-		})
-		t.Run("released node", func(t *testing.T) {
-			t.Parallel()
-			test(t, commit, todaysSource(t), release.Program(t, commit))
-		})
+// bothWays combines the libraries of fullRelease with today's node, and today's libraries with its node.
+func bothWays(t *testing.T, first string, test func(t *testing.T, commit, source, node string)) {
+	commit := fullReleaseFrom(t, first)
+	t.Run("released library", func(t *testing.T) {
+		t.Parallel()
+		test(t, commit, release.Source(t, commit), harness.Program(t))
+	})
+	t.Run("released node", func(t *testing.T) {
+		t.Parallel()
+		test(t, commit, todaysSource(t), release.Program(t, commit))
 	})
 }
 
 func TestSystemQuickLibrariesWithOtherNodes(t *testing.T) {
 	t.Parallel()
-	bothWays(t, latestRelease, runLibraryPrograms)
+	bothWays(t, release.Level2, runLibraryPrograms)
 }
 
-func TestSystemOlderPythonAndTypeScriptWithOtherNodes(t *testing.T) {
+func TestSystemOlderPythonAndTypeScriptPrograms(t *testing.T) {
 	t.Parallel()
-	bothWays(t, olderReleasesFrom(release.Level2), runLibraryPrograms)
+	olderReleasesFrom(release.Level2).eachInParallel(t, func(t *testing.T, commit string) {
+		runLibraryPrograms(t, commit, todaysSource(t), harness.Program(t))
+	})
 }
 
 // The programs expect nothing that their own release did not do.
 func TestSystemReleasedLibrariesWithReleasedNode(t *testing.T) {
 	t.Parallel()
-	eachReleaseInParallel(t, release.Level2, func(t *testing.T, commit string) {
-		runLibraryPrograms(t, commit, release.Source(t, commit), release.Program(t, commit))
-	})
+	commit := namedReleaseFrom(t, release.Level2)
+	runLibraryPrograms(t, commit, release.Source(t, commit), release.Program(t, commit))
 }
 
 // runLibraryPrograms runs the programs that were written for a release with the libraries in source. They print where these are.

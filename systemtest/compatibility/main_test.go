@@ -13,14 +13,24 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/fastqueue/fastqueue/systemtest/harness"
+	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
 // tree is the root of the working tree.
 const tree = "../.."
 
-func TestMain(m *testing.M) { harness.Main(m) }
+func TestMain(m *testing.M) {
+	var err error
+	if fullRelease, err = chooseRelease(os.Getenv(releaseVariable), time.Now()); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(2)
+	}
+	fmt.Println("the full comparison is with release", release.Versions[fullRelease])
+	harness.Main(m)
+}
 
 // listTree opens all directories. "go test" then reuses no result after a change that only the programs of a test would read.
 var listTree = sync.OnceValue(func() error {

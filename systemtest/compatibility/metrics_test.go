@@ -30,22 +30,18 @@ var metricExceptions = map[string][]string{
 
 func TestSystemQuickMetrics(t *testing.T) {
 	t.Parallel()
-	compareMetrics(t, latestRelease)
-}
-
-func TestSystemOlderMetrics(t *testing.T) {
-	t.Parallel()
-	compareMetrics(t, olderReleasesFrom(release.Schema2))
-}
-
-func compareMetrics(t *testing.T, commits releases) {
 	scraped := scrapeMetrics(t, harness.Program(t))
 	documented := documentedMetrics(t, todaysSource(t))
-	commits.each(t, func(t *testing.T, commit string) {
-		released := scrapeMetrics(t, release.Program(t, commit))
+	releasesFrom(release.Schema2).each(t, func(t *testing.T, commit string) {
+		released := recorded(t, commit, "metrics", func() facts {
+			return scrapeMetrics(t, release.Program(t, commit))
+		})
+		inManual := recorded(t, commit, "documented-metrics", func() facts {
+			return documentedMetrics(t, release.Source(t, commit))
+		})
 		lost := released.without(scraped)
 		// One idle node lacks some metrics, such as those of its peers. Each version's tests compare the tables with its code.
-		for _, fact := range documentedMetrics(t, release.Source(t, commit)).without(released) {
+		for _, fact := range inManual.without(released) {
 			if !scraped[fact] && !documented[fact] {
 				lost = append(lost, fact)
 			}

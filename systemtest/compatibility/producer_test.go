@@ -47,6 +47,7 @@ func (c *cluster) requestsOf(t *testing.T, language, source, mode string) (reque
 
 func TestSystemPythonAndTypeScriptProducersAtLevel2(t *testing.T) {
 	t.Parallel()
+	skipUnlessFull(t, release.Level2)
 	c := startReleased(t, release.Level2, 1)
 	check := func(t *testing.T) {
 		for _, language := range []string{"python", "typescript"} {
@@ -69,12 +70,7 @@ func TestSystemPythonAndTypeScriptProducersAtLevel2(t *testing.T) {
 
 func TestSystemQuickProducers(t *testing.T) {
 	t.Parallel()
-	latestRelease.eachInParallel(t, compareProducers)
-}
-
-func TestSystemOlderPythonAndTypeScriptProducers(t *testing.T) {
-	t.Parallel()
-	olderReleasesFrom(release.Level3).eachInParallel(t, compareProducers)
+	compareProducers(t, fullReleaseFrom(t, release.Level3))
 }
 
 // compareProducers checks that a producer that uses nothing new sends the requests of a release,

@@ -41,6 +41,9 @@ func runGoTests(t *testing.T, r suiteRun) []testResult {
 	tests := loadGoTests(t, r.commit, pkg)
 	cmd := command(t, "go", "test", "-json", "-vet=off", "-count=1", "-timeout=4m", "-ldflags=-s")
 	cmd.Dir = filepath.Join(r.source, pkg)
+	if r.only != nil {
+		cmd.Args = append(cmd.Args, "-run=^"+r.selectedNames()+"$")
+	}
 	for _, name := range slices.Sorted(maps.Keys(tests.files)) {
 		path := filepath.Join(dir, name)
 		must(t, os.WriteFile(path, tests.publicPart(t, name), 0o600))

@@ -65,6 +65,9 @@ func (m javaModule) runJUnit(t *testing.T, r suiteRun) []testResult {
 		"org.junit.platform.console.ConsoleLauncher", "execute", "--disable-ansi-colors",
 		"--include-engine=junit-jupiter", "--reports-dir="+dir)
 	cmd.Dir = dir
+	if r.only != nil {
+		cmd.Args = append(cmd.Args, "--include-methodname=.*#"+r.selectedNames())
+	}
 	for _, file := range r.files {
 		_, path, _ := strings.Cut(strings.TrimSuffix(file, ".java"), "src/test/java/")
 		class := strings.ReplaceAll(path, "/", ".")

@@ -55,7 +55,12 @@ func runPytest(t *testing.T, r suiteRun) []testResult {
 	cmd.Dir = dir
 	for _, file := range r.files {
 		path := strings.TrimPrefix(file, "sdk/python/")
-		cmd.Args = append(cmd.Args, path)
+		if r.only == nil {
+			cmd.Args = append(cmd.Args, path)
+		}
+		for _, test := range r.only[file] {
+			cmd.Args = append(cmd.Args, path+"::"+test)
+		}
 		for _, test := range testsLeftOut(r.commit, file) {
 			cmd.Args = append(cmd.Args, "--deselect="+path+"::"+test)
 		}

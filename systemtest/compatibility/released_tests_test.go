@@ -4,9 +4,11 @@ package compatibility
 
 import (
 	"encoding/xml"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -17,8 +19,8 @@ import (
 )
 
 // A suite runs the tests that were released with a library. They are programs for that release,
-// so they run unchanged. Every file runs with today's library and today's node, unless leftOut
-// names it.
+// so they run unchanged. They run with today's library and today's node, unless leftOut names
+// them or they are repeats.
 type suite struct {
 	// first is the oldest release that has the library.
 	first string
@@ -37,6 +39,8 @@ type suite struct {
 type suiteRun struct {
 	commit, source, node string
 	files                []string
+	// only has the names of the tests to run in each file. If it is nil, all tests run.
+	only map[string][]string
 }
 
 type testResult struct {
@@ -47,22 +51,39 @@ type testResult struct {
 }
 
 func (s suite) check(t *testing.T, expected *expectations) {
-	eachReleaseInParallel(t, s.first, func(t *testing.T, commit string) {
-		skipUnlessSelected(t, commit)
+	commits := releasesFrom(s.first)
+	if fullRelease != release.Latest {
+		commits = releases{fullReleaseFrom(t, s.first)}
+	}
+	commits.eachInParallel(t, func(t *testing.T, commit string) {
 		start := func(name string, r suiteRun, prefix string) {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
-				for _, failure := range failuresOf(t, s.run(t, r)) {
+				for _, failure := range failuresOf(t, s.run(t, r), r.only == nil) {
 					expected.report(t, commit, prefix+failure)
 				}
 			})
 		}
 		files, today, node := s.files(t, commit), todaysSource(t), harness.Program(t)
-		for group := range slices.Chunk(files, s.filesPerRun) {
-			start("from "+filepath.Base(group[0]), suiteRun{commit, today, node, group}, "")
+		released := release.Source(t, commit)
+		if commit != fullRelease {
+			unique := s.uniqueTests(t, commit)
+			t.Logf("no later release has these tests: %q", unique)
+			if files = slices.Sorted(maps.Keys(unique)); len(files) > 0 {
+				start("unique tests", suiteRun{commit, today, node, files, unique}, "")
+			}
+			return
 		}
 
-		crossed := slices.DeleteFunc(slices.Clone(files), func(file string) bool {
+		changed := slices.DeleteFunc(slices.Clone(files), func(file string) bool {
+			return equalsTodays(t, released, today, file)
+		})
+		t.Logf("%d of %d files equal today's", len(files)-len(changed), len(files))
+		for group := range slices.Chunk(changed, s.filesPerRun) {
+			start("from "+filepath.Base(group[0]), suiteRun{commit, today, node, group, nil}, "")
+		}
+
+		crossed := slices.DeleteFunc(files, func(file string) bool {
 			return !slices.Contains(s.crossed, filepath.Base(file))
 		})
 		if len(crossed) != len(s.crossed) {
@@ -70,9 +91,9 @@ func (s suite) check(t *testing.T, expected *expectations) {
 		}
 		if len(crossed) > 0 {
 			// With the prefixes, an expected failure excuses only one combination.
-			oldNode := suiteRun{commit, today, release.Program(t, commit), crossed}
+			oldNode := suiteRun{commit, today, release.Program(t, commit), crossed, nil}
 			start("released node", oldNode, "released node: ")
-			oldLibrary := suiteRun{commit, release.Source(t, commit), node, crossed}
+			oldLibrary := suiteRun{commit, released, node, crossed, nil}
 			start("released library", oldLibrary, "released library: ")
 		}
 	})
@@ -93,8 +114,9 @@ func (s suite) files(t *testing.T, commit string) (files []string) {
 	return files
 }
 
-// failuresOf returns "FILE: TEST" and the output for each failed test. Some test must have passed.
-func failuresOf(t *testing.T, results []testResult) (failures []string) {
+// failuresOf returns "FILE: TEST" and the output for each failed test. In whole files, some test
+// must have passed.
+func failuresOf(t *testing.T, results []testResult, areWholeFiles bool) (failures []string) {
 	passed := 0
 	for _, result := range results {
 		switch {
@@ -107,7 +129,7 @@ func failuresOf(t *testing.T, results []testResult) (failures []string) {
 		}
 	}
 	t.Logf("%d passed, %d failed", passed, len(failures))
-	if passed == 0 {
+	if passed == 0 && areWholeFiles {
 		t.Error("no test has passed")
 	}
 	return failures
@@ -176,8 +198,36 @@ func (r suiteRun) executeJUnit(t *testing.T, cmd *exec.Cmd, report string) []tes
 		if !slices.ContainsFunc(results, hasRun) {
 			t.Errorf("no test of %s has run", file)
 		}
+		for _, name := range r.only[file] {
+			pattern := regexp.MustCompile("^" + namePattern(name))
+			if !slices.ContainsFunc(results, func(result testResult) bool { return pattern.MatchString(result.name) }) {
+				t.Errorf("%s: %s has not run", file, name)
+			}
+		}
 	}
 	return results
+}
+
+var parameterInName = regexp.MustCompile(`%[a-zA-Z#$]|\$\{.*\}|\$[\w.]+|\\.`)
+
+// namePattern returns a regular expression for the names that a test gets from its parameters.
+func namePattern(name string) string {
+	parts := parameterInName.Split(name, -1)
+	for i, part := range parts {
+		parts[i] = regexp.QuoteMeta(part)
+	}
+	return strings.Join(parts, `[\s\S]*`)
+}
+
+// selectedNames returns a regular expression for the names in r.only.
+func (r suiteRun) selectedNames() string {
+	var patterns []string
+	for _, file := range r.files {
+		for _, name := range r.only[file] {
+			patterns = append(patterns, namePattern(name))
+		}
+	}
+	return "(" + strings.Join(patterns, "|") + ")"
 }
 
 // fileOf finds the file for the class name in a report, such as "tests.test_worker",

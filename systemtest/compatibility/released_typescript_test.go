@@ -42,6 +42,9 @@ func runVitest(t *testing.T, r suiteRun) []testResult {
 			names += "(?! ?" + regexp.QuoteMeta(test) + "$)"
 		}
 	}
+	if r.only != nil {
+		names += " ?" + r.selectedNames() + "$"
+	}
 	cmd.Args = append(cmd.Args, "--testNamePattern="+names)
 	return r.executeJUnit(t, cmd, report)
 }

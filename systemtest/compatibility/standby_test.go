@@ -18,44 +18,42 @@ import (
 func TestSystemRestoreStandby(t *testing.T) {
 	t.Parallel()
 	eachLogStore(t, func(t *testing.T, logStore string) {
-		eachReleaseInParallel(t, release.Level3, func(t *testing.T, commit string) {
-			old := startReleased(t, commit, 1, "--log-store="+logStore)
-			old.addStandby()
-			s := old.newStock("copied")
-			before := old.contents()
-			old.waitStandby()
-			old.kill(old.All()...)
-			restore(s, before, old.standby.DataDir, logStore)
-		})
+		commit := fullReleaseFrom(t, release.Level3)
+		old := startReleased(t, commit, 1, "--log-store="+logStore)
+		old.addStandby()
+		s := old.newStock("copied")
+		before := old.contents()
+		old.waitStandby()
+		old.kill(old.All()...)
+		restore(s, before, old.standby.DataDir, logStore)
 	})
 }
 
 // The release has switched to its standby, and the new cluster is still paused at the upgrade.
 func TestSystemPausedClusterStaysPaused(t *testing.T) {
 	t.Parallel()
-	eachReleaseInParallel(t, release.Level3, func(t *testing.T, commit string) {
-		today, old := harness.Program(t), startReleased(t, commit, 1)
-		old.addStandby()
-		s := old.newStock("paused")
-		old.waitStandby()
-		old.kill(old.All()...)
+	commit := fullReleaseFrom(t, release.Level3)
+	today, old := harness.Program(t), startReleased(t, commit, 1)
+	old.addStandby()
+	s := old.newStock("paused")
+	old.waitStandby()
+	old.kill(old.All()...)
 
-		c := newCluster(t, old.Binary, 1)
-		c.origin = commit
-		n := c.Nodes[0]
-		output(t, "", old.Binary, "restore", old.standby.DataDir, "--paused",
-			"--data-dir", n.DataDir, "--node-name", n.Name)
-		must(t, c.Open(t.Context()))
-		c.stop(n)
-		c.shortenLevelDelay()
-		c.start(today, n)
-		c.waitLevel(fsm.MaxLevel)
+	c := newCluster(t, old.Binary, 1)
+	c.origin = commit
+	n := c.Nodes[0]
+	output(t, "", old.Binary, "restore", old.standby.DataDir, "--paused",
+		"--data-dir", n.DataDir, "--node-name", n.Name)
+	must(t, c.Open(t.Context()))
+	c.stop(n)
+	c.shortenLevelDelay()
+	c.start(today, n)
+	c.waitLevel(fsm.MaxLevel)
 
-		s.c, s.api = c, c.admin()
-		s.receiveNothing("order", "the cluster is paused")
-		equal(t, "the cluster was paused", get(s.api.ResumeCluster(t.Context()))(t), true)
-		s.useRestored()
-	})
+	s.c, s.api = c, c.admin()
+	s.receiveNothing("order", "the cluster is paused")
+	equal(t, "the cluster was paused", get(s.api.ResumeCluster(t.Context()))(t), true)
+	s.useRestored()
 }
 
 // addStandby starts a standby with the cluster's first program. It serves no clients, so it is

@@ -17,18 +17,22 @@ type deadParent struct {
 	child client.Delivery // the latest one
 }
 
-func (s *workflowStock) storeDeadParents() {
-	s.create("child-letters", client.QueueSettings{})
-	s.create("mortal-children", client.QueueSettings{
-		VisibilityTimeout: hour, MaxAttempts: 5, DeadLetterQueue: s.n("child-letters"),
-	})
-	s.deadParents = []*deadParent{
+func newDeadParents() []*deadParent {
+	return []*deadParent{
 		{name: "dead-parent", childQueue: "children"},
 		{name: "retried-parent", childQueue: "children", diesTwice: true},
 		{name: "doomed-parent", childQueue: "children", diesLater: true},
 		{name: "parent-of-letter", childQueue: "mortal-children"},
 		{name: "doomed-parent-of-letter", childQueue: "mortal-children", diesLater: true},
 	}
+}
+
+func (s *workflowStock) storeDeadParents() {
+	s.create("child-letters", client.QueueSettings{})
+	s.create("mortal-children", client.QueueSettings{
+		VisibilityTimeout: hour, MaxAttempts: 5, DeadLetterQueue: s.n("child-letters"),
+	})
+	s.deadParents = newDeadParents()
 	for _, p := range s.deadParents {
 		s.call(s.begin(p.name), p.childQueue, "good", "retried")
 		s.finishChild(p.childQueue, s.lease(p.childQueue, "good"))

@@ -21,8 +21,8 @@ import (
 // level2Stock is the part of a stock that needs level 2.
 type level2Stock struct {
 	*stock
-	packed      []string              // bodies that are left in the blocks
-	kept        map[string]client.Ref // by body
+	packed      []string          // bodies that are left in the blocks
+	kept        map[string]string // message IDs by body
 	issuerToken string
 	streamedAt  int64  // time of a write that is still open in its session
 	streamedID  string // its result
@@ -32,7 +32,7 @@ type level2Stock struct {
 var largeResult = strings.Repeat("result ", 10_000)
 
 func newLevel2Stock(base *stock) *level2Stock {
-	s := &level2Stock{stock: base, kept: map[string]client.Ref{}}
+	s := &level2Stock{stock: base, kept: map[string]string{}}
 	s.storeBlocks()
 	s.storeFinished()
 	s.storeSets()
@@ -52,6 +52,9 @@ func (s *level2Stock) useData() {
 	s.useFinished()
 	s.useSets()
 	s.celery(todaysSource(s.t), "read")
+	if s.issuerToken == "" {
+		return // the issuer of a recorded stock no longer runs
+	}
 	caller := get(s.c.connect(client.Config{Token: s.issuerToken}).Caller(s.t.Context()))(s.t)
 	equal(s.t, "rights from an issuer", caller.Can, []string{"look " + s.n("*")})
 }
@@ -107,22 +110,22 @@ func (s *level2Stock) storeFinished() {
 	})
 	s.create("moved", client.QueueSettings{})
 	for _, body := range []string{"small", "large", "running", "cancelled", "moved"} {
-		s.kept[body] = client.ByID(s.send("kept", client.Message{Body: body, Key: body, Keep: 2 * time.Hour}).MessageID)
+		s.kept[body] = s.send("kept", client.Message{Body: body, Key: body, Keep: 2 * time.Hour}).MessageID
 	}
 	s.finish("kept", "small", "42")
 	s.finish("kept", "large", largeResult)
 	must(s.t, s.api.ReportProgress(ctx, s.n("kept"), s.receive("kept", "running")[0].ReceiptHandle, time.Hour, "half"))
-	must(s.t, s.api.Cancel(ctx, s.n("kept"), s.kept["cancelled"]))
-	get(s.api.Return(ctx, s.n("kept"), s.kept["moved"], client.ReturnOptions{Queue: s.n("moved")}))(s.t)
+	must(s.t, s.api.Cancel(ctx, s.n("kept"), client.ByID(s.kept["cancelled"])))
+	get(s.api.Return(ctx, s.n("kept"), client.ByID(s.kept["moved"]), client.ReturnOptions{Queue: s.n("moved")}))(s.t)
 }
 
 func (s *level2Stock) useFinished() {
 	peek := func(m client.Ref) client.Peeked { return get(s.api.PeekOne(s.t.Context(), s.n("kept"), m))(s.t) }
 	equal(s.t, "result by key", peek(client.ByKey("small")).Result, "42")
-	equal(s.t, "large result is whole", peek(s.kept["large"]).Result == largeResult, true)
-	equal(s.t, "cancelled job", peek(s.kept["cancelled"]).State, client.Cancelled)
+	equal(s.t, "large result is whole", peek(client.ByID(s.kept["large"])).Result == largeResult, true)
+	equal(s.t, "cancelled job", peek(client.ByID(s.kept["cancelled"])).State, client.Cancelled)
 	s.finish("moved", "moved", "elsewhere")
-	equal(s.t, "result of a moved job", peek(s.kept["moved"]).Result, "elsewhere")
+	equal(s.t, "result of a moved job", peek(client.ByID(s.kept["moved"])).Result, "elsewhere")
 }
 
 // storeSets leaves a set in each status that needs no waiting, and a member of a deleted one.

@@ -183,11 +183,21 @@ func (s *level4Stock) useQuotas() {
 		s.receiveNothing(stalledQueue, "the queue is stalled")
 		s.setQuota("team.", raised)
 	}
-	must(t, s.api.Delete(ctx, s.n(stalledQueue), s.receive(stalledQueue, "behind")[0].ReceiptHandle))
+	finishBehind := func() {
+		must(t, s.api.Delete(ctx, s.n(stalledQueue), s.receive(stalledQueue, "behind")[0].ReceiptHandle))
+	}
+	if s.c.hasLevel5Data() {
+		s.receiveNothing(stalledQueue, "the queue first takes the grown job to its end")
+	} else {
+		finishBehind()
+	}
 	s.returnJob(stalledQueue, client.ByID(s.ids["grown"]), client.ReturnOptions{})
 	grown := s.receive(stalledQueue, "grown")[0]
 	equal(t, "step records in a stalled queue", describeSteps(grown.Steps),
 		[]string{"step first: " + largeStep, "step second: " + largeStep, "sleep nap:"})
 	must(t, s.api.Delete(ctx, s.n(stalledQueue), grown.ReceiptHandle))
+	if s.c.hasLevel5Data() {
+		finishBehind()
+	}
 	equal(t, "bytes of a quota without jobs", s.setQuota("team.", raised).Bytes, 0)
 }

@@ -11,9 +11,14 @@ import (
 )
 
 // sagaStock has workflows that are stopped, have restarted, or have got sends as signals. They are
-// in the queue "sagas", and the first body of each workflow is also its key. Only the workers of
+// in one queue, and the first body of each workflow is also its key. Only the workers of
 // the libraries know the fields for these features, so the stock uses the HTTP API.
-type sagaStock struct{ *stock }
+type sagaStock struct {
+	*stock
+	queue string
+}
+
+const sagaQueue = "sagas"
 
 type fields = map[string]any
 
@@ -30,8 +35,8 @@ type sagaJob struct {
 }
 
 func newSagaStock(base *stock) *sagaStock {
-	s := &sagaStock{base}
-	s.create("sagas", client.QueueSettings{VisibilityTimeout: hour, KeepFinished: hour, Workflow: true})
+	s := &sagaStock{base, sagaQueue}
+	s.create(s.queue, client.QueueSettings{VisibilityTimeout: hour, KeepFinished: hour, Workflow: true})
 	s.storeStops()
 	s.storeRestart()
 	s.storeCart()
@@ -42,7 +47,7 @@ func (s *sagaStock) finishAll() {
 	s.finishStops()
 	s.finishRestart()
 	s.finishCart()
-	equal(s.t, "unfinished sagas", s.details("sagas").MessageCount, 0)
+	equal(s.t, "unfinished sagas", s.details(s.queue).MessageCount, 0)
 }
 
 // stopRecord describes the record of a stop that has ended the wait of awaitDecision.
@@ -70,7 +75,7 @@ func (s *sagaStock) finishStops() {
 	s.stop("stoppable")
 	s.act("ReturnMessage", s.lease("stoppable", firstRecord, stopRecord), fields{"Stopped": true})
 
-	s.returnJob("sagas", client.ByKey("pending"), client.ReturnOptions{})
+	s.returnJob(s.queue, client.ByKey("pending"), client.ReturnOptions{})
 	s.awaitDecision(s.lease("pending", firstRecord))
 	s.act("ReturnMessage", s.lease("pending", firstRecord, stopRecord), fields{"Stopped": true})
 
@@ -81,9 +86,9 @@ func (s *sagaStock) finishStops() {
 	s.act("ReturnMessage", job, fields{"Stopped": true})
 
 	for _, key := range []string{"stoppable", "pending", "refunding", "stopped"} {
-		state := s.peek("sagas", client.ByKey(key).OrEnded()).State
+		state := s.peek(s.queue, client.ByKey(key).OrEnded()).State
 		equal(s.t, "state of the saga "+key, state, client.Cancelled)
-		again := s.send("sagas", client.Message{Body: "again", Key: key, IfExists: client.IfExistsOnce})
+		again := s.send(s.queue, client.Message{Body: "again", Key: key, IfExists: client.IfExistsOnce})
 		equal(s.t, "the stopped saga "+key+" keeps its key", again.Duplicate, true)
 	}
 }
@@ -100,7 +105,7 @@ func (s *sagaStock) finishRestart() {
 	s.signal("import", "approve")
 	job := s.lease("page 2", "signal hurry: 1", "signal approve: 1")
 	s.act("ReturnMessage", job, fields{"Restart": fields{"MessageBody": "page 3"}})
-	equal(s.t, "restarts", s.peek("sagas", client.ByKey("import")).Restarts, 2)
+	equal(s.t, "restarts", s.peek(s.queue, client.ByKey("import")).Restarts, 2)
 	s.act("DeleteMessage", s.lease("page 3"), fields{})
 }
 
@@ -124,13 +129,13 @@ func (s *sagaStock) finishCart() {
 
 func (s *sagaStock) addToCart(item string) {
 	s.t.Helper()
-	s.send("sagas", client.Message{Body: item, Key: "cart", IfExists: client.IfExistsSignal})
+	s.send(s.queue, client.Message{Body: item, Key: "cart", IfExists: client.IfExistsSignal})
 }
 
 // begin sends a workflow, receives it and saves its first step.
 func (s *sagaStock) begin(key string) sagaJob {
 	s.t.Helper()
-	s.send("sagas", client.Message{Body: key, Key: key, IfExists: client.IfExistsOnce})
+	s.send(s.queue, client.Message{Body: key, Key: key, IfExists: client.IfExistsOnce})
 	job := s.lease(key)
 	step := fields{"Name": "charge", "Value": "paid"}
 	s.act("ChangeMessageVisibility", job, fields{"VisibilityTimeout": hour, "Step": step})
@@ -147,12 +152,12 @@ func (s *sagaStock) awaitDecision(job sagaJob) {
 
 func (s *sagaStock) stop(key string) {
 	s.t.Helper()
-	get(s.api.Stop(s.t.Context(), s.n("sagas"), client.ByKey(key), "customer"))(s.t)
+	get(s.api.Stop(s.t.Context(), s.n(s.queue), client.ByKey(key), "customer"))(s.t)
 }
 
 func (s *sagaStock) signal(key, name string) {
 	s.t.Helper()
-	get(s.api.Signal(s.t.Context(), s.n("sagas"), client.ByKey(key), name, "1"))(s.t)
+	get(s.api.Signal(s.t.Context(), s.n(s.queue), client.ByKey(key), name, "1"))(s.t)
 }
 
 // lease receives the only ready job, which must have the given body and step records.
@@ -162,7 +167,7 @@ func (s *sagaStock) lease(body string, records ...string) sagaJob {
 	var response struct{ Messages []sagaJob }
 	must(s.t, json.Unmarshal([]byte(text), &response))
 	if len(response.Messages) != 1 || response.Messages[0].Body != body {
-		s.t.Fatalf("received %s from %s, want %q", text, s.n("sagas"), body)
+		s.t.Fatalf("received %s from %s, want %q", text, s.n(s.queue), body)
 	}
 	job := response.Messages[0]
 	equal(s.t, "step records of the saga "+body, describeSteps(job.Steps), records)
@@ -177,12 +182,15 @@ func (s *sagaStock) act(action string, job sagaJob, request fields) {
 
 func (s *sagaStock) post(request fields) string {
 	s.t.Helper()
-	url := s.c.Nodes[0].URL() + "/v1/queue/" + s.n("sagas")
+	url := s.c.Nodes[0].URL() + "/v1/queue/" + s.n(s.queue)
 	body := get(json.Marshal(request))(s.t)
 	return s.c.retry(string(body), func() *http.Request {
 		r := get(http.NewRequestWithContext(s.t.Context(), http.MethodPost, url, bytes.NewReader(body)))(s.t)
 		r.Header.Set("Authorization", "Bearer "+s.c.Token())
 		r.Header.Set("FastQueue-Features", "tries")
+		if s.queue == rollbackQueue {
+			r.Header.Set("FastQueue-Features", "tries, rollbacks")
+		}
 		return r
 	})
 }

@@ -29,7 +29,7 @@ const (
 )
 
 // stock is data that uses every feature of its cluster's release, with the secrets and handles that its clients keep. A cluster can
-// hold several stocks.
+// hold several stocks. The recordings have what it stored for their releases, so add only data of a new level.
 type stock struct {
 	t      *testing.T
 	c      *cluster
@@ -50,11 +50,16 @@ type stock struct {
 	level2 *level2Stock // nil: the release is older
 	level3 *level3Stock // nil: the release is older
 	level4 *level4Stock // nil: the release is older
+	level5 *level5Stock // nil: the release is older
+}
+
+func (c *cluster) emptyStock(name string) *stock {
+	return &stock{t: c.t, c: c, api: c.admin(), prefix: stockPrefix + name + "-"}
 }
 
 func (c *cluster) newStock(name string) *stock {
 	c.t.Helper()
-	s := &stock{t: c.t, c: c, api: c.admin(), prefix: stockPrefix + name + "-"}
+	s := c.emptyStock(name)
 	s.storeCredentials()
 	s.storeQueues()
 	s.storeStates()
@@ -69,6 +74,9 @@ func (c *cluster) newStock(name string) *stock {
 	}
 	if c.hasLevel4Data() {
 		s.level4 = newLevel4Stock(s)
+	}
+	if c.hasLevel5Data() {
+		s.level5 = newLevel5Stock(s)
 	}
 	return s
 }
@@ -229,7 +237,7 @@ func (s *stock) sqs(action string, in map[string]any) []sqsMessage {
 		r.Header.Set("Content-Type", "application/x-amz-json-1.0")
 		r.Header.Set("X-Amz-Target", "AmazonSQS."+action)
 		key := aws.Credentials{AccessKeyID: s.key.AccessKeyID, SecretAccessKey: s.key.SecretAccessKey}
-		must(s.t, v4.NewSigner().SignHTTP(s.t.Context(), key, r, fmt.Sprintf("%x", sha256.Sum256(body)), "sqs", "us-east-1", time.Now()))
+		must(s.t, v4.NewSigner().SignHTTP(s.t.Context(), key, r, fmt.Sprintf("%x", sha256.Sum256(body)), "sqs", "us-east-1", s.c.now()))
 		return r
 	})
 	var out struct{ Messages []sqsMessage }

@@ -39,6 +39,9 @@ func (s *stock) useRestored() {
 	if s.level4 != nil {
 		s.level4.useData()
 	}
+	if s.level5 != nil {
+		s.level5.useData()
+	}
 }
 
 func (s *stock) useLogins() {

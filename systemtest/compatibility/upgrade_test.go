@@ -24,20 +24,20 @@ var lightLoad = load.Options{Plain: 8, Registers: 1, Interval: 10 * time.Millise
 
 func TestSystemQuickRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	workers := buildWorkers(t, release.Latest, "go", "python", "typescript")
-	u := startUpgrade(t, release.Latest, "wal", lightLoad)
+	commit := fullReleaseFrom(t, release.Level2)
+	workers := buildWorkers(t, commit, "go", "python", "typescript")
+	u := startUpgrade(t, commit, "wal", lightLoad)
 	u.run(workers, func() {})
 	u.finish()
 }
 
 func TestSystemRollingUpgradeWithJava(t *testing.T) {
 	t.Parallel()
-	eachReleaseInParallel(t, release.Level3, func(t *testing.T, commit string) {
-		workers := buildWorkers(t, commit, "java")
-		u := startUpgrade(t, commit, "wal", lightLoad)
-		u.run(workers, func() {})
-		u.finish()
-	})
+	commit := fullReleaseFrom(t, release.Level3)
+	workers := buildWorkers(t, commit, "java")
+	u := startUpgrade(t, commit, "wal", lightLoad)
+	u.run(workers, func() {})
+	u.finish()
 }
 
 // At night, the load uses all kinds of requests, and each version also installs a snapshot of the other.
@@ -48,30 +48,28 @@ func TestSystemRollingUpgrade(t *testing.T) {
 	for _, logStore := range []string{"wal", "bolt"} {
 		t.Run(logStore, func(t *testing.T) {
 			t.Parallel()
-			eachReleaseInParallel(t, release.Level1, func(t *testing.T, commit string) {
-				skipUnlessSelected(t, commit)
-				loaded.Lock()
-				unlock := sync.OnceFunc(loaded.Unlock)
-				defer unlock()
-				o := load.Everything()
-				o.Interval = 1500 * time.Millisecond // as in scripts/faults.sh. Otherwise each request of a stock waits for the load
-				o.Scenarios = 0                      // they expect today's rules
-				if commit == release.Level1 {
-					o.Streams, o.Subscribers = false, 0
-				}
-				if commit == release.Level2 {
-					o.Handlers = 0 // after the pause of sendSnapshot, its nodes push jobs whose leases have expired
-				}
-				var workers []workerPair
-				if releasedSince(commit, release.Level2) {
-					workers = buildWorkers(t, commit, "go", "python", "typescript")
-				}
-				// raft-wal serves compacted entries until their whole segment is deleted.
-				u := startUpgrade(t, commit, logStore, o, "--snapshot-entries=50", "--trailing-logs=5", "--segment-bytes=4KiB")
-				u.run(workers, u.sendSnapshot)
-				unlock()
-				u.finish()
-			})
+			commit := fullReleaseFrom(t, release.Level1)
+			loaded.Lock()
+			unlock := sync.OnceFunc(loaded.Unlock)
+			defer unlock()
+			o := load.Everything()
+			o.Interval = 1500 * time.Millisecond // as in scripts/faults.sh. Otherwise each request of a stock waits for the load
+			o.Scenarios = 0                      // they expect today's rules
+			if commit == release.Level1 {
+				o.Streams, o.Subscribers = false, 0
+			}
+			if commit == release.Level2 {
+				o.Handlers = 0 // after the pause of sendSnapshot, its nodes push jobs whose leases have expired
+			}
+			var workers []workerPair
+			if releasedSince(commit, release.Level2) {
+				workers = buildWorkers(t, commit, "go", "python", "typescript")
+			}
+			// raft-wal serves compacted entries until their whole segment is deleted.
+			u := startUpgrade(t, commit, logStore, o, "--snapshot-entries=50", "--trailing-logs=5", "--segment-bytes=4KiB")
+			u.run(workers, u.sendSnapshot)
+			unlock()
+			u.finish()
 		})
 	}
 }

@@ -17,46 +17,31 @@ const chart = "deploy/helm/fastqueue"
 
 func TestSystemQuickHelmValues(t *testing.T) {
 	t.Parallel()
-	compareHelmValues(t, latestRelease)
-}
-
-func TestSystemOlderHelmValues(t *testing.T) {
-	t.Parallel()
-	compareHelmValues(t, olderReleasesFrom(release.Level2))
-}
-
-func compareHelmValues(t *testing.T, commits releases) {
-	defaults := func(t *testing.T, source string) facts {
+	defaults := func(t *testing.T, text string) facts {
 		var values map[string]any
-		must(t, yaml.Unmarshal([]byte(readFile(t, source, chart, "values.yaml")), &values))
+		must(t, yaml.Unmarshal([]byte(text), &values))
 		f := facts{}
 		f.addJSON("default ", values)
 		return f.requireSome(t, 50)
 	}
-	commits.each(t, func(t *testing.T, commit string) {
-		reportLost(t, defaults(t, release.Source(t, commit)).without(defaults(t, todaysSource(t))), nil)
+	releasesFrom(release.Level2).each(t, func(t *testing.T, commit string) {
+		released := defaults(t, recordedFile(t, commit, chart+"/values.yaml"))
+		reportLost(t, released.without(defaults(t, readFile(t, tree, chart, "values.yaml"))), nil)
 		compareSchema(t, commit, chart+"/values.schema.json")
 	})
 }
 
 func TestSystemQuickFilesOfApply(t *testing.T) {
 	t.Parallel()
-	compareFilesOfApply(t, latestRelease)
-}
-
-func TestSystemOlderFilesOfApply(t *testing.T) {
-	t.Parallel()
-	compareFilesOfApply(t, olderReleasesFrom(release.Level2))
-}
-
-func compareFilesOfApply(t *testing.T, commits releases) {
-	commits.each(t, func(t *testing.T, commit string) { compareSchema(t, commit, "docs/apply.schema.json") })
+	releasesFrom(release.Level2).each(t, func(t *testing.T, commit string) {
+		compareSchema(t, commit, "docs/apply.schema.json")
+	})
 }
 
 // compareSchema fails if today's JSON Schema may reject a file that the release accepts. It cannot tell whether another pattern
 // or limit is wider, so such a change needs an exception.
 func compareSchema(t *testing.T, commit, file string) {
-	released, today := readSchema(t, release.Source(t, commit), file), readSchema(t, todaysSource(t), file)
+	released, today := readSchema(t, recordedFile(t, commit, file)), readSchema(t, readFile(t, tree, file))
 	lost := released.offers.requireSome(t, 100).without(today.offers)
 	for _, rule := range today.rules.without(released.rules) {
 		if value, _, _ := strings.Cut(rule, " "); released.offers[value] {
@@ -72,9 +57,9 @@ type valueSchema struct {
 	definitions   map[string]any
 }
 
-func readSchema(t *testing.T, source, file string) *valueSchema {
+func readSchema(t *testing.T, text string) *valueSchema {
 	var root map[string]any
-	must(t, json.Unmarshal([]byte(readFile(t, source, file)), &root))
+	must(t, json.Unmarshal([]byte(text), &root))
 	s := &valueSchema{offers: facts{}, rules: facts{}}
 	s.definitions, _ = root["definitions"].(map[string]any)
 	s.add("$", root)

@@ -41,30 +41,29 @@ func TestSystemFailedWorkflowsWithJava(t *testing.T) {
 // upgradeFailedWorkflows begins workflows with the node and the workers of a release. Children die
 // and workers crash, both before and after the upgrade, and no step may run too often.
 func upgradeFailedWorkflows(t *testing.T, language string) {
-	eachReleaseInParallel(t, release.Level3, func(t *testing.T, commit string) {
-		workers, today := buildWorkers(t, commit, language)[0], harness.Program(t)
-		c := startReleased(t, commit, 1)
-		rights := []string{"receive *", "send *"}
-		key := get(c.admin().CreateAPIKey(t.Context(), "workers", rights, 0))(t)
-		oldWorker, newWorker := c.withKey(workers.released, key), c.withKey(workers.today, key)
+	commit := fullReleaseFrom(t, release.Level3)
+	workers, today := buildWorkers(t, commit, language)[0], harness.Program(t)
+	c := startReleased(t, commit, 1)
+	rights := []string{"receive *", "send *"}
+	key := get(c.admin().CreateAPIKey(t.Context(), "workers", rights, 0))(t)
+	oldWorker, newWorker := c.withKey(workers.released, key), c.withKey(workers.today, key)
 
-		forOld, forNew := c.newFailedFlows("old"), c.newFailedFlows("new")
-		forOld.beginParents(oldWorker)
-		forNew.beginParents(oldWorker)
-		early, late := c.newFailedFlows("early-crash"), c.newFailedFlows("late-crash")
-		early.crashInStep(oldWorker)
+	forOld, forNew := c.newFailedFlows("old"), c.newFailedFlows("new")
+	forOld.beginParents(oldWorker)
+	forNew.beginParents(oldWorker)
+	early, late := c.newFailedFlows("early-crash"), c.newFailedFlows("late-crash")
+	early.crashInStep(oldWorker)
 
-		c.stop(c.Nodes...)
-		c.shortenLevelDelay()
-		c.start(today, c.Nodes...)
-		c.waitLevel(fsm.MaxLevel)
+	c.stop(c.Nodes...)
+	c.shortenLevelDelay()
+	c.start(today, c.Nodes...)
+	c.waitLevel(fsm.MaxLevel)
 
-		forOld.finishParents(oldWorker)
-		forNew.finishParents(newWorker)
-		late.crashInStep(oldWorker)
-		early.finishAfterCrash(newWorker)
-		late.finishAfterCrash(newWorker)
-	})
+	forOld.finishParents(oldWorker)
+	forNew.finishParents(newWorker)
+	late.crashInStep(oldWorker)
+	early.finishAfterCrash(newWorker)
+	late.finishAfterCrash(newWorker)
 }
 
 // failedFlows has queues of its own, which one worker at a time serves. Its jobs are flows of

@@ -34,6 +34,11 @@ const (
 // Commits lists all releases, the oldest first.
 var Commits = []string{Schema2, Level1, Level2, Level3, Level4, Level5}
 
+// Versions has the version number of each release.
+var Versions = map[string]string{
+	Schema2: "0.1", Level1: "0.2", Level2: "0.3", Level3: "0.4", Level4: "0.5", Level5: "0.6",
+}
+
 // Source returns a directory with the files of a commit. The caller must not change them.
 func Source(t testing.TB, commit string) string {
 	t.Helper()
