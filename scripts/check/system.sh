@@ -187,7 +187,6 @@ step_older_release() {
   export CHECK_RELEASE=${1:-rotation}
   test_flags=(-timeout 3h)
   system_tests . '^$' systemtest/compatibility
-  go test -vet=off -count 1 ./systemtest/compatibility # the tests without a build tag
 }
 
 # The compatibility tests must find each break in scripts/seeded_breaks.

@@ -3,12 +3,14 @@
 package compatibility
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
@@ -20,6 +22,8 @@ import (
 var admittedBreaks = map[string]string{
 	"on its source queue":         "TestSystemBreakOfWritesToDeadLetters",
 	"sender of its payload":       "TestSystemBreakOfReadingASuccessor",
+	"gets the signals":            "TestSystemBreakOfSignalsBeforeAReplacement",
+	"`FASTQUEUE_DRY_RUN`":         "TestSystemBreakOfTheVariableForDryRuns",
 	"disk reserve":                "TestSystemBreakOnAFullDisk",
 	"plain `Lifecycle` beans":     "TestSystemBreakOfJavaLifecycleBeans",
 	"with `max_attempts` 1":       "TestSystemBreakOfWebhooksWithOneAttempt",
@@ -156,5 +160,45 @@ func TestSystemBreakOfPythonCallItems(t *testing.T) {
 			}
 		}
 		return failures
+	})
+}
+
+func TestSystemBreakOfSignalsBeforeAReplacement(t *testing.T) {
+	t.Parallel()
+	showBreak(t, expectFailures(t), release.Level4, approveReplacedDocument)
+}
+
+// approveReplacedDocument approves a job by its key during its first step, which then fails once.
+func approveReplacedDocument(t *testing.T, _, binary string) []string {
+	s, ctx := stockWithKey(t, binary, "send documents"), t.Context()
+	s.create("documents", client.QueueSettings{Workflow: true})
+	send := func(body string) {
+		s.send("documents", client.Message{Body: body, Key: "terms", IfExists: client.IfExistsReplace})
+	}
+	send("version 1")
+	running := client.ByReceipt(s.receive("documents", "version 1")[0].ReceiptHandle)
+	send("version 2")
+	get(s.api.Signal(ctx, "documents", client.ByKey("terms"), "approval", "1"))(t)
+	s.returnJob("documents", running, client.ReturnOptions{Error: "timeout", Delay: new(time.Duration(0))})
+	next := get(s.api.Receive(ctx, "documents", client.ReceiveOptions{History: true}))(t)[0]
+	equal(t, "step records", describeSteps(next.Steps), []string{"signal approval: 1"})
+	if next.Body != "version 1" {
+		return []string{"the approval has reached " + next.Body}
+	}
+	return nil
+}
+
+func TestSystemBreakOfTheVariableForDryRuns(t *testing.T) {
+	t.Parallel()
+	showBreak(t, expectFailures(t), release.Level4, func(t *testing.T, _, binary string) []string {
+		s := stockWithKey(t, binary, "manage old")
+		s.create("old", client.QueueSettings{})
+		cmd := s.c.withKey(command(t, binary, "queue", "delete", "old", "--yes"), s.key)
+		cmd.Env = append(cmd.Env, "FASTQUEUE_DRY_RUN=true")
+		if cmd.Run() == nil {
+			return nil
+		}
+		s.details("old") // the queue must still exist
+		return []string{fmt.Sprint("queue delete has exited with ", cmd.ProcessState.ExitCode())}
 	})
 }

@@ -3,19 +3,16 @@
 package compatibility
 
 import (
-	"flag"
-	"path/filepath"
 	"slices"
-	"strings"
-	"sync/atomic"
-	"testing"
 
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
 // expectedFailures lists the known breaks: what worked with a release and fails today.
 // An entry that no longer fails makes its test fail, so remove the entry with the repair.
-var expectedFailures = []expectedFailure{
+var expectedFailures = slices.Concat(singleFailures, timedFailures, narrowedWarnings)
+
+var singleFailures = []expectedFailure{
 	// Libraries
 	{"TestSystemReleasedGoTests", release.Level1,
 		"client: TestFailoverOnlyWithoutASecondEffect/send,_not_found",
@@ -63,12 +60,6 @@ var expectedFailures = []expectedFailure{
 	{"TestSystemReleasedPythonTests", release.Level2,
 		"test_bad_input.py: test_wrong_message[1-{'priority': 10}-Priority]",
 		irreparable, "The error began with the field Priority, and now with the option priority."},
-	{"TestSystemReleasedPythonTests", release.Level4,
-		"test_combiner.py: test_cancelled_send_",
-		dependsOnTiming, lineLeaves},
-	{"TestSystemReleasedJavaClientTests", release.Level4,
-		"CombinerTest.java: ",
-		dependsOnTiming, lineLeaves},
 	{"TestSystemReleasedCeleryTests", release.Level2,
 		"test_celery.py: test_what_cannot_work_says_so",
 		intended, "The test expects an error from remote control, which now works."},
@@ -96,6 +87,12 @@ var expectedFailures = []expectedFailure{
 	{"TestSystemBreakOfReadingASuccessor", release.Level4,
 		"the peek needs receive carts",
 		intended, "Security: a producer could read the payload of another one."},
+	{"TestSystemBreakOfSignalsBeforeAReplacement", release.Level4,
+		"the approval has reached version 2",
+		irreparable, "A program for 0.6 may send a replacement, and signal it while the older job runs."},
+	{"TestSystemBreakOfTheVariableForDryRuns", release.Level4,
+		"queue delete has exited with 2",
+		irreparable, "A user of 0.6 may rely on the variable to prevent the deletion."},
 	{"TestSystemBreakOnAFullDisk", release.Level3,
 		"1/5 of the reserve rejects [follow-up child]",
 		irreparable, diskStages},
@@ -145,6 +142,49 @@ var expectedFailures = []expectedFailure{
 	},
 }
 
+var timedFailures = slices.Concat(
+	expectedFailure{"TestSystemReleasedPythonTests", release.Level4, "test_combiner.py: ", dependsOnTiming, lineLeaves}.of(
+		"test_cancelled_send_ends_alone", "test_cancelled_send_leaves_a_frozen_node"),
+	expectedFailure{"TestSystemReleasedJavaClientTests", release.Level4, "CombinerTest.java: ", dependsOnTiming, lineLeaves}.of(
+		"sendsShareRequestsAndGetTheirOwnJobs", "badSendsFailAloneLikeSingleOnes",
+		"oversizedSendsFailAlone", "batchesAreSmall", "doubtRemainsAfterTheLastSuccessOfABatch",
+		"retryRepeatsTheBatch", "badSendFailsAloneAfterALostResponse",
+		"badSendFailsAloneAfterAnInterrupt", "batchThatMayBeStoredIsNotSentAgainInParts",
+		"interruptedSendsEndAlone", "batchWithoutCallersFreesItsPlace", "interruptLeavesAFrozenNode"),
+)
+
+var narrowedWarnings = slices.Concat(
+	narrowed("Python", "test_app_sqlalchemy.py").of(
+		"test_step_with_uncommitted_writes", "test_send_warns_only_between_a_write_and_its_commit",
+		"test_send_warns_only_in_the_task_that_has_written"),
+	narrowed("Python", "test_strict.py").of("test_unset_fields_matter_only_to_a_job_that_asks_for_them"),
+	narrowed("TypeScript", "app-sends.test.mjs").of("a key that reads a default gets a warning"),
+	narrowed("TypeScript", "schema-changes.test.mjs").of(
+		"a schema that changes the field a", "a schema that drops the field a.hash",
+		"a schema that fills the field a", "so does the schema of a result"),
+	narrowed("TypeScript", "strict.test.mjs").of(
+		"schema_changes_value fails only the attempt", "step_value_changes fails only the attempt",
+		"a mistake inside a step uses none of its tries"),
+	narrowed("JavaClient", "MistakesTest.java").of("untypedStepWarnsOnlyIfItsValueChanges"),
+	narrowed("JavaStarter", "CodecTest.java").of("senderLearnsOfEachChange"),
+)
+
+// narrowed is for the tests in a file of 0.6 that expect a warning which no longer appears.
+func narrowed(library, file string) expectedFailure {
+	const reason = "The check changed correct programs, or warned of them. It is narrower, or needs strict mode."
+	return expectedFailure{"TestSystemReleased" + library + "Tests", release.Level5, file + ": ", intended, reason}
+}
+
+// of returns an entry for each of some tests in the file that e.failure names.
+func (e expectedFailure) of(tests ...string) (entries []expectedFailure) {
+	for _, test := range tests {
+		entry := e
+		entry.failure += test
+		entries = append(entries, entry)
+	}
+	return entries
+}
+
 // The reasons that several entries share.
 const (
 	diskStages       = "The writes of workers could fill the disks of 0.4, which stops the cluster."
@@ -154,109 +194,9 @@ const (
 		"handler. The worker waits for the queue instead of repeating finished work."
 	itemsOfEachRun = "A program for 0.5 may pair the items of each run with the results."
 	lineLeaves     = "The tests hold requests, and expect later sends to wait for them. Those sends now " +
-		"leave after 250 ms, which a busy machine can need for the test's next step."
+		"leave after 250 ms, which a busy machine can need for the test's next step. The same tests of 0.6 set that time."
 	streamFirst = "From version 0.3 the client opens a stream in the background, so a mock that " +
 		"counts requests sees one more if the handshake arrives in time."
 	shorterRetries = "A send with an unknown outcome is retried for only 90 seconds, because a busy " +
 		"cluster can forget its idempotency key after two minutes."
 )
-
-type expectedFailure struct {
-	// test is the name of a top-level test that calls expectFailures.
-	test   string
-	commit string
-	// failure is the beginning of the text that the test reports.
-	failure string
-	outlook outlook
-	reason  string
-}
-
-// outlook says what will become of a break.
-type outlook string
-
-const (
-	awaitsRepair outlook = "awaits a repair"
-	// The programs for two releases need opposite things, and the later release wins.
-	irreparable outlook = "cannot be repaired for both releases"
-	// Like irreparable, but a race decides whether the test notices, so it can also pass.
-	dependsOnTiming outlook = "depends on timing"
-	// The test insists on a limit that was lifted, or on a wrong result that was corrected.
-	intended outlook = "is intended"
-)
-
-// expectations are the expected failures of one top-level test. Parallel subtests can share them.
-type expectations struct {
-	entries  []expectedFailure
-	occurred []atomic.Bool
-	// coversAllReleases says that the test also finds all failures of the other releases.
-	coversAllReleases bool
-}
-
-// expectFailures returns the entries of a top-level test. After the test and all its subtests,
-// each entry of fullRelease must have matched a reported failure.
-func expectFailures(t *testing.T) *expectations {
-	e := &expectations{}
-	for _, entry := range expectedFailures {
-		if entry.test == t.Name() {
-			e.entries = append(e.entries, entry)
-		}
-	}
-	e.occurred = make([]atomic.Bool, len(e.entries))
-	t.Cleanup(func() {
-		if t.Skipped() || selectsSubtests() {
-			return
-		}
-		for i, entry := range e.entries {
-			isCovered := e.coversAllReleases || entry.commit == fullRelease
-			if isCovered && !e.occurred[i].Load() && entry.outlook != dependsOnTiming {
-				t.Errorf("the expected failure %q of release %s did not occur: "+
-					"if it is repaired, remove it from expectedFailures", entry.failure, entry.commit)
-			}
-		}
-	})
-	return e
-}
-
-// selectsSubtests tells whether the command line leaves out some subtests, and so their failures.
-func selectsSubtests() bool {
-	patterns := flag.Lookup("test.run").Value.String() + flag.Lookup("test.skip").Value.String()
-	return strings.Contains(patterns, "/")
-}
-
-// report fails the test for each of the failures that is not expected for the release.
-func (e *expectations) report(t *testing.T, commit string, failures ...string) {
-	t.Helper()
-	for _, failure := range failures {
-		i := slices.IndexFunc(e.entries, func(entry expectedFailure) bool {
-			return entry.commit == commit && strings.HasPrefix(failure, entry.failure)
-		})
-		if i < 0 {
-			t.Errorf("incompatible with release %s: %s", commit, failure)
-			continue
-		}
-		e.occurred[i].Store(true)
-		entry := e.entries[i]
-		t.Logf("expected failure, which %s: %s: %s", entry.outlook, entry.failure, entry.reason)
-	}
-}
-
-// No other test would notice an entry with the name of a test that does not read the list.
-func TestSystemQuickExpectedFailuresHaveTests(t *testing.T) {
-	t.Parallel()
-	var code strings.Builder
-	for _, file := range get(filepath.Glob("*_test.go"))(t) {
-		code.WriteString(readFile(t, file))
-	}
-	for _, entry := range expectedFailures {
-		_, rest, _ := strings.Cut(code.String(), "\nfunc "+entry.test+"(t *testing.T) {")
-		body, _, _ := strings.Cut(rest, "\n}\n")
-		if !strings.Contains(body, "expectFailures(t)") {
-			t.Errorf("%q: there is no test %s that calls expectFailures", entry.failure, entry.test)
-		}
-		hasOutlook := slices.Contains([]outlook{awaitsRepair, irreparable, dependsOnTiming, intended}, entry.outlook)
-		hasRelease := slices.Contains(release.Commits, entry.commit)
-		if !hasRelease || entry.failure == "" || !hasOutlook || entry.reason == "" {
-			t.Errorf("%+v needs a released commit, a failure, an outlook and a reason", entry)
-		}
-	}
-}

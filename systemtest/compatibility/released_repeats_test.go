@@ -3,6 +3,7 @@
 package compatibility
 
 import (
+	"cmp"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -21,13 +22,13 @@ import (
 type testSyntax struct {
 	// start matches from the first line of a test, which can be an annotation.
 	start *regexp.Regexp
-	// name has the name of the test as its first group.
+	// name has the name of the test as its first group, which is empty for a variable.
 	name *regexp.Regexp
 }
 
 var vitestSyntax = testSyntax{
 	regexp.MustCompile(`(?m)^(for \((.*\n)+?)?? *test[.(]`),
-	regexp.MustCompile("(?:test|sequential|\\))\\(\\s*[\"`](.*?)[\"`],\\s"),
+	regexp.MustCompile("(?:test|sequential|\\))\\(\\s*(?:[\"`](.*?)[\"`]|name),\\s"),
 }
 
 var syntaxByExtension = map[string]testSyntax{
@@ -55,7 +56,7 @@ func splitTests(t *testing.T, file, code string) (tests []testText) {
 		if name == nil {
 			t.Fatalf("%s has a test without a name:\n%s", file, text)
 		}
-		tests, code = append(tests, testText{name[1], text}), code[:start[0]]
+		tests, code = append(tests, testText{cmp.Or(name[1], "${name}"), text}), code[:start[0]]
 	}
 	slices.Reverse(tests)
 	return tests
@@ -101,8 +102,8 @@ func testsNotIn(later, tests []testText) (names []string) {
 }
 
 var (
-	testFolder = regexp.MustCompile(`^.*?/\w*tests?/`)
-	testFile   = regexp.MustCompile(`^(test_\w+)\.py$|^(\w+Test)\.java$|^(.+\.test)\.\w+$`)
+	testFolder  = regexp.MustCompile(`^.*?/\w*tests?/`)
+	commentLine = regexp.MustCompile(`(?m)^ *(//|# |/\*\*|\* |""").*`)
 	// readsManual matches a test that may run the examples of its release's guides.
 	readsManual = regexp.MustCompile(`["/]docs["/]|README`)
 )
@@ -110,32 +111,43 @@ var (
 // equalsTodays reports whether a test file and all that it may use are the same in a release and
 // in the working tree. The library's own check then runs the released tests.
 func equalsTodays(t *testing.T, released, today, file string) bool {
-	isSame := func(path string) bool {
+	differs := func(path string) bool {
 		text, err := os.ReadFile(filepath.Join(today, path))
-		return err == nil && string(text) == readFile(t, released, path)
+		return err != nil || string(text) != readFile(t, released, path)
 	}
-	code := readFile(t, released, file)
-	if !isSame(file) || readsManual.MatchString(code) {
-		return false
-	}
-	isDifferent := func(path string) bool { return !isSame(path) }
+	return !readsManual.MatchString(readFile(t, released, file)) &&
+		!slices.ContainsFunc(withHelpers(t, released, file), differs)
+}
+
+// withHelpers returns a test file and the files that it may use: those in the other folders of
+// the tests, pytest's fixtures, and the neighbours that any of these files names.
+func withHelpers(t *testing.T, root, file string) (used []string) {
+	dir := filepath.Dir(file)
 	if filepath.Ext(file) == ".go" {
-		neighbours := get(fs.Glob(os.DirFS(released), filepath.Dir(file)+"/*_test.go"))(t)
-		return !slices.ContainsFunc(neighbours, isDifferent)
+		return get(fs.Glob(os.DirFS(root), dir+"/*_test.go"))(t)
 	}
-	// Helpers are all files without tests, and the files with tests that this one names.
-	var helpers []string
-	folder := filepath.Clean(testFolder.FindString(file))
-	must(t, fs.WalkDir(os.DirFS(released), folder, func(path string, entry fs.DirEntry, err error) error {
-		if err == nil && !entry.IsDir() {
-			stem := testFile.FindStringSubmatch(entry.Name())
-			if stem == nil || strings.Contains(code, strings.Join(stem[1:], "")) {
-				helpers = append(helpers, path)
-			}
+	var neighbours []string
+	sort := func(path string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil || entry.IsDir():
+		case path == file || filepath.Dir(path) != dir || entry.Name() == "conftest.py":
+			used = append(used, path)
+		default:
+			neighbours = append(neighbours, path)
 		}
 		return err
-	}))
-	return !slices.ContainsFunc(helpers, isDifferent)
+	}
+	must(t, fs.WalkDir(os.DirFS(root), filepath.Clean(testFolder.FindString(file)), sort))
+	for i := 0; i < len(used); i++ {
+		code := commentLine.ReplaceAllString(readFile(t, root, used[i]), "")
+		for _, path := range neighbours {
+			name := strings.TrimSuffix(filepath.Base(path), filepath.Ext(path))
+			if strings.Contains(code, name) && !slices.Contains(used, path) {
+				used = append(used, path)
+			}
+		}
+	}
+	return used
 }
 
 func TestSystemQuickChangedTestIsNoRepeat(t *testing.T) {
@@ -163,13 +175,16 @@ func TestSystemQuickFileWithChangedHelperIsNoRepeat(t *testing.T) {
 	t.Parallel()
 	isRepeatAfterChange := map[string]bool{
 		"test_a.py": false, "conftest.py": false, "project/jobs.py": false,
-		"test_imported.py": false, "test_other.py": true,
+		"test_imported.py": false, "indirect.py": false, "test_other.py": true,
 	}
 	write := func(changed string) string {
 		root := t.TempDir()
 		must(t, os.MkdirAll(filepath.Join(root, pytestDir, "project"), 0o755))
 		for name := range isRepeatAfterChange {
 			code := "import test_imported\n"
+			if name == "test_imported.py" {
+				code = "import indirect\n"
+			}
 			if name == changed {
 				code += "x = 1\n"
 			}

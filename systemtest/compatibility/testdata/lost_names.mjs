@@ -57,6 +57,7 @@ for (const [i, [path, entry]] of entries.entries()) {
     statements.push([name, inputs.test(name) ? `(x: ${before}): ${now} => x;` : `(x: ${now}): ${before} => x;`]);
     const type = checker.getDeclaredTypeOfSymbol(symbol);
     for (const member of type.isUnion() ? [] : type.getProperties()) {
+      if (member.name.startsWith("__@")) continue; // its key is a symbol, which the statement above covers
       statements.push([`${name}.${member.name}`, `(x: ${now}) => x["${member.name}"];`]);
     }
   }

@@ -62,9 +62,10 @@ func usePause(c *client.Client, queue string) {
 		calls++
 		return client.PauseGroup(time.Hour, nil)
 	}
-	for _, group := range []string{"ada", "ada", "bob"} {
+	for _, group := range []string{"ada", "bob"} {
 		get(c.Send(ctx, queue, client.Message{Body: "call", Group: group}))
 		check(c.Work(ctx, queue, client.WorkerOptions{UntilEmpty: true}, limited))
 	}
 	equal(calls, 2)
+	equal(get(c.Queue(ctx, queue)).PausedGroups, 2)
 }

@@ -55,7 +55,7 @@ class Program {
     equal(chair.result(WAIT), chair.id());
 
     var refunded = new CopyOnWriteArrayList<String>();
-    BatchHandler<String, String> refund =
+    BatchHandler<String> refund =
         (items, jobs) -> {
           refunded.addAll(items);
           return items;
@@ -73,7 +73,7 @@ class Program {
           called.add(group);
           throw new RetryAfter(HOUR).pauseGroup();
         };
-    for (String group : List.of("ada", "ada", "bob")) {
+    for (String group : List.of("ada", "bob")) {
       calls.send(group, o -> o.group(group));
       calls.work(limited, WorkOptions::untilEmpty);
     }

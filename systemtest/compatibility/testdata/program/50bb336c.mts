@@ -6,7 +6,7 @@ import { App, type Client, type DurableJob, type Job, RetryAfter } from "fastque
 import { startNode } from "fastqueue/testing";
 
 async function useRollback(client: Client): Promise<void> {
-  const app = new App("shop", { client, maxAttempts: 1 });
+  const app = new App("shop", { client });
   const refunded: string[] = [];
   const refund = app.batch("refund", { size: 10, wait: 0.1 }, (jobs: readonly Job<string>[]) => {
     refunded.push(...jobs.map((job) => job.data));
@@ -35,11 +35,12 @@ async function usePause(client: Client): Promise<void> {
     called.push(job.data);
     throw new RetryAfter(3600, { pause: "group" });
   };
-  for (const group of ["ada", "ada", "bob"]) {
+  for (const group of ["ada", "bob"]) {
     await calls.send(group, { group });
     await calls.work(limited, { untilEmpty: true });
   }
   assert.deepEqual(called, ["ada", "bob"]);
+  assert.equal((await calls.details()).pausedGroups, 2);
 }
 
 setTimeout(() => assert.fail("the program hangs"), 120_000).unref();

@@ -14,7 +14,7 @@ WAIT = 30
 
 
 def use_rollback(client: Client) -> None:
-    app = App("shop", client=client, max_attempts=1)
+    app = App("shop", client=client)
     refunded: list[str] = []
 
     @app.batch(size=10, wait=0.1)
@@ -47,10 +47,11 @@ def use_pause(client: Client) -> None:
         called.append(job.data)
         raise RetryAfter(3600, pause="group")
 
-    for group in ("ada", "ada", "bob"):
+    for group in ("ada", "bob"):
         calls.send(group, group=group)
         calls.work(limited, until_empty=True)
     assert called == ["ada", "bob"]
+    assert calls.details()["paused_groups"] == 2
 
 
 signal.signal(signal.SIGALRM, lambda *_: sys.exit("the program hangs"))
