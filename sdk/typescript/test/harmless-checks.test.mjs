@@ -26,6 +26,11 @@ test("a send calls toJSON and getters once, and still rejects what they lose", a
   await expect(send({}, { toJSON: () => new Set([1]) })).rejects.toThrow("a Map or Set");
 });
 
+test("a send accepts a proxy that takes only strings as names", async ({ expect }) => {
+  const row = new Proxy({ id: 1 }, { get: (fields, name) => fields[name.toLowerCase()] });
+  await expect(send({}, { row })).resolves.toBeDefined();
+});
+
 test.for([
   ["trims", { payload: z.string().trim() }, " a"],
   ["picks fields", { payload: z.object({ id: z.number() }) }, { id: 1, title: "secret" }],

@@ -18,16 +18,20 @@ export interface Loss {
  */
 export function stringify(value: unknown, losses: Loss[], isStrict: boolean): string | undefined {
   const lose = (name: string, isRejected: boolean) => losses.push({ name, isRejected });
+  const objects: object[] = [];
   const text: string | undefined = JSON.stringify(value, function (this: object, key, part) {
     if (typeof part === "number" && !Number.isFinite(part)) lose(String(part), isStrict);
-    if (typeof part !== "object" || Array.isArray(part)) return part;
-    if (part === null) {
+    else if (part === null) {
       const original = Object.getOwnPropertyDescriptor(this, key)?.value;
       if (original && types.isDate(original) && Number.isNaN(original.getTime())) lose("an invalid Date", isStrict);
-      return part;
-    }
+    } else if (typeof part === "object" && !Array.isArray(part)) objects.push(part);
+    return part;
+  });
+  // Reading the kind of an object can run the user's code, so the text must show a trace of a loss.
+  if (!/null|\{\}|\{"0":/.test(text ?? "")) return text;
+  for (const part of objects.reverse()) {
     const kind = Object.prototype.toString.call(part).slice(8, -1);
-    if (["Object", "Number", "Boolean", "String"].includes(kind)) return part;
+    if (["Object", "Number", "Boolean", "String"].includes(kind)) continue;
     if (types.isPromise(part)) lose("a Promise", true);
     else if (kind === "Response") lose("a Response", isStrict);
     else if (ArrayBuffer.isView(part) || types.isAnyArrayBuffer(part)) lose("binary data", false);
@@ -35,10 +39,7 @@ export function stringify(value: unknown, losses: Loss[], isStrict: boolean): st
       if (types.isMap(part) || types.isSet(part)) lose("a Map or Set", isStrict || part.size > 0);
       else lose(`an instance of ${kind}`, false);
     }
-    return part;
-  });
-  // A Promise or Response with fields of its own is accepted if the text shows no trace of a loss.
-  if (losses.length > 0 && !/null|\{\}|\{"0":/.test(text ?? "")) losses.length = 0;
+  }
   return text;
 }
 
