@@ -237,12 +237,19 @@ func (c *Client) each(ctx context.Context, o operation, entries []entry) []Entry
 	case isInvalid(err), isTooNew(err):
 		return append(c.each(ctx, o, entries[:half]), c.each(ctx, o, entries[half:])...)
 	case err != nil:
-		if mayBeStored := r.wasRejected && r.needsProbe; r.goesAlone(err) && !mayBeStored {
+		if r.goesAlone(err) && r.wasRejected && r.needsProbe {
+			// No probe has passed, as at a firewall that bans batches. The first send serves as one.
+			first := c.single(ctx, o, r.key, entries[0])
+			if isKeyFree(first.Err) {
+				results, err = []EntryResult{first}, errGoAlone
+			} else if e, ok := errors.AsType[*Error](first.Err); ok && (e.Code == CodeKeyReused || e.Outcome == Unknown) {
+				err = &Error{Detail: "a proxy hides whether the batch is stored", Outcome: Unknown, RequestID: r.id}
+			}
+		} else if r.goesAlone(err) {
 			err = errGoAlone
 		}
-		results = make([]EntryResult, len(entries))
-		for i := range results {
-			results[i].Err = copyOf(err)
+		for len(results) < len(entries) {
+			results = append(results, EntryResult{Err: copyOf(err)})
 		}
 	}
 	return results
@@ -271,11 +278,18 @@ func (c *Client) probe(ctx context.Context, r *call, base string, began time.Tim
 	_, err := c.attempt(ctx, &probe, base, batchBody(sendMessage, []entry{unstorable}))
 	e, ok := errors.AsType[*Error](err)
 	switch isStored := ok && e.Status == http.StatusConflict; {
-	case isStored && !r.hasKeys:
-		r.doubt = began
-	case isStored, err == nil, isInvalid(err):
+	case isKeyFree(err), isStored && r.hasKeys:
 		r.needsProbe = false
+	case isStored:
+		r.doubt = began
 	}
+}
+
+// isKeyFree reports whether a node has accepted a send, or rejected it for good but not for its key.
+func isKeyFree(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	isFinal := ok && !e.foreign && slices.Contains([]int{400, 403, 404, 409, 413}, e.Status)
+	return err == nil || isFinal && e.Code != CodeKeyReused || hasCode(err, CodeQueueFull)
 }
 
 // isInvalid reports whether the cluster has rejected the content of a request.

@@ -21,6 +21,7 @@ import (
 
 // A filter gets the body of each send. It can delay the request, and returns the status of its own
 // page, or 0 to pass on the node's response. A request with 502 or 404 reaches the node first.
+// With 409, the gateway responds like a cluster whose level has no sets yet.
 type filter func(r *http.Request, body string) (status int)
 
 // startBehind starts the driver behind a gateway that reads requests, as a firewall does.
@@ -43,6 +44,9 @@ func (s *scene) startBehind(decide filter) {
 		switch status {
 		case 0:
 			node.ServeHTTP(w, r)
+		case http.StatusConflict:
+			const tooOld = `{"code":"upgrade_unfinished","outcome":"not_applied","request_id":"1"}`
+			http.Error(w, tooOld, status)
 		case http.StatusBadGateway, http.StatusNotFound:
 			node.ServeHTTP(httptest.NewRecorder(), r)
 			fallthrough
@@ -116,6 +120,61 @@ func rejectedBatchGoesAlone(status int) func(*scene) {
 		})
 		s.storesBurst(append(others, odd)...)
 	}
+}
+
+func rejectedBatchGoesAloneWithoutSets(s *scene) {
+	s.retryTimeout = time.Second
+	others, odd := s.sendBurst(func(_ *http.Request, body string) int {
+		if isProbe(body) {
+			return http.StatusConflict
+		}
+		if messagesIn(body) > 1 {
+			return http.StatusForbidden
+		}
+		return 0
+	})
+	s.storesBurst(append(others, odd)...)
+}
+
+// The node rejects the probe like every send, so each caller must get the node's error.
+func rejectedBatchGetsErrorOfNode(mayUseQueue bool) func(*scene) {
+	return func(s *scene) {
+		s.retryTimeout = time.Second
+		missing := newName()
+		rights, want := []string{"send " + s.queue}, "You need the right"
+		if mayUseQueue {
+			rights, want = append(rights, "send "+missing), "not found"
+		}
+		var err error
+		s.key, err = s.admin.CreateAPIKey(s.Context(), newName(), rights, 0)
+		must(s.T, err)
+		others, odd := s.sendBurst(func(r *http.Request, body string) int {
+			r.URL.Path = strings.Replace(r.URL.Path, s.queue, missing, 1)
+			if messagesIn(body) > 1 {
+				return http.StatusForbidden
+			}
+			return 0
+		})
+		for _, pending := range append(others, odd) {
+			if got := s.await("send of a burst", pending).Error; !strings.Contains(got, want) {
+				s.Fatalf("the error is %q, want %q", got, want)
+			}
+		}
+	}
+}
+
+func bannedBatchGoesAlone(s *scene) {
+	if s.library.name != "go-http" {
+		s.Skip("only Go sends single messages outside a batch")
+	}
+	s.retryTimeout = time.Second
+	others, odd := s.sendBurst(func(_ *http.Request, body string) int {
+		if strings.Contains(body, "SendMessageBatch") {
+			return http.StatusForbidden
+		}
+		return 0
+	})
+	s.storesBurst(append(others, odd)...)
 }
 
 func blockedSendWaitsAlone(s *scene) {

@@ -173,8 +173,8 @@ export class Http {
     const key = headers["Idempotency-Key"];
     const body = { Action: "SendMessageBatch", Entries: [{ Id: "0", MessageBody: key, Set: key }] };
     const probe = await this.#attempt(url, call, headers, JSON.stringify(body), deadline);
-    if ("value" in probe || (probe.failure.status === 400 && probe.failure.requestId)) return false;
-    return probe.failure.status === 409 ? true : undefined;
+    if ("value" in probe || (probe.failure.requestId && [400, 403, 404].includes(probe.failure.status ?? 0))) return false;
+    return probe.failure.status === 409 ? probe.failure.code !== "upgrade_unfinished" : undefined;
   }
 
   #leave(node: number): void {

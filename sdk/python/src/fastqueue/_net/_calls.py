@@ -62,10 +62,11 @@ def _is_stored(batch: Request, key: str) -> Call[bool | None]:
     response = yield batch._replace(body=json.dumps(probe).encode())
     if isinstance(response, FastQueueError):
         return None
+    error = from_response("", response.status, response.body, None)
     if response.status == 409:
-        return True
-    has_no_sets = response.status == 400 and from_response("", 400, response.body, None).request_id
-    return False if has_no_sets or "Successful" in (_decode(response) or ()) else None
+        return error.code != "upgrade_unfinished"
+    is_final = response.status in (400, 403, 404) and error.request_id
+    return False if is_final or "Successful" in (_decode(response) or ()) else None
 
 
 @dataclass(slots=True)

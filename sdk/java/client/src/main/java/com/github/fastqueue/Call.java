@@ -159,10 +159,12 @@ final class Call {
       attempt(node, probe.getBytes(UTF_8));
       return true;
     } catch (FastQueueException e) {
-      if (e.status == 409 && !hasKeys) {
+      if (e.status == 409 && !hasKeys && !e.is("upgrade_unfinished")) {
         doubt(began);
+        return false;
       }
-      return e.status == 409 ? hasKeys : e.status == 400 && !e.requestId.isEmpty();
+      return e.status == 409
+          || (List.of(400, 403, 404).contains(e.status) && !e.requestId.isEmpty());
     }
   }
 
