@@ -154,9 +154,6 @@ var timedFailures = slices.Concat(
 )
 
 var narrowedWarnings = slices.Concat(
-	narrowed("Python", "test_app_sqlalchemy.py").of(
-		"test_step_with_uncommitted_writes", "test_send_warns_only_between_a_write_and_its_commit",
-		"test_send_warns_only_in_the_task_that_has_written"),
 	narrowed("Python", "test_strict.py").of("test_unset_fields_matter_only_to_a_job_that_asks_for_them"),
 	narrowed("TypeScript", "app-sends.test.mjs").of("a key that reads a default gets a warning"),
 	narrowed("TypeScript", "schema-changes.test.mjs").of(

@@ -80,6 +80,16 @@ var leftOut = []omission{
 		},
 	},
 	{
+		reason: "They expect warnings from listeners that only strict mode adds, so they pass only " +
+			"after a strict test in the same process. Today's versions turn strict mode on.",
+		commits: []string{release.Level5},
+		tests: []releasedTest{
+			{pytestDir + "test_app_sqlalchemy.py", "test_step_with_uncommitted_writes"},
+			{pytestDir + "test_app_sqlalchemy.py", "test_send_warns_only_between_a_write_and_its_commit"},
+			{pytestDir + "test_app_sqlalchemy.py", "test_send_warns_only_in_the_task_that_has_written"},
+		},
+	},
+	{
 		reason:  "It fails as soon as the library or the node gains a setting, which breaks no program.",
 		commits: []string{release.Level2},
 		tests: []releasedTest{

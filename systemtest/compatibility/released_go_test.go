@@ -41,6 +41,8 @@ func runGoTests(t *testing.T, r suiteRun) []testResult {
 	tests := loadGoTests(t, r.commit, pkg)
 	cmd := command(t, "go", "test", "-json", "-vet=off", "-count=1", "-timeout=4m", "-ldflags=-s")
 	cmd.Dir = filepath.Join(r.source, pkg)
+	// Otherwise they would run in dir, and miss the source from which some of them build a node.
+	cmd.Args = append(cmd.Args, "-exec=env -C '"+cmd.Dir+"'")
 	if r.only != nil {
 		cmd.Args = append(cmd.Args, "-run=^"+r.selectedNames()+"$")
 	}
