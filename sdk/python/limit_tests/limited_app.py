@@ -2,6 +2,7 @@
 
 import json
 import os
+import time
 
 from celery import Celery
 from kombu.exceptions import OperationalError
@@ -9,6 +10,7 @@ from kombu.exceptions import OperationalError
 import fastqueue.celery
 
 fastqueue.celery._access._LOOK_SECONDS = 0.2
+fastqueue.celery._room.STALL_SECONDS = int(os.environ.get("STALL_SECONDS", "2"))
 
 
 def make(prefix, **settings):
@@ -27,6 +29,11 @@ def make(prefix, **settings):
     @app.task(shared=False, name="text")
     def text(size):
         return "x" * size
+
+    @app.task(shared=False, name="slow_length")
+    def slow_length(text):
+        time.sleep(0.3)
+        return len(text)
 
     @app.task(shared=False, name="flaky", bind=True, autoretry_for=(ConnectionError,), default_retry_delay=0)
     def flaky(self):

@@ -239,7 +239,7 @@ def test_fan_out_passes_the_max_length_of_its_own_queue(start):
     team.queue.update(max_length=5)
     team.start_worker("--concurrency", "1")
     assert parts.get(PATIENCE) == list(range(30))
-    assert "waits for room" not in team._log.read_text()
+    assert not team.queue.details()["dead"]
 
 
 ONE_SLOT = ("--concurrency", "1", "--prefetch-multiplier", "1", "--loglevel", "INFO")
@@ -250,11 +250,11 @@ def successes(team):
     return team._log.read_text().count("succeeded in")
 
 
-def fan_out(team, queue):
+def fan_out(team, queue, **options):
     """Sends a task whose ten next tasks do not fit into that queue together."""
     team.client.queue(f"ads.{queue}").create().update(max_length=3)
     add = team.tasks["add"]
-    return (add.s(0, 0) | group(add.s(i).set(queue=queue) for i in range(10))).delay()
+    return (add.s(0, 0).set(**options) | group(add.s(i).set(queue=queue) for i in range(10))).delay()
 
 
 @pytest.mark.parametrize(("pool", "acks_late"), POOLS)
@@ -268,62 +268,90 @@ def test_only_slot_makes_the_room_for_which_its_task_waits(start, pool, acks_lat
 
 
 @pytest.mark.skipif("OLD_PROGRAM" not in os.environ, reason="needs the program of version 0.5")
-def test_only_slot_makes_room_in_an_older_cluster(start):
+def test_retry_frees_the_only_slot_in_an_older_cluster(start):
     team = start(os.environ["OLD_PROGRAM"], task_acks_late=True)
-    parts = fan_out(team, "celery")
+    results = [team.tasks["flaky"].delay(), *(team.tasks["add"].delay(1, 1) for _ in range(4))]
+    team.queue.update(max_length=5, max_attempts=1)
     team.start_worker(*ONE_SLOT)
-    assert parts.get(PATIENCE) == list(range(10))
+    assert [result.get(PATIENCE) for result in results] == [2] * 5
+    assert "returns to its queue" in team._log.read_text()
 
 
-def test_deferred_writes_of_every_kind_arrive(start):
-    team = start(task_acks_late=True, task_track_started=True)
-    check = team.send_every_kind()
-    team.tasks["text"].delay(7)
-    accepted = team.queue.details()["message_count"]
-    team.fill(5)
-    team.start_worker(*ONE_SLOT, "--concurrency", "5")
-    team.await_log("'xxxxxxx'")
-    assert team.queue.details()["message_count"] >= accepted - 1  # one task has expired
-    team.quota(max_bytes=0)
-    check()
+@pytest.mark.parametrize("stall_seconds", ["20", "0"])  # with 0, the other slot seems too slow
+def test_fan_out_does_not_fill_the_quota_while_another_slot_makes_room(start, monkeypatch, stall_seconds):
+    monkeypatch.setenv("STALL_SECONDS", stall_seconds)
+    team = start(task_acks_late=True)
+    lengths = group(team.tasks["slow_length"].s() for _ in range(30))
+    parts = (team.tasks["text"].s(40_000) | lengths).delay()
+    team.queue.update(max_length=3)
+    team.quota(max_bytes=QUOTA)
+    team.start_worker()
+    assert parts.get(PATIENCE) == [40_000] * 30
+    assert 'quota "' not in team._log.read_text()
 
 
-@pytest.mark.parametrize(("pool", "acks_late"), POOLS)
-def test_shutdown_keeps_a_waiting_task(start, pool, acks_late):
-    team = start(task_acks_late=acks_late)
+@pytest.mark.parametrize("pool", ["prefork", "threads", "solo"])
+def test_shutdown_requeues_a_waiting_task_with_acks_late(start, pool):
+    team = start(task_acks_late=True)
+    team.queue.update(max_attempts=1)
     parts = fan_out(team, "parts")
     worker = team.start_worker("--pool", pool, *ONE_SLOT)
     team.await_log("waits for room")
     worker.terminate()
     assert worker.wait(PATIENCE) == 0
-    assert (team.queue.details()["ready"], parts.parent.state) == (1, "PENDING")
+    assert (team.queue.details()["ready"], parts.parent.state, successes(team)) == (1, "PENDING", 0)
+    team.start_worker("--queues", "celery,parts")
+    assert parts.get(PATIENCE) == list(range(10))
 
 
-def test_remote_shutdown_logs_a_task_that_has_no_room_anywhere(start):
-    team = start()
-    team.queue.update(paused=True)
-    result = team.tasks["add"].delay(1, 2)
-    worker = team.start_worker(*ONE_SLOT)
-    eventually(lambda: team.app.control.ping(limit=1))
-    team.node._call(team._token, "PATCH", "/v1/quotas/ads.celery.bus.", {"max_bytes": 10 * QUOTA})
-    team.fill(5)
-    team.queue.update(paused=False)
-    team.await_log("succeeded in")
+def test_remote_shutdown_requeues_the_task_of_a_recycled_process(start):
+    team = start(task_acks_late=True)
+    team.tasks["add"].delay(1, 2)
+    fan_out(team, "parts")
+    worker = team.start_worker(*ONE_SLOT, "--max-tasks-per-child", "1")
+    team.await_log("waits for room")
     team.app.control.shutdown()
     assert worker.wait(PATIENCE) == 0
-    body = team._log.read_text().split("send this body to ads.celery: ")[1].splitlines()[0]
-    team.quota(max_bytes=0)
-    team.client.queue("ads.celery", text=True).send(body)
-    team.start_worker()
-    assert result.get(PATIENCE) == 3
+    assert team.queue.details()["ready"] == 1
+
+
+@pytest.mark.parametrize(("acks_late", "expires"), [(False, None), (True, 3600)])
+def test_shutdown_waits_for_a_task_that_might_not_run_again(start, acks_late, expires):
+    team = start(task_acks_late=acks_late)
+    parts = fan_out(team, "parts", expires=expires)
+    worker = team.start_worker(*ONE_SLOT)
+    team.await_log("waits for room")
+    worker.terminate()
+    with pytest.raises(subprocess.TimeoutExpired):
+        worker.wait(8)
+    assert successes(team) == 0
+    team.client.queue("ads.parts").update(max_length=100)
+    assert worker.wait(PATIENCE) == 0
+    assert (team.queue.details()["message_count"], parts.parent.state) == (0, "SUCCESS")
+    assert team.client.queue("ads.parts").details()["ready"] == 10
 
 
 @pytest.mark.parametrize("acks_late", [False, True])
-def test_task_is_dead_if_the_process_with_its_writes_is_killed(start, acks_late):
+def test_task_succeeds_only_after_its_result_is_stored(start, acks_late):
     team = start(task_acks_late=acks_late)
-    fan_out(team, "parts")
+    results = [team.tasks["add"].delay(1, i) for i in range(3)]
+    team.fill(5)
     team.start_worker(*ONE_SLOT)
-    assert team.tasks["add"].delay(1, 2).get(PATIENCE) == 3
-    (stats,) = team.app.control.inspect(limit=1, timeout=PATIENCE).stats().values()
-    os.kill(stats["pool"]["processes"][0], signal.SIGKILL)
-    eventually(lambda: team.queue.details()["dead"] == 1)
+    team.await_log("waits for room")
+    time.sleep(8)  # the wait has stalled
+    assert (successes(team), team.queue.details()["message_count"]) == (0, 3 if acks_late else 2)
+    team.quota(max_bytes=0)
+    assert [result.get(PATIENCE) for result in results] == [1, 2, 3]
+    assert "returns to its queue" not in team._log.read_text()
+
+
+def test_retry_at_a_quota_does_not_repeat_its_task(start):
+    team = start(task_acks_late=True)
+    result = team.tasks["flaky"].delay()
+    team.fill(5)
+    team.start_worker(*ONE_SLOT)
+    team.await_log("waits for room")
+    time.sleep(8)  # the wait has stalled
+    team.quota(max_bytes=0)
+    assert result.get(PATIENCE) == 2
+    assert team._log.read_text().count("] received") == 3

@@ -25,7 +25,7 @@ from celery import signals
 from celery.app.backends import BACKEND_ALIASES
 from kombu.transport import TRANSPORT_ALIASES
 
-from . import _backlog
+from . import _requeue
 from ._backend import Backend
 from ._chords import count_chords
 from ._cluster import SCHEMES, become_worker
@@ -34,7 +34,7 @@ from ._key_prefix import watch_old_queues
 from ._loader import Loader
 from ._prefetch import PrefetchSlots
 from ._request import watch
-from ._time_limit import note_start, note_worker_limits
+from ._time_limit import finish_work, note_start, note_worker_limits
 from ._transport import Transport
 
 __all__ = ["Backend", "Loader", "Transport"]
@@ -49,9 +49,8 @@ signals.worker_ready.connect(watch_old_queues)
 signals.worker_init.connect(note_worker_limits)
 signals.worker_init.connect(PrefetchSlots.note_worker)
 signals.task_prerun.connect(note_start)
-signals.worker_init.connect(_backlog.begin_worker)
-signals.task_prerun.connect(_backlog.begin_task)
-signals.task_postrun.connect(_backlog.end_task)
-signals.worker_shutting_down.connect(_backlog.begin_shutdown)
-signals.worker_process_shutdown.connect(_backlog.end_process)
+signals.worker_process_shutdown.connect(finish_work)
+signals.worker_init.connect(_requeue.begin_worker)
+signals.worker_process_init.connect(_requeue.begin_process)
+signals.worker_shutting_down.connect(_requeue.begin_shutdown)
 count_chords()

@@ -25,7 +25,6 @@ from .._net._calls import Call
 from .._operations import wait_for
 from .._queue_settings import QueueSettings
 from . import _cluster, _room
-from ._backlog import deferrable
 from ._chord_log import number_of
 from ._chords import ChordBackend
 from ._envelope import LONGEST_DELAY, unescaped
@@ -108,7 +107,6 @@ class Backend(ChordBackend, BaseBackend):
     def _read(self, key: str) -> Meta | None:
         return self._decoded(self._queue._api.run(self._action("PeekMessage", key, "none")))
 
-    @deferrable
     def _delete(self, key: str) -> None:
         while self._queue._api.run(self._action("DeleteMessage", key, "repeatable")) and self._is_trimmable(key):
             pass  # several finished jobs can have the key
@@ -125,10 +123,6 @@ class Backend(ChordBackend, BaseBackend):
             raise EncodeError(f"The result cannot be stored. {error}") from None  # Celery then stores this failure instead
         if self._is_trimmable(key):
             fields["KeepSeconds"] = min(self._retention or _LONGEST_KEEP, _LONGEST_KEEP)
-        self._put_delayed(key, fields, may_replace)
-
-    @deferrable
-    def _put_delayed(self, key: str, fields: dict[str, Any], may_replace: Callable[[], bool]) -> None:
         try:
             self._put(key, fields | {"DelaySeconds": self._delay or self._check_queue()}, may_replace)
         except InvalidError:  # the retention may have been shortened
@@ -152,7 +146,6 @@ class Backend(ChordBackend, BaseBackend):
         queue = self._queue
         return _room.send_or_wait(queue, lambda more: _cluster.send(queue, fields | more, self._settings))
 
-    @deferrable
     def _finish(self, task_id: str) -> None:
         """Makes the final state a finished job, and deletes the earlier state, which would outlast it."""
         entries = [{"Id": kind, "MessageDeduplicationId": _key(kind, task_id)} for kind in ("task", "state")]

@@ -20,7 +20,6 @@ from .._client import Queue
 from .._errors import FastQueueError, NotFoundError, UpgradeError, is_temporary, too_old
 from .._net._calls import Api, Call, log
 from . import _access, _cluster, _room
-from ._backlog import deferrable
 from ._postponed import Postponed
 
 Kind = Literal["commands", "replies", "events", "results", "tasks"]
@@ -199,7 +198,7 @@ class Bus:
         def send() -> None:
             self.postponed.run_before_send()
             publish = _if_exists(topic, entry)
-            exists = _room.send_now(topic, publish) if is_command else _room.send_task(topic, publish)
+            exists = _room.send_now(topic, publish) if is_command else _room.send_or_wait(topic, publish, _room.is_sent_by_celery)
             if not exists:  # nobody listens. The attempt shows whether anybody could
                 topic._api.run(create(topic._api, topic.name, {"topic": True}))
 
@@ -212,15 +211,10 @@ class Bus:
         queue = self.queue(name)
         self.attempt(lambda: _room.send_now(queue, _if_exists(queue, entry)))
 
-    @deferrable
     def send_result(self, name: str, entry: dict[str, Any]) -> None:
         """Is like reply, for rpc://. It waits for room, but not for a process that has stopped reading."""
         queue = self.queue(name)
-
-        def is_shared_limit(error: FastQueueError) -> bool:
-            return error.status == 507 or 'quota "' in error.detail
-
-        self.attempt(lambda: _room.send_or_wait(queue, _if_exists(queue, entry), is_shared_limit))
+        self.attempt(lambda: _room.send_or_wait(queue, _if_exists(queue, entry), _room.is_shared_limit))
 
     def send_event(self, exchange: str, entry: dict[str, Any], is_heartbeat: bool) -> None:
         """Events without a listener cost no write. In an outage, they are dropped, because the worker would wait for them.

@@ -19,14 +19,13 @@ from .._net._calls import log
 from .._outcome import UNUSED, failure
 from .._reason import describe
 from .._warnings import warn_once
-from . import _backlog, _cluster, _revoked
+from . import _cluster, _revoked
 from ._bus import Private, note_command, note_contact
-from ._consumer import FINISHER_NAME, Consumer, TaskMessage
+from ._consumer import Consumer, TaskMessage
 from ._fetched import Fetched, as_message
 from ._listener import Listener, join
 from ._order import Order
 from ._routes import RoutingChannel
-from ._time_limit import join_threads
 
 _CLOSE_SECONDS = 10  # for the last acknowledgements
 _PUSH_SECONDS = 0.1  # for a message that is on its way to a consumer
@@ -172,6 +171,10 @@ class Channel(RoutingChannel):
         return message
 
     @property
+    def served_queues(self) -> list[str]:
+        return [consumer._queue.name for consumer, _, _ in self._subscribed.values()]
+
+    @property
     def is_full(self) -> bool:
         return 0 < self._prefetch <= len(self._held)
 
@@ -261,8 +264,7 @@ class Channel(RoutingChannel):
 
     def basic_ack(self, delivery_tag: str, multiple: bool = False) -> None:
         if message := self._held.pop(delivery_tag, None):
-            if not message.has_backlog:
-                message.consumer.finish(message.lease, message.after_ack())
+            message.consumer.finish(message.lease, message.after_ack())
             self._resume()
         else:
             self._fetched.ack(delivery_tag)
@@ -287,8 +289,7 @@ class Channel(RoutingChannel):
     def basic_recover(self, requeue: bool = False) -> None:
         while self._held:
             message = self._held.popitem()[1]
-            if not message.has_backlog:
-                message.consumer.finish(message.lease, UNUSED)
+            message.consumer.finish(message.lease, UNUSED)
         self._fetched.return_all()
 
     def close(self) -> None:
@@ -296,8 +297,6 @@ class Channel(RoutingChannel):
         for tag in [*self._subscribed, *self._listeners, *self._postponed]:
             self.basic_cancel(tag)
         self._calls.clear()
-        if self._stopped and _backlog.is_stopping():
-            join_threads(FINISHER_NAME)
         unbegun = [message for message in list(self._held.values()) if message.deletion and not message.has_begun]
         self.basic_recover()
         stopped, self._stopped = self._stopped, []

@@ -19,7 +19,6 @@ from .. import _clock as time
 from .._errors import AuthError, FastQueueError, QueueFullError, UnavailableError
 from .._message import MAX_MESSAGE_BYTES
 from .._net._calls import log
-from ._backlog import deferrable
 from ._chord_log import ENDED, HEARTBEAT, ChordLog, Event, Tally, name_of
 from ._repeatable import repeatable
 from ._time_limit import run_after_task
@@ -118,7 +117,6 @@ class ChordEnd:
                 self._backend.chord_error_from_stack(self._callback, error)
             return sends.refusal
 
-    @deferrable
     def _delete(self) -> None:
         try:
             self._chord.delete(self._events + self._heartbeats)
@@ -142,4 +140,4 @@ class ChordEnd:
             yield
         finally:
             stopped.set()
-        thread.join(_SEND_SECONDS)  # a heartbeat can be waiting for room
+        thread.join()

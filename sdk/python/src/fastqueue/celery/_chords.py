@@ -21,7 +21,6 @@ from kombu.exceptions import EncodeError, OperationalError
 
 from .._errors import AuthError, FastQueueError, UnavailableError
 from .._net._calls import log
-from ._backlog import deferrable
 from ._chord_access import ChordAccess
 from ._chord_end import ChordEnd
 from ._chord_generator import LazyHeader
@@ -117,7 +116,7 @@ class ChordBackend(WaitingBackend):
         if not self._can_count():
             raise NotImplementedError(f"add_to_chord needs chords that count, and so the queue {_QUEUE}.")
         shape = _shape([result.as_tuple()])
-        deferrable(self._log(chord_id).append)(ADDED, shape, result.id, size=len(set(_ids(shape))))
+        self._log(chord_id).append(ADDED, shape, result.id, size=len(set(_ids(shape))))
 
     def on_chord_part_return(self, request: Any, state: str, result: Any, **_: Any) -> None:
         try:
@@ -125,7 +124,6 @@ class ChordBackend(WaitingBackend):
         except SoftTimeLimitExceeded:  # it comes only once, and the task has already ended
             self._count(request, state, result)
 
-    @deferrable
     def _count(self, request: Any, state: str, result: Any) -> None:
         if not request.id or not request.group or not self._can_count():
             return
@@ -137,7 +135,6 @@ class ChordBackend(WaitingBackend):
         if events := chord.end_task(request.id, state, value, is_long=(request.group_index or 0) > _LONG_CHORD):
             ChordEnd(self, chord, events, request.chord).by_task()
 
-    @deferrable
     def _unlock(self, task: Any, group_id: str, callback: Any, result: Any, pause: float = 0, **options: Any) -> None:
         """Runs as chord_unlock. Only a check has a pause."""
         chord, size = self._log(group_id), 0

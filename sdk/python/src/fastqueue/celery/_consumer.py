@@ -25,14 +25,12 @@ from .._reason import describe
 from .._shared_queue import delay_for_other_worker
 from .._warnings import mistake
 from .._worker import Assignment, Worker
-from . import _backlog, _envelope, _room
+from . import _envelope, _requeue, _room
 from ._prefetch import PrefetchSlots
 
-FINISHER_NAME = "fastqueue-finisher"
 _DEFAULT_PREFETCH = 1000  # for Celery's "no limit"
 _MAX_PREFETCH = 10_000  # the renewals of all leases must fit into the open writes of one stream
 _COPY_KEY = "failed:"  # marks the copy of a failed task. A body that an operator sends again has no key, so it runs
-_UNSENT = "unsent: The task has run, but its worker could not store its result or its next tasks"
 _DJANGO_TASK = re.compile(r'\{"task": ?"[^"]+", ?"args": ?\[.*"id": ?"[0-9a-f]{20}"')
 
 
@@ -51,8 +49,8 @@ class TaskMessage(Message):
         """Celery has made a request of it, which claims it before the task begins."""
         self.is_accepted = False
         """The pool has reported the start of the task."""
-        self.has_backlog = False
-        """The task has ended with writes that wait for room, so Celery acknowledges too early."""
+        self.lacks_room = False
+        """The task was interrupted while it waited for room."""
         self.pool_job: Any = None
         """What the pool prefork has made of the task, until that report."""
         self.deletion: Future[bool] | None = None
@@ -91,6 +89,9 @@ class TaskMessage(Message):
             return failure(self.reason, Dead=True) if self.reason else DELETE
 
     def after_reject(self, requeue: bool) -> Outcome:
+        if self.lacks_room:  # the delay lets the tasks behind it make room
+            delay = 0 if _requeue.is_stopping() else _room.STALL_SECONDS
+            return Outcome(UNUSED.action, f',"DelaySeconds":{delay}')
         if requeue:  # it counts as an attempt, so a task that is always rejected slows down
             return failure(self.reason or "requeued: Celery has rejected the task")
         cause = sys.exception()  # Celery gives no reason, but rejects while it handles the error
@@ -106,7 +107,6 @@ class Consumer:
 
     def __init__(self, queue: Queue[str, str], prefetch: int, visibility: int, keeps_failed: bool, wake_loop: Callable[[], None]) -> None:
         self.is_woken = False
-        self._finishers: set[threading.Thread] = set()  # one for each task with a backlog
         self._queue = queue
         self._keeps_failed = keeps_failed
         self._has_checked_fifo = False
@@ -144,7 +144,7 @@ class Consumer:
         with gate.lock:
             self._prefetch = min(prefetch or _DEFAULT_PREFETCH, _MAX_PREFETCH)
             if self._slots:
-                self._slots.concurrency = self._prefetch + len(self._finishers)
+                self._slots.concurrency = self._prefetch
                 self._slots.resume()
 
     def next_message(self, channel: object) -> TaskMessage | None:
@@ -178,24 +178,6 @@ class Consumer:
 
     def finish(self, lease: Lease, outcome: Outcome) -> None:
         self.slots.finish(lease, outcome, takes_next=False)
-
-    def finish_after_backlog(self, message: TaskMessage, cell: int) -> None:
-        """Keeps the message, outside the prefetch count, until the task's writes are stored."""
-
-        def finish() -> None:
-            if _backlog.await_writes(cell):
-                self.finish(message.lease, message.after_ack())
-            elif message.deletion:
-                self.note_failure(message, _UNSENT, is_expected=False)
-            else:
-                self.finish(message.lease, UNUSED if _backlog.is_stopping() else failure(_UNSENT, Dead=True))
-            self._finishers.remove(thread)
-            self.set_prefetch(self._prefetch)
-
-        thread = threading.Thread(target=finish, name=FINISHER_NAME)
-        self._finishers.add(thread)
-        thread.start()
-        self.set_prefetch(self._prefetch)
 
     def end_late(self, message: TaskMessage, has_succeeded: bool) -> None:
         """Ends a job that has outlasted its lease. Its receipt is useless once the job has been delivered again."""

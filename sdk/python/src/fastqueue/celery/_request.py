@@ -12,7 +12,7 @@ from celery.exceptions import Ignore, Reject, Retry, TaskRevokedError
 
 from .._engine._gevent import current_hub
 from .._net._calls import log
-from . import _backlog, _room
+from . import _requeue, _room
 from ._consumer import TaskMessage
 
 
@@ -22,7 +22,8 @@ def watch(sender: Any, request: Any, **_: object) -> None:
     if not isinstance(message, TaskMessage):
         return
     message.is_watched = True
-    _room.note_queue(request, message.lease.job.queue)
+    _room.note_queues(request, message.lease.job.queue, message.channel.served_queues)
+    _requeue.make_interruptible(request.task)
     if sender.task_buckets.get(request.task.name):  # under a rate limit, a last attempt would always return before its turn
         message.claim(deletes=False)
     if message.lease.job.group and not request.task.acks_late and sender.pool.limit != 1:
@@ -42,8 +43,6 @@ class _Hooks:
         self._message = message
         self._consumer = consumer
         self._acks_late = bool(request.task.acks_late)
-        self._cell = _backlog.reserve_cell(message)
-        request.request_dict["properties"][_backlog.CELL_PROPERTY] = self._cell
 
     def execute_using_pool(self, pool: Any, **options: Any) -> None:
         """The task keeps its slot of the pool during the claim, and the event loop goes on."""
@@ -80,13 +79,8 @@ class _Hooks:
         """Celery calls it for a task that has raised an error, too."""
         request, message = self._request, self._message
         message.lease = message.consumer.slots.latest(message.lease)  # the slots forget it with the acknowledgement
-        message.has_backlog = _backlog.has_writes(self._cell)
-        try:
-            type(request).on_success(request, ending, **options)
-        finally:
-            if message.has_backlog:
-                message.consumer.finish_after_backlog(message, self._cell)
-        if self._acks_late and not message.has_backlog:
+        type(request).on_success(request, ending, **options)
+        if self._acks_late:
             message.consumer.end_late(message, has_succeeded=not ending[0])
         for name in ("on_accepted", "on_success", "on_failure", "execute_using_pool"):
             vars(request).pop(name, None)  # the cycle would keep every task's arguments until the next collection
@@ -94,6 +88,7 @@ class _Hooks:
     def on_failure(self, info: Any, *args: Any, **options: Any) -> Any:
         request, message = self._request, self._message
         error = info.exception.exc if isinstance(info.exception, ExceptionWithTraceback) else info.exception
+        message.lacks_room = isinstance(error, _requeue.NoRoom)
         if not _is_handled(request, error):
             reason = describe_failure(error, info.traceback)
             message.consumer.note_failure(message, reason, is_expected=isinstance(error, request.task.throws))

@@ -2,13 +2,21 @@
 
 Celery has usually deleted a task's message before it sends the retry, the next task or the result.
 If a limit rejects such a send, the worker repeats it with the option Continues, which has more room.
-Beyond that room, and in a cluster without the option, the worker waits (see _backlog.py).
+Beyond that room, and in a cluster without the option, the worker waits.
+
+The task waits in its slot, so that its writes, hooks and signals keep their order. If no room appears
+for STALL_SECONDS, the worker may be the only one that could make it. The send then overflows a queue
+that the worker serves. Overflowing at once would let a large group fill the quota, although other
+slots keep the queue short.
 """
 
 import math
 import sys
+import threading
 import traceback
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from typing import Any, TypeVar
 
 from celery._state import get_current_worker_task
@@ -16,45 +24,58 @@ from celery.exceptions import SoftTimeLimitExceeded
 
 from .. import _clock as time
 from .._client import Queue
-from .._errors import FastQueueError
+from .._errors import AuthError, FastQueueError, NotFoundError, UpgradeError
 from .._net._calls import log
-from . import _backlog, _cluster
+from . import _cluster, _requeue
 
 T = TypeVar("T")
 Send = Callable[[dict[str, Any]], T]  # gets the fields to add to its messages
 
+STALL_SECONDS = 20
 _FIRST_PAUSE, _LONGEST_PAUSE, _LOG_PAUSE = 0.1, 5, 60  # seconds
 _QUEUE_PROPERTY = "fastqueue_queue"
+_SERVED_PROPERTY = "fastqueue_served_queues"
 _CONTINUING_FUNCTIONS = {
     "celery.app.task": {"retry", "replace", "add_to_chord"},
     "celery.app.trace": {"_dispatch_callbacks_and_chain"},
     "celery.app.builtins": {"unlock_chord"},
     "celery.backends.base": {"mark_as_done", "mark_as_failure", "mark_as_revoked"},
     "celery.worker.request": {"_retry_worker_lost"},
-    "fastqueue.celery._backlog": {"_run"},
     "fastqueue.celery._chords": {"_unlock"},
     "fastqueue.celery._chord_end": {"_end_or_hand_over"},
 }
 
 _latest_queue = ""  # for what the main process stores outside a task, such as the state REVOKED
+_overflows_until: dict[str, float] = {}  # by queue, so that only one send of a group has to stall
+_background = ThreadPoolExecutor(1, "fastqueue-room")  # Python waits for it before it exits
+_background_slots = threading.Semaphore(1000)
 
 
 def lacks_room(error: FastQueueError) -> bool:
     return error.code in ("queue_full", "limit_reached") or error.status == 507
 
 
-def note_queue(request: Any, queue: str) -> None:
+def is_shared_limit(error: FastQueueError) -> bool:
+    """Tells a low disk or a quota from the max_length of one queue."""
+    return error.status == 507 or 'quota "' in error.detail
+
+
+def note_queues(request: Any, queue: str, served: list[str]) -> None:
     """Tells the pool process from which queue its task comes. A header would be copied to retries."""
     global _latest_queue
     _latest_queue = queue
     fields = request.request_dict
     fields["properties"] = {**(fields.get("properties") or {}), _QUEUE_PROPERTY: queue}
+    fields["properties"][_SERVED_PROPERTY] = served
+
+
+def _task_properties() -> dict[str, Any]:
+    task = get_current_worker_task()
+    return (task and task.request.properties) or {}
 
 
 def _task_queue() -> str:
-    task = get_current_worker_task()
-    properties = (task and task.request.properties) or {}
-    return str(properties.get(_QUEUE_PROPERTY, _latest_queue))
+    return str(_task_properties().get(_QUEUE_PROPERTY, _latest_queue))
 
 
 def _callers() -> list[tuple[str, str]]:
@@ -63,7 +84,7 @@ def _callers() -> list[tuple[str, str]]:
     return [(frame.f_globals.get("__name__", ""), frame.f_code.co_name) for frame, _ in frames]
 
 
-def is_sent_by_celery() -> bool:
+def is_sent_by_celery(_: FastQueueError) -> bool:
     """Tells a retry, chain link or callback from a task's own `delay`, whose message looks the same.
 
     The latter is new work, so a limit must be able to stop it.
@@ -78,18 +99,52 @@ def is_sent_by_celery() -> bool:
     return False
 
 
-def _send_continuing(send: Send[T], target: str, task_queue: str = "") -> T:
-    """Asks for the most room that the cluster's version and the rights of this process allow."""
-    choices: list[dict[str, Any]] = [{"Continues": name} for name in (task_queue, target) if name]
-    if task_queue == target:
-        choices[0]["OverflowOwnQueue"] = True
-    for fields in choices:
+def _send_continuing(send: Send[T], *queues: str) -> T:
+    """Names the first of the queues from which this process may receive."""
+    for queue in dict.fromkeys(filter(None, queues)):
         try:
-            return send(fields)
+            return send({"Continues": queue})
+        except UpgradeError:
+            break
         except FastQueueError as error:
-            if error.code not in ("forbidden", "upgrade_unfinished"):
+            if error.code != "forbidden":
                 raise
     return send({})
+
+
+def _quota_allows_overflow(queue: Queue[str, str]) -> bool:
+    """An overflow must leave room for results, because the queue cannot drain without them."""
+    quotas = queue._api.run(queue._api.request("GET", "/v1/quotas"))["quotas"]
+    matching = [quota for quota in quotas if queue.name.startswith(quota["prefix"])]
+    quota: dict[str, Any] = max(matching, key=lambda quota: len(quota["prefix"]), default={})
+    return not quota.get("max_bytes") or quota["open_bytes"] < 2 * quota["max_bytes"]
+
+
+def _send_or_overflow(send: Send[T], target: Queue[str, str], task_queue: str, is_stalled: bool) -> T:
+    name = target.name
+    try:
+        return _send_continuing(send, task_queue, name)
+    except FastQueueError as error:
+        is_served = name in _task_properties().get(_SERVED_PROPERTY, [task_queue])
+        is_due = is_stalled or time.monotonic() < _overflows_until.get(name, -math.inf)
+        if lacks_room(error) and is_served and is_due:
+            with suppress(AuthError, NotFoundError, UpgradeError):  # the task then keeps waiting
+                if _quota_allows_overflow(target):
+                    result = send({"Continues": name, "OverflowOwnQueue": True})
+                    _overflows_until[name] = time.monotonic() + _LONGEST_PAUSE
+                    return result
+        raise
+
+
+def _should_requeue(target: str, error: FastQueueError) -> bool:
+    """A stalled task runs again only if it blocks a shutdown, or its retry blocks its queue."""
+    callers, queue = _callers(), _task_properties().get(_QUEUE_PROPERTY)
+    if _requeue.TRACER not in callers or not queue:
+        return False
+    if "celery.bus." in queue or get_current_worker_task().request.expires:
+        return False  # it might never run again: a Broadcast queue is deleted with its worker
+    is_retry = ("celery.app.task", "retry") in callers
+    return _requeue.is_stopping() or (is_retry and target == queue and not is_shared_limit(error))
 
 
 def send_now(target: Queue[str, str], send: Send[T]) -> T:
@@ -117,12 +172,6 @@ def send_or_wait(
     return _wait_for_room(target, send, _task_queue())
 
 
-def send_task(target: Queue[str, str], send: Send[bool]) -> bool:
-    """Returns the result of `send`, or True if the send is deferred."""
-    send_or_defer = _backlog.deferrable(send_or_wait, when=is_sent_by_celery)
-    return send_or_defer(target, send, lambda _: is_sent_by_celery()) is not False
-
-
 def send_back(queue: Queue[str, str], entry: dict[str, Any], on_error: Callable[[Exception], None]) -> None:
     """Sends a task to its own queue. A thread waits for room, because the event loop has to make it."""
 
@@ -134,30 +183,34 @@ def send_back(queue: Queue[str, str], entry: dict[str, Any], on_error: Callable[
             _wait_for_room(queue, send, queue.name)
         except Exception as error:
             on_error(error)
-            log.error("To run that task, send this body to %s: %s", queue.name, entry["MessageBody"])
+        finally:
+            _background_slots.release()
 
     try:
         send_now(queue, send)
     except FastQueueError as error:
         if not lacks_room(error):
             raise
-        _backlog.of_main_process.add(wait)
+        _background_slots.acquire()
+        _background.submit(wait)
 
 
 def _wait_for_room(target: Queue[str, str], send: Send[T], task_queue: str) -> T:
     pause, logged, began = _FIRST_PAUSE, -math.inf, time.monotonic()
     while True:
         try:
+            is_stalled = time.monotonic() - began > STALL_SECONDS
             try:
-                return _send_continuing(send, target.name, task_queue)
+                return _send_or_overflow(send, target, task_queue, is_stalled)
             except FastQueueError as error:
                 if not lacks_room(error):
                     raise
                 if time.monotonic() - logged > _LOG_PAUSE:
                     logged = time.monotonic()
                     log.warning("A task waits for room in %s: %s", target.name, error)
-                if not _backlog.may_wait(time.monotonic() - began):
-                    raise
+                if is_stalled and _should_requeue(target.name, error):
+                    log.warning("A task returns to its queue, because %s has no room", target.name)
+                    raise _requeue.Interrupt from None
             time.sleep(pause)
         except SoftTimeLimitExceeded:  # it is meant for a task that still has work to do
             if ("celery.app.task", "update_state") in _callers():

@@ -226,7 +226,7 @@ class RoutingChannel(virtual.Channel):
         def send(more: dict[str, Any]) -> bool:
             return _cluster.send(queue, entry | more, {}) if creates else _cluster.send_if_exists(queue, entry | more)
 
-        exists = _room.send_task(queue, send)
+        exists = _room.send_or_wait(queue, send, _room.is_sent_by_celery)
         note_contact()
         return exists
 

@@ -4,7 +4,6 @@ import contextvars
 import math
 import threading
 from collections.abc import Callable
-from functools import partial
 from typing import Any
 
 from celery._state import _task_stack, get_current_task
@@ -12,7 +11,7 @@ from celery._state import _task_stack, get_current_task
 from .. import _clock as time
 from .._net._calls import log
 
-THREAD_NAME = "fastqueue-after-task"
+_THREAD_NAME = "fastqueue-after-task"
 
 _worker_limits: tuple[float | None, float | None] = (None, None)  # hard and soft
 
@@ -46,25 +45,10 @@ def run_after_task(work: Callable[[], None], seconds: float) -> None:
     """Does work that can take that long. Near a time limit, a thread does it and can outlast the task."""
     task = get_current_task()
     left = _seconds_left(task)
-    if left > seconds or threading.current_thread().name.startswith(THREAD_NAME):
+    if left > seconds:
         work()
         return
-
-    def run() -> None:
-        try:
-            work()
-        except Exception:
-            log.exception("Cannot end the chord of the task %s", task.request.id)
-
-    thread = threading.Thread(target=bind_to_task(run), name=THREAD_NAME)
-    thread.start()
-    thread.join(left / 2)
-
-
-def bind_to_task(work: Callable[[], None]) -> Callable[[], None]:
-    """Lets another thread do work as a part of the current task, if there is one."""
-    task = get_current_task()
-    request = task and task.request
+    request = task.request
 
     def run() -> None:
         task.app.set_current()
@@ -72,14 +56,20 @@ def bind_to_task(work: Callable[[], None]) -> Callable[[], None]:
         task.request_stack.push(request)
         try:
             work()
+        except Exception:
+            log.exception("Cannot end the chord of the task %s", request.id)
         finally:
             task.request_stack.pop()
             _task_stack.pop()
 
-    return partial(contextvars.copy_context().run, run if task else work)
+    context = contextvars.copy_context()
+    thread = threading.Thread(target=context.run, args=(run,), name=_THREAD_NAME)
+    thread.start()
+    thread.join(left / 2)
 
 
-def join_threads(prefix: str) -> None:
+def finish_work(**_: object) -> None:
+    """Handles the signal worker_process_shutdown, because a pool process does not wait for threads."""
     for thread in threading.enumerate():
-        if thread.name.startswith(prefix):
+        if thread.name == _THREAD_NAME:
             thread.join()
