@@ -70,7 +70,11 @@ const (
 )
 
 // The features of level 6, which came with version 0.7.
-const sharedWarningLevel = 6 // a shared signal gets WarnKeyHasTwoJobs
+const (
+	sharedWarningLevel    = 6 // a shared signal gets WarnKeyHasTwoJobs
+	missingContinuedLevel = 6 // a send that continues a job of a missing queue is a plain send
+	ownScheduleLevel      = 6 // a schedule with the name of its queue passes MaxSchedules
+)
 
 // Level returns the level of the cluster.
 func (f *FSM) Level() uint32 { return f.level.Load() }

@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -52,6 +53,11 @@ func TestLimits(t *testing.T) {
 				state.sets.byID[1<<32+i] = nil
 			}
 		}, createSet("one-more", "q")},
+		{CodeTooManySchedules, MaxSchedules + MaxQueues, func(n int) {
+			state.schedules = slices.Repeat([]*fsmpb.Schedule{{Name: "of-a-customer"}}, n)
+		}, &fsmpb.Command{Op: &fsmpb.Command_CreateSchedule{CreateSchedule: &fsmpb.CreateSchedule{
+			Schedule: &fsmpb.Schedule{Name: "q", Queue: "q", Message: &fsmpb.NewMessage{}},
+		}}}},
 		{CodeTooManySchedules, MaxSchedules, func(n int) {
 			state.schedules = make([]*fsmpb.Schedule, n)
 			for i := range n {

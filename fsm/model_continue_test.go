@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -49,4 +50,15 @@ func (m *model) isTooLongFor(q *modelQueue, n *fsmpb.NewMessage) bool {
 		return uint64(len(q.messages)) >= 2*q.settings.GetMaxLength()
 	}
 	return uint64(len(q.messages)) >= q.settings.GetMaxLength()
+}
+
+func (m *model) withoutMissingContinued(by *modelCaller, given []*fsmpb.NewMessage) (messages []*fsmpb.NewMessage) {
+	for _, n := range given {
+		if m.level >= 6 && n.Continues != "" && m.queues[n.Continues] == nil && by.mayNotContinue(n) == nil {
+			n = proto.CloneOf(n)
+			n.Continues = ""
+		}
+		messages = append(messages, n)
+	}
+	return messages
 }

@@ -12,6 +12,17 @@ const forContinuing fillFactor = 5
 
 func continuesJob(n *fsmpb.NewMessage) bool { return n.GetContinues() != "" }
 
+// ignoreMissingContinued makes a plain send of each message that names a missing queue, which has no
+// job to continue. A caller without the permission keeps its error, and so learns nothing of the queue.
+func (s *state) ignoreMissingContinued(by *caller, messages []*fsmpb.NewMessage) {
+	for _, n := range messages {
+		isMissing := continuesJob(n) && s.queues[n.Continues] == nil
+		if isMissing && s.hasLevel(missingContinuedLevel) && by.lacksContinued(n) == nil {
+			n.Continues = ""
+		}
+	}
+}
+
 // lengthFactor returns how many times its max_length a direct send can fill a queue. A worker
 // can ask for more in its own queue, because it cannot make room there while it waits for room.
 func lengthFactor(to *queue, n *fsmpb.NewMessage) fillFactor {

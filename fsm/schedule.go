@@ -24,8 +24,12 @@ func (s *state) applyCreateSchedule(by *caller, c *fsmpb.CreateSchedule) *fsmpb.
 	if _, exists := s.scheduleIndex(r.Name); exists {
 		return rejected(CodeScheduleExists)
 	}
-	if len(s.schedules) >= MaxSchedules {
-		return limitReached(CodeTooManySchedules, len(s.schedules), MaxSchedules)
+	limit := MaxSchedules
+	if r.Name == r.Queue && s.hasLevel(ownScheduleLevel) {
+		limit += MaxQueues // another team's schedules must not keep an App with a cron job from starting
+	}
+	if len(s.schedules) >= limit {
+		return limitReached(CodeTooManySchedules, len(s.schedules), limit)
 	}
 	if err := cmp.Or(s.rejectsObject(by, r.Queue), s.invalidScheduled(r)); err != nil {
 		return &fsmpb.Result{Error: err}
