@@ -8,6 +8,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -266,25 +267,34 @@ func TestTooLargeMessages(t *testing.T) {
 // TestMessageContentIsReadWhenResponseIsWritten checks that responses to a slow member do not keep
 // messages in memory.
 func TestMessageContentIsReadWhenResponseIsWritten(t *testing.T) {
+	synctest.Test(t, completeForSlowMember)
+}
+
+func completeForSlowMember(t *testing.T) {
 	const responses = 300
 	completed := 0
 	e := &exchange{out: newOutbox(), complete: func(resp *clusterpb.Response) {
 		completed++
 		resp.GetReceive().GetReceive().Deliveries[0].Message = &fsmpb.Message{Content: make([]byte, maxFrame/100)}
 	}}
+	e.mayComplete.L = &e.mu
+	go e.completeReceives()
+	defer e.end()
 	for id := range uint64(responses) {
 		received := &fsmpb.ReceiveResult{Deliveries: []*fsmpb.Delivery{{}}}
 		e.push(id+1, &clusterpb.Response{Result: &clusterpb.Response_Receive{
 			Receive: &fsmpb.Result{Value: &fsmpb.Result_Receive{Receive: received}}}}, 0)
 	}
-	if completed > 0 {
+	synctest.Wait()
+	if completed > 100 { // one frame
 		t.Errorf("%d responses were completed before anything was written", completed)
 	}
 	stream := &frameRecorder{}
 	for batch := e.take(nil); len(batch) > 0; batch = e.take(nil) {
-		if err := e.send(stream, batch); err != nil {
+		if err := stream.SendMsg(frame(batch)); err != nil {
 			t.Fatal(err)
 		}
+		synctest.Wait()
 	}
 	written := 0
 	for i, f := range stream.frames {

@@ -6,7 +6,6 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/cluster/internal/turns"
 )
 
@@ -33,8 +32,6 @@ type item struct {
 	bytes      []byte
 	oneWay     bool // has no response
 	patient    bool // starts no frame until its patience is over
-
-	incomplete *clusterpb.Response // instead of bytes: see Options.Complete
 }
 
 // message is a Request or a Response. The generated code of protoc-gen-go-vtproto needs no

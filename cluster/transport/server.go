@@ -40,6 +40,7 @@ func (p *Port) serveFrames(c *memberConn) {
 func (p *Port) serveExchange(ctx context.Context, sender string, stream frameStream, hangUp func()) error {
 	e := &exchange{handler: p.opts.Handler, complete: p.opts.Complete, sender: sender, out: newOutbox(), shrunk: make(chan struct{}, 1)}
 	e.byClass = map[turns.Class]int{}
+	e.mayComplete.L = &e.mu
 	ctx, cancel := context.WithCancel(ctx)
 	var writer sync.WaitGroup
 	writer.Go(func() {
@@ -47,6 +48,9 @@ func (p *Port) serveExchange(ctx context.Context, sender string, stream frameStr
 		cancel()
 		hangUp()
 	})
+	for range completers {
+		writer.Go(e.completeReceives)
+	}
 	defer writer.Wait()
 	defer hangUp()
 	defer cancel()
@@ -65,6 +69,9 @@ type exchange struct {
 	handled int                 // bytes of requests without a response
 	byClass map[turns.Class]int // the parts of handled
 	ended   bool                // responses are dropped
+
+	incomplete  []incomplete
+	mayComplete sync.Cond
 }
 
 func (e *exchange) read(ctx context.Context, stream frameStream) error {
@@ -128,10 +135,20 @@ func (e *exchange) release(class turns.Class, size int) {
 
 // push queues a response and subtracts the size of its request.
 func (e *exchange) push(id uint64, resp *clusterpb.Response, size int) {
-	it := item{id: id, incomplete: resp}
 	if e.complete == nil || resp.GetReceive() == nil {
-		it = encodeResponse(resp, id)
+		e.enqueue(encodeResponse(resp, id), size)
+		return
 	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.handled -= size
+	if !e.ended {
+		e.incomplete = append(e.incomplete, incomplete{id, resp})
+		e.mayComplete.Signal()
+	}
+}
+
+func (e *exchange) enqueue(it item, size int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.handled -= size
@@ -180,6 +197,8 @@ func (e *exchange) end() {
 	defer e.mu.Unlock()
 	e.ended = true
 	e.out.items, e.out.bytes = nil, 0
+	e.incomplete = nil
+	e.mayComplete.Broadcast()
 }
 
 // write sends responses until the stream ends. See link.write for the Gosched.
@@ -193,7 +212,7 @@ func (e *exchange) write(ctx context.Context, stream frameStream) {
 		}
 		runtime.Gosched()
 		for batch = e.take(batch[:0]); len(batch) > 0; batch = e.take(batch[:0]) {
-			if err := e.send(stream, batch); err != nil {
+			if err := stream.SendMsg(frame(batch)); err != nil {
 				return
 			}
 			clear(batch)
@@ -201,31 +220,13 @@ func (e *exchange) write(ctx context.Context, stream frameStream) {
 	}
 }
 
-// send writes a batch in frames of about maxFrame bytes. It completes each response only after the
-// previous frames were written.
-func (e *exchange) send(stream frameStream, batch []item) error {
-	first, size := 0, 0
-	for i := range batch {
-		if resp := batch[i].incomplete; resp != nil {
-			e.complete(resp)
-			batch[i] = encodeResponse(resp, batch[i].id)
-		}
-		if i > first && size+len(batch[i].bytes) > maxFrame {
-			if err := stream.SendMsg(frame(batch[first:i])); err != nil {
-				return err
-			}
-			clear(batch[first:i])
-			first, size = i, 0
-		}
-		size += len(batch[i].bytes)
-	}
-	return stream.SendMsg(frame(batch[first:]))
-}
-
 func (e *exchange) take(batch []item) []item {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	batch = e.out.take(batch)
+	for range min(len(e.incomplete), completers) {
+		e.mayComplete.Signal()
+	}
 	select {
 	case e.shrunk <- struct{}{}:
 	default:
