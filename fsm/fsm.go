@@ -126,6 +126,17 @@ func Check(dir string, o Options) error {
 	})
 }
 
+// StoredMarks returns the position of a state that is not open, and that of its last installed
+// snapshot. It changes no file.
+func StoredMarks(dir string, o Options) (position store.Position, installed store.Mark, err error) {
+	options := store.Options{Schema: schema, FS: o.FS, Logger: o.Logger, Fatal: o.Fatal}
+	err = store.Inspect(dir, options, func(i *store.Inspection) (err error) {
+		position, installed, err = i.Marks()
+		return err
+	})
+	return position, installed, err
+}
+
 // Close waits for open views, flushes and closes the store. Shut Raft down first.
 func (f *FSM) Close() error {
 	f.views.Lock()

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"cmp"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -8,6 +10,7 @@ import (
 	"io"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/record"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
@@ -33,23 +36,39 @@ type checkpoint struct {
 // newCheckpoint writes the current state to disk and links its files into a new directory. With
 // backup, it leaves out the tables that no backup contains.
 func (s *Store) newCheckpoint(backup *storepb.Backup) (*checkpoint, error) {
+	if err := s.Damage(); err != nil {
+		return nil, err
+	}
 	g := s.acquire()
 	defer g.release()
 	if err := s.flush(g); err != nil {
 		return nil, err
 	}
 	s.o.step("flush")
+	return s.link(g, backup)
+}
+
+// link makes a checkpoint of what a generation has on disk.
+func (s *Store) link(g *generation, backup *storepb.Backup) (*checkpoint, error) {
 	c := &checkpoint{s: s, dir: s.tempDir("send"), backup: backup}
 	var options []pebble.CheckpointOption
 	if backup != nil {
 		options = append(options, pebble.WithRestrictToSpans(backupSpans()))
 	}
-	if err := s.o.limited("checkpoint of the state", func() error { return g.db.Checkpoint(c.dir, options...) }); err != nil {
-		return nil, err
+	var damage error
+	err := s.o.limited("checkpoint of the state", func() error {
+		err := g.db.Checkpoint(c.dir, options...)
+		if record.IsInvalidRecord(err) || pebble.IsCorruptionError(err) {
+			damage, err = s.noteDamage("the file MANIFEST", err), nil
+		}
+		return err
+	})
+	if err != nil || damage != nil {
+		return nil, cmp.Or(err, damage)
 	}
 	s.o.step("checkpoint")
 	if err := c.describe(); err != nil {
-		return nil, errors.Join(s.o.fail(wrap("read checkpoint", err)), c.Close())
+		return nil, errors.Join(s.noteDamage("a file", err), c.Close())
 	}
 	return c, nil
 }
@@ -57,7 +76,9 @@ func (s *Store) newCheckpoint(backup *storepb.Backup) (*checkpoint, error) {
 // describe prepares the stream. It reads the position from the checkpoint, which can be newer than
 // the flushed position.
 func (c *checkpoint) describe() error {
-	db, err := openEngine(&c.s.o, c.s.cache, c.dir, true)
+	o := c.s.o
+	o.Fatal = func(error) {} // each read also returns its error
+	db, err := openEngine(&o, c.s.cache, c.dir, true)
 	if err != nil {
 		return err
 	}
@@ -114,7 +135,7 @@ func (c *checkpoint) Read(p []byte) (int, error) {
 	n, err := c.read(p)
 	c.s.counts.sent.Add(uint64(n))
 	if err != nil && err != io.EOF {
-		err = c.s.o.fail(wrap("read checkpoint", err))
+		err = c.s.noteDamage("a file", err)
 	}
 	return n, err
 }
@@ -158,8 +179,12 @@ func (c *checkpoint) readFile(p []byte) (int, error) {
 
 func (c *checkpoint) openNext() error {
 	f := c.files[0]
+	path := c.s.o.FS.PathJoin(c.dir, f.Name)
+	if err := c.s.checkTable(context.Background(), path, func(int) {}); err != nil {
+		return wrap(f.Name, err)
+	}
 	c.files = c.files[1:]
-	file, err := c.s.o.FS.Open(c.s.o.FS.PathJoin(c.dir, f.Name), vfs.SequentialReadsOption)
+	file, err := c.s.o.FS.Open(path, vfs.SequentialReadsOption)
 	if err != nil {
 		return err
 	}

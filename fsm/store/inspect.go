@@ -59,3 +59,11 @@ func (i *Inspection) Scan(lower, upper []byte, f func(key, value []byte) bool) {
 		i.err = scan(i.db, lower, upper, forward, f)
 	}
 }
+
+// Marks returns what Store.Position and Store.Installed would return after Open.
+func (i *Inspection) Marks() (position Position, installed Mark, err error) {
+	if position, err = readPosition(i.db); err == nil {
+		installed, err = readMark(i.db, installedKey)
+	}
+	return position, installed, err
+}

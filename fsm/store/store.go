@@ -20,6 +20,7 @@ type Store struct {
 
 	position  atomic.Pointer[Position]
 	installed atomic.Pointer[Mark]
+	damage    atomic.Pointer[error]
 	counts    counts
 	nextTemp  atomic.Uint64 // number of the next temporary directory
 	batch     *Batch        // reused by each call of NewBatch
@@ -185,6 +186,14 @@ func (s *Store) tryAcquire() (*generation, bool) {
 		return nil, false
 	}
 	return s.gen, true
+}
+
+// Flush writes all applied entries to disk. It reports a failure to Fatal.
+func (s *Store) Flush() {
+	if g, ok := s.tryAcquire(); ok {
+		defer g.release()
+		_ = s.flush(g)
+	}
 }
 
 // flush writes all applied entries to disk.
