@@ -53,6 +53,9 @@ func (w *backupWriter) begin(ctx context.Context, f *fsm.FSM, index uint64) (Bac
 	b, err := w.snapshotAt(ctx, f, index)
 	if err != nil {
 		w.running.Unlock()
+		if f.Store().Damage() != nil {
+			err = &fsm.Error{Code: CodeDamaged, Cause: err}
+		}
 		return Backup{}, err
 	}
 	return Backup{ReadCloser: &runningBackup{b, sync.OnceFunc(w.running.Unlock)}, Size: b.Size()}, nil

@@ -23,7 +23,7 @@ const (
 	// A member needs one part in restartShare of that. It must start on a disk that workers have filled,
 	// because an operator can purge their queue only in a running cluster.
 	restartShare = 16
-	// diskTransferInterval is the time between leadership transfers because of a low disk.
+	// diskTransferInterval is the time between leadership transfers because of the disk.
 	diskTransferInterval = time.Minute
 	// diskHysteresis is the share of the reserve that must be free in addition before a low disk is
 	// normal again. It keeps the leadership from moving back and forth.
@@ -113,20 +113,14 @@ func (n *Node) WaitForDiskSpace(ctx context.Context) error {
 	}
 }
 
-// watchDisk checks the disk every second. If it is low, it transfers the leadership.
+// watchDisk checks the disk every second.
 func (n *Node) watchDisk(ctx context.Context) {
 	ticker := time.NewTicker(diskInterval)
 	defer ticker.Stop()
-	var handedOver time.Time
 	var stage pressure.Stage
 	for {
 		n.sampleDisk()
 		stage = n.logDiskStage(stage)
-		if l := n.replica.Load().Leadership(); l != nil && n.disk.Load().low && time.Since(handedOver) >= diskTransferInterval {
-			if n.transferFromFullDisk(ctx, l) {
-				handedOver = time.Now()
-			}
-		}
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
@@ -171,22 +165,6 @@ func (n *Node) countLowDisks(r *replica.Replica) (voters, low int) {
 		}
 	}
 	return len(ids), low
-}
-
-// transferFromFullDisk transfers the leadership to a voter whose disk is not low. It reports
-// whether it tried.
-func (n *Node) transferFromFullDisk(ctx context.Context, l *replica.Leadership) bool {
-	target, s := n.transferTarget(ctx, n.replica.Load())
-	if target == "" || s.DiskLow || n.Draining() {
-		return false
-	}
-	n.log.Warn("transferring leadership because the disk is low", "to", target)
-	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
-	defer cancel()
-	if err := l.TransferTo(ctx, target, nameOf(target)); err != nil {
-		n.log.Warn("leadership transfer failed", "to", target, "error", err)
-	}
-	return true
 }
 
 // errDiskLow rejects a write while the disks of most voters are low.

@@ -32,11 +32,14 @@ func (n *Node) Join(ctx context.Context, targets []string, token string) error {
 	if err != nil {
 		return err
 	}
-	var refusals []string
-	for _, target := range targets {
+	refusals := errors.New("no target is given")
+	for i, target := range targets {
 		admitted, err := n.askToJoin(ctx, target, key)
 		if err != nil {
-			refusals = append(refusals, err.Error())
+			if i > 0 {
+				err = fmt.Errorf("%w; %w", refusals, err)
+			}
+			refusals = err
 			continue
 		}
 		n.learnLevel(admitted.Level)
@@ -47,7 +50,7 @@ func (n *Node) Join(ctx context.Context, targets []string, token string) error {
 		}
 		return n.Start()
 	}
-	return errors.New(strings.Join(refusals, "; "))
+	return refusals
 }
 
 func (n *Node) askToJoin(ctx context.Context, target string, key *fsmpb.JoinKey) (*clusterpb.JoinResponse, error) {

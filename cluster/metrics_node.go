@@ -77,6 +77,10 @@ var (
 	descVotersUp     = nodeDescs.add("voters_up", "Number of voters that responded to this node in the last three seconds.")
 	descTolerance    = nodeDescs.add("failure_tolerance", "Number of voters that can still fail before writes stop.")
 
+	descStalled  = nodeDescs.add("writes_stalled", "1 if writes wait, and the leader has committed none for ten seconds, otherwise 0.")
+	descDiskSlow = nodeDescs.add("disk_slow", "1 if this node's disk is several times slower than those of a majority, otherwise 0.")
+	descDamaged  = nodeDescs.add("state_damaged", "1 if a file of this node's state cannot be read, otherwise 0.")
+
 	descIsStandby  = nodeDescs.add("node_standby", "1 if this node is a standby, otherwise 0.")
 	descStandbyUp  = nodeDescs.add("standby_up", "1 if the standby responded to this node in the last three seconds, otherwise 0.", "peer")
 	descStandbyLag = nodeDescs.add("standby_lag_seconds", "Age of the newest log entry that the standby has applied, or 0 if it has applied all.", "peer")
@@ -173,8 +177,9 @@ func (c *nodeCollector) collectDisk(out chan<- prometheus.Metric) {
 func (c *nodeCollector) collectMembers(out chan<- prometheus.Metric) {
 	voters, up := 0, 0
 	peers := map[string]MemberView{}
-	own := c.id()
-	for _, m := range c.view().Members {
+	own, view := c.id(), c.view()
+	gauge(out, descStalled, boolValue(view.WritesStalled()))
+	for _, m := range view.Members {
 		if m.Voter {
 			voters++
 			if m.Up {
@@ -182,6 +187,8 @@ func (c *nodeCollector) collectMembers(out chan<- prometheus.Metric) {
 			}
 		}
 		if m.ID == own {
+			gauge(out, descDiskSlow, boolValue(m.DiskSlow))
+			gauge(out, descDamaged, boolValue(m.Damaged))
 			continue
 		}
 		if known, ok := peers[m.Name]; !ok || known.LastContactMs < 0 || m.Up {

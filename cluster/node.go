@@ -44,6 +44,7 @@ type Node struct {
 	disk          atomic.Pointer[diskSpace] // last sample
 	earlierDisk   atomic.Pointer[diskSpace] // the one before it
 	diskFails     atomic.Bool               // the last sample failed
+	diskSlow      atomic.Bool               // see watchHandicaps
 	mostDisksLow  atomic.Bool               // the disks of most voters are low
 	sendsRejected atomic.Bool               // likewise, and trimming does not help
 	growth        pressure.Growth
@@ -127,6 +128,9 @@ func (n *Node) Open() (member bool, err error) {
 	if member && d.LogStore != n.config.LogStore {
 		return false, fmt.Errorf("%s was created with --log-store %s: use the same option, or join with an empty directory", n.config.DataDir, d.LogStore)
 	}
+	if err := rejectMarkedCopy(n.config.DataDir); err != nil {
+		return false, err
+	}
 	if !member {
 		if err := rejectRemains(n.config.DataDir); err != nil {
 			return false, err
@@ -147,6 +151,7 @@ func (n *Node) Open() (member bool, err error) {
 		ID: d.ID, Key: d.privateKey(), Authorize: n.authorize,
 		Logger: n.config.Logger.Named("port"), Addresses: n.address, Dial: n.config.Dial, Listen: n.config.Listen,
 		Handler: n, JoinKeys: n.currentJoinKeys, Admit: n.admitRemote, Undelivered: n.returnUndelivered, Complete: n.fillMessages,
+		OnCopy: n.exitAsCopy,
 	})
 	if err != nil {
 		return false, fmt.Errorf("open cluster port: %w", err)
@@ -176,11 +181,16 @@ func (n *Node) Start() error {
 		cancel()
 		return storageError(n.config.DataDir, err)
 	}
+	if err := n.lookForOriginal(r); err != nil {
+		return errors.Join(err, r.Halt(), r.Close())
+	}
 	n.replica.Store(r)
 	n.port.SetCluster(n.clusterID())
 	n.setStartupReason("")
 	n.ended.Go(func() { n.trimFinished(ctx) })
 	n.ended.Go(func() { n.watchDisk(ctx) })
+	n.ended.Go(func() { n.watchHandicaps(ctx, r) })
+	n.ended.Go(func() { checkStateDaily(ctx, r.FSM().Store()) })
 	n.ended.Go(func() { n.reclaimSpace(ctx) })
 	n.ended.Go(func() { n.catchUp(ctx) })
 	n.ended.Go(func() { n.discoverPeers(ctx) })

@@ -41,6 +41,8 @@ func (n *Node) status(r *replica.Replica) *clusterpb.StatusResult {
 		UptimeMs: time.Since(n.started).Milliseconds(), PlainHttp: n.config.PlainHTTP, Membership: n.membership(r),
 	}
 	s.DiskWriteP99Us = n.config.Metrics.replica.WriteP99().Microseconds()
+	s.DiskWriteMedianUs, s.DiskSlow = r.WriteMedian().Microseconds(), n.diskSlow.Load()
+	s.Damaged, s.WritesStalled = r.FSM().Store().Damage() != nil, r.WritesStalled()
 	if r.Leadership() != nil { // it has applied the entries of all earlier terms
 		s.Level = n.Level()
 	}

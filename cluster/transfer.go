@@ -76,8 +76,8 @@ func (n *Node) findTarget(ctx context.Context, r *replica.Replica, name string) 
 	return named[i].ID, nil
 }
 
-// transferTarget returns the most up-to-date other voter that responds. It prefers voters whose
-// disks are not low. id is "" if there is none.
+// transferTarget returns the most up-to-date other voter that responds. It prefers voters with a
+// low handicap. id is "" if there is none.
 func (n *Node) transferTarget(ctx context.Context, r *replica.Replica) (id string, status *clusterpb.StatusResult) {
 	for _, voter := range r.Voters() {
 		if voter == n.directory.ID {
@@ -87,7 +87,7 @@ func (n *Node) transferTarget(ctx context.Context, r *replica.Replica) (id strin
 		if s == nil || s.Draining {
 			continue
 		}
-		if status == nil || !s.DiskLow && status.DiskLow || s.DiskLow == status.DiskLow && s.LastIndex > status.LastIndex {
+		if status == nil || handicapOf(s) < handicapOf(status) || handicapOf(s) == handicapOf(status) && s.LastIndex > status.LastIndex {
 			id, status = voter, s
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"sort"
-	"strings"
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster/replica"
@@ -62,6 +61,13 @@ type MemberView struct {
 
 	Started        *time.Time `json:"started"`           // of its process; nil: it has never responded
 	DiskWriteP99Ms float64    `json:"disk_write_p99_ms"` // of its last 500 writes to the Raft log
+
+	// DiskSlow says that its writes take several times as long as those of a majority of the voters.
+	DiskSlow bool `json:"disk_slow,omitzero"`
+	// Damaged says that a file of its state cannot be read.
+	Damaged bool `json:"damaged,omitzero"`
+	// WritesStalled says that it leads, and that waiting writes have not committed for ten seconds.
+	WritesStalled bool `json:"writes_stalled,omitzero"`
 }
 
 // Cluster returns the cluster as this node sees it.
@@ -159,7 +165,8 @@ func (n *Node) describe(r *replica.Replica, m *MemberView, last uint64, since ti
 	m.LastContactMs, m.Up = time.Since(s.at).Milliseconds(), recent && !s.Draining
 	m.AppliedIndex, m.Lag = s.AppliedIndex, last-min(last, s.AppliedIndex)
 	caughtUp := m.Lag <= promoteLag || n.progress.keepsUp(s.at, s.AppliedIndex) // a busy log grows by more while a status travels or waits
-	m.Ready = m.Up && m.Voter && s.LeaderId != "" && s.LeaderId == r.Leader() && caughtUp
+	m.Ready = m.Up && m.Voter && s.LeaderId != "" && s.LeaderId == r.Leader() && caughtUp && !s.WritesStalled
+	m.DiskSlow, m.Damaged, m.WritesStalled = s.DiskSlow && recent, s.Damaged, s.WritesStalled && recent && m.Leader
 	seen := s.at
 	if !recent {
 		seen = time.Now()
@@ -204,104 +211,4 @@ func (n *Node) Now() time.Time {
 		return r.Now()
 	}
 	return n.config.Wall()
-}
-
-// PausedText describes View.Paused for operators.
-const PausedText = `All queues, schedules and timers are paused since the restore, until you run "fastqueue cluster resume".`
-
-// summary describes the health of the cluster for operators: whether it works, which nodes are
-// down, and how many more may fail.
-func summary(v View) string {
-	var down, low []string
-	voters, up, degraded := 0, 0, v.TimeAheadMs > 0 || len(v.ForeignPeers) > 0
-	for _, m := range v.Members {
-		if m.DiskLow {
-			low = append(low, m.Name)
-		}
-		degraded = degraded || m.DiskLow && !m.Standby
-		switch {
-		case !m.Voter:
-		case m.Up:
-			voters, up = voters+1, up+1
-		default:
-			voters++
-			down = append(down, m.Name)
-		}
-	}
-	needed := voters/2 + 1
-	counted := fmt.Sprintf("%d of %d voter%s up", up, voters, plural(voters))
-	var s []string
-	switch {
-	case voters == 0:
-		return "Not in the cluster yet: this node does not know the members."
-	case v.Leader == "" && up < needed:
-		s = append(s, fmt.Sprintf("No leader. %s, %d are needed: %s %s down.", counted, needed, enumerate(down), isOrAre(len(down))))
-	case v.Leader == "":
-		s = append(s, fmt.Sprintf("No leader. %s, %d are needed: an election is in progress, or the nodes cannot reach each other.", counted, needed))
-	default:
-		if len(down) > 0 {
-			counted += " (" + enumerate(down) + " " + isOrAre(len(down)) + " down)"
-		}
-		spare := max(0, up-needed)
-		state := "Healthy."
-		if len(down) > 0 || degraded {
-			state = "Degraded."
-		}
-		s = append(s, fmt.Sprintf("%s %s. You can lose %d node%s.", state, counted, spare, plural(spare)))
-	}
-	if len(v.ForeignPeers) > 0 {
-		s = append(s, v.PeerProblem())
-	} else if voters == 1 {
-		s = append(s, "With two more nodes, the cluster would survive the loss of one.")
-	}
-	if v.Paused {
-		s = append(s, PausedText)
-	}
-	s = append(s, standbySummary(v)...)
-	s = append(s, lowDisks(v, low, voters)...)
-	if v.TimeAheadMs > 0 {
-		s = append(s, v.TimeProblem())
-	}
-	return strings.Join(s, " ")
-}
-
-// lowDisks lists the nodes with low disks and the consequence.
-func lowDisks(v View, low []string, voters int) []string {
-	if len(low) == 0 {
-		return nil
-	}
-	count := 0
-	for _, m := range v.Members {
-		if m.Voter && m.DiskLow {
-			count++
-		}
-	}
-	s := "Disk low on " + enumerate(low)
-	if count > voters/2 {
-		s += ": the cluster rejects sends until most nodes have free space"
-	}
-	return []string{s + "."}
-}
-
-// enumerate joins names like "a, b and c".
-func enumerate(names []string) string {
-	if len(names) < 2 {
-		return strings.Join(names, "")
-	}
-	last := len(names) - 1
-	return strings.Join(names[:last], ", ") + " and " + names[last]
-}
-
-func plural(n int) string {
-	if n == 1 {
-		return ""
-	}
-	return "s"
-}
-
-func isOrAre(n int) string {
-	if n == 1 {
-		return "is"
-	}
-	return "are"
 }

@@ -2446,6 +2446,7 @@ components:
           without credentials).
         - `unsupported_encoding` (415): The body is compressed. Send it without `Content-Encoding`.
         - `internal` (500): The node has a problem. Its log has the reason under the `request_id`.
+        - `damaged` (503): The node has a damaged file, and writes no backup. Use another node.
         - `issuer_unavailable` (503): The node cannot fetch the key of a token from its issuer.
         - `no_leader` (503): The cluster has no leader at the moment, or the node is a standby. Retry later or at another node.
         - `overloaded` (503): The node or the leader has too many requests. Retry later.
@@ -4559,6 +4560,9 @@ components:
         plain_http: {type: boolean, description: Whether the node serves other machines without HTTPS.}
         started: {type: string, nullable: true, format: date-time, description: When the process started. `null` if the node has never responded.}
         disk_write_p99_ms: {type: number, description: The 99th percentile of the node's last 500 writes to the Raft log.}
+        disk_slow: {type: boolean, description: Present if the node's writes take several times as long as those of a majority.}
+        damaged: {type: boolean, description: Present if a file of the node's state cannot be read.}
+        writes_stalled: {type: boolean, description: Present if the node leads and waiting writes have not committed for ten seconds.}
     StateHash:
       type: object
       required: [index, hash]

@@ -88,8 +88,13 @@ type StatusResult struct {
 	Membership     *Membership            `protobuf:"bytes,14,opt,name=membership,proto3" json:"membership,omitempty"`
 	DiskWriteP99Us int64                  `protobuf:"varint,15,opt,name=disk_write_p99_us,json=diskWriteP99Us,proto3" json:"disk_write_p99_us,omitempty"`
 	Level          uint32                 `protobuf:"varint,16,opt,name=level,proto3" json:"level,omitempty"` // of the cluster. Only leaders from version 0.4 send it
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Members from version 0.7 send these. See cluster/handover.go.
+	DiskWriteMedianUs int64 `protobuf:"varint,17,opt,name=disk_write_median_us,json=diskWriteMedianUs,proto3" json:"disk_write_median_us,omitempty"` // 0: too few recent writes
+	DiskSlow          bool  `protobuf:"varint,18,opt,name=disk_slow,json=diskSlow,proto3" json:"disk_slow,omitempty"`
+	Damaged           bool  `protobuf:"varint,19,opt,name=damaged,proto3" json:"damaged,omitempty"`
+	WritesStalled     bool  `protobuf:"varint,20,opt,name=writes_stalled,json=writesStalled,proto3" json:"writes_stalled,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *StatusResult) Reset() {
@@ -232,6 +237,34 @@ func (x *StatusResult) GetLevel() uint32 {
 		return x.Level
 	}
 	return 0
+}
+
+func (x *StatusResult) GetDiskWriteMedianUs() int64 {
+	if x != nil {
+		return x.DiskWriteMedianUs
+	}
+	return 0
+}
+
+func (x *StatusResult) GetDiskSlow() bool {
+	if x != nil {
+		return x.DiskSlow
+	}
+	return false
+}
+
+func (x *StatusResult) GetDamaged() bool {
+	if x != nil {
+		return x.Damaged
+	}
+	return false
+}
+
+func (x *StatusResult) GetWritesStalled() bool {
+	if x != nil {
+		return x.WritesStalled
+	}
+	return false
 }
 
 // Membership is a Raft configuration with the addresses of its members.
@@ -1160,7 +1193,7 @@ const file_cluster_clusterpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"\x1dcluster/clusterpb/admin.proto\x12\x17fastqueue.cluster.admin\x1a\x15fsm/fsmpb/admin.proto\x1a\x17fsm/fsmpb/message.proto\"=\n" +
 	"\x06Status\x123\n" +
-	"\x06sender\x18\x01 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06sender\"\xc8\x04\n" +
+	"\x06sender\x18\x01 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06sender\"\xd7\x05\n" +
 	"\fStatusResult\x123\n" +
 	"\x06member\x18\x01 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06member\x12\x1b\n" +
 	"\tleader_id\x18\x02 \x01(\tR\bleaderId\x12\x12\n" +
@@ -1182,7 +1215,11 @@ const file_cluster_clusterpb_admin_proto_rawDesc = "" +
 	"membership\x18\x0e \x01(\v2#.fastqueue.cluster.admin.MembershipR\n" +
 	"membership\x12)\n" +
 	"\x11disk_write_p99_us\x18\x0f \x01(\x03R\x0ediskWriteP99Us\x12\x14\n" +
-	"\x05level\x18\x10 \x01(\rR\x05level\"Y\n" +
+	"\x05level\x18\x10 \x01(\rR\x05level\x12/\n" +
+	"\x14disk_write_median_us\x18\x11 \x01(\x03R\x11diskWriteMedianUs\x12\x1b\n" +
+	"\tdisk_slow\x18\x12 \x01(\bR\bdiskSlow\x12\x18\n" +
+	"\adamaged\x18\x13 \x01(\bR\adamaged\x12%\n" +
+	"\x0ewrites_stalled\x18\x14 \x01(\bR\rwritesStalled\"Y\n" +
 	"\n" +
 	"Membership\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x125\n" +

@@ -130,6 +130,14 @@ func (r *Replica) watchProgress() {
 					snapshotted <- r.snapshot(r.keepFrom.Swap(0))
 				}()
 				began = bytes
+				r.replayCost.sum.Store(0)
+			}
+			if !running && r.replayCost.takeIfAbove(r.config.FlushAfter) {
+				running = true
+				go func() {
+					r.fsm.Store().Flush()
+					snapshotted <- false
+				}()
 			}
 		case ok := <-snapshotted:
 			running = false

@@ -37,6 +37,8 @@ type Leadership struct {
 	tasks   tasks
 	idle    idleQueues
 
+	lastEntryFailed atomic.Bool
+
 	planned     chan struct{} // wakes fireSchedules
 	nextPlanned atomic.Int64  // that fireSchedules knows
 
@@ -157,6 +159,7 @@ func (l *Leadership) close() {
 
 // applied runs after every entry of this term.
 func (l *Leadership) applied(err error) {
+	l.lastEntryFailed.Store(err != nil)
 	l.watchTransfer(err)
 	l.checkDue()
 	l.checkSchedules()

@@ -32,6 +32,7 @@ type leaderLog struct {
 	leads func() bool // reports whether this node leads
 	wrote func()      // called after each parallel write
 	sizes entrySizes
+	times writeTimes
 
 	mu      sync.Mutex
 	changed *sync.Cond  // signals the end of a write; uses mu
@@ -59,7 +60,7 @@ func (l *leaderLog) StoreLogs(logs []*raft.Log) error {
 	}
 	l.sizes.note(logs)
 	if len(logs) == 0 || logs[0].Type == raft.LogNoop || !l.leads() {
-		return l.Store.StoreLogs(logs)
+		return l.append(logs)
 	}
 	l.mu.Lock()
 	l.pending, l.since = logs, time.Now()
@@ -68,8 +69,13 @@ func (l *leaderLog) StoreLogs(logs []*raft.Log) error {
 	return nil
 }
 
+func (l *leaderLog) append(logs []*raft.Log) error {
+	defer l.times.add(time.Now())
+	return l.Store.StoreLogs(logs)
+}
+
 func (l *leaderLog) write(logs []*raft.Log) {
-	err := l.Store.StoreLogs(logs)
+	err := l.append(logs)
 	defer l.wrote()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -193,6 +199,7 @@ type writtenFSM struct {
 	log     *leaderLog
 	seconds prometheus.Observer
 	members func()
+	cost    *replayCost
 }
 
 // ApplyBatch implements raft.BatchingFSM. Entries that cannot be written have no results, and the
@@ -203,7 +210,9 @@ func (f writtenFSM) ApplyBatch(logs []*raft.Log) []any {
 	}
 	began := time.Now()
 	results := f.FSM.ApplyBatch(logs)
-	f.seconds.Observe(time.Since(began).Seconds())
+	took := time.Since(began)
+	f.seconds.Observe(took.Seconds())
+	f.cost.add(logs[len(logs)-1].Index, took)
 	if slices.ContainsFunc(logs, func(l *raft.Log) bool { return l.Type == raft.LogConfiguration }) {
 		f.members()
 	}

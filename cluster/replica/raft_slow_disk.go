@@ -14,7 +14,7 @@ import (
 const slowWriteTimeout = time.Second
 
 // errSlowDisk fails all requests of a leader whose disk hangs.
-var errSlowDisk = errors.New("the disk of this leader hangs, so it lets another node lead")
+var errSlowDisk = errors.New("this leader or its disk hangs, so it lets another node lead")
 
 // confirmedEntries records which entries of a term the followers have written.
 type confirmedEntries struct {
@@ -50,9 +50,12 @@ func (c *confirmedEntries) byMajority(servers []raft.Server, term, index uint64)
 }
 
 // silent reports whether this leader stops sending, so that the others elect a new leader. It does
-// so only if they have written the entry that its own disk still writes. Otherwise all disks may be
+// so after Resign, or if they have written the entry that its own disk still writes. Otherwise all disks may be
 // slow, and an election would not help.
 func (t *retryingTransport) silent(term uint64) bool {
+	if t.resignedTerm.Load() == term {
+		return true
+	}
 	first, r := t.hanging(), t.raft.Load()
 	return first > 0 && r != nil && t.confirmed.byMajority(r.GetConfiguration().Configuration().Servers, term, first)
 }

@@ -37,6 +37,8 @@ type retryingTransport struct {
 
 	confirmed confirmedEntries
 	commits   toldCommits
+
+	resignedTerm atomic.Uint64 // see Replica.Resign
 }
 
 // memberTransport is the interface that Raft needs.

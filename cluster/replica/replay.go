@@ -84,7 +84,7 @@ func (r *Replay) open(logDir, stateDir, logStore, work string, log hclog.Logger,
 	if r.FSM, err = fsm.Open(stateCopy, fsm.Options{Logger: log, Fatal: fatal}); err != nil {
 		return err
 	}
-	if err := logstore.Reconcile(logs, applied(r.FSM)); err != nil {
+	if err := logstore.Reconcile(logs, applied(r.FSM.Position(), r.FSM.Store().Installed())); err != nil {
 		last, lastErr := logs.LastIndex()
 		stored := r.FSM.Position().Index
 		if lastErr != nil || last >= stored {

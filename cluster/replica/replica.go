@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/logstore"
 	"github.com/fastqueue/fastqueue/cluster/transport"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
 const (
@@ -64,6 +64,7 @@ type Tuning struct {
 	SnapshotEntries uint64        // entries that trigger a snapshot
 	SnapshotBytes   uint64        // log size that triggers a snapshot
 	SegmentBytes    uint64        // size of a log segment of the wal log store
+	FlushAfter      time.Duration // time spent applying entries that triggers a flush; 0: none
 }
 
 // Replica is one Raft log with its state machine. It exists as long as its node is a member.
@@ -92,6 +93,9 @@ type Replica struct {
 	stop       context.CancelFunc
 	done       chan struct{} // closed when watchLeadership returns
 	started    time.Time
+
+	writesStalled atomic.Bool
+	replayCost    replayCost
 }
 
 // Open opens the log and the state, checks that they match, and starts Raft. If bootstrap is set
@@ -117,6 +121,9 @@ func Open(c Config, bootstrap bool) (*Replica, error) {
 	}
 	r.logs = newLeaderLog(c.WrapLog(logs), r.Leads)
 	r.logs.wrote = r.diskIsFree
+	if err := r.reconcile(); err != nil {
+		return nil, closeAfter(err, r.logs)
+	}
 	r.fsm, err = fsm.Open(c.StateDir, fsm.Options{
 		Logger: c.Logger.Named("state"), Fatal: c.Fatal, Restart: c.Restart, Log: r.logs, OnCommit: r.wakePolls, OnChange: r.wakeWaits,
 		Clock: time.Now, OnFlush: c.Metrics.flushed,
@@ -130,14 +137,27 @@ func Open(c Config, bootstrap bool) (*Replica, error) {
 	go r.watchLeadership()
 	go r.watchProgress()
 	go r.watchDistance()
+	go r.watchWrites()
 	return r, nil
 }
 
-// start checks the log against the state and starts Raft.
-func (r *Replica) start(bootstrap bool) error {
-	if err := logstore.Reconcile(r.logs, applied(r.fsm)); err != nil {
+// reconcile checks the log against the state before the state is opened. Pebble takes damage in its
+// MANIFEST for the end of that file, and opening would then delete all newer tables.
+func (r *Replica) reconcile() error {
+	options := fsm.Options{Logger: r.config.Logger.Named("state"), Fatal: r.config.Fatal}
+	position, installed, err := fsm.StoredMarks(r.config.StateDir, options)
+	if err != nil {
+		return err
+	}
+	if err := logstore.Reconcile(r.logs, applied(position, installed)); err != nil {
 		return fmt.Errorf("check log against state: %w", err)
 	}
+	r.replayCost.inherited, err = r.logs.LastIndex()
+	return err
+}
+
+// start starts Raft.
+func (r *Replica) start(bootstrap bool) error {
 	r.conns = &raftConns{StreamLayer: r.port.RaftLayer(), open: map[*raftConn]bool{}}
 	log := newQuietLogger(r.log.Named("raft"))
 	r.transport = &retryingTransport{written: r.logs.written, hanging: r.logs.hanging, getLog: r.logs.GetLog}
@@ -151,7 +171,7 @@ func (r *Replica) start(bootstrap bool) error {
 			return err
 		}
 	}
-	machine := writtenFSM{r.fsm, r.logs, r.config.Metrics.applySeconds, r.config.Members}
+	machine := writtenFSM{r.fsm, r.logs, r.config.Metrics.applySeconds, r.config.Members, &r.replayCost}
 	started, err := raft.NewRaft(config, machine, r.logs, r.logs, r.fsm.Snapshots(), r.transport)
 	if err != nil {
 		return fmt.Errorf("start raft: %w", err)
@@ -163,8 +183,7 @@ func (r *Replica) start(bootstrap bool) error {
 }
 
 // applied returns what the log must match.
-func applied(f *fsm.FSM) logstore.Applied {
-	position, installed := f.Position(), f.Store().Installed()
+func applied(position store.Position, installed store.Mark) logstore.Applied {
 	return logstore.Applied{
 		Index: position.Index, Term: position.Term, InstalledIndex: installed.Index, InstalledTerm: installed.Term,
 	}
@@ -363,27 +382,4 @@ func closeAfter(err error, closers ...io.Closer) error {
 		err = errors.Join(err, c.Close())
 	}
 	return err
-}
-
-// broadcast wakes all goroutines that wait for a change.
-type broadcast struct {
-	mu sync.Mutex
-	ch chan struct{}
-}
-
-func newBroadcast() *broadcast { return &broadcast{ch: make(chan struct{})} }
-
-// wait returns a channel that the next call of all closes. Call wait before you check the
-// condition.
-func (b *broadcast) wait() <-chan struct{} {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.ch
-}
-
-func (b *broadcast) all() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	close(b.ch)
-	b.ch = make(chan struct{})
 }

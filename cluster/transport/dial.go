@@ -28,6 +28,9 @@ func (p *Port) dialMember(ctx context.Context, id string, s service, timeout tim
 	if err := p.handshake(ctx, conn, pre); err != nil {
 		closeQuietly(raw)
 		p.forget(raw)
+		if r, ok := errors.AsType[*rejection](err); ok && r.code == answerCopy && p.opts.OnCopy != nil {
+			p.opts.OnCopy(r.text)
+		}
 		return nil, fmt.Errorf("dial %s at %s: %w", id, raw.RemoteAddr(), err)
 	}
 	return p.newMemberConn(conn, id), nil

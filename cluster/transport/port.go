@@ -53,6 +53,8 @@ type Options struct {
 	// Undelivered receives the response of a Receive whose caller has gone, so that its messages
 	// can be returned. It must not block, and may be nil.
 	Undelivered func(target string, resp *clusterpb.Response)
+	// OnCopy is called when a member has found the original of this node. It may be nil.
+	OnCopy func(finding string)
 	// JoinKeys returns the keys of the valid join tokens.
 	JoinKeys func() []*fsmpb.JoinKey
 	// Admit decides about a joining node that has proved one of JoinKeys. ctx ends with the
@@ -89,6 +91,9 @@ type Port struct {
 	links  map[string]*link
 
 	calls sync.Pool // of *call
+
+	// processes has the last accepted certificate of each member, as a string by node ID.
+	processes sync.Map
 
 	sentRequests, sentFrames atomic.Uint64 // to other members
 }

@@ -118,6 +118,7 @@ const (
 	answerOK       = 0
 	answerRejected = 1
 	answerRemoved  = 2
+	answerCopy     = 3 // older nodes take it for answerRejected
 )
 
 // ErrRemoved means that the leader does not know a node as a member.

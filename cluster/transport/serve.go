@@ -101,7 +101,7 @@ func (p *Port) check(conn *tls.Conn, pre preamble) *rejection {
 	case pre.service == serviceRPC && p.opts.Handler == nil:
 		return reject("rpc is not served here")
 	}
-	return nil
+	return p.rejectCopy(conn, pre.sender)
 }
 
 func (p *Port) checkJoin(pre preamble) *rejection {

@@ -63,10 +63,13 @@ func (p *page) Health() health {
 	if h.Up > needed {
 		spare = fmt.Sprintf("You can lose %d.", h.Up-needed)
 	}
+	problems := strings.Join(p.Cluster.MemberProblems(), " ")
 	switch {
 	case h.Up < needed:
 		h.Class, h.Answer = "bad", []string{"Stopped.", fmt.Sprintf("%s, %d are needed.", up, needed)}
 		h.Details += "The cluster rejects writes, but nothing that it confirmed is lost. Start the missing nodes again."
+	case p.Cluster.WritesStalled():
+		h.Class, h.Answer = "bad", []string{"Stalled.", up + "."}
 	case p.Stale:
 		h.Class, h.Answer = "bad", []string{"No leader.", up + "."}
 		h.Details += "Writes wait until the nodes have elected one."
@@ -79,9 +82,12 @@ func (p *page) Health() health {
 		h.Class, h.Answer = "warn", []string{"Paused.", up + ".", spare}
 	case p.Cluster.TimeAheadMs > 0:
 		h.Class, h.Answer = "warn", []string{"Wrong time.", up + ".", spare}
+	case problems != "":
+		h.Class, h.Answer = "warn", []string{"Working.", up + ".", spare}
 	default:
 		h.Class, h.Answer = "ok", []string{"Healthy.", up + ".", spare}
 	}
+	h.Details = strings.TrimSpace(h.Details + " " + problems)
 	if len(p.Cluster.ForeignPeers) > 0 {
 		h.Details = strings.TrimSpace(h.Details + " " + p.Cluster.PeerProblem())
 	}

@@ -1,0 +1,146 @@
+package cluster
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/fastqueue/fastqueue/cluster/logstore"
+)
+
+// withSyncTimes runs three nodes whose writes to the log take as long as the test says. n0 leads.
+func withSyncTimes(t *testing.T, test func(c *virtualCluster, setSyncTime func(int, time.Duration))) {
+	delays := map[string]*atomic.Int64{name(0): {}, name(1): {}, name(2): {}}
+	virtual(t, "wal", 3, func(c *Config) {
+		delay := delays[c.NodeName]
+		c.wrapLog = func(s logstore.Store) logstore.Store { return delayedStore{s, delay} }
+	}, func(c *virtualCluster) {
+		c.lead(0)
+		c.createQueue(0, "q")
+		test(c, func(i int, d time.Duration) { delays[name(i)].Store(int64(d)) })
+		for _, delay := range delays {
+			delay.Store(0)
+		}
+		time.Sleep(time.Second)
+	})
+}
+
+// keepSending sends a job every half second, and returns how long the last send took.
+func (c *virtualCluster) keepSending(length time.Duration) (last time.Duration) {
+	for end := time.Now().Add(length); time.Now().Before(end); time.Sleep(time.Second / 2) {
+		began := time.Now()
+		c.send(1, "q", "job")
+		last = time.Since(began)
+	}
+	return last
+}
+
+func (c *virtualCluster) wantSummary(i int, beginning, part string) {
+	c.t.Helper()
+	if got := c.nodes[i].Cluster().Summary; !strings.HasPrefix(got, beginning) || !strings.Contains(got, part) {
+		c.t.Errorf("%s says %q, want %q and %q", name(i), got, beginning, part)
+	}
+}
+
+func TestLeaderWithSlowDiskHandsOver(t *testing.T) {
+	t.Parallel()
+	withSyncTimes(t, func(c *virtualCluster, setSyncTime func(int, time.Duration)) {
+		c.keepSending(20 * time.Second)
+		setSyncTime(0, 400*time.Millisecond)
+		if last := c.keepSending(time.Minute); last > 50*time.Millisecond {
+			c.t.Errorf("after a minute, a send takes %s", last)
+		}
+		c.wantSummary(1, "Degraded.", "Slow disk on n0")
+		setSyncTime(0, 0)
+		c.keepSending(30 * time.Second)
+		c.wantSummary(1, "Healthy.", "")
+	})
+}
+
+// A write waits for a majority, so another leader would not be faster.
+func TestLeaderStaysIfMostDisksAreSlow(t *testing.T) {
+	t.Parallel()
+	withSyncTimes(t, func(c *virtualCluster, setSyncTime func(int, time.Duration)) {
+		term := c.nodes[0].Cluster().Term
+		setSyncTime(0, 400*time.Millisecond)
+		for i := 1; i <= 2; i++ {
+			setSyncTime(i, 200*time.Millisecond)
+			c.keepSending(time.Minute)
+		}
+		if now := c.nodes[0].Cluster().Term; now != term {
+			c.t.Errorf("slow disks caused %d elections", now-term)
+		}
+	})
+}
+
+// An overloaded leader can look slow, and so will the next one.
+func TestSlownessThatFollowsTheLeaderEndsHandovers(t *testing.T) {
+	t.Parallel()
+	withSyncTimes(t, func(c *virtualCluster, setSyncTime func(int, time.Duration)) {
+		term := c.nodes[0].Cluster().Term
+		for range 60 {
+			leader := c.leader()
+			setSyncTime(leader, 100*time.Millisecond)
+			c.keepSending(5 * time.Second)
+			setSyncTime(leader, 0)
+		}
+		if handovers := c.nodes[0].Cluster().Term - term; handovers == 0 || handovers > 3 {
+			c.t.Errorf("%d handovers in five minutes, want one to three", handovers)
+		}
+	})
+}
+
+// trySend makes one send, which may fail.
+func (c *virtualCluster) trySend(i int) error {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	defer cancel()
+	_, err := c.nodes[i].Propose(ctx, sendCommand("q", "job"))
+	return err
+}
+
+func TestLeaderThatCommitsNothingGivesUp(t *testing.T) {
+	t.Parallel()
+	virtual(t, "wal", 3, nil, func(c *virtualCluster) {
+		c.lead(0)
+		c.createQueue(0, "q")
+		time.Sleep(time.Minute)
+		if c.leader() != 0 {
+			c.t.Fatal("an idle leader has given up")
+		}
+		defer c.nodes[0].replica.Load().Leadership().HoldWrites()()
+		began := time.Now()
+		for c.trySend(1) != nil && time.Since(began) < time.Minute {
+		}
+		between(t, "a send succeeds", time.Since(began), 10*time.Second, 15*time.Second)
+		time.Sleep(30 * time.Second)
+		c.wantSummary(0, "Healthy.", "")
+	})
+}
+
+func TestStuckLeaderWithoutSuccessorSaysSo(t *testing.T) {
+	t.Parallel()
+	virtual(t, "wal", 3, measured, func(c *virtualCluster) {
+		c.lead(0)
+		c.createQueue(0, "q")
+		c.crash(2)
+		term, release := c.nodes[0].Cluster().Term, c.nodes[0].replica.Load().Leadership().HoldWrites()
+		if c.trySend(1) == nil {
+			c.t.Fatal("the leader is not stuck")
+		}
+		time.Sleep(30 * time.Second)
+		for i := range 2 {
+			c.wantSummary(i, "Stalled.", "n0")
+			if got, _ := sample(t, c.nodes[i].registry(), "writes_stalled"); got != 1 {
+				c.t.Errorf("the metric of %s is %v", name(i), got)
+			}
+		}
+		release()
+		time.Sleep(5 * time.Second)
+		c.wantSummary(1, "Degraded.", "n2 is down")
+		if c.nodes[0].Cluster().Term != term {
+			c.t.Error("the leader has given up, although the others are no majority")
+		}
+	})
+}

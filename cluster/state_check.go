@@ -1,0 +1,41 @@
+package cluster
+
+import (
+	"context"
+	"time"
+
+	"github.com/fastqueue/fastqueue/fsm/store"
+)
+
+const (
+	// stateCheckInterval is the time between two checks of an intact state.
+	stateCheckInterval = 24 * time.Hour
+	// stateCheckDelay precedes the first check, and each check of a damaged state. The damage can
+	// disappear, for example with the purged queue to which the file belonged.
+	stateCheckDelay = 10 * time.Minute
+	// A check pauses after each stateCheckBytes, so it reads at most 10 MiB a second.
+	stateCheckBytes = 256 << 10
+	stateCheckPause = 25 * time.Millisecond
+)
+
+// checkStateDaily finds damage in files that nobody reads, while the other nodes still have the data.
+func checkStateDaily(ctx context.Context, state *store.Store) {
+	bytesSincePause := 0
+	pace := func(bytes int) {
+		for bytesSincePause += bytes; bytesSincePause >= stateCheckBytes; bytesSincePause -= stateCheckBytes {
+			time.Sleep(stateCheckPause)
+		}
+	}
+	var began time.Time
+	for {
+		select {
+		case <-time.After(stateCheckDelay):
+		case <-ctx.Done():
+			return
+		}
+		if time.Since(began) >= stateCheckInterval || state.Damage() != nil {
+			began = time.Now()
+			state.Check(ctx, pace)
+		}
+	}
+}
