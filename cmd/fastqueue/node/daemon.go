@@ -41,6 +41,7 @@ type Daemon struct {
 
 // Open opens the ports. The node is not a member yet, so it rejects requests.
 func Open(ctx context.Context, o Options) (*Daemon, error) {
+	protectStreams()
 	log := o.logger()
 	registration, _ := o.registrationHere()
 	warnOfTuning(&o.tuning, log)
@@ -209,12 +210,14 @@ func (d *Daemon) Close(ctx context.Context) error {
 // end stops the process at once and closes nothing, because the disk or the state may be wrong.
 func (d *Daemon) end(code int, reason string) {
 	d.log.Error("stopping the process", "reason", reason, "exit_code", code)
+	stderr.flush(exitPatience)
 	cli.Exit(code)
 }
 
 // restart replaces the process by a new one with the same arguments.
 func (d *Daemon) restart(reason string) {
 	d.log.Warn("restarting the node", "reason", reason)
+	stderr.flush(exitPatience)
 	path, err := os.Executable()
 	if err == nil {
 		err = syscall.Exec(path, os.Args, os.Environ())

@@ -244,7 +244,7 @@ func LogLevels() []string { return []string{"trace", "debug", "info", "warn", "e
 
 func (o *Options) logger() hclog.Logger {
 	return hclog.New(&hclog.LoggerOptions{
-		Name: "fastqueue", Level: hclog.LevelFromString(o.logLevel), JSONFormat: o.logFormat == "json", Output: os.Stderr,
+		Name: "fastqueue", Level: hclog.LevelFromString(o.logLevel), JSONFormat: o.logFormat == "json", Output: stderr,
 	})
 }
 
@@ -267,6 +267,8 @@ func addTuningFlags(f *pflag.FlagSet, t *replica.Tuning) {
 	f.Uint64Var(&t.SnapshotEntries, "snapshot-entries", cluster.DefaultSnapshotEntries,
 		"log entries that trigger a snapshot and log compaction; lower it if the node takes too long to start")
 	f.Var((*cli.DataSize)(&t.SnapshotBytes), "snapshot-bytes", "log size that triggers a snapshot and log compaction; the log takes up to four times this size on disk")
+	f.DurationVar(&t.FlushAfter, "flush-after", time.Second,
+		"time spent applying log entries after which the state is written to disk, which bounds the start after a crash; 0 leaves that to snapshots")
 	f.Uint64Var(&t.TrailingLogs, "trailing-logs", cluster.DefaultTrailingLogs,
 		"log entries that compaction keeps, up to --snapshot-bytes; raise it if restarted nodes receive snapshots too often (below 1000 only in tests)")
 	f.Var((*cli.DataSize)(&t.SegmentBytes), "segment-bytes", "size of new files of the wal log store; lower it for small disks")
@@ -274,6 +276,9 @@ func addTuningFlags(f *pflag.FlagSet, t *replica.Tuning) {
 
 // checkTuning returns an error for values out of range.
 func checkTuning(t *replica.Tuning) error {
+	if t.FlushAfter < 0 {
+		return fmt.Errorf("--flush-after %s: must not be negative", t.FlushAfter)
+	}
 	if t.Heartbeat < minHeartbeat || t.Heartbeat > maxHeartbeat {
 		return fmt.Errorf("--heartbeat %s: use %s to %s", t.Heartbeat, minHeartbeat, maxHeartbeat)
 	}

@@ -2,8 +2,10 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -98,7 +100,7 @@ func (d *Daemon) greet() {
 		password = "in " + path
 	}
 	_, registration := d.options.registrationHere()
-	fmt.Printf(`FastQueue is running. To send and receive a message, open another terminal in this directory:
+	fmt.Fprintf(stdout, `FastQueue is running. To send and receive a message, open another terminal in this directory:
 
 %s
   console         %s/console, log in with the user below
@@ -188,10 +190,10 @@ func join(ctx context.Context, o Options, targets []string, token, tokenFile str
 
 func (d *Daemon) greetJoined() {
 	if d.options.standby {
-		fmt.Printf("joined: %s is now a standby of the cluster and has caught up, with its metrics at %s/metrics\n", d.Node.Name(), d.options.APIURL())
+		fmt.Fprintf(stdout, "joined: %s is now a standby of the cluster and has caught up, with its metrics at %s/metrics\n", d.Node.Name(), d.options.APIURL())
 		return
 	}
-	fmt.Printf("joined: %s is now a voter of the cluster, with the API at %s/v1\n", d.Node.Name(), d.options.APIURL())
+	fmt.Fprintf(stdout, "joined: %s is now a voter of the cluster, with the API at %s/v1\n", d.Node.Name(), d.options.APIURL())
 }
 
 // become starts a member again, or joins the cluster of the targets. A member needs no token, but
@@ -201,7 +203,7 @@ func (d *Daemon) become(ctx context.Context, targets []string, token string, tok
 		if tokenErr != nil {
 			return tokenErr
 		}
-		return d.Node.Join(ctx, targets, token)
+		return d.joinPatiently(ctx, targets, token)
 	}
 	if tokenErr == nil {
 		if err := d.Node.CheckCluster(ctx, targets, token); err != nil {
@@ -209,4 +211,27 @@ func (d *Daemon) become(ctx context.Context, targets []string, token string, tok
 		}
 	}
 	return d.Node.Start()
+}
+
+// joinPatience is how long "join" waits for a target that may be starting.
+const joinPatience = 10 * time.Second
+
+// joinPatiently repeats a join, because a node that is starting does not listen yet, or knows no token.
+func (d *Daemon) joinPatiently(ctx context.Context, targets []string, token string) error {
+	giveUp := time.Now().Add(joinPatience)
+	for attempt := 1; ; attempt++ {
+		err := d.Node.Join(ctx, targets, token)
+		mayBeStarting := errors.Is(err, transport.ErrUnreachable) || errors.Is(err, transport.ErrWrongToken)
+		if !mayBeStarting || time.Now().After(giveUp) {
+			return err
+		}
+		if attempt == 1 {
+			d.log.Warn("cannot join; trying again in case the target is starting", "for", joinPatience, "error", err)
+		}
+		select {
+		case <-time.After(time.Second / 2):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 }
