@@ -125,6 +125,40 @@ groups:
           description: Check NTP on that node. One wrong clock does no harm, but two can change when leases expire.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueueclockskew
 
+      - alert: FastQueueWritesStalled
+        expr: max by (job) (fastqueue_writes_stalled) == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: The leader commits no writes
+          description: It responds, but writes have been waiting for more than ten seconds.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuewritesstalled
+
+      - alert: FastQueueFileDamaged
+        expr: fastqueue_state_damaged == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has a damaged file"
+          description: The node writes no backups, and exits when it needs the damaged data.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuefiledamaged
+
+      - alert: FastQueueDiskSlow
+        expr: fastqueue_disk_slow == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has a much slower disk than the other nodes"
+          description: If another node fails, all writes wait for this disk.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuediskslow
+
+      - alert: FastQueueLogLinesDropped
+        expr: increase(fastqueue_log_lines_dropped_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} drops log lines"
+          description: Nothing reads its standard error. The node keeps working.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueueloglinesdropped
+
       - alert: FastQueueSeveralClusters
         expr: max by (job) (fastqueue_foreign_peers) > 0
         for: 1m

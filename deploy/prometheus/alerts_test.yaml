@@ -207,6 +207,26 @@ tests:
         exp_samples:
           - {labels: '{alertname="FastQueueClockSkew",peer="n3",severity="warning"}', value: 1}
 
+  - name: a node that limps, beside a healthy cluster
+    interval: 1m
+    input_series:
+      - {series: 'fastqueue_writes_stalled{job="fastqueue",instance="n1"}', values: '1x20'}
+      - {series: 'fastqueue_writes_stalled{job="other",instance="n2"}', values: '0x20'}
+      - {series: 'fastqueue_state_damaged{job="fastqueue",instance="n1"}', values: '1x20'}
+      - {series: 'fastqueue_state_damaged{job="other",instance="n2"}', values: '0x20'}
+      - {series: 'fastqueue_disk_slow{job="fastqueue",instance="n1"}', values: '1x20'}
+      - {series: 'fastqueue_disk_slow{job="other",instance="n2"}', values: '0x20'}
+      - {series: 'fastqueue_log_lines_dropped_total{job="fastqueue",instance="n1"}', values: '0+5x20'}
+      - {series: 'fastqueue_log_lines_dropped_total{job="other",instance="n2"}', values: '5x20'}
+    promql_expr_test:
+      - expr: sum by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="FastQueueWritesStalled",severity="critical"}', value: 1}
+          - {labels: '{alertname="FastQueueFileDamaged",severity="critical"}', value: 1}
+          - {labels: '{alertname="FastQueueDiskSlow",severity="warning"}', value: 1}
+          - {labels: '{alertname="FastQueueLogLinesDropped",severity="warning"}', value: 1}
+
   - name: a backup that was restored on each node
     interval: 1m
     input_series:
