@@ -11,6 +11,7 @@ func (r *recorder) Skipf(string, ...any)  { r.outcome = "skips" }
 func (r *recorder) Fatalf(string, ...any) { r.outcome = "fails" }
 
 func TestOnlyCIFailsWithoutRoot(t *testing.T) {
+	// Runs alone, because it sets an environment variable.
 	for _, c := range []struct {
 		userID   int
 		ci, want string
