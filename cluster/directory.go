@@ -29,7 +29,7 @@ const directoryFormat = 1
 //	state/          the state machine
 //	members.json    the members that this node knows (see access.go), needed before the log is applied
 //	founding        the initial command of a new cluster, until it is applied
-//	is-copy         marks the copy of a running node (see twin.go)
+//	cluster-address, is-copy     find and mark the copy of a running node (see twin.go)
 //	join-token, admin-password   secrets from the first start, mode 0600
 //	http-address, login.json     for commands on this machine
 type directory struct {

@@ -181,7 +181,7 @@ func (n *Node) Start() error {
 		cancel()
 		return storageError(n.config.DataDir, err)
 	}
-	if err := n.lookForOriginal(r); err != nil {
+	if err := n.lookForOriginal(ctx, r); err != nil {
 		return errors.Join(err, r.Halt(), r.Close())
 	}
 	n.replica.Store(r)

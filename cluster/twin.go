@@ -1,11 +1,13 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/fastqueue/fastqueue/cluster/replica"
 )
@@ -28,23 +30,62 @@ func markCopy(dir, finding string) error {
 }
 
 func copyError(dir, finding string) error {
-	return fmt.Errorf("%s is a copy of another node's data directory (%s), and would damage that node's cluster. "+
+	return fmt.Errorf("%s is a copy of a node's data directory, or its copy has taken its place (%s). Only one may run. "+
 		"To start a separate cluster with this data, run \"fastqueue restore %[1]s --paused --data-dir NEW\". "+
 		"See docs/operations.md#a-node-says-that-it-is-a-copy", filepath.Clean(dir), finding)
 }
 
+// addressFile has the cluster address of the node's last start. The state has it too, but only
+// after a flush.
+const addressFile = "cluster-address"
+
+// A node that has moved keeps asking its former address, because its original may have been paused
+// or unreachable at the start.
+const (
+	formerAddressInterval = 2 * time.Second
+	formerAddressTime     = 10 * time.Minute
+)
+
 // lookForOriginal runs before the node talks to any member. Members reject a copy too, but only
 // from version 0.7. The copy of a cluster's only node has nobody to harm, so it may run.
-func (n *Node) lookForOriginal(r *replica.Replica) error {
+func (n *Node) lookForOriginal(ctx context.Context, r *replica.Replica) error {
+	path, current := filepath.Join(n.config.DataDir, addressFile), n.config.AdvertiseCluster
+	recorded, _ := os.ReadFile(path) // older versions do not write it
+	former := string(recorded)
 	for _, m := range r.FSM().Members() {
-		if m.Id == n.directory.ID && len(r.Members()) > 1 && n.port.IsCopy(m.ClusterAddress) {
-			return markCopy(n.config.DataDir, "the original of this node runs at "+m.ClusterAddress)
+		if m.Id == n.directory.ID && former == "" {
+			former = m.ClusterAddress
 		}
 	}
-	return nil
+	if former != "" && len(r.Members()) > 1 {
+		if finding := n.port.FindTwin(former); finding != "" {
+			return markCopy(n.config.DataDir, finding)
+		}
+		if former != current {
+			n.ended.Go(func() { n.watchFormerAddress(ctx, former) })
+		}
+	}
+	if string(recorded) == current {
+		return nil
+	}
+	return writeError(n.config.DataDir, WriteFile(path, []byte(current)))
 }
 
-// exitAsCopy ends the process after a member has found the original.
+func (n *Node) watchFormerAddress(ctx context.Context, address string) {
+	for range formerAddressTime / formerAddressInterval {
+		select {
+		case <-time.After(formerAddressInterval):
+		case <-ctx.Done():
+			return
+		}
+		if finding := n.port.FindTwin(address); finding != "" {
+			n.exitAsCopy(finding)
+			return
+		}
+	}
+}
+
+// exitAsCopy ends the process after this node or a member has found the original.
 func (n *Node) exitAsCopy(finding string) {
 	n.config.Exit(ExitFailed, markCopy(n.config.DataDir, finding).Error())
 }

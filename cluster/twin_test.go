@@ -68,3 +68,27 @@ func TestCopyOfARunningNodeStops(t *testing.T) {
 		})
 	}
 }
+
+func TestCopyStopsWhenItsOriginalIsReachableAgain(t *testing.T) {
+	t.Parallel()
+	virtual(t, "bolt", 3, nil, func(c *virtualCluster) {
+		c.lead(0)
+		time.Sleep(time.Second)
+		dir := filepath.Join(c.t.TempDir(), "copy") // its state was never flushed
+		if err := os.CopyFS(dir, os.DirFS(c.nodes[1].dir)); err != nil {
+			c.t.Fatal(err)
+		}
+		c.mu.Lock()
+		original := c.resolve[address(1)]
+		delete(c.resolve, address(1))
+		c.mu.Unlock()
+		time.AfterFunc(4*time.Second, func() {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.resolve[address(1)] = original
+		})
+		if reason := c.runCopy(dir, true); !strings.Contains(reason, "runs at "+address(1)) {
+			c.t.Errorf("the copy says %q", reason)
+		}
+	})
+}

@@ -14,20 +14,22 @@ import (
 // twinTimeout is how long a node that has moved waits for its old address.
 const twinTimeout = time.Second
 
-// IsCopy reports whether another process with this node's key listens at an address.
-func (p *Port) IsCopy(address string) bool {
-	return p.hasTwinAt(address, p.opts.ID, p.certificate.Certificate[0])
+// FindTwin describes another process with this node's key at an address, or returns "".
+func (p *Port) FindTwin(address string) string {
+	return p.twinAt(address, p.opts.ID, p.certificate.Certificate[0])
 }
 
-func (p *Port) hasTwinAt(address, id string, certificate []byte) (found bool) {
+func (p *Port) twinAt(address, id string, certificate []byte) (finding string) {
 	ctx, cancel := context.WithTimeout(p.ctx, twinTimeout)
 	defer cancel()
 	_ = p.probe(ctx, address, func(conn *tls.Conn) error { // after an error, nobody listens there
 		state := conn.ConnectionState()
-		found = provesID(state, id) == nil && !bytes.Equal(state.PeerCertificates[0].Raw, certificate)
+		if provesID(state, id) == nil && !bytes.Equal(state.PeerCertificates[0].Raw, certificate) {
+			finding = "another process with this node's key runs at " + address
+		}
 		return nil
 	})
-	return found
+	return finding
 }
 
 // rejectCopy rejects a new process of a member while another one listens at the member's address.
@@ -36,8 +38,10 @@ func (p *Port) rejectCopy(conn *tls.Conn, id string) *rejection {
 	if accepted, _ := p.processes.Load(id); accepted == string(certificate) || p.opts.Addresses == nil {
 		return nil
 	}
-	if address, ok := p.opts.Addresses(id); ok && p.hasTwinAt(address, id, certificate) {
-		return &rejection{answerCopy, "the original of this node runs at " + address}
+	if address, ok := p.opts.Addresses(id); ok {
+		if finding := p.twinAt(address, id, certificate); finding != "" {
+			return &rejection{answerCopy, finding}
+		}
 	}
 	p.processes.Store(id, string(certificate))
 	return nil
