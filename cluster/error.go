@@ -34,7 +34,7 @@ const (
 	CodeTargetStopping  = "majority_at_risk.target_stopping"
 	CodeTargetDiskLow   = "majority_at_risk.target_disk_low" // in MiB
 	CodeBackupRunning   = "busy.backup"
-	CodeDamaged         = "damaged"
+	CodeDamaged         = "busy.damaged"
 	CodeNoTestClock     = "no_test_clock"
 	CodeAdvanceTimeout  = "advance_timeout"
 	CodeAdvanceRunning  = "busy.advance"

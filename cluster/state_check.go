@@ -10,7 +10,9 @@ import (
 const (
 	// stateCheckInterval is the time between two checks of an intact state.
 	stateCheckInterval = 24 * time.Hour
-	// stateCheckDelay precedes the first check, and each check of a damaged state. The damage can
+	// firstStateCheck follows the start soon, because a restart forgets what was found.
+	firstStateCheck = time.Minute
+	// stateCheckDelay precedes each check of a damaged state. The damage can
 	// disappear, for example with the purged queue to which the file belonged.
 	stateCheckDelay = 10 * time.Minute
 	// A check pauses after each stateCheckBytes, so it reads at most 10 MiB a second.
@@ -27,9 +29,9 @@ func checkStateDaily(ctx context.Context, state *store.Store) {
 		}
 	}
 	var began time.Time
-	for {
+	for delay := firstStateCheck; ; delay = stateCheckDelay {
 		select {
-		case <-time.After(stateCheckDelay):
+		case <-time.After(delay):
 		case <-ctx.Done():
 			return
 		}

@@ -71,7 +71,7 @@ func TestDamageFailsTheBackupAndMovesTheLeadership(t *testing.T) {
 		virtual(t, "wal", 3, nil, func(c *virtualCluster) {
 			c.lead(0)
 			c.storeBacklog("q")
-			time.Sleep(time.Minute) // until the files have come to rest
+			time.Sleep(30 * time.Second) // until the files have come to rest
 			flipInLargest(c.t, c.stateFiles(0, pattern))
 			if c.backUp(0) == nil {
 				c.t.Errorf("the backup succeeds with damage in %s", pattern)
@@ -92,12 +92,20 @@ func TestSingleNodeFindsUnreadDamageAndKeepsRunning(t *testing.T) {
 	t.Parallel()
 	virtual(t, "wal", 1, nil, func(c *virtualCluster) {
 		c.storeBacklog("old")
-		time.Sleep(time.Minute)
+		time.Sleep(50 * time.Second)
 		file := flipInLargest(c.t, c.stateFiles(0, "*.sst"))
-		time.Sleep(11 * time.Minute)
+		time.Sleep(time.Minute)
 		c.wantSummary(0, "Degraded.", "Damaged file on n0")
 		c.createQueue(0, "new")
 
+		if err := os.Rename(file, file+".lost"); err != nil {
+			c.t.Fatal(err)
+		}
+		time.Sleep(11 * time.Minute)
+		c.wantSummary(0, "Degraded.", "Damaged file on n0")
+		if err := os.Rename(file+".lost", file); err != nil {
+			c.t.Fatal(err)
+		}
 		flipInLargest(c.t, []string{file}) // the disk returns the right bit again
 		time.Sleep(11 * time.Minute)
 		c.wantSummary(0, "Healthy.", "")

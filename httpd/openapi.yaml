@@ -1933,7 +1933,7 @@ paths:
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         '429':
           description: |
-            - `busy`: The node is writing another backup. Retry later or use another node.
+            - `busy`: The node is writing another backup, or has a damaged file. Retry later or use another node.
           headers: {Retry-After: {$ref: '#/components/headers/Retry-After'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
@@ -2446,7 +2446,6 @@ components:
           without credentials).
         - `unsupported_encoding` (415): The body is compressed. Send it without `Content-Encoding`.
         - `internal` (500): The node has a problem. Its log has the reason under the `request_id`.
-        - `damaged` (503): The node has a damaged file, and writes no backup. Use another node.
         - `issuer_unavailable` (503): The node cannot fetch the key of a token from its issuer.
         - `no_leader` (503): The cluster has no leader at the moment, or the node is a standby. Retry later or at another node.
         - `overloaded` (503): The node or the leader has too many requests. Retry later.

@@ -5,14 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
+	"slices"
 	"strings"
 
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/record"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 // Pebble verifies a block only when it reads that block, and a backlog can lie unread for months.
-// So a checkpoint verifies each file before it passes the file on, and Check verifies all of them.
+// So a checkpoint verifies each file before it sends the file's checksum, and Check verifies all of them.
 // Damage that they find does not end the process, which can still serve all other data.
 
 // Damage returns what a checkpoint or Check has found, or nil. While there is damage, the store
@@ -34,32 +38,84 @@ func (s *Store) noteDamage(what string, cause error) error {
 	return err
 }
 
-// Check reads all files of the state, and updates Damage. It calls pace before each read, and stops
+// Check reads all tables of the state, and updates Damage. It calls pace before each read, and stops
 // without a verdict when ctx ends.
 func (s *Store) Check(ctx context.Context, pace func(bytes int)) {
 	known := s.damage.Load()
-	g := s.acquire()
-	c, err := s.link(g, nil)
-	g.release()
-	if err != nil {
-		return
-	}
-	// The links would keep the disk space of deleted messages for as long as the check takes.
-	files := c.files
-	if c.Close() != nil {
-		return
-	}
-	for _, file := range files {
-		err := s.checkTable(ctx, s.o.FS.PathJoin(g.dir, file.Name), pace)
+	for _, path := range s.tables() {
+		err := s.checkTable(ctx, path, pace)
 		if ctx.Err() != nil {
 			return
 		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a compaction can have replaced the file
-			_ = s.noteDamage("the file "+file.Name, err)
+		if err != nil && slices.Contains(s.tables(), path) { // or else a compaction has replaced it
+			_ = s.noteDamage("the file "+s.o.FS.PathBase(path), err)
 			return
 		}
 	}
-	s.damage.CompareAndSwap(known, nil)
+	if known == nil {
+		return
+	}
+	// The damage can be in one of the other files, which only a checkpoint reads.
+	g := s.acquire()
+	defer g.release()
+	if c, err := s.link(g, nil); err == nil && c.Close() == nil {
+		s.damage.CompareAndSwap(known, nil)
+	}
+}
+
+// tables returns the paths of the tables that the state uses now.
+func (s *Store) tables() (paths []string) {
+	g := s.acquire()
+	defer g.release()
+	levels, _ := g.db.SSTables() // only its options can cause an error
+	for _, table := range slices.Concat(levels...) {
+		paths = append(paths, s.o.FS.PathJoin(g.dir, table.BackingSSTNum.String()+".sst"))
+	}
+	return paths
+}
+
+// isDamage reports whether Pebble has failed to read a file, and not to write one.
+func isDamage(err error) bool {
+	return record.IsInvalidRecord(err) || pebble.IsCorruptionError(err) || errors.Is(err, fs.ErrNotExist)
+}
+
+// tableCheck verifies a table in step with the stream that sends it. Verifying the whole table first
+// would silence the stream of a slow disk for so long that the receiver gives up.
+type tableCheck struct {
+	next  func() (int, bool)
+	stop  func()
+	ahead int // bytes that are verified and not sent
+	err   error
+}
+
+func (s *Store) beginCheck(path string) *tableCheck {
+	c := &tableCheck{}
+	c.next, c.stop = iter.Pull(func(yield func(int) bool) {
+		ctx, cancel := context.WithCancel(context.Background())
+		defer cancel()
+		err := s.checkTable(ctx, path, func(bytes int) {
+			if ctx.Err() == nil && !yield(bytes) {
+				cancel()
+			}
+		})
+		if err != nil {
+			c.err = wrap(s.o.FS.PathBase(path), err)
+		}
+	})
+	return c
+}
+
+// advance verifies some more bytes, or all that are left.
+func (c *tableCheck) advance(bytes int) error {
+	for c.ahead < bytes {
+		verified, hasMore := c.next()
+		if !hasMore {
+			return c.err
+		}
+		c.ahead += verified
+	}
+	c.ahead -= bytes
+	return nil
 }
 
 // checkTable verifies the checksums in a table. It ignores the other files, which link has read.

@@ -2,15 +2,14 @@ package store
 
 import (
 	"cmp"
-	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
+	"math"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/record"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
@@ -31,6 +30,7 @@ type checkpoint struct {
 	file  vfs.File        // current file, or nil
 	left  uint64          // remaining bytes of file
 	sum   uint32
+	check *tableCheck
 }
 
 // newCheckpoint writes the current state to disk and links its files into a new directory. With
@@ -58,8 +58,8 @@ func (s *Store) link(g *generation, backup *storepb.Backup) (*checkpoint, error)
 	var damage error
 	err := s.o.limited("checkpoint of the state", func() error {
 		err := g.db.Checkpoint(c.dir, options...)
-		if record.IsInvalidRecord(err) || pebble.IsCorruptionError(err) {
-			damage, err = s.noteDamage("the file MANIFEST", err), nil
+		if isDamage(err) {
+			damage, err = s.noteDamage("MANIFEST, OPTIONS or another file", err), nil
 		}
 		return err
 	})
@@ -146,6 +146,9 @@ func (c *checkpoint) read(p []byte) (int, error) {
 		case c.file != nil && c.left > 0:
 			return c.readFile(p)
 		case c.file != nil:
+			if err := c.check.advance(math.MaxInt); err != nil {
+				return 0, err
+			}
 			c.head = binary.BigEndian.AppendUint32(nil, c.sum)
 			if err := c.closeFile(); err != nil {
 				return 0, err
@@ -165,6 +168,9 @@ func (c *checkpoint) read(p []byte) (int, error) {
 
 func (c *checkpoint) readFile(p []byte) (int, error) {
 	p = p[:min(uint64(len(p)), c.left)]
+	if err := c.check.advance(len(p)); err != nil {
+		return 0, err
+	}
 	n, err := c.file.Read(p)
 	c.sum = crc32.Update(c.sum, crcTable(), p[:n])
 	c.left -= uint64(n)
@@ -180,19 +186,17 @@ func (c *checkpoint) readFile(p []byte) (int, error) {
 func (c *checkpoint) openNext() error {
 	f := c.files[0]
 	path := c.s.o.FS.PathJoin(c.dir, f.Name)
-	if err := c.s.checkTable(context.Background(), path, func(int) {}); err != nil {
-		return wrap(f.Name, err)
-	}
 	c.files = c.files[1:]
 	file, err := c.s.o.FS.Open(path, vfs.SequentialReadsOption)
 	if err != nil {
 		return err
 	}
-	c.file, c.left, c.sum = file, f.Size, 0
+	c.file, c.left, c.sum, c.check = file, f.Size, 0, c.s.beginCheck(path)
 	return nil
 }
 
 func (c *checkpoint) closeFile() error {
+	c.check.stop()
 	err := c.file.Close()
 	c.file = nil
 	return err

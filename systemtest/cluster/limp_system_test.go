@@ -61,7 +61,7 @@ func TestSystemDamagedFileRunbook(t *testing.T) {
 	backUp := "fastqueue backup " + file + " --url https://n1:9080"
 	s.run("", "fastqueue cluster transfer n1 && fastqueue send jobs "+body+" --create && "+backUp)
 	s.run("n1", `printf damage | dd bs=1 seek=9000 conv=notrunc of=$(ls -S /var/lib/fastqueue/state/g-*/*.sst | head -1)`)
-	for _, want := range []string{"backup", "damaged file"} { // the first one finds the damage midway
+	for _, want := range []string{"has found a damaged file", "has a damaged file"} { // the first one finds the damage midway
 		if out, err := s.try("", backUp); err == nil || !strings.Contains(out, want) {
 			t.Fatalf("a backup of the damaged node: %v\n%s", err, out)
 		}

@@ -101,6 +101,9 @@ func download(ctx context.Context, api *client.Client, w io.Writer, stale bool, 
 	}
 	v := store.NewVerifier()
 	if err := api.Backup(ctx, io.MultiWriter(w, v), stale); err != nil {
+		if errors.Is(err, io.ErrUnexpectedEOF) {
+			err = fmt.Errorf(`%w: "fastqueue cluster status" shows whether the node has found a damaged file`, err)
+		}
 		return nil, err
 	}
 	m, err := v.Close()

@@ -18,9 +18,9 @@ func TestTuningFlags(t *testing.T) {
 	for line, want := range map[string]replica.Tuning{
 		"": {
 			Heartbeat: cluster.DefaultHeartbeat, SnapshotEntries: cluster.DefaultSnapshotEntries, TrailingLogs: cluster.DefaultTrailingLogs,
-			SnapshotBytes: cluster.DefaultSnapshotBytes, SegmentBytes: cluster.DefaultSegmentBytes,
+			SnapshotBytes: cluster.DefaultSnapshotBytes, SegmentBytes: cluster.DefaultSegmentBytes, FlushAfter: time.Second,
 		},
-		"--heartbeat 100ms --snapshot-entries 1 --snapshot-bytes 4KiB --trailing-logs 1 --segment-bytes 4096": {
+		"--heartbeat 100ms --snapshot-entries 1 --snapshot-bytes 4KiB --trailing-logs 1 --segment-bytes 4096 --flush-after 0": {
 			Heartbeat: 100 * time.Millisecond, SnapshotEntries: 1, TrailingLogs: 1, SnapshotBytes: 4096, SegmentBytes: 4096,
 		},
 	} {
