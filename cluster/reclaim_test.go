@@ -67,7 +67,10 @@ func TestLowDiskShortensLog(t *testing.T) {
 		}
 		time.Sleep(15 * time.Second)
 		c.restart(2)
-		time.Sleep(15 * time.Second)
+		// The file with the last entry always stays, and catching up has put a mebibyte into it.
+		time.Sleep(time.Second)
+		c.receive(0, "q", 1, 0)
+		time.Sleep(14 * time.Second)
 		if installs := c.nodes[2].FSM().Store().Stats().Installs; installs != 0 {
 			t.Errorf("the stopped member has needed %d snapshots", installs)
 		}
