@@ -14,6 +14,7 @@ import (
 
 func newIdentity(t *testing.T) *age.X25519Identity {
 	t.Helper()
+	//lint:ignore SA1019 Users have keys of this kind.
 	key, err := age.GenerateX25519Identity()
 	must(t, err)
 	return key

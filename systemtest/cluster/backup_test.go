@@ -18,6 +18,7 @@ import (
 // newBackupKey returns a public key of age, and the file with its secret key.
 func newBackupKey(t *testing.T) (recipient, identityFile string) {
 	t.Helper()
+	//lint:ignore SA1019 Users have keys of this kind.
 	key, err := age.GenerateX25519Identity()
 	must(t, err)
 	identityFile = filepath.Join(t.TempDir(), "key.txt")

@@ -19,6 +19,7 @@ func TestSystemKubernetesRestore(t *testing.T) {
 	t.Parallel()
 	k := startKubelet(t, "garbagecollector")
 	k.linkDeploy()
+	//lint:ignore SA1019 Users have keys of this kind.
 	key, err := age.GenerateX25519Identity()
 	must(t, err)
 	k.Kubectl("label", "namespace/default", "pod-security.kubernetes.io/enforce=restricted")

@@ -11,6 +11,7 @@ import (
 )
 
 func TestKeysOfBackups(t *testing.T) {
+	//lint:ignore SA1019 Users have keys of this kind.
 	key, err := age.GenerateX25519Identity()
 	must(t, err)
 	hybrid, err := age.GenerateHybridIdentity()
