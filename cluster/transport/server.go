@@ -70,7 +70,7 @@ type exchange struct {
 	byClass map[turns.Class]int // the parts of handled
 	ended   bool                // responses are dropped
 
-	incomplete  []incomplete
+	incomplete  incompletes
 	mayComplete sync.Cond
 }
 
@@ -135,15 +135,15 @@ func (e *exchange) release(class turns.Class, size int) {
 
 // push queues a response and subtracts the size of its request.
 func (e *exchange) push(id uint64, resp *clusterpb.Response, size int) {
-	if e.complete == nil || resp.GetReceive() == nil {
+	received := resp.GetReceive().GetReceive()
+	if e.complete == nil || len(received.GetDeliveries()) == 0 {
 		e.enqueue(encodeResponse(resp, id), size)
 		return
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.handled -= size
-	if !e.ended {
-		e.incomplete = append(e.incomplete, incomplete{id, resp})
+	if !e.ended && e.incomplete.add(incomplete{id, received.Queue, resp}) {
 		e.mayComplete.Signal()
 	}
 }
@@ -197,7 +197,6 @@ func (e *exchange) end() {
 	defer e.mu.Unlock()
 	e.ended = true
 	e.out.items, e.out.bytes = nil, 0
-	e.incomplete = nil
 	e.mayComplete.Broadcast()
 }
 
@@ -224,7 +223,7 @@ func (e *exchange) take(batch []item) []item {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	batch = e.out.take(batch)
-	for range min(len(e.incomplete), completers) {
+	for range min(len(e.incomplete.ready), completers) {
 		e.mayComplete.Signal()
 	}
 	select {
