@@ -12,7 +12,7 @@ const (
 	stateCheckInterval = 24 * time.Hour
 	// firstStateCheck follows the start soon, because a restart forgets what was found.
 	firstStateCheck = time.Minute
-	// stateCheckDelay precedes each check of a damaged state. The damage can
+	// stateCheckDelay follows a check that has failed or found damage. The damage can
 	// disappear, for example with the purged queue to which the file belonged.
 	stateCheckDelay = 10 * time.Minute
 	// A check pauses after each stateCheckBytes, so it reads at most 10 MiB a second.
@@ -28,16 +28,18 @@ func checkStateDaily(ctx context.Context, state *store.Store) {
 			time.Sleep(stateCheckPause)
 		}
 	}
-	var began time.Time
+	var lastIntact time.Time
 	for delay := firstStateCheck; ; delay = stateCheckDelay {
 		select {
 		case <-time.After(delay):
 		case <-ctx.Done():
 			return
 		}
-		if time.Since(began) >= stateCheckInterval || state.Damage() != nil {
-			began = time.Now()
-			state.Check(ctx, pace)
+		if time.Since(lastIntact) < stateCheckInterval && state.Damage() == nil {
+			continue
+		}
+		if began := time.Now(); state.Check(ctx, pace) == nil {
+			lastIntact = began
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/record"
@@ -19,6 +20,8 @@ import (
 // So a checkpoint verifies each file before it sends the file's checksum, and Check verifies all of them.
 // Damage that they find does not end the process, which can still serve all other data.
 
+var shortages = []error{syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.ENOSPC, syscall.EDQUOT}
+
 // Damage returns what a checkpoint or Check has found, or nil. While there is damage, the store
 // writes no backup, and no snapshot for another member.
 func (s *Store) Damage() error {
@@ -28,8 +31,14 @@ func (s *Store) Damage() error {
 	return nil
 }
 
-// noteDamage records and returns the error for a file that cannot be read.
+// noteDamage records and returns the error for a file that cannot be read. A lack of descriptors,
+// memory or space says nothing about the file, so it fails only the caller.
 func (s *Store) noteDamage(what string, cause error) error {
+	for _, shortage := range shortages {
+		if errors.Is(cause, shortage) {
+			return wrap("read "+what, cause)
+		}
+	}
 	err := fmt.Errorf("%s in %s is damaged: %w", what, s.dir, cause)
 	if s.damage.Swap(&err) == nil {
 		s.o.Logger.Error("the state has a damaged file: see docs/operations.md#fastqueuefiledamaged",
@@ -38,29 +47,28 @@ func (s *Store) noteDamage(what string, cause error) error {
 	return err
 }
 
-// Check reads all tables of the state, and updates Damage. It calls pace before each read, and stops
-// without a verdict when ctx ends.
-func (s *Store) Check(ctx context.Context, pace func(bytes int)) {
+// Check reads all files of the state, and updates Damage. It calls pace before each read of a table.
+// It returns an error unless it has seen that all files are intact.
+func (s *Store) Check(ctx context.Context, pace func(bytes int)) error {
 	known := s.damage.Load()
 	for _, path := range s.tables() {
 		err := s.checkTable(ctx, path, pace)
 		if ctx.Err() != nil {
-			return
+			return ctx.Err()
 		}
 		if err != nil && slices.Contains(s.tables(), path) { // or else a compaction has replaced it
-			_ = s.noteDamage("the file "+s.o.FS.PathBase(path), err)
-			return
+			return s.noteDamage("the file "+s.o.FS.PathBase(path), err)
 		}
 	}
-	if known == nil {
-		return
-	}
-	// The damage can be in one of the other files, which only a checkpoint reads.
+	// Only a checkpoint reads the other files. Nobody needs this one, so its failure is not fatal.
 	g := s.acquire()
 	defer g.release()
-	if c, err := s.link(g, nil); err == nil && c.Close() == nil {
-		s.damage.CompareAndSwap(known, nil)
+	c, err := s.link(g, nil, func(_ string, write func() error) error { return write() })
+	if err != nil {
+		return err
 	}
+	s.damage.CompareAndSwap(known, nil)
+	return c.Close()
 }
 
 // tables returns the paths of the tables that the state uses now.

@@ -45,18 +45,20 @@ func (s *Store) newCheckpoint(backup *storepb.Backup) (*checkpoint, error) {
 		return nil, err
 	}
 	s.o.step("flush")
-	return s.link(g, backup)
+	return s.link(g, backup, s.o.limited)
 }
 
-// link makes a checkpoint of what a generation has on disk.
-func (s *Store) link(g *generation, backup *storepb.Backup) (*checkpoint, error) {
+// link makes a checkpoint of what a generation has on disk. It writes the files inside guard.
+func (s *Store) link(
+	g *generation, backup *storepb.Backup, guard func(what string, write func() error) error,
+) (*checkpoint, error) {
 	c := &checkpoint{s: s, dir: s.tempDir("send"), backup: backup}
 	var options []pebble.CheckpointOption
 	if backup != nil {
 		options = append(options, pebble.WithRestrictToSpans(backupSpans()))
 	}
 	var damage error
-	err := s.o.limited("checkpoint of the state", func() error {
+	err := guard("checkpoint of the state", func() error {
 		err := g.db.Checkpoint(c.dir, options...)
 		if isDamage(err) {
 			damage, err = s.noteDamage("MANIFEST, OPTIONS or another file", err), nil
