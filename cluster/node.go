@@ -151,7 +151,7 @@ func (n *Node) Open() (member bool, err error) {
 		ID: d.ID, Key: d.privateKey(), Authorize: n.authorize,
 		Logger: n.config.Logger.Named("port"), Addresses: n.address, Dial: n.config.Dial, Listen: n.config.Listen,
 		Handler: n, JoinKeys: n.currentJoinKeys, Admit: n.admitRemote, Undelivered: n.returnUndelivered, Complete: n.fillMessages,
-		OnCopy: n.exitAsCopy,
+		OnCopy: n.exitAsCopy, Responds: n.responds,
 	})
 	if err != nil {
 		return false, fmt.Errorf("open cluster port: %w", err)
@@ -181,7 +181,7 @@ func (n *Node) Start() error {
 		cancel()
 		return storageError(n.config.DataDir, err)
 	}
-	if err := n.lookForOriginal(ctx, r); err != nil {
+	if err := n.lookForOriginal(r); err != nil {
 		return errors.Join(err, r.Halt(), r.Close())
 	}
 	n.replica.Store(r)

@@ -1,13 +1,11 @@
 package cluster
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/fastqueue/fastqueue/cluster/replica"
 )
@@ -39,16 +37,12 @@ func copyError(dir, finding string) error {
 // after a flush.
 const addressFile = "cluster-address"
 
-// A node that has moved keeps asking its former address, because its original may have been paused
-// or unreachable at the start.
-const (
-	formerAddressInterval = 2 * time.Second
-	formerAddressTime     = 10 * time.Minute
-)
-
 // lookForOriginal runs before the node talks to any member. Members reject a copy too, but only
 // from version 0.7. The copy of a cluster's only node has nobody to harm, so it may run.
-func (n *Node) lookForOriginal(ctx context.Context, r *replica.Replica) error {
+//
+// The node looks only once. After the members have accepted it, it may have confirmed writes that
+// a process at its former address lacks, so that process is the one that must go.
+func (n *Node) lookForOriginal(r *replica.Replica) error {
 	path, current := filepath.Join(n.config.DataDir, addressFile), n.config.AdvertiseCluster
 	recorded, _ := os.ReadFile(path) // older versions do not write it
 	former := string(recorded)
@@ -61,9 +55,6 @@ func (n *Node) lookForOriginal(ctx context.Context, r *replica.Replica) error {
 		if finding := n.port.FindTwin(former); finding != "" {
 			return markCopy(n.config.DataDir, finding)
 		}
-		if former != current {
-			n.ended.Go(func() { n.watchFormerAddress(ctx, former) })
-		}
 	}
 	if string(recorded) == current {
 		return nil
@@ -71,21 +62,12 @@ func (n *Node) lookForOriginal(ctx context.Context, r *replica.Replica) error {
 	return writeError(n.config.DataDir, WriteFile(path, []byte(current)))
 }
 
-func (n *Node) watchFormerAddress(ctx context.Context, address string) {
-	for range formerAddressTime / formerAddressInterval {
-		select {
-		case <-time.After(formerAddressInterval):
-		case <-ctx.Done():
-			return
-		}
-		if finding := n.port.FindTwin(address); finding != "" {
-			n.exitAsCopy(finding)
-			return
-		}
-	}
-}
-
-// exitAsCopy ends the process after this node or a member has found the original.
+// exitAsCopy ends the process after a member has found the original.
 func (n *Node) exitAsCopy(finding string) {
 	n.config.Exit(ExitFailed, markCopy(n.config.DataDir, finding).Error())
+}
+
+func (n *Node) responds(id string) bool {
+	s, isAlive := n.aliveStatus(id)
+	return isAlive && !s.Draining
 }

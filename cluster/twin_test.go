@@ -8,24 +8,32 @@ import (
 	"time"
 )
 
+// configOfCopy returns the configuration of a node at a fourth address.
+func (c *virtualCluster) configOfCopy(dir string) Config {
+	c.nodes = append(c.nodes, &testNode{dir: dir})
+	defer func() { c.nodes = c.nodes[:3] }()
+	return c.config(3)
+}
+
+func (c *virtualCluster) startCopy(n *Node) error {
+	if _, err := n.Open(); err != nil {
+		return err
+	}
+	c.mu.Lock()
+	c.resolve[address(3)] = n.ClusterAddr().String()
+	c.mu.Unlock()
+	return n.Start()
+}
+
 // runCopy starts a node at another address, and returns why it has stopped within ten seconds.
 func (c *virtualCluster) runCopy(dir string, canReachOriginal bool) (reason string) {
-	c.nodes = append(c.nodes, &testNode{dir: dir})
-	config := c.config(3)
-	c.nodes = c.nodes[:3]
+	config := c.configOfCopy(dir)
 	c.network.hold(address(3), address(1), !canReachOriginal)
 	exits := make(chan string, 100)
 	config.Exit = func(_ int, reason string) { exits <- reason }
 	n := New(config)
 	defer n.Close()
-	_, err := n.Open()
-	if err == nil {
-		c.mu.Lock()
-		c.resolve[address(3)] = n.ClusterAddr().String()
-		c.mu.Unlock()
-		err = n.Start()
-	}
-	if err != nil {
+	if err := c.startCopy(n); err != nil {
 		return err.Error()
 	}
 	select {
@@ -69,6 +77,7 @@ func TestCopyOfARunningNodeStops(t *testing.T) {
 	}
 }
 
+// A member can miss one probe, so it also asks itself whether the original still responds.
 func TestCopyStopsWhenItsOriginalIsReachableAgain(t *testing.T) {
 	t.Parallel()
 	virtual(t, "bolt", 3, nil, func(c *virtualCluster) {
@@ -91,4 +100,61 @@ func TestCopyStopsWhenItsOriginalIsReachableAgain(t *testing.T) {
 			c.t.Errorf("the copy says %q", reason)
 		}
 	})
+}
+
+// The process that has taken part in the cluster last may have writes that the other one lacks.
+func TestMovedNodeOutlastsItsFormerDirectory(t *testing.T) {
+	t.Parallel()
+	for _, former := range []string{"starts again", "was frozen"} {
+		exits := make(chan string, 100)
+		virtual(t, "bolt", 3, func(c *Config) {
+			at := c.AdvertiseCluster
+			c.Exit = func(int, string) { exits <- at }
+		}, func(c *virtualCluster) {
+			c.lead(0)
+			time.Sleep(time.Second)
+			dir := filepath.Join(c.t.TempDir(), "moved")
+			if err := os.CopyFS(dir, os.DirFS(c.nodes[1].dir)); err != nil {
+				c.t.Fatal(err)
+			}
+			freeze := func(isFrozen bool) {
+				for _, other := range []int{0, 2, 3} {
+					c.network.hold(address(1), address(other), isFrozen)
+				}
+			}
+			if former == "was frozen" {
+				freeze(true)
+			} else {
+				c.stop(1)
+			}
+			moved := New(c.configOfCopy(dir))
+			defer moved.Close()
+			if err := c.startCopy(moved); err != nil {
+				c.t.Fatal(err)
+			}
+			eventually(c.t, "both members have accepted the moved node", func() bool {
+				first, _ := c.nodes[0].address(moved.ID())
+				second, _ := c.nodes[2].address(moved.ID())
+				return first == address(3) && second == address(3)
+			})
+			freeze(false)
+			if former == "starts again" {
+				if err := c.open(1).Start(); err != nil {
+					c.t.Fatal(err)
+				}
+			}
+			time.Sleep(10 * time.Second)
+			if len(exits) == 0 {
+				c.t.Errorf("both processes run, after the former one %s", former)
+			}
+			for len(exits) > 0 {
+				if <-exits != address(1) {
+					c.t.Fatalf("the moved node exits, after the former one %s", former)
+				}
+			}
+			if at, _ := c.nodes[0].address(moved.ID()); at != address(3) {
+				c.t.Errorf("the leader expects n1 at %s, after the former one %s", at, former)
+			}
+		})
+	}
 }

@@ -18,30 +18,41 @@ func (p *Port) dialMember(ctx context.Context, id string, s service, timeout tim
 	if cluster == "" {
 		return nil, fmt.Errorf("dial %s: this node belongs to no cluster yet", id)
 	}
-	raw, err := p.dialAddress(ctx, id)
+	address := p.addressOf(id)
+	raw, err := p.dialAddress(ctx, address)
 	if err != nil {
 		return nil, fmt.Errorf("dial %s: %w", id, err)
 	}
-	p.identify(raw, id)
+	p.identify(raw, remote{id: id})
 	conn := tls.Client(raw, p.clientConfig(id))
 	pre := preamble{service: s, cluster: cluster, sender: p.opts.ID, receiver: id}
-	if err := p.handshake(ctx, conn, pre); err != nil {
+	err = p.handshake(ctx, conn, pre)
+	if err == nil && p.addressOf(id) != address { // a frozen process has woken up: see rejectCopy
+		err = errors.New("the member has moved")
+	}
+	if err != nil {
 		closeQuietly(raw)
 		p.forget(raw)
 		if r, ok := errors.AsType[*rejection](err); ok && r.code == answerCopy && p.opts.OnCopy != nil {
-			p.opts.OnCopy(r.text)
+			p.reportCopy.Do(func() { p.opts.OnCopy(r.text) })
 		}
 		return nil, fmt.Errorf("dial %s at %s: %w", id, raw.RemoteAddr(), err)
 	}
 	return p.newMemberConn(conn, id), nil
 }
 
-func (p *Port) dialAddress(ctx context.Context, id string) (net.Conn, error) {
-	if p.opts.Addresses == nil {
-		return nil, errors.New("no addresses are known")
+// addressOf returns the address of a member, or "".
+func (p *Port) addressOf(id string) string {
+	if p.opts.Addresses != nil {
+		if address, ok := p.opts.Addresses(id); ok {
+			return address
+		}
 	}
-	address, ok := p.opts.Addresses(id)
-	if !ok {
+	return ""
+}
+
+func (p *Port) dialAddress(ctx context.Context, address string) (net.Conn, error) {
+	if address == "" {
 		return nil, errors.New("its address is not known")
 	}
 	raw, err := p.opts.Dial(ctx, "tcp", address)

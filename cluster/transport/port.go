@@ -53,8 +53,10 @@ type Options struct {
 	// Undelivered receives the response of a Receive whose caller has gone, so that its messages
 	// can be returned. It must not block, and may be nil.
 	Undelivered func(target string, resp *clusterpb.Response)
-	// OnCopy is called when a member has found the original of this node. It may be nil.
+	// OnCopy is called once when a member has found the original of this node. It may be nil.
 	OnCopy func(finding string)
+	// Responds reports whether a member has just answered a call. It may be nil.
+	Responds func(id string) bool
 	// JoinKeys returns the keys of the valid join tokens.
 	JoinKeys func() []*fsmpb.JoinKey
 	// Admit decides about a joining node that has proved one of JoinKeys. ctx ends with the
@@ -78,6 +80,7 @@ type Port struct {
 	grpc         *grpc.Server
 	joins        chan struct{} // one token per join request
 	unidentified unidentified
+	reportCopy   sync.Once
 
 	rejectedLog LogLimit // limits log lines that strangers can cause
 
@@ -87,13 +90,13 @@ type Port struct {
 
 	mu     sync.Mutex
 	closed bool
-	conns  map[net.Conn]string // every open TCP connection, accepted or dialed, with the ID of the other side, if it is known
+	conns  map[net.Conn]remote // every open TCP connection, accepted or dialed
 	links  map[string]*link
 
 	calls sync.Pool // of *call
 
-	// processes has the last accepted certificate of each member, as a string by node ID.
-	processes sync.Map
+	// replaced has the last process of each member that has lost its place, by node ID.
+	replaced sync.Map
 
 	sentRequests, sentFrames atomic.Uint64 // to other members
 }
@@ -128,7 +131,7 @@ func Listen(addr string, o Options) (*Port, error) {
 		joins:        make(chan struct{}, maxJoins),
 		unidentified: unidentified{log: o.Logger, limit: LogLimit{PerSecond: 1}},
 		rejectedLog:  LogLimit{PerSecond: 1},
-		conns:        make(map[net.Conn]string),
+		conns:        make(map[net.Conn]remote),
 		links:        make(map[string]*link),
 		calls:        sync.Pool{New: func() any { return newCall() }},
 	}
@@ -239,17 +242,23 @@ func (p *Port) track(c net.Conn) error {
 	if p.closed {
 		return net.ErrClosed
 	}
-	p.conns[c] = ""
+	p.conns[c] = remote{}
 	return nil
+}
+
+// remote is the other side of a connection, as far as it is known.
+type remote struct {
+	id      string
+	process string // see processOf; empty until both sides have accepted the connection
 }
 
 // identify records who is on the other side of a connection. Callers check the membership afterwards, so that Forget misses no
 // connection.
-func (p *Port) identify(c net.Conn, id string) {
+func (p *Port) identify(c net.Conn, other remote) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if _, open := p.conns[c]; open {
-		p.conns[c] = id
+		p.conns[c] = other
 	}
 }
 
@@ -257,8 +266,8 @@ func (p *Port) identify(c net.Conn, id string) {
 func (p *Port) Forget(left func(id string) bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for c, id := range p.conns {
-		if id != "" && left(id) {
+	for c, other := range p.conns {
+		if other.id != "" && left(other.id) {
 			closeQuietly(c)
 		}
 	}
@@ -298,6 +307,7 @@ type memberConn struct {
 }
 
 func (p *Port) newMemberConn(c *tls.Conn, peer string) *memberConn {
+	p.identify(c.NetConn(), remote{peer, processOf(c)})
 	return &memberConn{Conn: c, peer: peer, release: sync.OnceFunc(func() { p.forget(c.NetConn()) })}
 }
 

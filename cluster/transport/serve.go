@@ -85,7 +85,7 @@ func (p *Port) check(conn *tls.Conn, pre preamble) *rejection {
 	if err := provesID(conn.ConnectionState(), pre.sender); err != nil {
 		return reject("%v", err)
 	}
-	p.identify(conn.NetConn(), pre.sender)
+	p.identify(conn.NetConn(), remote{id: pre.sender})
 	if err := p.opts.Authorize(pre.sender); errors.Is(err, ErrRemoved) {
 		return &rejection{answerRemoved, err.Error()}
 	} else if err != nil {

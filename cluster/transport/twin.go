@@ -1,9 +1,9 @@
 package transport
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
+	"net"
 	"time"
 )
 
@@ -14,35 +14,78 @@ import (
 // twinTimeout is how long a node that has moved waits for its old address.
 const twinTimeout = time.Second
 
-// FindTwin describes another process with this node's key at an address, or returns "".
-func (p *Port) FindTwin(address string) string {
-	return p.twinAt(address, p.opts.ID, p.certificate.Certificate[0])
+// processOf returns what tells the process on the other side from others with its key.
+func processOf(conn *tls.Conn) string {
+	if certificates := conn.ConnectionState().PeerCertificates; len(certificates) > 0 {
+		return string(certificates[0].Raw)
+	}
+	return ""
 }
 
-func (p *Port) twinAt(address, id string, certificate []byte) (finding string) {
+// processAt returns the process that has a member's key at an address, or "".
+func (p *Port) processAt(address, id string) (process string) {
 	ctx, cancel := context.WithTimeout(p.ctx, twinTimeout)
 	defer cancel()
 	_ = p.probe(ctx, address, func(conn *tls.Conn) error { // after an error, nobody listens there
-		state := conn.ConnectionState()
-		if provesID(state, id) == nil && !bytes.Equal(state.PeerCertificates[0].Raw, certificate) {
-			finding = "another process with this node's key runs at " + address
+		if provesID(conn.ConnectionState(), id) == nil {
+			process = processOf(conn)
 		}
 		return nil
 	})
-	return finding
+	return process
 }
 
-// rejectCopy rejects a new process of a member while another one listens at the member's address.
+func twinFinding(address string) string {
+	return "another process with this node's key runs at " + address
+}
+
+// FindTwin describes another process with this node's key at an address, or returns "".
+func (p *Port) FindTwin(address string) string {
+	found := p.processAt(address, p.opts.ID)
+	if found == "" || found == string(p.certificate.Certificate[0]) {
+		return ""
+	}
+	return twinFinding(address)
+}
+
+// rejectCopy rejects a new process of a member while another one runs at the member's address.
+// Otherwise the new process takes the member's place. A former one that was only frozen loses its
+// connections, and is rejected as a copy when it dials again.
 func (p *Port) rejectCopy(conn *tls.Conn, id string) *rejection {
-	certificate := conn.ConnectionState().PeerCertificates[0].Raw
-	if accepted, _ := p.processes.Load(id); accepted == string(certificate) || p.opts.Addresses == nil {
+	caller, address := remote{id, processOf(conn)}, p.addressOf(id)
+	if isKnown, _ := p.connsOf(caller); isKnown || address == "" {
 		return nil
 	}
-	if address, ok := p.opts.Addresses(id); ok {
-		if finding := p.twinAt(address, id, certificate); finding != "" {
-			return &rejection{answerCopy, finding}
+	found := p.processAt(address, id)
+	isKnown, others := p.connsOf(caller)
+	replaced, _ := p.replaced.Load(id)
+	switch {
+	case isKnown: // another of its connections was accepted during the probe
+	case found != "" && found != caller.process, len(others) > 0 && replaced == caller.process:
+		return &rejection{answerCopy, twinFinding(address)}
+	case found == "" && len(others) > 0 && p.opts.Responds != nil && p.opts.Responds(id):
+		return reject("another process with this node's key has just responded")
+	}
+	for c, process := range others {
+		p.replaced.Store(id, process)
+		closeQuietly(c)
+		p.forget(c) // its owner may notice much later, for example in Raft's pool
+	}
+	return nil
+}
+
+// connsOf reports whether a process has a connection. It also returns the connections of other
+// processes with the same key.
+func (p *Port) connsOf(process remote) (isConnected bool, others map[net.Conn]string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	others = map[net.Conn]string{}
+	for c, other := range p.conns {
+		if other == process {
+			isConnected = true
+		} else if other.id == process.id && other.process != "" {
+			others[c] = other.process
 		}
 	}
-	p.processes.Store(id, string(certificate))
-	return nil
+	return isConnected, others
 }
