@@ -87,6 +87,9 @@ func (n *Node) watchHandicaps(ctx context.Context, r *replica.Replica) {
 			slowChecks = 0
 		}
 		n.diskSlow.Store(slowChecks >= slowDiskChecks)
+		if n.diskSlow.Load() && !r.Leads() && time.Since(afterSlowness.last) > replica.WriteTimeMemory {
+			afterSlowness = backoff{} // it is slow as a follower, too, so the leader's load was not the cause
+		}
 
 		if r.WritesStalled() && len(others) >= quorum && afterStall.isOver() {
 			n.log.Error("giving up the leadership, because no write has committed for ten seconds")
@@ -102,7 +105,9 @@ func (n *Node) watchHandicaps(ctx context.Context, r *replica.Replica) {
 		if own == noHandicap || own == slowDisk && !afterSlowness.isOver() || !n.handOver(ctx, l, own) {
 			continue
 		}
-		tried = time.Now()
+		if r.Leads() || own == lowDisk { // free space changes all the time, on the other nodes, too
+			tried = time.Now()
+		}
 		if own == slowDisk && !r.Leads() {
 			afterSlowness.extend()
 		}

@@ -81,6 +81,13 @@ func TestDamageFailsTheBackupAndMovesTheLeadership(t *testing.T) {
 			if c.leader() == 0 {
 				c.t.Fatal("the damaged node still leads")
 			}
+			if _, err := c.nodes[1].TransferLeadership(context.Background(), name(0)); err != nil {
+				c.t.Fatal(err)
+			}
+			time.Sleep(5 * time.Second)
+			if c.leader() == 0 {
+				c.t.Fatal("the damaged node has become the leader again, and stays")
+			}
 			if got := len(c.receive(0, "q", 20, 0)); got != 20 || c.backUp(1) != nil {
 				c.t.Errorf("the others deliver %d of 20 jobs, or write no backup", got)
 			}
@@ -112,6 +119,18 @@ func TestSingleNodeFindsUnreadDamageAndKeepsRunning(t *testing.T) {
 		if err := c.backUp(0); err != nil {
 			c.t.Error(err)
 		}
+	})
+}
+
+// A follower writes no backups, and would learn of the damage only at its next start.
+func TestDailyCheckReadsTheManifest(t *testing.T) {
+	t.Parallel()
+	virtual(t, "wal", 1, nil, func(c *virtualCluster) {
+		c.storeBacklog("old")
+		time.Sleep(50 * time.Second)
+		flipInLargest(c.t, c.stateFiles(0, "MANIFEST-*"))
+		time.Sleep(time.Minute)
+		c.wantSummary(0, "Degraded.", "Damaged file on n0")
 	})
 }
 

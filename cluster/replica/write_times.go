@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// writeTimeMemory is how long a write says something about the disk.
-	writeTimeMemory = time.Minute
+	// WriteTimeMemory is how long a write says something about the disk.
+	WriteTimeMemory = time.Minute
 	// minTimedWrites keeps a single slow write of a quiet cluster from counting.
 	minTimedWrites = 5
 )
@@ -39,7 +39,7 @@ func (r *Replica) WriteMedian() time.Duration {
 	defer w.mu.Unlock()
 	var recent []time.Duration
 	for _, write := range w.latest {
-		if time.Since(write.began) < writeTimeMemory {
+		if time.Since(write.began) < WriteTimeMemory {
 			recent = append(recent, write.took)
 		}
 	}
