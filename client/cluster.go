@@ -73,7 +73,7 @@ type Member struct {
 	DiskSlow bool `json:"disk_slow,omitzero"`
 	// Damaged says that a file of its state cannot be read.
 	Damaged bool `json:"damaged,omitzero"`
-	// WritesStalled says that it leads, and that waiting writes have not committed for ten seconds.
+	// WritesStalled says that it knows a leader, but its writes have failed for ten seconds.
 	WritesStalled bool `json:"writes_stalled,omitzero"`
 
 	// Deprecated: The certificates of the cluster port do not expire, so this is zero.

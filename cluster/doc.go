@@ -40,7 +40,8 @@
 //     and level.go (upgrades).
 //   - Health: view.go, ready.go, metrics*.go, and worker*.go and caller_usage.go, which gather
 //     their lists with ask_members.go. handover.go moves the leadership away from a node that limps,
-//     state_check.go looks for damaged files, and twin.go stops the copy of a running node.
+//     write_health.go tells whether writes succeed, state_check.go looks for damaged files, and
+//     twin.go stops the copy of a running node.
 //   - Disk: reclaim.go and trim.go free space, and disk_pressure.go rejects writes when that fails.
 //   - Backups: backup*.go writes them. restore.go writes the data directory of a new cluster, and
 //     restore_rehearsal.go tries its timers on a copy.

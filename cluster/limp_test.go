@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -52,10 +53,19 @@ func TestLeaderWithSlowDiskHandsOver(t *testing.T) {
 		if last := c.keepSending(time.Minute); last > 50*time.Millisecond {
 			c.t.Errorf("after a minute, a send takes %s", last)
 		}
-		c.wantSummary(1, "Degraded.", "Slow disk on n0")
+		c.wantSummary(1, "Healthy.", "Slow disk on n0") // writes are as fast as usual
+
+		// It was slow as a follower, too, so the load is not the cause, and no back-off applies.
+		c.keepSending(time.Minute)
+		c.lead(0)
+		if last := c.keepSending(5 * time.Second); last > 50*time.Millisecond {
+			c.t.Errorf("after it has become the leader again, a send takes %s", last)
+		}
 		setSyncTime(0, 0)
 		c.keepSending(30 * time.Second)
-		c.wantSummary(1, "Healthy.", "")
+		if summary := c.nodes[1].Cluster().Summary; strings.Contains(summary, "Slow") {
+			c.t.Errorf("with a fast disk, the summary is %q", summary)
+		}
 	})
 }
 
@@ -142,5 +152,36 @@ func TestStuckLeaderWithoutSuccessorSaysSo(t *testing.T) {
 		if c.nodes[0].Cluster().Term != term {
 			c.t.Error("the leader has given up, although the others are no majority")
 		}
+	})
+}
+
+// The leader applies an entry every five seconds, but too late for the clients.
+func TestWritesThatAllTimeOutAreNotHealthy(t *testing.T) {
+	t.Parallel()
+	withSyncTimes(t, func(c *virtualCluster, setSyncTime func(int, time.Duration)) {
+		setSyncTime(1, 4900*time.Millisecond)
+		setSyncTime(2, 4900*time.Millisecond)
+		var senders sync.WaitGroup
+		var confirmed atomic.Int64
+		for range 60 {
+			senders.Go(func() {
+				ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+				defer cancel()
+				if _, err := c.nodes[0].Propose(ctx, sendCommand("q", "job")); err == nil {
+					confirmed.Add(1)
+				}
+			})
+			time.Sleep(time.Second / 2)
+		}
+		for i := range c.nodes {
+			c.wantSummary(i, "Stalled.", "through n0")
+		}
+		if senders.Wait(); confirmed.Load() > 2 { // the first ones find an idle disk
+			c.t.Errorf("%d sends succeed", confirmed.Load())
+		}
+		setSyncTime(1, 0)
+		setSyncTime(2, 0)
+		time.Sleep(15 * time.Second) // the clients have given up
+		c.wantSummary(1, "Healthy.", "")
 	})
 }

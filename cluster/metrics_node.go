@@ -77,7 +77,7 @@ var (
 	descVotersUp     = nodeDescs.add("voters_up", "Number of voters that responded to this node in the last three seconds.")
 	descTolerance    = nodeDescs.add("failure_tolerance", "Number of voters that can still fail before writes stop.")
 
-	descStalled  = nodeDescs.add("writes_stalled", "1 if writes wait, and the leader has committed none for ten seconds, otherwise 0.")
+	descStalled  = nodeDescs.add("writes_stalled", "1 if a leader exists, but the writes through a node have failed for ten seconds, otherwise 0.")
 	descDiskSlow = nodeDescs.add("disk_slow", "1 if this node's disk is several times slower than those of a majority, otherwise 0.")
 	descDamaged  = nodeDescs.add("state_damaged", "1 if a file of this node's state cannot be read, otherwise 0.")
 

@@ -61,6 +61,7 @@ type Node struct {
 	backups       backupWriter
 	workers       workerLister
 	polls         ownPolls
+	writes        writeHealth
 	late          atomic.Pointer[lateness] // nil: receives arrive in time
 	failures      LogLimit
 
@@ -190,6 +191,7 @@ func (n *Node) Start() error {
 	n.ended.Go(func() { n.trimFinished(ctx) })
 	n.ended.Go(func() { n.watchDisk(ctx) })
 	n.ended.Go(func() { n.watchHandicaps(ctx, r) })
+	n.ended.Go(func() { n.writes.watch(ctx, n.proposeAlone) })
 	n.ended.Go(func() { checkStateDaily(ctx, r.FSM().Store()) })
 	n.ended.Go(func() { n.reclaimSpace(ctx) })
 	n.ended.Go(func() { n.catchUp(ctx) })

@@ -250,5 +250,6 @@ func (n *Node) retryUntilAnswered(ctx context.Context, command []byte, try attem
 // proposeOnce sends a command to the leader once.
 func (n *Node) proposeOnce(ctx context.Context, command []byte) (*fsmpb.Result, *fsm.Error) {
 	resp, err := n.request(ctx, proposeRequest(command))
+	n.writes.note(err)
 	return resp.GetPropose(), err
 }

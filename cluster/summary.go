@@ -18,7 +18,7 @@ func summary(v View) string {
 		if m.DiskLow {
 			low = append(low, m.Name)
 		}
-		degraded = degraded || (m.DiskLow || m.DiskSlow || m.Damaged) && !m.Standby
+		degraded = degraded || (m.DiskLow || m.Damaged) && !m.Standby || m.DiskSlow && m.Leader
 		switch {
 		case !m.Voter:
 		case m.Up:
@@ -69,16 +69,17 @@ func summary(v View) string {
 	return strings.Join(s, " ")
 }
 
-// WritesStalled reports whether the leader responds, but commits nothing.
+// WritesStalled reports whether the writes through a node fail although there is a leader.
 func (v View) WritesStalled() bool {
 	return slices.ContainsFunc(v.Members, func(m MemberView) bool { return m.WritesStalled })
 }
 
 // MemberProblems describes the members that respond but limp, for operators.
 func (v View) MemberProblems() (sentences []string) {
+	var stalled []string
 	for _, m := range v.Members {
 		if m.WritesStalled {
-			sentences = append(sentences, "The leader "+m.Name+" has committed no write for ten seconds or more.")
+			stalled = append(stalled, m.Name)
 		}
 		if m.Damaged {
 			sentences = append(sentences, "Damaged file on "+m.Name+": it writes no backups, and its log names the file.")
@@ -86,6 +87,10 @@ func (v View) MemberProblems() (sentences []string) {
 		if m.DiskSlow {
 			sentences = append(sentences, "Slow disk on "+m.Name+".")
 		}
+	}
+	if len(stalled) > 0 {
+		stall := "Writes through " + enumerate(stalled) + " have failed for ten seconds or more."
+		return append([]string{stall}, sentences...)
 	}
 	return sentences
 }

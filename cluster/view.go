@@ -66,7 +66,7 @@ type MemberView struct {
 	DiskSlow bool `json:"disk_slow,omitzero"`
 	// Damaged says that a file of its state cannot be read.
 	Damaged bool `json:"damaged,omitzero"`
-	// WritesStalled says that it leads, and that waiting writes have not committed for ten seconds.
+	// WritesStalled says that it knows a leader, but its writes have failed for ten seconds.
 	WritesStalled bool `json:"writes_stalled,omitzero"`
 }
 
@@ -166,7 +166,8 @@ func (n *Node) describe(r *replica.Replica, m *MemberView, last uint64, since ti
 	m.AppliedIndex, m.Lag = s.AppliedIndex, last-min(last, s.AppliedIndex)
 	caughtUp := m.Lag <= promoteLag || n.progress.keepsUp(s.at, s.AppliedIndex) // a busy log grows by more while a status travels or waits
 	m.Ready = m.Up && m.Voter && s.LeaderId != "" && s.LeaderId == r.Leader() && caughtUp && !s.WritesStalled
-	m.DiskSlow, m.Damaged, m.WritesStalled = s.DiskSlow && recent, s.Damaged, s.WritesStalled && recent && m.Leader
+	m.DiskSlow, m.Damaged, m.WritesStalled = s.DiskSlow && recent, s.Damaged, s.WritesStalled && recent
+	m.WritesStalled = m.WritesStalled && s.LeaderId == r.Leader() // or else an election has ended it
 	seen := s.at
 	if !recent {
 		seen = time.Now()

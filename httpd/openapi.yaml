@@ -4561,7 +4561,7 @@ components:
         disk_write_p99_ms: {type: number, description: The 99th percentile of the node's last 500 writes to the Raft log.}
         disk_slow: {type: boolean, description: Present if the node's writes take several times as long as those of a majority.}
         damaged: {type: boolean, description: Present if a file of the node's state cannot be read.}
-        writes_stalled: {type: boolean, description: Present if the node leads and waiting writes have not committed for ten seconds.}
+        writes_stalled: {type: boolean, description: "Present if the node knows a leader, but writes through the node have failed for ten seconds."}
     StateHash:
       type: object
       required: [index, hash]

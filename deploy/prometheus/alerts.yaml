@@ -130,8 +130,8 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: The leader commits no writes
-          description: It responds, but writes have been waiting for more than ten seconds.
+          summary: Writes fail although the cluster has a leader
+          description: The command "fastqueue cluster status" names the nodes whose writes fail.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuewritesstalled
 
       - alert: FastQueueFileDamaged

@@ -21,7 +21,8 @@ func newClusterStatusCommand() *cobra.Command {
 	c := cli.NewAPICommand(&cobra.Command{
 		Use:   "status",
 		Short: "Show the health of the cluster and its nodes",
-		Long: `Show the health of the cluster in a sentence, and its nodes in a table.
+		Long: `Show the health of the cluster in a sentence, and its nodes in a table. The exit code is 0 if a node has responded,
+whatever the health is, so use --wait in scripts.
 
 With --wait, the command returns when you can safely restart the next node: every node responds, votes, has caught up and is
 not stopping. Standbys do not count. It fails with exit code 5 if this takes longer than --timeout.

@@ -48,6 +48,7 @@ func waitUntilReady(ctx context.Context, look look, timeout time.Duration, progr
 		case limited.Err() != nil:
 			return view, cli.WithExitCode(notReadyError(reason, timeout), cli.ExitUnavailable)
 		case !since.IsZero() && now.Sub(since) >= readyTime:
+			warnOfDamage(&view, progress)
 			return view, nil
 		case !denied.IsZero() && now.Sub(denied) >= readyTime:
 			return view, err
@@ -55,6 +56,16 @@ func waitUntilReady(ctx context.Context, look look, timeout time.Duration, progr
 		select {
 		case <-time.After(lookPause):
 		case <-limited.Done():
+		}
+	}
+}
+
+// warnOfDamage does not fail the wait, because the repair of that node begins with it.
+func warnOfDamage(v *client.Cluster, progress io.Writer) {
+	for i := range v.Members {
+		if m := &v.Members[i]; m.Damaged && m.Voter {
+			fmt.Fprintf(progress, "Warning: %s has a damaged file. Repair it before you stop another node: "+
+				"see docs/operations.md#fastqueuefiledamaged.\n", m.Name)
 		}
 	}
 }
@@ -102,6 +113,8 @@ func unreadiness(v *client.Cluster, err error) string {
 			reasons = append(reasons, m.Name+" does not respond")
 		case !m.Voter:
 			reasons = append(reasons, m.Name+" is joining")
+		case m.WritesStalled:
+			reasons = append(reasons, "writes through "+m.Name+" fail")
 		default:
 			reasons = append(reasons, m.Name+" has not caught up")
 		}
