@@ -35,6 +35,22 @@ def make(prefix, **settings):
         time.sleep(0.3)
         return len(text)
 
+    @app.task(shared=False, name="wait_for_file")
+    def wait_for_file(path):
+        while not os.path.exists(path):
+            time.sleep(0.1)
+
+    @app.task(
+        shared=False,
+        name="crash",
+        bind=True,
+        retry_on_worker_lost=True,
+        default_retry_delay=0,
+    )
+    def crash(self):
+        if not self.request.retries:
+            os._exit(1)
+
     @app.task(shared=False, name="flaky", bind=True, autoretry_for=(ConnectionError,), default_retry_delay=0)
     def flaky(self):
         if self.request.retries < 2:

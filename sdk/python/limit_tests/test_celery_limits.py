@@ -277,7 +277,7 @@ def test_retry_frees_the_only_slot_in_an_older_cluster(start):
     assert "returns to its queue" in team._log.read_text()
 
 
-@pytest.mark.parametrize("stall_seconds", ["20", "0"])  # with 0, the other slot seems too slow
+@pytest.mark.parametrize("stall_seconds", ["20", "0"])
 def test_fan_out_does_not_fill_the_quota_while_another_slot_makes_room(start, monkeypatch, stall_seconds):
     monkeypatch.setenv("STALL_SECONDS", stall_seconds)
     team = start(task_acks_late=True)
@@ -288,6 +288,74 @@ def test_fan_out_does_not_fill_the_quota_while_another_slot_makes_room(start, mo
     team.start_worker()
     assert parts.get(PATIENCE) == [40_000] * 30
     assert 'quota "' not in team._log.read_text()
+
+
+def test_overflow_leaves_room_for_results(start):
+    team = start()
+    lengths = group(team.tasks["slow_length"].s() for _ in range(30))
+    (team.tasks["text"].s(40_000) | lengths).delay()
+    team.queue.update(max_length=1)
+    team.quota(max_bytes=QUOTA)
+    team.start_worker(*ONE_SLOT)
+    eventually(lambda: team.queue.details()["message_count"] > 2)
+    time.sleep(8)  # the wait has stalled again
+    assert team.queue.details()["message_count"] <= 2 * QUOTA // 40_000
+    assert 'quota "' not in team._log.read_text()
+
+
+TWO_SLOTS = ("--prefetch-multiplier", "1", "--loglevel", "INFO")
+PARALLEL_POOLS = ["prefork", "threads"]
+
+
+@pytest.mark.parametrize("pool", PARALLEL_POOLS)
+def test_fan_out_keeps_max_length_while_another_slot_is_slow(start, tmp_path, pool):
+    team = start(task_acks_late=True)
+    queue = team.client.queue("ads.parts").create().update(max_length=3)
+    slow = team.tasks["wait_for_file"].si(str(tmp_path / "go")).set(queue="parts")
+    parts = (team.tasks["add"].s(0, 0) | group(slow.clone() for _ in range(12))).delay()
+    team.start_worker("--pool", pool, "--queues", "celery,parts", *TWO_SLOTS)
+    team.await_log("waits for room")
+    time.sleep(8)  # longer than a stall
+    assert queue.details()["message_count"] == 6
+    (tmp_path / "go").touch()
+    assert parts.get(PATIENCE) == [None] * 12
+
+
+@pytest.mark.parametrize("pool", PARALLEL_POOLS)
+def test_worker_overflows_when_all_slots_wait(start, pool):
+    team = start(task_acks_late=True)
+    groups = [fan_out(team, "parts") for _ in range(2)]
+    queue = team.client.queue("ads.parts").update(paused=True)
+    team.start_worker("--pool", pool, "--queues", "celery,parts", *TWO_SLOTS)
+    eventually(lambda: queue.details()["message_count"] >= 10)
+    queue.update(paused=False)
+    assert [parts.get(PATIENCE) for parts in groups] == [list(range(10))] * 2
+
+
+def test_main_process_overflows_because_it_blocks_all_slots(start):
+    team = start(task_acks_late=True)
+    result = team.tasks["crash"].delay()
+    for _ in range(4):
+        team.tasks["add"].delay(1, 1)
+    team.queue.update(max_length=1)
+    team.start_worker(*ONE_SLOT)
+    assert result.get(PATIENCE) is None
+    assert "waits for room" in team._log.read_text()
+
+
+@pytest.mark.skipif("OLD_PROGRAM" not in os.environ, reason="needs the program of version 0.5")
+def test_retry_in_an_older_cluster_waits_while_another_slot_is_slow(start, tmp_path):
+    team = start(os.environ["OLD_PROGRAM"], task_acks_late=True)
+    result = team.tasks["flaky"].delay()
+    for _ in range(4):
+        team.tasks["wait_for_file"].delay(str(tmp_path / "go"))
+    team.queue.update(max_length=5)
+    team.start_worker(*TWO_SLOTS)
+    team.await_log("waits for room")
+    time.sleep(8)  # longer than a stall
+    (tmp_path / "go").touch()
+    assert result.get(PATIENCE) == 2
+    assert "returns to its queue" not in team._log.read_text()
 
 
 @pytest.mark.parametrize("pool", ["prefork", "threads", "solo"])

@@ -25,7 +25,7 @@ from celery import signals
 from celery.app.backends import BACKEND_ALIASES
 from kombu.transport import TRANSPORT_ALIASES
 
-from . import _requeue
+from . import _requeue, _stall
 from ._backend import Backend
 from ._chords import count_chords
 from ._cluster import SCHEMES, become_worker
@@ -53,4 +53,7 @@ signals.worker_process_shutdown.connect(finish_work)
 signals.worker_init.connect(_requeue.begin_worker)
 signals.worker_process_init.connect(_requeue.begin_process)
 signals.worker_shutting_down.connect(_requeue.begin_shutdown)
+signals.worker_init.connect(_stall.begin_worker)
+signals.worker_process_init.connect(_stall.begin_process)
+signals.worker_process_shutdown.connect(_stall.end_process)
 count_chords()

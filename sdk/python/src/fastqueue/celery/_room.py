@@ -4,10 +4,9 @@ Celery has usually deleted a task's message before it sends the retry, the next 
 If a limit rejects such a send, the worker repeats it with the option Continues, which has more room.
 Beyond that room, and in a cluster without the option, the worker waits.
 
-The task waits in its slot, so that its writes, hooks and signals keep their order. If no room appears
-for STALL_SECONDS, the worker may be the only one that could make it. The send then overflows a queue
-that the worker serves. Overflowing at once would let a large group fill the quota, although other
-slots keep the queue short.
+The task waits in its slot, so that its writes, hooks and signals keep their order. If all slots
+have waited for STALL_SECONDS, the worker cannot make room. Only then does the send overflow a queue
+that the worker serves, because one slow slot is enough to keep that queue short.
 """
 
 import math
@@ -16,7 +15,7 @@ import threading
 import traceback
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from typing import Any, TypeVar
 
 from celery._state import get_current_worker_task
@@ -26,7 +25,7 @@ from .. import _clock as time
 from .._client import Queue
 from .._errors import AuthError, FastQueueError, NotFoundError, UpgradeError
 from .._net._calls import log
-from . import _cluster, _requeue
+from . import _cluster, _requeue, _stall
 
 T = TypeVar("T")
 Send = Callable[[dict[str, Any]], T]  # gets the fields to add to its messages
@@ -136,15 +135,16 @@ def _send_or_overflow(send: Send[T], target: Queue[str, str], task_queue: str, i
         raise
 
 
-def _should_requeue(target: str, error: FastQueueError) -> bool:
-    """A stalled task runs again only if it blocks a shutdown, or its retry blocks its queue."""
+def _should_requeue(target: str, error: FastQueueError, is_stalled: bool) -> bool:
+    """A waiting task runs again only if it blocks a shutdown, or its retry stalls its queue."""
     callers, queue = _callers(), _task_properties().get(_QUEUE_PROPERTY)
     if _requeue.TRACER not in callers or not queue:
         return False
     if "celery.bus." in queue or get_current_worker_task().request.expires:
         return False  # it might never run again: a Broadcast queue is deleted with its worker
     is_retry = ("celery.app.task", "retry") in callers
-    return _requeue.is_stopping() or (is_retry and target == queue and not is_shared_limit(error))
+    blocks_queue = is_stalled and is_retry and target == queue and not is_shared_limit(error)
+    return blocks_queue or _requeue.is_stopping()
 
 
 def send_now(target: Queue[str, str], send: Send[T]) -> T:
@@ -169,7 +169,8 @@ def send_or_wait(
         is_worker = _cluster.is_worker() or _task_queue()  # a pool process may not be forked
         if not (lacks_room(error) and is_worker and applies(error)):
             raise
-    return _wait_for_room(target, send, _task_queue())
+    with _stall.waiting() if get_current_worker_task() else nullcontext():
+        return _wait_for_room(target, send, _task_queue())
 
 
 def send_back(queue: Queue[str, str], entry: dict[str, Any], on_error: Callable[[Exception], None]) -> None:
@@ -195,11 +196,17 @@ def send_back(queue: Queue[str, str], entry: dict[str, Any], on_error: Callable[
         _background.submit(wait)
 
 
+def _blocks_dispatch() -> bool:
+    """While the worker's main thread waits outside a task, no slot gets a task."""
+    return threading.current_thread() is threading.main_thread() and not get_current_worker_task()
+
+
 def _wait_for_room(target: Queue[str, str], send: Send[T], task_queue: str) -> T:
     pause, logged, began = _FIRST_PAUSE, -math.inf, time.monotonic()
     while True:
         try:
-            is_stalled = time.monotonic() - began > STALL_SECONDS
+            is_overdue = time.monotonic() - began > STALL_SECONDS
+            is_stalled = is_overdue and (_blocks_dispatch() or _stall.has_lasted(STALL_SECONDS))
             try:
                 return _send_or_overflow(send, target, task_queue, is_stalled)
             except FastQueueError as error:
@@ -208,7 +215,7 @@ def _wait_for_room(target: Queue[str, str], send: Send[T], task_queue: str) -> T
                 if time.monotonic() - logged > _LOG_PAUSE:
                     logged = time.monotonic()
                     log.warning("A task waits for room in %s: %s", target.name, error)
-                if is_stalled and _should_requeue(target.name, error):
+                if is_overdue and _should_requeue(target.name, error, is_stalled):
                     log.warning("A task returns to its queue, because %s has no room", target.name)
                     raise _requeue.Interrupt from None
             time.sleep(pause)

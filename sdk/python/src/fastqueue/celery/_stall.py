@@ -1,0 +1,62 @@
+"""Finds out whether all slots of a worker wait for room, so that none of them can make it.
+
+Each process counts its own waiting tasks. In a table that all processes of the worker share, it
+also notes since when it has not been able to run a task.
+"""
+
+import math
+import mmap
+from collections.abc import Iterator, MutableSequence
+from contextlib import contextmanager
+from typing import Any, cast
+
+from billiard.process import current_process
+
+from .. import _clock as time
+
+_MAX_PROCESSES = 4096
+
+_slots = math.inf  # of this process; a spawned one cannot see the others, so it never stalls
+_waits: set[object] = set()
+_blocked_since: MutableSequence[float] = [0.0] * _MAX_PROCESSES  # by the index in the pool
+
+
+def _note(blocked_since: float) -> None:
+    _blocked_since[getattr(current_process(), "index", 0) % _MAX_PROCESSES] = blocked_since
+
+
+def begin_worker(sender: Any, **_: object) -> None:
+    """Handles the signal worker_init."""
+    global _slots, _blocked_since
+    _slots = sender.concurrency
+    table = memoryview(mmap.mmap(-1, 8 * _MAX_PROCESSES)).cast("d")
+    _blocked_since = cast(MutableSequence[float], table)
+
+
+def begin_process(**_: object) -> None:
+    """Handles the signal worker_process_init, which the pool solo sends, too."""
+    global _slots
+    if _slots < math.inf:
+        _slots = 1
+    _note(math.inf)  # it takes the index of a killed process
+
+
+def end_process(**_: object) -> None:
+    """Handles the signal worker_process_shutdown. The pool may soon replace this process."""
+    _note(time.monotonic())
+
+
+@contextmanager
+def waiting() -> Iterator[None]:
+    """Surrounds the wait of a task."""
+    _waits.add(wait := object())
+    _note(time.monotonic())
+    try:
+        yield
+    finally:
+        _waits.remove(wait)
+        _note(math.inf)
+
+
+def has_lasted(seconds: float) -> bool:
+    return len(_waits) >= _slots and time.monotonic() - max(_blocked_since) > seconds
