@@ -232,27 +232,42 @@ func (c *Client) each(ctx context.Context, o operation, entries []entry) []Entry
 	r := o.call("", batchBody(o.action, entries), nil)
 	r.shared, r.needsProbe = true, o.action == sendMessage && r.key != ""
 	r.hasKeys = r.needsProbe && !slices.ContainsFunc(entries, entry.canBeStoredTwice)
+	began := time.Now()
 	results, err := c.doBatch(ctx, o, &r, len(entries))
 	switch half := len(entries) / 2; {
 	case isInvalid(err), isTooNew(err):
 		return append(c.each(ctx, o, entries[:half]), c.each(ctx, o, entries[half:])...)
-	case err != nil:
-		if r.goesAlone(err) && r.wasRejected && r.needsProbe {
-			// No probe has passed, as at a firewall that bans batches. The first send serves as one.
-			first := c.single(ctx, o, r.key, entries[0])
-			if isKeyFree(first.Err) {
-				results, err = []EntryResult{first}, errGoAlone
-			} else if e, ok := errors.AsType[*Error](first.Err); ok && (e.Code == CodeKeyReused || e.Outcome == Unknown) {
-				err = &Error{Detail: "a proxy hides whether the batch is stored", Outcome: Unknown, RequestID: r.id}
-			}
-		} else if r.goesAlone(err) {
-			err = errGoAlone
-		}
-		for len(results) < len(entries) {
-			results = append(results, EntryResult{Err: copyOf(err)})
-		}
+	case r.goesAlone(err) && r.wasRejected && r.needsProbe:
+		r.doubt = began
+		results, err = c.probeWithFirst(ctx, o, &r, entries)
+	case r.goesAlone(err):
+		err = errGoAlone
+	}
+	for len(results) < len(entries) {
+		results = append(results, EntryResult{Err: copyOf(err)})
 	}
 	return results
+}
+
+// probeWithFirst sends the first message with the key of a batch whose probe has not passed, as at
+// a firewall that bans unknown fields. The error is for the entries that have no result.
+func (c *Client) probeWithFirst(
+	ctx context.Context, o operation, r *call, entries []entry,
+) ([]EntryResult, error) {
+	first := c.single(ctx, o, r.key, entries[0])
+	switch isStored := hasCode(first.Err, CodeKeyReused); {
+	case isKeyFree(first.Err):
+		return []EntryResult{first}, errGoAlone
+	case isStored && r.hasKeys:
+		return nil, errGoAlone
+	case isStored && !r.outlivesKey():
+		return c.doBatch(ctx, o, r, len(entries))
+	}
+	if e, ok := errors.AsType[*Error](first.Err); ok {
+		e.Outcome = Unknown
+		return nil, e
+	}
+	return nil, &Error{Detail: first.Err.Error(), Outcome: Unknown, RequestID: r.id, Err: first.Err}
 }
 
 // goesAlone reports whether a proxy may have rejected a shared request for its size or for one of
@@ -282,6 +297,8 @@ func (c *Client) probe(ctx context.Context, r *call, base string, began time.Tim
 		r.needsProbe = false
 	case isStored:
 		r.doubt = began
+	default:
+		r.isHidden = true
 	}
 }
 

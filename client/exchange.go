@@ -37,6 +37,7 @@ type call struct {
 	shared       bool                  // it combines several calls, which go alone after a rejection
 	needsProbe   bool                  // they go alone only once a probe has allowed it
 	wasRejected  bool                  // a proxy has rejected an attempt of the shared request
+	isHidden     bool                  // the probe has got no response from a node either
 	hasKeys      bool                  // deduplication keys make a repeat of its messages harmless
 	urgent       bool                  // it does not queue behind other calls
 	inLane       bool                  // one of the lanes counts it
@@ -230,7 +231,10 @@ func mayGoElsewhere(ctx context.Context, r *call, err error) bool {
 	if !errors.As(err, &e) || ctx.Err() != nil || !r.lastTry.IsZero() && time.Now().After(r.lastTry) {
 		return false
 	}
-	if r.goesAlone(e) && !r.needsProbe || !isUnavailable(e) && e.Code != CodeBusy && !isWrongAddress(e) {
+	if r.goesAlone(e) && (!r.needsProbe || r.isHidden) {
+		return false
+	}
+	if !isUnavailable(e) && e.Code != CodeBusy && !isWrongAddress(e) {
 		return false
 	}
 	if r.doubt.IsZero() {

@@ -177,6 +177,24 @@ func bannedBatchGoesAlone(s *scene) {
 	s.storesBurst(append(others, odd)...)
 }
 
+// The firewall allows only the fields that it knows, so it also rejects each probe. With 404, the
+// node has stored the batch, and only deduplication keys let the sends go alone.
+func firstMessageReplacesProbe(batchStatus int) func(*scene) {
+	return func(s *scene) {
+		s.hasKeys = batchStatus == http.StatusNotFound
+		others, odd := s.sendBurst(func(_ *http.Request, body string) int {
+			if messagesIn(body) > 1 {
+				return batchStatus
+			}
+			if isProbe(body) {
+				return http.StatusForbidden
+			}
+			return 0
+		})
+		s.storesBurst(append(others, odd)...)
+	}
+}
+
 func blockedSendWaitsAlone(s *scene) {
 	var isAllowed atomic.Bool
 	others, odd := s.sendBurst(func(_ *http.Request, body string) int {
@@ -227,12 +245,19 @@ func replacedResponseStoresOnce(isOutage bool) func(*scene) {
 	}
 }
 
-// The gateway replaces the response to every batch until the retries end, and maybe to every probe.
+// The gateway replaces the response to every batch until the retries end, and maybe to every
+// other request with the key of a batch.
 func hiddenBatchIsStoredOnce(hidesProbes bool) func(*scene) {
 	return func(s *scene) {
 		s.retryTimeout = time.Second
-		others, odd := s.sendBurst(func(_ *http.Request, body string) int {
-			if messagesIn(body) > 1 || hidesProbes && isProbe(body) {
+		var batchKeys sync.Map
+		others, odd := s.sendBurst(func(r *http.Request, body string) int {
+			key := r.Header.Get("Idempotency-Key")
+			if messagesIn(body) > 1 {
+				batchKeys.Store(key, true)
+				return http.StatusNotFound
+			}
+			if _, isOfBatch := batchKeys.Load(key); hidesProbes && isOfBatch {
 				return http.StatusNotFound
 			}
 			return 0
@@ -242,9 +267,33 @@ func hiddenBatchIsStoredOnce(hidesProbes bool) func(*scene) {
 			outcomes[s.await("send of a burst", pending).Outcome]++
 		}
 		s.hasMessages(1 + burstSize)
-		if !hidesProbes && outcomes[client.NotApplied] > 0 {
+		if outcomes[client.NotApplied] > 0 {
 			s.Errorf("the outcomes are %v, although all messages are stored", outcomes)
 		}
+	}
+}
+
+// The gateway rejects batches and probes, and replaces the response to the first message.
+func hiddenFirstMessageIsInDoubt(s *scene) {
+	s.retryTimeout = time.Second
+	var batchKeys sync.Map
+	others, odd := s.sendBurst(func(r *http.Request, body string) int {
+		key := r.Header.Get("Idempotency-Key")
+		if messagesIn(body) > 1 || isProbe(body) {
+			batchKeys.Store(key, true)
+			return http.StatusForbidden
+		}
+		if _, isOfBatch := batchKeys.Load(key); isOfBatch {
+			return http.StatusNotFound
+		}
+		return 0
+	})
+	outcomes := map[client.Outcome]int{}
+	for _, pending := range append(others, odd) {
+		outcomes[s.await("send of a burst", pending).Outcome]++
+	}
+	if outcomes[client.NotApplied] > 0 || s.library.combines && outcomes[client.Unknown] == 0 {
+		s.Errorf("the outcomes are %v, although a hidden message is stored", outcomes)
 	}
 }
 

@@ -65,7 +65,8 @@ export class Combiner {
       const entries = turn.map((send) => send.entry);
       const request = requestSend(this.#http, path, entries, turn.length > 1);
       if (turn.length === 1) return await request;
-      const shares = await request.then(split).catch((error) => turn.map(() => shareOfError(error)));
+      const splitting = request.then((response) => split(response, turn.length));
+      const shares = await splitting.catch((error) => turn.map(() => shareOfError(error)));
       for (const [i, send] of turn.entries()) send.wake(shares[i] ?? unconfirmed());
       return shares[0] ?? unconfirmed();
     } finally {
@@ -118,8 +119,9 @@ function takeBatch(waiting: Send[], limit: number): Send[] {
 }
 
 /** A node can split a batch to a topic, so an earlier attempt can still store the entries after the last successful one. */
-function split({ Successful, Failed, hasDoubt }: SendResponse): Share[] {
-  const shares: Share[] = [];
+function split(response: SendResponse, sends: number): Share[] {
+  const { Successful, Failed, hasDoubt, isOnlyFirst } = response;
+  const shares: Share[] = isOnlyFirst ? Array(sends).fill("alone", 1) : [];
   for (const one of Successful) shares[Number(one.Id)] = { Successful: [{ ...one, Id: "0" }], Failed: [], hasDoubt };
   const lastSuccess = Math.max(-1, ...Successful.map((one) => Number(one.Id)));
   for (const one of Failed) {

@@ -29,6 +29,8 @@ export interface Call {
   isShared?: boolean;
   /** Deduplication keys make a repeat of its messages harmless. */
   hasKeys?: boolean;
+  /** When a proxy rejected both batch and probe. Then the first message asks in their place. */
+  hiddenSince?: number;
   /** Is called after an attempt that may have had an effect. */
   onDoubt?: () => void;
   /** The seconds for which the node may wait. */
@@ -115,7 +117,20 @@ export class Http {
       const last = headers.Authorization ?? current;
       return hasDoubt && call.hasIdempotencyKey && !isSameCaller(last, current) ? last : current;
     };
-    const errorOf = (failure: Failure) => toError({ ...nameQueue(failure, queueOf(call)), outcome: hasDoubt ? "unknown" : "not_applied" });
+    const errorOf = (failure: Failure) => {
+      const isUnknown = hasDoubt || (call.hiddenSince && !isKeyFree(failure));
+      const outcome = isUnknown ? "unknown" : "not_applied";
+      return toError({ ...nameQueue(failure, queueOf(call)), outcome });
+    };
+    const doubt = (began: number) => {
+      hasDoubt = true;
+      call.onDoubt?.();
+      deadline = Math.min(deadline, began + longestRepeatMs);
+    };
+    const goAlone = (failure: Failure) => {
+      call.hiddenSince = 0;
+      return errorOf(failure); // unlike an outage, this error is final
+    };
 
     for (let round = 0; ; round++) {
       const failures: Failure[] = [];
@@ -125,7 +140,8 @@ export class Http {
         if (i > 0 && began >= deadline) break;
         headers.Authorization = nextAuthorization();
         const ignore = call.signal && onAbort(call.signal, () => this.#leave(node)); // the node may be frozen
-        const attempt = await this.#attempt(urls[node] as string, call, headers, body, deadline);
+        const sent = call.hiddenSince ? withFirstEntry(call.body) : body;
+        const attempt = await this.#attempt(urls[node] as string, call, headers, sent, deadline);
         ignore?.();
         if ("value" in attempt || attempt.failure.requestId) this.#heard = performance.now();
         if ("value" in attempt) return attempt.value as T;
@@ -137,15 +153,23 @@ export class Http {
             continue;
           }
           const isStored = await this.#isStored(urls[node] as string, call, headers, deadline);
-          const goesAlone = isStored === false || (isStored && call.hasKeys);
-          if (goesAlone) throw errorOf(attempt.failure); // unlike an outage, this error is final
+          if (isStored === false || (isStored && call.hasKeys)) throw goAlone(attempt.failure);
           if (isStored) failure.outcome = "unknown";
+          else if (!call.hiddenSince) {
+            call.hiddenSince = began;
+            i--;
+            continue;
+          }
         }
-        if (failure.outcome === "unknown" && !call.isRead) {
-          hasDoubt = true;
-          call.onDoubt?.();
-          deadline = Math.min(deadline, began + longestRepeatMs);
+        if (call.hiddenSince && failure.code === "idempotency_key_reused") {
+          if (call.hasKeys && !hasDoubt) throw goAlone(failure);
+          doubt(call.hiddenSince);
+          if (performance.now() >= deadline) throw errorOf(failure);
+          call.hiddenSince = 0; // the batch is stored, and a repeat gets its results
+          i--;
+          continue;
         }
+        if (failure.outcome === "unknown" && !call.isRead) doubt(began);
         if (failure.status === 401 && !wasRejected && performance.now() < deadline && nextAuthorization() !== headers.Authorization) {
           wasRejected = true;
           i--; // the file has just changed, so the same node gets another attempt
@@ -173,8 +197,8 @@ export class Http {
     const key = headers["Idempotency-Key"];
     const body = { Action: "SendMessageBatch", Entries: [{ Id: "0", MessageBody: key, Set: key }] };
     const probe = await this.#attempt(url, call, headers, JSON.stringify(body), deadline);
-    if ("value" in probe || (probe.failure.requestId && [400, 403, 404].includes(probe.failure.status ?? 0))) return false;
-    return probe.failure.status === 409 ? probe.failure.code !== "upgrade_unfinished" : undefined;
+    if ("value" in probe || isKeyFree(probe.failure)) return false;
+    return probe.failure.status === 409 ? true : undefined;
   }
 
   #leave(node: number): void {
@@ -255,6 +279,16 @@ export class Http {
       request.end(body && Buffer.from(body)); // with a string, Node.js can encode the bytes of a header again
     });
   }
+}
+
+/** Reports whether a node has rejected a send for good, but not for its idempotency key. */
+function isKeyFree({ status = 0, code, requestId }: Failure): boolean {
+  return Boolean(requestId) && ([400, 403, 404].includes(status) || code === "upgrade_unfinished");
+}
+
+function withFirstEntry(batch: unknown): string {
+  const { Action, Entries } = batch as { Action: string; Entries: object[] };
+  return JSON.stringify({ Action, Entries: Entries.slice(0, 1) });
 }
 
 function queueOf({ path }: Call): string | undefined {

@@ -1,5 +1,5 @@
 import type { Entry } from "../message.js";
-import type { Http } from "./http.js";
+import type { Call, Http } from "./http.js";
 
 /** What a node has done with the entries of a request. Their Id is their position. */
 export interface SendResponse {
@@ -7,6 +7,8 @@ export interface SendResponse {
   Failed: { Id: string; Code: string; Message: string }[];
   /** An earlier attempt has an unknown outcome. */
   hasDoubt: boolean;
+  /** Only the first entry of a shared request has reached a node. */
+  isOnlyFirst?: boolean;
 }
 
 /** A single message is a batch, too, because older nodes reject unknown fields only in a batch. */
@@ -15,7 +17,7 @@ export async function requestSend(http: Http, path: string, entries: Entry[], is
   let hasDoubt = false;
   const onDoubt = () => (hasDoubt = true);
   const hasKeys = entries.every((entry) => entry.MessageDeduplicationId && entry.IfExists !== "signal");
-  const call = { method: "POST", path, body, expect: "Successful", hasIdempotencyKey: true, isShared, hasKeys, onDoubt } as const;
+  const call: Call = { method: "POST", path, body, expect: "Successful", hasIdempotencyKey: true, isShared, hasKeys, onDoubt };
   const { Successful, Failed } = await http.call<SendResponse>(call);
-  return { Successful, Failed: Failed ?? [], hasDoubt };
+  return { Successful, Failed: Failed ?? [], hasDoubt, isOnlyFirst: Boolean(call.hiddenSince) };
 }

@@ -63,10 +63,21 @@ def _is_stored(batch: Request, key: str) -> Call[bool | None]:
     if isinstance(response, FastQueueError):
         return None
     error = from_response("", response.status, response.body, None)
-    if response.status == 409:
-        return error.code != "upgrade_unfinished"
-    is_final = response.status in (400, 403, 404) and error.request_id
-    return False if is_final or "Successful" in (_decode(response) or ()) else None
+    if _is_key_free(error) or "Successful" in (_decode(response) or ()):
+        return False
+    return True if response.status == 409 else None
+
+
+def _is_key_free(error: FastQueueError) -> bool:
+    """Reports whether a node has rejected a send for good, but not for its idempotency key."""
+    is_final = error.status in (400, 403, 404) or error.code == "upgrade_unfinished"
+    return is_final and bool(error.request_id)
+
+
+def _with_first_entry(batch: bytes) -> bytes:
+    fields = json.loads(batch)
+    del fields["Entries"][1:]
+    return json.dumps(fields, separators=(",", ":")).encode()
 
 
 @dataclass(slots=True)
@@ -77,6 +88,8 @@ class Shared:
     key: str = field(default_factory=lambda: os.urandom(16).hex())
     authorization: str = ""  # of an attempt that may have had an effect
     forgotten: float = math.inf  # when the cluster may have forgotten that attempt
+    # When a proxy rejected both batch and probe. Since then, the first message asks in their place.
+    hidden_since: float | None = None
 
     def doubt(self, authorization: str, began: float) -> None:
         self.authorization, self.forgotten = authorization, min(self.forgotten, began + _LONGEST_DOUBT)
@@ -182,7 +195,10 @@ class Api:
                 node, began = self._node, time.monotonic()
                 address = settings.addresses[node]
                 timeout = min(settings.timeout + wait, max(deadline - began, 0) + 1)
-                request = Request(address, method, path, [("Authorization", authorization), *key], body, timeout)
+                hidden_since = shared.hidden_since if shared else None
+                sent = body if hidden_since is None else _with_first_entry(body)
+                headers = [("Authorization", authorization), *key]
+                request = Request(address, method, path, headers, sent, timeout)
                 try:
                     response = yield request
                 except GeneratorExit:  # the caller has given up, maybe on a frozen node
@@ -209,6 +225,16 @@ class Api:
                         if not is_stored or shared.has_keys:
                             raise error  # it is final, so each send goes alone
                         error.outcome = "unknown"
+                    elif hidden_since is None:
+                        shared.hidden_since = began
+                        continue
+                if shared and hidden_since is not None and error.code == "idempotency_key_reused":
+                    if shared.has_keys and not doubt:
+                        raise error
+                    shared.hidden_since = None  # the batch is stored, and a repeat gets its results
+                    shared.doubt(authorization, hidden_since)
+                    arguments = method, path, body, effect, own_key, expect, wait, deadline
+                    return (yield from self._attempts(*arguments, shared))
                 if error.request_id:
                     self._heard = time.monotonic()
                 elif self._heard > -math.inf:
@@ -218,7 +244,8 @@ class Api:
                     give_up = min(give_up, forgotten)
                     if shared:
                         shared.doubt(authorization, began)
-                error.outcome = "unknown" if doubt else "not_applied"
+                is_hidden = hidden_since is not None and not _is_key_free(error)
+                error.outcome = "unknown" if doubt or is_hidden else "not_applied"
                 if doubt and effect == "once":
                     raise error
                 if error.status == 401 and not was_rejected and time.monotonic() < forgotten:

@@ -164,7 +164,8 @@ class _Line:
                 raise response
             shares = _split(response)
             for i, send in enumerate(batch):
-                _settle(send, shares[str(i)])
+                goes_alone = i > 0 and shared.hidden_since is not None
+                _settle(send, None if goes_alone else shares[str(i)])
         except asyncio.CancelledError:  # an application can cancel all tasks but its senders
             if not all(send.share.done() for send in batch):
                 self._start(batch, shared)

@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.function.Supplier;
 
 /** The attempts of one request, which keep the producer contract. One thread runs it at a time. */
 final class Call {
@@ -26,6 +27,9 @@ final class Call {
   /** Deduplication keys make a repeat of its messages harmless. */
   boolean hasKeys;
 
+  /** The batch with only its first message. */
+  Supplier<Object> firstAlone;
+
   private final Api api;
   private final Settings settings;
   private final String key;
@@ -35,6 +39,7 @@ final class Call {
   private boolean hasRepeated;
   private double giveUp = Clock.NEVER;
   private double forgotten = Clock.NEVER;
+  private double hiddenSince = Clock.NEVER;
 
   Call(Api api, Request request) {
     this.api = api;
@@ -43,6 +48,11 @@ final class Call {
     boolean needsKey = request.effect() == Request.Effect.KEYED && request.key() == null;
     this.key = needsKey ? UUID.randomUUID().toString() : request.key();
     this.body = request.body() == null ? new byte[0] : Json.write(request.body()).getBytes(UTF_8);
+  }
+
+  /** A proxy has rejected both batch and probe, so the first message asks in their place. */
+  boolean isHidden() {
+    return hiddenSince < Clock.NEVER;
   }
 
   Fields run() {
@@ -56,7 +66,7 @@ final class Call {
         if (response != null) {
           return response;
         }
-        FastQueueException error = Errors.clearest(errors).inDoubt(isInDoubt);
+        FastQueueException error = Errors.clearest(errors).inDoubt(isInDoubt || isHidden());
         if (round == 0) {
           giveUp =
               Math.min(giveUp, Math.min(request.deadline(), Clock.now() + settings.retryTimeout));
@@ -73,7 +83,7 @@ final class Call {
         }
       }
     } catch (InterruptedException e) {
-      throw Errors.interrupted(e).inDoubt(isInDoubt);
+      throw Errors.interrupted(e).inDoubt(isInDoubt || isHidden());
     }
   }
 
@@ -83,9 +93,18 @@ final class Call {
       authorization = nextAuthorization();
       double began = Clock.now();
       try {
-        return attempt(node, body);
+        return attempt(node, isHidden() ? Json.write(firstAlone.get()).getBytes(UTF_8) : body);
       } catch (FastQueueException failure) {
         FastQueueException error = judge(settings.addresses.get(node), failure, began);
+        if (isHidden() && error.is("idempotency_key_reused")) {
+          if (hasKeys && !isInDoubt) {
+            throw error;
+          }
+          doubt(hiddenSince);
+          forgotten = Math.min(forgotten, hiddenSince + LONGEST_DOUBT);
+          hiddenSince = Clock.NEVER; // the batch is stored, and a repeat gets its results
+          return run();
+        }
         if (error.status == 401 && !wasRejected && Clock.now() < forgotten) {
           wasRejected = true;
           if (!nextAuthorization().equals(authorization)) {
@@ -93,7 +112,7 @@ final class Call {
           }
         }
         if (!error.isTemporary() && !Errors.isOfAddress(error)) {
-          throw error;
+          throw error.inDoubt(isInDoubt || (isHidden() && !isKeyFree(error)));
         }
         if (isShared && Errors.isOfAddress(failure) && Errors.isRejection(error)) {
           if (!hasRepeated) {
@@ -102,6 +121,10 @@ final class Call {
           }
           if (canGoAlone(node, began)) {
             throw failure; // unlike an outage, this error is final
+          }
+          if (!isInDoubt && !isHidden()) {
+            hiddenSince = began;
+            continue;
           }
         }
         errors.add(error);
@@ -159,13 +182,18 @@ final class Call {
       attempt(node, probe.getBytes(UTF_8));
       return true;
     } catch (FastQueueException e) {
-      if (e.status == 409 && !hasKeys && !e.is("upgrade_unfinished")) {
+      if (e.status == 409 && !hasKeys && !isKeyFree(e)) {
         doubt(began);
         return false;
       }
-      return e.status == 409
-          || (List.of(400, 403, 404).contains(e.status) && !e.requestId.isEmpty());
+      return e.status == 409 || isKeyFree(e);
     }
+  }
+
+  /** Reports whether a node has rejected a send for good, but not for its idempotency key. */
+  private static boolean isKeyFree(FastQueueException e) {
+    boolean isFinal = List.of(400, 403, 404).contains(e.status) || e.is("upgrade_unfinished");
+    return isFinal && !e.requestId.isEmpty();
   }
 
   private Fields attempt(int node, byte[] body) throws InterruptedException {

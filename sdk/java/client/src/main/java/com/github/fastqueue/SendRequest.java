@@ -1,6 +1,7 @@
 package com.github.fastqueue;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 
@@ -35,6 +36,7 @@ final class SendRequest {
     this.api = api;
     this.call = new Call(api, new Request("POST", path, body, Request.Effect.KEYED, "Successful"));
     call.hasKeys = messages.stream().allMatch(Outgoing::isDeduplicated);
+    call.firstAlone = () -> Map.of("Action", "SendMessageBatch", "Entries", entries.subList(0, 1));
     this.size = messages.size();
   }
 
@@ -45,7 +47,8 @@ final class SendRequest {
 
   /**
    * Returns the results in the order of the messages. After an interrupt, another thread can call
-   * it again, and continues with the same idempotency key.
+   * it again, and continues with the same idempotency key. In a shared request, the result is null
+   * for a message that must go alone.
    */
   List<Result> run() {
     Fields response;
@@ -56,7 +59,7 @@ final class SendRequest {
     }
     List<Fields> successes = response.list("Successful");
     List<Fields> failures = response.list("Failed");
-    if (successes.size() + failures.size() != size) {
+    if (successes.size() + failures.size() != (call.isHidden() ? 1 : size)) {
       throw Errors.badResponse("The server does not respond like FastQueue. Check FASTQUEUE_URL.")
           .inDoubt(true);
     }
@@ -69,6 +72,6 @@ final class SendRequest {
       int position = one.count("Id");
       results[position] = new Result(one, false, call.isInDoubt && position > lastSuccess);
     }
-    return List.of(results);
+    return Arrays.asList(results);
   }
 }
