@@ -3,7 +3,7 @@ import { hasCode, invalid } from "../errors.js";
 import { type MistakeOptions, mistake } from "../mistakes.js";
 import { fatal } from "../verdict.js";
 import { type Warn, warnConsole } from "../warnings.js";
-import { changedNumbers, guardNumbers, type Loss, stringify } from "./json.js";
+import { changedNumbers, guardNumbers, type Loss, lostInText } from "./json.js";
 import type { Schema, Validated } from "./schema.js";
 import { type Change, changesOf, effects, findUnstable, isCompared, isSecret } from "./schema-changes.js";
 
@@ -105,17 +105,16 @@ export class Codec {
   }
 
   #stringify(value: unknown, options?: MistakeOptions): string {
-    const losses: Loss[] = [];
     let text: string | undefined;
     try {
-      text = this.#isText ? checkText(`With the option text, the ${this.#what}`, value) : stringify(value, losses, this.#what === "value");
+      text = this.#isText ? checkText(`With the option text, the ${this.#what}`, value) : JSON.stringify(value);
     } catch (error) {
       if (hasCode(error, "invalid_payload")) throw error; // of a number that the job has received
       const why = error instanceof Error ? error.message : "toJSON has failed";
       throw this.#invalid(this.#isText ? why.replace("invalid: ", "") : `The ${this.#what} cannot be written as JSON: ${why}`);
     }
     if (text === undefined) throw this.#invalid(`The ${this.#what} has the type ${typeof value}, which JSON does not have. Use null.`);
-    for (const loss of losses) this.#report(loss, options);
+    if (!this.#isText) for (const loss of lostInText(value, text, this.#what === "value")) this.#report(loss, options);
     return text;
   }
 

@@ -1,9 +1,13 @@
 // Finds the values that JSON.stringify and JSON.parse change silently.
 
 import { types } from "node:util";
+import { isStrict as isStrictMode } from "../mistakes.js";
 
 const maybeHuge = /\d(?:\d{15}|[eE]\+?\d{3})/;
 const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.e+-]*/gi;
+const emptyObject = /(?<![^:,[])\{\}/g;
+// In a for-in loop, these are much faster than Object.hasOwn and getOwnPropertyDescriptor.
+const { hasOwnProperty: hasOwn, __lookupGetter__: getterOf } = Object(Object.prototype);
 
 /** A part of a value that its JSON text has lost. */
 export interface Loss {
@@ -13,34 +17,84 @@ export interface Loss {
 }
 
 /**
- * Is JSON.stringify, but adds to `losses`. It makes one pass, so that toJSON and getters run once.
  * Only the values of steps and signals are strict. In payloads and results, NaN becomes null, as usual in JSON.
+ *
+ * Getters, proxies and toJSON are the user's code. Outside strict mode, they run again only if the
+ * rest of the value does not explain each {} in the text, which can be a Map without its entries.
  */
-export function stringify(value: unknown, losses: Loss[], isStrict: boolean): string | undefined {
-  const lose = (name: string, isRejected: boolean) => losses.push({ name, isRejected });
-  const objects: object[] = [];
-  const text: string | undefined = JSON.stringify(value, function (this: object, key, part) {
-    if (typeof part === "number" && !Number.isFinite(part)) lose(String(part), isStrict);
-    else if (part === null) {
-      const original = Object.getOwnPropertyDescriptor(this, key)?.value;
-      if (original && types.isDate(original) && Number.isNaN(original.getTime())) lose("an invalid Date", isStrict);
-    } else if (typeof part === "object" && !Array.isArray(part)) objects.push(part);
-    return part;
-  });
-  // Reading the kind of an object can run the user's code, so the text must show a trace of a loss.
-  if (!/null|\{\}|\{"0":/.test(text ?? "")) return text;
-  for (const part of objects.reverse()) {
-    const kind = Object.prototype.toString.call(part).slice(8, -1);
-    if (["Object", "Number", "Boolean", "String"].includes(kind)) continue;
-    if (types.isPromise(part)) lose("a Promise", true);
-    else if (kind === "Response") lose("a Response", isStrict);
-    else if (ArrayBuffer.isView(part) || types.isAnyArrayBuffer(part)) lose("binary data", false);
-    else if (Object.keys(part).length === 0) {
-      if (types.isMap(part) || types.isSet(part)) lose("a Map or Set", isStrict || part.size > 0);
-      else lose(`an instance of ${kind}`, false);
+export function lostInText(value: unknown, text: string, isStrict: boolean): Loss[] {
+  if (!text.includes("null") && !text.includes("{}") && !text.includes('{"0":')) return [];
+  const plain = new Search(isStrict, false).run(value);
+  if (!plain.hasSkipped) return plain.losses;
+  const isExplained = plain.emptyObjects >= (text.match(emptyObject)?.length ?? 0);
+  if (isExplained && !isStrictMode()) return plain.losses;
+  return new Search(isStrict, true).run(value).losses;
+}
+
+class Search {
+  readonly losses: Loss[] = [];
+  emptyObjects = 0;
+  hasSkipped = false;
+
+  constructor(
+    readonly isStrict: boolean,
+    readonly runsUserCode: boolean,
+  ) {}
+
+  run(value: unknown): this {
+    try {
+      this.#visit(value);
+    } catch {
+      // An error of the user's code must not fail a value that JSON.stringify has accepted.
     }
+    return this;
   }
-  return text;
+
+  #visit(part: unknown, isFromToJSON = false): void {
+    if (typeof part === "number" && !Number.isFinite(part)) this.#lose(String(part), this.isStrict);
+    if (typeof part !== "object" || part === null || this.#skips(types.isProxy(part))) return;
+    const { toJSON } = part as { toJSON?: unknown };
+    if (typeof toJSON !== "function" || isFromToJSON) {
+      if (Array.isArray(part)) for (let i = 0; i < part.length; i++) this.#visit(part[i]);
+      else this.#visitFields(part as Record<string, unknown>);
+    } else if (types.isDate(part)) {
+      if (Number.isNaN(part.getTime())) this.#lose("an invalid Date", this.isStrict);
+    } else if (!this.#skips(true)) this.#visit(toJSON.call(part, ""), true);
+  }
+
+  #visitFields(part: Record<string, unknown>): void {
+    let isEmpty = true;
+    for (const key in part) {
+      if (!hasOwn.call(part, key)) continue;
+      isEmpty = false;
+      if (!this.#skips(getterOf.call(part, key))) this.#visit(part[key]);
+    }
+    if (isEmpty) this.emptyObjects++;
+    if (Object.getPrototypeOf(part) !== Object.prototype) this.#checkKind(part, isEmpty);
+  }
+
+  #checkKind(part: object, isEmpty: boolean): void {
+    const kind = Object.prototype.toString.call(part).slice(8, -1);
+    if (["Object", "Number", "Boolean", "String"].includes(kind)) return;
+    const isBinary = ArrayBuffer.isView(part) || types.isAnyArrayBuffer(part);
+    const isMapOrSet = types.isMap(part) || types.isSet(part);
+    if (types.isPromise(part)) this.#lose("a Promise", true);
+    else if (kind === "Response") this.#lose("a Response", this.isStrict);
+    else if (isBinary) this.#lose("binary data", false);
+    else if (!isEmpty) return;
+    else if (isMapOrSet) this.#lose("a Map or Set", this.isStrict || part.size > 0);
+    else this.#lose(`an instance of ${kind}`, false);
+  }
+
+  #skips(isUserCode: unknown): boolean {
+    if (!isUserCode || this.runsUserCode) return false;
+    this.hasSkipped = true;
+    return true;
+  }
+
+  #lose(name: string, isRejected: boolean): void {
+    this.losses.push({ name, isRejected });
+  }
 }
 
 /** Returns the text of each number that gets other digits, by its parsed value. Fractions may be rounded. */
