@@ -22,6 +22,7 @@ var processWarnings warningLog
 // mode, it also returns an error each time. at is the place to name if the stack has no user's code.
 func (l *warningLog) mistake(code, subject, at, text string, attributes ...any) (err error) {
 	isStrict := slices.Contains([]string{"1", "true"}, strings.ToLower(os.Getenv("FASTQUEUE_STRICT")))
+	isStrict = isStrict && code != "call_order" // a correct program can get this warning
 	if isSilenced(code) || !isStrict && !l.isFirst(subject, code) {
 		return nil
 	}

@@ -163,3 +163,18 @@ func TestStepThatDropsAFieldIsReported(t *testing.T) {
 		wantEqual(t, "warnings", log.logged("step_value_changes"), want)
 	}
 }
+
+func TestOrderOfItemsOnlyWarnsInStrictMode(t *testing.T) {
+	t.Setenv("FASTQUEUE_STRICT", "1")
+	log, items := collectLog(t), []client.Message{{Body: "a"}, {Body: "b"}}
+	job := func(ctx context.Context, d client.Delivery) error {
+		items = []client.Message{items[1], items[0]}
+		_, err := client.CallMany[int](ctx, d, "all", "children", items)
+		return err
+	}
+	a := clienttest.Run(t.Context(), client.Delivery{}, job, clienttest.WithChildren("all", 1, 2))
+	if a.Err != nil {
+		t.Error(a.Err)
+	}
+	wantEqual(t, "warnings", log.logged("WARN", "code=call_order"), 1)
+}

@@ -5,12 +5,13 @@ import subprocess
 import sys
 from collections import defaultdict
 from dataclasses import dataclass
+from datetime import date, datetime, time
 from typing import Annotated
 from uuid import uuid4
 
 import pytest
 from conftest import PATIENCE
-from pydantic import BaseModel, Field, field_validator, model_validator
+from pydantic import BaseModel, Field, PlainSerializer, PlainValidator, field_validator, model_validator
 
 from fastqueue import App, Job, Worker, testing
 
@@ -118,6 +119,31 @@ def test_step_value_is_not_compared(warnings):
     assert not calls and warnings("value[0] would arrive")
 
 
+class Version:
+    def __init__(self, text):
+        self.text = text
+
+    def __eq__(self, other):
+        raise NotImplementedError
+
+    __hash__ = None
+
+
+as_text = PlainSerializer(lambda one: getattr(one, "text", one))
+
+
+class Release(BaseModel):
+    version: Annotated[Version, PlainValidator(Version), as_text]
+
+
+@pytest.mark.parametrize("version", [Version("1"), "1"])
+def test_comparison_that_raises_fails_no_send(version):
+    remote = App("a").remote("b", Release)
+    with testing.recording() as sent:
+        remote.send(Release.model_construct(version=version))
+    assert len(sent) == 1
+
+
 def test_handlers_are_not_compared(queue, warnings):
     Worker().add(queue, Compared()).add(queue, Compared())
     assert not calls and not warnings()
@@ -135,6 +161,23 @@ def test_annotation_is_not_evaluated(queue, warnings):
 def test_step_value_that_keeps_its_meaning(monkeypatch, value):
     monkeypatch.setenv("FASTQUEUE_STRICT", "1")
     assert testing.run(lambda job: job.step("s", lambda: value), 1).error is None
+
+
+@pytest.mark.parametrize("value", [datetime(2030, 1, 1), date(2030, 1, 1), time(7)])
+def test_time_that_the_handler_converts_back(monkeypatch, value):
+    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
+    run = testing.run(lambda job: value.fromisoformat(job.step("s", lambda: value)) == value, 1)
+    assert (run.error, run.result) == (None, True)
+
+
+@pytest.mark.parametrize(("later", "code"), [("ba", "call_order"), ("xy", "call_iterator")])
+def test_items_that_may_be_harmless_only_warn(monkeypatch, warnings, later, code):
+    def handle(job):
+        job.call_many("all", "children", iter(later if job.has("all") else "ab"))
+
+    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
+    assert testing.run(handle, 1, children={"all": [1, 2]}).error is None
+    assert warnings(code)
 
 
 class Aliased(BaseModel):

@@ -25,13 +25,17 @@ export type Report = (code: string, text: string, options?: MistakeOptions) => v
 
 export const isStrict = (): boolean => /^(1|true)$/i.test(process.env.FASTQUEUE_STRICT ?? "");
 
+/** A correct program can get these warnings, so they are no errors in strict mode. */
+const mayBeHarmless = ["call_order", "call_iterator"];
+
 /** Logs a mistake with its code and place, or throws it in strict mode. */
 export function mistake(warn: Warn, code: string, text: string, options: MistakeOptions = {}): void {
   const { once, scope = warn, origin, fail } = options;
-  if (isSilenced(code) || (once && !isStrict() && !isFirst(scope, `${code} ${once}`))) return;
+  const isError = isStrict() && !mayBeHarmless.includes(code);
+  if (isSilenced(code) || (once && !isError && !isFirst(scope, `${code} ${once}`))) return;
   const place = placeOf(deepStack()) ?? placeOf(origin);
   const detail = `${text} [${code}${place ? ` at ${place}` : ""}]`;
-  if (isStrict()) {
+  if (isError) {
     const error = new MistakeError({ code, detail });
     if (!fail) throw error;
     fail(error);

@@ -26,14 +26,30 @@ test("a send calls toJSON and getters once, and still rejects what they lose", a
   await expect(send({}, { toJSON: () => new Set([1]) })).rejects.toThrow("a Map or Set");
 });
 
-test("a send accepts a proxy that takes only strings as names", async ({ expect }) => {
-  const row = new Proxy({ id: 1 }, { get: (fields, name) => fields[name.toLowerCase()] });
+test.for([1, null, "annulled", {}])("a proxy may take only string names: %#", async (id, { expect }) => {
+  const row = new Proxy({ id }, { get: (fields, name) => fields[name.toLowerCase()] });
   await expect(send({}, { row })).resolves.toBeDefined();
 });
+
+test("a send reads a proxy once, beside an empty object", async ({ expect }) => {
+  const get = vi.fn(Reflect.get);
+  await send({}, { row: new Proxy({ id: null }, { get }), tags: {} });
+  expect(get.mock.calls.map(([, name]) => name)).toEqual(["toJSON", "id"]);
+});
+
+test("a send rejects a Set behind a proxy or getter", async ({ expect }) => {
+  const get = () => [new Set([1])];
+  const withGetter = Object.defineProperty({}, "tags", { get, enumerable: true });
+  const rows = [new Proxy({ tags: get() }, {}), withGetter];
+  for (const row of rows) await expect(send({}, [1, { row }])).rejects.toThrow("a Map or Set");
+});
+
+const noSecrets = { max_tokens: 1, hashtags: [], commitHash: "a", secretary: "b" };
 
 test.for([
   ["trims", { payload: z.string().trim() }, " a"],
   ["picks fields", { payload: z.object({ id: z.number() }) }, { id: 1, title: "secret" }],
+  ["drops fields that only resemble secrets", { payload: z.object({}) }, noSecrets],
   ["has a default, beside a random group", { payload: z.object({ a: z.number().default(1) }), group: () => `${Math.random()}` }, {}],
 ])("strict mode accepts a schema that %s", async ([, options, data], { expect }) => {
   vi.stubEnv("FASTQUEUE_STRICT", "1");
@@ -44,6 +60,19 @@ test("strict mode accepts a Date from a step", async ({ expect }) => {
   vi.stubEnv("FASTQUEUE_STRICT", "1");
   const { result } = await run(async (job) => new Date(await job.step("s", () => new Date(7))).getTime(), 1);
   expect(result).toBe(7);
+});
+
+test.for([
+  ["call_order", "ba"],
+  ["call_iterator", "xy"],
+])("%s only warns in strict mode", async ([code, later], { expect }) => {
+  vi.stubEnv("FASTQUEUE_STRICT", "1");
+  const toConsole = vi.spyOn(console, "warn");
+  const items = (job) => [...(job.has("all") ? later : "ab")].map((data) => ({ data })).values();
+  const handle = (job) => job.callMany("all", "children", items(job));
+  const { error } = await run(handle, 1, { children: { all: [1, 2] } });
+  expect(error).toBeUndefined();
+  expect(toConsole).toHaveBeenCalledWith(expect.stringContaining(code));
 });
 
 test("warnings about steps, signals and the values of an App go to the given logger", async ({ expect }) => {

@@ -25,6 +25,8 @@ test.for([
   ["changes the field a.1", z.array(cents), [0, 1]],
   ["changes the field a", z.number().transform(async (n) => n + 1), 1],
   ["drops the field a.hash", z.object({ id: z.number() }), { id: 1, hash: "secret" }],
+  ["drops the field a.passwordHash", z.object({}), { passwordHash: "secret" }],
+  ["drops the field a.access_token", z.object({}), { access_token: "secret" }],
   ["fills the field a", z.string().default(randomUUID)],
   ["fills the field a", z.number().default(Date.now)],
   ["fills the field a", z.date().default(() => new Date())],

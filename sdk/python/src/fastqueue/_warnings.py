@@ -12,6 +12,7 @@ from ._log_context import RunningJob, current_job
 from ._net._calls import log
 
 _MAX_REMEMBERED = 10_000
+_MAY_BE_HARMLESS = ("call_order", "call_iterator")  # so strict mode only warns of them
 _FOR_EACH_JOB = ("unread_signals", "failure_stays", "not_committed", "child_not_cleaned_up", "signal_dropped", "sends_dropped")
 _FOR_EACH_STOP = ("stop_ignored", "stop_skips_call", "stop_after_commit", "already_stopped")
 _FOR_EACH_ROLLBACK = ("rollback_blocked", "dead_children_cancelled")
@@ -33,7 +34,7 @@ def mistake(code: str, text: str, topic: Hashable = None, *, at: object = None, 
     job = current_job.get()
     place = _place_of(at or _caller() or (job and job._handler))
     warning = f"{text} [{code} at {place}]", (code, place, text if topic is None else topic)
-    if is_strict(code):
+    if is_strict(code) and code not in _MAY_BE_HARMLESS:
         error = Mistake(warning[0], code=code)
         if not can_raise:
             log.error("%s", error)

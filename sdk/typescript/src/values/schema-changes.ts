@@ -21,8 +21,13 @@ export const effects = {
 /** A comparison runs the user's schema, key and group again, which only strict mode may do. */
 export const isCompared = (): boolean => isStrict() && !isSilenced("schema_changes_value");
 
+/** The last word names the content, so max_tokens and commitHash are no secrets. */
+const secretName = /(passw(or)?d|secret|token|api_?key)(_?hash)?$|(^|\.)hash$/i;
+
 /** Picking fields is harmless, unless the sender relies on it to keep one out of the cluster. */
-export const isSecret = ({ kind, path }: Change): boolean => kind === "drops" && /passw|secret|token|hash|api_?key/i.test(path);
+export function isSecret({ kind, path }: Change): boolean {
+  return kind === "drops" && secretName.test(path);
+}
 
 export function changesOf(stored: unknown, value: unknown, path = ""): Change[] {
   if (stored == null) return value == null ? [] : [{ kind: "fills", path, value }];

@@ -6,6 +6,7 @@ import types
 import typing
 from collections import deque
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from datetime import date, datetime, time
 from functools import lru_cache
 from typing import Any, NamedTuple
@@ -40,14 +41,19 @@ def find_changes(sent: Any, read: Any, path: Path) -> list[Change]:
     A value of another type, such as a dict for a dataclass, may be converted to the declared one.
     """
     changes: list[Change] = []
-    _compare(sent, read, path, changes)
-    if changes and _masks_a_secret(sent, read):  # also inside a part whose class has changed
-        changes.append(Change(path, "have a secret " + _AS_ASTERISKS, destroys=True))
+    with suppress(Exception):  # from the methods of the user's classes
+        _compare(sent, read, path, changes)
+        if changes and _masks_a_secret(sent, read):  # also inside a part whose class has changed
+            changes.append(Change(path, "have a secret " + _AS_ASTERISKS, destroys=True))
     return changes
 
 
 def find_conversions(value: Any, path: Path) -> Iterator[Change]:
-    """Yields the parts that are no JSON types or IDs. It calls no method of the user's classes."""
+    """Yields the parts that are no JSON types. It calls no method of the user's classes.
+
+    The text of an ID works like the ID, and that of a time raises an error when it is used as one.
+    The text of a Decimal is reported, because 2 * "9.50" is silently wrong.
+    """
     kind = type(value)
     if issubclass(kind, dict):
         for key, part in dict.items(value):
@@ -57,12 +63,12 @@ def find_conversions(value: Any, path: Path) -> Iterator[Change]:
     elif kind in (list, tuple):
         for i, part in enumerate(value):
             yield from find_conversions(part, (*path, i))
-    elif not issubclass(kind, (*_SCALARS, list, tuple, UUID, SavedAsId)):
+    elif not issubclass(kind, (*_SCALARS, list, tuple, UUID, date, time, SavedAsId)):
         yield Change(path, f"arrive as plain JSON, but is {kind.__name__}")
 
 
 def _compare(sent: Any, read: Any, path: Path, changes: list[Change]) -> None:
-    if type(sent) in _SCALARS and sent == read:
+    if type(sent) in _SCALARS and type(read) in _SCALARS and sent == read:
         return
     if isinstance(sent, _SEQUENCES) and isinstance(read, _SEQUENCES) and len(sent) == len(read):
         for i, (before, after) in enumerate(zip(sent, read, strict=True)):
@@ -143,7 +149,7 @@ def _is_equal(sent: Any, read: Any) -> bool:
             return sent.isoformat() == read.isoformat()  # == fails in the hour that comes twice
         both_nan = sent != sent and read != read
         return type(sent) is type(read) and (both_nan or sent.__class__.__eq__ is object.__eq__)
-    except (TypeError, ValueError, ArithmeticError):  # such as an array of NumPy
+    except Exception:  # such as an array of NumPy
         return type(sent) is type(read)
 
 

@@ -27,7 +27,7 @@ public final class Mistakes {
   /** {@code origin} is the place to name if the stack has only frames of libraries. */
   void report(
       String code, String key, String text, String origin, Consumer<RuntimeException> fail) {
-    boolean isStrict = isStrict();
+    boolean isStrict = isStrict() && !code.equals("call_order"); // a correct program can get it
     if (isSilenced(code) || !(isStrict || isNew(code, key == null ? place(origin) : key))) {
       return;
     }

@@ -12,6 +12,7 @@ import java.time.DayOfWeek;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -44,6 +45,19 @@ class MistakesTest extends WorkflowFixture {
     Program.sendWithOneKey(mails);
     assertEquals(List.of("a"), takeMails());
     assertEquals(List.of(), warnings.with("shared_key"));
+  }
+
+  @Test
+  void orderOfItemsOnlyWarnsInStrictMode() {
+    System.setProperty("fastqueue.strict", "1");
+    Handler<String, String> handler =
+        (text, job) -> {
+          job.callMany("all", mails, job.has("all") ? List.of("b", "a") : List.of("a", "b"));
+          return text;
+        };
+    var run = TestRun.of(jobs, handler).children("all", List.of("1", "2")).run("a");
+    assertEquals(Optional.empty(), run.error());
+    assertEquals(1, warnings.with("[call_order").size());
   }
 
   @Test
