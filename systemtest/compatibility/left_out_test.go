@@ -70,7 +70,8 @@ var leftOut = []omission{
 	{
 		reason: "They need Django 6, web servers or Redis, which the library's tools lack. The steps " +
 			"django, frameworks and libraries run today's versions of these files.",
-		commits: []string{release.Level5},
+		commits:   []string{release.Level5},
+		unchanged: true,
 		tests: []releasedTest{
 			{file: "sdk/python/django_tests/test_limits.py"},
 			{file: "sdk/python/framework_tests/test_django.py"},
@@ -78,6 +79,11 @@ var leftOut = []omission{
 			{file: "sdk/python/redis_tests/test_move_results.py"},
 			{file: "sdk/python/redis_tests/test_move_tasks.py"},
 		},
+	},
+	{
+		reason:  "It needs the machine to itself. The step java_heap runs today's version.",
+		commits: []string{release.Level4, release.Level5},
+		tests:   []releasedTest{{file: starterDir + "FullHeapTest.java"}},
 	},
 	{
 		reason: "They expect warnings from listeners that only strict mode adds, so they pass only " +
@@ -142,6 +148,8 @@ type omission struct {
 	reason  string
 	commits []string
 	tests   []releasedTest
+	// unchanged demands that today's files equal the released ones, because they run in their place.
+	unchanged bool
 }
 
 // A releasedTest without a name stands for the whole file.
@@ -175,6 +183,10 @@ func TestSystemLeftOutTestsExist(t *testing.T) {
 				declaration := `(func |def |void |\(")` + regexp.QuoteMeta(test.name) + `[("]`
 				if err != nil || test.name != "" && !regexp.MustCompile(declaration).Match(code) {
 					t.Errorf("release %s has no test %q: remove it from leftOut", commit, test)
+				}
+				if entry.unchanged && string(code) != readFile(t, todaysSource(t), test.file) {
+					t.Errorf("%s differs from release %s, whose version no longer runs: "+
+						"restore it, and put new tests into another file", test.file, commit)
 				}
 			}
 		}

@@ -25,27 +25,13 @@ func TestSystemReleasedJavaClientTests(t *testing.T) {
 	}.check(t, expectFailures(t))
 }
 
-func fillsTheHeap(file string) bool { return filepath.Base(file) == "FullHeapTest.java" }
-
 // The tests of the outbox need PostgreSQL.
 func TestSystemReleasedJavaStarterTests(t *testing.T) {
 	t.Parallel()
 	suite{
 		first:       release.Level3,
 		pattern:     starterDir + "*Test.java",
-		owns:        func(file string) bool { return !fillsTheHeap(file) },
 		filesPerRun: 8,
-		run:         javaStarter.runJUnit,
-	}.check(t, expectFailures(t))
-}
-
-func TestSystemReleasedJavaTestsWithFullHeap(t *testing.T) {
-	// Runs alone, because its JVM must do some 40 full garbage collections within a minute.
-	suite{
-		first:       release.Level4,
-		pattern:     starterDir + "*Test.java",
-		owns:        fillsTheHeap,
-		filesPerRun: 1,
 		run:         javaStarter.runJUnit,
 	}.check(t, expectFailures(t))
 }
