@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -67,7 +68,13 @@ func (n *Node) exitAsCopy(finding string) {
 	n.config.Exit(ExitFailed, markCopy(n.config.DataDir, finding).Error())
 }
 
+// responds reports whether a member has responded lately, and has not ended since. The call to a
+// process that has ended fails immediately, while a busy process may only be slow.
 func (n *Node) responds(id string) bool {
-	s, isAlive := n.aliveStatus(id)
-	return isAlive && !s.Draining
+	if _, isAlive := n.aliveStatus(id); !isAlive {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), pollTimeout/2)
+	defer cancel()
+	return n.poll(ctx, id) != nil || ctx.Err() != nil
 }

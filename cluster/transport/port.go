@@ -55,7 +55,7 @@ type Options struct {
 	Undelivered func(target string, resp *clusterpb.Response)
 	// OnCopy is called once when a member has found the original of this node. It may be nil.
 	OnCopy func(finding string)
-	// Responds reports whether a member has just answered a call. It may be nil.
+	// Responds reports whether a member still answers on its open connections. It may be nil.
 	Responds func(id string) bool
 	// JoinKeys returns the keys of the valid join tokens.
 	JoinKeys func() []*fsmpb.JoinKey
