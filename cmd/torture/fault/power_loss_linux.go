@@ -3,6 +3,7 @@ package fault
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,7 +24,8 @@ type powerLoss struct {
 	lost int // number of other nodes that lose power, or allNodes
 }
 
-// Inject implements Fault.
+// Inject implements Fault. If the other nodes have no quorum, the outage begins when the power is
+// back. It ends with the first successful send, even if a node is still catching up.
 func (f powerLoss) Inject(ctx context.Context, s *Scene) (Evidence, error) {
 	order := append([]*nodes.Node{}, s.Cluster.Nodes...)
 	s.Random.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
@@ -46,23 +48,29 @@ func (f powerLoss) Inject(ctx context.Context, s *Scene) (Evidence, error) {
 	if err != nil {
 		return e, err
 	}
-	off := e.injected
+	// The simulated disks need seconds to revert their files, which is no part of an outage.
+	hasQuorum := len(order)-len(lost)-len(down) > len(order)/2
+	if hasQuorum {
+		if err := s.outageFrom(ctx, &e, f.maxOutage, e.injected, e.injected); err != nil {
+			return e, err
+		}
+	}
 	report, effective, err := f.crash(lost, loss)
 	if err != nil {
 		return e, err
 	}
 	e.Details = fmt.Sprintf("power loss of %s (%+v)", report, loss)
 	e.Effective = e.Effective && effective
-	if up := len(order) - len(lost) - len(down); up > len(order)/2 {
-		if err := s.outageFrom(ctx, &e, f.maxOutage, off, off); err != nil {
-			return e, err
-		}
-		return e, s.restart(ctx, lost...)
-	}
-	if err := s.restart(ctx, append(lost, down...)...); err != nil {
+	stopped, powerBack := slices.Concat(lost, down), time.Now()
+	if err := startAll(stopped); err != nil {
 		return e, err
 	}
-	return e, s.outageFrom(ctx, &e, 2*f.maxOutage, off, off)
+	if !hasQuorum {
+		if err := s.outageFrom(ctx, &e, 2*f.maxOutage, powerBack, e.injected); err != nil {
+			return e, err
+		}
+	}
+	return e, waitAllReady(ctx, stopped)
 }
 
 // someLoss chooses what the disks lose. In a short round they always lose unsynced names.

@@ -109,12 +109,23 @@ func (s *Scene) outageFrom(ctx context.Context, e *Evidence, bound time.Duration
 
 // restart starts stopped nodes and waits until they are ready.
 func (s *Scene) restart(ctx context.Context, dead ...*nodes.Node) error {
-	for _, n := range dead {
+	if err := startAll(dead); err != nil {
+		return err
+	}
+	return waitAllReady(ctx, dead)
+}
+
+func startAll(stopped []*nodes.Node) error {
+	for _, n := range stopped {
 		if err := n.Start(); err != nil {
 			return err
 		}
 	}
-	for _, n := range dead {
+	return nil
+}
+
+func waitAllReady(ctx context.Context, started []*nodes.Node) error {
+	for _, n := range started {
 		if err := n.WaitReady(ctx); err != nil {
 			return err
 		}
