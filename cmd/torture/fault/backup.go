@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -48,20 +49,23 @@ func (f backup) Inject(ctx context.Context, s *Scene) (e Evidence, err error) {
 	return e, os.RemoveAll(dir)
 }
 
-// download retries while the node is unavailable, because it can still lag after an earlier fault.
 func download(ctx context.Context, from *nodes.Node, path string) error {
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
-	err = nodes.Until(ctx, nodes.Timeout, from.Name+" sends a backup", func() error {
-		err := from.API().Backup(ctx, file, false)
+	return errors.Join(backUp(ctx, from, file), file.Close())
+}
+
+// backUp retries while the node is unavailable, because it can still lag after an earlier fault.
+func backUp(ctx context.Context, from *nodes.Node, to io.Writer) error {
+	return nodes.Until(ctx, nodes.Timeout, from.Name+" sends a backup", func() error {
+		err := from.API().Backup(ctx, to, false)
 		if e, ok := errors.AsType[*client.Error](err); err == nil || ok && e.Status == http.StatusServiceUnavailable {
 			return err
 		}
 		return nodes.Permanent(err)
 	})
-	return errors.Join(err, file.Close())
 }
 
 // restore starts a cluster of one node from a backup, records its messages and stops it.

@@ -27,7 +27,7 @@ func damageFaults() (all []Fault) {
 		add(string(a), "a file in the "+string(a), func(dir string, rng *rand.Rand) (damage.Done, error) { return damage.Random(dir, a, rng) })
 	}
 	add("entry", "one of the newest log entries", damage.Entry)
-	return append(all, newCutLog())
+	return append(all, newUnreadDamageBackup(), newUnreadDamageJoin(), newCutLog())
 }
 
 // Inject implements Fault.

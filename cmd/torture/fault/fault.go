@@ -40,7 +40,8 @@ type Needs struct {
 func All() []Fault {
 	return slices.Concat([]Fault{
 		newKillLeader(), newKillFollower(), newKillAll(), newPauseLeader(), newPauseFollower(), newTransfers(), newRollingRestart(), newUpgrade(), newTwoVersions(),
-		newLagLeads(), newWipeLeads(), newReplaceMember(), newAddMember(), newKillInChange(), newSmallLogs(), newBackup(), newSiteLost(),
+		newLagLeads(), newWipeLeads(), newReplaceMember(), newAddMember(), newKillInChange(),
+		newSmallLogs(), newBackup(), newCopyOne(), newCopyAll(), newBlockedStderr(), newSiteLost(),
 	}, proxyFaults(), streamFaults(), diskFaults(), damageFaults(), networkFaults(), clockFaults())
 }
 

@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -115,6 +116,17 @@ func (s *Scene) restart(ctx context.Context, dead ...*nodes.Node) error {
 	return waitAllReady(ctx, dead)
 }
 
+// restartWith kills a node and restarts it, with further flags for this one start.
+func (s *Scene) restartWith(ctx context.Context, n *nodes.Node, flags ...string) error {
+	if err := n.Kill(); err != nil {
+		return err
+	}
+	before := n.Flags
+	defer func() { n.Flags = before }()
+	n.Flags = slices.Concat(before, flags) // the last of two equal flags applies
+	return s.restart(ctx, n)
+}
+
 func startAll(stopped []*nodes.Node) error {
 	for _, n := range stopped {
 		if err := n.Start(); err != nil {
@@ -160,6 +172,12 @@ func (s *Scene) victim(ctx context.Context, leader bool) (*nodes.Node, error) {
 		return s.Cluster.WaitLeader(ctx)
 	}
 	return s.follower(ctx)
+}
+
+// clientAt returns a client that prefers one node. Unlike Node.API, it retries during an election.
+func (s *Scene) clientAt(n *nodes.Node) (*client.Client, error) {
+	urls := s.Cluster.URLs(slices.Index(s.Cluster.Nodes, n))
+	return s.Cluster.NewClient(client.Config{URLs: urls, Token: s.Cluster.Token()})
 }
 
 // metric reads a metric of a node.

@@ -4,41 +4,31 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"strings"
 	"time"
 
 	"github.com/fastqueue/fastqueue/cmd/torture/faultfs"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 )
 
-const (
-	stallTime = 10 * time.Second
-	slowTime  = 10 * time.Second
-	slowSync  = 200 * time.Millisecond
-)
+const stallTime = 10 * time.Second
 
-// slowDisk makes the syncs of one node slow, or lets them hang.
-type slowDisk struct {
+// stalledDisk lets the syncs of one node hang.
+type stalledDisk struct {
 	diskFault
-	leader, stall bool
+	leader bool
 }
 
 // Inject implements Fault.
-func (f slowDisk) Inject(ctx context.Context, s *Scene) (Evidence, error) {
+func (f stalledDisk) Inject(ctx context.Context, s *Scene) (Evidence, error) {
 	n, err := s.victim(ctx, f.leader)
 	if err != nil {
 		return Evidence{}, err
 	}
-	fault, length := faultfs.Fault{Op: faultfs.Sync, Delay: slowSync}, slowTime
-	if f.stall {
-		fault, length = faultfs.Fault{Op: faultfs.Sync, Stall: true}, stallTime
-	}
 	var injected *faultfs.Injected
 	e, err := s.inject(ctx, func() error {
-		if f.stall {
-			s.Expect(n.Process())
-		}
-		injected = f.of[n].Inject(fault)
+		s.Expect(n.Process())
+		injected = f.of[n].Inject(faultfs.Fault{Op: faultfs.Sync, Stall: true})
 		return nil
 	})
 	if err != nil {
@@ -48,13 +38,10 @@ func (f slowDisk) Inject(ctx context.Context, s *Scene) (Evidence, error) {
 	if err := s.outage(ctx, &e, f.maxOutage); err != nil { // writes must succeed during the fault
 		return e, err
 	}
-	nodes.Pause(ctx, time.Until(e.At.Add(length)))
+	nodes.Pause(ctx, time.Until(e.At.Add(stallTime)))
 	injected.Lift()
 	e.Effective = e.Effective && injected.Hits() > 0
 	e.Details = fmt.Sprintf("%d slow syncs on %s", injected.Hits(), n.Name)
-	if !f.stall {
-		return e, n.WaitReady(ctx)
-	}
 	ended, err := waitStorageExit(ctx, n) // the node exits after a sync that hangs for too long
 	if err != nil {
 		return e, err
@@ -63,7 +50,12 @@ func (f slowDisk) Inject(ctx context.Context, s *Scene) (Evidence, error) {
 	return e, s.restart(ctx, n)
 }
 
-// slowDisks makes the syncs of all nodes slow, under steady sends.
+// maxLeaderChanges allows for one election on a busy machine. If the leadership followed the slow
+// disks, each node would give it up once within the minute.
+const maxLeaderChanges = 1
+
+// slowDisks makes the syncs of all nodes slow, under steady sends. No other node would
+// be a better leader, so the leadership must not bounce.
 type slowDisks struct{ diskFault }
 
 // Inject implements Fault.
@@ -77,6 +69,7 @@ func (f slowDisks) Inject(ctx context.Context, s *Scene) (Evidence, error) {
 		delay /= 2
 	}
 	var all []*faultfs.Injected
+	stopWatching := s.watchLeaders(ctx)
 	e, err := s.underSteadySends(ctx, func() {
 		for _, disk := range f.of {
 			all = append(all, disk.Inject(faultfs.Fault{Op: faultfs.Sync, Delay: delay}))
@@ -86,6 +79,12 @@ func (f slowDisks) Inject(ctx context.Context, s *Scene) (Evidence, error) {
 			injected.Lift()
 		}
 	})
+	leaders := stopWatching()
+	e.Details += "; the leaders were " + strings.Join(leaders, ", ")
+	if changes := len(leaders) - 1; changes > maxLeaderChanges {
+		err = errors.Join(err, fmt.Errorf("the leader has changed %d times", changes))
+	}
+	e.Effective = e.Effective && len(leaders) > 0
 	for _, injected := range all {
 		e.Effective = e.Effective && injected.Hits() > 0
 	}
@@ -95,13 +94,7 @@ func (f slowDisks) Inject(ctx context.Context, s *Scene) (Evidence, error) {
 // restartAllWith restarts the nodes in turn, with further flags for this one start.
 func (s *Scene) restartAllWith(ctx context.Context, flags ...string) error {
 	for _, n := range s.Cluster.Nodes {
-		if err := n.Kill(); err != nil {
-			return err
-		}
-		before := n.Flags
-		n.Flags = slices.Concat(before, flags) // the last of two equal flags applies
-		err := s.restart(ctx, n)
-		if n.Flags = before; err != nil {
+		if err := s.restartWith(ctx, n, flags...); err != nil {
 			return err
 		}
 	}

@@ -3,9 +3,10 @@
 //
 // # Faults
 //
-// Disk.Inject makes writes, syncs or directory changes fail, take longer, or hang until the fault is lifted. A process that is
-// killed during a hanging call exits only after the call returns, as on a real disk. FUSE blocks writes to a file while it is
-// synced, so a slow sync also delays them. Disk.SetFree limits the free disk space.
+// Disk.Inject makes reads, writes, syncs or directory changes fail, take longer, or hang until the
+// fault is lifted. A process that is killed during a hanging call exits only after the call
+// returns, as on a real disk. FUSE blocks writes to a file while it is synced, so a slow sync also
+// delays them. Disk.SetFree limits the free disk space.
 //
 // # Power loss
 //

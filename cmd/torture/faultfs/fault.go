@@ -21,6 +21,8 @@ const (
 	Sync
 	// Change affects create, mkdir, rename, link, unlink and rmdir.
 	Change
+	// Read affects reads that miss the kernel's page cache. See DropCache.
+	Read
 )
 
 // Fault describes what happens to one type of call.
