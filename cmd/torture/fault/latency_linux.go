@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/torture/load"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 )
 
@@ -24,7 +25,7 @@ const (
 	probeQueue = "latency-probe"
 	// probeInterval is the time between two sends through one node.
 	probeInterval = 40 * time.Millisecond
-	// probeWindow is the length of a measurement. It covers two bursts of --interval 1500ms.
+	// probeWindow is the length of a measurement.
 	probeWindow = 3 * time.Second
 	// probeTimeout is also the latency of a send that fails.
 	probeTimeout = 5 * time.Second
@@ -32,8 +33,10 @@ const (
 	maxDiskDelay = 800 * time.Millisecond
 )
 
-// latencyProbe measures how long sends take beside the load.
+// latencyProbe measures how long sends take. The load can use all CPUs, and its own delays would
+// then hide those of a disk. So the probe holds the load during each measurement.
 type latencyProbe struct {
+	load    *load.Load
 	senders []*client.Client // one for each node
 	usual   time.Duration    // the result of measure before the fault
 }
@@ -53,7 +56,7 @@ func (s *Scene) withLatencyProbe(
 	}
 	transport := &http.Transport{MaxIdleConnsPerHost: 100}
 	defer transport.CloseIdleConnections()
-	p := &latencyProbe{}
+	p := &latencyProbe{load: s.Load}
 	for _, n := range s.Cluster.Nodes {
 		api, err := s.Cluster.NewClient(client.Config{
 			URLs: []string{n.URL()}, Token: s.Cluster.Token(),
@@ -80,9 +83,16 @@ func (p *latencyProbe) diskDelay(least time.Duration) time.Duration {
 	return min(max(least, 2*maxSlowdown*p.usual), maxDiskDelay)
 }
 
-// measure sends through all nodes for probeWindow, and returns the median of the slowest node. The
-// median of all sends would hide a problem of one node in three.
+// measure holds the load, and returns the result of sendThroughAll.
 func (p *latencyProbe) measure(ctx context.Context) time.Duration {
+	release := p.load.Hold()
+	defer release()
+	return p.sendThroughAll(ctx)
+}
+
+// sendThroughAll sends through all nodes for probeWindow, and returns the median of the slowest
+// node. The median of all sends would hide a problem of one node in three.
+func (p *latencyProbe) sendThroughAll(ctx context.Context) time.Duration {
 	const count = int(probeWindow / probeInterval)
 	latencies := make([][count]time.Duration, len(p.senders))
 	var sends sync.WaitGroup

@@ -80,14 +80,14 @@ func (f slowReads) drain(
 	if err := emptyCaches(ctx, slow); err != nil {
 		return d, err
 	}
+	release := s.Load.Hold()
 	delay := probe.diskDelay(slowRead)
 	injected := f.of[slow].Inject(faultfs.Fault{Op: faultfs.Read, Delay: delay})
 	defer injected.Lift()
-	began := time.Now()
 
 	var readers sync.WaitGroup
 	var isOver, hasRunDry atomic.Bool
-	errs := make([]error, slowReadWorkers+2)
+	errs := make([]error, slowReadWorkers+1)
 	for i := range slowReadWorkers {
 		readers.Go(func() {
 			for left := 1; left > 0 && !isOver.Load(); {
@@ -104,17 +104,19 @@ func (f slowReads) drain(
 			hasRunDry.Store(true)
 		})
 	}
-	readers.Go(func() { errs[slowReadWorkers+1] = s.outageFrom(ctx, e, f.maxOutage, began, began) })
-	median := probe.measure(ctx)
+	median := probe.sendThroughAll(ctx)
 	d = coldDrain{node: slow.Name, median: median}
 	d.reads, d.received = injected.Hits(), backlog.count()
 	d.isEffective = time.Duration(d.reads)*delay >= probeWindow*2/3 && !hasRunDry.Load()
+	release()
+	released := time.Now()
+	outageErr := s.outageFrom(ctx, e, f.maxOutage, released, released) // the reads are still slow
 	isOver.Store(true)
 	injected.Lift()
 	readers.Wait()
 	leaderNow, err := s.Cluster.WaitLeader(ctx)
 	d.isEffective = d.isEffective && leaderNow == leader
-	return d, errors.Join(err, errors.Join(errs...), backlog.delete(ctx))
+	return d, errors.Join(err, outageErr, errors.Join(errs...), backlog.delete(ctx))
 }
 
 // emptyCaches moves a node's new messages from its memory to its tables, and drops the tables from

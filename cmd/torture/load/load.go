@@ -82,6 +82,9 @@ type Load struct {
 	lastWrite       atomic.Int64 // start of the latest acknowledged send, in nanoseconds since begin
 	lastStreamWrite atomic.Int64 // the same for the clients that use only streams
 
+	// released is closed when the latest Hold has ended.
+	released atomic.Pointer[chan struct{}]
+
 	schedules []*history.Schedule
 	owners    []*owner
 	tenants   []*tenant

@@ -53,6 +53,7 @@ func (w *worker) awaitInterval(ctx context.Context) {
 	if interval := w.o.Interval; interval > 0 {
 		nodes.Pause(ctx, interval-time.Since(w.begin)%interval)
 	}
+	w.awaitRelease(ctx)
 }
 
 // plain sends a message, or receives and deletes some.
