@@ -20,8 +20,7 @@ const (
 	unreadBatches = 10
 	// flushesForCompaction is more than the four flushes that share a compaction.
 	flushesForCompaction = 5
-	// damageHandoverLimit allows for a damaged node that wins an election after its handover. It
-	// then waits a minute before the next one.
+	// damageHandoverLimit allows for one failed transfer, after which a node waits a minute.
 	damageHandoverLimit = 90 * time.Second
 )
 
