@@ -33,6 +33,7 @@ const (
 	CodeTargetDown      = "majority_at_risk.target_down"
 	CodeTargetStopping  = "majority_at_risk.target_stopping"
 	CodeTargetDiskLow   = "majority_at_risk.target_disk_low" // in MiB
+	CodeTargetDamaged   = "majority_at_risk.target_damaged"
 	CodeBackupRunning   = "busy.backup"
 	CodeDamaged         = "busy.damaged"
 	CodeNoTestClock     = "no_test_clock"

@@ -6,9 +6,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster/logstore"
+	"github.com/fastqueue/fastqueue/cluster/replica"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
 // withSyncTimes runs three nodes whose writes to the log take as long as the test says. n0 leads.
@@ -183,5 +186,50 @@ func TestWritesThatAllTimeOutAreNotHealthy(t *testing.T) {
 		setSyncTime(2, 0)
 		time.Sleep(15 * time.Second) // the clients have given up
 		c.wantSummary(1, "Healthy.", "")
+	})
+}
+
+// With syncs of four seconds, a write that finds the disks idle succeeds, and most others do not.
+func TestLuckyWritesDoNotEndAStall(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var h writeHealth
+		var commitTime atomic.Int64
+		propose := func(ctx context.Context, _ *fsmpb.Command) (*fsmpb.Result, error) {
+			if !sleep(ctx, time.Duration(commitTime.Load())) {
+				h.note(replica.OutcomeUnknown("timeout"))
+				return nil, ctx.Err()
+			}
+			h.note(nil)
+			return nil, nil
+		}
+		go h.watch(t.Context(), propose)
+		for _, phase := range []struct {
+			name         string
+			commit       time.Duration
+			clientsFail  bool
+			seconds      int
+			endsInAStall bool
+		}{
+			{"clients give up early", time.Millisecond, true, 30, false},
+			{"nothing commits in time", time.Minute, true, 20, true},
+			{"only the trials are lucky", 4 * time.Second, true, 30, true},
+			{"all writes succeed slowly", 4 * time.Second, false, 20, false},
+			{"nothing commits again", time.Minute, true, 20, true},
+			{"the cause is gone", time.Millisecond, false, 6, false},
+		} {
+			commitTime.Store(int64(phase.commit))
+			wasInAStall := h.isFailing.Load()
+			for second := range phase.seconds {
+				if phase.clientsFail {
+					h.note(replica.OutcomeUnknown("timeout"))
+				}
+				time.Sleep(time.Second)
+				mustBeSettled := wasInAStall == phase.endsInAStall || second == phase.seconds-1
+				if mustBeSettled && h.isFailing.Load() != phase.endsInAStall {
+					t.Fatalf("%s: after %d seconds, the stall is %t", phase.name, second+1, !phase.endsInAStall)
+				}
+			}
+		}
 	})
 }

@@ -3,12 +3,15 @@ package cluster
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/fastqueue/fastqueue/fsm"
 )
 
 func (c *testCluster) stateFiles(i int, pattern string) []string {
@@ -81,7 +84,13 @@ func TestDamageFailsTheBackupAndMovesTheLeadership(t *testing.T) {
 			if c.leader() == 0 {
 				c.t.Fatal("the damaged node still leads")
 			}
-			if _, err := c.nodes[1].TransferLeadership(context.Background(), name(0)); err != nil {
+			ctx := context.Background()
+			_, err := c.nodes[1].TransferLeadership(ctx, name(0))
+			if e, ok := errors.AsType[*fsm.Error](err); !ok || e.Code != CodeTargetDamaged {
+				c.t.Errorf("an operator's transfer to the damaged node: %v", err)
+			}
+			leadership := c.nodes[c.leader()].replica.Load().Leadership()
+			if err := leadership.TransferTo(ctx, c.nodes[0].ID(), name(0)); err != nil { // as by an election
 				c.t.Fatal(err)
 			}
 			time.Sleep(5 * time.Second)

@@ -76,10 +76,13 @@ func (v View) WritesStalled() bool {
 
 // MemberProblems describes the members that respond but limp, for operators.
 func (v View) MemberProblems() (sentences []string) {
-	var stalled []string
+	var stalled, hanging []string
 	for _, m := range v.Members {
 		if m.WritesStalled {
 			stalled = append(stalled, m.Name)
+		}
+		if m.Up && m.DiskWriteP99Ms >= 1000 {
+			hanging = append(hanging, m.Name)
 		}
 		if m.Damaged {
 			sentences = append(sentences, "Damaged file on "+m.Name+": it writes no backups, and its log names the file.")
@@ -90,6 +93,9 @@ func (v View) MemberProblems() (sentences []string) {
 	}
 	if len(stalled) > 0 {
 		stall := "Writes through " + enumerate(stalled) + " have failed for ten seconds or more."
+		if len(hanging) > 0 {
+			stall += " Some disk writes take over a second on " + enumerate(hanging) + "."
+		}
 		return append([]string{stall}, sentences...)
 	}
 	return sentences

@@ -72,6 +72,8 @@ func (n *Node) findTarget(ctx context.Context, r *replica.Replica, name string) 
 		return "", &fsm.Error{Code: CodeTargetStopping, Names: []string{name}}
 	case s.DiskLow: // it would transfer the leadership again
 		return "", &fsm.Error{Code: CodeTargetDiskLow, Names: []string{name}, Count: s.DiskFree >> 20, Limit: s.DiskReserve >> 20}
+	case s.Damaged:
+		return "", &fsm.Error{Code: CodeTargetDamaged, Names: []string{name}}
 	}
 	return named[i].ID, nil
 }

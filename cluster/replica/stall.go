@@ -28,7 +28,8 @@ func (r *Replica) Resign() { r.transport.resignedTerm.Store(r.Term()) }
 func (r *Replica) watchWrites() {
 	ticker := time.NewTicker(watchInterval)
 	defer ticker.Stop()
-	writes := stallWatch{limit: writeStallTimeout}
+	// The first check can come right after the first command, so it does not count.
+	writes := stallWatch{limit: writeStallTimeout + watchInterval}
 	resignation := stallWatch{limit: resignTimeout + r.config.LeaderLease}
 	for {
 		select {

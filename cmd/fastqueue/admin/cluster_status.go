@@ -24,8 +24,9 @@ func newClusterStatusCommand() *cobra.Command {
 		Long: `Show the health of the cluster in a sentence, and its nodes in a table. The exit code is 0 if a node has responded,
 whatever the health is, so use --wait in scripts.
 
-With --wait, the command returns when you can safely restart the next node: every node responds, votes, has caught up and is
-not stopping. Standbys do not count. It fails with exit code 5 if this takes longer than --timeout.
+With --wait, the command returns when you can safely restart the next node: every node responds, votes, has caught up, has no
+damaged file and is not stopping. Standbys do not count. It fails with exit code 5 if this takes
+longer than --timeout.
 
 The command works without a leader if you use an API key or a recent login. If no node accepts the credentials, the command shows
 whether each --url is ready.

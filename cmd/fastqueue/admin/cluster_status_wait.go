@@ -48,7 +48,6 @@ func waitUntilReady(ctx context.Context, look look, timeout time.Duration, progr
 		case limited.Err() != nil:
 			return view, cli.WithExitCode(notReadyError(reason, timeout), cli.ExitUnavailable)
 		case !since.IsZero() && now.Sub(since) >= readyTime:
-			warnOfDamage(&view, progress)
 			return view, nil
 		case !denied.IsZero() && now.Sub(denied) >= readyTime:
 			return view, err
@@ -56,16 +55,6 @@ func waitUntilReady(ctx context.Context, look look, timeout time.Duration, progr
 		select {
 		case <-time.After(lookPause):
 		case <-limited.Done():
-		}
-	}
-}
-
-// warnOfDamage does not fail the wait, because the repair of that node begins with it.
-func warnOfDamage(v *client.Cluster, progress io.Writer) {
-	for i := range v.Members {
-		if m := &v.Members[i]; m.Damaged && m.Voter {
-			fmt.Fprintf(progress, "Warning: %s has a damaged file. Repair it before you stop another node: "+
-				"see docs/operations.md#fastqueuefiledamaged.\n", m.Name)
 		}
 	}
 }
@@ -106,6 +95,8 @@ func unreadiness(v *client.Cluster, err error) string {
 	for i := range v.Members {
 		m := &v.Members[i]
 		switch {
+		case m.Damaged && m.Voter && m.Up: // it can exit at any time, and sends no snapshot
+			reasons = append(reasons, m.Name+" has a damaged file")
 		case m.Ready, m.Standby:
 		case m.Draining:
 			reasons = append(reasons, m.Name+" is stopping")

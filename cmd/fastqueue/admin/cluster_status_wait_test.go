@@ -48,7 +48,7 @@ func TestStatusWaitsUntilARestartIsSafe(t *testing.T) {
 		{"writes fail", []phase{{with(client.Member{Name: "n2", Voter: true, Up: true, WritesStalled: true}), forever}},
 			60 * second, cli.ExitUnavailable, "writes through n2 fail"},
 		{"a file is damaged", []phase{{with(client.Member{Name: "n2", Voter: true, Up: true, Ready: true, Damaged: true}), forever}},
-			5 * second, 0, "n2 has a damaged file"},
+			60 * second, cli.ExitUnavailable, "n2 has a damaged file"},
 		{"the node joins", []phase{{with(client.Member{Name: "n2", Up: true}), 10 * second}, {good, forever}}, 15 * second, 0, "n2 is joining"},
 		{"the leader changes", []phase{{noLeader, 2 * second}, {good, forever}}, 7 * second, 0, "no leader"},
 		{"a starting node does not know the key", []phase{{denied, 2 * second}, {good, forever}}, 7 * second, 0, "unknown key"},

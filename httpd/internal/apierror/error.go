@@ -174,6 +174,7 @@ var Explanations = map[string]explanation{
 	cluster.CodeTargetStandby:  {http.StatusConflict, "{name} is a standby, so it never leads. Choose a voter. To move the cluster to its site, follow docs/standby.md."},
 	cluster.CodeTargetDown:     {http.StatusConflict, "{name} does not respond, so it cannot lead. Start it, or choose another member."},
 	cluster.CodeTargetStopping: {http.StatusConflict, "{name} is stopping, so it cannot lead. Choose another member."},
+	cluster.CodeTargetDamaged:  {http.StatusConflict, "{name} has a damaged file, and would exit when it reads that file. Choose another member."},
 	cluster.CodeTargetDiskLow:  {http.StatusConflict, "The disk of {name} is low: {count} MiB are free, and its reserve is {limit} MiB. Free some space, or choose another member."},
 
 	fsm.CodeStepNameTaken: {http.StatusBadRequest, "The job already has a step or a call with this name. Give each one its own name."},
