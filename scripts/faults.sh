@@ -31,10 +31,10 @@ round() {
     --injections $(($3 * kinds)) --fault "$4" "${@:5}" >>"$out/$1.log" 2>&1 || status=1
 }
 
-# The first six rounds have all faults but distant-nodes. The last one repeats short ones that leave outcomes unknown.
+# The first six rounds have all faults but those that need the machine to themselves. The last one repeats short ones that leave outcomes unknown.
 rounds() {
   round "$1" 101 "$times" "$(between kill-leader site-lost),$(between cut-streams half-open-streams),clock-jump,clock-skew"
-  round "$1" 201 "$times" "$(between write-error cut-log)"
+  round "$1" 201 "$times" "$(between write-error stall-follower),$(between slow-disks cut-log)"
   round "$1" 301 "$times" cut-responses,forgotten-responses --node-flag=--snapshot-entries=10 --node-flag=--trailing-logs=5
   round "$1" 401 "$times" "$(between isolate-leader reset-clients)"
   round "$1" 701 $((2 * times)) upgrade,kill-leader --binary "$out/released" --next-binary "$out/fastqueue" # there and back
@@ -53,7 +53,9 @@ wait "$wal" || status=1
 wait "$bolt" || status=1
 # distant-nodes and kill-follower allow no failed request, so their rounds get the machine to themselves. Beside
 # another cluster on slow CPUs, delayed packets miss the leader's timeout, and hashing a password can take seconds.
+# The faults of one slow disk compare latencies, which the load of another cluster would decide.
 for store in wal bolt; do
+  round "$store" 211 "$times" "$(between slow-leader slow-reads-follower)"
   round "$store" 801 "$times" distant-nodes,kill-leader
   round "$store" 501 15 kill-leader,kill-follower,kill-all,transfers,replace-member,cut-streams,late-frames
 done

@@ -4,8 +4,10 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"sync"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -102,6 +104,9 @@ func (b *coldBacklog) count() int {
 func (b *coldBacklog) receiveAll(ctx context.Context) error {
 	return nodes.Until(ctx, nodes.CatchUpTimeout, coldQueue+" delivers everything", func() error {
 		left, err := b.receive(ctx)
+		if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusServiceUnavailable {
+			return err // a new leader may still be applying its log
+		}
 		if err != nil {
 			return nodes.Permanent(err)
 		}

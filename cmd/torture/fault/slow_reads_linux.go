@@ -23,7 +23,8 @@ const (
 
 // slowReads makes the reads of one node slow, while workers at a follower drain a backlog that is
 // in no cache. Sends to another queue need none of these reads, so they must stay fast. Only a
-// leader reads bodies for receives, so a slow follower also sends a backup.
+// leader reads bodies for receives, so a slow follower sends a backup instead. Workers would then
+// use all CPUs, and delay the sends without any fault.
 type slowReads struct {
 	diskFault
 	leader bool
@@ -73,6 +74,8 @@ func (f slowReads) drain(
 	if f.leader {
 		slow = leader
 	}
+	release := sync.OnceFunc(s.Load.Hold()) // beside the load, each batch can take a second
+	defer release()
 	backlog, err := s.fillColdBacklog(ctx, follower, slowReadBatches)
 	if err != nil {
 		return d, err
@@ -80,27 +83,25 @@ func (f slowReads) drain(
 	if err := emptyCaches(ctx, slow); err != nil {
 		return d, err
 	}
-	release := s.Load.Hold()
 	delay := probe.diskDelay(slowRead)
 	injected := f.of[slow].Inject(faultfs.Fault{Op: faultfs.Read, Delay: delay})
 	defer injected.Lift()
 
 	var readers sync.WaitGroup
 	var isOver, hasRunDry atomic.Bool
-	errs := make([]error, slowReadWorkers+1)
-	for i := range slowReadWorkers {
-		readers.Go(func() {
-			for left := 1; left > 0 && !isOver.Load(); {
-				left, errs[i] = backlog.receive(ctx)
-			}
-			if f.leader {
+	errs := make([]error, slowReadWorkers)
+	if f.leader {
+		for i := range slowReadWorkers {
+			readers.Go(func() {
+				for left := 1; left > 0 && !isOver.Load(); {
+					left, errs[i] = backlog.receive(ctx)
+				}
 				hasRunDry.Store(true)
-			}
-		})
-	}
-	if !f.leader {
+			})
+		}
+	} else {
 		readers.Go(func() {
-			errs[slowReadWorkers] = flushState(ctx, slow)
+			errs[0] = flushState(ctx, slow)
 			hasRunDry.Store(true)
 		})
 	}

@@ -54,7 +54,9 @@ func (f unreadDamage) Inject(ctx context.Context, s *Scene) (Evidence, error) {
 	if err != nil {
 		return Evidence{}, err
 	}
+	release := s.Load.Hold() // beside the load, each batch can take a second
 	backlog, err := s.fillColdBacklog(ctx, n, unreadBatches)
+	release()
 	if err != nil {
 		return Evidence{}, err
 	}
