@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"path"
 	"runtime"
 	"slices"
 	"strings"
@@ -42,9 +43,11 @@ func isSilenced(code string) bool {
 // userPlace returns FILE:LINE of the first caller outside this library, or "".
 func userPlace() string {
 	var callers [32]uintptr
+	_, thisFile, _, _ := runtime.Caller(0)
 	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers[:])])
 	for f, more := frames.Next(); more; f, more = frames.Next() { // the last one is runtime.goexit
-		isOurs := strings.HasPrefix(f.Function, "github.com/fastqueue/fastqueue/client")
+		// A closure that the compiler inlines gets the name of the user's package, but keeps its file.
+		isOurs := strings.HasPrefix(f.File, path.Dir(thisFile)+"/")
 		if strings.HasSuffix(f.File, "_test.go") || !isOurs && !strings.HasPrefix(f.Function, "runtime.") {
 			return fmt.Sprintf("%s:%d", f.File, f.Line)
 		}

@@ -132,6 +132,12 @@ var leftOut = []omission{
 		tests:   []releasedTest{{"client/calls_test.go", "TestRequestsOfCalls"}},
 	},
 	{
+		reason: "Its warning is only for types of the main module, and these tests are compiled " +
+			"outside any module. Today's tests have the same one.",
+		commits: []string{release.Level5},
+		tests:   []releasedTest{{"client/mistake_test.go", "TestStepThatDropsAFieldIsReported"}},
+	},
+	{
 		reason:  "They compare files of the repository with each other, and do not use the library.",
 		commits: []string{release.Level3, release.Level4, release.Level5},
 		tests: []releasedTest{
