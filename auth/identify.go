@@ -103,8 +103,12 @@ func (a *Authenticator) IdentifyWithoutLeader(ctx context.Context, r *http.Reque
 	if fsm.HasCode(err, fsm.CodeUnauthenticated) {
 		ctx, cancel := context.WithTimeout(ctx, shortLookupTimeout)
 		defer cancel()
-		if newer, leaderErr := a.askLeader(ctx, lookup(c.principal, right)); leaderErr == nil {
-			found, err = newer, nil
+		// Without a leader, this node's state decides. But if a leader is only slow, or this node has
+		// no state yet, nobody has found the credential invalid.
+		newer, leaderErr := a.askLeader(ctx, lookup(c.principal, right))
+		_, noState := a.cluster.Keys(ctx)
+		if leaderErr == nil || fsm.HasCode(leaderErr, CodeTimeout) || noState != nil {
+			found, err = newer, leaderErr
 		}
 	} else if err != nil && c.Method != ByAPIKey && right == nil { // this node has no state yet, but the signature is valid
 		return c, nil

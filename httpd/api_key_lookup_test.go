@@ -143,3 +143,25 @@ func TestAPIKeysHaveTheirOwnQuota(t *testing.T) {
 		}
 	}
 }
+
+// unansweredNode has a state that is older than all credentials, and its leader gives no answer.
+type unansweredNode struct {
+	countingNode
+	leaderErr error
+}
+
+func (n *unansweredNode) Read(context.Context, *fsmpb.Query) (*fsmpb.QueryResult, error) {
+	return nil, n.leaderErr
+}
+
+// A 401 would make clients drop a valid credential, and send an operator to log in again.
+func TestSlowLeaderMakesNoCredentialInvalid(t *testing.T) {
+	a := newStateAPI(t)
+	node := &unansweredNode{leaderErr: &fsm.Error{Code: cluster.CodeTimeout}}
+	node.testNode, node.behind = a.server.node.(testNode), 100
+	a.use(node)
+	a.expectError(a.do("GET", "/v1/cluster", ""), 503, cluster.CodeTimeout)
+
+	node.leaderErr = &fsm.Error{Code: cluster.CodeNoLeaderToRead} // so the node's own state decides
+	a.expectError(a.do("GET", "/v1/cluster", ""), 401, fsm.CodeUnauthenticated)
+}
