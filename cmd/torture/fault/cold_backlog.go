@@ -104,7 +104,7 @@ func (b *coldBacklog) count() int {
 func (b *coldBacklog) receiveAll(ctx context.Context) error {
 	return nodes.Until(ctx, nodes.CatchUpTimeout, coldQueue+" delivers everything", func() error {
 		left, err := b.receive(ctx)
-		if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusServiceUnavailable {
+		if isUnavailable(err) {
 			return err // a new leader may still be applying its log
 		}
 		if err != nil {
@@ -115,6 +115,11 @@ func (b *coldBacklog) receiveAll(ctx context.Context) error {
 		}
 		return nil
 	})
+}
+
+func isUnavailable(err error) bool {
+	e, ok := errors.AsType[*client.Error](err)
+	return ok && e.Status == http.StatusServiceUnavailable
 }
 
 func (b *coldBacklog) delete(ctx context.Context) error {

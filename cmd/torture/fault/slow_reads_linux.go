@@ -95,6 +95,9 @@ func (f slowReads) drain(
 			readers.Go(func() {
 				for left := 1; left > 0 && !isOver.Load(); {
 					left, errs[i] = backlog.receive(ctx)
+					if isUnavailable(errs[i]) { // a hundred slow reads take longer than a request may
+						left, errs[i] = 1, nil
+					}
 				}
 				hasRunDry.Store(true)
 			})
