@@ -58,6 +58,7 @@ func recipientsOf(value string) (_ []age.Recipient, err error) {
 	if hasSecretKey(keys) {
 		return nil, fmt.Errorf(`%s has a secret key, which only a restore needs: give the public key, which "age-keygen -y FILE" prints`, where)
 	}
+	//lint:ignore SA1019 Users have X25519 keys, which its successor rejects.
 	recipients, err := age.ParseRecipients(strings.NewReader(keys))
 	if err != nil {
 		return nil, keyError(where, "public keys (age1...)", keys, err)
