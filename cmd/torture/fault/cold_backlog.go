@@ -26,7 +26,7 @@ type coldBacklog struct {
 	api *client.Client
 	// sample is a part of a body in the middle of the queue.
 	sample string
-	sent   map[string]bool // by body
+	sent   map[string]bool // The keys are the bodies.
 
 	mu       sync.Mutex
 	received map[string]bool

@@ -129,7 +129,7 @@ func settleBacklog(ctx context.Context, n *nodes.Node, b *coldBacklog) (damage.S
 		if err := flushState(ctx, n); err != nil {
 			return spot, err
 		}
-		nodes.Pause(ctx, 200*time.Millisecond) // for the compaction that the flush may have begun
+		nodes.Pause(ctx, 200*time.Millisecond) // The flush may have begun a compaction.
 		err := nodes.Until(ctx, nodes.Timeout, "a table has the backlog", func() (err error) {
 			spot, err = damage.FindInTables(n.DataDir, b.sample)
 			return err
