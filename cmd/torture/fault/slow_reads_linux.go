@@ -22,9 +22,11 @@ const (
 )
 
 // slowReads makes the reads of one node slow, while workers at a follower drain a backlog that is
-// in no cache. Sends to another queue need none of these reads, so they must stay fast. Only a
-// leader reads bodies for receives, so a slow follower sends a backup instead. Workers would then
-// use all CPUs, and delay the sends without any fault.
+// in no cache. Sends to another queue must become fast while the disk is still slow. With the store
+// wal, they need no reads. With bolt, each append reads pages, so a slow leader must hand over.
+//
+// Only a leader reads bodies for receives, so a slow follower sends a backup instead. Workers would
+// then use all CPUs, and delay the sends without any fault.
 type slowReads struct {
 	diskFault
 	leader bool
@@ -32,95 +34,111 @@ type slowReads struct {
 
 // Inject implements Fault.
 func (f slowReads) Inject(ctx context.Context, s *Scene) (Evidence, error) {
+	choose := s.follower
+	if f.leader {
+		choose = s.leaderWithoutBackoff
+	}
+	n, err := choose(ctx)
+	if err != nil {
+		return Evidence{}, err
+	}
 	return s.withLatencyProbe(ctx, func(probe *latencyProbe) (Evidence, error) {
-		e, err := s.inject(ctx, func() error { return nil })
+		release := s.Load.Hold() // beside the load, each batch can take a second
+		backlog, err := s.fillColdBacklog(ctx, s.Cluster.Others(n)[0], slowReadBatches)
+		if err == nil {
+			err = emptyCaches(ctx, n)
+		}
+		release()
 		if err != nil {
-			return e, err
+			return Evidence{}, err
 		}
-		var last coldDrain
-		measure := func() (_ time.Duration, err error) {
-			last, err = f.drain(ctx, s, probe, &e)
-			return last.median, err
-		}
-		measureWithout := func() time.Duration { return probe.measureSettled(ctx) }
-		err = awaitRecovery(&e, probe.usual, measure, measureWithout)
-		e.Details = fmt.Sprintf("%d reads of %s took another %s, and %d cold messages arrived; %s",
-			last.reads, last.node, probe.diskDelay(slowRead), last.received, e.Details)
-		e.Effective = e.Effective && last.isEffective
-		return e, err
+		e, err := f.slowDown(ctx, s, n, probe, backlog)
+		return e, errors.Join(err, backlog.delete(ctx))
 	})
 }
 
-// coldDrain is one measurement of the latency under slow reads.
-type coldDrain struct {
-	node     string
-	median   time.Duration
-	reads    int64
-	received int
-	// isEffective says that the node waited for its disk until the end of the measurement.
-	isEffective bool
-}
-
-// drain uses a new backlog, because the node caches the bodies that it has read.
-func (f slowReads) drain(
-	ctx context.Context, s *Scene, probe *latencyProbe, e *Evidence,
-) (d coldDrain, err error) {
+func (f slowReads) slowDown(
+	ctx context.Context, s *Scene, n *nodes.Node, probe *latencyProbe, backlog *coldBacklog,
+) (Evidence, error) {
 	leader, err := s.Cluster.WaitLeader(ctx)
 	if err != nil {
-		return d, err
-	}
-	follower := s.Cluster.Others(leader)[0]
-	slow := follower
-	if f.leader {
-		slow = leader
-	}
-	release := sync.OnceFunc(s.Load.Hold()) // beside the load, each batch can take a second
-	defer release()
-	backlog, err := s.fillColdBacklog(ctx, follower, slowReadBatches)
-	if err != nil {
-		return d, err
-	}
-	if err := emptyCaches(ctx, slow); err != nil {
-		return d, err
+		return Evidence{}, err
 	}
 	delay := probe.diskDelay(slowRead)
-	injected := f.of[slow].Inject(faultfs.Fault{Op: faultfs.Read, Delay: delay})
+	var injected *faultfs.Injected
+	e, err := s.inject(ctx, func() error {
+		injected = f.of[n].Inject(faultfs.Fault{Op: faultfs.Read, Delay: delay})
+		return nil
+	})
+	if err != nil {
+		return e, err
+	}
 	defer injected.Lift()
+	readers := f.startReaders(ctx, n, backlog)
 
-	var readers sync.WaitGroup
-	var isOver, hasRunDry atomic.Bool
-	errs := make([]error, slowReadWorkers)
-	if f.leader {
-		for i := range slowReadWorkers {
-			readers.Go(func() {
-				for left := 1; left > 0 && !isOver.Load(); {
-					left, errs[i] = backlog.receive(ctx)
-					if isUnavailable(errs[i]) { // a hundred slow reads take longer than a request may
-						left, errs[i] = 1, nil
-					}
+	// A fast result counts only if the node waited for its disk meanwhile, or has handed over.
+	var hasWaited bool
+	measure := func() (time.Duration, error) {
+		before := injected.Hits()
+		median := probe.measure(ctx)
+		waited := time.Duration(injected.Hits()-before) * delay
+		hasWaited = waited >= probeWindow*2/3 && !readers.haveRunDry.Load()
+		return median, ctx.Err()
+	}
+	var outageErr, readErr error
+	end := sync.OnceFunc(func() {
+		now := time.Now()
+		outageErr = s.outageFrom(ctx, &e, f.maxOutage, now, now) // the reads are still slow
+		readers.isOver.Store(true)
+		injected.Lift()
+		readErr = readers.wait()
+	})
+	err = awaitRecovery(&e, probe.usual, measure, func() time.Duration {
+		end()
+		return probe.measureSettled(ctx)
+	})
+	end()
+	e.Details = fmt.Sprintf("%d reads of %s took another %s, and %d cold messages arrived; %s",
+		injected.Hits(), n.Name, delay, backlog.count(), e.Details)
+	leaderNow, leaderErr := s.Cluster.WaitLeader(ctx)
+	hadRole, hasHandedOver := (n == leader) == f.leader, n == leader && n != leaderNow
+	e.Effective = e.Effective && hadRole && (hasWaited || hasHandedOver && injected.Hits() > 0)
+	return e, errors.Join(err, outageErr, readErr, leaderErr)
+}
+
+// coldReaders make a node read a backlog from its disk.
+type coldReaders struct {
+	running            sync.WaitGroup
+	errs               [slowReadWorkers]error
+	isOver, haveRunDry atomic.Bool
+}
+
+func (f slowReads) startReaders(ctx context.Context, n *nodes.Node, backlog *coldBacklog) *coldReaders {
+	r := &coldReaders{}
+	if !f.leader {
+		r.running.Go(func() {
+			r.errs[0] = flushState(ctx, n)
+			r.haveRunDry.Store(true)
+		})
+		return r
+	}
+	for i := range r.errs {
+		r.running.Go(func() {
+			for left := 1; left > 0 && !r.isOver.Load(); {
+				left, r.errs[i] = backlog.receive(ctx)
+				if isUnavailable(r.errs[i]) { // a hundred slow reads take longer than a request may
+					left, r.errs[i] = 1, nil
 				}
-				hasRunDry.Store(true)
-			})
-		}
-	} else {
-		readers.Go(func() {
-			errs[0] = flushState(ctx, slow)
-			hasRunDry.Store(true)
+			}
+			r.haveRunDry.Store(true)
 		})
 	}
-	median := probe.sendThroughAll(ctx)
-	d = coldDrain{node: slow.Name, median: median}
-	d.reads, d.received = injected.Hits(), backlog.count()
-	d.isEffective = time.Duration(d.reads)*delay >= probeWindow*2/3 && !hasRunDry.Load()
-	release()
-	released := time.Now()
-	outageErr := s.outageFrom(ctx, e, f.maxOutage, released, released) // the reads are still slow
-	isOver.Store(true)
-	injected.Lift()
-	readers.Wait()
-	leaderNow, err := s.Cluster.WaitLeader(ctx)
-	d.isEffective = d.isEffective && leaderNow == leader
-	return d, errors.Join(err, outageErr, errors.Join(errs...), backlog.delete(ctx))
+	return r
+}
+
+func (r *coldReaders) wait() error {
+	r.running.Wait()
+	return errors.Join(r.errs[:]...)
 }
 
 // emptyCaches moves a node's new messages from its memory to its tables, and drops the tables from
