@@ -37,6 +37,7 @@ type QueueDetails struct {
 	DeleteWhenIdle       int64             `json:"delete_when_idle"`
 	Workflow             bool              `json:"workflow"`
 	OnDead               string            `json:"on_dead"`
+	Edition              int64             `json:"edition"`
 
 	Published    int64        `json:"published,omitzero"`      // messages that a topic has accepted
 	Unheard      int64        `json:"unheard,omitzero"`        // those of them that found no subscriber
@@ -200,6 +201,10 @@ type QueueSettings struct {
 	// it. It cannot be combined with DeadLetterQueue. An empty name means none. It needs a cluster
 	// of version 0.5. Default: none.
 	OnDead string `json:"on_dead,omitzero"`
+	// The rules that the queue follows. With edition 2, work resumes by itself after a failure, and
+	// only a decision or a deadline rolls a job back. It includes Workflow. Edition 1 has the rules
+	// of version 0.6. From 1 to 2. It needs a cluster of version 0.7. Default: 1.
+	Edition int64 `json:"edition,omitzero"`
 }
 
 // QueueUpdate changes the settings of a queue. nil means no change.
@@ -320,4 +325,8 @@ type QueueUpdate struct {
 	// Whether to end the pauses that jobs have asked for, also those of groups. Only an update
 	// takes it. It needs a cluster of version 0.6.
 	LiftPauses *bool `json:"lift_pauses,omitzero"`
+	// The rules that the queue follows. With edition 2, work resumes by itself after a failure, and
+	// only a decision or a deadline rolls a job back. It includes Workflow. Edition 1 has the rules
+	// of version 0.6. From 1 to 2. It needs a cluster of version 0.7.
+	Edition *int64 `json:"edition,omitzero"`
 }

@@ -52,6 +52,7 @@ func (s *state) settle(q, to *queue, m *message, r *fsmpb.MessageReturn) {
 	if r != nil || died || reason == "" {
 		m.received = 0 // the consumer can no longer renew the lease
 	}
+	m.diesTechnically = died && (!r.GetDead() || r.Technical)
 	s.place(q, to, m, died, next, at)
 }
 
@@ -135,7 +136,7 @@ func (s *state) place(q, to *queue, m *message, died bool, next fsmpb.MessageSta
 	}
 	c := &change{from: q, to: to, outcome: continues}
 	if died {
-		c.outcome = dead
+		c.outcome, c.technical = dead, m.diesTechnically && s.hasLevel(EditionLevel)
 		q.countDeath()
 	}
 	if c.moves() {

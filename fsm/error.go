@@ -75,6 +75,7 @@ const (
 	CodeParentFinished     = "has_parent.finished"
 	CodeChildLost          = "invalid_step.child_lost" // a repeated call would run the saved steps of a child again
 	CodeNothingToRedo      = "invalid_step.redo"
+	CodeStopTooLate        = "stop_too_late"
 	CodeNotDead            = "job_not_dead"
 	CodeNotStoppable       = "invalid.stoppable" // its receive has not said that the worker knows stops
 	CodeRestartOfLetter    = "invalid_step.restart"

@@ -10,6 +10,8 @@ type change struct {
 	from, to *queue             // the same queue, unless the job moves
 	outcome  fsmpb.MessageState // done, cancelled, expired, dead (also as a dead letter) or continues
 	result   string
+
+	technical bool // it dies, although nobody has decided to give up
 }
 
 // continues is the outcome of a job that will be delivered again.

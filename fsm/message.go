@@ -53,6 +53,9 @@ func (s *state) applyReceiveMessage(by *caller, c *fsmpb.ReceiveMessage) *fsmpb.
 	if c.History && len(result.Deliveries) > 0 {
 		all.attempts = q.rec.Settings.GetMaxAttempts()
 		result.MaxAttempts, result.Rollbacks = &all.attempts, c.Rollbacks
+		if c.Rollbacks && s.hasLevel(EditionLevel) {
+			result.Edition = EditionOf(q.rec.Settings)
+		}
 		if c.Tries {
 			all.workflow, result.Workflow = q.isWorkflow(), &all.workflow
 		}

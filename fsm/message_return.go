@@ -163,7 +163,7 @@ func (s *state) returnJob(by *caller, q *queue, m *message, r *fsmpb.MessageRetu
 		s.noteWorker(by, m)
 	}
 	if !isID(r.Receipt) {
-		m.stopByFailure(r)
+		m.stopByFailure(q, r)
 		if r.Unread != nil {
 			s.noteUnread(q, m, append(r.Unread.Positions, r.FailedSignal))
 		}

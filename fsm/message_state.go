@@ -52,6 +52,8 @@ type message struct {
 
 	listedSteps uint32 // the stepWeight that its queue counts (see bytes.go). It is not stored
 
+	diesTechnically bool // see change.technical. It is not stored
+
 	left *group // that it, or the job that it updates, has just left; nil: none. It is not stored
 }
 

@@ -32,6 +32,7 @@ var QueueSettings = []QueueSetting{
 	{Name: "topic", Fixed: true, Switch: true, Max: 1},
 	{Name: "delete_when_idle", Seconds: true, Fixed: true, Max: 604800},
 	{Name: "workflow", Switch: true, Max: 1},
+	{Name: "edition", Implied: true, Min: 1, Max: 2, Default: defaultEdition},
 }
 
 // The defaults other than 0. Times are seconds.
@@ -45,4 +46,5 @@ const (
 	defaultRatePeriod          = 60
 	defaultDeduplicationWindow = 300
 	defaultMaxFinished         = 1000000
+	defaultEdition             = 1
 )

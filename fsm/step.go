@@ -214,6 +214,7 @@ func (s *state) saveStep(by *caller, q *queue, m *message, change *fsmpb.Visibil
 		return reject(CodeCommitUnknown)
 	}
 	e := &fsmpb.Step{Name: c.Name, Value: c.Value, Error: c.Error, By: m.worker, Sent: uint32(len(change.Send))}
+	e.Technical = c.Technical && c.Error != ""
 	if err := s.noRoomForSteps(m, 1, sizeOfStep(e)); err != nil {
 		return err
 	}

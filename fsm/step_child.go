@@ -25,6 +25,7 @@ type report struct {
 	nowIn     uint64 // Queue.id of the queue that has the child
 	began     bool   // as in workflow
 	abandoned bool   // it has steps, but has neither got its stop nor rolled back
+	technical bool   // as in change
 	isLate    bool   // a success after the report of its death
 }
 
@@ -33,7 +34,7 @@ func (s *state) childChanges(m *message, c *change) {
 	if c.moves() && s.hasLevel(WorkflowLevel) {
 		s.childMoves(m, c)
 	}
-	r := report{child: m.number, ranIn: c.from.rec.Name, nowIn: c.to.rec.Id, began: m.began}
+	r := report{child: m.number, ranIn: c.from.rec.Name, nowIn: c.to.rec.Id, began: m.began, technical: c.technical}
 	r.abandoned = m.began && m.stop != stopRecorded && !m.isSaga()
 	if c.outcome == done {
 		r.value = c.result
@@ -125,18 +126,18 @@ func (s *state) tellParent(r *report) {
 func (s *state) recordChild(q *queue, m *message, r *report, link *fsmpb.Link) (uint16, *fsmpb.Step) {
 	e := &fsmpb.Step{
 		Kind: fsmpb.StepKind_CHILD, Name: m.waitName, Index: r.parent.Index, Child: r.child,
-		Value: r.value, Error: r.reason,
+		Value: r.value, Error: r.reason, Technical: r.technical,
 	}
 	if link.GetPosition() == 0 {
 		if s.noRoomForSteps(m, 1, sizeOfStep(e)+int(m.open)*roomOfChild(e.Name)) != nil {
-			e.Value, e.Error = "", ResultTooLarge
+			e.Value, e.Error, e.Technical = "", ResultTooLarge, s.hasLevel(EditionLevel) && (r.reason == "" || r.technical)
 		}
 		s.appendStep(q, m, e)
 		return m.entries - 1, e
 	}
 	position := uint16(link.Position - 1)
 	if !s.fitsInstead(m, s.step(q, m, position), r.value, 0) {
-		e.Value, e.Error = "", ResultTooLarge
+		e.Value, e.Error, e.Technical = "", ResultTooLarge, s.hasLevel(EditionLevel) && (r.reason == "" || r.technical)
 	}
 	s.stamp(q, m, e)
 	s.overwriteStep(q, m, position, e)
@@ -166,7 +167,7 @@ func (s *state) correctFailure(r *report) {
 	case wasSeen && s.fitsInstead(&m, &fsmpb.Step{}, r.value, reserved):
 		e.LateValue = &r.value
 	case !wasSeen && s.fitsInstead(&m, e, r.value, reserved):
-		e.Value, e.Error, e.VoidMs, e.AtMs = r.value, "", 0, s.now
+		e.Value, e.Error, e.Technical, e.VoidMs, e.AtMs = r.value, "", false, 0, s.now
 	default:
 		return
 	}

@@ -89,7 +89,7 @@ func (s *state) voidCall(q *queue, m *message, position uint16, call *fsmpb.Step
 	for _, item := range s.itemsOf(q, m, call) {
 		switch e := item.outcome; {
 		case e.LateValue != nil:
-			e.Value, e.Error, e.LateValue = *e.LateValue, "", nil
+			e.Value, e.Error, e.Technical, e.LateValue = *e.LateValue, "", false, nil
 			s.overwriteStep(q, m, item.position, e)
 		case isFailure(e):
 			s.void(q, m, item.position, e)

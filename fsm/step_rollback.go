@@ -51,6 +51,11 @@ func (s *state) rollBack(q *queue, m *message) {
 	}
 	for _, c := range held {
 		c.entry.Child = s.nextNumber
+		if s.hasLevel(EditionLevel) {
+			content := contentOf(c.job.Content)
+			content.Compensates = s.compensated(q, m, c.entry.Name)
+			c.job.Content = s.encode(content)
+		}
 		s.push(c.entry.GetSender(), c.to, c.job, admission{neverExpires: true})
 		s.overwriteStep(q, m, c.position, c.entry)
 	}
@@ -83,18 +88,45 @@ func (s *state) heldJobs(q *queue, m *message) (all []heldJob) {
 	return all
 }
 
+// compensated returns what the compensation of a step or call learns about it.
+func (s *state) compensated(q *queue, m *message, name string) *fsmpb.Compensated {
+	c := &fsmpb.Compensated{Queue: q.rec.Name, Job: m.number, Step: name, Reason: m.shownStop().GetReason()}
+	switch saved := s.stepNamed(q, m, name); {
+	case saved == nil:
+	case saved.Kind == fsmpb.StepKind_CALL:
+		c.IsCall = true
+		for _, one := range s.itemsOf(q, m, saved) {
+			c.Values = append(c.Values, savedValueOf(one.outcome))
+		}
+	default:
+		c.Values = append(c.Values, savedValueOf(saved))
+	}
+	return c
+}
+
+func savedValueOf(outcome *fsmpb.Step) *fsmpb.SavedValue {
+	switch {
+	case outcome == nil:
+		return &fsmpb.SavedValue{}
+	case outcome.Error != "":
+		return &fsmpb.SavedValue{Value: outcome.LateValue}
+	}
+	return &fsmpb.SavedValue{Value: &outcome.Value}
+}
+
 // kill makes a job dead in its own queue, for a reason of the cluster. The job has left its state.
 func (s *state) kill(q *queue, m *message, reason string) {
 	m.dropWait()
 	m.received = cmp.Or(m.received, s.now)
 	s.recordFailure(q, m, reason, dead, s.now)
-	m.received, m.output = 0, ""
+	m.received, m.output, m.diesTechnically = 0, "", true
 	s.place(q, q, m, true, dead, s.now)
 }
 
 // stopByFailure turns the uncaught failure of a job with compensations into a stop.
-func (m *message) stopByFailure(r *fsmpb.MessageReturn) {
-	if r.RollBack && m.phase == sagaHeld && m.compensations > 0 && m.stop == noStop {
+func (m *message) stopByFailure(q *queue, r *fsmpb.MessageReturn) {
+	isHeld := r.Technical && q.holdsTechnicalFailures()
+	if r.RollBack && !isHeld && m.phase == sagaHeld && m.compensations > 0 && m.stop == noStop {
 		reason, _, _ := strings.Cut(r.Error, "\n")
 		m.requestStop(stopText(shorten(reason, MaxStopReasonBytes), m.worker))
 		m.byFailure = true

@@ -46,15 +46,42 @@ func (s *state) applyStop(by *caller, named *queue, c *fsmpb.SignalMessage) *fsm
 	if err := cmp.Or(err, s.lacksSource(by, fsmpb.Verb_SEND, &m)); err != nil {
 		return &fsmpb.Result{Error: err}
 	}
-	if c.Force {
-		if err := s.forceStop(q, &m); err != nil {
-			return &fsmpb.Result{Error: err}
-		}
+	if err := s.prepareStop(q, &m, c); err != nil {
+		return &fsmpb.Result{Error: err}
 	}
 	s.adviseStop(q, &m)
 	s.adviseKey(q, &m, c.Job)
 	s.stopJob(q, &m, stopText(c.Value, by.name))
 	return &fsmpb.Result{Value: &fsmpb.Result_Signalled{Signalled: m.number}}
+}
+
+// stopForTask stops a job that matches the filter of a task.
+func (s *state) stopForTask(q *queue, m *message, t *fsmpb.Task) *fsmpb.Error {
+	if isFinished(m.state) {
+		return reject(CodeMessageNotFound)
+	}
+	if err := s.lacksSource(&caller{can: t.Can}, fsmpb.Verb_SEND, m); err != nil {
+		return err
+	}
+	if err := s.prepareStop(q, m, t.Create.Stop); err != nil {
+		return err
+	}
+	s.adviseStop(q, m)
+	s.stopJob(q, m, stopText(t.Create.Stop.Value, t.CreatedBy))
+	return nil
+}
+
+// prepareStop applies the options of a stop. With an error, nothing has changed.
+func (s *state) prepareStop(q *queue, m *message, c *fsmpb.SignalMessage) *fsmpb.Error {
+	if c.Force {
+		if err := s.forceStop(q, m); err != nil {
+			return err
+		}
+	}
+	if c.BeforeCommit && m.commitName != "" {
+		return &fsmpb.Error{Code: CodeStopTooLate, Queue: m.commitName}
+	}
+	return nil
 }
 
 // stopJob stops an unfinished job, and stores its state.

@@ -12,7 +12,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
-// A task returns or deletes all messages of a queue that match a filter. The leader finds the messages
+// A task returns, stops or deletes all messages of a queue that match a filter. The leader finds the messages
 // in a snapshot (task_find.go) and proposes steps with their numbers. Each step also records the
 // progress, so the next leader continues behind the last message that was handled.
 
@@ -37,7 +37,8 @@ func (s *state) applyCreateTask(by *caller, c *fsmpb.CreateTask) *fsmpb.Result {
 			return &fsmpb.Result{Error: otherOrder(to)}
 		}
 	}
-	if c.Return != nil && isFinished(c.Filter.GetState()) { // nodes reject it
+	isInvalidStop := c.Stop != nil && (c.Return != nil || len(c.Stop.Value) > MaxStopReasonBytes)
+	if isInvalidStop || (c.Return != nil || c.Stop != nil) && isFinished(c.Filter.GetState()) { // nodes reject it
 		return rejected(CodeInvalid)
 	}
 	if err := s.noRoomForTasks(q); err != nil {
@@ -75,7 +76,7 @@ func (s *state) startTask(by *caller, q *queue, c *fsmpb.CreateTask) *fsmpb.Task
 	if target := c.Return.GetQueue(); target != "" && s.hasLevel(WorkflowLevel) {
 		t.CannotMoveSteps = by.lacks(fsmpb.Verb_RECEIVE, target)
 	}
-	if len(c.Return.GetRedo()) > 0 && s.hasLevel(isolationLevel) {
+	if len(c.Return.GetRedo()) > 0 && s.hasLevel(isolationLevel) || c.Stop != nil {
 		t.Can = by.can
 	}
 	s.tasks = append(s.tasks, t)
@@ -160,10 +161,12 @@ func (s *state) stops(t *fsmpb.Task, err *fsmpb.Error) bool {
 	return false
 }
 
-// handleMessage returns a message, or deletes it if the task has no return.
+// handleMessage returns or stops a message, or else deletes it.
 func (s *state) handleMessage(q *queue, m *message, t *fsmpb.Task) *fsmpb.Error {
 	c, r := t.Create, t.Create.Return
 	switch {
+	case c.Stop != nil:
+		return s.stopForTask(q, m, t)
 	case isFinished(m.state):
 		s.removeFinished(q, m.finishedJob())
 		return nil

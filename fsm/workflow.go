@@ -6,7 +6,7 @@ import "github.com/fastqueue/fastqueue/fsm/fsmpb"
 // queues treat each run as a job, because programs rely on that. Each caller of isWorkflow is one
 // of these differences, which docs/workflow-reference.md lists.
 
-func (q *queue) isWorkflow() bool { return q != nil && q.rec.Settings.GetWorkflow() != 0 }
+func (q *queue) isWorkflow() bool { return q != nil && IsWorkflow(q.rec.Settings) }
 
 // inheritGroup gives a child or a follow-up job the group of its sender. In a FIFO queue, a group
 // also means an order, and the subscribers of a topic have groups of their own.

@@ -125,11 +125,25 @@ type signalledMessage struct {
 }
 
 func (s *Server) signalMessage(ctx context.Context, r *request) (any, error) {
-	return s.proposeSignal(ctx, r, &wire.SignalRequest{})
+	var in wire.SignalRequest
+	if err := decode.Strict(r.body, &in); err != nil {
+		return nil, err
+	}
+	return s.proposeSignal(ctx, r, &in)
 }
 
 func (s *Server) stopMessage(ctx context.Context, r *request) (any, error) {
-	return s.proposeSignal(ctx, r, &wire.StopRequest{})
+	var in wire.StopRequest
+	if err := decode.Strict(r.body, &in); err != nil {
+		return nil, err
+	}
+	switch task, err := in.StopTask(); {
+	case err != nil:
+		return nil, err
+	case task != nil:
+		return s.startTask(ctx, r, task)
+	}
+	return s.proposeSignal(ctx, r, &in)
 }
 
 // signalRequest is the JSON of a signal or a stop.
@@ -138,9 +152,6 @@ type signalRequest interface {
 }
 
 func (s *Server) proposeSignal(ctx context.Context, r *request, in signalRequest) (any, error) {
-	if err := decode.Strict(r.body, in); err != nil {
-		return nil, err
-	}
 	signal, err := in.Encode(r.http.Header[wire.IdempotencyHeader])
 	if err != nil {
 		return nil, err

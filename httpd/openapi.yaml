@@ -661,6 +661,7 @@ paths:
                 sqs_attributes: {}
                 workflow: false
                 on_dead: ""
+                edition: 1
                 # openapi_example: end
                 ready: 1
                 leased: 1
@@ -2828,6 +2829,7 @@ components:
           sqs_attributes: {$ref: '#/components/schemas/SQSAttributes'}
           workflow: {$ref: '#/components/schemas/Workflow'}
           on_dead: {$ref: '#/components/schemas/OnDead'}
+          edition: {$ref: '#/components/schemas/Edition'}
         fifo:
           type: boolean
           description: >-
@@ -3093,6 +3095,14 @@ components:
         job, and with its ID, queue and error as attributes. The dead job stays, so you can still
         retry it. It cannot be combined with `dead_letter_queue`. An empty name means none. It needs
         a cluster of version 0.5. The default is none.
+    Edition:
+      type: integer
+      minimum: 1
+      maximum: 2
+      description: >-
+        The rules that the queue follows. With edition 2, work resumes by itself after a failure,
+        and only a decision or a deadline rolls a job back. It includes `workflow`. Edition 1 has
+        the rules of version 0.6. From 1 to 2. It needs a cluster of version 0.7. The default is 1.
         # openapi_requests: end
     History:
       type: object
@@ -3230,7 +3240,7 @@ components:
          max_leased_per_group, max_per_second, max_per_period, max_per_period_per_group,
          rate_period, fifo, deduplication_window, deduplicate_content, deduplicate_per_group,
          keep_finished, max_finished, fresh_attempts, topic, topics, delete_when_idle, tags,
-         sqs_attributes, workflow, on_dead,
+         sqs_attributes, workflow, on_dead, edition,
          ready, leased, delayed, dead, finished, waiting, oldest_message_age, created, modified,
          stalled, held_back, demand]
       properties:
@@ -3410,6 +3420,12 @@ components:
             job, and with its ID, queue and error as attributes. The dead job stays, so you can
             still retry it. It cannot be combined with `dead_letter_queue`. An empty name means
             none. It needs a cluster of version 0.5.
+        edition:
+          type: integer
+          description: >-
+            The rules that the queue follows. With edition 2, work resumes by itself after a
+            failure, and only a decision or a deadline rolls a job back. It includes `workflow`.
+            Edition 1 has the rules of version 0.6. From 1 to 2. It needs a cluster of version 0.7.
       # openapi_details: end
         ready: {type: integer, description: Messages that consumers can receive now.}
         leased: {type: integer, description: Messages that a consumer has received but not deleted.}

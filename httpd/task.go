@@ -50,7 +50,7 @@ func (s *Server) startReturns(ctx context.Context, r *request, task *fsmpb.Creat
 type taskView struct {
 	ID        string          `json:"id"`
 	Queue     string          `json:"queue"`
-	Action    string          `json:"action"` // return or delete
+	Action    string          `json:"action"` // return, stop or delete
 	Status    string          `json:"status"`
 	PerSecond uint32          `json:"per_second"` // 0: no limit
 	Total     uint64          `json:"total"`
@@ -85,6 +85,8 @@ func viewOfTask(t *fsmpb.Task) taskView {
 	action := "delete"
 	if t.GetCreate().GetReturn() != nil {
 		action = "return"
+	} else if t.GetCreate().GetStop() != nil {
+		action = "stop"
 	}
 	f := t.GetCreate().GetFilter()
 	filter := filterView{

@@ -1499,6 +1499,7 @@ type UpdateQueue struct {
 	Workflow             *uint32                `protobuf:"varint,31,opt,name=workflow,proto3,oneof" json:"workflow,omitempty"`
 	OnDead               *string                `protobuf:"bytes,32,opt,name=on_dead,json=onDead,proto3,oneof" json:"on_dead,omitempty"`
 	LiftPauses           bool                   `protobuf:"varint,33,opt,name=lift_pauses,json=liftPauses,proto3" json:"lift_pauses,omitempty"` // that jobs have asked for
+	Edition              *uint32                `protobuf:"varint,34,opt,name=edition,proto3,oneof" json:"edition,omitempty"`
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -1764,6 +1765,13 @@ func (x *UpdateQueue) GetLiftPauses() bool {
 	return false
 }
 
+func (x *UpdateQueue) GetEdition() uint32 {
+	if x != nil && x.Edition != nil {
+		return *x.Edition
+	}
+	return 0
+}
+
 type TopicList struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Names         []string               `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"`
@@ -2011,7 +2019,7 @@ func (x *TrimFinished) GetSpareBytes() int64 {
 	return 0
 }
 
-// CreateTask returns or deletes all messages of a queue that match a filter. The leader carries it out in steps.
+// CreateTask returns, stops or deletes all messages of a queue that match a filter. The leader carries it out in steps.
 type CreateTask struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Queue         string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
@@ -2021,6 +2029,7 @@ type CreateTask struct {
 	Max           uint64                 `protobuf:"varint,5,opt,name=max,proto3" json:"max,omitempty"`                              // messages; 0: all
 	MustMove      bool                   `protobuf:"varint,6,opt,name=must_move,json=mustMove,proto3" json:"must_move,omitempty"`    // the task fails at a message that has no queue to go to, or a full one
 	Cancel        *Cancel                `protobuf:"bytes,7,opt,name=cancel,proto3" json:"cancel,omitempty"`                         // without return
+	Stop          *SignalMessage         `protobuf:"bytes,8,opt,name=stop,proto3" json:"stop,omitempty"`                             // without a job, and instead of return and cancel
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2100,6 +2109,13 @@ func (x *CreateTask) GetMustMove() bool {
 func (x *CreateTask) GetCancel() *Cancel {
 	if x != nil {
 		return x.Cancel
+	}
+	return nil
+}
+
+func (x *CreateTask) GetStop() *SignalMessage {
+	if x != nil {
+		return x.Stop
 	}
 	return nil
 }
@@ -6256,7 +6272,7 @@ type Task struct {
 	CannotMoveSteps *Error                 `protobuf:"bytes,18,opt,name=cannot_move_steps,json=cannotMoveSteps,proto3" json:"cannot_move_steps,omitempty"` // the permission that its creator lacks for that; absent: none
 	Warning         *Warning               `protobuf:"bytes,19,opt,name=warning,proto3" json:"warning,omitempty"`                                          // the first one
 	Warned          uint64                 `protobuf:"varint,20,opt,name=warned,proto3" json:"warned,omitempty"`                                           // messages with a warning
-	Can             []*Right               `protobuf:"bytes,21,rep,name=can,proto3" json:"can,omitempty"`                                                  // of its creator, if it has a redo
+	Can             []*Right               `protobuf:"bytes,21,rep,name=can,proto3" json:"can,omitempty"`                                                  // of its creator, if it has a redo or a stop
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -8039,7 +8055,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\"[\n" +
 	"\vCreateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
-	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\xc7\x0f\n" +
+	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\xf8\x0f\n" +
 	"\vUpdateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\"\n" +
 	"\n" +
@@ -8080,7 +8096,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\bworkflow\x18\x1f \x01(\rB\x04\x88\xb5\x18\x04H\x17R\bworkflow\x88\x01\x01\x12\"\n" +
 	"\aon_dead\x18  \x01(\tB\x04\x88\xb5\x18\x04H\x18R\x06onDead\x88\x01\x01\x12%\n" +
 	"\vlift_pauses\x18! \x01(\bB\x04\x88\xb5\x18\x05R\n" +
-	"liftPausesB\r\n" +
+	"liftPauses\x12#\n" +
+	"\aedition\x18\" \x01(\rB\x04\x88\xb5\x18\x06H\x19R\aedition\x88\x01\x01B\r\n" +
 	"\v_max_lengthB\x17\n" +
 	"\x15_visibility_timeout_sB\x0f\n" +
 	"\r_max_attemptsB\x10\n" +
@@ -8107,7 +8124,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x0f_fresh_attemptsB\v\n" +
 	"\t_workflowB\n" +
 	"\n" +
-	"\b_on_dead\"!\n" +
+	"\b_on_deadB\n" +
+	"\n" +
+	"\b_edition\"!\n" +
 	"\tTopicList\x12\x14\n" +
 	"\x05names\x18\x01 \x03(\tR\x05names\"!\n" +
 	"\x0fDeleteIdleQueue\x12\x0e\n" +
@@ -8122,7 +8141,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\fTrimFinished\x12\x18\n" +
 	"\apercent\x18\x01 \x01(\rR\apercent\x12%\n" +
 	"\vspare_bytes\x18\x02 \x01(\x03B\x04\x88\xb5\x18\x04R\n" +
-	"spareBytes\"\x9d\x02\n" +
+	"spareBytes\"\xd5\x02\n" +
 	"\n" +
 	"CreateTask\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12:\n" +
@@ -8132,7 +8151,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"per_second\x18\x04 \x01(\rR\tperSecond\x12\x10\n" +
 	"\x03max\x18\x05 \x01(\x04R\x03max\x12!\n" +
 	"\tmust_move\x18\x06 \x01(\bB\x04\x88\xb5\x18\x02R\bmustMove\x123\n" +
-	"\x06cancel\x18\a \x01(\v2\x15.fastqueue.fsm.CancelB\x04\x88\xb5\x18\x05R\x06cancel\"t\n" +
+	"\x06cancel\x18\a \x01(\v2\x15.fastqueue.fsm.CancelB\x04\x88\xb5\x18\x05R\x06cancel\x126\n" +
+	"\x04stop\x18\b \x01(\v2\x1c.fastqueue.fsm.SignalMessageB\x04\x88\xb5\x18\x06R\x04stop\"t\n" +
 	"\bStepTask\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x18\n" +
@@ -8779,25 +8799,26 @@ var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(*Tag)(nil),               // 107: fastqueue.fsm.Tag
 	(*MessageReturn)(nil),     // 108: fastqueue.fsm.MessageReturn
 	(*Cancel)(nil),            // 109: fastqueue.fsm.Cancel
-	(*ListSets)(nil),          // 110: fastqueue.fsm.admin.ListSets
-	(*GetSet)(nil),            // 111: fastqueue.fsm.admin.GetSet
-	(*Receipt)(nil),           // 112: fastqueue.fsm.Receipt
-	(MessageState)(0),         // 113: fastqueue.fsm.MessageState
-	(*Attribute)(nil),         // 114: fastqueue.fsm.Attribute
-	(*Error)(nil),             // 115: fastqueue.fsm.Error
-	(*SetList)(nil),           // 116: fastqueue.fsm.admin.SetList
-	(*Set)(nil),               // 117: fastqueue.fsm.admin.Set
-	(*JobPause)(nil),          // 118: fastqueue.fsm.JobPause
-	(*NewMessage)(nil),        // 119: fastqueue.fsm.NewMessage
-	(*Message)(nil),           // 120: fastqueue.fsm.Message
-	(*Failure)(nil),           // 121: fastqueue.fsm.Failure
-	(*Waiting)(nil),           // 122: fastqueue.fsm.Waiting
-	(*Step)(nil),              // 123: fastqueue.fsm.Step
-	(*Stop)(nil),              // 124: fastqueue.fsm.Stop
-	(*Rollback)(nil),          // 125: fastqueue.fsm.Rollback
-	(*QueueTopics)(nil),       // 126: fastqueue.fsm.QueueTopics
-	(*Burst)(nil),             // 127: fastqueue.fsm.Burst
-	(*Warning)(nil),           // 128: fastqueue.fsm.Warning
+	(*SignalMessage)(nil),     // 110: fastqueue.fsm.SignalMessage
+	(*ListSets)(nil),          // 111: fastqueue.fsm.admin.ListSets
+	(*GetSet)(nil),            // 112: fastqueue.fsm.admin.GetSet
+	(*Receipt)(nil),           // 113: fastqueue.fsm.Receipt
+	(MessageState)(0),         // 114: fastqueue.fsm.MessageState
+	(*Attribute)(nil),         // 115: fastqueue.fsm.Attribute
+	(*Error)(nil),             // 116: fastqueue.fsm.Error
+	(*SetList)(nil),           // 117: fastqueue.fsm.admin.SetList
+	(*Set)(nil),               // 118: fastqueue.fsm.admin.Set
+	(*JobPause)(nil),          // 119: fastqueue.fsm.JobPause
+	(*NewMessage)(nil),        // 120: fastqueue.fsm.NewMessage
+	(*Message)(nil),           // 121: fastqueue.fsm.Message
+	(*Failure)(nil),           // 122: fastqueue.fsm.Failure
+	(*Waiting)(nil),           // 123: fastqueue.fsm.Waiting
+	(*Step)(nil),              // 124: fastqueue.fsm.Step
+	(*Stop)(nil),              // 125: fastqueue.fsm.Stop
+	(*Rollback)(nil),          // 126: fastqueue.fsm.Rollback
+	(*QueueTopics)(nil),       // 127: fastqueue.fsm.QueueTopics
+	(*Burst)(nil),             // 128: fastqueue.fsm.Burst
+	(*Warning)(nil),           // 129: fastqueue.fsm.Warning
 }
 var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
 	84,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
@@ -8822,110 +8843,111 @@ var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
 	63,  // 19: fastqueue.fsm.admin.CreateTask.filter:type_name -> fastqueue.fsm.admin.MessageFilter
 	108, // 20: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
 	109, // 21: fastqueue.fsm.admin.CreateTask.cancel:type_name -> fastqueue.fsm.Cancel
-	73,  // 22: fastqueue.fsm.admin.CreateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	73,  // 23: fastqueue.fsm.admin.UpdateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	105, // 24: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
-	42,  // 25: fastqueue.fsm.admin.Query.get_user:type_name -> fastqueue.fsm.admin.GetUser
-	45,  // 26: fastqueue.fsm.admin.Query.list_queues:type_name -> fastqueue.fsm.admin.ListQueues
-	50,  // 27: fastqueue.fsm.admin.Query.get_keys:type_name -> fastqueue.fsm.admin.GetKeys
-	52,  // 28: fastqueue.fsm.admin.Query.check_principal:type_name -> fastqueue.fsm.admin.CheckPrincipal
-	49,  // 29: fastqueue.fsm.admin.Query.get_queue:type_name -> fastqueue.fsm.admin.GetQueue
-	54,  // 30: fastqueue.fsm.admin.Query.list_users:type_name -> fastqueue.fsm.admin.ListUsers
-	55,  // 31: fastqueue.fsm.admin.Query.list_api_keys:type_name -> fastqueue.fsm.admin.ListAPIKeys
-	56,  // 32: fastqueue.fsm.admin.Query.list_join_keys:type_name -> fastqueue.fsm.admin.ListJoinKeys
-	60,  // 33: fastqueue.fsm.admin.Query.peek_messages:type_name -> fastqueue.fsm.admin.PeekMessages
-	57,  // 34: fastqueue.fsm.admin.Query.list_tasks:type_name -> fastqueue.fsm.admin.ListTasks
-	51,  // 35: fastqueue.fsm.admin.Query.check_backup:type_name -> fastqueue.fsm.admin.CheckBackup
-	59,  // 36: fastqueue.fsm.admin.Query.list_audit:type_name -> fastqueue.fsm.admin.ListAudit
-	46,  // 37: fastqueue.fsm.admin.Query.list_groups:type_name -> fastqueue.fsm.admin.ListGroups
-	47,  // 38: fastqueue.fsm.admin.Query.list_schedules:type_name -> fastqueue.fsm.admin.ListSchedules
-	58,  // 39: fastqueue.fsm.admin.Query.find_api_key:type_name -> fastqueue.fsm.admin.FindAPIKey
-	43,  // 40: fastqueue.fsm.admin.Query.check_leases:type_name -> fastqueue.fsm.admin.CheckLeases
-	110, // 41: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
-	111, // 42: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
-	93,  // 43: fastqueue.fsm.admin.Query.list_issuers:type_name -> fastqueue.fsm.admin.ListIssuers
-	48,  // 44: fastqueue.fsm.admin.Query.check_schedule_name:type_name -> fastqueue.fsm.admin.CheckScheduleName
-	61,  // 45: fastqueue.fsm.admin.Query.find_jobs:type_name -> fastqueue.fsm.admin.FindJobs
-	101, // 46: fastqueue.fsm.admin.Query.list_quotas:type_name -> fastqueue.fsm.admin.ListQuotas
-	112, // 47: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
-	107, // 48: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
-	104, // 49: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
-	104, // 50: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
-	63,  // 51: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
-	64,  // 52: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
-	76,  // 53: fastqueue.fsm.admin.FoundJobs.jobs:type_name -> fastqueue.fsm.admin.PeekedMessage
-	113, // 54: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
-	114, // 55: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
-	113, // 56: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
-	115, // 57: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
-	88,  // 58: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
-	77,  // 59: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
-	78,  // 60: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
-	79,  // 61: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	66,  // 62: fastqueue.fsm.admin.QueryResult.users:type_name -> fastqueue.fsm.admin.UserList
-	67,  // 63: fastqueue.fsm.admin.QueryResult.api_keys:type_name -> fastqueue.fsm.admin.APIKeyList
-	68,  // 64: fastqueue.fsm.admin.QueryResult.join_keys:type_name -> fastqueue.fsm.admin.JoinKeyList
-	75,  // 65: fastqueue.fsm.admin.QueryResult.peek:type_name -> fastqueue.fsm.admin.PeekResult
-	69,  // 66: fastqueue.fsm.admin.QueryResult.tasks:type_name -> fastqueue.fsm.admin.TaskList
-	53,  // 67: fastqueue.fsm.admin.QueryResult.caller:type_name -> fastqueue.fsm.admin.Caller
-	74,  // 68: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
-	70,  // 69: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
-	72,  // 70: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
-	89,  // 71: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
-	44,  // 72: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
-	116, // 73: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
-	117, // 74: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
-	94,  // 75: fastqueue.fsm.admin.QueryResult.issuers:type_name -> fastqueue.fsm.admin.IssuerList
-	62,  // 76: fastqueue.fsm.admin.QueryResult.found:type_name -> fastqueue.fsm.admin.FoundJobs
-	103, // 77: fastqueue.fsm.admin.QueryResult.quotas:type_name -> fastqueue.fsm.admin.QuotaList
-	88,  // 78: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
-	89,  // 79: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
-	85,  // 80: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	83,  // 81: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
-	71,  // 82: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
-	118, // 83: fastqueue.fsm.admin.GroupInfo.pause:type_name -> fastqueue.fsm.JobPause
-	73,  // 84: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
-	119, // 85: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
-	97,  // 86: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
-	76,  // 87: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
-	64,  // 88: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
-	120, // 89: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
-	113, // 90: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
-	121, // 91: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
-	122, // 92: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
-	123, // 93: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
-	124, // 94: fastqueue.fsm.admin.PeekedMessage.stop:type_name -> fastqueue.fsm.Stop
-	125, // 95: fastqueue.fsm.admin.PeekedMessage.rollback:type_name -> fastqueue.fsm.Rollback
-	79,  // 96: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
-	86,  // 97: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
-	85,  // 98: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	106, // 99: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
-	82,  // 100: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
-	126, // 101: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
-	81,  // 102: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
-	80,  // 103: fastqueue.fsm.admin.QueueInfo.blocked_by:type_name -> fastqueue.fsm.admin.Blocker
-	118, // 104: fastqueue.fsm.admin.QueueInfo.pause:type_name -> fastqueue.fsm.JobPause
-	0,   // 105: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
-	32,  // 106: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
-	127, // 107: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
-	115, // 108: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
-	115, // 109: fastqueue.fsm.admin.Task.cannot_move_steps:type_name -> fastqueue.fsm.Error
-	128, // 110: fastqueue.fsm.admin.Task.warning:type_name -> fastqueue.fsm.Warning
-	104, // 111: fastqueue.fsm.admin.Task.can:type_name -> fastqueue.fsm.Right
-	104, // 112: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
-	95,  // 113: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
-	104, // 114: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
-	91,  // 115: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
-	107, // 116: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
-	104, // 117: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
-	90,  // 118: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
-	96,  // 119: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
-	102, // 120: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
-	121, // [121:121] is the sub-list for method output_type
-	121, // [121:121] is the sub-list for method input_type
-	121, // [121:121] is the sub-list for extension type_name
-	121, // [121:121] is the sub-list for extension extendee
-	0,   // [0:121] is the sub-list for field type_name
+	110, // 22: fastqueue.fsm.admin.CreateTask.stop:type_name -> fastqueue.fsm.SignalMessage
+	73,  // 23: fastqueue.fsm.admin.CreateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	73,  // 24: fastqueue.fsm.admin.UpdateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	105, // 25: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
+	42,  // 26: fastqueue.fsm.admin.Query.get_user:type_name -> fastqueue.fsm.admin.GetUser
+	45,  // 27: fastqueue.fsm.admin.Query.list_queues:type_name -> fastqueue.fsm.admin.ListQueues
+	50,  // 28: fastqueue.fsm.admin.Query.get_keys:type_name -> fastqueue.fsm.admin.GetKeys
+	52,  // 29: fastqueue.fsm.admin.Query.check_principal:type_name -> fastqueue.fsm.admin.CheckPrincipal
+	49,  // 30: fastqueue.fsm.admin.Query.get_queue:type_name -> fastqueue.fsm.admin.GetQueue
+	54,  // 31: fastqueue.fsm.admin.Query.list_users:type_name -> fastqueue.fsm.admin.ListUsers
+	55,  // 32: fastqueue.fsm.admin.Query.list_api_keys:type_name -> fastqueue.fsm.admin.ListAPIKeys
+	56,  // 33: fastqueue.fsm.admin.Query.list_join_keys:type_name -> fastqueue.fsm.admin.ListJoinKeys
+	60,  // 34: fastqueue.fsm.admin.Query.peek_messages:type_name -> fastqueue.fsm.admin.PeekMessages
+	57,  // 35: fastqueue.fsm.admin.Query.list_tasks:type_name -> fastqueue.fsm.admin.ListTasks
+	51,  // 36: fastqueue.fsm.admin.Query.check_backup:type_name -> fastqueue.fsm.admin.CheckBackup
+	59,  // 37: fastqueue.fsm.admin.Query.list_audit:type_name -> fastqueue.fsm.admin.ListAudit
+	46,  // 38: fastqueue.fsm.admin.Query.list_groups:type_name -> fastqueue.fsm.admin.ListGroups
+	47,  // 39: fastqueue.fsm.admin.Query.list_schedules:type_name -> fastqueue.fsm.admin.ListSchedules
+	58,  // 40: fastqueue.fsm.admin.Query.find_api_key:type_name -> fastqueue.fsm.admin.FindAPIKey
+	43,  // 41: fastqueue.fsm.admin.Query.check_leases:type_name -> fastqueue.fsm.admin.CheckLeases
+	111, // 42: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
+	112, // 43: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
+	93,  // 44: fastqueue.fsm.admin.Query.list_issuers:type_name -> fastqueue.fsm.admin.ListIssuers
+	48,  // 45: fastqueue.fsm.admin.Query.check_schedule_name:type_name -> fastqueue.fsm.admin.CheckScheduleName
+	61,  // 46: fastqueue.fsm.admin.Query.find_jobs:type_name -> fastqueue.fsm.admin.FindJobs
+	101, // 47: fastqueue.fsm.admin.Query.list_quotas:type_name -> fastqueue.fsm.admin.ListQuotas
+	113, // 48: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
+	107, // 49: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
+	104, // 50: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
+	104, // 51: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
+	63,  // 52: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
+	64,  // 53: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
+	76,  // 54: fastqueue.fsm.admin.FoundJobs.jobs:type_name -> fastqueue.fsm.admin.PeekedMessage
+	114, // 55: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
+	115, // 56: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
+	114, // 57: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
+	116, // 58: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
+	88,  // 59: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
+	77,  // 60: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
+	78,  // 61: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
+	79,  // 62: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	66,  // 63: fastqueue.fsm.admin.QueryResult.users:type_name -> fastqueue.fsm.admin.UserList
+	67,  // 64: fastqueue.fsm.admin.QueryResult.api_keys:type_name -> fastqueue.fsm.admin.APIKeyList
+	68,  // 65: fastqueue.fsm.admin.QueryResult.join_keys:type_name -> fastqueue.fsm.admin.JoinKeyList
+	75,  // 66: fastqueue.fsm.admin.QueryResult.peek:type_name -> fastqueue.fsm.admin.PeekResult
+	69,  // 67: fastqueue.fsm.admin.QueryResult.tasks:type_name -> fastqueue.fsm.admin.TaskList
+	53,  // 68: fastqueue.fsm.admin.QueryResult.caller:type_name -> fastqueue.fsm.admin.Caller
+	74,  // 69: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
+	70,  // 70: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
+	72,  // 71: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
+	89,  // 72: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
+	44,  // 73: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
+	117, // 74: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
+	118, // 75: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
+	94,  // 76: fastqueue.fsm.admin.QueryResult.issuers:type_name -> fastqueue.fsm.admin.IssuerList
+	62,  // 77: fastqueue.fsm.admin.QueryResult.found:type_name -> fastqueue.fsm.admin.FoundJobs
+	103, // 78: fastqueue.fsm.admin.QueryResult.quotas:type_name -> fastqueue.fsm.admin.QuotaList
+	88,  // 79: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
+	89,  // 80: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
+	85,  // 81: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	83,  // 82: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
+	71,  // 83: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
+	119, // 84: fastqueue.fsm.admin.GroupInfo.pause:type_name -> fastqueue.fsm.JobPause
+	73,  // 85: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
+	120, // 86: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
+	97,  // 87: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
+	76,  // 88: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
+	64,  // 89: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
+	121, // 90: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
+	114, // 91: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
+	122, // 92: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
+	123, // 93: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
+	124, // 94: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
+	125, // 95: fastqueue.fsm.admin.PeekedMessage.stop:type_name -> fastqueue.fsm.Stop
+	126, // 96: fastqueue.fsm.admin.PeekedMessage.rollback:type_name -> fastqueue.fsm.Rollback
+	79,  // 97: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
+	86,  // 98: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
+	85,  // 99: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	106, // 100: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
+	82,  // 101: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
+	127, // 102: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
+	81,  // 103: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
+	80,  // 104: fastqueue.fsm.admin.QueueInfo.blocked_by:type_name -> fastqueue.fsm.admin.Blocker
+	119, // 105: fastqueue.fsm.admin.QueueInfo.pause:type_name -> fastqueue.fsm.JobPause
+	0,   // 106: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
+	32,  // 107: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
+	128, // 108: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
+	116, // 109: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
+	116, // 110: fastqueue.fsm.admin.Task.cannot_move_steps:type_name -> fastqueue.fsm.Error
+	129, // 111: fastqueue.fsm.admin.Task.warning:type_name -> fastqueue.fsm.Warning
+	104, // 112: fastqueue.fsm.admin.Task.can:type_name -> fastqueue.fsm.Right
+	104, // 113: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
+	95,  // 114: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
+	104, // 115: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
+	91,  // 116: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
+	107, // 117: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
+	104, // 118: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
+	90,  // 119: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
+	96,  // 120: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
+	102, // 121: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
+	122, // [122:122] is the sub-list for method output_type
+	122, // [122:122] is the sub-list for method input_type
+	122, // [122:122] is the sub-list for extension type_name
+	122, // [122:122] is the sub-list for extension extendee
+	0,   // [0:122] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_admin_proto_init() }

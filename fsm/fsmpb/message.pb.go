@@ -1264,6 +1264,7 @@ type MessageReturn struct {
 	RedoCalls     []string       `protobuf:"bytes,15,rep,name=redo_calls,json=redoCalls,proto3" json:"redo_calls,omitempty"`        // names in redo whose successful children run again
 	KeepSignals   bool           `protobuf:"varint,16,opt,name=keep_signals,json=keepSignals,proto3" json:"keep_signals,omitempty"` // a retry keeps the signal of which its job has died
 	Pause         *PauseRequest  `protobuf:"bytes,17,opt,name=pause,proto3" json:"pause,omitempty"`                                 // only with the receipt of a delivery
+	Technical     bool           `protobuf:"varint,18,opt,name=technical,proto3" json:"technical,omitempty"`                        // with dead: no handler has decided to give up
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1415,6 +1416,13 @@ func (x *MessageReturn) GetPause() *PauseRequest {
 		return x.Pause
 	}
 	return nil
+}
+
+func (x *MessageReturn) GetTechnical() bool {
+	if x != nil {
+		return x.Technical
+	}
+	return false
 }
 
 // Wait delays a job until the delay of its return ends, a signal comes, or its children have ended. See fsm/step_wait.go.
@@ -1870,6 +1878,7 @@ type SignalMessage struct {
 	IdempotencyKey *IdempotencyKey        `protobuf:"bytes,5,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"` // absent: the client does not retry the request
 	Stop           bool                   `protobuf:"varint,6,opt,name=stop,proto3" json:"stop,omitempty"`                                          // stops the job instead, with value as the reason
 	Force          bool                   `protobuf:"varint,7,opt,name=force,proto3" json:"force,omitempty"`                                        // with stop: the commit of the dead job had no effect
+	BeforeCommit   bool                   `protobuf:"varint,8,opt,name=before_commit,json=beforeCommit,proto3" json:"before_commit,omitempty"`      // with stop: it is rejected if it comes too late for a rollback
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -1949,6 +1958,13 @@ func (x *SignalMessage) GetStop() bool {
 func (x *SignalMessage) GetForce() bool {
 	if x != nil {
 		return x.Force
+	}
+	return false
+}
+
+func (x *SignalMessage) GetBeforeCommit() bool {
+	if x != nil {
+		return x.BeforeCommit
 	}
 	return false
 }
@@ -2306,6 +2322,7 @@ type ReceiveResult struct {
 	MaxAttempts   *uint32                `protobuf:"varint,6,opt,name=max_attempts,json=maxAttempts,proto3,oneof" json:"max_attempts,omitempty"` // of the queue. Only with ReceiveMessage.history and deliveries
 	Workflow      *bool                  `protobuf:"varint,7,opt,name=workflow,proto3,oneof" json:"workflow,omitempty"`                          // of the queue. Only with ReceiveMessage.tries and deliveries
 	Rollbacks     bool                   `protobuf:"varint,8,opt,name=rollbacks,proto3" json:"rollbacks,omitempty"`                              // as in ReceiveMessage. Only with deliveries
+	Edition       uint32                 `protobuf:"varint,9,opt,name=edition,proto3" json:"edition,omitempty"`                                  // of the queue, from 1 on. Only with rollbacks
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2394,6 +2411,13 @@ func (x *ReceiveResult) GetRollbacks() bool {
 		return x.Rollbacks
 	}
 	return false
+}
+
+func (x *ReceiveResult) GetEdition() uint32 {
+	if x != nil {
+		return x.Edition
+	}
+	return 0
 }
 
 // Delivery is one received message. The content is added after the commit, outside the state
@@ -3073,6 +3097,7 @@ type QueueSettings struct {
 	DeleteWhenIdleS      uint32                 `protobuf:"varint,29,opt,name=delete_when_idle_s,json=deleteWhenIdleS,proto3" json:"delete_when_idle_s,omitempty"`                  // 0: the queue is permanent. Never changes
 	Workflow             uint32                 `protobuf:"varint,30,opt,name=workflow,proto3" json:"workflow,omitempty"`                                                           // 1: see fsm/workflow.go
 	OnDead               string                 `protobuf:"bytes,31,opt,name=on_dead,json=onDead,proto3" json:"on_dead,omitempty"`                                                  // name of the queue that gets a notice of each death
+	Edition              uint32                 `protobuf:"varint,32,opt,name=edition,proto3" json:"edition,omitempty"`                                                             // 0: the first one. See fsm/edition.go
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -3322,6 +3347,13 @@ func (x *QueueSettings) GetOnDead() string {
 		return x.OnDead
 	}
 	return ""
+}
+
+func (x *QueueSettings) GetEdition() uint32 {
+	if x != nil {
+		return x.Edition
+	}
+	return 0
 }
 
 type Tag struct {
@@ -4561,8 +4593,9 @@ type Failure struct {
 	FailedMs      int64                  `protobuf:"varint,3,opt,name=failed_ms,json=failedMs,proto3" json:"failed_ms,omitempty"`
 	UntilMs       int64                  `protobuf:"varint,4,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"` // end of the delay that followed; 0: there was none
 	Worker        string                 `protobuf:"bytes,5,opt,name=worker,proto3" json:"worker,omitempty"`
-	Error         string                 `protobuf:"bytes,6,opt,name=error,proto3" json:"error,omitempty"`      // the text before the first colon groups dead letters
-	Counted       bool                   `protobuf:"varint,7,opt,name=counted,proto3" json:"counted,omitempty"` // its receive had ReceiveMessage.tries
+	Error         string                 `protobuf:"bytes,6,opt,name=error,proto3" json:"error,omitempty"`                        // the text before the first colon groups dead letters
+	Counted       bool                   `protobuf:"varint,7,opt,name=counted,proto3" json:"counted,omitempty"`                   // its receive had ReceiveMessage.tries
+	BacksOff      bool                   `protobuf:"varint,8,opt,name=backs_off,json=backsOff,proto3" json:"backs_off,omitempty"` // the queue has chosen that delay, and not the worker
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4646,6 +4679,13 @@ func (x *Failure) GetCounted() bool {
 	return false
 }
 
+func (x *Failure) GetBacksOff() bool {
+	if x != nil {
+		return x.BacksOff
+	}
+	return false
+}
+
 // Content is the part of a message that the client sets.
 type Content struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -4653,7 +4693,8 @@ type Content struct {
 	Attributes []*Attribute           `protobuf:"bytes,2,rep,name=attributes,proto3" json:"attributes,omitempty"` // sorted by name
 	// AWSTraceHeader of SQS, which does not count for the size. Commands contain a Content as bytes, so the leader cannot check
 	// this level. The node must.
-	TraceHeader   string `protobuf:"bytes,3,opt,name=trace_header,json=traceHeader,proto3" json:"trace_header,omitempty"`
+	TraceHeader   string       `protobuf:"bytes,3,opt,name=trace_header,json=traceHeader,proto3" json:"trace_header,omitempty"`
+	Compensates   *Compensated `protobuf:"bytes,4,opt,name=compensates,proto3" json:"compensates,omitempty"` // only a rollback sets it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4709,6 +4750,142 @@ func (x *Content) GetTraceHeader() string {
 	return ""
 }
 
+func (x *Content) GetCompensates() *Compensated {
+	if x != nil {
+		return x.Compensates
+	}
+	return nil
+}
+
+// Compensated tells a compensation what it undoes.
+type Compensated struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Queue         string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	Job           uint64                 `protobuf:"varint,2,opt,name=job,proto3" json:"job,omitempty"`
+	Step          string                 `protobuf:"bytes,3,opt,name=step,proto3" json:"step,omitempty"`     // the name of the step or call
+	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"` // of the stop
+	IsCall        bool                   `protobuf:"varint,5,opt,name=is_call,json=isCall,proto3" json:"is_call,omitempty"`
+	Values        []*SavedValue          `protobuf:"bytes,6,rep,name=values,proto3" json:"values,omitempty"` // of the step, or of each child. Empty: nothing was saved
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Compensated) Reset() {
+	*x = Compensated{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Compensated) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Compensated) ProtoMessage() {}
+
+func (x *Compensated) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Compensated.ProtoReflect.Descriptor instead.
+func (*Compensated) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{49}
+}
+
+func (x *Compensated) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *Compensated) GetJob() uint64 {
+	if x != nil {
+		return x.Job
+	}
+	return 0
+}
+
+func (x *Compensated) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
+func (x *Compensated) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Compensated) GetIsCall() bool {
+	if x != nil {
+		return x.IsCall
+	}
+	return false
+}
+
+func (x *Compensated) GetValues() []*SavedValue {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+type SavedValue struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Value         *string                `protobuf:"bytes,1,opt,name=value,proto3,oneof" json:"value,omitempty"` // absent: it has not succeeded
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SavedValue) Reset() {
+	*x = SavedValue{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SavedValue) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SavedValue) ProtoMessage() {}
+
+func (x *SavedValue) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SavedValue.ProtoReflect.Descriptor instead.
+func (*SavedValue) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{50}
+}
+
+func (x *SavedValue) GetValue() string {
+	if x != nil && x.Value != nil {
+		return *x.Value
+	}
+	return ""
+}
+
 type Attribute struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Name     string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -4724,7 +4901,7 @@ type Attribute struct {
 
 func (x *Attribute) Reset() {
 	*x = Attribute{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4736,7 +4913,7 @@ func (x *Attribute) String() string {
 func (*Attribute) ProtoMessage() {}
 
 func (x *Attribute) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4749,7 +4926,7 @@ func (x *Attribute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attribute.ProtoReflect.Descriptor instead.
 func (*Attribute) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{49}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Attribute) GetName() string {
@@ -4904,7 +5081,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\rReturnMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x126\n" +
 	"\areturns\x18\x02 \x03(\v2\x1c.fastqueue.fsm.MessageReturnR\areturns\x12L\n" +
-	"\x0fidempotency_key\x18\x03 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyB\x04\x88\xb5\x18\x04R\x0eidempotencyKey\"\xa7\x05\n" +
+	"\x0fidempotency_key\x18\x03 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyB\x04\x88\xb5\x18\x04R\x0eidempotencyKey\"\xcb\x05\n" +
 	"\rMessageReturn\x120\n" +
 	"\areceipt\x18\x01 \x01(\v2\x16.fastqueue.fsm.ReceiptR\areceipt\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1c\n" +
@@ -4925,7 +5102,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\n" +
 	"redo_calls\x18\x0f \x03(\tB\x04\x88\xb5\x18\x05R\tredoCalls\x12'\n" +
 	"\fkeep_signals\x18\x10 \x01(\bB\x04\x88\xb5\x18\x05R\vkeepSignals\x127\n" +
-	"\x05pause\x18\x11 \x01(\v2\x1b.fastqueue.fsm.PauseRequestB\x04\x88\xb5\x18\x05R\x05pauseB\n" +
+	"\x05pause\x18\x11 \x01(\v2\x1b.fastqueue.fsm.PauseRequestB\x04\x88\xb5\x18\x05R\x05pause\x12\"\n" +
+	"\ttechnical\x18\x12 \x01(\bB\x04\x88\xb5\x18\x06R\ttechnicalB\n" +
 	"\n" +
 	"\b_delay_s\"\x9e\x03\n" +
 	"\x04Wait\x12+\n" +
@@ -4964,7 +5142,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x0eunread_signals\x18\x03 \x03(\rR\runreadSignals\x12\x1e\n" +
 	"\n" +
 	"unreported\x18\x04 \x01(\bR\n" +
-	"unreported\"\xf7\x01\n" +
+	"unreported\"\xa2\x02\n" +
 	"\rSignalMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12(\n" +
 	"\x03job\x18\x02 \x01(\v2\x16.fastqueue.fsm.ReceiptR\x03job\x12\x12\n" +
@@ -4972,7 +5150,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x05value\x18\x04 \x01(\tR\x05value\x12F\n" +
 	"\x0fidempotency_key\x18\x05 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\x12\x18\n" +
 	"\x04stop\x18\x06 \x01(\bB\x04\x88\xb5\x18\x04R\x04stop\x12\x1a\n" +
-	"\x05force\x18\a \x01(\bB\x04\x88\xb5\x18\x05R\x05force\"\xb7\x01\n" +
+	"\x05force\x18\a \x01(\bB\x04\x88\xb5\x18\x05R\x05force\x12)\n" +
+	"\rbefore_commit\x18\b \x01(\bB\x04\x88\xb5\x18\x06R\fbeforeCommit\"\xb7\x01\n" +
 	"\aReceipt\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\x04R\x05queue\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x1a\n" +
@@ -5003,7 +5182,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\rSendException\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\rR\x05index\x12\x1c\n" +
 	"\tduplicate\x18\x02 \x01(\x04R\tduplicate\x12*\n" +
-	"\x05error\x18\x03 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\"\xf0\x02\n" +
+	"\x05error\x18\x03 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\"\x90\x03\n" +
 	"\rReceiveResult\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\x04R\x05queue\x127\n" +
 	"\n" +
@@ -5016,7 +5195,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\alimited\x18\x05 \x01(\bB\x04\x88\xb5\x18\x02R\alimited\x12,\n" +
 	"\fmax_attempts\x18\x06 \x01(\rB\x04\x88\xb5\x18\x03H\x00R\vmaxAttempts\x88\x01\x01\x12%\n" +
 	"\bworkflow\x18\a \x01(\bB\x04\x88\xb5\x18\x04H\x01R\bworkflow\x88\x01\x01\x12\"\n" +
-	"\trollbacks\x18\b \x01(\bB\x04\x88\xb5\x18\x05R\trollbacksB\x0f\n" +
+	"\trollbacks\x18\b \x01(\bB\x04\x88\xb5\x18\x05R\trollbacks\x12\x1e\n" +
+	"\aedition\x18\t \x01(\rB\x04\x88\xb5\x18\x06R\aeditionB\x0f\n" +
 	"\r_max_attemptsB\v\n" +
 	"\t_workflow\"\xf8\x05\n" +
 	"\bDelivery\x12\x16\n" +
@@ -5078,7 +5258,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\fR\x04name\x12!\n" +
 	"\frequest_hash\x18\x03 \x01(\fR\vrequestHash\x12\x16\n" +
-	"\x06result\x18\x04 \x01(\fR\x06result\"\xea\t\n" +
+	"\x06result\x18\x04 \x01(\fR\x06result\"\x8a\n" +
+	"\n" +
 	"\rQueueSettings\x12\x1d\n" +
 	"\n" +
 	"max_length\x18\x01 \x01(\x04R\tmaxLength\x120\n" +
@@ -5114,7 +5295,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06topics\x18\x1c \x03(\tB\x04\x88\xb5\x18\x03R\x06topics\x121\n" +
 	"\x12delete_when_idle_s\x18\x1d \x01(\rB\x04\x88\xb5\x18\x03R\x0fdeleteWhenIdleS\x12 \n" +
 	"\bworkflow\x18\x1e \x01(\rB\x04\x88\xb5\x18\x04R\bworkflow\x12\x1d\n" +
-	"\aon_dead\x18\x1f \x01(\tB\x04\x88\xb5\x18\x04R\x06onDead\"/\n" +
+	"\aon_dead\x18\x1f \x01(\tB\x04\x88\xb5\x18\x04R\x06onDead\x12\x1e\n" +
+	"\aedition\x18  \x01(\rB\x04\x88\xb5\x18\x06R\aedition\"/\n" +
 	"\x03Tag\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value\"\xf9\v\n" +
@@ -5240,7 +5422,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x05topic\x18\f \x01(\tB\x04\x88\xb5\x18\x03R\x05topicB\t\n" +
 	"\a_keep_s\">\n" +
 	"\bFailures\x122\n" +
-	"\bfailures\x18\x01 \x03(\v2\x16.fastqueue.fsm.FailureR\bfailures\"\xcc\x01\n" +
+	"\bfailures\x18\x01 \x03(\v2\x16.fastqueue.fsm.FailureR\bfailures\"\xef\x01\n" +
 	"\aFailure\x12\x1a\n" +
 	"\bdelivery\x18\x01 \x01(\rR\bdelivery\x12\x1f\n" +
 	"\vreceived_ms\x18\x02 \x01(\x03R\n" +
@@ -5249,13 +5431,26 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\buntil_ms\x18\x04 \x01(\x03R\auntilMs\x12\x16\n" +
 	"\x06worker\x18\x05 \x01(\tR\x06worker\x12\x14\n" +
 	"\x05error\x18\x06 \x01(\tR\x05error\x12\x1e\n" +
-	"\acounted\x18\a \x01(\bB\x04\x88\xb5\x18\x04R\acounted\"\x80\x01\n" +
+	"\acounted\x18\a \x01(\bB\x04\x88\xb5\x18\x04R\acounted\x12!\n" +
+	"\tbacks_off\x18\b \x01(\bB\x04\x88\xb5\x18\x06R\bbacksOff\"\xc4\x01\n" +
 	"\aContent\x12\x12\n" +
 	"\x04body\x18\x01 \x01(\tR\x04body\x128\n" +
 	"\n" +
 	"attributes\x18\x02 \x03(\v2\x18.fastqueue.fsm.AttributeR\n" +
 	"attributes\x12'\n" +
-	"\ftrace_header\x18\x03 \x01(\tB\x04\x88\xb5\x18\x02R\vtraceHeader\"\x8f\x01\n" +
+	"\ftrace_header\x18\x03 \x01(\tB\x04\x88\xb5\x18\x02R\vtraceHeader\x12B\n" +
+	"\vcompensates\x18\x04 \x01(\v2\x1a.fastqueue.fsm.CompensatedB\x04\x88\xb5\x18\x06R\vcompensates\"\xd1\x01\n" +
+	"\vCompensated\x12\x1a\n" +
+	"\x05queue\x18\x01 \x01(\tB\x04\x88\xb5\x18\x06R\x05queue\x12\x16\n" +
+	"\x03job\x18\x02 \x01(\x04B\x04\x88\xb5\x18\x06R\x03job\x12\x18\n" +
+	"\x04step\x18\x03 \x01(\tB\x04\x88\xb5\x18\x06R\x04step\x12\x1c\n" +
+	"\x06reason\x18\x04 \x01(\tB\x04\x88\xb5\x18\x06R\x06reason\x12\x1d\n" +
+	"\ais_call\x18\x05 \x01(\bB\x04\x88\xb5\x18\x06R\x06isCall\x127\n" +
+	"\x06values\x18\x06 \x03(\v2\x19.fastqueue.fsm.SavedValueB\x04\x88\xb5\x18\x06R\x06values\"7\n" +
+	"\n" +
+	"SavedValue\x12\x1f\n" +
+	"\x05value\x18\x01 \x01(\tB\x04\x88\xb5\x18\x06H\x00R\x05value\x88\x01\x01B\b\n" +
+	"\x06_value\"\x8f\x01\n" +
 	"\tAttribute\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
 	"\tdata_type\x18\x02 \x01(\tR\bdataType\x12#\n" +
@@ -5306,7 +5501,7 @@ func file_fsm_fsmpb_message_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_message_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
+var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
 var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(Verb)(0),                // 0: fastqueue.fsm.Verb
 	(IfExists)(0),            // 1: fastqueue.fsm.IfExists
@@ -5360,13 +5555,15 @@ var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(*Failures)(nil),         // 49: fastqueue.fsm.Failures
 	(*Failure)(nil),          // 50: fastqueue.fsm.Failure
 	(*Content)(nil),          // 51: fastqueue.fsm.Content
-	(*Attribute)(nil),        // 52: fastqueue.fsm.Attribute
-	(*Step)(nil),             // 53: fastqueue.fsm.Step
-	(*Try)(nil),              // 54: fastqueue.fsm.Try
-	(StepKind)(0),            // 55: fastqueue.fsm.StepKind
-	(*Warning)(nil),          // 56: fastqueue.fsm.Warning
-	(*QueueSteps)(nil),       // 57: fastqueue.fsm.QueueSteps
-	(*Parent)(nil),           // 58: fastqueue.fsm.Parent
+	(*Compensated)(nil),      // 52: fastqueue.fsm.Compensated
+	(*SavedValue)(nil),       // 53: fastqueue.fsm.SavedValue
+	(*Attribute)(nil),        // 54: fastqueue.fsm.Attribute
+	(*Step)(nil),             // 55: fastqueue.fsm.Step
+	(*Try)(nil),              // 56: fastqueue.fsm.Try
+	(StepKind)(0),            // 57: fastqueue.fsm.StepKind
+	(*Warning)(nil),          // 58: fastqueue.fsm.Warning
+	(*QueueSteps)(nil),       // 59: fastqueue.fsm.QueueSteps
+	(*Parent)(nil),           // 60: fastqueue.fsm.Parent
 }
 var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	4,  // 0: fastqueue.fsm.Principal.subject:type_name -> fastqueue.fsm.Subject
@@ -5383,8 +5580,8 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	21, // 11: fastqueue.fsm.DeleteMessage.cancel:type_name -> fastqueue.fsm.Cancel
 	14, // 12: fastqueue.fsm.ChangeVisibility.changes:type_name -> fastqueue.fsm.VisibilityChange
 	25, // 13: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
-	53, // 14: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
-	54, // 15: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
+	55, // 14: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
+	56, // 15: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
 	10, // 16: fastqueue.fsm.VisibilityChange.send:type_name -> fastqueue.fsm.QueuedMessage
 	18, // 17: fastqueue.fsm.VisibilityChange.rollback:type_name -> fastqueue.fsm.RollbackOptions
 	19, // 18: fastqueue.fsm.VisibilityChange.pause:type_name -> fastqueue.fsm.PauseRequest
@@ -5395,7 +5592,7 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	23, // 23: fastqueue.fsm.MessageReturn.restart:type_name -> fastqueue.fsm.Restart
 	22, // 24: fastqueue.fsm.MessageReturn.unread:type_name -> fastqueue.fsm.UnreadSignals
 	19, // 25: fastqueue.fsm.MessageReturn.pause:type_name -> fastqueue.fsm.PauseRequest
-	55, // 26: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
+	57, // 26: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
 	8,  // 27: fastqueue.fsm.Wait.children:type_name -> fastqueue.fsm.NewMessage
 	18, // 28: fastqueue.fsm.Wait.rollback:type_name -> fastqueue.fsm.RollbackOptions
 	10, // 29: fastqueue.fsm.RollbackOptions.on_rollback:type_name -> fastqueue.fsm.QueuedMessage
@@ -5410,15 +5607,15 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	26, // 38: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
 	48, // 39: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
 	50, // 40: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
-	53, // 41: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
-	54, // 42: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
+	55, // 41: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
+	56, // 42: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
 	26, // 43: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
 	27, // 44: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
-	56, // 45: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
+	58, // 45: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
 	33, // 46: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
 	26, // 47: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
 	2,  // 48: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
-	56, // 49: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
+	58, // 49: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
 	36, // 50: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
 	38, // 51: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
 	38, // 52: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
@@ -5429,20 +5626,22 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	46, // 57: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
 	43, // 58: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
 	42, // 59: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
-	57, // 60: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
+	59, // 60: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
 	41, // 61: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
 	40, // 62: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
 	20, // 63: fastqueue.fsm.Queue.pause:type_name -> fastqueue.fsm.JobPause
 	46, // 64: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
 	20, // 65: fastqueue.fsm.GroupRate.pause:type_name -> fastqueue.fsm.JobPause
-	58, // 66: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
+	60, // 66: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
 	50, // 67: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
-	52, // 68: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
-	69, // [69:69] is the sub-list for method output_type
-	69, // [69:69] is the sub-list for method input_type
-	69, // [69:69] is the sub-list for extension type_name
-	69, // [69:69] is the sub-list for extension extendee
-	0,  // [0:69] is the sub-list for field type_name
+	54, // 68: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
+	52, // 69: fastqueue.fsm.Content.compensates:type_name -> fastqueue.fsm.Compensated
+	53, // 70: fastqueue.fsm.Compensated.values:type_name -> fastqueue.fsm.SavedValue
+	71, // [71:71] is the sub-list for method output_type
+	71, // [71:71] is the sub-list for method input_type
+	71, // [71:71] is the sub-list for extension type_name
+	71, // [71:71] is the sub-list for extension extendee
+	0,  // [0:71] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_message_proto_init() }
@@ -5459,7 +5658,8 @@ func file_fsm_fsmpb_message_proto_init() {
 	file_fsm_fsmpb_message_proto_msgTypes[14].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[26].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[45].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[49].OneofWrappers = []any{
+	file_fsm_fsmpb_message_proto_msgTypes[50].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[51].OneofWrappers = []any{
 		(*Attribute_StringValue)(nil),
 		(*Attribute_BinaryValue)(nil),
 	}
@@ -5469,7 +5669,7 @@ func file_fsm_fsmpb_message_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_message_proto_rawDesc), len(file_fsm_fsmpb_message_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   50,
+			NumMessages:   52,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

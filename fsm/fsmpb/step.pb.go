@@ -183,6 +183,7 @@ type Step struct {
 	OtherNames    []string `protobuf:"bytes,27,rep,name=other_names,json=otherNames,proto3" json:"other_names,omitempty"` // of a timeout or a stop: as in Waiting
 	Job           []byte   `protobuf:"bytes,28,opt,name=job,proto3" json:"job,omitempty"`                                 // of a compensation: a NewMessage without its body
 	NoEffect      bool     `protobuf:"varint,29,opt,name=no_effect,json=noEffect,proto3" json:"no_effect,omitempty"`      // only in a command: no try of this failed step had an effect
+	Technical     bool     `protobuf:"varint,30,opt,name=technical,proto3" json:"technical,omitempty"`                    // of a failed step or child: nobody has decided to give up
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -416,6 +417,13 @@ func (x *Step) GetJob() []byte {
 func (x *Step) GetNoEffect() bool {
 	if x != nil {
 		return x.NoEffect
+	}
+	return false
+}
+
+func (x *Step) GetTechnical() bool {
+	if x != nil {
+		return x.Technical
 	}
 	return false
 }
@@ -1105,7 +1113,7 @@ var File_fsm_fsmpb_step_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"\n" +
-	"\x14fsm/fsmpb/step.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\"\xca\a\n" +
+	"\x14fsm/fsmpb/step.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\"\xee\a\n" +
 	"\x04Step\x121\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x17.fastqueue.fsm.StepKindB\x04\x88\xb5\x18\x03R\x04kind\x12\x18\n" +
 	"\x04name\x18\x02 \x01(\tB\x04\x88\xb5\x18\x03R\x04name\x12\x1a\n" +
@@ -1138,7 +1146,8 @@ const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"\vother_names\x18\x1b \x03(\tB\x04\x88\xb5\x18\x05R\n" +
 	"otherNames\x12\x16\n" +
 	"\x03job\x18\x1c \x01(\fB\x04\x88\xb5\x18\x05R\x03job\x12!\n" +
-	"\tno_effect\x18\x1d \x01(\bB\x04\x88\xb5\x18\x05R\bnoEffectB\r\n" +
+	"\tno_effect\x18\x1d \x01(\bB\x04\x88\xb5\x18\x05R\bnoEffect\x12\"\n" +
+	"\ttechnical\x18\x1e \x01(\bB\x04\x88\xb5\x18\x06R\ttechnicalB\r\n" +
 	"\v_late_valueB\t\n" +
 	"\a_sender\"x\n" +
 	"\x06Parent\x12\x1a\n" +

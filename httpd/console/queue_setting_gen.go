@@ -88,7 +88,11 @@ var settingRows = []setting{
 		Help: "This queue gets a new job for each death, and the dead job stays. Empty: none.",
 	},
 	{
-		Section: "Workflows", Name: "workflow", Label: "Workflow",
+		Section: "Workflows", Name: "edition", Label: "Edition",
+		Help: "2 is recommended: work recovers by itself, and no bug rolls a job back. It includes Workflow.",
+	},
+	{
+		Name: "workflow", Label: "Workflow",
 		Help: "All runs of a job, and its children, count as one job. Recommended for jobs with steps.",
 	},
 }

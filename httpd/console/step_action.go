@@ -119,7 +119,7 @@ func cancelJob(a *action) error {
 	a.Title, a.Button, a.Cancel, a.Danger = "Cancel job "+m.ID()+" in "+m.Queue.Name+"?", "Cancel the job", "Keep it", true
 	a.Text = "None of its code runs again, so nothing undoes the steps that it has done."
 	isCall := func(e *fsmpb.Step) bool { return e.Kind == fsmpb.StepKind_CALL }
-	if m.Queue.Settings.GetWorkflow() != 0 && slices.ContainsFunc(m.Steps, isCall) {
+	if fsm.IsWorkflow(m.Queue.Settings) && slices.ContainsFunc(m.Steps, isCall) {
 		a.Text += " Its children are stopped if they run or have steps, and otherwise cancelled, " +
 			"unless it called them before its queue had the setting workflow."
 	} else if open := m.Waiting.GetOpen(); open > 0 {
@@ -157,7 +157,7 @@ func (c *change) askToKeepSignals(a *action, drop, keep string) {
 
 // adaptRetry adds to a retry or redo what only jobs with steps need.
 func (c *change) adaptRetry(a *action, q *queue) {
-	mayHaveSignals := q.Settings.GetWorkflow() != 0
+	mayHaveSignals := fsm.IsWorkflow(q.Settings)
 	if a.in.Has("only") {
 		m, _ := q.message(a.in.Get("id")) // the retry itself reports a missing job
 		mayHaveSignals = m != nil && m.CanRedo() && slices.ContainsFunc(m.Steps, isSignal)

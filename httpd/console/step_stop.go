@@ -10,7 +10,7 @@ import (
 
 // CanStop reports whether the job has steps or may be in its first one, and a stop has an effect.
 func (m *message) CanStop() bool {
-	isWorkflow := m.HasSteps() || m.Queue.Settings.GetWorkflow() != 0
+	isWorkflow := m.HasSteps() || fsm.IsWorkflow(m.Queue.Settings)
 	return isWorkflow && m.takesStop() && !m.IsFinished() && m.Queue.page.needLevel(fsm.WorkflowLevel) == nil
 }
 

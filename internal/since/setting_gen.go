@@ -18,4 +18,5 @@ var Setting = Fields{
 	"workflow":                 4,
 	"on_dead":                  4,
 	"lift_pauses":              5,
+	"edition":                  6,
 }

@@ -1,7 +1,7 @@
 # The settings of a queue. After a change, run scripts/generate.sh. table.go explains the keys.
 # Add a new setting at the end, because responses and Go structs keep the order of this list.
 
-versions: {2: "0.3", 3: "0.4", 4: "0.5", 5: "0.6"}
+versions: {2: "0.3", 3: "0.4", 4: "0.5", 5: "0.6", 6: "0.7"}
 
 sections:
   - title: Attempts
@@ -12,7 +12,7 @@ sections:
   - {title: Time, names: [delay, retention, wait_time, deduplication_window]}
   - {title: Finished jobs, names: [keep_finished, max_finished]}
   - {title: Dead letters, names: [dead_letter_queue, fresh_attempts, on_dead]}
-  - {title: Workflows, names: [workflow]}
+  - {title: Workflows, names: [edition, workflow]}
 
 settings:
   - name: max_length
@@ -344,3 +344,14 @@ settings:
   - name: lift_pauses
     value: {type: switch, level: 5, only: update}
     doc: Whether to end the pauses that jobs have asked for, also those of groups.
+
+  - name: edition
+    value: {type: number, min: 1, max: 2, default: 1, level: 6}
+    doc: The rules that the queue follows. With edition 2, work resumes by itself after a failure,
+      and only a decision or a deadline rolls a job back. It includes `workflow`. Edition 1 has the
+      rules of version 0.6.
+    flag: rules of the queue, MIN to MAX; 2 is recommended and includes --workflow; DEFAULT in a new
+      queue
+    guide: editions.md
+    label: Edition
+    hint: "2 is recommended: work recovers by itself, and no bug rolls a job back. It includes Workflow."

@@ -31,4 +31,5 @@ var settingUsages = map[string]string{
 	"delete_when_idle":         "delete the queue with its messages when it has had no consumer for this long, 10s to MAX; 0 means never, which is the default",
 	"workflow":                 "treat all runs of a job, and its children, as one job; recommended for jobs with steps",
 	"on_dead":                  "queue that gets a notice of each job that dies here; the dead job stays",
+	"edition":                  "rules of the queue, MIN to MAX; 2 is recommended and includes --workflow; DEFAULT in a new queue",
 }

@@ -117,6 +117,7 @@ func specialSettings(q *client.QueueDetails) (settings [][2]string) {
 	add("max per period", fmt.Sprintf("%d in %s", q.MaxPerPeriod, period), q.MaxPerPeriod > 0)
 	add("max per period per group", fmt.Sprintf("%d in %s", q.MaxPerPeriodPerGroup, period), q.MaxPerPeriodPerGroup > 0)
 	add("fresh attempts", "for dead letters that arrive here", q.FreshAttempts)
+	add("edition", fmt.Sprint(q.Edition), q.Edition > 1)
 	add("workflow", "all runs of a job, and its children, are one job", q.Workflow)
 	add("on dead", "a notice goes to "+q.OnDead, q.OnDead != "")
 	number("pending notices", q.PendingNotices, 0)

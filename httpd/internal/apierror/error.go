@@ -247,6 +247,8 @@ var Explanations = map[string]explanation{
 	fsm.CodeNoRollbackQueue:  {http.StatusNotFound, "The queue {name} of on_rollback does not exist. Nothing was changed. Create that queue."},
 	fsm.CodeRollbackFull:     {http.StatusTooManyRequests, "The queue {name} has no room for the compensation. Retry later."},
 	fsm.CodeJobStopped:       {http.StatusConflict, "The job is stopped, so no step with on_rollback or commit can begin. Return the job with Stopped."},
+	fsm.CodeStopTooLate: {http.StatusConflict, `The job cannot be rolled back, because its commit "{name}" has begun or succeeded. ` +
+		"Nothing was changed, and the job continues."},
 	fsm.CodeCompensationsHeld: {http.StatusConflict, "The job holds compensations or is in its commit. Nothing was changed. " +
 		"Stop it to roll it back, or cancel it with force to drop its compensations."},
 	fsm.CodeStillCommits: {http.StatusConflict, `The commit "{name}" can still take effect, because the job is not dead. Nothing was changed. ` +

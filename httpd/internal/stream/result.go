@@ -125,6 +125,9 @@ func appendJobs(b []byte, received *fsmpb.ReceiveResult, receipts *fsm.Receipts)
 		if topic := d.GetMessage().GetTopic(); topic != "" {
 			b = appendText(append(b, `,"Topic":`...), topic)
 		}
+		if content.Compensates != nil {
+			b = append(append(b, `,"Compensates":`...), wire.Encoded(wire.CompensatedOf(content.Compensates))...)
+		}
 		if d.GetConfirm() {
 			b = append(b, `,"Confirm":true`...)
 		}

@@ -320,6 +320,9 @@ func (u *subscription) write(ctx context.Context, p *poll) error {
 		if received.Rollbacks {
 			b = append(b, `,"Rollbacks":true`...)
 		}
+		if received.Edition != 0 {
+			b = strconv.AppendUint(append(b, `,"Edition":`...), uint64(received.Edition), 10)
+		}
 	}
 	if b, err = appendJobs(b, received, fsm.NewReceipts(keys.GetReceiptKey())); err != nil {
 		return err

@@ -107,7 +107,7 @@ func timeOfFilter(name string, text *string) (int64, error) {
 // MaxTaskRate limits the messages in each second of a task.
 const MaxTaskRate = 1_000_000
 
-// selection has the fields with which ReturnMessage and DeleteMessage start a task for many messages.
+// selection has the fields with which ReturnMessage, StopMessage and DeleteMessage start a task for many messages.
 type selection struct {
 	Filter *MessageFilter `json:"Filter"`
 	Rate   decode.Integer `json:"PerSecond"`

@@ -138,7 +138,8 @@ type PeekedMessage struct {
 	Stop      *StopView    `json:"Stop,omitzero"`
 	Restarts  uint32       `json:"Restarts,omitzero"`
 
-	Rollback *RollbackView `json:"Rollback,omitzero"`
+	Rollback    *RollbackView    `json:"Rollback,omitzero"`
+	Compensates *CompensatedView `json:"Compensates,omitzero"`
 }
 
 // Failure is a failed attempt.
@@ -197,7 +198,7 @@ func peekedMessageOf(m *fsmpb.PeekedMessage) (PeekedMessage, error) {
 		WaitsFor: idOrNothing(m.GetWaitsFor()), ReplacedBy: idOrNothing(m.GetReplacedBy()),
 		StepCount: m.GetStepCount(), Steps: StepsOf(m.GetSteps()), Stop: stopOf(m.GetStop()), Restarts: m.GetRestarts(),
 		Waiting: waitingOf(m.GetWaiting()), Parent: parentOf(m.GetMessage().GetParent()), Topic: m.GetMessage().GetTopic(),
-		Rollback: rollbackOf(m.GetRollback()),
+		Rollback: rollbackOf(m.GetRollback()), Compensates: CompensatedOf(content.GetCompensates()),
 	}, nil
 }
 

@@ -65,6 +65,7 @@ type ReceivedMessages struct {
 	MaxAttempts *uint32           `json:"MaxAttempts,omitzero"` // of the queue. Only with History and messages
 	Workflow    *bool             `json:"Workflow,omitzero"`    // of the queue. Only with CountsTries and messages
 	Rollbacks   bool              `json:"Rollbacks,omitzero"`   // only with KnowsRollbacks and messages
+	Edition     uint32            `json:"Edition,omitzero"`     // of the queue; likewise
 
 	DeleteResults []DeleteOutcome `json:"DeleteResults,omitempty"` // for each of DeleteReceiptHandles, in the same order
 }
@@ -86,6 +87,7 @@ type ReceivedMessage struct {
 	SystemAttributes map[string]string `json:"SystemAttributes,omitempty"` // if requested
 	Steps            []StepView        `json:"Steps,omitempty"`
 	Topic            string            `json:"Topic,omitempty"` // from which it is a copy
+	Compensates      *CompensatedView  `json:"Compensates,omitzero"`
 
 	// Only with History.
 	LastAttempt bool      `json:"LastAttempt,omitzero"`
@@ -140,10 +142,12 @@ func ReceivedResponse(receiptKey []byte, received *fsmpb.ReceiveResult, system [
 
 			SystemAttributes: systemAttributes(system, d),
 			Topic:            d.GetMessage().GetTopic(),
+			Compensates:      CompensatedOf(content.GetCompensates()),
 			LastAttempt:      d.GetLast(), Failures: FailuresOf(d.GetFailures()), Steps: StepsOf(d.GetSteps()),
 			Tries: TriesOf(d), Uncounted: IsUncounted(received, d), Restarts: d.GetRestarts(),
 		})
 		out.MaxAttempts, out.Workflow, out.Rollbacks = received.MaxAttempts, received.Workflow, received.Rollbacks
+		out.Edition = received.Edition
 	}
 	return out, nil
 }

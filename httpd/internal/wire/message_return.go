@@ -32,6 +32,7 @@ type MessageReturn struct {
 	Stopped bool      `json:"Stopped"` // the handler has not caught its stop
 
 	RollBack    bool      `json:"RollBack"`      // the failure is a reason for a rollback
+	Technical   bool      `json:"Technical"`     // no handler has decided to give up
 	Unread      Positions `json:"UnreadSignals"` // of a failed run
 	RedoCalls   redoNames `json:"RedoCalls"`     // their successful children run again, too
 	KeepSignals bool      `json:"KeepSignals"`   // a retry keeps the signal of which the job has died
@@ -64,6 +65,8 @@ func (m *MessageReturn) addRepairs(out *fsmpb.MessageReturn, field func(name str
 	switch isWorker := m.Handle != ""; {
 	case m.RollBack && (!isWorker || !m.Dead):
 		return apierror.Invalid(field("RollBack"), "be given only with ReceiptHandle and Dead. To roll another job back, stop it")
+	case m.Technical && (!isWorker || !m.Dead):
+		return apierror.Invalid(field("Technical"), "be given only with ReceiptHandle and Dead")
 	case m.Unread != nil && !isWorker:
 		return apierror.Invalid(field("UnreadSignals"), "be given only with ReceiptHandle")
 	case (m.KeepSignals || len(m.RedoCalls) > 0) && (isWorker || m.Dead):
@@ -76,7 +79,7 @@ func (m *MessageReturn) addRepairs(out *fsmpb.MessageReturn, field func(name str
 			return err
 		}
 	}
-	out.RollBack, out.KeepSignals = m.RollBack, m.KeepSignals
+	out.RollBack, out.Technical, out.KeepSignals = m.RollBack, m.Technical, m.KeepSignals
 	out.Redo, out.RedoCalls = slices.Concat(m.Redo, m.RedoCalls), m.RedoCalls
 	if m.Unread != nil {
 		out.Unread = &fsmpb.UnreadSignals{Positions: m.Unread}

@@ -19,12 +19,13 @@ type SavedStep struct {
 	Value *string          `json:"Value"`
 	Error *decode.FreeText `json:"Error"`
 
-	NoEffect bool `json:"NoEffect"` // no try of this commit had an effect
+	NoEffect  bool `json:"NoEffect"`  // no try of this commit had an effect
+	Technical bool `json:"Technical"` // the step has not decided to give up
 }
 
 // encode validates the step. prefix precedes field names in error messages.
 func (in *SavedStep) encode(prefix string) (*fsmpb.Step, error) {
-	out := &fsmpb.Step{Name: in.Name, NoEffect: in.NoEffect}
+	out := &fsmpb.Step{Name: in.Name, NoEffect: in.NoEffect, Technical: in.Technical}
 	if err := checkStepName(prefix+"Name", in.Name); err != nil {
 		return nil, err
 	}
@@ -42,6 +43,8 @@ func (in *SavedStep) encode(prefix string) (*fsmpb.Step, error) {
 		return nil, apierror.Invalid(prefix+"Error", "not be given with Value, because a step either succeeds or fails")
 	case in.NoEffect && out.Error == "":
 		return nil, apierror.Invalid(prefix+"NoEffect", "be given only with Error")
+	case in.Technical && out.Error == "":
+		return nil, apierror.Invalid(prefix+"Technical", "be given only with Error")
 	case in.Error != nil && in.Value == nil && out.Error == "":
 		return nil, apierror.Invalid(prefix+"Error", "not be empty, because the step would then count as successful")
 	}
@@ -75,6 +78,8 @@ type StepView struct {
 	Voided *Timestamp `json:"Voided,omitempty"`
 	Began  *Timestamp `json:"Began,omitempty"` // of a sleep or a timeout
 	By     string     `json:"By,omitempty"`
+
+	Technical bool `json:"Technical,omitzero"` // of a failure
 
 	SavedIn string `json:"SavedIn,omitempty"` // a queue; only if the job has moved
 	Sent    uint32 `json:"Sent,omitzero"`     // the jobs of a step, or 1 for a signal that was a send
@@ -110,7 +115,7 @@ func StepsOf(all []*fsmpb.Step) []StepView {
 		out[i] = StepView{
 			Kind: stepKindNames[e.Kind], Name: e.Name, Time: TimestampOf(e.AtMs), Value: e.Value, Error: e.Error,
 			Voided: TimestampOrNull(e.VoidMs), Began: TimestampOrNull(e.BeganMs), By: e.By, Queue: e.Queue, SavedIn: e.SavedIn,
-			Sent: e.Sent, OtherNames: e.OtherNames, ID: idOrNothing(e.Child),
+			Sent: e.Sent, OtherNames: e.OtherNames, ID: idOrNothing(e.Child), Technical: e.Technical,
 		}
 		if e.Kind == fsmpb.StepKind_STOP {
 			out[i].Ends = stepKindNames[e.Ends]

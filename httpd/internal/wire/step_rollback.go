@@ -68,3 +68,30 @@ func rollbackOf(r *fsmpb.Rollback) *RollbackView {
 	}
 	return &RollbackView{strings.ToLower(r.State.String()), r.Compensations, r.Commit}
 }
+
+// CompensatedView is the JSON that tells a compensation what it undoes.
+type CompensatedView struct {
+	Queue  string    `json:"Queue"`
+	ID     string    `json:"MessageId"`
+	Step   string    `json:"Step"`
+	Reason string    `json:"Reason"`
+	Value  *string   `json:"Value,omitzero"`   // of the step, or of the only child of a call
+	Values []*string `json:"Values,omitempty"` // of each child of a call; null: it has failed
+}
+
+// CompensatedOf returns nil for a job that is no compensation.
+func CompensatedOf(c *fsmpb.Compensated) *CompensatedView {
+	if c == nil {
+		return nil
+	}
+	out := &CompensatedView{Queue: c.Queue, ID: fsm.MessageID(c.Job), Step: c.Step, Reason: c.Reason}
+	if len(c.Values) == 1 {
+		out.Value = c.Values[0].Value
+	}
+	if c.IsCall {
+		for _, saved := range c.Values {
+			out.Values = append(out.Values, saved.Value)
+		}
+	}
+	return out
+}

@@ -14,12 +14,34 @@ type StopFields struct {
 	Group  string          `json:"MessageGroupId"` // of the key, if keys belong to groups
 	Reason decode.FreeText `json:"Reason"`
 	Force  bool            `json:"Force"` // the commit of the dead job had no effect
+
+	BeforeCommit bool `json:"BeforeCommit"` // reject the stop if it comes too late for a rollback
 }
 
 // StopRequest is the JSON of StopMessage.
 type StopRequest struct {
 	Action string `json:"Action"`
 	StopFields
+	selection
+}
+
+// StopTask returns the task that the request starts, or nil if it names one job instead.
+func (in *StopRequest) StopTask() (*fsmpb.CreateTask, error) {
+	if in.Filter == nil && !in.Rate.Given && !in.Max.Given {
+		return nil, nil
+	}
+	task, err := in.Task(MessageName{MessageID: in.ID, Key: in.Key, Group: in.Group})
+	switch {
+	case err != nil:
+		return nil, err
+	case in.Force:
+		return nil, apierror.Invalid("Force", "not be given with Filter, because you must check the commit of each job")
+	case task.Filter.GetState() > fsmpb.MessageState_DEAD:
+		return nil, apierror.Invalid("Filter.State", "not be %s, because finished jobs cannot be stopped", StateName(task.Filter.GetState()))
+	}
+	reason, err := in.Reason.Within("Reason", fsm.MaxStopReasonBytes)
+	task.Stop = &fsmpb.SignalMessage{Stop: true, Value: reason, BeforeCommit: in.BeforeCommit}
+	return task, err
 }
 
 // Encode validates the stop, which travels as a signal. given are the idempotency keys of the request.
@@ -32,11 +54,14 @@ func (in *StopFields) Encode(given []string) (*fsmpb.SignalMessage, error) {
 	if in.Force { // so that an idempotency key tells the two apart
 		signal.Name = "force"
 	}
+	if in.BeforeCommit {
+		signal.Name += " before commit"
+	}
 	out, err := signal.encode(given, "StopMessage")
 	if err != nil {
 		return nil, err
 	}
-	out.Stop, out.Force = true, in.Force
+	out.Stop, out.Force, out.BeforeCommit = true, in.Force, in.BeforeCommit
 	return out, nil
 }
 

@@ -182,6 +182,12 @@ export interface QueueSettings {
    * version 0.5. Default: none.
    */
   onDead?: string;
+  /**
+   * The rules that the queue follows. With edition 2, work resumes by itself after a failure, and
+   * only a decision or a deadline rolls a job back. It includes `workflow`. Edition 1 has the rules
+   * of version 0.6. From 1 to 2. It needs a cluster of version 0.7. Default: 1.
+   */
+  edition?: number;
 }
 
 /** What `create` and `update` take. Other queues can be queue objects or their names. */
@@ -238,7 +244,8 @@ export type NewerSetting =
   | "topics"
   | "deleteWhenIdle"
   | "workflow"
-  | "onDead";
+  | "onDead"
+  | "edition";
 
 /** @internal Nodes ignore unknown settings of a new queue, so the client checks the names. */
 export const settingNames = [
@@ -273,6 +280,7 @@ export const settingNames = [
   "sqsAttributes",
   "workflow",
   "onDead",
+  "edition",
 ];
 
 /** @internal The names that `update` accepts. */
@@ -292,4 +300,5 @@ export const settingLevels = {
   workflow: 4,
   onDead: 4,
   liftPauses: 5,
+  edition: 6,
 };

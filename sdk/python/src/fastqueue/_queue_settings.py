@@ -22,6 +22,7 @@ SETTING_LEVELS = {
     "workflow": 4,
     "on_dead": 4,
     "lift_pauses": 5,
+    "edition": 6,
 }
 
 
@@ -148,6 +149,10 @@ class QueueSettings(TypedDict, total=False):
     and with its ID, queue and error as attributes. The dead job stays, so you can still retry it.
     It cannot be combined with `dead_letter_queue`. An empty name means none. It needs a cluster of
     version 0.5. Default: none."""
+    edition: int
+    """The rules that the queue follows. With edition 2, work resumes by itself after a failure, and
+    only a decision or a deadline rolls a job back. It includes `workflow`. Edition 1 has the rules
+    of version 0.6. From 1 to 2. It needs a cluster of version 0.7. Default: 1."""
 
 
 class QueueUpdate(QueueSettings, total=False):

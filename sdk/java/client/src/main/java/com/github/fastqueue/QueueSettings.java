@@ -26,7 +26,8 @@ public final class QueueSettings {
           Map.entry("nonblocking_topics", 4),
           Map.entry("workflow", 4),
           Map.entry("on_dead", 4),
-          Map.entry("lift_pauses", 5));
+          Map.entry("lift_pauses", 5),
+          Map.entry("edition", 6));
 
   final Map<String, Object> fields = new LinkedHashMap<>();
 
@@ -336,6 +337,15 @@ public final class QueueSettings {
    */
   public QueueSettings liftPauses(boolean isOn) {
     return put("lift_pauses", isOn);
+  }
+
+  /**
+   * The rules that the queue follows. With edition 2, work resumes by itself after a failure, and
+   * only a decision or a deadline rolls a job back. It includes {@link #workflow}. Edition 1 has
+   * the rules of version 0.6. From 1 to 2. It needs a cluster of version 0.7. Default: 1.
+   */
+  public QueueSettings edition(int limit) {
+    return put("edition", limit);
   }
 
   private QueueSettings put(String name, Object value) {

@@ -1,0 +1,21 @@
+package fsm
+
+import "github.com/fastqueue/fastqueue/fsm/fsmpb"
+
+// The edition of a queue selects its rules. Edition 1 has those of version 0.6, on which programs
+// rely. This file names each rule of edition 2, and no other code looks at the setting. A rule is
+// read at each decision, so a change of the edition revisits nothing.
+
+// EditionOf returns the edition of a queue, from 1 on.
+func EditionOf(settings *fsmpb.QueueSettings) uint32 { return max(1, settings.GetEdition()) }
+
+// IsWorkflow reports whether a queue follows the rules of workflow.go.
+func IsWorkflow(settings *fsmpb.QueueSettings) bool {
+	return settings.GetWorkflow() != 0 || EditionOf(settings) >= 2
+}
+
+func (q *queue) hasEdition2() bool { return EditionOf(q.rec.Settings) >= 2 }
+
+// holdsTechnicalFailures reports whether only a decision or a deadline rolls a job back. After any
+// other failure, the job is dead with its compensations (step_rollback.go).
+func (q *queue) holdsTechnicalFailures() bool { return q.hasEdition2() }
