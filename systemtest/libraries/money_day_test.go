@@ -37,16 +37,17 @@ type badDay struct {
 	t        *testing.T
 	services *services
 	url      string
-	versions [2]shopProgram
+	versions shopVersions
+	editions editions
 	workers  [2]*nodes.Process
 	random   *rand.Rand
 
-	withdrawn sync.Map // orders whose stop was confirmed before their approval was sent
+	withdrawn sync.Map // for each stopped order, whether the stop was confirmed before the approval was sent
 	rejected  atomic.Int64
 }
 
-func startBadDay(t *testing.T, versions [2]shopProgram) *badDay {
-	d := &badDay{t: t, versions: versions, random: rand.New(rand.NewPCG(1, 1))}
+func startBadDay(t *testing.T, versions shopVersions, e editions) *badDay {
+	d := &badDay{t: t, versions: versions, editions: e, random: rand.New(rand.NewPCG(1, 1))}
 	d.cluster = startCluster(t, harness.Program(t), 3, checkoutQueue, refundQueue, fulfilQueue)
 	for queue, attempts := range map[string]int64{checkoutQueue: 3, refundQueue: 0, fulfilQueue: 3} {
 		_, err := d.admin.UpdateQueue(t.Context(), queue, client.QueueUpdate{
@@ -55,25 +56,30 @@ func startBadDay(t *testing.T, versions [2]shopProgram) *badDay {
 		})
 		must(t, err)
 	}
+	if e.first > 1 {
+		must(t, d.setEdition(e.first))
+	}
 	key, err := d.admin.CreateAPIKey(t.Context(), "shop", []string{"manage shop.*"}, 0)
 	must(t, err)
 	d.services = &services{random: rand.New(rand.NewPCG(2, 2)), ledgers: map[string]*ledger{}}
 	server := httptest.NewServer(d.services)
 	t.Cleanup(server.Close)
 	d.key, d.url = key.Key, server.URL
-	d.startWorker(0, 0)
-	d.startWorker(1, 0)
+	d.startWorker(0, versions.first)
+	d.startWorker(1, versions.first)
 	return d
 }
 
-func (d *badDay) startWorker(i, version int) {
-	p := d.versions[version]
-	d.workers[i] = d.start(d.t, p.dir, append([]string{"env", "SERVICES=" + d.url}, p.line...)...)
+func (d *badDay) startWorker(i int, p shopProgram) {
+	d.workers[i] = d.start(d.t, p.dir, p.with("SERVICES="+d.url).line...)
 }
 
 // run places orders, and causes faults until the last customer has left. It returns when all jobs
 // are finished or dead.
 func (d *badDay) run(orders int) {
+	if d.editions.first != d.editions.second {
+		defer d.keepChangingEdition()()
+	}
 	var next atomic.Int64
 	var customers sync.WaitGroup
 	d.t.Cleanup(customers.Wait)
@@ -88,6 +94,9 @@ func (d *badDay) run(orders int) {
 	}
 	faults := []func(){d.killWorker, d.reachQuota, d.deploy, d.killNode, d.retryDead, d.killWorker}
 	faults = slices.Repeat(faults, max(1, orders/500))
+	if d.editions.second > 1 {
+		faults = append(faults, d.renameAndRevert)
+	}
 	for i, fault := range faults {
 		harness.EventuallyWithin(d.t, 2*time.Minute, "customers order", func() error {
 			if n := int(next.Load()); n < orders*(i+1)/(len(faults)+1) {
@@ -141,19 +150,25 @@ func hasCode(err error, code string) bool {
 	return ok && e.Code == code
 }
 
-func (d *badDay) replaceWorker(i int, signal syscall.Signal, version int) {
+func (d *badDay) endWorker(i int, signal syscall.Signal) {
 	if d.workers[i].Exited() {
 		d.t.Fatalf("a worker has ended by itself: %s", d.workers[i].Result())
 	}
 	must(d.t, d.workers[i].Signal(signal))
 	_, err := d.workers[i].Wait(d.t.Context())
 	must(d.t, err)
-	d.startWorker(i, version)
 }
 
 // killWorker starts the first version again, so both versions share the jobs after a deploy.
-func (d *badDay) killWorker() { d.replaceWorker(0, syscall.SIGKILL, 0) }
-func (d *badDay) deploy()     { d.replaceWorker(1, syscall.SIGTERM, 1) }
+func (d *badDay) killWorker() {
+	d.endWorker(0, syscall.SIGKILL)
+	d.startWorker(0, d.versions.first)
+}
+
+func (d *badDay) deploy() {
+	d.endWorker(1, syscall.SIGTERM)
+	d.startWorker(1, d.versions.second)
+}
 
 func (d *badDay) killNode() {
 	leader, err := d.WaitLeader(d.t.Context())
@@ -196,7 +211,8 @@ func (d *badDay) retry(job client.Peeked) {
 // settleDead does what the guide tells an operator to do with each dead job.
 func (d *badDay) settleDead() {
 	for _, job := range d.deadOrders() {
-		if d.random.IntN(2) == 0 && d.services.cancelParcel(job.MessageID) {
+		givesUp := d.random.IntN(2) == 0 || d.beganUnderRename(job)
+		if givesUp && d.services.cancelParcel(job.MessageID) {
 			_, err := d.admin.ForceStop(d.t.Context(), checkoutQueue, client.ByID(job.MessageID), "no parcel")
 			must(d.t, err)
 		} else {

@@ -3,9 +3,9 @@
 package libraries
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"testing"
 
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
@@ -21,15 +21,24 @@ type shopProgram struct {
 // shopLanguage says how a checkout becomes a worker, together with the files in testdata/money.
 type shopLanguage struct {
 	block, file string
-	timeout     [2]string // a pattern for the three days, and three seconds
-	deploy      [2]string // a pattern for the wait's line, and that line after a new step
+	timeout     codeEdit // turns the three days into three seconds
 	compile     func(t *testing.T, dir string) (line []string)
+
+	// waitLine is a pattern for the beginning of the wait's line. A deploy puts newStep before it,
+	// or guard with newStep in the place of %s.
+	waitLine, newStep, guard string
+
+	// editionOption follows the name in the call of newApp. Spring has a property instead.
+	newApp, editionOption string
 }
 
 var pythonShop = shopLanguage{
 	block: "python", file: "checkout.py",
-	timeout: [2]string{`days=3`, "seconds=3"},
-	deploy:  [2]string{`job.wait_for`, "job.step('new', str)\n    $0"},
+	timeout:  codeEdit{`days=3`, "seconds=3"},
+	waitLine: `job.wait_for`,
+	newStep:  "job.step('new', str)\n    ",
+	guard:    "if job.has('new') or not job.has('approval'): %s",
+	newApp:   "App", editionOption: ", edition=%d",
 	compile: func(*testing.T, string) []string {
 		return []string{repository + "/sdk/python/.venv/bin/python", "-m", "fastqueue", "work", "checkout:app"}
 	},
@@ -37,32 +46,41 @@ var pythonShop = shopLanguage{
 
 var typeScriptShop = shopLanguage{
 	block: "ts", file: "checkout.mts",
-	timeout: [2]string{`3 \* 86_400`, "3"},
-	deploy:  [2]string{`await job.waitFor`, "await job.step('new', () => 1);\n$0"},
+	timeout:  codeEdit{`3 \* 86_400`, "3"},
+	waitLine: `await job.waitFor`,
+	newStep:  "await job.step('new', () => 1);\n",
+	guard:    "if (job.has('new') || !job.has('approval')) %s",
+	newApp:   "new App", editionOption: ", { edition: %d }",
 	compile: func(t *testing.T, dir string) []string {
 		library := repository + "/sdk/typescript"
 		must(t, os.Mkdir(dir+"/node_modules", 0o755))
 		must(t, os.Symlink(library, dir+"/node_modules/fastqueue"))
-		run(t, dir, library+"/node_modules/.bin/tsc", "--noCheck", "--noResolve", "--target", "es2022", "--module", "nodenext", "checkout.mts")
+		tsc := []string{library + "/node_modules/.bin/tsc", "--noCheck", "--noResolve", "--target", "es2022", "--module", "nodenext"}
+		run(t, dir, append(tsc, sourcesIn(t, dir, "*.mts")...)...)
 		return []string{"node", "main.mjs"}
 	},
 }
 
 var goShop = shopLanguage{
 	block: "go", file: "checkout.go",
-	timeout: [2]string{`72 \* time.Hour`, "3 * time.Second"},
-	deploy: [2]string{`if _, err := client.WaitFor`,
-		`if err := d.Do(ctx, "new", func(context.Context) error { return nil }); err != nil { return nil, err }` + "\n$0"},
+	timeout:  codeEdit{`72 \* time.Hour`, "3 * time.Second"},
+	waitLine: `if _, err := client.WaitFor`,
+	newStep:  `if err := d.Do(ctx, "new", func(context.Context) error { return nil }); err != nil { return nil, err }` + "\n",
+	guard:    `if d.Has("new") || !d.Has("approval") { %s }` + "\n",
+	newApp:   "app.New", editionOption: ", app.Defaults{Edition: %d}",
 	compile: func(t *testing.T, dir string) []string {
-		run(t, repository, "go", "build", "-o", dir+"/worker", dir+"/checkout.go", dir+"/services.go")
+		build := []string{"go", "build", "-ldflags=-s -w", "-o", dir + "/worker"}
+		run(t, repository, append(build, sourcesIn(t, dir, "*.go")...)...)
 		return []string{"./worker"}
 	},
 }
 
 var javaShop = shopLanguage{
 	block: "java", file: "Checkout.java",
-	timeout: [2]string{`ofDays\(3\)`, "ofSeconds(3)"},
-	deploy:  [2]string{`job.waitFor`, `job.step("new", () -> {});` + "\n$0"},
+	timeout:  codeEdit{`ofDays\(3\)`, "ofSeconds(3)"},
+	waitLine: `job.waitFor`,
+	newStep:  `job.step("new", () -> {});` + "\n",
+	guard:    `if (job.has("new") || !job.has("approval")) %s`,
 	compile: func(t *testing.T, dir string) []string {
 		classes := ".:" + harness.SpringClasspath(t)
 		run(t, dir, "javac", "-cp", classes, "-d", ".", "Checkout.java", "Services.java")
@@ -70,22 +88,54 @@ var javaShop = shopLanguage{
 	},
 }
 
-// fromGuide builds the guide's checkout with a shorter timeout, and a later version with another step.
-func (l shopLanguage) fromGuide(t *testing.T) [2]shopProgram {
-	edit := func(code string, change [2]string) string {
-		edited := regexp.MustCompile(change[0]).ReplaceAllString(code, change[1])
-		if edited == code {
-			t.Fatalf("the guide's checkout lacks %s", change[0])
+func sourcesIn(t *testing.T, dir, pattern string) []string {
+	files, err := filepath.Glob(filepath.Join(dir, pattern))
+	must(t, err)
+	return files
+}
+
+// renameCharge is a bad deploy in each language.
+var renameCharge = codeEdit{`"charge"`, `"pay"`}
+
+// shopVersions are the programs of a bad day.
+type shopVersions struct {
+	first   shopProgram
+	second  shopProgram // has another step
+	renamed shopProgram // is the second one after renameCharge; not in edition 1
+}
+
+// fromGuide builds the guide's checkout with a shorter timeout, and its later versions.
+func (l shopLanguage) fromGuide(t *testing.T, e editions) (v shopVersions) {
+	build := func(code string, edition int) shopProgram {
+		p := l.build(t, l.inEdition(t, code, edition))
+		if l.newApp == "" && edition > 1 {
+			return p.with(fmt.Sprint("FASTQUEUE_EDITION=", edition))
 		}
-		return edited
+		return p
 	}
-	code := edit(codeIn(fixture.RepositoryFile(t, "docs/rollback.md"), l.block)[0], l.timeout)
-	return [2]shopProgram{l.build(t, code), l.build(t, edit(code, l.deploy))}
+	code := edited(t, codeIn(fixture.RepositoryFile(t, "docs/rollback.md"), l.block)[0], l.timeout)
+	v.first = build(code, e.first)
+	if e.second == 1 {
+		v.second = build(edited(t, code, codeEdit{l.waitLine, l.newStep + "$0"}), 1)
+		return v
+	}
+	// Without the guard, edition 2 would hold the jobs that are past the new step.
+	code = edited(t, code, codeEdit{l.waitLine, fmt.Sprintf(l.guard, l.newStep) + "$0"})
+	v.second = build(code, e.second)
+	v.renamed = build(edited(t, code, renameCharge), e.second)
+	return v
 }
 
 func (l shopLanguage) build(t *testing.T, code string) shopProgram {
+	return l.buildFiles(t, map[string]string{l.file: code})
+}
+
+// buildFiles compiles testdata/money with more files, which can replace those of the same name.
+func (l shopLanguage) buildFiles(t *testing.T, files map[string]string) shopProgram {
 	dir := t.TempDir()
 	must(t, os.CopyFS(dir, os.DirFS("testdata/money")))
-	must(t, os.WriteFile(filepath.Join(dir, l.file), []byte(code), 0o644))
+	for name, code := range files {
+		must(t, os.WriteFile(filepath.Join(dir, name), []byte(code), 0o644))
+	}
 	return shopProgram{dir, l.compile(t, dir)}
 }

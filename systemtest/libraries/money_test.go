@@ -16,28 +16,44 @@ var moneyOrders = flag.Int("orders", 1000, "orders of each test of the money")
 
 func TestSystemMoneyInPython(t *testing.T) {
 	t.Parallel()
-	requireBalance(t, pythonShop.fromGuide(t))
+	requireBalance(t, pythonShop, changingEdition)
 }
 
 func TestSystemMoneyInTypeScript(t *testing.T) {
 	t.Parallel()
-	requireBalance(t, typeScriptShop.fromGuide(t))
+	requireBalance(t, typeScriptShop, changingEdition)
 }
 
 func TestSystemMoneyInGo(t *testing.T) {
 	t.Parallel()
-	requireBalance(t, goShop.fromGuide(t))
+	requireBalance(t, goShop, changingEdition, onlyEdition1, onlyEdition2)
 }
 
 func TestSystemMoneyInJava(t *testing.T) {
 	t.Parallel()
-	requireBalance(t, javaShop.fromGuide(t))
+	requireBalance(t, javaShop, changingEdition)
 }
 
-func requireBalance(t *testing.T, versions [2]shopProgram) {
-	d := startBadDay(t, versions)
+// requireBalance runs a bad day for each of the editions, unless the flag names one.
+func requireBalance(t *testing.T, l shopLanguage, days ...editions) {
+	if *editionFlag != 0 {
+		days = []editions{{*editionFlag, *editionFlag}}
+	}
+	for _, e := range days {
+		t.Run(e.String(), func(t *testing.T) {
+			t.Parallel()
+			startBadDay(t, l.fromGuide(t, e), e).requireBalance()
+		})
+	}
+}
+
+func (d *badDay) requireBalance() {
+	t := d.t
 	d.run(*moneyOrders)
 	evening := d.audit()
+	if d.editions == onlyEdition2 {
+		d.requireMuteChargesHeld()
+	}
 	lost := d.services.repair()
 	d.settleDead()
 	morning := d.audit()
@@ -60,7 +76,7 @@ func TestSystemMoneyIsLostByPythonExceptBlocks(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := pythonShop.build(t, fmt.Sprintf("from except_blocks import app, %s\napp.job(%[1]s, name='checkout')\n", name))
 			p.line = append([]string{"env", "-u", "FASTQUEUE_STRICT"}, p.line...) // wrong on purpose
-			d := startBadDay(t, [2]shopProgram{p, p})
+			d := startBadDay(t, shopVersions{first: p, second: p}, onlyEdition1)
 			d.run(300)
 			if found := d.audit(); found.vanished == 0 {
 				t.Errorf("no refund is lost: %+v", found)
@@ -81,7 +97,12 @@ type balance struct {
 func (d *badDay) audit() (b balance) {
 	holdsRefund := map[string]bool{} // by dead order
 	for _, job := range d.deadOrders() {
-		holdsRefund[strings.Trim(job.Body, `"`)] = job.Rollback != nil && job.Rollback.Compensations == 1
+		refunds := 0
+		if job.Rollback != nil {
+			refunds = job.Rollback.Compensations
+		}
+		// A charge that was tried under two names has two compensations with the same key.
+		holdsRefund[strings.Trim(job.Body, `"`)] = refunds == 1 || refunds == 2 && d.beganUnderRename(job)
 	}
 	for order, a := range d.services.accounts() {
 		withdrawn, _ := d.withdrawn.Load(order)

@@ -1,14 +1,12 @@
-// The bank, the carrier and the mail of the checkout, and its worker.
+// The bank, the carrier and the mail of the checkout, and the model of the batch handler.
 package main
 
 import (
 	"context"
 	"errors"
-	"log"
 	"net/http"
 	"os"
-	"os/signal"
-	"syscall"
+	"strings"
 
 	"github.com/fastqueue/fastqueue/client"
 )
@@ -23,6 +21,10 @@ func (service) Ship(_ context.Context, order, key string) error   { return post(
 
 func mail(_ context.Context, order string) error { return post("mail", order, "-") }
 
+func model(_ context.Context, texts []string) ([][]float32, error) {
+	return make([][]float32, len(texts)), post("embed", strings.Join(texts, ","), "-")
+}
+
 func post(action, order, key string) error {
 	response, err := http.Post(os.Getenv("SERVICES")+"/"+action+"/"+key+"/"+order, "", nil)
 	if err != nil {
@@ -36,12 +38,4 @@ func post(action, order, key string) error {
 		return client.GiveUp(errors.New("refused"))
 	}
 	return errors.New("no response")
-}
-
-func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
-	defer stop()
-	if err := Shop.Work(ctx); err != nil {
-		log.Fatal(err)
-	}
 }

@@ -1,4 +1,4 @@
-// The bank, the carrier and the mail of the checkout.
+// The bank, the carrier and the mail of the checkout, and the model of the batch handler.
 import { GiveUp } from "fastqueue";
 
 async function post(action, order, key) {
@@ -14,3 +14,8 @@ export const bank = {
 };
 export const carrier = { ship: (order, key) => post("ship", order, key) };
 export const mail = (order) => post("mail", order, "-");
+
+export async function model(texts) {
+  await post("embed", texts.join(","), "-");
+  return texts.map(() => [0.5]);
+}

@@ -1,4 +1,4 @@
-"""The bank, the carrier and the mail of the checkout."""
+"""The bank, the carrier and the mail of the checkout, and the model of the batch handler."""
 
 import os
 from contextlib import closing
@@ -21,6 +21,11 @@ def post(action: str, order: str, key: str) -> None:
 
 def mail(order: str) -> None:
     post("mail", order, "-")
+
+
+def model(texts: list[str]) -> list[list[float]]:
+    post("embed", ",".join(texts), "-")
+    return [[0.5] for _ in texts]
 
 
 bank = SimpleNamespace(
