@@ -56,6 +56,9 @@ func (s *state) adviseNewerJob(q, to *queue, m *message) {
 	if !ok || to.rec.Name != cmp.Or(m.source, q.rec.Name) {
 		return
 	}
+	if in, _ := s.keyWaiter(q, m); in != nil { // the newer job has not begun
+		return
+	}
 	value, _ := s.batch.Get(store.KeyKey(to.rec.Id, e.text))
 	holder, _ := decodeKey(value)
 	open := s.newestWithKey(to, indexEntry{e.text, false}, 0)

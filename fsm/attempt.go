@@ -22,7 +22,7 @@ func (s *state) settle(q, to *queue, m *message, r *fsmpb.MessageReturn) {
 	}
 	if m.mustRollBack() {
 		if reason != "" {
-			s.recordFailure(q, m, reason, cancelled, 0)
+			s.recordFailure(q, m, &fsmpb.Failure{Error: reason})
 		}
 		s.rollBack(q, m)
 		return
@@ -30,8 +30,10 @@ func (s *state) settle(q, to *queue, m *message, r *fsmpb.MessageReturn) {
 	if died && m.phase == sagaCommitting {
 		reason = m.unknownCommit(reason)
 	}
-	delay := int64(r.GetDelayS()) * 1000
-	if r.GetError() != "" && r.DelayS == nil {
+	delay := s.limitIsolation(q, m, r, int64(r.GetDelayS())*1000)
+	isThirdExpiry := r == nil && reason == LeaseExpired && s.isolatedUntil(q, m) != 0
+	backsOff := r.GetError() != "" && r.DelayS == nil || isThirdExpiry
+	if backsOff {
 		delay = backOff(q.rec.Settings, m)
 	}
 	next, at := s.stateAfter(m, died, to != q, delay)
@@ -44,7 +46,11 @@ func (s *state) settle(q, to *queue, m *message, r *fsmpb.MessageReturn) {
 		s.uncount(q, m)
 		s.takeBackTries(q, m)
 	} else {
-		s.recordFailure(q, m, reason, next, at)
+		f := &fsmpb.Failure{Error: reason}
+		if next == delayed {
+			f.UntilMs, f.BacksOff = at, backsOff && q.letsSchedulesRetry()
+		}
+		s.recordFailure(q, m, f)
 	}
 	if died && r.GetFailedStep() != "" {
 		s.blame(q, m, r)
@@ -180,17 +186,14 @@ func (s *state) uncount(q *queue, m *message) {
 	}
 }
 
-// recordFailure adds the current attempt to the history of a message.
-func (s *state) recordFailure(q *queue, m *message, reason string, next fsmpb.MessageState, at int64) {
+// recordFailure adds the current attempt to the history of a message. f has its error and its delay.
+func (s *state) recordFailure(q *queue, m *message, f *fsmpb.Failure) {
 	s.countEnd(q, m, &q.activity.Failed)
 	failures := s.earlierFailures(q, m)
 	if n := len(failures); n > 0 {
 		failures[n-1].Error = shorten(failures[n-1].Error, maxOlderErrorBytes)
 	}
-	f := &fsmpb.Failure{Delivery: m.deliveries, ReceivedMs: m.received, FailedMs: s.now, Worker: m.worker, Error: reason, Counted: m.counted}
-	if next == delayed {
-		f.UntilMs = at
-	}
+	f.Delivery, f.ReceivedMs, f.FailedMs, f.Worker, f.Counted = m.deliveries, m.received, s.now, m.worker, m.counted
 	failures = append(failures, f)
 	s.storeFailures(q, m, failures[max(0, len(failures)-maxFailures):])
 }
@@ -211,16 +214,19 @@ func (s *state) earlierFailures(q *queue, m *message) []*fsmpb.Failure {
 }
 
 // lastError returns the error of the latest delivery, or "" if that has not failed.
-func (s *state) lastError(q *queue, m *message) string {
+func (s *state) lastError(q *queue, m *message) string { return s.lastFailure(q, m).GetError() }
+
+// lastFailure returns the failure of the latest delivery, or nil.
+func (s *state) lastFailure(q *queue, m *message) *fsmpb.Failure {
 	if !m.failed {
-		return ""
+		return nil
 	}
 	key, all := store.FailuresKey(q.rec.Id, m.number), &fsmpb.Failures{}
 	s.decode(key, s.storedRecord(key), all)
 	if last := all.Failures[len(all.Failures)-1]; last.Delivery == m.deliveries {
-		return last.Error
+		return last
 	}
-	return ""
+	return nil
 }
 
 func (s *state) storeFailures(q *queue, m *message, failures []*fsmpb.Failure) {

@@ -99,6 +99,7 @@
 //     step_move.go takes records to another queue. source_right.go checks writes to dead letters.
 //     step_stop.go has stops and the timeouts of calls, and step_restart.go begins a job again.
 //     step_signal_shared.go lets a job and its replacement share the signals for their key.
+//   - Editions: edition.go names the rules of edition 2, and the files that have them.
 //   - Rollbacks: step_saga.go has their states, step_commit.go saves compensations and commits, and
 //     step_rollback.go sends the compensations. step_advice.go warns handlers that clean up themselves.
 //     advice.go has such warnings for keys and sets.

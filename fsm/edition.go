@@ -19,3 +19,22 @@ func (q *queue) hasEdition2() bool { return EditionOf(q.rec.Settings) >= 2 }
 // holdsTechnicalFailures reports whether only a decision or a deadline rolls a job back. After any
 // other failure, the job is dead with its compensations (step_rollback.go).
 func (q *queue) holdsTechnicalFailures() bool { return q.hasEdition2() }
+
+// isolatesEarly reports whether a job runs alone after two expired leases (isolation.go).
+func (q *queue) isolatesEarly() bool { return q.hasEdition2() }
+
+// letsSchedulesRetry reports whether a schedule ends the back-off of the job that blocks it
+// (schedule_retry.go).
+func (q *queue) letsSchedulesRetry() bool { return q.hasEdition2() }
+
+// stopsPromptly reports whether a stop ends the children that would only delay the rollback
+// (step_stop_prompt.go).
+func (q *queue) stopsPromptly() bool { return q.hasEdition2() }
+
+// reservesKeys reports whether the key of a job stays in use until its work is done or undone
+// (key_reservation.go).
+func (q *queue) reservesKeys() bool { return q.hasEdition2() }
+
+// keepsFailedCleanUps reports whether the end of a parent leaves a child dead whose own clean-up has
+// failed. q is the queue of the parent, and can be nil.
+func (q *queue) keepsFailedCleanUps() bool { return q != nil && q.hasEdition2() }

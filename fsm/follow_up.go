@@ -273,7 +273,7 @@ func (s *state) followUpExists(by *caller, q *queue, n *fsmpb.NewMessage, parent
 		k := s.takenKey(q, one.text)
 		exists = k.number != 0 && (k.number != room.ending || k.until != 0 && !parent.hasSteps())
 	default:
-		older := s.openJob(q, one.text, room.ending)
+		older := s.olderJob(q, n, one.text, room.ending)
 		exists, err = older != nil, irreplaceable(q, older, n)
 		if exists && replaces(n) && !q.isWorkflow() && room.ending != 0 && parent.sharesWith(older) {
 			err = &fsmpb.Error{Code: CodeKeyHasSteps, Holder: older.number} // it has those signals by then

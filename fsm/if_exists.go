@@ -62,8 +62,9 @@ func (s *state) yieldToNewer(q *queue, n *fsmpb.NewMessage, parent *message) {
 // takeOver gives a new job its key, and lets it replace the older job if there is one. It returns the time for message.at, which is
 // readyAt unless the older job changes it.
 func (s *state) takeOver(q *queue, m *message, how fsmpb.IfExists, a admission, readyAt int64) int64 {
+	mayAwaitKey := q.reservesKeys() || a.older != nil && (a.older.state == dead || a.older.awaitsKey())
 	switch older := a.older; {
-	case older == nil:
+	case older == nil || older.state == dead:
 	case older.outlastsReplacement():
 		m.waitsFor = older.number
 	default:
@@ -87,6 +88,9 @@ func (s *state) takeOver(q *queue, m *message, how fsmpb.IfExists, a admission, 
 		s.takeKey(q, m, a.key, 0)
 	}
 	if m.waitsFor == 0 {
+		if mayAwaitKey && how <= fsmpb.IfExists_UPDATE && s.mustAwaitKey(q, m) {
+			return s.awaitKey(m, readyAt)
+		}
 		return readyAt
 	}
 	running := s.listed(q, m.waitsFor)
@@ -125,10 +129,20 @@ func (s *state) endWait(q *queue, older *message) {
 		return
 	}
 	s.leave(q, &m)
+	if older.isSaga() && q.reservesKeys() { // it may be dead, or may have sent compensations
+		m.waitsFor = 0
+		s.enter(q, &m, delayed, s.now)
+		return
+	}
+	s.enterWhenDue(q, &m)
+}
+
+// enterWhenDue ends the wait of a replacement that has left its state. Its own delay still applies.
+func (s *state) enterWhenDue(q *queue, m *message) {
 	m.at, m.waitsFor, m.dueMS = max(m.dueMS, s.now), 0, 0
 	if m.at > s.now {
-		s.enter(q, &m, delayed, m.at)
+		s.enter(q, m, delayed, m.at)
 	} else {
-		s.enter(q, &m, ready, 0)
+		s.enter(q, m, ready, 0)
 	}
 }

@@ -99,6 +99,9 @@ func (s *state) keyToTake(q, to *queue, m *message, r *fsmpb.MessageReturn) (str
 	case m.number: // from a time when the queue had a window
 		return "", nil
 	default:
+		if in, _ := s.keyWaiter(q, m); in == to { // the holder waits for this job
+			return "", nil
+		}
 		return "", &fsmpb.Error{Code: CodeKeyTaken, Holder: holder}
 	}
 }

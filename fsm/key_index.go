@@ -12,6 +12,7 @@ import (
 //
 // The index has open jobs, which are ready, delayed or leased, apart from ended ones, which are dead or kept. Several jobs can have
 // the same key. A key finds, in this order: the job that has taken it, the newest open job, and on request the newest ended one.
+// A dead job that keeps its key counts as open (key_reservation.go).
 
 // indexEntry is the value under store.IndexOfKey.
 type indexEntry struct {
@@ -97,6 +98,7 @@ func (s *state) keyChanges(m *message, c *change) {
 		s.keyMoves(q, c.to, m)
 	case c.ends() && keepOf(q.rec, m) == 0:
 		s.forgetKey(q, m)
+	case c.dies() && m.keepsKey(q):
 	case c.outcome != continues:
 		s.keyEnds(q, m)
 	case m.state == dead:
@@ -198,10 +200,11 @@ func (s *state) namedByKey(q *queue, text string, ended bool) uint64 {
 	return cmp.Or(number, holder)
 }
 
-// openJob returns the ready, delayed or leased job that a key names, or nil. It passes over the job with the number except.
+// openJob returns the ready, delayed or leased job that a key names, or a dead one that keeps its key, or nil. It passes over the
+// job with the number except.
 func (s *state) openJob(q *queue, text string, except uint64) *message {
 	if holder := s.takenBy(q, text); holder != 0 && holder != except {
-		if m, ok := s.find(q, holder); ok && m.state != dead {
+		if m, ok := s.find(q, holder); ok && (m.state != dead || m.uniqueKey != "") {
 			return &m
 		}
 	}

@@ -59,6 +59,7 @@ func (s *state) stopsRunningIn(q *queue, m *message) {
 	if m.replacedBy != 0 {
 		s.endWait(q, m)
 	}
+	s.wakeKeyWaiter(q, m)
 	if m.triesBytes > 0 {
 		s.storeTries(q, m, nil)
 	}

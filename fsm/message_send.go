@@ -105,7 +105,7 @@ func (s *state) admitMessage(by *caller, q *queue, n *fsmpb.NewMessage, parent *
 				return a, nil
 			}
 		default:
-			if a.older = s.openJob(q, text, 0); a.older != nil && !replaces(n) {
+			if a.older = s.olderJob(q, n, text, 0); a.older != nil && !replaces(n) {
 				first = a.older.number
 			}
 		}
@@ -146,7 +146,7 @@ func (s *state) push(sender uint64, q *queue, n *fsmpb.NewMessage, a admission) 
 	} else if a.key != "" {
 		s.takeKey(q, &m, a.key, q.rec.Settings.GetDeduplicationWindowS())
 	}
-	if q.isFIFO() { // a changed delay must not change the order
+	if q.isFIFO() && !m.awaitsKey() { // a changed delay must not change the order
 		readyAt = max(readyAt, s.now+s.fifoWait(q))
 		q.rec.FifoReadyMs = readyAt
 	}

@@ -18,6 +18,8 @@ func (s *state) pushed(q *queue, m *message, d *fsmpb.Delivery) {
 		d.Alone = slices.ContainsFunc(s.earlierFailures(q, m), func(f *fsmpb.Failure) bool {
 			return f.Error == LeaseExpired && f.Delivery >= m.progressIn
 		})
+	} else {
+		d.Alone = s.now < s.isolatedUntil(q, m)
 	}
 }
 

@@ -76,12 +76,12 @@ func (s *state) restartedExpired(q *queue, retention int64, handled int) (int, b
 
 // expireMessage deletes a message at the end of its retention, unless it never expires.
 func (s *state) expireMessage(q *queue, m message) {
-	if m.waitsFor != 0 { // the job for which it waits may have just expired
+	if m.dueMS != 0 { // the job for which it waits may have just expired
 		m = s.listed(q, m.number)
 	}
 	switch {
 	case m.state >= dead || m.kept || m.began:
-	case q.isWorkflow() && m.waitsFor != 0:
+	case q.isWorkflow() && m.waitsFor != 0, m.awaitsKey():
 		m.kept = true
 		s.storeState(q, &m)
 	case q.isWorkflow() && m.state == leased: // see stateAfter

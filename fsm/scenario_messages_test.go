@@ -221,6 +221,7 @@ func (s *scenario) returnMessages(queue string, names []string, a arguments) str
 		r.FailedSignal = uint32(s.number(a, "failed-signal", 0))
 		r.Redo, r.Stopped = splitList(a.options["redo"]), a.options["stopped"] == "true"
 		r.RollBack, r.KeepSignals = a.options["roll-back"] == "true", a.options["keep-signals"] == "true"
+		r.Technical = a.options["technical"] == "true"
 		r.RedoCalls = splitList(a.options["redo-calls"])
 		r.Redo = append(r.Redo, r.RedoCalls...)
 		if a.options["unread"] != "" {

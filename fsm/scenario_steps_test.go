@@ -21,12 +21,15 @@ func (s *scenario) stepCommand(verb string, args []string, a arguments) string {
 	switch verb {
 	case "save":
 		step := &fsmpb.Step{Name: name, Value: value, Error: a.options["error"], NoEffect: a.options["no-effect"] == "true"}
+		step.Technical = a.options["technical"] == "true"
 		return s.save(queue, &fsmpb.VisibilityChange{Receipt: job, VisibilityTimeoutS: 30, Renewal: true, Step: step, Send: s.sendsOf(a), Pause: s.pauseOf(a)})
 	case "try":
 		try := &fsmpb.Try{Name: name, Count: uint32(s.number(a, "count", 1)), Error: a.options["error"]}
 		return s.save(queue, &fsmpb.VisibilityChange{Receipt: job, VisibilityTimeoutS: 30, Renewal: true, Try: try, Rollback: s.rollbackOf(a)})
 	case "stop":
-		return s.signal(&fsmpb.SignalMessage{Queue: queue, Job: job, Value: name, Stop: true, Force: a.options["force"] == "true"}, a.options["key"])
+		stop := &fsmpb.SignalMessage{Queue: queue, Job: job, Value: name, Stop: true}
+		stop.Force, stop.BeforeCommit = a.options["force"] == "true", a.options["before-commit"] == "true"
+		return s.signal(stop, a.options["key"])
 	case "restart":
 		restart := &fsmpb.Restart{Body: name, Send: s.sendsOf(a), UnreadSignals: unreadOf(a)}
 		restart.Unreported = a.options["unread"] == "unknown"
@@ -126,6 +129,9 @@ func (s *scenario) stepLine(e *fsmpb.Step) string {
 	if e.BeganMs != 0 {
 		line += fmt.Sprintf(" after %s", s.until(e.AtMs)-s.until(e.BeganMs))
 	}
+	if e.Technical {
+		line += " technical"
+	}
 	if e.VoidMs != 0 {
 		line += " void"
 	}
@@ -196,6 +202,16 @@ func rollbackMarks(m *fsmpb.PeekedMessage) (marks string) {
 		marks = fmt.Sprintf(" %s=%d", strings.ToLower(r.State.String()), r.Compensations)
 		if m.Stop != nil {
 			marks += " stop=" + m.Stop.Reason
+		}
+	}
+	if c := contentOf(m.Message.GetContent()).Compensates; c != nil {
+		marks += fmt.Sprintf(" undoes=%s/%s reason=%q", c.Queue, c.Step, c.Reason)
+		for _, saved := range c.Values {
+			if saved.Value == nil {
+				marks += " no-value"
+			} else {
+				marks += fmt.Sprintf(" value=%q", *saved.Value)
+			}
 		}
 	}
 	return marks

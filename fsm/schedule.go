@@ -156,6 +156,7 @@ func (s *state) sendScheduled(by *caller, r *fsmpb.Schedule) *fsmpb.Result {
 	if err := sendError(result.GetSend()); err != nil {
 		return &fsmpb.Result{Error: err}
 	}
+	s.retryBlocker(by, q, result.GetSend())
 	return result
 }
 

@@ -20,6 +20,8 @@ func (s *state) adviseStop(q *queue, m *message) {
 		s.advise(WarnAlreadyStopped, stop.GetName())
 	case m.commitName != "":
 		s.advise(WarnStopAfterCommit, m.commitName)
+	case m.stop == noStop && m.waitsOn == onChildren && m.stoppable && !m.isUnsettled() && s.hasLevel(EditionLevel):
+		s.adviseSkippedCall(q, m, m.waitName)
 	}
 }
 
@@ -48,8 +50,26 @@ func (s *state) adviseKey(q *queue, m *message, named *fsmpb.Receipt) {
 
 // adviseSkippedCall warns if a stop ends a call after a caught failure, since it may be a refund.
 func (s *state) adviseSkippedCall(q *queue, m *message, name string) {
-	if s.newestStep(q, m, func(e *fsmpb.Step) bool { return isFailure(e) || isTimeout(e) }) != nil {
+	isCaught := func(e *fsmpb.Step) bool {
+		isOwnChild := m.waitsOn == onChildren && e.Kind == fsmpb.StepKind_CHILD && e.Name == name
+		return (isFailure(e) || isTimeout(e)) && !isOwnChild
+	}
+	if s.newestStep(q, m, isCaught) != nil {
 		s.advise(WarnStopSkipsCall, name)
+	}
+}
+
+// adviseDroppedCompensation warns if a commit begins after a step or call with a compensation has
+// failed without a decision. A charge that has timed out may still have taken the money.
+func (s *state) adviseDroppedCompensation(q *queue, m *message) {
+	if m.compensations == 0 || !s.hasLevel(EditionLevel) {
+		return
+	}
+	failed := s.newestStep(q, m, func(e *fsmpb.Step) bool {
+		return isFailure(e) && e.Technical && s.stepNamed(q, m, compensationPrefix+e.Name) != nil
+	})
+	if failed != nil {
+		s.warn(WarnCompensationDropped, failed.Name)
 	}
 }
 
@@ -85,7 +105,7 @@ func (s *state) adviseDeadChildren(m *message) {
 	for _, number := range s.linkedChildren(m.number, 0, min(int(m.links), maxWarningNames)) {
 		if link := s.link(m.number, number); link.Bound && link.Began {
 			in, child := s.locate(s.byID[link.Queue], number)
-			ends := in != nil && child.state == dead && child.source == "" && !child.isSaga()
+			ends := in != nil && child.state == dead && child.source == "" && !child.isSaga() && !s.awaitsRetry(in, &child)
 			if ends && (m.phase != sagaRolledBack || child.stop != noStop) {
 				s.advise(WarnDeadChildrenEnd, MessageID(number))
 			}

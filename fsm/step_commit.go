@@ -116,6 +116,7 @@ func (s *state) saveOptions(q *queue, m *message, added []*fsmpb.Step) {
 	for _, e := range added {
 		s.appendStep(q, m, e)
 		if e.Kind == fsmpb.StepKind_COMMIT {
+			s.adviseDroppedCompensation(q, m)
 			m.beginCommit(e.Name)
 		} else {
 			m.hold()
@@ -141,8 +142,14 @@ func (s *state) commitStepEnds(q *queue, m *message, outcome *fsmpb.Step) {
 	if outcome.Error == "" {
 		m.commit()
 	} else {
-		s.voidCommit(q, m)
+		s.declineCommit(q, m)
 	}
+}
+
+// declineCommit voids the commit of a job that goes on.
+func (s *state) declineCommit(q *queue, m *message) {
+	s.voidCommit(q, m)
+	m.catchesStop = m.compensations == 0 && s.hasLevel(EditionLevel)
 }
 
 func (s *state) voidCommit(q *queue, m *message) {

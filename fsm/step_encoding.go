@@ -131,7 +131,7 @@ func (w *workflow) cutControl(b []byte) (rest []byte, ok bool) {
 }
 
 func (c *cleanUp) appendCleanUp(b []byte) []byte {
-	flags := uint64(c.phase) | bitIf(c.byFailure, 1<<3)
+	flags := uint64(c.phase) | bitIf(c.byFailure, 1<<3) | bitIf(c.catchesStop, 1<<4)
 	for _, v := range [...]uint64{flags, uint64(c.compensations), uint64(c.readSignals)} {
 		b = binary.AppendUvarint(b, v)
 	}
@@ -145,6 +145,7 @@ func (c *cleanUp) cutCleanUp(b []byte) (rest []byte, ok bool) {
 		return nil, false
 	}
 	c.phase, c.byFailure = fsmpb.RollbackState(v[0]&7), v[0]&(1<<3) != 0
+	c.catchesStop = v[0]&(1<<4) != 0
 	c.compensations, c.readSignals = uint16(v[1]), uint16(v[2])
 	if c.commitName, b, ok = cutText(b); !ok {
 		return nil, false

@@ -159,9 +159,18 @@ func (s *state) release(link *fsmpb.Link, number uint64) {
 			m.forbidRetry()
 		}
 		s.stopJob(q, &m, stopText(stopByParent, ""))
-	case m.child == openChild || m.state == dead:
+	case m.child == openChild || m.state == dead && !s.awaitsRetry(q, &m):
 		s.discardChild(q, &m)
 	}
+}
+
+// awaitsRetry reports whether a child has died while it cleaned up after its stop. It then outlasts
+// its parent, and a retry continues the clean-up.
+func (s *state) awaitsRetry(q *queue, m *message) bool {
+	if m.state != dead || m.stop != stopRecorded || m.isSaga() || m.source != "" {
+		return false
+	}
+	return s.queues[s.content(q, m.number).Parent.GetQueue()].keepsFailedCleanUps()
 }
 
 // discardChild ends a child that its parent no longer needs.

@@ -176,6 +176,9 @@ func (s *state) mayReviveChild(q, to *queue, m *message, r *fsmpb.MessageReturn)
 		}
 		return &fsmpb.Error{Code: CodeHasParent, Holder: parent.Number}
 	}
+	if s.awaitsRetry(q, m) {
+		return nil
+	}
 	if parent.GetCall() != "" {
 		return &fsmpb.Error{Code: CodeParentFinished, Queue: parent.Call}
 	}

@@ -59,6 +59,7 @@ func (s *state) rollBack(q *queue, m *message) {
 		s.push(c.entry.GetSender(), c.to, c.job, admission{neverExpires: true})
 		s.overwriteStep(q, m, c.position, c.entry)
 	}
+	s.reserveKey(q, m, held)
 	m.rollBack()
 	s.stepsOf(q).RolledBack++
 	s.endStopped(q, m)
@@ -118,7 +119,7 @@ func savedValueOf(outcome *fsmpb.Step) *fsmpb.SavedValue {
 func (s *state) kill(q *queue, m *message, reason string) {
 	m.dropWait()
 	m.received = cmp.Or(m.received, s.now)
-	s.recordFailure(q, m, reason, dead, s.now)
+	s.recordFailure(q, m, &fsmpb.Failure{Error: reason})
 	m.received, m.output, m.diesTechnically = 0, "", true
 	s.place(q, q, m, true, dead, s.now)
 }

@@ -17,6 +17,7 @@ type saga struct {
 	phase         fsmpb.RollbackState
 	compensations uint16
 	byFailure     bool   // the job has a stop because of an uncaught failure
+	catchesStop   bool   // it holds nothing to undo, so its handler gets a stop. From EditionLevel
 	commitName    string // of the step or call, while it commits and afterwards
 }
 
@@ -28,9 +29,13 @@ const (
 	sagaRolledBack = fsmpb.RollbackState_ROLLED_BACK
 )
 
-func (g *saga) hold() { g.phase, g.compensations = sagaHeld, g.compensations+1 }
+func (g *saga) hold() {
+	g.phase, g.compensations, g.catchesStop = sagaHeld, g.compensations+1, false
+}
 
-func (g *saga) beginCommit(name string) { g.phase, g.commitName = sagaCommitting, name }
+func (g *saga) beginCommit(name string) {
+	g.phase, g.commitName, g.catchesStop = sagaCommitting, name, false
+}
 
 // abortCommit notes that no try of the commit had an effect.
 func (g *saga) abortCommit() { g.phase, g.commitName = sagaHeld, "" }
@@ -51,7 +56,9 @@ func (g *saga) commitsWith(name string) bool {
 }
 
 // mustRollBack reports whether a job rolls back as soon as no run or child is under way.
-func (w *workflow) mustRollBack() bool { return w.phase == sagaHeld && w.stop != noStop }
+func (w *workflow) mustRollBack() bool {
+	return w.phase == sagaHeld && w.stop != noStop && !w.catchesStop
+}
 
 // shownRollback returns what a peek shows, or nil.
 func (g *saga) shownRollback() *fsmpb.Rollback {

@@ -63,6 +63,9 @@ func (s *state) stopForTask(q *queue, m *message, t *fsmpb.Task) *fsmpb.Error {
 	if err := s.lacksSource(&caller{can: t.Can}, fsmpb.Verb_SEND, m); err != nil {
 		return err
 	}
+	if (m.isSaga() || m.open > 0) && !s.mayCopy(m) {
+		return reject(CodeTooManyMoves)
+	}
 	if err := s.prepareStop(q, m, t.Create.Stop); err != nil {
 		return err
 	}
@@ -78,6 +81,7 @@ func (s *state) prepareStop(q *queue, m *message, c *fsmpb.SignalMessage) *fsmpb
 			return err
 		}
 	}
+	s.withdrawCommit(q, m)
 	if c.BeforeCommit && m.commitName != "" {
 		return &fsmpb.Error{Code: CodeStopTooLate, Queue: m.commitName}
 	}
@@ -95,7 +99,9 @@ func (s *state) stopJob(q *queue, m *message, text string) {
 		s.finish(q, m, cancelled, "")
 		return
 	}
+	s.withdrawCommit(q, m)
 	m.requestStop(text)
+	m.catchesStop = m.catchesStop && m.state != dead // no handler is left to catch it
 	switch {
 	case s.rollBackIfDue(q, m):
 	case !isFirst || m.state != delayed || !m.hasPendingStop() || m.waitsOn != noWait && !m.stoppable:
@@ -153,25 +159,29 @@ func (s *state) holdsBack(q *queue, m *message, c *fsmpb.ReceiveMessage) bool {
 func (s *state) callDue(q *queue, m *message) int {
 	m.passDeadline(s.now)
 	s.enter(q, m, delayed, cmp.Or(m.deadlineMS, s.now+untilLeaseEnds))
+	endsChildren, text := m.timedOut || s.endsChildren(q, m), m.stopText
+	if m.timedOut {
+		text = stopText(ChildTimeout, "")
+	}
 	children := s.linkedChildren(m.number, 0, int(m.links))
 	for _, number := range children {
 		link := s.link(m.number, number)
 		switch in, child := s.locate(s.byID[link.Queue], number); {
 		case link.Deliveries != 0 && link.Deliveries != m.deliveries: // it has failed in an earlier call
-		case in != nil && m.timedOut && child.isSaga() && (child.child == openChild || child.state == dead):
-			s.stopJob(in, &child, stopText(ChildTimeout, ""))
+		case in != nil && endsChildren && child.isSaga() && (child.child == openChild || child.state == dead):
+			s.stopJob(in, &child, text)
 		case in == nil || child.child != openChild:
-		case m.timedOut:
-			s.timeOutChild(in, &child)
+		case endsChildren:
+			s.timeOutChild(in, &child, text)
 		case m.takesStop():
-			s.stopJob(in, &child, m.stopText)
+			s.stopJob(in, &child, text)
 		}
 	}
 	return len(children)
 }
 
 // timeOutChild stops a child that runs, waits or cleans up, and cancels any other one.
-func (s *state) timeOutChild(q *queue, m *message) {
+func (s *state) timeOutChild(q *queue, m *message, text string) {
 	isBetweenRuns := m.began && m.state == ready && m.attempts == 0
 	canCleanUp := m.stop == stopRecorded || m.counted && (m.waitsOn != noWait || isBetweenRuns)
 	if m.state != leased && !canCleanUp && m.waitsOn != onChildren {
@@ -179,5 +189,5 @@ func (s *state) timeOutChild(q *queue, m *message) {
 		return
 	}
 	m.forbidRetry()
-	s.stopJob(q, m, stopText(ChildTimeout, ""))
+	s.stopJob(q, m, text)
 }

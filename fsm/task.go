@@ -177,7 +177,7 @@ func (s *state) handleMessage(q *queue, m *message, t *fsmpb.Task) *fsmpb.Error 
 		s.cancel(q, m, c.Cancel, "")
 		return nil
 	}
-	if (m.waitsOn != noWait || m.waitsFor != 0) && r.Queue == "" && !r.Dead {
+	if (m.waitsOn != noWait || m.waitsFor != 0 || m.awaitsKey()) && r.Queue == "" && !r.Dead {
 		return reject(CodeJobWaits)
 	}
 	if c.MustMove && r.Queue == "" && !r.Dead && s.similar(q, m.source) == nil {

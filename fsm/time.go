@@ -108,6 +108,10 @@ func (s *state) messagesDue(q *queue, state fsmpb.MessageState) (handled int, mo
 			handled += s.waitDue(q, &m)
 			continue
 		}
+		if m.awaitsKey() {
+			s.recheckKey(q, &m)
+			continue
+		}
 		if state == delayed && m.mustRollBack() {
 			if !s.mayCopy(&m) {
 				return s.budget.duePerEntry, true

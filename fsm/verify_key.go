@@ -23,7 +23,8 @@ func (v *queueVerifier) indexed(m *message) {
 		v.index.open++
 	}
 	isListed := v.has(&v.reached.index, store.IndexKey(v.id, e.text, e.ended, m.number), nil)
-	v.must(isListed && e.ended == (m.state >= dead) && m.number <= v.q.rec.KeyIndex.Highest, m, "is missing or wrong in the index of keys")
+	mayKeepKey := m.state == dead && m.isSaga()
+	v.must(isListed && (e.ended == (m.state >= dead) || mayKeepKey) && m.number <= v.q.rec.KeyIndex.Highest, m, "is missing or wrong in the index of keys")
 }
 
 // keyIndex runs after all calls of indexed.
@@ -37,6 +38,7 @@ func (v *queueVerifier) keyIndex() {
 // replacement checks that a job which waits for a lease will go on.
 func (v *queueVerifier) replacement(m *message) {
 	v.must(m.replacedBy == 0 || m.state == leased || m.hasSteps() && m.state != dead, m, "is replaced, but neither leased nor cancelled")
+	v.must(!m.awaitsKey() || m.state == delayed, m, "awaits its key, but is not delayed")
 	if m.waitsFor == 0 {
 		return
 	}

@@ -50,6 +50,9 @@ const (
 	WarnPauseShortened    = "pause_shortened"
 	WarnPauseWithoutGroup = "pause_without_group"
 	WarnLongPause         = "long_pause"
+
+	// From EditionLevel.
+	WarnCompensationDropped = "compensation_dropped"
 )
 
 // maxWarningNames limits the size of a warning, because results are stored for retries.

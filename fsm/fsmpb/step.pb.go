@@ -499,15 +499,17 @@ func (x *Parent) GetCall() string {
 
 // QueueSteps has the counters of a queue for jobs with steps.
 type QueueSteps struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Records       uint64                 `protobuf:"varint,1,opt,name=records,proto3" json:"records,omitempty"`                         // in the table of entries
-	Waiting       uint64                 `protobuf:"varint,2,opt,name=waiting,proto3" json:"waiting,omitempty"`                         // delayed jobs that wait for a time, a signal or children
-	Children      uint64                 `protobuf:"varint,3,opt,name=children,proto3" json:"children,omitempty"`                       // jobs whose parents wait for them
-	ChildList     uint64                 `protobuf:"varint,4,opt,name=child_list,json=childList,proto3" json:"child_list,omitempty"`    // ID of the list of these jobs, which a purge leaves to a timer; 0: there is none
-	Parents       uint64                 `protobuf:"varint,5,opt,name=parents,proto3" json:"parents,omitempty"`                         // jobs with a Family
-	ParentList    uint64                 `protobuf:"varint,6,opt,name=parent_list,json=parentList,proto3" json:"parent_list,omitempty"` // ID of the list of these jobs, like child_list
-	Resuming      uint64                 `protobuf:"varint,7,opt,name=resuming,proto3" json:"resuming,omitempty"`                       // ready jobs that no rate applies to
-	RolledBack    uint64                 `protobuf:"varint,8,opt,name=rolled_back,json=rolledBack,proto3" json:"rolled_back,omitempty"` // jobs since the queue was created
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Records    uint64                 `protobuf:"varint,1,opt,name=records,proto3" json:"records,omitempty"`                         // in the table of entries
+	Waiting    uint64                 `protobuf:"varint,2,opt,name=waiting,proto3" json:"waiting,omitempty"`                         // delayed jobs that wait for a time, a signal or children
+	Children   uint64                 `protobuf:"varint,3,opt,name=children,proto3" json:"children,omitempty"`                       // jobs whose parents wait for them
+	ChildList  uint64                 `protobuf:"varint,4,opt,name=child_list,json=childList,proto3" json:"child_list,omitempty"`    // ID of the list of these jobs, which a purge leaves to a timer; 0: there is none
+	Parents    uint64                 `protobuf:"varint,5,opt,name=parents,proto3" json:"parents,omitempty"`                         // jobs with a Family
+	ParentList uint64                 `protobuf:"varint,6,opt,name=parent_list,json=parentList,proto3" json:"parent_list,omitempty"` // ID of the list of these jobs, like child_list
+	Resuming   uint64                 `protobuf:"varint,7,opt,name=resuming,proto3" json:"resuming,omitempty"`                       // ready jobs that no rate applies to
+	RolledBack uint64                 `protobuf:"varint,8,opt,name=rolled_back,json=rolledBack,proto3" json:"rolled_back,omitempty"` // jobs since the queue was created
+	// Queue.id of the queues with compensations that reserve a key of this one. See fsm/key_reservation.go.
+	Reserving     []uint64 `protobuf:"varint,9,rep,packed,name=reserving,proto3" json:"reserving,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -596,6 +598,13 @@ func (x *QueueSteps) GetRolledBack() uint64 {
 		return x.RolledBack
 	}
 	return 0
+}
+
+func (x *QueueSteps) GetReserving() []uint64 {
+	if x != nil {
+		return x.Reserving
+	}
+	return nil
 }
 
 // Waiting says what a job waits for.
@@ -1154,7 +1163,7 @@ const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"\x05queue\x18\x01 \x01(\tB\x04\x88\xb5\x18\x03R\x05queue\x12\x1c\n" +
 	"\x06number\x18\x02 \x01(\x04B\x04\x88\xb5\x18\x03R\x06number\x12\x1a\n" +
 	"\x05index\x18\x03 \x01(\rB\x04\x88\xb5\x18\x03R\x05index\x12\x18\n" +
-	"\x04call\x18\x04 \x01(\tB\x04\x88\xb5\x18\x04R\x04call\"\x8b\x02\n" +
+	"\x04call\x18\x04 \x01(\tB\x04\x88\xb5\x18\x04R\x04call\"\xaf\x02\n" +
 	"\n" +
 	"QueueSteps\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\x12\x18\n" +
@@ -1167,7 +1176,8 @@ const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"parentList\x12 \n" +
 	"\bresuming\x18\a \x01(\x04B\x04\x88\xb5\x18\x04R\bresuming\x12%\n" +
 	"\vrolled_back\x18\b \x01(\x04B\x04\x88\xb5\x18\x05R\n" +
-	"rolledBack\"\xa1\x01\n" +
+	"rolledBack\x12\"\n" +
+	"\treserving\x18\t \x03(\x04B\x04\x88\xb5\x18\x06R\treserving\"\xa1\x01\n" +
 	"\aWaiting\x12+\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x17.fastqueue.fsm.StepKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1a\n" +

@@ -49,13 +49,15 @@ var WarningTexts = map[string]string{
 		"Create that queue as it was, and stop the job again.",
 	fsm.WarnCompensationChanged: "The compensation of {names} differs from that of its first try, which stays. " +
 		"Build its payload from turn_id, the job's payload and saved steps.",
+	fsm.WarnCompensationDropped: "The commit drops the compensation of {names}, which has failed but may have had an effect. " +
+		"If your handler has taken another way, such as a second bank, undo the failed one in a step before the commit.",
 	fsm.WarnStopAfterCommit: "The job is not rolled back, because its commit {names} has begun or succeeded. The stop stays pending, " +
 		"and ends the first stoppable wait or call after the commit. Force rolls back only a job that is dead with commit_unknown.",
 	fsm.WarnAlreadyStopped: "This stop changes nothing, because the job has already got a stop at {names}. " +
 		"If its handler has caught that and goes on, cancel the job. With on_rollback, no handler can swallow a stop.",
 	fsm.WarnStopIgnored: "The job is done although it was stopped, because only a wait or call gets a stop. " +
 		"A step with on_rollback or commit does not begin after a stop.",
-	fsm.WarnStopSkipsCall: "A stop has ended the call {names} before it began, and the handler had caught a failure before. " +
+	fsm.WarnStopSkipsCall: "A stop has ended the call {names} before it began or finished, and the handler had caught a failure before. " +
 		"If that call cleans up, it is lost. Use on_rollback, or turn off stoppable for the call.",
 	fsm.WarnChildNotCleanedUp: "The timeout of the call {names} has cancelled a child with saved steps, which had no chance to clean up. " +
 		"Give that call or the child's steps on_rollback.",

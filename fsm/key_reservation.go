@@ -1,0 +1,141 @@
+package fsm
+
+import (
+	"encoding/binary"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
+)
+
+// A corrected order must not begin while the withdrawn one can still be undone, or retried. So a key
+// stays in use until the work of its job is done or undone:
+//
+//   - A job that dies with compensations, or in its commit, keeps its key like an open job.
+//   - A rollback ends its job, but each compensation reserves the key until it ends, dies or moves.
+//     Keeping the job open instead would block a compensation in the same FIFO group.
+//   - A send with IGNORE, REPLACE or UPDATE is stored although its key is reserved, or names a
+//     withdrawn job. The new job takes the key, and is delayed until nothing is in its way.
+//
+// A reservation is the entry of a compensation in the index of keys of its own queue, so it ends
+// with whatever ends that job.
+
+// keyRecheck is how often a job that awaits its key looks again. Most changes wake it at once, but a
+// purge does not read the jobs that it deletes.
+const keyRecheck = time.Minute
+
+// awaitsKeyText is stored with the job, so it must be the same in every version.
+const awaitsKeyText = "waits until the earlier job with its key has finished or is undone"
+
+// reservationPrefix begins the text of a reservation in the index. No key begins with it.
+const reservationPrefix = "\x00\x00"
+
+func reservationText(q *queue, key string) string {
+	return string(binary.BigEndian.AppendUint64([]byte(reservationPrefix), q.rec.Id)) + key
+}
+
+// awaitsKey reports whether a job is delayed because of its key. dueMS has its own delay.
+func (r *replacement) awaitsKey() bool { return r.dueMS != 0 && r.waitsFor == 0 }
+
+// keepsKey reports whether a job keeps its key when it dies in q.
+func (m *message) keepsKey(q *queue) bool { return m.isUnsettled() && q.reservesKeys() }
+
+// olderJob returns the job that a send with IGNORE, REPLACE or UPDATE repeats or replaces, or nil.
+// A stopped job will not do the work of that send, unless its commit has begun.
+func (s *state) olderJob(q *queue, n *fsmpb.NewMessage, text string, except uint64) *message {
+	m := s.openJob(q, text, except)
+	isWithdrawn := m != nil && m.stop != noStop && m.commitName == "" && q.reservesKeys()
+	if isWithdrawn && (m.hasSteps() || !replaces(n)) {
+		return nil
+	}
+	return m
+}
+
+// reserveKey lets the compensations that a job has just sent reserve its key.
+func (s *state) reserveKey(q *queue, m *message, sent []heldJob) {
+	if len(sent) == 0 || !q.reservesKeys() {
+		return
+	}
+	key := s.content(q, m.number).Key
+	if key == "" {
+		return
+	}
+	steps, text := s.stepsOf(q), reservationText(q, keyText(q.rec.Settings, m.group, key))
+	// Results and views can share the old list.
+	steps.Reserving = slices.DeleteFunc(slices.Clone(steps.Reserving), func(id uint64) bool { return s.byID[id] == nil })
+	for _, c := range sent {
+		s.addToIndex(c.to, c.entry.Child, indexEntry{text: text})
+		if !slices.Contains(steps.Reserving, c.to.rec.Id) {
+			steps.Reserving = append(steps.Reserving, c.to.rec.Id)
+		}
+	}
+}
+
+// mustAwaitKey reports whether an earlier job with the key of m, or one of its compensations, is in
+// the way of m.
+func (s *state) mustAwaitKey(q *queue, m *message) bool {
+	text := m.uniqueKey
+	if text == "" { // a replacement of m has taken the key
+		e, _ := s.indexEntryOf(q, m.number)
+		text = e.text
+	}
+	if number := s.newestWithKey(q, indexEntry{text: text}, m.number); number != 0 && number < m.number {
+		if older, _ := s.stored(q, number); older.hasSteps() || older.stop != noStop {
+			return true
+		}
+	}
+	return slices.ContainsFunc(q.rec.Steps.GetReserving(), func(id uint64) bool {
+		in := s.byID[id]
+		return in != nil && s.newestWithKey(in, indexEntry{text: reservationText(q, text)}, 0) != 0
+	})
+}
+
+// awaitKey marks a job as waiting for its key, and returns the time for message.at. dueMS is when
+// its own delay ends.
+func (s *state) awaitKey(m *message, dueMS int64) int64 {
+	m.dueMS, m.output = max(dueMS, s.now), awaitsKeyText
+	return s.now + keyRecheck.Milliseconds()
+}
+
+// recheckKey handles the timer of a job that awaits its key.
+func (s *state) recheckKey(q *queue, m *message) {
+	s.leave(q, m)
+	if s.mustAwaitKey(q, m) {
+		s.enter(q, m, delayed, s.awaitKey(m, m.dueMS))
+		return
+	}
+	m.output = ""
+	s.enterWhenDue(q, m)
+}
+
+// keyWaiter returns the job that awaits the key which m has had or reserves. Otherwise it returns
+// no queue.
+func (s *state) keyWaiter(q *queue, m *message) (*queue, message) {
+	mayBeInTheWay := m.kept || m.hasSteps() || m.stop != noStop // compensations are kept
+	if !mayBeInTheWay || !s.hasLevel(EditionLevel) {
+		return nil, message{}
+	}
+	e, ok := s.indexEntryOf(q, m.number)
+	if rest, isReservation := strings.CutPrefix(e.text, reservationPrefix); isReservation {
+		q, e.text = s.byID[binary.BigEndian.Uint64([]byte(rest[:8]))], rest[8:]
+	}
+	if !ok || e.ended || q == nil {
+		return nil, message{}
+	}
+	value, _ := s.batch.Get(store.KeyKey(q.rec.Id, e.text))
+	holder, _ := decodeKey(value)
+	if waiter, ok := s.stored(q, holder.number); ok && waiter.awaitsKey() && waiter.number != m.number {
+		return q, waiter
+	}
+	return nil, message{}
+}
+
+// wakeKeyWaiter runs before a job ends, dies or moves. A timer then decides, when the change is complete.
+func (s *state) wakeKeyWaiter(q *queue, m *message) {
+	if in, waiter := s.keyWaiter(q, m); in != nil {
+		s.leave(in, &waiter)
+		s.enter(in, &waiter, delayed, s.now)
+	}
+}
