@@ -143,6 +143,9 @@ var singleFailures = []expectedFailure{
 }
 
 var timedFailures = slices.Concat(
+	expectedFailure{"TestSystemReleasedGoTests", release.Level4, "client: TestSeveralQueues/", dependsOnTiming,
+		"It expects a strict order, but in every release a queue loses its turn if its node is slow to respond."}.of(
+		"order-stream", "order-http"),
 	expectedFailure{"TestSystemReleasedPythonTests", release.Level4, "test_combiner.py: ", dependsOnTiming, lineLeaves}.of(
 		"test_cancelled_send_ends_alone", "test_cancelled_send_leaves_a_frozen_node"),
 	expectedFailure{"TestSystemReleasedJavaClientTests", release.Level4, "CombinerTest.java: ", dependsOnTiming, lineLeaves}.of(
