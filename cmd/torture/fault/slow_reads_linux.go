@@ -117,7 +117,12 @@ func (f slowReads) startReaders(ctx context.Context, n *nodes.Node, backlog *col
 	r := &coldReaders{}
 	if !f.leader {
 		r.running.Go(func() {
-			r.errs[0] = flushState(ctx, n)
+			// With slow reads, the backup can time out. It must succeed once the fault is over.
+			for isLast := false; !isLast; {
+				wasOver := r.isOver.Load()
+				r.errs[0] = flushState(ctx, n)
+				isLast = wasOver || !isUnavailable(r.errs[0])
+			}
 			r.haveRunDry.Store(true)
 		})
 		return r
