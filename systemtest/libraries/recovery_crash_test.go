@@ -15,7 +15,7 @@ import (
 // shortLease keeps a scene with crashes brief, because the test clock does not skip a lease.
 const shortLease = 4
 
-// hang blocks a call until its worker is killed.
+// hang blocks a call until ctx ends, usually because its worker is killed.
 func hang(ctx context.Context, _ apiCall) reaction {
 	<-ctx.Done()
 	return down
@@ -36,12 +36,14 @@ func poisonJob(s *scene) {
 	s.awaitBegins("mail", receipts, 1)
 
 	var isOutOfMemory atomic.Bool
+	unrepaired, repair := context.WithCancel(s.t.Context())
+	defer repair()
 	s.api.set(func(ctx context.Context, c apiCall) reaction {
 		switch {
 		case c.order == "poison":
 			nodes.Pause(ctx, 300*time.Millisecond)
 			isOutOfMemory.Store(true)
-			return hang(ctx, c)
+			return hang(unrepaired, c)
 		case c.action == "charge", slices.Contains(receipts, c.order):
 			if nodes.Pause(ctx, 1500*time.Millisecond); ctx.Err() != nil {
 				return down
@@ -72,8 +74,7 @@ func poisonJob(s *scene) {
 	}
 
 	s.api.set(nil)
-	must(s.t, s.worker.Kill()) // it can be in the poison job
-	s.startWorker(s.program)
+	repair()
 	s.awaitWorker()
 	s.advance(time.Hour)
 	s.want(shippedOrder, orders...)

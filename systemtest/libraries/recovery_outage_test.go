@@ -4,6 +4,7 @@ package libraries
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -68,14 +69,17 @@ func outageUnderCron(s *scene) {
 	}
 }
 
-// outageUnderBatches lasts until the retries of a backlog have shrunk to batches of one job.
+// outageUnderBatches lasts until the first retries of a backlog have shrunk to batches of one job.
 func outageUnderBatches(s *scene) {
 	const fullSize, goal = 100, 50
 	texts := numbered("t", 1000)
 	s.open("search")
 	s.api.set(always(down, "embed"))
 	s.send(embedQueue, texts...)
-	s.awaitBegins("embed", texts, 3)
+	s.awaitBegins("embed", texts, 1)
+	s.await("a fourth attempt has a batch to itself", func() bool {
+		return slices.Max(slices.Collect(maps.Values(s.api.begins("embed")))) >= 4
+	})
 
 	// The test clock would release the retries one by one, but only a backlog can fill batches.
 	s.pause(embedQueue, true)
