@@ -11,6 +11,7 @@ from typing import Any, Generic, Literal, NoReturn, TypeVar, TypeVarTuple, Unpac
 
 from . import _clock as time
 from . import _tracing
+from ._edition import DEFAULT_EDITION
 from ._endings import ChildFailed, JobCancelled, fatal
 from ._engine._run_clock import RunClock
 from ._errors import InvalidError, invalid, too_old
@@ -57,6 +58,7 @@ class Job(Generic[In]):
         "_batch",
         "_cause",
         "_decided",
+        "_edition",
         "_flow",
         "_handler",
         "_has_returned",
@@ -86,6 +88,7 @@ class Job(Generic[In]):
     def __init__(self, queue: str, message: dict[str, Any]) -> None:
         self.queue = queue
         self._message = message
+        self._edition = DEFAULT_EDITION  # of the program, and not of the queue
         self._pid = os.getpid()
         self._handler: object = None  # while it runs
         self._has_returned = False  # with success, so its follow-up jobs are on their way

@@ -11,6 +11,7 @@ from urllib.parse import quote
 from . import _clock as time
 from . import _tracing
 from ._databases._transactions import atomic, check_send
+from ._edition import Edition
 from ._errors import (
     AuthError,
     BatchError,
@@ -85,6 +86,7 @@ class QueueCalls(Generic[In, Out]):
     _recording: ClassVar[Recorder | None] = None
     _is_of_app = False
     _is_workflow = False  # known only for the jobs of an App
+    _edition: Edition | None = None  # that a job of an App declares
 
     def __init__(self, api: Api, name: str, payload: object, result: object, text: bool) -> None:
         self.name = checked_name("queue", name)

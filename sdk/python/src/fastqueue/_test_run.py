@@ -11,9 +11,10 @@ from uuid import UUID
 from . import _clock as time
 from ._awaiting import explain_surplus_await
 from ._databases import _django, _django_tests
+from ._edition import DEFAULT_EDITION, Edition, checked_edition
 from ._endings import fatal
 from ._engine._batch import Batch, BatchHandling
-from ._engine._handler import Handler, Handling, Middleware, TypedHandler, Wait, checked_middleware, handling_for
+from ._engine._handler import Handler, Handling, Middleware, TypedHandler, Wait, checked_middleware, declared_edition, handling_for
 from ._engine._runners import _await, waiting_in
 from ._errors import invalid
 from ._job import Job
@@ -40,6 +41,8 @@ class RunOptions(TypedDict, total=False):
     Default: that of an App's job. Other handlers have none, so a dataclass arrives as a dict."""
     middleware: Sequence[Middleware]
     """As for a worker. Default: none."""
+    edition: int
+    """The edition of the worker and of the queue. Default: that of an App's job, or else 1."""
     id: str
     """The value of `job.id`, and so the base of `job.turn_id`. Default: the same ID in every run."""
     failures: Sequence[str]
@@ -143,7 +146,13 @@ class _TestJob(Job[Any]):
             self.run.follow_ups += [sent for step, sent in self.step_sends if step.has_succeeded]
 
 
-def _message(body: str, options: RunOptions) -> dict[str, Any]:
+def _edition_of(handler: object, options: RunOptions) -> Edition:
+    if "edition" in options:
+        return checked_edition(options["edition"])
+    return declared_edition(handler, options.get("queue")) or DEFAULT_EDITION
+
+
+def _message(body: str, options: RunOptions, edition: Edition) -> dict[str, Any]:
     errors = options.get("failures", ())
     if isinstance(errors, str) or not all(isinstance(one, str) for one in errors):
         raise invalid(f"failures must be a list of texts, but is {errors!r}.")
@@ -160,6 +169,7 @@ def _message(body: str, options: RunOptions) -> dict[str, Any]:
         "MessageId": options.get("id", "00000000-0000-0000-0000-000000000001"),
         "Body": body,
         "Rollbacks": True,
+        "Edition": edition.number,
         "Uncounted": bool(errors) or "attempt" in options,
         "Topic": options.get("topic"),
         "Attributes": entry(body, {"attributes": options.get("attributes")}).get("MessageAttributes"),
@@ -179,7 +189,8 @@ def _with_declared(queue: QueueCalls[Any, Any], data: object, options: RunOption
 
 def _run_batch(declared: Any, payloads: Sequence[object], options: RunOptions, wait: Wait) -> list[Run]:
     check_names(options, RunOptions)
-    handling = declared._handling(tuple(options.get("middleware", ()))) if isinstance(declared, TypedHandler) else None
+    edition = _edition_of(declared, options)
+    handling = declared._handling(tuple(options.get("middleware", ())), edition) if isinstance(declared, TypedHandler) else None
     if not isinstance(handling, BatchHandling) or not isinstance(payloads, list | tuple | range):
         raise invalid("run_batch takes a job from @app.batch, and a list of payloads.")
     count("The number of payloads", len(payloads), handling.size)
@@ -187,7 +198,7 @@ def _run_batch(declared: Any, payloads: Sequence[object], options: RunOptions, w
     for number, data in enumerate(payloads, 1):
         own = _with_declared(declared, data, {"id": str(UUID(int=number)), **options})
         host = Rehearsal(0, (), {}, None, None, "", allows_rollbacks=False)
-        jobs.append(_TestJob(declared.name, _message(declared._payloads.encode(data), own), Run(), host))
+        jobs.append(_TestJob(declared.name, _message(declared._payloads.encode(data), own, edition), Run(), host))
     for job, outcome in zip(jobs, handling.outcomes(batch := Batch(jobs), wait), strict=True):
         if isinstance(error := batch.results[job], BaseException):
             job.run.error = error
@@ -203,11 +214,12 @@ def _run(handler: Handler[In, Out], data: object, options: RunOptions, wait: Wai
     queue = options.get("queue") or (handler if isinstance(handler, QueueCalls) else None)
     options = _with_declared(queue, data, options) if queue else options
     payloads, results = (queue._payloads, queue._results) if queue else (Codec("payload"), Codec("result"))
-    handling = handling_for(handler, checked_middleware(options.get("middleware", ())), payloads, results)
+    edition = _edition_of(handler, options)
+    handling = handling_for(handler, checked_middleware(options.get("middleware", ())), payloads, results, edition)
     if isinstance(handling, BatchHandling):
         return _run_batch(handler, [data], options, wait)[0]
-    message, run = _message(payloads.encode(data), options), Run()
-    message["Workflow"] = bool(queue and queue._is_workflow)
+    message, run = _message(payloads.encode(data), options, edition), Run()
+    message["Workflow"] = bool(queue and queue._is_workflow) or edition.implies_workflow
     host = Rehearsal(
         int(options.get("last_attempt", False)),
         options.get("signals", ()),

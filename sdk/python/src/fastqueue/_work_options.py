@@ -50,6 +50,9 @@ class WorkOptions(TypedDict, total=False):
     handle_signals: bool
     """Whether SIGTERM and Ctrl-C stop the worker. With False for any of its queues, the application must stop it.
     Default: True."""
+    edition: int
+    """The rules that the handler is written for, 1 or 2. Choose 2 in a new program, and give its queue the same setting,
+    as an App does. Default: that of the job type or the Worker, or else 1."""
 
 
 class WorkerOptions(TypedDict, total=False):
@@ -72,6 +75,8 @@ class WorkerOptions(TypedDict, total=False):
     until_empty: bool
     """Whether the worker ends when none of its queues has a ready or leased job.
     It does not wait for paused queues or delayed jobs, such as retries. Default: False."""
+    edition: int
+    """The rules that the handlers are written for. WorkOptions explains it. Default: 1."""
 
 
 def count(name: str, value: Any, most: int = 100_000) -> int:

@@ -14,12 +14,13 @@ from . import _clock as time
 from ._children import _program
 from ._children._pool import Pool
 from ._databases import _django
+from ._edition import checked_edition
 from ._engine._batch import BatchHandling
 from ._engine._batch_slots import BatchSlots
 from ._engine._event_loop import run_worker
 from ._engine._gevent import GreenletRunner, current_hub, start_real_thread
 from ._engine._handler import Handler as Handler
-from ._engine._handler import checked_middleware, handling_for
+from ._engine._handler import checked_middleware, declared_edition, handling_for
 from ._engine._lifespans import Lifespans
 from ._engine._runners import TaskRunner, ThreadRunner, waiting_in
 from ._engine._shape import annotated_record
@@ -82,6 +83,7 @@ class Worker:
         self._takes_turns = order == "turns"
         self._middleware = checked_middleware(options.get("middleware", ()))
         self._until_empty = switch("until_empty", options.get("until_empty", False))
+        self._edition = checked_edition(options.get("edition", 1))
         self._assignments: list[Assignment] = []
         self._handlers: dict[object, object] = {}  # by the name of the queue and the addresses of its cluster
         self._stopped = math.inf  # when
@@ -103,7 +105,8 @@ class Worker:
         if not isinstance(queue, QueueCalls) or self._has_run:
             raise invalid("Add queues from client.queue(name), before the worker runs.")
         middleware = self._middleware + checked_middleware(options.get("middleware", ()))
-        handling = handling_for(handler, middleware, queue._payloads, queue._results)
+        edition = checked_edition(options["edition"]) if "edition" in options else declared_edition(handler, queue)
+        handling = handling_for(handler, middleware, queue._payloads, queue._results, edition or self._edition)
         if (own_pool := pool_of(options)) and self._pool:
             raise invalid("The queues of this worker share its processes. Limit one of them with concurrency.")
         concurrency = own_pool.size if own_pool else count("concurrency", options.get("concurrency", self._shared or 1))

@@ -11,6 +11,7 @@ from .._client import JobHandle, Queue
 from .._databases._on_commit import database_of, send_on_commit
 from .._databases._outbox import TABLE, send_to_outbox
 from .._databases._sessions import check_flushed, watch_sessions
+from .._edition import DEFAULT_EDITION, Edition
 from .._engine._batch import BatchHandling
 from .._engine._handler import Handling, Middleware, TypedHandler
 from .._errors import FastQueueError, NotFoundError, invalid, missing_remote
@@ -197,9 +198,10 @@ class JobType(Declared[In, Out], TypedHandler):
             raise invalid(f"{self.name} is a remote job, so its handler is in another program.")
         return self._function
 
-    def _handling(self, outer: tuple[Middleware, ...]) -> Handling:
+    def _handling(self, outer: tuple[Middleware, ...], edition: Edition | None = None) -> Handling:
+        edition = edition or self._edition or DEFAULT_EDITION
         if "batch" not in self._given:
-            return AppHandling(self, outer)
+            return AppHandling(self, outer, edition)
         if self._given["middleware"] or (outer and not self._given["skips_middleware"]):
             raise invalid(f"{self.name}: middleware wraps one job, and not a batch. Turn it off with @app.batch(middleware=[]).")
-        return BatchHandling(AppHandling(self, ()), *self._given["batch"])
+        return BatchHandling(AppHandling(self, (), edition), *self._given["batch"])

@@ -6,6 +6,7 @@ from types import UnionType
 from typing import Any, Literal, TypedDict, Union, get_args, get_origin
 from uuid import UUID
 
+from .._edition import checked_edition
 from .._errors import invalid
 from .._message import IfExists, Named, seconds
 from .._operations import Timeout
@@ -42,7 +43,7 @@ class TopicOptions(KeyOptions, QueueSettings, total=False):
     pass
 
 
-class JobDefaults(WorkOptions, QueueSettings, total=False):  # type: ignore[misc]  # both have visibility_timeout
+class JobDefaults(WorkOptions, QueueSettings, total=False):  # type: ignore[misc]  # both have visibility_timeout and edition
     time_zone: str
     """The time zone of `cron`, such as "Europe/Berlin". Default: UTC."""
 
@@ -85,6 +86,8 @@ def check_types(owner: str, options: Mapping[str, Any], known: Collection[str]) 
     for name, value in options.items():
         if name not in known:
             raise invalid(f'{owner} has no option "{name}". {suggestion(name, known)}')
+        if name == "edition":
+            checked_edition(value)
         if name != "on_dead" and not _fits(value, hint := _HINTS[name]):
             plain = {"key": "a function of the payload", "group": "a function of the payload", "on": "a list of topics"}
             wanted = plain.get(name) or (hint.__name__ if isinstance(hint, type) else str(hint))

@@ -7,6 +7,7 @@ from datetime import datetime
 from typing import Any
 
 from .._awaiting import finished
+from .._edition import Edition
 from .._engine._handler import Handling, Wait
 from .._errors import InvalidError
 from .._job import Job
@@ -73,13 +74,14 @@ def _fields(outcome: Outcome | None) -> Any:
     return json.loads("{" + outcome.fields[1:] + "}") if outcome else {}
 
 
-def _delivery(peeked: dict[str, Any], is_workflow: bool) -> dict[str, Any]:
+def _delivery(peeked: dict[str, Any], queue: dict[str, Any]) -> dict[str, Any]:
     """The present call counts as void, so that the handler begins it again."""
     wait = peeked["Waiting"]
     present = (wait["Kind"], wait["Name"]) if wait["Kind"] == "call" else None
     steps = [one | {"Voided": True} if (one["Kind"], one["Name"]) == present else one for one in peeked.get("Steps", ())]
     system = {name: peeked.get(name) for name in _SYSTEM_ATTRIBUTES}
     system["SentTimestamp"] = round(datetime.fromisoformat(peeked["Sent"]).timestamp() * 1000)
+    is_workflow = bool(queue.get("workflow")) or Edition(queue.get("edition", 1)).implies_workflow
     return peeked | {"Steps": steps, "SystemAttributes": system, "Workflow": is_workflow, "Rollbacks": True}
 
 
@@ -123,7 +125,7 @@ def replay(handling: Handling, queue: dict[str, Any], peeked: dict[str, Any], wa
 
     `queue` has the details of the job's queue.
     """
-    job = Job[Any](queue["name"], _delivery(peeked, bool(queue.get("workflow"))))
+    job = Job[Any](queue["name"], _delivery(peeked, queue))
     job._host = job._flow = flow = _Replay(job, queue.get("max_attempts") or 0)
     outcome = handling.run(job, lambda job, value: wait(job, flow.with_branches(value)))
     problem = _problem(flow, _describe_wait(peeked["Waiting"]), _fields(outcome))

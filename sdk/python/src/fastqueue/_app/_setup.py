@@ -5,7 +5,8 @@ from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlencode
 
-from .._errors import ConflictError, FastQueueError, is_temporary, missing_remote
+from .._edition import EDITION_LEVEL
+from .._errors import ConflictError, FastQueueError, UpgradeError, is_temporary, missing_remote
 from .._net._calls import Api, Call, log
 from .._operations import require_level
 from .._queue_setup import differences
@@ -48,6 +49,12 @@ class Setup:
 
     def for_worker(self, running: Collection[str], prune: bool = False) -> Call[None]:
         yield from require_level(self._api, 4, "App, which needs level 4 (version 0.5)")
+        try:
+            yield from self._require_editions(*self._app._own())
+        except UpgradeError as error:
+            if self._may_change:
+                raise
+            log.warning("%s The worker goes on with the queues that exist.", error.detail)
         for one in self._app._own():
             if (actual := (yield from self._read("queue", one.name, one.name in running))) is not None:
                 is_subscriber = any(topic in self._app._declared for topic in one._settings.get("topics", ()))
@@ -72,6 +79,11 @@ class Setup:
         self._app._check()
         self._may_change = True
         return self.for_worker(self._app._declared, prune)
+
+    def _require_editions(self, *declared: "Declared[Any, Any]") -> Call[None]:
+        """An older node would ignore the setting."""
+        if any("edition" in one._settings for one in declared):
+            yield from require_level(self._api, EDITION_LEVEL, "edition 2, which needs version 0.7")
 
     def _explained(self, name: str, is_needed: bool, call: Call[Any]) -> Call[None]:
         try:
@@ -123,7 +135,9 @@ class Setup:
                 self._report(f"update {kind} {name}: {line}")
 
     def _add_queue(self, one: "Declared[Any, Any]", actual: Fields) -> Call[Fields]:
-        actual = actual or (yield from self._create("queue", one.name, one._settings))
+        if not actual:
+            yield from self._require_editions(one)
+            actual = yield from self._create("queue", one.name, one._settings)
         for field, wanted in ("topic", "topic" in one._settings), ("fifo", one._settings.get("fifo", False)):
             if actual[field] != wanted:
                 detail = f"The queue has {field}={actual[field]}, which can never change. Choose another name, or delete it."
@@ -136,7 +150,7 @@ class Setup:
     def _match(self, one: "Declared[Any, Any]", actual: Fields, is_running: bool) -> Call[None]:
         actual = yield from self._add_queue(one, actual)
         cleared = {"on_dead": ""} if actual["on_dead"].startswith(f"{self._app.name}.") else {}
-        yield from self._change("queue", actual, cleared | one._settings)
+        yield from self._change("queue", actual, {"edition": 1} | cleared | one._settings)
         yield from self._remove_tags(actual, [_ENDED + topic for topic in actual["topics"]])
         if "cron" not in one._given:
             yield from self._pause_schedule(one.name)

@@ -9,6 +9,7 @@ from functools import partial
 from types import SimpleNamespace, UnionType
 from typing import TYPE_CHECKING, Any, Generic, Never, NoReturn, Union, get_args, get_origin, get_type_hints
 
+from .._edition import Edition
 from .._endings import fatal
 from .._engine._handler import Handling, Middleware, checked_middleware
 from .._errors import InvalidError, invalid
@@ -114,10 +115,11 @@ class _UntypedResults(Codec):
 
 
 class AppHandling(Handling):
-    def __init__(self, declared: "JobType[Any, Any]", outer: tuple[Middleware, ...]) -> None:
+    def __init__(self, declared: "JobType[Any, Any]", outer: tuple[Middleware, ...], edition: Edition) -> None:
         results = declared._results if declared._results.has_type else _UntypedResults(declared)
-        super().__init__(declared._handler(), outer + checked_middleware(declared._given["middleware"]), declared._payloads, results)
-        self._arguments = (declared, outer)
+        middleware = outer + checked_middleware(declared._given["middleware"])
+        super().__init__(declared._handler(), middleware, declared._payloads, results, edition)
+        self._arguments = (declared, outer, edition)
         self.lifespan = declared._app._lifespan
         # The other modes suit child jobs and compensations, which look like sends without a key.
         self._expects_key = declared._given.get("if_exists") == "once"
@@ -140,7 +142,7 @@ class AppHandling(Handling):
     def decode(self, job: Job[Any]) -> Job[Any]:
         if self._expects_key and not job.key:
             self._warn_of_missing_key(job)
-        job._payloads = self._payloads
+        self._prepare(job)
         try:
             job.data = self._payloads.decode(job._message["Body"])
         except InvalidError as error:  # during a deploy, a newer worker may understand it

@@ -38,11 +38,12 @@ class Batch(Job[list[Job[Any]]]):
 
 class BatchHandling(Handling):
     def __init__(self, single: Handling, size: int, wait_seconds: float) -> None:
-        super().__init__(single._handler, (), single._payloads, single.results)
+        super().__init__(single._handler, (), single._payloads, single.results, single.edition)
         self._single, self.lifespan = single, single.lifespan
         self.size, self.wait_seconds = size, wait_seconds
 
     def outcomes(self, batch: Batch, wait: Wait) -> list[Outcome | None]:
+        batch._edition = self.edition
         for job in batch.results:
             try:
                 self._single.decode(job)

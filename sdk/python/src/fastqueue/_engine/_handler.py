@@ -9,16 +9,17 @@ from typing import Any, TypeAlias
 from .. import _tracing
 from .._awaiting import check_sends, dropped_sends, finished
 from .._databases import _django
+from .._edition import DEFAULT_EDITION, Edition
 from .._endings import fatal
 from .._errors import InvalidError, invalid
 from .._forks import EndsForks
 from .._job import Job
 from .._log_context import current_job
-from .._operations import In, Out
+from .._operations import In, Out, QueueCalls
 from .._outcome import Outcome, after_error, after_return
 from .._reason import decision_of
 from .._values._codec import Codec
-from .._warnings import mistake
+from .._warnings import mistake, warn
 from ._shape import can_be_middleware, takes_a_job
 
 Handler: TypeAlias = Callable[[Job[In]], Out] | Callable[[Job[In]], Awaitable[Out]]
@@ -53,13 +54,21 @@ def cancel_when_told(job: Job[Any], task: asyncio.Task[Any]) -> None:
 class Handling:
     lifespan: Callable[[], Any] | None = None  # of its App
 
-    def __init__(self, handler: Callable[[Job[Any]], Any], middleware: tuple[Middleware, ...], payloads: Codec, results: Codec) -> None:
+    def __init__(
+        self,
+        handler: Callable[[Job[Any]], Any],
+        middleware: tuple[Middleware, ...],
+        payloads: Codec,
+        results: Codec,
+        edition: Edition = DEFAULT_EDITION,
+    ) -> None:
         if not takes_a_job(handler) or inspect.isgeneratorfunction(handler) or inspect.isasyncgenfunction(handler):
             raise invalid("The handler must be a function that takes a job, without yield.")
         self.is_async = inspect.iscoroutinefunction(handler) or inspect.iscoroutinefunction(type(handler).__call__)
         if not self.is_async and any(inspect.isasyncgenfunction(inspect.unwrap(one)) for one in middleware):
             raise invalid(_ASYNC_MIDDLEWARE)
         self.results = results
+        self.edition = edition
         self.start = self._await_inside_middleware if middleware and self.is_async else handler
         """Calls the handler. For an async one, that includes the middleware."""
         self._handler = handler
@@ -69,10 +78,17 @@ class Handling:
 
     def __reduce__(self) -> tuple[Any, ...]:
         codecs = [(*codec._path, codec.is_text, codec.queue) for codec in (self._payloads, self.results)]
-        return _restore, (self._handler, self._middleware, codecs)
+        return _restore, (self._handler, self._middleware, codecs, self.edition)
+
+    def _prepare(self, job: Job[Any]) -> None:
+        job._payloads, job._edition = self._payloads, self.edition
+        if (of_queue := job._message.get("Edition", 1)) != self.edition.number:
+            problem = f"Queue {job.queue} has edition {of_queue}, but this worker has edition {self.edition.number}"
+            advice = "Unless a deploy is under way, give both the same edition, as with sync. Edition 2 needs a cluster of version 0.7"
+            warn("edition_mismatch", f"{problem}. {advice}.", job, self._handler)
 
     def decode(self, job: Job[Any]) -> Job[Any]:
-        job._payloads = self._payloads
+        self._prepare(job)
         try:
             job.data = self._payloads.decode(job._message["Body"])
         except InvalidError as error:
@@ -165,14 +181,21 @@ class Handling:
 class TypedHandler:
     """A handler with types and middleware of its own, which the jobs of an App are."""
 
-    def _handling(self, outer: tuple[Middleware, ...]) -> Handling:
+    def _handling(self, outer: tuple[Middleware, ...], edition: Edition | None = None) -> Handling:
         raise NotImplementedError
 
 
-def handling_for(handler: Callable[[Job[Any]], Any], middleware: tuple[Middleware, ...], payloads: Codec, results: Codec) -> Handling:
+def handling_for(
+    handler: Callable[[Job[Any]], Any], middleware: tuple[Middleware, ...], payloads: Codec, results: Codec, edition: Edition
+) -> Handling:
     if isinstance(handler, TypedHandler):
-        return handler._handling(middleware)
-    return Handling(handler, middleware, payloads, results)
+        return handler._handling(middleware, edition)
+    return Handling(handler, middleware, payloads, results, edition)
+
+
+def declared_edition(handler: object, queue: object) -> Edition | None:
+    """Either of them can be the job of an App."""
+    return next((one._edition for one in (handler, queue) if isinstance(one, QueueCalls) and one._edition), None)
 
 
 def _wants_retry(job: Job[Any], error: BaseException) -> bool:
@@ -198,5 +221,6 @@ def _for_middleware(job: Job[Any], value: Any) -> Any:
     return value
 
 
-def _restore(handler: Any, middleware: tuple[Middleware, ...], codecs: list[tuple[str, object, bool, str]]) -> Handling:
-    return Handling(handler, middleware, *(Codec(what, kind, is_text=is_text, queue=queue) for what, kind, is_text, queue in codecs))
+def _restore(handler: Any, middleware: tuple[Middleware, ...], codecs: list[tuple[str, object, bool, str]], edition: Edition) -> Handling:
+    payloads, results = (Codec(what, kind, is_text=is_text, queue=queue) for what, kind, is_text, queue in codecs)
+    return Handling(handler, middleware, payloads, results, edition)

@@ -158,7 +158,8 @@ class Slots:
         """The job needs no free slot, because all are free when it begins."""
 
         def explain(effect: str) -> None:
-            self._note(lease.job, f"must run alone in its last attempt, because an earlier lease has expired. {effect}")
+            when = " in its last attempt" if lease.is_last else ""
+            self._note(lease.job, f"must run alone{when}, because an earlier lease has expired. {effect}")
 
         def decided(delay: int) -> None:
             if not delay:

@@ -340,6 +340,9 @@ class Stream:
             if frame.get("Rollbacks"):
                 for message in frame["Messages"]:
                     message["Rollbacks"] = True
+            if edition := frame.get("Edition"):
+                for message in frame["Messages"]:
+                    message["Edition"] = edition
             if skipped := frame.get("Skipped"):  # by the clock of a test node
                 for message in frame["Messages"]:
                     message["Skipped"] = skipped

@@ -1,0 +1,33 @@
+"""The rules that the edition of a program selects. Other code asks for a rule by its name."""
+
+from dataclasses import dataclass
+
+from ._errors import invalid
+
+EDITION_LEVEL = 6
+"""The level from which a cluster knows editions."""
+
+
+@dataclass(frozen=True)
+class Edition:
+    """Edition 1 has the rules of version 0.6, on which programs rely."""
+
+    number: int
+
+    @property
+    def needs_setting(self) -> bool:
+        """The queue must have the setting edition, which older clusters lack."""
+        return self.number >= 2
+
+    @property
+    def implies_workflow(self) -> bool:
+        return self.number >= 2
+
+
+DEFAULT_EDITION = Edition(1)
+
+
+def checked_edition(number: object) -> Edition:
+    if type(number) is not int or number not in (1, 2):
+        raise invalid(f"edition must be 1 or 2, but is {number!r}. A later edition needs a newer version of this library.")
+    return Edition(number)
