@@ -23,6 +23,11 @@ class Edition:
     def implies_workflow(self) -> bool:
         return self.number >= 2
 
+    @property
+    def holds_technical_failures(self) -> bool:
+        """Only a decision or a deadline rolls a job back. This is a rule of the cluster, which test runs imitate."""
+        return self.number >= 2
+
 
 DEFAULT_EDITION = Edition(1)
 

@@ -64,7 +64,7 @@ class GiveUp(Exception):
         self.reason = reason
 
 
-def fatal(reason: str) -> GiveUp:
+def fatal(reason: str | BaseException) -> GiveUp:
     """Returns the library's own GiveUp. Unlike that of a user, it never causes a rollback."""
     error = GiveUp(reason)
     error._is_of_library = True

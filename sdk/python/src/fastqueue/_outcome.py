@@ -6,10 +6,11 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ._awaiting import explain_surplus_await
 from ._databases import _django
+from ._edition import Edition
 from ._endings import DRAINED, LEASE_LOST, TIME_LIMIT, GiveUp, RetryAfter, fatal
 from ._errors import InvalidError
 from ._net._calls import log
-from ._reason import MAX_REASON_BYTES, decision_of, describe
+from ._reason import MAX_REASON_BYTES, decision_of, describe, user_gives_up
 from ._sends import queues_of
 from ._values._codec import Codec, utf8_size
 from ._warnings import Mistake, mistake
@@ -62,6 +63,20 @@ def shortened(reason: str) -> str:
 
 def failure(reason: str, **fields: Any) -> Outcome:
     return Outcome("ReturnMessage", as_fields({"Error": shortened(reason), **fields}))
+
+
+def technical(job: "Job[Any]", outcome: Outcome) -> Outcome:
+    """Tells the cluster that no decision or deadline makes the job dead. Older clusters reject that field."""
+    if "Edition" in job._message and '"Dead":true' in outcome.fields:
+        return outcome._replace(fields=outcome.fields + ',"Technical":true')
+    return outcome
+
+
+def is_technical(flow: "Flow | None", error: BaseException) -> bool:
+    """Reports whether neither a decision nor a deadline has caused the error of a handler."""
+    if flow and flow.ended:
+        return True
+    return not (user_gives_up(error) or (flow and flow.is_decision_or_deadline(error)))
 
 
 def closing_fields(job: "Job[Any]") -> dict[str, Any]:
@@ -128,6 +143,8 @@ def after_error(job: "Job[Any]", error: BaseException) -> Outcome | None:
         return None
     flow = job._steps() if "Rollbacks" in job._message and "Steps" in job._message else job._flow
     outcome = _failed_outcome(job, flow, error)
+    if is_technical(flow, error):
+        outcome = technical(job, outcome)
     is_dead = '"Dead":true' in outcome.fields or (job.last_attempt and outcome.fields.startswith(',"Error":'))
     if flow and job._sends and job._sends.jobs and (is_dead or outcome is STOPPED):
         problem = "the follow-up jobs of job.send are dropped, because the job was stopped or has failed"
@@ -138,7 +155,8 @@ def after_error(job: "Job[Any]", error: BaseException) -> Outcome | None:
 def _failed_outcome(job: "Job[Any]", flow: "Flow | None", error: BaseException) -> Outcome:
     fate, death = "is dead", {"Dead": True}
     if flow and flow.asks_for_rollback(error):
-        fate, death["RollBack"] = fate if flow.rollback.commit else "rolls back", True
+        is_held = Edition(job._message.get("Edition", 1)).holds_technical_failures and is_technical(flow, error)
+        fate, death["RollBack"] = fate if flow.rollback.commit or is_held else "rolls back", True
     if flow and (name := flow.uncaught(error)):
         log.error(f"Job %s in %s {fate}, because it has not caught the failure of %s", job.id, job.queue, name, exc_info=error)
         return failure(describe(error), **death, FailedStep=name)

@@ -21,6 +21,7 @@ from ._job import Job
 from ._log_context import current_job
 from ._message import SendOptions, entry
 from ._operations import In, Out, QueueCalls
+from ._outcome import is_technical
 from ._reason import decision_of
 from ._settings import check_names
 from ._status import StepEntry
@@ -67,7 +68,8 @@ class RunOptions(TypedDict, total=False):
     """The values for `job.wait_for` and `job.wait_any` by name, or pairs if a name repeats, oldest first.
     A wait without one, or with TIMED_OUT, times out. Default: none."""
     children: Mapping[str, Sequence[Any]]
-    """For the name of each call, a list with a result, an exception or TIMED_OUT for each child.
+    """For the name of each call, a list with a result, an exception or TIMED_OUT for each child. An exception
+    other than GiveUp stands for a child that has used up its attempts.
     Default: none, so a call is an error."""
     stop_at: str
     """The name of the wait or call before which the job is stopped, or "restart". Default: none."""
@@ -267,7 +269,8 @@ def _end_with(error: Exception, job: _TestJob, host: Rehearsal) -> None:
     run, flow, decision = job.run, job._steps(), decision_of(error)
     run.error = error
     job._request_pauses(error)
-    run.rolled_back = host.must_roll_back() or (host.rollback.is_possible() and flow.asks_for_rollback(error))
+    is_held = job._edition.holds_technical_failures and is_technical(flow, error)
+    run.rolled_back = host.must_roll_back() or (host.rollback.is_possible() and flow.asks_for_rollback(error) and not is_held)
     is_last_failure = job.last_attempt and (not decision or decision.is_failure)
     is_dead = is_last_failure or flow.uncaught(error) or (decision and decision.delay is None)
     if is_dead and host.rollback.is_committing:

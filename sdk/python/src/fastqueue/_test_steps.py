@@ -9,6 +9,7 @@ from typing import Any
 from ._endings import ChildFailed, Stopped, fatal
 from ._errors import invalid
 from ._job import Job
+from ._reason import user_gives_up
 from ._steps._call_items import item_hash
 from ._steps._flow import Entry, invalid_step
 from ._steps._step_host import SAVED_BUT_STOPPED, Refusal, Saved
@@ -158,7 +159,7 @@ class Rehearsal:
                     raise invalid(f'The call "{name}" has no timeout, so its children cannot be TIMED_OUT.')
                 self._add("child", Name=name, Index=i, MessageId=ids[i], Error="timeout")
             elif isinstance(end, BaseException):
-                self._add("child", Name=name, Index=i, MessageId=ids[i], Error=f"dead: {end}")
+                self._add("child", Name=name, Index=i, MessageId=ids[i], Error=f"dead: {end}", Technical=not user_gives_up(end))
             else:
                 self._add("child", Name=name, Index=i, MessageId=ids[i], Value="" if end is None else results.encode(end))
 

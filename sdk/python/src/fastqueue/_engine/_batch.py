@@ -22,6 +22,8 @@ class Batch(Job[list[Job[Any]]]):
         id = f"{jobs[0].id}+{len(jobs) - 1}".removesuffix("+0")
         system = {"ApproximateReceiveCount": jobs[0].attempt}
         super().__init__(jobs[0].queue, {"MessageId": id, "SystemAttributes": system})
+        if "Edition" in jobs[0]._message:
+            self._message["Edition"] = jobs[0]._message["Edition"]
         self.data = list(jobs)  # loses those with an unreadable payload
         self.results: dict[Job[Any], object] = dict.fromkeys(jobs)  # values and errors
         for job in jobs:

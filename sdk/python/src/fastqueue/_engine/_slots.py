@@ -15,7 +15,7 @@ from .._errors import FastQueueError, from_fields
 from .._job import Job
 from .._net._calls import log
 from .._net._stream import Stream, Write
-from .._outcome import RESTART, UNUSED, Outcome, as_fields, failure, not_begun, with_unread_signals
+from .._outcome import RESTART, UNUSED, Outcome, as_fields, failure, not_begun, technical, with_unread_signals
 from ._follow_ups import (
     GONE,
     WaitingDelete,
@@ -322,7 +322,8 @@ class Slots:
                 del self._deleting[lease]
                 self.resume()
             if error and is_rejected:
-                self._settle(lease, with_unread_signals(lease.job, after_rejection(outcome, error, self.saves.is_of_app)))
+                failed = technical(lease.job, after_rejection(outcome, error, self.saves.is_of_app))
+                self._settle(lease, with_unread_signals(lease.job, failed))
                 return
             self.held -= 1
             if lease in self._running:
@@ -400,7 +401,7 @@ class Slots:
                 job._is_abandoned = True
                 self.runner.abandon()
             self._note(job, f"has not returned, and loses its slot: {job._cause}", is_failure=job._cause == TIME_LIMIT)
-            hung = job._decided or failure(f"{TIME_LIMIT}, and has not returned", Dead=job._is_final)
+            hung = job._decided or technical(job, failure(f"{TIME_LIMIT}, and has not returned", Dead=job._is_final))
             self._settle(lease, {TIME_LIMIT: hung, DRAINED: job._decided or UNUSED}.get(job._cause or ""))
         else:
             if lease.kill and now > lease.give_up_at:

@@ -15,7 +15,7 @@ from .._endings import ChildFailed, GiveUp, JobCancelled, RunEnded, SignalTimeou
 from .._errors import InvalidError, too_old
 from .._log_context import current_job
 from .._net._calls import log
-from .._outcome import RESTART, STOPPED, Outcome, failure, with_unread_signals
+from .._outcome import RESTART, STOPPED, Outcome, failure, technical, with_unread_signals
 from .._reason import causes, decision_of, describe, user_gives_up
 from .._values._codec import Codec
 from .._warnings import Mistake, mistake
@@ -82,6 +82,7 @@ class Flow:
         self.max_attempts = max_attempts
         self.has_level_4 = "Workflow" in job._message
         self.has_level_5 = "Rollbacks" in job._message
+        self.has_level_6 = "Edition" in job._message
         self.rollback = Rollback()
         self.tries: dict[str, Entry] = {one["Name"]: one for one in job._message.get("Tries", ())}
         self.lock = threading.RLock()
@@ -94,6 +95,7 @@ class Flow:
         self.timeout_names: dict[str, str] = {}  # of the records, by the first names of the waits that took them
         self.children: dict[str, list[Entry]] = defaultdict(list)
         self.names: set[str] = set()  # of the entries that are not void
+        self.given_up: set[str] = set()  # the steps and calls with a failure that is not technical
         self.count = 0  # towards max_entries, with the running steps
         self.running: dict[Step, asyncio.Task[Any] | None] = {}  # steps, until their saves have results
         self.resuming: dict[Step, asyncio.AbstractEventLoop] = {}  # async steps, from their saves until their branches go on
@@ -125,6 +127,7 @@ class Flow:
             self.named[name] = entry
         if "Voided" in entry:
             return
+        self.note_failure(entry)
         if kind in ("compensation", "commit"):
             self.rollback.note(name, kind == "compensation", kind == "commit")
             return
@@ -139,6 +142,10 @@ class Flow:
         elif kind == "stop":
             self.stop = position, entry
             self.waits[entry["Ends"], name].append((position, entry))
+
+    def note_failure(self, entry: Entry) -> None:
+        if entry.get("Error") and not entry.get("Technical"):
+            self.given_up.add(entry["Name"])
 
     def unread_signals(self) -> list[int]:
         """Returns the positions of the signals that no wait of this run has taken."""
@@ -316,7 +323,8 @@ class Flow:
         if isinstance(end, Outcome) and not (end.wait and self.running):
             job._decided = end
         elif isinstance(end, GiveUp):
-            job._decided = with_unread_signals(job, failure(describe(end.reason), Dead=True, **self.voided_by_retry(end)))
+            death = failure(describe(end.reason), Dead=True, **self.voided_by_retry(end))
+            job._decided = with_unread_signals(job, technical(job, death))
         else:
             job._decided = None
         if job._link:
@@ -442,6 +450,13 @@ class Flow:
             if isinstance(one, StepFailed | SignalTimeout | ChildFailed) and one.name in self.names:
                 return self._retry_from.get(one.name, one.name) if isinstance(one, StepFailed) else one.name
         return None
+
+    def is_decision_or_deadline(self, error: BaseException) -> bool:
+        """Reports whether an error comes from a timeout, or from a step or child that has given up."""
+        return any(
+            isinstance(one, SignalTimeout) or (isinstance(one, StepFailed | ChildFailed) and one.name in self.given_up)
+            for one in causes(error)
+        )
 
     def asks_for_rollback(self, error: BaseException) -> bool:
         if self.ended or not self.rollback.has_compensation:

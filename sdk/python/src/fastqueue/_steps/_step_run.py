@@ -20,7 +20,7 @@ from .._forks import EndsForks
 from .._message import timeout_seconds
 from .._net._calls import log
 from .._outcome import STOPPED, UNUSED, Failed, shortened
-from .._reason import decision_of, describe, gives_up_alone
+from .._reason import decision_of, describe, gives_up_alone, user_gives_up
 from .._sends import Sends
 from .._step import StepOptions
 from .._values._codec import utf8_size
@@ -272,10 +272,11 @@ class Step:
     def _earlier_failure(self, tries: TryCounter) -> tuple[End | None, BaseException | None]:
         """The counter of a commit holds an error only after GiveUp."""
         if reason := tries.earlier_failure():
-            return self._note_last_failure(reason, has_given_up=bool(tries.error)), GiveUp(reason)
+            end = self._note_last_failure(reason, has_given_up=bool(tries.error), is_technical=not tries.holds_decision())
+            return end, GiveUp(reason)
         return None, None
 
-    def _note_last_failure(self, reason: str, has_given_up: bool) -> End | None:
+    def _note_last_failure(self, reason: str, has_given_up: bool, is_technical: bool) -> End | None:
         """A commit that may have had an effect makes the job dead, so that no handler undoes anything."""
         rollback = self._flow.rollback
         is_committing = rollback.commit == self._name
@@ -284,13 +285,15 @@ class Step:
         elif is_committing or rollback.options[self._name].commit:
             return fatal(f'step "{self._name}" has failed: {reason}')
         self._entry["Error"] = shortened(reason)
+        if is_technical and self._flow.has_level_6:
+            self._entry["Technical"] = True
         return None
 
     def _hold(self, failure: BaseException, done: Done) -> None:
         self._tries = self._tries or TryCounter(self._flow, self._name, None, {})
         if self._flow.has_level_4 and not self._tries.error:
             self._log(failure)  # a later run has only its text
-        self._tries.hold(self._entry["Error"], not decision_of(failure), done)
+        self._tries.hold(self._entry["Error"], not decision_of(failure), "Technical" in self._entry, done)
 
     def _log(self, failure: BaseException) -> None:
         if not self._is_logged:
@@ -364,6 +367,7 @@ class Step:
                 self._entry["Kind"], self._is_saved = "step", True
                 if "NoEffect" in self._entry:
                     flow.rollback.commit = None
+                flow.note_failure(self._entry)
                 flow.note_save(self._name, failure is not None)
                 done()  # first, so that the next step of this branch begins before a failing step looks again
                 flow.remove(self)
@@ -429,7 +433,7 @@ class Step:
         # An interrupted function cannot know whether its request still has an effect.
         is_interrupted = job.cancelled or (self.timeout and self.timeout.seconds_left() <= 0)
         has_given_up = gives_up_alone(error) and not is_interrupted
-        return self._note_last_failure(describe(decision.reason if decision else reason), has_given_up)
+        return self._note_last_failure(describe(decision.reason if decision else reason), has_given_up, not user_gives_up(error))
 
     def _after_refusal(self, refusal: Refusal) -> End:
         if refusal.kind == "lost":

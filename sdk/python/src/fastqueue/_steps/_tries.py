@@ -78,12 +78,20 @@ class TryCounter:
         self._is_raised = False
         self._store(done)
 
-    def hold(self, error: str, is_unexpected: bool, done: Done) -> None:
-        """Keeps a last failure that cannot be saved yet, so that no later run repeats the step."""
+    def hold(self, error: str, is_unexpected: bool, is_technical: bool, done: Done) -> None:
+        """Keeps a last failure that cannot be saved yet, so that no later run repeats the step.
+
+        A counter has no field for the kind of its failure. Its count no longer matters, so 0 stands for a decision.
+        """
         if self._is_stored and not self.error:
+            if self._flow.has_level_6:
+                self._count = max(self._count, 1) if is_technical else 0
             self._store(done, error, is_unexpected)
         else:
             done()
+
+    def holds_decision(self) -> bool:
+        return bool(self.error) and not self._count
 
     def after_write(self, done: Done) -> None:
         """Calls done as soon as no write is under way."""

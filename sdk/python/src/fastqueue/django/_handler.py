@@ -15,12 +15,12 @@ from django.utils import timezone
 from django.utils.json import normalize_json
 
 from .._awaiting import check_sends
-from .._endings import DRAINED, LEASE_LOST, TIME_LIMIT, GiveUp, RetryAfter
+from .._endings import DRAINED, LEASE_LOST, TIME_LIMIT, GiveUp, RetryAfter, fatal
 from .._engine._runners import _await
 from .._errors import FastQueueError
 from .._job import Job
 from .._outcome import Failed, after_return
-from .._reason import decision_of
+from .._reason import decision_of, user_gives_up
 from .._shared_queue import delay_for_other_worker
 from .._values._codec import Codec
 from ._backend import Backend
@@ -49,9 +49,9 @@ def _begin(backend: Backend, queue_name: str, job: Job[Any]) -> TaskResult:
     try:
         result = result_of(job.data, id, backend.alias)
     except InvalidTask as error:
-        raise GiveUp(reason_of(error)) from None
+        raise fatal(reason_of(error)) from None
     if job.attempt > backend.cluster.max_attempts + CRASHES:  # the queue may have no limit
-        raise GiveUp(f"The task was not begun again, because it has not ended in {job.attempt - 1} attempts.")
+        raise fatal(f"The task was not begun again, because it has not ended in {job.attempt - 1} attempts.")
     if job.attempt > 1:
         with suppress(FastQueueError):  # the task can run without its earlier errors
             if peeked := backend.peek(id._replace(message=job.id)):
@@ -83,7 +83,7 @@ def _run(backend: Backend, result: TaskResult, job: Job[Any]) -> object:
                 raise RetryAfter(decision.delay, reason) from None
         result.errors.append(error_of(reason))
         _finish(backend, result, TaskResultStatus.FAILED)  # Django's receiver logs the current exception
-        raise GiveUp(reason) from None
+        raise (GiveUp if user_gives_up(error) else fatal)(reason) from None
     update(result, _return_value=value)
     _finish(backend, result, TaskResultStatus.SUCCESSFUL)
     return value
@@ -102,12 +102,12 @@ def _storable(job: Job[Any], value: object) -> object:
     try:
         value = normalize_json(value)
     except (TypeError, ValueError, RecursionError) as error:
-        raise GiveUp(TypeError(f"The return value cannot be JSON: {error}")) from None
+        raise fatal(TypeError(f"The return value cannot be JSON: {error}")) from None
     try:
         check_sends()
         after_return(job, value, Codec("result"))
     except GiveUp as error:
-        raise GiveUp(ValueError(error.reason)) from None
+        raise fatal(ValueError(error.reason)) from None
     return value
 
 
