@@ -28,6 +28,11 @@ class Edition:
         """Only a decision or a deadline rolls a job back. This is a rule of the cluster, which test runs imitate."""
         return self.number >= 2
 
+    @property
+    def holds_changed_code(self) -> bool:
+        """Nothing new begins until a replay has reached the job's newest record."""
+        return self.number >= 2
+
 
 DEFAULT_EDITION = Edition(1)
 

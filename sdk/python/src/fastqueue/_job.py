@@ -1,5 +1,6 @@
 """A running job, as its handler sees it."""
 
+import asyncio
 import json
 import math
 import os
@@ -75,6 +76,7 @@ class Job(Generic[In]):
         "_progress",
         "_run_clock",
         "_sends",
+        "_task",
         "_told",
         "data",
         "queue",
@@ -95,6 +97,7 @@ class Job(Generic[In]):
         self._cause: str | None = None  # why the job must end
         self._told: threading.Event | None = None
         self._interrupt: Callable[[], object] | None = None
+        self._task: asyncio.Task[Any] | None = None  # of an async handler
         self._is_abandoned = False  # it has hung, so its attempt has ended without it
         self._is_final = False  # if it hangs, it is dead, even with attempts left
         self._is_stopped = False  # a node has told the worker that a rollback waits for this run

@@ -128,6 +128,8 @@ def after_return(job: "Job[Any]", value: object, results: Codec) -> Outcome:
                 raise
             mistake("result_dropped", f"Queue {job.queue}: a job is done, but its result is dropped: {error}", job.queue)
     if job._flow:
+        job._flow.changes.check_return()
+        job._flow.outcome()
         job._flow.warn_of_unread("it is done", "stop", "timeout")
         job._flow.outcome()  # raises in strict mode
     if not fields:

@@ -1,10 +1,10 @@
-"""The command check: it replays a sample of the waiting jobs against the code of an App."""
+"""The command check: it replays a sample of the open jobs against the code of an App."""
 
 import asyncio
 import os
 import threading
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Hashable, Iterable, Iterator
 from contextlib import suppress
 from itertools import zip_longest
 from typing import Any
@@ -21,6 +21,7 @@ from ._replay import replay
 from ._setup import Setup
 
 _MAX_PAGES = 100  # of 1,000 delayed jobs, for each queue
+_MAX_OTHER_PAGES = 10  # for each state, in the search for jobs that do not wait
 _MAX_REPLAY_SECONDS = 30
 _NO_JOB = "00000000-0000-0000-0000-000000000000"
 
@@ -57,42 +58,78 @@ def _sample(job: JobType[Any, Any], size: int) -> Iterator[dict[str, Any]]:
         after = {"After": page["Next"]}
     else:
         print(f"{job.name}: the queue is long, so the sample comes only from its first delayed jobs.")
-    turns = zip_longest(*(ids[:size] for ids in by_wait.values()))
+    return (one for one in _in_turns(job, by_wait.values(), size) if "Waiting" in one)
+
+
+def _sample_of_others(job: JobType[Any, Any], queue: dict[str, Any], size: int) -> list[dict[str, Any]]:
+    """Takes open jobs that have records and do not wait. Those with as many records are probably at the same step."""
+    by_place: dict[Hashable, list[str]] = defaultdict(list)
+    for state in (state for state in ("delayed", "leased", "ready") if queue.get(state)):
+        after: dict[str, str] = {}
+        for _ in range(_MAX_OTHER_PAGES):
+            page = _peek(job, Filter={"State": state}, MaxNumberOfMessages=1000, **after)
+            for one in page["Messages"]:
+                if one.get("StepCount") and "Waiting" not in one:
+                    by_place[state, one["StepCount"]].append(one["MessageId"])
+            if "Next" not in page:
+                break
+            after = {"After": page["Next"]}
+    return [one for one in _in_turns(job, by_place.values(), size) if "Waiting" not in one and "Finished" not in one]
+
+
+def _in_turns(job: JobType[Any, Any], lists: Iterable[list[str]], size: int) -> Iterator[dict[str, Any]]:
+    turns = zip_longest(*(ids[:size] for ids in lists))
     for id in [id for turn in turns for id in turn if id][:size]:
         with suppress(NotFoundError):  # the job may have gone on meanwhile
-            yield from (one for one in _peek(job, MessageId=id)["Messages"] if "Waiting" in one)
+            yield from _peek(job, MessageId=id)["Messages"]
 
 
-def _count_unchecked(job: JobType[Any, Any], queue: dict[str, Any]) -> int:
-    """Counts the retrying and dead jobs with steps, in one page of each."""
-    states = [state for state in ("delayed", "dead") if queue.get(state)]
+def _count_unchecked(job: JobType[Any, Any], queue: dict[str, Any], others: list[dict[str, Any]]) -> int:
+    """Counts the retrying and dead jobs with steps outside the sample, in one page of each."""
+    states, checked = [state for state in ("delayed", "dead") if queue.get(state)], {one["MessageId"] for one in others}
     pages = (_peek(job, Filter={"State": state}, MaxNumberOfMessages=1000)["Messages"] for state in states)
-    return sum(1 for page in pages for one in page if one.get("StepCount") and "Waiting" not in one)
+    return sum(1 for page in pages for one in page if one.get("StepCount") and "Waiting" not in one and one["MessageId"] not in checked)
 
 
-def _exit_after_hang(subject: str) -> None:
+def _exit_after_hang(subject: str, status: int) -> None:
     """Nothing else can end a handler that blocks its thread or the event loop."""
     problem = f"has not ended its replay within {_MAX_REPLAY_SECONDS} s, so the check ends here"
     print(f"{subject} {problem}. Move slow work into steps.", flush=True)
-    os._exit(1)
+    os._exit(status)
 
 
-def _passes(job: JobType[Any, Any], queue: dict[str, Any], peeked: dict[str, Any], wait: Wait) -> bool:
-    subject = f"{job.name}: job {peeked['MessageId']}"
-    (timer := threading.Timer(_MAX_REPLAY_SECONDS, _exit_after_hang, [subject])).start()
+def _passes(job: JobType[Any, Any], queue: dict[str, Any], peeked: dict[str, Any], wait: Wait, hang_status: int = 1) -> bool:
+    subject, handling = f"{job.name}: job {peeked['MessageId']}", job._handling(())
+    (timer := threading.Timer(_MAX_REPLAY_SECONDS, _exit_after_hang, [subject, hang_status])).start()
     try:
-        problem, missed = replay(job._handling(()), queue, peeked, wait)
+        problem, missed, code_changed = replay(handling, queue, peeked, wait)
     finally:
         timer.cancel()
+    if code_changed and handling.edition.holds_changed_code:
+        problem = problem or f"would be held with {code_changed}"
     if problem:
         print(f"{subject} {problem}.")
     elif names := ", ".join(f'"{name}"' for name in missed):
         print(f"{subject} passes, but the replay does not reach the saved {names}. A renamed step would run again.")
+    elif code_changed:
+        print(f"{subject} passes, but edition 2 would hold it with {code_changed}.")
     return not problem
+
+
+def _check_others(samples: list[tuple[JobType[Any, Any], dict[str, Any], dict[str, Any]]], wait: Wait, has_failed: bool) -> int:
+    """Returns the number of failures. Without the rule for changed code, not even a hang changes the exit status."""
+    failed = 0
+    for job, queue, peeked in sorted(samples, key=lambda one: not one[0]._handling(()).edition.holds_changed_code):
+        hang_is_failure = job._handling(()).edition.holds_changed_code or has_failed or failed > 0
+        failed += not _passes(job, queue, peeked, wait, int(hang_is_failure))
+    if samples:
+        print(f"Checked {len(samples)} other open jobs with steps: {failed} failed.")
+    return failed
 
 
 def _check_jobs(app: App, size: int, wait: Wait) -> bool:
     checked = failed = waiting = unchecked = 0
+    others = []
     for job in (one for one in app._own() if isinstance(one, JobType)):
         try:
             queue = job.queue.details()
@@ -103,12 +140,15 @@ def _check_jobs(app: App, size: int, wait: Wait) -> bool:
         for peeked in _sample(job, size) if queue.get("waiting") else ():
             checked += 1
             failed += not _passes(job, queue, peeked, wait)
-        unchecked += _count_unchecked(job, queue)
+        sample = _sample_of_others(job, queue, size)
+        others += [(job, queue, peeked) for peeked in sample]
+        unchecked += _count_unchecked(job, queue, sample)
     for left in app._api().run(Setup(app, app._api()).undeclared()):
         if count := left.get("waiting", 0):
             checked, failed, waiting = checked + count, failed + count, waiting + count
             print(f"{left['name']}: no function handles its {count} waiting jobs. Keep the declaration until they have ended.")
     print(f"Checked {checked} of {waiting} waiting jobs: {failed} failed.")
+    failed += _check_others(others, wait, failed > 0)
     if unchecked:
         print(f"Not checked: at least {unchecked} jobs with steps that are retrying or dead.")
     return not failed

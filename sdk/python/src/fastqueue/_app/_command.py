@@ -31,7 +31,7 @@ def _arguments() -> argparse.Namespace:
     work.add_argument("--watched", action="store_true", help=argparse.SUPPRESS)
     sync = commands.add_parser("sync", help="make queues and schedules match the code")
     sync.add_argument("--prune", action="store_true", help="pause the schedules and end the subscriptions of removed jobs")
-    replay = commands.add_parser("check", help="replay waiting jobs against this code, without running steps")
+    replay = commands.add_parser("check", help="replay open jobs against this code, without running steps")
     replay.add_argument("--sample", type=int, default=100, metavar="N", help="jobs to check in each queue (default: 100)")
     for command in work, sync, replay, commands.add_parser("export", help='print a file for "fastqueue apply"'):
         command.add_argument("app", metavar="MODULE:APP", help="where the App is, such as jobs:app")

@@ -1,10 +1,10 @@
-"""Replays a waiting job without running a step, and says why new code would break it."""
+"""Replays an open job without running a step, and says why new code would break it."""
 
 import asyncio
 import json
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Iterator
 from datetime import datetime
-from typing import Any
+from typing import Any, NamedTuple
 
 from .._awaiting import finished
 from .._edition import Edition
@@ -12,6 +12,7 @@ from .._engine._handler import Handling, Wait
 from .._errors import InvalidError
 from .._job import Job
 from .._outcome import RESTART, UNUSED, Outcome
+from .._steps._change_guard import ChangeGuard
 from .._steps._flow import End, Entry, Flow
 from .._steps._rollback import compensation, payloads_of
 from .._steps._step_host import Refusal, Saved
@@ -21,6 +22,39 @@ from .._values._codec import Codec
 _BRANCH_POLLS, _POLL_SECONDS = 200, 0.01
 _NEW_NAME = "Keep the old code for the waiting jobs, and declare the new code under another job name"
 _SYSTEM_ATTRIBUTES = ("DeadLetterQueueSource", "MessageDeduplicationId", "MessageGroupId", "Set")
+
+
+class Findings(NamedTuple):
+    problem: str | None
+    """Why a waiting job cannot go on, with the remedy."""
+    missed: list[str]
+    """The saved steps and calls that the replay of a waiting job has not reached."""
+    code_changed: str | None
+    """The error with which a worker of edition 2 would hold the job."""
+
+
+class _ChangeObserver(ChangeGuard):
+    """Notes what is early, and holds nothing."""
+
+    def is_early(self, noun: str, name: str) -> bool:
+        super().is_early(noun, name)
+        return False
+
+    def _judge(self) -> None:
+        pass
+
+    def _polls(self) -> Iterator[float]:
+        return iter(())
+
+    def catch_up(self) -> None:
+        pass
+
+    def release(self) -> None:
+        """The code after the newest record may have effects, unless it leads to the wait in which the job is."""
+        super().release()
+        if "Waiting" not in self._flow.job._message:
+            self._flow.ended = UNUSED
+            self._flow.leave()
 
 
 class _Replay(Flow):
@@ -56,7 +90,7 @@ class _Replay(Flow):
         finally:
             for _ in range(_BRANCH_POLLS):
                 is_complete = self.reached_waits and not self.missed("step", "call", "compensation", "commit")
-                if is_complete or asyncio.all_tasks() <= earlier:
+                if is_complete or self.ended is UNUSED or asyncio.all_tasks() <= earlier:
                     break
                 await asyncio.sleep(_POLL_SECONDS)
 
@@ -76,9 +110,9 @@ def _fields(outcome: Outcome | None) -> Any:
 
 def _delivery(peeked: dict[str, Any], queue: dict[str, Any]) -> dict[str, Any]:
     """The present call counts as void, so that the handler begins it again."""
-    wait = peeked["Waiting"]
-    present = (wait["Kind"], wait["Name"]) if wait["Kind"] == "call" else None
-    steps = [one | {"Voided": True} if (one["Kind"], one["Name"]) == present else one for one in peeked.get("Steps", ())]
+    wait = peeked.get("Waiting", {})
+    present = ("call", wait["Name"]) if wait.get("Kind") == "call" else None
+    steps = [one | {"Voided": one["Time"]} if (one["Kind"], one["Name"]) == present else one for one in peeked.get("Steps", ())]
     system = {name: peeked.get(name) for name in _SYSTEM_ATTRIBUTES}
     system["SentTimestamp"] = round(datetime.fromisoformat(peeked["Sent"]).timestamp() * 1000)
     is_workflow = bool(queue.get("workflow")) or Edition(queue.get("edition", 1)).implies_workflow
@@ -120,16 +154,32 @@ def _is_same_payload(saved: str, given: str, codec: Codec) -> bool:
         return False
 
 
-def replay(handling: Handling, queue: dict[str, Any], peeked: dict[str, Any], wait: Wait) -> tuple[str | None, list[str]]:
-    """Returns what goes wrong with its remedy, and the saved steps and calls that were not reached.
+def replay(handling: Handling, queue: dict[str, Any], peeked: dict[str, Any], wait: Wait) -> Findings:
+    """`queue` has the details of the job's queue.
 
-    `queue` has the details of the job's queue.
+    job.has sees the present wait only in the job's next run. Code that skips the wait then is as
+    correct as code that skips a new step, so the job passes with either answer.
     """
+    found = _replay(handling, queue, peeked, wait, has_present_wait=False)
+    if "Waiting" in peeked and (found.problem or found.code_changed):
+        next_run = _replay(handling, queue, peeked, wait, has_present_wait=True)
+        return found if next_run.problem else next_run
+    return found
+
+
+def _replay(handling: Handling, queue: dict[str, Any], peeked: dict[str, Any], wait: Wait, has_present_wait: bool) -> Findings:
     job = Job[Any](queue["name"], _delivery(peeked, queue))
     job._host = job._flow = flow = _Replay(job, queue.get("max_attempts") or 0)
+    flow.changes = _ChangeObserver(flow, is_on=True)
+    if "Waiting" not in peeked and not flow.changes.record:
+        return Findings(None, [], None)
+    if has_present_wait:
+        flow.names.add(peeked["Waiting"]["Name"])
     outcome = handling.run(job, lambda job, value: wait(job, flow.with_branches(value)))
+    if "Waiting" not in peeked:
+        return Findings(None, [], flow.changes.problem())
     problem = _problem(flow, _describe_wait(peeked["Waiting"]), _fields(outcome))
-    return problem, [one["Name"] for one in flow.missed("step", "call")]
+    return Findings(problem, [one["Name"] for one in flow.missed("step", "call")], flow.changes.problem())
 
 
 def _problem(flow: _Replay, present: str, fields: dict[str, Any]) -> str | None:

@@ -46,7 +46,7 @@ def cancel_when_told(job: Job[Any], task: asyncio.Task[Any]) -> None:
         with suppress(RuntimeError):  # the loop is closed
             task.get_loop().call_soon_threadsafe(task.cancel, job._cause)
 
-    job._interrupt = interrupt
+    job._interrupt, job._task = interrupt, task
     if job.cancelled:
         interrupt()
 
@@ -145,6 +145,8 @@ class Handling:
                 value = wait(job, started) if inspect.isawaitable(started) else started
             except BaseException as error:
                 job._request_pauses(error)
+                if job._flow:
+                    job._flow.changes.catch_up()
                 if not (job._flow and job._flow.ended):
                     wants_retry = _wants_retry(job, error)
                     raise
@@ -168,6 +170,8 @@ class Handling:
                     value = await finished(await self._handler(job))
             except BaseException as error:
                 job._request_pauses(error)
+                if job._flow:
+                    await job._flow.changes.catch_up_async()
                 if not (job._flow and job._flow.ended):
                     wants_retry = _wants_retry(job, error)
                     raise

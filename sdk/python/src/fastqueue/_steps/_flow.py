@@ -19,6 +19,7 @@ from .._outcome import RESTART, STOPPED, Outcome, failure, technical, with_unrea
 from .._reason import causes, decision_of, describe, user_gives_up
 from .._values._codec import Codec
 from .._warnings import Mistake, mistake
+from ._change_guard import ChangeGuard
 from ._replay_order import ReplayOrder
 from ._rollback import Rollback
 from ._step_host import SAVED_BUT_STOPPED, Refusal, Saved
@@ -108,6 +109,7 @@ class Flow:
         self.codecs = _NO_CALL  # of the children with which the run has ended, for tests of handlers
         self._used: set[str] = set()  # by the steps and calls of this run
         self.order = ReplayOrder(self._used)
+        self.changes = ChangeGuard(self, job._edition.holds_changed_code)
         self._on_step_end: list[Callable[[], object]] = []
         self._misfit: tuple[End, dict[str, Any]] | None = None  # the end for a bad signal, and the fields that name it
         self._turn: object = None  # the failing step that saves now
@@ -189,6 +191,7 @@ class Flow:
             self.check_open(noun, name)
         if not (isinstance(name, str) and 0 < len(text := name.encode(errors="ignore")) <= _MAX_NAME_BYTES and text.decode() == name):
             self.reject(f"the name of a {noun} must be a str of 1 to {_MAX_NAME_BYTES} bytes, but is {name!r:.200}")
+        self.changes.enter(noun, name)
         if noun == "wait":
             return None
         known = self.named.get(name)
@@ -352,6 +355,7 @@ class Flow:
 
     def note_save(self, name: str, is_failure: bool) -> None:
         self.has_saved = True
+        self.changes.release()
         self.names.add(name)
         self._first_failure = (self._first_failure or name) if is_failure else None
         self._retry_from[name] = self._first_failure or name
@@ -370,14 +374,15 @@ class Flow:
     def _must_wait(self, wake: Callable[[], object], failing: object = None) -> bool:
         """Returns False if no step runs, or if a failing step now has its turn to save."""
         with self.lock:
+            running = self.changes.without_held(self.running)
             if failing:
                 self.failing.add(failing)
-                if len(self.failing) == len(self.running) and self._turn not in self.running:
+                if len(self.failing) == len(running) and self._turn not in self.running:
                     self._turn = failing
                     return False
-            if self.running:
+            if running:
                 self._on_step_end.append(wake)
-            return bool(self.running)
+            return bool(running)
 
     def _is_between_steps(self, loop: asyncio.AbstractEventLoop | None) -> bool:
         """Reports whether a branch in this loop has saved a step, and has had no turn to begin its next one."""
@@ -410,8 +415,13 @@ class Flow:
         with self.lock:
             return any(task and task.get_loop() is loop for task in self.running.values())
 
+    async def _catch_up_async(self) -> None:
+        with suppress(asyncio.CancelledError):  # the running steps must still be joined
+            await self.changes.catch_up_async()
+
     async def join_async(self) -> None:
         """Waits for the steps that the handler has left behind, and cancels them if the job must end."""
+        await self._catch_up_async()
         while self.running and self._must_wait(waker(step_end := asyncio.Event())):
             for task in list(self.running.values()) if self.job.cancelled else ():
                 if task and task.get_loop() is asyncio.get_running_loop():
@@ -421,6 +431,7 @@ class Flow:
 
     def close(self) -> bool:
         """Lets no more steps begin, and waits for the running ones. Returns False if the handler decides the outcome."""
+        self.changes.catch_up()
         self._is_closed = True
         with self.lock:  # a step that is about to begin holds it
             is_busy = bool(self.running)
@@ -429,6 +440,7 @@ class Flow:
         return self.ended is not None
 
     async def close_async(self) -> bool:
+        await self._catch_up_async()
         self._is_closed = True
         await self.join_async()
         return self.close()

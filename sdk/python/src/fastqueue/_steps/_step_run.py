@@ -109,6 +109,8 @@ class Step:
             flow.check_room("step", name, 1)
             flow.running[self] = task
             flow.count += 1
+            if flow.changes.is_early("step", name):
+                flow.changes.held.add(self)
         self._has_begun = self._has_value = self._is_logged = False
         self._sends: Sends | None = None
         self._tries = TryCounter(flow, name, attempts, try_fields) if attempts or try_fields or name in flow.tries else None
@@ -158,11 +160,18 @@ class Step:
             return JobCancelled(job._cause)
         return UNUSED if job._host.is_stopping(job) else None
 
+    def _after_catch_up(self) -> End | None:
+        """Returns why a step that has waited for the other branches must not begin."""
+        return self._flow.ended if self._flow.changes.record else self._obstacle()
+
     def run(self, arguments: tuple[Any, ...]) -> Any:
         flow = self._flow
         if not self._is_saved:
             end, failure = None, None
-            if self._tries:
+            if self in flow.changes.held:
+                flow.changes.catch_up()
+                end = self._after_catch_up()
+            if end is None and self._tries:
                 end, failure = self._earlier_failure(self._tries)
                 if failure is None and self._tries.must_count():
                     _wait(self._tries.count)
@@ -198,7 +207,10 @@ class Step:
         else:
             try:
                 end, failure = None, None
-                if self._tries:
+                if self in flow.changes.held:
+                    await flow.changes.catch_up_async()
+                    end = self._after_catch_up()
+                if end is None and self._tries:
                     end, failure = self._earlier_failure(self._tries)
                     if failure is None and self._tries.must_count():
                         await _wait_async(self._tries.count)

@@ -51,14 +51,21 @@ def _begin(
     with flow.lock:
         flow.check_open(noun, name)
         flow.check_room(noun, name, entries)
-        flow.warn_of_unread(f'{noun} "{name}" begins', "stop")
+        if not (is_early := flow.changes.is_early(noun, name)):
+            flow.warn_of_unread(f'{noun} "{name}" begins', "stop")
         if flow.job._sends:
             problem = f'{noun} "{name}" begins, but the follow-up jobs of job.send are sent only when the job is done'
             advice = 'To send one now, do it inside a step: job.step("ask", job.send, queue, data)'
             flow.warn("unsent_follow_ups", name, f"{problem}. {advice}")
         if codecs:
             flow.codecs = codecs
-        flow.leave(Outcome("ReturnMessage", as_fields(fields), targets_of(wait), wait=f'{noun} "{name}"'))
+        _leave(flow, Outcome("ReturnMessage", as_fields(fields), targets_of(wait), wait=f'{noun} "{name}"'), is_early)
+
+
+def _leave(flow: Flow, end: Outcome, is_early: bool) -> NoReturn:
+    if is_early:
+        flow.changes.defer(end)
+    flow.leave(end)
 
 
 def _take(flow: Flow, kind: str, name: str, other_names: Sequence[str] = (), stoppable: bool = False) -> Entry | None:
@@ -75,6 +82,7 @@ def _take(flow: Flow, kind: str, name: str, other_names: Sequence[str] = (), sto
     if not oldest:
         return None
     flow.waits[kind, oldest[1]["Name"]].remove(oldest)
+    flow.changes.take(oldest[1])
     flow.check_origin("call" if kind == "call" else "wait", oldest[1])
     return oldest[1]
 
@@ -131,7 +139,8 @@ def restart(flow: Flow, data: object) -> NoReturn:
                 fields = entry(flow.job._payloads.encode(data), {}) | closing_fields(flow.job)
             except InvalidError as error:
                 flow.reject(f"the job cannot restart: {error}")
-            flow.leave(Outcome("ReturnMessage", as_fields({"Restart": fields}), queues_of(fields), wait=RESTART))
+            end = Outcome("ReturnMessage", as_fields({"Restart": fields}), queues_of(fields), wait=RESTART)
+            _leave(flow, end, flow.changes.is_early("restart", "restart"))
     raise_stop(flow, "restart", stop)
 
 

@@ -1,0 +1,161 @@
+"""Holds a job whose code has changed: nothing new begins until the replay has reached the newest record.
+
+A handler that saved "charge" and now asks for "pay" would charge twice. But another branch may simply not have
+reached the record yet, so a new step waits for a moment. A wait cannot block, so it leaves its branch, and ends the
+run only when the record is reached.
+"""
+
+import asyncio
+import sys
+import threading
+from collections.abc import Iterable, Iterator
+from datetime import datetime
+from typing import TYPE_CHECKING, Any, NoReturn
+
+from .. import _clock as time
+from .._endings import JobCancelled, RunEnded
+from .._outcome import Failed, Outcome
+
+if TYPE_CHECKING:
+    from ._flow import Entry, Flow
+
+_CATCH_UP_SECONDS = 2
+_POLL_SECONDS = 0.005
+_REMEDIES = (
+    "Restore the old name, or leave a stub under job.has. "
+    "Guard a new step so that older jobs skip it, and save the condition of a loop in a step"
+)
+
+
+def _moment(entry: "Entry", field: str) -> float:
+    return datetime.fromisoformat(entry[field]).timestamp() if field in entry else 0
+
+
+def _newest(records: list["Entry"]) -> "Entry | None":
+    """A repeated call keeps its position, and gets a new time."""
+    counted = [one for one in records if one["Kind"] in ("step", "call", "timeout", "stop") and "Voided" not in one]
+    return max(reversed(counted), key=lambda one: _moment(one, "Time"), default=None)
+
+
+def _is_foreign(thread: threading.Thread) -> bool:
+    return thread is not threading.main_thread() and not thread.name.startswith("fastqueue-")
+
+
+def _current_task() -> asyncio.Task[Any] | None:
+    return asyncio.current_task() if asyncio._get_running_loop() else None
+
+
+def _current_branch() -> object:
+    """The thread of a pool can run several branches in turn, so it stands for none."""
+    thread = threading.current_thread()
+    return _current_task() or (None if _is_foreign(thread) else thread)
+
+
+def _may_have_branches() -> bool:
+    if asyncio._get_running_loop() and len(asyncio.all_tasks()) > 1:
+        return True
+    return "gevent" in sys.modules or any(map(_is_foreign, threading.enumerate()))
+
+
+class ChangeGuard:
+    """The lock of the flow guards it."""
+
+    def __init__(self, flow: "Flow", is_on: bool) -> None:
+        job = flow.job
+        records = job._message.get("Steps", ()) if is_on and not job.died_in else ()
+        own = [one for one in records if (one.get("SavedIn") or job.queue) == job.queue]
+        self.record = _newest(own)
+        """The newest record, until the replay has reached it."""
+        self.held: set[object] = set()
+        """The new steps that wait for that. They count as running, so that a wait does not put them off."""
+        saved = _moment(self.record or {}, "Time")
+        # After an operator's redo, a job may rightly take another path than that to its newest record.
+        self._redone = {one["Name"] for one in own if "Voided" in one and _moment(one, "Voided") >= saved}
+        self._known = {one["Name"] for one in records if one["Kind"] in ("step", "call", "compensation", "commit")}
+        self._flow = flow
+        self._first_new = ""
+        self._deferred: Outcome | None = None
+        self._deferred_in: object = None  # the branch
+
+    def enter(self, noun: str, name: str) -> None:
+        """Learns that the handler asks for a step, wait or call."""
+        if not self.record:
+            return
+        if self._deferred_in and self._deferred_in is _current_branch():  # it has caught RunEnded
+            self._flow.leave()
+        is_record = (self.record["Kind"], self.record["Name"]) == (noun, name)
+        if is_record or name in self._redone:
+            self.release()
+
+    def take(self, end: "Entry") -> None:
+        """Learns that a wait, call or restart has found its end."""
+        if end is self.record:
+            self.release()
+
+    def release(self) -> None:
+        self.record = None
+        deferred, self._deferred = self._deferred, None
+        if deferred:
+            self._flow.end(deferred)
+
+    def is_early(self, noun: str, name: str) -> bool:
+        """Reports whether something that is about to begin is new, and comes before the newest record."""
+        if not self.record or (noun in ("step", "call") and (name in self._known or name in self._flow.tries)):
+            return False
+        self._first_new = self._first_new or ("job.restart is new" if noun == "restart" else f'{noun} "{name}" is new')
+        return True
+
+    def problem(self) -> str | None:
+        if not (self.record and self._first_new):
+            return None
+        record = f'{self.record["Kind"]} "{self.record["Name"]}"'
+        return f"code_changed: {self._first_new}, but the replay has not reached the job's newest record, the {record}. {_REMEDIES}"
+
+    def check_return(self) -> None:
+        """A handler may return early, unless the job would then ignore its stop."""
+        if self.record and self.record["Kind"] == "stop":
+            self._first_new = self._first_new or "the handler has returned"
+            self._judge()
+
+    def defer(self, end: Outcome) -> NoReturn:
+        """Leaves the branch of an early wait, call or restart."""
+        if not self._deferred:
+            self._deferred, self._deferred_in = end, _current_branch()
+        if not _may_have_branches():
+            self._judge()
+        raise RunEnded("this run of the job has ended") from None
+
+    def _judge(self) -> None:
+        flow = self._flow
+        with flow.lock:
+            if not flow.ended and (problem := self.problem()):
+                flow.end(JobCancelled(flow.job._cause) if flow.job._cause else Failed(problem))
+
+    def _polls(self) -> Iterator[float]:
+        """Yields pauses while another branch may still reach the record, and then ends the run unless one has."""
+        flow, deadline = self._flow, time.monotonic() + _CATCH_UP_SECONDS
+        while self.problem() and not (flow.ended or flow.job._cause) and time.monotonic() < deadline and _may_have_branches():
+            yield _POLL_SECONDS
+        self._judge()
+
+    def catch_up(self) -> None:
+        """If anything was early, this gives the other branches time."""
+        if not self.problem():
+            return
+        if not (task := _current_task()):
+            for pause in self._polls():
+                time.sleep(pause)
+        elif task is self._flow.job._task:
+            self._judge()
+        else:  # the branch blocks the event loop, so the others cannot show that the code is unchanged
+            with self._flow.lock:
+                self.release()
+
+    async def catch_up_async(self) -> None:
+        for pause in self._polls() if self.problem() else ():
+            await asyncio.sleep(pause)
+
+    def without_held(self, steps: Iterable[object]) -> list[object]:
+        """A branch on its way to the record must not wait for the steps that wait for it."""
+        is_catching_up = self.record and not self._flow.ended
+        return [step for step in steps if not (is_catching_up and step in self.held)]
