@@ -30,7 +30,7 @@ from ._log_context import add_job_fields, add_job_to_logs
 from ._message import Message, SendOptions
 from ._queue_settings import QueueSettings, QueueUpdate
 from ._settings import ClientOptions
-from ._status import FoundJob, JobStatus, Parent, SetCounts, SetStatus, StepEntry, StopRequest, Waiting
+from ._status import Compensates, FoundJob, JobStatus, Parent, SetCounts, SetStatus, StepEntry, StopRequest, Waiting
 from ._step import StepOptions
 from ._version import __version__
 from ._work_options import WorkerOptions, WorkOptions
@@ -47,6 +47,7 @@ __all__ = [
     "ChildFailed",
     "Client",
     "ClientOptions",
+    "Compensates",
     "ConflictError",
     "Dead",
     "Failure",

@@ -22,7 +22,7 @@ from ._outcome import Outcome
 from ._reason import causes
 from ._sends import Sends
 from ._sets import note_follow_up
-from ._status import SetCounts
+from ._status import Compensates, SetCounts
 from ._step import OnRollback, StepOptions
 from ._steps import _waits
 from ._steps._flow import Flow
@@ -163,6 +163,11 @@ class Job(Generic[In]):
         """The topic from which the job is a copy, or None if it was sent to its queue."""
         topic: str | None = self._message.get("Topic")
         return topic
+
+    @property
+    def compensates(self) -> Compensates | None:
+        """What the job undoes, if a rollback has sent it. A cluster before version 0.7 does not tell."""
+        return Compensates._of(self._message)
 
     @property
     def group(self) -> str | None:

@@ -114,6 +114,38 @@ class Parent:
     index: int
 
 
+@dataclass(frozen=True, kw_only=True)
+class Compensates:
+    """What a job of on_rollback undoes: the step or call `step` of the job `job_id` in `queue`. `reason` is why that job has rolled back.
+
+    `has_value` is False if no success was saved. The step may still have had its effect.
+    `value` is the plain JSON that the step has saved, or the result of the only child of a call, or else None.
+    `values` is None for a step. For a call, it has the result of each child, and None for a failed one.
+    """
+
+    queue: str = ""
+    job_id: str = ""
+    step: str = ""
+    reason: str = ""
+    has_value: bool = False
+    value: Any = None
+    values: list[Any] | None = None
+
+    @classmethod
+    def _of(cls, message: Mapping[str, Any]) -> Self | None:
+        if not (shown := message.get("Compensates")):
+            return None
+        return cls(
+            queue=shown["Queue"],
+            job_id=shown["MessageId"],
+            step=shown["Step"],
+            reason=shown["Reason"],
+            has_value="Value" in shown,
+            value=_value(shown.get("Value")),
+            values=[_value(text) for text in shown["Values"]] if "Values" in shown else None,
+        )
+
+
 @dataclass(frozen=True)
 class JobStatus:
     """The state of a job. It has `waits_for` and `replaced_by` only after a send with if_exists.
@@ -146,6 +178,8 @@ class JobStatus:
     stop: StopRequest | None = None
     restarts: int = 0
     rollback: Literal["held", "committing", "committed", "rolled_back"] | None = None
+    compensates: Compensates | None = None
+    """What the job undoes, if it is a compensation."""
 
     @property
     def rolled_back(self) -> bool:
@@ -181,6 +215,7 @@ class JobStatus:
             stop=StopRequest._of(peeked["Stop"]) if "Stop" in peeked else None,
             restarts=peeked.get("Restarts", 0),
             rollback=peeked.get("Rollback", {}).get("State"),
+            compensates=Compensates._of(peeked),
         )
 
 
@@ -188,7 +223,7 @@ class JobStatus:
 class FoundJob(JobStatus, Generic[Out]):
     """A job from `client.find` or `set.jobs`, as it was at that moment.
 
-    `waits_for`, `replaced_by`, `waiting`, `parent`, `topic`, `stop`, `restarts` and `rollback` are as in JobStatus.
+    `waits_for`, `replaced_by`, `waiting`, `parent`, `topic`, `stop`, `restarts`, `rollback` and `compensates` are as in JobStatus.
     For its `steps`, call `status` of its handle.
     """
 

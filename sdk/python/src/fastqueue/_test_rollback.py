@@ -1,11 +1,31 @@
 """The cluster's rules for on_rollback and commit, in a test without a node."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from ._endings import fatal
+from ._status import Compensates
 from ._steps._flow import Entry
 from ._steps._step_host import Refusal
+from ._values._codec import Codec
+
+
+def saved_values(name: str, records: Sequence[Entry]) -> dict[str, Any]:
+    """Returns the fields with which a compensation learns the outcome of its step or call."""
+    ends = [one for one in records if one["Name"] == name and one["Kind"] in ("step", "child")]
+    texts = [None if "Error" in one else one.get("Value", "") for one in ends]
+    fields: dict[str, Any] = {"Values": texts} if ends and ends[0]["Kind"] == "child" else {}
+    return fields | ({"Value": texts[0]} if len(texts) == 1 and texts[0] is not None else {})
+
+
+def as_delivered(given: Compensates) -> dict[str, Any]:
+    encode = Codec("value").encode
+    fields: dict[str, Any] = {"Queue": given.queue, "MessageId": given.job_id, "Step": given.step, "Reason": given.reason}
+    if given.has_value or given.value is not None:
+        fields["Value"] = encode(given.value)
+    if given.values is not None:
+        fields["Values"] = list(map(encode, given.values))
+    return fields
 
 
 class FakeRollback:

@@ -22,12 +22,13 @@ from ._log_context import current_job
 from ._message import SendOptions, entry
 from ._operations import In, Out, QueueCalls
 from ._outcome import is_technical
-from ._reason import decision_of
+from ._reason import decision_of, describe
 from ._settings import check_names
-from ._status import StepEntry
+from ._status import Compensates, StepEntry
 from ._steps._flow import invalid_step
 from ._steps._rollback import RollbackOptions, payloads_of
 from ._steps._step_run import Step, watch_transactions
+from ._test_rollback import as_delivered, saved_values
 from ._test_steps import Rehearsal, Signals
 from ._threads import to_thread
 from ._values._codec import Codec
@@ -56,6 +57,8 @@ class RunOptions(TypedDict, total=False):
     """The value of `job.died_in`. Default: none."""
     topic: str
     """The value of `job.topic`. Default: none."""
+    compensates: Compensates | None
+    """The value of `job.compensates`, as from the `compensations` of another run. Default: none."""
     key: str
     """The value of `job.key`. Default: none."""
     group: str
@@ -83,11 +86,15 @@ class RunOptions(TypedDict, total=False):
 
 @dataclass(frozen=True)
 class FollowUp:
-    """A call of `job.send`, or a recorded send. `data` is what the next handler would get, and `options` are its SendOptions."""
+    """A call of `job.send`, or a recorded send. `data` is what the next handler would get, and `options` are its SendOptions.
+
+    A compensation that was sent has `compensates`, which comparisons ignore.
+    """
 
     queue: str
     data: Any
     options: SendOptions
+    compensates: Compensates | None = field(default=None, compare=False, repr=False)
 
 
 @dataclass
@@ -174,6 +181,7 @@ def _message(body: str, options: RunOptions, edition: Edition) -> dict[str, Any]
         "Edition": edition.number,
         "Uncounted": bool(errors) or "attempt" in options,
         "Topic": options.get("topic"),
+        "Compensates": (compensates := options.get("compensates")) and as_delivered(compensates),
         "Attributes": entry(body, {"attributes": options.get("attributes")}).get("MessageAttributes"),
         "SystemAttributes": system,
         "Failures": [{"Error": error, "Worker": "test", "Failed": "2000-01-01T00:00:00Z"} for error in errors],
@@ -261,8 +269,17 @@ def _run(handler: Handler[In, Out], data: object, options: RunOptions, wait: Wai
     run.steps = [StepEntry._of(one) for one in host.entries]
     for name, held in host.rollback.held.items():
         target, _ = reached[name].on_rollback or (None, None)
-        run.compensations.append(FollowUp(held["Queue"], payloads_of(target).decode(held["MessageBody"]), {}))
+        compensates = _compensates(name, job, host) if run.rolled_back else None
+        run.compensations.append(FollowUp(held["Queue"], payloads_of(target).decode(held["MessageBody"]), {}, compensates))
     return run
+
+
+def _compensates(name: str, job: _TestJob, host: Rehearsal) -> Compensates | None:
+    error = job.run.error
+    cause = decision.reason if error and (decision := decision_of(error)) else error
+    reason = host.stop.reason if host.stop else describe(cause).partition("\n")[0]
+    fields = {"Queue": job.queue, "MessageId": job.id, "Step": name, "Reason": reason}
+    return Compensates._of({"Compensates": fields | saved_values(name, host.entries)})
 
 
 def _end_with(error: Exception, job: _TestJob, host: Rehearsal) -> None:
