@@ -59,7 +59,14 @@ def test_job_waits_for_level_5(handler, warnings):
 
 @pytest.mark.parametrize(
     ("method", "option"),
-    [("stop", "force"), ("cancel", "force"), ("cancel", "keep_signals"), ("retry", "keep_signals"), ("retry", "redo_calls")],
+    [
+        ("stop", "force"),
+        ("stop", "before_commit"),
+        ("cancel", "force"),
+        ("cancel", "keep_signals"),
+        ("retry", "keep_signals"),
+        ("retry", "redo_calls"),
+    ],
 )
 def test_option_of_a_handle_is_not_ignored(serve, method, option):
     def respond(connection):

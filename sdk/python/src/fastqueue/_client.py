@@ -56,14 +56,15 @@ class JobHandle(JobCalls[Out]):
         """
         return self._queue._api.run(self._cancel(force, keep_signals))
 
-    def stop(self, reason: str = "", *, force: bool = False) -> bool:
+    def stop(self, reason: str = "", *, force: bool = False, before_commit: bool = False) -> bool:
         """Like cancel, but the handler can clean up: its current or next wait or call raises Stopped.
 
         Steps are never interrupted, and a job that has never run is cancelled. `reason` has up to
         256 bytes, and is empty by default. Returns False if the job has already finished.
         A job with compensations rolls back instead. If it is dead during its commit, that needs `force`.
+        With `before_commit`, a job whose commit has begun goes on, and this raises ConflictError with the code "stop_too_late".
         """
-        return self._queue._api.run(self._stop(reason, force))
+        return self._queue._api.run(self._stop(reason, force, before_commit))
 
 
 class JobSet(SetCalls):

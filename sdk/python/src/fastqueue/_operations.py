@@ -470,10 +470,13 @@ class JobCalls(SavedAsId, Generic[Out]):
             fields["Redo"] = names
         yield from self._request("ReturnMessage", "once", **fields)
 
-    def _stop(self, reason: str, force: bool) -> Call[bool]:
+    def _stop(self, reason: str, force: bool, before_commit: bool) -> Call[bool]:
         if not isinstance(reason, str) or utf8_size(reason, "reason") > 256:
             raise invalid(f"The reason must be a str of at most 256 bytes, but is {reason!r:.300}.")
         fields = yield from self._level_5_fields(force=force)
+        if before_commit:
+            yield from require_level(self._queue._api, 6, "before_commit")
+            fields["BeforeCommit"] = True
         request = partial(self._request, "StopMessage", "keyed", Reason=reason, **fields)
         try:
             requests = self._by_id_or_key("stop", request(), request(by_key=True))
