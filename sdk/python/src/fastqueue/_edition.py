@@ -33,6 +33,11 @@ class Edition:
         """Nothing new begins until a replay has reached the job's newest record."""
         return self.number >= 2
 
+    @property
+    def adapts_batches(self) -> bool:
+        """Retry batches grow while they succeed, and all batches shrink while they are snoozed."""
+        return self.number >= 2
+
 
 DEFAULT_EDITION = Edition(1)
 

@@ -6,8 +6,10 @@ from itertools import chain, islice
 from typing import Any, cast
 
 from .. import _clock as time
+from .._endings import TIME_LIMIT
 from .._outcome import Outcome
 from ._batch import Batch, BatchHandling
+from ._batch_sizes import BatchSizes
 from ._gate import gate
 from ._handler import Wait
 from ._lease import Lease
@@ -20,6 +22,7 @@ class BatchSlots(Slots):
     def __init__(self, handling: BatchHandling, *arguments: Any) -> None:
         self._handling, self._jobs_per_slot = handling, handling.size
         self._lines: dict[tuple[int, bool], dict[Lease, None]] = {}  # jobs without a slot, by _kind
+        self._sizes = BatchSizes(handling.size)
         self._batches: list[list[Lease]] = []  # all that have a slot
         self._unbegun: list[list[Lease]] = []
         self._others: dict[Lease, list[Lease]] = {}  # by the first lease, from take until run
@@ -29,6 +32,9 @@ class BatchSlots(Slots):
         """Returns the size of the job's batch, such as 100, 25, 6 and 1, and whether it needs a confirmation."""
         retries = lease.job.attempt - 1
         return 1 if retries and lease.is_last else max(self._jobs_per_slot >> 2 * retries, 1), lease.is_last
+
+    def _sized_lines(self) -> list[tuple[int, dict[Lease, None]]]:
+        return [(self._sizes.adapt(size, is_last), line) for (size, is_last), line in self._lines.items()]
 
     def _own_free(self) -> int:
         self._batches = [one for one in self._batches if not self._running.isdisjoint(one)]
@@ -61,7 +67,7 @@ class BatchSlots(Slots):
 
     def _fill_slots(self, now: float) -> None:
         while not gate.is_closed and self._own_free() > 0:
-            batches = [list(islice(line, size)) for (size, _), line in self._lines.items() if self._is_due(line, size, now)]
+            batches = [list(islice(line, size)) for size, line in self._sized_lines() if self._is_due(line, size, now)]
             if not batches:
                 return
             batch = min(batches, key=lambda one: one[0].since)
@@ -127,6 +133,9 @@ class BatchSlots(Slots):
 
     def run(self, wait: Wait, first: Lease) -> Outcome | None:
         own, *outcomes = self._handling.outcomes(cast(Batch, first.job._batch), wait)
+        if self._handling.edition.adapts_batches:
+            with gate.lock:
+                self._sizes.note([own, *outcomes], is_retry=first.job.attempt > 1)
         for lease, outcome in zip(self._others.pop(first), outcomes, strict=True):
             self.finish(lease, outcome, takes_next=True)
         return own
@@ -134,7 +143,7 @@ class BatchSlots(Slots):
     def check(self, now: float, *also_watched: Lease) -> None:
         with gate.lock:
             self._return_unbegun_if(self._is_unfit)
-            surplus = {one for (size, _), line in self._lines.items() for one in islice(line, size, None)}
+            surplus = {one for size, line in self._sized_lines() for one in islice(line, size, None)}
             self._return_unbegun_if(lambda one: one in surplus and now > one.since + _LONGEST_AHEAD)
             for lease in self._without_slot():
                 if gate.is_closed:  # the job that must run alone needs room to arrive
@@ -142,6 +151,8 @@ class BatchSlots(Slots):
                 elif not lease.is_last and now > lease.renew_at - self._visibility / 4:
                     self._renew(lease)
             for lease in self._running:
+                if lease.job._cause == TIME_LIMIT:  # a batch that hangs reports no outcome
+                    self._sizes.note_failure()
                 if lease.job._cause and lease.job._batch and not lease.job._batch._cause:
                     lease.give_up_at = max(lease.give_up_at, now + _LIMIT_HANG_TIME)  # the batch goes on
             filling = self._without_slot()

@@ -1,0 +1,93 @@
+"""In edition 2, the sizes of batches follow their outcomes. The tests play the node and the runner."""
+
+from unittest.mock import Mock
+
+import pytest
+import test_slots
+
+from fastqueue import App, RetryAfter
+from fastqueue._engine import _batch_slots, _slots
+from fastqueue._engine._runners import waiting_in
+
+process = test_slots.process
+
+
+class Backlog:
+    """Always has more jobs than the worker has room for."""
+
+    def __init__(self, process, **options):
+        def handle(jobs):
+            self.sizes.append(len(jobs))
+            if error := self.error(jobs):
+                raise error
+
+        handling = App("a").batch(**{"name": "a", "size": 100, "wait": 60, **options})(handle)._handling(())
+        self.slots = _batch_slots.BatchSlots(handling, Mock(write=process.writes.append), "jobs", 1, 30, 10, Mock(), lambda: False)
+        self.slots.runner = Mock(starts_at_once=1)
+        self.writes = process.writes
+
+    def deliver(self, count, attempt=1, group=None, **marks):
+        system = {"ApproximateReceiveCount": attempt, "MessageGroupId": group}
+        message = {"MessageId": "1", "ReceiptHandle": "1", "Body": "1", "SystemAttributes": system, **marks}
+        self.slots.deliver([dict(message) for _ in range(count)], _slots.time.monotonic(), 0)
+
+    def run(self, calls, error=lambda jobs: None, **delivery):
+        """Returns the size of each call."""
+        self.sizes, self.error = [], error
+        for _ in range(calls):
+            self.deliver(max(self.slots.room()[0], 0), **delivery)
+            self.confirm()
+            first = self.slots.take(is_woken=False)
+            self.slots.finish(first, self.slots.run(waiting_in(None), first), takes_next=True)
+            self.confirm()
+        return self.sizes
+
+    def confirm(self):
+        while self.writes:
+            self.writes.pop(0).done(None)
+
+
+@pytest.fixture
+def backlog(process, monkeypatch):
+    for name in ("time", "gate"):
+        monkeypatch.setattr(_batch_slots, name, getattr(_slots, name))
+    return lambda **options: Backlog(process, **options)
+
+
+@pytest.mark.parametrize(("edition", "size"), [(1, 1), (2, 100)])
+def test_batches_are_full_soon_after_an_outage(backlog, edition, size):
+    sizes = backlog(edition=edition).run(30, attempt=5)
+    assert sizes[:4] == [1] * 4 and sizes[-1] == size
+
+
+def test_failure_makes_retries_small_again(backlog):
+    jobs = backlog(edition=2)
+    jobs.run(30, attempt=5)
+    assert jobs.run(3, lambda jobs: OSError(), attempt=5) == [100, 1, 1]
+
+
+def test_hang_makes_retries_small_again(backlog, process):
+    jobs = backlog(edition=2)
+    jobs.run(30, attempt=5)
+    jobs.deliver(100, attempt=5)
+    jobs.slots.take(is_woken=False)
+    for _ in range(2):
+        process.wait(jobs.slots, 10)
+    jobs.confirm()
+    assert jobs.run(1, attempt=5) == [1]
+
+
+def test_last_attempt_stays_alone(backlog):
+    assert set(backlog(edition=2).run(12, attempt=5, Confirm=True)) == {1}
+
+
+@pytest.mark.parametrize(("edition", "sizes"), [(1, [100] * 15), (2, [100] * 5 + [50] * 5 + [25] * 4 + [50])])
+def test_batch_above_a_token_limit_shrinks(backlog, edition, sizes):
+    assert backlog(edition=edition).run(15, lambda jobs: len(jobs) > 30 and RetryAfter(60)) == sizes
+
+
+def test_limit_of_requests_keeps_batches_full(backlog):
+    """A pause lets only the running batches be refused, here up to four in each window."""
+    jobs = backlog(edition=2)
+    for _ in range(5):
+        assert jobs.run(1) + jobs.run(4, lambda jobs: RetryAfter(60)) == [100] * 5
