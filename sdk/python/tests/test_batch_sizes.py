@@ -1,11 +1,11 @@
-"""In edition 2, the sizes of batches follow their outcomes. The tests play the node and the runner."""
+"""The sizes and groups of batches. Most tests play the node and the runner."""
 
 from unittest.mock import Mock
 
 import pytest
 import test_slots
 
-from fastqueue import App, RetryAfter
+from fastqueue import App, Message, RetryAfter
 from fastqueue._engine import _batch_slots, _slots
 from fastqueue._engine._runners import waiting_in
 
@@ -91,3 +91,45 @@ def test_limit_of_requests_keeps_batches_full(backlog):
     jobs = backlog(edition=2)
     for _ in range(5):
         assert jobs.run(1) + jobs.run(4, lambda jobs: RetryAfter(60)) == [100] * 5
+
+
+def test_each_batch_has_one_group(backlog, process):
+    jobs, groups = backlog(size=4, by_group=True), []
+    for group in ["a", "b", None, "a", "b", "a", "a"]:
+        jobs.deliver(1, group=group)
+    jobs.sizes, jobs.error = [], lambda batch: groups.append([job.group for job in batch])
+    for _ in range(7):
+        while first := jobs.slots.take(is_woken=False):
+            jobs.slots.finish(first, jobs.slots.run(waiting_in(None), first), takes_next=True)
+        process.wait(jobs.slots, 10)
+        jobs.confirm()
+    assert groups == [["a"] * 4, ["b"] * 2, [None]]
+
+
+def test_many_groups_neither_wait_for_room_nor_pile_up(backlog):
+    jobs, served = backlog(size=4, by_group=True), []
+    jobs.sizes, jobs.error, groups = [], lambda batch: served.append(int(batch[0].group)), iter(range(999))
+    for _ in range(20):
+        while jobs.slots.room()[0] > 0:
+            jobs.deliver(1, group=str(next(groups)))
+        assert jobs.slots.held <= 9
+        first = jobs.slots.take(is_woken=False)
+        jobs.slots.finish(first, jobs.slots.run(waiting_in(None), first), takes_next=True)
+        jobs.confirm()
+    assert served == list(range(20))
+
+
+@pytest.mark.parametrize(("by_group", "served"), [(False, "a"), (True, "ac")])
+def test_group_pause_spares_the_other_groups(fastqueue_client, warnings, by_group, served):
+    app, done = App("shop"), set()
+
+    @app.batch(size=3, wait=0.2, by_group=by_group)
+    def export(jobs):
+        for job in sorted(jobs, key=lambda job: job.group):
+            if job.group == "b":
+                raise RetryAfter(600, pause="group")
+            done.add(job.group)
+
+    export.send_many([Message(1, group=group) for group in "abc"])
+    app.work(until_empty=True)
+    assert done == set(served) and len(warnings("pause_mixed_groups")) == (not by_group)

@@ -97,15 +97,16 @@ class App:
             return partial(self.job, **options)
         return self._declare(options, None, function)
 
-    def batch(self, *, size: int, wait: float | timedelta = 0.5, **options: Unpack[JobOptions]) -> _BatchDecorator:
+    def batch(self, *, size: int, wait: float | timedelta = 0.5, by_group: bool = False, **options: Unpack[JobOptions]) -> _BatchDecorator:
         """Declares a job whose function takes a list of up to `size` jobs, collected for up to `wait` seconds.
 
         The function returns None, or a result or an exception for each job, in their order. If it raises, all are
         retried in smaller batches. JobOptions are as for job, but concurrency counts batches (default: 2).
+        With `by_group`, each batch has the jobs of one group, or only jobs without a group.
         """
-        return partial(self._declare, options, (size, wait))
+        return partial(self._declare, options, (size, wait, by_group))
 
-    def _declare(self, options: JobOptions, batch: tuple[int, object] | None, function: Any) -> Any:
+    def _declare(self, options: JobOptions, batch: tuple[int, object, object] | None, function: Any) -> Any:
         if not callable(function) or isinstance(function, Declared):
             raise invalid(f'app.job takes a function, but got {function!r}. Name a job with @app.job(name="...").')
         name = self._own_name(options.get("name", getattr(function, "__name__", "")))

@@ -13,7 +13,7 @@ from .._operations import Timeout
 from .._queue_settings import QueueSettings
 from .._queue_setup import api_fields
 from .._warnings import mistake
-from .._work_options import WorkOptions, check_batch, count, pool_of
+from .._work_options import WorkOptions, check_batch, count, pool_of, switch
 
 Key = str | int | UUID
 
@@ -110,9 +110,10 @@ def check_combination(owner: str, options: Any) -> None:
     pool_of(options)
 
 
-def for_batches(owner: str, given: Mapping[str, Any], own: Mapping[str, Any], size: int, wait: object) -> dict[str, Any]:
+def for_batches(owner: str, given: Mapping[str, Any], own: Mapping[str, Any], size: int, wait: object, by_group: object) -> dict[str, Any]:
     """Checks and completes the options of a batch handler. `given` includes the defaults of its app."""
-    options = {**given, "batch": (size, seconds(f"{owner}: wait", wait)), "skips_middleware": "middleware" in own}
+    batch = size, seconds(f"{owner}: wait", wait), switch(f"{owner}: by_group", by_group)
+    options = {**given, "batch": batch, "skips_middleware": "middleware" in own}
     options["middleware"] = own.get("middleware", given["middleware"])
     options["concurrency"] = own.get("concurrency", 2)  # that of the app counts jobs
     check_batch(owner, size, options["concurrency"], given.get("processes"))

@@ -21,20 +21,21 @@ class BatchSlots(Slots):
 
     def __init__(self, handling: BatchHandling, *arguments: Any) -> None:
         self._handling, self._jobs_per_slot = handling, handling.size
-        self._lines: dict[tuple[int, bool], dict[Lease, None]] = {}  # jobs without a slot, by _kind
+        self._lines: dict[tuple[int, bool, str | None], dict[Lease, None]] = {}  # jobs without a slot, by _kind
         self._sizes = BatchSizes(handling.size)
         self._batches: list[list[Lease]] = []  # all that have a slot
         self._unbegun: list[list[Lease]] = []
         self._others: dict[Lease, list[Lease]] = {}  # by the first lease, from take until run
         super().__init__(*arguments)
 
-    def _kind(self, lease: Lease) -> tuple[int, bool]:
-        """Returns the size of the job's batch, such as 100, 25, 6 and 1, and whether it needs a confirmation."""
+    def _kind(self, lease: Lease) -> tuple[int, bool, str | None]:
+        """Returns the size of the job's batch, such as 100, 25, 6 and 1, whether it needs a confirmation, and its only group."""
         retries = lease.job.attempt - 1
-        return 1 if retries and lease.is_last else max(self._jobs_per_slot >> 2 * retries, 1), lease.is_last
+        size = 1 if retries and lease.is_last else max(self._jobs_per_slot >> 2 * retries, 1)
+        return size, lease.is_last, lease.job.group if self._handling.by_group else None
 
     def _sized_lines(self) -> list[tuple[int, dict[Lease, None]]]:
-        return [(self._sizes.adapt(size, is_last), line) for (size, is_last), line in self._lines.items()]
+        return [(self._sizes.adapt(size, is_last), line) for (size, is_last, _), line in self._lines.items()]
 
     def _own_free(self) -> int:
         self._batches = [one for one in self._batches if not self._running.isdisjoint(one)]
@@ -67,7 +68,8 @@ class BatchSlots(Slots):
 
     def _fill_slots(self, now: float) -> None:
         while not gate.is_closed and self._own_free() > 0:
-            batches = [list(islice(line, size)) for size, line in self._sized_lines() if self._is_due(line, size, now)]
+            cannot_fill = self._handling.by_group and self.own_room()[0] <= 0  # many groups share the room
+            batches = [list(islice(line, size)) for size, line in self._sized_lines() if cannot_fill or self._is_due(line, size, now)]
             if not batches:
                 return
             batch = min(batches, key=lambda one: one[0].since)
