@@ -1,4 +1,4 @@
-"""The sizes and groups of batches. Most tests play the node and the runner."""
+"""The sizes, groups and pauses of batches. Most tests play the node and the runner."""
 
 from unittest.mock import Mock
 
@@ -6,7 +6,7 @@ import pytest
 import test_slots
 
 from fastqueue import App, Message, RetryAfter
-from fastqueue._engine import _batch_slots, _slots
+from fastqueue._engine import _batch_slots, _pauses, _slots
 from fastqueue._engine._runners import waiting_in
 
 process = test_slots.process
@@ -133,3 +133,14 @@ def test_group_pause_spares_the_other_groups(fastqueue_client, warnings, by_grou
     export.send_many([Message(1, group=group) for group in "abc"])
     app.work(until_empty=True)
     assert done == set(served) and len(warnings("pause_mixed_groups")) == (not by_group)
+
+
+def test_pauses_are_logged_once_a_minute(backlog, process, monkeypatch, caplog):
+    monkeypatch.setattr(_pauses, "time", _slots.time)
+    caplog.set_level("INFO", "fastqueue")
+    jobs = backlog(size=2)
+    jobs.run(2, lambda batch: RetryAfter(7, pause="group"), group="ada")
+    process.now += 60
+    jobs.run(2, lambda batch: RetryAfter(9, pause="queue"))
+    logged = [one.getMessage() for one in caplog.records if one.levelname == "INFO"]
+    assert logged == ['Job 1 in jobs pauses its group "ada" for 7 s', "Job 1 in jobs pauses the queue for 9 s"]

@@ -1,12 +1,16 @@
 """The pauses that the jobs of one queue have requested, until a node has answered."""
 
+import math
 from collections import Counter, defaultdict
 from collections.abc import Callable
 from typing import Any
 
+from .. import _clock as time
 from .._errors import FastQueueError, too_old
 from .._job import Job
 from .._net._calls import log
+
+_LOG_PAUSE = 60  # seconds between two lines about the pauses of a queue
 
 
 class Pauses:
@@ -20,6 +24,7 @@ class Pauses:
         self.open: Counter[object] = Counter()
         self.deferred: dict[object, list[Callable[[], None]]] = defaultdict(list)
         self._has_reported_old_cluster = False
+        self._logged = -math.inf
 
     def affecting(self, job: Job[Any]) -> list[object]:
         return [key for key in (None, job.group or job) if key in self.open]
@@ -30,6 +35,13 @@ class Pauses:
             del self.open[key]
             for write in self.deferred.pop(key, ()):
                 write()
+
+    def log_request(self, job: Job[Any], scope: str, seconds: int) -> None:
+        """Call it without the lock."""
+        if (now := time.monotonic()) >= self._logged + _LOG_PAUSE:
+            self._logged = now
+            what = "the queue" if scope == "queue" else f'its group "{job.group or ""}"'
+            log.info("Job %s in %s pauses %s for %d s", job.id, job.queue, what, seconds)
 
     def report(self, job: Job[Any], error: FastQueueError) -> None:
         """Logs a rejection, so call it without the lock."""

@@ -293,6 +293,7 @@ class Slots:
             self._pauses.open[key] += 1
             self._write_for(job, "RenewLease", as_fields(fields), answered)
             self._return_unbegun_if(lambda lease: self._pauses.affecting(lease.job))
+        self._pauses.log_request(job, scope, seconds)
 
     def _without_slot(self) -> list[Lease]:
         return list(self._waiting)
