@@ -38,6 +38,25 @@ class Edition:
         """Retry batches grow while they succeed, and all batches shrink while they are snoozed."""
         return self.number >= 2
 
+    @property
+    def saves_steps_without_value(self) -> bool:
+        """A step whose untyped value cannot be JSON is saved as done, so that its effect is not repeated."""
+        return self.number >= 2
+
+    @property
+    def fails_swallowed_retries(self) -> bool:
+        return self.number >= 2
+
+    @property
+    def restores_autocommit(self) -> bool:
+        """A job that leaves Django's autocommit off loses its open transaction and its attempt."""
+        return self.number >= 2
+
+    @property
+    def follows_conn_max_age(self) -> bool:
+        """Django's aged connections are replaced even without App.discover."""
+        return self.number >= 2
+
 
 DEFAULT_EDITION = Edition(1)
 

@@ -6,6 +6,8 @@ from dataclasses import dataclass, field, fields
 from datetime import datetime
 from typing import Any, Generic, Literal, Self, TypeVar
 
+from ._values._unsaved import unsaved_in
+
 Out = TypeVar("Out")
 JobState = Literal["ready", "delayed", "leased", "dead", "done", "cancelled", "expired"]
 
@@ -135,13 +137,14 @@ class Compensates:
     def _of(cls, message: Mapping[str, Any]) -> Self | None:
         if not (shown := message.get("Compensates")):
             return None
+        unsaved = None if "Values" in shown else unsaved_in(shown["Step"], shown.get("Value", ""))
         return cls(
             queue=shown["Queue"],
             job_id=shown["MessageId"],
             step=shown["Step"],
             reason=shown["Reason"],
             has_value="Value" in shown,
-            value=_value(shown.get("Value")),
+            value=_value(shown.get("Value")) if unsaved is None else unsaved,
             values=[_value(text) for text in shown["Values"]] if "Values" in shown else None,
         )
 

@@ -8,6 +8,7 @@ from ._status import Compensates
 from ._steps._flow import Entry
 from ._steps._step_host import Refusal
 from ._values._codec import Codec
+from ._values._unsaved import Unsaved, unsaved_text
 
 
 def saved_values(name: str, records: Sequence[Entry]) -> dict[str, Any]:
@@ -22,7 +23,7 @@ def as_delivered(given: Compensates) -> dict[str, Any]:
     encode = Codec("value").encode
     fields: dict[str, Any] = {"Queue": given.queue, "MessageId": given.job_id, "Step": given.step, "Reason": given.reason}
     if given.has_value or given.value is not None:
-        fields["Value"] = encode(given.value)
+        fields["Value"] = unsaved_text(given.value) if isinstance(given.value, Unsaved) else encode(given.value)
     if given.values is not None:
         fields["Values"] = list(map(encode, given.values))
     return fields

@@ -54,7 +54,6 @@ class BatchHandling(Handling):
         self.size, self.wait_seconds, self.by_group = size, wait_seconds, by_group
 
     def outcomes(self, batch: Batch, wait: Wait) -> list[Outcome | None]:
-        batch._edition = self.edition
         for job in batch.results:
             try:
                 self._single.decode(job)

@@ -9,6 +9,7 @@ from typing import Any, TypeAlias
 from .. import _tracing
 from .._awaiting import check_sends, dropped_sends, finished
 from .._databases import _django
+from .._databases._autocommit import restoring_autocommit
 from .._edition import DEFAULT_EDITION, Edition
 from .._endings import fatal
 from .._errors import InvalidError, invalid
@@ -16,10 +17,10 @@ from .._forks import EndsForks
 from .._job import Job
 from .._log_context import current_job
 from .._operations import In, Out, QueueCalls
-from .._outcome import Outcome, after_error, after_return
+from .._outcome import Failed, Outcome, after_error, after_return
 from .._reason import decision_of
 from .._values._codec import Codec
-from .._warnings import mistake, warn
+from .._warnings import _is_silenced, mistake, warn
 from ._shape import can_be_middleware, takes_a_job
 
 Handler: TypeAlias = Callable[[Job[In]], Out] | Callable[[Job[In]], Awaitable[Out]]
@@ -112,7 +113,9 @@ class Handling:
         """Raises the error of the job. If its steps have ended the run, they decide, whatever the handler has done."""
         before = dropped_sends.set([])
         try:
-            value = self.call(job, wait)
+            job._edition = self.edition
+            with restoring_autocommit(job):
+                value = self.call(job, wait)
             check_sends()
             if job._flow:
                 job._flow.check_awaited()
@@ -211,6 +214,8 @@ def _wants_retry(job: Job[Any], error: BaseException) -> bool:
 
 
 def _warn_of_swallowed_retry(job: Job[Any]) -> None:
+    if job._edition.fails_swallowed_retries and not _is_silenced("swallowed_retry"):
+        raise Failed("swallowed_retry: middleware has caught the job's RetryAfter, so the job has not done its work. Raise the error again")
     problem = "middleware has caught its RetryAfter, so it counts as done, and does not run again"
     text = f"Job {job.id} in {job.queue}: {problem}. Raise the error again."
     mistake("swallowed_retry", text, job.queue, at=job._handler)

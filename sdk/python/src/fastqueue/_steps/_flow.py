@@ -18,6 +18,7 @@ from .._net._calls import log
 from .._outcome import RESTART, STOPPED, Outcome, failure, technical, with_unread_signals
 from .._reason import causes, decision_of, describe, user_gives_up
 from .._values._codec import Codec
+from .._values._unsaved import unsaved_in
 from .._warnings import Mistake, mistake
 from ._change_guard import ChangeGuard
 from ._replay_order import ReplayOrder
@@ -281,6 +282,8 @@ class Flow:
 
     def decode(self, entry: Entry, codec: Codec) -> Any:
         text = entry.get("Value", "")
+        if entry["Kind"] == "step" and (unsaved := unsaved_in(entry["Name"], text)) is not None:
+            return unsaved
         if entry["Kind"] == "signal" and entry.get("Sent") and self.job._payloads.is_text:
             text = json.dumps(text)
         try:

@@ -5,13 +5,15 @@ import inspect
 import json
 import sys
 import threading
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Generator
+from concurrent.futures import Future
 from contextlib import nullcontext, suppress
 from functools import partial
 from typing import Any
 
 from .. import _tracing
 from .._awaiting import check_sends
+from .._databases._autocommit import restoring_autocommit
 from .._databases._sessions import can_add_listeners
 from .._databases._transactions import atomic, watch_sqlalchemy
 from .._endings import LEASE_LOST, GiveUp, JobCancelled, RunEnded, StepFailed, fatal
@@ -24,6 +26,7 @@ from .._reason import decision_of, describe, gives_up_alone, user_gives_up
 from .._sends import Sends
 from .._step import StepOptions
 from .._values._codec import utf8_size
+from .._values._unsaved import unsaved_text
 from .._warnings import Mistake, is_strict
 from ._flow import End, Entry, Flow, inside, invalid_step, waker
 from ._rollback import RollbackOptions, rollback_fields
@@ -33,6 +36,7 @@ from ._tries import Done, TryCounter
 
 _MAX_VALUE_BYTES = 256 << 10
 _NO_TIMEOUT = nullcontext()
+_UNFINISHED = (Awaitable, Future, Generator, AsyncGenerator)  # a step that returns one has not done its work
 
 
 def _wait(write: Callable[[Done], None]) -> None:
@@ -179,7 +183,8 @@ class Step:
             if end is None and failure is None:
                 value, token, self._has_begun = None, inside.set(self), True
                 try:
-                    with _tracing.step(flow.job.queue, flow.job.id, self._name), self.timeout or _NO_TIMEOUT, EndsForks():
+                    span = _tracing.step(flow.job.queue, flow.job.id, self._name)
+                    with span, restoring_autocommit(flow.job), self.timeout or _NO_TIMEOUT, EndsForks():
                         value = self._function(*arguments)
                 except BaseException as error:
                     failure = error
@@ -404,7 +409,7 @@ class Step:
             check_sends()
             if self._sends:
                 self._sends.check_committed(self._flow.job.queue)
-            text = self._codec.encode(value)
+            text, problem = self._encode(value)
             size = utf8_size(text, "value")
         except Mistake as error:
             return error
@@ -417,14 +422,24 @@ class Step:
             return invalid_step(f'the value of step "{self._name}" has {size} bytes, and the limit is {_MAX_VALUE_BYTES}. {advice}')
         if value is not None:
             self._entry["Value"] = text
-        return self._warn_of_value(value)
+        return self._warn_of_value(value, problem)
 
-    def _warn_of_value(self, value: object) -> Mistake | None:
+    def _encode(self, value: object) -> tuple[str, str | None]:
+        """Returns the text to save, and why that is not the value."""
+        try:
+            utf8_size(text := self._codec.encode(value), "value")
+        except Exception as error:
+            if self._codec.has_type or isinstance(value, _UNFINISHED) or not self._flow.job._edition.saves_steps_without_value:
+                raise
+            return unsaved_text(value), f"the value is not saved, so reading it fails: {error}".removesuffix(".")
+        return text, None
+
+    def _warn_of_value(self, value: object, problem: str | None) -> Mistake | None:
         if self.uncommitted:
             with suppress(Exception):  # another branch may be using the session
                 if any(test() for test in self.uncommitted.values()) and (error := self._warn_of_transaction()):
                     return error
-        if change := self._codec.untyped_change(value):
+        if change := problem or self._codec.untyped_change(value):
             advice = "Give the step its type with result=, or return only JSON types"
             error = self._flow.warn("step_value_changes", "", f'in step "{self._name}", {change}. {advice}')
             return None if self._tries else error  # a step that limits its tries must not run again
