@@ -12,7 +12,7 @@ from ._log_context import RunningJob, current_job
 from ._net._calls import log
 
 _MAX_REMEMBERED = 10_000
-_MAY_BE_HARMLESS = ("call_order", "call_iterator")  # so strict mode only warns of them
+_MAY_BE_HARMLESS = ("call_order", "call_iterator", "call_items_changed")  # so strict mode only warns of them
 _FOR_EACH_JOB = ("unread_signals", "failure_stays", "not_committed", "child_not_cleaned_up", "signal_dropped", "sends_dropped")
 _FOR_EACH_STOP = ("stop_ignored", "stop_skips_call", "stop_after_commit", "already_stopped")
 _FOR_EACH_ROLLBACK = ("rollback_blocked", "dead_children_cancelled")

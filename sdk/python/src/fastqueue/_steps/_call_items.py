@@ -51,8 +51,8 @@ def _has_shifted(recorded: Sequence[str], hashes: Sequence[str]) -> bool:
 def match_hashes(flow: Flow, call: Entry, count: int, hashes: Sequence[str], *, is_iterator: bool = False) -> list[int] | None:
     """Returns the present position of each recorded item, or None to match them by position.
 
-    It reports a list that has changed. Payloads that merely differ, as by a timestamp, pass, unless an iterator may have used them up.
-    A correct program can get the warnings of an order or an iterator, so each comes once for a queue, whatever its calls are named.
+    It reports a list that has changed. Payloads that merely differ, as by a timestamp, pass, with a warning if several do and none stays.
+    A correct program can get that warning and those of an order or an iterator, so each comes once for a queue, whatever its calls are named.
     """
     name, recorded = call["Name"], call.get("Hashes") or []
     if hashes != recorded and sorted(hashes) == sorted(recorded):
@@ -74,4 +74,7 @@ def match_hashes(flow: Flow, call: Entry, count: int, hashes: Sequence[str], *, 
     elif is_iterator and hashes and hashes != recorded:
         problem = f'each run reads the iterator of call "{name}", and it has yielded other items than those that were sent'
         flow.warn("call_iterator", "", f"{problem}. They are dropped, so if reading them has an effect, make the list in a step")
+    elif len(hashes) > 1 and recorded and set(hashes).isdisjoint(recorded):
+        problem = f'none of the items of call "{name}" is the same as in an earlier run'
+        flow.warn("call_items_changed", "", f"{problem}. Results go by position, so unless only a detail differs, save the list in a step")
     return None
