@@ -98,7 +98,7 @@ def test_each_batch_has_one_group(backlog, process):
     for group in ["a", "b", None, "a", "b", "a", "a"]:
         jobs.deliver(1, group=group)
     jobs.sizes, jobs.error = [], lambda batch: groups.append([job.group for job in batch])
-    for _ in range(7):
+    for _ in range(8):
         while first := jobs.slots.take(is_woken=False):
             jobs.slots.finish(first, jobs.slots.run(waiting_in(None), first), takes_next=True)
         process.wait(jobs.slots, 10)

@@ -208,7 +208,7 @@ def pages(job):
     if not page:
         return job.data
     job.call_many("store", "shop.store", page[:1])
-    job.restart(job.data + 1)
+    return job.restart(job.data + 1)
 
 
 def cleans_up(job):

@@ -71,6 +71,10 @@ def fatal(reason: str | BaseException) -> GiveUp:
     return error
 
 
+class Failed(Exception):
+    """Fails an attempt, with its text as the whole reason. It is for frameworks that describe errors in their own way."""
+
+
 class JobCancelled(BaseException):
     """Job.check and Job.sleep raise it when the job or the step must end.
 

@@ -8,6 +8,7 @@ from ._awaiting import explain_surplus_await
 from ._databases import _django
 from ._edition import Edition
 from ._endings import DRAINED, LEASE_LOST, TIME_LIMIT, GiveUp, RetryAfter, fatal
+from ._endings import Failed as Failed
 from ._errors import InvalidError
 from ._net._calls import log
 from ._reason import MAX_REASON_BYTES, decision_of, describe, user_gives_up
@@ -37,10 +38,6 @@ class Outcome(NamedTuple):
     @property
     def begins_wait(self) -> bool:
         return self.wait not in ("", RESTART)
-
-
-class Failed(Exception):
-    """Fails an attempt, with its text as the whole reason. It is for frameworks that describe errors in their own way."""
 
 
 DELETE = Outcome("DeleteMessage")

@@ -155,7 +155,7 @@ class JobStatus:
 
     `steps`, `waiting` and `parent` are empty unless it has steps, or is a child job. Only a copy from a topic has a `topic`.
     `stop` and `restarts` show the calls of `handle.stop` and `job.restart`.
-    `rollback` is None unless the job has used on_rollback or commit.
+    `rollback` is None unless the job has used on_rollback or commit. A compensation has `compensates`.
     """
 
     id: str
@@ -182,7 +182,6 @@ class JobStatus:
     restarts: int = 0
     rollback: Literal["held", "committing", "committed", "rolled_back"] | None = None
     compensates: Compensates | None = None
-    """What the job undoes, if it is a compensation."""
 
     @property
     def rolled_back(self) -> bool:

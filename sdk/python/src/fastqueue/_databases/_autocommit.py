@@ -2,13 +2,11 @@
 
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from .._outcome import Failed
+from .._endings import Failed
+from .._log_context import RunningJob
 from . import _django
-
-if TYPE_CHECKING:
-    from .._job import Job
 
 _UNGUARDED = nullcontext()
 _ROLLED_BACK = (
@@ -17,7 +15,7 @@ _ROLLED_BACK = (
 )
 
 
-def restoring_autocommit(job: "Job[Any]") -> AbstractContextManager[None]:
+def restoring_autocommit(job: RunningJob) -> AbstractContextManager[None]:
     """Surrounds a plain handler, and a plain step, which must not be saved without its writes."""
     return _restoring(job) if job._edition.restores_autocommit else _UNGUARDED
 
@@ -41,7 +39,7 @@ def _restore(off_before: list[Any]) -> bool:
 
 
 @contextmanager
-def _restoring(job: "Job[Any]") -> Iterator[None]:
+def _restoring(job: RunningJob) -> Iterator[None]:
     off_before = _without_autocommit()
     try:
         yield

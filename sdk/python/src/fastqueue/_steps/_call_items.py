@@ -52,7 +52,8 @@ def match_hashes(flow: Flow, call: Entry, count: int, hashes: Sequence[str], *, 
     """Returns the present position of each recorded item, or None to match them by position.
 
     It reports a list that has changed. Payloads that merely differ, as by a timestamp, pass, with a warning if several do and none stays.
-    A correct program can get that warning and those of an order or an iterator, so each comes once for a queue, whatever its calls are named.
+    A correct program can get that warning and those of an order or an iterator.
+    So each comes once for a queue, whatever its calls are named.
     """
     name, recorded = call["Name"], call.get("Hashes") or []
     if hashes != recorded and sorted(hashes) == sorted(recorded):

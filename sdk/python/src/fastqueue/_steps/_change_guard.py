@@ -10,14 +10,12 @@ import sys
 import threading
 from collections.abc import Iterable, Iterator
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import Any, NoReturn, Protocol
 
 from .. import _clock as time
-from .._endings import JobCancelled, RunEnded
-from .._outcome import Failed, Outcome
+from .._endings import Failed, JobCancelled, RunEnded
 
-if TYPE_CHECKING:
-    from ._flow import Entry, Flow
+Entry = dict[str, Any]  # a step record, as in a delivery
 
 _CATCH_UP_SECONDS = 2
 _POLL_SECONDS = 0.005
@@ -27,11 +25,23 @@ _REMEDIES = (
 )
 
 
-def _moment(entry: "Entry", field: str) -> float:
+class GuardedRun(Protocol):
+    """What the guard needs of a Flow, whose module imports it."""
+
+    job: Any
+    lock: Any
+    tries: dict[str, Entry]
+    ended: Any
+
+    def end(self, end: Any) -> None: ...
+    def leave(self) -> NoReturn: ...
+
+
+def _moment(entry: Entry, field: str) -> float:
     return datetime.fromisoformat(entry[field]).timestamp() if field in entry else 0
 
 
-def _newest(records: list["Entry"]) -> "Entry | None":
+def _newest(records: list[Entry]) -> Entry | None:
     """A repeated call keeps its position, and gets a new time."""
     counted = [one for one in records if one["Kind"] in ("step", "call", "timeout", "stop") and "Voided" not in one]
     return max(reversed(counted), key=lambda one: _moment(one, "Time"), default=None)
@@ -60,7 +70,7 @@ def _may_have_branches() -> bool:
 class ChangeGuard:
     """The lock of the flow guards it."""
 
-    def __init__(self, flow: "Flow", is_on: bool) -> None:
+    def __init__(self, flow: GuardedRun, is_on: bool) -> None:
         job = flow.job
         records = job._message.get("Steps", ()) if is_on and not job.died_in else ()
         own = [one for one in records if (one.get("SavedIn") or job.queue) == job.queue]
@@ -74,7 +84,7 @@ class ChangeGuard:
         self._known = {one["Name"] for one in records if one["Kind"] in ("step", "call", "compensation", "commit")}
         self._flow = flow
         self._first_new = ""
-        self._deferred: Outcome | None = None
+        self._deferred: object = None  # the outcome of the first early wait
         self._deferred_in: object = None  # the branch
 
     def enter(self, noun: str, name: str) -> None:
@@ -87,7 +97,7 @@ class ChangeGuard:
         if is_record or name in self._redone:
             self.release()
 
-    def take(self, end: "Entry") -> None:
+    def take(self, end: Entry) -> None:
         """Learns that a wait, call or restart has found its end."""
         if end is self.record:
             self.release()
@@ -117,7 +127,7 @@ class ChangeGuard:
             self._first_new = self._first_new or "the handler has returned"
             self._judge()
 
-    def defer(self, end: Outcome) -> NoReturn:
+    def defer(self, end: object) -> NoReturn:
         """Leaves the branch of an early wait, call or restart."""
         if not self._deferred:
             self._deferred, self._deferred_in = end, _current_branch()
