@@ -45,7 +45,7 @@ def test_items_change_between_runs(later, results, warns, warnings):
     [
         (lambda: list("ab"), None),
         (lambda: iter("ab"), None),
-        (lambda: list("xy"), None),
+        (lambda: list("xy"), "none of the items"),
         (lambda: list("ba"), "another order"),
         (lambda: iter("ba"), "another order"),
         (lambda: (item for item in "xy"), "yielded other items"),
