@@ -24,6 +24,8 @@ export interface Pushed {
   Skipped?: number;
   /** From its frame. It is undefined below level 5, where Restarts is unknown. */
   Rollbacks?: boolean;
+  /** The setting of the queue, from its frame. It is undefined below level 6, which rejects the field Technical. */
+  Edition?: number;
   Restarts?: number;
   Tries?: Try[];
   /** One of its attempts has failed in a worker that did not count tries. */

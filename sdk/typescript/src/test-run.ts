@@ -2,6 +2,7 @@ import { AsyncResource } from "node:async_hooks";
 import { onAbort } from "./abort.js";
 import type { AppJob } from "./app/declared.js";
 import { checkNumber, checkOptions } from "./check.js";
+import { checkEdition, editionOf, impliesWorkflow } from "./edition.js";
 import { Attempt, type Channel, type Task } from "./engine/attempt.js";
 import { BatchCall } from "./engine/batch-call.js";
 import type { Ending, Pushed } from "./engine/protocol.js";
@@ -23,6 +24,8 @@ import { type Warn, warnOnce } from "./warnings.js";
 export interface TestRunOptions<In = unknown, Out = unknown, Sent = In, Returned = Out> {
   /** Gives its name, its schemas and its option text. It gets no request. Default: a queue "test" with JSON. */
   queue?: Queue<In, Out, Sent, Returned> | undefined;
+  /** The edition of the worker and of the queue. Default: that of the job type, or 1. */
+  edition?: number | undefined;
   /** Wraps the handler, as in a worker. Default: none. */
   middleware?: Middleware | undefined;
   /** Aborts `job.signal`, like a cancel. Default: none. */
@@ -92,6 +95,7 @@ export interface TestRun<Out = unknown> {
 const optionNames = [
   "id",
   "queue",
+  "edition",
   "middleware",
   "signal",
   "attempt",
@@ -147,6 +151,8 @@ async function runJob(first: unknown, data: unknown, given: TestRunOptions, join
   if (typeof handler !== "function")
     throw invalid("The first argument of run must be the function that runs a job. It can also be a job from app.job.");
   checkOptions(given, [...optionNames, "signals", "children", "stop", "stopBefore", "maxRestarts"]);
+  checkEdition(given);
+  const edition = given.edition ?? editionOf(declared?.options ?? {});
   const options: TestRunOptions = (declared?.optionsFor(data, { ifExists: "ignore", ...given }) as TestRunOptions) ?? given;
   const plain = { queue: "test", payload: new Codec("payload", false), result: new Codec("result", false) };
   const { queue, payload, result } = (declared ?? options.queue)?.parts ?? plain;
@@ -155,10 +161,11 @@ async function runJob(first: unknown, data: unknown, given: TestRunOptions, join
   const wrapped = join ?? wrap(handler as (job: Job) => unknown, declared?.batch ? undefined : options.middleware);
   const app = declared && { ...declared.parts.app, hasParent: async () => false };
   const origin = declared?.origin ?? new Error();
-  const task = { queue, payload, result, app, origin, handler: wrapped, context: new AsyncResource("fastqueue.work") };
-  const world = new World({ ...options, allowsRollback: !options.diedIn && declared?.settings.workflow !== false });
+  const task = { queue, edition, payload, result, app, origin, handler: wrapped, context: new AsyncResource("fastqueue.work") };
+  const Workflow = Boolean(declared?.settings.workflow) || impliesWorkflow({ edition });
+  const world = new World({ ...options, edition, allowsRollback: !options.diedIn && (Workflow || !declared) });
   const warn = warnOnce(options.queue?.parts.connection?.logger, queue);
-  const message = { ...messageOf(MessageBody, options), Workflow: declared?.settings.workflow ?? false };
+  const message = { ...messageOf(MessageBody, options), Workflow, Edition: edition };
   const attempt = () => replay(task, message, world, warn, options.signal);
   const { ending, error, progress } = await (declared?.owner.lifespan.during(attempt) ?? attempt());
   const { followUps, restarts, sent: children } = world;

@@ -1,4 +1,5 @@
 import { checkNumber, checkOptions, checkStepName } from "./check.js";
+import type { HasEdition } from "./edition.js";
 import type { Restart, ReturnFields, RollbackFields, StepWrite, Try, Unsaved, Wait } from "./engine/protocol.js";
 import { invalid } from "./errors.js";
 import { type FollowUp, type Outgoing, origin } from "./outgoing.js";
@@ -11,7 +12,7 @@ import { Codec } from "./values/codec.js";
 
 type Lists = Record<string, readonly unknown[]>;
 
-interface Script {
+interface Script extends HasEdition {
   signals?: Lists;
   children?: Lists;
   stop?: { at: string; reason?: string };

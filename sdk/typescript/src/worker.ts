@@ -15,7 +15,7 @@ export class Worker {
   #isRunning = false;
 
   constructor(options: WorkerOptions = {}) {
-    checkOptions(options, ["concurrency", "order", ...runOptionNames]);
+    checkOptions(options, ["concurrency", "order", "edition", ...runOptionNames]);
     checkWorkerOptions(options);
     this.#options = { ...options };
   }

@@ -152,7 +152,7 @@ export class App {
     } = {},
   ): Promise<string[]> {
     const { prune } = checked("app.sync", options, ["prune"]);
-    return new Deployment(this.#declarations(), "sync").run(this.#all, { prune }).catch((error) => {
+    return new Deployment(this.#declarations(), "sync").run(this.#all, { prune, requiresEdition: true }).catch((error) => {
       if (error instanceof UnavailableError) error.message += ` ${noNodeAdvice}`;
       throw error;
     });

@@ -2,6 +2,7 @@
 
 import { inspect } from "node:util";
 import { checkOptions } from "../check.js";
+import { checkEdition } from "../edition.js";
 import { invalid } from "../errors.js";
 import { isModule, moduleUrl } from "../module.js";
 import type { Schema } from "../values/schema.js";
@@ -31,6 +32,7 @@ const count = ["", "a whole number from 0", (value: unknown) => Number.isInteger
 export function checked<T extends object>(owner: string, options: T, known: string[], others: string[] = []): T {
   const all = [...known, ...others];
   if (typeof options !== "object" || options === null) checkOptions(options, all);
+  if (known.includes("edition")) checkEdition(options, owner);
   const given = Object.entries(options).filter(([name, value]) => {
     if (!all.includes(name)) throw invalid(`${owner} has no option ${name}. ${suggest(name, all)}`);
     const [, expected, fits] = kinds.find(([names]) => names.split(" ").includes(name)) ?? count;

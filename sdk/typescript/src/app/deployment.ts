@@ -1,4 +1,5 @@
 import type { Client } from "../client.js";
+import { editionLevel, editionOf, needsSetting } from "../edition.js";
 import { FastQueueError, hasCode, invalid, tooOld, UnavailableError } from "../errors.js";
 import { camelCase, type Http, pathOf } from "../net/http.js";
 import type { QueueDetails } from "../queue-details.js";
@@ -30,6 +31,7 @@ export class Deployment {
   readonly #http: Http;
   readonly #warn: (text: string) => void;
   #schedules: Schedule[] = [];
+  #hasEditions = false;
 
   constructor(declared: Declarations, mode: Mode, logger?: Logger) {
     const { connection } = declared.client.queue(declared.app).parts;
@@ -40,12 +42,19 @@ export class Deployment {
   }
 
   /** Returns a line for each change. Trouble is an error only for the `needed` queues and for subscribers. */
-  async run(needed: Declared[], { prune = false, skipSchedules = false } = {}): Promise<string[]> {
+  async run(needed: Declared[], { prune = false, skipSchedules = false, requiresEdition = false } = {}): Promise<string[]> {
     const level = await this.#read<number>("/cluster", "level");
     if (level < 4) {
       const advice = "Upgrade all nodes to 0.5 or newer. `fastqueue cluster status` then says when the level rises.";
       const message = `App needs cluster level 4, but the cluster has level ${level}. ${advice}`;
       throw Object.assign(tooOld("App"), { message });
+    }
+    this.#hasEditions = level >= editionLevel;
+    const tooNew = this.#hasEditions ? undefined : needed.find((one) => needsSetting(one.settings));
+    if (tooNew && this.#mode !== "send") {
+      const error = tooOld(`edition ${tooNew.settings.edition} of ${tooNew.name}`);
+      if (requiresEdition) throw error;
+      this.#warn(`the queues keep edition 1: ${error.message}`);
     }
     if (this.#mode !== "send") this.#schedules = await this.#read("/schedules", "schedules");
     // The jobs of a worker can publish to any topic of the App.
@@ -89,8 +98,10 @@ export class Deployment {
       if (!actual && this.#mode !== "send") this.#warn(missingRemote(one.name));
       return;
     }
+    // Edition 1 is the default, and older clusters would reject the setting.
+    const { edition: _edition, ...others } = one.settings;
     if (actual) await this.#compare(one, actual);
-    else await this.#change(`created queue ${one.name}`, one.queue.create(one.settings));
+    else await this.#change(`created queue ${one.name}`, one.queue.create(needsSetting(one.settings) ? one.settings : others));
     return actual;
   }
 
@@ -99,6 +110,7 @@ export class Deployment {
     const [fixed] = differences({ topic, fifo }, actual);
     if (fixed) throw invalid(`${fixed}, and this setting can never change. Choose another name, or delete the queue.`);
     if (actual.onDead?.startsWith(`${this.#declared.app}.`)) wanted.onDead ??= "";
+    wanted.edition = this.#hasEditions && !topic ? editionOf(settings) : undefined;
     await this.#reconcile(`queue ${name}`, wanted, actual, (changed) => queue.update(changed));
     await this.#subscribe(actual, topics);
   }

@@ -1,6 +1,7 @@
 // app.check: replays waiting jobs against the code of this process.
 
 import { AsyncResource } from "node:async_hooks";
+import { impliesWorkflow } from "../edition.js";
 import type { Task } from "../engine/attempt.js";
 import { FastQueueError, hasCode, invalid } from "../errors.js";
 import type { Peeked } from "../job-handle.js";
@@ -28,7 +29,7 @@ export async function checkApp(declared: Declarations, options: AppCheckOptions)
   const notes = new Set<string>();
   for (const job of declared.all.filter(({ kind }) => kind === "job")) {
     const handler = wrap(await functionOf<Task["handler"]>(job.handler), await functionOf<Middleware | undefined>(middleware));
-    const task = { ...job.parts, handler, context: dryRun(() => new AsyncResource("fastqueue.check")) };
+    const task = { ...job.parts, edition: job.options.edition, handler, context: dryRun(() => new AsyncResource("fastqueue.check")) };
     const { http } = job.queue.parts.connection;
     unchecked += (await countUnchecked(http, job.name).catch(ignoreMissing)) ?? 0;
     for (const MessageId of (await sampleOf(http, job.name, sample).catch(ignoreMissing)) ?? []) {
@@ -38,7 +39,7 @@ export async function checkApp(declared: Declarations, options: AppCheckOptions)
       if (!peeked?.Waiting) continue; // it has gone on since the list was read
       count++;
       const wait = describeWait(peeked.Waiting);
-      const replay = new Replay({ ...deliveryOf(peeked), Workflow: job.settings.workflow }, wait);
+      const replay = new Replay({ ...deliveryOf(peeked), Workflow: job.settings.workflow || impliesWorkflow(job.settings) }, wait);
       const problem = await replay.run(task);
       if (problem) problems.push(`${job.name}: job ${MessageId} is at ${wait}, but ${problem}`);
       for (const name of problem ? [] : replay.unreached("step", "call")) {

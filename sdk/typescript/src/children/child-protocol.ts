@@ -28,6 +28,7 @@ export interface Setup {
 
 export interface QueueSetup {
   queue: string;
+  edition: number | undefined;
   module: string;
   isText: boolean;
   hasPayloadSchema: boolean;

@@ -1,4 +1,5 @@
 import { AsyncResource } from "node:async_hooks";
+import { editionOf, type HasEdition } from "../edition.js";
 import { FastQueueError, InvalidError, invalid } from "../errors.js";
 import { type DurableJob, GiveUp, type Job, type JobFailure, RetryAfter } from "../job.js";
 import { withLogFields } from "../log-fields.js";
@@ -27,7 +28,7 @@ const explanations: Record<Cause, string> = {
 };
 
 /** What a worker does with the jobs of a queue. */
-export interface Task {
+export interface Task extends HasEdition {
   queue: string;
   payload: Pick<Codec, "decode" | "encode" | "withoutSchema">;
   result: Pick<Codec, "encode" | "hasSchema">;
@@ -304,6 +305,7 @@ export class Attempt implements DurableJob {
     let hasBegun = false;
     try {
       trace = this.#trace = Trace.ofJob(this);
+      this.#compareEditions();
       try {
         const data = payload.decode(app ? bodyOf(this.#message) : this.#message.Body);
         this.data = data instanceof Promise ? await data : data;
@@ -372,6 +374,14 @@ export class Attempt implements DurableJob {
   #warn(code: string, text: string, options?: MistakeOptions): void {
     const log = (text: string, once?: string) => void this.#channel({ type: "log", text, once });
     mistake(log, code, `job ${this.id}: ${text}`, { once: "", scope: this.#task.context, origin: this.#task.origin, ...options });
+  }
+
+  #compareEditions(): void {
+    const [ofProgram, ofQueue] = [editionOf(this.#task), this.#message.Edition ?? 1];
+    if (ofProgram === ofQueue) return;
+    const problem = `Its queue has edition ${ofQueue}, but this worker has edition ${ofProgram}, so only some rules of each apply.`;
+    const advice = "Give both the same edition, with the option edition and app.sync() or queue.update().";
+    this.#warn("edition_mismatch", `${problem} ${advice}`, { once: this.queue });
   }
 
   #warnOfUnread(fail?: MistakeOptions["fail"]): void {

@@ -128,7 +128,8 @@ export class Dispatcher {
       this.#freeSlot(offer);
     },
     explain: ({ runner, message }, effect) => {
-      const text = `job ${message.MessageId} must run alone in its last attempt, because an earlier lease has expired. ${effect}`;
+      const when = message.Confirm ? " in its last attempt" : "";
+      const text = `job ${message.MessageId} must run alone${when}, because an earlier lease has expired. ${effect}`;
       this.#post({ type: "log", worker: runner.id, text });
     },
     resume: () => {
@@ -181,7 +182,7 @@ export class Dispatcher {
     const beginBy = fromWall(leased) + runner.plan.leaseMs / 2;
     runner.waiting = runner.waiting.slice(runner.next);
     runner.next = 0;
-    const { Messages, MaxAttempts, Workflow, Rollbacks, Skipped }: Partial<Pushed> & { Messages: Pushed[] } = JSON.parse(frame);
+    const { Messages, MaxAttempts, Workflow, Rollbacks, Edition, Skipped }: Partial<Pushed> & { Messages: Pushed[] } = JSON.parse(frame);
     const arrived = performance.now();
     if (runner.batcher) runner.batcher.arrived += Messages.length;
     runner.batcher?.wake();
@@ -189,6 +190,7 @@ export class Dispatcher {
       message.MaxAttempts = MaxAttempts;
       message.Workflow = Workflow;
       message.Rollbacks = Rollbacks;
+      message.Edition = Edition;
       if (Skipped) message.Skipped = Skipped;
       const id = firstId + index;
       const offer = { id, runner, message, states, index, arrived, beginBy, isActive: false, attempt: undefined, timer: undefined };

@@ -74,7 +74,7 @@ export function assign(parts: QueueParts, handler: unknown, options: HandlerOpti
 
 /** @internal */
 export async function workOn(parts: QueueParts, handler: unknown, options: WorkOptions): Promise<void> {
-  checkOptions(options, [...handlerOptionNames, ...runOptionNames]);
+  checkOptions(options, [...handlerOptionNames, ...runOptionNames, "edition"]);
   const worker = { ...options, concurrency: undefined };
   checkWorkerOptions(worker);
   return work([assign(parts, handler, options, worker)], worker);
@@ -161,7 +161,8 @@ class Run {
   #add(assignment: Assignment, middleware: Middleware | undefined, shared: SharedSlots | undefined): void {
     const { queue, connection, payload, result, app, origin, plan } = assignment;
     const handler = wrap(assignment.handler as Task["handler"], middleware);
-    const task = { queue, payload, result, app, origin, handler, context: new AsyncResource("fastqueue.work") };
+    const context = new AsyncResource("fastqueue.work");
+    const task = { queue, edition: plan.edition, payload, result, app, origin, handler, context };
     const runner = new Runner(++workers, task, plan, shared);
     const { logger = connection.logger } = this.#options;
     const warn = warnOnce(logger, queue);

@@ -116,7 +116,7 @@ async function load(one: QueueSetup): Promise<Task> {
   const handler = withOrigin(wrap(module.default, middleware?.default));
   const app = one.isOfApp ? { hasParent: (id: string) => ask({ type: "hasParent", id }) as Promise<boolean> } : undefined;
   const context = new AsyncResource("fastqueue.work");
-  return { queue: one.queue, payload, result, app, isCheckedByWorker, handler, origin: `${one.module}:1`, context };
+  return { queue: one.queue, edition: one.edition, payload, result, app, isCheckedByWorker, handler, origin: `${one.module}:1`, context };
 }
 
 async function start(): Promise<Task[]> {

@@ -13,11 +13,13 @@ export interface Frame {
   MaxAttempts?: number | undefined;
   /** It is there from level 4. */
   Workflow?: boolean | undefined;
+  /** It is there from level 6. */
+  Edition?: number | undefined;
   Messages?: Receipt[];
 }
 
 const head =
-  /^\{"Time":(\d+),"Subscription":(\d+),(?:"MaxAttempts":(\d+),)?(?:"Workflow":(true|false),)?(?:"Rollbacks":true,)?"Messages":\[\{"MessageId":/;
+  /^\{"Time":(\d+),"Subscription":(\d+),(?:"MaxAttempts":(\d+),)?(?:"Workflow":(true|false),)?(?:"Rollbacks":true,)?(?:"Edition":(\d+),)?"Messages":\[\{"MessageId":/;
 /** No body can contain this, because its quotes are escaped. An attribute of this name matches only the second part. */
 const receipt = /[[,]\{"MessageId":"([^"\\]+)","ReceiptHandle":"([^"\\]+)"|"ReceiptHandle"/g;
 /** A part of a text keeps the whole text in memory while its job runs. */
@@ -39,5 +41,6 @@ function skimJobs(text: string): Frame | undefined {
   }
   const MaxAttempts = start[3] ? Number(start[3]) : undefined;
   const Workflow = start[4] ? start[4] === "true" : undefined;
-  return { Time: Number(start[1]), Subscription: Number(start[2]), MaxAttempts, Workflow, Messages };
+  const Edition = start[5] ? Number(start[5]) : undefined;
+  return { Time: Number(start[1]), Subscription: Number(start[2]), MaxAttempts, Workflow, Edition, Messages };
 }

@@ -1,0 +1,28 @@
+// The edition of a program selects its rules. Edition 1 has those of version 0.6, on which programs
+// rely. This file names each rule of edition 2, and other code asks for a rule by that name.
+
+import { inspect } from "node:util";
+import { invalid } from "./errors.js";
+
+/** A program, a queue or its settings. Without the field, it has edition 1. */
+export interface HasEdition {
+  edition?: number | undefined;
+}
+
+/** The cluster level from which queues have the setting edition. */
+export const editionLevel = 6;
+
+export const editionOf = ({ edition = 1 }: HasEdition): number => edition;
+
+export function checkEdition({ edition }: HasEdition, owner?: string): void {
+  if (edition === undefined || edition === 1 || edition === 2) return;
+  throw invalid(`${owner ? `${owner}: ` : ""}edition must be 1 or 2, but is ${inspect(edition, { depth: 0 })}.`);
+}
+
+const hasEdition2 = (owner: HasEdition): boolean => editionOf(owner) >= 2;
+
+/** The queues of the program must have the setting, which older clusters lack. */
+export const needsSetting = hasEdition2;
+
+/** The queue follows the rules of the setting workflow, whatever that setting says. */
+export const impliesWorkflow = hasEdition2;
