@@ -26,3 +26,6 @@ export const needsSetting = hasEdition2;
 
 /** The queue follows the rules of the setting workflow, whatever that setting says. */
 export const impliesWorkflow = hasEdition2;
+
+/** Only a decision or a deadline rolls a job back. The cluster applies this rule, and so does testing.run. */
+export const holdsTechnicalFailures = hasEdition2;

@@ -41,6 +41,8 @@ export interface StepOutcome {
   Error?: string;
   /** The function of a commit has given up, so the job can roll back again. */
   NoEffect?: true;
+  /** With Error: the step has not decided to give up. */
+  Technical?: true;
 }
 
 /** The options onRollback and commit of a try or a call. */
@@ -68,6 +70,7 @@ export type Unsaved = Failure | "stopping" | "rollingBack" | Rejection;
 export interface Rejection {
   Error: string;
   Dead?: true;
+  Technical?: true;
 }
 
 export type Pause = { Scope: "queue" | "group"; Seconds: number };
@@ -101,6 +104,8 @@ export interface ReturnFields {
   Stopped?: true;
   /** With Dead: this kind of failure sends the compensations. */
   RollBack?: true;
+  /** With Dead: neither a decision nor a deadline is the cause. */
+  Technical?: true;
   UnreadSignals?: number[];
 }
 

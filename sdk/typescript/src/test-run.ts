@@ -52,7 +52,10 @@ export interface TestRunOptions<In = unknown, Out = unknown, Sent = In, Returned
   set?: string | undefined;
   /** For each name, the values that `job.waitFor` gets one after the other, or `timedOut`. Default: none, so it times out. */
   signals?: Record<string, readonly unknown[]> | undefined;
-  /** For the name of each call, the results of its children. An Error or `timedOut` fails its child. Default: none, so a call throws. */
+  /**
+   * For the name of each call, the results of its children. An Error or `timedOut` fails its child: with a GiveUp,
+   * the child has given up, and with another Error, it has used up its attempts. Default: none, so a call throws.
+   */
   children?: Record<string, readonly unknown[]> | undefined;
   /** Stops the job at the wait or call with this name, once it has no signal left, or at "restart". Default: none. */
   stop?: { at: string; reason?: string | undefined } | undefined;
@@ -199,7 +202,8 @@ function failureOf(
   const fields = ending?.action === "ReturnMessage" ? ending.fields : undefined;
   const compensations = [...held.values()];
   const stop = fields?.Stopped || world.mustRollBack ? { stopped: true as const } : undefined;
-  if (canRollBack && (stop || fields?.RollBack)) return { state: "dead", ...stop, rolledBack: true, compensations };
+  const isHeld = fields?.Technical && world.holdsTechnicalFailures;
+  if (canRollBack && (stop || (fields?.RollBack && !isHeld))) return { state: "dead", ...stop, rolledBack: true, compensations };
   if (stop) return { state: "dead", ...stop };
   const kept = held.size > 0 && { heldCompensations: compensations };
   if (!fields || fields.Restart) {

@@ -1,5 +1,5 @@
 import { checkNumber, checkOptions, checkStepName } from "./check.js";
-import type { HasEdition } from "./edition.js";
+import { type HasEdition, holdsTechnicalFailures } from "./edition.js";
 import type { Restart, ReturnFields, RollbackFields, StepWrite, Try, Unsaved, Wait } from "./engine/protocol.js";
 import { invalid } from "./errors.js";
 import { type FollowUp, type Outgoing, origin } from "./outgoing.js";
@@ -9,6 +9,7 @@ import { FakeRollback } from "./test-rollback.js";
 import { describeSent, type TestSend } from "./test-send.js";
 import { timedOut } from "./timed-out.js";
 import { Codec } from "./values/codec.js";
+import { isUsersGiveUp } from "./verdict.js";
 
 type Lists = Record<string, readonly unknown[]>;
 
@@ -31,6 +32,7 @@ export class World {
   restarts = 0;
   pause: "queue" | "group" | undefined;
   rollback = new FakeRollback(this.entries);
+  readonly holdsTechnicalFailures: boolean;
   readonly #allowsRollback: boolean;
   readonly #stopBefore: string | undefined;
   readonly #maxRestarts: number;
@@ -41,7 +43,7 @@ export class World {
   readonly #signals: Map<string, unknown[]>;
   readonly #children: Map<string, unknown[]>;
 
-  constructor({ signals = {}, children = {}, stop, stopBefore, allowsRollback, maxRestarts = 100 }: Script) {
+  constructor({ signals = {}, children = {}, stop, stopBefore, allowsRollback, edition, maxRestarts = 100 }: Script) {
     if (stop !== undefined) {
       checkOptions(stop, ["at", "reason"]);
       checkStepName(stop.at);
@@ -49,6 +51,7 @@ export class World {
     if (stop && stopBefore !== undefined) throw invalid("A job has one stop, so give either stop or stopBefore.");
     this.#stop = stopBefore === undefined ? stop : { at: checkStepName(stopBefore) };
     this.#stopBefore = stopBefore;
+    this.holdsTechnicalFailures = holdsTechnicalFailures({ edition });
     this.#allowsRollback = allowsRollback;
     this.#maxRestarts = checkNumber("maxRestarts", maxRestarts, 0, Infinity);
     this.#signals = copyLists("signals", signals);
@@ -173,7 +176,7 @@ export class World {
 
 async function endOf(child: Outgoing, outcome: unknown): Promise<Partial<WireEntry>> {
   if (outcome === timedOut) return { Error: "timeout" };
-  if (outcome instanceof Error) return { Error: `dead: ${outcome.message}` };
+  if (outcome instanceof Error) return { Error: `dead: ${outcome.message}`, Technical: isUsersGiveUp(outcome) ? undefined : true };
   return { Value: await child[origin].target.result.encode(outcome) };
 }
 

@@ -10,7 +10,7 @@ import { findErrors, reasonOf } from "../reason.js";
 import { noteFollowUp, type SetCounts } from "../set-members.js";
 import { findUnread, isSend, unreadSignals } from "../steps/entries.js";
 import { Flow, type Observer } from "../steps/flow.js";
-import type { End } from "../steps/run-end.js";
+import { type End, technicalMark } from "../steps/run-end.js";
 import { failuresIn, isStop } from "../steps/step-errors.js";
 import { Trace } from "../trace.js";
 import type { Codec } from "../values/codec.js";
@@ -354,11 +354,13 @@ export class Attempt implements DurableJob {
     if (failed === undefined || !flow.has(failed)) return this.#fail(thrown, hasGivenUp);
     const { Error: reason = reasonOf(thrown) } = this.#return({ error: thrown }).fields;
     const death = { Error: reason, Dead: true, FailedStep: flow.siblings.firstFailure(failed) };
-    return { action: "ReturnMessage", fields: { ...death, ...this.#rollBack(), ...this.#unreadSends() } };
+    const isDecision = hasGivenUp || failures.some((failure) => !isStop(failure) && flow.isDecided(failure));
+    const mark = technicalMark(this.#message, isDecision);
+    return { action: "ReturnMessage", fields: { ...death, ...mark, ...this.#rollBack(), ...this.#unreadSends() } };
   }
 
   #fail(error: unknown, hasGivenUp: boolean): Return {
-    return this.#return({ error, blame: hasGivenUp ? this.#rollBack() : {} });
+    return this.#return({ error, blame: hasGivenUp ? this.#rollBack() : {}, isDecision: hasGivenUp });
   }
 
   #rollBack(): ReturnFields {
@@ -412,6 +414,7 @@ export class Attempt implements DurableJob {
     if ("fields" in end) return this.#withProgress(end.fields);
     const fields = { ...this.#returnFields(verdictOf(end.error) ?? end.error), ...end.blame };
     if (fields.Error) Object.assign(fields, this.#unreadSends());
+    if (fields.Dead) Object.assign(fields, technicalMark(this.#message, end.isDecision));
     return fields.Error && end.step ? { ...fields, Error: reasonOf(`${end.step}: ${fields.Error}`) } : fields;
   }
 

@@ -71,6 +71,8 @@ export class Flow {
   readonly #busy = new Set<Promise<unknown>>();
   /** The label of each step, wait and call whose promise nobody has looked at. */
   readonly #unawaited = new Map<Promise<unknown>, string>();
+  /** The names of the failed steps and calls that neither a decision nor a deadline has ended. */
+  readonly #technical = new Set<string>();
   #end: End | undefined;
   /** An error of strict mode that could not be thrown. It fails the attempt when the handler ends. */
   #mistake: End | undefined;
@@ -122,6 +124,7 @@ export class Flow {
         saved = await this.#runStep(this.#runner.newStep(name, seconds, marks), run, attempts, codec);
       }
       if (!saved.Error) return decode(codec, saved);
+      if (saved.Technical) this.#technical.add(name);
       await this.siblings.allEnded();
       throw this.#end ? new RunEnded() : new StepFailedError(name, saved.Error);
     });
@@ -197,6 +200,11 @@ export class Flow {
     if (label) this.#finish(notAwaited(label));
     if (this.#mistake) this.#finish(this.#mistake);
     return this.#end;
+  }
+
+  /** Reports whether a decision or a deadline has caused a failure that the handler has got. */
+  isDecided({ code, step }: { code: string; step: string }): boolean {
+    return code === "signal_timeout" || !this.#technical.has(step);
   }
 
   requireLevel5(feature: string): void {
@@ -477,6 +485,7 @@ export class Flow {
     }
     const ordered = this.#match(entry, children, target)?.flatMap((index) => ends[index] ?? []) ?? ends;
     await this.#replay("call", entry);
+    if (ends.every((end) => !end.Error || end.Technical)) this.#technical.add(name);
     const results = [];
     for (const [index, end] of ordered.entries()) {
       const failure = failureOf(end, index, this.#entries);

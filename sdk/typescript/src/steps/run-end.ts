@@ -1,9 +1,9 @@
 import { GiveUp, RetryAfter } from "../job.js";
-import type { ReturnFields } from "../run-protocol.js";
+import type { Pushed, ReturnFields } from "../run-protocol.js";
 import { fatal, verdictOf } from "../verdict.js";
 
 /** Why a run cannot go on: an error that takes the place of the handler's, or a return that is no failure. */
-export type End = { error: unknown; step?: string; blame?: ReturnFields } | { fields: ReturnFields };
+export type End = { error: unknown; step?: string; blame?: ReturnFields; isDecision?: boolean } | { fields: ReturnFields };
 
 /**
  * If a run has several ends, the most severe one holds. A wait yields even to a stop or a snooze,
@@ -30,6 +30,11 @@ export const rollingBack: End = { fields: { Stopped: true } };
 export const awaitUpgrade: End = { fields: { DelaySeconds: 60 } };
 
 export const noStepsInBatch = "A batch handler cannot use steps, waits, calls or restarts. Use app.job.";
+
+/** Returns the mark of a final failure that neither a decision nor a deadline has caused. Older clusters reject it. */
+export function technicalMark({ Edition }: Pushed, isDecision = false): { Technical?: true } {
+  return Edition === undefined || isDecision ? {} : { Technical: true };
+}
 
 export function notAwaited(label: string): End {
   return { error: invalidStep(`${label} was not awaited. Add await, and use Promise.all or a for loop instead of forEach.`) };

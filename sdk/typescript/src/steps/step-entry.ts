@@ -51,6 +51,7 @@ export interface WireEntry {
   Hashes?: string[];
   Ends?: "sleep" | "signal" | "call" | "restart";
   Sent?: number;
+  Technical?: true;
 }
 
 /** @internal Leaves out the newer kinds, because programs rely on the list of kinds being complete. */

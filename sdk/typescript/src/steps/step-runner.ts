@@ -8,10 +8,10 @@ import { reasonOf } from "../reason.js";
 import type { Call, Pushed, StepOutcome, StepWrite, Unsaved } from "../run-protocol.js";
 import type { Trace } from "../trace.js";
 import type { Codec } from "../values/codec.js";
-import { fatal, isLoneGiveUp, verdictOf } from "../verdict.js";
+import { fatal, isLoneGiveUp, isUsersGiveUp, verdictOf } from "../verdict.js";
 import type { Entries } from "./entries.js";
 import type { Marks, Rollback } from "./rollback.js";
-import { type End, rollingBack, Severity, severityOf, stopping } from "./run-end.js";
+import { type End, rollingBack, Severity, severityOf, stopping, technicalMark } from "./run-end.js";
 import type { Siblings } from "./siblings.js";
 import { RunEnded } from "./step-errors.js";
 import { StepTimeout } from "./step-timeout.js";
@@ -95,6 +95,7 @@ export class StepRunner {
     const isUnexpected = "error" in result && !verdictOf(result.error);
     if ("error" in result) {
       outcome.Error = await this.#failStep(step, tries, result.error, isUnexpected);
+      Object.assign(outcome, technicalMark(this.#host.message, isUsersGiveUp(result.error) || tries.holdsDecision));
       if (this.#owner.rollback.commit === name) outcome.NoEffect = true;
     } else {
       outcome.Value = (await codec.encode(result.value, this.#owner.failLater)) || undefined;
@@ -191,13 +192,14 @@ export class StepRunner {
     if (this.#owner.rollback.commit === step.name && (wasInterrupted || !isLoneGiveUp(error)) && !tries.holdsFailure) {
       throw this.#owner.finish({ error: fatal(reason), step: `step "${step.name}"` });
     }
-    const hold = () => tries.hold(reason, isUnexpected);
+    const isDecision = isUsersGiveUp(error);
+    const hold = () => tries.hold(reason, isUnexpected, isDecision);
     await this.#siblings.fail(step, hold);
     const end = this.#owner.end();
     if (!end) return reason;
     // A restart would delete the failure before any run has seen it.
     const isRestart = "fields" in end && end.fields.Restart;
-    if (isRestart) this.#owner.finish({ error, step: `step "${step.name}"` });
+    if (isRestart) this.#owner.finish({ error, step: `step "${step.name}"`, isDecision });
     await hold();
     throw new RunEnded();
   }

@@ -17,11 +17,12 @@ export class Tries {
   readonly #write: Write;
   readonly #hasCounters: boolean;
   readonly #usesJobAttempts: boolean;
+  readonly #marksFailures: boolean;
   #count: number;
   #failure: string | undefined;
 
   constructor(name: string, limit: number, run: { job: Job; message: Pushed }, write: Write) {
-    const { Workflow, Uncounted = false, Tries: counters } = run.message;
+    const { Workflow, Edition, Uncounted = false, Tries: counters } = run.message;
     const counter = counters?.find(({ Name }) => Name === name);
     this.#name = name;
     this.#limit = limit;
@@ -29,6 +30,7 @@ export class Tries {
     this.#write = write;
     this.#hasCounters = Workflow !== undefined;
     this.#usesJobAttempts = !this.#hasCounters || Uncounted;
+    this.#marksFailures = Edition !== undefined;
     this.#count = counter?.Count ?? 0;
     this.#failure = counter?.Error;
   }
@@ -46,6 +48,11 @@ export class Tries {
 
   get holdsFailure(): boolean {
     return Boolean(this.#failure);
+  }
+
+  /** The step has given up in an earlier run, which could not save that. See `hold`. */
+  get holdsDecision(): boolean {
+    return this.holdsFailure && this.#count === 0;
   }
 
   /** Returns the last failure of a step that must not run again. */
@@ -72,9 +79,13 @@ export class Tries {
     await this.#write({ Try: { Name: this.#name, Count: --this.#count } }).catch(() => {});
   }
 
-  /** Stores a last failure that cannot be saved yet, so that no later run repeats the step. */
-  async hold(reason: string, isUnexpected: boolean): Promise<void> {
+  /**
+   * Stores a last failure that cannot be saved yet, so that no later run repeats the step. A try has no
+   * field Technical, but its count is no longer needed. So the count 0 says that the step has given up.
+   */
+  async hold(reason: string, isUnexpected: boolean, isDecision: boolean): Promise<void> {
     if (!this.#hasCounters || this.#failure) return;
+    if (this.#marksFailures) this.#count = isDecision ? 0 : Math.max(this.#count, 1);
     await this.#write({ Try: { Name: this.#name, Count: this.#count, Error: reason } }, isUnexpected);
     this.#failure = reason;
   }

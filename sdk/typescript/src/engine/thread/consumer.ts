@@ -194,9 +194,10 @@ export class Consumer implements Member, Subscriber, Sharer {
     return Math.min(bySlots, Math.max(this.#endedNow, this.#endedBefore), maxAhead);
   }
 
-  deliver(messages: Receipt[], frame: string, leased: number, hasLevel3: boolean, hasLevel4: boolean): void {
+  deliver(messages: Receipt[], frame: string, leased: number, hasLevel3: boolean, hasLevel4: boolean, hasLevel6: boolean): void {
     this.#leases.knowsNotBegun = hasLevel3;
     this.#leases.hasLevel4 = hasLevel4;
+    this.#leases.hasLevel6 = hasLevel6;
     const states = new Int32Array(new SharedArrayBuffer((this.#plan.children ? 8 : 4) * messages.length));
     const firstId = nextJobId;
     nextJobId += messages.length;

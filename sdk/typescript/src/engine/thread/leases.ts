@@ -112,6 +112,7 @@ export class Leases {
   knowsNotBegun = false;
   #lastError: string | undefined;
   hasLevel4 = false;
+  hasLevel6 = false;
   readonly #plan: Plan;
   readonly #writes: Writes;
   readonly #owner: Owner;
@@ -521,7 +522,9 @@ export class Leases {
     }
     job.targetDeadline ??= performance.now() + lateTargetMs;
     if (!maySucceedLater(ending, failure, job.targetDeadline)) {
-      return { action: "ReturnMessage", fields: rejectionOf(ending, failure, this.#plan) };
+      const fields = rejectionOf(ending, failure, this.#plan);
+      if (fields.Dead && this.hasLevel6) fields.Technical = true;
+      return { action: "ReturnMessage", fields };
     }
     if (isDelete && ending.fields.Send && !Overflow && !job.lacksOverflow) return withOverflow(ending, true);
     if (canWait && !job.isLost && this.#giveUpAt === Infinity) return undefined;

@@ -18,7 +18,7 @@ export interface Subscriber {
   /** Returns the free slots, and how many more jobs can begin soon. */
   demand(): [free: number, ahead: number];
   /** leased is the earliest start of their leases, by performance.now(). */
-  deliver(messages: Receipt[], frame: string, leased: number, hasLevel3: boolean, hasLevel4: boolean): void;
+  deliver(messages: Receipt[], frame: string, leased: number, hasLevel3: boolean, hasLevel4: boolean, hasLevel6: boolean): void;
   /** The failure is undefined after Unsubscribe, and if the link has ended. */
   unsubscribed(failure: Failure | undefined): void;
 }
@@ -176,7 +176,15 @@ export class Link {
     if (subscription && frame.Messages) {
       subscription.got += frame.Messages.length;
       const leased = this.#clock.leased(frame.Time, subscription.since);
-      subscription.subscriber.deliver(frame.Messages, text, leased, frame.MaxAttempts !== undefined, frame.Workflow !== undefined);
+      const { MaxAttempts, Workflow, Edition } = frame;
+      subscription.subscriber.deliver(
+        frame.Messages,
+        text,
+        leased,
+        MaxAttempts !== undefined,
+        Workflow !== undefined,
+        Edition !== undefined,
+      );
     }
     for (const result of frame.Results ?? []) {
       const failure = result.Error && wireFailure(result.Error);
