@@ -160,7 +160,8 @@ export class App {
 
   /**
    * Replays a sample of waiting jobs against this code, and returns a summary. It throws unless each
-   * job reaches its present wait. No step runs and the cluster gets no write, but code outside steps does run.
+   * job reaches its present wait, and in edition 2 also if a sampled open job would fail with code_changed.
+   * No step runs and the cluster gets no write, but code outside steps does run.
    */
   async check(options: AppCheckOptions = {}): Promise<string> {
     return this.#owner.lifespan.during(() => checkApp(this.#declarations(), options));

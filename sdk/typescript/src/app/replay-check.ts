@@ -1,7 +1,7 @@
-// app.check: replays waiting jobs against the code of this process.
+// app.check: replays open jobs against the code of this process.
 
 import { AsyncResource } from "node:async_hooks";
-import { impliesWorkflow } from "../edition.js";
+import { holdsChangedCode, impliesWorkflow } from "../edition.js";
 import type { Task } from "../engine/attempt.js";
 import { FastQueueError, hasCode, invalid } from "../errors.js";
 import type { Peeked } from "../job-handle.js";
@@ -14,11 +14,19 @@ import { peekAll } from "../search.js";
 import { checked } from "./checks.js";
 import { type Declarations, Deployment } from "./deployment.js";
 import type { AppCheckOptions } from "./options.js";
-import { describeWait, Replay } from "./replay.js";
+import { describeWait, findChangedCode, Replay } from "./replay.js";
 
 /** The waiting jobs of a queue among which the sample is chosen, unless the sample is larger. */
 const maxListed = 10_000;
 const advice = "Keep the old steps and waits for these jobs, guard a new one with job.has, or use a new job name.";
+const openStates = ["delayed", "ready", "leased"];
+
+interface Findings {
+  problem?: string;
+  changedCode: string | undefined;
+  /** The saved steps and calls that the code does not ask for. */
+  unreached?: string[];
+}
 
 export async function checkApp(declared: Declarations, options: AppCheckOptions): Promise<string> {
   const { sample = 100, middleware } = checked("app.check", options, ["sample"], ["middleware"]);
@@ -31,18 +39,24 @@ export async function checkApp(declared: Declarations, options: AppCheckOptions)
     const handler = wrap(await functionOf<Task["handler"]>(job.handler), await functionOf<Middleware | undefined>(middleware));
     const task = { ...job.parts, edition: job.options.edition, handler, context: dryRun(() => new AsyncResource("fastqueue.check")) };
     const { http } = job.queue.parts.connection;
-    unchecked += (await countUnchecked(http, job.name).catch(ignoreMissing)) ?? 0;
-    for (const MessageId of (await sampleOf(http, job.name, sample).catch(ignoreMissing)) ?? []) {
+    const others = (await listOthers(http, job.name, sample).catch(ignoreMissing)) ?? { ids: [], unchecked: 0 };
+    const waiting = (await sampleOf(http, job.name, sample).catch(ignoreMissing)) ?? [];
+    unchecked += others.unchecked;
+    for (const MessageId of new Set([...waiting, ...others.ids])) {
       const body = { Action: "PeekMessage", MessageId };
       const call = { method: "POST", path: pathOf("queue", job.name), body, expect: "Messages", isRead: true } as const;
       const peeked = (await http.call<{ Messages: Peeked[] }>(call).catch(ignoreMissing))?.Messages[0];
-      if (!peeked?.Waiting) continue; // it has gone on since the list was read
-      count++;
-      const wait = describeWait(peeked.Waiting);
-      const replay = new Replay({ ...deliveryOf(peeked), Workflow: job.settings.workflow || impliesWorkflow(job.settings) }, wait);
-      const problem = await replay.run(task);
-      if (problem) problems.push(`${job.name}: job ${MessageId} is at ${wait}, but ${problem}`);
-      for (const name of problem ? [] : replay.unreached("step", "call")) {
+      if (!peeked || !openStates.includes(peeked.State)) continue; // it has ended since the list was read
+      const delivery = () => ({ ...deliveryOf(peeked), Workflow: job.settings.workflow || impliesWorkflow(job.settings) });
+      if (peeked.Waiting) count++;
+      const found: Findings = peeked.Waiting
+        ? await checkWaiting(task, delivery, peeked.Waiting)
+        : { changedCode: await findChangedCode(task, delivery()) };
+      const label = `${job.name}: job ${MessageId}`;
+      if (found.problem) problems.push(`${label} ${found.problem}`);
+      else if (found.changedCode && holdsChangedCode(task)) problems.push(`${label} would fail with code_changed: ${found.changedCode}`);
+      else if (found.changedCode) notes.add(`Note: ${job.name}: ${found.changedCode}`);
+      for (const name of found.unreached ?? []) {
         notes.add(`Note: ${job.name}: the code does not reach the saved "${name}". If you have renamed it, it runs again.`);
       }
     }
@@ -54,6 +68,21 @@ export async function checkApp(declared: Declarations, options: AppCheckOptions)
   }
   if (problems.length === 0) return summary;
   throw new FastQueueError({ code: "check_failed", detail: [summary, ...problems, advice].join("\n") });
+}
+
+async function checkWaiting(task: Task, delivery: () => Pushed, waiting: NonNullable<Peeked["Waiting"]>): Promise<Findings> {
+  const wait = describeWait(waiting);
+  // job.has answers as in the job's next run, when the wait has ended.
+  let replay = new Replay(delivery(), wait, waiting.Name);
+  let problem = await replay.run(task);
+  const { changedCode } = replay;
+  if (problem && replay.hasAsked) {
+    // The code may skip a wait that has ended, and reach it only with the job's present records.
+    replay = new Replay(delivery(), wait);
+    if (!(await replay.run(task))) problem = undefined;
+  }
+  if (problem) return { problem: `is at ${wait}, but ${problem}`, changedCode };
+  return { changedCode, unreached: replay.unreached("step", "call") };
 }
 
 /** Returns IDs from each wait in turn, so that a crowded wait does not hide a rare one. */
@@ -71,24 +100,34 @@ async function sampleOf(http: Http, queue: string, size: number): Promise<string
   return jobs.slice(0, size).map((job) => job.MessageId);
 }
 
-/** Counts the delayed and dead jobs that have steps, but no wait to compare. */
-async function countUnchecked(http: Http, queue: string): Promise<number> {
-  let count = 0;
-  for (const State of ["delayed", "dead"]) {
+/**
+ * Samples the open jobs that have steps, but no wait to compare, from each number of records in turn.
+ * It counts the rest and the dead ones.
+ */
+async function listOthers(http: Http, queue: string, size: number): Promise<{ ids: string[]; unchecked: number }> {
+  const counts = new Map<number, number>();
+  const jobs = [];
+  let dead = 0;
+  for (const State of [...openStates, "dead"]) {
     let listed = 0;
-    for await (const { StepCount, Waiting } of peekAll(http, queue, { State })) {
-      if (StepCount && !Waiting) count++;
-      if (++listed >= maxListed) break;
+    for await (const { MessageId, StepCount, Waiting } of peekAll(http, queue, { State })) {
+      if (++listed > maxListed) break;
+      if (!StepCount || Waiting) continue;
+      const rank = counts.get(StepCount) ?? 0;
+      if (State === "dead") dead++;
+      else jobs.push({ MessageId, rank });
+      counts.set(StepCount, rank + 1);
     }
   }
-  return count;
+  jobs.sort((a, b) => a.rank - b.rank);
+  return { ids: jobs.slice(0, size).map((job) => job.MessageId), unchecked: dead + Math.max(0, jobs.length - size) };
 }
 
 function deliveryOf(job: Peeked): Pushed {
   const { MessageGroupId, MessageDeduplicationId, DeadLetterQueueSource, Waiting } = job;
   // With a void record, the handler makes its open call again, and the items are compared.
   const openCall = Waiting?.Kind === "call" && job.Steps?.findLast(({ Kind }) => Kind === "call");
-  const Steps = job.Steps?.map((entry) => (entry === openCall ? { ...entry, Voided: entry.Time } : entry));
+  const Steps = job.Steps?.map((entry) => (entry === openCall ? { ...entry, Voided: entry.Time } : { ...entry }));
   const labels = { MessageGroupId, MessageDeduplicationId, DeadLetterQueueSource, Set: job.Set };
   const SystemAttributes = { ...labels, ApproximateReceiveCount: "1", SentTimestamp: String(Date.parse(job.Sent ?? "")) };
   return { ...job, Steps, SystemAttributes, ReceiptHandle: "", MaxAttempts: 0, Rollbacks: true };

@@ -1,10 +1,12 @@
-// Replays one waiting job for app.check.
+// Replays one job for app.check.
 
 import { isDeepStrictEqual } from "node:util";
 import { clearTimeout, nextTurn, setTimeout } from "../clock.js";
+import { holdsChangedCode } from "../edition.js";
 import { Attempt, type Task } from "../engine/attempt.js";
 import { toOutgoing } from "../outgoing.js";
 import type { Pushed, Wait } from "../run-protocol.js";
+import { newestRecord } from "../steps/code-guard.js";
 import type { Observer } from "../steps/flow.js";
 import type { Marks } from "../steps/rollback.js";
 import type { WireEntry } from "../steps/step-entry.js";
@@ -15,7 +17,47 @@ const replayMs = 30_000;
 /** Once a branch is parked, how long the others may stay silent before the job fails or gets a note. */
 const quietMs = { failure: 1000, note: 100 };
 
+/** Without the rule, changed code gets only a note. */
+const quietMsOfChange = (task: Task): number => (holdsChangedCode(task) ? quietMs.failure : quietMs.note);
+
+/** Returns why a job that is at no wait would fail with code_changed. The replay ends at the newest record, because no run has gone further. */
+export async function findChangedCode(task: Task, message: Pushed): Promise<string | undefined> {
+  const newest = newestRecord(message, task.queue);
+  if (!newest) return undefined;
+  let timer: NodeJS.Timeout | undefined;
+  let finish = (): void => {};
+  const finishIn = (ms: number): Promise<never> => {
+    clearTimeout(timer);
+    timer = setTimeout(finish, ms);
+    return new Promise(() => {});
+  };
+  let isReached = false;
+  const observer: Observer = {
+    reach: () => {},
+    changed: () => {},
+    expects: () => false,
+    park: () => finishIn(isReached ? 0 : quietMsOfChange(task)),
+    replay: (entry) => {
+      isReached ||= entry === newest;
+      return isReached ? finishIn(0) : undefined;
+    },
+  };
+  const attempt = new Attempt({ ...task, observer }, message, () => {});
+  await new Promise<void>((resolve) => {
+    finish = resolve;
+    void finishIn(replayMs);
+    void attempt.run().then(finish);
+  });
+  clearTimeout(timer);
+  return attempt.flow?.changedCode;
+}
+
 export class Replay implements Observer {
+  /** After `run`, why the job would fail with code_changed. */
+  changedCode: string | undefined;
+  /** The handler has asked job.has for the expected name. */
+  hasAsked = false;
+  readonly #expected: string | undefined;
   readonly #message: Pushed;
   readonly #wait: string;
   readonly #records: WireEntry[];
@@ -27,7 +69,9 @@ export class Replay implements Observer {
   #problem: string | undefined;
   #onProgress = (): void => {};
 
-  constructor(message: Pushed, wait: string) {
+  /** job.has is also true for the expected name. */
+  constructor(message: Pushed, wait: string, expected?: string) {
+    this.#expected = expected;
     this.#message = message;
     this.#wait = wait;
     const isDeadLetter = message.SystemAttributes.DeadLetterQueueSource; // has the records of another handler
@@ -37,6 +81,11 @@ export class Replay implements Observer {
   reach(name: string, marks: Marks | undefined): void {
     this.#reached.set(name, marks);
     this.#onProgress();
+  }
+
+  expects(name: string): boolean {
+    this.hasAsked ||= name === this.#expected;
+    return name === this.#expected;
   }
 
   changed(text: string): void {
@@ -66,6 +115,7 @@ export class Replay implements Observer {
         if (!this.#isAtWait && !this.#instead) return;
         clearTimeout(timer);
         if (!this.#isAtWait || this.#lost) timer = setTimeout(resolve, quietMs.failure);
+        else if (attempt.flow?.changedCode) timer = setTimeout(resolve, quietMsOfChange(task));
         else if (this.unreached("step", "call").length > 0) timer = setTimeout(resolve, quietMs.note);
         else resolve(nextTurn());
       };
@@ -73,6 +123,7 @@ export class Replay implements Observer {
     });
     this.#onProgress = () => {};
     clearTimeout(timer);
+    this.changedCode = attempt.flow?.changedCode;
     if (this.#problem) return this.#problem;
     if (this.#isAtWait) return this.#lost ?? this.#changedPayload();
     if (this.#instead) return this.#instead;

@@ -1,5 +1,5 @@
 import { AsyncResource } from "node:async_hooks";
-import { editionOf, type HasEdition } from "../edition.js";
+import { editionOf, type HasEdition, holdsChangedCode } from "../edition.js";
 import { FastQueueError, InvalidError, invalid } from "../errors.js";
 import { type DurableJob, GiveUp, type Job, type JobFailure, RetryAfter } from "../job.js";
 import { withLogFields } from "../log-fields.js";
@@ -214,11 +214,16 @@ export class Attempt implements DurableJob {
     return this.#flow;
   }
 
+  get #guardsCode(): boolean {
+    return holdsChangedCode(this.#task) || this.#task.observer !== undefined;
+  }
+
   #steps(): Flow {
     this.#flow ??= new Flow({
       job: this,
       isInBatch: Boolean(this.#task.app?.batchHandler),
       observer: this.#task.observer,
+      guardsCode: this.#guardsCode,
       message: this.#message,
       payload: this.#task.payload,
       trace: this.#trace,
@@ -313,6 +318,7 @@ export class Attempt implements DurableJob {
         throw app ? retriable(error) : final(error);
       }
       hasBegun = true;
+      if (this.#message.Steps?.length && this.#guardsCode) this.#steps(); // the handler may have lost all its steps
       const value = await (trace ? trace.run(() => handler(this)) : handler(this));
       if (value instanceof GiveUp || value instanceof RetryAfter) throw value; // returned instead of thrown
       this.#hasReturned = true;

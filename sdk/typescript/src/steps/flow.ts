@@ -2,7 +2,7 @@
 
 import { checkNumber, checkOptions, checkStepName, checkSwitch, longestTimer } from "../check.js";
 import { nextTurn } from "../clock.js";
-import { InvalidError, invalid, tooOld } from "../errors.js";
+import { FastQueueError, InvalidError, invalid, tooOld } from "../errors.js";
 import { type Message, toEntry } from "../message.js";
 import { MistakeError, type MistakeOptions, type Origin, type Report } from "../mistakes.js";
 import { collectFollowUps, type Destination, destinationOf, type FollowUp, fitTogether, toOutgoing } from "../outgoing.js";
@@ -12,6 +12,7 @@ import type { Schema } from "../values/schema.js";
 import { Watched } from "../watched.js";
 import { checkChildren, matchItems, risks } from "./call-items.js";
 import { decode, failureOf, resultsAtStop } from "./call-results.js";
+import { CodeGuard } from "./code-guard.js";
 import { Entries, fewerChildren, findUnread, unreadSignals } from "./entries.js";
 import { ReplayOrder } from "./replay-order.js";
 import { type Marks, marksOf, Rollback } from "./rollback.js";
@@ -33,12 +34,17 @@ export interface Observer {
   park(at: Wait | string): Promise<never>;
   /** The code gives a saved step or call other options. */
   changed(text: string): void;
+  /** Reports whether the job's next run will have a record that it lacks now. */
+  expects(name: string): boolean;
+  /** The handler is about to get a record, unless a promise holds that branch. */
+  replay?(entry: WireEntry): Promise<never> | undefined;
 }
 
 /** What steps, waits and calls need of their attempt. */
 export interface Host extends StepHost {
   observer: Observer | undefined;
   isInBatch: boolean;
+  guardsCode: boolean;
   origin: Origin | undefined;
   report: Report;
   payload: Pick<Codec, "encode" | "withoutSchema">;
@@ -67,6 +73,9 @@ export class Flow {
   readonly #entries: Entries;
   readonly #order: ReplayOrder;
   readonly #runner: StepRunner;
+  readonly #guard: CodeGuard | undefined;
+  /** With an observer, the first event that the guard would have held. */
+  #earlyEvent: string | undefined;
   /** The steps that run, and a call or restart that is being encoded. */
   readonly #busy = new Set<Promise<unknown>>();
   /** The label of each step, wait and call whose promise nobody has looked at. */
@@ -84,6 +93,7 @@ export class Flow {
     this.#entries = new Entries(host.message);
     this.rollback = new Rollback(this.#entries, host.message.Steps);
     this.#order = new ReplayOrder(host.message.Steps);
+    this.#guard = host.guardsCode ? new CodeGuard(host.message, host.job.queue) : undefined;
     this.#runner = new StepRunner(host, this.#entries, this.siblings, {
       rollback: this.rollback,
       end: () => this.#end,
@@ -101,7 +111,12 @@ export class Flow {
     return this.#runner.current;
   }
 
-  readonly has = (name: string): boolean => this.#entries.names.has(name);
+  /** With an observer, why a real run would fail with code_changed, as far as the replay has come. */
+  get changedCode(): string | undefined {
+    return this.#earlyEvent && this.#guard?.explain(this.#earlyEvent);
+  }
+
+  readonly has = (name: string): boolean => this.#entries.names.has(name) || Boolean(this.#host.observer?.expects(name));
 
   readonly step = (name: string, run: () => unknown, options: StepOptions & { result?: Schema } = {}): Promise<unknown> =>
     this.#enter("step", name, async () => {
@@ -121,7 +136,7 @@ export class Flow {
         if (turn) await turn;
         saved = entry;
       } else {
-        saved = await this.#runStep(this.#runner.newStep(name, seconds, marks), run, attempts, codec);
+        saved = await this.#beginNew("step", [name], () => this.#runStep(this.#runner.newStep(name, seconds, marks), run, attempts, codec));
       }
       if (!saved.Error) return decode(codec, saved);
       if (saved.Technical) this.#technical.add(name);
@@ -153,7 +168,7 @@ export class Flow {
       const stop = this.#entries.takeStop("restart", "restart");
       if (stop) return this.#throwStop("restart", stop);
       this.#requireLevel4("job.restart");
-      return this.#track("restart", "restart", this.#beginRestart(data));
+      return this.#beginNew("restart", ["restart"], () => this.#track("restart", "restart", this.#beginRestart(data)));
     });
 
   readonly call = (name: string, queue: string | Destination, data: unknown, options?: CallOptions): Promise<unknown> =>
@@ -199,6 +214,7 @@ export class Flow {
     const [label] = this.#unawaited.values();
     if (label) this.#finish(notAwaited(label));
     if (this.#mistake) this.#finish(this.#mistake);
+    if (!this.#end && this.#guard?.awaitsStop) this.#holdIfChanged("The handler returns");
     return this.#end;
   }
 
@@ -218,7 +234,32 @@ export class Flow {
     this.begun++;
     this.siblings.run(step);
     const work = this.#track("step", step.name, this.#runner.run(step, run, attempts, codec));
-    return work.finally(() => this.siblings.end(step));
+    return work.finally(() => {
+      this.siblings.end(step);
+      if (this.hasSaved) this.#guard?.lift();
+    });
+  }
+
+  /** Begins what has no record, once the guard allows that. */
+  #beginNew<T>(noun: Noun, names: Names, begin: () => Promise<T>): Promise<T> {
+    if (!this.#guard?.mustWait(noun, names)) return begin();
+    const event = `${labelOf(noun, names[0])} is new`;
+    if (this.#host.observer) {
+      this.#holdIfChanged(event);
+      return begin();
+    }
+    const work = this.#guard.inTurn(() => {
+      if (!this.#end) this.#holdIfChanged(event); // after another end, no branch could catch up
+      if (this.#end) throw new RunEnded();
+      return begin();
+    });
+    return this.#track(noun, names[0], work);
+  }
+
+  #holdIfChanged(event: string): void {
+    const detail = this.#guard?.explain(event);
+    if (this.#host.observer) this.#earlyEvent ??= event;
+    else if (detail) this.#finish({ error: new FastQueueError({ code: "code_changed", detail }) });
   }
 
   #compare(noun: Noun, entry: WireEntry, marks: Marks | undefined): void {
@@ -271,6 +312,9 @@ export class Flow {
       const advice = "If it should run in this queue, too, give it another name.";
       this.#warn("foreign_step", noun, entry.Name, `It takes the record that was saved in queue ${entry.SavedIn}. ${advice}`);
     }
+    this.#guard?.reach(entry);
+    const parked = this.#host.observer?.replay?.(entry);
+    if (parked) return parked;
     return noun === "step" || !this.#order.isIdle ? this.#order.turnOf(entry) : undefined;
   }
 
@@ -413,11 +457,13 @@ export class Flow {
     const isStoppable = checkSwitch("stoppable", options.stoppable ?? true);
     const entry = this.#entries.takeWait(Kind, names);
     if (entry) return entry;
-    const Wait = this.#newWait(Kind, name, isStoppable);
-    if (others.length > 0) Wait.OtherNames = others;
-    if (this.#host.observer) return this.#host.observer.park(Wait);
-    this.#reserve(name, DelaySeconds === undefined ? 0 : 1);
-    throw this.#finish({ fields: { Wait, DelaySeconds } });
+    return this.#beginNew("wait", names, () => {
+      const Wait = this.#newWait(Kind, name, isStoppable);
+      if (others.length > 0) Wait.OtherNames = others;
+      if (this.#host.observer) return this.#host.observer.park(Wait);
+      this.#reserve(name, DelaySeconds === undefined ? 0 : 1);
+      throw this.#finish({ fields: { Wait, DelaySeconds } });
+    });
   }
 
   #newWait(Kind: Wait["Kind"], Name: string, isStoppable: boolean): Wait {
@@ -469,7 +515,8 @@ export class Flow {
         throw invalid("It has no items, but had some before the retry. Compute the items in a step.");
       }
       if (messages.length === 0) {
-        if (commit) await this.#runStep(this.#runner.newStep(name, Infinity, marks), () => {}, Infinity, new Codec("value", false));
+        const save = () => this.#runStep(this.#runner.newStep(name, Infinity, marks), () => {}, Infinity, new Codec("value", false));
+        if (commit) await this.#beginNew("call", [name], save);
         return [];
       }
       if (marks) this.requireLevel5("onRollback and commit");
@@ -479,9 +526,11 @@ export class Flow {
       }
       if (seconds) this.#requireLevel4("the timeout of a call");
       const reusesEntries = voided && this.#hasLevel4;
-      this.#reserve(name, reusesEntries ? 0 : 1 + messages.length - ends.length, fewerChildren);
-      const wait = { ...this.#newWait("call", name, isStoppable), Queue: target.name };
-      return this.#host.observer?.park(wait) ?? this.#track("call", name, this.#beginCall(wait, seconds, target, messages, marks));
+      return this.#beginNew("call", [name], () => {
+        this.#reserve(name, reusesEntries ? 0 : 1 + messages.length - ends.length, fewerChildren);
+        const wait = { ...this.#newWait("call", name, isStoppable), Queue: target.name };
+        return this.#host.observer?.park(wait) ?? this.#track("call", name, this.#beginCall(wait, seconds, target, messages, marks));
+      });
     }
     const ordered = this.#match(entry, children, target)?.flatMap((index) => ends[index] ?? []) ?? ends;
     await this.#replay("call", entry);

@@ -1,0 +1,89 @@
+// A replay that begins something new before it has reached the job's newest record follows other code
+// than the earlier runs. For example, it would run a renamed "charge" again.
+
+import { clearTimeout, setTimeout } from "../clock.js";
+import type { Pushed } from "../run-protocol.js";
+import type { WireEntry } from "./step-entry.js";
+
+/** How long something new waits for the other branches of a replay. Nothing shows whether a handler has any. */
+const catchUpMs = 2000;
+
+/** A signal can come early, a sleep may be removed, and a step or call stands for the other kinds. */
+const countedKinds: WireEntry["Kind"][] = ["step", "call", "timeout", "stop"];
+const waitKinds: WireEntry["Kind"][] = ["sleep", "signal", "timeout", "stop"];
+
+const remedies =
+  "Restore the old name, or leave a stub under job.has. " +
+  "Guard a new step so that older jobs skip it, and save the condition of a loop in a step.";
+
+/** Returns the record that a replay must reach. Those of a dead letter were meant for another handler. */
+export function newestRecord({ Steps = [], SystemAttributes }: Pushed, queue: string): WireEntry | undefined {
+  if (SystemAttributes.DeadLetterQueueSource) return undefined;
+  let newest: WireEntry | undefined;
+  for (const entry of Steps) {
+    if (entry.Voided || (entry.SavedIn ?? queue) !== queue || !countedKinds.includes(entry.Kind)) continue;
+    // A repeated call keeps its position, so only its time shows that it is newer.
+    const isOlder = newest?.Kind === "call" && Date.parse(entry.Time) < Date.parse(newest.Time);
+    if (!isOlder) newest = entry;
+  }
+  return newest;
+}
+
+/** Keeps the new steps, waits, calls and restarts of one run from beginning too early. */
+export class CodeGuard {
+  readonly #message: Pushed;
+  /** Undefined once the guard is lifted. */
+  #record: WireEntry | undefined;
+  #caughtUp: Promise<void> | undefined;
+  #wake: (() => void) | undefined;
+  #waiting = 0;
+
+  constructor(message: Pushed, queue: string) {
+    this.#message = message;
+    this.#record = newestRecord(message, queue);
+  }
+
+  /** The newest record is a stop that the run has not reached, so a success would ignore that stop. */
+  get awaitsStop(): boolean {
+    return this.#record?.Kind === "stop";
+  }
+
+  reach(entry: WireEntry): void {
+    if (entry === this.#record) this.lift();
+  }
+
+  lift(): void {
+    this.#record = undefined;
+    this.#wake?.();
+  }
+
+  /** Reports whether something without a valid record must go through `inTurn`. What an earlier run has begun is not new. */
+  mustWait(noun: string, names: readonly string[]): boolean {
+    if (!this.#record) return this.#waiting > 0;
+    const { Steps = [], Tries = [] } = this.#message;
+    const records = Steps.filter(({ Name }) => names.includes(Name));
+    if (noun === "restart") return true;
+    if (noun === "wait") return !records.some(({ Kind, Voided }) => Voided && waitKinds.includes(Kind));
+    return records.every(({ Kind }) => waitKinds.includes(Kind)) && !Tries.some(({ Name }) => names.includes(Name));
+  }
+
+  /** Calls `next` when the guard is lifted or the time is over. The order stays, because a wait must not overtake a step. */
+  inTurn<T>(next: () => Promise<T>): Promise<T> {
+    this.#caughtUp ??= new Promise((resolve) => {
+      const timer = setTimeout(resolve, catchUpMs);
+      this.#wake = () => resolve(clearTimeout(timer));
+    });
+    this.#waiting++;
+    return this.#caughtUp.then(() => {
+      this.#waiting--;
+      return next();
+    });
+  }
+
+  /** Explains why an event, such as 'step "a" is new', holds the job. Returns undefined if the guard is lifted. */
+  explain(event: string): string | undefined {
+    if (!this.#record) return undefined;
+    const { Kind, Name } = this.#record;
+    return `${event}, but the code has not reached the job's newest record, the ${Kind} "${Name}". ${remedies}`;
+  }
+}
