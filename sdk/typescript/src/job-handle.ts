@@ -1,9 +1,11 @@
 import { checkIdempotencyKey, checkOptions, checkStepName, checkSwitch, checkText } from "./check.js";
+import { type Compensated, compensatedOf, type WireCompensated } from "./compensated.js";
 import { FastQueueError, hasCode, invalid, JobFailedError, UpgradeError } from "./errors.js";
 import { mistake } from "./mistakes.js";
 import type { Http } from "./net/http.js";
 import { entriesOf, type StepEntry, type WireEntry } from "./steps/step-entry.js";
 import { Codec } from "./values/codec.js";
+import { untyped } from "./values/json.js";
 import { checkWorker, type WaitOptions, waitFor } from "./wait.js";
 import { logWarnings, type Warn, type WireWarning } from "./warnings.js";
 
@@ -41,6 +43,8 @@ export interface JobStatus {
   parent?: { queue: string; id: string; index: number };
   /** The topic from which the job is a copy. */
   topic?: string;
+  /** What the job undoes, if a rollback has sent it. */
+  compensates?: Compensated;
 }
 
 export interface CancelOptions {
@@ -71,6 +75,7 @@ export interface Peeked {
   MessageGroupId?: string;
   DeadLetterQueueSource?: string;
   Topic?: string;
+  Compensates?: WireCompensated;
   WaitsFor?: string;
   ReplacedBy?: string;
   Until?: string;
@@ -95,6 +100,7 @@ export function statusOf(job: Peeked): JobStatus {
     errors,
   };
   if (job.Topic) status.topic = job.Topic;
+  if (job.Compensates) status.compensates = compensatedOf(job.Compensates, untyped);
   if (job.WaitsFor) status.waitsFor = job.WaitsFor;
   if (job.ReplacedBy) status.replacedBy = job.ReplacedBy;
   if (job.Steps) status.steps = entriesOf(job.Steps);

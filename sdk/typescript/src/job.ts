@@ -1,4 +1,5 @@
 import { checkNumber, checkOptions } from "./check.js";
+import type { Compensated } from "./compensated.js";
 import { invalid } from "./errors.js";
 import type { SendOptions } from "./message.js";
 import type { SetCounts } from "./set-members.js";
@@ -21,6 +22,8 @@ export interface Job<In = unknown> extends Steps {
   readonly diedIn: string | undefined;
   /** The topic from which the job is a copy. */
   readonly topic: string | undefined;
+  /** What the job undoes, if a rollback has sent it. It needs a cluster of version 0.7. */
+  readonly compensates?: Compensated | undefined;
   readonly group: string | undefined;
   readonly key: string | undefined;
   /** The set of which the job is a member. */

@@ -1,5 +1,6 @@
 // What one run of a job gets from its worker, and what it asks the worker to write.
 
+import type { WireCompensated } from "./compensated.js";
 import type { Failure } from "./errors.js";
 import type { Entry } from "./message.js";
 import type { WireEntry } from "./steps/step-entry.js";
@@ -12,6 +13,7 @@ export interface Pushed {
   Attributes?: Record<string, string | { StringValue?: string; BinaryValue?: string }>;
   SystemAttributes: Record<string, string | undefined>;
   Topic?: string;
+  Compensates?: WireCompensated;
   Confirm?: boolean;
   Alone?: boolean;
   Failures?: { Error?: string; Worker?: string; Received: string; Failed: string }[];

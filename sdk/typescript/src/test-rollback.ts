@@ -1,5 +1,7 @@
+import { compensatedOf, type WireCompensated } from "./compensated.js";
 import { type FollowUp, origin } from "./outgoing.js";
 import type { RollbackFields, StepOutcome } from "./run-protocol.js";
+import { decodeOrKeep } from "./steps/call-results.js";
 import type { WireEntry } from "./steps/step-entry.js";
 import { describeSent, type TestSend } from "./test-send.js";
 
@@ -41,6 +43,18 @@ export class FakeRollback {
       this.#commit = { Kind: "commit", Name, Time };
       this.#entries.push(this.#commit);
     }
+  }
+
+  /** Returns the compensations as a rollback of this job sends them. */
+  send(job: Pick<WireCompensated, "Queue" | "MessageId" | "Reason">): TestSend[] {
+    return Array.from(this.held, ([Step, sent]) => {
+      const records = this.#entries.filter(({ Name }) => Name === Step);
+      const outcomes = records.filter(({ Kind }) => Kind === "step" || Kind === "child");
+      const texts = outcomes.map(({ Value = "", Error: failure }) => (failure ? null : Value));
+      const Value = texts.length === 1 ? (texts[0] ?? undefined) : undefined;
+      const Values = records.some(({ Kind }) => Kind === "call") ? texts : undefined;
+      return Object.defineProperty(sent, "compensates", { value: compensatedOf({ ...job, Step, Value, Values }, decodeOrKeep) });
+    });
   }
 
   /** Notes a saved step or a successful call. */

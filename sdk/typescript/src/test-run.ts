@@ -2,6 +2,7 @@ import { AsyncResource } from "node:async_hooks";
 import { onAbort } from "./abort.js";
 import type { AppJob } from "./app/declared.js";
 import { checkNumber, checkOptions } from "./check.js";
+import type { Compensated, WireCompensated } from "./compensated.js";
 import { checkEdition, editionOf, impliesWorkflow } from "./edition.js";
 import { Attempt, type Channel, type Task } from "./engine/attempt.js";
 import { BatchCall } from "./engine/batch-call.js";
@@ -42,6 +43,8 @@ export interface TestRunOptions<In = unknown, Out = unknown, Sent = In, Returned
   diedIn?: string | undefined;
   /** The value of `job.topic`. Default: none. */
   topic?: string | undefined;
+  /** The value of `job.compensates`, such as that of a compensation from another run. Default: none. */
+  compensates?: Partial<Compensated> | undefined;
   /** The value of `job.attributes`. Default: none. */
   attributes?: Record<string, string> | undefined;
   /** The value of `job.group`. Default: none. */
@@ -106,6 +109,7 @@ const optionNames = [
   "failures",
   "diedIn",
   "topic",
+  "compensates",
   "attributes",
   "group",
   "key",
@@ -183,7 +187,11 @@ async function runJob(first: unknown, data: unknown, given: TestRunOptions, join
     ...(world.pause && { pause: world.pause }),
   };
   if (ending?.action === "ReturnMessage" || world.rollback.canRollBack) {
-    return { result: undefined, ...done, ...failureOf(ending, error, world, options.lastAttempt) };
+    return {
+      result: undefined,
+      ...done,
+      ...failureOf(ending, error, world, { Queue: queue, MessageId: message.MessageId }, options.lastAttempt),
+    };
   }
   const text = ending?.fields.Result;
   world.send(ending?.fields.Send);
@@ -196,16 +204,19 @@ function failureOf(
   ending: Ending | undefined,
   error: unknown,
   world: World,
+  job: Pick<WireCompensated, "Queue" | "MessageId">,
   isLast = false,
 ): Pick<TestRun, "state"> & Partial<TestRun<never>> {
   const { held, canRollBack, isCommitting } = world.rollback;
   const fields = ending?.action === "ReturnMessage" ? ending.fields : undefined;
-  const compensations = [...held.values()];
   const stop = fields?.Stopped || world.mustRollBack ? { stopped: true as const } : undefined;
   const isHeld = fields?.Technical && world.holdsTechnicalFailures;
-  if (canRollBack && (stop || (fields?.RollBack && !isHeld))) return { state: "dead", ...stop, rolledBack: true, compensations };
+  if (canRollBack && (stop || (fields?.RollBack && !isHeld))) {
+    const [Reason = ""] = stop ? [world.stopReason] : (fields?.Error ?? "").split("\n", 1);
+    return { state: "dead", ...stop, rolledBack: true, compensations: world.rollback.send({ ...job, Reason }) };
+  }
   if (stop) return { state: "dead", ...stop };
-  const kept = held.size > 0 && { heldCompensations: compensations };
+  const kept = held.size > 0 && { heldCompensations: [...held.values()] };
   if (!fields || fields.Restart) {
     return { state: "dead", ...kept, error: fatal("not_committed: The job holds compensations. Give a step or call the option commit.") };
   }
@@ -262,6 +273,7 @@ function messageOf(Body: string, options: Omit<TestRunOptions, "queue">): Pushed
     Body,
     Attributes: options.attributes,
     Topic: options.topic,
+    Compensates: options.compensates && toWire(options.compensates),
     Confirm: options.lastAttempt,
     MaxAttempts: options.lastAttempt ? 1 : 0,
     Rollbacks: true,
@@ -278,4 +290,10 @@ function messageOf(Body: string, options: Omit<TestRunOptions, "queue">): Pushed
       DeadLetterQueueSource: options.diedIn,
     },
   };
+}
+
+function toWire(given: Partial<Compensated>): WireCompensated {
+  const { queue = "test", jobId = testId(1), step = "", reason = "", value, hasValue = value !== undefined, values } = given;
+  const Value = hasValue ? (JSON.stringify(value) ?? "") : undefined;
+  return { Queue: queue, MessageId: jobId, Step: step, Reason: reason, Value, Values: values?.map((one) => JSON.stringify(one) ?? null) };
 }

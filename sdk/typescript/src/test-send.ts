@@ -1,3 +1,4 @@
+import type { Compensated } from "./compensated.js";
 import type { SendOptions } from "./message.js";
 import { type Outgoing, origin } from "./outgoing.js";
 
@@ -11,6 +12,8 @@ export interface TestSend extends SendOptions {
   once?: true;
   /** The send has `ifExists: "signal"`. */
   asSignal?: true;
+  /** What a compensation gets as `job.compensates`. It is not enumerable, so `toEqual` ignores it. */
+  compensates?: Compensated;
 }
 
 /** @internal */

@@ -33,6 +33,7 @@ export class World {
   pause: "queue" | "group" | undefined;
   rollback = new FakeRollback(this.entries);
   readonly holdsTechnicalFailures: boolean;
+  readonly stopReason: string;
   readonly #allowsRollback: boolean;
   readonly #stopBefore: string | undefined;
   readonly #maxRestarts: number;
@@ -50,6 +51,7 @@ export class World {
     }
     if (stop && stopBefore !== undefined) throw invalid("A job has one stop, so give either stop or stopBefore.");
     this.#stop = stopBefore === undefined ? stop : { at: checkStepName(stopBefore) };
+    this.stopReason = stop?.reason ?? "";
     this.#stopBefore = stopBefore;
     this.holdsTechnicalFailures = holdsTechnicalFailures({ edition });
     this.#allowsRollback = allowsRollback;

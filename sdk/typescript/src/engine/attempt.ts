@@ -1,4 +1,5 @@
 import { AsyncResource } from "node:async_hooks";
+import { type Compensated, compensatedOf } from "../compensated.js";
 import { editionOf, type HasEdition, holdsChangedCode } from "../edition.js";
 import { FastQueueError, InvalidError, invalid } from "../errors.js";
 import { type DurableJob, GiveUp, type Job, type JobFailure, RetryAfter } from "../job.js";
@@ -8,6 +9,7 @@ import { checkSignalSend, MistakeError, type MistakeOptions, mistake, type Origi
 import { collectFollowUps, type Destination, destinationOf, type FollowUp, maxOutgoing, toOutgoing } from "../outgoing.js";
 import { findErrors, reasonOf } from "../reason.js";
 import { noteFollowUp, type SetCounts } from "../set-members.js";
+import { decodeOrKeep } from "../steps/call-results.js";
 import { findUnread, isSend, unreadSignals } from "../steps/entries.js";
 import { Flow, type Observer } from "../steps/flow.js";
 import { type End, technicalMark } from "../steps/run-end.js";
@@ -123,6 +125,11 @@ export class Attempt implements DurableJob {
 
   get topic(): string | undefined {
     return this.#message.Topic;
+  }
+
+  get compensates(): Compensated | undefined {
+    const { Compensates } = this.#message;
+    return Compensates && compensatedOf(Compensates, decodeOrKeep);
   }
 
   get group(): string | undefined {

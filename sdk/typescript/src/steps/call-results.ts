@@ -1,7 +1,7 @@
 // Turns the records of a call's children into what the handler gets.
 
 import type { StepOutcome } from "../run-protocol.js";
-import type { Codec } from "../values/codec.js";
+import { Codec } from "../values/codec.js";
 import { untyped } from "../values/json.js";
 import type { Entries } from "./entries.js";
 import type { WireEntry } from "./step-entry.js";
@@ -9,6 +9,15 @@ import { ChildFailedError } from "./step-errors.js";
 
 export function decode(codec: Codec, { Value }: StepOutcome): unknown {
   return Value ? codec.decode(Value) : codec.decodeMissing();
+}
+
+/** Reads a value for a compensation, which must run even if a child's result is no JSON. */
+export function decodeOrKeep(text: string): unknown {
+  try {
+    return new Codec("value", false).decode(text);
+  } catch {
+    return text;
+  }
 }
 
 export function failureOf(end: WireEntry, index: number, entries: Entries): ChildFailedError | undefined {
