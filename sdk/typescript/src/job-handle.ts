@@ -256,6 +256,8 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
     options: {
       /** Rolls back a job that is dead with commit_unknown. This needs the manage permission. Default: false. */
       force?: boolean | undefined;
+      /** If the job's commit has begun, nothing changes, and this throws ConflictError with stop_too_late. Default: false. */
+      beforeCommit?: boolean | undefined;
       /** As for `signal`. Default: a random key. */
       idempotencyKey?: string | undefined;
     } = {},
@@ -264,10 +266,12 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
     if (size > maxStopReasonBytes) {
       throw invalid(`The reason has ${size} bytes, and the limit is ${maxStopReasonBytes}.`);
     }
-    checkOptions(options, ["idempotencyKey", "force"]);
+    checkOptions(options, ["idempotencyKey", "force", "beforeCommit"]);
+    const BeforeCommit = checkSwitch("beforeCommit", options.beforeCommit) || undefined;
+    if (BeforeCommit) await this.#source.http.requireLevel(6, "beforeCommit");
     const Force = await this.#level5Switch("force", options.force);
     try {
-      await this.#tell({ Action: "StopMessage", Reason: reason || undefined, Force }, options, 4, "stop");
+      await this.#tell({ Action: "StopMessage", Reason: reason || undefined, Force, BeforeCommit }, options, 4, "stop");
       return true;
     } catch (error) {
       if (hasCode(error, "message_not_found")) return false;

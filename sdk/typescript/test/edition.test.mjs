@@ -2,12 +2,12 @@
 
 import { createServer } from "node:http";
 import { test } from "vitest";
-import { App, UpgradeError, Worker } from "../dist/index.js";
+import { App, ConflictError, UpgradeError, Worker } from "../dist/index.js";
 import { parseFrame } from "../dist/net/thread/frame.js";
 import { run } from "../dist/testing.js";
 import { nothing, working } from "./app-helpers.mjs";
 import { appWith } from "./edition-helpers.mjs";
-import { client, listen, newQueue, node, startWorker } from "./helpers.mjs";
+import { client, failure, listen, newClient, newQueue, node, startWorker } from "./helpers.mjs";
 
 /** Forwards HTTP requests to the node, but reports level 5. `writes` has the bodies of the other requests. */
 async function olderCluster(t) {
@@ -94,4 +94,22 @@ test("a frame with an edition is skimmed, too", ({ expect }) => {
   const head = { Time: 1, Subscription: 2, MaxAttempts: 3, Workflow: true, Rollbacks: true, Edition: 2 };
   const { Edition, Messages } = parseFrame(JSON.stringify({ ...head, Messages: [{ ...receipt, Body: "1" }] }));
   expect([Edition, Messages]).toEqual([2, [receipt]]);
+});
+
+test("a stop with beforeCommit changes nothing if it is too late", async (t) => {
+  const app = appWith({});
+  const order = app.job("order", async (job) => {
+    await job.step("ship", nothing, { commit: job.data });
+    await job.wait("payout", 600);
+  });
+  const [open, committed] = await order.sendMany([{ data: false }, { data: true }]);
+  await app.drain();
+  const error = await failure(committed.stop("late", { beforeCommit: true }));
+  t.expect([error instanceof ConflictError, error.code]).toEqual([true, "stop_too_late"]);
+  t.expect((await committed.status()).stop).toBeUndefined();
+
+  const { url, writes } = await olderCluster(t);
+  await t.expect(newClient({ url }).queue(order.name).job(open.id).stop("", { beforeCommit: true })).rejects.toThrow(UpgradeError);
+  t.expect(writes).toEqual([]);
+  t.expect(await open.stop("", { beforeCommit: true })).toBe(true);
 });
