@@ -32,3 +32,6 @@ export const holdsTechnicalFailures = hasEdition2;
 
 /** Nothing new begins until a replay has reached the newest record of its job (steps/code-guard.ts). */
 export const holdsChangedCode = hasEdition2;
+
+/** The size of batches follows their outcomes, and not only the attempts of their jobs (engine/batch-sizes.ts). */
+export const adaptsBatches = hasEdition2;

@@ -6,7 +6,7 @@ import { noStepsInBatch } from "../steps/run-end.js";
 import { RunEnded } from "../steps/step-errors.js";
 import { verdictOf } from "../verdict.js";
 import { Attempt, type Channel, type Running, type Task } from "./attempt.js";
-import type { Cause, Pushed } from "./protocol.js";
+import type { Cause, Ending, Pushed } from "./protocol.js";
 
 export type BatchHandler = (jobs: Job[]) => unknown;
 
@@ -24,6 +24,9 @@ export class BatchCall {
   readonly #jobs = new Map<number, Attempt | undefined>();
   readonly #attempts: Attempt[] = [];
   readonly #results: Promise<Map<Job, unknown>>;
+  readonly #endings: (Ending | undefined)[] = [];
+  /** Gets the endings of all attempts, in any order. */
+  onEnd: ((endings: (Ending | undefined)[]) => void) | undefined;
   #beginIfComplete = () => {};
 
   constructor(handler: BatchHandler, count: number) {
@@ -46,7 +49,13 @@ export class BatchCall {
       const isNeeded = this.#jobs.size < this.#attempts.length || [...this.#jobs.values()].some(Boolean);
       if (cause !== "lease_lost" || !isNeeded) for (const one of this.#attempts) one.tell(cause);
     };
-    return { hasReturned: false, tell, run: () => attempt.run().finally(() => this.leave(index)) };
+    const run = async () => {
+      const ending = await attempt.run();
+      this.leave(index);
+      if (this.#endings.push(ending) === this.#attempts.length) this.onEnd?.(this.#endings);
+      return ending;
+    };
+    return { hasReturned: false, tell, run };
   }
 
   async join(index: number, job: Job): Promise<unknown> {

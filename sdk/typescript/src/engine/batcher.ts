@@ -1,6 +1,8 @@
 import { clearTimeout, nextTurn, performance, setTimeout } from "../clock.js";
+import { adaptsBatches } from "../edition.js";
+import { BatchSizes } from "./batch-sizes.js";
 import type { Offer, Runner } from "./dispatcher.js";
-import { type BatchPlan, type Command, changeState, State, stateOf, withdraw } from "./protocol.js";
+import { type BatchPlan, type Command, changeState, type Ending, State, stateOf, withdraw } from "./protocol.js";
 
 /** How often waiting jobs are checked for due renewals, returns and an open gate. */
 const checkMs = 100;
@@ -12,13 +14,14 @@ interface Owner {
   hasSlot(offer: Offer): boolean;
   /** Gives the job a slot, and confirms a last attempt. */
   admit(offer: Offer): void;
-  begin(offers: Offer[]): void;
+  begin(offers: Offer[], onEnd: (endings: (Ending | undefined)[]) => void): void;
 }
 
 /** Forms batches from the waiting jobs of one queue. A batch has its slot while any of its jobs has one. */
 export class Batcher {
   /** How many jobs have arrived in all. */
   arrived = 0;
+  readonly #sizes: BatchSizes;
   #withSlot: Offer[][] = [];
   /** A batch with a slot whose last attempts are not all confirmed yet. */
   #starting: Offer[] | undefined;
@@ -29,7 +32,9 @@ export class Batcher {
     readonly runner: Runner,
     readonly plan: BatchPlan,
     readonly owner: Owner,
-  ) {}
+  ) {
+    this.#sizes = new BatchSizes(plan.size);
+  }
 
   /** One batch begins in each turn, so that its results or its pause go out before the next can block. */
   wake(): void {
@@ -56,7 +61,7 @@ export class Batcher {
     }
     if (this.#starting?.every((offer) => stateOf(offer) !== State.reserved)) {
       for (const offer of this.#starting) if (now > offer.beginBy) withdraw(offer);
-      owner.begin(this.#starting.filter((offer) => changeState(offer, State.confirmed, State.begun)));
+      this.#begin(this.#starting.filter((offer) => changeState(offer, State.confirmed, State.begun)));
       this.#starting = undefined;
       return true;
     }
@@ -71,7 +76,7 @@ export class Batcher {
   #nextBatch(waitMs: number): { offers: Offer[]; due: number } | undefined {
     const bySize = new Map<number, { offers: Offer[]; due: number }>();
     for (const offer of this.runner.waiting) {
-      const size = this.#sizeFor(offer);
+      const size = this.#sizes.sizeFor(offer.message);
       const batch = bySize.get(size) ?? { offers: [], due: offer.arrived + waitMs };
       bySize.set(size, batch);
       if (batch.offers.length === size) continue;
@@ -81,17 +86,20 @@ export class Batcher {
     return [...bySize.values()].sort((a, b) => a.due - b.due)[0];
   }
 
-  /** Each retry gets a quarter of the size, so that a poison job ends up alone. */
-  #sizeFor({ message }: Offer): number {
-    const retries = Number(message.SystemAttributes.ApproximateReceiveCount) - 1;
-    return message.Confirm && retries > 0 ? 1 : Math.max(1, Math.floor(this.plan.size / 4 ** retries));
+  #begin(offers: Offer[]): void {
+    const messages = offers.map(({ message }) => message);
+    const now = () => performance.now() + (messages[0]?.Skipped ?? 0);
+    const began = now();
+    this.owner.begin(offers, (endings) => {
+      if (adaptsBatches(this.runner.plan)) this.#sizes.note(messages, endings, began, now());
+    });
   }
 
   /** Other workers get the jobs beyond the next batch of each size. */
   #returnSurplus(now: number): void {
     const places = new Map<number, number>();
     for (const offer of this.runner.waiting.filter((one) => stateOf(one) === State.offered)) {
-      const size = this.#sizeFor(offer);
+      const size = this.#sizes.sizeFor(offer.message);
       const place = (places.get(size) ?? 0) + 1;
       places.set(size, place);
       if (place > size && now > offer.arrived + surplusMs) withdraw(offer);

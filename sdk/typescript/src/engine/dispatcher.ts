@@ -160,9 +160,10 @@ export class Dispatcher {
         if (offer.message.Confirm) this.#confirm(offer);
         else changeState(this.#activate(offer), State.reserved, State.confirmed);
       },
-      begin: (offers) => {
+      begin: (offers, onEnd) => {
         const { app, context } = runner.task;
         const batch = context.runInAsyncScope(() => new BatchCall(app?.batchHandler as BatchHandler, offers.length));
+        batch.onEnd = onEnd;
         for (const offer of offers) this.#begin(offer, performance.now(), batch);
       },
     });
