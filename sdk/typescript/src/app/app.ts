@@ -94,10 +94,10 @@ export class App {
   ): AppJob<In, Saved<Exclude<Fulfilled<Awaited<Returned>>, Error>>, Sent>;
   batch(name: string, given: BatchOptions, handler: BatchHandler): unknown {
     const queue = this.#queueName(name);
-    const all = { concurrency: 2, ...checked(queue, given, ["size", ...optionNames.job], ["wait", "middleware"]) };
+    const all = { concurrency: 2, ...checked(queue, given, ["size", "byGroup", ...optionNames.job], ["wait", "middleware"]) };
     if (typeof handler !== "function" || "processes" in all) throw invalid(`${queue}: a batch needs a function, without processes.`);
     const plan = batchPlanOf(queue, { ...this.#defaults, ...all }, this.#warner());
-    const { size: _size, wait: _wait, middleware, ...options } = all;
+    const { size: _size, wait: _wait, byGroup: _byGroup, middleware, ...options } = all;
     const added = this.#addJob(queue, options, (job: Job) => new BatchCall(handler, 1).join(0, job));
     added.batch = { plan, handler, skipsMiddleware: middleware !== undefined };
     return added;

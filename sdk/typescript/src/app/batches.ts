@@ -10,7 +10,7 @@ const maxSlots = 100_000;
 
 /** Checks the options of app.batch, which include the defaults of the App. */
 export function batchPlanOf(queue: string, options: BatchOptions & JobOptions, warn: Warn): BatchPlan {
-  const { size, wait = 0.5, concurrency = 2, middleware = [] } = options;
+  const { size, wait = 0.5, byGroup = false, concurrency = 2, middleware = [] } = options;
   checkNumber(`${queue}: size`, size, 1, 1000);
   checkNumber(`${queue}: wait`, wait, 0, 60);
   checkNumber(`${queue}: concurrency for the size ${size}`, concurrency, 1, Math.floor(maxSlots / size) - 1);
@@ -20,5 +20,5 @@ export function batchPlanOf(queue: string, options: BatchOptions & JobOptions, w
   const limit = limits.find((name) => (options[name] || size) * (name === "maxPerSecond" ? Math.max(wait, 1) : 1) < size);
   if (limit) report(`${limit} counts jobs, and is below the size ${size}. Raise it, or lower the size.`);
   if (options.maxAttempts === 1 && size > 1) report("With maxAttempts: 1, one bad job kills its whole batch. Allow at least 2.");
-  return { size, waitMs: 1000 * wait, slots: size * (concurrency + 1) };
+  return { size, waitMs: 1000 * wait, byGroup, slots: size * (concurrency + 1) };
 }

@@ -57,6 +57,8 @@ export interface BatchOptions {
   size: number;
   /** Seconds from the first job until a batch begins that is not full, up to 60. Default: 0.5. */
   wait?: number | undefined;
+  /** Each batch has the jobs of one group only, or only jobs without a group. Default: false. */
+  byGroup?: boolean | undefined;
   /** How many batches run at a time, outside the worker's shared slots. Default: 2. */
   concurrency?: number | undefined;
   /** A worker with middleware needs [] here, because batches run without it. Default: none. */

@@ -306,6 +306,12 @@ export class Attempt implements DurableJob {
     this.#warn("swallowed_retry", `${problem}. Throw the error again.`, { once: this.queue });
   }
 
+  warnOfMixedGroups(): void {
+    const problem = "Its batch has jobs of several groups, and a RetryAfter for the whole batch pauses them all.";
+    const advice = "Give app.batch the option byGroup, or return the RetryAfter only for the jobs of the limited group.";
+    this.#warn("pause_mixed_groups", `${problem} ${advice}`, { once: this.queue });
+  }
+
   /** Never rejects. It returns undefined for a success with nothing to store. */
   run(): Promise<Ending | undefined> {
     return this.#context.runInAsyncScope(() => withLogFields(this, () => this.#run()));

@@ -1,10 +1,10 @@
 import { inspect, types } from "node:util";
 import { invalid } from "../errors.js";
 import { GiveUp, type Job } from "../job.js";
-import { reasonOf } from "../reason.js";
+import { findErrors, reasonOf } from "../reason.js";
 import { noStepsInBatch } from "../steps/run-end.js";
 import { RunEnded } from "../steps/step-errors.js";
-import { verdictOf } from "../verdict.js";
+import { asksForPause, verdictOf } from "../verdict.js";
 import { Attempt, type Channel, type Running, type Task } from "./attempt.js";
 import type { Cause, Ending, Pushed } from "./protocol.js";
 
@@ -91,6 +91,8 @@ async function callHandler(handler: BatchHandler, jobs: Attempt[]): Promise<Map<
     throw invalid(`The handler has returned ${found} for ${jobs.length} jobs. Return one for each, or nothing.`, "invalid_result");
   } catch (error) {
     for (const job of jobs) job.sendPauses(error);
+    const pausesGroups = findErrors(error, asksForPause).some(({ pause }) => pause === "group");
+    if (pausesGroups && new Set(jobs.map(({ group }) => group)).size > 1) jobs[0]?.warnOfMixedGroups();
     if (error instanceof RunEnded) throw `invalid_step: ${noStepsInBatch}`;
     // Nobody knows which job a thrown GiveUp means.
     throw jobs.length > 1 && verdictOf(error) instanceof GiveUp ? reasonOf(error) : error;

@@ -74,16 +74,25 @@ export class Batcher {
 
   /** Returns the batch that is due first. */
   #nextBatch(waitMs: number): { offers: Offer[]; due: number } | undefined {
-    const bySize = new Map<number, { offers: Offer[]; due: number }>();
+    const byLine = new Map<string, { offers: Offer[]; due: number }>();
+    // Many groups can take up all room before any batch is full, and then no further job would come.
+    const isCrowded = this.plan.byGroup && this.#room() <= 0;
     for (const offer of this.runner.waiting) {
-      const size = this.#sizes.sizeFor(offer.message);
-      const batch = bySize.get(size) ?? { offers: [], due: offer.arrived + waitMs };
-      bySize.set(size, batch);
+      const { size, line } = this.#placeOf(offer);
+      const batch = byLine.get(line) ?? { offers: [], due: offer.arrived + (isCrowded ? 0 : waitMs) };
+      byLine.set(line, batch);
       if (batch.offers.length === size) continue;
       if (batch.offers.push(offer) === size) batch.due = Math.min(batch.due, offer.arrived);
       if (offer.message.Confirm) batch.due = Math.min(batch.due, this.#renewAt(offer));
     }
-    return [...bySize.values()].sort((a, b) => a.due - b.due)[0];
+    return [...byLine.values()].sort((a, b) => a.due - b.due)[0];
+  }
+
+  /** Only jobs with the same line share a batch. */
+  #placeOf({ message }: Offer): { size: number; line: string } {
+    const size = this.#sizes.sizeFor(message);
+    const group = this.plan.byGroup ? message.SystemAttributes.MessageGroupId : undefined;
+    return { size, line: `${size} ${group ?? ""}` };
   }
 
   #begin(offers: Offer[]): void {
@@ -95,24 +104,29 @@ export class Batcher {
     });
   }
 
-  /** Other workers get the jobs beyond the next batch of each size. */
+  /** Other workers get the jobs beyond the next batch of each line. */
   #returnSurplus(now: number): void {
-    const places = new Map<number, number>();
+    const places = new Map<string, number>();
     for (const offer of this.runner.waiting.filter((one) => stateOf(one) === State.offered)) {
-      const size = this.#sizes.sizeFor(offer.message);
-      const place = (places.get(size) ?? 0) + 1;
-      places.set(size, place);
+      const { size, line } = this.#placeOf(offer);
+      const place = (places.get(line) ?? 0) + 1;
+      places.set(line, place);
       if (place > size && now > offer.arrived + surplusMs) withdraw(offer);
     }
   }
 
   /** Asks for a batch for each free slot, and one more. A last attempt is not renewed, because it would then count. */
   #fill(now: number): void {
-    const { id: worker, plan, waiting, slotsInUse } = this.runner;
-    const loneJobs = slotsInUse - this.#withSlot.flat().filter(this.owner.hasSlot).length;
-    const room = this.plan.size * (plan.concurrency - this.#withSlot.length + 1) - waiting.length - loneJobs;
+    const { id: worker, waiting } = this.runner;
     const renew = waiting.filter((offer) => !offer.message.Confirm && now >= this.#renewAt(offer));
-    this.owner.post({ type: "fill", worker, credit: this.arrived + room, renew: renew.map(({ id }) => id) });
+    this.owner.post({ type: "fill", worker, credit: this.arrived + this.#room(), renew: renew.map(({ id }) => id) });
+  }
+
+  /** How many more jobs may wait. */
+  #room(): number {
+    const { plan, waiting, slotsInUse } = this.runner;
+    const loneJobs = slotsInUse - this.#withSlot.flat().filter(this.owner.hasSlot).length;
+    return this.plan.size * (plan.concurrency - this.#withSlot.length + 1) - waiting.length - loneJobs;
   }
 
   #renewAt(offer: Offer): number {

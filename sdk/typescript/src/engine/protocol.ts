@@ -101,6 +101,7 @@ export interface Plan {
 export interface BatchPlan {
   size: number;
   waitMs: number;
+  byGroup: boolean;
   /** The most jobs that run or wait. */
   slots: number;
 }

@@ -1,0 +1,42 @@
+import { test } from "vitest";
+import { RetryAfter } from "../dist/index.js";
+import { working } from "./app-helpers.mjs";
+import { appWith } from "./edition-helpers.mjs";
+import { until } from "./helpers.mjs";
+
+const inGroups = (count, groups) => Array.from({ length: count }, (_, data) => ({ data, group: groups[data % groups.length] }));
+
+test("with byGroup, each batch has one group, and a paused group holds up no other", async (t) => {
+  const [app, calls] = [appWith({}), []];
+  const type = app.batch("b", { size: 5, wait: 0.1, byGroup: true }, (jobs) => {
+    calls.push(jobs.map((job) => job.group));
+    if (jobs[0].group === "a") throw new RetryAfter(600, { pause: "group" });
+  });
+  await type.sendMany(inGroups(40, ["a", "b", "c", undefined]));
+  await working(t, app);
+  await until(async () => (await type.queue.details()).finished === 30);
+  t.expect(calls.filter((groups) => new Set(groups).size > 1)).toEqual([]);
+  t.expect(Math.max(...calls.map((groups) => groups.length))).toBeGreaterThan(1);
+  t.expect(app.log).not.toContain("pause_mixed_groups");
+});
+
+test("many small groups neither wait for jobs that cannot arrive, nor lease more jobs", async (t) => {
+  const app = appWith({});
+  const leased = [];
+  const type = app.batch("b", { size: 3, wait: 60, concurrency: 1, byGroup: true }, async () => {
+    leased.push((await type.queue.details()).leased);
+  });
+  await type.sendMany(inGroups(20, [..."abcdefghijklmnopqrst"]));
+  await working(t, app);
+  await t.expect.poll(() => leased.length, { timeout: 30_000 }).toBeGreaterThanOrEqual(14);
+  t.expect(Math.max(...leased)).toBeLessThanOrEqual(6);
+});
+
+test("a pause for a batch with several groups gets a warning", async (t) => {
+  const app = appWith({});
+  const type = app.batch("b", { size: 2, wait: 60 }, () => new RetryAfter(600, { pause: "group" }));
+  await type.sendMany(inGroups(2, ["a", "b"]));
+  await working(t, app, {}, "[pause_mixed_groups");
+  await until(async () => (await type.queue.details()).pausedGroups === 2);
+  t.expect(() => app.batch("c", { size: 2, byGroup: 1 }, () => {})).toThrow("byGroup must be true or false");
+});
