@@ -6,6 +6,8 @@ import { invalid } from "./errors.js";
 /** Gets the troubles of workers. `console`, pino and winston fit. */
 export interface Logger {
   warn(message: string): void;
+  /** Gets the pauses that jobs ask for. Default: `warn`. */
+  info?(message: string): void;
 }
 
 /** Times are seconds. */

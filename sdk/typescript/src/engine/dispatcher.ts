@@ -4,6 +4,7 @@ import { Attempt, type Channel, type Running, type Task } from "./attempt.js";
 import { BatchCall, type BatchHandler } from "./batch-call.js";
 import { Batcher } from "./batcher.js";
 import { Gate } from "./gate.js";
+import type { PauseLog } from "./pause-log.js";
 import { Progress } from "./progress.js";
 import {
   type Call,
@@ -49,6 +50,7 @@ export class Runner {
   /** Its index among the queues of these children. */
   childQueue = 0;
   batcher: Batcher | undefined;
+  logPause: PauseLog | undefined;
   /** Jobs with the state "done" that the other thread has not been told of. */
   done: number[] = [];
   /** The moving average of the time of a job. */
@@ -384,6 +386,7 @@ export class Dispatcher {
       const isInGroup = group && other.message.SystemAttributes.MessageGroupId === group;
       if (other.runner === runner && (pause.Scope === "queue" || isInGroup)) withdraw(other);
     };
+    runner.logPause?.(message, pause);
     runner.openPauses.set(++this.#lastPause, apply);
     this.#post({ type: "pauseDeliveries", worker: runner.id, id, number: this.#lastPause, pause });
     runner.waiting.forEach(apply);

@@ -21,6 +21,7 @@ import {
 import type { AppRules } from "./app-rules.js";
 import type { Task } from "./attempt.js";
 import { Dispatcher, Runner, type SharedSlots } from "./dispatcher.js";
+import { pauseLog } from "./pause-log.js";
 import type { ChildPlan, Command, Notice, Plan } from "./protocol.js";
 import { onStopSignal } from "./signals.js";
 import { startThread } from "./start-thread.js";
@@ -171,6 +172,7 @@ class Run {
       if (once) warn(text, once);
       else logger.warn(`fastqueue: queue ${queue}: ${text}`);
     });
+    runner.logPause = AsyncResource.bind(pauseLog(logger, queue));
     shared?.runners.push(runner);
     this.#members.push({ runner, connection, log, observer: this.#observer });
   }

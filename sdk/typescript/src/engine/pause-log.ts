@@ -1,0 +1,21 @@
+import { performance } from "../clock.js";
+import type { Logger } from "../settings.js";
+import type { Pause, Pushed } from "./protocol.js";
+
+const quietMs = 60_000;
+
+export type PauseLog = (message: Pushed, pause: Pause) => void;
+
+/** Returns a function that logs the pauses of one queue, at most one in a minute. */
+export function pauseLog(logger: Logger, queue: string): PauseLog {
+  let quietUntil = -Infinity;
+  return ({ MessageId, SystemAttributes: { MessageGroupId } }, { Scope, Seconds }) => {
+    if (performance.now() < quietUntil) return;
+    quietUntil = performance.now() + quietMs;
+    const target = Scope === "group" && MessageGroupId ? `the group ${MessageGroupId}` : `its ${Scope}`;
+    const text = `fastqueue: queue ${queue}: job ${MessageId} asks to pause ${target} for ${Seconds} s`;
+    // console.info would write into the program's own output.
+    if (logger !== console && typeof logger.info === "function") logger.info(text);
+    else logger.warn(text);
+  };
+}
