@@ -26,8 +26,8 @@ export interface WireCompensated {
 }
 
 /** @internal */
-export function compensatedOf(wire: WireCompensated, parse: (text: string) => unknown): Compensated {
+export function compensatedOf(wire: WireCompensated, parse: (text: string, step: string) => unknown): Compensated {
   const { Queue: queue, MessageId: jobId, Step: step, Reason: reason, Value, Values } = wire;
-  const read = (text: string | null | undefined) => (text ? parse(text) : undefined);
+  const read = (text: string | null | undefined) => (text ? parse(text, step) : undefined);
   return { queue, jobId, step, reason, hasValue: Value !== undefined, value: read(Value), values: Values?.map(read) };
 }

@@ -35,3 +35,9 @@ export const holdsChangedCode = hasEdition2;
 
 /** The size of batches follows their outcomes, and not only the attempts of their jobs (engine/batch-sizes.ts). */
 export const adaptsBatches = hasEdition2;
+
+/** A step whose untyped value cannot be JSON is saved as done (steps/unsaved-value.ts). */
+export const savesUnencodableSteps = hasEdition2;
+
+/** An attempt fails if middleware swallows its RetryAfter. */
+export const failsSwallowedRetry = hasEdition2;

@@ -17,6 +17,8 @@ export interface MistakeOptions {
   scope?: object;
   /** The place if the user's code is not on the stack. */
   origin?: Origin | undefined;
+  /** The mistake is an error outside strict mode, too. */
+  isError?: boolean;
   /** Gets the error of strict mode where nothing may be thrown. The mistake is then logged, too. */
   fail?: ((error: MistakeError) => void) | undefined;
 }
@@ -31,7 +33,7 @@ const mayBeHarmless = ["call_order", "call_iterator", "edition_mismatch"];
 /** Logs a mistake with its code and place, or throws it in strict mode. */
 export function mistake(warn: Warn, code: string, text: string, options: MistakeOptions = {}): void {
   const { once, scope = warn, origin, fail } = options;
-  const isError = isStrict() && !mayBeHarmless.includes(code);
+  const isError = options.isError || (isStrict() && !mayBeHarmless.includes(code));
   if (isSilenced(code) || (once && !isError && !isFirst(scope, `${code} ${once}`))) return;
   const place = placeOf(deepStack()) ?? placeOf(origin);
   const detail = `${text} [${code}${place ? ` at ${place}` : ""}]`;

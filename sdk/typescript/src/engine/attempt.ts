@@ -1,6 +1,6 @@
 import { AsyncResource } from "node:async_hooks";
 import { type Compensated, compensatedOf } from "../compensated.js";
-import { editionOf, type HasEdition, holdsChangedCode } from "../edition.js";
+import { editionOf, failsSwallowedRetry, type HasEdition, holdsChangedCode } from "../edition.js";
 import { FastQueueError, InvalidError, invalid } from "../errors.js";
 import { type DurableJob, GiveUp, type Job, type JobFailure, RetryAfter } from "../job.js";
 import { withLogFields } from "../log-fields.js";
@@ -228,6 +228,7 @@ export class Attempt implements DurableJob {
   #steps(): Flow {
     this.#flow ??= new Flow({
       job: this,
+      edition: this.#task.edition,
       isInBatch: Boolean(this.#task.app?.batchHandler),
       observer: this.#task.observer,
       guardsCode: this.#guardsCode,
@@ -302,8 +303,9 @@ export class Attempt implements DurableJob {
     const verdict = verdictOf(thrown);
     if (!(verdict instanceof RetryAfter) || (verdict.reason && this.lastAttempt)) return;
     if (await this.#flow?.outcome()) return; // the retry of a step holds
-    const problem = "middleware has caught its RetryAfter, so it counts as done, and does not run again";
-    this.#warn("swallowed_retry", `${problem}. Throw the error again.`, { once: this.queue });
+    const isError = failsSwallowedRetry(this.#task);
+    const problem = `middleware has caught its RetryAfter, so ${isError ? "the attempt fails" : "it counts as done, and does not run again"}`;
+    this.#warn("swallowed_retry", `${problem}. Throw the error again.`, { once: this.queue, isError });
   }
 
   warnOfMixedGroups(): void {

@@ -6,15 +6,16 @@ import { untyped } from "../values/json.js";
 import type { Entries } from "./entries.js";
 import type { WireEntry } from "./step-entry.js";
 import { ChildFailedError } from "./step-errors.js";
+import { unsavedValue } from "./unsaved-value.js";
 
 export function decode(codec: Codec, { Value }: StepOutcome): unknown {
   return Value ? codec.decode(Value) : codec.decodeMissing();
 }
 
 /** Reads a value for a compensation, which must run even if a child's result is no JSON. */
-export function decodeOrKeep(text: string): unknown {
+export function decodeOrKeep(text: string, step: string): unknown {
   try {
-    return new Codec("value", false).decode(text);
+    return unsavedValue(step, text) ?? new Codec("value", false).decode(text);
   } catch {
     return text;
   }

@@ -22,6 +22,7 @@ import type { CallManyOptions, CallOptions, SignalOptions, StepOptions, StopOpti
 import type { WireEntry } from "./step-entry.js";
 import { ChildFailedError, RunEnded, SignalTimeoutError, StepFailedError, StoppedError } from "./step-errors.js";
 import { type RunningStep, type StepHost, StepRunner } from "./step-runner.js";
+import { unsavedValue } from "./unsaved-value.js";
 import { callSeconds, checkNames, type Names, sleepSeconds, timeoutSeconds } from "./wait-arguments.js";
 
 const awaitAll = "Await all branches first, for example with Promise.allSettled.";
@@ -138,7 +139,7 @@ export class Flow {
       } else {
         saved = await this.#beginNew("step", [name], () => this.#runStep(this.#runner.newStep(name, seconds, marks), run, attempts, codec));
       }
-      if (!saved.Error) return decode(codec, saved);
+      if (!saved.Error) return unsavedValue(name, saved.Value) ?? decode(codec, saved);
       if (saved.Technical) this.#technical.add(name);
       await this.siblings.allEnded();
       throw this.#end ? new RunEnded() : new StepFailedError(name, saved.Error);

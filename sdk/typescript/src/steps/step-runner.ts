@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { types } from "node:util";
+import { type HasEdition, savesUnencodableSteps } from "../edition.js";
 import { type FastQueueError, toError } from "../errors.js";
 import { GiveUp, type Job } from "../job.js";
 import { MistakeError, type MistakeOptions } from "../mistakes.js";
@@ -16,9 +17,10 @@ import type { Siblings } from "./siblings.js";
 import { RunEnded } from "./step-errors.js";
 import { StepTimeout } from "./step-timeout.js";
 import { Tries } from "./tries.js";
+import { markerOf, unencodableReason } from "./unsaved-value.js";
 
 /** What a step needs of its attempt. */
-export interface StepHost {
+export interface StepHost extends HasEdition {
   job: Job & { readonly hasReturned: boolean; sendPauses(thrown: unknown): void };
   message: Pushed;
   trace: Trace | undefined;
@@ -98,7 +100,7 @@ export class StepRunner {
       Object.assign(outcome, technicalMark(this.#host.message, isUsersGiveUp(result.error) || tries.holdsDecision));
       if (this.#owner.rollback.commit === name) outcome.NoEffect = true;
     } else {
-      outcome.Value = (await codec.encode(result.value, this.#owner.failLater)) || undefined;
+      outcome.Value = (await this.#encode(name, result.value, codec)) || undefined;
       if (typeof result.value === "object" && !types.isDate(result.value) && outcome.Value?.[0] === '"' && !codec.hasSchema) {
         const text = "It returns an object, such as a URL, but you get a string. Return a string, or convert it with the option result.";
         this.#owner.warn("step_value_changes", name, text, this.#owner.failLater);
@@ -116,6 +118,18 @@ export class StepRunner {
     this.hasSaved = true;
     this.#entries.names.add(name);
     return outcome;
+  }
+
+  async #encode(name: string, value: unknown, codec: Codec): Promise<string> {
+    try {
+      return await codec.encode(value, this.#owner.failLater);
+    } catch (error) {
+      const reason = unencodableReason(error);
+      if (!reason || codec.hasSchema || !savesUnencodableSteps(this.#host)) throw error;
+      const text = `It is saved as done, but reading its value fails (${reason}). Return nothing, or only what the job needs.`;
+      this.#owner.warn("step_value_unsaved", name, text, this.#owner.failLater);
+      return markerOf(reason);
+    }
   }
 
   readonly #write = async (fields: StepWrite, isUnexpected = false): Promise<void> => {

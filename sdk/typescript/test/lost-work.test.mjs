@@ -1,0 +1,57 @@
+// Work that a job would lose or repeat without a notice. These tests change the environment or the console, so they run in turn.
+
+import { afterEach, beforeEach, test as concurrent, vi } from "vitest";
+import { z } from "zod";
+import { RetryAfter } from "../dist/index.js";
+import { run } from "../dist/testing.js";
+import { nothing } from "./app-helpers.mjs";
+import { deliverTo, fail } from "./edition-helpers.mjs";
+
+const test = concurrent.sequential;
+beforeEach(() => void vi.spyOn(console, "warn").mockImplementation(nothing));
+afterEach(() => void vi.unstubAllEnvs().restoreAllMocks());
+
+const circular = {};
+circular.self = circular;
+
+test.for([
+  ["a BigInt", [{ rows: 1n }]],
+  ["a circle", circular],
+  ["a Response", new Response()],
+  ["a function", nothing],
+])("a step that returns %s is saved in edition 2, but its value cannot be read", async ([, value], { expect }) => {
+  const ignore = async (job) => void (await job.step("a", () => value));
+  expect(await deliverTo(1, ignore)).toMatchObject({ Dead: true, writes: [] });
+  const { writes, log, Error: error } = await deliverTo(2, ignore);
+  expect([error, JSON.parse(writes[0].Step.Value)]).toEqual([undefined, { $unsaved: expect.any(String) }]);
+  expect(log).toContain("[step_value_unsaved");
+
+  const Steps = [{ Kind: "step", ...writes[0].Step }];
+  for (const use of [(saved) => saved.rows, (saved) => ({ ...saved }), String]) {
+    const read = async (job) => use(await job.step("a", () => value));
+    for (const ending of [await deliverTo(2, read), await deliverTo(2, read, { Steps }), await deliverTo(1, read, { Steps })]) {
+      expect(ending).toMatchObject({ Dead: true, Technical: true, Error: expect.stringContaining('step "a" was not saved') });
+    }
+  }
+});
+
+test.for([
+  ["a schema", 1n, { result: z.any() }],
+  ["too many bytes", "x".repeat(300_000)],
+  ["a promise that was not awaited", [Promise.resolve()]],
+])("a value with %s still makes the job dead", async ([, value, options], { expect }) => {
+  expect(await deliverTo(2, (job) => job.step("a", () => value, options))).toMatchObject({ Dead: true, writes: [] });
+});
+
+test("a value that only resembles the marker is readable", async ({ expect }) => {
+  const value = { $unsaved: "draft", id: 1 };
+  expect((await run((job) => job.step("a", () => value), 1)).result).toEqual(value);
+});
+
+test("a swallowed RetryAfter fails the attempt in edition 2, unless it is silenced", async ({ expect }) => {
+  const runIn = (edition) => run(fail(new RetryAfter(9)), 1, { edition, middleware: (_, next) => next().catch(nothing) });
+  expect((await runIn(1)).state).toBe("done");
+  expect(await runIn(2)).toMatchObject({ state: "retry", error: { code: "swallowed_retry" } });
+  vi.stubEnv("FASTQUEUE_SILENCE", "swallowed_retry");
+  expect((await runIn(2)).state).toBe("done");
+});
