@@ -28,7 +28,7 @@ export type Report = (code: string, text: string, options?: MistakeOptions) => v
 export const isStrict = (): boolean => /^(1|true)$/i.test(process.env.FASTQUEUE_STRICT ?? "");
 
 /** A correct program can get these warnings, so they are no errors in strict mode. */
-const mayBeHarmless = ["call_order", "call_iterator", "edition_mismatch"];
+const mayBeHarmless = ["call_order", "call_iterator", "call_items_changed", "edition_mismatch"];
 
 /** Logs a mistake with its code and place, or throws it in strict mode. */
 export function mistake(warn: Warn, code: string, text: string, options: MistakeOptions = {}): void {

@@ -1,11 +1,13 @@
 // Work that a job would lose or repeat without a notice. These tests change the environment or the console, so they run in turn.
 
+import { randomUUID } from "node:crypto";
 import { afterEach, beforeEach, test as concurrent, vi } from "vitest";
 import { z } from "zod";
 import { RetryAfter } from "../dist/index.js";
 import { run } from "../dist/testing.js";
 import { nothing } from "./app-helpers.mjs";
 import { deliverTo, fail } from "./edition-helpers.mjs";
+import { client } from "./helpers.mjs";
 
 const test = concurrent.sequential;
 beforeEach(() => void vi.spyOn(console, "warn").mockImplementation(nothing));
@@ -54,4 +56,38 @@ test("a swallowed RetryAfter fails the attempt in edition 2, unless it is silenc
   expect(await runIn(2)).toMatchObject({ state: "retry", error: { code: "swallowed_retry" } });
   vi.stubEnv("FASTQUEUE_SILENCE", "swallowed_retry");
   expect((await runIn(2)).state).toBe("done");
+});
+
+class Observable {
+  subscribe() {
+    throw new Error("called");
+  }
+}
+
+test.for([new Observable(), { execute: nothing }])("work that nobody has started gets a warning: %#", async (value, { expect }) => {
+  for (const handler of [() => value, async (job) => void (await job.step("a", () => value))]) {
+    const { log, Error: error } = await deliverTo(1, handler);
+    expect([log, error]).toEqual([expect.stringContaining("[not_executed"), undefined]);
+  }
+});
+
+test("that check runs no code of the value", async ({ expect }) => {
+  const get = vi.fn(() => nothing);
+  const values = [{ execute: true }, Object.defineProperty({}, "subscribe", { get }), new Proxy({}, { getOwnPropertyDescriptor: get })];
+  for (const value of values) expect((await deliverTo(1, () => value)).log).toBe("");
+  expect(get).not.toHaveBeenCalled();
+});
+
+test.for([
+  [(next) => [next(), next()], 1],
+  [(next) => [0, next()], 0],
+  [(next) => [next()], 0],
+])("a replayed call warns only if several items have all changed, and even in strict mode goes on: %#", async ([items, count], t) => {
+  vi.stubEnv("FASTQUEUE_STRICT", "1");
+  let last = 0;
+  const children = () => items(() => ++last).map((data) => ({ data }));
+  const queue = client.queue(randomUUID());
+  const { state } = await run((job) => job.callMany("c", "q", children()), 1, { queue, children: { c: items(() => 1) } });
+  t.expect(state).toBe("done");
+  t.expect(console.warn.mock.calls.filter(([text]) => text.includes("[call_items_changed"))).toHaveLength(count);
 });

@@ -16,6 +16,7 @@ import { type End, technicalMark } from "../steps/run-end.js";
 import { failuresIn, isStop } from "../steps/step-errors.js";
 import { Trace } from "../trace.js";
 import type { Codec } from "../values/codec.js";
+import { describeLazy } from "../values/lazy.js";
 import { asksForPause, fatal, isUsersGiveUp, verdictOf } from "../verdict.js";
 import { type AppRules, bodyOf } from "./app-rules.js";
 import { cutProgress, progressText } from "./progress.js";
@@ -339,6 +340,8 @@ export class Attempt implements DurableJob {
       this.#hasReturned = true;
       if (this.#flow && (await this.#flow.close())) return await this.#endSteps(this.#flow, undefined);
       this.#warnOfUnread();
+      const lazy = describeLazy(value);
+      if (lazy) this.#warn("not_executed", lazy, { once: this.queue });
       const hasResult = (value !== undefined || this.#task.result.hasSchema) && this.#message.SystemAttributes.KeepSeconds !== undefined;
       const { Steps, Workflow } = this.#message;
       const unread = Steps && (this.#followUps || Workflow !== undefined) ? unreadSignals(Steps) : undefined;

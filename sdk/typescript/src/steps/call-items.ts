@@ -30,6 +30,9 @@ export const risks = {
   call_iterator:
     "Each run reads its iterator, which has yielded other items than those that were sent. " +
     "They are dropped, so if reading them has an effect, make the list in a step.",
+  call_items_changed:
+    "None of its items equals one that was sent, and its results go by position. " +
+    "That is harmless if only a time or a signature differs. Otherwise, save the list in a step.",
 };
 
 export function checkChildren(children: Items, options: SendOptions, freeEntries: number): Message<unknown>[] {
@@ -70,7 +73,11 @@ export function matchItems({ Children, Hashes = [] }: WireEntry, children: Items
 
   const shifted = hashes ? firstShifted(hashes, Hashes) : -1;
   const isShifted = shifted >= 0;
-  if (hasSameCount && !isShifted) return isIterator && hashes ? { risk: "call_iterator" } : {};
+  if (hasSameCount && !isShifted) {
+    if (!hashes) return {};
+    if (isIterator) return { risk: "call_iterator" };
+    return hashes.some((hash, i) => hash === Hashes[i]) ? {} : { risk: "call_items_changed" };
+  }
   const what = hasSameCount
     ? `Its list has changed, and item ${shifted} had another position when the call was made.`
     : `It has ${items.length} items, but had ${Children.length} when the call was made.`;

@@ -9,6 +9,7 @@ import { reasonOf } from "../reason.js";
 import type { Call, Pushed, StepOutcome, StepWrite, Unsaved } from "../run-protocol.js";
 import type { Trace } from "../trace.js";
 import type { Codec } from "../values/codec.js";
+import { describeLazy } from "../values/lazy.js";
 import { fatal, isLoneGiveUp, isUsersGiveUp, verdictOf } from "../verdict.js";
 import type { Entries } from "./entries.js";
 import type { Marks, Rollback } from "./rollback.js";
@@ -100,6 +101,8 @@ export class StepRunner {
       Object.assign(outcome, technicalMark(this.#host.message, isUsersGiveUp(result.error) || tries.holdsDecision));
       if (this.#owner.rollback.commit === name) outcome.NoEffect = true;
     } else {
+      const lazy = describeLazy(result.value);
+      if (lazy) this.#owner.warn("not_executed", name, lazy, this.#owner.failLater);
       outcome.Value = (await this.#encode(name, result.value, codec)) || undefined;
       if (typeof result.value === "object" && !types.isDate(result.value) && outcome.Value?.[0] === '"' && !codec.hasSchema) {
         const text = "It returns an object, such as a URL, but you get a string. Return a string, or convert it with the option result.";
