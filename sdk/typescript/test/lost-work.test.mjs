@@ -6,7 +6,7 @@ import { z } from "zod";
 import { RetryAfter } from "../dist/index.js";
 import { run } from "../dist/testing.js";
 import { nothing } from "./app-helpers.mjs";
-import { deliverTo, fail } from "./edition-helpers.mjs";
+import { appWith, deliverTo, fail } from "./edition-helpers.mjs";
 import { client } from "./helpers.mjs";
 
 const test = concurrent.sequential;
@@ -90,4 +90,15 @@ test.for([
   const { state } = await run((job) => job.callMany("c", "q", children()), 1, { queue, children: { c: items(() => 1) } });
   t.expect(state).toBe("done");
   t.expect(console.warn.mock.calls.filter(([text]) => text.includes("[call_items_changed"))).toHaveLength(count);
+});
+
+test("the notice of onDead gets an integer above 2^53 as a string", async ({ expect }) => {
+  const app = appWith({ maxAttempts: 1 });
+  const printed = [];
+  const alert = app.job("alert", (job) => void printed.push(JSON.stringify(job.data.payload)));
+  const order = app.job("order", { onDead: alert }, (job) => job.data.id);
+  await app.sync();
+  await client.queue(order.name, { text: true }).send('{"id":9007199254740993,"text":"9007199254740993","count":2}');
+  await app.drain();
+  expect(printed).toEqual(['{"id":"9007199254740993","text":"9007199254740993","count":2}']);
 });

@@ -1,5 +1,6 @@
 // How an attempt of an App's job differs from others, in a worker, a child process and a test.
 
+import { quoteChangedNumbers } from "../values/json.js";
 import type { BatchHandler } from "./batch-call.js";
 import type { Pushed } from "./protocol.js";
 
@@ -26,6 +27,6 @@ export function bodyOf({ Body, Attributes }: Pushed): string {
   } catch {
     return JSON.stringify({ payload: Body, id, queue, error });
   }
-  // The text is kept, because parsing would round large numbers.
-  return `{"payload":${Body},${JSON.stringify({ id, queue, error }).slice(1)}`;
+  // A number that JavaScript would round may have killed the job, and must not kill its notice, too.
+  return `{"payload":${quoteChangedNumbers(Body)},${JSON.stringify({ id, queue, error }).slice(1)}`;
 }

@@ -102,11 +102,20 @@ export function changedNumbers(text: string): Map<unknown, string> | undefined {
   if (!maybeHuge.test(text)) return undefined;
   const changed = new Map<unknown, string>();
   for (const [token] of text.matchAll(stringOrNumber)) {
-    const number = Number(token);
-    const isRounded = !Number.isSafeInteger(number) && /^-?\d+$/.test(token) && String(number) !== token;
-    if (isRounded || Math.abs(number) === Infinity) changed.set(number, token);
+    if (isChangedNumber(token)) changed.set(Number(token), token);
   }
   return changed.size > 0 ? changed : undefined;
+}
+
+/** Turns each number of a JSON text that would get other digits into a string. */
+export function quoteChangedNumbers(text: string): string {
+  return maybeHuge.test(text) ? text.replace(stringOrNumber, (token) => (isChangedNumber(token) ? `"${token}"` : token)) : text;
+}
+
+function isChangedNumber(token: string): boolean {
+  const number = Number(token);
+  const isRounded = !Number.isSafeInteger(number) && /^-?\d+$/.test(token) && String(number) !== token;
+  return isRounded || Math.abs(number) === Infinity;
 }
 
 /** Makes each changed number throw when it is read. Programs that ignore such a field still work. */
