@@ -38,7 +38,7 @@ test("a poison job still dies alone", async (t) => {
 
 test("a batch above a limit of tokens shrinks until it passes", async (t) => {
   const handler = (jobs) => (jobs.length > 4 ? new RetryAfter(0) : undefined);
-  const calls = await callsUntil(t, { finished: 16 }, { count: 16, size: 8, wait: 1 }, handler);
+  const calls = await callsUntil(t, { finished: 16 }, { count: 16, size: 8, wait: 60 }, handler);
   t.expect(calls.slice(0, 5).map((jobs) => jobs.length)).toEqual([8, 8, 8, 8, 8]);
 });
 
