@@ -139,6 +139,7 @@ test("a job goes on after a call is redone behind its clean-up", async ({ expect
   const job = await order.send();
   await app.drain();
   isDown = false;
+  await sleep(1000); // the times of records have whole seconds
   await job.retry({ redo: ["ship"] });
   await app.drain();
   expect(await job.status()).toMatchObject({ state: "done" });

@@ -22,7 +22,7 @@ export function newestRecord({ Steps = [], SystemAttributes }: Pushed, queue: st
   let newest: WireEntry | undefined;
   for (const entry of Steps) {
     if (entry.Voided || (entry.SavedIn ?? queue) !== queue || !countedKinds.includes(entry.Kind)) continue;
-    // A repeated call keeps its position, so only its time shows that it is newer.
+    // A repeated call keeps its position, so only its time, in whole seconds, shows that it is newer.
     const isOlder = newest?.Kind === "call" && Date.parse(entry.Time) < Date.parse(newest.Time);
     if (!isOlder) newest = entry;
   }
