@@ -37,7 +37,7 @@ export const isSilenced = (code: string): boolean => (process.env.FASTQUEUE_SILE
 /** These codes report lost data, or a job that needs attention, so they are logged for each job. */
 const aboutOneJob = [
   ...["unread_signals", "signal_dropped", "sends_dropped", "key_has_two_jobs"],
-  ...["not_committed", "rollback_blocked", "child_not_cleaned_up", "dead_children_cancelled"],
+  ...["not_committed", "rollback_blocked", "child_not_cleaned_up", "dead_children_cancelled", "compensation_dropped"],
   ...["already_stopped", "stop_after_commit", "stop_ignored", "stop_skips_call"],
 ];
 

@@ -26,7 +26,7 @@ test.for([
   expect(await deliverTo(1, ignore)).toMatchObject({ Dead: true, writes: [] });
   const { writes, log, Error: error } = await deliverTo(2, ignore);
   expect([error, JSON.parse(writes[0].Step.Value)]).toEqual([undefined, { $unsaved: expect.any(String) }]);
-  expect(log).toContain("[step_value_unsaved");
+  expect(log).toContain("[step_value_changes");
 
   const Steps = [{ Kind: "step", ...writes[0].Step }];
   for (const use of [(saved) => saved.rows, (saved) => ({ ...saved }), String]) {

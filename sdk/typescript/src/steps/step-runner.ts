@@ -130,7 +130,7 @@ export class StepRunner {
       const reason = unencodableReason(error);
       if (!reason || codec.hasSchema || !savesUnencodableSteps(this.#host)) throw error;
       const text = `It is saved as done, but reading its value fails (${reason}). Return nothing, or only what the job needs.`;
-      this.#owner.warn("step_value_unsaved", name, text, this.#owner.failLater);
+      this.#owner.warn("step_value_changes", name, text, this.#owner.failLater);
       return markerOf(reason);
     }
   }
