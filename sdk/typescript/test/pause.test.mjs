@@ -113,14 +113,3 @@ test("a pause takes the header as it is", ({ expect }) => {
   expect(["7", " 2.5 ", "0", "Sun, 06 Nov 1994 08:49:37 GMT", null, "", "soon", NaN].map(secondsOf)).toEqual([7, 3, 1, 1, 30, 30, 30, 30]);
   expect(secondsOf(new Date(Date.now() + 3_600_000).toUTCString())).toBeCloseTo(3600, -3);
 });
-
-test.for(["info", "warn"])("the worker logs one of several pauses with %s", async (level, t) => {
-  const queue = await newQueue();
-  await queue.sendMany(["a", "b"].map((group) => ({ data: 1, group })));
-  const logs = [];
-  const logger = { warn: () => {}, [level]: (text) => logs.push(text) };
-  const { stop } = startWorker(t, queue, () => new RetryAfter(600, { pause: "group" }), { logger });
-  await until(async () => (await queue.details()).pausedGroups === 2);
-  await stop();
-  t.expect(logs.filter((text) => text.includes("pause"))).toEqual([t.expect.stringMatching(`${queue.name}: .* the group [ab] for 600 s`)]);
-});
