@@ -11,7 +11,7 @@ const leftovers = new URL("./modules/leftovers.mjs", import.meta.url);
 async function start(t, actions, options) {
   const queue = await newQueue({ maxAttempts: 1 });
   const jobs = await queue.sendMany(actions.map((data) => ({ data })));
-  return { jobs, ...startWorker(t, queue, leftovers, options) };
+  return { queue, jobs, ...startWorker(t, queue, leftovers, options) };
 }
 
 test("errors of a finished job let the next one finish, and then the child is replaced", async (t) => {
@@ -49,9 +49,12 @@ test("a worker and its child outlast the reader of their log", async (t) => {
 });
 
 test("a failed attempt ends with its processes, and keeps its child if it has none", async (t) => {
-  const { jobs } = await start(t, ["pid", "fail", "pid", "orphan"]);
-  t.expect(await jobs[2].result()).toBe(await jobs[0].result());
-  const orphan = Number((await failure(jobs[3].result())).reason);
+  // A busy worker can return a prefetched job and begin a later one, so each job is sent after the end of the last.
+  const { queue, jobs } = await start(t, ["pid"]);
+  const pid = await jobs[0].result();
+  await failure((await queue.send("fail")).result());
+  t.expect(await (await queue.send("pid")).result()).toBe(pid);
+  const orphan = Number((await failure((await queue.send("orphan")).result())).reason);
   t.expect(orphan).toBeGreaterThan(0);
   await t.expect.poll(() => isRunning(orphan), { timeout: 10_000 }).toBe(false);
 });
