@@ -92,6 +92,9 @@ type StepView struct {
 	Children []string `json:"Children,omitempty"`
 	Hashes   []string `json:"Hashes,omitempty"` // of their bodies
 
+	// A repeated call keeps its position, although it is newer than this many entries.
+	RepeatedAfter uint32 `json:"RepeatedAfter,omitzero"`
+
 	// Of a child. A compensation has Queue, and an ID once it is sent.
 	Index *uint32 `json:"Index,omitzero"`
 	ID    string  `json:"MessageId,omitempty"`
@@ -115,7 +118,7 @@ func StepsOf(all []*fsmpb.Step) []StepView {
 		out[i] = StepView{
 			Kind: stepKindNames[e.Kind], Name: e.Name, Time: TimestampOf(e.AtMs), Value: e.Value, Error: e.Error,
 			Voided: TimestampOrNull(e.VoidMs), Began: TimestampOrNull(e.BeganMs), By: e.By, Queue: e.Queue, SavedIn: e.SavedIn,
-			Sent: e.Sent, OtherNames: e.OtherNames, ID: idOrNothing(e.Child), Technical: e.Technical,
+			Sent: e.Sent, OtherNames: e.OtherNames, ID: idOrNothing(e.Child), Technical: e.Technical, RepeatedAfter: e.RepeatedAfter,
 		}
 		if e.Kind == fsmpb.StepKind_STOP {
 			out[i].Ends = stepKindNames[e.Ends]
