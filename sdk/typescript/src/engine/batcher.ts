@@ -1,6 +1,8 @@
 import { clearTimeout, nextTurn, performance, setTimeout } from "../clock.js";
+import { adaptsBatches } from "../edition.js";
+import { BatchSizes } from "./batch-sizes.js";
 import type { Offer, Runner } from "./dispatcher.js";
-import { type BatchPlan, type Command, changeState, State, stateOf, withdraw } from "./protocol.js";
+import { type BatchPlan, type Command, changeState, type Ending, State, stateOf, withdraw } from "./protocol.js";
 
 /** How often waiting jobs are checked for due renewals, returns and an open gate. */
 const checkMs = 100;
@@ -12,13 +14,14 @@ interface Owner {
   hasSlot(offer: Offer): boolean;
   /** Gives the job a slot, and confirms a last attempt. */
   admit(offer: Offer): void;
-  begin(offers: Offer[]): void;
+  begin(offers: Offer[], onEnd: (endings: (Ending | undefined)[]) => void): void;
 }
 
 /** Forms batches from the waiting jobs of one queue. A batch has its slot while any of its jobs has one. */
 export class Batcher {
   /** How many jobs have arrived in all. */
   arrived = 0;
+  readonly #sizes: BatchSizes;
   #withSlot: Offer[][] = [];
   /** A batch with a slot whose last attempts are not all confirmed yet. */
   #starting: Offer[] | undefined;
@@ -29,7 +32,9 @@ export class Batcher {
     readonly runner: Runner,
     readonly plan: BatchPlan,
     readonly owner: Owner,
-  ) {}
+  ) {
+    this.#sizes = new BatchSizes(plan.size);
+  }
 
   /** One batch begins in each turn, so that its results or its pause go out before the next can block. */
   wake(): void {
@@ -56,7 +61,7 @@ export class Batcher {
     }
     if (this.#starting?.every((offer) => stateOf(offer) !== State.reserved)) {
       for (const offer of this.#starting) if (now > offer.beginBy) withdraw(offer);
-      owner.begin(this.#starting.filter((offer) => changeState(offer, State.confirmed, State.begun)));
+      this.#begin(this.#starting.filter((offer) => changeState(offer, State.confirmed, State.begun)));
       this.#starting = undefined;
       return true;
     }
@@ -69,42 +74,59 @@ export class Batcher {
 
   /** Returns the batch that is due first. */
   #nextBatch(waitMs: number): { offers: Offer[]; due: number } | undefined {
-    const bySize = new Map<number, { offers: Offer[]; due: number }>();
+    const byLine = new Map<string, { offers: Offer[]; due: number }>();
+    // Many groups can take up all room before any batch is full, and then no further job would come.
+    const isCrowded = this.plan.byGroup && this.#room() <= 0;
     for (const offer of this.runner.waiting) {
-      const size = this.#sizeFor(offer);
-      const batch = bySize.get(size) ?? { offers: [], due: offer.arrived + waitMs };
-      bySize.set(size, batch);
+      const { size, line } = this.#placeOf(offer);
+      const batch = byLine.get(line) ?? { offers: [], due: offer.arrived + (isCrowded ? 0 : waitMs) };
+      byLine.set(line, batch);
       if (batch.offers.length === size) continue;
       if (batch.offers.push(offer) === size) batch.due = Math.min(batch.due, offer.arrived);
       if (offer.message.Confirm) batch.due = Math.min(batch.due, this.#renewAt(offer));
     }
-    return [...bySize.values()].sort((a, b) => a.due - b.due)[0];
+    return [...byLine.values()].sort((a, b) => a.due - b.due)[0];
   }
 
-  /** Each retry gets a quarter of the size, so that a poison job ends up alone. */
-  #sizeFor({ message }: Offer): number {
-    const retries = Number(message.SystemAttributes.ApproximateReceiveCount) - 1;
-    return message.Confirm && retries > 0 ? 1 : Math.max(1, Math.floor(this.plan.size / 4 ** retries));
+  /** Only jobs with the same line share a batch. */
+  #placeOf({ message }: Offer): { size: number; line: string } {
+    const size = this.#sizes.sizeFor(message);
+    const group = this.plan.byGroup ? message.SystemAttributes.MessageGroupId : undefined;
+    return { size, line: `${size} ${group ?? ""}` };
   }
 
-  /** Other workers get the jobs beyond the next batch of each size. */
+  #begin(offers: Offer[]): void {
+    const messages = offers.map(({ message }) => message);
+    const now = () => performance.now() + (messages[0]?.Skipped ?? 0);
+    const began = now();
+    this.owner.begin(offers, (endings) => {
+      if (adaptsBatches(this.runner.plan)) this.#sizes.note(messages, endings, began, now());
+    });
+  }
+
+  /** Other workers get the jobs beyond the next batch of each line. */
   #returnSurplus(now: number): void {
-    const places = new Map<number, number>();
+    const places = new Map<string, number>();
     for (const offer of this.runner.waiting.filter((one) => stateOf(one) === State.offered)) {
-      const size = this.#sizeFor(offer);
-      const place = (places.get(size) ?? 0) + 1;
-      places.set(size, place);
+      const { size, line } = this.#placeOf(offer);
+      const place = (places.get(line) ?? 0) + 1;
+      places.set(line, place);
       if (place > size && now > offer.arrived + surplusMs) withdraw(offer);
     }
   }
 
   /** Asks for a batch for each free slot, and one more. A last attempt is not renewed, because it would then count. */
   #fill(now: number): void {
-    const { id: worker, plan, waiting, slotsInUse } = this.runner;
-    const loneJobs = slotsInUse - this.#withSlot.flat().filter(this.owner.hasSlot).length;
-    const room = this.plan.size * (plan.concurrency - this.#withSlot.length + 1) - waiting.length - loneJobs;
+    const { id: worker, waiting } = this.runner;
     const renew = waiting.filter((offer) => !offer.message.Confirm && now >= this.#renewAt(offer));
-    this.owner.post({ type: "fill", worker, credit: this.arrived + room, renew: renew.map(({ id }) => id) });
+    this.owner.post({ type: "fill", worker, credit: this.arrived + this.#room(), renew: renew.map(({ id }) => id) });
+  }
+
+  /** How many more jobs may wait. */
+  #room(): number {
+    const { plan, waiting, slotsInUse } = this.runner;
+    const loneJobs = slotsInUse - this.#withSlot.flat().filter(this.owner.hasSlot).length;
+    return this.plan.size * (plan.concurrency - this.#withSlot.length + 1) - waiting.length - loneJobs;
   }
 
   #renewAt(offer: Offer): number {
