@@ -49,7 +49,7 @@ def undo_all(jobs):
 def test_with_a_node(fastqueue_client, kind):
     app = App("shop")
     app.job(book)
-    undoing = app.batch(size=5, wait=0)(undo_all) if kind == "batch" else app.job(undo)
+    undoing = app.batch(name="undo", size=5, wait=0)(undo_all) if kind == "batch" else app.job(undo)
     handle, plain = app.job(trip).send(1), undoing.send(1)
     app.work(only=["trip", "book"], until_empty=True)
     sent = [undoing.job(id=one.job_id) for one in handle.status().steps if one.kind == "compensation"]
