@@ -19,6 +19,7 @@ const (
 	CodeHasParent          = "has_parent"             // retry the parent of this dead child instead
 	CodeJobNotDead         = "job_not_dead"           // Redo takes only dead jobs and dead letters
 	CodeCompensationsHeld  = "compensations_held"     // Stop the job, or cancel it with Force
+	CodeStopTooLate        = "stop_too_late"          // BeforeCommit only: the commit has begun or succeeded
 	CodeTaskRunning        = "task_running"           // the queue has another task that has not ended
 	CodeTaskNotFound       = "task_not_found"
 	CodeTaskEnded          = "task_ended"

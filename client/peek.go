@@ -68,6 +68,8 @@ type Peeked struct {
 	Stop     *StopRequest `json:"Stop,omitempty"`     // nil: nobody has stopped the job
 	Restarts int64        `json:"Restarts,omitzero"`  // see Delivery.Restart
 	Rollback *Rollback    `json:"Rollback,omitempty"` // nil: the job has used neither OnRollback nor Commit
+
+	Compensates *Compensated `json:"Compensates,omitempty"` // as in Delivery
 }
 
 // Rollback is how far a job with OnRollback or Commit has come.

@@ -21,6 +21,10 @@ type Delivery struct {
 	// Topic is the topic from which the message is a copy. It is empty if the message was sent to its queue.
 	Topic string `json:"Topic,omitempty"`
 
+	// Compensates says what the job undoes. It is nil unless the job comes from OnRollback, and
+	// with a cluster before version 0.7.
+	Compensates *Compensated `json:"Compensates,omitempty"`
+
 	// LastAttempt is true if the job is dead when this attempt fails, and Failures has its last 10 failed attempts,
 	// from oldest to newest. A job of Work has both, and Receive needs ReceiveOptions.History. Before version 0.4,
 	// a cluster gives no failures, and LastAttempt only on the stream. After a Step, use IsLastAttempt.

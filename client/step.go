@@ -51,6 +51,9 @@ type StepEntry struct {
 	Began  *time.Time `json:"Began,omitempty"`  // when the wait of a sleep or a timeout began
 	By     string     `json:"By,omitempty"`     // the worker, or the sender of a signal
 
+	// Technical is true if a step or child has failed without a decision to give up, for example
+	// because it has used up its attempts. In edition 2, such a failure rolls nothing back.
+	Technical bool `json:"Technical,omitzero"`
 	// SavedIn is the queue in which the entry was saved. It is empty unless the job has moved.
 	SavedIn string `json:"SavedIn,omitempty"`
 	// Hashes identify the items of a call: the first 8 bytes of the SHA-256 of each body, in hex.

@@ -20,7 +20,39 @@ type StopRequest struct {
 // ByKey needs the right send, and ByID the right manage. Stop fails with CodeMessageNotFound if the
 // job is finished. Retries have the same idempotency key. It needs a cluster of version 0.5.
 func (c *Client) Stop(ctx context.Context, queue string, m Ref, reason string, options ...SendOption) (string, error) {
-	return c.stop(ctx, queue, m, reason, false, options)
+	return c.StopWith(ctx, queue, m, StopOptions{Reason: reason}, options...)
+}
+
+// StopOptions are the options of StopWith and StopAll.
+type StopOptions struct {
+	Reason string // at most MaxStopReasonBytes; it can be empty
+
+	// BeforeCommit rejects the stop with CodeStopTooLate if the job's commit has begun or succeeded.
+	// The job then continues as if nobody had stopped it. It needs a cluster of version 0.7.
+	BeforeCommit bool
+}
+
+// StopWith is Stop with options.
+func (c *Client) StopWith(ctx context.Context, queue string, m Ref, o StopOptions, options ...SendOption) (string, error) {
+	if o.BeforeCommit {
+		if err := c.requireLevel(ctx, editionLevel, "BeforeCommit"); err != nil {
+			return "", err
+		}
+	}
+	return c.stop(ctx, queue, m, o, false, options)
+}
+
+// StopAll starts a task that stops all jobs that match a filter. With BeforeCommit, the task skips
+// the jobs for which the stop comes too late. Of the TaskOptions, it uses only PerSecond and Max.
+// It needs a cluster of version 0.7.
+func (c *Client) StopAll(ctx context.Context, queue string, f Filter, stop StopOptions, o TaskOptions) (Task, error) {
+	if err := c.requireLevel(ctx, editionLevel, "stops with a filter"); err != nil {
+		return Task{}, err
+	}
+	return c.startTask(ctx, queue, "stop", taskRequest{
+		Action: "StopMessage", Filter: f, PerSecond: o.PerSecond, Max: o.Max,
+		Reason: stop.Reason, BeforeCommit: stop.BeforeCommit,
+	})
 }
 
 // ForceStop is Stop, but also rolls back a job that is dead with "commit_unknown". Make sure first
@@ -30,10 +62,10 @@ func (c *Client) ForceStop(ctx context.Context, queue string, m Ref, reason stri
 	if err := c.requireLevel(ctx, rollbackLevel, "Force"); err != nil {
 		return "", err
 	}
-	return c.stop(ctx, queue, m, reason, true, options)
+	return c.stop(ctx, queue, m, StopOptions{Reason: reason}, true, options)
 }
 
-func (c *Client) stop(ctx context.Context, queue string, m Ref, reason string, force bool, options []SendOption) (string, error) {
+func (c *Client) stop(ctx context.Context, queue string, m Ref, stop StopOptions, force bool, options []SendOption) (string, error) {
 	o, key, err := sendOperation(queue, options)
 	if err != nil {
 		return "", err
@@ -42,11 +74,11 @@ func (c *Client) stop(ctx context.Context, queue string, m Ref, reason string, f
 	if err != nil {
 		return "", err
 	}
-	if e, err = e.withText("Reason", reason); err != nil {
+	if e, err = e.withText("Reason", stop.Reason); err != nil {
 		return "", err
 	}
 	if err := c.requireLevel(ctx, workflowLevel, "stops"); err != nil {
 		return "", err
 	}
-	return c.tellJob(ctx, "StopMessage", o, key, e.withFlag("Force", force))
+	return c.tellJob(ctx, "StopMessage", o, key, e.withFlag("Force", force).withFlag("BeforeCommit", stop.BeforeCommit))
 }

@@ -23,11 +23,11 @@ type TaskOptions struct {
 	RedoCalls   *[]string // as in ReturnOptions
 }
 
-// Task returns or deletes all messages of a queue that match a filter.
+// Task returns, stops or deletes all messages of a queue that match a filter.
 type Task struct {
 	ID        string     `json:"id"`
 	Queue     string     `json:"queue"`
-	Action    string     `json:"action"` // return or delete
+	Action    string     `json:"action"` // return, stop or delete
 	Status    TaskStatus `json:"status"`
 	PerSecond int        `json:"per_second"` // 0: no limit
 	Total     int64      `json:"total"`      // messages that matched when the task began
@@ -60,7 +60,7 @@ type TaskUpdate struct {
 	PerSecond *int  `json:"per_second,omitempty"` // messages in each second; 0: no limit; nil: no change
 }
 
-// taskRequest is the JSON of ReturnMessage and DeleteMessage with a filter.
+// taskRequest is the JSON of ReturnMessage, StopMessage and DeleteMessage with a filter.
 type taskRequest struct {
 	Action    string `json:"Action"`
 	Filter    Filter `json:"Filter"`
@@ -74,6 +74,9 @@ type taskRequest struct {
 	RedoCalls   *[]string `json:"RedoCalls,omitzero"`
 	Force       bool      `json:"Force,omitzero"`
 	KeepSignals bool      `json:"KeepSignals,omitzero"`
+
+	Reason       string `json:"Reason,omitzero"`
+	BeforeCommit bool   `json:"BeforeCommit,omitzero"`
 }
 
 // ReturnAll starts a task that returns all messages that match a filter, as Return does by their IDs.

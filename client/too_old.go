@@ -25,6 +25,9 @@ const workflowLevel = 4
 // rollbackLevel is the level of a cluster of version 0.6.
 const rollbackLevel = 5
 
+// editionLevel is the level of a cluster of version 0.7.
+const editionLevel = 6
+
 // tooOld turns an error into the one that new nodes return during an upgrade.
 func (e *Error) tooOld(detail string) *Error {
 	e.Status, e.Code, e.Detail = http.StatusConflict, CodeUpgradeUnfinished, detail+". Install the same version on all nodes, and wait until the level has risen."

@@ -55,9 +55,14 @@ func (r Ref[Out]) CancelWith(ctx context.Context, o client.CancelOptions) error 
 
 // Stop rolls the job back. Without compensations, it ends the job at its next wait or call.
 func (r Ref[Out]) Stop(ctx context.Context, reason string) error {
+	return r.StopWith(ctx, client.StopOptions{Reason: reason})
+}
+
+// StopWith is Stop with options.
+func (r Ref[Out]) StopWith(ctx context.Context, o client.StopOptions) error {
 	c, err := r.queue.app.Client()
 	if err == nil {
-		_, err = c.Stop(ctx, r.queue.name, r.ref, reason)
+		_, err = c.StopWith(ctx, r.queue.name, r.ref, o)
 	}
 	return err
 }
