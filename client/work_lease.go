@@ -111,7 +111,7 @@ func (w *worker) check(j *job, now time.Time) {
 	switch {
 	case j.over, j.verifying:
 	case j.began.IsZero(): // it waits to run alone, or for its confirmation
-		if now.Sub(j.arrived) >= w.o.VisibilityTimeout/2 || !j.Confirm && now.Sub(j.arrived) >= longestAhead {
+		if now.Sub(j.arrived) >= w.o.VisibilityTimeout/2 || !j.Confirm && !j.Alone && now.Sub(j.arrived) >= longestAhead {
 			j.cancel(errNotBegun)
 		}
 	case !j.giveUpAt.IsZero() && now.After(j.giveUpAt):
