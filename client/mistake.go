@@ -16,6 +16,9 @@ import (
 // errStrict is in the errors of strict mode, which must never make a job dead at once.
 var errStrict = errors.New("FASTQUEUE_STRICT is set")
 
+// neverErrors are the warnings that a correct program can get, so strict mode only logs them.
+var neverErrors = []string{"call_order", "edition_mismatch"}
+
 // processWarnings has the mistakes that belong to no client.
 var processWarnings warningLog
 
@@ -23,7 +26,7 @@ var processWarnings warningLog
 // mode, it also returns an error each time. at is the place to name if the stack has no user's code.
 func (l *warningLog) mistake(code, subject, at, text string, attributes ...any) (err error) {
 	isStrict := slices.Contains([]string{"1", "true"}, strings.ToLower(os.Getenv("FASTQUEUE_STRICT")))
-	isStrict = isStrict && code != "call_order" // a correct program can get this warning
+	isStrict = isStrict && !slices.Contains(neverErrors, code)
 	if isSilenced(code) || !isStrict && !l.isFirst(subject, code) {
 		return nil
 	}

@@ -186,6 +186,7 @@ func (c *Client) receiveJobs(ctx context.Context, queue string, o ReceiveOptions
 		MaxAttempts *int        `json:"MaxAttempts"`
 		Workflow    *bool       `json:"Workflow"`
 		Rollbacks   bool        `json:"Rollbacks"`
+		Edition     int         `json:"Edition"`
 	}
 	r := o.call(queue, nil, &out)
 	r.features = c.features
@@ -194,7 +195,7 @@ func (c *Client) receiveJobs(ctx context.Context, queue string, o ReceiveOptions
 	}
 	for i := range out.Messages {
 		out.Messages[i].MaxAttempts, out.Messages[i].workflow = out.MaxAttempts, out.Workflow
-		out.Messages[i].hasRollbacks = out.Rollbacks
+		out.Messages[i].hasRollbacks, out.Messages[i].queueEdition = out.Rollbacks, out.Edition
 	}
 	return out.Messages, nil
 }

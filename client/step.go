@@ -166,10 +166,10 @@ func (c *Client) SaveStep(ctx context.Context, queue, receiptHandle string, visi
 	if err := c.requireLevel(ctx, jobsLevel, "steps"); err != nil {
 		return err
 	}
-	return c.saveStep(ctx, operation{queue, changeVisibility, true}, receiptHandle, visibility, s, false)
+	return c.saveStep(ctx, operation{queue, changeVisibility, true}, receiptHandle, visibility, stepOutcome{StepOutcome: s})
 }
 
-func (c *Client) saveStep(ctx context.Context, o operation, receiptHandle string, visibility time.Duration, s StepOutcome, noEffect bool, sends ...FollowUp) error {
+func (c *Client) saveStep(ctx context.Context, o operation, receiptHandle string, visibility time.Duration, s stepOutcome, sends ...FollowUp) error {
 	e := make(entry, 0, len(receiptHandle)+len(s.Name)+len(s.Value)+len(s.Error)+100)
 	e, err := e.appendField("ReceiptHandle", receiptHandle)
 	if err != nil {
@@ -183,7 +183,7 @@ func (c *Client) saveStep(ctx context.Context, o operation, receiptHandle string
 		return err
 	}
 	e, _ = e.withText("Error", strings.ToValidUTF8(s.Error, "\uFFFD")) // it is UTF-8
-	e = append(e.withFlag("NoEffect", noEffect), '}')
+	e = append(e.withFlag("NoEffect", s.hadNoEffect).withFlag("Technical", s.isTechnical), '}')
 	if len(sends) == 0 {
 		return c.named(ctx, ByReceipt(receiptHandle), o, e).Err
 	}

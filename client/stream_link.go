@@ -95,6 +95,7 @@ type nodeFrame struct {
 	Workflow     *bool        `json:"Workflow"`
 	SkippedMs    int64        `json:"Skipped"`
 	Rollbacks    bool         `json:"Rollbacks"`
+	Edition      int          `json:"Edition"`
 	Messages     []pushedJob  `json:"Messages"`
 }
 
@@ -237,7 +238,7 @@ func (l *link) read() {
 			for i := range f.Messages {
 				f.Messages[i].skippedMs = f.SkippedMs
 				f.Messages[i].MaxAttempts, f.Messages[i].workflow = f.MaxAttempts, f.Workflow
-				f.Messages[i].hasRollbacks = f.Rollbacks
+				f.Messages[i].hasRollbacks, f.Messages[i].queueEdition = f.Rollbacks, f.Edition
 			}
 			u.deliver(u, f.Messages, l.clock.leased(f.Time, u.since))
 		}

@@ -32,6 +32,9 @@ func (f *nodeFrame) decodeQuickly(text []byte) bool {
 			f.Workflow = &workflowOn
 		}
 		f.Rollbacks = r.Skip(`,"Rollbacks":true`)
+		if r.Skip(`,"Edition":`) {
+			f.Edition = int(r.Uint())
+		}
 		r.Expect(`,"Messages":`)
 		var last []string
 		for range r.Elements("[]") {

@@ -19,6 +19,7 @@ type pushedJob struct {
 
 	Restarts     int64 `json:"Restarts"` // only with hasRollbacks
 	hasRollbacks bool  // the cluster has version 0.6
+	queueEdition int   // 0 before version 0.7
 }
 
 // subscription gets the jobs of a queue on one link.

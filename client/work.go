@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 // The defaults of WorkerOptions.
@@ -32,6 +34,9 @@ var (
 
 // WorkerOptions are the options of Work. The zero value runs one job at a time.
 type WorkerOptions struct {
+	// Edition names the rules that the handlers were written for: 1 or 2. Use 2, and give the
+	// queues the same setting. 0 means 1, which has the rules of version 0.6. See docs/editions.md.
+	Edition int
 	// Concurrency is how many jobs run at a time, each in a goroutine. In WorkQueues, it limits all queues
 	// together. 0 means 1.
 	Concurrency int
@@ -177,6 +182,9 @@ type worker struct {
 // nil. A job uses no attempt if it returns the *exec.ExitError of a child within a second of that, because a stop signal
 // can reach all processes. Work returns an error if the queue does not exist or the credentials are rejected.
 func (c *Client) Work(ctx context.Context, queue string, o WorkerOptions, job func(ctx context.Context, d Delivery) error) error {
+	if err := edition.Edition(o.Edition).Check(); err != nil {
+		return err
+	}
 	w := c.newWorker(ctx, queue, o.withDefaults(), job, new(sync.Mutex))
 	defer stopWhenEmpty([]*worker{w})()
 	return w.work(ctx, func() {})

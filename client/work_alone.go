@@ -30,13 +30,18 @@ func (w *worker) addAlone(j *job) {
 			if j.cancel(nil); isNew {
 				w.explainAlone(j, "it waits in the queue while this process has other jobs")
 			}
-			w.returnMessage(j, j.notBegun(&delay), false)
+			w.returnMessage(j, j.notBegun(&delay), nil)
 		}
 	}()
 }
 
 func (w *worker) explainAlone(j *job, effect string) {
-	w.o.OnError(fmt.Errorf("the last attempt of message %s must run alone, because an earlier lease has expired; %s", j.MessageID, effect))
+	attempt := "this attempt"
+	if j.Confirm {
+		attempt = "the last attempt"
+	}
+	w.o.OnError(fmt.Errorf("%s of message %s must run alone, because an earlier lease has expired; %s",
+		attempt, j.MessageID, effect))
 }
 
 // resume begins and fetches the jobs that the gate has held up.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
+	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 func init() {
@@ -18,6 +19,14 @@ func init() {
 		if output := d.(Delivery).output; output != nil {
 			output.isInBatch = true
 		}
+	}
+	apphook.UseEdition = func(d any, e edition.Edition) {
+		if output := d.(Delivery).output; output != nil && e != 0 && e != output.edition {
+			output.edition = e
+		}
+	}
+	apphook.RequireEditions = func(ctx context.Context, c any) error {
+		return c.(*Client).requireLevel(ctx, editionLevel, "edition")
 	}
 	apphook.ShareError = func(err error, jobs int) error {
 		if jobs > 1 && returnAfter(err).Dead {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
 	"github.com/fastqueue/fastqueue/client/internal/dryrun"
+	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 func init() {
@@ -31,6 +32,9 @@ func (c *Client) mustNotWrite(ctx context.Context) bool { return c.isReadOnly ||
 
 // checkedJob is the dryrun.Cluster of a replay, in which no step runs.
 type checkedJob struct{ restarts int64 }
+
+// Edition implements dryrun.Cluster. The job type brings its own.
+func (checkedJob) Edition() edition.Edition { return 0 }
 
 // Restarts implements dryrun.Cluster.
 func (c checkedJob) Restarts() int64 { return c.restarts }

@@ -11,6 +11,7 @@ import (
 )
 
 func init() {
+	dryrun.IsDecision = isDecision
 	dryrun.NewAttempt = func(cluster dryrun.Cluster) dryrun.Run {
 		attempt := &dryAttempt{cluster: cluster}
 		return func(ctx context.Context, delivery, job any) dryrun.Outcome {
@@ -23,7 +24,7 @@ func init() {
 func dryRun(ctx context.Context, attempt *dryAttempt, d Delivery, run func(context.Context, Delivery) error) dryrun.Outcome {
 	j, host, progress := &job{}, &dryHost{dryAttempt: attempt}, new([]string)
 	j.Delivery, j.made.history, j.made.host = d, progress, host
-	j.output = &j.made
+	j.output, host.output, j.made.edition = &j.made, &j.made, attempt.cluster.Edition()
 	returned := withoutPanic(run)(j.withLabel(ctx, ""), j.Delivery)
 	j.made.succeeded.Store(returned == nil)
 	host.pause(returned)
@@ -33,6 +34,7 @@ func dryRun(ctx context.Context, attempt *dryAttempt, d Delivery, run func(conte
 	j.made.mu.Lock()
 	defer j.made.mu.Unlock()
 	o := dryrun.Outcome{Progress: *progress, Saved: host.saved, Sent: host.sent, Pause: string(host.paused)}
+	o.Edition = j.made.edition
 	switch {
 	case err == errReplay:
 		o.Again = true
@@ -65,7 +67,8 @@ func dryRun(ctx context.Context, attempt *dryAttempt, d Delivery, run func(conte
 		err = checkFollowUps(followUps)
 	}
 	if o.Err = err; err != nil {
-		o.Return, o.RollsBack = returnAfter(err), rollsBack(err)
+		isHeld := o.Edition.HoldsTechnicalFailures() && !isDecision(err)
+		o.Return, o.RollsBack = returnAfter(err), rollsBack(err) && !isHeld
 	} else {
 		o.Result, o.FollowUps = result, followUps
 	}
@@ -126,8 +129,9 @@ type dryAttempt struct {
 // dryHost is a stepHost that saves steps in memory.
 type dryHost struct {
 	*dryAttempt
-	saved []StepEntry // guarded by mu
-	sent  []FollowUp  // by the saved steps; guarded by mu
+	output *jobOutput
+	saved  []StepEntry // guarded by mu
+	sent   []FollowUp  // by the saved steps; guarded by mu
 }
 
 // facts lets the attempt number of the test's delivery count for all steps.
@@ -135,7 +139,8 @@ func (h *dryHost) facts() runFacts {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return runFacts{warnings: &h.warnings, hasTries: true, hasRollbacks: true, tries: h.failed,
-		countsJobAttempts: true, isWorkflow: h.isWorkflow, check: h.check}
+		countsJobAttempts: true, isWorkflow: h.isWorkflow || h.output.edition.ImpliesWorkflow(),
+		marksTechnical: h.output.edition.HoldsTechnicalFailures(), check: h.check}
 }
 
 // saveTry keeps only last failures, because any other failure ends the attempt.
@@ -174,7 +179,7 @@ func (*dryHost) traceStep(ctx context.Context, _ string) (context.Context, func(
 	return ctx, func(error) {}
 }
 
-func (h *dryHost) saveStep(s StepOutcome, sends []FollowUp) error {
+func (h *dryHost) saveStep(s stepOutcome, sends []FollowUp) error {
 	if err := checkSends(s.Name, sends); err != nil {
 		return err
 	}
@@ -182,6 +187,7 @@ func (h *dryHost) saveStep(s StepOutcome, sends []FollowUp) error {
 	defer h.mu.Unlock()
 	h.saved = append(h.saved, StepEntry{
 		Kind: KindStep, Name: s.Name, Time: time.Now(), Value: s.Value, Error: s.Error, Sent: len(sends),
+		Technical: s.isTechnical,
 	})
 	h.sent = append(h.sent, sends...)
 	h.failed = slices.DeleteFunc(slices.Clone(h.failed), func(t stepTry) bool { return t.Name == s.Name })

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 	"unicode/utf8"
@@ -28,7 +29,7 @@ type stepHost interface {
 	interruption(err error) error
 	// pause carries out the pauses in the error of a step or handler, which can be nil.
 	pause(err error)
-	saveStep(s StepOutcome, sends []FollowUp) error
+	saveStep(s stepOutcome, sends []FollowUp) error
 	saveTry(stepTry, rollbackOptions) error
 	restarts() (int64, error)
 	traceStep(ctx context.Context, name string) (stepCtx context.Context, end func(error))
@@ -46,6 +47,7 @@ type runFacts struct {
 	// countsJobAttempts says that tries may be missing, so the job's attempts count for its steps.
 	countsJobAttempts bool
 	hasRollbacks      bool         // the cluster has version 0.6
+	marksTechnical    bool         // the cluster has version 0.7
 	check             *replayCheck // nil outside App.Check
 }
 
@@ -82,6 +84,7 @@ type flow struct {
 	left       sync.Cond         // running has fallen
 	failing    *lastFailures     // nil: no step waits to save its last failure
 	failedWith map[string]string // for each failure that this run has saved, the first one of its lastFailures
+	technical  map[string]bool   // the failed steps that have not decided to give up
 	ended      *runEnded         // nil: the run goes on
 	spoiled    bool              // a running step has done what a replay would skip, so it must not be saved
 
@@ -128,7 +131,8 @@ func newFlow(d *Delivery) *flow {
 		host: d.output.host, maxAttempts: d.MaxAttempts, delivered: d.Steps, failures: d.Failures, attempt: d.ReceiveCount(),
 		named: map[string]*StepEntry{}, waits: map[waitKey][]int{}, children: map[string][]*StepEntry{},
 		names: map[string]bool{}, used: map[string]bool{}, failedWith: map[string]string{},
-		runFacts: d.output.host.facts(), jobID: d.MessageID, output: d.output, outboxes: map[string]*outbox{},
+		technical: map[string]bool{},
+		runFacts:  d.output.host.facts(), jobID: d.MessageID, output: d.output, outboxes: map[string]*outbox{},
 		maxEntries: MaxSteps, maxBytes: maxStepsBytes, stopIndex: -1, isDeadLetter: d.DiedIn() != "",
 	}
 	if f.hasTries && f.isDeadLetter {
@@ -142,7 +146,7 @@ func newFlow(d *Delivery) *flow {
 		}
 		switch {
 		case e.Kind == KindStep, e.Kind == KindCall:
-			f.named[e.Name] = e
+			f.named[e.Name], f.technical[e.Name] = e, e.Technical
 		case e.Voided != nil:
 		case e.Kind == KindCompensation:
 			f.compensated = append(f.compensated, e.Name)
@@ -297,7 +301,9 @@ func (f *flow) outcome(err error) (*suspension, error) {
 		stopped, err = newSuspension(KindStop, stop.Name), nil
 	}
 	if decided, isDecided := errors.AsType[*jobError](err); ok && f.names[name] && !(isDecided && decided.step != "") {
-		err = &jobError{err: err, dead: true, rollsBack: true, step: cmp.Or(f.failedWith[name], name)}
+		isTechnical := !isDecision(err) && !slices.ContainsFunc(joined(err), f.isDecidedFailure)
+		err = &jobError{err: err, dead: true, rollsBack: true, isTechnical: isTechnical,
+			step: cmp.Or(f.failedWith[name], name)}
 	}
 	if stopped != nil || err != nil && rollsBack(err) {
 		f.warnOfDroppedSends()

@@ -133,7 +133,7 @@ func (w *worker) finishAndSend(j *job, e *ending) {
 	case err == ErrDrained:
 		w.o.OnError(fmt.Errorf("job of message %s will run again: the worker is stopping, and %s %s its %s",
 			j.MessageID, e.full, e.obstruction, e.sends()))
-		w.returnMessage(j, ReturnOptions{}, false)
+		w.returnMessage(j, ReturnOptions{}, nil)
 	case isUnfit(err):
 		if why := w.missingTarget(e, err); why != nil {
 			w.failed(j, why, nil)
@@ -145,7 +145,7 @@ func (w *worker) finishAndSend(j *job, e *ending) {
 			fate = "cannot go on"
 		}
 		w.o.OnError(fmt.Errorf("job of message %s %s: %w", j.MessageID, fate, why))
-		w.returnMessage(j, ReturnOptions{Error: reason(why), Dead: true}, false)
+		w.returnMessage(j, ReturnOptions{Error: reason(why), Dead: true}, nil)
 	default:
 		w.settled()
 	}

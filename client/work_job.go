@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client/internal/batchcall"
+	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 // job is a message that a worker holds. The mutex of the worker guards the fields after made.
@@ -60,6 +61,7 @@ func (w *worker) add(u *subscription, messages []pushedJob, leased time.Time) {
 		j := new(job) // in one slice, a long job would keep the bodies of the others in memory
 		j.pushedJob, j.slot, j.output = messages[i], -1, &j.made
 		j.worker, j.made.host, j.LastAttempt = w, j, j.LastAttempt || j.Confirm
+		j.made.edition = edition.Edition(w.o.Edition)
 		j.arrived, j.leased, j.renewAt, j.polled = now, leased, leased.Add(w.o.VisibilityTimeout/2), u == nil
 		switch {
 		case w.receiving.Err() != nil:
@@ -265,6 +267,7 @@ func (w *worker) notBegun(j *job, isLeased bool) {
 // ended handles the result of a job, unless the worker has given up on it.
 func (w *worker) ended(j *job, err error) {
 	j.made.succeeded.Store(err == nil)
+	j.warnOfOtherEdition()
 	if err != nil {
 		j.pause(err)
 	}
@@ -340,7 +343,7 @@ func (w *worker) failed(j *job, err, cause error) {
 	if !o.Dead && (cause == ErrDrained || cause == nil && w.isSharedStop(err)) {
 		o = ReturnOptions{} // the worker has stopped the job
 	}
-	w.returnMessage(j, o, rollsBack(err))
+	w.returnMessage(j, o, err)
 }
 
 // abandon returns the message of a job that has not returned after the end of its context. If its steps have decided

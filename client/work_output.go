@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"unicode/utf8"
+
+	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 // jobOutput is what a job of Work has produced so far.
@@ -23,6 +25,7 @@ type jobOutput struct {
 	succeeded  atomic.Bool // the handler has returned nil
 	wantsRetry atomic.Bool // the middleware's latest call of next has returned a RetryAfter
 	isInBatch  bool
+	edition    edition.Edition // of the job type, or else of the worker
 }
 
 // write changes the output of a job. method is the name of the caller.

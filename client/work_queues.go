@@ -13,6 +13,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
 	"github.com/fastqueue/fastqueue/client/internal/batchcall"
+	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 // Handler is a queue of WorkQueues, and the function for its jobs.
@@ -53,6 +54,9 @@ func (c *Client) WorkQueues(ctx context.Context, o WorkerOptions, handlers ...Ha
 	for i, h := range handlers {
 		own := o
 		own.Concurrency, own.TimeLimit = min(cmp.Or(h.Concurrency, o.Concurrency), o.Concurrency), cmp.Or(h.TimeLimit, o.TimeLimit)
+		if ofType, ok := ctx.Value(apphook.EditionOf(h.Queue)).(edition.Edition); ok {
+			own.Edition = int(ofType)
+		}
 		workers[i] = c.newWorker(ctx, h.Queue, own, h.Job, mu)
 		if b, ok := ctx.Value(apphook.BatchOf(h.Queue)).(apphook.Batch); ok {
 			workers[i].batches = &batcher{b, workers[i], map[*batchcall.Call]int{}}
@@ -89,7 +93,7 @@ func checkHandlers(o WorkerOptions, handlers []Handler) error {
 			return fmt.Errorf("queue %q has two handlers: give each queue only one", h.Queue)
 		}
 	}
-	return nil
+	return edition.Edition(o.Edition).Check()
 }
 
 // around returns a job within the middleware, which can be nil.

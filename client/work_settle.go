@@ -65,11 +65,13 @@ func isDeleted(err error, doubt bool) bool {
 	return err == nil || (doubt || OutcomeOf(err) == Unknown) && hasCode(err, CodeMessageNotFound)
 }
 
-// returnMessage returns a message whose job has failed.
-func (w *worker) returnMessage(j *job, o ReturnOptions, rollBack bool) {
+// returnMessage returns a message whose job has failed. cause is the job's error, or nil if
+// the worker returns the message for a reason of its own.
+func (w *worker) returnMessage(j *job, o ReturnOptions, cause error) {
 	var more entry
 	if j.hasRollbacks && (o.Error != "" || o.Dead) {
-		more = more.withFlag("RollBack", rollBack && j.flowIfAny().hasCompensation())
+		more = more.withFlag("RollBack", rollsBack(cause) && j.flowIfAny().hasCompensation())
+		more = more.withFlag("Technical", j.queueEdition != 0 && o.Dead && !isDecision(cause))
 		if slices.ContainsFunc(j.Steps, func(e StepEntry) bool { return e.Kind == KindSignal && e.Sent > 0 }) {
 			more = more.withUnread(j.unreadSignals())
 		}

@@ -174,6 +174,7 @@ func (f *flow) attemptStep(ctx context.Context, s *StepOutcome, o stepOptions, r
 		if try.Error == "" && f.isCommit(s.Name) { // the counter of a commit stores only a GiveUp
 			return nil, f.commitUnknown(s.Name, s.Error)
 		}
+		try.hasGivenUp = try.Error != "" && (!try.isMarkedTechnical() || f.isCommit(s.Name))
 		return f.failForGood(*s, try), nil
 	}
 	if err := f.countTry(ctx, try); err != nil {
@@ -186,7 +187,7 @@ func (f *flow) attemptStep(ctx context.Context, s *StepOutcome, o stepOptions, r
 	})
 	endSpan(err)
 	if err == nil {
-		return nil, f.save(*s, sends)
+		return nil, f.save(stepOutcome{StepOutcome: *s}, sends)
 	}
 	if bad, ok := errors.AsType[unsavable](err); ok {
 		return nil, f.endLocking(invalidStep("the value of step %q cannot pass through JSON: %v", s.Name, bad))
@@ -198,8 +199,8 @@ func (f *flow) attemptStep(ctx context.Context, s *StepOutcome, o stepOptions, r
 }
 
 // save stores the outcome of a step and sends its messages, or ends the run.
-func (f *flow) save(s StepOutcome, sends []FollowUp) error {
-	if err := f.reserve(s); err != nil {
+func (f *flow) save(s stepOutcome, sends []FollowUp) error {
+	if err := f.reserve(s.StepOutcome); err != nil {
 		return err
 	}
 	if err := f.host.saveStep(s, sends); err != nil {
@@ -207,7 +208,7 @@ func (f *flow) save(s StepOutcome, sends []FollowUp) error {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.attempt, f.names[s.Name] = 1, true
+	f.attempt, f.names[s.Name], f.technical[s.Name] = 1, true, s.isTechnical
 	return nil
 }
 

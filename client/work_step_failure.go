@@ -46,7 +46,7 @@ func (f *flow) judgeError(ctx context.Context, s *stepRun, err error) (string, e
 	if f.isCommit(s.Name) && (!rollsBack(err) || wasCutOff || len(joined(err)) > 1) {
 		return "", f.commitUnknown(s.Name, verdict.Error)
 	}
-	s.isNewFailure = !verdict.Dead
+	s.isNewFailure, s.hasGivenUp = !verdict.Dead, rollsBack(err) && !wasCutOff
 	return verdict.Error, nil
 }
 
@@ -69,7 +69,7 @@ func (f *flow) endThatCaused(err error) error {
 // lastFailures are the failures of steps that wait for the other running steps. So a job that compensates knows all
 // that there is to undo, and no later run begins one of those steps again.
 type lastFailures struct {
-	outcomes []StepOutcome // guarded by the mutex of the flow
+	outcomes []stepOutcome // guarded by the mutex of the flow
 	unstored []stepTry     // the outcomes that the counters of the cluster lack; same mutex
 	save     func() error  // each step calls it, and it returns when all are saved
 
@@ -90,9 +90,15 @@ func (f *flow) failForGood(s StepOutcome, try *stepRun) *lastFailures {
 		}
 		f.running++
 	}
-	f.failing.outcomes = append(f.failing.outcomes, s)
+	f.failing.outcomes = append(f.failing.outcomes, stepOutcome{
+		StepOutcome: s, isTechnical: f.marksTechnical && !try.hasGivenUp,
+		hadNoEffect: f.committing == s.Name, // no other failure of a commit is saved
+	})
 	if f.hasTries && try.Error == "" {
 		try.Error = s.Error
+		if f.marksTechnical {
+			try.markTechnical(!try.hasGivenUp)
+		}
 		f.failing.unstored = append(f.failing.unstored, try.stepTry)
 	}
 	return f.failing
@@ -111,7 +117,7 @@ func (f *flow) saveFailures() error {
 
 // awaitOtherSteps returns the failures to save, or the end of the run if another step has caused that.
 // Failures that cannot be saved at once go into their counters, so that their steps do not run again.
-func (f *flow) awaitOtherSteps() ([]StepOutcome, error) {
+func (f *flow) awaitOtherSteps() ([]stepOutcome, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for f.running > 1 || f.ended != nil && len(f.failing.unstored) > 0 {

@@ -5,13 +5,16 @@ import (
 	"fmt"
 	"strconv"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 // facts implements stepHost.
 func (j *job) facts() runFacts {
 	return runFacts{
 		queue: j.worker.queue, warnings: &j.worker.c.warnings, tries: j.Tries, skippedMs: j.skippedMs,
-		hasTries: j.workflow != nil, isWorkflow: j.workflow != nil && *j.workflow,
+		hasTries: j.workflow != nil, marksTechnical: j.queueEdition != 0,
+		isWorkflow:        j.workflow != nil && *j.workflow || edition.Edition(j.queueEdition).ImpliesWorkflow(),
 		countsJobAttempts: j.workflow == nil || j.Uncounted, hasRollbacks: j.hasRollbacks, startedAt: j.worker.startedAt,
 	}
 }
@@ -53,14 +56,13 @@ func (j *job) interruption(err error) error {
 }
 
 // saveStep implements stepHost. It also saves after the context of the job has ended, because the work is done.
-func (j *job) saveStep(s StepOutcome, sends []FollowUp) error {
+func (j *job) saveStep(s stepOutcome, sends []FollowUp) error {
 	if len(sends) > 0 {
-		return j.saveAndSend(&ending{step: &s, followUps: sends, overflow: true})
+		return j.saveAndSend(&ending{step: &s.StepOutcome, followUps: sends, overflow: true})
 	}
 	w := j.worker
-	noEffect := s.Error != "" && j.flow().isCommit(s.Name) // no other failure of a commit is saved
 	return j.store("save", s.Name, func(o operation) error {
-		return w.c.saveStep(j.saveContext(), o, j.ReceiptHandle, w.o.VisibilityTimeout, s, noEffect)
+		return w.c.saveStep(j.saveContext(), o, j.ReceiptHandle, w.o.VisibilityTimeout, s)
 	})
 }
 

@@ -8,10 +8,11 @@ import (
 // OnRollback gives a step or call a compensation: a job that the cluster saves before the first
 // try, and holds back. If the job is stopped before its Commit, or returns GiveUp or an error of
 // IsFailure, the cluster sends all compensations and cancels the job in one write. Any other end
-// before the commit leaves the job dead, with its compensations held.
+// before the commit leaves the job dead, with its compensations held. In edition 2, so does the
+// error of a step or child that has only used up its attempts.
 //
 // The message can have MaxStepBytes, and no Key, IfExists, Set or ReadyAt. OnRollback and Commit need
-// a queue with the setting Workflow, and a cluster of version 0.6.
+// a queue with edition 2 or the setting Workflow, and a cluster of version 0.6.
 func OnRollback(queue string, m Message) StepOption {
 	return func(o *stepOptions) {
 		switch err := checkText("body", m.Body, MaxStepBytes); {

@@ -26,6 +26,7 @@ type stepRun struct {
 	stepOptions
 	isCounted    bool // this run has raised Count in the cluster
 	isNewFailure bool // the function has used its last try in this run, without GiveUp
+	hasGivenUp   bool // its last failure is a decision
 }
 
 // earlierFailure returns the last failure of a step that must not run again, or "".

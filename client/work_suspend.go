@@ -39,7 +39,8 @@ func (w *worker) requestEnd(j *job, e *ending) error {
 		return w.c.saveTry(j.saveContext(), o, j.ReceiptHandle, w.o.VisibilityTimeout, *e.try, e.rollback)
 	case e.step != nil:
 		o := operation{w.queue, renewLease, true}
-		return w.c.saveStep(j.saveContext(), o, j.ReceiptHandle, w.o.VisibilityTimeout, *e.step, false, e.followUps...)
+		s := stepOutcome{StepOutcome: *e.step}
+		return w.c.saveStep(j.saveContext(), o, j.ReceiptHandle, w.o.VisibilityTimeout, s, e.followUps...)
 	case e.wait.is(KindRestart):
 		return w.requestRestart(j, e)
 	case e.wait.is(KindStop):

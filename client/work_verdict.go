@@ -18,6 +18,8 @@ type jobError struct {
 	pause  PauseScope
 
 	rollsBack bool // the handler has given up, or has returned the failure of a step, wait or call
+
+	isTechnical bool // that failure is neither a decision nor a deadline
 }
 
 // Error returns the text of the job's error.

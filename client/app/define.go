@@ -10,6 +10,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
+	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 const (
@@ -30,6 +31,7 @@ type queue struct {
 	name              string
 	isTopic, isRemote bool
 	settings          map[string]any
+	edition           edition.Edition
 	topics            []string
 	schedule          client.ScheduleSettings // without a Cron: none
 	handler           client.Handler
@@ -104,6 +106,7 @@ func declare[In any](a *App, name, kind string, o *Options[In]) sender[In] {
 	require(name != "" && validQueue.MatchString(q.name), name, nameRule)
 	require(a.find(q.name) == nil, name, "it is declared twice: choose another name")
 	q.settings = readOptions(name, kind, o, a.defaults)
+	q.edition = edition.Edition(o.Edition)
 	if o.Debounce > 0 {
 		require(o.IfExists == "", name, `Debounce excludes IfExists, because it means "replace"`)
 		o.IfExists = client.IfExistsReplace

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/internal/apphook"
+	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 // deployment compares the declarations with a cluster once, for a sender, a worker or Sync.
@@ -36,6 +38,11 @@ func (d *deployment) run(ctx context.Context) (err error) {
 	} else if cluster.Level < 4 {
 		return fmt.Errorf("the cluster has level %d, and an App needs 4: install version 0.5 or newer "+
 			"on all nodes, and wait until the level has risen (docs/upgrading.md)", cluster.Level)
+	}
+	if d.isSync && slices.ContainsFunc(d.queues, func(q *queue) bool { return !q.edition.IsDefault() }) {
+		if err := apphook.RequireEditions(ctx, d.c); err != nil {
+			return err
+		}
 	}
 	for _, q := range d.queues {
 		isNeeded := d.needs(q.name) || d.isSync && !q.isRemote
@@ -99,6 +106,9 @@ func (d *deployment) record(err error, changes ...string) error {
 
 func (d *deployment) create(ctx context.Context, q *queue) (client.QueueDetails, error) {
 	settings := maps.Clone(q.settings)
+	if q.edition.IsDefault() { // older clusters do not know the setting
+		delete(settings, "edition")
+	}
 	for name, value := range settings {
 		if value == 0 {
 			settings[name] = -1 // QueueSettings leaves 0 out
@@ -121,7 +131,9 @@ func (d *deployment) update(ctx context.Context, q *queue, have *client.QueueDet
 	if strings.HasPrefix(have.OnDead, d.name+".") {
 		want["on_dead"] = cmp.Or[any](want["on_dead"], "")
 	}
+	want["edition"] = q.edition.Number()
 	actual := convert[map[string]json.RawMessage](have)
+	actual["edition"] = convert[json.RawMessage](edition.Edition(have.Edition).Number())
 	actual["tags"] = convert[json.RawMessage](map[string]string{appTag: have.Tags[appTag]})
 	var lines []string
 	for _, name := range slices.Sorted(maps.Keys(want)) {

@@ -37,6 +37,7 @@ func (j *Job[In, Out]) Handle(f func(context.Context, client.Delivery, In) (Out,
 // Run calls the handler, for Client.Work or clienttest.Run. A wrong payload fails only the attempt.
 func (j *Job[In, Out]) Run(ctx context.Context, d client.Delivery) error {
 	require(j.handle != nil, j.name, "it has no handler: call Handle")
+	apphook.UseEdition(d, j.edition)
 	j.checkKey(d)
 	var in In
 	body, attributes := partsOf(&in)

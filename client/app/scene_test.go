@@ -47,6 +47,7 @@ func TestWithNode(t *testing.T) {
 		"target": testMissingTarget, "unknown": testUnknownOutcome, "check": testCheck,
 		"compensation": testCompensation, "check of a saga": testCheckOfASaga,
 		"late": testLateHandler, "advice": testAdviceAfterPrune, "missing key": testMissingKey,
+		"edition": testEdition, "edition in an old cluster": testEditionInOldCluster,
 	} {
 		t.Run(name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

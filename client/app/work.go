@@ -65,6 +65,7 @@ func (a *App) Work(ctx context.Context, options ...WorkOptions) error {
 				}
 				ctx = context.WithValue(ctx, apphook.BatchOf(q.name), q.batch)
 			}
+			ctx = context.WithValue(ctx, apphook.EditionOf(q.name), q.edition)
 			handlers, d.needed = append(handlers, q.handler), append(d.needed, q.name)
 			worker.Concurrency += q.handler.Concurrency
 		}

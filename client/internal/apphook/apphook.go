@@ -6,6 +6,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 // Queues is the context key for the []string of queues that the worker of an App runs.
@@ -13,6 +15,9 @@ type Queues struct{}
 
 // BatchOf is the context key for the Batch of a queue.
 type BatchOf string
+
+// EditionOf is the context key for the edition.Edition of a queue's job type.
+type EditionOf string
 
 // Batch tells a worker how to form batches.
 type Batch struct {
@@ -43,6 +48,10 @@ var (
 	BadCompensation func(error) any
 	// ForbidSteps marks a client.Delivery as part of a batch.
 	ForbidSteps func(any)
+	// UseEdition gives a client.Delivery the edition of its job type, unless that has none.
+	UseEdition func(d any, e edition.Edition)
+	// RequireEditions fails if the cluster of a *client.Client is too old for the setting edition.
+	RequireEditions func(ctx context.Context, c any) error
 	// ShareError returns the error for each job of a batch whose function has failed.
 	ShareError func(err error, jobs int) error
 	// Replay returns what a handler does wrong, unless it leads a client.Peeked to its present wait.

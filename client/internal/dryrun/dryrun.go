@@ -4,6 +4,8 @@ package dryrun
 import (
 	"context"
 	"errors"
+
+	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 // Outcome is what a worker would tell the cluster about an attempt. Its types of package client are any.
@@ -24,6 +26,8 @@ type Outcome struct {
 	Unread    []int  // the positions of the signals that a restart keeps, counted from 1
 	RollsBack bool   // Err is a cause for a rollback
 	Pause     string // the client.PauseScope of the attempt so far
+
+	Edition edition.Edition // that the run has followed
 }
 
 // ErrStopped is the answer of a Cluster whose job is cancelled, whatever the handler does.
@@ -32,6 +36,8 @@ var ErrStopped = errors.New("the job was stopped")
 // Cluster has the decisions that a worker leaves to the nodes. Its calls never overlap, and an error
 // ends the run.
 type Cluster interface {
+	// Edition returns that of the job and its queue, unless the job type has its own.
+	Edition() edition.Edition
 	Restarts() int64
 	// BeginStep is called at least once before the function of a step.
 	BeginStep(name string) error
@@ -44,3 +50,6 @@ type Run func(ctx context.Context, delivery, job any) Outcome
 
 // NewAttempt returns the function for all runs of one attempt. Package client sets it.
 var NewAttempt func(Cluster) Run
+
+// IsDecision reports whether the error of a child job is its GiveUp. Package client sets it.
+var IsDecision func(error) bool
