@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
@@ -17,6 +19,10 @@ import (
 func init() {
 	apphook.Replay = func(ctx context.Context, m, job any) error {
 		return replay(ctx, m.(Peeked), job.(func(context.Context, Delivery) error))
+	}
+	apphook.NeedsReplay = func(peeked any) bool {
+		m := peeked.(Peeked)
+		return m.Waiting != nil || m.DeadLetterQueueSource == "" && newestEntry(m.Steps, m.Queue) != nil
 	}
 	apphook.ReadOnly = func(original any) any {
 		c := original.(*Client)
@@ -45,13 +51,22 @@ func (checkedJob) SaveOptions(string, bool, any, bool) error { return nil }
 // BeginStep implements dryrun.Cluster.
 func (checkedJob) BeginStep(string) error { return nil }
 
+// errChecked ends the replay of a job that does not wait, because code beyond its newest entry may
+// never have run.
+var errChecked = errors.New("the check has reached the newest entry")
+
 const replayTimeout = 30 * time.Second
 
 // replayCheck follows the branches of a replay. A wait or an unsaved step halts only its own
 // branch, so that the others reach their saved steps, whichever goroutine is first.
 type replayCheck struct {
-	present *Waiting
+	present *Waiting // nil: the job does not wait, and the replay ends at its newest entry
+	queue   string
 	reached sync.Map // the rollbackOptions of each step and call, by name
+
+	countsPresent bool                  // Has is true for the present wait
+	wasAsked      atomic.Bool           // the handler has called Has for that wait
+	change        atomic.Pointer[error] // why a worker of edition 2 would hold the job
 
 	// The mutex of the flow guards these fields.
 	halted map[string]bool // by goroutineID
@@ -81,13 +96,45 @@ func (c *replayCheck) halt(end *runEnded) error {
 }
 
 func (c *replayCheck) isPresent(w *JobWait) bool {
-	return w.Kind == c.present.Kind && isSameSet(append([]string{w.Name}, w.OtherNames...), c.present.Names())
+	return c.present != nil && w.Kind == c.present.Kind &&
+		isSameSet(append([]string{w.Name}, w.OtherNames...), c.present.Names())
 }
 
-// replay returns what a handler does wrong, unless it leads a job to its present wait.
+// reachNewest reports whether the branch that has got to the newest entry would do so in a worker.
+func (c *replayCheck) reachNewest() bool {
+	if c.halted[goroutineID()] {
+		return false
+	}
+	c.change.Store(nil)
+	return true
+}
+
+// hasPresent answers Has for the name of the present wait. c can be nil.
+func (c *replayCheck) hasPresent(name string) bool {
+	if c == nil || c.present == nil || c.present.Name != name {
+		return false
+	}
+	c.wasAsked.Store(true)
+	return c.countsPresent
+}
+
+// replay returns what a handler does wrong. A waiting job must reach its present wait, and no job
+// may begin something new before its newest entry.
+//
+// Has is false for the present wait in the run that has begun it, and true in the next one. A guard
+// can rely on either answer, so a handler that has asked gets a second replay if the first fails.
 func replay(ctx context.Context, m Peeked, job func(context.Context, Delivery) error) error {
-	check := &replayCheck{present: m.Waiting, halted: map[string]bool{}}
-	attempt := &dryAttempt{cluster: checkedJob{m.Restarts}, isWorkflow: true, check: check}
+	first := &replayCheck{present: m.Waiting, queue: m.Queue, halted: map[string]bool{}}
+	err := first.run(ctx, m, job)
+	if err == nil || !first.wasAsked.Load() || errors.Is(err, apphook.ErrHangs) {
+		return err
+	}
+	second := &replayCheck{present: m.Waiting, queue: m.Queue, halted: map[string]bool{}, countsPresent: true}
+	return second.run(ctx, m, job)
+}
+
+func (c *replayCheck) run(ctx context.Context, m Peeked, job func(context.Context, Delivery) error) error {
+	attempt := &dryAttempt{cluster: checkedJob{m.Restarts}, isWorkflow: true, check: c}
 	done := make(chan dryrun.Outcome, 1)
 	go func() { done <- dryRun(ctx, attempt, deliveryOf(m), job) }()
 	var o dryrun.Outcome
@@ -96,6 +143,25 @@ func replay(ctx context.Context, m Peeked, job func(context.Context, Delivery) e
 	case <-time.After(replayTimeout):
 		return fmt.Errorf("%w for %s", apphook.ErrHangs, replayTimeout)
 	}
+	if c.present != nil {
+		// The entry of a present call is the newest one, and the replay has reached it.
+		if err := c.compareWait(m, o); err != nil || c.present.Kind == KindCall {
+			return err
+		}
+	}
+	switch change := c.change.Load(); {
+	case change == nil:
+	case o.Edition.HoldsChangedCode():
+		return fmt.Errorf("fails with %w", *change)
+	default:
+		slog.Info("fastqueue: the new code does not fit a job, which edition 2 would hold",
+			"queue", m.Queue, "job", m.MessageID, "reason", *change)
+	}
+	return nil
+}
+
+// compareWait fails unless a replay has led a job to its present wait.
+func (c *replayCheck) compareWait(m Peeked, o dryrun.Outcome) error {
 	returned, _ := o.Return.(ReturnOptions)
 	switch wait := returned.Wait; {
 	case o.Err != nil:
@@ -104,13 +170,13 @@ func replay(ctx context.Context, m Peeked, job func(context.Context, Delivery) e
 		return errors.New("restarts it")
 	case wait == nil:
 		return errors.New("finishes it")
-	case !check.isPresent(wait):
+	case !c.isPresent(wait):
 		return fmt.Errorf("waits for %s %q", wait.Kind, append([]string{wait.Name}, wait.OtherNames...))
 	}
-	return check.compareRecords(m)
+	return c.compareRecords(m)
 }
 
-// deliveryOf returns a waiting job as it was just before its wait.
+// deliveryOf returns a job as it was just before its wait, if it has one.
 func deliveryOf(m Peeked) Delivery {
 	d := Delivery{
 		MessageID: m.MessageID, Body: m.Body, Attributes: m.Attributes, Topic: m.Topic,
@@ -122,7 +188,7 @@ func deliveryOf(m Peeked) Delivery {
 		},
 	}
 	for i, e := range d.Steps {
-		if e.Kind == KindCall && m.Waiting.Kind == KindCall && e.Name == m.Waiting.Name {
+		if e.Kind == KindCall && m.Waiting != nil && m.Waiting.Kind == KindCall && e.Name == m.Waiting.Name {
 			d.Steps[i].Voided = &e.Time // the call compares its items, and begins again
 		}
 	}

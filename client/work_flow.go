@@ -81,7 +81,9 @@ type flow struct {
 	attempt    int
 	running    int               // steps. Those that wait to save their last failures count as one
 	unfinished []string          // the names of the steps that have no outcome yet
-	left       sync.Cond         // running has fallen
+	unreached  *StepEntry        // the newest entry, while nothing new may begin; otherwise nil
+	early      int               // goroutines in awaitCatchUp
+	left       sync.Cond         // running or early has fallen, or unreached has changed
 	failing    *lastFailures     // nil: no step waits to save its last failure
 	failedWith map[string]string // for each failure that this run has saved, the first one of its lastFailures
 	technical  map[string]bool   // the failed steps that have not decided to give up
@@ -166,6 +168,13 @@ func newFlow(d *Delivery) *flow {
 			f.names[e.Name] = true
 		}
 	}
+	switch {
+	case f.isDeadLetter:
+	case f.check != nil:
+		f.unreached = newestEntry(d.Steps, f.check.queue)
+	case d.output.edition.HoldsChangedCode():
+		f.unreached = newestEntry(d.Steps, f.queue)
+	}
 	return f
 }
 
@@ -208,7 +217,7 @@ func (f *flow) enter(ctx context.Context, kind StepKind, name string) error {
 		return f.end(invalidStep("the job already has a step or a call with the name %q. Give each one its own name", name))
 	}
 	f.used[name] = true
-	return nil
+	return f.reach(f.named[name])
 }
 
 // rejectNested ends the run because of a step, wait or call inside a step. The caller holds the mutex.
@@ -290,6 +299,9 @@ func (f *flow) outcome(err error) (*suspension, error) {
 	}
 	if f.check != nil {
 		f.ended = cmp.Or(f.check.ended, f.ended)
+	}
+	if err == nil && f.ended == nil {
+		f.checkReturn()
 	}
 	if f.ended != nil {
 		return f.ended.wait, f.ended.err

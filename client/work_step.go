@@ -49,6 +49,9 @@ func Attempts(n int) StepOption { return func(o *stepOptions) { o.attempts = n }
 // not wait for it. If one of them fails the attempt, the next run returns the failure without calling run. Before
 // version 0.5, the step runs again then.
 //
+// In edition 2, a new step begins only after this run has reached the job's newest entry. Otherwise
+// the code has changed, and the attempt fails with "code_changed". See Has.
+//
 // The messages that run gives to d.Send are sent with the save, exactly once.
 //
 // Step needs a cluster of version 0.4, and panics outside a job of Work or clienttest.Run.
@@ -94,7 +97,7 @@ func (d *Delivery) Has(name string) bool {
 	f := d.flow()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.names[name]
+	return f.names[name] || f.check.hasPresent(name)
 }
 
 // unsavable is the error of a value that cannot pass through JSON.
@@ -129,6 +132,9 @@ func (f *flow) beginStep(ctx context.Context, name string, o rollbackOptions) (*
 	f.check.reach(name, o)
 	if e := f.named[name]; e != nil && e.Voided == nil {
 		return e, f.warnIfForeign(e)
+	}
+	if err := f.checkChange(KindStep, name); err != nil {
+		return nil, err
 	}
 	if f.check != nil {
 		return nil, f.check.haltAtStep(name)
@@ -209,6 +215,7 @@ func (f *flow) save(s stepOutcome, sends []FollowUp) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.attempt, f.names[s.Name], f.technical[s.Name] = 1, true, s.isTechnical
+	f.catchUp()
 	return nil
 }
 

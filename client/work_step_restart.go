@@ -32,6 +32,9 @@ func (d *Delivery) Restart(ctx context.Context, body string) error {
 	case !f.hasTries:
 		return f.end(awaitUpgrade("a restart"))
 	}
+	if err := f.checkChange(KindRestart, restartName); err != nil {
+		return err
+	}
 	f.ended = &runEnded{wait: newSuspension(KindRestart, restartName)}
 	f.ended.wait.body = body
 	return f.ended

@@ -54,6 +54,9 @@ func WithoutStop(ctx context.Context) context.Context {
 // stoppedBy returns the error for the entry of a stop. It waits for the running steps first, so
 // that the job knows all that there is to undo. The caller holds the mutex.
 func (f *flow) stoppedBy(stop *StepEntry) error {
+	if err := f.reach(stop); err != nil {
+		return err
+	}
 	for f.running > 0 {
 		f.left.Wait()
 	}

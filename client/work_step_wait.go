@@ -73,7 +73,7 @@ func (f *flow) wait(ctx context.Context, kind StepKind, names []string, delay *t
 		if e.Kind == KindStop {
 			return nil, f.stoppedBy(e)
 		}
-		return e, nil
+		return e, f.reach(e)
 	}
 	entries := 0
 	if delay != nil {
@@ -145,6 +145,9 @@ func (f *flow) beginWait(ctx context.Context, o ReturnOptions, rollback rollback
 		return f.end(awaitUpgrade(feature))
 	}
 	kind, name := o.Wait.Kind, o.Wait.Name
+	if err := f.checkChange(kind, append([]string{name}, o.Wait.OtherNames...)...); err != nil {
+		return err
+	}
 	more, err := f.checkRollback(kind, name, rollback)
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strconv"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
@@ -15,13 +16,16 @@ import (
 
 // CheckOptions are the options of Check.
 type CheckOptions struct {
-	Sample int // jobs of each type, spread over their waits; default: 100
+	Sample int // waiting jobs of each type, and as many other open ones; default: 100
 }
 
 // Check tells you before a deploy whether the handlers still fit the waiting jobs. It replays a
 // sample, and returns its size. The error names each job that does not reach its present wait with
 // the OnRollback and Commit that it has saved, and each queue with waiting jobs that the App no
-// longer declares. Check logs how many retrying and dead jobs with steps it has left out.
+// longer declares. Check logs how many dead jobs with steps it has left out.
+//
+// Check also replays other open jobs up to their newest entries. In edition 2, they count, and the
+// error names each job that would fail with "code_changed". In edition 1, Check only logs those.
 //
 // No step runs, but the code outside steps does. The sends of job types and topics are skipped, and
 // other writes with the handler's context fail. Run Check in a process of its own, because the App
@@ -41,24 +45,31 @@ func (a *App) Check(ctx context.Context, options ...CheckOptions) (checked int, 
 		if q.isTopic || q.isRemote {
 			continue
 		}
-		ids, unchecked, err := sample(ctx, c, q.name, size)
-		if unchecked > 0 {
-			slog.Info("fastqueue: retrying and dead jobs with steps were not checked", "queue", q.name, "jobs", unchecked)
+		found, err := sample(ctx, c, q.name, size, client.Delayed, client.Ready, client.Leased, client.Dead)
+		if found.dead > 0 {
+			slog.Info("fastqueue: dead jobs with steps were not checked", "queue", q.name, "jobs", found.dead)
 		}
 		if err != nil && !hasCode(err, client.CodeQueueNotFound) {
 			failures = append(failures, fmt.Errorf("%s: %w", q.name, advise(err)))
 		}
-		for _, id := range ids {
+		for _, id := range slices.Concat(found.waiting, found.others) {
 			m, err := c.PeekOne(ctx, q.name, client.ByID(id))
-			if err == nil && m.Waiting != nil { // it may have gone on since
-				checked++
-				err = q.replay(ctx, m)
-				failures = append(failures, err)
-				if errors.Is(err, apphook.ErrHangs) {
-					break // each other job of the queue may take as long
-				}
-			} else if err != nil && !hasCode(err, client.CodeMessageNotFound) {
+			if err != nil && !hasCode(err, client.CodeMessageNotFound) {
 				return checked, errors.Join(append(failures, advise(err))...)
+			}
+			m.Queue = q.name
+			if err != nil || !apphook.NeedsReplay(m) { // it may have gone on since
+				continue
+			}
+			err = q.replay(ctx, m)
+			if m.Waiting != nil || q.edition.HoldsChangedCode() {
+				checked++
+				failures = append(failures, err)
+			} else if err != nil {
+				slog.Info("fastqueue: a job with steps was not checked", "error", err)
+			}
+			if errors.Is(err, apphook.ErrHangs) {
+				break // each other job of the queue may take as long
 			}
 		}
 	}
@@ -68,13 +79,13 @@ func (a *App) Check(ctx context.Context, options ...CheckOptions) (checked int, 
 // checkUndeclared returns an error for each queue of the App whose waiting jobs would lose their handler.
 func (a *App) checkUndeclared(ctx context.Context, c *client.Client) (failures []error) {
 	for q, err := range c.EachQueue(ctx, client.QueueFilter{Tag: appTag + "=" + a.name + "/go"}) {
-		var ids []string
+		var found jobSample
 		if err == nil && a.find(q.Name) == nil {
-			ids, _, err = sample(ctx, c, q.Name, 1)
+			found, err = sample(ctx, c, q.Name, 1, client.Delayed)
 		}
 		if err != nil {
 			failures = append(failures, advise(err))
-		} else if len(ids) > 0 {
+		} else if len(found.waiting) > 0 {
 			failures = append(failures, fmt.Errorf("%s: jobs wait in this queue, but the new code does not declare it. "+
 				"Keep its job type until they have finished", q.Name))
 		}
@@ -88,37 +99,60 @@ func (q *queue) replay(ctx context.Context, m client.Peeked) error {
 	}
 	ctx, cancel := context.WithCancel(context.WithValue(ctx, apphook.Replaying{}, true))
 	defer cancel()
-	if err := apphook.Replay(ctx, m, q.handler.Job); err != nil {
+	switch err := apphook.Replay(ctx, m, q.handler.Job); {
+	case err == nil:
+		return nil
+	case m.Waiting == nil:
+		return fmt.Errorf("%s: job %s has steps, but the new code %w", q.name, m.MessageID, err)
+	default:
 		return fmt.Errorf("%s: job %s waits for %s %q, but the new code %w. "+
 			"Keep the old path for such jobs with d.Has, or declare the new code under another name",
 			q.name, m.MessageID, m.Waiting.Kind, m.Waiting.Names(), err)
 	}
-	return nil
 }
 
-// sample returns the IDs of waiting jobs. It takes one of each wait in turn, so that it has the rare ones.
-// It also counts the retrying and dead jobs with steps, which have no wait that a replay could reach.
-func sample(ctx context.Context, c *client.Client, queue string, size int) (ids []string, unchecked int, err error) {
-	byWait := map[string][]string{}
-	for _, state := range []client.State{client.Delayed, client.Dead} {
+// jobSample has the IDs of the jobs that Check replays.
+type jobSample struct {
+	waiting, others []string
+	dead            int // the number of dead jobs with steps
+}
+
+// sample returns up to size waiting jobs in some states, and as many other open jobs with steps.
+func sample(ctx context.Context, c *client.Client, queue string, size int, states ...client.State) (jobSample, error) {
+	byWait, byProgress, dead := spread{}, spread{}, 0
+	for _, state := range states {
 		for m, err := range c.Peek(ctx, queue, client.Filter{State: state}) {
 			switch {
 			case err != nil:
-				return nil, 0, err
-			case m.Waiting == nil && m.StepCount > 0:
-				unchecked++
-			case m.Waiting != nil && len(byWait) < size:
-				if wait := fmt.Sprintf("%s %q", m.Waiting.Kind, union(m.Waiting.Names(), nil)); len(byWait[wait]) < size {
-					byWait[wait] = append(byWait[wait], m.MessageID)
-				}
+				return jobSample{}, err
+			case m.Waiting != nil:
+				byWait.add(fmt.Sprintf("%s %q", m.Waiting.Kind, union(m.Waiting.Names(), nil)), m.MessageID, size)
+			case m.StepCount > 0 && state == client.Dead:
+				dead++
+			case m.StepCount > 0:
+				byProgress.add(strconv.Itoa(m.StepCount), m.MessageID, size)
 			}
 		}
 	}
-	for len(byWait) > 0 && len(ids) < size {
-		for _, wait := range slices.Sorted(maps.Keys(byWait)) {
-			ids, byWait[wait] = append(ids, byWait[wait][0]), byWait[wait][1:]
-		}
-		maps.DeleteFunc(byWait, func(_ string, left []string) bool { return len(left) == 0 })
+	return jobSample{byWait.take(size), byProgress.take(size), dead}, nil
+}
+
+// spread has the IDs of jobs by the place that they have got to.
+type spread map[string][]string
+
+func (s spread) add(place, id string, size int) {
+	if len(s) < size && len(s[place]) < size {
+		s[place] = append(s[place], id)
 	}
-	return ids[:min(len(ids), size)], unchecked, nil
+}
+
+// take removes one job of each place in turn, so that the result has the rare ones.
+func (s spread) take(size int) (ids []string) {
+	for len(s) > 0 && len(ids) < size {
+		for _, place := range slices.Sorted(maps.Keys(s)) {
+			ids, s[place] = append(ids, s[place][0]), s[place][1:]
+		}
+		maps.DeleteFunc(s, func(_ string, left []string) bool { return len(left) == 0 })
+	}
+	return ids[:min(len(ids), size)]
 }

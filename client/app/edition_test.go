@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/app"
@@ -90,4 +91,26 @@ func testEditionInOldCluster(s scene) {
 	equal(s, s.drain(a), nil)
 	equal(s, must(ref.Result(s.ctx)).ID, "17")
 	says(s, log, "edition 1 -> 2", "edition_mismatch")
+}
+
+func testCheckOfARetry(s scene) {
+	log := captureLog(s)
+	version := func(defaults app.Defaults, step string) (*app.App, *app.Job[doc, doc]) {
+		a := s.app("retry", defaults)
+		return a, app.Define[doc, doc](a, "order").Handle(func(ctx context.Context, d client.Delivery, in doc) (doc, error) {
+			if err := d.Do(ctx, step, func(context.Context) error { return nil }); err != nil {
+				return in, err
+			}
+			return in, client.RetryAfter(time.Hour, nil)
+		})
+	}
+	a, order := version(edition2, "charge")
+	must(order.Send(s.ctx, doc{}))
+	equal(s, s.drain(a), nil)
+	equal(s, must(a.Check(s.ctx)), 1)
+	a, _ = version(edition2, "pay")
+	says(s, errorOf(a.Check(s.ctx)), "retry.order: job", `code_changed: step "pay"`, `step "charge"`)
+	a, _ = version(app.Defaults{}, "pay")
+	equal(s, must(a.Check(s.ctx)), 0)
+	says(s, log, "edition 2 would hold")
 }

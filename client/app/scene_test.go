@@ -47,7 +47,7 @@ func TestWithNode(t *testing.T) {
 		"target": testMissingTarget, "unknown": testUnknownOutcome, "check": testCheck,
 		"compensation": testCompensation, "check of a saga": testCheckOfASaga,
 		"late": testLateHandler, "advice": testAdviceAfterPrune, "missing key": testMissingKey,
-		"edition": testEdition, "edition in an old cluster": testEditionInOldCluster,
+		"edition": testEdition, "edition in an old cluster": testEditionInOldCluster, "check of a retry": testCheckOfARetry,
 	} {
 		t.Run(name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -54,7 +54,9 @@ var (
 	RequireEditions func(ctx context.Context, c any) error
 	// ShareError returns the error for each job of a batch whose function has failed.
 	ShareError func(err error, jobs int) error
-	// Replay returns what a handler does wrong, unless it leads a client.Peeked to its present wait.
+	// NeedsReplay reports whether a client.Peeked has a wait or an entry that a replay must reach.
+	NeedsReplay func(peeked any) bool
+	// Replay returns what a handler does wrong with a client.Peeked, whose Queue must be set.
 	Replay func(ctx context.Context, peeked, handler any) error
 	// ReadOnly returns a copy of a *client.Client that rejects all writes.
 	ReadOnly func(any) any
