@@ -158,6 +158,8 @@ type worker struct {
 
 	throttled bool // Throttle has taken slots since the latest check
 	pausing   int  // requests for a pause that the node has not answered
+
+	pauseLogged time.Time // when a pause was last logged
 }
 
 // Work receives messages and calls job for each one, in up to Concurrency goroutines. If job

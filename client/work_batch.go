@@ -6,13 +6,31 @@ import (
 
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
 	"github.com/fastqueue/fastqueue/client/internal/batchcall"
+	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 // batcher starts the waiting jobs of a worker in batches. Its callers hold the worker's mutex.
 type batcher struct {
 	apphook.Batch
 	w       *worker
-	running map[*batchcall.Call]int // how many of its jobs still have a slot
+	running map[*batchcall.Call]*runningBatch
+	sizes   batchSizes
+}
+
+type runningBatch struct {
+	batchOutcome
+	slots int // how many of its jobs still have one
+}
+
+// batchKind is the same for all jobs that can share a batch.
+type batchKind struct {
+	size    int
+	isRetry bool
+	group   string // only with ByGroup
+}
+
+func newBatcher(w *worker, b apphook.Batch) *batcher {
+	return &batcher{Batch: b, w: w, running: map[*batchcall.Call]*runningBatch{}, sizes: batchSizes{full: b.Size}}
 }
 
 // batchError hides a GiveUp for several jobs, of which only one may be at fault.
@@ -27,13 +45,16 @@ func (b *batcher) room() int {
 	return free*b.Size - len(b.w.waiting)
 }
 
-// sizeFor quarters the size with each attempt, so that a poison job ends up alone.
-func (b *batcher) sizeFor(j *job) int {
+func (b *batcher) kindOf(j *job) batchKind {
 	retries := max(j.ReceiveCount()-1, 0)
+	kind := batchKind{size: b.sizes.of(retries), isRetry: retries > 0 && b.Size > 1}
 	if retries > 0 && j.LastAttempt {
-		return 1
+		kind.size = 1
 	}
-	return max(b.Size>>(2*retries), 1)
+	if b.ByGroup {
+		kind.group = j.Group()
+	}
+	return kind
 }
 
 // advance starts the batches that are due, and keeps the leases of the other jobs. A renewal would
@@ -42,35 +63,40 @@ func (b *batcher) advance() {
 	w, now := b.w, time.Now()
 	isStopping, isHeldUp := w.receiving.Err() != nil, !process.wantsJobs(w)
 	w.returnWaitingIf(func(j *job) bool { return isHeldUp || j.lost || j.Confirm && w.isHalfOver(j, now) })
-	bySize := map[int][]*job{}
+	byKind := map[batchKind][]*job{}
 	for _, j := range w.waiting {
-		size := b.sizeFor(j)
-		bySize[size] = append(bySize[size], j)
+		kind := b.kindOf(j)
+		byKind[kind] = append(byKind[kind], j)
 	}
+	cannotFill := b.ByGroup && b.room() <= 0 // the jobs of several groups have taken all room
 	for _, j := range w.waiting {
-		size, waited := b.sizeFor(j), now.Sub(j.arrived)
-		open := bySize[size]
-		isDue := len(open) >= size || waited >= b.Wait || j.Confirm && waited >= w.o.VisibilityTimeout/4
+		kind, waited := b.kindOf(j), now.Sub(j.arrived)
+		open := byKind[kind]
+		isDue := len(open) >= kind.size || waited >= b.Wait || j.Confirm && waited >= w.o.VisibilityTimeout/4
 		switch {
 		case j.batch != nil:
-		case (isDue || isStopping) && len(b.running) < b.Concurrency && w.pausing == 0:
-			bySize[size] = open[b.start(open[:min(size, len(open))], now):]
+		case (isDue || cannotFill || isStopping) && len(b.running) < b.Concurrency && w.pausing == 0:
+			byKind[kind] = open[b.start(open[:min(kind.size, len(open))], now):]
 		case !j.Confirm && !isStopping:
 			w.checkLease(j, now)
 		}
 	}
 	w.waiting = slices.DeleteFunc(w.waiting, func(j *job) bool { return j.batch != nil })
-	places := map[int]int{} // other workers get the jobs beyond the next batch of each size
+	places := map[batchKind]int{} // other workers get the jobs beyond the next batch of each kind
 	w.returnWaitingIf(func(j *job) bool {
-		size := b.sizeFor(j)
-		places[size]++
-		return isStopping || places[size] > size && now.Sub(j.arrived) >= longestAhead
+		kind := b.kindOf(j)
+		if len(b.running) >= b.Concurrency { // a busy worker must not keep a batch of every group
+			kind.group = ""
+		}
+		places[kind]++
+		return isStopping || places[kind] > kind.size && now.Sub(j.arrived) >= longestAhead
 	})
 }
 
 // start returns how many of the jobs the gate has let in.
 func (b *batcher) start(jobs []*job, now time.Time) int {
 	call := &batchcall.Call{Context: b.w.values}
+	batch := &runningBatch{batchOutcome: batchOutcome{isRetry: jobs[0].ReceiveCount() > 1}}
 	for _, j := range jobs {
 		j.hasWaited, j.arrived = j.hasWaited || now.Sub(j.arrived) >= longestAhead, now
 		if !process.enter(b.w, j) {
@@ -79,19 +105,36 @@ func (b *batcher) start(jobs []*job, now time.Time) int {
 		b.w.giveSlot(j)
 		ctx, leave := call.Add(j.ctx)
 		j.ctx, j.batch = ctx, call
-		b.running[call]++
+		b.running[call] = batch
+		batch.slots++
 		go func() {
 			defer leave()
 			b.w.run(j) // waits for the mutex, and so for the other jobs
 		}()
 	}
-	return b.running[call]
+	return batch.slots
+}
+
+// noteEnd counts the outcome of a job that still has its slot.
+func (b *batcher) noteEnd(j *job, err error, isSnooze bool) {
+	switch batch := b.running[j.batch]; {
+	case err == nil:
+		batch.done++
+	case isSnooze:
+		batch.snoozed++
+	default:
+		batch.failed++
+	}
 }
 
 // release frees the slot of a batch with that of its last job.
 func (b *batcher) release(j *job) {
-	b.running[j.batch]--
-	if b.running[j.batch] == 0 {
+	batch := b.running[j.batch]
+	batch.slots--
+	if batch.slots == 0 {
+		if edition.Edition(b.w.o.Edition).AdaptsBatches() {
+			b.sizes.note(batch.batchOutcome)
+		}
 		delete(b.running, j.batch)
 		go b.w.resume()
 	}

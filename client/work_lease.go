@@ -116,6 +116,9 @@ func (w *worker) check(j *job, now time.Time) {
 		}
 	case !j.giveUpAt.IsZero() && now.After(j.giveUpAt):
 		j.over = true
+		if j.batch != nil {
+			w.batches.noteEnd(j, context.Cause(j.ctx), false)
+		}
 		w.freeSlot(j)
 		process.leave(j)
 		go w.abandon(j)

@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 )
@@ -63,8 +64,16 @@ func (j *job) pause(err error) {
 		j.sentPauses = append(j.sentPauses, e)
 		w.cancelNotBegun(isAffected)
 		w.pausing++
+		isLogDue := time.Since(w.pauseLogged) >= time.Minute
+		if isLogDue {
+			w.pauseLogged = time.Now()
+		}
 		w.mu.Unlock()
 		w.requestPause(j, Pause{e.pause, e.wait})
+		if isLogDue {
+			slog.Info("fastqueue: a job has asked for a pause of its "+string(e.pause),
+				"queue", w.queue, "group", j.Group(), "seconds", seconds(e.wait))
+		}
 		w.mu.Lock()
 		w.pausing--
 		w.returnWaitingIf(isAffected)

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
-	"github.com/fastqueue/fastqueue/client/internal/batchcall"
 	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
@@ -59,7 +58,7 @@ func (c *Client) WorkQueues(ctx context.Context, o WorkerOptions, handlers ...Ha
 		}
 		workers[i] = c.newWorker(ctx, h.Queue, own, h.Job, mu)
 		if b, ok := ctx.Value(apphook.BatchOf(h.Queue)).(apphook.Batch); ok {
-			workers[i].batches = &batcher{b, workers[i], map[*batchcall.Call]int{}}
+			workers[i].batches = newBatcher(workers[i], b)
 			workers[i].job = h.Job // without middleware
 		}
 	}

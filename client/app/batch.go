@@ -19,6 +19,10 @@ type Batch struct {
 	Size int           // the most jobs in one call, from 1 to 1,000
 	Wait time.Duration // for more jobs after the first, up to a minute, or Off; default: 500 ms
 
+	// ByGroup gives each batch the jobs of only one group, such as a tenant. Jobs without a group
+	// form batches of their own. Use it if the function returns client.PauseGroup as its own error.
+	ByGroup bool
+
 	SkipMiddleware bool // required with WorkOptions.Middleware, which can wrap only a single job
 }
 
@@ -40,6 +44,7 @@ type BatchFunc[In, Out any] func(context.Context, []BatchJob[In]) ([]BatchResult
 
 // HandleBatch is Handle for a function that takes many jobs at once. Options.Concurrency then counts
 // batches, by default 2. Retries run in ever smaller batches, so that a poison job dies alone.
+// In edition 2, they grow again while they succeed, and batches shrink while they are only snoozed.
 func (j *Job[In, Out]) HandleBatch(b Batch, f BatchFunc[In, Out]) *Job[In, Out] {
 	wait, concurrency := cmp.Or(b.Wait, 500*time.Millisecond), cmp.Or(j.ownConcurrency, 2)
 	require(b.Size >= 1 && b.Size <= 1000, j.name, "Size is %d: use 1 to 1000", b.Size)
@@ -56,8 +61,8 @@ func (j *Job[In, Out]) HandleBatch(b Batch, f BatchFunc[In, Out]) *Job[In, Out] 
 			require(err == nil, j.name, "%v", err)
 		}
 	}
-	j.Handle(f.join)
-	j.batch = apphook.Batch{Size: b.Size, Wait: max(wait, 0), Concurrency: concurrency}
+	j.Handle(f.withGroupCheck(j.name).join)
+	j.batch = apphook.Batch{Size: b.Size, Wait: max(wait, 0), Concurrency: concurrency, ByGroup: b.ByGroup}
 	j.handler.Concurrency, j.skipsMiddleware, j.declared = b.Size*(concurrency+1), b.SkipMiddleware, f
 	return j
 }
@@ -106,5 +111,22 @@ func (f BatchFunc[In, Out]) call(ctx context.Context, items []*batchItem[In, Out
 		for i, result := range results {
 			items[i].result = &result
 		}
+	}
+}
+
+// withGroupCheck warns if the function pauses all groups of a batch because of one.
+func (f BatchFunc[In, Out]) withGroupCheck(queue string) BatchFunc[In, Out] {
+	return func(ctx context.Context, jobs []BatchJob[In]) ([]BatchResult[Out], error) {
+		results, err := f(ctx, jobs)
+		isOtherGroup := func(j BatchJob[In]) bool { return j.Group() != jobs[0].Group() }
+		if apphook.PausesGroup(err) && slices.ContainsFunc(jobs, isOtherGroup) {
+			mistake := apphook.Mistake("pause_mixed_groups", queue, "", "a PauseGroup for a whole batch pauses "+
+				"the groups of all its jobs, so one tenant can starve others. Set Batch.ByGroup, or put the "+
+				"pause into the results of the affected jobs", "queue", queue)
+			if mistake != nil {
+				err = errors.Join(err, mistake)
+			}
+		}
+		return results, err
 	}
 }

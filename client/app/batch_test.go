@@ -117,6 +117,7 @@ func TestBatchWithNode(t *testing.T) {
 		"full": testFullBatches, "poison": testPoisonInBatch, "open": testOpenBatch,
 		"limit": testBatchTimeLimit, "cancel": testBatchCancel, "pause": testBatchPause,
 		"once": testBatchOfLastAttempts, "middleware": testBatchMiddleware,
+		"outage": testBatchAfterOutage, "tokens": testBatchAboveALimit, "groups": testBatchByGroup,
 	} {
 		for over, p := range map[string]client.Protocol{"-stream": client.OnlyStream, "-http": client.OnlyHTTP} {
 			t.Run(name+over, func(t *testing.T) {

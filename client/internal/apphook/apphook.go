@@ -23,6 +23,7 @@ type EditionOf string
 type Batch struct {
 	Size, Concurrency int
 	Wait              time.Duration
+	ByGroup           bool
 }
 
 // NoSchedules is a context key. With any value, an App creates no schedule.
@@ -54,6 +55,8 @@ var (
 	RequireEditions func(ctx context.Context, c any) error
 	// ShareError returns the error for each job of a batch whose function has failed.
 	ShareError func(err error, jobs int) error
+	// PausesGroup reports whether an error has a client.PauseGroup.
+	PausesGroup func(error) bool
 	// NeedsReplay reports whether a client.Peeked has a wait or an entry that a replay must reach.
 	NeedsReplay func(peeked any) bool
 	// Replay returns what a handler does wrong with a client.Peeked, whose Queue must be set.

@@ -1,0 +1,64 @@
+package client
+
+import "math/bits"
+
+const (
+	successesToDouble = 4
+	snoozesToHalve    = 5
+)
+
+// batchSizes adapts the size of a worker's batches to their outcomes.
+//
+// Each retry quarters a job's batch, so that a poison job ends up alone. But after an outage, the
+// whole backlog would run in batches of one. So retry batches double while they succeed: from 1,
+// they are back at 100 after 28 calls. And an API that limits tokens can reject every full batch,
+// so all batches halve while they are only snoozed.
+type batchSizes struct {
+	full                int // the size without any change
+	doublings, halvings int
+
+	// How many batches in a row have had each outcome, since it last changed the size.
+	retrySuccesses, successes, snoozes int
+}
+
+// batchOutcome says what has become of the jobs of a batch.
+type batchOutcome struct {
+	isRetry               bool
+	done, snoozed, failed int
+}
+
+// of returns the size for a job that has failed a number of attempts.
+func (s *batchSizes) of(retries int) int {
+	size := max(s.full>>(2*retries), 1)
+	size = min(size<<s.doublings, s.full)
+	return max(size>>s.halvings, 1)
+}
+
+// note takes the outcome of a batch. One job that is done makes it a success, because the handler
+// can then tell good jobs from bad ones.
+func (s *batchSizes) note(o batchOutcome) {
+	most := bits.Len(uint(s.full))
+	switch {
+	case o.done > 0:
+		s.snoozes = 0
+		if o.isRetry && countTo(successesToDouble, &s.retrySuccesses) {
+			s.doublings = min(s.doublings+1, most)
+		}
+		if countTo(successesToDouble, &s.successes) {
+			s.halvings = max(s.halvings-1, 0)
+		}
+	case o.failed > 0:
+		s.doublings, s.retrySuccesses, s.successes, s.snoozes = 0, 0, 0, 0
+	case o.snoozed > 0:
+		s.successes = 0
+		if countTo(snoozesToHalve, &s.snoozes) {
+			s.halvings = min(s.halvings+1, most-1)
+		}
+	}
+}
+
+// countTo raises a counter, and reports whether it has reached the limit and begins again.
+func countTo(limit int, counter *int) bool {
+	*counter = (*counter + 1) % limit
+	return *counter == 0
+}
