@@ -179,7 +179,7 @@ func (c *replayCheck) compareWait(m Peeked, o dryrun.Outcome) error {
 // deliveryOf returns a job as it was just before its wait, if it has one.
 func deliveryOf(m Peeked) Delivery {
 	d := Delivery{
-		MessageID: m.MessageID, Body: m.Body, Attributes: m.Attributes, Topic: m.Topic,
+		MessageID: m.MessageID, Body: m.Body, Attributes: m.Attributes, Topic: m.Topic, Compensates: m.Compensates,
 		Failures: m.Failures, Steps: slices.Clone(m.Steps), MaxAttempts: new(0),
 		SystemAttributes: map[string]string{
 			"ApproximateReceiveCount": "1", "SentTimestamp": strconv.FormatInt(m.Sent.UnixMilli(), 10),

@@ -30,6 +30,8 @@ type Attempt struct {
 	Compensations []client.FollowUp // those that the rollback has sent
 	Held          []client.FollowUp // the compensations that a failed or dead job keeps
 
+	Compensates []client.Compensated // what each of Compensations gets as Delivery.Compensates, without a Queue
+
 	Pause client.PauseScope // what the job has paused; empty: nothing
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -17,7 +18,8 @@ var errNotCommitted = errors.New("not_committed: the job has returned or restart
 // rollbackState is what the entries of a job say about its OnRollback and Commit.
 type rollbackState struct {
 	held        []client.FollowUp
-	commit      string // empty: none has begun, or it has given up
+	heldFor     []string // the step or call of each one
+	commit      string   // empty: none has begun, or it has given up
 	isCommitted bool
 	childError  string // of a commit call
 }
@@ -33,6 +35,7 @@ func (w *world) rollbackState() (s rollbackState) {
 			m := w.compensations[e.Name] // empty if the test has supplied the entry
 			m.Body = e.Value
 			s.held = append(s.held, client.FollowUp{Queue: e.Queue, Message: m})
+			s.heldFor = append(s.heldFor, e.Name)
 		case e.Kind == client.KindCommit:
 			s.commit = e.Name
 		case e.Name != s.commit:
@@ -96,10 +99,41 @@ func (w *world) settle(a *Attempt, rollsBack bool) {
 	s := w.rollbackState()
 	if s.canRollBack() && (a.Stopped || rollsBack) {
 		a.RolledBack, a.Dead, a.Compensations = true, false, s.held
+		reason, _, _ := strings.Cut(a.Err.Error(), "\n")
+		if a.Stopped {
+			reason = w.stopError.Reason
+		}
+		for _, name := range s.heldFor {
+			a.Compensates = append(a.Compensates, w.compensated(name, reason))
+		}
 		return
 	}
 	a.Held = s.held
 	if a.Dead && s.isCommitting() {
 		a.Err = fmt.Errorf("commit_unknown: %w", a.Err)
 	}
+}
+
+// compensated returns what a cluster tells the compensation of a step or call.
+func (w *world) compensated(name, reason string) client.Compensated {
+	c := client.Compensated{JobID: w.job.MessageID, Step: name, Reason: reason}
+	for _, e := range w.job.Steps {
+		if e.Name != name || e.Voided != nil {
+			continue
+		}
+		var value *string
+		if e.Error == "" {
+			value = &e.Value
+		}
+		switch e.Kind {
+		case client.KindStep:
+			c.Value = value
+		case client.KindChild:
+			c.Values = append(c.Values, value)
+		}
+	}
+	if len(c.Values) == 1 {
+		c.Value = c.Values[0]
+	}
+	return c
 }
