@@ -23,7 +23,11 @@ func JSONMessage(value any) (Message, error) {
 func JSONJob[In, Out any](job func(ctx context.Context, d Delivery, in In) (Out, error)) func(context.Context, Delivery) error {
 	return func(ctx context.Context, d Delivery) error {
 		var in In
-		if err := json.Unmarshal([]byte(d.Body), &in); err != nil {
+		err := json.Unmarshal([]byte(d.Body), &in)
+		if err == nil {
+			err = checkSpelling(d, &in, 0)
+		}
+		if err != nil {
 			return fatal(fmt.Errorf("invalid payload: %w", err))
 		}
 		out, err := job(ctx, d, in)

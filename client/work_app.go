@@ -28,6 +28,7 @@ func init() {
 	apphook.RequireEditions = func(ctx context.Context, c any) error {
 		return c.(*Client).requireLevel(ctx, editionLevel, "edition")
 	}
+	apphook.CheckSpelling = func(d, into any, e edition.Edition) error { return checkSpelling(d.(Delivery), into, e) }
 	apphook.PausesGroup = func(err error) bool { return longestPauseIn(err, ScopeGroup) != nil }
 	apphook.ShareError = func(err error, jobs int) error {
 		if jobs > 1 && returnAfter(err).Dead {

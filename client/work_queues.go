@@ -149,6 +149,10 @@ func (d *Delivery) warnOfSwallowedRetry() error {
 			return nil // middleware cannot change what the steps have decided
 		}
 	}
+	if d.output.edition.FailsSwallowedRetries() && !isSilenced("swallowed_retry") {
+		return errors.New("swallowed_retry: middleware has dropped a RetryAfter, so the job would count as " +
+			"done. Return the error of next, or add swallowed_retry to FASTQUEUE_SILENCE")
+	}
 	facts := d.output.host.facts()
 	const text = "middleware has dropped a RetryAfter, so the job counts as done, and does not " +
 		"run again. Return the error of next"

@@ -50,7 +50,8 @@ func Attempts(n int) StepOption { return func(o *stepOptions) { o.attempts = n }
 // version 0.5, the step runs again then.
 //
 // In edition 2, a new step begins only after this run has reached the job's newest entry. Otherwise
-// the code has changed, and the attempt fails with "code_changed". See Has.
+// the code has changed, and the attempt fails with "code_changed". See Has. And if T is any, a step
+// whose value is not JSON is saved as done. Step then returns a placeholder that cannot be used.
 //
 // The messages that run gives to d.Send are sent with the save, exactly once.
 //
@@ -68,6 +69,11 @@ func Step[T any](ctx context.Context, d Delivery, name string, run func(context.
 		if err == nil {
 			err = json.Unmarshal(text, &saved) // once it is saved, no run could go on
 		}
+		if err != nil && canSkipValue[T](f) {
+			mistake = f.warnLocking("step_value_changes", name, "step %q is saved without its value, which "+
+				"cannot pass through JSON: %v. Use d.Do, or return only the data that you need", name, err)
+			return unsavedText(value), nil
+		}
 		if err != nil {
 			return "", unsavable{err}
 		}
@@ -79,7 +85,7 @@ func Step[T any](ctx context.Context, d Delivery, name string, run func(context.
 		return string(text), nil
 	})
 	if err = cmp.Or(err, mistake); err == nil {
-		err = f.decode(text, &value, "the value of step", name)
+		err = f.decodeStep(text, &value, name)
 	}
 	return value, err
 }

@@ -44,6 +44,12 @@ func (f *flow) matchItems(call *StepEntry, items []Message) ([]int, error) {
 			return nil, f.warn("call_items", call.Name, mistake+". With the queue setting workflow, such a job is dead",
 				call.Name, i)
 		}
+		isSaved := func(hash string) bool { return slices.Contains(call.Hashes, hash) }
+		if len(hashes) > 1 && len(hashes) == len(call.Hashes) && !slices.ContainsFunc(hashes, isSaved) {
+			// Timestamps change every item, too. So like call_order, this comes once for a queue.
+			return nil, f.warn("call_items_changed", "", "none of the items of call %q is the same as in an "+
+				"earlier run, so they may get the results of other items. "+adviceForItems, call.Name)
+		}
 	}
 	if saved := max(len(call.Children), len(f.children[call.Name])); saved != len(items) {
 		return nil, f.warn("call_items", call.Name, "call %q has %d items, but had %d in an earlier run. "+adviceForItems,

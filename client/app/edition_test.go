@@ -13,6 +13,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/app"
+	"github.com/fastqueue/fastqueue/client/clienttest"
 )
 
 var edition2 = app.Defaults{Edition: 2}
@@ -32,6 +33,14 @@ func TestUnknownEdition(t *testing.T) {
 	job := func(context.Context, client.Delivery) error { return nil }
 	says(t, c.Work(t.Context(), "q", o, job), "the Edition is 3")
 	says(t, c.WorkQueues(t.Context(), o, client.Handler{Queue: "q", Job: job}), "the Edition is 3")
+}
+
+func TestMisspelledPayloadFailsTheAttempt(t *testing.T) {
+	job := app.Define[doc, doc](app.New("shop", edition2), "job").Handle(echo)
+	d := client.Delivery{Body: `{"customer":"ada","_id":"17"}`}
+	says(t, job.Run(t.Context(), d), "invalid payload", `"ID"`, `"_id"`)
+	a := clienttest.Run(t.Context(), d, job.Run)
+	equal(t, fmt.Sprint(a.Err != nil, a.Dead), "true false")
 }
 
 func testEdition(s scene) {

@@ -46,6 +46,9 @@ func (j *Job[In, Out]) Run(ctx context.Context, d client.Delivery) error {
 		*untyped, err = d.Body, nil // the job may have died because its body is not JSON
 	}
 	if err == nil {
+		err = apphook.CheckSpelling(d, body, j.edition)
+	}
+	if err == nil {
 		err = validate(&in)
 	}
 	if err != nil {
