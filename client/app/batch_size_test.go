@@ -60,11 +60,12 @@ func testBatchAboveALimit(s *batchScene) {
 
 // The groups are too many for the worker to fill a batch, and it must not wait a minute for that.
 func testBatchByGroup(s *batchScene) {
-	o := intOptions{Group: func(n int) string { return []string{"", "a", "b", "c", "d", "e"}[n%6] }}
-	s.define(120, app.Batch{Size: 5, Wait: time.Minute, ByGroup: true}, o, doubleAll)
+	o := intOptions{Group: func(n int) string { return fmt.Sprint("tenant-", n%5) }}
+	s.define(100, app.Batch{Size: 5, Wait: time.Minute, ByGroup: true}, o, doubleAll)
+	must(s.Client.SendBatch(s.ctx, s.job.Queue(), slices.Repeat([]client.Message{{Body: "1"}}, 20)))
 	defer s.work(0)()
 	groups := map[string]bool{}
-	for done := 0; done < 100; {
+	for done := 0; done < 105; {
 		select {
 		case jobs := <-s.calls:
 			for _, j := range jobs {
