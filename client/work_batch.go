@@ -115,13 +115,16 @@ func (b *batcher) start(jobs []*job, now time.Time) int {
 	return batch.slots
 }
 
-// noteEnd counts the outcome of a job that still has its slot.
-func (b *batcher) noteEnd(j *job, err error, isSnooze bool) {
-	switch batch := b.running[j.batch]; {
-	case err == nil:
+// noteEnd counts the outcome of a job that still has its slot. returned is empty after a success.
+func (b *batcher) noteEnd(j *job, returned ReturnOptions) {
+	batch := b.running[j.batch]
+	batch.ended = time.Now().Add(time.Duration(j.skippedMs) * time.Millisecond)
+	switch {
+	case returned.Error == "" && returned.Delay == nil:
 		batch.done++
-	case isSnooze:
+	case returned.Error == "":
 		batch.snoozed++
+		batch.delay = max(batch.delay, *returned.Delay)
 	default:
 		batch.failed++
 	}

@@ -1,6 +1,9 @@
 package client
 
-import "math/bits"
+import (
+	"math/bits"
+	"time"
+)
 
 const (
 	successesToDouble = 4
@@ -12,19 +15,24 @@ const (
 // Each retry quarters a job's batch, so that a poison job ends up alone. But after an outage, the
 // whole backlog would run in batches of one. So retry batches double while they succeed: from 1,
 // they are back at 100 after 28 calls. And an API that limits tokens can reject every full batch,
-// so all batches halve while they are only snoozed.
+// so all batches halve while they are only snoozed. A snooze counts only after the delay of the
+// last one, because an API that limits requests rejects a whole backlog in each of its windows.
 type batchSizes struct {
 	full                int // the size without any change
 	doublings, halvings int
 
 	// How many batches in a row have had each outcome, since it last changed the size.
 	retrySuccesses, successes, snoozes int
+
+	snoozedUntil time.Time // by the last snooze that has counted
 }
 
 // batchOutcome says what has become of the jobs of a batch.
 type batchOutcome struct {
 	isRetry               bool
 	done, snoozed, failed int
+	ended                 time.Time     // by the clock of the node, which tests can advance
+	delay                 time.Duration // of the longest snooze
 }
 
 // of returns the size for a job that has failed a number of attempts.
@@ -49,8 +57,8 @@ func (s *batchSizes) note(o batchOutcome) {
 		}
 	case o.failed > 0:
 		s.doublings, s.retrySuccesses, s.successes, s.snoozes = 0, 0, 0, 0
-	case o.snoozed > 0:
-		s.successes = 0
+	case o.snoozed > 0 && !o.ended.Before(s.snoozedUntil):
+		s.successes, s.snoozedUntil = 0, o.ended.Add(o.delay)
 		if countTo(snoozesToHalve, &s.snoozes) {
 			s.halvings = min(s.halvings+1, most-1)
 		}

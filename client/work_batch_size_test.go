@@ -1,6 +1,9 @@
 package client
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
 func TestRetryBatchesGrowUntilOneFails(t *testing.T) {
 	s, calls := batchSizes{full: 1000}, 0
@@ -32,6 +35,33 @@ func TestBatchesHalveOnlyWithoutSuccess(t *testing.T) {
 		}
 		if got := s.of(0); got != step.want {
 			t.Fatalf("after %+v, the size is %d", step, got)
+		}
+	}
+}
+
+// In each minute, the worker offers its whole backlog, and is told to come back in the next one.
+func TestOnlyALimitOfTokensShrinksBatches(t *testing.T) {
+	for name, test := range map[string]struct {
+		accepts func(request, size int) bool
+		want    int
+	}{
+		"3 requests a minute": {func(request, _ int) bool { return request < 3 }, 100},
+		"30 jobs a request":   {func(_, size int) bool { return size <= 30 }, 25},
+	} {
+		s, now, smallest := batchSizes{full: 100}, time.Now(), 100
+		for range 20 {
+			for request := range 50 {
+				if test.accepts(request, s.of(0)) {
+					s.note(batchOutcome{done: 1})
+				} else {
+					s.note(batchOutcome{snoozed: 1, ended: now, delay: time.Minute})
+				}
+				smallest = min(smallest, s.of(0))
+			}
+			now = now.Add(time.Minute)
+		}
+		if smallest != test.want {
+			t.Errorf("%s: the smallest batch has %d jobs, want %d", name, smallest, test.want)
 		}
 	}
 }

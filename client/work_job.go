@@ -281,14 +281,17 @@ func (w *worker) ended(j *job, err error) {
 	}
 	j.endSpan(err)
 	keepsSlot := j.Confirm || len(followUps) > 0 || wait != nil && len(wait.Wait.Children) > 0 // a crash must not make a finished job dead
-	isSnooze := j.batch != nil && err != nil && severity(err) == 0
+	var returned ReturnOptions
+	if j.batch != nil && err != nil {
+		returned = returnAfter(err)
+	}
 	w.mu.Lock()
 	if w.pool != nil {
 		w.pool.ended(took)
 	}
 	isOurs := j.slot >= 0 && !j.over
 	if isOurs && j.batch != nil {
-		w.batches.noteEnd(j, err, isSnooze)
+		w.batches.noteEnd(j, returned)
 	}
 	if j.over = true; isOurs && !keepsSlot {
 		w.freeSlot(j)

@@ -117,7 +117,7 @@ func (w *worker) check(j *job, now time.Time) {
 	case !j.giveUpAt.IsZero() && now.After(j.giveUpAt):
 		j.over = true
 		if j.batch != nil {
-			w.batches.noteEnd(j, context.Cause(j.ctx), false)
+			w.batches.noteEnd(j, ReturnOptions{Error: "it has not returned"})
 		}
 		w.freeSlot(j)
 		process.leave(j)
