@@ -48,7 +48,8 @@ func (f *flow) matchItems(call *StepEntry, items []Message) ([]int, error) {
 		if len(hashes) > 1 && len(hashes) == len(call.Hashes) && !slices.ContainsFunc(hashes, isSaved) {
 			// Timestamps change every item, too. So like call_order, this comes once for a queue.
 			return nil, f.warn("call_items_changed", "", "none of the items of call %q is the same as in an "+
-				"earlier run, so they may get the results of other items. "+adviceForItems, call.Name)
+				"earlier run, but they still get the results by position. Unless only a detail such as a "+
+				"timestamp differs, compute the items in a step", call.Name)
 		}
 	}
 	if saved := max(len(call.Children), len(f.children[call.Name])); saved != len(items) {
