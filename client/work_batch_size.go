@@ -15,8 +15,8 @@ const (
 // Each retry quarters a job's batch, so that a poison job ends up alone. But after an outage, the
 // whole backlog would run in batches of one. So retry batches double while they succeed: from 1,
 // they are back at 100 after 28 calls. And an API that limits tokens can reject every full batch,
-// so all batches halve while they are only snoozed. A snooze counts only after the delay of the
-// last one, because an API that limits requests rejects a whole backlog in each of its windows.
+// so the largest size halves while batches are only snoozed. A snooze counts only after the delay
+// of the last one, because an API that limits requests rejects a whole backlog in each window.
 type batchSizes struct {
 	full                int // the size without any change
 	doublings, halvings int
@@ -38,8 +38,7 @@ type batchOutcome struct {
 // of returns the size for a job that has failed a number of attempts.
 func (s *batchSizes) of(retries int) int {
 	size := max(s.full>>(2*retries), 1)
-	size = min(size<<s.doublings, s.full)
-	return max(size>>s.halvings, 1)
+	return min(size<<s.doublings, s.full>>s.halvings)
 }
 
 // note takes the outcome of a batch. One job that is done makes it a success, because the handler
@@ -48,7 +47,7 @@ func (s *batchSizes) note(o batchOutcome) {
 	most := bits.Len(uint(s.full))
 	switch {
 	case o.done > 0:
-		s.snoozes = 0
+		s.snoozes, s.snoozedUntil = 0, time.Time{}
 		if o.isRetry && countTo(successesToDouble, &s.retrySuccesses) {
 			s.doublings = min(s.doublings+1, most)
 		}
