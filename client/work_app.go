@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
+	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 func init() {
@@ -19,6 +20,16 @@ func init() {
 			output.isInBatch = true
 		}
 	}
+	apphook.UseEdition = func(d any, e edition.Edition) {
+		if output := d.(Delivery).output; output != nil && e != 0 && e != output.edition {
+			output.edition = e
+		}
+	}
+	apphook.RequireEditions = func(ctx context.Context, c any) error {
+		return c.(*Client).requireLevel(ctx, editionLevel, "edition")
+	}
+	apphook.CheckSpelling = func(d, into any, e edition.Edition) error { return checkSpelling(d.(Delivery), into, e) }
+	apphook.PausesGroup = func(err error) bool { return longestPauseIn(err, ScopeGroup) != nil }
 	apphook.ShareError = func(err error, jobs int) error {
 		if jobs > 1 && returnAfter(err).Dead {
 			return batchError{err}

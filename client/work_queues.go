@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
-	"github.com/fastqueue/fastqueue/client/internal/batchcall"
+	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 // Handler is a queue of WorkQueues, and the function for its jobs.
@@ -53,9 +53,12 @@ func (c *Client) WorkQueues(ctx context.Context, o WorkerOptions, handlers ...Ha
 	for i, h := range handlers {
 		own := o
 		own.Concurrency, own.TimeLimit = min(cmp.Or(h.Concurrency, o.Concurrency), o.Concurrency), cmp.Or(h.TimeLimit, o.TimeLimit)
+		if ofType, ok := ctx.Value(apphook.EditionOf(h.Queue)).(edition.Edition); ok {
+			own.Edition = int(ofType)
+		}
 		workers[i] = c.newWorker(ctx, h.Queue, own, h.Job, mu)
 		if b, ok := ctx.Value(apphook.BatchOf(h.Queue)).(apphook.Batch); ok {
-			workers[i].batches = &batcher{b, workers[i], map[*batchcall.Call]int{}}
+			workers[i].batches = newBatcher(workers[i], b)
 			workers[i].job = h.Job // without middleware
 		}
 	}
@@ -89,7 +92,7 @@ func checkHandlers(o WorkerOptions, handlers []Handler) error {
 			return fmt.Errorf("queue %q has two handlers: give each queue only one", h.Queue)
 		}
 	}
-	return nil
+	return edition.Edition(o.Edition).Check()
 }
 
 // around returns a job within the middleware, which can be nil.
@@ -145,6 +148,10 @@ func (d *Delivery) warnOfSwallowedRetry() error {
 		if wait, decided := f.outcome(nil); wait != nil || decided != nil {
 			return nil // middleware cannot change what the steps have decided
 		}
+	}
+	if d.output.edition.FailsSwallowedRetries() && !isSilenced("swallowed_retry") {
+		return errors.New("swallowed_retry: middleware has dropped a RetryAfter, so the job would count as " +
+			"done. Return the error of next, or add swallowed_retry to FASTQUEUE_SILENCE")
 	}
 	facts := d.output.host.facts()
 	const text = "middleware has dropped a RetryAfter, so the job counts as done, and does not " +

@@ -49,6 +49,10 @@ func Attempts(n int) StepOption { return func(o *stepOptions) { o.attempts = n }
 // not wait for it. If one of them fails the attempt, the next run returns the failure without calling run. Before
 // version 0.5, the step runs again then.
 //
+// In edition 2, a new step begins only after this run has reached the job's newest entry. Otherwise
+// the code has changed, and the attempt fails with "code_changed". See Has. And if T is any, a step
+// whose value is not JSON is saved as done. Step then returns a placeholder that cannot be used.
+//
 // The messages that run gives to d.Send are sent with the save, exactly once.
 //
 // Step needs a cluster of version 0.4, and panics outside a job of Work or clienttest.Run.
@@ -65,6 +69,11 @@ func Step[T any](ctx context.Context, d Delivery, name string, run func(context.
 		if err == nil {
 			err = json.Unmarshal(text, &saved) // once it is saved, no run could go on
 		}
+		if err != nil && canSkipValue[T](f) {
+			mistake = f.warnLocking("step_value_changes", name, "step %q is saved without its value, which "+
+				"cannot pass through JSON: %v. Use d.Do, or return only the data that you need", name, err)
+			return unsavedText(value), nil
+		}
 		if err != nil {
 			return "", unsavable{err}
 		}
@@ -76,7 +85,7 @@ func Step[T any](ctx context.Context, d Delivery, name string, run func(context.
 		return string(text), nil
 	})
 	if err = cmp.Or(err, mistake); err == nil {
-		err = f.decode(text, &value, "the value of step", name)
+		err = f.decodeStep(text, &value, name)
 	}
 	return value, err
 }
@@ -94,7 +103,7 @@ func (d *Delivery) Has(name string) bool {
 	f := d.flow()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.names[name]
+	return f.names[name] || f.check.hasPresent(name)
 }
 
 // unsavable is the error of a value that cannot pass through JSON.
@@ -129,6 +138,9 @@ func (f *flow) beginStep(ctx context.Context, name string, o rollbackOptions) (*
 	f.check.reach(name, o)
 	if e := f.named[name]; e != nil && e.Voided == nil {
 		return e, f.warnIfForeign(e)
+	}
+	if err := f.checkChange(KindStep, name); err != nil {
+		return nil, err
 	}
 	if f.check != nil {
 		return nil, f.check.haltAtStep(name)
@@ -174,6 +186,7 @@ func (f *flow) attemptStep(ctx context.Context, s *StepOutcome, o stepOptions, r
 		if try.Error == "" && f.isCommit(s.Name) { // the counter of a commit stores only a GiveUp
 			return nil, f.commitUnknown(s.Name, s.Error)
 		}
+		try.hasGivenUp = try.Error != "" && (!try.isMarkedTechnical() || f.isCommit(s.Name))
 		return f.failForGood(*s, try), nil
 	}
 	if err := f.countTry(ctx, try); err != nil {
@@ -186,7 +199,7 @@ func (f *flow) attemptStep(ctx context.Context, s *StepOutcome, o stepOptions, r
 	})
 	endSpan(err)
 	if err == nil {
-		return nil, f.save(*s, sends)
+		return nil, f.save(stepOutcome{StepOutcome: *s}, sends)
 	}
 	if bad, ok := errors.AsType[unsavable](err); ok {
 		return nil, f.endLocking(invalidStep("the value of step %q cannot pass through JSON: %v", s.Name, bad))
@@ -198,8 +211,8 @@ func (f *flow) attemptStep(ctx context.Context, s *StepOutcome, o stepOptions, r
 }
 
 // save stores the outcome of a step and sends its messages, or ends the run.
-func (f *flow) save(s StepOutcome, sends []FollowUp) error {
-	if err := f.reserve(s); err != nil {
+func (f *flow) save(s stepOutcome, sends []FollowUp) error {
+	if err := f.reserve(s.StepOutcome); err != nil {
 		return err
 	}
 	if err := f.host.saveStep(s, sends); err != nil {
@@ -207,7 +220,8 @@ func (f *flow) save(s StepOutcome, sends []FollowUp) error {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.attempt, f.names[s.Name] = 1, true
+	f.attempt, f.names[s.Name], f.technical[s.Name] = 1, true, s.isTechnical
+	f.catchUp()
 	return nil
 }
 

@@ -47,6 +47,8 @@ func TestWithNode(t *testing.T) {
 		"target": testMissingTarget, "unknown": testUnknownOutcome, "check": testCheck,
 		"compensation": testCompensation, "check of a saga": testCheckOfASaga,
 		"late": testLateHandler, "advice": testAdviceAfterPrune, "missing key": testMissingKey,
+		"edition": testEdition, "edition in an old cluster": testEditionInOldCluster, "check of a retry": testCheckOfARetry,
+		"mixed groups": testPauseOfMixedGroups,
 	} {
 		t.Run(name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -30,6 +30,8 @@ type Attempt struct {
 	Compensations []client.FollowUp // those that the rollback has sent
 	Held          []client.FollowUp // the compensations that a failed or dead job keeps
 
+	Compensates []client.Compensated // what each of Compensations gets as Delivery.Compensates, without a Queue
+
 	Pause client.PauseScope // what the job has paused; empty: nothing
 }
 
@@ -59,6 +61,7 @@ func Run(ctx context.Context, d client.Delivery, job func(context.Context, clien
 	run := dryrun.NewAttempt(&w)
 	for {
 		o := runOnce(ctx, run, d, job)
+		w.edition = o.Edition
 		returned, _ := o.Return.(client.ReturnOptions)
 		saved, _ := o.Saved.([]client.StepEntry)
 		sent, _ := o.Sent.([]client.FollowUp)
