@@ -17,6 +17,7 @@ public final class ClientOptions {
   Codec codec;
   Tracer tracer;
   boolean appDefaults;
+  Edition edition = Edition.ONE;
   Runnable beforeSend;
 
   ClientOptions() {}
@@ -104,6 +105,16 @@ public final class ClientOptions {
   /** Gives new queues the settings of App, and retries invalid payloads and missing queues. */
   public ClientOptions appDefaults(boolean isOn) {
     this.appDefaults = isOn;
+    return this;
+  }
+
+  /**
+   * The rules for which the program is written: 1 or 2. Edition 2 includes {@link #appDefaults},
+   * and applies to the queues that this client creates and to their workers. Creating such a queue
+   * needs a cluster of version 0.7. Default: 1.
+   */
+  public ClientOptions edition(int edition) {
+    this.edition = Edition.of(edition);
     return this;
   }
 

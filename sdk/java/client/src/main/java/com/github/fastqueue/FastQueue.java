@@ -80,6 +80,11 @@ public final class FastQueue {
     return settings.appDefaults;
   }
 
+  /** Returns the {@link ClientOptions#edition} of this client. */
+  public int edition() {
+    return settings.edition.number;
+  }
+
   /** Names whichever set has this name, without a request. */
   public JobSet set(String name) {
     return new JobSet(this, name);

@@ -55,6 +55,7 @@ public final class Job {
   final Host host;
   final Delivery delivery;
   final StepRules rules;
+  final Edition edition; // of the program, which can differ from that of the queue
   final Settings settings;
   final Format<?> payloads;
   String origin = ""; // where its handler was registered, for warnings
@@ -84,6 +85,11 @@ public final class Job {
   }
 
   Job(JobQueue<?, ?> queue, Fields message, Host host, Delivery delivery) {
+    this(queue, message, host, delivery, queue.client.settings.edition);
+  }
+
+  Job(JobQueue<?, ?> queue, Fields message, Host host, Delivery delivery, Edition edition) {
+    this.edition = edition;
     this.queue = queue;
     this.settings = queue.client.settings;
     this.payloads = queue.payloads;

@@ -17,6 +17,9 @@ public final class Mistakes {
   private static final Pattern LIBRARY =
       Pattern.compile("(com\\.github\\.fastqueue|org\\.springframework|java|jdk|sun)\\.");
 
+  /** A correct program can get these, so they are only warnings in strict mode, too. */
+  private static final Set<String> NEVER_ERRORS = Set.of("call_order", "edition_mismatch");
+
   private final Map<String, Set<String>> keysByCode = new ConcurrentHashMap<>();
 
   /** Warns once for each key, or for each calling line if that is null. Strict mode throws. */
@@ -27,7 +30,7 @@ public final class Mistakes {
   /** {@code origin} is the place to name if the stack has only frames of libraries. */
   void report(
       String code, String key, String text, String origin, Consumer<RuntimeException> fail) {
-    boolean isStrict = isStrict() && !code.equals("call_order"); // a correct program can get it
+    boolean isStrict = isStrict() && !NEVER_ERRORS.contains(code);
     if (isSilenced(code) || !(isStrict || isNew(code, key == null ? place(origin) : key))) {
       return;
     }

@@ -42,7 +42,9 @@ final class QueueSetup {
     try {
       configure("POST", "/v1/queues", named);
     } catch (FastQueueException e) {
-      if (!e.is("queue_exists") && !e.is("forbidden")) {
+      if (e instanceof FastQueueException.Upgrade && named.containsKey("edition") && exists()) {
+        Log.warn("Queue " + name + " stays as it is. " + e.getMessage());
+      } else if (!e.is("queue_exists") && !e.is("forbidden")) {
         throw e;
       }
       if (!expected.isEmpty() || e.is("forbidden")) {
@@ -61,7 +63,20 @@ final class QueueSetup {
       all.putIfAbsent("max_attempts", 20);
       all.putIfAbsent("max_retry_delay", Math.max(3600, Fields.of(fields).number("retry_delay")));
     }
+    if (api.settings.edition.includesAppDefaults() && !Fields.of(fields).flag("topic")) {
+      all.putIfAbsent("edition", api.settings.edition.number);
+      all.remove("edition", Edition.ONE.number); // the default, which older clusters would reject
+    }
     return all;
+  }
+
+  private boolean exists() {
+    try {
+      details(api, name);
+      return true;
+    } catch (FastQueueException.NotFound e) {
+      return false;
+    }
   }
 
   boolean isTemporary() {

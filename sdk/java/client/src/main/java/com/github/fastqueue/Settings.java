@@ -22,6 +22,7 @@ final class Settings {
   final Transport transport = new Transport(this::newHttpClient);
   final Mistakes mistakes = new Mistakes();
   final boolean appDefaults;
+  final Edition edition;
   final Runnable beforeSend;
 
   private final SSLContext sslContext;
@@ -45,7 +46,8 @@ final class Settings {
                 file(null, env.get("FASTQUEUE_API_KEY_FILE")));
     codec = Objects.requireNonNullElseGet(options.codec, Codec::standard);
     tracing = new Tracing(options.tracer);
-    appDefaults = options.appDefaults;
+    edition = options.edition;
+    appDefaults = options.appDefaults || edition.includesAppDefaults();
     beforeSend = Objects.requireNonNullElse(options.beforeSend, () -> {});
     sslContext = options.sslContext;
     caFile = file(options.caFile, env.get("FASTQUEUE_CA_FILE"));

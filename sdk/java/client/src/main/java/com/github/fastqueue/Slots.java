@@ -201,13 +201,13 @@ final class Slots {
   /** Takes jobs whose leases have begun at a time. Returns false if they are too old to begin. */
   boolean deliver(List<Fields> messages, double leased, int maxAttempts, Delivery delivery) {
     saves.maxAttempts = maxAttempts;
+    StepWarnings.checkEdition(queue, options.edition, delivery);
     double now = Clock.now();
     double renewAt = leased + options.visibility / 2.0;
     List<Lease> leases =
         messages.stream()
-            .map(
-                message ->
-                    new Lease(new Job(queue, message, saves, delivery), now, leased, renewAt))
+            .map(message -> new Job(queue, message, saves, delivery, options.edition))
+            .map(job -> new Lease(job, now, leased, renewAt))
             .toList();
     synchronized (GATE) {
       held += leases.size();
@@ -232,7 +232,10 @@ final class Slots {
 
   /** The job needs no free slot, because all are free when it begins. */
   private void addAlone(Lease lease, double now) {
-    String why = "must run alone in its last attempt, because an earlier lease has expired. ";
+    String why =
+        "must run alone"
+            + (lease.isLast ? " in its last attempt" : "")
+            + ", because an earlier lease has expired. ";
     boolean isNew = GATE.budget.note(lease.job.id(), now);
     double wait = GATE.closeFor(lease, now);
     if (wait > 0 && GATE.running > 0) {

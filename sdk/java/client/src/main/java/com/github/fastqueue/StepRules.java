@@ -12,7 +12,8 @@ enum StepRules {
     if (!delivery.has("Workflow")) {
       return OLD_CLUSTER;
     }
-    return delivery.flag("Workflow") ? WORKFLOW : STANDARD;
+    boolean isImplied = Edition.ofQueue(delivery.count("Edition")).includesWorkflow();
+    return isImplied || delivery.flag("Workflow") ? WORKFLOW : STANDARD;
   }
 
   boolean hasLevel4() {

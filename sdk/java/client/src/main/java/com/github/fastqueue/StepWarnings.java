@@ -13,6 +13,17 @@ final class StepWarnings {
 
   private StepWarnings() {}
 
+  static void checkEdition(JobQueue<?, ?> queue, Edition program, Delivery delivery) {
+    int actual = Math.max(delivery.edition(), 1);
+    if (actual != program.number) {
+      String text =
+          "The %s has edition %s, but its worker has edition %s. Unless a deploy is under way,"
+              + " change the worker, or run \"fastqueue queue update %s --edition %s\".";
+      String filled = text.formatted(queue, actual, program.number, queue.name(), program.number);
+      queue.client.settings.mistakes.report("edition_mismatch", queue.name(), filled);
+    }
+  }
+
   static void tooManyAttempts(Job job, String name, int attempts, int maxAttempts) {
     String text =
         "step \"%s\" has %s attempts, but the queue's max_attempts ends it after %s."

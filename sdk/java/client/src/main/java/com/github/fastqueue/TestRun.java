@@ -90,10 +90,12 @@ public final class TestRun<I, O> {
   private String stopReason;
   private boolean stopsAtStep;
   private int maxRestarts = 100;
+  private Edition edition;
 
   private TestRun(JobQueue<I, O> queue, Handler<I, O> handler) {
     this.queue = queue;
     this.handler = handler;
+    this.edition = queue.client.settings.edition;
   }
 
   /** Prepares a run. The queue gives its name and its types, and gets no request. */
@@ -104,6 +106,12 @@ public final class TestRun<I, O> {
   /** Gives the job a key, a group, a set or attributes. */
   public TestRun<I, O> options(Consumer<SendOptions> options) {
     this.options = options;
+    return this;
+  }
+
+  /** Sets the edition of the handler and its queue. Default: {@link ClientOptions#edition}. */
+  public TestRun<I, O> edition(int edition) {
+    this.edition = Edition.of(edition);
     return this;
   }
 
@@ -188,7 +196,7 @@ public final class TestRun<I, O> {
     host.stopAt(stopAt, stopReason, stopsAtStep);
     int restarts = 0;
     for (int attempt = failures.size() + 1; ; attempt = 1) {
-      var job = new Job(queue, message(sent, attempt, restarts, host), host, StepRules.STANDARD);
+      var job = job(message(sent, attempt, restarts, host), host);
       try {
         Ending ending = handling.attempt(job);
         Fields request = Fields.of(ending.fields());
@@ -228,7 +236,7 @@ public final class TestRun<I, O> {
       var run = of(queue, null).id(new UUID(0, jobs.size() + 1L).toString());
       var host = new Rehearsal(0, queue.client.settings.codec, List.of(), Map.of());
       Fields message = run.message(queue.outgoing(payload, run.options), 1, 0, host);
-      jobs.add(new Job(queue, message, host, StepRules.STANDARD));
+      jobs.add(run.job(message, host));
     }
     var errors = new HashMap<Job, Throwable>();
     var done = new BatchHandling<>(queue, handler, data.size(), 0).attempt(jobs, errors);
@@ -242,6 +250,10 @@ public final class TestRun<I, O> {
     }
     O result = queue.results.decodeStored((String) end.fields().getOrDefault("Result", ""));
     return host.result(result, null, job.followUps.list());
+  }
+
+  private Job job(Fields message, Rehearsal host) {
+    return new Job(queue, message, host, Delivery.forTest(edition), edition);
   }
 
   private Fields message(Outgoing sent, int attempt, int restarts, Rehearsal host) {

@@ -15,6 +15,7 @@ public final class WorkOptions {
   double drainTime = 30;
   boolean untilEmpty;
   boolean keepSlot;
+  Edition edition;
   ThreadFactory threadFactory;
   Runnable beforeStep = () -> {};
   Middleware aroundStep = (job, next) -> next.call();
@@ -75,6 +76,15 @@ public final class WorkOptions {
    */
   public WorkOptions keepSlot() {
     keepSlot = true;
+    return this;
+  }
+
+  /**
+   * The rules for which the handler is written: 1 or 2. Give its queue the same edition. Default:
+   * {@link ClientOptions#edition}.
+   */
+  public WorkOptions edition(int edition) {
+    this.edition = Edition.of(edition);
     return this;
   }
 

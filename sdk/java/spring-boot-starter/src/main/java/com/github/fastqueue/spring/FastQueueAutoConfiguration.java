@@ -73,6 +73,7 @@ public final class FastQueueAutoConfiguration {
     return FastQueue.create(
         o -> {
           o.codec(codec).tracer(tracer).appDefaults(properties.appDefaults());
+          o.edition(properties.edition());
           if (Listener.HAS_TRANSACTIONS) {
             var mistakes = new Mistakes();
             o.beforeSend(() -> Transactions.checkSend(mistakes));
@@ -121,6 +122,10 @@ public final class FastQueueAutoConfiguration {
       FastQueueProperties properties,
       Environment environment,
       ConfigurableApplicationContext context) {
+    if (properties.edition() != 1 && properties.edition() != client.edition()) {
+      String text = "fastqueue.edition needs edition(%s) in your own FastQueue bean.";
+      throw new ListenerException(text.formatted(properties.edition()), null);
+    }
     if (properties.appDefaults() && !client.hasAppDefaults()) {
       throw new ListenerException(
           "fastqueue.app-defaults needs appDefaults(true) in your own FastQueue bean.", null);

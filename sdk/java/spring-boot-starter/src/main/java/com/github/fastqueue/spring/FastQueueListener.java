@@ -72,6 +72,14 @@ public @interface FastQueueListener {
   boolean create() default false;
 
   /**
+   * The rules for which this listener is written, and the edition of a queue that it creates.
+   * Default: the property {@code fastqueue.edition}.
+   *
+   * @return 1 or 2
+   */
+  String edition() default "";
+
+  /**
    * Whether payloads and results are plain text instead of JSON. Both are then strings.
    *
    * @return true for plain text

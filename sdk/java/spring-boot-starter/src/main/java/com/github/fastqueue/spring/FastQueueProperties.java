@@ -20,6 +20,7 @@ import org.springframework.boot.convert.DurationUnit;
  * @param listeners Settings for all listeners.
  * @param outbox Settings for sends in a transaction.
  * @param appDefaults Whether queues and listeners get the safe settings and retry rules of App.
+ * @param edition Rules for which the application is written: 1 or 2, which includes app-defaults.
  */
 @ConfigurationProperties(prefix = "fastqueue", ignoreUnknownFields = false)
 public record FastQueueProperties(
@@ -31,11 +32,26 @@ public record FastQueueProperties(
     @DefaultValue Ssl ssl,
     @DefaultValue Listeners listeners,
     @DefaultValue Outbox outbox,
-    boolean appDefaults) {
+    boolean appDefaults,
+    @DefaultValue("1") int edition) {
 
   /** Takes all properties. */
   @ConstructorBinding
   public FastQueueProperties {}
+
+  /** Chooses edition 1. */
+  public FastQueueProperties(
+      List<String> url,
+      String apiKey,
+      String apiKeyFile,
+      Duration timeout,
+      Duration retryTimeout,
+      Ssl ssl,
+      Listeners listeners,
+      Outbox outbox,
+      boolean appDefaults) {
+    this(url, apiKey, apiKeyFile, timeout, retryTimeout, ssl, listeners, outbox, appDefaults, 1);
+  }
 
   /** Leaves appDefaults off. */
   public FastQueueProperties(

@@ -58,6 +58,7 @@ final class Listener {
   private final JobQueue<Object, Object> queue;
   private final boolean isBatch;
   private final int concurrency;
+  private final int edition;
   private final Duration timeLimit;
   private final String scheduleName;
   private final Runnable writeSchedule;
@@ -86,6 +87,8 @@ final class Listener {
     queue = annotation.text() ? textQueue() : jsonQueue();
     concurrency =
         parseCount("concurrency", resolveOr(annotation.concurrency(), isBatch ? "2" : "1"));
+    String defaultEdition = String.valueOf(shared.client().edition());
+    edition = parseCount("edition", resolveOr(annotation.edition(), defaultEdition));
     timeLimit = parseDuration("timeLimit", resolve(annotation.timeLimit()));
     newWorker(); // checks the ranges of the options
     var schedule = AnnotatedElementUtils.findMergedAnnotation(annotated, FastQueueSchedule.class);
@@ -111,7 +114,7 @@ final class Listener {
     try {
       restoreQueue();
       if (annotation.create() || shared.createsQueues() || shared.client().hasAppDefaults()) {
-        queue.create();
+        queue.create(edition == shared.client().edition() ? s -> {} : s -> s.edition(edition));
       }
       writeSchedule.run();
     } catch (FastQueueException e) {
@@ -168,7 +171,7 @@ final class Listener {
   }
 
   private void configure(WorkOptions options) {
-    options.concurrency(concurrency).timeLimit(timeLimit);
+    options.concurrency(concurrency).timeLimit(timeLimit).edition(edition);
     if (HAS_MDC && !isBatch) {
       options.middleware((job, next) -> restoreMdc(next));
     }

@@ -1,0 +1,35 @@
+package com.github.fastqueue;
+
+/**
+ * The rules for which a program or a queue is written. Edition 1 has those of version 0.6, on which
+ * programs rely. This file names each rule of edition 2, and other code asks for a rule by name.
+ */
+enum Edition {
+  ONE(1),
+  TWO(2);
+
+  final int number;
+
+  Edition(int number) {
+    this.number = number;
+  }
+
+  static Edition of(int number) {
+    return Checks.range("edition", number, ONE.number, TWO.number) == ONE.number ? ONE : TWO;
+  }
+
+  /** Returns the edition that a node has named, which can be missing (0) or newer than these. */
+  static Edition ofQueue(int number) {
+    return number >= TWO.number ? TWO : ONE;
+  }
+
+  /** The client has the defaults of App, and new queues get its edition. */
+  boolean includesAppDefaults() {
+    return this == TWO;
+  }
+
+  /** The queue follows the rules of the setting workflow. */
+  boolean includesWorkflow() {
+    return this == TWO;
+  }
+}
