@@ -100,6 +100,8 @@ final class ChildCalls {
     boolean lacksRoom = ends.stream().anyMatch(end -> end.text("Error").equals(TOO_LARGE));
     String roomAdvice = lacksRoom ? StepLimits.resultTooLarge(flow.job) : "";
     boolean isMatched = positions.size() == ends.size();
+    boolean isTechnical =
+        ends.stream().allMatch(end -> end.text("Error").isEmpty() || end.flag("Technical"));
     var results = new ArrayList<ChildResult<O>>();
     for (int i = 0; i < ends.size(); i++) {
       Fields end = ends.get(isMatched ? positions.get(i) : i);
@@ -117,6 +119,7 @@ final class ChildCalls {
         int index = isMatched ? i : end.count("Index");
         String advice = reason.equals(TOO_LARGE) ? roomAdvice : "";
         var failure = new ChildFailed(name, index, end.text("MessageId"), reason, advice);
+        failure.isTechnical = isTechnical;
         results.add(new ChildResult<>(null, failure));
       }
     }

@@ -21,6 +21,14 @@ record Delivery(StepRules rules, boolean hasLevel5, long skippedMillis, int edit
         frame.count("Edition"));
   }
 
+  boolean hasLevel6() {
+    return edition > 0;
+  }
+
+  boolean holdsTechnicalFailures() {
+    return Edition.ofQueue(edition).holdsTechnicalFailures();
+  }
+
   /** Returns what a test without a node pretends. */
   static Delivery forTest(Edition edition) {
     StepRules rules = edition.includesWorkflow() ? StepRules.WORKFLOW : StepRules.STANDARD;

@@ -32,4 +32,9 @@ enum Edition {
   boolean includesWorkflow() {
     return this == TWO;
   }
+
+  /** The queue rolls a job back only for a decision or a deadline. */
+  boolean holdsTechnicalFailures() {
+    return this == TWO;
+  }
 }

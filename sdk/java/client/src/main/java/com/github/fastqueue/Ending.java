@@ -38,6 +38,11 @@ record Ending(
     return failure(reason).with(Map.of("Dead", true));
   }
 
+  /** Makes a job dead, although neither a decision nor a deadline is the cause. */
+  static Ending technicalDeath(Job job, String reason) {
+    return dead(reason).with(job.delivery.hasLevel6() ? Map.of("Technical", true) : Map.of());
+  }
+
   /** Throws GiveUp for a result that cannot be stored, because another attempt would fail, too. */
   static Ending afterReturn(Job job, Object value, Format<?> results) {
     if (job.message.has("Steps") && job.diedIn().isEmpty()) {
@@ -84,7 +89,8 @@ record Ending(
     boolean isMisfit = flow == null && Reason.describe(error).startsWith("invalid_payload:");
     if (decision instanceof GiveUp && !(isMisfit && job.settings.appDefaults)) {
       Log.error(job + " is dead: " + Reason.describe(error));
-      return dead(Reason.describe(error)).with(flow == null ? Map.of() : flow.voidedByRetry(error));
+      return technicalDeath(job, Reason.describe(error))
+          .with(flow == null ? Map.of() : flow.voidedByRetry(error));
     }
     if (JobCancelled.DRAINED.equals(cause)) {
       Log.warn(job + " returns to its queue, because the worker is stopping");
@@ -116,12 +122,23 @@ record Ending(
     return GiveUp.isFromUser(error) || flow.uncaught(error) != null;
   }
 
+  /** Reports whether a decision or a deadline is the cause of a {@link #isHandlersFailure}. */
+  static boolean isDecided(Job job, Throwable error) {
+    return GiveUp.isFromUser(error) || !job.flow().uncaughtFailure(error).isTechnical;
+  }
+
+  /** Reports whether the queue keeps the compensations after a {@link #isHandlersFailure}. */
+  static boolean isHeld(Job job, Throwable error) {
+    return job.delivery.holdsTechnicalFailures() && !isDecided(job, error);
+  }
+
   private static Ending afterHandlersFailure(Job job, Throwable error) {
     StepWarnings.droppedFollowUps(job);
     boolean rollsBack = job.flow().rollback.canRollBack();
-    String fate = job + (rollsBack ? " rolls back" : " is dead");
-    Ending ending =
-        dead(Reason.describe(error)).with(rollsBack ? Map.of("RollBack", true) : Map.of());
+    String fate = job + (rollsBack && !isHeld(job, error) ? " rolls back" : " is dead");
+    String reason = Reason.describe(error);
+    Ending death = isDecided(job, error) ? dead(reason) : technicalDeath(job, reason);
+    Ending ending = death.with(rollsBack ? Map.of("RollBack", true) : Map.of());
     String uncaught = job.flow().uncaught(error);
     if (uncaught == null) {
       Log.error(fate + ": " + Reason.describe(error));

@@ -404,7 +404,8 @@ final class Flow {
   Ending decided() {
     End end = ended;
     if (end != null && end.error() instanceof GiveUp) {
-      return Ending.dead(Reason.describe(end.error())).with(voidedByRetry(end.error()));
+      return Ending.technicalDeath(job, Reason.describe(end.error()))
+          .with(voidedByRetry(end.error()));
     }
     boolean hasHungStep = end != null && end.isWait() && hasRunningStep;
     return hasHungStep ? null : endingOf(end);
@@ -519,13 +520,20 @@ final class Flow {
    * steps that have failed together, it names the first, because a retry begins there.
    */
   String uncaught(Throwable error) {
+    FlowFailure failure = uncaughtFailure(error);
+    if (failure instanceof StepFailed) {
+      return locked(() -> retryFrom.getOrDefault(failure.name(), failure.name()));
+    }
+    return failure == null ? null : failure.name();
+  }
+
+  /** Returns the failure of an entry that is the handler's error or its cause, or null. */
+  FlowFailure uncaughtFailure(Throwable error) {
     return locked(
         () -> {
           for (Throwable one : ended == null ? Reason.chain(error) : List.<Throwable>of()) {
             if (one instanceof FlowFailure failure && names.contains(failure.name())) {
-              return one instanceof StepFailed
-                  ? retryFrom.getOrDefault(failure.name(), failure.name())
-                  : failure.name();
+              return failure;
             }
           }
           return null;

@@ -8,6 +8,9 @@ public abstract sealed class FlowFailure extends RuntimeException
     permits StepFailed, SignalTimeout, ChildFailed {
   private final String name;
 
+  /** Neither a decision nor a deadline is the cause. */
+  boolean isTechnical;
+
   FlowFailure(String name, String message) {
     super(message);
     this.name = name;

@@ -186,7 +186,8 @@ final class Rehearsal implements Host {
     if (commit != null && !isCommitted && Reason.decision(error) instanceof GiveUp) {
       return result(null, new GiveUp("commit_unknown: " + Reason.describe(error)), List.of());
     }
-    if (canRollBack() && (stop != null || Ending.isHandlersFailure(job, error))) {
+    boolean failureRollsBack = Ending.isHandlersFailure(job, error) && !Ending.isHeld(job, error);
+    if (canRollBack() && (stop != null || failureRollsBack)) {
       sent.addAll(held.values());
       add("rollback", "", Map.of("Error", stop != null ? stopReason : Reason.describe(error)));
     }
@@ -294,6 +295,7 @@ final class Rehearsal implements Host {
         end.put("Error", "timeout");
       } else if (given.get(i) instanceof Throwable error) {
         end.put("Error", "dead: " + Reason.message(error));
+        end.put("Technical", !GiveUp.isFromUser(error));
       } else {
         end.putAll(value(queue.results, given.get(i)));
       }

@@ -73,7 +73,7 @@ record Rejection(Job job, Ending ending, FastQueueException error) {
 
   /** The job is dead if another run would end in the same way. */
   Ending instead() {
-    return isFinal() ? Ending.dead(reason()) : Ending.failure(reason());
+    return isFinal() ? Ending.technicalDeath(job, reason()) : Ending.failure(reason());
   }
 
   boolean isFinal() {

@@ -121,7 +121,9 @@ final class Step<T> {
     if (flow.awaitOthers()) {
       throw flow.leave(null);
     }
-    throw new StepFailed(name, entry.text("Error"));
+    var failure = new StepFailed(name, entry.text("Error"));
+    failure.isTechnical = entry.flag("Technical");
+    throw failure;
   }
 
   /** The next run gets a new failure. An older one is a GiveUp, or the runs might never end. */
@@ -159,7 +161,7 @@ final class Step<T> {
     fields.put("Name", name);
     String earlier = tries.earlierFailure();
     if (earlier != null) {
-      return saveFailure(new GiveUp(earlier).fromLibrary());
+      return saveFailure(new GiveUp(earlier).fromLibrary(), !tries.hasKeptDecision());
     }
     end = tries.needsCounter() || rollback.isUsed() ? countTry() : null;
     if (end != null) {
@@ -305,6 +307,13 @@ final class Step<T> {
   }
 
   private Flow.End saveFailure(Throwable error) {
+    return saveFailure(error, error instanceof StepTimer.Expired || !GiveUp.isFromUser(error));
+  }
+
+  private Flow.End saveFailure(Throwable error, boolean isTechnical) {
+    if (isTechnical && job.delivery.hasLevel6()) {
+      fields.put("Technical", true);
+    }
     String reason = Reason.shortened(Reason.describe(error));
     fields.put("Error", reason);
     lastFailure = error;
@@ -356,7 +365,7 @@ final class Step<T> {
   }
 
   private Flow.End keepAndSave(String reason, boolean mayBeFromStop) {
-    Flow.End end = tries.keepFailure(reason, mayBeFromStop);
+    Flow.End end = tries.keepFailure(reason, fields.containsKey("Technical"), mayBeFromStop);
     if (end == null) {
       end = awaitTurn(false);
     }

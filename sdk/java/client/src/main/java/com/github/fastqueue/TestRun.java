@@ -157,7 +157,10 @@ public final class TestRun<I, O> {
     return this;
   }
 
-  /** Gives a call a result, an exception or {@link #TIMEOUT} for each of its children. */
+  /**
+   * Gives a call a result, an exception or {@link #TIMEOUT} for each of its children. An exception
+   * other than {@link GiveUp} stands for a child that has used up its attempts.
+   */
   public TestRun<I, O> children(String name, List<?> ends) {
     children.put(name, ends);
     return this;

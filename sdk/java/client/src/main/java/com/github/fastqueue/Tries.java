@@ -14,12 +14,16 @@ final class Tries {
   private static final List<String> CUT_OFF =
       List.of("lease_expired", "time_limit:", "process_died", JobCancelled.TIME_LIMIT);
 
+  /** Begins a kept failure that is no decision, because a counter has no field for that. */
+  private static final String TECHNICAL = "technical: ";
+
   private final Job job;
   private final String name;
   private final int attempts;
   private int count;
   private boolean canTakeBack;
   private String keptFailure;
+  private boolean hasKeptDecision;
 
   /** The counter is that of the delivery, or null. With 0 attempts, nothing is counted. */
   Tries(Job job, String name, int attempts, Fields counter) {
@@ -30,6 +34,16 @@ final class Tries {
       count = counter.count("Count");
       keptFailure = counter.optional("Error").orElse(null);
     }
+    if (keptFailure != null && job.delivery.hasLevel6() && keptFailure.startsWith(TECHNICAL)) {
+      keptFailure = keptFailure.substring(TECHNICAL.length());
+    } else {
+      hasKeptDecision = keptFailure != null;
+    }
+  }
+
+  /** Reports whether the step has given up in an earlier run, which could not save that. */
+  boolean hasKeptDecision() {
+    return hasKeptDecision;
   }
 
   /** Returns the last failure of a step that must not run again, or null. */
@@ -82,11 +96,13 @@ final class Tries {
   }
 
   /** Stores a last failure that cannot be saved yet, so that no later run repeats the step. */
-  Flow.End keepFailure(String error, boolean isUnexpected) {
+  Flow.End keepFailure(String error, boolean isTechnical, boolean isUnexpected) {
     if (keptFailure != null) {
       return null;
     }
-    var counter = Map.<String, Object>of("Name", name, "Count", count, "Error", error);
+    boolean isMarked = isTechnical && job.delivery.holdsTechnicalFailures();
+    String kept = isMarked ? Reason.shortened(TECHNICAL + error) : error;
+    var counter = Map.<String, Object>of("Name", name, "Count", count, "Error", kept);
     Flow.End end = job.host.saveTry(job, counter, isUnexpected);
     if (end == null) {
       canTakeBack = false;
