@@ -57,6 +57,7 @@ final class ChildCalls {
             }
             return List.of();
           }
+          flow.guard.checkWork("call", name);
           if (options.timeout != null) {
             flow.requireLevel4("the timeout of a call");
           }

@@ -37,4 +37,9 @@ enum Edition {
   boolean holdsTechnicalFailures() {
     return this == TWO;
   }
+
+  /** Nothing new begins until a replay has reached the job's newest record. */
+  boolean holdsChangedCode() {
+    return this == TWO;
+  }
 }

@@ -46,6 +46,7 @@ record Ending(
   /** Throws GiveUp for a result that cannot be stored, because another attempt would fail, too. */
   static Ending afterReturn(Job job, Object value, Format<?> results) {
     if (job.message.has("Steps") && job.diedIn().isEmpty()) {
+      job.flow().guard.checkReturn();
       StepWarnings.checkUnreadEnds(job);
     }
     List<Outgoing> followUps = job.followUps.list();

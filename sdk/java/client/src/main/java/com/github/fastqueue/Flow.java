@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 /**
@@ -57,6 +58,7 @@ final class Flow {
   final Job job;
   final int maxAttempts;
   final WaitRecords waits;
+  final ReplayGuard guard;
   final RollbackRecords rollback = new RollbackRecords();
   final ReentrantLock lock = new ReentrantLock();
   volatile boolean hasSaved;
@@ -107,6 +109,7 @@ final class Flow {
     this.maxAttempts = job.host.maxAttempts();
     this.entries = job.message.list("Steps");
     this.waits = new WaitRecords(entries);
+    this.guard = new ReplayGuard(this, job, entries);
     job.message.list("Tries").forEach(counter -> counters.put(counter.text("Name"), counter));
     entries.forEach(entry -> index(entry, entry.text("Kind"), entry.text("Name")));
   }
@@ -141,20 +144,13 @@ final class Flow {
    */
   Fields enter(String noun, String name) {
     boolean isRestart = noun.equals("restart");
-    String what =
-        isRestart ? "job.restart" : noun + " \"" + Text.cut(String.valueOf(name), 200) + "\"";
+    String what = label(noun, name);
     if (currentStep() != null) {
       throw spoil(
           what + " is inside a step, where a replay would skip it. Move it out of the step");
     }
-    if (ended != null || isClosed) {
-      if (ended == null && hasReturned) {
-        StepWarnings.tooLate(job, what);
-      } else if (ended != null && ended.isWait() && !noun.equals("step")) {
-        StepWarnings.secondWait(job, what, ended.ending().waitName());
-      }
-      throw leave(null);
-    }
+    checkOpen(noun, name);
+    stepEnded.signalAll(); // another thread may wait for the replay to get here
     if (job.isInBatch) {
       throw reject(what + " cannot be used in a batch. Move it to a follow-up job");
     }
@@ -186,6 +182,48 @@ final class Flow {
     }
     StepWarnings.checkOrigin(job, noun, known);
     return known;
+  }
+
+  static String label(String noun, String name) {
+    return noun.equals("restart")
+        ? "job.restart"
+        : noun + " \"" + Text.cut(String.valueOf(name), 200) + "\"";
+  }
+
+  /** Leaves the handler if nothing can begin any more. Needs the lock, like the next two. */
+  void checkOpen(String noun, String name) {
+    if (ended != null || isClosed) {
+      if (ended == null && hasReturned) {
+        StepWarnings.tooLate(job, label(noun, name));
+      } else if (ended != null && ended.isWait() && !noun.equals("step")) {
+        StepWarnings.secondWait(job, label(noun, name), ended.ending().waitName());
+      }
+      throw leave(null);
+    }
+  }
+
+  /** Reports whether this run has got to a step or call. */
+  boolean hasEntered(String name) {
+    return used.contains(name);
+  }
+
+  /** Lets other threads have the lock until something is true, or the run is over. */
+  void awaitUntil(BooleanSupplier isDone) {
+    while (!isDone.getAsBoolean() && ended == null && !isClosed) {
+      stepEnded.awaitUninterruptibly();
+    }
+  }
+
+  void wakeWaiters() {
+    locked(
+        () -> {
+          stepEnded.signalAll();
+          return null;
+        });
+  }
+
+  boolean hasTries(String name) {
+    return counters.containsKey(name);
   }
 
   /** Returns the entry of a call, also a void one, or null. */

@@ -64,6 +64,9 @@ final class Reason {
     if (error instanceof StepTimer.Expired) {
       return error.getMessage() + ": " + describe(error.getCause());
     }
+    if (error instanceof ReplayGuard.CodeChanged) {
+      return error.getMessage();
+    }
     Throwable decision = decision(error);
     if (decision == null) {
       return withStack(error);

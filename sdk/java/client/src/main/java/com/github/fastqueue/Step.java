@@ -137,6 +137,7 @@ final class Step<T> {
   private Fields enter() {
     Fields saved = flow.enter("step", name);
     if (saved == null) {
+      flow.guard.checkWork("step", name);
       if (attempts < 0) {
         throw flow.reject(
             "attempts of step \"" + name + "\" must not be negative, but is " + attempts);

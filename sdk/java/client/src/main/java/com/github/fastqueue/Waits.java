@@ -55,6 +55,7 @@ final class Waits {
         () -> {
           flow.enter("restart", "restart");
           take(flow, "restart", List.of("restart"), List::of);
+          flow.guard.checkNew("restart", "restart");
           flow.requireLevel4("job.restart");
           var restart = new LinkedHashMap<String, Object>();
           restart.put("MessageBody", payload(flow, data));
@@ -136,6 +137,7 @@ final class Waits {
       return end;
     }
     String name = names.get(0);
+    flow.guard.checkNew("wait", name);
     if (delay == null && kind.equals("sleep")) {
       throw flow.reject("wait \"" + name + "\" needs a delay");
     }

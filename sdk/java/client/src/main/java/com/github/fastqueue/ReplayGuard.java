@@ -1,0 +1,106 @@
+package com.github.fastqueue;
+
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/**
+ * Holds a job whose handler no longer matches its records.
+ *
+ * <p>After a deploy has renamed "charge" to "pay", a replay would take the step for new, and charge
+ * again. But unchanged code passes the job's newest record before it gets to anything new. So if
+ * something new comes first, the attempt fails, and the job continues once the code is corrected.
+ */
+final class ReplayGuard {
+  /** Fails the attempt. Its message is the whole reason. */
+  static final class CodeChanged extends RuntimeException {
+    private CodeChanged(String problem, Fields record) {
+      super(
+          "code_changed: %s, but the replay has not reached the job's newest record, %s \"%s\". %s"
+              .formatted(problem, record.text("Kind"), record.text("Name"), REMEDIES));
+    }
+  }
+
+  private static final String REMEDIES =
+      "Restore the old name, or leave a stub under job.has. Guard a new step so that older jobs"
+          + " skip it, and save the condition of a loop in a step.";
+
+  /** Sleeps and signals prove no place in the code, and other records belong to a step or call. */
+  private static final Set<String> LANDMARKS = Set.of("step", "call", "timeout", "stop");
+
+  private static final Set<String> WORK = Set.of("step", "call", "compensation", "commit");
+  private static final long CATCH_UP_SECONDS = 2;
+
+  private final Flow flow;
+  private final List<Fields> entries;
+  private final Fields newest; // null if there is nothing to reach
+
+  ReplayGuard(Flow flow, Job job, List<Fields> entries) {
+    this.flow = flow;
+    this.entries = entries;
+    boolean isOn = job.edition.holdsChangedCode() && job.diedIn().isEmpty();
+    this.newest = isOn ? newestLandmark(entries, job.queue()) : null;
+  }
+
+  /** Ends the run if a step or call has left no trace, and comes too early. Needs the lock. */
+  void checkWork(String noun, String name) {
+    if (isBehind() && !hasBegun(name)) {
+      checkNew(noun, name);
+    }
+  }
+
+  /**
+   * Ends the run if something new comes too early. Another thread may still be on its way to the
+   * newest record, so this first waits for it. Needs the lock.
+   */
+  void checkNew(String noun, String name) {
+    if (!isBehind()) {
+      return;
+    }
+    // Unlike a wait with a timeout, an untimed one lets a ForkJoin pool add a thread.
+    var isLate = new AtomicBoolean();
+    CompletableFuture.delayedExecutor(CATCH_UP_SECONDS, TimeUnit.SECONDS, Runnable::run)
+        .execute(
+            () -> {
+              isLate.set(true);
+              flow.wakeWaiters();
+            });
+    flow.awaitUntil(() -> isLate.get() || !isBehind());
+    flow.checkOpen(noun, name);
+    if (isBehind()) {
+      throw flow.leave(Flow.End.of(new CodeChanged(Flow.label(noun, name) + " is new", newest)));
+    }
+  }
+
+  /** Throws if the handler has returned without the stop, as if nobody had stopped the job. */
+  void checkReturn() {
+    if (flow.locked(this::isBehind) && newest.text("Kind").equals("stop")) {
+      throw new CodeChanged("the handler has returned", newest);
+    }
+  }
+
+  private boolean isBehind() {
+    if (newest == null || flow.hasSaved) {
+      return false;
+    }
+    return WORK.contains(newest.text("Kind"))
+        ? !flow.hasEntered(newest.text("Name"))
+        : flow.waits.unreadEnds().contains(newest);
+  }
+
+  private boolean hasBegun(String name) {
+    return flow.hasTries(name)
+        || entries.stream()
+            .anyMatch(one -> WORK.contains(one.text("Kind")) && one.text("Name").equals(name));
+  }
+
+  private static Fields newestLandmark(List<Fields> entries, String queue) {
+    return entries.stream()
+        .filter(one -> LANDMARKS.contains(one.text("Kind")) && !one.has("Voided"))
+        .filter(one -> one.optional("SavedIn").orElse(queue).equals(queue))
+        .reduce((older, newer) -> newer)
+        .orElse(null);
+  }
+}
