@@ -170,6 +170,11 @@ public final class Job {
     return system("DeadLetterQueueSource");
   }
 
+  /** Returns what the job undoes, if it is a compensation from a cluster of version 0.7. */
+  public Optional<Compensates> compensates() {
+    return Compensates.of(message, settings.codec);
+  }
+
   /** Returns the topic from which the job is a copy. */
   public Optional<String> topic() {
     return message.optional("Topic");

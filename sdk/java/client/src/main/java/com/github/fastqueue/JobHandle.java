@@ -3,6 +3,7 @@ package com.github.fastqueue;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 
@@ -51,6 +52,11 @@ public final class JobHandle<O> {
    */
   public JobStatus status() {
     return JobStatus.of(peek(0, Clock.NEVER));
+  }
+
+  /** Asks the cluster for what {@link Job#compensates} returns in the job. */
+  public Optional<Compensates> compensates() {
+    return Compensates.of(peek(0, Clock.NEVER), api.settings.codec);
   }
 
   /** Like {@link #result(Duration)}, but it waits forever. */

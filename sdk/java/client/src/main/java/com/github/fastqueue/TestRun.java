@@ -86,6 +86,7 @@ public final class TestRun<I, O> {
   private String id = "00000000-0000-0000-0000-000000000001";
   private String diedIn;
   private String topic;
+  private Map<String, Object> compensates;
   private String stopAt;
   private String stopReason;
   private boolean stopsAtStep;
@@ -148,6 +149,23 @@ public final class TestRun<I, O> {
   /** Makes the job a copy from a topic. */
   public TestRun<I, O> topic(String topic) {
     this.topic = topic;
+    return this;
+  }
+
+  /**
+   * Makes the job the compensation of a step or call of the job "parent" in the queue "parents".
+   *
+   * @param ends the value of the step, or the result of each child. An exception is a failure
+   */
+  public TestRun<I, O> compensates(String step, String reason, boolean isCall, List<?> ends) {
+    var format = new Format<Object>("value", Object.class, queue.client.settings.codec);
+    List<String> texts =
+        ends.stream().map(end -> end instanceof Throwable ? null : format.encode(end)).toList();
+    compensates =
+        new HashMap<>(
+            Map.of("Queue", "parents", "MessageId", "parent", "Step", step, "Reason", reason));
+    compensates.put("Value", texts.size() == 1 ? texts.get(0) : null);
+    compensates.put("Values", isCall ? texts : null);
     return this;
   }
 
@@ -290,6 +308,7 @@ public final class TestRun<I, O> {
     message.put("Uncounted", attempt > 1); // the given failures count for the first step
     message.put("Attributes", sent.fields().get("MessageAttributes"));
     message.put("Topic", topic);
+    message.put("Compensates", compensates);
     message.put("Confirm", isLast ? true : null);
     return Fields.of(message);
   }
