@@ -180,11 +180,24 @@ public final class JobHandle<O> {
   public boolean stop(String reason) {
     try {
       return Api.deleted(
-          () -> byIdOrKey("stop", byKey -> sendStop(reason, byKey, false)), "message_not_found");
+          () -> byIdOrKey("stop", byKey -> sendStop(reason, byKey, Map.of())), "message_not_found");
     } catch (FastQueueException e) {
       boolean isTooOld = e.is("upgrade_unfinished") || e.detail.startsWith("Action must be");
       throw isTooOld ? Errors.tooOld("stop") : e;
     }
+  }
+
+  /**
+   * Like {@link #stop}, but it changes nothing if the job's commit has begun or succeeded.
+   *
+   * @throws FastQueueException.Conflict with the code "stop_too_late" in that case
+   * @throws FastQueueException.Upgrade if the cluster is older than version 0.7
+   */
+  public boolean stopBeforeCommit(String reason) {
+    api.requireLevel(6, "stopBeforeCommit");
+    Map<String, Object> options = Map.of("BeforeCommit", true);
+    return Api.deleted(
+        () -> byIdOrKey("stop", byKey -> sendStop(reason, byKey, options)), "message_not_found");
   }
 
   /**
@@ -195,7 +208,7 @@ public final class JobHandle<O> {
    */
   public boolean forceStop(String reason) {
     api.requireLevel(5, "forceStop");
-    return Api.deleted(() -> sendStop(reason, false, true), "message_not_found");
+    return Api.deleted(() -> sendStop(reason, false, Map.of("Force", true)), "message_not_found");
   }
 
   /**
@@ -248,13 +261,11 @@ public final class JobHandle<O> {
     logWarnings(api.call(request.withKey(idempotencyKey)));
   }
 
-  private void sendStop(String reason, boolean byKey, boolean force) {
+  private void sendStop(String reason, boolean byKey, Map<String, Object> options) {
     Map<String, Object> fields = naming(byKey);
     fields.remove("Ended");
     fields.put("Action", "StopMessage");
-    if (force) {
-      fields.put("Force", true);
-    }
+    fields.putAll(options);
     if (reason != null && Text.checkedSize("reason", reason) > 0) {
       fields.put("Reason", reason);
     }
