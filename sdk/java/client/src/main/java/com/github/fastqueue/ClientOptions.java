@@ -2,6 +2,7 @@ package com.github.fastqueue;
 
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.function.Consumer;
 import javax.net.ssl.SSLContext;
 
 /** The addresses, the credential and the timeouts of a client. Null means the default. */
@@ -19,6 +20,7 @@ public final class ClientOptions {
   boolean appDefaults;
   Edition edition = Edition.ONE;
   Runnable beforeSend;
+  Consumer<Runnable> aroundCreate;
 
   ClientOptions() {}
 
@@ -115,6 +117,15 @@ public final class ClientOptions {
    */
   public ClientOptions edition(int edition) {
     this.edition = Edition.of(edition);
+    return this;
+  }
+
+  /**
+   * Runs the requests of each {@link JobQueue#create()}. A framework can so repeat them later, if
+   * the cluster is down during its start. Default: none.
+   */
+  public ClientOptions aroundCreate(Consumer<Runnable> runner) {
+    this.aroundCreate = runner;
     return this;
   }
 

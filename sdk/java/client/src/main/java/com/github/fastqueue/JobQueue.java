@@ -47,7 +47,7 @@ public final class JobQueue<I, O> {
    */
   public JobQueue<I, O> create(Consumer<QueueSettings> settings) {
     var setup = new QueueSetup(client.api, name, settings);
-    setup.create();
+    client.settings.aroundCreate.accept(setup::create);
     created = setup;
     return this;
   }

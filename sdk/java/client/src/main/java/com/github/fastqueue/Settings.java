@@ -9,6 +9,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Consumer;
 import javax.net.ssl.SSLContext;
 
 /** The options of a client with their defaults. The variables are those of the command line. */
@@ -24,6 +25,7 @@ final class Settings {
   final boolean appDefaults;
   final Edition edition;
   final Runnable beforeSend;
+  final Consumer<Runnable> aroundCreate;
 
   private final SSLContext sslContext;
   private final Path caFile;
@@ -49,6 +51,7 @@ final class Settings {
     edition = options.edition;
     appDefaults = options.appDefaults || edition.includesAppDefaults();
     beforeSend = Objects.requireNonNullElse(options.beforeSend, () -> {});
+    aroundCreate = Objects.requireNonNullElse(options.aroundCreate, Runnable::run);
     sslContext = options.sslContext;
     caFile = file(options.caFile, env.get("FASTQUEUE_CA_FILE"));
     certFile = file(options.certFile, env.get("FASTQUEUE_CERT_FILE"));

@@ -62,9 +62,16 @@ public final class FastQueueAutoConfiguration {
   FastQueueAutoConfiguration() {}
 
   @Bean
+  ClusterSetup fastQueueClusterSetup(
+      FastQueueProperties properties, ConfigurableApplicationContext context) {
+    return new ClusterSetup(new EditionRules(properties.edition()), context::isRunning);
+  }
+
+  @Bean
   @ConditionalOnMissingBean
   FastQueue fastQueue(
       FastQueueProperties properties,
+      ClusterSetup setup,
       Codec codec,
       Tracer tracer,
       ObjectProvider<SslBundles> bundles,
@@ -73,7 +80,7 @@ public final class FastQueueAutoConfiguration {
     return FastQueue.create(
         o -> {
           o.codec(codec).tracer(tracer).appDefaults(properties.appDefaults());
-          o.edition(properties.edition());
+          o.edition(properties.edition()).aroundCreate(setup::run);
           if (Listener.HAS_TRANSACTIONS) {
             var mistakes = new Mistakes();
             o.beforeSend(() -> Transactions.checkSend(mistakes));
@@ -120,6 +127,7 @@ public final class FastQueueAutoConfiguration {
       FastQueue client,
       Codec codec,
       FastQueueProperties properties,
+      ClusterSetup setup,
       Environment environment,
       ConfigurableApplicationContext context) {
     if (properties.edition() != 1 && properties.edition() != client.edition()) {
@@ -134,6 +142,7 @@ public final class FastQueueAutoConfiguration {
     ThreadFactory threads = threads(environment, beans.getBeanClassLoader());
     return new Listeners(
         new LifecycleOrder(context, LISTENERS),
+        setup,
         () -> {
           if (!properties.listeners().enabled()) {
             return List.of(); // the condition knows only "false", and not "off" or "0"

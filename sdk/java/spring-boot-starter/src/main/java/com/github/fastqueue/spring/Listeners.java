@@ -15,12 +15,14 @@ import org.springframework.context.SmartLifecycle;
  */
 final class Listeners implements SmartInitializingSingleton, SmartLifecycle {
   private final LifecycleOrder order;
+  private final ClusterSetup setup;
   private final Supplier<List<Listener>> search;
   private volatile List<Listener> listeners = List.of();
   private volatile List<Supervisor> running = List.of();
 
-  Listeners(LifecycleOrder order, Supplier<List<Listener>> search) {
+  Listeners(LifecycleOrder order, ClusterSetup setup, Supplier<List<Listener>> search) {
     this.order = order;
+    this.setup = setup;
     this.search = search;
   }
 
@@ -38,13 +40,17 @@ final class Listeners implements SmartInitializingSingleton, SmartLifecycle {
       return;
     }
     ShutdownLog.install();
-    listeners.forEach(Listener::prepare);
+    listeners.forEach(listener -> setup.run(listener::prepare));
     running = listeners.stream().map(Supervisor::start).toList();
     try {
-      running.forEach(Supervisor::awaitStart);
+      if (!setup.isPending()) {
+        running.forEach(Supervisor::awaitStart);
+      }
     } catch (RuntimeException e) {
-      stop();
-      throw e;
+      if (!setup.tolerates(e)) { // otherwise the supervisors keep trying
+        stop();
+        throw e;
+      }
     }
     if (isRunning()) {
       order.started();

@@ -18,8 +18,9 @@ import java.util.function.BooleanSupplier;
  * new workers try until both are back. Other listeners have their own, and go on.
  */
 final class Supervisor {
+  static final long RESTART_DELAY_MILLIS = 5000;
+
   private static final System.Logger LOG = System.getLogger("fastqueue");
-  private static final long RESTART_DELAY_MILLIS = 5000;
   private static final long POLL_MILLIS = 100;
 
   private final Listener listener;
