@@ -6,7 +6,11 @@ import java.util.List;
 
 /** Forms batches from the jobs that wait in the slots of a queue. The gate guards it. */
 final class Batches {
+  /** Jobs of the same kind can share a batch. */
+  private record Kind(int size, boolean hasGrown) {}
+
   final BatchHandling<?> handling;
+  final BatchSizes sizes;
 
   private final Slots slots;
   private final List<List<Lease>> withSlot = new ArrayList<>();
@@ -14,15 +18,13 @@ final class Batches {
   Batches(BatchHandling<?> handling, Slots slots) {
     this.handling = handling;
     this.slots = slots;
+    this.sizes = new BatchSizes(handling.size(), slots.options.edition);
   }
 
-  /** Each retry has a quarter of the size, which separates a bad job from the others. */
   void add(Lease lease) {
-    int retries = Math.max(lease.job.attempt() - 1, 0);
-    if (lease.isLast && retries > 0) {
+    if (lease.isLast && lease.retries > 0) {
       slots.waiting.addFirst(lease); // its lease cannot be renewed while it waits
     } else {
-      lease.batchSize = (int) Math.max(handling.size() / Math.pow(4, retries), 1);
       slots.waiting.add(lease);
     }
   }
@@ -64,15 +66,16 @@ final class Batches {
 
   /** Returns the oldest batch that is full or has waited long enough, or an empty list. */
   private List<Lease> due(double now) {
-    var bySize = new LinkedHashMap<Integer, List<Lease>>();
+    var byKind = new LinkedHashMap<Kind, List<Lease>>();
     for (Lease lease : slots.waiting) {
-      bySize.computeIfAbsent(lease.batchSize, size -> new ArrayList<>()).add(lease);
+      byKind.computeIfAbsent(kindOf(lease), kind -> new ArrayList<>()).add(lease);
     }
-    for (List<Lease> open : bySize.values()) {
+    for (List<Lease> open : byKind.values()) {
       Lease first = open.get(0);
+      int size = sizes.of(first);
       boolean isLate = now >= first.since + handling.waitSeconds();
-      if (open.size() >= first.batchSize || isLate || (first.isLast && isAging(first, now))) {
-        return open.stream().limit(first.batchSize).toList();
+      if (open.size() >= size || isLate || (first.isLast && isAging(first, now))) {
+        return open.stream().limit(size).toList();
       }
     }
     return List.of();
@@ -81,9 +84,9 @@ final class Batches {
   /** Renews the waiting jobs, or returns those that other workers should get. */
   void checkWaiting(double now) {
     int keep = Gate.GATE.isClosed ? 0 : slots.waiting.size() + room();
-    var places = new LinkedHashMap<Integer, Integer>(); // by the size of the batch
+    var places = new LinkedHashMap<Kind, Integer>();
     for (Lease lease : List.copyOf(slots.waiting)) {
-      boolean isNext = places.merge(lease.batchSize, 1, Integer::sum) <= lease.batchSize;
+      boolean isNext = places.merge(kindOf(lease), 1, Integer::sum) <= sizes.of(lease);
       boolean isSurplus = (--keep < 0 || !isNext) && now - lease.since > Slots.LONGEST_AHEAD;
       if (isSurplus || now > lease.renewAt) {
         slots.settle(lease, slots.notBegun());
@@ -91,6 +94,10 @@ final class Batches {
         slots.renew(lease);
       }
     }
+  }
+
+  private Kind kindOf(Lease lease) {
+    return new Kind(sizes.of(lease), sizes.hasGrown(lease));
   }
 
   /** No job may begin after half of its lease, so this is true after a quarter. */

@@ -42,4 +42,9 @@ enum Edition {
   boolean holdsChangedCode() {
     return this == TWO;
   }
+
+  /** Retry batches grow after successes, and all batches shrink after snoozes. */
+  boolean adaptsBatchSizes() {
+    return this == TWO;
+  }
 }

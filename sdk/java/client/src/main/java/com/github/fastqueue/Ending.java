@@ -3,6 +3,7 @@ package com.github.fastqueue;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 
 /**
  * What becomes of a message after a run: an operation of the stream.
@@ -153,6 +154,14 @@ record Ending(
   static boolean isStop(Job job, Throwable error) {
     Flow flow = job.usedFlow();
     return flow != null && !flow.hasEnded() && Reason.chain(error).contains(flow.stopped);
+  }
+
+  boolean isDone() {
+    return action.equals(DELETE.action);
+  }
+
+  boolean isSnooze() {
+    return fields.keySet().equals(Set.of("DelaySeconds"));
   }
 
   boolean isRestart() {

@@ -5,6 +5,7 @@ final class Lease {
   final Job job;
   final boolean isLast;
   final boolean isAlone;
+  final int retries;
   double since; // when it began to wait for a thread
   double leased; // the latest start of its lease; NEVER: the lease is lost
   double renewAt; // NEVER: a renewal is under way
@@ -12,13 +13,13 @@ final class Lease {
   double giveUpAt = Clock.NEVER;
   double reported = Clock.LONG_AGO;
   String shown = ""; // the progress that the cluster has
-  int batchSize = 1; // of the largest batch that it may join
   boolean isOver; // the handler has returned, or the worker has given up on it
 
   Lease(Job job, double now, double leased, double renewAt) {
     this.job = job;
     this.isLast = job.message.has("Confirm");
     this.isAlone = job.message.has("Alone");
+    this.retries = Math.max(job.attempt() - 1, 0);
     this.since = now;
     this.leased = leased;
     this.renewAt = renewAt;

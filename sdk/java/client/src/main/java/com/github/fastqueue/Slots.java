@@ -77,8 +77,8 @@ final class Slots {
     this.concurrency = concurrency;
     queue = assignment.queue();
     handling = assignment.handling();
-    batches = handling == null ? new Batches(assignment.batch(), this) : null;
     options = assignment.options();
+    batches = handling == null ? new Batches(assignment.batch(), this) : null;
     receipts = new Receipts(session, queue.name(), options.visibility);
     pauseRequests = new PauseRequests(this, receipts);
     saves = new Saves(shift, receipts, options, this);
@@ -369,6 +369,7 @@ final class Slots {
       batch.forEach(lease -> endings.put(lease.job, Ending.failure(e.getClass().getName())));
     }
     synchronized (GATE) {
+      batches.sizes.record(batch, endings.values(), Clock.now());
       batch.forEach(lease -> finish(lease, endings.get(lease.job)));
       resume();
     }
