@@ -98,6 +98,7 @@ record BatchHandling<I>(
       }
       return results == null ? Collections.nCopies(jobs.size(), null) : new ArrayList<>(results);
     } catch (Throwable error) {
+      StepWarnings.checkGroupPause(jobs, error);
       jobs.stream().filter(job -> !job.cancelled()).skip(1).forEach(job -> job.logsStack = false);
       return Collections.nCopies(jobs.size(), jobs.size() == 1 ? error : shared(error));
     } finally {

@@ -3,11 +3,12 @@ package com.github.fastqueue;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Optional;
 
 /** Forms batches from the jobs that wait in the slots of a queue. The gate guards it. */
 final class Batches {
   /** Jobs of the same kind can share a batch. */
-  private record Kind(int size, boolean hasGrown) {}
+  private record Kind(int size, boolean hasGrown, Optional<String> group) {}
 
   final BatchHandling<?> handling;
   final BatchSizes sizes;
@@ -70,10 +71,11 @@ final class Batches {
     for (Lease lease : slots.waiting) {
       byKind.computeIfAbsent(kindOf(lease), kind -> new ArrayList<>()).add(lease);
     }
+    boolean cannotFill = slots.options.byGroup && room() <= 0; // other groups have all the room
     for (List<Lease> open : byKind.values()) {
       Lease first = open.get(0);
       int size = sizes.of(first);
-      boolean isLate = now >= first.since + handling.waitSeconds();
+      boolean isLate = cannotFill || now >= first.since + handling.waitSeconds();
       if (open.size() >= size || isLate || (first.isLast && isAging(first, now))) {
         return open.stream().limit(size).toList();
       }
@@ -97,7 +99,8 @@ final class Batches {
   }
 
   private Kind kindOf(Lease lease) {
-    return new Kind(sizes.of(lease), sizes.hasGrown(lease));
+    Optional<String> group = slots.options.byGroup ? lease.job.group() : Optional.empty();
+    return new Kind(sizes.of(lease), sizes.hasGrown(lease), group);
   }
 
   /** No job may begin after half of its lease, so this is true after a quarter. */

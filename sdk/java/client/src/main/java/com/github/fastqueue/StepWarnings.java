@@ -1,5 +1,6 @@
 package com.github.fastqueue;
 
+import java.util.List;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 
@@ -102,6 +103,17 @@ final class StepWarnings {
         "a step runs, but job.send is in another thread, so it is not saved with that step."
             + " If it belongs to the step, call it in the step's thread";
     warn(job, "send_beside_step", "", text);
+  }
+
+  /** Checks an error that a handler has thrown for its whole batch. */
+  static void checkGroupPause(List<Job> batch, Throwable error) {
+    boolean pausesGroup = Reason.pauses(error).stream().anyMatch(p -> p.pauseScope.equals("group"));
+    if (pausesGroup && batch.stream().map(Job::group).distinct().count() > 1) {
+      String text =
+          "its batch has several groups, and pauseGroup pauses them all."
+              + " Use byGroup, or return the RetryAfter only for the jobs of one group";
+      warn(batch.get(0), "pause_mixed_groups", "", text, e -> Log.error(e.getMessage()));
+    }
   }
 
   static void swallowedRetry(Job job) {

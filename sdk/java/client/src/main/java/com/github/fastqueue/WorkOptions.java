@@ -15,6 +15,7 @@ public final class WorkOptions {
   double drainTime = 30;
   boolean untilEmpty;
   boolean keepSlot;
+  boolean byGroup;
   Edition edition;
   ThreadFactory threadFactory;
   Runnable beforeStep = () -> {};
@@ -76,6 +77,15 @@ public final class WorkOptions {
    */
   public WorkOptions keepSlot() {
     keepSlot = true;
+    return this;
+  }
+
+  /**
+   * Gives each batch of {@link Worker#addBatch} the jobs of only one group. Jobs without a group
+   * form batches of their own. Default: groups are mixed.
+   */
+  public WorkOptions byGroup() {
+    byGroup = true;
     return this;
   }
 

@@ -74,6 +74,9 @@ public final class Worker implements AutoCloseable {
   public <I, O> Worker add(
       JobQueue<I, O> queue, Handler<I, O> handler, Consumer<WorkOptions> options) {
     WorkOptions given = prepare(queue, options);
+    if (given.byGroup) {
+      throw Errors.invalid("byGroup is an option of batches. Remove it, or give a batch size.");
+    }
     var handling = new Handling<>(queue, handler, middleware, given.middleware);
     assignments.add(new Shift.Assignment(queue, handling, null, given));
     return this;

@@ -50,6 +50,13 @@ public @interface FastQueueListener {
   String batchWait() default "";
 
   /**
+   * Whether each batch has the jobs of only one group. Jobs without a group form their own batches.
+   *
+   * @return true to keep the groups apart
+   */
+  boolean byGroup() default false;
+
+  /**
    * Whether beans of the type {@code Middleware} wrap this listener. They cannot wrap a batch.
    *
    * @return false to run without them

@@ -172,6 +172,9 @@ final class Listener {
 
   private void configure(WorkOptions options) {
     options.concurrency(concurrency).timeLimit(timeLimit).edition(edition);
+    if (annotation.byGroup()) {
+      options.byGroup();
+    }
     if (HAS_MDC && !isBatch) {
       options.middleware((job, next) -> restoreMdc(next));
     }
