@@ -12,6 +12,10 @@ final class Log {
     LOGGER.log(Level.DEBUG, text);
   }
 
+  static void info(String text) {
+    LOGGER.log(Level.INFO, text);
+  }
+
   static void warn(String text) {
     LOGGER.log(Level.WARNING, text);
   }

@@ -14,12 +14,15 @@ import java.util.concurrent.CompletableFuture;
  * renewal. The gate guards this class.
  */
 final class PauseRequests {
+  private static final double LOG_INTERVAL_SECONDS = 60;
+
   int unanswered;
 
   private final Slots slots;
   private final Receipts receipts;
   // The error of a step comes again as the error of its run.
   private final Map<Job, Set<RetryAfter>> seen = new WeakHashMap<>();
+  private double loggedAt = Clock.LONG_AGO;
 
   PauseRequests(Slots slots, Receipts receipts) {
     this.slots = slots;
@@ -42,9 +45,22 @@ final class PauseRequests {
       }
       unanswered++;
     }
+    log(job, retry.pauseScope, seconds);
     double deadline = Clock.now() + receipts.visibility;
     receipts.renew(job, Map.of("Pause", pause), deadline, answer::complete);
     return answer.thenAccept(error -> answered(job, retry.pauseScope, error));
+  }
+
+  private void log(Job job, String scope, long seconds) {
+    boolean isGroup = scope.equals("group");
+    synchronized (Gate.GATE) {
+      if ((isGroup && job.group().isEmpty()) || Clock.now() < loggedAt + LOG_INTERVAL_SECONDS) {
+        return;
+      }
+      loggedAt = Clock.now();
+    }
+    String what = isGroup ? "the group " + job.group().orElseThrow() : "its queue";
+    Log.info(job + " pauses " + what + " for " + seconds + " s");
   }
 
   private void answered(Job job, String scope, FastQueueException error) {
