@@ -3,6 +3,7 @@ package com.github.fastqueue;
 import java.lang.reflect.Type;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Consumer;
 
 /** Reads back what another codec writes, and warns of a value that would arrive changed. */
 final class CheckedCodec implements Codec {
@@ -42,6 +43,11 @@ final class CheckedCodec implements Codec {
   @Override
   public Object decode(String json, Type type) throws Exception {
     return codec.decode(json, type);
+  }
+
+  @Override
+  public Object decodePayload(String json, Type type, Consumer<String> losses) throws Exception {
+    return codec.decodePayload(json, type, losses);
   }
 
   private void check(Object value, String json, Type type) throws Exception {

@@ -1,6 +1,7 @@
 package com.github.fastqueue;
 
 import java.lang.reflect.Type;
+import java.util.function.Consumer;
 
 /**
  * Turns values into JSON, and back. Implement it to use the mapper of your application.
@@ -14,6 +15,16 @@ public interface Codec {
 
   /** Returns the value of some JSON, or throws if that does not fit the type. */
   Object decode(String json, Type type) throws Exception;
+
+  /**
+   * Decodes the payload of a job, and reports each loss, such as a fraction that was cut off. In
+   * edition 2, such a payload is invalid. By default, this is {@link #decode}.
+   *
+   * @param losses takes the rest of a sentence, such as "1.5 is not a whole number"
+   */
+  default Object decodePayload(String json, Type type, Consumer<String> losses) throws Exception {
+    return decode(json, type);
+  }
 
   /**
    * Returns the built-in codec. It takes records, classes with a constructor without arguments,

@@ -76,11 +76,11 @@ public final class Compensates {
   }
 
   private <T> Optional<T> decode(String text, Type type) {
-    if (text == null || text.isEmpty()) {
+    if (text == null || text.isEmpty() || text.equals("null")) {
       return Optional.empty();
     }
     boolean isFromTextQueue = type == String.class && !text.startsWith("\"");
     var format = new Format<T>("value", type, isFromTextQueue ? null : codec);
-    return text.equals("null") ? Optional.empty() : Optional.ofNullable(format.decode(text));
+    return Optional.ofNullable(UnsavedValue.decode(step(), text, format));
   }
 }

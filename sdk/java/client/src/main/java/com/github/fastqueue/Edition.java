@@ -47,4 +47,19 @@ enum Edition {
   boolean adaptsBatchSizes() {
     return this == TWO;
   }
+
+  /** A step whose untyped value cannot be encoded is saved as done. */
+  boolean savesStepWithoutValue() {
+    return this == TWO;
+  }
+
+  /** A payload that the codec can read only with a loss is invalid. */
+  boolean rejectsLossyPayloads() {
+    return this == TWO;
+  }
+
+  /** A RetryAfter that middleware has swallowed fails the attempt. */
+  boolean failsSwallowedRetry() {
+    return this == TWO;
+  }
 }

@@ -322,7 +322,9 @@ final class Flow {
 
   <T> T decode(Fields entry, Format<T> format) {
     try {
-      return format.decodeStored(entry.text("Value"));
+      return entry.text("Kind").equals("step")
+          ? UnsavedValue.decode(entry.text("Name"), entry.text("Value"), format)
+          : format.decodeStored(entry.text("Value"));
     } catch (FastQueueException e) {
       String kind = entry.text("Kind");
       boolean isDropped = kind.equals("signal") && misfit == null && !wasFurther();

@@ -9,6 +9,8 @@ import java.lang.reflect.WildcardType;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
@@ -103,11 +105,19 @@ record Format<T>(String what, Type type, Codec codec) {
     return text;
   }
 
-  @SuppressWarnings("unchecked")
   T decode(String text) {
+    return decode(text, () -> codec.decode(text, type));
+  }
+
+  T decodePayload(String text, Consumer<String> losses) {
+    return decode(text, () -> codec.decodePayload(text, type, losses));
+  }
+
+  @SuppressWarnings("unchecked")
+  private T decode(String text, Callable<Object> withCodec) {
     T value;
     try {
-      value = (T) (codec == null ? text : codec.decode(text, type));
+      value = (T) (codec == null ? text : withCodec.call());
     } catch (Exception | StackOverflowError e) {
       String advice = text.equals(Json.untyped(text)) ? " For plain text, use textQueue." : "";
       throw misfit("does not fit " + type.getTypeName() + ": " + Reason.message(e) + advice, e);

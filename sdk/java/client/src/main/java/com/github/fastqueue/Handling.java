@@ -70,10 +70,17 @@ final class Handling<I, O> {
 
   static <I> I payload(JobQueue<I, ?> queue, Job job) {
     try {
-      return queue.payloads.decode(job.message.text("Body"));
+      return queue.payloads.decodePayload(job.message.text("Body"), loss -> handleLoss(job, loss));
     } catch (FastQueueException e) {
       throw new GiveUp("invalid_payload: " + e.getMessage()).fromLibrary();
     }
+  }
+
+  private static void handleLoss(Job job, String loss) {
+    if (job.edition.rejectsLossyPayloads()) {
+      throw new IllegalArgumentException(loss);
+    }
+    StepWarnings.payloadMismatch(job, loss);
   }
 
   private Object call(Job job, I data, int depth) throws Exception {

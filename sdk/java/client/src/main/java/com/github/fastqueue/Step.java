@@ -243,8 +243,7 @@ final class Step<T> {
     if (value != null) {
       String text;
       try {
-        text = format.encode(value);
-        StepWarnings.checkValue(job, name, format, value, text);
+        text = encode(value);
       } catch (FastQueueException e) {
         String reason = "step \"" + name + "\" cannot be saved: " + e.getMessage();
         return Mistakes.isStrictError(e) ? fail(e) : Flow.End.invalid(reason);
@@ -262,6 +261,23 @@ final class Step<T> {
       fields.put("Value", text);
     }
     return job.host.save(job, fields, sends.list(), false);
+  }
+
+  /** A retry would repeat the step's effect, so an untyped value that is no JSON is left out. */
+  private String encode(Object value) {
+    String text;
+    try {
+      text = format.encode(value);
+    } catch (FastQueueException e) {
+      Mistakes.rethrow(e);
+      if (format.type() != Object.class || !job.edition.savesStepWithoutValue()) {
+        throw e;
+      }
+      StepWarnings.unsavedValue(job, name, e.getMessage());
+      return UnsavedValue.marker(value);
+    }
+    StepWarnings.checkValue(job, name, format, value, text);
+    return text;
   }
 
   /** After the time limit, no step could undo anything, so that is no saved failure. */

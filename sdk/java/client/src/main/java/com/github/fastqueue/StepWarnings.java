@@ -116,7 +116,20 @@ final class StepWarnings {
     }
   }
 
+  static void unsavedValue(Job job, String name, String why) {
+    String text = "step \"%s\" is saved without its value, so reading that value fails. %s";
+    warn(job, "step_value_changes", name, text.formatted(name, why), e -> failRun(job, e));
+  }
+
+  static void payloadMismatch(Job job, String loss) {
+    warn(job, "payload_mismatch", "", "its payload arrives changed, because " + loss);
+  }
+
   static void swallowedRetry(Job job) {
+    if (job.edition.failsSwallowedRetry() && !Mistakes.isSilenced("swallowed_retry")) {
+      throw new FastQueueException.Invalid(
+          "swallowed_retry", "Middleware has caught the job's RetryAfter. Throw the error again.");
+    }
     String text =
         "middleware has caught its RetryAfter, so it counts as done, and does not run again."
             + " Throw the error again";

@@ -3,6 +3,8 @@ package com.github.fastqueue.spring;
 import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.core.JsonToken;
+import com.fasterxml.jackson.core.util.JsonParserDelegate;
 import com.fasterxml.jackson.databind.DeserializationContext;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JavaType;
@@ -10,6 +12,7 @@ import com.fasterxml.jackson.databind.JsonDeserializer;
 import com.fasterxml.jackson.databind.JsonSerializable;
 import com.fasterxml.jackson.databind.KeyDeserializer;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.ObjectReader;
 import com.fasterxml.jackson.databind.SerializerProvider;
 import com.fasterxml.jackson.databind.cfg.MapperConfig;
 import com.fasterxml.jackson.databind.deser.DeserializationProblemHandler;
@@ -19,6 +22,7 @@ import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.github.fastqueue.Codec;
 import java.io.IOException;
 import java.lang.reflect.Type;
+import java.util.function.Consumer;
 
 /** Uses a copy of the application's mapper that loads no class whose name is in a payload. */
 final class Jackson2Codec implements Codec {
@@ -57,6 +61,11 @@ final class Jackson2Codec implements Codec {
 
   @Override
   public Object decode(String json, Type type) throws Exception {
+    return decodePayload(json, type, loss -> {});
+  }
+
+  @Override
+  public Object decodePayload(String json, Type type, Consumer<String> report) throws Exception {
     JavaType declared = mapper.constructType(type);
     JavaType item = declared;
     int depth = 0;
@@ -64,6 +73,7 @@ final class Jackson2Codec implements Codec {
       depth += item.isContainerType() ? 1 : 0; // an Optional has no level in JSON
     }
     var unknown = new UnknownFields(item.getRawClass(), depth);
+    var losses = new PayloadLosses();
     var handler =
         new DeserializationProblemHandler() {
           @Override
@@ -74,12 +84,55 @@ final class Jackson2Codec implements Codec {
               Object owner,
               String name) {
             unknown.add(owner, name, reader.getKnownPropertyNames());
+            losses.addUnknown(owner, name, reader.getKnownPropertyNames());
             return false; // the mapper decides about a single field
           }
         };
-    Object value = mapper.readerFor(declared).withHandler(handler).readValue(json);
+    ObjectReader reader = mapper.readerFor(declared).withHandler(handler);
+    Object value;
+    try (var parser = new RoundingWatch(reader.createParser(json), losses)) {
+      value = reader.readValue(parser);
+    }
     unknown.check(() -> mapper.readValue(json, Object.class));
+    losses.report(() -> mapper.readValue(json, Object.class), report);
     return value;
+  }
+
+  /** Sees each number that Jackson reads as an integer, without a second run of the user's code. */
+  private static final class RoundingWatch extends JsonParserDelegate {
+    private final PayloadLosses losses;
+
+    RoundingWatch(JsonParser parser, PayloadLosses losses) {
+      super(parser);
+      this.losses = losses;
+    }
+
+    @Override
+    public int getValueAsInt() throws IOException {
+      int value = super.getValueAsInt();
+      noteRounding();
+      return value;
+    }
+
+    @Override
+    public long getValueAsLong() throws IOException {
+      long value = super.getValueAsLong();
+      noteRounding();
+      return value;
+    }
+
+    @Override
+    public short getShortValue() throws IOException {
+      short value = super.getShortValue();
+      noteRounding();
+      return value;
+    }
+
+    private void noteRounding() throws IOException {
+      if (hasToken(JsonToken.VALUE_NUMBER_FLOAT)) {
+        losses.addRounded(getDoubleValue());
+      }
+    }
   }
 
   /** ObjectMapper.copy throws for a subclass of the application. */

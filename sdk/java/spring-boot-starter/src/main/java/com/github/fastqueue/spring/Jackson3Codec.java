@@ -2,8 +2,11 @@ package com.github.fastqueue.spring;
 
 import com.github.fastqueue.Codec;
 import java.lang.reflect.Type;
+import java.util.function.Consumer;
 import tools.jackson.core.JsonGenerator;
 import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.util.JsonParserDelegate;
 import tools.jackson.databind.DatabindContext;
 import tools.jackson.databind.DeserializationContext;
 import tools.jackson.databind.DeserializationFeature;
@@ -11,6 +14,7 @@ import tools.jackson.databind.JacksonSerializable;
 import tools.jackson.databind.JavaType;
 import tools.jackson.databind.KeyDeserializer;
 import tools.jackson.databind.MapperFeature;
+import tools.jackson.databind.ObjectReader;
 import tools.jackson.databind.SerializationContext;
 import tools.jackson.databind.SerializationFeature;
 import tools.jackson.databind.ValueDeserializer;
@@ -63,6 +67,11 @@ final class Jackson3Codec implements Codec {
 
   @Override
   public Object decode(String json, Type type) throws Exception {
+    return decodePayload(json, type, loss -> {});
+  }
+
+  @Override
+  public Object decodePayload(String json, Type type, Consumer<String> report) throws Exception {
     JavaType declared = mapper.constructType(type);
     JavaType item = declared;
     int depth = 0;
@@ -70,6 +79,7 @@ final class Jackson3Codec implements Codec {
       depth += item.isContainerType() ? 1 : 0; // an Optional has no level in JSON
     }
     var unknown = new UnknownFields(item.getRawClass(), depth);
+    var losses = new PayloadLosses();
     var handler =
         new DeserializationProblemHandler() {
           @Override
@@ -80,12 +90,55 @@ final class Jackson3Codec implements Codec {
               Object owner,
               String name) {
             unknown.add(owner, name, reader.getKnownPropertyNames());
+            losses.addUnknown(owner, name, reader.getKnownPropertyNames());
             return false; // the mapper decides about a single field
           }
         };
-    Object value = mapper.readerFor(declared).withHandler(handler).readValue(json);
+    ObjectReader reader = mapper.readerFor(declared).withHandler(handler);
+    Object value;
+    try (var parser = new RoundingWatch(reader.createParser(json), losses)) {
+      value = reader.readValue(parser);
+    }
     unknown.check(() -> mapper.readValue(json, Object.class));
+    losses.report(() -> mapper.readValue(json, Object.class), report);
     return value;
+  }
+
+  /** Sees each number that Jackson reads as an integer, without a second run of the user's code. */
+  private static final class RoundingWatch extends JsonParserDelegate {
+    private final PayloadLosses losses;
+
+    RoundingWatch(JsonParser parser, PayloadLosses losses) {
+      super(parser);
+      this.losses = losses;
+    }
+
+    @Override
+    public int getValueAsInt() {
+      int value = super.getValueAsInt();
+      noteRounding();
+      return value;
+    }
+
+    @Override
+    public long getValueAsLong() {
+      long value = super.getValueAsLong();
+      noteRounding();
+      return value;
+    }
+
+    @Override
+    public short getShortValue() {
+      short value = super.getShortValue();
+      noteRounding();
+      return value;
+    }
+
+    private void noteRounding() {
+      if (hasToken(JsonToken.VALUE_NUMBER_FLOAT)) {
+        losses.addRounded(getDoubleValue());
+      }
+    }
   }
 
   /** Writes an item by its own class, which includes its type name. */
