@@ -7,6 +7,7 @@ import java.security.NoSuchAlgorithmException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -67,6 +68,8 @@ final class CallItems {
     } else if (count != recordedCount) {
       String problem = "call \"%s\" has %s items, but had %s".formatted(name, count, recordedCount);
       StepWarnings.changedItems(flow.job, name, problem + ADVICE);
+    } else if (present.size() > 1 && Collections.disjoint(present, new HashSet<>(recorded))) {
+      StepWarnings.otherItems(flow.job, name);
     }
     return positions;
   }

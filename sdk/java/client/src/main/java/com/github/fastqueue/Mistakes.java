@@ -18,7 +18,8 @@ public final class Mistakes {
       Pattern.compile("(com\\.github\\.fastqueue|org\\.springframework|java|jdk|sun)\\.");
 
   /** A correct program can get these, so they are only warnings in strict mode, too. */
-  private static final Set<String> NEVER_ERRORS = Set.of("call_order", "edition_mismatch", "payload_mismatch");
+  private static final Set<String> NEVER_ERRORS =
+      Set.of("call_order", "call_items_changed", "edition_mismatch", "payload_mismatch");
 
   private final Map<String, Set<String>> keysByCode = new ConcurrentHashMap<>();
 

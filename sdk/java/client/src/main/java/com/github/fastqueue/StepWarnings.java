@@ -36,6 +36,14 @@ final class StepWarnings {
     warn(job, "call_items", name, text);
   }
 
+  /** A timestamp in each item causes it, too, so it comes once for a queue. */
+  static void otherItems(Job job, String name) {
+    String text =
+        "call \"%s\" has none of the items of an earlier run, but gets their results."
+            + " To give each item its own result, save the list in a step";
+    warn(job, "call_items_changed", "", text.formatted(name));
+  }
+
   /** A correct program can get it, so it comes once for a queue, whatever its calls are named. */
   static void changedOrder(Job job, String name) {
     String text =
