@@ -58,7 +58,7 @@ final class BatchSizes {
     if (endings.stream().anyMatch(Ending::isDone)) {
       succeeded(batch.stream().anyMatch(lease -> lease.retries > 0));
     } else if (endings.stream().allMatch(Ending::isSnooze)) {
-      snoozed(Fields.of(endings.get(0).fields()).number("DelaySeconds"), now);
+      snoozed(Fields.of(endings.get(0).fields()).count("DelaySeconds"), now);
     } else {
       doublings = 0;
       retrySuccesses = 0;

@@ -135,8 +135,8 @@ final class StepWarnings {
 
   static void swallowedRetry(Job job) {
     if (job.edition.failsSwallowedRetry() && !Mistakes.isSilenced("swallowed_retry")) {
-      throw new FastQueueException.Invalid(
-          "swallowed_retry", "Middleware has caught the job's RetryAfter. Throw the error again.");
+      throw new IllegalStateException(
+          "swallowed_retry: middleware has caught the job's RetryAfter. Throw the error again.");
     }
     String text =
         "middleware has caught its RetryAfter, so it counts as done, and does not run again."

@@ -14,16 +14,12 @@ final class Tries {
   private static final List<String> CUT_OFF =
       List.of("lease_expired", "time_limit:", "process_died", JobCancelled.TIME_LIMIT);
 
-  /** Begins a kept failure that is no decision, because a counter has no field for that. */
-  private static final String TECHNICAL = "technical: ";
-
   private final Job job;
   private final String name;
   private final int attempts;
   private int count;
   private boolean canTakeBack;
   private String keptFailure;
-  private boolean hasKeptDecision;
 
   /** The counter is that of the delivery, or null. With 0 attempts, nothing is counted. */
   Tries(Job job, String name, int attempts, Fields counter) {
@@ -34,16 +30,6 @@ final class Tries {
       count = counter.count("Count");
       keptFailure = counter.optional("Error").orElse(null);
     }
-    if (keptFailure != null && job.delivery.hasLevel6() && keptFailure.startsWith(TECHNICAL)) {
-      keptFailure = keptFailure.substring(TECHNICAL.length());
-    } else {
-      hasKeptDecision = keptFailure != null;
-    }
-  }
-
-  /** Reports whether the step has given up in an earlier run, which could not save that. */
-  boolean hasKeptDecision() {
-    return hasKeptDecision;
   }
 
   /** Returns the last failure of a step that must not run again, or null. */
@@ -95,14 +81,24 @@ final class Tries {
     return job.lastAttempt() || (attempts > 0 && used >= attempts);
   }
 
-  /** Stores a last failure that cannot be saved yet, so that no later run repeats the step. */
+  /** Reports whether the step has given up in an earlier run, which could not save that. */
+  boolean hasKeptDecision() {
+    return keptFailure != null && count == 0;
+  }
+
+  /**
+   * Stores a last failure that cannot be saved yet, so that no later run repeats the step. A
+   * counter has no field Technical, but its count no longer matters, so 0 stands for a decision.
+   */
   Flow.End keepFailure(String error, boolean isTechnical, boolean isUnexpected) {
     if (keptFailure != null) {
       return null;
     }
-    boolean isMarked = isTechnical && job.delivery.holdsTechnicalFailures();
-    String kept = isMarked ? Reason.shortened(TECHNICAL + error) : error;
-    var counter = Map.<String, Object>of("Name", name, "Count", count, "Error", kept);
+    int kept = count;
+    if (job.delivery.hasLevel6()) {
+      kept = isTechnical ? Math.max(count, 1) : 0;
+    }
+    var counter = Map.<String, Object>of("Name", name, "Count", kept, "Error", error);
     Flow.End end = job.host.saveTry(job, counter, isUnexpected);
     if (end == null) {
       canTakeBack = false;

@@ -1,0 +1,73 @@
+package com.github.fastqueue;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** How the sizes of batches follow their outcomes, in simulated time. */
+class BatchSizesTest {
+  private static final Ending SNOOZE = Ending.returned(Map.of("DelaySeconds", 60));
+  private static final Ending FAILURE = Ending.failure("down");
+
+  private final JobQueue<String, String> queue = FastQueue.create().textQueue("jobs");
+  private final Lease fresh = lease(1, false);
+  private final Lease retry = lease(8, false);
+  private BatchSizes sizes = new BatchSizes(1000, Edition.TWO);
+
+  private Lease lease(int attempt, boolean isLast) {
+    var system = Map.of("ApproximateReceiveCount", attempt);
+    var message = Fields.of(Map.of("SystemAttributes", system, isLast ? "Confirm" : "-", true));
+    return new Lease(new Job(queue, message, null, StepRules.STANDARD), 0, 0, 0);
+  }
+
+  private void end(int times, Lease lease, Ending ending, double now) {
+    for (int i = 0; i < times; i++) {
+      sizes.record(List.of(lease), List.of(ending), now);
+    }
+  }
+
+  @Test
+  void retriesGrowUntilABatchFails() {
+    end(8, fresh, Ending.DELETE, 0);
+    end(3, retry, Ending.DELETE, 0);
+    assertEquals(1, sizes.of(retry));
+    end(1, retry, Ending.DELETE, 0);
+    assertEquals(2, sizes.of(retry));
+    end(36, retry, Ending.DELETE, 0);
+    assertEquals(1000, sizes.of(retry));
+    assertEquals(1, sizes.of(lease(2, true)));
+    end(1, retry, FAILURE, 0);
+    assertEquals(List.of(1, 250), List.of(sizes.of(retry), sizes.of(lease(2, false))));
+  }
+
+  @Test
+  void snoozesHalveAndSuccessesRestore() {
+    for (int minute = 0; minute < 10; minute++) {
+      assertEquals(minute < 5 ? 1000 : 500, sizes.of(fresh));
+      end(1, fresh, SNOOZE, 60 * minute);
+    }
+    assertEquals(250, sizes.of(fresh));
+    end(8, fresh, Ending.DELETE, 600);
+    assertEquals(1000, sizes.of(fresh));
+  }
+
+  @Test
+  void limitOnRequestsShrinksNoBatch() {
+    for (int minute = 0; minute < 10; minute++) {
+      end(3, fresh, Ending.DELETE, 60 * minute);
+      end(50, fresh, SNOOZE, 60 * minute + 1);
+      assertEquals(1000, sizes.of(fresh));
+    }
+  }
+
+  @Test
+  void editionOneKeepsItsSizes() {
+    sizes = new BatchSizes(1000, Edition.ONE);
+    end(8, retry, Ending.DELETE, 0);
+    IntStream.range(0, 5).forEach(minute -> end(1, fresh, SNOOZE, 60 * minute));
+    assertEquals(List.of(1000, 1), List.of(sizes.of(fresh), sizes.of(retry)));
+  }
+}
