@@ -55,6 +55,7 @@ public final class Job {
   final Host host;
   final Delivery delivery;
   final StepRules rules;
+  final Edition edition; // of the program, which can differ from that of the queue
   final Settings settings;
   final Format<?> payloads;
   String origin = ""; // where its handler was registered, for warnings
@@ -84,6 +85,11 @@ public final class Job {
   }
 
   Job(JobQueue<?, ?> queue, Fields message, Host host, Delivery delivery) {
+    this(queue, message, host, delivery, queue.client.settings.edition);
+  }
+
+  Job(JobQueue<?, ?> queue, Fields message, Host host, Delivery delivery, Edition edition) {
+    this.edition = edition;
     this.queue = queue;
     this.settings = queue.client.settings;
     this.payloads = queue.payloads;
@@ -162,6 +168,11 @@ public final class Job {
   /** Returns the queue in which the job has died, if it has come to this one as a dead letter. */
   public Optional<String> diedIn() {
     return system("DeadLetterQueueSource");
+  }
+
+  /** Returns what the job undoes, if it is a compensation from a cluster of version 0.7. */
+  public Optional<Compensates> compensates() {
+    return Compensates.of(message, settings.codec);
   }
 
   /** Returns the topic from which the job is a copy. */

@@ -1,5 +1,6 @@
 package com.github.fastqueue;
 
+import java.util.List;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 
@@ -13,6 +14,17 @@ final class StepWarnings {
 
   private StepWarnings() {}
 
+  static void checkEdition(JobQueue<?, ?> queue, Edition program, Delivery delivery) {
+    int actual = Math.max(delivery.edition(), 1);
+    if (actual != program.number) {
+      String text =
+          "The %s has edition %s, but its worker has edition %s. Unless a deploy is under way,"
+              + " change the worker, or run \"fastqueue queue update %s --edition %s\".";
+      String filled = text.formatted(queue, actual, program.number, queue.name(), program.number);
+      queue.client.settings.mistakes.report("edition_mismatch", queue.name(), filled);
+    }
+  }
+
   static void tooManyAttempts(Job job, String name, int attempts, int maxAttempts) {
     String text =
         "step \"%s\" has %s attempts, but the queue's max_attempts ends it after %s."
@@ -22,6 +34,14 @@ final class StepWarnings {
 
   static void changedItems(Job job, String name, String text) {
     warn(job, "call_items", name, text);
+  }
+
+  /** A timestamp in each item causes it, too, so it comes once for a queue. */
+  static void otherItems(Job job, String name) {
+    String text =
+        "call \"%s\" has none of the items of an earlier run, but gets their results."
+            + " To give each item its own result, save the list in a step";
+    warn(job, "call_items_changed", "", text.formatted(name));
   }
 
   /** A correct program can get it, so it comes once for a queue, whatever its calls are named. */
@@ -93,7 +113,31 @@ final class StepWarnings {
     warn(job, "send_beside_step", "", text);
   }
 
+  /** Checks an error that a handler has thrown for its whole batch. */
+  static void checkGroupPause(List<Job> batch, Throwable error) {
+    boolean pausesGroup = Reason.pauses(error).stream().anyMatch(p -> p.pauseScope.equals("group"));
+    if (pausesGroup && batch.stream().map(Job::group).distinct().count() > 1) {
+      String text =
+          "its batch has several groups, and pauseGroup pauses them all."
+              + " Use byGroup, or return the RetryAfter only for the jobs of one group";
+      warn(batch.get(0), "pause_mixed_groups", "", text, e -> Log.error(e.getMessage()));
+    }
+  }
+
+  static void unsavedValue(Job job, String name, String why) {
+    String text = "step \"%s\" is saved without its value, so reading that value fails. %s";
+    warn(job, "step_value_changes", name, text.formatted(name, why), e -> failRun(job, e));
+  }
+
+  static void payloadMismatch(Job job, String loss) {
+    warn(job, "payload_mismatch", "", "its payload arrives changed, because " + loss);
+  }
+
   static void swallowedRetry(Job job) {
+    if (job.edition.failsSwallowedRetry() && !Mistakes.isSilenced("swallowed_retry")) {
+      throw new IllegalStateException(
+          "swallowed_retry: middleware has caught the job's RetryAfter. Throw the error again.");
+    }
     String text =
         "middleware has caught its RetryAfter, so it counts as done, and does not run again."
             + " Throw the error again";

@@ -81,12 +81,24 @@ final class Tries {
     return job.lastAttempt() || (attempts > 0 && used >= attempts);
   }
 
-  /** Stores a last failure that cannot be saved yet, so that no later run repeats the step. */
-  Flow.End keepFailure(String error, boolean isUnexpected) {
+  /** Reports whether the step has given up in an earlier run, which could not save that. */
+  boolean hasKeptDecision() {
+    return keptFailure != null && count == 0;
+  }
+
+  /**
+   * Stores a last failure that cannot be saved yet, so that no later run repeats the step. A
+   * counter has no field Technical, but its count no longer matters, so 0 stands for a decision.
+   */
+  Flow.End keepFailure(String error, boolean isTechnical, boolean isUnexpected) {
     if (keptFailure != null) {
       return null;
     }
-    var counter = Map.<String, Object>of("Name", name, "Count", count, "Error", error);
+    int kept = count;
+    if (job.delivery.hasLevel6()) {
+      kept = isTechnical ? Math.max(count, 1) : 0;
+    }
+    var counter = Map.<String, Object>of("Name", name, "Count", kept, "Error", error);
     Flow.End end = job.host.saveTry(job, counter, isUnexpected);
     if (end == null) {
       canTakeBack = false;

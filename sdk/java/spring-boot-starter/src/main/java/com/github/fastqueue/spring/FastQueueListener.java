@@ -50,6 +50,13 @@ public @interface FastQueueListener {
   String batchWait() default "";
 
   /**
+   * Whether each batch has the jobs of only one group. Jobs without a group form their own batches.
+   *
+   * @return true to keep the groups apart
+   */
+  boolean byGroup() default false;
+
+  /**
    * Whether beans of the type {@code Middleware} wrap this listener. They cannot wrap a batch.
    *
    * @return false to run without them
@@ -70,6 +77,14 @@ public @interface FastQueueListener {
    * @return true to create the queue
    */
   boolean create() default false;
+
+  /**
+   * The rules for which this listener is written, and the edition of a queue that it creates.
+   * Default: the property {@code fastqueue.edition}.
+   *
+   * @return 1 or 2
+   */
+  String edition() default "";
 
   /**
    * Whether payloads and results are plain text instead of JSON. Both are then strings.
