@@ -1545,7 +1545,7 @@ paths:
 
         Workers name a message by its `ReceiptHandle`. Operators name it by its `MessageId` and producers by its
         `MessageDeduplicationId`, which both work in every state.
-        With a `Filter`, `ReturnMessage` and `DeleteMessage` start a task for all messages that match.
+        With a `Filter`, `ReturnMessage`, `StopMessage` and `DeleteMessage` start a task for all messages that match.
       parameters:
         - $ref: '#/components/parameters/QueueName'
         - name: Idempotency-Key
@@ -1686,7 +1686,9 @@ paths:
         ReturnMessageBatch: {response: BatchResult, codes: [disk_low, message_too_long]}
         PeekMessage: {response: PeekedMessages, codes: [limit_reached, message_not_found]}
         SignalMessage: {response: SignalledMessage, codes: [disk_low, idempotency_key_reused, limit_reached, message_not_found, queue_full]}
-        StopMessage: {response: SignalledMessage, codes: [idempotency_key_reused, job_not_dead, message_not_found]}
+        StopMessage:
+          response: SignalledMessage
+          codes: [idempotency_key_reused, job_not_dead, limit_reached, message_not_found, stop_too_late, task_running]
       responses:
         '200':
           description: The action is done. A batch can succeed in part, so check its `Failed` entries.
@@ -1753,7 +1755,7 @@ paths:
                   value: {MessageId: 00000000-0000-0000-0000-000000000001}
         '202':
           description: |
-            `ReturnMessage` or `DeleteMessage` has started a task for the messages that match its `Filter`.
+            `ReturnMessage`, `StopMessage` or `DeleteMessage` has started a task for the messages that match its `Filter`.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/StartedTask'}
@@ -1789,6 +1791,7 @@ paths:
             - `job_not_dead`: `Redo` needs a dead job, or a dead letter that neither runs nor waits. So does a stop with `Force`
               during a commit.
             - `job_stopped`: The job is stopped, so no try with `OnRollback` or `Commit` can begin. Return the job with `Stopped`.
+            - `stop_too_late`: The stop has `BeforeCommit`, and the commit of the job has begun or succeeded. The job continues.
             - `compensations_held`: The job to cancel holds compensations or is in its commit. Stop it, or use `Force`.
             - `task_running`: The queue has another task that has not ended. Wait for it or cancel it.
             - `set_sealed`: The `Set` is sealed, so only follow-up jobs and children of its members can join it.
@@ -3684,11 +3687,15 @@ components:
         warning: {$ref: '#/components/schemas/Warning'}
         Workflow:
           type: boolean
-          description: 'Only with `FastQueue-Features: tries` and messages: `workflow` of the queue. If it is present, the cluster has level 4.'
+          description: 'Only with `FastQueue-Features: tries` and messages: whether the queue has `workflow` or edition 2. If it is present, the cluster has level 4.'
         Rollbacks:
           type: boolean
           enum: [true]
           description: 'Only with `FastQueue-Features: tries, rollbacks` and messages. If it is present, the cluster has level 5.'
+        Edition:
+          type: integer
+          minimum: 1
+          description: 'Only with `Rollbacks`: the `edition` of the queue. If it is present, the cluster has level 6.'
     Message:
       type: object
       required: [MessageId, Body, Attributes, ReceiptHandle]
@@ -3713,6 +3720,7 @@ components:
         Tries: {type: array, items: {$ref: '#/components/schemas/Try'}, description: The counters of the steps that are not saved yet.}
         Uncounted: {type: boolean, enum: [true], description: One of the current attempts has failed in a worker that counts no tries.}
         Restarts: {type: integer, description: 'Only with `Rollbacks`: how often the job has restarted, unless that is 0.'}
+        Compensates: {$ref: '#/components/schemas/Compensated'}
     DeleteResult:
       type: object
       required: [ReceiptHandle, Deleted]
@@ -3868,6 +3876,7 @@ components:
         Restart: {$ref: '#/components/schemas/Restart'}
         Stopped: {$ref: '#/components/schemas/Stopped'}
         RollBack: {$ref: '#/components/schemas/FailureRollsBack'}
+        Technical: {$ref: '#/components/schemas/TechnicalDeath'}
         UnreadSignals: {$ref: '#/components/schemas/UnreadOfFailure'}
         RedoCalls: {$ref: '#/components/schemas/RedoCalls'}
         KeepSignals: {$ref: '#/components/schemas/RetryKeepsSignals'}
@@ -4011,6 +4020,7 @@ components:
         Restart: {$ref: '#/components/schemas/Restart'}
         Stopped: {$ref: '#/components/schemas/Stopped'}
         RollBack: {$ref: '#/components/schemas/FailureRollsBack'}
+        Technical: {$ref: '#/components/schemas/TechnicalDeath'}
         UnreadSignals: {$ref: '#/components/schemas/UnreadOfFailure'}
         RedoCalls: {$ref: '#/components/schemas/RedoCalls'}
         KeepSignals: {$ref: '#/components/schemas/RetryKeepsSignals'}
@@ -4109,15 +4119,17 @@ components:
       properties:
         id: {type: string}
         queue: {type: string}
-        action: {type: string, enum: [return, delete]}
+        action: {type: string, enum: [return, stop, delete]}
         status: {type: string, enum: [running, paused, done, cancelled]}
         per_second: {type: integer, description: 'The number of messages in each second, or 0 for no limit.'}
         total: {type: integer, format: int64, description: The number of messages that matched when the task began.}
-        done: {type: integer, format: int64, description: The number of messages that it has returned or deleted.}
+        done: {type: integer, format: int64, description: 'The number of messages that it has returned, stopped or deleted.'}
         skipped:
           type: integer
           format: int64
-          description: The number of messages that were deleted, changed their state, lost their key or could not move before their turn.
+          description: |
+            The number of messages that were deleted, changed their state, lost their key or could not move before their turn.
+            A stop with `BeforeCommit` also skips jobs whose commit has begun.
         filter: {$ref: '#/components/schemas/MessageFilter'}
         created: {type: string, format: date-time}
         created_by: {type: string, description: The user who started the task.}
@@ -4200,6 +4212,7 @@ components:
         Stop: {$ref: '#/components/schemas/Stop'}
         Restarts: {type: integer, description: How often the job has restarted.}
         Rollback: {$ref: '#/components/schemas/Rollback'}
+        Compensates: {$ref: '#/components/schemas/Compensated'}
     Steps:
       type: array
       description: The entries of a job with durable steps, from oldest to newest.
@@ -4217,6 +4230,10 @@ components:
           description: |
             Why a step or a child has failed. For a child, it is `cancelled`, `expired`, `timeout`,
             `result_too_large`, `dead` or `dead: REASON`.
+        Technical:
+          type: boolean
+          enum: [true]
+          description: The step or child has failed without deciding to give up, for example because it has used up its attempts.
         Voided:
           type: string
           format: date-time
@@ -4255,7 +4272,7 @@ components:
         Queue: {type: string}
         MessageId: {type: string}
         Index: {type: integer, description: 'The position of the child among the items, from 0.'}
-        Call: {type: string, description: 'The name of the call, if the queue of the parent had the setting `workflow`.'}
+        Call: {type: string, description: 'The name of the call, if the queue of the parent had the setting `workflow` or edition 2.'}
     StepName:
       type: string
       minLength: 1
@@ -4268,17 +4285,26 @@ components:
       type: object
       additionalProperties: false
       required: [Action]
-      oneOf: [{required: [MessageId]}, {required: [MessageDeduplicationId]}]
+      oneOf: [{required: [MessageId]}, {required: [MessageDeduplicationId]}, {required: [Filter]}]
       description: |
         Needs `send` with a key, and `manage` with an ID, unless you have sent that job with a key.
-        `Idempotency-Key` makes it safe to repeat.
+        `Idempotency-Key` makes it safe to repeat the stop of one job. A `Filter` needs `manage` and level 6, and cannot select
+        finished jobs.
       properties:
         Action: {type: string, enum: [StopMessage]}
         MessageId: {$ref: '#/components/schemas/MessageID'}
         MessageDeduplicationId: {$ref: '#/components/schemas/KeyOfMessage'}
         MessageGroupId: {$ref: '#/components/schemas/GroupOfKey'}
         Reason: {type: string, maxLength: 256, description: A text for the handler.}
-        Force: {type: boolean, description: Rolls back a job that has died during its commit. It needs `manage`.}
+        Force: {type: boolean, description: 'Rolls back a job that has died during its commit. It needs `manage`, and takes no `Filter`.'}
+        BeforeCommit:
+          type: boolean
+          description: |
+            If the commit of the job has begun or succeeded, nothing changes, and the request fails with `stop_too_late`. A task
+            skips such a job. It needs level 6.
+        Filter: {$ref: '#/components/schemas/MessageFilter'}
+        PerSecond: {$ref: '#/components/schemas/TaskRate'}
+        MaxNumberOfMessages: {$ref: '#/components/schemas/TaskMaximum'}
 
     Stop:
       type: object
@@ -4364,11 +4390,32 @@ components:
       type: boolean
       description: |
         From this try or call on, the job cannot roll back, and its success drops the compensations. It needs the queue setting
-        `workflow`, and the header `FastQueue-Features: tries, rollbacks`.
+        `workflow` or edition 2, and the header `FastQueue-Features: tries, rollbacks`.
 
     FailureRollsBack:
       type: boolean
       description: A job that holds compensations rolls back instead of dying. Only with `ReceiptHandle` and `Dead`.
+
+    TechnicalDeath:
+      type: boolean
+      description: |
+        Neither a decision nor a deadline has caused the failure. In a queue with edition 2, the job then dies and keeps its
+        compensations, even with `RollBack`. Only with `ReceiptHandle` and `Dead`. It needs level 6.
+
+    Compensated:
+      type: object
+      required: [Queue, MessageId, Step, Reason]
+      description: What a compensation undoes. Only for a job that a rollback has sent at level 6 or later.
+      properties:
+        Queue: {type: string, description: The queue of the job that has rolled back.}
+        MessageId: {type: string, description: The ID of the job that has rolled back.}
+        Step: {type: string, description: The name of the step or call to undo.}
+        Reason: {type: string, description: 'The reason of the stop, or of the failure that has caused the rollback.'}
+        Value: {type: string, description: 'The saved value of the step, or of the only child of the call. It is absent if no success was saved.'}
+        Values:
+          type: array
+          items: {type: string, nullable: true}
+          description: 'Only for a call: the result of each child, or `null` for a child that has not succeeded.'
 
     Rollback:
       type: object
@@ -4403,6 +4450,7 @@ components:
         Value: {$ref: '#/components/schemas/StepValue'}
         Error: {type: string, maxLength: 4096, description: 'Why the step has failed for good, instead of `Value`.'}
         NoEffect: {type: boolean, description: 'Only with `Error`: no try of this commit had an effect, so the job can roll back again.'}
+        Technical: {type: boolean, description: 'Only with `Error`: the step has failed without deciding to give up. It needs level 6.'}
     Wait:
       type: object
       additionalProperties: false

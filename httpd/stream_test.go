@@ -49,6 +49,8 @@ func TestStream(t *testing.T) {
 		{"steps", (*rig).steps},
 		{"rollbacks", (*rig).rollbacks},
 		{"end before the commit", (*rig).endBeforeTheCommit},
+		{"technical failure", (*rig).technicalFailure},
+		{"stops that come too late", (*rig).stopsThatComeTooLate},
 		{"pauses", (*rig).pauses},
 		{"no push follows a pause", (*rig).noPushFollowsAPause},
 		{"long polls in a pause", (*rig).longPollsInAPause},
