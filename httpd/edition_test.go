@@ -57,7 +57,7 @@ func TestTechnicalFailureHoldsTheJobOnlyInEdition2(t *testing.T) {
 		c.charge()
 		c.shows(c.saveStep(c.receipt, `"Name":"pack","Error":"down","Technical":true`), `{}`)
 		c.returnAs(test.state, test.fields)
-		c.is(`"Steps":[{},{"Name":"charge","Technical":null},{"Name":"pack","Technical":true}]`, test.refunds)
+		c.is(`"Steps":[{"Kind":"compensation"},{"Kind":"step","Technical":null},{"Name":"pack","Technical":true}]`, test.refunds)
 	}
 }
 
@@ -71,7 +71,8 @@ func TestRecordOfAChildShowsATechnicalFailure(t *testing.T) {
 		entry := fmt.Sprintf(`{"Id":"a","ReceiptHandle":%q,"Error":"down"%s}`, receipt, end)
 		c.shows(c.action("parcels", "ReturnMessageBatch", `"Entries":[%s]`, entry), `{"Successful":[{"State":"dead"}]}`)
 	}
-	c.showsJob(c.receive(), `"Steps":[{"Kind":"call"},{"Technical":true},{"Technical":true},{"Technical":null}]`)
+	c.showsJob(c.receive(), `"Steps":[{"Kind":"call"},
+		{"Index":0,"Technical":true},{"Index":1,"Technical":true},{"Index":2,"Technical":null}]`)
 }
 
 func TestMisplacedTechnicalMarkChangesNothing(t *testing.T) {
@@ -152,7 +153,7 @@ func TestInvalidBulkStopStartsNoTask(t *testing.T) {
 		all + `,"Force":true`:                 "Force must not be given with Filter",
 		all + `,"PerSecond":-1`:               "PerSecond",
 		all + `,"MaxNumberOfMessages":0`:      "MaxNumberOfMessages",
-		all + `,"Reason":"` + strings.Repeat("x", fsm.MaxStopReasonBytes+1) + `"`: "256 bytes",
+		all + `,"Reason":"` + strings.Repeat("x", fsm.MaxStopReasonBytes+1) + `"`: "at most 256",
 	} {
 		c.rejectsWith(c.work("StopMessage", fields), 400, "invalid", says)
 	}
