@@ -300,6 +300,19 @@ groups:
           description: These messages have failed too often, so no consumer receives them.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuedeadmessages
 
+      # Some rollbacks are normal, such as those of declined cards, and their number grows with the traffic.
+      # So a burst has at least 20 in ten minutes, and more than the whole hour before.
+      - alert: FastQueueRollbackBurst
+        expr: |
+          max by (job, queue) (increase(fastqueue_queue_rolled_back_jobs_total[10m])) >= 20
+            unless max by (job, queue) (increase(fastqueue_queue_rolled_back_jobs_total[10m]))
+              <= max by (job, queue) (increase(fastqueue_queue_rolled_back_jobs_total[1h] offset 10m))
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanize }} jobs of {{ $labels.queue }} rolled back within ten minutes"
+          description: That is more than in the hour before. An outage or a bug may be undoing good orders.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuerollbackburst
+
       # A pause for maintenance is shorter.
       - alert: FastQueueQueuePaused
         expr: |

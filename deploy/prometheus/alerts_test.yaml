@@ -634,6 +634,26 @@ tests:
           - {labels: '{alertname="FastQueueNoticesDropped",queue="drops"}', value: 1}
           - {labels: '{alertname="FastQueueDiskDeletesResults",queue="low"}', value: 1}
 
+  - name: only a burst of rollbacks causes an alert
+    interval: 1m
+    input_series:
+      - {series: 'fastqueue_queue_rolled_back_jobs_total{job="a",instance="n1",queue="few"}', values: '0x80 0+1x9'}
+      - {series: 'fastqueue_queue_rolled_back_jobs_total{job="a",instance="n2",queue="few"}', values: '0x80 0+1x9'}
+      - {series: 'fastqueue_queue_rolled_back_jobs_total{job="a",instance="n3",queue="few"}', values: '0x80 0+1x9'}
+      - {series: 'fastqueue_queue_rolled_back_jobs_total{job="a",instance="n1",queue="busy"}', values: '0+30x90'}
+      - {series: 'fastqueue_queue_rolled_back_jobs_total{job="a",instance="n1",queue="rush"}', values: '0+10x80 830+30x9'}
+      - {series: 'fastqueue_queue_rolled_back_jobs_total{job="a",instance="n1",queue="ended"}', values: '0x60 500x29'}
+      - {series: 'fastqueue_queue_rolled_back_jobs_total{job="a",instance="n1",queue="quiet-burst"}', values: '0x85 30x4'}
+      - {series: 'fastqueue_queue_rolled_back_jobs_total{job="a",instance="n1",queue="busy-burst"}', values: '0+10x85 1050+200x4'}
+      - {series: 'fastqueue_queue_rolled_back_jobs_total{job="a",instance="n1",queue="new-burst"}', values: '_x85 0+20x5'}
+    promql_expr_test:
+      - expr: sum by (alertname, queue, severity) (ALERTS)
+        eval_time: 90m
+        exp_samples:
+          - {labels: '{alertname="FastQueueRollbackBurst",queue="quiet-burst",severity="warning"}', value: 1}
+          - {labels: '{alertname="FastQueueRollbackBurst",queue="busy-burst",severity="warning"}', value: 1}
+          - {labels: '{alertname="FastQueueRollbackBurst",queue="new-burst",severity="warning"}', value: 1}
+
   - name: a relay with short interruptions causes no alerts
     interval: 1m
     input_series:
