@@ -41,7 +41,7 @@ func ExitMeanings() []ExitMeaning {
 		{ExitNotFound, "the queue, message, set, user, API key, node or join token does not exist"},
 		{ExitDenied, "not logged in, or not allowed"},
 		{ExitUnavailable, "no leader, overloaded or not reachable; nothing was changed, so try again"},
-		{ExitConflict, "conflict: a name is taken, a queue is full or a limit is reached"},
+		{ExitConflict, "conflict: a name is taken, a queue is full, a limit is reached or a stop is too late"},
 		{ExitPartly, "partly done; the error message explains which part"},
 		{ExitUnknown, "the outcome is unknown: check it before you try again"},
 		{ExitDead, "the job that the command has waited for is dead, or a member of the set is"},

@@ -88,14 +88,14 @@ func (o *deleteOptions) deleteAll(c *cobra.Command, api *client.Client, queue st
 	}
 	printStarted(c, api, t)
 	if o.filter.Error != "" {
-		printSpared(c, api, queue, o.filter)
+		printSpared(c, api, queue, o.filter, "delete")
 	}
 	return nil
 }
 
-// printSpared tells how many messages a peek with the filter shows, although a delete leaves them
+// printSpared tells how many messages a peek with the filter shows, although a delete or stop leaves them
 // (see fsm.FailuresMatch). It counts for up to five seconds, and only if the caller may peek.
-func printSpared(c *cobra.Command, api *client.Client, queue string, f client.Filter) {
+func printSpared(c *cobra.Command, api *client.Client, queue string, f client.Filter, action string) {
 	ctx, cancel := context.WithTimeout(c.Context(), 5*time.Second)
 	defer cancel()
 	spared, bound := 0, ""
@@ -111,7 +111,7 @@ func printSpared(c *cobra.Command, api *client.Client, queue string, f client.Fi
 	}
 	if spared > 0 {
 		c.PrintErrf("Matching messages that stay: %s%d. They have this error only in a step, a child job or an outer exception. "+
-			"To delete them, give their IDs, or the beginning of the error that \"fastqueue peek\" shows.\n", bound, spared)
+			"To %s them, give their IDs, or the beginning of the error that \"fastqueue peek\" shows.\n", bound, spared, action)
 	}
 }
 

@@ -32,6 +32,11 @@ var filterNames = []string{
 	"state", "group", "set", "worker", "error", "attribute", "text", "min-attempts", "sent-before", "sent-after", "waits-for",
 }
 
+// hasFilter reports whether the command line has a flag of filterFlags.
+func hasFilter(f *pflag.FlagSet) bool {
+	return slices.ContainsFunc(filterNames, func(name string) bool { return cli.IsTyped(f.Lookup(name)) })
+}
+
 func (o *filterFlags) add(f *pflag.FlagSet) {
 	cli.AddChoice(f, &o.state, "state", "any", "state of the messages: delayed, ready, leased, dead or any of these; for jobs that are kept after their end: done, cancelled, expired or finished",
 		slices.Concat([]string{"ready", "delayed", "leased", "dead", "any"}, cli.FinishedStates)...)
@@ -134,11 +139,8 @@ func (o *keyFlag) check(f *pflag.FlagSet, arguments []string, shared string) (na
 	if !hasKey && len(arguments) == 0 {
 		return false, nil
 	}
-	for _, name := range slices.Concat([]string{"max", "per-second"}, filterNames) {
-		flag := f.Lookup(name)
-		if flag != nil && cli.IsTyped(flag) && name != shared && !(hasKey && name == "group") {
-			return true, fmt.Errorf("--%s has no effect with IDs, handles or --key: use one of them", name)
-		}
+	if err := rejectBulkFlags(f, shared); err != nil {
+		return true, err
 	}
 	switch {
 	case !hasKey:
@@ -147,6 +149,18 @@ func (o *keyFlag) check(f *pflag.FlagSet, arguments []string, shared string) (na
 		return true, errors.New("--key has no effect with IDs or handles: use one of them")
 	}
 	return true, cmp.Or(checkName(f, "key", o.key, fsm.MaxKeyBytes), checkName(f, "group", f.Lookup("group").Value.String(), fsm.MaxGroupBytes))
+}
+
+// rejectBulkFlags returns an error for a flag that selects many messages, except for shared and
+// for the group of a key.
+func rejectBulkFlags(f *pflag.FlagSet, shared string) error {
+	for _, name := range slices.Concat([]string{"max", "per-second"}, filterNames) {
+		flag := f.Lookup(name)
+		if flag != nil && cli.IsTyped(flag) && name != shared && !(f.Changed("key") && name == "group") {
+			return fmt.Errorf("--%s has no effect with IDs, handles or --key: use one of them", name)
+		}
+	}
+	return nil
 }
 
 // named returns the messages that the command line names, and their names for errors.

@@ -224,7 +224,8 @@ func showMessage(w io.Writer, m *client.Peeked) error {
 	if !m.RolledBack() {
 		b.WriteString(Labelled("stop", stopText(m.Stop, m.Finished != nil)))
 	}
-	b.WriteString(Labelled("workflow", rollbackText(m)))
+	b.WriteString(Labelled("workflow", rollbackText(m)+repairText(m)))
+	b.WriteString(compensatesText(m.Compensates))
 	if m.Restarts > 0 {
 		fmt.Fprintf(&b, "restarts %d\n", m.Restarts)
 	}

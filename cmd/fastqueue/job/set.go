@@ -270,7 +270,8 @@ func newSetDeleteCommand() *cobra.Command {
 		Short: "Delete a set, so that it never sends its message",
 		Long: `Delete a set, so that it never sends its message.
 
-Its members stay in their queues. With --cancel, a task in each of these queues deletes them, which needs the right manage there.`,
+Its members stay in their queues. With --cancel, a task in each of these queues deletes them, which needs the right manage there.
+The tasks skip members that hold compensations. To roll those back, run "fastqueue stop QUEUE --set SET" when the tasks have ended.`,
 		Example: `  fastqueue set delete import-17
   fastqueue set delete import-17 --cancel`,
 		Args: cobra.ExactArgs(1),
@@ -286,6 +287,7 @@ Its members stay in their queues. With --cancel, a task in each of these queues 
 		c.PrintErrf("Deleted the set %s.\n", args[0])
 		if len(s.Tasks) > 0 {
 			c.PrintErrf("Tasks that cancel its members: %s. To see their progress: %s\n", strings.Join(s.Tasks, ", "), commandLine(c, "task", "list"))
+			printHowToStopMembers(c, api, args[0], s.Tasks)
 		} else if s.Open > 0 {
 			c.PrintErrf("Members that stay in their queues: %d.\n", s.Open)
 		}

@@ -60,6 +60,43 @@ func rollbackText(m *client.Peeked) string {
 	return fmt.Sprintf("%d held for rollback", m.Rollback.Compensations)
 }
 
+// repairText continues rollbackText for a dead job that can still go either way.
+func repairText(m *client.Peeked) string {
+	isHeld := m.Rollback != nil && m.Rollback.State == "held" && m.Rollback.Compensations > 0
+	switch {
+	case !isHeld || m.State != client.Dead || m.Stop != nil:
+		return ""
+	case m.Parent != nil:
+		return "; a retry of its parent continues the job, and a stop rolls it back"
+	}
+	return "; a retry continues the job, and a stop rolls it back"
+}
+
+// compensatesText returns the lines that say what a compensation undoes. It is empty for other jobs.
+func compensatesText(undone *client.Compensated) string {
+	if undone == nil {
+		return ""
+	}
+	text := fmt.Sprintf("undoes %s of job %s in queue %s\n", undone.Step, shortID(undone.JobID), undone.Queue)
+	if undone.Reason != "" {
+		text += Labelled("reason of the rollback", cell(undone.Reason, client.MaxStopReasonBytes))
+	}
+	if len(undone.Values) == 0 {
+		return text + Labelled("saved value", savedText(undone.Value))
+	}
+	for i, value := range undone.Values {
+		text += Labelled(fmt.Sprint("saved value of child ", i), savedText(value))
+	}
+	return text
+}
+
+func savedText(value *string) string {
+	if value == nil {
+		return "none, but there may have been an effect"
+	}
+	return cell(*value, maxShownValue)
+}
+
 // event is a line in the history of a job.
 type event struct {
 	at   time.Time
@@ -113,6 +150,8 @@ func entryText(e *client.StepEntry) string {
 		text += ", void after a retry"
 	}
 	switch {
+	case e.Technical:
+		return text + ", failed: " + cell(e.Error, maxShownValue) + " (technical)"
 	case e.Error != "":
 		return text + ", failed: " + cell(e.Error, maxShownValue)
 	case e.Value != "":

@@ -1,6 +1,8 @@
 package job
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"text/tabwriter"
@@ -24,16 +26,24 @@ keeps the stop for its retry. A second stop changes nothing.
 
 The command does not wait for the clean-up. To cancel a job without one, use "fastqueue delete".
 
-An ID and --force need the permission manage, and --key only send. The exit code is 3 if the job is
-finished or does not exist.`
+Without an ID or --key, filters such as --state and --set select many jobs, as in "fastqueue peek".
+The command asks for confirmation, and the cluster then stops them as a task.
+
+An ID, a filter and --force need the permission manage, and --key only send. The exit code is 3 if
+the job is finished or does not exist, and 6 if a stop with --before-commit comes too late.`
 
 // stopOptions are the flags and arguments of the stop command.
 type stopOptions struct {
 	recipientFlags
-	out    cli.Output
-	reason string
-	force  bool
-	job    client.Ref
+	out   cli.Output
+	stop  client.StopOptions
+	force bool
+	job   client.Ref
+
+	filters filterFlags
+	limits  taskLimits
+	yes     bool
+	filter  *client.Filter // nil: the command line names one job
 }
 
 func NewStopCommand() *cobra.Command {
@@ -43,17 +53,18 @@ func NewStopCommand() *cobra.Command {
 		Short: "Stop a job with steps, and let it clean up",
 		Long:  stopLong,
 		Example: `  fastqueue stop orders --key order-17 --reason "cancelled by the customer"
-  fastqueue stop orders 2f`,
+  fastqueue stop orders 2f
+  fastqueue stop orders --key order-17 --before-commit
+  fastqueue stop orders --state dead --error out_of_stock --per-second 5`,
 		Args: cobra.RangeArgs(1, 2),
 		PreRunE: func(c *cobra.Command, args []string) error {
 			return cli.Usage(o.parse(c.Flags(), args[1:]))
 		},
 	}, &o.out, func(c *cobra.Command, api *client.Client, args []string) error {
-		stop := api.Stop
-		if o.force {
-			stop = api.ForceStop
+		if o.filter != nil {
+			return o.stopAll(c, api, args[0])
 		}
-		id, err := stop(printingWarnings(c), args[0], o.job, o.reason, client.IdempotencyKey(o.idempotencyKey))
+		id, err := o.stopOne(printingWarnings(c), api, args[0])
 		if err != nil {
 			return fmt.Errorf("stop a job in %s: %w", args[0], err)
 		}
@@ -61,11 +72,22 @@ func NewStopCommand() *cobra.Command {
 		return o.out.Print(c.OutOrStdout(), map[string]string{"MessageId": id}, table)
 	})
 	o.add(c.Flags())
-	c.Flags().StringVar(&o.reason, "reason", "",
+	c.Flags().StringVar(&o.stop.Reason, "reason", "",
 		fmt.Sprintf("text that the handler gets with the stop; up to %d bytes", fsm.MaxStopReasonBytes))
 	c.Flags().BoolVar(&o.force, "force", false,
 		"roll back a job that is dead with commit_unknown; check first that its commit has had no effect")
+	c.Flags().BoolVar(&o.stop.BeforeCommit, "before-commit", false,
+		"fail and change nothing if the job's commit has begun or succeeded; a filter skips such jobs")
+	o.addBulkFlags(c)
 	return c
+}
+
+func (o *stopOptions) stopOne(ctx context.Context, api *client.Client, queue string) (id string, err error) {
+	key := client.IdempotencyKey(o.idempotencyKey)
+	if o.force {
+		return api.ForceStop(ctx, queue, o.job, o.stop.Reason, key)
+	}
+	return api.StopWith(ctx, queue, o.job, o.stop, key)
 }
 
 // parse reads the arguments after the queue.
@@ -74,13 +96,16 @@ func (o *stopOptions) parse(f *pflag.FlagSet, ids []string) (err error) {
 		return err
 	}
 	switch {
-	case len(o.reason) > fsm.MaxStopReasonBytes || !utf8.ValidString(o.reason):
+	case len(o.stop.Reason) > fsm.MaxStopReasonBytes || !utf8.ValidString(o.stop.Reason):
 		return fmt.Errorf("--reason: use up to %d bytes of UTF-8", fsm.MaxStopReasonBytes)
+	case o.force && o.stop.BeforeCommit:
+		return errors.New("--force rolls back a job whose commit has begun, and --before-commit forbids that: " +
+			"use one of them")
 	case o.key != "" && len(ids) > 0:
 		return errors.New("with --key, leave out the ID; give a reason with --reason")
 	case o.key == "" && len(ids) == 0:
-		return errors.New("the job is missing: give its ID after the queue, or use --key")
+		return o.parseFilter(f)
 	}
 	o.job, _, err = o.take(f, ids)
-	return err
+	return cmp.Or(err, rejectBulkFlags(f, ""))
 }

@@ -19,16 +19,29 @@ import (
 type selectionFlags struct {
 	filterFlags
 	keyFlag
-	filter    client.Filter
-	max       int
-	perSecond int
+	taskLimits
+	filter client.Filter
 }
+
+// taskLimits are the flags that limit the size and the rate of a task.
+type taskLimits struct{ max, perSecond int }
 
 func (o *selectionFlags) add(f *pflag.FlagSet) {
 	o.filterFlags.add(f)
 	o.keyFlag.add(f)
+	o.taskLimits.add(f)
+}
+
+func (o *taskLimits) add(f *pflag.FlagSet) {
 	f.IntVar(&o.max, "max", 0, "largest number of messages that a filter selects, beginning with the oldest ones; 0 means all")
 	f.IntVar(&o.perSecond, "per-second", 0, "messages in each second if a filter selects them; 0 means no limit")
+}
+
+func (o *taskLimits) validate() error {
+	if o.max < 0 || o.perSecond < 0 {
+		return errors.New("--max and --per-second: use 0 or more")
+	}
+	return nil
 }
 
 // parse checks that the command line has messages, a key or a filter. shared is a flag that works with all of them.
@@ -37,10 +50,11 @@ func (o *selectionFlags) parse(f *pflag.FlagSet, messages []string, shared strin
 	switch {
 	case err != nil || named:
 		return err
-	case !slices.ContainsFunc(filterNames, func(name string) bool { return cli.IsTyped(f.Lookup(name)) }):
+	case !hasFilter(f):
 		return errors.New("no messages: give their IDs, --key, or a filter such as --state dead; --state any selects all messages")
-	case o.max < 0 || o.perSecond < 0:
-		return errors.New("--max and --per-second: use 0 or more")
+	}
+	if err := o.taskLimits.validate(); err != nil {
+		return err
 	}
 	o.filter, err = o.filterFlags.parse(f, time.Now())
 	return err
@@ -74,10 +88,11 @@ func matchesNothing(ctx context.Context, api *client.Client, started client.Task
 func NewTaskCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "task",
-		Short: "Show, pause and cancel tasks, which return or delete many messages",
+		Short: "Show, pause and cancel tasks, which return, stop or delete many messages",
 		Long: `Show, pause and cancel tasks.
 
-"fastqueue return" and "fastqueue delete" start a task if a filter selects the messages. The cluster continues it even if a node fails.`,
+"fastqueue return", "fastqueue stop" and "fastqueue delete" start a task if a filter selects the messages.
+The cluster continues it even if a node fails.`,
 		Example: `  fastqueue return jobs --state dead --error smtp_timeout --per-second 8
   fastqueue task list jobs
   fastqueue task pause 41`,

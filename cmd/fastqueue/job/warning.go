@@ -53,7 +53,8 @@ func printTaskNotes(c *cobra.Command, t *client.Task) {
 // skipReasons explains the column SKIPPED, because the cluster only counts such messages.
 const skipReasons = `A task skips messages that were deleted or have changed before their turn.
 A return also skips jobs that wait, dead children of another job, and jobs whose key is taken.
-A delete without --force skips jobs that hold compensations.
+A delete without --force skips jobs that hold compensations. "fastqueue stop" with the same filter rolls them back.
+A stop with --before-commit skips jobs whose commit has begun.
 A move skips jobs while the other queue is full, or at its quota.
 With --redo, it skips jobs that are not dead, or have no step or failed call for one of the names.
 To see the reason for a dead job, return it by its ID.`

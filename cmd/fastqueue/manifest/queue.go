@@ -142,6 +142,11 @@ func planQueue(p *planner, e *entry) {
 func createQueue(ctx context.Context, api *client.Client, e *entry) error {
 	given := maps.Clone(e.object)
 	delete(given, nonblockingTopics)
+	for _, f := range queues.fields {
+		if since.Setting[f.name] > 0 && f.isInitial(e.object) { // older clusters reject even the default
+			delete(given, f.name)
+		}
+	}
 	given["max_retry_delay"] = e.queueSetting("max_retry_delay") // older nodes have a fixed default
 	for name, v := range given {
 		if v == int64(0) {

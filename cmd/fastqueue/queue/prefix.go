@@ -137,7 +137,7 @@ func (p *prefixFlags) delete(c *cobra.Command, api *client.Client, isConfirmed b
 	}
 	if !isConfirmed && !p.dryRun {
 		ifEmpty, _ := c.Flags().GetBool("if-empty")
-		if !ifEmpty && slices.ContainsFunc(queues, func(q client.QueueDetails) bool { return q.Workflow }) {
+		if !ifEmpty && slices.ContainsFunc(queues, func(q client.QueueDetails) bool { return IsWorkflow(&q) }) {
 			c.PrintErrln(droppedCompensations)
 		}
 		urls, _ := c.Flags().GetStringSlice("url") // every command for the API has this flag

@@ -118,7 +118,7 @@ func specialSettings(q *client.QueueDetails) (settings [][2]string) {
 	add("max per period per group", fmt.Sprintf("%d in %s", q.MaxPerPeriodPerGroup, period), q.MaxPerPeriodPerGroup > 0)
 	add("fresh attempts", "for dead letters that arrive here", q.FreshAttempts)
 	add("edition", fmt.Sprint(q.Edition), q.Edition > 1)
-	add("workflow", "all runs of a job, and its children, are one job", q.Workflow)
+	add("workflow", "all runs of a job, and its children, are one job", IsWorkflow(q))
 	add("on dead", "a notice goes to "+q.OnDead, q.OnDead != "")
 	number("pending notices", q.PendingNotices, 0)
 	number("dropped notices", q.DroppedNotices, 0)
