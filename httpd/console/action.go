@@ -38,6 +38,7 @@ var actionKinds = map[string]actionKind{
 	"retry":           {"manage", changeMessages},
 	"redo":            {"manage", changeMessages},
 	"move":            {"manage", changeMessages},
+	"stop":            {"manage", changeMessages},
 	"delete":          {"manage", changeMessages},
 	"signal":          {"send", signalJob},
 	"end-wait":        {"manage", endWait},
@@ -78,6 +79,7 @@ type action struct {
 	Confirm        string // what the user must type; empty: nothing
 
 	calls    []call
+	skips    []string // error codes of a call after which the action continues
 	done     toast
 	warning  string       // of the node, about calls that have succeeded
 	next     string       // the page after it; empty: the same one
@@ -190,7 +192,8 @@ func (a *action) carryOut() bool {
 			c.idempotencyKey = attempt
 		}
 		got := a.page.call(c)
-		if got.status < 300 && (len(got.Failed) == 0 || len(got.Successful) > 0) || isRetry && c.method == http.MethodDelete && got.status == http.StatusNotFound {
+		hasSucceeded := got.status < 300 && (len(got.Failed) == 0 || len(got.Successful) > 0)
+		if hasSucceeded || slices.Contains(a.skips, got.Code) || isRetry && c.method == http.MethodDelete && got.status == http.StatusNotFound {
 			a.warning = cmp.Or(a.warning, got.warning())
 			if a.finished != nil {
 				a.finished(got)

@@ -52,6 +52,7 @@ type reply struct {
 	header http.Header
 	body   bytes.Buffer
 
+	Code        string `json:"code"`
 	Detail      string `json:"detail"`
 	Outcome     string `json:"outcome"`
 	RequestID   string `json:"request_id"`

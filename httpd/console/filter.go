@@ -96,7 +96,7 @@ type filter struct {
 	flags []string
 	queue string // empty: any
 
-	deletes bool // the messages that match will be deleted
+	deletes bool // the messages that match will be deleted or stopped
 }
 
 // filterOf reads conditions. A later one replaces an earlier one with the same name.

@@ -183,6 +183,9 @@ func (m *message) failureSteps(i int, diesHere, restarts bool) []step {
 		s.Class, s.Icon, s.Title, s.Text, s.state = "dead", "dead", "Dead", "no attempts are left", "dead"
 		if limit := m.Queue.Settings.GetMaxAttempts(); limit == 0 || m.Attempts < limit {
 			s.Text = "the worker gave up"
+			if m.isHeld() && m.Rollback.Compensations > 0 { // a decision would have rolled it back
+				s.Text = "without a rollback"
+			}
 		}
 	case f.Error == fsm.LeaseExpired:
 		s.Class, s.Icon, s.Error, s.Text = "warn", "silent", "", "the lease expired"

@@ -361,6 +361,7 @@ var journeys = []struct {
 	{"redo a call and a child", redoChildren},
 	{"stop a job, and redo a timeout", stopAndRedo},
 	{"rollbacks: held, blocked, forced and dropped", rollbacks},
+	{"a technical failure holds jobs, and a bulk stop rolls them back", bulkStop},
 	{"a retry and a cancel keep signals", keptSignals},
 	{"sends as signals, and notices of deaths", signalsAndNotices},
 	{"a schedule with IfExists", uniqueSchedule},

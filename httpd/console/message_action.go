@@ -30,7 +30,7 @@ type change struct {
 	result    string   // such as "deleted"
 }
 
-// changeMessages retries, redoes, moves or deletes the selected messages, or all that match a filter.
+// changeMessages retries, redoes, moves, stops or deletes the selected messages, or all that match a filter.
 func changeMessages(a *action) error {
 	q, err := a.page.queueNamed(a.in.Get("queue"))
 	if err != nil {
@@ -49,6 +49,11 @@ func changeMessages(a *action) error {
 		to := clip(fsm.MaxQueueNameBytes, a.ask(field{Name: "to", Label: "To the queue"}))
 		c = change{"ReturnMessage", object{"Queue": to}, []string{"return", q.Name, "--to", to}, "from " + q.Name, "moved to " + to}
 		a.Text = "Each message becomes ready in the other queue and keeps its ID."
+	case "stop":
+		if err := a.page.needLevel(fsm.EditionLevel); err != nil {
+			return err
+		}
+		c = a.stopOfMany(q)
 	case "delete":
 		c = change{"DeleteMessage", object{}, []string{"delete", q.Name}, "from " + q.Name, "deleted from " + q.Name}
 		a.Text, a.Cancel, a.Danger = "Nobody can bring a deleted message back.", "Keep them", true
@@ -84,14 +89,18 @@ func (c change) ofSelection(a *action, q *queue) error {
 	if len(ids) == 0 {
 		return invalid("Select at least one message.")
 	}
+	if c.ask(a, count(len(ids), "message")); len(ids) == 1 && a.Danger {
+		a.Cancel = "Keep it"
+	}
+	if a.Kind == "stop" {
+		c.stopEach(a, q, ids)
+		return nil
+	}
 	var entries []object
 	for i, id := range ids {
 		entry := object{"Id": strconv.Itoa(i), "MessageId": id}
 		maps.Copy(entry, c.fields)
 		entries = append(entries, entry)
-	}
-	if c.ask(a, count(len(ids), "message")); len(ids) == 1 && a.Danger {
-		a.Cancel = "Keep it"
 	}
 	a.calls = []call{messageCall(q.Name, object{"Action": c.apiAction + "Batch", "Entries": entries}, slices.Insert(c.command, 2, ids...)...)}
 	a.finished = func(got *reply) {
@@ -114,7 +123,7 @@ func (c change) ofFilter(a *action, q *queue) error {
 		return invalid("The filter names another queue.")
 	}
 	if !a.in.Has("count") {
-		f.deletes = a.Kind == "delete"
+		f.deletes = a.Kind == "delete" || a.Kind == "stop"
 		n, exact, err := q.matching(f, maxItems)
 		if err != nil {
 			return err
@@ -128,7 +137,7 @@ func (c change) ofFilter(a *action, q *queue) error {
 		messages = count(n, "message")
 	} else if a.in.Get("count") != "all" {
 		if f.deletes && f.query.Error != "" {
-			return invalid("No message matches any more. A delete looks only at the beginning of each error.")
+			return invalid("No message matches any more. A " + a.Kind + " looks only at the beginning of each error.")
 		}
 		return invalid("No message matches any more.")
 	}

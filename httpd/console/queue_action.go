@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/internal/since"
 )
 
@@ -52,7 +53,7 @@ func (a *action) destroys() (queue, messages string, err error) {
 			return "", "", err
 		}
 		a.in.Set("count", fmt.Sprint(q.Length()))
-		a.in.Set("workflow", fmt.Sprint(q.Settings.GetWorkflow() != 0))
+		a.in.Set("workflow", fmt.Sprint(fsm.IsWorkflow(q.Settings)))
 	}
 	n := whole(a.in.Get("count"))
 	if n >= confirmFrom {
@@ -61,7 +62,7 @@ func (a *action) destroys() (queue, messages string, err error) {
 	a.Text, a.Danger = "This deletes the messages in all states, also finished jobs, and those that arrive until you confirm. Nobody can bring them back.", true
 	if a.in.Get("workflow") == "true" {
 		a.Text += " The compensations (on_rollback) of these jobs are dropped, and not sent. To send them, " +
-			"first choose Stop on the page of each job, and wait until its compensations have run."
+			"first select the jobs in the list, choose Stop, and wait until their compensations have run."
 	}
 	return a.in.Get("queue"), count(n, "message"), nil
 }

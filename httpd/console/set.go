@@ -155,6 +155,8 @@ func cancelSet(a *action) error {
 	}
 	a.Title, a.Button, a.Cancel, a.Danger = "Delete "+name+" and cancel "+count(n, "job")+"?", "Delete and cancel "+count(n, "job"), "Keep them", true
 	a.Text = `This cancels all open jobs of the set, also those that join until you confirm, and the set sends no message. It needs the right "manage" on their queues.`
+	a.Text += " Jobs that hold compensations are skipped. To roll those back, filter their queue by set:" + name +
+		", select them, and choose Stop."
 	a.sends(http.MethodDelete, apiPath("sets", name)+"?cancel=true", nil, "set", "delete", name, "--cancel")
 	a.done.Text, a.next = name+" is deleted, and its open jobs are being cancelled", link("/sets")
 	return nil

@@ -121,7 +121,7 @@ func cancelJob(a *action) error {
 	isCall := func(e *fsmpb.Step) bool { return e.Kind == fsmpb.StepKind_CALL }
 	if fsm.IsWorkflow(m.Queue.Settings) && slices.ContainsFunc(m.Steps, isCall) {
 		a.Text += " Its children are stopped if they run or have steps, and otherwise cancelled, " +
-			"unless it called them before its queue had the setting workflow."
+			"unless it called them before its queue had the setting workflow or edition 2."
 	} else if open := m.Waiting.GetOpen(); open > 0 {
 		a.Text += " " + plural(open, "open child goes", "open children go") + " on."
 	}
@@ -173,7 +173,7 @@ func (c *change) adaptRetry(a *action, q *queue) {
 // aboutWaits returns what a retry or a move does to the jobs of a queue that wait.
 func (a *action) aboutWaits(q *queue, isTask bool) string {
 	switch {
-	case q.Waiting == 0 || a.Kind == "delete" || a.Kind == "redo":
+	case q.Waiting == 0 || a.Kind == "delete" || a.Kind == "redo" || a.Kind == "stop":
 		return ""
 	case a.Kind == "move":
 		return " A job that waits keeps its wait, and one that waits for children does not move."

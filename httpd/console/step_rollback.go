@@ -1,6 +1,7 @@
 package console
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm"
@@ -50,6 +51,8 @@ func (m *message) AboutRollback() string {
 		return holds + ". Retry to run " + commit + " again, or force a rollback if you are sure that it had no effect."
 	case m.MustRollBack():
 		return holds + "."
+	case m.isHeld() && m.State == fsmpb.MessageState_DEAD:
+		return holds + ". A retry continues the job, and a stop rolls it back."
 	case m.isCommitting():
 		return holds + ", but cannot roll back while its commit " + commit + " is under way."
 	}
@@ -65,6 +68,28 @@ func (m *message) AboutCompensations() string {
 		return "dropped and never sent to"
 	}
 	return "held back for"
+}
+
+// UndoneLink returns the address of the job whose step this compensation undoes.
+func (m *message) UndoneLink() string {
+	undone := m.Content.GetCompensates()
+	return link("/queue/message", "name", undone.GetQueue(), "id", shortID(undone.GetJob()))
+}
+
+// UndoneValues returns what the job had saved for that step, or for the first children of that call.
+func (m *message) UndoneValues() (all []pair) {
+	undone := m.Content.GetCompensates()
+	for i, saved := range first(maxUnfolded, undone.GetValues()) {
+		one := pair{"Saved value", "None, but there may have been an effect"}
+		if undone.IsCall {
+			one.Name = fmt.Sprint("Saved value ", i+1, " of ", len(undone.Values))
+		}
+		if saved.Value != nil {
+			one.Value = clip(300, *saved.Value)
+		}
+		all = append(all, one)
+	}
+	return all
 }
 
 // IsCompensation reports whether the entry is a job that a rollback sends.

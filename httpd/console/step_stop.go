@@ -59,6 +59,11 @@ func markHeldSignals(steps []step) {
 	}
 }
 
+func (a *action) askForStopReason() string {
+	const hint = "Optional. The job keeps this text with its stop."
+	return strings.TrimSpace(a.ask(field{Name: "reason", Label: "Reason", Hint: hint}))
+}
+
 func stopJob(a *action) error {
 	if err := a.page.needLevel(fsm.WorkflowLevel); err != nil {
 		return err
@@ -91,8 +96,7 @@ func stopJob(a *action) error {
 		a.Title, a.Button, a.Confirm = "Force job "+clip(16, id)+" to roll back?", "Roll back", forceWord
 		body["Force"], command = true, append(command, "--force")
 	}
-	reason := a.ask(field{Name: "reason", Label: "Reason", Hint: "Optional. The job keeps this text with its stop."})
-	if reason = strings.TrimSpace(reason); reason != "" {
+	if reason := a.askForStopReason(); reason != "" {
 		body["Reason"], command = reason, append(command, "--reason", reason)
 	}
 	a.calls = []call{messageCall(queue, body, command...)}
