@@ -28,7 +28,10 @@ type demoQueue struct {
 	pages     int           // steps of the progress that its jobs report
 }
 
-const demoAttempts = 3
+const (
+	demoAttempts = 3
+	demoEdition  = 2
+)
 
 var (
 	demoKeep = client.QueueSettings{KeepFinished: 3600, MaxFinished: 10_000}
@@ -93,7 +96,7 @@ func (d *devCluster) runDemo(ctx context.Context) error {
 // create creates the queues and schedules, unless the data directory has them already.
 func (s *demoShop) create(ctx context.Context) error {
 	for _, q := range demoQueues {
-		q.settings.MaxLength, q.settings.MaxAttempts = 100_000, demoAttempts
+		q.settings.MaxLength, q.settings.MaxAttempts, q.settings.Edition = 100_000, demoAttempts, demoEdition
 		if _, err := s.api.CreateQueue(ctx, q.name, q.settings); err != nil && !cli.HasCode(err, client.CodeQueueExists) {
 			return err
 		}
@@ -184,7 +187,9 @@ func (s *demoShop) produceSets(ctx context.Context, q demoQueue) error {
 }
 
 func (s *demoShop) work(ctx context.Context, q demoQueue) error {
-	options := client.WorkerOptions{Concurrency: q.workers, DrainTime: time.Millisecond, OnError: func(error) {}}
+	options := client.WorkerOptions{
+		Edition: demoEdition, Concurrency: q.workers, DrainTime: time.Millisecond, OnError: func(error) {},
+	}
 	if q.name == demoOrders.name {
 		return s.api.Work(ctx, q.name, options, s.checkOut)
 	}
