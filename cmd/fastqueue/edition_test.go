@@ -33,7 +33,7 @@ func (f fieldTest) editionFlag() {
 	f.wantFailure(cli.ExitUsage, "use 1 to 2", "queue", "create", "flag.new", "--edition", "3")
 	f.wantFailure(cli.ExitUsage, "use 1 to 2", "queue", "update", f.name, "--edition", "0")
 	f.out("queue", "update", f.name, "--edition", "2")
-	f.wantSaid([]string{"queue", "show", f.name}, "edition 2", "workflow all runs")
+	f.wantSaid([]string{"queue", "show", f.name}, "edition 2, which includes workflow")
 	for _, line := range []string{"queue purge flag", "queue delete flag", "queue delete --prefix flag"} {
 		_, stderr, err := typed(f.T, "no\n", strings.Fields(line)...)
 		wantError(f.T, err, cli.ExitUsage, "not confirmed")

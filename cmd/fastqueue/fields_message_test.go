@@ -164,7 +164,7 @@ func (f fieldTest) storedMessage() {
 	f.wantFilled(m, "set", "omitted", "continues", "overflow_own_queue") // only probes omit a content, and a schedule continues no job
 	var content fsmpb.Content
 	f.check(proto.Unmarshal(m.GetContent(), &content))
-	f.wantFilled(&content)
+	f.wantFilled(&content, "compensates") // only a rollback sets it
 }
 
 func (f fieldTest) send() {

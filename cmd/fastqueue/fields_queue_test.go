@@ -31,6 +31,8 @@ func allSettings(update bool) settingValues {
 		case s.Fixed && update, s.Name == "topic": // a topic cannot have the others; see TestTopics
 		case s.Switch:
 			all[s.Name] = !update
+		case s.Name == "edition": // it has only two values, so it changes like a switch
+			all[s.Name] = map[bool]int64{false: s.Max, true: s.Min}[update]
 		case update:
 			all[s.Name] = n + 1
 		default:
