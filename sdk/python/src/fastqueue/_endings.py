@@ -64,11 +64,15 @@ class GiveUp(Exception):
         self.reason = reason
 
 
-def fatal(reason: str) -> GiveUp:
+def fatal(reason: str | BaseException) -> GiveUp:
     """Returns the library's own GiveUp. Unlike that of a user, it never causes a rollback."""
     error = GiveUp(reason)
     error._is_of_library = True
     return error
+
+
+class Failed(Exception):
+    """Fails an attempt, with its text as the whole reason. It is for frameworks that describe errors in their own way."""
 
 
 class JobCancelled(BaseException):

@@ -11,6 +11,7 @@ from urllib.parse import quote
 from . import _clock as time
 from . import _tracing
 from ._databases._transactions import atomic, check_send
+from ._edition import Edition
 from ._errors import (
     AuthError,
     BatchError,
@@ -85,6 +86,7 @@ class QueueCalls(Generic[In, Out]):
     _recording: ClassVar[Recorder | None] = None
     _is_of_app = False
     _is_workflow = False  # known only for the jobs of an App
+    _edition: Edition | None = None  # that a job of an App declares
 
     def __init__(self, api: Api, name: str, payload: object, result: object, text: bool) -> None:
         self.name = checked_name("queue", name)
@@ -468,10 +470,13 @@ class JobCalls(SavedAsId, Generic[Out]):
             fields["Redo"] = names
         yield from self._request("ReturnMessage", "once", **fields)
 
-    def _stop(self, reason: str, force: bool) -> Call[bool]:
+    def _stop(self, reason: str, force: bool, before_commit: bool) -> Call[bool]:
         if not isinstance(reason, str) or utf8_size(reason, "reason") > 256:
             raise invalid(f"The reason must be a str of at most 256 bytes, but is {reason!r:.300}.")
         fields = yield from self._level_5_fields(force=force)
+        if before_commit:
+            yield from require_level(self._queue._api, 6, "before_commit")
+            fields["BeforeCommit"] = True
         request = partial(self._request, "StopMessage", "keyed", Reason=reason, **fields)
         try:
             requests = self._by_id_or_key("stop", request(), request(by_key=True))

@@ -21,6 +21,7 @@ import {
 import type { AppRules } from "./app-rules.js";
 import type { Task } from "./attempt.js";
 import { Dispatcher, Runner, type SharedSlots } from "./dispatcher.js";
+import { pauseLog } from "./pause-log.js";
 import type { ChildPlan, Command, Notice, Plan } from "./protocol.js";
 import { onStopSignal } from "./signals.js";
 import { startThread } from "./start-thread.js";
@@ -74,7 +75,7 @@ export function assign(parts: QueueParts, handler: unknown, options: HandlerOpti
 
 /** @internal */
 export async function workOn(parts: QueueParts, handler: unknown, options: WorkOptions): Promise<void> {
-  checkOptions(options, [...handlerOptionNames, ...runOptionNames]);
+  checkOptions(options, [...handlerOptionNames, ...runOptionNames, "edition"]);
   const worker = { ...options, concurrency: undefined };
   checkWorkerOptions(worker);
   return work([assign(parts, handler, options, worker)], worker);
@@ -161,7 +162,8 @@ class Run {
   #add(assignment: Assignment, middleware: Middleware | undefined, shared: SharedSlots | undefined): void {
     const { queue, connection, payload, result, app, origin, plan } = assignment;
     const handler = wrap(assignment.handler as Task["handler"], middleware);
-    const task = { queue, payload, result, app, origin, handler, context: new AsyncResource("fastqueue.work") };
+    const context = new AsyncResource("fastqueue.work");
+    const task = { queue, edition: plan.edition, payload, result, app, origin, handler, context };
     const runner = new Runner(++workers, task, plan, shared);
     const { logger = connection.logger } = this.#options;
     const warn = warnOnce(logger, queue);
@@ -170,6 +172,7 @@ class Run {
       if (once) warn(text, once);
       else logger.warn(`fastqueue: queue ${queue}: ${text}`);
     });
+    runner.logPause = AsyncResource.bind(pauseLog(logger, queue));
     shared?.runners.push(runner);
     this.#members.push({ runner, connection, log, observer: this.#observer });
   }

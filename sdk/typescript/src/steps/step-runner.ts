@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { types } from "node:util";
+import { type HasEdition, savesUnencodableSteps } from "../edition.js";
 import { type FastQueueError, toError } from "../errors.js";
 import { GiveUp, type Job } from "../job.js";
 import { MistakeError, type MistakeOptions } from "../mistakes.js";
@@ -8,17 +9,19 @@ import { reasonOf } from "../reason.js";
 import type { Call, Pushed, StepOutcome, StepWrite, Unsaved } from "../run-protocol.js";
 import type { Trace } from "../trace.js";
 import type { Codec } from "../values/codec.js";
-import { fatal, isLoneGiveUp, verdictOf } from "../verdict.js";
+import { describeLazy } from "../values/lazy.js";
+import { fatal, isLoneGiveUp, isUsersGiveUp, verdictOf } from "../verdict.js";
 import type { Entries } from "./entries.js";
 import type { Marks, Rollback } from "./rollback.js";
-import { type End, rollingBack, Severity, severityOf, stopping } from "./run-end.js";
+import { type End, rollingBack, Severity, severityOf, stopping, technicalMark } from "./run-end.js";
 import type { Siblings } from "./siblings.js";
 import { RunEnded } from "./step-errors.js";
 import { StepTimeout } from "./step-timeout.js";
 import { Tries } from "./tries.js";
+import { markerOf, unencodableReason } from "./unsaved-value.js";
 
 /** What a step needs of its attempt. */
-export interface StepHost {
+export interface StepHost extends HasEdition {
   job: Job & { readonly hasReturned: boolean; sendPauses(thrown: unknown): void };
   message: Pushed;
   trace: Trace | undefined;
@@ -95,9 +98,12 @@ export class StepRunner {
     const isUnexpected = "error" in result && !verdictOf(result.error);
     if ("error" in result) {
       outcome.Error = await this.#failStep(step, tries, result.error, isUnexpected);
+      Object.assign(outcome, technicalMark(this.#host.message, isUsersGiveUp(result.error) || tries.holdsDecision));
       if (this.#owner.rollback.commit === name) outcome.NoEffect = true;
     } else {
-      outcome.Value = (await codec.encode(result.value, this.#owner.failLater)) || undefined;
+      const lazy = describeLazy(result.value);
+      if (lazy) this.#owner.warn("not_executed", name, lazy, this.#owner.failLater);
+      outcome.Value = (await this.#encode(name, result.value, codec)) || undefined;
       if (typeof result.value === "object" && !types.isDate(result.value) && outcome.Value?.[0] === '"' && !codec.hasSchema) {
         const text = "It returns an object, such as a URL, but you get a string. Return a string, or convert it with the option result.";
         this.#owner.warn("step_value_changes", name, text, this.#owner.failLater);
@@ -115,6 +121,18 @@ export class StepRunner {
     this.hasSaved = true;
     this.#entries.names.add(name);
     return outcome;
+  }
+
+  async #encode(name: string, value: unknown, codec: Codec): Promise<string> {
+    try {
+      return await codec.encode(value, this.#owner.failLater);
+    } catch (error) {
+      const reason = unencodableReason(error);
+      if (!reason || codec.hasSchema || !savesUnencodableSteps(this.#host)) throw error;
+      const text = `It is saved as done, but reading its value fails (${reason}). Return nothing, or only what the job needs.`;
+      this.#owner.warn("step_value_changes", name, text, this.#owner.failLater);
+      return markerOf(reason);
+    }
   }
 
   readonly #write = async (fields: StepWrite, isUnexpected = false): Promise<void> => {
@@ -191,13 +209,14 @@ export class StepRunner {
     if (this.#owner.rollback.commit === step.name && (wasInterrupted || !isLoneGiveUp(error)) && !tries.holdsFailure) {
       throw this.#owner.finish({ error: fatal(reason), step: `step "${step.name}"` });
     }
-    const hold = () => tries.hold(reason, isUnexpected);
+    const isDecision = isUsersGiveUp(error);
+    const hold = () => tries.hold(reason, isUnexpected, isDecision);
     await this.#siblings.fail(step, hold);
     const end = this.#owner.end();
     if (!end) return reason;
     // A restart would delete the failure before any run has seen it.
     const isRestart = "fields" in end && end.fields.Restart;
-    if (isRestart) this.#owner.finish({ error, step: `step "${step.name}"` });
+    if (isRestart) this.#owner.finish({ error, step: `step "${step.name}"`, isDecision });
     await hold();
     throw new RunEnded();
   }

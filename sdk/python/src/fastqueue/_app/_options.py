@@ -6,13 +6,14 @@ from types import UnionType
 from typing import Any, Literal, TypedDict, Union, get_args, get_origin
 from uuid import UUID
 
+from .._edition import checked_edition
 from .._errors import invalid
 from .._message import IfExists, Named, seconds
 from .._operations import Timeout
 from .._queue_settings import QueueSettings
 from .._queue_setup import api_fields
 from .._warnings import mistake
-from .._work_options import WorkOptions, check_batch, count, pool_of
+from .._work_options import WorkOptions, check_batch, count, pool_of, switch
 
 Key = str | int | UUID
 
@@ -42,7 +43,7 @@ class TopicOptions(KeyOptions, QueueSettings, total=False):
     pass
 
 
-class JobDefaults(WorkOptions, QueueSettings, total=False):  # type: ignore[misc]  # both have visibility_timeout
+class JobDefaults(WorkOptions, QueueSettings, total=False):  # type: ignore[misc]  # both have visibility_timeout and edition
     time_zone: str
     """The time zone of `cron`, such as "Europe/Berlin". Default: UTC."""
 
@@ -85,6 +86,8 @@ def check_types(owner: str, options: Mapping[str, Any], known: Collection[str]) 
     for name, value in options.items():
         if name not in known:
             raise invalid(f'{owner} has no option "{name}". {suggestion(name, known)}')
+        if name == "edition":
+            checked_edition(value)
         if name != "on_dead" and not _fits(value, hint := _HINTS[name]):
             plain = {"key": "a function of the payload", "group": "a function of the payload", "on": "a list of topics"}
             wanted = plain.get(name) or (hint.__name__ if isinstance(hint, type) else str(hint))
@@ -107,9 +110,10 @@ def check_combination(owner: str, options: Any) -> None:
     pool_of(options)
 
 
-def for_batches(owner: str, given: Mapping[str, Any], own: Mapping[str, Any], size: int, wait: object) -> dict[str, Any]:
+def for_batches(owner: str, given: Mapping[str, Any], own: Mapping[str, Any], size: int, wait: object, by_group: object) -> dict[str, Any]:
     """Checks and completes the options of a batch handler. `given` includes the defaults of its app."""
-    options = {**given, "batch": (size, seconds(f"{owner}: wait", wait)), "skips_middleware": "middleware" in own}
+    batch = size, seconds(f"{owner}: wait", wait), switch(f"{owner}: by_group", by_group)
+    options = {**given, "batch": batch, "skips_middleware": "middleware" in own}
     options["middleware"] = own.get("middleware", given["middleware"])
     options["concurrency"] = own.get("concurrency", 2)  # that of the app counts jobs
     check_batch(owner, size, options["concurrency"], given.get("processes"))

@@ -86,14 +86,17 @@ public final class TestRun<I, O> {
   private String id = "00000000-0000-0000-0000-000000000001";
   private String diedIn;
   private String topic;
+  private Map<String, Object> compensates;
   private String stopAt;
   private String stopReason;
   private boolean stopsAtStep;
   private int maxRestarts = 100;
+  private Edition edition;
 
   private TestRun(JobQueue<I, O> queue, Handler<I, O> handler) {
     this.queue = queue;
     this.handler = handler;
+    this.edition = queue.client.settings.edition;
   }
 
   /** Prepares a run. The queue gives its name and its types, and gets no request. */
@@ -104,6 +107,12 @@ public final class TestRun<I, O> {
   /** Gives the job a key, a group, a set or attributes. */
   public TestRun<I, O> options(Consumer<SendOptions> options) {
     this.options = options;
+    return this;
+  }
+
+  /** Sets the edition of the handler and its queue. Default: {@link ClientOptions#edition}. */
+  public TestRun<I, O> edition(int edition) {
+    this.edition = Edition.of(edition);
     return this;
   }
 
@@ -143,13 +152,33 @@ public final class TestRun<I, O> {
     return this;
   }
 
+  /**
+   * Makes the job the compensation of a step or call of the job "parent" in the queue "parents".
+   *
+   * @param ends the value of the step, or the result of each child. An exception is a failure
+   */
+  public TestRun<I, O> compensates(String step, String reason, boolean isCall, List<?> ends) {
+    var format = new Format<Object>("value", Object.class, queue.client.settings.codec);
+    List<String> texts =
+        ends.stream().map(end -> end instanceof Throwable ? null : format.encode(end)).toList();
+    compensates =
+        new HashMap<>(
+            Map.of("Queue", "parents", "MessageId", "parent", "Step", step, "Reason", reason));
+    compensates.put("Value", texts.size() == 1 ? texts.get(0) : null);
+    compensates.put("Values", isCall ? texts : null);
+    return this;
+  }
+
   /** Adds a signal. A wait times out if it gets none, or the value {@link #TIMEOUT}. */
   public TestRun<I, O> signal(String name, Object value) {
     signals.add(new Job.Signal<>(name, value));
     return this;
   }
 
-  /** Gives a call a result, an exception or {@link #TIMEOUT} for each of its children. */
+  /**
+   * Gives a call a result, an exception or {@link #TIMEOUT} for each of its children. An exception
+   * other than {@link GiveUp} stands for a child that has used up its attempts.
+   */
   public TestRun<I, O> children(String name, List<?> ends) {
     children.put(name, ends);
     return this;
@@ -188,7 +217,7 @@ public final class TestRun<I, O> {
     host.stopAt(stopAt, stopReason, stopsAtStep);
     int restarts = 0;
     for (int attempt = failures.size() + 1; ; attempt = 1) {
-      var job = new Job(queue, message(sent, attempt, restarts, host), host, StepRules.STANDARD);
+      var job = job(message(sent, attempt, restarts, host), host);
       try {
         Ending ending = handling.attempt(job);
         Fields request = Fields.of(ending.fields());
@@ -228,7 +257,7 @@ public final class TestRun<I, O> {
       var run = of(queue, null).id(new UUID(0, jobs.size() + 1L).toString());
       var host = new Rehearsal(0, queue.client.settings.codec, List.of(), Map.of());
       Fields message = run.message(queue.outgoing(payload, run.options), 1, 0, host);
-      jobs.add(new Job(queue, message, host, StepRules.STANDARD));
+      jobs.add(run.job(message, host));
     }
     var errors = new HashMap<Job, Throwable>();
     var done = new BatchHandling<>(queue, handler, data.size(), 0).attempt(jobs, errors);
@@ -242,6 +271,10 @@ public final class TestRun<I, O> {
     }
     O result = queue.results.decodeStored((String) end.fields().getOrDefault("Result", ""));
     return host.result(result, null, job.followUps.list());
+  }
+
+  private Job job(Fields message, Rehearsal host) {
+    return new Job(queue, message, host, Delivery.forTest(edition), edition);
   }
 
   private Fields message(Outgoing sent, int attempt, int restarts, Rehearsal host) {
@@ -275,6 +308,7 @@ public final class TestRun<I, O> {
     message.put("Uncounted", attempt > 1); // the given failures count for the first step
     message.put("Attributes", sent.fields().get("MessageAttributes"));
     message.put("Topic", topic);
+    message.put("Compensates", compensates);
     message.put("Confirm", isLast ? true : null);
     return Fields.of(message);
   }
