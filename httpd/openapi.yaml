@@ -4254,6 +4254,7 @@ components:
         Sent: {type: integer, description: 'The number of jobs that a step has sent, or 1 for a signal that was a send with `IfExists`.'}
         Ends: {type: string, enum: [sleep, signal, call, restart], description: What a stop has ended. Its reason is in `Value`.}
         OtherNames: {type: array, items: {type: string}, description: The further names of the wait that a timeout or stop has ended.}
+        RepeatedAfter: {type: integer, description: 'Only for a repeated call, which keeps its position: it is newer than this many entries.'}
     Waiting:
       type: object
       required: [Kind, Name]
