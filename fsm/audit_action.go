@@ -51,6 +51,9 @@ func auditAction(c *fsmpb.Command) *fsmpb.AuditRecord {
 	case *fsmpb.Command_PurgeQueue:
 		return onQueue("purge", op.PurgeQueue.Name)
 	case *fsmpb.Command_CreateTask:
+		if op.CreateTask.Stop != nil {
+			return onQueue("stop_by_filter", op.CreateTask.Queue)
+		}
 		if op.CreateTask.Return == nil {
 			return onQueue("delete_by_filter", op.CreateTask.Queue)
 		}
