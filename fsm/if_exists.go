@@ -129,7 +129,7 @@ func (s *state) endWait(q *queue, older *message) {
 		return
 	}
 	s.leave(q, &m)
-	if older.isSaga() && q.reservesKeys() { // it may be dead, or may have sent compensations
+	if q.reservesKeys() { // a dead job or a compensation can still be in its way
 		m.waitsFor = 0
 		s.enter(q, &m, delayed, s.now)
 		return

@@ -25,14 +25,7 @@ func (s *state) newestWithKey(q *queue, e indexEntry, except uint64) uint64 {
 	if q.rec.KeyIndex == nil || *e.counter(q.rec.KeyIndex) == 0 || !s.batch.MayBeIndexed(q.rec.Id, e.text, e.ended) {
 		return 0
 	}
-	scan := func(from uint64, count int) (numbers []uint64) {
-		_, upper := store.IndexedUnder(q.rec.Id, e.text, e.ended)
-		s.batch.Scan(store.IndexKey(q.rec.Id, e.text, e.ended, from), upper, func(key, _ []byte) bool {
-			numbers = append(numbers, store.IndexedNumber(key))
-			return len(numbers) < count
-		})
-		return numbers
-	}
+	scan := func(from uint64, count int) []uint64 { return s.scanIndex(q, e, from, count) }
 	w := s.indexWindow(indexedKey{q.rec.Id, e})
 	number, found := w.first(scan)
 	if found && number == except {
@@ -41,6 +34,27 @@ func (s *state) newestWithKey(q *queue, e indexEntry, except uint64) uint64 {
 		w.insert(except)
 	}
 	return number
+}
+
+// newestBefore is newestWithKey for the jobs that are older than one job.
+func (s *state) newestBefore(q *queue, e indexEntry, job uint64) uint64 {
+	if number := s.newestWithKey(q, e, job); number < job {
+		return number
+	}
+	if older := s.scanIndex(q, e, job-1, 1); len(older) > 0 {
+		return older[0]
+	}
+	return 0
+}
+
+// scanIndex returns some jobs with a key, from a number downwards.
+func (s *state) scanIndex(q *queue, e indexEntry, from uint64, count int) (numbers []uint64) {
+	_, upper := store.IndexedUnder(q.rec.Id, e.text, e.ended)
+	s.batch.Scan(store.IndexKey(q.rec.Id, e.text, e.ended, from), upper, func(key, _ []byte) bool {
+		numbers = append(numbers, store.IndexedNumber(key))
+		return len(numbers) < count
+	})
+	return numbers
 }
 
 func (s *state) indexWindow(key indexedKey) *window[uint64] {

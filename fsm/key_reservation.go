@@ -81,7 +81,7 @@ func (s *state) mustAwaitKey(q *queue, m *message) bool {
 		e, _ := s.indexEntryOf(q, m.number)
 		text = e.text
 	}
-	if number := s.newestWithKey(q, indexEntry{text: text}, m.number); number != 0 && number < m.number {
+	if number := s.newestBefore(q, indexEntry{text: text}, m.number); number != 0 {
 		if older, _ := s.stored(q, number); older.hasSteps() || older.stop != noStop {
 			return true
 		}
