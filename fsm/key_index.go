@@ -154,7 +154,7 @@ func (s *state) indexIfExists(q *queue, number uint64, text string) (read uint32
 		return 0
 	}
 	m, _ := s.find(q, number)
-	s.addToIndex(q, number, indexEntry{text, m.state >= dead})
+	s.addToIndex(q, number, indexEntry{text, m.state > dead || m.state == dead && !m.keepsKey(q)})
 	return m.size
 }
 
@@ -204,7 +204,7 @@ func (s *state) namedByKey(q *queue, text string, ended bool) uint64 {
 // job with the number except.
 func (s *state) openJob(q *queue, text string, except uint64) *message {
 	if holder := s.takenBy(q, text); holder != 0 && holder != except {
-		if m, ok := s.find(q, holder); ok && (m.state != dead || m.uniqueKey != "") {
+		if m, ok := s.find(q, holder); ok && (m.state != dead || m.uniqueKey != "" || m.keepsKey(q)) {
 			return &m
 		}
 	}
