@@ -53,10 +53,10 @@ func (s *state) adviseMissingSet(sender *message, name string) {
 // in the index has no key, or still holds it.
 func (s *state) adviseNewerJob(q, to *queue, m *message) {
 	e, ok := s.indexEntryOf(q, m.number)
-	if !ok || to.rec.Name != cmp.Or(m.source, q.rec.Name) {
+	if _, _, isReservation := e.reservation(); !ok || isReservation || to.rec.Name != cmp.Or(m.source, q.rec.Name) {
 		return
 	}
-	if in, _ := s.keyWaiter(q, m); in != nil { // the newer job has not begun
+	if s.keySuccessor(q, m) != 0 { // the newer job has not begun
 		return
 	}
 	value, _ := s.batch.Get(store.KeyKey(to.rec.Id, e.text))

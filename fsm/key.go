@@ -99,7 +99,7 @@ func (s *state) keyToTake(q, to *queue, m *message, r *fsmpb.MessageReturn) (str
 	case m.number: // from a time when the queue had a window
 		return "", nil
 	default:
-		if in, _ := s.keyWaiter(q, m); in == to { // the holder waits for this job
+		if to == q && s.keySuccessor(q, m) != 0 { // the holder waits for this job
 			return "", nil
 		}
 		return "", &fsmpb.Error{Code: CodeKeyTaken, Holder: holder}

@@ -98,7 +98,7 @@ func (s *state) keyChanges(m *message, c *change) {
 		s.keyMoves(q, c.to, m)
 	case c.ends() && keepOf(q.rec, m) == 0:
 		s.forgetKey(q, m)
-	case c.dies() && m.keepsKey(q):
+	case c.dies() && m.keepsKey(q) && s.content(q, m.number).Key != "": // not a compensation
 	case c.outcome != continues:
 		s.keyEnds(q, m)
 	case m.state == dead:

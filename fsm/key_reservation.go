@@ -36,6 +36,15 @@ func reservationText(q *queue, key string) string {
 	return string(binary.BigEndian.AppendUint64([]byte(reservationPrefix), q.rec.Id)) + key
 }
 
+// reservation returns the key that an entry reserves, with the ID of its queue.
+func (e indexEntry) reservation() (queue uint64, key string, ok bool) {
+	rest, ok := strings.CutPrefix(e.text, reservationPrefix)
+	if !ok || len(rest) < 8 {
+		return 0, "", false
+	}
+	return binary.BigEndian.Uint64([]byte(rest[:8])), rest[8:], true
+}
+
 // awaitsKey reports whether a job is delayed because of its key. dueMS has its own delay.
 func (r *replacement) awaitsKey() bool { return r.dueMS != 0 && r.waitsFor == 0 }
 
@@ -118,8 +127,8 @@ func (s *state) keyWaiter(q *queue, m *message) (*queue, message) {
 		return nil, message{}
 	}
 	e, ok := s.indexEntryOf(q, m.number)
-	if rest, isReservation := strings.CutPrefix(e.text, reservationPrefix); isReservation {
-		q, e.text = s.byID[binary.BigEndian.Uint64([]byte(rest[:8]))], rest[8:]
+	if queue, key, isReservation := e.reservation(); isReservation {
+		q, e.text = s.byID[queue], key
 	}
 	if !ok || e.ended || q == nil {
 		return nil, message{}
@@ -130,6 +139,15 @@ func (s *state) keyWaiter(q *queue, m *message) (*queue, message) {
 		return q, waiter
 	}
 	return nil, message{}
+}
+
+// keySuccessor returns the number of the job in q that awaits the own key of m, or 0.
+func (s *state) keySuccessor(q *queue, m *message) uint64 {
+	in, waiter := s.keyWaiter(q, m)
+	if in != q || s.content(q, m.number).Key == "" { // a compensation only reserves a key
+		return 0
+	}
+	return waiter.number
 }
 
 // wakeKeyWaiter runs before a job ends, dies or moves. A timer then decides, when the change is complete.

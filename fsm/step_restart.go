@@ -42,8 +42,8 @@ func (s *state) restartJob(by *caller, q *queue, m *message, r *fsmpb.Restart) *
 	}
 	unread := s.unreadSignals(q, m, r.UnreadSignals)
 	isGivenUp := m.child == openChild && m.stop == stopRecorded // its parent may wait for its end
-	waiterIn, _ := s.keyWaiter(q, m)
-	if newer, ok := s.stored(q, m.replacedBy); isGivenUp || waiterIn == q || ok && newer.waitsFor == m.number {
+	isAwaited := s.keySuccessor(q, m) != 0
+	if newer, ok := s.stored(q, m.replacedBy); isGivenUp || isAwaited || ok && newer.waitsFor == m.number {
 		s.finish(q, m, cancelled, "")
 		m.state = cancelled
 		s.warnOfUnread(s.passOn(q, handover{stored, s.nextNumber, unread}))
