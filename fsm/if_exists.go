@@ -51,10 +51,14 @@ func replaces(n *fsmpb.NewMessage) bool {
 // yieldToNewer turns a follow-up job into a duplicate if it would replace the job that has replaced its parent. That job has
 // the newer payload.
 func (s *state) yieldToNewer(q *queue, n *fsmpb.NewMessage, parent *message) {
-	if parent.replacedBy == 0 || !replaces(n) {
+	if !replaces(n) {
 		return
 	}
-	if holder := s.openJob(q, keyText(q.rec.Settings, n.Group, q.keyOf(n)), parent.number); holder != nil && holder.number == parent.replacedBy {
+	newer := cmp.Or(s.keySuccessor(q, parent), parent.replacedBy)
+	if newer == 0 {
+		return
+	}
+	if holder := s.openJob(q, keyText(q.rec.Settings, n.Group, q.keyOf(n)), parent.number); holder != nil && holder.number == newer {
 		n.IfExists = fsmpb.IfExists_IGNORE
 	}
 }
