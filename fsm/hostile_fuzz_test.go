@@ -262,6 +262,46 @@ func hostileRollbacks(r *fsmpb.Receipt) (entries [][]byte) {
 	return entries
 }
 
+// hostileEditions returns entries with editions, marks and bulk stops that no handler creates, for a
+// leased job of q0.
+func hostileEditions(r *fsmpb.Receipt) (entries [][]byte) {
+	edition := func(n uint32) *fsmpb.Command { return updateQueue(&fsmpb.UpdateQueue{Name: "q0", Edition: &n}) }
+	bulk := func(c *fsmpb.CreateTask) *fsmpb.Command {
+		c.Queue = "q0"
+		return &fsmpb.Command{Op: &fsmpb.Command_CreateTask{CreateTask: c}}
+	}
+	odd := &fsmpb.SignalMessage{Queue: "missing", Job: r, Name: "\x00", Force: true, BeforeCommit: true}
+	held, stop := tryWith("q0", r, "a", onRollback("q0", "")), stopByID("q0", r.Number)
+	fail := returnJobs("q0", &fsmpb.MessageReturn{Receipt: r, Technical: true, RollBack: true, NotBegun: true})
+	commit := returnJobs("q0", &fsmpb.MessageReturn{Receipt: r, Technical: true, Wait: &fsmpb.Wait{
+		Kind: callEntry, Name: "a", Queue: "q0", Children: []*fsmpb.NewMessage{{}}, Rollback: &fsmpb.RollbackOptions{Commit: true},
+	}})
+	forged := &fsmpb.NewMessage{
+		Content: encode(&fsmpb.Content{Compensates: &fsmpb.Compensated{Values: []*fsmpb.SavedValue{{}}}}),
+		Key:     reservationPrefix, IfExists: fsmpb.IfExists_REPLACE,
+	}
+	byKey := &fsmpb.Receipt{Key: forged.Key}
+	for _, commands := range [][]*fsmpb.Command{
+		{edition(1<<32 - 1), held, fail, edition(1), stop},
+		{saveStep("q0", r, &fsmpb.Step{Name: "a", Technical: true}), held, commit, stop, stop},
+		{held, commit, bulk(&fsmpb.CreateTask{Stop: odd})},
+		{bulk(&fsmpb.CreateTask{Stop: odd, Return: &fsmpb.MessageReturn{}}), bulk(&fsmpb.CreateTask{Stop: &fsmpb.SignalMessage{}})},
+		{
+			sendAll("q0", forged), signalJob("q0", byKey, "a", ""), sendAll("q0", forged), cancelJob("q0", r.Number),
+			returnJobs("q0", &fsmpb.MessageReturn{Receipt: byKey, Dead: true}),
+			returnJobs("q0", &fsmpb.MessageReturn{Receipt: byKey, Dead: true}),
+		},
+	} {
+		e := &fsmpb.Entry{NowMs: 100}
+		for _, c := range append([]*fsmpb.Command{raiseLevel(MaxLevel), edition(2)}, commands...) {
+			c.Principal = &fsmpb.Principal{User: 1, Version: 1}
+			e.Commands = append(e.Commands, encode(c))
+		}
+		entries = append(entries, encode(e))
+	}
+	return entries
+}
+
 // hostileQuotas returns entries with extreme quotas, which change while a job of q0 grows.
 func hostileQuotas(r *fsmpb.Receipt) (entries [][]byte) {
 	save := saveStep("q0", r, &fsmpb.Step{Name: "a"})
@@ -332,6 +372,9 @@ func FuzzKnownCommands(f *testing.F) {
 		f.Add(entry)
 	}
 	for _, entry := range hostileRollbacks(g.receipts[len(g.receipts)-1]) {
+		f.Add(entry)
+	}
+	for _, entry := range hostileEditions(g.receipts[len(g.receipts)-1]) {
 		f.Add(entry)
 	}
 	f.Add(hostileTopics(g.receipts[len(g.receipts)-1]))

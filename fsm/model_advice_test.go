@@ -47,7 +47,7 @@ func (m *model) adviseNewerJob(q, to *modelQueue, x *modelMessage) {
 		}
 	}
 	isHome := m.nameOf(to) == cmp.Or(x.source, m.nameOf(q))
-	m.advise(x.name != "" && isHome && newest != x.number, WarnNewerJobHasKey, MessageID(newest))
+	m.advise(x.name != "" && isHome && newest != x.number && q.successorOf(x) == nil, WarnNewerJobHasKey, MessageID(newest))
 }
 
 func (m *model) adviseOtherJob(q *modelQueue, x *modelMessage, r *fsmpb.Receipt) {

@@ -190,6 +190,9 @@ func (m *model) auditAction(c *fsmpb.Command) (action, target string) {
 	switch op := c.Op.(type) {
 	case *fsmpb.Command_CreateTask:
 		action = map[bool]string{true: "return_by_filter", false: "delete_by_filter"}[op.CreateTask.Return != nil]
+		if op.CreateTask.Stop != nil {
+			action = "stop_by_filter"
+		}
 	case *fsmpb.Command_CreateQueue:
 		action = "create_queue"
 	case *fsmpb.Command_UpdateQueue:

@@ -181,7 +181,7 @@ func (m *model) voidCall(x *modelMessage, call *fsmpb.Step) {
 	}
 	for _, e := range x.itemsOf(call) {
 		if e.LateValue != nil {
-			e.Value, e.Error, e.LateValue = *e.LateValue, "", nil
+			e.Value, e.Error, e.Technical, e.LateValue = *e.LateValue, "", false, nil
 		} else if e.Error != "" && e.VoidMs == 0 {
 			e.VoidMs, call.VoidMs = m.now, m.now
 		}

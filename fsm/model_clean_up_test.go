@@ -41,7 +41,7 @@ func (m *model) adviseIgnoredStop(x *modelMessage) {
 func (m *model) adviseDeadChildren(x *modelMessage) {
 	for _, number := range sortedKeys(x.ties)[:min(len(x.ties), 10)] {
 		_, child := m.locate(number)
-		ends := child != nil && child.place == "dead" && child.source == "" && !child.isSaga()
+		ends := child != nil && child.place == "dead" && child.source == "" && !child.isSaga() && !m.hasFailedCleanUp(child)
 		tie := x.ties[number]
 		isLost := ends && (!x.rolledBack || child.stop != nil)
 		m.advise(isLost && tie.bound && tie.began, WarnDeadChildrenEnd, MessageID(number))

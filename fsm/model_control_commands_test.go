@@ -23,6 +23,7 @@ func (s *speaker) stop(t *rapid.T, queue string, x *modelMessage) *fsmpb.Command
 		signal = c.GetMerged().Parts[0].Operations[0].Signal
 	}
 	signal.Stop, signal.Name, signal.Force = true, "", s.atLevel5(t, "force", 6)
+	signal.BeforeCommit = s.atLevel6(t, "before the commit", 3)
 	if k := signal.IdempotencyKey; k != nil {
 		k.RequestHash = append(k.RequestHash, " as a stop"...)
 	}

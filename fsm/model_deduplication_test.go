@@ -86,6 +86,10 @@ func (m *model) freeKeys(q *modelQueue, these func(*modelKey) bool) (bytes int) 
 		}
 		if x := q.job(k.number); x != nil {
 			x.name = k.text
+			if k.untilMS != 0 {
+				x.keepsKey = x.place == "dead" && q.keepsKeyOf(x)
+				m.note("a dead job keeps its key beyond its window", x.keepsKey)
+			}
 			bytes += len(x.content)
 		}
 	}

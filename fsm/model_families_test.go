@@ -102,6 +102,7 @@ type modelReport struct {
 	value, reason string
 	ranIn         string // empty: it was purged
 	isLate        bool   // the child has reported its death before
+	isTechnical   bool   // nobody has decided on its death
 }
 
 // childEnds reports the end of a child in q, which is nil after a purge. Without a reason, the child
@@ -110,11 +111,21 @@ func (m *model) childEnds(q *modelQueue, x *modelMessage, value, reason string) 
 	if x.parent == nil {
 		return
 	}
-	r := modelReport{x, value, reason[:min(len(reason), 512)], cmp.Or(x.source, m.nameOf(q)), x.parent.knows}
+	r := modelReport{x, value, reason[:min(len(reason), 512)], cmp.Or(x.source, m.nameOf(q)), x.parent.knows, false}
 	if !r.isLate || reason == "" && !x.cleanedUp {
 		m.reports = append(m.reports, r)
 	}
 	x.parent.knows = true
+}
+
+// childDies reports the death of a job, if that is a child.
+func (m *model) childDies(q *modelQueue, x *modelMessage, reason string, isTechnical bool) {
+	isAwaited := x.isAwaited()
+	m.childEnds(q, x, "", reason)
+	if isAwaited && m.level >= 6 {
+		m.note("a child dies without a decision", isTechnical)
+		m.reports[len(m.reports)-1].isTechnical = isTechnical
+	}
 }
 
 // tellParents runs after the timers and after each command.
@@ -151,7 +162,7 @@ func (m *model) tell(q *modelQueue, x *modelMessage, r modelReport) {
 	}
 	e := &fsmpb.Step{
 		Kind: childEntry, Name: x.wait.name, Index: r.child.parent.index, Child: r.child.number,
-		Value: r.value, Error: r.reason,
+		Value: r.value, Error: r.reason, Technical: r.isTechnical,
 	}
 	tie, fits := cmp.Or(x.ties[e.Child], &modelTie{}), false
 	if tie.record == nil {
@@ -162,6 +173,7 @@ func (m *model) tell(q *modelQueue, x *modelMessage, r modelReport) {
 		x.entries[slices.Index(x.entries, tie.record)] = m.stamped(x, e)
 	}
 	if !fits {
+		e.Technical = e.Technical || e.Error == "" && m.level >= 6
 		e.Value, e.Error = "", "result_too_large"
 	}
 	m.note("a child of level 3 ends at level 4", m.level >= 4 && x.lastNamed(e.Name).Hashes == nil)
@@ -190,7 +202,7 @@ func (m *model) correct(x *modelMessage, r modelReport) {
 	case seen && m.canGrow(x, len(r.value), x.reserved()):
 		e.LateValue = &r.value
 	case !seen && m.canGrow(x, len(r.value)-len(e.Error), x.reserved()):
-		e.Value, e.Error, e.VoidMs, e.AtMs = r.value, "", 0, m.now
+		e.Value, e.Error, e.Technical, e.VoidMs, e.AtMs = r.value, "", false, 0, m.now
 	default:
 		return
 	}

@@ -44,6 +44,7 @@ func (m *model) featuresOf(q *modelQueue, x *modelMessage) []jobFeature {
 		{"pause by a job", q.pause != nil || q.isPaused(x.group)},
 		{"task", m.activeTask(q) != nil},
 		{"workflow", q.isWorkflow()},
+		{"edition 2", q.isEdition2()},
 		{"tries", len(x.tries) > 0},
 		{"resumes", x.resumes},
 		{"postponed", x.postponed > 0},

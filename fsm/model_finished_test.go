@@ -55,6 +55,7 @@ func (m *model) finish(q *modelQueue, x *modelMessage, how, result string) {
 	m.freeUnique(q, x.number)
 	q.messages = slices.DeleteFunc(q.messages, func(o *modelMessage) bool { return o == x })
 	m.endWait(q, x)
+	m.makeWay(q, x)
 	m.leaveShared(q, x)
 	m.adviseDeadChildren(x)
 	m.parentEnds(x)

@@ -138,8 +138,8 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x, ending *modelMessa
 			return i, &fsmpb.Error{Code: code}
 		}
 		asked := f.Message.IfExists
-		if x.replacedBy != 0 && isReplacement(f.Message) {
-			if _, newer := m.existing(to, f.Message, x); newer != nil && newer.number == x.replacedBy {
+		if waiter := to.successorOf(x); (x.replacedBy != 0 || waiter != nil) && isReplacement(f.Message) {
+			if newer := m.openWith(to, to.keyOf(f.Message), x); newer != nil && (newer == waiter || waiter == nil && newer.number == x.replacedBy) {
 				f.Message.IfExists = fsmpb.IfExists_IGNORE
 			}
 		}

@@ -16,6 +16,9 @@ const sendOnce, sendAsSignal = fsmpb.IfExists_ONCE, fsmpb.IfExists_AS_SIGNAL
 // openWith returns the open job that a key names, or nil. It skips ending, which can be nil.
 func (m *model) openWith(q *modelQueue, text string, ending *modelMessage) *modelMessage {
 	holder := q.takenBy(m, text)
+	if x := q.find(holder); x != nil && x != ending && x.place == "dead" && q.keepsKeyOf(x) && q.hasWindow(x) {
+		return x
+	}
 	return q.find(cmp.Or(
 		q.newest(false, func(x *modelMessage) bool { return x != ending && x.number == holder }),
 		q.newest(false, func(x *modelMessage) bool { return x != ending && x.name == text }),

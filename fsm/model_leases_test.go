@@ -27,7 +27,7 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 		result.Deliveries = m.receiveAgain(m.list(by), q, attempt, visibility)
 	}
 	if result.Deliveries != nil {
-		q.addMaxAttempts(c, result)
+		m.addSettings(q, c, result)
 		return whole
 	}
 	leases := q.settings.MaxLeased
@@ -89,10 +89,11 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 		lostLease := slices.ContainsFunc(x.failures, func(f *fsmpb.Failure) bool {
 			return f.Error == "lease_expired" && f.Delivery >= x.progress
 		})
+		isIsolated := c.Pushed && !q.isLast(x) && m.isIsolated(q, x)
 		result.Deliveries = append(result.Deliveries, &fsmpb.Delivery{
 			Number: x.number, Delivery: x.deliveries, Count: x.attempts, FirstReceiveMs: x.firstMS,
 			DeadlineMs: m.now + int64(visibility)*1000, Source: x.source, KeepS: m.keepsOrTells(q, x), Member: x.member != nil && !m.hasLostName(x),
-			Confirm: c.Pushed && q.isLast(x), Alone: c.Pushed && q.isLast(x) && lostLease,
+			Confirm: c.Pushed && q.isLast(x), Alone: c.Pushed && q.isLast(x) && lostLease || isIsolated,
 			Last: c.History && q.isLast(x), Failed: failed, StepCount: uint32(len(x.entries)),
 			HasTries: c.Tries && len(x.tries) > 0, HeldSignals: uint32(len(x.held)),
 		})
@@ -107,15 +108,18 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 		}
 		m.lease(q, x, visibility, false)
 	}
-	if q.addMaxAttempts(c, result); result.Repeatable && len(received) > 0 {
+	if m.addSettings(q, c, result); result.Repeatable && len(received) > 0 {
 		m.storeKey(by, modelResult{name: []byte(attempt), bornMS: m.now, result: whole})
 	}
 	return whole
 }
 
-func (q *modelQueue) addMaxAttempts(c *fsmpb.ReceiveMessage, result *fsmpb.ReceiveResult) {
+func (m *model) addSettings(q *modelQueue, c *fsmpb.ReceiveMessage, result *fsmpb.ReceiveResult) {
 	if c.History && len(result.Deliveries) > 0 {
 		result.MaxAttempts, result.Rollbacks = new(q.settings.MaxAttempts), c.Rollbacks
+		if c.Rollbacks && m.level >= 6 {
+			result.Edition = max(1, q.settings.Edition)
+		}
 		if c.Tries {
 			result.Workflow = new(q.isWorkflow())
 		}
@@ -166,7 +170,12 @@ func (m *model) leaseExpires(q *modelQueue, x *modelMessage, returned bool) (cod
 	if x.unconfirmed && q.isLast(x) {
 		_, code = m.endAttempt(q, x, &fsmpb.MessageReturn{}, true)
 	} else {
-		_, code = m.endAttempt(q, x, &fsmpb.MessageReturn{Error: "lease_expired", DelayS: new(uint32)}, returned)
+		r := &fsmpb.MessageReturn{Error: "lease_expired", DelayS: new(uint32)}
+		if q.isolationEnd(x) != 0 {
+			m.note("a third expired lease backs off", !q.isLast(x) && q.settings.RetryDelayS > 0)
+			r.DelayS = nil
+		}
+		_, code = m.endAttempt(q, x, r, returned)
 	}
 	return code
 }

@@ -98,10 +98,16 @@ func (m *model) push(sender uint64, q *modelQueue, n *fsmpb.NewMessage, key stri
 	if n.DelayS != nil {
 		wait = int64(*n.DelayS) * 1000
 	}
-	if older != nil {
+	mayAwaitKey := q.isEdition2() || older != nil && (older.place == "dead" || older.awaitsKey())
+	if older != nil && older.place != "dead" {
 		wait = m.replace(q, older, x, n.IfExists, wait)
 	}
-	wait, late := q.inOrder(m.now, wait)
+	late := false
+	if mayAwaitKey && key != "" && m.findsKeyInUse(q, x, n) {
+		x.dueMS, x.output, wait = m.now+wait, awaitsKeyText, 60_000
+	} else {
+		wait, late = q.inOrder(m.now, wait)
+	}
 	q.messages = append(q.messages, x)
 	if late {
 		m.hold(q, x, "delayed", wait)
@@ -193,6 +199,8 @@ func (m *model) messagesDue(d store.Due) (left int, more bool) {
 			}
 		} else if first.wait != nil {
 			left += m.waitDue(q, first)
+		} else if first.awaitsKey() {
+			m.lookAtKey(q, first)
 		} else if first.mustRollBack() {
 			if m.cannotMove(first) {
 				return m.budget.duePerEntry, true

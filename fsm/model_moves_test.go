@@ -62,6 +62,7 @@ func (m *model) move(from, to *modelQueue, x *modelMessage, died bool) {
 		m.endWait(from, x)
 	}
 	if died || from != to {
+		m.makeWay(from, x)
 		x.stopsRunning()
 		m.adviseAbandoned(x)
 	}
@@ -77,6 +78,7 @@ func (m *model) move(from, to *modelQueue, x *modelMessage, died bool) {
 	m.moved += m.moveCost(x)
 	x.source, x.joined, x.diedMS, x.outlived = "", false, 0, false
 	x.name, x.position, x.handled = m.nameIn(to, x), 0, false
+	x.reserves = modelReservation{}
 	if died && to.settings.Fifo != 0 && m.level >= 2 {
 		x.diedMS = m.now
 	}
@@ -143,9 +145,10 @@ func (m *model) returnByID(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 	}
 	if holder := to.takenBy(m, key); holder == 0 {
 		m.takeKey(to, key, x.number, 0)
-	} else if holder != x.number {
+	} else if holder != x.number && (to != q || q.successorOf(x) == nil) {
 		return nil, CodeKeyTaken
 	}
+	m.note("a job is retried while another one awaits its key", key != "" && q.successorOf(x) != nil)
 	if m.level >= 4 && x.hasDied() && x.wait == nil && !died {
 		m.retry(q, to, x, r)
 		m.adviseNewerJob(q, to, x)
@@ -181,7 +184,7 @@ func (m *model) restart(q, to *modelQueue, x *modelMessage, r *fsmpb.MessageRetu
 // settle puts a returned message into its new place. If it has moved or is dead, its unique key is free.
 func (m *model) settle(from, to *modelQueue, x *modelMessage, died bool, wait int64) {
 	if died || from != to {
-		m.freeUnique(from, x.number)
+		m.leaveKey(from, x, from == to)
 	}
 	if died && from != to && to.settings.FreshAttempts != 0 {
 		x.attempts, x.firstMS = 0, 0

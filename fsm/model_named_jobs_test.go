@@ -30,7 +30,7 @@ func (q *modelQueue) job(number uint64) *modelMessage {
 func (q *modelQueue) newest(orEnded bool, among func(*modelMessage) bool) uint64 {
 	var open, ended uint64
 	for _, x := range slices.Concat(q.messages, q.finished) {
-		if among(x) && x.isOpen() {
+		if among(x) && x.countsAsOpen() {
 			open = max(open, x.number)
 		} else if among(x) && orEnded {
 			ended = max(ended, x.number)
@@ -78,9 +78,11 @@ func (m *model) existing(q *modelQueue, n *fsmpb.NewMessage, parent *modelMessag
 		return holder, nil
 	}
 	switch open := m.openWith(q, text, parent); {
+	case n.IfExists != sendOnce && n.IfExists != sendAsSignal && q.isWithdrawn(open, n):
 	case isReplacement(n):
 		return 0, open
 	case open != nil:
+		m.note("a resend is a duplicate of a dead job with compensations", open.place == "dead")
 		return open.number, nil
 	case n.IfExists == sendOnce:
 		return m.endedRun(q, n, parent), nil
@@ -126,11 +128,21 @@ func (m *model) endWait(q *modelQueue, ended *modelMessage) {
 		ended.replacedBy = 0
 	}
 	for _, x := range q.messages {
-		if x.waitsFor == ended.number {
-			x.atMS, x.waitsFor, x.dueMS = max(x.dueMS, m.now), 0, 0
-			m.delay(q, x, x.atMS-m.now)
+		switch {
+		case x.waitsFor != ended.number:
+		case q.isEdition2(): // something else can be in its way
+			x.waitsFor = 0
+			m.hold(q, x, "delayed", 0)
+		default:
+			m.goOn(q, x)
 		}
 	}
+}
+
+// goOn ends the wait for another job. Only the job's own delay remains.
+func (m *model) goOn(q *modelQueue, x *modelMessage) {
+	x.atMS, x.waitsFor, x.dueMS = max(x.dueMS, m.now), 0, 0
+	m.delay(q, x, x.atMS-m.now)
 }
 
 const (
@@ -142,9 +154,12 @@ const (
 func (q *modelQueue) jobLines() (lines []string) {
 	for _, x := range slices.Concat(q.messages, q.finished) {
 		if x.name != "" {
-			lines = append(lines, fmt.Sprintf(nameOfJob, q.id, x.number, x.name, !x.isOpen()))
+			lines = append(lines, fmt.Sprintf(nameOfJob, q.id, x.number, x.name, !x.countsAsOpen()))
 		}
-		if x.position+x.replacedBy+x.waitsFor != 0 {
+		if x.reserves.queue != 0 {
+			lines = append(lines, fmt.Sprintf(nameOfJob, q.id, x.number, x.reserves.stored(), !x.isOpen()))
+		}
+		if x.position+x.replacedBy+x.waitsFor != 0 || x.awaitsKey() {
 			lines = append(lines, fmt.Sprintf(replacementOfJob, q.id, x.number, x.position, x.replacedBy, x.waitsFor, x.dueMS))
 		}
 	}

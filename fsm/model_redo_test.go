@@ -74,6 +74,10 @@ func (m *model) cannotRetryChild(x *modelMessage, r *fsmpb.MessageReturn, moves 
 	}
 	parent, tie := m.tieOf(x)
 	released := parent != nil && parent.restarts > 0 && tie == nil
+	if (parent == nil || released) && m.hasFailedCleanUp(x) {
+		m.note("a failed clean-up is retried after the end of its parent", true)
+		return ""
+	}
 	if x.parent.call != "" || !released && m.isInOrDiedIn(x.parent.queue, x.parent.number) {
 		return CodeHasParent
 	}

@@ -97,6 +97,11 @@ func (c *comparison) logActions() map[string]func(*rapid.T) {
 		"calls 2":      c.retryCalls,
 		"sagas":        c.runSagas,
 		"clean-up":     c.loseCleanUp,
+		"resends":      c.resendOrders,
+		"prompt stops": c.stopCalls,
+		"poison":       c.expireLeases,
+		"cron":         c.blockSchedule,
+		"late retry":   c.failCleanUp,
 		"mistakes":     c.makeMistakes,
 		"replacement":  c.signalReplacement,
 		"publish":      c.publishJobs,
@@ -115,7 +120,7 @@ func modelRound(t *rapid.T) {
 	witnessRound(t)
 	one(t, "other witness", []func(*rapid.T){
 		callRound, boundChildrenRound, continuationsRound, sharedLettersRound, foreignStepsRound,
-		stepSendsRound, sentSignalsRound, stopRound, drainRound, sagaRound,
+		stepSendsRound, sentSignalsRound, stopRound, drainRound, sagaRound, editionRound,
 	})(t)
 	c := newComparison(t, 3)
 	actions := c.logActions()

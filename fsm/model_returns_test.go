@@ -100,7 +100,7 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 		to, code = m.returnByID(q, x, r)
 	default:
 		x.voidIn = m.closedSources(by, fsmpb.Verb_RECEIVE, x)
-		m.noteFailure(x, r)
+		m.noteFailure(q, x, r)
 		before := x.read
 		if r.Unread != nil {
 			x.readsUpTo(append([]uint32{r.FailedSignal}, r.Unread.Positions...))
@@ -176,7 +176,7 @@ func (m *model) applyReturn(q, to *modelQueue, x *modelMessage, r *fsmpb.Message
 		r = proto.CloneOf(r)
 		r.Error = x.commitUnknown(r.Error)
 	}
-	failed := r.Error != ""
+	failed, wait := r.Error != "", m.ownDelay(q, x, r)
 	if !failed {
 		m.takeBackTries(x)
 		x.attempts--
@@ -186,7 +186,7 @@ func (m *model) applyReturn(q, to *modelQueue, x *modelMessage, r *fsmpb.Message
 	}
 	expires := x.overdue && !x.began && !x.kept && !died && to == q
 	m.note("a job expires at the end of its lease", expires)
-	getsNoRetry := x.givenUp && (failed || r.GetDelayS() > 0) && !died && to == q
+	getsNoRetry := x.givenUp && (failed || wait > 0) && !died && to == q
 	m.note("a child that was given up gets no retry", getsNoRetry)
 	x.output = ""
 	switch {
@@ -201,9 +201,9 @@ func (m *model) applyReturn(q, to *modelQueue, x *modelMessage, r *fsmpb.Message
 		x.place = "expired"
 		return
 	}
-	x.resumes = x.resumes && !failed && r.GetDelayS() == 0 || x.hasSteps() && !q.hasRate() && m.reached[q]
-	wait := int64(r.GetDelayS()) * 1000
-	if failed && r.DelayS == nil {
+	x.resumes = x.resumes && !failed && wait == 0 || x.hasSteps() && !q.hasRate() && m.reached[q]
+	backsOff := failed && r.DelayS == nil
+	if backsOff {
 		seconds := math.Min(float64(q.settings.RetryDelayS)*math.Pow(2, float64(x.attempts-1)), float64(q.settings.MaxRetryDelayS))
 		m.note("a retry delay doubles", !died && seconds > float64(q.settings.RetryDelayS))
 		wait = int64(seconds * 1000)
@@ -216,11 +216,14 @@ func (m *model) applyReturn(q, to *modelQueue, x *modelMessage, r *fsmpb.Message
 		if len(x.voidIn) > 0 && m.isOfSource(q, x, x.cause) {
 			x.cause = earlier
 		}
-		m.childEnds(q, x, "", strings.TrimSuffix("dead: "+r.Error, ": "))
+		m.childDies(q, x, strings.TrimSuffix("dead: "+r.Error, ": "), r.Technical || !r.Dead)
 	}
 	m.move(q, to, x, died)
 	m.settle(q, to, x, died, wait)
 	x.recordFailure(m.now, r.Error)
+	if backsOff && x.place == "delayed" && q.isEdition2() {
+		x.failures[len(x.failures)-1].BacksOff = true
+	}
 	m.leaveNote(q, to, x, died)
 }
 

@@ -63,6 +63,7 @@ func (s *speaker) cancelOptions(t *rapid.T) *fsmpb.Cancel {
 
 // addRollbackFields adds those of level 5 to the work on a job.
 func (s *speaker) addRollbackFields(t *rapid.T, x *modelMessage, o *fsmpb.Operation) {
+	s.addTechnicalMark(t, o)
 	switch r := o.Return; {
 	case s.model.level < 5:
 	case o.Change.GetTry().GetName() != "" && rarely(t, "try with options", 2):
@@ -137,6 +138,7 @@ func (c *comparison) save(t *rapid.T, number uint64, step *fsmpb.Step) {
 func (c *comparison) stepInSaga(t *rapid.T, number uint64, commits bool) {
 	step := &fsmpb.Step{Name: one(t, "name", []string{"x", "charge", "y"})}
 	step.Error, step.NoEffect = one(t, "error", []string{"", "refused"}), !rarely(t, "unknown effect", 4)
+	step.Technical = c.speaker.atLevel6(t, "technical", 2)
 	c.try(t, number, step.Name, commits)
 	if q, _ := c.model.locate(number); q != nil && commits && rarely(t, "stop", 3) {
 		c.say(t, stopByID(c.model.nameOf(q), number))
@@ -183,7 +185,9 @@ func (c *comparison) trouble(t *rapid.T, number uint64) {
 	case "stop":
 		c.say(t, stopByID(queue, number))
 	case "failure":
-		c.work(t, number, &fsmpb.MessageReturn{Dead: true, Error: "declined\nline 2", RollBack: rarely(t, "uncaught", 2)})
+		c.work(t, number, &fsmpb.MessageReturn{
+			Dead: true, Error: "declined\nline 2", RollBack: rarely(t, "uncaught", 2), Technical: s.atLevel6(t, "technical", 2),
+		})
 	case "stop all":
 		c.stopAllSagas()
 	case "force":
@@ -199,6 +203,9 @@ func (c *comparison) trouble(t *rapid.T, number uint64) {
 		}
 	case "task":
 		create := &fsmpb.CreateTask{Queue: queue, Filter: &fsmpb.MessageFilter{}, Cancel: s.cancelOptions(t)}
+		if s.atLevel6(t, "bulk stop", 2) {
+			create.Stop, create.Cancel = s.bulkStop(t), nil
+		}
 		c.say(t, &fsmpb.Command{Op: &fsmpb.Command_CreateTask{CreateTask: create}})
 		c.say(t, s.taskCommand(t, queue))
 	case "sends":

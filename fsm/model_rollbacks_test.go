@@ -43,7 +43,9 @@ func (x *modelMessage) compensations() (all []*fsmpb.Step) {
 	return all
 }
 
-func (x *modelMessage) mustRollBack() bool { return x.stop != nil && x.isSaga() && x.commit() == nil }
+func (x *modelMessage) mustRollBack() bool {
+	return x.stop != nil && x.isSaga() && x.commit() == nil && !x.catchesStop
+}
 
 func (x *modelMessage) cannotFinish() bool {
 	return x.commits() || len(x.compensations()) > 0 || x.mustRollBack()
@@ -143,7 +145,11 @@ func (m *model) saveOptions(q *modelQueue, x *modelMessage, added, entries []*fs
 	x.entries, x.tries, x.voidIn = now.entries, now.tries, nil
 	for _, e := range added {
 		m.addEntry(x, e)
+		if e.Kind == commitEntry {
+			m.adviseDroppedCompensation(x)
+		}
 	}
+	x.catchesStop = false
 	m.begins(q, x)
 }
 
@@ -170,7 +176,24 @@ func (m *model) stepEnds(x *modelMessage, step *fsmpb.Step) {
 	m.note("a commit gives up after a stop", x.stop != nil && step.Error != "")
 	x.committed = step.Error == ""
 	if !x.committed {
-		x.commit().VoidMs = m.now
+		m.declineCommit(x)
+	}
+}
+
+// declineCommit voids a commit that has had no effect.
+func (m *model) declineCommit(x *modelMessage) {
+	x.commit().VoidMs = m.now
+	x.catchesStop = m.level >= 6 && !x.has(compensationEntry)
+}
+
+// adviseDroppedCompensation names the newest step or call that may have had an effect although it has
+// failed, and that a commit leaves without its compensation.
+func (m *model) adviseDroppedCompensation(x *modelMessage) {
+	for _, e := range slices.Backward(x.entries) {
+		if e.Technical && isSetback(e) && x.newest(compensationEntry, e.Name) != nil {
+			m.warn(WarnCompensationDropped, e.Name)
+			return
+		}
 	}
 }
 
@@ -197,9 +220,14 @@ func (x *modelMessage) commitUnknown(reason string) string {
 }
 
 // noteFailure lets an uncaught failure stop a job that has something to undo.
-func (m *model) noteFailure(x *modelMessage, r *fsmpb.MessageReturn) {
+func (m *model) noteFailure(q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn) {
 	m.note("a failure cannot roll back a commit", r.RollBack && x.commits())
 	if r.RollBack && x.stop == nil && x.commit() == nil && x.has(compensationEntry) {
+		m.note("a technical failure rolls back in edition 1", r.Technical && !q.isEdition2())
+		if r.Technical && q.isEdition2() {
+			m.note("a technical failure holds a job", true)
+			return
+		}
 		reason, _, _ := strings.Cut(r.Error, "\n")
 		x.stop, x.hasFailed = &modelStop{reason[:min(len(reason), 256)], x.worker, x.restarts}, true
 	}
@@ -223,6 +251,29 @@ func jobOfCompensation(e *fsmpb.Step) *fsmpb.NewMessage {
 	}
 	n.Content = withBody(e.Value).Content
 	return n
+}
+
+// undone returns what the compensation of a step or call learns.
+func (m *model) undone(q *modelQueue, x *modelMessage, name string) *fsmpb.Compensated {
+	c := &fsmpb.Compensated{Queue: m.nameOf(q), Job: x.number, Step: name, Reason: x.stop.reason}
+	saved := x.lastNamed(name)
+	if saved == nil {
+		return c
+	}
+	outcomes := []*fsmpb.Step{saved}
+	if c.IsCall = saved.Kind == callEntry; c.IsCall {
+		outcomes = x.itemsOf(saved)
+	}
+	for _, e := range outcomes {
+		value := e.LateValue
+		if e.Error == "" {
+			value = &e.Value
+		}
+		m.note("a compensation learns the value of a step", value != nil && !c.IsCall)
+		m.note("a compensation learns the value of a child", value != nil && c.IsCall)
+		c.Values = append(c.Values, &fsmpb.SavedValue{Value: value})
+	}
+	return c
 }
 
 // rollBack sends all compensations and cancels the job, or sends none.
@@ -253,8 +304,15 @@ func (m *model) rollBack(q *modelQueue, x *modelMessage) {
 	for _, e := range x.compensations() {
 		to := m.queues[e.Queue]
 		m.note("a compensation goes to a full queue", uint64(len(to.messages)) >= to.settings.MaxLength)
-		sent := m.push(*e.Sender, to, jobOfCompensation(e), "", nil, nil)
+		n := jobOfCompensation(e)
+		if m.level >= 6 {
+			n.Content = encode(&fsmpb.Content{Body: e.Value, Compensates: m.undone(q, x, e.Name)})
+		}
+		sent := m.push(*e.Sender, to, n, "", nil, nil)
 		sent.kept, e.Child = true, sent.number
+		if q.isEdition2() && x.key != "" {
+			sent.reserves = modelReservation{q.id, q.inGroup(x.group, x.key)}
+		}
 	}
 	x.place, x.rolledBack = place, true
 	q.rolledBack++
@@ -271,7 +329,7 @@ func (x *modelMessage) forgetWorkerIfDead() {
 func (m *model) kill(q *modelQueue, x *modelMessage, reason string) {
 	x.wait, x.output, x.receivedMS = nil, "", cmp.Or(x.receivedMS, m.now)
 	m.notify(q, x, reason)
-	m.childEnds(q, x, "", "dead: "+reason)
+	m.childDies(q, x, "dead: "+reason, true)
 	m.move(q, q, x, true)
 	m.settle(q, q, x, true, 0)
 	x.recordFailure(m.now, reason)

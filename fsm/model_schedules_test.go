@@ -146,6 +146,10 @@ func (m *model) sendScheduled(by *modelCaller, r *fsmpb.Schedule) *fsmpb.Result 
 	if err != nil {
 		return &fsmpb.Result{Error: err}
 	}
+	q := m.queues[r.Queue]
+	if blocker := q.find(only(result.GetSend().Exceptions).GetDuplicate()); blocker != nil {
+		m.endBackOff(q, blocker, by.isSchedule)
+	}
 	return result
 }
 

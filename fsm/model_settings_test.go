@@ -43,6 +43,7 @@ var settingValues = map[string]struct {
 	"fresh_attempts":           {3, []uint64{0, 1}},
 	"delete_when_idle":         {3, []uint64{0, 0, 0, 0, uint64(MinIdle.Seconds())}},
 	"workflow":                 {4, []uint64{1, 0}},
+	"edition":                  {6, []uint64{2, 1}},
 	"fifo":                     {1, []uint64{0, 1}},
 	"topic":                    {3, []uint64{0, 0, 1}},
 }

@@ -38,6 +38,7 @@ type modelFlow struct {
 	restarts uint32
 
 	committed, rolledBack bool
+	catchesStop           bool          // its commit was declined, and it has nothing to undo
 	hasFailed             bool          // an uncaught failure has stopped it
 	read                  []*fsmpb.Step // some run has read the sends among these records
 	abandonedIn           string        // the call whose timeout has cancelled a child with steps
@@ -208,7 +209,10 @@ func (m *model) save(by *modelCaller, q *modelQueue, x *modelMessage, c *fsmpb.V
 	result.Sent = sent
 	x.voidIn = m.closedSources(by, fsmpb.Verb_RECEIVE, x)
 	m.mayStall(q)
-	m.addEntry(x, &fsmpb.Step{Name: step.Name, Value: step.Value, Error: step.Error, By: x.worker, Sent: uint32(len(sent))})
+	m.addEntry(x, &fsmpb.Step{
+		Name: step.Name, Value: step.Value, Error: step.Error, By: x.worker, Sent: uint32(len(sent)),
+		Technical: step.Technical && step.Error != "",
+	})
 	x.dropTries(step.Name)
 	m.stepEnds(x, step)
 	m.advances(q, x)

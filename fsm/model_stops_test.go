@@ -66,8 +66,10 @@ func (m *model) stopMessage(by *modelCaller, named *modelQueue, c *fsmpb.SignalM
 		m.note("force rolls back a commit", true)
 		x.commit().VoidMs = m.now
 	}
-	m.advise(x.has(stopEntry), WarnAlreadyStopped, x.newest(stopEntry, "").GetName())
-	m.advise(!x.has(stopEntry) && x.commit() != nil, WarnStopAfterCommit, x.commit().GetName())
+	if m.comesTooLate(q, x, c) {
+		return coded(CodeStopTooLate), false
+	}
+	m.adviseStop(x)
 	m.adviseKey(q, x, c.Job)
 	m.stop(q, x, c.Value, by.name)
 	result := &fsmpb.Result{Value: &fsmpb.Result_Signalled{Signalled: x.number}}
@@ -77,7 +79,48 @@ func (m *model) stopMessage(by *modelCaller, named *modelQueue, c *fsmpb.SignalM
 	return result, true
 }
 
+// comesTooLate reports whether a stop is rejected because of a commit that it cannot withdraw.
+func (m *model) comesTooLate(q *modelQueue, x *modelMessage, c *fsmpb.SignalMessage) bool {
+	m.withdrawCommit(q, x)
+	m.note("a stop with before_commit comes too late", c.BeforeCommit && x.commit() != nil)
+	m.note("a stop with before_commit comes in time", c.BeforeCommit && x.isSaga() && x.commit() == nil)
+	return c.BeforeCommit && x.commit() != nil
+}
+
+func (m *model) adviseStop(x *modelMessage) {
+	m.advise(x.has(stopEntry), WarnAlreadyStopped, x.newest(stopEntry, "").GetName())
+	m.advise(!x.has(stopEntry) && x.commit() != nil, WarnStopAfterCommit, x.commit().GetName())
+	endsCall := x.stop == nil && x.open > 0 && x.wait.stoppable
+	if m.level < 6 || !endsCall || x.commit() != nil || x.has(compensationEntry) {
+		return
+	}
+	cleansUp := slices.ContainsFunc(x.entries, func(e *fsmpb.Step) bool {
+		return isSetback(e) && (e.Kind != childEntry || e.Name != x.wait.name)
+	})
+	m.note("a stop ends a queued clean-up call", cleansUp)
+	m.advise(cleansUp, WarnStopSkipsCall, x.wait.name)
+}
+
+// stopForTask is one job of a bulk stop, which needs the permissions of a stop by ID.
+func (m *model) stopForTask(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code string) {
+	switch {
+	case m.lacksSource(&modelCaller{can: t.Can}, fsmpb.Verb_MANAGE, x) != nil:
+		return "skipped"
+	case (x.isSaga() || x.open > 0) && m.cannotMove(x):
+		return "busy"
+	case m.comesTooLate(q, x, t.Create.Stop):
+		m.note("a bulk stop skips a commit", true)
+		return CodeStopTooLate
+	}
+	m.adviseStop(x)
+	m.stop(q, x, t.Create.Stop.Value, t.CreatedBy)
+	m.note("a bulk stop rolls back", x.rolledBack)
+	return ""
+}
+
 func (m *model) stop(q *modelQueue, x *modelMessage, reason, by string) {
+	m.withdrawCommit(q, x)
+	x.catchesStop = x.catchesStop && x.place != "dead"
 	m.note("a second stop", x.stop != nil)
 	if x.stop != nil {
 		m.rollBackIfDue(q, x)
@@ -106,6 +149,7 @@ func (m *model) stop(q *modelQueue, x *modelMessage, reason, by string) {
 
 func (m *model) wakeStopped(q *modelQueue, x *modelMessage, ends fsmpb.StepKind, name string) {
 	m.note("a stop ends a sleep", ends == sleepEntry)
+	m.note("a job catches its stop after a declined commit", x.catchesStop)
 	m.note("a stop ends a restart", ends == fsmpb.StepKind_RESTART)
 	m.addEndOfWait(x, &fsmpb.Step{Kind: stopEntry, Name: name, Ends: ends, Value: x.stop.reason, By: x.stop.by})
 	if ends == signalEntry { // the stop and the held signals share their places, and the stop is first
@@ -166,6 +210,10 @@ func (m *model) interruptCall(q *modelQueue, x *modelMessage) {
 		w.timedOut, w.deadlineMS = w.timedOut || w.deadlineMS != 0, 0
 		m.hold(q, x, "delayed", untilLeaseEnds)
 	}
+	ends, reason, by := w.timedOut, "timeout", ""
+	if !w.timedOut && x.stop != nil {
+		ends, reason, by = m.stopsPromptly(q, x), x.stop.reason, x.stop.by
+	}
 	for _, child := range m.jobs() {
 		if !slices.Contains(x.lastNamed(w.name).Children, child.number) {
 			continue
@@ -173,18 +221,21 @@ func (m *model) interruptCall(q *modelQueue, x *modelMessage) {
 		in, _ := m.locate(child.number)
 		pauses := child.wait != nil || child.began && child.place == "ready" && child.attempts == 0
 		switch {
-		case w.timedOut && child.isSaga() && (child.isAwaited() || child.place == "dead"):
-			m.note("a timeout stops a saga", true)
-			m.stop(in, child, "timeout", "")
+		case ends && child.isSaga() && (child.isAwaited() || child.place == "dead"):
+			m.note("a timeout stops a saga", w.timedOut)
+			m.note("a prompt stop awaits a child with compensations", !w.timedOut)
+			m.stop(in, child, reason, by)
 		case !child.isAwaited():
-		case !w.timedOut:
-			m.stop(in, child, x.stop.reason, x.stop.by)
+		case !ends:
+			m.stop(in, child, reason, by)
 		case child.has(stopEntry): // it is cleaning up
 		case child.place == "leased" || pauses && child.counted || child.open > 0:
-			m.note("a timeout stops a child that does not run", pauses)
+			m.note("a timeout stops a child that does not run", pauses && w.timedOut)
+			m.note("a prompt stop gives up a running child", !w.timedOut)
 			child.givenUp = true
-			m.stop(in, child, "timeout", "")
+			m.stop(in, child, reason, by)
 		default:
+			m.note("a prompt stop ends the retries of a child", !w.timedOut && len(child.failures) > 0)
 			m.finish(in, child, "cancelled", "")
 		}
 	}
@@ -198,6 +249,8 @@ func (m *model) release(parent *modelMessage, number uint64) {
 		m.note("the end of a parent stops a bound child", true)
 		x.givenUp = x.givenUp || !x.began
 		m.stop(q, x, "parent_ended", "")
+	case m.hasFailedCleanUp(x):
+		m.note("a child whose clean-up has failed outlasts its parent", true)
 	case x.isAwaited() || x.place == "dead":
 		m.note("a bound child ends with its parent", true)
 		m.discard(q, x)
@@ -231,7 +284,8 @@ func (m *model) beginAgain(by *modelCaller, q *modelQueue, x *modelMessage, r *f
 		m.warnOfLost(m.bequeath(q, x, m.sent, unread))
 		return nil
 	}
-	if slices.ContainsFunc(q.messages, func(o *modelMessage) bool { return o.waitsFor == x.number }) {
+	m.note("a restart yields to a job that awaits its key", q.successorOf(x) != nil)
+	if q.successorOf(x) != nil || slices.ContainsFunc(q.messages, func(o *modelMessage) bool { return o.waitsFor == x.number }) {
 		m.note("a restart yields to a replacement", true)
 		m.cancelReplaced(q, x)
 		m.warnOfLost(m.bequeath(q, x, m.sent, unread))
@@ -268,5 +322,5 @@ func (m *model) forgetTurn(x *modelMessage) {
 	x.entries, x.failures, x.tries, x.cause = nil, nil, nil, nil
 	x.delivered, x.resumes, x.firstSource = 0, false, ""
 	x.held, x.late, x.withheld = nil, 0, nil
-	x.committed, x.read = false, nil
+	x.committed, x.catchesStop, x.read = false, false, nil
 }

@@ -191,7 +191,8 @@ func (m *model) expire(q *modelQueue) (work int, more bool) {
 func (m *model) outlive(q *modelQueue, x *modelMessage) {
 	switch {
 	case x.place == "dead" || x.kept || x.isFinished() || x.began:
-	case q.isWorkflow() && x.waitsFor != 0:
+	case q.isWorkflow() && x.waitsFor != 0, x.awaitsKey():
+		m.note("a job outlasts its retention while it awaits its key", x.awaitsKey())
 		x.kept = true
 	case q.isWorkflow() && x.place == "leased":
 		x.overdue = true
@@ -219,7 +220,7 @@ func (m *model) updateSwitches(q *modelQueue, c *fsmpb.UpdateQueue) {
 		{&next.MaxPerSecond, c.MaxPerSecond}, {&next.MaxMessageBytes, c.MaxMessageBytes},
 		{&next.MaxPerPeriod, c.MaxPerPeriod}, {&next.MaxPerPeriodPerGroup, c.MaxPerPeriodPerGroup},
 		{&next.RatePeriodS, c.RatePeriodS}, {&next.FreshAttempts, c.FreshAttempts},
-		{&next.WaitTimeS, c.WaitTimeS}, {&next.Workflow, c.Workflow},
+		{&next.WaitTimeS, c.WaitTimeS}, {&next.Workflow, c.Workflow}, {&next.Edition, c.Edition},
 	} {
 		if change.from != nil {
 			*change.to = *change.from

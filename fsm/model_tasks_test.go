@@ -41,7 +41,9 @@ func (m *model) createTask(by *modelCaller, q *modelQueue, c *fsmpb.CreateTask) 
 		return coded(CodeQueueNotFound)
 	case c.Return.GetQueue() != "" && !q.canMoveTo(m.queues[c.Return.Queue]):
 		return coded(CodeInvalid)
-	case c.Return != nil && c.Filter.GetState() > fsmpb.MessageState_DEAD:
+	case (c.Return != nil || c.Stop != nil) && c.Filter.GetState() > fsmpb.MessageState_DEAD:
+		return coded(CodeInvalid)
+	case c.Stop != nil && (c.Return != nil || len(c.Stop.Value) > 256):
 		return coded(CodeInvalid)
 	case m.activeTask(q) != nil:
 		return coded(CodeTaskRunning)
@@ -51,7 +53,7 @@ func (m *model) createTask(by *modelCaller, q *modelQueue, c *fsmpb.CreateTask) 
 	if target := c.Return.GetQueue(); target != "" && m.level >= 4 {
 		t.CannotMoveSteps = by.lacks(fsmpb.Verb_RECEIVE, target).GetError()
 	}
-	if len(c.Return.GetRedo()) > 0 && m.level >= 5 {
+	if len(c.Return.GetRedo()) > 0 && m.level >= 5 || c.Stop != nil {
 		t.Can = by.can
 	}
 	m.tasks = append(m.tasks, t)
@@ -167,6 +169,8 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 	switch {
 	case x == nil || !x.hasState(c.Filter):
 		return CodeMessageNotFound
+	case c.Stop != nil:
+		return m.stopForTask(q, x, t)
 	case x.isFinished():
 		m.removeEarly(q, x)
 		return ""
@@ -177,7 +181,7 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 	case c.Return == nil:
 		m.cancel(q, x, c.Cancel, "")
 		return ""
-	case (x.wait != nil || x.waitsFor != 0) && c.Return.Queue == "" && !c.Return.Dead:
+	case (x.wait != nil || x.waitsFor != 0 || x.awaitsKey()) && c.Return.Queue == "" && !c.Return.Dead:
 		return jobWaits
 	}
 	if c.MustMove && c.Return.Queue == "" && !c.Return.Dead && !q.canMoveTo(m.queues[x.source]) {
@@ -289,6 +293,12 @@ func (s *speaker) newTask(t *rapid.T, queue string) *fsmpb.CreateTask {
 		}
 	} else {
 		c.Cancel = s.cancelOptions(t)
+	}
+	if s.atLevel6(t, "stop", 4) {
+		c.Stop, c.Cancel, c.MustMove = s.bulkStop(t), nil, false
+		if !rarely(t, "stop with a return", 10) {
+			c.Return = nil
+		}
 	}
 	return c
 }

@@ -140,6 +140,9 @@ type modelMessage struct {
 	waitsFor   uint64 // the leased job that it has replaced
 	dueMS      int64  // while it waits: the end of its own delay
 
+	keepsKey bool             // while it is dead
+	reserves modelReservation // of a compensation
+
 	once      bool    // it was sent with this value of IfExists
 	sentKeepS *uint32 // keepS before any move
 

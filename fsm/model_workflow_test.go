@@ -11,7 +11,7 @@ import (
 
 // These rules begin with level 4: the setting workflow, warnings, tries, and postponed calls.
 
-func (q *modelQueue) isWorkflow() bool { return q != nil && q.settings.Workflow != 0 }
+func (q *modelQueue) isWorkflow() bool { return q != nil && q.settings.Workflow != 0 || q.isEdition2() }
 
 func (q *modelQueue) hasRate() bool {
 	return q.settings.MaxPerSecond+q.settings.MaxPerPeriod+q.settings.MaxPerPeriodPerGroup > 0

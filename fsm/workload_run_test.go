@@ -25,8 +25,9 @@ type workloadRun struct {
 	begun    map[uint64]*workloadJob
 	running  [][]*workloadJob // by queue
 	signals  map[int64][]*fsmpb.Command
-	accepted int   // jobs of the producer
-	ended    []int // by stage
+	resent   map[string]bool // by key
+	accepted int             // jobs of the producer
+	ended    []int           // by stage
 	sent     int
 	progress int     // counts the changes that can have made room
 	peak     float64 // open bytes, in quotas
@@ -37,7 +38,9 @@ type workloadJob struct {
 
 	stage, waits     int
 	receipt          *fsmpb.Receipt
+	key              string
 	saved, hasFailed bool
+	wasHeld          bool
 	rejectedAt       int // workloadRun.progress
 }
 
@@ -55,7 +58,7 @@ func startWorkload(t *testing.T, w *workload, level uint32) *workloadRun {
 	r := &workloadRun{
 		workload: w, driver: &driver{tb: t, fsm: f}, t: t,
 		begun: map[uint64]*workloadJob{}, running: make([][]*workloadJob, len(w.queues)),
-		signals: map[int64][]*fsmpb.Command{}, ended: make([]int, len(w.stages)),
+		signals: map[int64][]*fsmpb.Command{}, ended: make([]int, len(w.stages)), resent: map[string]bool{},
 	}
 	t.Cleanup(r.close)
 	r.must(&fsmpb.Command{Op: &fsmpb.Command_InitCluster{InitCluster: &fsmpb.InitCluster{
@@ -67,6 +70,9 @@ func startWorkload(t *testing.T, w *workload, level uint32) *workloadRun {
 		r.create("to-"+q.name, &fsmpb.QueueSettings{Topic: 1, Fifo: settings.Fifo, DeduplicationWindowS: 1})
 		settings.MaxLength = cmp.Or(settings.MaxLength, unlimited)
 		settings.Topics, settings.VisibilityTimeoutS = []string{"to-" + q.name}, endlessLeaseS
+		if r.hasEdition2() && settings.Workflow != 0 {
+			settings.Workflow, settings.Edition = 0, 2
+		}
 		r.create(q.name, settings)
 	}
 	if !w.backlog {
@@ -82,6 +88,8 @@ func startWorkload(t *testing.T, w *workload, level uint32) *workloadRun {
 	r.must(limitBytes("b.", workloadQuota))
 	return r
 }
+
+func (r *workloadRun) hasEdition2() bool { return r.edition2 && r.fsm.Level() >= EditionLevel }
 
 func (r *workloadRun) create(name string, settings *fsmpb.QueueSettings) {
 	c := createQueue(name)
@@ -112,6 +120,9 @@ func (r *workloadRun) message(index int) *fsmpb.NewMessage {
 		n.Key = fmt.Sprint(r.sent)
 	} else {
 		n.DelayS = &s.delayS
+	}
+	if index == 0 && s.rollsBack && r.hasEdition2() {
+		n.Key, n.IfExists = fmt.Sprint(r.sent), fsmpb.IfExists_IGNORE
 	}
 	return n
 }
@@ -165,7 +176,8 @@ func (r *workloadRun) take(i int) {
 		j := r.begun[receipt.Number]
 		if j == nil {
 			v := r.fsm.currentView()
-			j = &workloadJob{stage: int(contentOf(v.Message(receipt.Queue, receipt.Number).Content).Body[0] - '0')}
+			job := v.Message(receipt.Queue, receipt.Number)
+			j = &workloadJob{stage: int(contentOf(job.Content).Body[0] - '0'), key: job.Key}
 			v.Close()
 			r.begun[receipt.Number] = j
 		}
@@ -205,9 +217,16 @@ func (r *workloadRun) run(queue string, j *workloadJob) bool {
 	case j.waits < len(s.waits):
 		r.wait(queue, j, s.waits[j.waits])
 		return true
+	case s.rollsBack && r.hasEdition2() && j.receipt.Number%3 == 0 && !j.wasHeld:
+		j.wasHeld = true
+		r.giveBack(queue, &fsmpb.MessageReturn{Receipt: j.receipt, Error: "bug", Dead: true, RollBack: true, Technical: true})
+		r.giveBack(queue, &fsmpb.MessageReturn{Receipt: &fsmpb.Receipt{Number: j.receipt.Number}})
 	case s.rollsBack:
 		r.giveBack(queue, &fsmpb.MessageReturn{Receipt: j.receipt, Error: "failed", Dead: true, RollBack: true})
 		r.ended[j.stage]++
+		if j.stage == 0 && r.hasEdition2() && !r.resent[j.key] {
+			r.resend(queue, j.key)
+		}
 	case s.dies:
 		r.giveBack(queue, &fsmpb.MessageReturn{Receipt: j.receipt, Error: "failed", Dead: true})
 	case j.rejectedAt == r.progress && r.now/1000%20 != 0: // saves most of the futile tries
@@ -218,6 +237,13 @@ func (r *workloadRun) run(queue string, j *workloadJob) bool {
 	}
 	r.progress++
 	return true
+}
+
+// resend sends a job that has to wait for the compensations of the earlier one with its key.
+func (r *workloadRun) resend(queue, key string) {
+	n := r.message(0)
+	n.Key, r.resent[key] = key, true
+	r.accepted += int(r.must(sendAll(queue, n)).GetSend().Stored)
 }
 
 func (r *workloadRun) giveBack(queue string, back *fsmpb.MessageReturn) *fsmpb.ReturnedMessage {

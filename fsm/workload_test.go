@@ -17,6 +17,10 @@ type workload struct {
 	groups  int
 	backlog bool // the jobs were there before the quota
 	pauses  bool // some failed attempts pause their queue or group
+
+	// Its workflow queues have edition 2, if the cluster has that. Some sagas are then held by a
+	// technical failure first, and the producer sends its rolled back jobs once more.
+	edition2 bool
 }
 
 const workloadQuota = 100_000
@@ -75,7 +79,7 @@ func drawWorkload(kind string, seed uint64) *workload {
 			runs += n * (1 + len(w.stages[i].waits))
 		}
 		if runs <= 12 {
-			w.pauses = seed%2 == 1
+			w.pauses, w.edition2 = seed%2 == 1, seed%3 != 0
 			return w
 		}
 	}

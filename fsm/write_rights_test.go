@@ -70,6 +70,7 @@ var writes = []write{
 	{"purge", "manage:pay", jobSent + "!purge-queue pay; show pay", hasNoJob},
 	{"delete a queue", "manage:pay", "!delete-queue pay; show pay", "no such"},
 	{"bulk delete", "manage:pay", jobSent + "!task delete pay; step t1; show pay", hasNoJob},
+	{"bulk stop", "manage:pay", jobSent + "!task stop pay; step t1; show pay", hasNoJob},
 	{"pause a task", "manage:pay", taskRuns + "!update-task t1 paused=true; tasks", "paused"},
 	{"cancel a task", "manage:pay", taskRuns + "!cancel-task t1; tasks", "cancelled"},
 	{"schedule", "manage:pay", "!" + hasSchedule + "tick 1h; fire-schedules; show pay", hasOneJob},
@@ -118,6 +119,10 @@ var writes = []write{
 	{"rollback by a stop", "send:pay", refundHeld + "return pay r1; !stop pay name:k why; show other", hasOneJob},
 	{"rollback by a failure", "receive:pay",
 		refundHeld + "!return pay r1 dead=yes roll-back=true; show other", hasOneJob},
+	{"rollback by a bulk stop", "manage:pay",
+		refundHeld + "return pay r1; !task stop pay before-commit=true; step t1; show other", hasOneJob},
+	{"stop that withdraws a commit", "send:pay", "update-queue pay edition=2;" + jobSent + "receive pay rollbacks=true;" +
+		"call pay r1 ship to=other children=1 commit=true stoppable=true; !stop pay name:k why; show other", hasNoJob},
 	{"forced stop", "manage:pay", refundHeld + "try pay r1 ship commit=true; return pay r1 dead=yes;" +
 		"!stop pay name:k why force=true; show other", hasOneJob},
 	{"forced cancel", "manage:pay", refundHeld + "!delete pay name:k force=true; show pay", hasNoJob},
@@ -153,6 +158,8 @@ var writes = []write{
 		jobDied + "!stop dead name:k why; return dead m1;" + waitsAtHome, "stop nap"},
 	{"source: stop by ID", "manage:dead manage:pay",
 		jobDied + "!stop dead m1 why; return dead m1;" + waitsAtHome, "stop nap"},
+	{"source: bulk stop", "manage:dead manage:pay",
+		jobDied + "!task stop dead; step t1; return dead m1;" + waitsAtHome, "stop nap"},
 	{"source: send as a signal", "send:dead send:pay",
 		jobDied + "!send dead x" + signalsKey + stepsAtHome, countsFromDead},
 	{"source: send as a signal on a stream", "send:dead send:pay",
