@@ -24,7 +24,7 @@ type Metrics struct {
 	snapshotSeconds prometheus.Histogram
 	snapshotAt      prometheus.Gauge
 
-	taskReturned, taskDeleted prometheus.Counter
+	taskReturned, taskStopped, taskDeleted prometheus.Counter
 
 	writes     atomic.Uint64
 	lastWrites [500]atomic.Int64 // durations, as a ring
@@ -40,9 +40,10 @@ func NewMetrics(registry prometheus.Registerer) *Metrics {
 		return f.NewHistogram(prometheus.HistogramOpts{Name: "fastqueue_" + name, Help: help, Buckets: buckets})
 	}
 	tasks := f.NewCounterVec(prometheus.CounterOpts{Name: "fastqueue_task_messages_total",
-		Help: "Messages that tasks returned or deleted. Leader only."}, []string{"action"})
+		Help: "Messages that tasks returned, stopped or deleted. Leader only."}, []string{"action"})
 	return &Metrics{
 		taskReturned: tasks.WithLabelValues("return"), taskDeleted: tasks.WithLabelValues("delete"),
+		taskStopped: tasks.WithLabelValues("stop"),
 		leaderChanges: counter("raft_leader_changes_total",
 			"Leader changes seen by this node."),
 		proposalsFailed: counter("raft_proposals_failed_total",
@@ -107,6 +108,8 @@ func (m *Metrics) taskHandled(before, after *fsmpb.Task) {
 	handled := m.taskDeleted
 	if after.GetCreate().GetReturn() != nil {
 		handled = m.taskReturned
+	} else if after.GetCreate().GetStop() != nil {
+		handled = m.taskStopped
 	}
 	handled.Add(float64(after.GetDone() - before.GetDone()))
 }
