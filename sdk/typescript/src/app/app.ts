@@ -94,10 +94,10 @@ export class App {
   ): AppJob<In, Saved<Exclude<Fulfilled<Awaited<Returned>>, Error>>, Sent>;
   batch(name: string, given: BatchOptions, handler: BatchHandler): unknown {
     const queue = this.#queueName(name);
-    const all = { concurrency: 2, ...checked(queue, given, ["size", ...optionNames.job], ["wait", "middleware"]) };
+    const all = { concurrency: 2, ...checked(queue, given, ["size", "byGroup", ...optionNames.job], ["wait", "middleware"]) };
     if (typeof handler !== "function" || "processes" in all) throw invalid(`${queue}: a batch needs a function, without processes.`);
     const plan = batchPlanOf(queue, { ...this.#defaults, ...all }, this.#warner());
-    const { size: _size, wait: _wait, middleware, ...options } = all;
+    const { size: _size, wait: _wait, byGroup: _byGroup, middleware, ...options } = all;
     const added = this.#addJob(queue, options, (job: Job) => new BatchCall(handler, 1).join(0, job));
     added.batch = { plan, handler, skipsMiddleware: middleware !== undefined };
     return added;
@@ -152,7 +152,7 @@ export class App {
     } = {},
   ): Promise<string[]> {
     const { prune } = checked("app.sync", options, ["prune"]);
-    return new Deployment(this.#declarations(), "sync").run(this.#all, { prune }).catch((error) => {
+    return new Deployment(this.#declarations(), "sync").run(this.#all, { prune, requiresEdition: true }).catch((error) => {
       if (error instanceof UnavailableError) error.message += ` ${noNodeAdvice}`;
       throw error;
     });
@@ -160,7 +160,8 @@ export class App {
 
   /**
    * Replays a sample of waiting jobs against this code, and returns a summary. It throws unless each
-   * job reaches its present wait. No step runs and the cluster gets no write, but code outside steps does run.
+   * job reaches its present wait, and in edition 2 also if a sampled open job would fail with code_changed.
+   * No step runs and the cluster gets no write, but code outside steps does run.
    */
   async check(options: AppCheckOptions = {}): Promise<string> {
     return this.#owner.lifespan.during(() => checkApp(this.#declarations(), options));

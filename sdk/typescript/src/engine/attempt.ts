@@ -1,4 +1,6 @@
 import { AsyncResource } from "node:async_hooks";
+import { type Compensated, compensatedOf } from "../compensated.js";
+import { editionOf, failsSwallowedRetry, type HasEdition, holdsChangedCode } from "../edition.js";
 import { FastQueueError, InvalidError, invalid } from "../errors.js";
 import { type DurableJob, GiveUp, type Job, type JobFailure, RetryAfter } from "../job.js";
 import { withLogFields } from "../log-fields.js";
@@ -7,12 +9,14 @@ import { checkSignalSend, MistakeError, type MistakeOptions, mistake, type Origi
 import { collectFollowUps, type Destination, destinationOf, type FollowUp, maxOutgoing, toOutgoing } from "../outgoing.js";
 import { findErrors, reasonOf } from "../reason.js";
 import { noteFollowUp, type SetCounts } from "../set-members.js";
+import { decodeOrKeep } from "../steps/call-results.js";
 import { findUnread, isSend, unreadSignals } from "../steps/entries.js";
 import { Flow, type Observer } from "../steps/flow.js";
-import type { End } from "../steps/run-end.js";
+import { type End, technicalMark } from "../steps/run-end.js";
 import { failuresIn, isStop } from "../steps/step-errors.js";
 import { Trace } from "../trace.js";
 import type { Codec } from "../values/codec.js";
+import { describeLazy } from "../values/lazy.js";
 import { asksForPause, fatal, isUsersGiveUp, verdictOf } from "../verdict.js";
 import { type AppRules, bodyOf } from "./app-rules.js";
 import { cutProgress, progressText } from "./progress.js";
@@ -27,7 +31,7 @@ const explanations: Record<Cause, string> = {
 };
 
 /** What a worker does with the jobs of a queue. */
-export interface Task {
+export interface Task extends HasEdition {
   queue: string;
   payload: Pick<Codec, "decode" | "encode" | "withoutSchema">;
   result: Pick<Codec, "encode" | "hasSchema">;
@@ -124,6 +128,11 @@ export class Attempt implements DurableJob {
     return this.#message.Topic;
   }
 
+  get compensates(): Compensated | undefined {
+    const { Compensates } = this.#message;
+    return Compensates && compensatedOf(Compensates, decodeOrKeep);
+  }
+
   get group(): string | undefined {
     return this.#message.SystemAttributes.MessageGroupId;
   }
@@ -213,11 +222,17 @@ export class Attempt implements DurableJob {
     return this.#flow;
   }
 
+  get #guardsCode(): boolean {
+    return holdsChangedCode(this.#task) || this.#task.observer !== undefined;
+  }
+
   #steps(): Flow {
     this.#flow ??= new Flow({
       job: this,
+      edition: this.#task.edition,
       isInBatch: Boolean(this.#task.app?.batchHandler),
       observer: this.#task.observer,
+      guardsCode: this.#guardsCode,
       message: this.#message,
       payload: this.#task.payload,
       trace: this.#trace,
@@ -289,8 +304,15 @@ export class Attempt implements DurableJob {
     const verdict = verdictOf(thrown);
     if (!(verdict instanceof RetryAfter) || (verdict.reason && this.lastAttempt)) return;
     if (await this.#flow?.outcome()) return; // the retry of a step holds
-    const problem = "middleware has caught its RetryAfter, so it counts as done, and does not run again";
-    this.#warn("swallowed_retry", `${problem}. Throw the error again.`, { once: this.queue });
+    const isError = failsSwallowedRetry(this.#task);
+    const problem = `middleware has caught its RetryAfter, so ${isError ? "the attempt fails" : "it counts as done, and does not run again"}`;
+    this.#warn("swallowed_retry", `${problem}. Throw the error again.`, { once: this.queue, isError });
+  }
+
+  warnOfMixedGroups(): void {
+    const problem = "Its batch has jobs of several groups, and a RetryAfter for the whole batch pauses them all.";
+    const advice = "Give app.batch the option byGroup, or return the RetryAfter only for the jobs of the limited group.";
+    this.#warn("pause_mixed_groups", `${problem} ${advice}`, { once: this.queue });
   }
 
   /** Never rejects. It returns undefined for a success with nothing to store. */
@@ -304,6 +326,7 @@ export class Attempt implements DurableJob {
     let hasBegun = false;
     try {
       trace = this.#trace = Trace.ofJob(this);
+      this.#compareEditions();
       try {
         const data = payload.decode(app ? bodyOf(this.#message) : this.#message.Body);
         this.data = data instanceof Promise ? await data : data;
@@ -311,11 +334,14 @@ export class Attempt implements DurableJob {
         throw app ? retriable(error) : final(error);
       }
       hasBegun = true;
+      if (this.#message.Steps?.length && this.#guardsCode) this.#steps(); // the handler may have lost all its steps
       const value = await (trace ? trace.run(() => handler(this)) : handler(this));
       if (value instanceof GiveUp || value instanceof RetryAfter) throw value; // returned instead of thrown
       this.#hasReturned = true;
       if (this.#flow && (await this.#flow.close())) return await this.#endSteps(this.#flow, undefined);
       this.#warnOfUnread();
+      const lazy = describeLazy(value);
+      if (lazy) this.#warn("not_executed", lazy, { once: this.queue });
       const hasResult = (value !== undefined || this.#task.result.hasSchema) && this.#message.SystemAttributes.KeepSeconds !== undefined;
       const { Steps, Workflow } = this.#message;
       const unread = Steps && (this.#followUps || Workflow !== undefined) ? unreadSignals(Steps) : undefined;
@@ -352,11 +378,13 @@ export class Attempt implements DurableJob {
     if (failed === undefined || !flow.has(failed)) return this.#fail(thrown, hasGivenUp);
     const { Error: reason = reasonOf(thrown) } = this.#return({ error: thrown }).fields;
     const death = { Error: reason, Dead: true, FailedStep: flow.siblings.firstFailure(failed) };
-    return { action: "ReturnMessage", fields: { ...death, ...this.#rollBack(), ...this.#unreadSends() } };
+    const isDecision = hasGivenUp || failures.some((failure) => !isStop(failure) && flow.isDecided(failure));
+    const mark = technicalMark(this.#message, isDecision);
+    return { action: "ReturnMessage", fields: { ...death, ...mark, ...this.#rollBack(), ...this.#unreadSends() } };
   }
 
   #fail(error: unknown, hasGivenUp: boolean): Return {
-    return this.#return({ error, blame: hasGivenUp ? this.#rollBack() : {} });
+    return this.#return({ error, blame: hasGivenUp ? this.#rollBack() : {}, isDecision: hasGivenUp });
   }
 
   #rollBack(): ReturnFields {
@@ -372,6 +400,14 @@ export class Attempt implements DurableJob {
   #warn(code: string, text: string, options?: MistakeOptions): void {
     const log = (text: string, once?: string) => void this.#channel({ type: "log", text, once });
     mistake(log, code, `job ${this.id}: ${text}`, { once: "", scope: this.#task.context, origin: this.#task.origin, ...options });
+  }
+
+  #compareEditions(): void {
+    const [ofProgram, ofQueue] = [editionOf(this.#task), this.#message.Edition ?? 1];
+    if (ofProgram === ofQueue) return;
+    const problem = `Its queue has edition ${ofQueue}, but this worker has edition ${ofProgram}, so only some rules of each apply.`;
+    const advice = "Give both the same edition, with the option edition and app.sync() or queue.update().";
+    this.#warn("edition_mismatch", `${problem} ${advice}`, { once: this.queue });
   }
 
   #warnOfUnread(fail?: MistakeOptions["fail"]): void {
@@ -402,6 +438,7 @@ export class Attempt implements DurableJob {
     if ("fields" in end) return this.#withProgress(end.fields);
     const fields = { ...this.#returnFields(verdictOf(end.error) ?? end.error), ...end.blame };
     if (fields.Error) Object.assign(fields, this.#unreadSends());
+    if (fields.Dead) Object.assign(fields, technicalMark(this.#message, end.isDecision));
     return fields.Error && end.step ? { ...fields, Error: reasonOf(`${end.step}: ${fields.Error}`) } : fields;
   }
 

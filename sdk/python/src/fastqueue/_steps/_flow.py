@@ -15,10 +15,12 @@ from .._endings import ChildFailed, GiveUp, JobCancelled, RunEnded, SignalTimeou
 from .._errors import InvalidError, too_old
 from .._log_context import current_job
 from .._net._calls import log
-from .._outcome import RESTART, STOPPED, Outcome, failure, with_unread_signals
+from .._outcome import RESTART, STOPPED, Outcome, failure, technical, with_unread_signals
 from .._reason import causes, decision_of, describe, user_gives_up
 from .._values._codec import Codec
+from .._values._unsaved import unsaved_in
 from .._warnings import Mistake, mistake
+from ._change_guard import ChangeGuard
 from ._replay_order import ReplayOrder
 from ._rollback import Rollback
 from ._step_host import SAVED_BUT_STOPPED, Refusal, Saved
@@ -82,6 +84,7 @@ class Flow:
         self.max_attempts = max_attempts
         self.has_level_4 = "Workflow" in job._message
         self.has_level_5 = "Rollbacks" in job._message
+        self.has_level_6 = "Edition" in job._message
         self.rollback = Rollback()
         self.tries: dict[str, Entry] = {one["Name"]: one for one in job._message.get("Tries", ())}
         self.lock = threading.RLock()
@@ -94,6 +97,7 @@ class Flow:
         self.timeout_names: dict[str, str] = {}  # of the records, by the first names of the waits that took them
         self.children: dict[str, list[Entry]] = defaultdict(list)
         self.names: set[str] = set()  # of the entries that are not void
+        self.given_up: set[str] = set()  # the steps and calls with a failure that is not technical
         self.count = 0  # towards max_entries, with the running steps
         self.running: dict[Step, asyncio.Task[Any] | None] = {}  # steps, until their saves have results
         self.resuming: dict[Step, asyncio.AbstractEventLoop] = {}  # async steps, from their saves until their branches go on
@@ -106,6 +110,7 @@ class Flow:
         self.codecs = _NO_CALL  # of the children with which the run has ended, for tests of handlers
         self._used: set[str] = set()  # by the steps and calls of this run
         self.order = ReplayOrder(self._used)
+        self.changes = ChangeGuard(self, job._edition.holds_changed_code)
         self._on_step_end: list[Callable[[], object]] = []
         self._misfit: tuple[End, dict[str, Any]] | None = None  # the end for a bad signal, and the fields that name it
         self._turn: object = None  # the failing step that saves now
@@ -125,6 +130,7 @@ class Flow:
             self.named[name] = entry
         if "Voided" in entry:
             return
+        self.note_failure(entry)
         if kind in ("compensation", "commit"):
             self.rollback.note(name, kind == "compensation", kind == "commit")
             return
@@ -139,6 +145,10 @@ class Flow:
         elif kind == "stop":
             self.stop = position, entry
             self.waits[entry["Ends"], name].append((position, entry))
+
+    def note_failure(self, entry: Entry) -> None:
+        if entry.get("Error") and not entry.get("Technical"):
+            self.given_up.add(entry["Name"])
 
     def unread_signals(self) -> list[int]:
         """Returns the positions of the signals that no wait of this run has taken."""
@@ -182,6 +192,7 @@ class Flow:
             self.check_open(noun, name)
         if not (isinstance(name, str) and 0 < len(text := name.encode(errors="ignore")) <= _MAX_NAME_BYTES and text.decode() == name):
             self.reject(f"the name of a {noun} must be a str of 1 to {_MAX_NAME_BYTES} bytes, but is {name!r:.200}")
+        self.changes.enter(noun, name)
         if noun == "wait":
             return None
         known = self.named.get(name)
@@ -271,6 +282,8 @@ class Flow:
 
     def decode(self, entry: Entry, codec: Codec) -> Any:
         text = entry.get("Value", "")
+        if entry["Kind"] == "step" and (unsaved := unsaved_in(entry["Name"], text)) is not None:
+            return unsaved
         if entry["Kind"] == "signal" and entry.get("Sent") and self.job._payloads.is_text:
             text = json.dumps(text)
         try:
@@ -316,7 +329,8 @@ class Flow:
         if isinstance(end, Outcome) and not (end.wait and self.running):
             job._decided = end
         elif isinstance(end, GiveUp):
-            job._decided = with_unread_signals(job, failure(describe(end.reason), Dead=True, **self.voided_by_retry(end)))
+            death = failure(describe(end.reason), Dead=True, **self.voided_by_retry(end))
+            job._decided = with_unread_signals(job, technical(job, death))
         else:
             job._decided = None
         if job._link:
@@ -344,6 +358,7 @@ class Flow:
 
     def note_save(self, name: str, is_failure: bool) -> None:
         self.has_saved = True
+        self.changes.release()
         self.names.add(name)
         self._first_failure = (self._first_failure or name) if is_failure else None
         self._retry_from[name] = self._first_failure or name
@@ -362,14 +377,15 @@ class Flow:
     def _must_wait(self, wake: Callable[[], object], failing: object = None) -> bool:
         """Returns False if no step runs, or if a failing step now has its turn to save."""
         with self.lock:
+            running = self.changes.without_held(self.running)
             if failing:
                 self.failing.add(failing)
-                if len(self.failing) == len(self.running) and self._turn not in self.running:
+                if len(self.failing) == len(running) and self._turn not in self.running:
                     self._turn = failing
                     return False
-            if self.running:
+            if running:
                 self._on_step_end.append(wake)
-            return bool(self.running)
+            return bool(running)
 
     def _is_between_steps(self, loop: asyncio.AbstractEventLoop | None) -> bool:
         """Reports whether a branch in this loop has saved a step, and has had no turn to begin its next one."""
@@ -402,8 +418,13 @@ class Flow:
         with self.lock:
             return any(task and task.get_loop() is loop for task in self.running.values())
 
+    async def _catch_up_async(self) -> None:
+        with suppress(asyncio.CancelledError):  # the running steps must still be joined
+            await self.changes.catch_up_async()
+
     async def join_async(self) -> None:
         """Waits for the steps that the handler has left behind, and cancels them if the job must end."""
+        await self._catch_up_async()
         while self.running and self._must_wait(waker(step_end := asyncio.Event())):
             for task in list(self.running.values()) if self.job.cancelled else ():
                 if task and task.get_loop() is asyncio.get_running_loop():
@@ -413,6 +434,7 @@ class Flow:
 
     def close(self) -> bool:
         """Lets no more steps begin, and waits for the running ones. Returns False if the handler decides the outcome."""
+        self.changes.catch_up()
         self._is_closed = True
         with self.lock:  # a step that is about to begin holds it
             is_busy = bool(self.running)
@@ -421,6 +443,7 @@ class Flow:
         return self.ended is not None
 
     async def close_async(self) -> bool:
+        await self._catch_up_async()
         self._is_closed = True
         await self.join_async()
         return self.close()
@@ -442,6 +465,13 @@ class Flow:
             if isinstance(one, StepFailed | SignalTimeout | ChildFailed) and one.name in self.names:
                 return self._retry_from.get(one.name, one.name) if isinstance(one, StepFailed) else one.name
         return None
+
+    def is_decision_or_deadline(self, error: BaseException) -> bool:
+        """Reports whether an error comes from a timeout, or from a step or child that has given up."""
+        return any(
+            isinstance(one, SignalTimeout) or (isinstance(one, StepFailed | ChildFailed) and one.name in self.given_up)
+            for one in causes(error)
+        )
 
     def asks_for_rollback(self, error: BaseException) -> bool:
         if self.ended or not self.rollback.has_compensation:

@@ -15,6 +15,8 @@ public final class WorkOptions {
   double drainTime = 30;
   boolean untilEmpty;
   boolean keepSlot;
+  boolean byGroup;
+  Edition edition;
   ThreadFactory threadFactory;
   Runnable beforeStep = () -> {};
   Middleware aroundStep = (job, next) -> next.call();
@@ -75,6 +77,24 @@ public final class WorkOptions {
    */
   public WorkOptions keepSlot() {
     keepSlot = true;
+    return this;
+  }
+
+  /**
+   * Gives each batch of {@link Worker#addBatch} the jobs of only one group. Jobs without a group
+   * form batches of their own. Default: groups are mixed.
+   */
+  public WorkOptions byGroup() {
+    byGroup = true;
+    return this;
+  }
+
+  /**
+   * The rules for which the handler is written: 1 or 2. Give its queue the same edition. Default:
+   * {@link ClientOptions#edition}.
+   */
+  public WorkOptions edition(int edition) {
+    this.edition = Edition.of(edition);
     return this;
   }
 
