@@ -148,7 +148,7 @@ func (m *model) returnByID(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 	} else if holder != x.number && (to != q || q.successorOf(x) == nil) {
 		return nil, CodeKeyTaken
 	}
-	m.note("a job is retried while another one awaits its key", key != "" && q.successorOf(x) != nil)
+	m.note("a job is retried while another one awaits its key", x.place == "dead" && !died && q.successorOf(x) != nil)
 	if m.level >= 4 && x.hasDied() && x.wait == nil && !died {
 		m.retry(q, to, x, r)
 		m.adviseNewerJob(q, to, x)

@@ -241,12 +241,12 @@ func TestRewindOfScenarios(t *testing.T) {
 	}
 }
 
-// endlessWaits counts the jobs that wait for a signal or for children without a deadline.
+// endlessWaits counts the jobs that wait for a signal, for children or for their key without a deadline.
 func endlessWaits(f *FSM) (n uint64) {
 	for id := range f.state.byID {
 		lower, upper := store.States(id)
 		f.store.Scan(lower, upper, func(key, value []byte) bool {
-			if m, _ := decodeMessage(store.Number(key), value); m.isEndless() {
+			if m, _ := decodeMessage(store.Number(key), value); m.isEndless() || m.awaitsKey() {
 				n++
 			}
 			return true
