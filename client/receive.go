@@ -21,6 +21,10 @@ type Delivery struct {
 	// Topic is the topic from which the message is a copy. It is empty if the message was sent to its queue.
 	Topic string `json:"Topic,omitempty"`
 
+	// Compensates says what the job undoes. It is nil unless the job comes from OnRollback, and
+	// with a cluster before version 0.7.
+	Compensates *Compensated `json:"Compensates,omitempty"`
+
 	// LastAttempt is true if the job is dead when this attempt fails, and Failures has its last 10 failed attempts,
 	// from oldest to newest. A job of Work has both, and Receive needs ReceiveOptions.History. Before version 0.4,
 	// a cluster gives no failures, and LastAttempt only on the stream. After a Step, use IsLastAttempt.
@@ -182,6 +186,7 @@ func (c *Client) receiveJobs(ctx context.Context, queue string, o ReceiveOptions
 		MaxAttempts *int        `json:"MaxAttempts"`
 		Workflow    *bool       `json:"Workflow"`
 		Rollbacks   bool        `json:"Rollbacks"`
+		Edition     int         `json:"Edition"`
 	}
 	r := o.call(queue, nil, &out)
 	r.features = c.features
@@ -190,7 +195,7 @@ func (c *Client) receiveJobs(ctx context.Context, queue string, o ReceiveOptions
 	}
 	for i := range out.Messages {
 		out.Messages[i].MaxAttempts, out.Messages[i].workflow = out.MaxAttempts, out.Workflow
-		out.Messages[i].hasRollbacks = out.Rollbacks
+		out.Messages[i].hasRollbacks, out.Messages[i].queueEdition = out.Rollbacks, out.Edition
 	}
 	return out.Messages, nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 	"unicode/utf8"
@@ -28,7 +29,7 @@ type stepHost interface {
 	interruption(err error) error
 	// pause carries out the pauses in the error of a step or handler, which can be nil.
 	pause(err error)
-	saveStep(s StepOutcome, sends []FollowUp) error
+	saveStep(s stepOutcome, sends []FollowUp) error
 	saveTry(stepTry, rollbackOptions) error
 	restarts() (int64, error)
 	traceStep(ctx context.Context, name string) (stepCtx context.Context, end func(error))
@@ -46,6 +47,7 @@ type runFacts struct {
 	// countsJobAttempts says that tries may be missing, so the job's attempts count for its steps.
 	countsJobAttempts bool
 	hasRollbacks      bool         // the cluster has version 0.6
+	marksTechnical    bool         // the cluster has version 0.7
 	check             *replayCheck // nil outside App.Check
 }
 
@@ -79,9 +81,12 @@ type flow struct {
 	attempt    int
 	running    int               // steps. Those that wait to save their last failures count as one
 	unfinished []string          // the names of the steps that have no outcome yet
-	left       sync.Cond         // running has fallen
+	unreached  *StepEntry        // the newest entry, while nothing new may begin; otherwise nil
+	early      int               // goroutines in awaitCatchUp
+	left       sync.Cond         // running or early has fallen, or unreached has changed
 	failing    *lastFailures     // nil: no step waits to save its last failure
 	failedWith map[string]string // for each failure that this run has saved, the first one of its lastFailures
+	technical  map[string]bool   // the failed steps that have not decided to give up
 	ended      *runEnded         // nil: the run goes on
 	spoiled    bool              // a running step has done what a replay would skip, so it must not be saved
 
@@ -128,7 +133,8 @@ func newFlow(d *Delivery) *flow {
 		host: d.output.host, maxAttempts: d.MaxAttempts, delivered: d.Steps, failures: d.Failures, attempt: d.ReceiveCount(),
 		named: map[string]*StepEntry{}, waits: map[waitKey][]int{}, children: map[string][]*StepEntry{},
 		names: map[string]bool{}, used: map[string]bool{}, failedWith: map[string]string{},
-		runFacts: d.output.host.facts(), jobID: d.MessageID, output: d.output, outboxes: map[string]*outbox{},
+		technical: map[string]bool{},
+		runFacts:  d.output.host.facts(), jobID: d.MessageID, output: d.output, outboxes: map[string]*outbox{},
 		maxEntries: MaxSteps, maxBytes: maxStepsBytes, stopIndex: -1, isDeadLetter: d.DiedIn() != "",
 	}
 	if f.hasTries && f.isDeadLetter {
@@ -142,7 +148,7 @@ func newFlow(d *Delivery) *flow {
 		}
 		switch {
 		case e.Kind == KindStep, e.Kind == KindCall:
-			f.named[e.Name] = e
+			f.named[e.Name], f.technical[e.Name] = e, e.Technical
 		case e.Voided != nil:
 		case e.Kind == KindCompensation:
 			f.compensated = append(f.compensated, e.Name)
@@ -161,6 +167,13 @@ func newFlow(d *Delivery) *flow {
 		if e.Voided == nil && e.Kind != KindChild && e.Ends != KindRestart {
 			f.names[e.Name] = true
 		}
+	}
+	switch {
+	case f.isDeadLetter:
+	case f.check != nil:
+		f.unreached = newestEntry(d.Steps, f.check.queue)
+	case d.output.edition.HoldsChangedCode():
+		f.unreached = newestEntry(d.Steps, f.queue)
 	}
 	return f
 }
@@ -204,7 +217,7 @@ func (f *flow) enter(ctx context.Context, kind StepKind, name string) error {
 		return f.end(invalidStep("the job already has a step or a call with the name %q. Give each one its own name", name))
 	}
 	f.used[name] = true
-	return nil
+	return f.reach(f.named[name])
 }
 
 // rejectNested ends the run because of a step, wait or call inside a step. The caller holds the mutex.
@@ -287,6 +300,9 @@ func (f *flow) outcome(err error) (*suspension, error) {
 	if f.check != nil {
 		f.ended = cmp.Or(f.check.ended, f.ended)
 	}
+	if err == nil && f.ended == nil {
+		f.checkReturn()
+	}
 	if f.ended != nil {
 		return f.ended.wait, f.ended.err
 	}
@@ -297,7 +313,9 @@ func (f *flow) outcome(err error) (*suspension, error) {
 		stopped, err = newSuspension(KindStop, stop.Name), nil
 	}
 	if decided, isDecided := errors.AsType[*jobError](err); ok && f.names[name] && !(isDecided && decided.step != "") {
-		err = &jobError{err: err, dead: true, rollsBack: true, step: cmp.Or(f.failedWith[name], name)}
+		isTechnical := !isDecision(err) && !slices.ContainsFunc(joined(err), f.isDecidedFailure)
+		err = &jobError{err: err, dead: true, rollsBack: true, isTechnical: isTechnical,
+			step: cmp.Or(f.failedWith[name], name)}
 	}
 	if stopped != nil || err != nil && rollsBack(err) {
 		f.warnOfDroppedSends()

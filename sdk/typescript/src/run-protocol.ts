@@ -1,5 +1,6 @@
 // What one run of a job gets from its worker, and what it asks the worker to write.
 
+import type { WireCompensated } from "./compensated.js";
 import type { Failure } from "./errors.js";
 import type { Entry } from "./message.js";
 import type { WireEntry } from "./steps/step-entry.js";
@@ -12,6 +13,7 @@ export interface Pushed {
   Attributes?: Record<string, string | { StringValue?: string; BinaryValue?: string }>;
   SystemAttributes: Record<string, string | undefined>;
   Topic?: string;
+  Compensates?: WireCompensated;
   Confirm?: boolean;
   Alone?: boolean;
   Failures?: { Error?: string; Worker?: string; Received: string; Failed: string }[];
@@ -24,6 +26,8 @@ export interface Pushed {
   Skipped?: number;
   /** From its frame. It is undefined below level 5, where Restarts is unknown. */
   Rollbacks?: boolean;
+  /** The setting of the queue, from its frame. It is undefined below level 6, which rejects the field Technical. */
+  Edition?: number;
   Restarts?: number;
   Tries?: Try[];
   /** One of its attempts has failed in a worker that did not count tries. */
@@ -39,6 +43,8 @@ export interface StepOutcome {
   Error?: string;
   /** The function of a commit has given up, so the job can roll back again. */
   NoEffect?: true;
+  /** With Error: the step has not decided to give up. */
+  Technical?: true;
 }
 
 /** The options onRollback and commit of a try or a call. */
@@ -66,6 +72,7 @@ export type Unsaved = Failure | "stopping" | "rollingBack" | Rejection;
 export interface Rejection {
   Error: string;
   Dead?: true;
+  Technical?: true;
 }
 
 export type Pause = { Scope: "queue" | "group"; Seconds: number };
@@ -99,6 +106,8 @@ export interface ReturnFields {
   Stopped?: true;
   /** With Dead: this kind of failure sends the compensations. */
   RollBack?: true;
+  /** With Dead: neither a decision nor a deadline is the cause. */
+  Technical?: true;
   UnreadSignals?: number[];
 }
 

@@ -2,6 +2,8 @@ import { AsyncResource } from "node:async_hooks";
 import { onAbort } from "./abort.js";
 import type { AppJob } from "./app/declared.js";
 import { checkNumber, checkOptions } from "./check.js";
+import type { Compensated, WireCompensated } from "./compensated.js";
+import { checkEdition, editionOf, impliesWorkflow } from "./edition.js";
 import { Attempt, type Channel, type Task } from "./engine/attempt.js";
 import { BatchCall } from "./engine/batch-call.js";
 import type { Ending, Pushed } from "./engine/protocol.js";
@@ -23,6 +25,8 @@ import { type Warn, warnOnce } from "./warnings.js";
 export interface TestRunOptions<In = unknown, Out = unknown, Sent = In, Returned = Out> {
   /** Gives its name, its schemas and its option text. It gets no request. Default: a queue "test" with JSON. */
   queue?: Queue<In, Out, Sent, Returned> | undefined;
+  /** The edition of the worker and of the queue. Default: that of the job type, or 1. */
+  edition?: number | undefined;
   /** Wraps the handler, as in a worker. Default: none. */
   middleware?: Middleware | undefined;
   /** Aborts `job.signal`, like a cancel. Default: none. */
@@ -39,6 +43,8 @@ export interface TestRunOptions<In = unknown, Out = unknown, Sent = In, Returned
   diedIn?: string | undefined;
   /** The value of `job.topic`. Default: none. */
   topic?: string | undefined;
+  /** The value of `job.compensates`, such as that of a compensation from another run. Default: none. */
+  compensates?: Partial<Compensated> | undefined;
   /** The value of `job.attributes`. Default: none. */
   attributes?: Record<string, string> | undefined;
   /** The value of `job.group`. Default: none. */
@@ -49,7 +55,10 @@ export interface TestRunOptions<In = unknown, Out = unknown, Sent = In, Returned
   set?: string | undefined;
   /** For each name, the values that `job.waitFor` gets one after the other, or `timedOut`. Default: none, so it times out. */
   signals?: Record<string, readonly unknown[]> | undefined;
-  /** For the name of each call, the results of its children. An Error or `timedOut` fails its child. Default: none, so a call throws. */
+  /**
+   * For the name of each call, the results of its children. An Error or `timedOut` fails its child: with a GiveUp,
+   * the child has given up, and with another Error, it has used up its attempts. Default: none, so a call throws.
+   */
   children?: Record<string, readonly unknown[]> | undefined;
   /** Stops the job at the wait or call with this name, once it has no signal left, or at "restart". Default: none. */
   stop?: { at: string; reason?: string | undefined } | undefined;
@@ -92,6 +101,7 @@ export interface TestRun<Out = unknown> {
 const optionNames = [
   "id",
   "queue",
+  "edition",
   "middleware",
   "signal",
   "attempt",
@@ -99,6 +109,7 @@ const optionNames = [
   "failures",
   "diedIn",
   "topic",
+  "compensates",
   "attributes",
   "group",
   "key",
@@ -147,6 +158,8 @@ async function runJob(first: unknown, data: unknown, given: TestRunOptions, join
   if (typeof handler !== "function")
     throw invalid("The first argument of run must be the function that runs a job. It can also be a job from app.job.");
   checkOptions(given, [...optionNames, "signals", "children", "stop", "stopBefore", "maxRestarts"]);
+  checkEdition(given);
+  const edition = given.edition ?? editionOf(declared?.options ?? {});
   const options: TestRunOptions = (declared?.optionsFor(data, { ifExists: "ignore", ...given }) as TestRunOptions) ?? given;
   const plain = { queue: "test", payload: new Codec("payload", false), result: new Codec("result", false) };
   const { queue, payload, result } = (declared ?? options.queue)?.parts ?? plain;
@@ -155,10 +168,11 @@ async function runJob(first: unknown, data: unknown, given: TestRunOptions, join
   const wrapped = join ?? wrap(handler as (job: Job) => unknown, declared?.batch ? undefined : options.middleware);
   const app = declared && { ...declared.parts.app, hasParent: async () => false };
   const origin = declared?.origin ?? new Error();
-  const task = { queue, payload, result, app, origin, handler: wrapped, context: new AsyncResource("fastqueue.work") };
-  const world = new World({ ...options, allowsRollback: !options.diedIn && declared?.settings.workflow !== false });
+  const task = { queue, edition, payload, result, app, origin, handler: wrapped, context: new AsyncResource("fastqueue.work") };
+  const Workflow = Boolean(declared?.settings.workflow) || impliesWorkflow({ edition });
+  const world = new World({ ...options, edition, allowsRollback: !options.diedIn && (Workflow || !declared) });
   const warn = warnOnce(options.queue?.parts.connection?.logger, queue);
-  const message = { ...messageOf(MessageBody, options), Workflow: declared?.settings.workflow ?? false };
+  const message = { ...messageOf(MessageBody, options), Workflow, Edition: edition };
   const attempt = () => replay(task, message, world, warn, options.signal);
   const { ending, error, progress } = await (declared?.owner.lifespan.during(attempt) ?? attempt());
   const { followUps, restarts, sent: children } = world;
@@ -173,7 +187,11 @@ async function runJob(first: unknown, data: unknown, given: TestRunOptions, join
     ...(world.pause && { pause: world.pause }),
   };
   if (ending?.action === "ReturnMessage" || world.rollback.canRollBack) {
-    return { result: undefined, ...done, ...failureOf(ending, error, world, options.lastAttempt) };
+    return {
+      result: undefined,
+      ...done,
+      ...failureOf(ending, error, world, { Queue: queue, MessageId: message.MessageId }, options.lastAttempt),
+    };
   }
   const text = ending?.fields.Result;
   world.send(ending?.fields.Send);
@@ -186,15 +204,19 @@ function failureOf(
   ending: Ending | undefined,
   error: unknown,
   world: World,
+  job: Pick<WireCompensated, "Queue" | "MessageId">,
   isLast = false,
 ): Pick<TestRun, "state"> & Partial<TestRun<never>> {
   const { held, canRollBack, isCommitting } = world.rollback;
   const fields = ending?.action === "ReturnMessage" ? ending.fields : undefined;
-  const compensations = [...held.values()];
   const stop = fields?.Stopped || world.mustRollBack ? { stopped: true as const } : undefined;
-  if (canRollBack && (stop || fields?.RollBack)) return { state: "dead", ...stop, rolledBack: true, compensations };
+  const isHeld = fields?.Technical && world.holdsTechnicalFailures;
+  if (canRollBack && (stop || (fields?.RollBack && !isHeld))) {
+    const [Reason = ""] = stop ? [world.stopReason] : (fields?.Error ?? "").split("\n", 1);
+    return { state: "dead", ...stop, rolledBack: true, compensations: world.rollback.send({ ...job, Reason }) };
+  }
   if (stop) return { state: "dead", ...stop };
-  const kept = held.size > 0 && { heldCompensations: compensations };
+  const kept = held.size > 0 && { heldCompensations: [...held.values()] };
   if (!fields || fields.Restart) {
     return { state: "dead", ...kept, error: fatal("not_committed: The job holds compensations. Give a step or call the option commit.") };
   }
@@ -251,6 +273,7 @@ function messageOf(Body: string, options: Omit<TestRunOptions, "queue">): Pushed
     Body,
     Attributes: options.attributes,
     Topic: options.topic,
+    Compensates: options.compensates && toWire(options.compensates),
     Confirm: options.lastAttempt,
     MaxAttempts: options.lastAttempt ? 1 : 0,
     Rollbacks: true,
@@ -267,4 +290,10 @@ function messageOf(Body: string, options: Omit<TestRunOptions, "queue">): Pushed
       DeadLetterQueueSource: options.diedIn,
     },
   };
+}
+
+function toWire(given: Partial<Compensated>): WireCompensated {
+  const { queue = "test", jobId = testId(1), step = "", reason = "", value, hasValue = value !== undefined, values } = given;
+  const Value = hasValue ? (JSON.stringify(value) ?? "") : undefined;
+  return { Queue: queue, MessageId: jobId, Step: step, Reason: reason, Value, Values: values?.map((one) => JSON.stringify(one) ?? null) };
 }

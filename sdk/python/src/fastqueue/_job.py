@@ -1,5 +1,6 @@
 """A running job, as its handler sees it."""
 
+import asyncio
 import json
 import math
 import os
@@ -11,6 +12,7 @@ from typing import Any, Generic, Literal, NoReturn, TypeVar, TypeVarTuple, Unpac
 
 from . import _clock as time
 from . import _tracing
+from ._edition import DEFAULT_EDITION
 from ._endings import ChildFailed, JobCancelled, fatal
 from ._engine._run_clock import RunClock
 from ._errors import InvalidError, invalid, too_old
@@ -20,7 +22,7 @@ from ._outcome import Outcome
 from ._reason import causes
 from ._sends import Sends
 from ._sets import note_follow_up
-from ._status import SetCounts
+from ._status import Compensates, SetCounts
 from ._step import OnRollback, StepOptions
 from ._steps import _waits
 from ._steps._flow import Flow
@@ -57,6 +59,7 @@ class Job(Generic[In]):
         "_batch",
         "_cause",
         "_decided",
+        "_edition",
         "_flow",
         "_handler",
         "_has_returned",
@@ -73,6 +76,7 @@ class Job(Generic[In]):
         "_progress",
         "_run_clock",
         "_sends",
+        "_task",
         "_told",
         "data",
         "queue",
@@ -86,12 +90,14 @@ class Job(Generic[In]):
     def __init__(self, queue: str, message: dict[str, Any]) -> None:
         self.queue = queue
         self._message = message
+        self._edition = DEFAULT_EDITION  # of the program, and not of the queue
         self._pid = os.getpid()
         self._handler: object = None  # while it runs
         self._has_returned = False  # with success, so its follow-up jobs are on their way
         self._cause: str | None = None  # why the job must end
         self._told: threading.Event | None = None
         self._interrupt: Callable[[], object] | None = None
+        self._task: asyncio.Task[Any] | None = None  # of an async handler
         self._is_abandoned = False  # it has hung, so its attempt has ended without it
         self._is_final = False  # if it hangs, it is dead, even with attempts left
         self._is_stopped = False  # a node has told the worker that a rollback waits for this run
@@ -157,6 +163,11 @@ class Job(Generic[In]):
         """The topic from which the job is a copy, or None if it was sent to its queue."""
         topic: str | None = self._message.get("Topic")
         return topic
+
+    @property
+    def compensates(self) -> Compensates | None:
+        """What the job undoes, if a rollback has sent it. A cluster before version 0.7 does not tell."""
+        return Compensates._of(self._message)
 
     @property
     def group(self) -> str | None:

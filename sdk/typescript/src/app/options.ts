@@ -57,13 +57,15 @@ export interface BatchOptions {
   size: number;
   /** Seconds from the first job until a batch begins that is not full, up to 60. Default: 0.5. */
   wait?: number | undefined;
+  /** Each batch has the jobs of one group only, or only jobs without a group. Default: false. */
+  byGroup?: boolean | undefined;
   /** How many batches run at a time, outside the worker's shared slots. Default: 2. */
   concurrency?: number | undefined;
   /** A worker with middleware needs [] here, because batches run without it. Default: none. */
   middleware?: readonly [] | undefined;
 }
 
-export interface AppWorkOptions extends WorkerOptions {
+export interface AppWorkOptions extends Omit<WorkerOptions, "edition"> {
   /** The jobs to run, or their names. Default: all. */
   only?: readonly (string | { name: string })[] | undefined;
   /** Serves GET /health and GET /ready on this port of all interfaces. Default: none. */
@@ -73,6 +75,6 @@ export interface AppWorkOptions extends WorkerOptions {
 }
 
 export interface AppCheckOptions extends Pick<WorkerOptions, "middleware"> {
-  /** How many waiting jobs of each type are replayed. Default: 100. */
+  /** How many waiting jobs of each type are replayed, and how many other open jobs with steps. Default: 100. */
   sample?: number | undefined;
 }

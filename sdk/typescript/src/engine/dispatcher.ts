@@ -4,6 +4,7 @@ import { Attempt, type Channel, type Running, type Task } from "./attempt.js";
 import { BatchCall, type BatchHandler } from "./batch-call.js";
 import { Batcher } from "./batcher.js";
 import { Gate } from "./gate.js";
+import type { PauseLog } from "./pause-log.js";
 import { Progress } from "./progress.js";
 import {
   type Call,
@@ -49,6 +50,7 @@ export class Runner {
   /** Its index among the queues of these children. */
   childQueue = 0;
   batcher: Batcher | undefined;
+  logPause: PauseLog | undefined;
   /** Jobs with the state "done" that the other thread has not been told of. */
   done: number[] = [];
   /** The moving average of the time of a job. */
@@ -128,7 +130,8 @@ export class Dispatcher {
       this.#freeSlot(offer);
     },
     explain: ({ runner, message }, effect) => {
-      const text = `job ${message.MessageId} must run alone in its last attempt, because an earlier lease has expired. ${effect}`;
+      const when = message.Confirm ? " in its last attempt" : "";
+      const text = `job ${message.MessageId} must run alone${when}, because an earlier lease has expired. ${effect}`;
       this.#post({ type: "log", worker: runner.id, text });
     },
     resume: () => {
@@ -159,9 +162,10 @@ export class Dispatcher {
         if (offer.message.Confirm) this.#confirm(offer);
         else changeState(this.#activate(offer), State.reserved, State.confirmed);
       },
-      begin: (offers) => {
+      begin: (offers, onEnd) => {
         const { app, context } = runner.task;
         const batch = context.runInAsyncScope(() => new BatchCall(app?.batchHandler as BatchHandler, offers.length));
+        batch.onEnd = onEnd;
         for (const offer of offers) this.#begin(offer, performance.now(), batch);
       },
     });
@@ -181,7 +185,7 @@ export class Dispatcher {
     const beginBy = fromWall(leased) + runner.plan.leaseMs / 2;
     runner.waiting = runner.waiting.slice(runner.next);
     runner.next = 0;
-    const { Messages, MaxAttempts, Workflow, Rollbacks, Skipped }: Partial<Pushed> & { Messages: Pushed[] } = JSON.parse(frame);
+    const { Messages, MaxAttempts, Workflow, Rollbacks, Edition, Skipped }: Partial<Pushed> & { Messages: Pushed[] } = JSON.parse(frame);
     const arrived = performance.now();
     if (runner.batcher) runner.batcher.arrived += Messages.length;
     runner.batcher?.wake();
@@ -189,6 +193,7 @@ export class Dispatcher {
       message.MaxAttempts = MaxAttempts;
       message.Workflow = Workflow;
       message.Rollbacks = Rollbacks;
+      message.Edition = Edition;
       if (Skipped) message.Skipped = Skipped;
       const id = firstId + index;
       const offer = { id, runner, message, states, index, arrived, beginBy, isActive: false, attempt: undefined, timer: undefined };
@@ -381,6 +386,7 @@ export class Dispatcher {
       const isInGroup = group && other.message.SystemAttributes.MessageGroupId === group;
       if (other.runner === runner && (pause.Scope === "queue" || isInGroup)) withdraw(other);
     };
+    runner.logPause?.(message, pause);
     runner.openPauses.set(++this.#lastPause, apply);
     this.#post({ type: "pauseDeliveries", worker: runner.id, id, number: this.#lastPause, pause });
     runner.waiting.forEach(apply);

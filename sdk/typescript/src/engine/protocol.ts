@@ -80,6 +80,7 @@ export const leaseLost: Failure = { code: "lease_lost", detail: "The job was can
 /** One queue of a worker. Times are milliseconds. */
 export interface Plan {
   queue: string;
+  edition?: number | undefined;
   concurrency: number;
   leaseMs: number;
   timeLimitMs: number;
@@ -100,6 +101,7 @@ export interface Plan {
 export interface BatchPlan {
   size: number;
   waitMs: number;
+  byGroup: boolean;
   /** The most jobs that run or wait. */
   slots: number;
 }

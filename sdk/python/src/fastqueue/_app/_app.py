@@ -14,6 +14,7 @@ from typing import Any, ClassVar, Protocol, Unpack, overload
 from .._async_client import AsyncClient
 from .._client import Client
 from .._databases import _django
+from .._edition import Edition
 from .._engine._shape import can_be_middleware
 from .._errors import InvalidError, invalid
 from .._job import Job
@@ -96,15 +97,16 @@ class App:
             return partial(self.job, **options)
         return self._declare(options, None, function)
 
-    def batch(self, *, size: int, wait: float | timedelta = 0.5, **options: Unpack[JobOptions]) -> _BatchDecorator:
+    def batch(self, *, size: int, wait: float | timedelta = 0.5, by_group: bool = False, **options: Unpack[JobOptions]) -> _BatchDecorator:
         """Declares a job whose function takes a list of up to `size` jobs, collected for up to `wait` seconds.
 
         The function returns None, or a result or an exception for each job, in their order. If it raises, all are
         retried in smaller batches. JobOptions are as for job, but concurrency counts batches (default: 2).
+        With `by_group`, each batch has the jobs of one group, or only jobs without a group.
         """
-        return partial(self._declare, options, (size, wait))
+        return partial(self._declare, options, (size, wait, by_group))
 
-    def _declare(self, options: JobOptions, batch: tuple[int, object] | None, function: Any) -> Any:
+    def _declare(self, options: JobOptions, batch: tuple[int, object, object] | None, function: Any) -> Any:
         if not callable(function) or isinstance(function, Declared):
             raise invalid(f'app.job takes a function, but got {function!r}. Name a job with @app.job(name="...").')
         name = self._own_name(options.get("name", getattr(function, "__name__", "")))
@@ -120,6 +122,7 @@ class App:
         job = JobType[Any, Any](self, name, given, partial(hinted_types, name, function, bool(batch)))
         update_wrapper(job, function, updated=())
         job._function = function
+        job._edition = Edition(given["edition"]) if "edition" in given else None
         job._asks_for_unset_fields = asks_for_unset_fields(function)
         try:
             _check_hints(job)
@@ -129,6 +132,8 @@ class App:
                 raise
         job._settings = settings = _options.DEFAULTS | queue_fields(given | {"topics": given.get("on", ())})
         job._is_workflow = settings["workflow"]
+        if job._edition and job._edition.needs_setting:
+            settings["edition"] = job._edition.number
         settings["tags"] |= {TAG: f"{self.name}/python"}
         settings.setdefault("max_retry_delay", max(3600, settings.get("retry_delay", 0)))
         if given.get("if_exists") == "once":

@@ -5,13 +5,15 @@ import inspect
 import json
 import sys
 import threading
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Generator
+from concurrent.futures import Future
 from contextlib import nullcontext, suppress
 from functools import partial
 from typing import Any
 
 from .. import _tracing
 from .._awaiting import check_sends
+from .._databases._autocommit import restoring_autocommit
 from .._databases._sessions import can_add_listeners
 from .._databases._transactions import atomic, watch_sqlalchemy
 from .._endings import LEASE_LOST, GiveUp, JobCancelled, RunEnded, StepFailed, fatal
@@ -20,10 +22,11 @@ from .._forks import EndsForks
 from .._message import timeout_seconds
 from .._net._calls import log
 from .._outcome import STOPPED, UNUSED, Failed, shortened
-from .._reason import decision_of, describe, gives_up_alone
+from .._reason import decision_of, describe, gives_up_alone, user_gives_up
 from .._sends import Sends
 from .._step import StepOptions
 from .._values._codec import utf8_size
+from .._values._unsaved import unsaved_text
 from .._warnings import Mistake, is_strict
 from ._flow import End, Entry, Flow, inside, invalid_step, waker
 from ._rollback import RollbackOptions, rollback_fields
@@ -33,6 +36,7 @@ from ._tries import Done, TryCounter
 
 _MAX_VALUE_BYTES = 256 << 10
 _NO_TIMEOUT = nullcontext()
+_UNFINISHED = (Awaitable, Future, Generator, AsyncGenerator)  # a step that returns one has not done its work
 
 
 def _wait(write: Callable[[Done], None]) -> None:
@@ -109,6 +113,8 @@ class Step:
             flow.check_room("step", name, 1)
             flow.running[self] = task
             flow.count += 1
+            if flow.changes.is_early("step", name):
+                flow.changes.held.add(self)
         self._has_begun = self._has_value = self._is_logged = False
         self._sends: Sends | None = None
         self._tries = TryCounter(flow, name, attempts, try_fields) if attempts or try_fields or name in flow.tries else None
@@ -158,11 +164,18 @@ class Step:
             return JobCancelled(job._cause)
         return UNUSED if job._host.is_stopping(job) else None
 
+    def _after_catch_up(self) -> End | None:
+        """Returns why a step that has waited for the other branches must not begin."""
+        return self._flow.ended if self._flow.changes.record else self._obstacle()
+
     def run(self, arguments: tuple[Any, ...]) -> Any:
         flow = self._flow
         if not self._is_saved:
             end, failure = None, None
-            if self._tries:
+            if self in flow.changes.held:
+                flow.changes.catch_up()
+                end = self._after_catch_up()
+            if end is None and self._tries:
                 end, failure = self._earlier_failure(self._tries)
                 if failure is None and self._tries.must_count():
                     _wait(self._tries.count)
@@ -170,7 +183,8 @@ class Step:
             if end is None and failure is None:
                 value, token, self._has_begun = None, inside.set(self), True
                 try:
-                    with _tracing.step(flow.job.queue, flow.job.id, self._name), self.timeout or _NO_TIMEOUT, EndsForks():
+                    span = _tracing.step(flow.job.queue, flow.job.id, self._name)
+                    with span, restoring_autocommit(flow.job), self.timeout or _NO_TIMEOUT, EndsForks():
                         value = self._function(*arguments)
                 except BaseException as error:
                     failure = error
@@ -198,7 +212,10 @@ class Step:
         else:
             try:
                 end, failure = None, None
-                if self._tries:
+                if self in flow.changes.held:
+                    await flow.changes.catch_up_async()
+                    end = self._after_catch_up()
+                if end is None and self._tries:
                     end, failure = self._earlier_failure(self._tries)
                     if failure is None and self._tries.must_count():
                         await _wait_async(self._tries.count)
@@ -272,10 +289,11 @@ class Step:
     def _earlier_failure(self, tries: TryCounter) -> tuple[End | None, BaseException | None]:
         """The counter of a commit holds an error only after GiveUp."""
         if reason := tries.earlier_failure():
-            return self._note_last_failure(reason, has_given_up=bool(tries.error)), GiveUp(reason)
+            end = self._note_last_failure(reason, has_given_up=bool(tries.error), is_technical=not tries.holds_decision())
+            return end, GiveUp(reason)
         return None, None
 
-    def _note_last_failure(self, reason: str, has_given_up: bool) -> End | None:
+    def _note_last_failure(self, reason: str, has_given_up: bool, is_technical: bool) -> End | None:
         """A commit that may have had an effect makes the job dead, so that no handler undoes anything."""
         rollback = self._flow.rollback
         is_committing = rollback.commit == self._name
@@ -284,13 +302,15 @@ class Step:
         elif is_committing or rollback.options[self._name].commit:
             return fatal(f'step "{self._name}" has failed: {reason}')
         self._entry["Error"] = shortened(reason)
+        if is_technical and self._flow.has_level_6:
+            self._entry["Technical"] = True
         return None
 
     def _hold(self, failure: BaseException, done: Done) -> None:
         self._tries = self._tries or TryCounter(self._flow, self._name, None, {})
         if self._flow.has_level_4 and not self._tries.error:
             self._log(failure)  # a later run has only its text
-        self._tries.hold(self._entry["Error"], not decision_of(failure), done)
+        self._tries.hold(self._entry["Error"], not decision_of(failure), "Technical" in self._entry, done)
 
     def _log(self, failure: BaseException) -> None:
         if not self._is_logged:
@@ -364,6 +384,7 @@ class Step:
                 self._entry["Kind"], self._is_saved = "step", True
                 if "NoEffect" in self._entry:
                     flow.rollback.commit = None
+                flow.note_failure(self._entry)
                 flow.note_save(self._name, failure is not None)
                 done()  # first, so that the next step of this branch begins before a failing step looks again
                 flow.remove(self)
@@ -388,7 +409,7 @@ class Step:
             check_sends()
             if self._sends:
                 self._sends.check_committed(self._flow.job.queue)
-            text = self._codec.encode(value)
+            text, problem = self._encode(value)
             size = utf8_size(text, "value")
         except Mistake as error:
             return error
@@ -401,14 +422,24 @@ class Step:
             return invalid_step(f'the value of step "{self._name}" has {size} bytes, and the limit is {_MAX_VALUE_BYTES}. {advice}')
         if value is not None:
             self._entry["Value"] = text
-        return self._warn_of_value(value)
+        return self._warn_of_value(value, problem)
 
-    def _warn_of_value(self, value: object) -> Mistake | None:
+    def _encode(self, value: object) -> tuple[str, str | None]:
+        """Returns the text to save, and why that is not the value."""
+        try:
+            utf8_size(text := self._codec.encode(value), "value")
+        except Exception as error:
+            if self._codec.has_type or isinstance(value, _UNFINISHED) or not self._flow.job._edition.saves_steps_without_value:
+                raise
+            return unsaved_text(value), f"the value is not saved, so reading it fails: {error}".removesuffix(".")
+        return text, None
+
+    def _warn_of_value(self, value: object, problem: str | None) -> Mistake | None:
         if self.uncommitted:
             with suppress(Exception):  # another branch may be using the session
                 if any(test() for test in self.uncommitted.values()) and (error := self._warn_of_transaction()):
                     return error
-        if change := self._codec.untyped_change(value):
+        if change := problem or self._codec.untyped_change(value):
             advice = "Give the step its type with result=, or return only JSON types"
             error = self._flow.warn("step_value_changes", "", f'in step "{self._name}", {change}. {advice}')
             return None if self._tries else error  # a step that limits its tries must not run again
@@ -429,7 +460,7 @@ class Step:
         # An interrupted function cannot know whether its request still has an effect.
         is_interrupted = job.cancelled or (self.timeout and self.timeout.seconds_left() <= 0)
         has_given_up = gives_up_alone(error) and not is_interrupted
-        return self._note_last_failure(describe(decision.reason if decision else reason), has_given_up)
+        return self._note_last_failure(describe(decision.reason if decision else reason), has_given_up, not user_gives_up(error))
 
     def _after_refusal(self, refusal: Refusal) -> End:
         if refusal.kind == "lost":

@@ -2,6 +2,7 @@ package com.github.fastqueue;
 
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.function.Consumer;
 import javax.net.ssl.SSLContext;
 
 /** The addresses, the credential and the timeouts of a client. Null means the default. */
@@ -17,7 +18,9 @@ public final class ClientOptions {
   Codec codec;
   Tracer tracer;
   boolean appDefaults;
+  Edition edition = Edition.ONE;
   Runnable beforeSend;
+  Consumer<Runnable> aroundCreate;
 
   ClientOptions() {}
 
@@ -104,6 +107,25 @@ public final class ClientOptions {
   /** Gives new queues the settings of App, and retries invalid payloads and missing queues. */
   public ClientOptions appDefaults(boolean isOn) {
     this.appDefaults = isOn;
+    return this;
+  }
+
+  /**
+   * The rules for which the program is written: 1 or 2. Edition 2 includes {@link #appDefaults},
+   * and applies to the queues that this client creates and to their workers. Creating such a queue
+   * needs a cluster of version 0.7. Default: 1.
+   */
+  public ClientOptions edition(int edition) {
+    this.edition = Edition.of(edition);
+    return this;
+  }
+
+  /**
+   * Runs the requests of each {@link JobQueue#create()}. A framework can so repeat them later, if
+   * the cluster is down during its start. Default: none.
+   */
+  public ClientOptions aroundCreate(Consumer<Runnable> runner) {
+    this.aroundCreate = runner;
     return this;
   }
 

@@ -3,6 +3,7 @@ package com.github.fastqueue;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 
@@ -51,6 +52,11 @@ public final class JobHandle<O> {
    */
   public JobStatus status() {
     return JobStatus.of(peek(0, Clock.NEVER));
+  }
+
+  /** Asks the cluster for what {@link Job#compensates} returns in the job. */
+  public Optional<Compensates> compensates() {
+    return Compensates.of(peek(0, Clock.NEVER), api.settings.codec);
   }
 
   /** Like {@link #result(Duration)}, but it waits forever. */
@@ -174,11 +180,24 @@ public final class JobHandle<O> {
   public boolean stop(String reason) {
     try {
       return Api.deleted(
-          () -> byIdOrKey("stop", byKey -> sendStop(reason, byKey, false)), "message_not_found");
+          () -> byIdOrKey("stop", byKey -> sendStop(reason, byKey, Map.of())), "message_not_found");
     } catch (FastQueueException e) {
       boolean isTooOld = e.is("upgrade_unfinished") || e.detail.startsWith("Action must be");
       throw isTooOld ? Errors.tooOld("stop") : e;
     }
+  }
+
+  /**
+   * Like {@link #stop}, but it changes nothing if the job's commit has begun or succeeded.
+   *
+   * @throws FastQueueException.Conflict with the code "stop_too_late" in that case
+   * @throws FastQueueException.Upgrade if the cluster is older than version 0.7
+   */
+  public boolean stopBeforeCommit(String reason) {
+    api.requireLevel(6, "stopBeforeCommit");
+    Map<String, Object> options = Map.of("BeforeCommit", true);
+    return Api.deleted(
+        () -> byIdOrKey("stop", byKey -> sendStop(reason, byKey, options)), "message_not_found");
   }
 
   /**
@@ -189,7 +208,7 @@ public final class JobHandle<O> {
    */
   public boolean forceStop(String reason) {
     api.requireLevel(5, "forceStop");
-    return Api.deleted(() -> sendStop(reason, false, true), "message_not_found");
+    return Api.deleted(() -> sendStop(reason, false, Map.of("Force", true)), "message_not_found");
   }
 
   /**
@@ -242,13 +261,11 @@ public final class JobHandle<O> {
     logWarnings(api.call(request.withKey(idempotencyKey)));
   }
 
-  private void sendStop(String reason, boolean byKey, boolean force) {
+  private void sendStop(String reason, boolean byKey, Map<String, Object> options) {
     Map<String, Object> fields = naming(byKey);
     fields.remove("Ended");
     fields.put("Action", "StopMessage");
-    if (force) {
-      fields.put("Force", true);
-    }
+    fields.putAll(options);
     if (reason != null && Text.checkedSize("reason", reason) > 0) {
       fields.put("Reason", reason);
     }

@@ -9,6 +9,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Consumer;
 import javax.net.ssl.SSLContext;
 
 /** The options of a client with their defaults. The variables are those of the command line. */
@@ -22,7 +23,9 @@ final class Settings {
   final Transport transport = new Transport(this::newHttpClient);
   final Mistakes mistakes = new Mistakes();
   final boolean appDefaults;
+  final Edition edition;
   final Runnable beforeSend;
+  final Consumer<Runnable> aroundCreate;
 
   private final SSLContext sslContext;
   private final Path caFile;
@@ -45,8 +48,10 @@ final class Settings {
                 file(null, env.get("FASTQUEUE_API_KEY_FILE")));
     codec = Objects.requireNonNullElseGet(options.codec, Codec::standard);
     tracing = new Tracing(options.tracer);
-    appDefaults = options.appDefaults;
+    edition = options.edition;
+    appDefaults = options.appDefaults || edition.includesAppDefaults();
     beforeSend = Objects.requireNonNullElse(options.beforeSend, () -> {});
+    aroundCreate = Objects.requireNonNullElse(options.aroundCreate, Runnable::run);
     sslContext = options.sslContext;
     caFile = file(options.caFile, env.get("FASTQUEUE_CA_FILE"));
     certFile = file(options.certFile, env.get("FASTQUEUE_CERT_FILE"));

@@ -121,7 +121,9 @@ final class Step<T> {
     if (flow.awaitOthers()) {
       throw flow.leave(null);
     }
-    throw new StepFailed(name, entry.text("Error"));
+    var failure = new StepFailed(name, entry.text("Error"));
+    failure.isTechnical = entry.flag("Technical");
+    throw failure;
   }
 
   /** The next run gets a new failure. An older one is a GiveUp, or the runs might never end. */
@@ -135,6 +137,7 @@ final class Step<T> {
   private Fields enter() {
     Fields saved = flow.enter("step", name);
     if (saved == null) {
+      flow.guard.checkWork("step", name);
       if (attempts < 0) {
         throw flow.reject(
             "attempts of step \"" + name + "\" must not be negative, but is " + attempts);
@@ -159,7 +162,7 @@ final class Step<T> {
     fields.put("Name", name);
     String earlier = tries.earlierFailure();
     if (earlier != null) {
-      return saveFailure(new GiveUp(earlier).fromLibrary());
+      return saveFailure(new GiveUp(earlier).fromLibrary(), !tries.hasKeptDecision());
     }
     end = tries.needsCounter() || rollback.isUsed() ? countTry() : null;
     if (end != null) {
@@ -240,8 +243,7 @@ final class Step<T> {
     if (value != null) {
       String text;
       try {
-        text = format.encode(value);
-        StepWarnings.checkValue(job, name, format, value, text);
+        text = encode(value);
       } catch (FastQueueException e) {
         String reason = "step \"" + name + "\" cannot be saved: " + e.getMessage();
         return Mistakes.isStrictError(e) ? fail(e) : Flow.End.invalid(reason);
@@ -259,6 +261,23 @@ final class Step<T> {
       fields.put("Value", text);
     }
     return job.host.save(job, fields, sends.list(), false);
+  }
+
+  /** A retry would repeat the step's effect, so an untyped value that is no JSON is left out. */
+  private String encode(Object value) {
+    String text;
+    try {
+      text = format.encode(value);
+    } catch (FastQueueException e) {
+      Mistakes.rethrow(e);
+      if (format.type() != Object.class || !job.edition.savesStepWithoutValue()) {
+        throw e;
+      }
+      StepWarnings.unsavedValue(job, name, e.getMessage());
+      return UnsavedValue.marker(value);
+    }
+    StepWarnings.checkValue(job, name, format, value, text);
+    return text;
   }
 
   /** After the time limit, no step could undo anything, so that is no saved failure. */
@@ -305,6 +324,13 @@ final class Step<T> {
   }
 
   private Flow.End saveFailure(Throwable error) {
+    return saveFailure(error, error instanceof StepTimer.Expired || !GiveUp.isFromUser(error));
+  }
+
+  private Flow.End saveFailure(Throwable error, boolean isTechnical) {
+    if (isTechnical && job.delivery.hasLevel6()) {
+      fields.put("Technical", true);
+    }
     String reason = Reason.shortened(Reason.describe(error));
     fields.put("Error", reason);
     lastFailure = error;
@@ -356,7 +382,7 @@ final class Step<T> {
   }
 
   private Flow.End keepAndSave(String reason, boolean mayBeFromStop) {
-    Flow.End end = tries.keepFailure(reason, mayBeFromStop);
+    Flow.End end = tries.keepFailure(reason, fields.containsKey("Technical"), mayBeFromStop);
     if (end == null) {
       end = awaitTurn(false);
     }

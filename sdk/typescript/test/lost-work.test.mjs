@@ -1,0 +1,104 @@
+// Work that a job would lose or repeat without a notice. These tests change the environment or the console, so they run in turn.
+
+import { randomUUID } from "node:crypto";
+import { afterEach, beforeEach, test as concurrent, vi } from "vitest";
+import { z } from "zod";
+import { RetryAfter } from "../dist/index.js";
+import { run } from "../dist/testing.js";
+import { nothing } from "./app-helpers.mjs";
+import { appWith, deliverTo, fail } from "./edition-helpers.mjs";
+import { client } from "./helpers.mjs";
+
+const test = concurrent.sequential;
+beforeEach(() => void vi.spyOn(console, "warn").mockImplementation(nothing));
+afterEach(() => void vi.unstubAllEnvs().restoreAllMocks());
+
+const circular = {};
+circular.self = circular;
+
+test.for([
+  ["a BigInt", [{ rows: 1n }]],
+  ["a circle", circular],
+  ["a Response", new Response()],
+  ["a function", nothing],
+])("a step that returns %s is saved in edition 2, but its value cannot be read", async ([, value], { expect }) => {
+  const ignore = async (job) => void (await job.step("a", () => value));
+  expect(await deliverTo(1, ignore)).toMatchObject({ Dead: true, writes: [] });
+  const { writes, log, Error: error } = await deliverTo(2, ignore);
+  expect([error, JSON.parse(writes[0].Step.Value)]).toEqual([undefined, { $unsaved: expect.any(String) }]);
+  expect(log).toContain("[step_value_changes");
+
+  const Steps = [{ Kind: "step", ...writes[0].Step }];
+  for (const use of [(saved) => saved.rows, (saved) => ({ ...saved }), String]) {
+    const read = async (job) => use(await job.step("a", () => value));
+    for (const ending of [await deliverTo(2, read), await deliverTo(2, read, { Steps }), await deliverTo(1, read, { Steps })]) {
+      expect(ending).toMatchObject({ Dead: true, Technical: true, Error: expect.stringContaining('step "a" was not saved') });
+    }
+  }
+});
+
+test.for([
+  ["a schema", 1n, { result: z.any() }],
+  ["too many bytes", "x".repeat(300_000)],
+  ["a promise that was not awaited", [Promise.resolve()]],
+])("a value with %s still makes the job dead", async ([, value, options], { expect }) => {
+  expect(await deliverTo(2, (job) => job.step("a", () => value, options))).toMatchObject({ Dead: true, writes: [] });
+});
+
+test("a value that only resembles the marker is readable", async ({ expect }) => {
+  const value = { $unsaved: "draft", id: 1 };
+  expect((await run((job) => job.step("a", () => value), 1)).result).toEqual(value);
+});
+
+test("a swallowed RetryAfter fails the attempt in edition 2, unless it is silenced", async ({ expect }) => {
+  const runIn = (edition) => run(fail(new RetryAfter(9)), 1, { edition, middleware: (_, next) => next().catch(nothing) });
+  expect((await runIn(1)).state).toBe("done");
+  expect(await runIn(2)).toMatchObject({ state: "retry", error: { code: "swallowed_retry" } });
+  vi.stubEnv("FASTQUEUE_SILENCE", "swallowed_retry");
+  expect((await runIn(2)).state).toBe("done");
+});
+
+class Observable {
+  subscribe() {
+    throw new Error("called");
+  }
+}
+
+test.for([new Observable(), { execute: nothing }])("work that nobody has started gets a warning: %#", async (value, { expect }) => {
+  for (const handler of [() => value, async (job) => void (await job.step("a", () => value))]) {
+    const { log, Error: error } = await deliverTo(1, handler);
+    expect([log, error]).toEqual([expect.stringContaining("[not_executed"), undefined]);
+  }
+});
+
+test("that check runs no code of the value", async ({ expect }) => {
+  const get = vi.fn(() => nothing);
+  const values = [{ execute: true }, Object.defineProperty({}, "subscribe", { get }), new Proxy({}, { getOwnPropertyDescriptor: get })];
+  for (const value of values) expect((await deliverTo(1, () => value)).log).toBe("");
+  expect(get).not.toHaveBeenCalled();
+});
+
+test.for([
+  [(next) => [next(), next()], 1],
+  [(next) => [0, next()], 0],
+  [(next) => [next()], 0],
+])("a replayed call warns only if several items have all changed, and even in strict mode goes on: %#", async ([items, count], t) => {
+  vi.stubEnv("FASTQUEUE_STRICT", "1");
+  let last = 0;
+  const children = () => items(() => ++last).map((data) => ({ data }));
+  const queue = client.queue(randomUUID());
+  const { state } = await run((job) => job.callMany("c", "q", children()), 1, { queue, children: { c: items(() => 1) } });
+  t.expect(state).toBe("done");
+  t.expect(console.warn.mock.calls.filter(([text]) => text.includes("[call_items_changed"))).toHaveLength(count);
+});
+
+test("the notice of onDead gets an integer above 2^53 as a string", async ({ expect }) => {
+  const app = appWith({ maxAttempts: 1 });
+  const printed = [];
+  const alert = app.job("alert", (job) => void printed.push(JSON.stringify(job.data.payload)));
+  const order = app.job("order", { onDead: alert }, (job) => job.data.id);
+  await app.sync();
+  await client.queue(order.name, { text: true }).send('{"id":9007199254740993,"text":"9007199254740993","count":2}');
+  await app.drain();
+  expect(printed).toEqual(['{"id":"9007199254740993","text":"9007199254740993","count":2}']);
+});
