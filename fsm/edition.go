@@ -38,3 +38,8 @@ func (q *queue) reservesKeys() bool { return q.hasEdition2() }
 // keepsFailedCleanUps reports whether the end of a parent leaves a child dead whose own clean-up has
 // failed. q is the queue of the parent, and can be nil.
 func (q *queue) keepsFailedCleanUps() bool { return q != nil && q.hasEdition2() }
+
+// defersStopsAfterDecline reports whether a job without compensations keeps a stop for its next wait
+// after a declined commit. Otherwise, only a stop during a stoppable wait reaches the handler, and
+// any other one cancels the job, so that no further step runs.
+func (q *queue) defersStopsAfterDecline() bool { return q.hasEdition2() }

@@ -85,20 +85,41 @@ func (s *state) reserveKey(q *queue, m *message, sent []heldJob) {
 // mustAwaitKey reports whether an earlier job with the key of m, or one of its compensations, is in
 // the way of m.
 func (s *state) mustAwaitKey(q *queue, m *message) bool {
-	text := m.uniqueKey
-	if text == "" { // a replacement of m has taken the key
-		e, _ := s.indexEntryOf(q, m.number)
-		text = e.text
-	}
-	if number := s.newestBefore(q, indexEntry{text: text}, m.number); number != 0 {
-		if older, _ := s.stored(q, number); older.hasSteps() || older.stop != noStop {
-			return true
-		}
+	text := s.awaitedKey(q, m)
+	if older, _ := s.jobBefore(q, m); older.hasSteps() || older.stop != noStop {
+		return true
 	}
 	return slices.ContainsFunc(q.rec.Steps.GetReserving(), func(id uint64) bool {
 		in := s.byID[id]
 		return in != nil && s.newestWithKey(in, indexEntry{text: reservationText(q, text)}, 0) != 0
 	})
+}
+
+// awaitedKey returns the text of the key of a job that awaits it, or is about to.
+func (s *state) awaitedKey(q *queue, m *message) string {
+	if m.uniqueKey != "" {
+		return m.uniqueKey
+	}
+	e, _ := s.indexEntryOf(q, m.number) // a replacement of m has taken the key
+	return e.text
+}
+
+// jobBefore returns the last earlier job with the key of m that is open, or dead with that key.
+func (s *state) jobBefore(q *queue, m *message) (message, bool) {
+	if number := s.newestBefore(q, indexEntry{text: s.awaitedKey(q, m)}, m.number); number != 0 {
+		return s.stored(q, number)
+	}
+	return message{}, false
+}
+
+// awaitedWorkflow returns the job for which m awaits its key, unless that job is stopped. The key then
+// names both, and signals, stops and retries are meant for the one that has begun.
+func (s *state) awaitedWorkflow(q *queue, m *message) (message, bool) {
+	if !m.awaitsKey() {
+		return message{}, false
+	}
+	older, ok := s.jobBefore(q, m)
+	return older, ok && older.hasSteps() && older.stop == noStop
 }
 
 // awaitKey marks a job as waiting for its key, and returns the time for message.at. dueMS is when

@@ -85,8 +85,12 @@ func (s *state) returnMessage(by *caller, q *queue, r *fsmpb.MessageReturn) *fsm
 	if err != nil {
 		return &fsmpb.ReturnedMessage{Error: err}
 	}
+	byKey := isKey(r.Receipt)
 	r.Receipt = id
 	m, err := s.named(q, r.Receipt)
+	if older, ok := s.awaitedWorkflow(q, &m); ok && byKey && older.state == dead {
+		m, r.Receipt = older, &fsmpb.Receipt{Number: older.number}
+	}
 	to, byID, first, searched := q, isID(r.Receipt), s.nextNumber, 0
 	if err == nil && s.searchesSteps(q, &m, r) {
 		searched = m.stepWeight()

@@ -129,3 +129,16 @@ func (m *model) makeWay(q *modelQueue, x *modelMessage) {
 		}
 	}
 }
+
+// awaitedWorkflow returns the job without a stop behind which x awaits its key, or nil. x can be nil.
+func (q *modelQueue) awaitedWorkflow(x *modelMessage, r *fsmpb.Receipt) *modelMessage {
+	if x == nil || !x.awaitsKey() || r.GetKey() == "" {
+		return nil
+	}
+	text := q.inGroup(r.Group, r.Key)
+	earlier := q.find(q.newest(false, func(o *modelMessage) bool { return o.name == text && o.number < x.number }))
+	if earlier == nil || !earlier.hasSteps() || earlier.stop != nil {
+		return nil
+	}
+	return earlier
+}

@@ -43,6 +43,9 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 		if code != "" {
 			return &fsmpb.ReturnedMessage{Error: &fsmpb.Error{Code: code}}
 		}
+		if earlier := q.awaitedWorkflow(q.find(id.Number), r.Receipt); earlier != nil && earlier.place == "dead" {
+			id = &fsmpb.Receipt{Number: earlier.number}
+		}
 		r = proto.CloneOf(r)
 		r.Receipt = id
 	}

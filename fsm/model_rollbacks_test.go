@@ -183,7 +183,8 @@ func (m *model) stepEnds(x *modelMessage, step *fsmpb.Step) {
 // declineCommit voids a commit that has had no effect.
 func (m *model) declineCommit(x *modelMessage) {
 	x.commit().VoidMs = m.now
-	x.catchesStop = m.level >= 6 && !x.has(compensationEntry)
+	q, _ := m.locate(x.number)
+	x.catchesStop = m.level >= 6 && !x.has(compensationEntry) && (x.stop == nil || q.isEdition2())
 }
 
 // adviseDroppedCompensation names the newest step or call that may have had an effect although it has

@@ -145,6 +145,9 @@ func (m *model) toSignal(q *modelQueue, c *fsmpb.SignalMessage) (*modelQueue, *m
 		return nil, nil, CodeInvalid
 	}
 	if x := m.unfinished(q, r); x != nil {
+		if earlier := q.awaitedWorkflow(x, r); earlier != nil {
+			return q, earlier, ""
+		}
 		if running := q.find(x.waitsFor); running != nil && byKey && (running.hasSteps() || m.level >= 4) {
 			if !m.shares(running, x, c) {
 				x = running

@@ -149,7 +149,8 @@ func (s *state) commitStepEnds(q *queue, m *message, outcome *fsmpb.Step) {
 // declineCommit voids the commit of a job that goes on.
 func (s *state) declineCommit(q *queue, m *message) {
 	s.voidCommit(q, m)
-	m.catchesStop = m.compensations == 0 && s.hasLevel(EditionLevel)
+	mayDefer := m.stop == noStop || q.defersStopsAfterDecline()
+	m.catchesStop = m.compensations == 0 && mayDefer && s.hasLevel(EditionLevel)
 }
 
 func (s *state) voidCommit(q *queue, m *message) {

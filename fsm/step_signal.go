@@ -189,6 +189,9 @@ func (s *state) toSignal(q *queue, c *fsmpb.SignalMessage) (*queue, message, *fs
 		return nil, message{}, reject(CodeKeyWithoutGroup)
 	}
 	if m, ok := s.unfinished(q, r); ok {
+		if older, ok := s.awaitedWorkflow(q, &m); ok && isKey(r) {
+			return q, older, nil
+		}
 		older, ok := s.stored(q, m.waitsFor)
 		isForOlder := ok && isKey(r) && (older.hasSteps() || s.hasLevel(WorkflowLevel))
 		if isForOlder && !s.sharesSignal(q, &older, &m, c) { // the newer job waits for the end of this one

@@ -101,7 +101,8 @@ func (s *state) stopJob(q *queue, m *message, text string) {
 	}
 	s.withdrawCommit(q, m)
 	m.requestStop(text)
-	m.catchesStop = m.catchesStop && m.state != dead // no handler is left to catch it
+	reachesHandler := m.state != dead && (!isFirst || m.stoppable || q.defersStopsAfterDecline())
+	m.catchesStop = m.catchesStop && reachesHandler
 	switch {
 	case s.rollBackIfDue(q, m):
 	case !isFirst || m.state != delayed || !m.hasPendingStop() || m.waitsOn != noWait && !m.stoppable:
