@@ -54,6 +54,7 @@
 //
 // The queues named, replaced, rated-*, died-*, full-*, flows, parts and plain-* and the topic are used only when the cluster has level 3.
 // The queues workflow-*, team-*, sagas and inboxes, Redo, and orders with moved or late children need level 4.
+// From level 6, a worker changes the edition of sagas, purchases and some of workflow-* again and again.
 //
 // Several users share the work. Half of the clients retry until an election is over, and the others see every error.
 package load
