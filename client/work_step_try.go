@@ -10,8 +10,8 @@ import (
 // featuresHeader with countsTries tells a node that the worker counts the tries of steps.
 const featuresHeader, countsTries = "FastQueue-Features", "tries"
 
-// allFeatures also says that the worker knows OnRollback and Commit.
-const allFeatures = countsTries + ", rollbacks"
+// allFeatures also says that the worker knows OnRollback, Commit and editions.
+const allFeatures = countsTries + ", rollbacks, editions"
 
 // stepTry is the counter that the cluster keeps for a step until the step is saved.
 type stepTry struct {

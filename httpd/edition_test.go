@@ -24,6 +24,9 @@ func TestDeliveryShowsTheEdition(t *testing.T) {
 		c.returnAs("ready", `"DelaySeconds":0`)
 		c.shows(c.receive(), fmt.Sprintf(`{"Workflow":true,"Rollbacks":true,"Edition":%d}`, edition))
 		c.returnAs("ready", `"DelaySeconds":0`)
+		c.features = rollbackFeatures
+		c.shows(c.receive(), `{"Rollbacks":true,"Edition":null}`)
+		c.returnAs("ready", `"DelaySeconds":0`)
 		c.shows(c.receiveCounting(), `{"Workflow":true,"Edition":null}`)
 	}
 }
@@ -195,7 +198,7 @@ func TestFieldsOfEditionsWaitForTheirLevel(t *testing.T) {
 }
 
 func (r *rig) technicalFailure() {
-	p, receipt, refunds := r.beginCharge()
+	p, receipt, refunds := r.beginChargeWith(editionFeatures)
 	r.must("PATCH", "/v1/queues/"+r.queue, `{"edition":2}`)
 	p.send(renewalFrame, 4, receipt, `"Step":{"Name":"pack","Error":"down","Technical":true}`)
 	p.expect(4, "")

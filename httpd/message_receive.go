@@ -46,6 +46,9 @@ func (s *Server) receiveMessage(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if !wire.KnowsEditions(r.http.Header) {
+		out.Edition = 0
+	}
 	r.received = received
 	s.metrics.Delivered(received.GetDeliveries())
 	out.DeleteResults, err = wire.DeleteOutcomes(in.Delete, received.GetDeleteErrors())

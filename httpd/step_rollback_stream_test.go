@@ -21,11 +21,15 @@ const (
 
 // beginCharge lets a restarted job with the key k hold a compensation for a new queue.
 func (r *rig) beginCharge() (p *peer, receipt, refunds string) {
+	return r.beginChargeWith(rollbackFeatures)
+}
+
+func (r *rig) beginChargeWith(features string) (p *peer, receipt, refunds string) {
 	refunds = r.queue + "-refunds"
 	r.must("POST", "/v1/queues", fmt.Sprintf(`{"name":%q}`, refunds))
 	r.must("PATCH", "/v1/queues/"+r.queue, `{"workflow":true}`)
 	r.shows(r.action(r.queue, "SendMessage", `"MessageBody":"x","MessageDeduplicationId":"k"`), `{}`)
-	header := http.Header{"Authorization": {"Bearer " + r.token}, "Fastqueue-Features": {rollbackFeatures}}
+	header := http.Header{"Authorization": {"Bearer " + r.token}, "Fastqueue-Features": {features}}
 	p = r.dialWith("http", rand.Text(), &websocket.DialOptions{HTTPHeader: header})
 	p.send(`{"Subscribe":[{"Number":1,$Q,"VisibilityTimeout":600,"Credit":2,"Steps":true}]}`)
 	_, receipt = p.nextJob()
@@ -35,6 +39,9 @@ func (r *rig) beginCharge() (p *peer, receipt, refunds string) {
 		if !strings.Contains(frame, fields) {
 			r.t.Errorf("the delivery lacks %s: %s", fields, frame)
 		}
+	}
+	if strings.Contains(frame, `"Edition"`) != (features == editionFeatures) {
+		r.t.Errorf("a worker with the features %q gets %s", features, frame)
 	}
 	p.send(renewalFrame, 3, receipt, `"Try":{`+strings.Replace(chargeTry, "refunds", refunds, 1)+`}`)
 	p.expect(3, "")

@@ -12,6 +12,7 @@ import (
 
 const (
 	rollbackFeatures = "tries, rollbacks"
+	editionFeatures  = rollbackFeatures + ", editions"
 	refundOption     = `"OnRollback":{"Queue":"refunds","MessageBody":"payment-17"}`
 	chargeTry        = `"Name":"charge",` + refundOption
 	shipTry          = `"Name":"ship","Commit":true`
@@ -21,6 +22,7 @@ const (
 type checkout struct {
 	*api
 	id, receipt string
+	features    string // of its worker
 }
 
 func newCheckout(t *testing.T) *checkout {
@@ -32,7 +34,7 @@ func startCheckout(a *api) *checkout {
 	a.t.Helper()
 	a.must("PATCH", "/v1/queues/q", `{"workflow":true,"keep_finished":600}`)
 	a.must("POST", "/v1/queues", `{"name":"refunds"}`)
-	c := &checkout{api: a, id: a.sendUnique("x", "ignore")}
+	c := &checkout{api: a, id: a.sendUnique("x", "ignore"), features: editionFeatures}
 	c.receive()
 	return c
 }
@@ -43,7 +45,7 @@ func (c *checkout) work(action, fields string) reply {
 	body := fmt.Sprintf(`{"Action":%q,%s}`, action, fields)
 	r := httptest.NewRequest("POST", "/v1/queue/q", strings.NewReader(body))
 	r.Header.Set("Authorization", "Bearer "+c.token)
-	r.Header.Set("FastQueue-Features", rollbackFeatures)
+	r.Header.Set("FastQueue-Features", c.features)
 	return c.send(r)
 }
 

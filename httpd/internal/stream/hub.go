@@ -99,6 +99,7 @@ type Upgrade struct {
 	session     string
 	countsTries bool
 	rollbacks   bool
+	editions    bool
 }
 
 // Admit checks a handshake and takes a place for its stream. After a success, call Accept.
@@ -130,7 +131,7 @@ func (h *Hub) Admit(r *http.Request, user uint64, session string) (Upgrade, erro
 		h.Places.Release(user, 1)
 		return Upgrade{}, quota.ConnectionsError(h.Connections)
 	}
-	return Upgrade{session, wire.CountsTries(r.Header), wire.KnowsRollbacks(r.Header)}, nil
+	return Upgrade{session, wire.CountsTries(r.Header), wire.KnowsRollbacks(r.Header), wire.KnowsEditions(r.Header)}, nil
 }
 
 func isWebSocketKey(values []string) bool {
@@ -164,7 +165,7 @@ func (h *Hub) Accept(w http.ResponseWriter, r *http.Request, by auth.Caller, req
 	}
 	ws.SetReadLimit(-1) // readFrame has its own, with a better error
 	st := newStream(h, by, requestID, ws, taken.out, u.session)
-	st.countsTries, st.rollbacks = u.countsTries, u.rollbacks
+	st.countsTries, st.rollbacks, st.editions = u.countsTries, u.rollbacks, u.editions
 	isLate := !h.add(st)
 	h.Metrics.Streams.Inc()
 	st.start()

@@ -47,6 +47,7 @@ type stream struct {
 	session     string
 	countsTries bool // see wire.CountsTries
 	rollbacks   bool // see wire.KnowsRollbacks
+	editions    bool // see wire.KnowsEditions
 	ws          *websocket.Conn
 	socket      net.Conn
 	ctx         context.Context // ends when the stream begins to close

@@ -320,7 +320,7 @@ func (u *subscription) write(ctx context.Context, p *poll) error {
 		if received.Rollbacks {
 			b = append(b, `,"Rollbacks":true`...)
 		}
-		if received.Edition != 0 {
+		if st.editions && received.Edition != 0 {
 			b = strconv.AppendUint(append(b, `,"Edition":`...), uint64(received.Edition), 10)
 		}
 	}

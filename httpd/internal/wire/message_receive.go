@@ -65,7 +65,7 @@ type ReceivedMessages struct {
 	MaxAttempts *uint32           `json:"MaxAttempts,omitzero"` // of the queue. Only with History and messages
 	Workflow    *bool             `json:"Workflow,omitzero"`    // of the queue. Only with CountsTries and messages
 	Rollbacks   bool              `json:"Rollbacks,omitzero"`   // only with KnowsRollbacks and messages
-	Edition     uint32            `json:"Edition,omitzero"`     // of the queue; likewise
+	Edition     uint32            `json:"Edition,omitzero"`     // of the queue. Only with KnowsEditions and messages
 
 	DeleteResults []DeleteOutcome `json:"DeleteResults,omitempty"` // for each of DeleteReceiptHandles, in the same order
 }

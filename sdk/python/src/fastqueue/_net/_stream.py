@@ -130,7 +130,7 @@ class Stream:
         self.subscribers: list[Subscriber] = []
         self.has_connected = False
         self._settings = settings
-        self._dialer = Dialer(settings, "tries, rollbacks" if runs_steps else "tries")
+        self._dialer = Dialer(settings, "tries, rollbacks, editions" if runs_steps else "tries")
         self._step = math.inf
         self._slack = (0.0, 0.0)  # a longer limit for silence, and until when it applies
         self._authorization = ""  # of the latest connection

@@ -75,7 +75,7 @@ final class Socket implements WebSocket.Listener {
           http.newWebSocketBuilder()
               .subprotocols("fastqueue.v1")
               .header("Authorization", authorization)
-              .header("FastQueue-Features", "tries, rollbacks")
+              .header("FastQueue-Features", "tries, rollbacks, editions")
               .connectTimeout(Duration.ofNanos(Clock.nanos(settings.timeout)))
               .buildAsync(address, this);
     } catch (RejectedExecutionException e) {
