@@ -59,6 +59,9 @@ type StepEntry struct {
 	// Hashes identify the items of a call: the first 8 bytes of the SHA-256 of each body, in hex.
 	// A call from before version 0.5 has none.
 	Hashes []string `json:"Hashes,omitempty"`
+	// RepeatedAfter is the number of entries that the job had when a call was repeated, or 0. The
+	// call keeps its position, although it is newer than those entries.
+	RepeatedAfter int `json:"RepeatedAfter,omitzero"`
 	// Sent counts the messages that a step has sent. It is 1 for a signal from IfExistsSignal.
 	Sent int `json:"Sent,omitzero"`
 	// Ends is what a stop has ended: KindSleep, KindSignal, KindCall or KindRestart.

@@ -212,12 +212,12 @@ func (f *flow) enter(ctx context.Context, kind StepKind, name string) error {
 	case name == "" || len(name) > MaxStepNameBytes || !utf8.ValidString(name):
 		return f.end(invalidStep("the name of a %s must be 1 to %d bytes of UTF-8, and %.200q has %d", noun, MaxStepNameBytes, name, len(name)))
 	case !isUnique:
-		return nil
+		return f.reachName(kind, name)
 	case f.used[name], known != nil && known.Kind != kind && (known.Voided == nil || kind == KindStep):
 		return f.end(invalidStep("the job already has a step or a call with the name %q. Give each one its own name", name))
 	}
 	f.used[name] = true
-	return f.reach(f.named[name])
+	return f.reachName(kind, name)
 }
 
 // rejectNested ends the run because of a step, wait or call inside a step. The caller holds the mutex.

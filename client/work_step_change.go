@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -15,13 +16,31 @@ const catchUpTime = 2 * time.Second
 
 // newestEntry returns the entry that a replay in a queue must reach, or nil. A signal can come
 // early, a sleep can be removed without harm, and a step or call stands for its other entries.
-func newestEntry(entries []StepEntry, queue string) *StepEntry {
-	for i, e := range slices.Backward(entries) {
+// A repeated call keeps its position, so an entry ranks by how many the job had once it was written.
+func newestEntry(entries []StepEntry, queue string) (newest *StepEntry) {
+	highest := 0
+	for i, e := range entries {
 		isOwn := e.SavedIn == "" || e.SavedIn == queue
 		counts := slices.Contains([]StepKind{KindStep, KindCall, KindTimeout, KindStop}, e.Kind)
-		if counts && isOwn && e.Voided == nil {
-			return &entries[i]
+		rank := cmp.Or(e.RepeatedAfter, i+1)
+		if counts && isOwn && e.Voided == nil && rank > highest {
+			newest, highest = &entries[i], rank
 		}
+	}
+	return newest
+}
+
+// reachName notes that the run has asked for a step, wait or call, and returns like reach. A redone
+// one stands for the newest entry, because the job may rightly take another path from there.
+func (f *flow) reachName(kind StepKind, name string) error {
+	isRedone := func(e StepEntry) bool {
+		return e.Name == name && e.Voided != nil && !e.Voided.Before(f.unreached.Time)
+	}
+	switch {
+	case f.unreached != nil && slices.ContainsFunc(f.delivered, isRedone):
+		return f.reach(f.unreached)
+	case kind == KindStep, kind == KindCall:
+		return f.reach(f.named[name])
 	}
 	return nil
 }

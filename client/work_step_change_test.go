@@ -22,12 +22,12 @@ var inEdition2 = clienttest.WithEdition(2)
 func entries(words string) (all []client.StepEntry) {
 	for word := range strings.FieldsSeq(words) {
 		kind, name, _ := strings.Cut(strings.TrimRight(word, "!@"), ":")
-		e := client.StepEntry{Kind: client.StepKind(kind), Name: name}
+		e := client.StepEntry{Kind: client.StepKind(kind), Name: name, Time: time.Now()}
 		if e.Kind == client.KindStop {
 			e.Ends = client.KindSleep
 		}
 		if strings.HasSuffix(word, "!") {
-			e.Voided = new(time.Now())
+			e.Voided = new(e.Time.Add(-time.Second))
 		}
 		if strings.HasSuffix(word, "@") {
 			e.SavedIn = "other"
@@ -73,6 +73,31 @@ func TestChangedCodeHoldsTheJob(t *testing.T) {
 			wantEqual(t, name+" in edition 1", isHeld(clienttest.Run(t.Context(), d, program(test.code, &ran), paid)), false)
 		})
 	}
+}
+
+func TestRedoMayLeadElsewhere(t *testing.T) {
+	book := func(ctx context.Context, d client.Delivery) error {
+		if _, err := client.Call[any](ctx, d, "book", "hotels", client.Message{Body: "1"}); err != nil {
+			return err
+		}
+		return program("ship", new([]string))(ctx, d)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		run := func(job handler, saved []client.StepEntry) clienttest.Attempt {
+			return clienttest.Run(t.Context(), client.Delivery{Steps: saved}, job, inEdition2)
+		}
+		saved := entries("call:book child:book step:refund")
+		saved[0].RepeatedAfter, saved[1].Index = 3, new(0)
+		wantEqual(t, "call after the step", run(book, saved).Err, nil)
+		saved[0].RepeatedAfter = 2
+		wantEqual(t, "call before the step is held", isHeld(run(book, saved)), true)
+
+		review := program("?paid ship", new([]string))
+		saved = entries("timeout:paid! signal:paid step:remind")
+		wantEqual(t, "redo before the step is held", isHeld(run(review, saved)), true)
+		saved[0].Voided = &saved[2].Time
+		wantEqual(t, "redo after the step", run(review, saved).Err, nil)
+	})
 }
 
 func TestChangedCodeCannotBeCaught(t *testing.T) {

@@ -112,7 +112,7 @@ def test_only_a_stop_forbids_an_early_return(impatient):
     assert replay(str, CHARGE, STOP, edition=1) == ({}, [])
 
 
-def test_redone_wait_or_call_may_lead_elsewhere():
+def test_redone_wait_may_lead_elsewhere(impatient):
     def review(job):
         job.wait_for("approval", 1)
         job.step("ship", str)
@@ -120,8 +120,13 @@ def test_redone_wait_or_call_may_lead_elsewhere():
     timeout, reminder = record("timeout", "approval", Time=EARLY, Voided=LATE), record("step", "remind", Time=EARLY)
     assert "Wait" in replay(review, timeout, reminder)[0]
     assert replay(review, timeout, reminder, record("signal", "approval"))[1] == ["Step ship"]
-    call, child = record("call", "book", Time=LATE), record("child", "book", Index=0)
-    assert replay(lambda job: (job.call("book", "q", 1), job.step("ship", str)), call, child, reminder)[1] == ["Step ship"]
+    assert is_held(*replay(review, timeout | {"Voided": EARLY}, record("signal", "approval"), reminder | {"Time": LATE}))
+
+
+@pytest.mark.parametrize(("repeated_after", "events"), [(3, ["Step ship"]), (2, [])])
+def test_repeated_call_is_newer_than_the_records_before_its_repetition(repeated_after, events, impatient):
+    records = record("call", "book", RepeatedAfter=repeated_after), record("child", "book", Index=0), record("step", "refund")
+    assert replay(lambda job: (job.call("book", "q", 1), job.step("ship", str)), *records)[1] == events
 
 
 def in_tasks(fast, slow):

@@ -10,7 +10,7 @@ import { appWith, deliverTo, fail } from "./edition-helpers.mjs";
 const record = (Kind, Name, more) => ({ Kind, Name, Time: "2027-01-01T00:00:00Z", ...more });
 const charged = record("step", "charge");
 const stopped = record("stop", "pause", { Ends: "sleep" });
-const Voided = "2027-01-02T00:00:00Z";
+const Voided = "2026-12-31T00:00:00Z";
 const pay = (job) => job.step("pay", nothing);
 const only = (type) => (error) => (error instanceof type ? undefined : Promise.reject(error));
 
@@ -46,6 +46,14 @@ test("an early return, and a wait whose timeout is void, are allowed", async ({ 
   expect(await deliverTo(2, nothing, { Steps: [charged] })).toEqual({ writes: [], log: "" });
   const Steps = [record("timeout", "w", { Voided }), charged];
   expect((await deliverTo(2, (job) => job.waitFor("w", 1), { Steps })).Wait.Name).toBe("w");
+});
+
+test("a redone wait may lead elsewhere, until a later record is saved", async ({ expect }) => {
+  const review = (job) => job.waitFor("w", 1).then(() => pay(job));
+  const redone = [record("timeout", "w", { Voided }), record("signal", "w")];
+  const earlier = { ...charged, Time: Voided };
+  expect((await deliverTo(2, review, { Steps: [...redone, earlier] })).writes).toHaveLength(1);
+  expect((await deliverTo(2, review, { Steps: [...redone, charged] })).Error).toContain("code_changed");
 });
 
 test("a new step waits for a slow branch, and a later wait does not overtake it", async ({ expect }) => {
@@ -139,7 +147,6 @@ test("a job goes on after a call is redone behind its clean-up", async ({ expect
   const job = await order.send();
   await app.drain();
   isDown = false;
-  await sleep(1000); // the times of records have whole seconds
   await job.retry({ redo: ["ship"] });
   await app.drain();
   expect(await job.status()).toMatchObject({ state: "done" });

@@ -20,11 +20,12 @@ const remedies =
 export function newestRecord({ Steps = [], SystemAttributes }: Pushed, queue: string): WireEntry | undefined {
   if (SystemAttributes.DeadLetterQueueSource) return undefined;
   let newest: WireEntry | undefined;
-  for (const entry of Steps) {
+  let highest = 0;
+  for (const [position, entry] of Steps.entries()) {
     if (entry.Voided || (entry.SavedIn ?? queue) !== queue || !countedKinds.includes(entry.Kind)) continue;
-    // A repeated call keeps its position, so only its time, in whole seconds, shows that it is newer.
-    const isOlder = newest?.Kind === "call" && Date.parse(entry.Time) < Date.parse(newest.Time);
-    if (!isOlder) newest = entry;
+    // A repeated call keeps its position, so the rank is how many records the job had once this one was written.
+    const rank = entry.RepeatedAfter ?? position + 1;
+    if (rank > highest) [newest, highest] = [entry, rank];
   }
   return newest;
 }
@@ -46,6 +47,14 @@ export class CodeGuard {
   /** The newest record is a stop that the run has not reached, so a success would ignore that stop. */
   get awaitsStop(): boolean {
     return this.#record?.Kind === "stop";
+  }
+
+  /** Learns that the handler asks for a step, wait or call. After a redo, it may rightly take another path than that to the record. */
+  enter(name: string): void {
+    if (!this.#record) return;
+    const saved = Date.parse(this.#record.Time);
+    const isRedone = ({ Name, Voided }: WireEntry) => Name === name && Voided && Date.parse(Voided) >= saved;
+    if (this.#message.Steps?.some(isRedone)) this.lift();
   }
 
   reach(entry: WireEntry): void {

@@ -49,6 +49,7 @@ export interface WireEntry {
   SavedIn?: string;
   OtherNames?: string[];
   Hashes?: string[];
+  RepeatedAfter?: number;
   Ends?: "sleep" | "signal" | "call" | "restart";
   Sent?: number;
   Technical?: true;

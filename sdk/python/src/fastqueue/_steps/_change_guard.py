@@ -41,10 +41,16 @@ def _moment(entry: Entry, field: str) -> float:
     return datetime.fromisoformat(entry[field]).timestamp() if field in entry else 0
 
 
-def _newest(records: list[Entry]) -> Entry | None:
-    """A repeated call keeps its position, and gets a new time."""
-    counted = [one for one in records if one["Kind"] in ("step", "call", "timeout", "stop") and "Voided" not in one]
-    return max(reversed(counted), key=lambda one: _moment(one, "Time"), default=None)
+def _newest(records: Iterable[Entry], queue: str) -> Entry | None:
+    """Ranks a record by how many the job had once it was written, because a repeated call keeps its position."""
+    newest, highest = None, 0
+    for count, one in enumerate(records, 1):
+        is_own = (one.get("SavedIn") or queue) == queue
+        counts = one["Kind"] in ("step", "call", "timeout", "stop") and "Voided" not in one
+        rank = one.get("RepeatedAfter", count)
+        if is_own and counts and rank > highest:
+            newest, highest = one, rank
+    return newest
 
 
 def _is_foreign(thread: threading.Thread) -> bool:
@@ -73,14 +79,13 @@ class ChangeGuard:
     def __init__(self, flow: GuardedRun, is_on: bool) -> None:
         job = flow.job
         records = job._message.get("Steps", ()) if is_on and not job.died_in else ()
-        own = [one for one in records if (one.get("SavedIn") or job.queue) == job.queue]
-        self.record = _newest(own)
+        self.record = _newest(records, job.queue)
         """The newest record, until the replay has reached it."""
         self.held: set[object] = set()
         """The new steps that wait for that. They count as running, so that a wait does not put them off."""
         saved = _moment(self.record or {}, "Time")
         # After an operator's redo, a job may rightly take another path than that to its newest record.
-        self._redone = {one["Name"] for one in own if "Voided" in one and _moment(one, "Voided") >= saved}
+        self._redone = {one["Name"] for one in records if "Voided" in one and _moment(one, "Voided") >= saved}
         self._known = {one["Name"] for one in records if one["Kind"] in ("step", "call", "compensation", "commit")}
         self._flow = flow
         self._first_new = ""

@@ -150,6 +150,7 @@ final class Flow {
           what + " is inside a step, where a replay would skip it. Move it out of the step");
     }
     checkOpen(noun, name);
+    guard.enter(name);
     stepEnded.signalAll(); // another thread may wait for the replay to get here
     if (job.isInBatch) {
       throw reject(what + " cannot be used in a batch. Move it to a follow-up job");

@@ -1,5 +1,6 @@
 package com.github.fastqueue;
 
+import java.time.Instant;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -36,12 +37,23 @@ final class ReplayGuard {
   private final Flow flow;
   private final List<Fields> entries;
   private final Fields newest; // null if there is nothing to reach
+  private boolean hasEnteredRedone;
 
   ReplayGuard(Flow flow, Job job, List<Fields> entries) {
     this.flow = flow;
     this.entries = entries;
     boolean isOn = job.edition.holdsChangedCode() && job.diedIn().isEmpty();
     this.newest = isOn ? newestLandmark(entries, job.queue()) : null;
+  }
+
+  /**
+   * Learns that the handler asks for a step, wait or call. After a redo, the job may rightly take
+   * another path than that to its newest record. Needs the lock.
+   */
+  void enter(String name) {
+    if (isBehind() && isRedone(name)) {
+      hasEnteredRedone = true;
+    }
   }
 
   /** Ends the run if a step or call has left no trace, and comes too early. Needs the lock. */
@@ -82,7 +94,7 @@ final class ReplayGuard {
   }
 
   private boolean isBehind() {
-    if (newest == null || flow.hasSaved) {
+    if (newest == null || flow.hasSaved || hasEnteredRedone) {
       return false;
     }
     return WORK.contains(newest.text("Kind"))
@@ -96,11 +108,28 @@ final class ReplayGuard {
             .anyMatch(one -> WORK.contains(one.text("Kind")) && one.text("Name").equals(name));
   }
 
-  private static Fields newestLandmark(List<Fields> entries, String queue) {
+  private boolean isRedone(String name) {
+    Instant saved = newest.time("Time").orElse(Instant.MIN);
     return entries.stream()
-        .filter(one -> LANDMARKS.contains(one.text("Kind")) && !one.has("Voided"))
-        .filter(one -> one.optional("SavedIn").orElse(queue).equals(queue))
-        .reduce((older, newer) -> newer)
-        .orElse(null);
+        .filter(one -> one.text("Name").equals(name))
+        .flatMap(one -> one.time("Voided").stream())
+        .anyMatch(voided -> !voided.isBefore(saved));
+  }
+
+  /** A repeated call keeps its position, so a record ranks by how many the job had with it. */
+  private static Fields newestLandmark(List<Fields> entries, String queue) {
+    Fields newest = null;
+    int highest = 0;
+    for (int position = 0; position < entries.size(); position++) {
+      Fields one = entries.get(position);
+      boolean counts = LANDMARKS.contains(one.text("Kind")) && !one.has("Voided");
+      boolean isOwn = one.optional("SavedIn").orElse(queue).equals(queue);
+      int rank = Math.max(one.count("RepeatedAfter"), position + 1);
+      if (counts && isOwn && rank > highest) {
+        newest = one;
+        highest = rank;
+      }
+    }
+    return newest;
   }
 }

@@ -173,6 +173,38 @@ class ChangedCodeTest extends EditionFixture {
   }
 
   @Test
+  void redoneWaitAndCallMayLeadElsewhere() {
+    var isBroken = new AtomicBoolean(true);
+    worker.add(mails, (data, job) -> isBroken.get() ? giveUp() : "booked");
+    var sent =
+        run(
+            (data, job) -> {
+              try {
+                job.waitFor("approval", String.class, Duration.ZERO);
+                step(job, "approved");
+                job.call("book", mails, "a");
+              } catch (FlowFailure e) {
+                step(job, "undo-" + e.name());
+                return giveUp();
+              }
+              step(job, "ship");
+              return "shipped";
+            });
+    deathOf(sent);
+    sent.signal("approval", "late");
+    sent.retry("approval");
+    deathOf(sent);
+    isBroken.set(false);
+    sent.retry("book");
+    assertEquals("shipped", sent.result(PATIENCE));
+    assertEquals(List.of("undo-approval", "approved", "undo-book", "ship"), events);
+  }
+
+  private String giveUp() {
+    throw new GiveUp("no");
+  }
+
+  @Test
   void parallelBranchCanCatchUp() {
     Handler<String, String> handler =
         (data, job) -> {
