@@ -82,15 +82,18 @@ def test_last_attempt_stays_alone(backlog):
 
 
 @pytest.mark.parametrize(("edition", "sizes"), [(1, [100] * 15), (2, [100] * 5 + [50] * 5 + [25] * 4 + [50])])
-def test_batch_above_a_token_limit_shrinks(backlog, edition, sizes):
-    assert backlog(edition=edition).run(15, lambda jobs: len(jobs) > 30 and RetryAfter(60)) == sizes
+def test_batch_above_a_token_limit_shrinks(backlog, process, edition, sizes):
+    jobs = backlog(edition=edition)
+    for size in sizes:
+        assert jobs.run(1, lambda jobs: len(jobs) > 30 and RetryAfter(2)) == [size]
+        process.now += 2
 
 
-def test_limit_of_requests_keeps_batches_full(backlog):
-    """A pause lets only the running batches be refused, here up to four in each window."""
+def test_limit_of_requests_keeps_batches_full(backlog, process):
     jobs = backlog(edition=2)
-    for _ in range(5):
-        assert jobs.run(1) + jobs.run(4, lambda jobs: RetryAfter(60)) == [100] * 5
+    for _ in range(6):
+        assert jobs.run(1) + jobs.run(11, lambda jobs: RetryAfter(2)) == [100] * 12
+        process.now += 2
 
 
 def test_each_batch_has_one_group(backlog, process):

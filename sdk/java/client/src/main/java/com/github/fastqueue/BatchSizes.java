@@ -12,8 +12,8 @@ import java.util.Objects;
  * row double the size of retry batches, and a failure takes that back.
  *
  * <p>A batch that exceeds a limit on tokens is snoozed each time. So five snoozes without a success
- * halve all sizes, and four successes double them again. A snooze counts only if the delay of the
- * previous one has passed. Otherwise, under a limit of three requests a minute, the rest of the
+ * halve the largest size, and four successes double it again. A snooze counts only if the delay of
+ * the previous one has passed. Otherwise, under a limit of three requests a minute, the rest of the
  * backlog would shrink the batches to single jobs within the first minute.
  */
 final class BatchSizes {
@@ -37,11 +37,11 @@ final class BatchSizes {
 
   /** Returns the size of the largest batch that a job may join. */
   int of(Lease lease) {
+    int largest = Math.max(full >> halvings, 1);
     if (lease.retries == 0) {
-      return Math.max(full >> halvings, 1);
+      return largest;
     }
-    int grown = Math.min(quartered(lease) << doublings, full);
-    return lease.isLast ? 1 : Math.max(grown >> halvings, 1);
+    return lease.isLast ? 1 : Math.min(quartered(lease) << doublings, largest);
   }
 
   /** Reports whether a job is a retry whose batch has grown. Fresh jobs must not share its risk. */

@@ -368,8 +368,9 @@ final class Slots {
     } catch (RuntimeException | Error e) { // such as no memory for the reason
       batch.forEach(lease -> endings.put(lease.job, Ending.failure(e.getClass().getName())));
     }
+    double skippedSeconds = batch.get(0).job.delivery.skippedMillis() / 1000.0;
     synchronized (GATE) {
-      batches.sizes.record(batch, endings.values(), Clock.now());
+      batches.sizes.record(batch, endings.values(), Clock.now() + skippedSeconds);
       batch.forEach(lease -> finish(lease, endings.get(lease.job)));
       resume();
     }

@@ -49,7 +49,7 @@ class BatchSizesTest {
       assertEquals(minute < 5 ? 1000 : 500, sizes.of(fresh));
       end(1, fresh, SNOOZE, 60 * minute);
     }
-    assertEquals(250, sizes.of(fresh));
+    assertEquals(List.of(250, 250), List.of(sizes.of(fresh), sizes.of(lease(2, false))));
     end(8, fresh, Ending.DELETE, 600);
     assertEquals(1000, sizes.of(fresh));
   }
