@@ -60,6 +60,9 @@ var singleFailures = []expectedFailure{
 	{"TestSystemReleasedPythonTests", release.Level2,
 		"test_bad_input.py: test_wrong_message[1-{'priority': 10}-Priority]",
 		irreparable, "The error began with the field Priority, and now with the option priority."},
+	{"TestSystemReleasedPythonTests", release.Level5,
+		"test_workflows.py: test_replay_warns_once_of_another_order_or_of_dropped_items[<lambda>-None2]",
+		intended, "The test expects no warning for a call whose items have all changed, which now gets call_items_changed."},
 	{"TestSystemReleasedCeleryTests", release.Level2,
 		"test_celery.py: test_what_cannot_work_says_so",
 		intended, "The test expects an error from remote control, which now works."},
@@ -73,6 +76,15 @@ var singleFailures = []expectedFailure{
 	{"TestSystemReleasedTypeScriptTests", release.Level2,
 		"worker.test.mjs: follow-up jobs are sent only with a success",
 		intended, "The test expects an error for 11 follow-up jobs, and the limit is now 500."},
+	{"TestSystemReleasedTypeScriptTests", release.Level3,
+		"leftovers.test.mjs: a failed attempt ends with its processes, and keeps its child if it has none",
+		dependsOnTiming, prefetchReturns},
+	{"TestSystemReleasedTypeScriptTests", release.Level4,
+		"leftovers.test.mjs: a failed attempt ends with its processes, and keeps its child if it has none",
+		dependsOnTiming, prefetchReturns},
+	{"TestSystemReleasedTypeScriptTests", release.Level5,
+		"leftovers.test.mjs: a failed attempt ends with its processes, and keeps its child if it has none",
+		dependsOnTiming, prefetchReturns},
 	{"TestSystemQuickTypeScriptNames", release.Level2,
 		"151b220-fakes.mts:6:",
 		irreparable, "Job has ten more required members, which a user's fake lacks."},
@@ -195,6 +207,8 @@ const (
 	itemsOfEachRun = "A program for 0.5 may pair the items of each run with the results."
 	lineLeaves     = "The tests hold requests, and expect later sends to wait for them. Those sends now " +
 		"leave after 250 ms, which a busy machine can need for the test's next step. The same tests of 0.6 set that time."
+	prefetchReturns = "The test expects its jobs in order, but a worker whose event loop stalls " +
+		"returns a prefetched job, and begins a later one first."
 	streamFirst = "From version 0.3 the client opens a stream in the background, so a mock that " +
 		"counts requests sees one more if the handshake arrives in time."
 	shorterRetries = "A send with an unknown outcome is retried for only 90 seconds, because a busy " +
