@@ -4252,11 +4252,6 @@ components:
         Index: {type: integer, description: 'The position of a child among the items, from 0.'}
         MessageId: {type: string, description: 'The ID of a child, or of a compensation that a rollback has sent.'}
         Hashes: {type: array, items: {type: string}, description: 'For each item of a call, the first 8 bytes of the SHA-256 of its body, in hexadecimal.'}
-        RepeatedAfter:
-          type: integer
-          description: |
-            The number of entries that the job had when this call was repeated. The call keeps its position,
-            but is newer than the entries at lower positions than this number, counted from 0.
         SavedIn: {type: string, description: 'The queue in which the entry was saved, if the job has moved.'}
         Sent: {type: integer, description: 'The number of jobs that a step has sent, or 1 for a signal that was a send with `IfExists`.'}
         Ends: {type: string, enum: [sleep, signal, call, restart], description: What a stop has ended. Its reason is in `Value`.}
