@@ -941,6 +941,7 @@ paths:
           description: |
             With `tries`, a worker says that it counts the tries of steps. Its deliveries then have `Workflow` and `Tries`.
             With `tries, rollbacks`, it can also use `OnRollback` and `Commit`, and gets the jobs that have used them.
+            With `tries, rollbacks, editions`, its deliveries also have `Edition`.
           schema: {type: string}
       responses:
         '101':
@@ -1563,6 +1564,7 @@ paths:
           description: |
             With `tries`, a worker says that it counts the tries of steps. Its deliveries then have `Workflow` and `Tries`.
             With `tries, rollbacks`, it can also use `OnRollback` and `Commit`, and gets the jobs that have used them.
+            With `tries, rollbacks, editions`, its deliveries also have `Edition`.
           schema: {type: string}
         - name: Return-Idempotency-Key
           in: header
@@ -3695,7 +3697,7 @@ components:
         Edition:
           type: integer
           minimum: 1
-          description: 'Only with `Rollbacks`: the `edition` of the queue. If it is present, the cluster has level 6.'
+          description: 'Only with `FastQueue-Features: tries, rollbacks, editions` and messages: the `edition` of the queue. If it is present, the cluster has level 6.'
     Message:
       type: object
       required: [MessageId, Body, Attributes, ReceiptHandle]
