@@ -21,8 +21,9 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
 
       # package below cmd/fastqueue -> the others there that it may import, besides cli
       commands["cli"] = commands["admin"] = commands["node"] = commands["queue"] = ""
-      commands["bench"] = commands["manifest/files"] = commands["relay"] = ""
-      commands["manifest"] = "manifest/files"
+      commands["bench"] = commands["manifest/files"] = commands["manifest/jsonescape"] = commands["relay"] = ""
+      commands["manifest"] = "manifest/files manifest/jsonescape"
+      commands["schedule"] = "job"
       commands["job"] = "queue"
       commands["find"] = commands["worker"] = "job queue"
       commands["dev"] = "node"

@@ -19,6 +19,7 @@ import (
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/node"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/queue"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/relay"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/schedule"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/worker"
 )
 
@@ -65,7 +66,7 @@ func newRootCommand() *cobra.Command {
 	addGroup(root, "Commands for messages:", job.NewSendCommand(), job.NewWaitCommand(), worker.NewReceiveCommand(), job.NewPeekCommand(),
 		find.NewCommand(), job.NewSignalCommand(), job.NewStopCommand(),
 		job.NewReturnCommand(), job.NewDeleteCommand(), job.NewTaskCommand(),
-		queue.NewCommand(), job.NewScheduleCommand(), job.NewSetCommand(), manifest.NewApplyCommand(), manifest.NewExportCommand(), relay.NewCommand())
+		queue.NewCommand(), schedule.NewCommand(), job.NewSetCommand(), manifest.NewApplyCommand(), manifest.NewExportCommand(), relay.NewCommand())
 	root.AddCommand(admin.NewAuthCommand(), admin.NewQuotaCommand(), admin.NewAuditCommand(), bench.NewCommand(), newConfigCommand(), cli.NewVersionCommand())
 	root.AddCommand(cli.NewHelpTopics(root)...)
 	cli.CompleteTree(root)

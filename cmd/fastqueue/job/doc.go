@@ -1,3 +1,3 @@
 // Package job has the commands for jobs: send, signal, stop, wait, peek, return, delete,
-// schedule, set and task.
+// set and task.
 package job

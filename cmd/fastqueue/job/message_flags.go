@@ -13,8 +13,8 @@ import (
 	"github.com/fastqueue/fastqueue/internal/input"
 )
 
-// messageFlags are the flags for the fields of a new message, without its body.
-type messageFlags struct {
+// MessageFlags are the flags for the fields of a new message, without its body.
+type MessageFlags struct {
 	attributes []string
 	delay      cli.SecondsFlag
 	keep       cli.SecondsFlag
@@ -24,7 +24,8 @@ type messageFlags struct {
 	ifExists   string
 }
 
-func (o *messageFlags) add(f *pflag.FlagSet) {
+// Add defines the flags.
+func (o *MessageFlags) Add(f *pflag.FlagSet) {
 	o.addWithoutKey(f)
 	f.StringVar(&o.key, "key", "", "name of the job; while it is taken, the queue does not store another message with it")
 	cli.AddChoice(f, &o.ifExists, "if-exists", "", "what happens if a job with the --key has not ended: ignore keeps that job, "+
@@ -32,7 +33,7 @@ func (o *messageFlags) add(f *pflag.FlagSet) {
 		"and signal gives that job the body", "ignore", "replace", "update", "once", "signal")
 }
 
-func (o *messageFlags) addWithoutKey(f *pflag.FlagSet) {
+func (o *MessageFlags) addWithoutKey(f *pflag.FlagSet) {
 	f.StringArrayVar(&o.attributes, "attribute", nil, "attribute of the messages, as NAME=VALUE; can be given several times")
 	f.Var(&o.delay, "delay", "time until the messages are ready, at most 3650d; by default, the delay of the queue")
 	f.IntVar(&o.priority, "priority", 0, fmt.Sprintf("%d to %d; messages with a higher priority are delivered first", -fsm.MaxPriority, fsm.MaxPriority))
@@ -40,8 +41,8 @@ func (o *messageFlags) addWithoutKey(f *pflag.FlagSet) {
 	f.Var(&o.keep, "keep", "how long the jobs stay with their results after their end, at most 30d; by default, --keep-finished of the queue")
 }
 
-// put sets the fields of a message whose flags were given.
-func (o *messageFlags) put(f *pflag.FlagSet, m *client.Message) error {
+// Put sets the fields of a message whose flags were given.
+func (o *MessageFlags) Put(f *pflag.FlagSet, m *client.Message) error {
 	if o.priority < -fsm.MaxPriority || o.priority > fsm.MaxPriority {
 		return fmt.Errorf("--priority %d: use %d to %d", o.priority, -fsm.MaxPriority, fsm.MaxPriority)
 	}

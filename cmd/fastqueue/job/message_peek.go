@@ -185,6 +185,9 @@ func stateDetails(m *client.Peeked) string {
 // shortID leaves out the leading zeros of an ID. All commands accept this form.
 func shortID(id string) string { return strings.TrimLeft(id, "0-") }
 
+// BodyCell returns the beginning of a body for a table.
+func BodyCell(body string) string { return cell(body, maxShownBody) }
+
 // cell returns the beginning of a text for a table.
 func cell(text string, length int) string {
 	text = strings.Join(strings.Fields(text), " ")

@@ -25,7 +25,7 @@ import (
 
 // sendOptions are the flags of the send command.
 type sendOptions struct {
-	messageFlags
+	MessageFlags
 	to             cli.Connection
 	out            cli.Output
 	bodyFile       string
@@ -91,7 +91,7 @@ func NewSendCommand() *cobra.Command {
 	o.out.AddFlags(c.Flags())
 	c.Flags().StringVar(&o.bodyFile, "body-file", "", "file with the body of the message; - reads standard input")
 	c.Flags().BoolVar(&o.lines, "lines", false, "send each line of --body-file or standard input as a message")
-	o.messageFlags.add(c.Flags())
+	o.MessageFlags.Add(c.Flags())
 	c.Flags().StringVar(&o.at, "at", "", "time at which the messages are ready, such as 18:00, '2030-12-24 18:00' or 2030-12-24T18:00:00Z; local unless it names a zone")
 	o.create.AddFlag(c.Flags())
 	c.Flags().StringVar(&o.idempotencyKey, "idempotency-key", "", "key that makes it safe to run the command again; 1 to 128 bytes of printable UTF-8 (default: a random key)")
@@ -103,7 +103,7 @@ func NewSendCommand() *cobra.Command {
 
 func (o *sendOptions) send(c *cobra.Command, queue string, body []string) error {
 	template := client.Message{Set: o.set} // without its body
-	if err := cmp.Or(o.put(c.Flags(), &template), o.putTime(c.Flags(), &template, time.Now()), o.checkKeys(), o.checkWait(c.Flags()),
+	if err := cmp.Or(o.Put(c.Flags(), &template), o.putTime(c.Flags(), &template, time.Now()), o.checkKeys(), o.checkWait(c.Flags()),
 		checkName(c.Flags(), "set", o.set, fsm.MaxQueueNameBytes)); err != nil {
 		return cli.Usage(err)
 	}
@@ -120,10 +120,10 @@ func (o *sendOptions) send(c *cobra.Command, queue string, body []string) error 
 	if o.lines {
 		return o.withSetHint(c, o.sendLines(c, api, queue, source, template), queue)
 	}
-	if template.Body, err = readBody(source); err != nil {
+	if template.Body, err = ReadBody(source); err != nil {
 		return err
 	}
-	warnOfEncoding(c, template.Body)
+	WarnOfEncoding(c, template.Body)
 	if o.wait > 0 && template.Keep <= 0 {
 		template.Keep = keepForWait
 		if q, err := api.Queue(c.Context(), queue); err == nil && q.KeepFinished > 0 { // the send reports errors that matter
@@ -141,7 +141,7 @@ func (o *sendOptions) send(c *cobra.Command, queue string, body []string) error 
 	if o.wait > 0 {
 		return o.printResult(c, api, queue, sent)
 	}
-	return printSent(c, &o.out, sent, template.IfExists)
+	return PrintSent(c, &o.out, sent, template.IfExists)
 }
 
 // withSetHint replaces the advice of the API for an unknown set by commands.
@@ -186,7 +186,7 @@ func (o *sendOptions) printResult(c *cobra.Command, api *client.Client, queue st
 		err = cli.Partly(fmt.Errorf("the job was sent, but the wait has failed: %w\nTo wait again: %s", err, w.again(c)))
 	}
 	if o.out.JSON() {
-		return errors.Join(err, printID(c, &o.out, sent))
+		return errors.Join(err, PrintID(c, &o.out, sent))
 	}
 	return err
 }
@@ -214,17 +214,18 @@ func (o *sendOptions) putTime(f *pflag.FlagSet, m *client.Message, now time.Time
 // latestRetry is how long --at can be in the past, so that a command with --idempotency-key can run again.
 const latestRetry = 10 * time.Minute
 
-// printSent prints the ID of a message, and says if it is an earlier one.
-func printSent(c *cobra.Command, out *cli.Output, sent client.Sent, ifExists client.IfExists) error {
+// PrintSent prints the ID of a message, and says if it is an earlier one.
+func PrintSent(c *cobra.Command, out *cli.Output, sent client.Sent, ifExists client.IfExists) error {
 	if sent.Duplicate && ifExists == client.IfExistsSignal {
 		c.PrintErrln("An earlier job has the same key, and has got the body as a signal. This is its ID:")
 	} else if sent.Duplicate {
 		c.PrintErrln("Nothing was sent, because an earlier message has the same key. This is its ID:")
 	}
-	return printID(c, out, sent)
+	return PrintID(c, out, sent)
 }
 
-func printID(c *cobra.Command, out *cli.Output, sent client.Sent) error {
+// PrintID prints the ID of a message.
+func PrintID(c *cobra.Command, out *cli.Output, sent client.Sent) error {
 	response := struct {
 		client.Sent
 		Status string `json:"status"`
@@ -258,7 +259,7 @@ func (o *sendOptions) source(c *cobra.Command, body []string) (io.ReadCloser, er
 	case argument:
 		return io.NopCloser(strings.NewReader(body[0])), nil
 	case o.bodyFile != "":
-		return openBody(c, o.bodyFile)
+		return OpenBody(c, o.bodyFile)
 	}
 	stdin, ok := c.InOrStdin().(*os.File)
 	if ok && len(body) == 0 && term.IsTerminal(int(stdin.Fd())) {
@@ -267,8 +268,8 @@ func (o *sendOptions) source(c *cobra.Command, body []string) (io.ReadCloser, er
 	return io.NopCloser(c.InOrStdin()), nil
 }
 
-// openBody opens the file of --body-file.
-func openBody(c *cobra.Command, name string) (io.ReadCloser, error) {
+// OpenBody opens the file of --body-file.
+func OpenBody(c *cobra.Command, name string) (io.ReadCloser, error) {
 	if name == "-" {
 		return io.NopCloser(c.InOrStdin()), nil
 	}
@@ -279,8 +280,8 @@ func openBody(c *cobra.Command, name string) (io.ReadCloser, error) {
 	return f, nil
 }
 
-// readBody reads the body of one message.
-func readBody(r io.Reader) (string, error) {
+// ReadBody reads the body of one message.
+func ReadBody(r io.Reader) (string, error) {
 	var b bytes.Buffer
 	if _, err := b.ReadFrom(io.LimitReader(r, cli.MaxBodyBytes+1)); err != nil {
 		return "", fmt.Errorf("body: %w", err)
@@ -291,11 +292,11 @@ func readBody(r io.Reader) (string, error) {
 	case b.Len() == 0:
 		return "", cli.Usage(errors.New("the body is empty: a message needs at least one byte"))
 	}
-	return b.String(), checkText("the body", b.String())
+	return b.String(), CheckText("the body", b.String())
 }
 
-// checkText returns an error for bytes that JSON cannot hold.
-func checkText(what, text string) error {
+// CheckText returns an error for bytes that JSON cannot hold.
+func CheckText(what, text string) error {
 	if utf8.ValidString(text) {
 		return nil
 	}
@@ -305,8 +306,8 @@ func checkText(what, text string) error {
 	return cli.Usage(fmt.Errorf("%s is %w, or encode binary data, for example with base64 -w0 FILE | fastqueue send QUEUE", what, input.ErrNotUTF8))
 }
 
-// warnOfEncoding warns of a body that its workers probably cannot read.
-func warnOfEncoding(c *cobra.Command, body string) {
+// WarnOfEncoding warns of a body that its workers probably cannot read.
+func WarnOfEncoding(c *cobra.Command, body string) {
 	if strings.HasPrefix(body, input.ByteOrderMark) {
 		c.PrintErrln("Warning: the body begins with a byte-order mark, which many JSON parsers reject. It is sent as it is. Save the file as UTF-8 without BOM.")
 	} else if input.Check(body) != nil {

@@ -188,7 +188,7 @@ func (o *sendOptions) showSent(c *cobra.Command, results []client.EntryResult) (
 		if r.Duplicate {
 			o.duplicates++
 		}
-		if err := printID(c, &o.out, client.Sent{MessageID: r.MessageID, Duplicate: r.Duplicate}); err != nil {
+		if err := PrintID(c, &o.out, client.Sent{MessageID: r.MessageID, Duplicate: r.Duplicate}); err != nil {
 			return sent, err
 		}
 	}

@@ -44,7 +44,7 @@ func TestLineBatch(t *testing.T) {
 
 func TestReadBody(t *testing.T) {
 	for n, ok := range map[int]bool{0: false, 1: true, cli.MaxBodyBytes: true, cli.MaxBodyBytes + 1: false} {
-		got, err := readBody(bytes.NewReader(make([]byte, n))) // zeros are valid UTF-8
+		got, err := ReadBody(bytes.NewReader(make([]byte, n))) // zeros are valid UTF-8
 		if (err == nil) != ok || ok && len(got) != n || !ok && cli.ExitCode(err) != cli.ExitUsage {
 			t.Errorf("%d bytes: read %d, %v", n, len(got), err)
 		}

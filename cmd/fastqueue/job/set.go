@@ -36,7 +36,7 @@ A set expires if it gets neither a member nor its seal for a day. Sets that have
 
 // setFlags are the flags for the settings of a set.
 type setFlags struct {
-	messageFlags
+	MessageFlags
 	queue    string
 	bodyFile string
 	create   queue.CreateFlag
@@ -88,7 +88,7 @@ both cases, because the right send on that queue allows using the set.`,
 func (o *setFlags) message(c *cobra.Command, body []string) (m *client.Message, err error) {
 	if len(body) == 0 && o.bodyFile == "" {
 		var ofMessage pflag.FlagSet
-		new(messageFlags).addWithoutKey(&ofMessage)
+		new(MessageFlags).addWithoutKey(&ofMessage)
 		ofMessage.VisitAll(func(f *pflag.Flag) {
 			if cli.IsTyped(c.Flag(f.Name)) {
 				err = fmt.Errorf("--%s is for the message of the set, which has no body: give one, or leave the flag out", f.Name)
@@ -97,7 +97,7 @@ func (o *setFlags) message(c *cobra.Command, body []string) (m *client.Message, 
 		return nil, err
 	}
 	m = &client.Message{}
-	if err := o.put(c.Flags(), m); err != nil {
+	if err := o.Put(c.Flags(), m); err != nil {
 		return nil, err
 	}
 	source, err := (&sendOptions{bodyFile: o.bodyFile}).source(c, body)
@@ -105,8 +105,8 @@ func (o *setFlags) message(c *cobra.Command, body []string) (m *client.Message, 
 		return nil, err
 	}
 	defer source.Close()
-	if m.Body, err = readBody(source); err == nil {
-		warnOfEncoding(c, m.Body)
+	if m.Body, err = ReadBody(source); err == nil {
+		WarnOfEncoding(c, m.Body)
 	}
 	return m, err
 }

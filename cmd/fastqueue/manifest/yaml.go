@@ -12,6 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/manifest/jsonescape"
 	"github.com/fastqueue/fastqueue/internal/input"
 )
 
@@ -44,7 +45,7 @@ func (r *reader) documents(content []byte) []*yaml.Node {
 		return nil
 	}
 	plain = strings.ReplaceAll(plain, "\n"+input.ByteOrderMark, "\n") // joined files have several marks
-	lines := strings.SplitAfter(input.SimplifyYAML(hideEscapes(plain)), "\n")
+	lines := strings.SplitAfter(input.SimplifyYAML(jsonescape.Hide(plain)), "\n")
 	for i, line := range lines {
 		if utf8.ValidString(line) {
 			continue
@@ -66,7 +67,7 @@ func (r *reader) documents(content []byte) []*yaml.Node {
 	}
 	sizes, total := map[*yaml.Node]int{}, 0
 	for _, top := range tops {
-		restoreEscapes(top)
+		jsonescape.Restore(top)
 		if at := measure(top, sizes, &total); at != nil {
 			r.fail(at, "the aliases expand to more than %d MiB, or an anchor contains itself", maxExpanded>>20)
 			return nil

@@ -1,4 +1,5 @@
-package manifest
+// Package jsonescape lets the YAML library read all escapes of JSON.
+package jsonescape
 
 import (
 	"encoding/json"
@@ -24,8 +25,8 @@ var (
 	onlyInJSON = regexp.MustCompile(`[\x{7f}-\x{9f}\x{2028}\x{2029}\x{fffe}\x{ffff}]`)
 )
 
-// hideEscapes prepares a text for the library. Its nodes then need restoreEscapes.
-func hideEscapes(text string) string {
+// Hide prepares a text for the library. Its nodes then need Restore.
+func Hide(text string) string {
 	if json.Valid([]byte(text)) { // so tabs are outside of strings, and the other characters inside
 		text = onlyInJSON.ReplaceAllStringFunc(strings.ReplaceAll(text, "\t", " "), func(c string) string {
 			return fmt.Sprintf(`\u%04x`, []rune(c)[0])
@@ -39,7 +40,8 @@ func hideEscapes(text string) string {
 	})
 }
 
-func restoreEscapes(n *yaml.Node) {
+// Restore undoes Hide in a node and its children.
+func Restore(n *yaml.Node) {
 	if strings.Contains(n.Value, hiddenBackslash) {
 		n.Value = hiddenEscape.ReplaceAllStringFunc(n.Value, func(hidden string) string {
 			text := strings.ReplaceAll(hidden, hiddenBackslash, `\`)
@@ -50,6 +52,6 @@ func restoreEscapes(n *yaml.Node) {
 		})
 	}
 	for _, child := range n.Content {
-		restoreEscapes(child)
+		Restore(child)
 	}
 }

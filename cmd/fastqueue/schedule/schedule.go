@@ -1,4 +1,5 @@
-package job
+// Package schedule has the command schedule.
+package schedule
 
 import (
 	"errors"
@@ -11,9 +12,11 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/job"
 )
 
-func NewScheduleCommand() *cobra.Command {
+// NewCommand returns the command with its subcommands.
+func NewCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "schedule",
 		Short: "Send messages at planned times, such as every night",
@@ -31,7 +34,7 @@ With --key and --if-exists ignore, it sends nothing until the previous job has e
 
 // scheduleFlags are the flags for the settings of a schedule.
 type scheduleFlags struct {
-	messageFlags
+	job.MessageFlags
 	cron     string
 	timeZone string
 	queue    string
@@ -48,7 +51,7 @@ func (o *scheduleFlags) add(f *pflag.FlagSet) {
 
 // addMessage adds the flags for the message of the schedule.
 func (o *scheduleFlags) addMessage(f *pflag.FlagSet) {
-	o.messageFlags.add(f)
+	o.MessageFlags.Add(f)
 	f.StringVar(&o.body, "body", "", "body of the messages")
 	f.StringVar(&o.bodyFile, "body-file", "", "file with the body of the messages; - reads standard input")
 }
@@ -63,7 +66,7 @@ func (o *scheduleFlags) changesMessage(f *pflag.FlagSet) (changes bool) {
 
 // putMessage sets the fields of the message whose flags were given.
 func (o *scheduleFlags) putMessage(c *cobra.Command, m *client.Message) error {
-	if err := o.put(c.Flags(), m); err != nil {
+	if err := o.Put(c.Flags(), m); err != nil {
 		return cli.Usage(err)
 	}
 	switch {
@@ -71,17 +74,17 @@ func (o *scheduleFlags) putMessage(c *cobra.Command, m *client.Message) error {
 		return cli.Usage(errors.New("both --body and --body-file are a body: give only one of them"))
 	case o.body != "":
 		m.Body = o.body
-		return checkText("--body", o.body)
+		return job.CheckText("--body", o.body)
 	case o.bodyFile == "":
 		return nil
 	}
-	source, err := openBody(c, o.bodyFile)
+	source, err := job.OpenBody(c, o.bodyFile)
 	if err != nil {
 		return cli.Usage(err)
 	}
 	defer source.Close()
-	if m.Body, err = readBody(source); err == nil {
-		warnOfEncoding(c, m.Body)
+	if m.Body, err = job.ReadBody(source); err == nil {
+		job.WarnOfEncoding(c, m.Body)
 	}
 	return err
 }
@@ -155,7 +158,7 @@ func scheduleTable(schedules ...client.Schedule) func(*tabwriter.Writer) {
 			} else if s.DuplicateOf != "" {
 				last += " skipped: duplicate of " + s.DuplicateOf
 			}
-			fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", s.Name, s.Cron, s.TimeZone, s.Queue, next, last, cell(s.Message.Body, maxShownBody))
+			fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", s.Name, s.Cron, s.TimeZone, s.Queue, next, last, job.BodyCell(s.Message.Body))
 		}
 	}
 }
@@ -248,9 +251,10 @@ func newScheduleResumeCommand() *cobra.Command {
 func newScheduleRunCommand() *cobra.Command {
 	var out cli.Output
 	return cli.NewAPICommand(&cobra.Command{
-		Use:     "run SCHEDULE",
-		Short:   "Send the message of a schedule now",
-		Long:    "Send the message of a schedule now and print its ID. The planned times stay as they are.",
+		Use:   "run SCHEDULE",
+		Short: "Send the message of a schedule now",
+		Long: "Send the message of a schedule now and print its ID. The planned times stay as they are.\n" +
+			"In a queue with edition 2, an earlier job with the same key that waits for its retry runs now instead.",
 		Example: "  fastqueue schedule run reports-nightly",
 		Args:    cobra.ExactArgs(1),
 	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
@@ -259,14 +263,14 @@ func newScheduleRunCommand() *cobra.Command {
 			return fmt.Errorf("run schedule %s: %w", args[0], err)
 		}
 		if !sent.Duplicate {
-			return printID(c, &out, sent)
+			return job.PrintID(c, &out, sent)
 		}
 		schedule, err := api.Schedule(c.Context(), args[0])
 		if err != nil { // the run has succeeded, and only its explanation is unknown
 			c.PrintErrln("An earlier message has the same key. This is its ID:")
-			return printID(c, &out, sent)
+			return job.PrintID(c, &out, sent)
 		}
-		return printSent(c, &out, sent, schedule.Message.IfExists)
+		return job.PrintSent(c, &out, sent, schedule.Message.IfExists)
 	})
 }
 
