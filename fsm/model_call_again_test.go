@@ -179,12 +179,17 @@ func (m *model) voidCall(x *modelMessage, call *fsmpb.Step) {
 	if call.VoidMs != 0 {
 		call.VoidMs = m.now
 	}
+	isLate := false
 	for _, e := range x.itemsOf(call) {
 		if e.LateValue != nil {
+			isLate = true
 			e.Value, e.Error, e.Technical, e.LateValue = *e.LateValue, "", false, nil
 		} else if e.Error != "" && e.VoidMs == 0 {
 			e.VoidMs, call.VoidMs = m.now, m.now
 		}
+	}
+	if isLate && call.VoidMs == 0 && m.level >= 6 {
+		call.RepeatedAfter = uint32(len(x.entries))
 	}
 	m.reviewCommit(x)
 }

@@ -85,11 +85,12 @@ func (s *state) void(q *queue, m *message, position uint16, e *fsmpb.Step) {
 // voidCall voids the failed children of a call, and the call. A child that has succeeded too late
 // gets its result instead, and if all have, the call needs no repetition.
 func (s *state) voidCall(q *queue, m *message, position uint16, call *fsmpb.Step) {
-	mustRepeat := call.VoidMs != 0
+	mustRepeat, hasChanged := call.VoidMs != 0, false
 	for _, item := range s.itemsOf(q, m, call) {
 		switch e := item.outcome; {
 		case e.LateValue != nil:
 			e.Value, e.Error, e.Technical, e.LateValue = *e.LateValue, "", false, nil
+			hasChanged = true
 			s.overwriteStep(q, m, item.position, e)
 		case isFailure(e):
 			s.void(q, m, item.position, e)
@@ -98,6 +99,9 @@ func (s *state) voidCall(q *queue, m *message, position uint16, call *fsmpb.Step
 	}
 	if mustRepeat {
 		s.void(q, m, position, call)
+	} else if hasChanged && s.hasLevel(EditionLevel) { // the job can take another path from here
+		call.RepeatedAfter = uint32(m.entries)
+		s.overwriteStep(q, m, position, call)
 	}
 	s.reviewCommitCall(q, m)
 }
