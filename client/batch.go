@@ -280,7 +280,7 @@ func entryError(code, detail string) *Error {
 	case CodeMessageNotFound, CodeReceiptSuperseded, CodeQueueNotFound, CodeSetNotFound:
 		status = http.StatusNotFound
 	case CodeMessageNotLeased, CodeKeyTaken, CodeSetSealed, CodeSetExpired, CodeJobWaits, CodeHasParent, CodeJobNotDead, CodeQueueExists,
-		CodeCompensationsHeld, codeJobStopped:
+		CodeCompensationsHeld, CodeStopTooLate, codeJobStopped:
 		status = http.StatusConflict
 	case CodeForbidden:
 		status = http.StatusForbidden

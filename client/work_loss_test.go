@@ -59,6 +59,7 @@ func TestMisspelledFieldIsNotZero(t *testing.T) {
 		Due      time.Time `json:"due_at"`
 	}
 	job := client.JSONJob(func(context.Context, client.Delivery, order) (int, error) { return 0, nil })
+	log := collectLog(t)
 	for body, missing := range map[string]string{
 		`{"user_id":1}`: "UserID",
 		`{"lines":[{"amount_cents":1},{"amountCents":500}]}`:                       "amount_cents",
@@ -67,7 +68,6 @@ func TestMisspelledFieldIsNotZero(t *testing.T) {
 		`{"due_at":"2030-01-01T00:00:00Z","lines":[{"AMOUNT_CENTS":1},{},null]}`:   "",
 	} {
 		t.Setenv("FASTQUEUE_STRICT", "")
-		collectLog(t)
 		d, want := client.Delivery{Body: body}, "<nil>"
 		if missing != "" {
 			want = fmt.Sprintf("lacks the field %q", missing)
@@ -75,8 +75,9 @@ func TestMisspelledFieldIsNotZero(t *testing.T) {
 		wantText(t, body, clienttest.Run(t.Context(), d, job, inEdition2).Err, want)
 		wantEqual(t, body+" in edition 1", clienttest.Run(t.Context(), d, job).Err, nil)
 		t.Setenv("FASTQUEUE_STRICT", "1")
-		wantText(t, body+" in strict mode", clienttest.Run(t.Context(), d, job).Err, want)
+		wantEqual(t, body+" in strict mode", clienttest.Run(t.Context(), d, job).Err, nil)
 	}
+	wantEqual(t, "warnings of UserID", log.logged("payload_mismatch", "UserID"), 1)
 }
 
 func TestSwallowedRetryFailsTheAttempt(t *testing.T) {
