@@ -13,7 +13,7 @@ from test_changed_waits import record
 from fastqueue import App, GiveUp, InvalidError, Job, RetryAfter, testing
 
 
-@pytest.mark.parametrize("value", [object(), {"body": b"ok"}, float("nan"), "\ud800"], ids=ascii)
+@pytest.mark.parametrize("value", [object(), {"body": b"ok"}, float("nan"), "\ud800"], ids=["object", "bytes", "nan", "surrogate"])
 def test_step_with_an_unusable_value_is_done(value, warnings):
     def handle(job):
         job.step("credit", lambda: effects.append(1) or value)

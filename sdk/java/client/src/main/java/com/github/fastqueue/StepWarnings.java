@@ -40,7 +40,7 @@ final class StepWarnings {
   static void otherItems(Job job, String name) {
     String text =
         "call \"%s\" has none of the items of an earlier run, but gets their results."
-            + " To give each item its own result, save the list in a step";
+            + " Unless only a detail such as a timestamp differs, compute the items in a step";
     warn(job, "call_items_changed", "", text.formatted(name));
   }
 
