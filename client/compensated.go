@@ -7,8 +7,8 @@ import (
 
 // Compensated is the step or call that a compensation undoes.
 type Compensated struct {
-	Queue  string `json:"Queue"`     // of the job that was rolled back
-	JobID  string `json:"MessageId"` // of that job
+	Queue  string `json:"Queue"`     // the queue of the job that was rolled back
+	JobID  string `json:"MessageId"` // the ID of the job that was rolled back
 	Step   string `json:"Step"`      // the name of the step or call
 	Reason string `json:"Reason"`    // why the job was rolled back
 

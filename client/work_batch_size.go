@@ -24,15 +24,15 @@ type batchSizes struct {
 	// How many batches in a row have had each outcome, since it last changed the size.
 	retrySuccesses, successes, snoozes int
 
-	snoozedUntil time.Time // by the last snooze that has counted
+	snoozedUntil time.Time // when the delay of the last counted snooze ends
 }
 
 // batchOutcome says what has become of the jobs of a batch.
 type batchOutcome struct {
 	isRetry               bool
 	done, snoozed, failed int
-	ended                 time.Time     // by the clock of the node, which tests can advance
-	delay                 time.Duration // of the longest snooze
+	ended                 time.Time     // when the batch ended, by the node's clock, which tests can advance
+	delay                 time.Duration // the longest delay that a job has asked for
 }
 
 // of returns the size for a job that has failed a number of attempts.

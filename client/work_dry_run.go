@@ -131,7 +131,7 @@ type dryHost struct {
 	*dryAttempt
 	output *jobOutput
 	saved  []StepEntry // guarded by mu
-	sent   []FollowUp  // by the saved steps; guarded by mu
+	sent   []FollowUp  // the jobs that saved steps have sent; guarded by mu
 }
 
 // facts lets the attempt number of the test's delivery count for all steps.

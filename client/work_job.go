@@ -193,15 +193,6 @@ func (w *worker) run(j *job) {
 	returned = true
 }
 
-// PanicError is the error of a job that has panicked.
-type PanicError struct {
-	Value any    // of the panic
-	Stack []byte // of the job's goroutine
-}
-
-// Error returns the value and the stack.
-func (e *PanicError) Error() string { return fmt.Sprintf("panic: %v\n\n%s", e.Value, e.Stack) }
-
 // begin reports whether a job can begin, and otherwise whether its message must be returned. A last attempt begins when the cluster
 // has confirmed it.
 func (w *worker) begin(j *job) (begins, isLeased bool) {

@@ -25,7 +25,7 @@ type jobOutput struct {
 	succeeded  atomic.Bool // the handler has returned nil
 	wantsRetry atomic.Bool // the middleware's latest call of next has returned a RetryAfter
 	isInBatch  bool
-	edition    edition.Edition // of the job type, or else of the worker
+	edition    edition.Edition // the job type's edition, or else the worker's
 }
 
 // write changes the output of a job. method is the name of the caller.

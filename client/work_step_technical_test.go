@@ -42,7 +42,7 @@ func TestOnlyADecisionOrDeadlineRollsBack(t *testing.T) {
 				return errors.Join(first(ctx, d), d.Wait(ctx, "replay", 0))
 			}
 		}
-		// The failure waits in its counter, because the step beside it fails the first attempt.
+		// A parallel step fails the first attempt, so this failure is stored in the try counter for the next run.
 		stored := func(failure error) handler {
 			isFirst := true
 			return func(ctx context.Context, d client.Delivery) error {

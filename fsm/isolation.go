@@ -8,8 +8,8 @@ import (
 
 // A job that crashes its worker lets the leases of its neighbours expire, too, and all of them
 // return together. So after two expired leases in a row, each of these jobs is offered alone, which
-// finds the poison job. But a busy worker has little time for lone jobs, and two killed deploys
-// look the same. So the isolation has a deadline, after which the job runs normally.
+// finds the poison job. But a busy worker rarely runs a job in isolation, and killing the workers in
+// two deploys causes the same expiries. So the isolation has a deadline, after which the job runs normally.
 
 // The isolation of a job lasts for a time in this range. The hash spreads jobs that expired together.
 const (
@@ -36,7 +36,7 @@ func (s *state) isolatedUntil(q *queue, m *message) int64 {
 	return max(last.FailedMs, last.UntilMs) + length
 }
 
-// limitIsolation shortens the delay with which a busy worker returns a lone job, so that the job is
+// limitIsolation shortens the delay with which a busy worker requeues an isolated job, so that the job is
 // ready at the end of its isolation. Both delays are in ms.
 func (s *state) limitIsolation(q *queue, m *message, r *fsmpb.MessageReturn, delay int64) int64 {
 	if !r.GetNotBegun() || delay == 0 || isLastAttempt(q, m) {

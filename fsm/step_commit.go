@@ -146,7 +146,7 @@ func (s *state) commitStepEnds(q *queue, m *message, outcome *fsmpb.Step) {
 	}
 }
 
-// declineCommit voids the commit of a job that goes on.
+// declineCommit invalidates a commit that has had no effect, so that the job can be stopped again.
 func (s *state) declineCommit(q *queue, m *message) {
 	s.voidCommit(q, m)
 	mayDefer := m.stop == noStop || q.defersStopsAfterDecline()
