@@ -99,6 +99,7 @@ func (m *model) withdrawCommit(q *modelQueue, x *modelMessage) {
 		m.moved += m.moveCost(child)
 		m.finish(in, child, "cancelled", "")
 	}
+	m.withdrawn += len(call.Children)
 	m.declineCommit(x)
 }
 

@@ -88,12 +88,12 @@ func (m *model) parentEnds(x *modelMessage) {
 // familyDue releases the children of one turn.
 func (m *model) familyDue(parent *modelMessage) int {
 	numbers := slices.Sorted(maps.Keys(parent.ties))
-	numbers = numbers[:min(len(numbers), m.budget.duePerTurn)]
-	for _, number := range numbers {
-		m.release(parent, number)
+	released := 0
+	for m.withdrawn = 0; released < len(numbers) && released+m.withdrawn < m.budget.duePerTurn; released++ {
+		m.release(parent, numbers[released])
 	}
 	m.parentEnds(parent)
-	return len(numbers)
+	return released + m.withdrawn
 }
 
 // modelReport is the end of a child, which its parent learns after the command.

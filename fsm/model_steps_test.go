@@ -332,7 +332,7 @@ func (m *model) waitDue(q *modelQueue, x *modelMessage) (children int) {
 	switch {
 	case x.wait.deadlineMS != 0, x.wait.kind == callEntry && x.wait.stoppable && x.mustStop():
 		m.interruptCall(q, x)
-		return len(x.ties)
+		return len(x.ties) + m.withdrawn
 	case x.wait.endless:
 		m.hold(q, x, "delayed", untilLeaseEnds)
 	default:

@@ -215,11 +215,19 @@ func (m *model) interruptCall(q *modelQueue, x *modelMessage) {
 	if !w.timedOut && x.stop != nil {
 		ends, reason, by = m.stopsPromptly(q, x), x.stop.reason, x.stop.by
 	}
-	for _, child := range m.jobs() {
-		if !slices.Contains(x.lastNamed(w.name).Children, child.number) {
+	m.withdrawn = 0
+	for _, number := range slices.Sorted(maps.Keys(x.ties)) {
+		if m.withdrawn >= m.budget.duePerTurn {
+			if w.timedOut {
+				w.deadlineMS = m.now
+			}
+			m.hold(q, x, "delayed", 0)
+			return
+		}
+		in, child := m.locate(number)
+		if child == nil || !slices.Contains(x.lastNamed(w.name).Children, number) {
 			continue
 		}
-		in, _ := m.locate(child.number)
 		pauses := child.wait != nil || child.began && child.place == "ready" && child.attempts == 0
 		switch {
 		case ends && child.isSaga() && (child.isAwaited() || child.place == "dead"):

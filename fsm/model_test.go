@@ -13,21 +13,22 @@ import (
 // model is a simple version of the state machine, without regard to speed, memory or disks. It
 // knows the codes of errors but not their texts.
 type model struct {
-	budget   budgets
-	reach    reach
-	now      int64
-	level    uint32 // of the cluster
-	listened int    // bytes for subscribers that do not block, in this send or delete
-	paused   bool   // the whole cluster
-	nextID   uint64
-	sent     uint64                 // messages of all queues
-	moved    int                    // bytes that the current entry has moved, see moveCost
-	copied   int                    // bytes of the copies that it has stored
-	users    map[string]*fsmpb.User // by name
-	keys     []*fsmpb.APIKey        // of all users, oldest first
-	queues   map[string]*modelQueue
-	tasks    []*fsmpb.Task        // oldest first
-	rates    map[uint64]modelRate // of tasks, by ID
+	budget    budgets
+	reach     reach
+	now       int64
+	level     uint32 // of the cluster
+	listened  int    // bytes for subscribers that do not block, in this send or delete
+	paused    bool   // the whole cluster
+	nextID    uint64
+	sent      uint64                 // messages of all queues
+	moved     int                    // bytes that the current entry has moved, see moveCost
+	copied    int                    // bytes of the copies that it has stored
+	withdrawn int                    // children of withdrawn commits that the current timer has cancelled
+	users     map[string]*fsmpb.User // by name
+	keys      []*fsmpb.APIKey        // of all users, oldest first
+	queues    map[string]*modelQueue
+	tasks     []*fsmpb.Task        // oldest first
+	rates     map[uint64]modelRate // of tasks, by ID
 
 	issuers   map[string]*fsmpb.Issuer   // by name
 	schedules map[string]*fsmpb.Schedule // by name

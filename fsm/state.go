@@ -22,6 +22,7 @@ type state struct {
 	now        int64 // latest time of all entries in ms
 	nextID     uint64
 	nextNumber uint64 // of a message
+	withdrawn  int    // children of withdrawn commits that the current timer has cancelled
 	moved      int    // part of maxMovedBytes that the current entry has used
 	copied     int    // the same for MaxCopiesBytes
 	listened   int    // bytes of the copies that listeners have got of the current send or delete

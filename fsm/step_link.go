@@ -133,17 +133,18 @@ func (s *state) linkedChildren(parent, from uint64, most int) (children []uint64
 // familyDue releases up to maxDuePerTurn children of a parent that has ended.
 func (s *state) familyDue(parent uint64) (handled int) {
 	children := s.linkedChildren(parent, s.family(parent).Next, s.budget.duePerTurn+1)
+	s.withdrawn = 0
 	for i, number := range children {
-		if i == s.budget.duePerTurn {
+		if i+s.withdrawn >= s.budget.duePerTurn {
 			s.endFamily(parent, number)
-			return i
+			return i + s.withdrawn
 		}
 		link := s.link(parent, number)
 		s.batch.Delete(store.LinkKey(parent, number))
 		s.release(link, number)
 	}
 	s.batch.Delete(store.FamilyKey(parent))
-	return max(1, len(children))
+	return max(1, len(children)+s.withdrawn)
 }
 
 // release ends a bound child whose link is removed. One that has begun is stopped, so that it can

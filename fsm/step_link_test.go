@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -106,5 +108,52 @@ func TestAnEntryRewritesALimitedAmountOfTries(t *testing.T) {
 	first, again := last(d.apply(commands...)), last(d.apply(commands[MaxSteps-1]))
 	if first != CodeTooManyMoves || again != "" {
 		t.Errorf("the last try gets %q, and in the next log entry %q", first, again)
+	}
+}
+
+// Each stopped child withdraws its own commit, so one stop can reach the square of MaxChildren jobs.
+func TestAnEntryWithdrawsALimitedNumberOfCommits(t *testing.T) {
+	const children = 10
+	for _, how := range []string{"stop", "timeout", "cancel"} {
+		t.Run(how, func(t *testing.T) {
+			d := newDriver(t, t.TempDir())
+			defer d.close()
+			for _, name := range []string{"top", "q", "parts"} {
+				create := createQueue(name)
+				create.GetCreateQueue().Settings.Edition = 2
+				d.apply(create)
+			}
+			call := func(from string, r *fsmpb.MessageReturn, to string, count int) {
+				r.Wait.Kind, r.Wait.Name, r.Wait.Queue, r.Wait.Stoppable = fsmpb.StepKind_CALL, "all", to, true
+				r.Wait.Children = send("", count).GetSendMessage().Messages
+				if err := d.apply(returnJobs(from, r))[0].GetReturn().Messages[0].Error; err != nil {
+					t.Fatal(err)
+				}
+			}
+			top := receiptsOf(d.apply(send("top", 1), receiveSagas("top", 1))[1].GetReceive())[0]
+			call("top", &fsmpb.MessageReturn{Receipt: top, DelayS: proto.Uint32(5), Wait: &fsmpb.Wait{HasTimeout: true}}, "q", children)
+			for _, r := range receiptsOf(d.apply(receiveSagas("q", children))[0].GetReceive()) {
+				commit := &fsmpb.Wait{Rollback: &fsmpb.RollbackOptions{Commit: true}}
+				call("q", &fsmpb.MessageReturn{Receipt: r, Wait: commit}, "parts", MaxChildren)
+			}
+			end := tick()
+			switch how {
+			case "stop":
+				end = stopByID("top", top.Number)
+			case "timeout":
+				d.now += 5_000
+			case "cancel":
+				end.Op = &fsmpb.Command_PurgeQueue{PurgeQueue: &fsmpb.PurgeQueue{Name: "top"}}
+			}
+			for parts, entries := d.fsm.state.queues["parts"], 0; parts.length() > 0; entries++ {
+				before := parts.length()
+				d.apply(end)
+				end = tick()
+				if n := before - parts.length(); n > maxDuePerEntry+MaxChildren || entries > children {
+					t.Fatalf("log entry %d has cancelled %d jobs, and %d are left", entries, n, parts.length())
+				}
+				checkState(t, d.fsm)
+			}
+		})
 	}
 }

@@ -154,8 +154,8 @@ func (s *state) holdsBack(q *queue, m *message, c *fsmpb.ReceiveMessage) bool {
 	return true
 }
 
-// callDue passes the stop or the timeout of a call to its open children, and returns the number of
-// links. The parent has left its state. It waits on until all children have reported, so that its
+// callDue passes the stop or the timeout of a call to its open children, and returns how much
+// work that was. The parent has left its state. It waits on until all children have reported, so that its
 // compensation cannot overtake them.
 func (s *state) callDue(q *queue, m *message) int {
 	m.passDeadline(s.now)
@@ -165,7 +165,12 @@ func (s *state) callDue(q *queue, m *message) int {
 		text = stopText(ChildTimeout, "")
 	}
 	children := s.linkedChildren(m.number, 0, int(m.links))
+	s.withdrawn = 0
 	for _, number := range children {
+		if s.withdrawn >= s.budget.duePerTurn {
+			s.continueCall(q, m.number)
+			break
+		}
 		link := s.link(m.number, number)
 		switch in, child := s.locate(s.byID[link.Queue], number); {
 		case link.Deliveries != 0 && link.Deliveries != m.deliveries: // it has failed in an earlier call
@@ -178,7 +183,17 @@ func (s *state) callDue(q *queue, m *message) int {
 			s.stopJob(in, &child, text)
 		}
 	}
-	return len(children)
+	return len(children) + s.withdrawn
+}
+
+// continueCall makes callDue run again in the next turn.
+func (s *state) continueCall(q *queue, number uint64) {
+	m := s.listed(q, number)
+	s.leave(q, &m)
+	if m.timedOut {
+		m.deadlineMS = s.now
+	}
+	s.enter(q, &m, delayed, s.now)
 }
 
 // timeOutChild stops a child that runs, waits or cleans up, and cancels any other one.

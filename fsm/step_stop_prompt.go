@@ -32,5 +32,6 @@ func (s *state) withdrawCommit(q *queue, m *message) {
 		s.moved += s.moveCost(&children[i])
 		s.finish(queues[i], &children[i], cancelled, "")
 	}
+	s.withdrawn += len(children)
 	s.declineCommit(q, m)
 }
