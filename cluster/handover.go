@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
@@ -39,9 +38,12 @@ func handicapOf(s *clusterpb.StatusResult) handicap {
 // A write waits for the leader's disk and for a majority. So a disk counts as slow if a majority of
 // the voters, without this node, is much faster: with 2 ms on both other nodes, from 25 ms, and with
 // 20 ms, from 60 ms. Below the minimum, a busy CPU can cause the difference.
+//
+// All nodes apply the same entries, so the time that this waits for reads is compared likewise.
 const (
 	slowDiskFactor  = 3
 	slowDiskMinimum = 25 * time.Millisecond
+	slowReadPercent = 25
 	// slowDiskChecks is the number of checks in a row, one each second, that make a verdict.
 	slowDiskChecks = 10
 )
@@ -83,7 +85,7 @@ func (n *Node) watchHandicaps(ctx context.Context, r *replica.Replica) {
 		}
 		others, quorum := n.otherVoters(r)
 		slowChecks++
-		if n.config.Standby || !isSlowerThanQuorum(r.WriteMedian(), others, quorum) {
+		if n.config.Standby || !isSlowerThanQuorum(r.WriteMedian(), r.ReadWaitPercent(), others, quorum) {
 			slowChecks = 0
 		}
 		n.diskSlow.Store(slowChecks >= slowDiskChecks)
@@ -125,11 +127,20 @@ func (n *Node) otherVoters(r *replica.Replica) (others []memberStatus, quorum in
 	return others, len(voters)/2 + 1
 }
 
-func isSlowerThanQuorum(own time.Duration, others []memberStatus, quorum int) bool {
-	faster := slices.DeleteFunc(slices.Clone(others), func(s memberStatus) bool {
-		return s.DiskWriteMedianUs == 0 || slowDiskFactor*s.DiskWriteMedianUs > own.Microseconds()
-	})
-	return own >= slowDiskMinimum && len(faster) >= quorum
+func isSlowerThanQuorum(write time.Duration, readWaitPercent int32, others []memberStatus, quorum int) bool {
+	writeFaster, readFaster := 0, 0
+	for _, s := range others {
+		if s.DiskWriteMedianUs == 0 { // an older version, or a node that takes no entries
+			continue
+		}
+		if slowDiskFactor*s.DiskWriteMedianUs <= write.Microseconds() {
+			writeFaster++
+		}
+		if slowDiskFactor*s.ReadWaitPercent <= readWaitPercent {
+			readFaster++
+		}
+	}
+	return write >= slowDiskMinimum && writeFaster >= quorum || readWaitPercent >= slowReadPercent && readFaster >= quorum
 }
 
 // handOver transfers the leadership to a voter with a lower handicap. It reports whether it tried.

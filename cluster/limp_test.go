@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/cluster/logstore"
 	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -86,6 +87,29 @@ func TestLeaderStaysIfMostDisksAreSlow(t *testing.T) {
 			c.t.Errorf("slow disks caused %d elections", now-term)
 		}
 	})
+}
+
+func TestSlowReadsCountOnlyBesideAFasterMajority(t *testing.T) {
+	t.Parallel()
+	member := func(readWaitPercent int32) memberStatus {
+		return memberStatus{StatusResult: &clusterpb.StatusResult{DiskWriteMedianUs: 1000, ReadWaitPercent: readWaitPercent}}
+	}
+	older := memberStatus{StatusResult: &clusterpb.StatusResult{}}
+	for _, test := range []struct {
+		name   string
+		own    int32
+		others []memberStatus
+		want   bool
+	}{
+		{"one slow disk", 90, []memberStatus{member(0), member(5)}, true},
+		{"two slow disks", 90, []memberStatus{member(0), member(60)}, false},
+		{"a few slow reads", 10, []memberStatus{member(0), member(0)}, false},
+		{"a member of 0.6 reports nothing", 90, []memberStatus{member(0), older}, false},
+	} {
+		if got := isSlowerThanQuorum(time.Millisecond, test.own, test.others, 2); got != test.want {
+			t.Errorf("%s: slow is %t", test.name, got)
+		}
+	}
 }
 
 // An overloaded leader can look slow, and so will the next one.

@@ -42,6 +42,7 @@ func (n *Node) status(r *replica.Replica) *clusterpb.StatusResult {
 	}
 	s.DiskWriteP99Us = n.config.Metrics.replica.WriteP99().Microseconds()
 	s.DiskWriteMedianUs, s.DiskSlow = r.WriteMedian().Microseconds(), n.diskSlow.Load()
+	s.ReadWaitPercent = r.ReadWaitPercent()
 	s.Damaged = r.FSM().Store().Damage() != nil
 	s.WritesStalled = r.WritesStalled() || n.writes.isFailing.Load() && s.LeaderId != ""
 	if r.Leadership() != nil { // it has applied the entries of all earlier terms

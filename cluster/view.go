@@ -62,7 +62,7 @@ type MemberView struct {
 	Started        *time.Time `json:"started"`           // of its process; nil: it has never responded
 	DiskWriteP99Ms float64    `json:"disk_write_p99_ms"` // of its last 500 writes to the Raft log
 
-	// DiskSlow says that its writes take several times as long as those of a majority of the voters.
+	// DiskSlow says that its writes or reads take several times as long as those of a majority of the voters.
 	DiskSlow bool `json:"disk_slow,omitzero"`
 	// Damaged says that a file of its state cannot be read.
 	Damaged bool `json:"damaged,omitzero"`

@@ -93,6 +93,7 @@ type StatusResult struct {
 	DiskSlow          bool  `protobuf:"varint,18,opt,name=disk_slow,json=diskSlow,proto3" json:"disk_slow,omitempty"`
 	Damaged           bool  `protobuf:"varint,19,opt,name=damaged,proto3" json:"damaged,omitempty"`
 	WritesStalled     bool  `protobuf:"varint,20,opt,name=writes_stalled,json=writesStalled,proto3" json:"writes_stalled,omitempty"`
+	ReadWaitPercent   int32 `protobuf:"varint,21,opt,name=read_wait_percent,json=readWaitPercent,proto3" json:"read_wait_percent,omitempty"` // share of the last ten seconds in which entries waited for slow reads
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -265,6 +266,13 @@ func (x *StatusResult) GetWritesStalled() bool {
 		return x.WritesStalled
 	}
 	return false
+}
+
+func (x *StatusResult) GetReadWaitPercent() int32 {
+	if x != nil {
+		return x.ReadWaitPercent
+	}
+	return 0
 }
 
 // Membership is a Raft configuration with the addresses of its members.
@@ -1193,7 +1201,7 @@ const file_cluster_clusterpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"\x1dcluster/clusterpb/admin.proto\x12\x17fastqueue.cluster.admin\x1a\x15fsm/fsmpb/admin.proto\x1a\x17fsm/fsmpb/message.proto\"=\n" +
 	"\x06Status\x123\n" +
-	"\x06sender\x18\x01 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06sender\"\xd7\x05\n" +
+	"\x06sender\x18\x01 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06sender\"\x83\x06\n" +
 	"\fStatusResult\x123\n" +
 	"\x06member\x18\x01 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06member\x12\x1b\n" +
 	"\tleader_id\x18\x02 \x01(\tR\bleaderId\x12\x12\n" +
@@ -1219,7 +1227,8 @@ const file_cluster_clusterpb_admin_proto_rawDesc = "" +
 	"\x14disk_write_median_us\x18\x11 \x01(\x03R\x11diskWriteMedianUs\x12\x1b\n" +
 	"\tdisk_slow\x18\x12 \x01(\bR\bdiskSlow\x12\x18\n" +
 	"\adamaged\x18\x13 \x01(\bR\adamaged\x12%\n" +
-	"\x0ewrites_stalled\x18\x14 \x01(\bR\rwritesStalled\"Y\n" +
+	"\x0ewrites_stalled\x18\x14 \x01(\bR\rwritesStalled\x12*\n" +
+	"\x11read_wait_percent\x18\x15 \x01(\x05R\x0freadWaitPercent\"Y\n" +
 	"\n" +
 	"Membership\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x125\n" +

@@ -200,6 +200,7 @@ type writtenFSM struct {
 	seconds prometheus.Observer
 	members func()
 	cost    *replayCost
+	reads   *readWaits
 }
 
 // ApplyBatch implements raft.BatchingFSM. Entries that cannot be written have no results, and the
@@ -209,7 +210,9 @@ func (f writtenFSM) ApplyBatch(logs []*raft.Log) []any {
 		return make([]any, len(logs))
 	}
 	began := time.Now()
+	f.reads.batch.Add(1)
 	results := f.FSM.ApplyBatch(logs)
+	f.reads.batch.Add(1)
 	took := time.Since(began)
 	f.seconds.Observe(took.Seconds())
 	f.cost.add(logs[len(logs)-1].Index, took)

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
@@ -96,6 +97,7 @@ type Replica struct {
 
 	writesStalled atomic.Bool
 	replayCost    replayCost
+	readWaits     readWaits
 }
 
 // Open opens the log and the state, checks that they match, and starts Raft. If bootstrap is set
@@ -126,7 +128,7 @@ func Open(c Config, bootstrap bool) (*Replica, error) {
 	}
 	r.fsm, err = fsm.Open(c.StateDir, fsm.Options{
 		Logger: c.Logger.Named("state"), Fatal: c.Fatal, Restart: c.Restart, Log: r.logs, OnCommit: r.wakePolls, OnChange: r.wakeWaits,
-		Clock: time.Now, OnFlush: c.Metrics.flushed,
+		Clock: time.Now, OnFlush: c.Metrics.flushed, FS: timedFS{vfs.Default, &r.readWaits},
 	})
 	if err != nil {
 		return nil, closeAfter(err, r.logs)
@@ -171,7 +173,7 @@ func (r *Replica) start(bootstrap bool) error {
 			return err
 		}
 	}
-	machine := writtenFSM{r.fsm, r.logs, r.config.Metrics.applySeconds, r.config.Members, &r.replayCost}
+	machine := writtenFSM{r.fsm, r.logs, r.config.Metrics.applySeconds, r.config.Members, &r.replayCost, &r.readWaits}
 	started, err := raft.NewRaft(config, machine, r.logs, r.logs, r.fsm.Snapshots(), r.transport)
 	if err != nil {
 		return fmt.Errorf("start raft: %w", err)

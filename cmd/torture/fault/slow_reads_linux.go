@@ -22,8 +22,8 @@ const (
 )
 
 // slowReads makes the reads of one node slow, while workers at a follower drain a backlog that is
-// in no cache. Sends to another queue must become fast while the disk is still slow. With the store
-// wal, they need no reads. With bolt, each append reads pages, so a slow leader must hand over.
+// in no cache. Sends to another queue must become fast while the disk is still slow. They wait behind
+// the reads of earlier entries, so a slow leader must hand over.
 //
 // Only a leader reads bodies for receives, so a slow follower sends a backup instead. Workers would
 // then use all CPUs, and delay the sends without any fault.
