@@ -1,5 +1,7 @@
 """The option edition: how it reaches queues and workers."""
 
+from unittest import mock
+
 import pytest
 from conftest import PATIENCE
 
@@ -92,3 +94,15 @@ def test_mismatch_is_reported_once(queue, warnings, monkeypatch, of_queue, of_wo
     handles = queue.send_many([1, 2])
     Worker(until_empty=True, **of_worker).add(queue, repr, **options).run()
     assert all(one.result(PATIENCE) for one in handles) and len(warnings("edition_mismatch")) == count
+
+
+@pytest.mark.parametrize("kind", [mock.Mock, mock.MagicMock])
+def test_step_that_returns_a_mock_ends(kind):
+    app, bank = App("mocked", edition=2), kind()
+
+    @app.job
+    def pay(job):
+        job.step("charge", bank.charge, 5)
+
+    assert testing.run(pay, None).error is None
+    bank.charge.assert_called_once_with(5)

@@ -178,17 +178,24 @@ def plain_or_id(value: Any) -> Any:
     return value.id
 
 
+def _dump(model: Any, **options: bool) -> Any:
+    dumped = model.model_dump(mode="json", by_alias=True, **options)
+    if hasattr(dumped, "model_dump") and not hasattr(type(dumped), "model_dump"):  # a mock, which would never end
+        raise TypeError(f"JSON has no {type(model).__name__}")
+    return dumped
+
+
 def plain_round_trip(value: Any) -> Any:
     """For a model that rejects its usual form, which has computed fields and parsed Json fields."""
     if hasattr(value, "model_dump"):
-        return value.model_dump(mode="json", by_alias=True, round_trip=True)
+        return _dump(value, round_trip=True)
     return plain_or_id(value)
 
 
 def plain(value: Any) -> Any:
     """Returns what stands for a value in JSON."""
     if hasattr(value, "model_dump"):
-        return value.model_dump(mode="json", by_alias=True)
+        return _dump(value)
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     if isinstance(value, date | time):
