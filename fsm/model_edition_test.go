@@ -74,7 +74,7 @@ func (m *model) endBackOff(q *modelQueue, x *modelMessage, isPlanned bool) {
 // stopsPromptly reports whether the stop of a job acts on its call like a timeout.
 func (m *model) stopsPromptly(q *modelQueue, x *modelMessage) bool {
 	isCompensated := x.newest(compensationEntry, x.wait.name) != nil
-	return q.isEdition2() && isCompensated && x.wait.stoppable && x.mustStop() && x.mustRollBack()
+	return q.isEdition2() && x.wait.stoppable && x.mustStop() && (x.givenUp || isCompensated && x.mustRollBack())
 }
 
 // withdrawCommit lets a stop void a commit call that no worker has seen, and cancel its children.

@@ -4,9 +4,13 @@ package fsm
 // keep children that have not got anywhere from delaying or defeating a stop.
 
 // endsChildren reports whether the stop of a job treats the children of its call as a timeout would,
-// so that they get no retries. The compensation of the call undoes whatever they have done.
+// so that they get no retries. The compensation of the call undoes whatever they have done. A job
+// that gets no retry itself passes that on, because its parent waits for the whole family.
 func (s *state) endsChildren(q *queue, m *message) bool {
-	return m.takesStop() && m.mustRollBack() && q.stopsPromptly() && s.hasOptions(q, m, m.waitName)
+	if !m.takesStop() || !q.stopsPromptly() {
+		return false
+	}
+	return m.mustEnd || m.mustRollBack() && s.hasOptions(q, m, m.waitName)
 }
 
 // withdrawCommit runs before a stop. It voids the commit of a call that cannot have had an effect,
