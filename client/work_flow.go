@@ -82,6 +82,7 @@ type flow struct {
 	running    int               // steps. Those that wait to save their last failures count as one
 	unfinished []string          // the names of the steps that have no outcome yet
 	unreached  *StepEntry        // the newest entry, while nothing new may begin; otherwise nil
+	passed     int               // entries of steps and calls that the run has asked for
 	early      int               // goroutines in awaitCatchUp
 	left       sync.Cond         // running or early has fallen, or unreached has changed
 	failing    *lastFailures     // nil: no step waits to save its last failure

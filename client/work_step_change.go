@@ -12,6 +12,7 @@ import (
 // wait, call or restart that comes earlier shows that the code has changed, and fails the attempt.
 
 // catchUpTime is how long something new waits for other goroutines to reach the newest entry.
+// It waits again if they have passed another entry meanwhile.
 const catchUpTime = 2 * time.Second
 
 // newestEntry returns the entry that a replay in a queue must reach, or nil. A signal can come
@@ -40,6 +41,9 @@ func (f *flow) reachName(kind StepKind, name string) error {
 	case f.unreached != nil && slices.ContainsFunc(f.delivered, isRedone):
 		return f.reach(f.unreached)
 	case kind == KindStep, kind == KindCall:
+		if f.named[name] != nil {
+			f.passed++
+		}
 		return f.reach(f.named[name])
 	}
 	return nil
@@ -103,6 +107,16 @@ func (f *flow) checkChange(kind StepKind, names ...string) error {
 }
 
 func (f *flow) awaitCatchUp() {
+	f.early++
+	for passed := -1; passed != f.passed; {
+		passed = f.passed
+		f.awaitCatchUpOnce()
+	}
+	f.early--
+	f.left.Broadcast()
+}
+
+func (f *flow) awaitCatchUpOnce() {
 	isOver := false
 	defer time.AfterFunc(catchUpTime, func() {
 		f.mu.Lock()
@@ -110,12 +124,9 @@ func (f *flow) awaitCatchUp() {
 		isOver = true
 		f.left.Broadcast()
 	}).Stop()
-	f.early++
 	for f.unreached != nil && f.ended == nil && !isOver {
 		f.left.Wait()
 	}
-	f.early--
-	f.left.Broadcast()
 }
 
 // checkReturn ends the run of a handler that succeeds although it has skipped its stop. The caller
@@ -131,7 +142,8 @@ func (f *flow) checkReturn() {
 func (f *flow) holdChangedCode(event string) {
 	err := fmt.Errorf("code_changed: %s, but this run has not reached the job's newest record, its %s %q. "+
 		"Restore the old name, or leave a stub under d.Has (job.has). Guard a new step so that older "+
-		"jobs skip it, and save the condition of a loop in a step", event, f.unreached.Kind, f.unreached.Name)
+		"jobs skip it, and save the order and the condition of a loop in a step",
+		event, f.unreached.Kind, f.unreached.Name)
 	if f.check != nil {
 		f.check.change.CompareAndSwap(nil, &err)
 	} else {

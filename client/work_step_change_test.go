@@ -189,6 +189,23 @@ func TestPatternsAreNotHeld(t *testing.T) {
 	}
 }
 
+func TestPacedBranchGetsTimeWhileItPassesEntries(t *testing.T) {
+	for pause, wantHeld := range map[time.Duration]bool{1500 * time.Millisecond: false, 5 * time.Second: true} {
+		synctest.Test(t, func(t *testing.T) {
+			paced := func(ctx context.Context, d client.Delivery) (err error) {
+				for _, page := range []string{"a", "b", "c", "d"} {
+					time.Sleep(pause)
+					err = errors.Join(err, d.Do(ctx, page, func(context.Context) error { return errOutage }))
+				}
+				return err
+			}
+			d := client.Delivery{Steps: entries("step:a step:b step:c step:d")}
+			a := clienttest.Run(t.Context(), d, together(paced, program("upload", new([]string))), inEdition2)
+			wantEqual(t, fmt.Sprint("held with pauses of ", pause), isHeld(a), wantHeld)
+		})
+	}
+}
+
 func TestWaitDoesNotOvertakeAnEarlierStep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var ran []string

@@ -7,6 +7,7 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
+from types import SimpleNamespace
 
 import pytest
 from conftest import PATIENCE
@@ -168,6 +169,19 @@ def test_slow_branch_catches_up(branches, new, monkeypatch):
     assert replay(handler, CHARGE, middleware=(middleware,)) == replay(NEW[new], CHARGE, edition=1) and returns
     monkeypatch.setattr(_change_guard, "_CATCH_UP_SECONDS", 0.1)
     assert is_held(*replay(branches(NEW[new], str), CHARGE))
+
+
+def test_paced_branch_gets_time_while_it_passes_records(monkeypatch):
+    def paced(job):
+        for page in "abcd":
+            now[0] += 1.5
+            time.sleep(0.03)
+            job.step(page, str)
+
+    now = [0.0]
+    monkeypatch.setattr(_change_guard, "time", SimpleNamespace(monotonic=lambda: now[0], sleep=time.sleep))
+    _, events = replay(in_threads(NEW["step"], paced), *(record("step", page) for page in "abcd"))
+    assert events == ["Try 1", "Step pay"]
 
 
 def test_wait_of_the_slow_branch_does_not_put_off_a_new_step():

@@ -62,6 +62,16 @@ test("a new step waits for a slow branch, and a later wait does not overtake it"
   expect([writes[0].Step.Name, Wait.Name]).toEqual(["pay", "answer"]);
 });
 
+test("a paced branch gets time while it passes records", async ({ expect }) => {
+  const pages = Array.from({ length: 8 }, (_, i) => `page-${i}`);
+  const paced = async (job) => {
+    for (const page of pages) await sleep(300).then(() => job.step(page, nothing));
+  };
+  const Steps = pages.map((page) => record("step", page));
+  const { writes } = await deliverTo(2, (job) => Promise.all([pay(job), paced(job)]), { Steps });
+  expect(writes.map(({ Step }) => Step.Name)).toEqual(["pay"]);
+});
+
 const cleanUp = (body) => async (job) => {
   await job.step("reserve", nothing);
   await body(job).catch(async (error) => {

@@ -5,7 +5,7 @@ import { clearTimeout, setTimeout } from "../clock.js";
 import type { Pushed } from "../run-protocol.js";
 import type { WireEntry } from "./step-entry.js";
 
-/** How long something new waits for the other branches of a replay. Nothing shows whether a handler has any. */
+/** How long something new waits for the other branches of a replay to pass another record. Nothing shows whether a handler has any. */
 const catchUpMs = 2000;
 
 /** A signal can come early, a sleep may be removed, and a step or call stands for the other kinds. */
@@ -14,7 +14,7 @@ const waitKinds: WireEntry["Kind"][] = ["sleep", "signal", "timeout", "stop"];
 
 const remedies =
   "Restore the old name, or leave a stub under job.has. " +
-  "Guard a new step so that older jobs skip it, and save the condition of a loop in a step.";
+  "Guard a new step so that older jobs skip it, and save the order and the condition of a loop in a step.";
 
 /** Returns the record that a replay must reach. Those of a dead letter were meant for another handler. */
 export function newestRecord({ Steps = [], SystemAttributes }: Pushed, queue: string): WireEntry | undefined {
@@ -38,6 +38,7 @@ export class CodeGuard {
   #caughtUp: Promise<void> | undefined;
   #wake: (() => void) | undefined;
   #waiting = 0;
+  #hasAdvanced = false;
 
   constructor(message: Pushed, queue: string) {
     this.#message = message;
@@ -58,6 +59,7 @@ export class CodeGuard {
   }
 
   reach(entry: WireEntry): void {
+    this.#hasAdvanced = true;
     if (entry === this.#record) this.lift();
   }
 
@@ -79,8 +81,12 @@ export class CodeGuard {
   /** Calls `next` when the guard is lifted or the time is over. The order stays, because a wait must not overtake a step. */
   inTurn<T>(next: () => Promise<T>): Promise<T> {
     this.#caughtUp ??= new Promise((resolve) => {
-      const timer = setTimeout(resolve, catchUpMs);
-      this.#wake = () => resolve(clearTimeout(timer));
+      const wait = () => {
+        this.#hasAdvanced = false;
+        const timer = setTimeout(() => (this.#hasAdvanced ? wait() : resolve()), catchUpMs);
+        this.#wake = () => resolve(clearTimeout(timer));
+      };
+      wait();
     });
     this.#waiting++;
     return this.#caughtUp.then(() => {

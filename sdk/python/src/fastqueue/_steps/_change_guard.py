@@ -1,7 +1,7 @@
 """Holds a job whose code has changed: nothing new begins until the replay has reached the newest record.
 
 A handler that saved "charge" and now asks for "pay" would charge twice. But another branch may simply not have
-reached the record yet, so a new step waits for a moment. A wait cannot block, so it leaves its branch, and ends the
+reached the record yet, so a new step waits while the replay advances. A wait cannot block, so it leaves its branch, and ends the
 run only when the record is reached.
 """
 
@@ -21,7 +21,7 @@ _CATCH_UP_SECONDS = 2
 _POLL_SECONDS = 0.005
 _REMEDIES = (
     "Restore the old name, or leave a stub under job.has. "
-    "Guard a new step so that older jobs skip it, and save the condition of a loop in a step"
+    "Guard a new step so that older jobs skip it, and save the order and the condition of a loop in a step"
 )
 
 
@@ -88,6 +88,7 @@ class ChangeGuard:
         self._redone = {one["Name"] for one in records if "Voided" in one and _moment(one, "Voided") >= saved}
         self._known = {one["Name"] for one in records if one["Kind"] in ("step", "call", "compensation", "commit")}
         self._flow = flow
+        self._passed = 0  # how many of these the replay has asked for
         self._first_new = ""
         self._deferred: object = None  # the outcome of the first early wait
         self._deferred_in: object = None  # the branch
@@ -98,6 +99,7 @@ class ChangeGuard:
             return
         if self._deferred_in and self._deferred_in is _current_branch():  # it has caught RunEnded
             self._flow.leave()
+        self._passed += name in self._known
         is_record = (self.record["Kind"], self.record["Name"]) == (noun, name)
         if is_record or name in self._redone:
             self.release()
@@ -148,8 +150,12 @@ class ChangeGuard:
 
     def _polls(self) -> Iterator[float]:
         """Yields pauses while another branch may still reach the record, and then ends the run unless one has."""
-        flow, deadline = self._flow, time.monotonic() + _CATCH_UP_SECONDS
-        while self.problem() and not (flow.ended or flow.job._cause) and time.monotonic() < deadline and _may_have_branches():
+        flow, passed, deadline = self._flow, -1, 0.0
+        while self.problem() and not (flow.ended or flow.job._cause) and _may_have_branches():
+            if passed != self._passed:
+                passed, deadline = self._passed, time.monotonic() + _CATCH_UP_SECONDS
+            elif time.monotonic() >= deadline:
+                break
             yield _POLL_SECONDS
         self._judge()
 

@@ -26,7 +26,7 @@ final class ReplayGuard {
 
   private static final String REMEDIES =
       "Restore the old name, or leave a stub under job.has. Guard a new step so that older jobs"
-          + " skip it, and save the condition of a loop in a step.";
+          + " skip it, and save the order and the condition of a loop in a step.";
 
   /** Sleeps and signals prove no place in the code, and other records belong to a step or call. */
   private static final Set<String> LANDMARKS = Set.of("step", "call", "timeout", "stop");
@@ -38,6 +38,7 @@ final class ReplayGuard {
   private final List<Fields> entries;
   private final Fields newest; // null if there is nothing to reach
   private boolean hasEnteredRedone;
+  private int passed; // steps and calls with a record that the handler has asked for
 
   ReplayGuard(Flow flow, Job job, List<Fields> entries) {
     this.flow = flow;
@@ -51,8 +52,9 @@ final class ReplayGuard {
    * another path than that to its newest record. Needs the lock.
    */
   void enter(String name) {
-    if (isBehind() && isRedone(name)) {
-      hasEnteredRedone = true;
+    if (isBehind()) {
+      hasEnteredRedone = isRedone(name);
+      passed += hasBegun(name) ? 1 : 0;
     }
   }
 
@@ -65,12 +67,23 @@ final class ReplayGuard {
 
   /**
    * Ends the run if something new comes too early. Another thread may still be on its way to the
-   * newest record, so this first waits for it. Needs the lock.
+   * newest record, so this first waits while the replay advances. Needs the lock.
    */
   void checkNew(String noun, String name) {
     if (!isBehind()) {
       return;
     }
+    for (int seen = -1; seen != passed; ) {
+      seen = passed;
+      awaitCatchUp();
+    }
+    flow.checkOpen(noun, name);
+    if (isBehind()) {
+      throw flow.leave(Flow.End.of(new CodeChanged(Flow.label(noun, name) + " is new", newest)));
+    }
+  }
+
+  private void awaitCatchUp() {
     // Unlike a wait with a timeout, an untimed one lets a ForkJoin pool add a thread.
     var isLate = new AtomicBoolean();
     CompletableFuture.delayedExecutor(CATCH_UP_SECONDS, TimeUnit.SECONDS, Runnable::run)
@@ -80,10 +93,6 @@ final class ReplayGuard {
               flow.wakeWaiters();
             });
     flow.awaitUntil(() -> isLate.get() || !isBehind());
-    flow.checkOpen(noun, name);
-    if (isBehind()) {
-      throw flow.leave(Flow.End.of(new CodeChanged(Flow.label(noun, name) + " is new", newest)));
-    }
   }
 
   /** Throws if the handler has returned without the stop, as if nobody had stopped the job. */

@@ -205,6 +205,30 @@ class ChangedCodeTest extends EditionFixture {
   }
 
   @Test
+  void pacedBranchGetsTimeWhileItPassesRecords() {
+    Handler<String, String> handler =
+        (data, job) -> {
+          boolean isReplay = runs.incrementAndGet() > 1;
+          var upload = new Thread(() -> step(job, "upload"));
+          if (isReplay) {
+            upload.start();
+          }
+          for (int page = 0; page < 8; page++) {
+            Thread.sleep(isReplay ? 300 : 0);
+            step(job, "page-" + page);
+          }
+          if (!isReplay) {
+            throw new RetryAfter(Duration.ZERO);
+          }
+          upload.join();
+          return "done";
+        };
+    assertEquals("done", run(handler).result(PATIENCE));
+    assertEquals("upload", events.get(8));
+    assertEquals(2, runs.get());
+  }
+
+  @Test
   void parallelBranchCanCatchUp() {
     Handler<String, String> handler =
         (data, job) -> {
