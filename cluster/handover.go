@@ -127,7 +127,7 @@ func (n *Node) otherVoters(r *replica.Replica) (others []memberStatus, quorum in
 	return others, len(voters)/2 + 1
 }
 
-func isSlowerThanQuorum(write time.Duration, readWaitPercent int32, others []memberStatus, quorum int) bool {
+func isSlowerThanQuorum(write time.Duration, readWaitPercent uint32, others []memberStatus, quorum int) bool {
 	writeFaster, readFaster := 0, 0
 	for _, s := range others {
 		if s.DiskWriteMedianUs == 0 { // an older version, or a node that takes no entries

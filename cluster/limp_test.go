@@ -91,13 +91,13 @@ func TestLeaderStaysIfMostDisksAreSlow(t *testing.T) {
 
 func TestSlowReadsCountOnlyBesideAFasterMajority(t *testing.T) {
 	t.Parallel()
-	member := func(readWaitPercent int32) memberStatus {
+	member := func(readWaitPercent uint32) memberStatus {
 		return memberStatus{StatusResult: &clusterpb.StatusResult{DiskWriteMedianUs: 1000, ReadWaitPercent: readWaitPercent}}
 	}
 	older := memberStatus{StatusResult: &clusterpb.StatusResult{}}
 	for _, test := range []struct {
 		name   string
-		own    int32
+		own    uint32
 		others []memberStatus
 		want   bool
 	}{

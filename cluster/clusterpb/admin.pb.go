@@ -89,11 +89,11 @@ type StatusResult struct {
 	DiskWriteP99Us int64                  `protobuf:"varint,15,opt,name=disk_write_p99_us,json=diskWriteP99Us,proto3" json:"disk_write_p99_us,omitempty"`
 	Level          uint32                 `protobuf:"varint,16,opt,name=level,proto3" json:"level,omitempty"` // of the cluster. Only leaders from version 0.4 send it
 	// Members from version 0.7 send these. See cluster/handover.go.
-	DiskWriteMedianUs int64 `protobuf:"varint,17,opt,name=disk_write_median_us,json=diskWriteMedianUs,proto3" json:"disk_write_median_us,omitempty"` // 0: too few recent writes
-	DiskSlow          bool  `protobuf:"varint,18,opt,name=disk_slow,json=diskSlow,proto3" json:"disk_slow,omitempty"`
-	Damaged           bool  `protobuf:"varint,19,opt,name=damaged,proto3" json:"damaged,omitempty"`
-	WritesStalled     bool  `protobuf:"varint,20,opt,name=writes_stalled,json=writesStalled,proto3" json:"writes_stalled,omitempty"`
-	ReadWaitPercent   int32 `protobuf:"varint,21,opt,name=read_wait_percent,json=readWaitPercent,proto3" json:"read_wait_percent,omitempty"` // share of the last ten seconds in which entries waited for slow reads
+	DiskWriteMedianUs int64  `protobuf:"varint,17,opt,name=disk_write_median_us,json=diskWriteMedianUs,proto3" json:"disk_write_median_us,omitempty"` // 0: too few recent writes
+	DiskSlow          bool   `protobuf:"varint,18,opt,name=disk_slow,json=diskSlow,proto3" json:"disk_slow,omitempty"`
+	Damaged           bool   `protobuf:"varint,19,opt,name=damaged,proto3" json:"damaged,omitempty"`
+	WritesStalled     bool   `protobuf:"varint,20,opt,name=writes_stalled,json=writesStalled,proto3" json:"writes_stalled,omitempty"`
+	ReadWaitPercent   uint32 `protobuf:"varint,21,opt,name=read_wait_percent,json=readWaitPercent,proto3" json:"read_wait_percent,omitempty"` // share of the last ten seconds in which entries waited for slow reads
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -268,7 +268,7 @@ func (x *StatusResult) GetWritesStalled() bool {
 	return false
 }
 
-func (x *StatusResult) GetReadWaitPercent() int32 {
+func (x *StatusResult) GetReadWaitPercent() uint32 {
 	if x != nil {
 		return x.ReadWaitPercent
 	}
@@ -1228,7 +1228,7 @@ const file_cluster_clusterpb_admin_proto_rawDesc = "" +
 	"\tdisk_slow\x18\x12 \x01(\bR\bdiskSlow\x12\x18\n" +
 	"\adamaged\x18\x13 \x01(\bR\adamaged\x12%\n" +
 	"\x0ewrites_stalled\x18\x14 \x01(\bR\rwritesStalled\x12*\n" +
-	"\x11read_wait_percent\x18\x15 \x01(\x05R\x0freadWaitPercent\"Y\n" +
+	"\x11read_wait_percent\x18\x15 \x01(\rR\x0freadWaitPercent\"Y\n" +
 	"\n" +
 	"Membership\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x125\n" +

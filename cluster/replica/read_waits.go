@@ -43,7 +43,7 @@ func (w *readWaits) add(took time.Duration) {
 
 // ReadWaitPercent returns the share of the last ten seconds in which applying entries has waited
 // for slow reads.
-func (r *Replica) ReadWaitPercent() int32 {
+func (r *Replica) ReadWaitPercent() uint32 {
 	w, now := &r.readWaits, time.Now().Unix()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -53,7 +53,7 @@ func (r *Replica) ReadWaitPercent() int32 {
 			waited += s.waited
 		}
 	}
-	return int32(min(100, 100*waited/(readWaitSeconds*time.Second)))
+	return uint32(min(100, 100*waited/(readWaitSeconds*time.Second)))
 }
 
 // timedFS reports the reads of the state's tables to readWaits.

@@ -24,7 +24,7 @@ func TestReadWaits(t *testing.T) {
 	for _, test := range []struct {
 		name              string
 		read, batch, idle time.Duration
-		want              int32
+		want              uint32
 	}{
 		{"each batch waits for a slow read", 100 * time.Millisecond, 101 * time.Millisecond, 99 * time.Millisecond, 50},
 		{"a busy node has a fast disk", time.Millisecond, 2 * time.Millisecond, 0, 0},
