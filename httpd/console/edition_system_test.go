@@ -11,18 +11,18 @@ import (
 )
 
 func bulkStop(b *browser) {
-	_, err := b.api.CreateQueue(b.Context(), "trips", client.QueueSettings{KeepFinished: 3_600})
+	_, err := b.api.CreateQueue(b.Context(), "holidays", client.QueueSettings{KeepFinished: 3_600})
 	b.must(err)
 	b.queue("cancellations", 0)
-	b.open("/queue/settings?name=trips")
+	b.open("/queue/settings?name=holidays")
 	b.fill("edition", "2")
 	b.click("Save")
-	b.sees("1 setting of trips changed")
+	b.sees("1 setting of holidays changed")
 
-	b.send("trips", 3, client.Message{Body: "Lisbon"})
+	b.send("holidays", 3, client.Message{Body: "Lisbon"})
 	var id string
 	options := client.WorkerOptions{Edition: 2, Concurrency: 1, UntilEmpty: true, OnError: func(error) {}}
-	b.must(b.api.Work(b.Context(), "trips", options, func(ctx context.Context, d client.Delivery) error {
+	b.must(b.api.Work(b.Context(), "holidays", options, func(ctx context.Context, d client.Delivery) error {
 		id = d.MessageID
 		undo := client.OnRollback("cancellations", client.Message{Body: "hotel"})
 		if _, err := client.Step(ctx, d, "hotel", func(context.Context) (string, error) { return "H-4711", nil }, undo); err != nil {
@@ -30,11 +30,11 @@ func bulkStop(b *browser) {
 		}
 		return d.Do(ctx, "flight", func(context.Context) error { return errors.New("airline_down: no response") }, client.Attempts(1))
 	}))
-	b.has("trips", 0, 3)
-	b.open("/queue/message?name=trips&id=" + id)
+	b.has("holidays", 0, 3)
+	b.open("/queue/message?name=holidays&id=" + id)
 	b.sees("A retry continues the job, and a stop rolls it back.", "Technical")
 
-	b.open("/queue?name=trips")
+	b.open("/queue?name=holidays")
 	b.click("Select " + b.eval("$('tbody .pick input').value"))
 	b.click("Stop 1")
 	b.fill("reason", "withdrawn")
@@ -42,7 +42,7 @@ func bulkStop(b *browser) {
 	b.sees("1 message is stopped")
 	b.has("cancellations", 1, 0)
 
-	b.open("/dead-letters?q=queue:trips")
+	b.open("/dead-letters?q=queue:holidays")
 	b.click("Stop and roll back", "Stop 2 messages")
 	b.sees("2 are stopped.")
 	b.has("cancellations", 3, 0)
@@ -51,6 +51,6 @@ func bulkStop(b *browser) {
 	b.sees("It undoes hotel of job", "withdrawn", `"H-4711"`)
 	b.click(b.eval("$('.title p a.code').innerText"))
 	b.sees("Rolled back by admin: withdrawn")
-	b.must(b.api.DeleteQueue(b.Context(), "trips"))
+	b.must(b.api.DeleteQueue(b.Context(), "holidays"))
 	b.must(b.api.DeleteQueue(b.Context(), "cancellations"))
 }
