@@ -270,6 +270,9 @@ func newScheduleRunCommand() *cobra.Command {
 			c.PrintErrln("An earlier message has the same key. This is its ID:")
 			return job.PrintID(c, &out, sent)
 		}
+		if q, err := api.Queue(c.Context(), schedule.Queue); err == nil && q.Edition >= 2 {
+			c.PrintErrln("If the last job was in its backoff, it runs again now.")
+		}
 		return job.PrintSent(c, &out, sent, schedule.Message.IfExists)
 	})
 }
