@@ -16,13 +16,13 @@ import (
 const catchUpTime = 2 * time.Second
 
 // newestEntry returns the entry that a replay in a queue must reach, or nil. A signal can come
-// early, a sleep can be removed without harm, and a step or call stands for its other entries.
+// early, a sleep can be removed without harm, and a call stands for its children.
 // A repeated call keeps its position, so an entry ranks by how many the job had once it was written.
 func newestEntry(entries []StepEntry, queue string) (newest *StepEntry) {
 	highest := 0
 	for i, e := range entries {
 		isOwn := e.SavedIn == "" || e.SavedIn == queue
-		counts := slices.Contains([]StepKind{KindStep, KindCall, KindTimeout, KindStop}, e.Kind)
+		counts := isOption(e) || slices.Contains([]StepKind{KindStep, KindCall, KindTimeout, KindStop}, e.Kind)
 		rank := cmp.Or(e.RepeatedAfter, i+1)
 		if counts && isOwn && e.Voided == nil && rank > highest {
 			newest, highest = &entries[i], rank
@@ -30,6 +30,9 @@ func newestEntry(entries []StepEntry, queue string) (newest *StepEntry) {
 	}
 	return newest
 }
+
+// isOption reports whether an entry is saved before its step begins, whose effect may have happened.
+func isOption(e StepEntry) bool { return e.Kind == KindCompensation || e.Kind == KindCommit }
 
 // reachName notes that the run has asked for a step, wait or call, and returns like reach. A redone
 // one stands for the newest entry, because the job may rightly take another path from there.
@@ -43,6 +46,9 @@ func (f *flow) reachName(kind StepKind, name string) error {
 	case kind == KindStep, kind == KindCall:
 		if f.named[name] != nil {
 			f.passed++
+		}
+		if e := f.unreached; e != nil && isOption(*e) && e.Name == name {
+			return f.reach(e)
 		}
 		return f.reach(f.named[name])
 	}

@@ -45,6 +45,9 @@ func TestChangedCodeHoldsTheJob(t *testing.T) {
 	collectLog(t)
 	for name, test := range map[string]struct{ saved, code, want string }{
 		"renamed step":         {"step:charge", "pay ship", "held []"},
+		"renamed begun step":   {"step:quote compensation:charge", "quote pay ship", "held []"},
+		"step before a commit": {"step:charge commit:ship", "charge pack ship", "held []"},
+		"retried begun step":   {"step:quote compensation:charge", "quote charge ship", "[charge ship]"},
 		"inserted step":        {"step:charge step:pack", "charge check pack", "held []"},
 		"inserted wait":        {"step:charge", "~cool charge", "held []"},
 		"removed newest step":  {"step:charge step:pack sleep:cool signal:paid", "charge ~cool ship", "held []"},

@@ -92,7 +92,7 @@ assert all(test.is_held(*test.replay(handler, test.CHARGE)) for handler in test.
 @pytest.mark.parametrize(
     ("records", "fields"),
     [
-        ([record("sleep", "nap"), record("signal", "early"), record("compensation", "x"), record("commit", "x")], {}),
+        ([record("sleep", "nap"), record("signal", "early")], {}),
         ([record("step", "charge", Voided=LATE)], {}),
         ([record("step", "charge", SavedIn="other")], {}),
         ([CHARGE], {"SystemAttributes": {"DeadLetterQueueSource": "other"}}),
@@ -169,6 +169,14 @@ def test_slow_branch_catches_up(branches, new, monkeypatch):
     assert replay(handler, CHARGE, middleware=(middleware,)) == replay(NEW[new], CHARGE, edition=1) and returns
     monkeypatch.setattr(_change_guard, "_CATCH_UP_SECONDS", 0.1)
     assert is_held(*replay(branches(NEW[new], str), CHARGE))
+
+
+@pytest.mark.parametrize("kind", ["compensation", "commit"])
+def test_step_that_has_begun_with_an_option_must_be_reached(kind):
+    begun = record("step", "quote"), record(kind, "charge")
+    assert is_held(*replay(lambda job: (job.step("quote", str), job.step("pay", str)), *begun))
+    _, events = replay(lambda job: [job.step(name, str) for name in ("quote", "charge", "ship")], *begun)
+    assert events == ["Step charge", "Step ship"]
 
 
 def test_paced_branch_gets_time_while_it_passes_records(monkeypatch):

@@ -17,6 +17,8 @@ const only = (type) => (error) => (error instanceof type ? undefined : Promise.r
 test.for([
   ["a renamed step", pay, [charged], 'step "pay" is new.*the step "charge"'],
   ["a caught error", (job) => pay(job).catch(fail(new GiveUp())), [charged, record("compensation", "charge")], "job.has.*loop"],
+  ["a renamed step that has begun", pay, [record("compensation", "charge")], 'step "pay" is new.*the compensation "charge"'],
+  ["a step before a begun commit", pay, [record("commit", "ship")], 'step "pay" is new.*the commit "ship"'],
   ["a wait", (job) => job.has("charge") && job.wait("w", 1), [charged], 'wait "w" is new'],
   ["a call", (job) => job.call("c", "q", 1), [charged], 'call "c" is new'],
   ["a restart", (job) => job.restart(1), [charged], "job.restart is new"],
@@ -36,6 +38,7 @@ test.for([
   ["a dead letter", { Steps: [charged], attributes: { DeadLetterQueueSource: "other" } }],
   ["a void record of the step", { Steps: [record("step", "pay", { Voided }), charged] }],
   ["a try of the step", { Steps: [charged], Tries: [{ Name: "pay", Count: 1 }] }],
+  ["only a compensation of the step", { Steps: [record("compensation", "pay")] }],
   ["a compensation of the step", { Steps: [record("compensation", "pay"), charged] }],
 ])("with %s, steps begin", async ([, fields], { expect }) => {
   const { writes } = await deliverTo(2, (job) => pay(job).then(() => job.step("ship", nothing)), fields);

@@ -6,7 +6,7 @@ import { holdsChangedCode } from "../edition.js";
 import { Attempt, type Task } from "../engine/attempt.js";
 import { toOutgoing } from "../outgoing.js";
 import type { Pushed, Wait } from "../run-protocol.js";
-import { newestRecord } from "../steps/code-guard.js";
+import { isOptionOf, newestRecord } from "../steps/code-guard.js";
 import type { Observer } from "../steps/flow.js";
 import type { Marks } from "../steps/rollback.js";
 import type { WireEntry } from "../steps/step-entry.js";
@@ -33,7 +33,9 @@ export async function findChangedCode(task: Task, message: Pushed): Promise<stri
   };
   let isReached = false;
   const observer: Observer = {
-    reach: () => {},
+    reach: (name) => {
+      isReached ||= isOptionOf(newest, name);
+    },
     changed: () => {},
     expects: () => false,
     park: () => finishIn(isReached ? 0 : quietMsOfChange(task)),

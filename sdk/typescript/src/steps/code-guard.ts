@@ -8,8 +8,10 @@ import type { WireEntry } from "./step-entry.js";
 /** How long something new waits for the other branches of a replay to pass another record. Nothing shows whether a handler has any. */
 const catchUpMs = 2000;
 
-/** A signal can come early, a sleep may be removed, and a step or call stands for the other kinds. */
-const countedKinds: WireEntry["Kind"][] = ["step", "call", "timeout", "stop"];
+/** These records are saved before their step begins, so its effect may have happened. */
+const optionKinds: WireEntry["Kind"][] = ["compensation", "commit"];
+/** A signal can come early, a sleep may be removed, and a call stands for its children. */
+const countedKinds: WireEntry["Kind"][] = ["step", "call", "timeout", "stop", ...optionKinds];
 const waitKinds: WireEntry["Kind"][] = ["sleep", "signal", "timeout", "stop"];
 
 const remedies =
@@ -29,6 +31,9 @@ export function newestRecord({ Steps = [], SystemAttributes }: Pushed, queue: st
   }
   return newest;
 }
+
+/** Reports whether a record is the compensation or commit of the step or call with this name. */
+export const isOptionOf = (record: WireEntry, name: string): boolean => optionKinds.includes(record.Kind) && record.Name === name;
 
 /** Keeps the new steps, waits, calls and restarts of one run from beginning too early. */
 export class CodeGuard {
@@ -51,11 +56,12 @@ export class CodeGuard {
   }
 
   /** Learns that the handler asks for a step, wait or call. After a redo, it may rightly take another path than that to the record. */
-  enter(name: string): void {
+  enter(noun: string, name: string): void {
     if (!this.#record) return;
     const saved = Date.parse(this.#record.Time);
     const isRedone = ({ Name, Voided }: WireEntry) => Name === name && Voided && Date.parse(Voided) >= saved;
-    if (this.#message.Steps?.some(isRedone)) this.lift();
+    const isRecord = (noun === "step" || noun === "call") && isOptionOf(this.#record, name);
+    if (isRecord || this.#message.Steps?.some(isRedone)) this.lift();
   }
 
   reach(entry: WireEntry): void {

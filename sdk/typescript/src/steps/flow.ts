@@ -282,7 +282,7 @@ export class Flow {
         if (this.#spoil()) throw invalid("It is inside a step, where a replay would skip it. Move it out of the step.");
         if (this.#end || this.#host.job.hasReturned) throw new RunEnded();
         checkStepName(name);
-        this.#guard?.enter(name);
+        this.#guard?.enter(noun, name);
         return await body();
       } catch (error) {
         throw this.#leave(noun, name, error);

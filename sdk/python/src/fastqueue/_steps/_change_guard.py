@@ -17,6 +17,8 @@ from .._endings import Failed, JobCancelled, RunEnded
 
 Entry = dict[str, Any]  # a step record, as in a delivery
 
+_OPTIONS = ("compensation", "commit")  # saved before their step begins, so its effect may have happened
+_WORK = ("step", "call", *_OPTIONS)
 _CATCH_UP_SECONDS = 2
 _POLL_SECONDS = 0.005
 _REMEDIES = (
@@ -46,7 +48,7 @@ def _newest(records: Iterable[Entry], queue: str) -> Entry | None:
     newest, highest = None, 0
     for count, one in enumerate(records, 1):
         is_own = (one.get("SavedIn") or queue) == queue
-        counts = one["Kind"] in ("step", "call", "timeout", "stop") and "Voided" not in one
+        counts = one["Kind"] in (*_WORK, "timeout", "stop") and "Voided" not in one
         rank = one.get("RepeatedAfter", count)
         if is_own and counts and rank > highest:
             newest, highest = one, rank
@@ -86,7 +88,7 @@ class ChangeGuard:
         saved = _moment(self.record or {}, "Time")
         # After an operator's redo, a job may rightly take another path than that to its newest record.
         self._redone = {one["Name"] for one in records if "Voided" in one and _moment(one, "Voided") >= saved}
-        self._known = {one["Name"] for one in records if one["Kind"] in ("step", "call", "compensation", "commit")}
+        self._known = {one["Name"] for one in records if one["Kind"] in _WORK}
         self._flow = flow
         self._passed = 0  # how many of these the replay has asked for
         self._first_new = ""
@@ -100,7 +102,7 @@ class ChangeGuard:
         if self._deferred_in and self._deferred_in is _current_branch():  # it has caught RunEnded
             self._flow.leave()
         self._passed += name in self._known
-        is_record = (self.record["Kind"], self.record["Name"]) == (noun, name)
+        is_record = noun in _WORK and self.record["Kind"] in (noun, *_OPTIONS) and self.record["Name"] == name
         if is_record or name in self._redone:
             self.release()
 

@@ -28,8 +28,9 @@ final class ReplayGuard {
       "Restore the old name, or leave a stub under job.has. Guard a new step so that older jobs"
           + " skip it, and save the order and the condition of a loop in a step.";
 
-  /** Sleeps and signals prove no place in the code, and other records belong to a step or call. */
-  private static final Set<String> LANDMARKS = Set.of("step", "call", "timeout", "stop");
+  /** Sleeps and signals prove no place in the code, and children belong to a call. */
+  private static final Set<String> LANDMARKS =
+      Set.of("step", "call", "compensation", "commit", "timeout", "stop");
 
   private static final Set<String> WORK = Set.of("step", "call", "compensation", "commit");
   private static final long CATCH_UP_SECONDS = 2;

@@ -205,6 +205,24 @@ class ChangedCodeTest extends EditionFixture {
   }
 
   @Test
+  void stepThatIsRenamedBetweenItsTriesHoldsTheJob() {
+    Handler<String, String> handler =
+        (data, job) -> {
+          String name = runs.incrementAndGet() == 1 ? "charge" : "pay";
+          job.step(
+              name,
+              () -> {
+                events.add(name);
+                throw new RetryAfter(Duration.ZERO);
+              },
+              o -> o.onRollback(mails, "refund"));
+          return "done";
+        };
+    assertContains(deathOf(run(handler)), "code_changed: step \"pay\" is new", "\"charge\"");
+    assertEquals(List.of("charge"), events);
+  }
+
+  @Test
   void pacedBranchGetsTimeWhileItPassesRecords() {
     Handler<String, String> handler =
         (data, job) -> {
