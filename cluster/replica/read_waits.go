@@ -23,6 +23,7 @@ type readWaits struct {
 
 	mu      sync.Mutex
 	seconds [readWaitSeconds]secondOfWaits
+	lastEnd time.Time // concurrent reads count only once
 }
 
 type secondOfWaits struct {
@@ -31,9 +32,11 @@ type secondOfWaits struct {
 }
 
 func (w *readWaits) add(took time.Duration) {
-	now := time.Now().Unix()
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	end := time.Now()
+	now := end.Unix()
+	took, w.lastEnd = min(took, end.Sub(w.lastEnd)), end
 	s := &w.seconds[now%readWaitSeconds]
 	if s.second != now {
 		*s = secondOfWaits{second: now}

@@ -35,7 +35,9 @@ func TestReadWaits(t *testing.T) {
 			file := timedFile{sleepyFile{delay: test.read}, &r.readWaits}
 			for began := time.Now(); time.Since(began) < 19900*time.Millisecond; time.Sleep(test.idle) {
 				r.readWaits.batch.Add(1)
-				go func() { _, _ = file.ReadAt(nil, 0) }()
+				for range 3 {
+					go func() { _, _ = file.ReadAt(nil, 0) }()
+				}
 				time.Sleep(test.batch)
 				r.readWaits.batch.Add(1)
 			}
