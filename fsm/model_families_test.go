@@ -154,8 +154,10 @@ func (m *model) canGrow(x *modelMessage, bytes, reserved int) bool {
 
 func (m *model) tell(q *modelQueue, x *modelMessage, r modelReport) {
 	x.open--
-	if x.wait.timedOut && r.reason == "cancelled" {
-		r.reason = "timeout"
+	if r.reason == "cancelled" && (x.wait.timedOut || x.givenUp && q.isEdition2()) {
+		if x.wait.timedOut {
+			r.reason = "timeout"
+		}
 		if c := r.child; m.level >= 5 && r.ranIn != "" && c.began && !c.has(stopEntry) && !c.isSaga() && !x.isSaga() {
 			x.abandonedIn = x.wait.name
 		}

@@ -241,8 +241,15 @@ func (m *model) interruptCall(q *modelQueue, x *modelMessage) {
 		case child.place == "leased" || pauses && child.counted || child.open > 0:
 			m.note("a timeout stops a child that does not run", pauses && w.timedOut)
 			m.note("a prompt stop gives up a running child", !w.timedOut)
+			hadStop := child.stop != nil && !child.givenUp
 			child.givenUp = true
 			m.stop(in, child, reason, by)
+			if hadStop && child.open > 0 && m.stopsPromptly(in, child) {
+				if child.wait.timedOut {
+					child.wait.deadlineMS = m.now
+				}
+				m.hold(in, child, "delayed", 0)
+			}
 		default:
 			m.note("a prompt stop ends the retries of a child", !w.timedOut && len(child.failures) > 0)
 			m.finish(in, child, "cancelled", "")

@@ -89,10 +89,13 @@ func (s *state) tellParent(r *report) {
 		return
 	}
 	m.childReports()
-	if m.timedOut && r.reason == strings.ToLower(cancelled.String()) {
-		r.reason = ChildTimeout
-		if r.abandoned && !m.isSaga() && s.hasLevel(RollbackLevel) {
+	if r.reason == strings.ToLower(cancelled.String()) {
+		hasEndedIt := m.timedOut || m.mustEnd && q.stopsPromptly()
+		if hasEndedIt && r.abandoned && !m.isSaga() && s.hasLevel(RollbackLevel) {
 			m.abandonedIn = m.waitName
+		}
+		if m.timedOut {
+			r.reason = ChildTimeout
 		}
 	}
 	link := s.removeLink(q, &m, r.child)

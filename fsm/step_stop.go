@@ -204,6 +204,10 @@ func (s *state) timeOutChild(q *queue, m *message, text string) {
 		s.finish(q, m, cancelled, "")
 		return
 	}
+	isRepeated := m.stop != noStop && !m.mustEnd
 	m.forbidRetry()
 	s.stopJob(q, m, text)
+	if isRepeated && m.waitsOn == onChildren && s.endsChildren(q, m) { // the first stop has let them retry
+		s.continueCall(q, m.number)
+	}
 }
