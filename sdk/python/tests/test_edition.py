@@ -1,5 +1,6 @@
 """The option edition: how it reaches queues and workers."""
 
+from types import SimpleNamespace
 from unittest import mock
 
 import pytest
@@ -106,3 +107,11 @@ def test_step_that_returns_a_mock_ends(kind):
 
     assert testing.run(pay, None).error is None
     bank.charge.assert_called_once_with(5)
+
+
+def test_model_may_dump_a_dict_with_attributes():
+    class Dotted(dict):
+        __getattr__ = dict.__getitem__
+
+    model = SimpleNamespace(model_dump=lambda **_: Dotted(a=1))
+    assert testing.run(lambda job: job.step("load", lambda: model), None).result == {"a": 1}

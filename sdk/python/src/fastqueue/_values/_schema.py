@@ -3,6 +3,7 @@
 import dataclasses
 import enum
 import json
+import sys
 import types
 import typing
 from collections.abc import Callable, Mapping, Sequence
@@ -180,7 +181,8 @@ def plain_or_id(value: Any) -> Any:
 
 def _dump(model: Any, **options: bool) -> Any:
     dumped = model.model_dump(mode="json", by_alias=True, **options)
-    if hasattr(dumped, "model_dump") and not hasattr(type(dumped), "model_dump"):  # a mock, which would never end
+    mock = sys.modules.get("unittest.mock")
+    if mock and isinstance(dumped, mock.NonCallableMock):  # it would dump another mock, without end
         raise TypeError(f"JSON has no {type(model).__name__}")
     return dumped
 
