@@ -82,7 +82,7 @@ type flow struct {
 	running    int               // steps. Those that wait to save their last failures count as one
 	unfinished []string          // the names of the steps that have no outcome yet
 	unreached  *StepEntry        // the newest entry, while nothing new may begin; otherwise nil
-	passed     int               // entries of steps and calls that the run has asked for
+	passed     int               // entries that the run has asked for
 	early      int               // goroutines in awaitCatchUp
 	left       sync.Cond         // running or early has fallen, or unreached has changed
 	failing    *lastFailures     // nil: no step waits to save its last failure
@@ -146,6 +146,9 @@ func newFlow(d *Delivery) *flow {
 		e := &d.Steps[i]
 		if e.Kind != KindSignal && e.Kind != KindStop {
 			f.entries, f.bytes = f.entries+1, f.bytes+len(e.Name)+len(e.Value)+len(e.Error)
+		}
+		if isOption(*e) && e.Voided == nil && d.output.edition.HoldsChangedCode() {
+			f.names[e.Name] = true // a guard must see each entry that can hold the job
 		}
 		switch {
 		case e.Kind == KindStep, e.Kind == KindCall:

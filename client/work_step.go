@@ -99,6 +99,7 @@ func (d *Delivery) Do(ctx context.Context, name string, run func(context.Context
 // Has reports whether the job has a step, a finished wait, a signal or a call with a name. It keeps a new step away
 // from jobs that are already past its place. Ask for both the new step and the next one:
 // d.Has("discount") || !d.Has("ship"). An early signal counts, so ask for the name of a step if you can.
+// In edition 2, a step with OnRollback or Commit counts as soon as it has begun.
 func (d *Delivery) Has(name string) bool {
 	f := d.flow()
 	f.mu.Lock()

@@ -192,6 +192,20 @@ func TestPatternsAreNotHeld(t *testing.T) {
 	}
 }
 
+func TestHasSeesABegunStepInEdition2(t *testing.T) {
+	for _, saved := range []string{"compensation:charge", "commit:charge"} {
+		var got []bool
+		job := func(_ context.Context, d client.Delivery) error {
+			got = append(got, d.Has("charge"))
+			return errOutage
+		}
+		clienttest.Run(t.Context(), client.Delivery{Steps: entries(saved)}, job)
+		clienttest.Run(t.Context(), client.Delivery{Steps: entries(saved)}, job, inEdition2)
+		clienttest.Run(t.Context(), client.Delivery{Steps: entries(saved + "!")}, job, inEdition2)
+		wantEqual(t, saved, fmt.Sprint(got), "[false true false]")
+	}
+}
+
 func TestPacedBranchGetsTimeWhileItPassesEntries(t *testing.T) {
 	for pause, wantHeld := range map[time.Duration]bool{1500 * time.Millisecond: false, 5 * time.Second: true} {
 		synctest.Test(t, func(t *testing.T) {

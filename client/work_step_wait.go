@@ -70,6 +70,7 @@ func (f *flow) wait(ctx context.Context, kind StepKind, names []string, delay *t
 		oldest = min(oldest, f.stopIndex)
 	}
 	if e := f.takeAt(oldest); e != nil {
+		f.passed++
 		if e.Kind == KindStop {
 			return nil, f.stoppedBy(e)
 		}

@@ -179,16 +179,29 @@ def test_step_that_has_begun_with_an_option_must_be_reached(kind):
     assert events == ["Step charge", "Step ship"]
 
 
-def test_paced_branch_gets_time_while_it_passes_records(monkeypatch):
+@pytest.mark.parametrize("kind", ["compensation", "commit"])
+def test_guards_see_a_step_that_has_begun_with_an_option(kind):
+    def handle(job):
+        if job.has("discount") or not job.has("charge"):
+            job.step("discount", str)
+        job.step("charge" if job.has("charge") else "pay", str)
+
+    assert replay(handle, record(kind, "charge"))[1] == ["Step charge"]
+    assert replay(handle, record(kind, "charge"), edition=1)[1] == ["Step discount", "Step pay"]
+
+
+@pytest.mark.parametrize("kind", ["step", "sleep"])
+def test_paced_branch_gets_time_while_it_passes_records(kind, monkeypatch):
     def paced(job):
         for page in "abcd":
             now[0] += 1.5
             time.sleep(0.03)
-            job.step(page, str)
+            job.step(page, str) if kind == "step" else job.wait(page, 1)
+        job.step("charge", str)
 
     now = [0.0]
     monkeypatch.setattr(_change_guard, "time", SimpleNamespace(monotonic=lambda: now[0], sleep=time.sleep))
-    _, events = replay(in_threads(NEW["step"], paced), *(record("step", page) for page in "abcd"))
+    _, events = replay(in_threads(NEW["step"], paced), *(record(kind, page) for page in "abcd"), CHARGE)
     assert events == ["Try 1", "Step pay"]
 
 

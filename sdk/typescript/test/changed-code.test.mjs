@@ -65,6 +65,12 @@ test("a new step waits for a slow branch, and a later wait does not overtake it"
   expect([writes[0].Step.Name, Wait.Name]).toEqual(["pay", "answer"]);
 });
 
+test.for(["compensation", "commit"])("in edition 2, job.has sees a step that has only saved its %s", async (Kind, { expect }) => {
+  const rename = (job) => job.step(job.has("charge") ? "charge" : "pay", nothing);
+  const firstStep = async (edition) => (await deliverTo(edition, rename, { Steps: [record(Kind, "charge")] })).writes[0].Step.Name;
+  expect([await firstStep(1), await firstStep(2)]).toEqual(["pay", "charge"]);
+});
+
 test("a paced branch gets time while it passes records", async ({ expect }) => {
   const pages = Array.from({ length: 8 }, (_, i) => `page-${i}`);
   const paced = async (job) => {

@@ -483,6 +483,7 @@ class Job(Generic[In]):
 
         It keeps a new step away from jobs that are already past its place. Ask for both the new step
         and the next one: if job.has("discount") or not job.has("ship").
+        In edition 2, a step with on_rollback or commit counts as soon as it has begun.
         """
         return name in self._steps().names
 

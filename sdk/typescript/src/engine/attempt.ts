@@ -233,6 +233,7 @@ export class Attempt implements DurableJob {
       isInBatch: Boolean(this.#task.app?.batchHandler),
       observer: this.#task.observer,
       guardsCode: this.#guardsCode,
+      holdsChangedCode: holdsChangedCode(this.#task),
       message: this.#message,
       payload: this.#task.payload,
       trace: this.#trace,

@@ -48,7 +48,8 @@ export class Entries {
   #count = 0;
   #bytes = 0;
 
-  constructor({ Steps: entries = [], Workflow, SystemAttributes }: Pushed) {
+  /** With `namesBegunSteps`, `names` also has the steps that have only saved an option, so that a guard sees what can hold the job. */
+  constructor({ Steps: entries = [], Workflow, SystemAttributes }: Pushed, namesBegunSteps = false) {
     const hasMoreRoom = Workflow !== undefined && SystemAttributes.DeadLetterQueueSource;
     this.#limits = hasMoreRoom ? deadLetterLimits : usualLimits;
     this.#all = entries;
@@ -59,7 +60,10 @@ export class Entries {
         this.#count++;
         this.#bytes += sizeOf(entry);
       }
-      if (Kind === "compensation" || Kind === "commit") continue;
+      if (Kind === "compensation" || Kind === "commit") {
+        if (namesBegunSteps && !Voided) this.names.add(Name);
+        continue;
+      }
       if (!Voided && Kind !== "child" && entry.Ends !== "restart") this.names.add(Name);
       if (Kind === "step" || Kind === "call") {
         if (!this.#named.has(Name)) this.#named.set(Name, entry);

@@ -46,6 +46,8 @@ export interface Host extends StepHost {
   observer: Observer | undefined;
   isInBatch: boolean;
   guardsCode: boolean;
+  /** The rule of the edition. A check guards the code without it, too. */
+  holdsChangedCode: boolean;
   origin: Origin | undefined;
   report: Report;
   payload: Pick<Codec, "encode" | "withoutSchema">;
@@ -91,7 +93,7 @@ export class Flow {
   constructor(host: Host) {
     this.#host = host;
     this.#failLater = { origin: host.origin, fail: (error) => (this.#mistake ??= { error }) };
-    this.#entries = new Entries(host.message);
+    this.#entries = new Entries(host.message, host.holdsChangedCode);
     this.rollback = new Rollback(this.#entries, host.message.Steps);
     this.#order = new ReplayOrder(host.message.Steps);
     this.#guard = host.guardsCode ? new CodeGuard(host.message, host.job.queue) : undefined;

@@ -149,6 +149,7 @@ export interface Steps {
   /**
    * Reports whether the job has a step, a finished wait, a signal or a call with the name. It keeps a new step away from
    * jobs that are already past its place. An early signal counts, so ask for the name of a step if you can.
+   * In edition 2, a step with `onRollback` or `commit` counts as soon as it has begun.
    */
   has(name: string): boolean;
 }

@@ -90,7 +90,7 @@ class ChangeGuard:
         self._redone = {one["Name"] for one in records if "Voided" in one and _moment(one, "Voided") >= saved}
         self._known = {one["Name"] for one in records if one["Kind"] in _WORK}
         self._flow = flow
-        self._passed = 0  # how many of these the replay has asked for
+        self._passed = 0  # how many records the replay has asked for
         self._first_new = ""
         self._deferred: object = None  # the outcome of the first early wait
         self._deferred_in: object = None  # the branch
@@ -108,6 +108,7 @@ class ChangeGuard:
 
     def take(self, end: Entry) -> None:
         """Learns that a wait, call or restart has found its end."""
+        self._passed += 1
         if end is self.record:
             self.release()
 

@@ -133,6 +133,8 @@ class Flow:
         self.note_failure(entry)
         if kind in ("compensation", "commit"):
             self.rollback.note(name, kind == "compensation", kind == "commit")
+            if self.job._edition.holds_changed_code:  # a guard must see each record that can hold the job
+                self.names.add(name)
             return
         if kind == "child":
             self.children[name].append(entry)

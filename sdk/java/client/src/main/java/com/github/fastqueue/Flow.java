@@ -128,6 +128,9 @@ final class Flow {
       case "commit" -> rollback.commit = name;
       default -> names.add(name);
     }
+    if (!kind.equals("child") && job.edition.holdsChangedCode()) {
+      names.add(name); // a guard must see each record that can hold the job
+    }
   }
 
   <T> T locked(Supplier<T> action) {

@@ -505,7 +505,8 @@ public final class Job {
 
   /**
    * Reports whether the job has a step, a finished wait, a call or a signal with a name. It keeps a
-   * new step away from jobs that are already past its place.
+   * new step away from jobs that are already past its place. In edition 2, a step with onRollback
+   * or commit counts as soon as it has begun.
    */
   public boolean has(String name) {
     return flow().has(name);

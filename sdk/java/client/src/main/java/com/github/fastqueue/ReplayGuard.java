@@ -39,7 +39,7 @@ final class ReplayGuard {
   private final List<Fields> entries;
   private final Fields newest; // null if there is nothing to reach
   private boolean hasEnteredRedone;
-  private int passed; // steps and calls with a record that the handler has asked for
+  private int passed; // steps, waits and calls with a record that the handler has asked for
 
   ReplayGuard(Flow flow, Job job, List<Fields> entries) {
     this.flow = flow;
@@ -55,7 +55,7 @@ final class ReplayGuard {
   void enter(String name) {
     if (isBehind()) {
       hasEnteredRedone = isRedone(name);
-      passed += hasBegun(name) ? 1 : 0;
+      passed += entries.stream().anyMatch(one -> one.text("Name").equals(name)) ? 1 : 0;
     }
   }
 

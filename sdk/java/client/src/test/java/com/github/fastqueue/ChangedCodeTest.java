@@ -209,6 +209,7 @@ class ChangedCodeTest extends EditionFixture {
     Handler<String, String> handler =
         (data, job) -> {
           String name = runs.incrementAndGet() == 1 ? "charge" : "pay";
+          assertEquals(runs.get() > 1, job.has("charge"));
           job.step(
               name,
               () -> {
