@@ -138,7 +138,11 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x, ending *modelMessa
 			return i, &fsmpb.Error{Code: code}
 		}
 		asked := f.Message.IfExists
-		if waiter := to.successorOf(x); (x.replacedBy != 0 || waiter != nil) && isReplacement(f.Message) {
+		var waiter *modelMessage
+		if to == q {
+			waiter = q.successorOf(x)
+		}
+		if (x.replacedBy != 0 || waiter != nil) && isReplacement(f.Message) {
 			if newer := m.openWith(to, to.keyOf(f.Message), x); newer != nil && (newer == waiter || waiter == nil && newer.number == x.replacedBy) {
 				f.Message.IfExists = fsmpb.IfExists_IGNORE
 			}
