@@ -243,11 +243,12 @@ func (c *comparison) blockSchedule(t *rapid.T) {
 			c.add(s.now, []*fsmpb.Command{run})
 		}
 		if x := c.model.queues[queue].all(); len(x) > 0 && x[0].place == "ready" {
+			number := x[0].number // the next command can clear the slice
 			if rarely(t, "step", 4) {
-				c.save(t, x[0].number, &fsmpb.Step{Name: "x"})
+				c.save(t, number, &fsmpb.Step{Name: "x"})
 			}
 			delay := one(t, "delay", []*uint32{nil, nil, new(uint32(5))})
-			c.work(t, x[0].number, &fsmpb.MessageReturn{Error: "down", DelayS: delay})
+			c.work(t, number, &fsmpb.MessageReturn{Error: "down", DelayS: delay})
 		}
 	}
 	c.check(t)
