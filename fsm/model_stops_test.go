@@ -37,7 +37,7 @@ func (x *modelMessage) deadlineMS() int64 { return cmp.Or(x.wait, &modelWait{}).
 
 // stopMessage applies the request of a client, and reports whether it has succeeded.
 func (m *model) stopMessage(by *modelCaller, named *modelQueue, c *fsmpb.SignalMessage) (*fsmpb.Result, bool) {
-	if len(c.Value) > 256 {
+	if len(c.Value) > 256 || c.Job.GetNumber() == 0 && c.Job.GetKey() == "" {
 		return coded(CodeInvalid), false
 	}
 	if err := by.lacks(fsmpb.Verb_MANAGE, c.Queue); err != nil && c.Force {
