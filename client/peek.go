@@ -26,6 +26,8 @@ type Filter struct {
 	SentAfter   time.Time            `json:"SentAfter,omitzero"`      // likewise; needs a cluster of version 0.4
 	Set         string               `json:"Set,omitzero"`            // name of the set that counts the job
 	WaitName    string               `json:"WaitName,omitzero"`       // name of the wait, signal or call that the job waits for; needs version 0.4
+	SinceBefore time.Time            `json:"SinceBefore,omitzero"`    // time at which it entered its state, as in Peeked.Since; needs version 0.7
+	SinceAfter  time.Time            `json:"SinceAfter,omitzero"`     // likewise
 }
 
 // Peeked is a message that was read without receiving it.

@@ -45,7 +45,12 @@ func (q *modelQueue) peek(f *fsmpb.MessageFilter, set uint64) (numbers []uint64)
 			reason = x.failures[n-1].Error
 		}
 		inSet := (f.Set == "" || f.Set == x.set) && (f.OpenIn == 0 || x.member != nil && x.member.Id == f.OpenIn && x.inSet() == "open")
-		if inSet && (set == 0 || set == x.setID) && (f.Worker == "" || f.Worker == x.worker) && (f.Group == "" || f.Group == x.group) &&
+		since := cmp.Or(x.sinceMS, x.sentMS)
+		if x.place == "leased" {
+			since = x.receivedMS
+		}
+		isInTime := since >= f.SinceAfterMs && (f.SinceBeforeMs == 0 || since < f.SinceBeforeMs)
+		if inSet && isInTime && (set == 0 || set == x.setID) && (f.Worker == "" || f.Worker == x.worker) && (f.Group == "" || f.Group == x.group) &&
 			strings.HasPrefix(reason, f.Error) && x.attempts >= f.MinAttempts && (f.SentBeforeMs == 0 || x.sentMS < f.SentBeforeMs) &&
 			x.sentMS >= f.SentAfterMs && (f.WaitName == "" || x.wait.isFor(f.WaitName)) {
 			numbers = append(numbers, x.number)
@@ -105,6 +110,10 @@ func (m *model) wantPeek(t *rapid.T, f *FSM) {
 	}
 	if m.level >= 3 && draw(t, "new", 0, 3) == 0 {
 		filter.SentAfterMs = one(t, "as new as", append(slices.Clone(q.messages), &modelMessage{sentMS: m.now})).sentMS
+	}
+	if m.level >= 6 && draw(t, "entered", 0, 2) == 0 {
+		limit := one(t, "side", []*int64{&filter.SinceBeforeMs, &filter.SinceAfterMs})
+		*limit = one(t, "with", append(slices.Clone(q.all()), &modelMessage{sinceMS: m.now})).sinceMS
 	}
 	if q.waiting() > 0 && rapid.Bool().Draw(t, "waiting") {
 		filter = &fsmpb.MessageFilter{WaitName: one(t, "for", []string{"x", "y"})}

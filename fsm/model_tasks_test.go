@@ -279,6 +279,9 @@ func (s *speaker) newTask(t *rapid.T, queue string) *fsmpb.CreateTask {
 	if s.atLevel3(t, "only new ones", 5) {
 		c.Filter.SentAfterMs = s.now - int64(draw(t, "age", 0, 10_000))
 	}
+	if s.model.level >= 6 && rarely(t, "only those that are in their state already", 5) {
+		c.Filter.SinceBeforeMs = s.now - int64(draw(t, "for", 0, 10_000))
+	}
 	if draw(t, "with limits", 0, 2) == 0 {
 		c.PerSecond, c.Max = one(t, "rate", []uint32{0, 1, 3}), uint64(draw(t, "max", 0, 5))
 	}

@@ -181,7 +181,33 @@ func (p *page) attempted(number uint64) (m message, failures []*fsmpb.Failure, o
 	if m.failed {
 		failures = get(p.v, store.FailuresKey(p.queue.Id, number), &fsmpb.Failures{}).GetFailures()
 	}
-	return m, failures, FailuresMatch(failures, f.GetError(), p.discards)
+	return m, failures, FailuresMatch(failures, f.GetError(), p.discards) && p.hasEnteredInTime(&m)
+}
+
+// LimitsSince reports whether a filter asks when a message has entered its state.
+func LimitsSince(f *fsmpb.MessageFilter) bool {
+	return f.GetSinceBeforeMs() != 0 || f.GetSinceAfterMs() != 0
+}
+
+func (p *page) hasEnteredInTime(m *message) bool {
+	f := p.query.Filter
+	if !LimitsSince(f) {
+		return true
+	}
+	since := m.enteredMS()
+	if since == 0 {
+		since = p.v.Message(p.queue.Id, m.number).GetSentMs()
+	}
+	return since >= f.SinceAfterMs && (f.SinceBeforeMs == 0 || since < f.SinceBeforeMs)
+}
+
+// enteredMS returns when a message has entered its state, or 0 if it is ready since its send. Renewing
+// a lease does not count.
+func (m *message) enteredMS() int64 {
+	if m.state == leased {
+		return m.received
+	}
+	return m.since
 }
 
 // matches reports whether the part of a message that never changes matches the filter.
@@ -220,7 +246,7 @@ func (v *View) peeked(q *fsmpb.Queue, m *message, content *fsmpb.Message, failur
 		m.extras = extrasOf(content)
 	}
 	p := &fsmpb.PeekedMessage{
-		Number: m.number, Message: content, State: m.state, SinceMs: m.since, Attempts: m.attempts, Failures: failures, Source: m.source,
+		Number: m.number, Message: content, State: m.state, Attempts: m.attempts, Failures: failures, Source: m.source,
 		KeepS: keepOf(q, m), WaitsFor: m.waitsFor, ReplacedBy: m.replacedBy, Waiting: m.waiting(), StepCount: uint32(m.entries),
 		Stop: m.shownStop(), Restarts: m.restarts, Rollback: m.shownRollback(),
 	}
@@ -235,7 +261,7 @@ func (v *View) peeked(q *fsmpb.Queue, m *message, content *fsmpb.Message, failur
 		}
 	case leased:
 		p.UntilMs, p.Worker = m.at, m.worker
-		if p.SinceMs = m.received; m.since > m.received {
+		if m.since > m.received {
 			p.RenewedMs = m.since
 		}
 	case done, cancelled, expired:
@@ -245,9 +271,7 @@ func (v *View) peeked(q *fsmpb.Queue, m *message, content *fsmpb.Message, failur
 			p.Result = string(result)
 		}
 	}
-	if p.SinceMs == 0 {
-		p.SinceMs = content.SentMs // ready since then
-	}
+	p.SinceMs = cmp.Or(m.enteredMS(), content.SentMs)
 	return p
 }
 

@@ -92,6 +92,12 @@ func (s *scenario) filter(a arguments) *fsmpb.MessageFilter {
 	if age := s.seconds(a, "newer"); age != nil {
 		f.SentAfterMs = s.now - int64(*age)*1000
 	}
+	if age := s.seconds(a, "since-before"); age != nil {
+		f.SinceBeforeMs = s.now - int64(*age)*1000
+	}
+	if age := s.seconds(a, "since-after"); age != nil {
+		f.SinceAfterMs = s.now - int64(*age)*1000
+	}
 	return f
 }
 

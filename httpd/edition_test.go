@@ -185,6 +185,8 @@ func TestFieldsOfEditionsWaitForTheirLevel(t *testing.T) {
 		c.byReceipt("ReturnMessage", `"Dead":true,"Technical":true`),
 		c.byID("StopMessage", `"BeforeCommit":true`),
 		c.work("StopMessage", `"Filter":{"State":"any"}`),
+		c.work("PeekMessage", `"Filter":{"SinceAfter":"2027-01-01T00:00:00Z"}`),
+		c.work("DeleteMessage", `"Filter":{"SinceBefore":"2027-01-01T00:00:00Z"}`),
 	} {
 		c.expectError(r, 409, "upgrade_unfinished")
 	}

@@ -147,6 +147,19 @@ func TestFilterBySentAfter(t *testing.T) {
 	a.shows(a.do("GET", "/v1/tasks", ""), `{"tasks":[{"filter":{"SentAfter":"2027-01-15T08:01:00Z"}}]}`)
 }
 
+func TestFilterBySince(t *testing.T) {
+	a := newQueueAPI(t, "")
+	id, receipt := a.startJob("q", "")
+	a.pass(10 * time.Second)
+	a.shows(a.action("q", "ReturnMessage", `"ReceiptHandle":%q,"Dead":true`, receipt), `{}`)
+	const death = `"2027-01-15T08:00:10Z"`
+	a.showsJob(a.action("q", "PeekMessage", `"Filter":{"SinceAfter":`+death+`}`), `"MessageId":"`+id+`"`)
+	a.shows(a.action("q", "PeekMessage", `"Filter":{"SinceBefore":`+death+`}`), `{"Messages":[]}`)
+	a.rejectsWith(a.action("q", "PeekMessage", `"Filter":{"SinceBefore":"1h"}`), 400, fsm.CodeInvalid, "Filter.SinceBefore must be a time")
+	a.shows(a.action("q", "DeleteMessage", `"Filter":{"SinceBefore":`+death+`}`), `{}`)
+	a.shows(a.do("GET", "/v1/tasks", ""), `{"tasks":[{"filter":{"SinceBefore":`+death+`}}]}`)
+}
+
 func TestFindJobs(t *testing.T) {
 	a := newQueueAPI(t, "")
 	a.must("POST", "/v1/queues", `{"name":"r","fifo":true,"deduplicate_per_group":true}`)

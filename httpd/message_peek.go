@@ -113,6 +113,8 @@ func findOf(p parameters) (*fsmpb.FindJobs, error) {
 // levelOfPeek returns the level from which every leader knows all fields of a query. An older one would ignore them.
 func levelOfPeek(q *fsmpb.PeekMessages) uint32 {
 	switch f := q.GetFilter(); {
+	case fsm.LimitsSince(f):
+		return fsm.RepairLevel
 	case q.GetEnded(), f.GetSentAfterMs() != 0, f.GetWaitName() != "":
 		return fsm.JobsLevel
 	case f.GetSet() != "", f.GetState() > fsmpb.MessageState_DEAD:

@@ -126,11 +126,11 @@ func TestUnclearPeeksAndNamesAreRejected(t *testing.T) {
 	id := "MessageId must be the ID of a message, such as 00000000-0000-0000-0000-00000000002f or 2f."
 	for request, want := range map[string]string{
 		`PeekMessage"`:                                                                   `Filter must be given, or the MessageId or MessageDeduplicationId of one message. {"State": "any"} selects all messages.`,
-		`PeekMessage","Filter":{}`:                                                       `Filter must have a condition: State, MessageGroupId, Worker, Error, Attributes, Text, MinAttempts, SentBefore, SentAfter, Set, WaitName. {"State": "any"} selects all messages.`,
-		`PeekMessage","Filter":{"Attributes":{}}`:                                        `Filter must have a condition: State, MessageGroupId, Worker, Error, Attributes, Text, MinAttempts, SentBefore, SentAfter, Set, WaitName. {"State": "any"} selects all messages.`,
+		`PeekMessage","Filter":{}`:                                                       `Filter must have a condition: State, MessageGroupId, Worker, Error, Attributes, Text, MinAttempts, SentBefore, SentAfter, Set, WaitName, SinceBefore, SinceAfter. {"State": "any"} selects all messages.`,
+		`PeekMessage","Filter":{"Attributes":{}}`:                                        `Filter must have a condition: State, MessageGroupId, Worker, Error, Attributes, Text, MinAttempts, SentBefore, SentAfter, Set, WaitName, SinceBefore, SinceAfter. {"State": "any"} selects all messages.`,
 		`PeekMessage","Filter":{"Error":""}`:                                             "Filter.Error must be a string that is not empty.",
 		`PeekMessage","Filter":{"State":"visible"}`:                                      "Filter.State must be ready, delayed, leased, dead, done, cancelled, expired, finished or any.",
-		`PeekMessage","Filter":{"Colour":"red"}`:                                         "Filter.Colour is not a field of this request. Allowed fields: State, MessageGroupId, Worker, Error, Attributes, Text, MinAttempts, SentBefore, SentAfter, Set, WaitName.",
+		`PeekMessage","Filter":{"Colour":"red"}`:                                         "Filter.Colour is not a field of this request. Allowed fields: State, MessageGroupId, Worker, Error, Attributes, Text, MinAttempts, SentBefore, SentAfter, Set, WaitName, SinceBefore, SinceAfter.",
 		`PeekMessage","Filter":{"MinAttempts":0}`:                                        "Filter.MinAttempts must be a whole number from 1 to 2147483647.",
 		`PeekMessage","Filter":{"SentBefore":"1h"}`:                                      "Filter.SentBefore must be a time such as 2026-12-17T03:15:00Z.",
 		`PeekMessage","Filter":{"Text":"` + "\xff" + `"}`:                                "The body must be text in UTF-8, but byte 42 is not. Save text as UTF-8, and send binary data in base64.",

@@ -4081,6 +4081,8 @@ components:
             The set that the job has joined. If no set has the name, the members of deleted sets with that
             name match.
         WaitName: {type: string, minLength: 1, description: 'The name of the sleep, signal or call for which the job waits.'}
+        SinceBefore: {type: string, format: date-time, description: 'The message has entered its state before this time, as `Since` shows. Needs level 6.'}
+        SinceAfter: {type: string, format: date-time, description: The message has entered its state at this time or later. Needs level 6.}
     StartedTask:
       type: object
       required: [TaskId]

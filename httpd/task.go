@@ -79,6 +79,8 @@ type filterView struct {
 	SentAfter   *wire.Timestamp `json:"SentAfter,omitempty"`
 	Set         string          `json:"Set,omitempty"`
 	WaitName    string          `json:"WaitName,omitempty"`
+	SinceBefore *wire.Timestamp `json:"SinceBefore,omitempty"`
+	SinceAfter  *wire.Timestamp `json:"SinceAfter,omitempty"`
 }
 
 func viewOfTask(t *fsmpb.Task) taskView {
@@ -93,6 +95,7 @@ func viewOfTask(t *fsmpb.Task) taskView {
 		State: wire.AnyState, Group: f.GetGroup(), Worker: f.GetWorker(), Error: f.GetError(), Attributes: f.GetAttributes(), Text: f.GetText(),
 		MinAttempts: f.GetMinAttempts(), SentBefore: wire.TimestampOrNull(f.GetSentBeforeMs()), Set: f.GetSet(),
 		SentAfter: wire.TimestampOrNull(f.GetSentAfterMs()), WaitName: f.GetWaitName(),
+		SinceBefore: wire.TimestampOrNull(f.GetSinceBeforeMs()), SinceAfter: wire.TimestampOrNull(f.GetSinceAfterMs()),
 	}
 	if f != nil && f.State != nil {
 		filter.State = wire.StateName(f.GetState())

@@ -4203,19 +4203,22 @@ func (x *FoundJobs) GetNext() string {
 
 // MessageFilter has the conditions that a message must meet. Empty fields are no conditions.
 type MessageFilter struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	State         *MessageState          `protobuf:"varint,1,opt,name=state,proto3,enum=fastqueue.fsm.MessageState,oneof" json:"state,omitempty"`
-	Worker        string                 `protobuf:"bytes,2,opt,name=worker,proto3" json:"worker,omitempty"`         // received the message last
-	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`           // prefix of the newest failure
-	Attributes    []*Attribute           `protobuf:"bytes,4,rep,name=attributes,proto3" json:"attributes,omitempty"` // without data_type: any type matches
-	Text          string                 `protobuf:"bytes,5,opt,name=text,proto3" json:"text,omitempty"`             // part of the body
-	MinAttempts   uint32                 `protobuf:"varint,6,opt,name=min_attempts,json=minAttempts,proto3" json:"min_attempts,omitempty"`
-	SentBeforeMs  int64                  `protobuf:"varint,7,opt,name=sent_before_ms,json=sentBeforeMs,proto3" json:"sent_before_ms,omitempty"`
-	Group         string                 `protobuf:"bytes,8,opt,name=group,proto3" json:"group,omitempty"`
-	Set           string                 `protobuf:"bytes,9,opt,name=set,proto3" json:"set,omitempty"`                                        // name of the set that the message has joined
-	OpenIn        uint64                 `protobuf:"varint,10,opt,name=open_in,json=openIn,proto3" json:"open_in,omitempty"`                  // Set.id of the set of which it is an open member
-	SentAfterMs   int64                  `protobuf:"varint,11,opt,name=sent_after_ms,json=sentAfterMs,proto3" json:"sent_after_ms,omitempty"` // includes this time
-	WaitName      string                 `protobuf:"bytes,12,opt,name=wait_name,json=waitName,proto3" json:"wait_name,omitempty"`             // of the time, the signal or the call for which the job waits
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	State        *MessageState          `protobuf:"varint,1,opt,name=state,proto3,enum=fastqueue.fsm.MessageState,oneof" json:"state,omitempty"`
+	Worker       string                 `protobuf:"bytes,2,opt,name=worker,proto3" json:"worker,omitempty"`         // received the message last
+	Error        string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`           // prefix of the newest failure
+	Attributes   []*Attribute           `protobuf:"bytes,4,rep,name=attributes,proto3" json:"attributes,omitempty"` // without data_type: any type matches
+	Text         string                 `protobuf:"bytes,5,opt,name=text,proto3" json:"text,omitempty"`             // part of the body
+	MinAttempts  uint32                 `protobuf:"varint,6,opt,name=min_attempts,json=minAttempts,proto3" json:"min_attempts,omitempty"`
+	SentBeforeMs int64                  `protobuf:"varint,7,opt,name=sent_before_ms,json=sentBeforeMs,proto3" json:"sent_before_ms,omitempty"`
+	Group        string                 `protobuf:"bytes,8,opt,name=group,proto3" json:"group,omitempty"`
+	Set          string                 `protobuf:"bytes,9,opt,name=set,proto3" json:"set,omitempty"`                                        // name of the set that the message has joined
+	OpenIn       uint64                 `protobuf:"varint,10,opt,name=open_in,json=openIn,proto3" json:"open_in,omitempty"`                  // Set.id of the set of which it is an open member
+	SentAfterMs  int64                  `protobuf:"varint,11,opt,name=sent_after_ms,json=sentAfterMs,proto3" json:"sent_after_ms,omitempty"` // includes this time
+	WaitName     string                 `protobuf:"bytes,12,opt,name=wait_name,json=waitName,proto3" json:"wait_name,omitempty"`             // of the time, the signal or the call for which the job waits
+	// These limit PeekedMessage.since_ms, as the times of the send do.
+	SinceBeforeMs int64 `protobuf:"varint,13,opt,name=since_before_ms,json=sinceBeforeMs,proto3" json:"since_before_ms,omitempty"`
+	SinceAfterMs  int64 `protobuf:"varint,14,opt,name=since_after_ms,json=sinceAfterMs,proto3" json:"since_after_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4332,6 +4335,20 @@ func (x *MessageFilter) GetWaitName() string {
 		return x.WaitName
 	}
 	return ""
+}
+
+func (x *MessageFilter) GetSinceBeforeMs() int64 {
+	if x != nil {
+		return x.SinceBeforeMs
+	}
+	return 0
+}
+
+func (x *MessageFilter) GetSinceAfterMs() int64 {
+	if x != nil {
+		return x.SinceAfterMs
+	}
+	return 0
 }
 
 // PeekPosition is the position of a message in the order in which queries return them.
@@ -8301,7 +8318,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05after\x18\x04 \x01(\tR\x05after\"W\n" +
 	"\tFoundJobs\x126\n" +
 	"\x04jobs\x18\x01 \x03(\v2\".fastqueue.fsm.admin.PeekedMessageR\x04jobs\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xb0\x03\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\x8a\x04\n" +
 	"\rMessageFilter\x126\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateH\x00R\x05state\x88\x01\x01\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\tR\x06worker\x12\x14\n" +
@@ -8317,7 +8334,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\aopen_in\x18\n" +
 	" \x01(\x04B\x04\x88\xb5\x18\x02R\x06openIn\x12(\n" +
 	"\rsent_after_ms\x18\v \x01(\x03B\x04\x88\xb5\x18\x03R\vsentAfterMs\x12!\n" +
-	"\twait_name\x18\f \x01(\tB\x04\x88\xb5\x18\x03R\bwaitNameB\b\n" +
+	"\twait_name\x18\f \x01(\tB\x04\x88\xb5\x18\x03R\bwaitName\x12,\n" +
+	"\x0fsince_before_ms\x18\r \x01(\x03B\x04\x88\xb5\x18\x06R\rsinceBeforeMs\x12*\n" +
+	"\x0esince_after_ms\x18\x0e \x01(\x03B\x04\x88\xb5\x18\x06R\fsinceAfterMsB\b\n" +
 	"\x06_state\"\xc1\x01\n" +
 	"\fPeekPosition\x121\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateR\x05state\x12\x13\n" +

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"math"
 	"reflect"
 	"slices"
@@ -30,6 +31,8 @@ type MessageFilter struct {
 	SentAfter   *string          `json:"SentAfter"`
 	Set         *string          `json:"Set"`
 	WaitName    *string          `json:"WaitName"`
+	SinceBefore *string          `json:"SinceBefore"`
+	SinceAfter  *string          `json:"SinceAfter"`
 }
 
 // UnmarshalJSONFrom implements json.UnmarshalerFrom. It rejects unknown fields also in requests that ignore others, because a
@@ -61,7 +64,8 @@ func (f *MessageFilter) encode() (*fsmpb.MessageFilter, error) {
 		{"Error", (*string)(f.Error), &out.Error}, {"Text", f.Text, &out.Text}, {"Set", f.Set, &out.Set},
 		{"WaitName", f.WaitName, &out.WaitName},
 	}
-	empty := f.State == nil && len(f.Attributes) == 0 && !f.MinAttempts.Given && f.SentBefore == nil && f.SentAfter == nil
+	empty := f.State == nil && len(f.Attributes) == 0 && !f.MinAttempts.Given &&
+		cmp.Or(f.SentBefore, f.SentAfter, f.SinceBefore, f.SinceAfter) == nil
 	for _, t := range texts {
 		if t.value == nil {
 			continue
@@ -85,11 +89,12 @@ func (f *MessageFilter) encode() (*fsmpb.MessageFilter, error) {
 		return nil, err
 	}
 	out.MinAttempts = uint32(attempts)
-	if out.SentBeforeMs, err = timeOfFilter("SentBefore", f.SentBefore); err != nil {
-		return nil, err
-	}
-	out.SentAfterMs, err = timeOfFilter("SentAfter", f.SentAfter)
-	return out, err
+	var errs [4]error
+	out.SentBeforeMs, errs[0] = timeOfFilter("SentBefore", f.SentBefore)
+	out.SentAfterMs, errs[1] = timeOfFilter("SentAfter", f.SentAfter)
+	out.SinceBeforeMs, errs[2] = timeOfFilter("SinceBefore", f.SinceBefore)
+	out.SinceAfterMs, errs[3] = timeOfFilter("SinceAfter", f.SinceAfter)
+	return out, cmp.Or(errs[:]...)
 }
 
 // timeOfFilter returns a time in ms, or 0 if it is not given.
