@@ -40,6 +40,11 @@ func (f fieldTest) jobsOfAGroup() {
 	f.out("send", "mails", "d", "--group", "shop", "--create")
 	f.wantSaid(find, "group", "dead", "leased", "delayed", "mails", "ready")
 	f.wantFailure(cli.ExitNotFound, "no unfinished job", "find", "--group", "sho")
+	f.out("delete", f.name, f.sendKept("e", "--group", "erased"))
+	_, said, err := typed(f.T, "", "find", "--group", "erased")
+	if wantError(f.T, err, cli.ExitNotFound, "no unfinished job"); !strings.Contains(said, "--state finished\" for: "+f.name) {
+		f.Errorf("the payload is kept, but find says %q", said)
+	}
 	f.wantFailure(cli.ExitUsage, "--group", "find")
 	f.wantFailure(cli.ExitUsage, "printable", "find", "--group", "a\n")
 

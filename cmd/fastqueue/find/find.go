@@ -30,7 +30,8 @@ func NewCommand() *cobra.Command {
 A key finds at most one job in each queue, also one that is dead or kept after its end. It must match exactly. A text such as 4711
 can be a key and an ID, so the command looks for both. The exit code is 3 if it finds nothing.
 
-With only --group, list the unfinished jobs of that group. This search is bounded, and says when it is incomplete.
+With only --group, list the unfinished jobs of that group, and name the queues that keep finished ones. This search is bounded,
+and says when it is incomplete.
 
 To see the history and the body of a job, give its queue and ID to "fastqueue peek".`,
 		Example: `  fastqueue find order-4711
@@ -83,18 +84,39 @@ func find(c *cobra.Command, api *client.Client, text, group string) ([]client.Pe
 
 // findGroup prints the unfinished jobs of a group.
 func findGroup(c *cobra.Command, api *client.Client, out *cli.Output, group string) error {
-	var names []string
+	var names, withFinished []string
 	for q, err := range api.EachQueue(c.Context(), client.QueueFilter{Temporary: true}) {
 		if err != nil {
 			return fmt.Errorf("list queues: %w", err)
-		} else if q.MessageCount > 0 {
+		}
+		if q.MessageCount > 0 {
 			names = append(names, q.Name)
 		}
+		if q.Finished > 0 {
+			withFinished = append(withFinished, q.Name)
+		}
 	}
-	jobs, incomplete, err := groupsearch.Search(names, func(queue string, limit int) (jobs []client.Peeked, more bool, err error) {
+	jobs, incomplete, err := groupsearch.Search(names, peekAt(c, api, client.Filter{Group: group}))
+	if err == nil {
+		defer noteFinished(c, api, withFinished, group)
+	}
+	switch {
+	case err != nil:
+		return err
+	case len(incomplete) > 0:
+		defer c.PrintErrf("The search is incomplete. Use \"fastqueue peek QUEUE --group GROUP\" for: %s\n", strings.Join(incomplete, ", "))
+	case len(jobs) == 0:
+		return cli.WithExitCode(fmt.Errorf("no unfinished job that you may see has the group %s", group), cli.ExitNotFound)
+	}
+	return out.Print(c.OutOrStdout(), map[string]any{"jobs": jobs, "incomplete_queues": incomplete}, job.Table(jobs))
+}
+
+// peekAt returns a search in one queue, which skips a queue that the caller may not read.
+func peekAt(c *cobra.Command, api *client.Client, filter client.Filter) groupsearch.Peek[client.Peeked] {
+	return func(queue string, limit int) (jobs []client.Peeked, more bool, err error) {
 		ctx, cancel := context.WithTimeout(c.Context(), 2*time.Second) // or Peek reads the whole queue
 		defer cancel()
-		for m, err := range api.Peek(ctx, queue, client.Filter{Group: group}) {
+		for m, err := range api.Peek(ctx, queue, filter) {
 			switch {
 			case cli.HasCode(err, client.CodeForbidden), cli.HasCode(err, client.CodeQueueNotFound):
 				return nil, false, nil
@@ -107,14 +129,27 @@ func findGroup(c *cobra.Command, api *client.Client, out *cli.Output, group stri
 			jobs = append(jobs, m)
 		}
 		return jobs, false, nil
-	})
-	switch {
-	case err != nil:
-		return err
-	case len(incomplete) > 0:
-		defer c.PrintErrf("The search is incomplete. Use \"fastqueue peek QUEUE --group GROUP\" for: %s\n", strings.Join(incomplete, ", "))
-	case len(jobs) == 0:
-		return cli.WithExitCode(fmt.Errorf("no unfinished job that you may see has the group %s", group), cli.ExitNotFound)
 	}
-	return out.Print(c.OutOrStdout(), map[string]any{"jobs": jobs, "incomplete_queues": incomplete}, job.Table(jobs))
+}
+
+// noteFinished names the queues that keep finished jobs of a group, because their payloads outlast a delete.
+func noteFinished(c *cobra.Command, api *client.Client, queues []string, group string) {
+	peek := peekAt(c, api, client.Filter{Group: group, State: client.Finished})
+	var found []string
+	_, unsearched, err := groupsearch.Search(queues, func(queue string, _ int) ([]client.Peeked, bool, error) {
+		jobs, more, err := peek(queue, 1)
+		if len(jobs) > 0 {
+			found = append(found, queue)
+		}
+		return nil, more && len(jobs) == 0, err
+	})
+	const advice = `Use "fastqueue peek QUEUE --group GROUP --state finished" for`
+	if len(found) > 0 {
+		c.PrintErrf("Finished jobs of this group are kept with their payloads. %s: %s\n", advice, strings.Join(found, ", "))
+	}
+	if err != nil {
+		c.PrintErrf("The search for finished jobs has failed: %v\n", err)
+	} else if len(unsearched) > 0 {
+		c.PrintErrf("The search for finished jobs is incomplete. %s: %s\n", advice, strings.Join(unsearched, ", "))
+	}
 }
