@@ -43,7 +43,11 @@ func addCompletions(c *cobra.Command) {
 // valuesOf returns the completion of a flag, or nil if there is none.
 func valuesOf(f *pflag.Flag) cobra.CompletionFunc {
 	var values []cobra.Completion
-	if list, ok := f.Value.(*cli.Choice); ok {
+	value := f.Value
+	if last, ok := value.(cli.LastValue); ok {
+		value = last.Value
+	}
+	if list, ok := value.(*cli.Choice); ok {
 		values = list.Values
 	}
 	switch f.Name {

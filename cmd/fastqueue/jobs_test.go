@@ -45,6 +45,17 @@ func (f fieldTest) replacedJobs() {
 	}
 	f.wantFailure(cli.ExitUsage, "--sent-after \"7\": the number has no unit", "delete", f.name, "--sent-after", "7")
 	f.wantFailure(cli.ExitUsage, "no message can match", "peek", f.name, "--sent-after", "1h", "--sent-before", "2h")
+
+	f.wantOutput("replaced by job "+second, "peek", f.name, "--state", "cancelled", "--since-after", "1h")
+	if got := f.out("peek", f.name, "--state", "cancelled", "--since-before", "1h"); got != "" {
+		f.Errorf("these were cancelled an hour ago: %s", got)
+	}
+	f.wantFailure(cli.ExitUsage, "--since-after is not earlier", "peek", f.name, "--since-after", "1h", "--since-before", "2h")
+	f.wantSaid([]string{"peek", f.name, "--text", "acme", "--state", "dead", "--text", "news", "--state", "ready"},
+		`--state "dead" has no effect`, `--text "acme" has no effect`)
+	if _, said, _ := typed(f.T, "", "peek", f.name, "--text", "a", "--text", "a"); strings.Contains(said, "no effect") {
+		f.Errorf("the same value twice gives %q", said)
+	}
 }
 
 func (f fieldTest) endedJob() {

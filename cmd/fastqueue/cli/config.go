@@ -68,6 +68,7 @@ func Configure(cmd *cobra.Command, _ []string) error {
 	}
 	c.warnings = UnknownVariables(os.Environ(), SettingNames(cmd.Root()))
 	defer c.PrintWarnings(cmd)
+	c.warnOfRepeats(cmd)
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		if IsSetting(f) && IsChange(cmd, f) && !f.Changed && os.Getenv(VariableName(f.Name)) != "" {
 			c.Warn("the variable %s has no effect here: this command changes only what its flags say", VariableName(f.Name))

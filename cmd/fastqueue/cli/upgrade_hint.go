@@ -16,7 +16,7 @@ import (
 
 // unknownToOlderNodes finds the errors with which older nodes reject the new options of a message or a filter, and waiting.
 var unknownToOlderNodes = regexp.MustCompile(
-	`\b(` + strings.Join(slices.Sorted(maps.Keys(since.Message)), "|") + `|WaitTimeSeconds|Ended|SentAfter|WaitName) is not a field of this request`)
+	`\b(` + strings.Join(slices.Sorted(maps.Keys(since.Message)), "|") + `|WaitTimeSeconds|Ended|SentAfter|WaitName|SinceBefore|SinceAfter) is not a field of this request`)
 
 // FinishedStates are the values of --state that select finished jobs.
 var FinishedStates = []string{string(client.Done), string(client.Cancelled), string(client.Expired), string(client.Finished)}

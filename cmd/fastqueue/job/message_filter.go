@@ -20,16 +20,32 @@ import (
 
 // filterFlags select messages by their state and content.
 type filterFlags struct {
-	filter     client.Filter
-	state      string
-	attributes []string
-	sentBefore string
-	sentAfter  string
+	filter      client.Filter
+	state       string
+	attributes  []string
+	sent, since timeRange
+}
+
+// timeRange has the texts of two flags such as --sent-after and --sent-before.
+type timeRange struct{ after, before string }
+
+func (r timeRange) parse(name string, now time.Time) (after, before time.Time, err error) {
+	if before, err = parseSent(r.before, now); err != nil {
+		return after, before, fmt.Errorf("--%s-before %q: %w", name, r.before, err)
+	}
+	if after, err = parseSent(r.after, now); err != nil {
+		return after, before, fmt.Errorf("--%s-after %q: %w", name, r.after, err)
+	}
+	if r.before != "" && r.after != "" && !after.Before(before) {
+		err = fmt.Errorf("--%[1]s-after is not earlier than --%[1]s-before, so no message can match: swap them", name)
+	}
+	return after, before, err
 }
 
 // filterNames are the flags of filterFlags.
 var filterNames = []string{
 	"state", "group", "set", "worker", "error", "attribute", "text", "min-attempts", "sent-before", "sent-after", "waits-for",
+	"since-before", "since-after",
 }
 
 // hasFilter reports whether the command line has a flag of filterFlags.
@@ -48,8 +64,15 @@ func (o *filterFlags) add(f *pflag.FlagSet) {
 	f.StringVar(&o.filter.Text, "text", "", "part of the body")
 	f.StringVar(&o.filter.WaitName, "waits-for", "", "name of the wait, signal or call for which the jobs wait")
 	f.IntVar(&o.filter.MinAttempts, "min-attempts", 0, "smallest number of attempts")
-	f.StringVar(&o.sentBefore, "sent-before", "", "time such as 2026-12-17T03:15:00Z, or the smallest age, such as 2h or 30d")
-	f.StringVar(&o.sentAfter, "sent-after", "", "time such as 2026-12-17T03:15:00Z, or the largest age, such as 2h or 30d")
+	f.StringVar(&o.sent.before, "sent-before", "", "time such as 2026-12-17T03:15:00Z, or the smallest age, such as 2h or 30d")
+	f.StringVar(&o.sent.after, "sent-after", "", "time such as 2026-12-17T03:15:00Z, or the largest age, such as 2h or 30d")
+	f.StringVar(&o.since.before, "since-before", "", "like --sent-before, for the time at which a message entered its state, such as its death")
+	f.StringVar(&o.since.after, "since-after", "", "like --sent-after, for the time at which a message entered its state")
+	for _, name := range filterNames {
+		if name != "attribute" {
+			cli.WarnOfRepeats(f, name)
+		}
+	}
 }
 
 // parse returns the filter. An empty value is an error, because it is often an unset variable of a
@@ -71,16 +94,11 @@ func (o *filterFlags) parse(f *pflag.FlagSet, now time.Time) (client.Filter, err
 	if o.filter.Attributes, err = parseAttributes(o.attributes); err != nil {
 		return o.filter, err
 	}
-	if o.filter.SentBefore, err = parseSent(o.sentBefore, now); err != nil {
-		return o.filter, fmt.Errorf("--sent-before %q: %w", o.sentBefore, err)
+	if o.filter.SentAfter, o.filter.SentBefore, err = o.sent.parse("sent", now); err != nil {
+		return o.filter, err
 	}
-	if o.filter.SentAfter, err = parseSent(o.sentAfter, now); err != nil {
-		return o.filter, fmt.Errorf("--sent-after %q: %w", o.sentAfter, err)
-	}
-	if o.sentBefore != "" && o.sentAfter != "" && !o.filter.SentAfter.Before(o.filter.SentBefore) {
-		return o.filter, errors.New("--sent-after is not earlier than --sent-before, so no message can match: swap them")
-	}
-	return o.filter, nil
+	o.filter.SinceAfter, o.filter.SinceBefore, err = o.since.parse("since", now)
+	return o.filter, err
 }
 
 // parseSent reads a time or an age, if one is given. A number alone could be seconds, days or a year, and the
