@@ -56,7 +56,7 @@ func TestStopOfAFilter(t *testing.T) {
 		t.Errorf("during an upgrade, it sends %s, with the problem %q", sent, a.Problem)
 	}
 	_, sent = confirmInEdition2(t, fsm.EditionLevel, form+"&typed=120")
-	wantTexts(t, sent, "stop q --max 120 --state dead", `"Action":"StopMessage"`, `"Filter":{"State":"dead"}`)
+	wantTexts(t, sent, "stop q --max 120 --state dead", `"Action":"StopMessage"`, `"State":"dead"}`)
 	if strings.Contains(sent, "BeforeCommit") {
 		t.Errorf("it sends %s", sent)
 	}

@@ -18,7 +18,8 @@ import (
 // A filter is a list of conditions in the parameter q. For messages, a condition is NAME:VALUE, a state, ATTRIBUTE=VALUE or a part
 // of the body. For other lists, it is a part of a row.
 
-var conditionNames = []string{"state", "group", "worker", "error", "text", "attribute", "attempts", "age", "after", "before", "queue", "set", "waits-for"}
+var conditionNames = []string{"state", "group", "worker", "error", "text", "attribute", "attempts", "age", "after", "before", "queue", "set", "waits-for",
+	"since-after", "since-before"}
 
 // stateOf reads a state that a filter can name.
 func stateOf(text string) (state fsmpb.MessageState, ok bool) {
@@ -42,6 +43,24 @@ func parseCondition(text string) (name, value string) {
 		return "attribute", text
 	}
 	return "text", text
+}
+
+// isReplaced reports whether a condition has no effect, because a later one has its name and another value.
+func isReplaced(conditions []string, i int) bool {
+	subject := func(text string) (name, value string) {
+		if name, value = parseCondition(text); name == "attribute" {
+			attribute, _, _ := strings.Cut(value, "=")
+			name += attribute
+		}
+		return name, value
+	}
+	name, value := subject(conditions[i])
+	for _, later := range slices.Backward(conditions[i+1:]) {
+		if laterName, laterValue := subject(later); laterName == name {
+			return laterValue != value
+		}
+	}
+	return false
 }
 
 // Conditions returns the conditions of the page's filter.
@@ -69,7 +88,10 @@ type filterField struct {
 	Tokens      []token
 }
 
-type token struct{ Name, Value, Without string }
+type token struct {
+	Name, Value, Without string
+	IsReplaced           bool // a later condition has the same name
+}
 
 // Filter returns the field for the page's filter.
 func (p *page) Filter(label, hint string) filterField {
@@ -83,6 +105,7 @@ func (p *page) Filter(label, hint string) filterField {
 		t := token{Value: text, Without: withQuery(Path+p.Route, others)}
 		if p.Route == "/queue" || p.Route == "/dead-letters" {
 			t.Name, t.Value = parseCondition(text)
+			t.IsReplaced = isReplaced(p.Conditions(), i)
 		}
 		f.Tokens = append(f.Tokens, t)
 	}
@@ -137,7 +160,7 @@ func filterOf(conditions []string, now time.Time) (*filter, error) {
 				return nil, invalid("Write the smallest number of attempts like this: attempts:2")
 			}
 			name, f.query.MinAttempts, f.json["MinAttempts"] = "min-attempts", uint32(n), n
-		case "age", "after", "before":
+		case "age", "after", "before", "since-after", "since-before":
 			times[name] = value
 			continue
 		}
@@ -152,9 +175,9 @@ func filterOf(conditions []string, now time.Time) (*filter, error) {
 	return f, f.limitTimes(times, now)
 }
 
-// limitTimes adds the conditions on the time of the send. With both age and before, the earlier time counts.
+// limitTimes adds the conditions on times. With both age and before, the earlier time counts.
 func (f *filter) limitTimes(conditions map[string]string, now time.Time) error {
-	var after, before time.Time
+	times := map[string]time.Time{}
 	for _, name := range slices.Sorted(maps.Keys(conditions)) {
 		at, err := pastTime(conditions[name], now, name == "age")
 		switch {
@@ -162,26 +185,43 @@ func (f *filter) limitTimes(conditions map[string]string, now time.Time) error {
 			return invalid("Write the lowest age like this: age:90s, age:15m, age:2h or age:7d")
 		case err != nil:
 			return invalid(fmt.Sprintf("Write the time like this: %[1]s:09:00, %[1]s:2030-12-24 18:00, or %[1]s:2h for two hours ago", name))
-		case name == "after":
-			after = at
-		case before.IsZero() || at.Before(before):
-			before = at
+		}
+		times[name] = at.Truncate(time.Second)
+	}
+	if age, ok := times["age"]; ok && (times["before"].IsZero() || age.Before(times["before"])) {
+		times["before"] = age
+	}
+	for _, kind := range []string{"", "since-"} {
+		if after, before := times[kind+"after"], times[kind+"before"]; !after.IsZero() && !before.IsZero() && !after.Before(before) {
+			return invalid("The time range is empty, because it does not end after its start.")
 		}
 	}
-	if !after.IsZero() && !before.IsZero() && !after.Before(before) {
-		return invalid("The time range is empty, because it does not end after its start.")
-	}
-	add := func(at time.Time, field, flag string) int64 {
-		if at.IsZero() {
-			return 0
-		}
-		text := at.UTC().Format(time.RFC3339)
-		f.json[field], f.flags = text, append(f.flags, flag, text)
-		return max(1, at.Unix()*1000)
-	}
-	f.query.SentAfterMs = add(after, "SentAfter", "--sent-after")
-	f.query.SentBeforeMs = add(before, "SentBefore", "--sent-before")
+	f.query.SentAfterMs = f.addTime(times["after"], "SentAfter", "--sent-after")
+	f.query.SentBeforeMs = f.addTime(times["before"], "SentBefore", "--sent-before")
+	f.query.SinceAfterMs = f.addTime(times["since-after"], "SinceAfter", "--since-after")
+	f.query.SinceBeforeMs = f.addTime(times["since-before"], "SinceBefore", "--since-before")
 	return nil
+}
+
+// addTime adds a time to the request and the flags, and returns it for the query. A zero time is no condition.
+func (f *filter) addTime(at time.Time, field, flag string) int64 {
+	if at.IsZero() {
+		return 0
+	}
+	text := at.UTC().Format(time.RFC3339Nano)
+	f.json[field], f.flags = text, append(f.flags, flag, text)
+	return max(1, at.UnixMilli())
+}
+
+// freeze leaves out the messages that have entered their state after a time, such as a job that has died since then.
+func (f *filter) freeze(atMS int64) {
+	if f.query.SinceBeforeMs != 0 && f.query.SinceBeforeMs <= atMS {
+		return
+	}
+	if i := slices.Index(f.flags, "--since-before"); i >= 0 && f.query.SinceBeforeMs != 0 {
+		f.flags = slices.Delete(f.flags, i, i+2)
+	}
+	f.query.SinceBeforeMs = f.addTime(time.UnixMilli(atMS+1), "SinceBefore", "--since-before")
 }
 
 // pastTime reads how long ago something was. Unless isAge, it also reads a date, or a time of today, in the zone of now.

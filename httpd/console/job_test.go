@@ -89,15 +89,17 @@ func TestAnUnfinishedUpgrade(t *testing.T) {
 func TestTimeRangeInAFilter(t *testing.T) {
 	now := time.Date(2030, 12, 24, 12, 0, 0, 0, time.FixedZone("", 3600))
 	for conditions, want := range map[string]string{
-		"after:09:00,before:13:00":  "map[SentAfter:2030-12-24T08:00:00Z SentBefore:2030-12-24T12:00:00Z State:any]",
-		"after:2030-12-20 18:00":    "--sent-after 2030-12-20T17:00:00Z",
-		"after:2h":                  "SentAfter:2030-12-24T09:00:00Z",
-		"age:1h,before:2030-12-23":  "SentBefore:2030-12-22T23:00:00Z",
-		"age:9d,before:2030-12-23":  "SentBefore:2030-12-15T11:00:00Z",
-		"after:11:00,before:10:00":  "The time range is empty",
-		"after:yesterday at eleven": "like this: after:09:00",
-		"before:-1h":                "like this: before:09:00",
-		"age:10:00":                 "lowest age",
+		"after:09:00,before:13:00":          "map[SentAfter:2030-12-24T08:00:00Z SentBefore:2030-12-24T12:00:00Z State:any]",
+		"after:2030-12-20 18:00":            "--sent-after 2030-12-20T17:00:00Z",
+		"after:2h":                          "SentAfter:2030-12-24T09:00:00Z",
+		"age:1h,before:2030-12-23":          "SentBefore:2030-12-22T23:00:00Z",
+		"age:9d,before:2030-12-23":          "SentBefore:2030-12-15T11:00:00Z",
+		"since-after:2h,since-before:11:00": "map[SinceAfter:2030-12-24T09:00:00Z SinceBefore:2030-12-24T10:00:00Z State:any]",
+		"since-after:1h,since-before:2h":    "The time range is empty",
+		"after:11:00,before:10:00":          "The time range is empty",
+		"after:yesterday at eleven":         "like this: after:09:00",
+		"before:-1h":                        "like this: before:09:00",
+		"age:10:00":                         "lowest age",
 	} {
 		f, err := filterOf(strings.Split(conditions, ","), now)
 		got := fmt.Sprint(err)

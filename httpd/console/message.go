@@ -55,6 +55,11 @@ func (q *queue) peek(f *fsmpb.MessageFilter, after *fsmpb.PeekPosition, limit in
 			return nil, nil, err
 		}
 	}
+	if fsm.LimitsSince(f) {
+		if err := q.page.needLevel(fsm.RepairLevel); err != nil {
+			return nil, nil, err
+		}
+	}
 	next = after
 	for range 1 + limit/queryItems {
 		var some []*message

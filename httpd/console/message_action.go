@@ -109,11 +109,15 @@ func (c change) ofSelection(a *action, q *queue) error {
 	return nil
 }
 
-// ofFilter starts a task. The dialog counts the messages once, and the task handles no more than it has said.
+// ofFilter starts a task. The dialog counts the messages once. The task handles no more than it has said, and
+// none that has arrived or changed its state since the dialog has opened.
 func (c change) ofFilter(a *action, q *queue) error {
 	conditions := a.in["q"]
 	if !a.in.Has("asked") { // a condition on the time must not select more while the dialog is open
 		a.in.Set("asked", fmt.Sprint(a.page.Now.Unix()))
+	}
+	if !a.in.Has("opened") { // "asked" stays in seconds, because a node of 0.6 can get the form
+		a.in.Set("opened", fmt.Sprint(a.page.Now.UnixMilli()))
 	}
 	f, err := filterOf(conditions, time.Unix(int64(whole(a.in.Get("asked"))), 0).In(a.page.Now.Location()))
 	if err != nil {
@@ -144,6 +148,11 @@ func (c change) ofFilter(a *action, q *queue) error {
 	if c.ask(a, messages); len(conditions) > 0 {
 		a.Text = "Only those with " + inWords(conditions) + ". " + a.Text
 	}
+	for i, text := range conditions {
+		if isReplaced(conditions, i) {
+			a.Text += " The condition " + clip(80, text) + " has no effect, because a later one has its name."
+		}
+	}
 	if a.Danger && (n == 0 || n >= confirmFrom) {
 		a.Confirm = a.in.Get("count")
 	}
@@ -162,6 +171,9 @@ func (c change) ofFilter(a *action, q *queue) error {
 	}
 	if n > 0 {
 		c.fields["MaxNumberOfMessages"], c.command = n, append(c.command, "--max", fmt.Sprint(n))
+	}
+	if a.page.Node.HasLevel(fsm.RepairLevel) {
+		f.freeze(int64(whole(a.in.Get("opened"))))
 	}
 	c.fields["Action"], c.fields["Filter"] = c.apiAction, f.json
 	a.calls = []call{messageCall(q.Name, c.fields, append(c.command, f.flags...)...)}
@@ -185,6 +197,12 @@ func inWords(conditions []string) string {
 			words[name] = "at least the " + name + " " + value
 		case (name == "after" || name == "before") && strings.ContainsAny(value, "-:"):
 			words[name] = "a send " + name + " " + value
+		case strings.HasPrefix(name, "since-") && strings.ContainsAny(value, "-:"):
+			words[name] = "their state since " + strings.TrimPrefix(name, "since-") + " " + value
+		case name == "since-after":
+			words[name] = "their state for less than " + value
+		case name == "since-before":
+			words[name] = "their state for more than " + value
 		case name == "after":
 			words[name] = "a send in the last " + value
 		case name == "before":
