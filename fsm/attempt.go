@@ -63,7 +63,13 @@ func (s *state) settle(q, to *queue, m *message, r *fsmpb.MessageReturn) {
 }
 
 // returnByID restarts a message in the queue to, unless another message has its deduplication key there.
-func (s *state) returnByID(q, to *queue, m *message, r *fsmpb.MessageReturn) *fsmpb.Error {
+func (s *state) returnByID(by *caller, q, to *queue, m *message, r *fsmpb.MessageReturn) (err *fsmpb.Error) {
+	var edited *fsmpb.Message
+	if r.Body != nil {
+		if edited, err = s.editedContent(by, q, to, m, r); err != nil {
+			return err
+		}
+	}
 	if m.mustRollBack() && m.waitsOn != onChildren { // it neither dies nor needs its key again
 		s.leave(q, m)
 		s.rollBack(q, m)
@@ -77,6 +83,9 @@ func (s *state) returnByID(q, to *queue, m *message, r *fsmpb.MessageReturn) *fs
 		return err
 	}
 	s.leave(q, m)
+	if edited != nil {
+		s.replaceContent(q, m, edited)
+	}
 	if m.hasDied() && m.waitsOn == noWait && !dies(q, m, r) && s.hasLevel(WorkflowLevel) {
 		s.retry(q, to, m, r)
 		s.adviseNewerJob(q, to, m)

@@ -37,7 +37,7 @@ func auditAction(c *fsmpb.Command) *fsmpb.AuditRecord {
 	case *fsmpb.Command_ReturnMessage:
 		for _, r := range op.ReturnMessage.Returns {
 			if verbToReturn(r.Receipt) == fsmpb.Verb_MANAGE && c.Principal != nil {
-				return onQueue("return_messages", op.ReturnMessage.Queue)
+				return onQueue(verbOfReturns(op.ReturnMessage.Returns...)+"_messages", op.ReturnMessage.Queue)
 			}
 		}
 		return nil
@@ -57,7 +57,7 @@ func auditAction(c *fsmpb.Command) *fsmpb.AuditRecord {
 		if op.CreateTask.Return == nil {
 			return onQueue("delete_by_filter", op.CreateTask.Queue)
 		}
-		return onQueue("return_by_filter", op.CreateTask.Queue)
+		return onQueue(verbOfReturns(op.CreateTask.Return)+"_by_filter", op.CreateTask.Queue)
 	case *fsmpb.Command_UpdateTask: // the state knows the queue
 		return onQueue("update_task", "")
 	case *fsmpb.Command_CancelTask:
@@ -82,6 +82,19 @@ func auditAction(c *fsmpb.Command) *fsmpb.AuditRecord {
 		return on("run_schedule", op.FireSchedule.Name)
 	}
 	return adminAction(c)
+}
+
+// verbOfReturns names a repair even if the other returns of its command are plain retries.
+func verbOfReturns(all ...*fsmpb.MessageReturn) string {
+	for _, r := range all {
+		if r.GetRerun() {
+			return "rerun"
+		}
+		if r != nil && r.Body != nil {
+			return "edit"
+		}
+	}
+	return "return"
 }
 
 // adminAction is auditAction for users, API keys and the cluster.

@@ -35,7 +35,8 @@
 // counts only after its worker has confirmed it (pushed.go).
 //
 // Operators name a message by its ID. They can return it from every state, also from dead, and the
-// function restart then gives it new attempts. To look at messages, they need no log entry (peek.go).
+// function restart then gives it new attempts. They can also correct its body, or rerun a
+// finished job (repair.go). To look at messages (peek.go) and learn why one waits (why.go), they need no log entry.
 //
 // A deduplication key prevents a job from being sent twice, and names the job until its end (key.go, key_index.go). A newer
 // job with the same key can replace it (if_exists.go).

@@ -77,6 +77,12 @@ const (
 	CodeNothingToRedo      = "invalid_step.redo"
 	CodeStopTooLate        = "stop_too_late"
 	CodeNotDead            = "job_not_dead"
+	CodeEditOfRunning      = "wrong_state.running"
+	CodeEditOfWaiting      = "wrong_state.waiting"
+	CodeEditOfStopped      = "wrong_state.stopped"
+	CodeNotFinished        = "wrong_state.unfinished"
+	CodeKeyHasNewerJob     = "key_taken.rerun"
+	CodeKeyIsReserved      = "key_taken.compensation"
 	CodeNotStoppable       = "invalid.stoppable" // its receive has not said that the worker knows stops
 	CodeRestartOfLetter    = "invalid_step.restart"
 	CodeSignalsUnreported  = "invalid_step.unread_signals"

@@ -285,6 +285,9 @@ func hostileEditions(r *fsmpb.Receipt) (entries [][]byte) {
 		{edition(1<<32 - 1), held, fail, edition(1), stop},
 		{saveStep("q0", r, &fsmpb.Step{Name: "a", Technical: true}), held, commit, stop, stop},
 		{held, commit, bulk(&fsmpb.CreateTask{Stop: odd})},
+		{returnJobs("q0", &fsmpb.MessageReturn{Rerun: true}, &fsmpb.MessageReturn{Body: new(""), Receipt: r})},
+		{held, returnJobs("q0", &fsmpb.MessageReturn{Receipt: byKey, Dead: true}, &fsmpb.MessageReturn{Receipt: byKey, Body: new("")})},
+		{bulk(&fsmpb.CreateTask{Return: &fsmpb.MessageReturn{Rerun: true, Body: new("x")}})},
 		{bulk(&fsmpb.CreateTask{Stop: odd, Return: &fsmpb.MessageReturn{}}), bulk(&fsmpb.CreateTask{Stop: &fsmpb.SignalMessage{}})},
 		{
 			sendAll("q0", forged), signalJob("q0", byKey, "a", ""), sendAll("q0", forged), cancelJob("q0", r.Number),

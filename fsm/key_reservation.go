@@ -89,6 +89,11 @@ func (s *state) mustAwaitKey(q *queue, m *message) bool {
 	if older, _ := s.jobBefore(q, m); older.hasSteps() || older.stop != noStop {
 		return true
 	}
+	return s.isReserved(q, text)
+}
+
+// isReserved reports whether a compensation reserves a key.
+func (s *state) isReserved(q *queue, text string) bool {
 	return slices.ContainsFunc(q.rec.Steps.GetReserving(), func(id uint64) bool {
 		in := s.byID[id]
 		return in != nil && s.newestWithKey(in, indexEntry{text: reservationText(q, text)}, 0) != 0

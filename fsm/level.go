@@ -72,7 +72,7 @@ const (
 // The features of level 6, which came with version 0.7.
 const (
 	EditionLevel          = 6 // the setting edition, and the corrections in edition.go
-	RepairLevel           = 6 // filters on the time at which a message has entered its state
+	RepairLevel           = 6 // repair.go, why.go, and filters on the time at which a message has entered its state
 	sharedWarningLevel    = 6 // a shared signal gets WarnKeyHasTwoJobs
 	missingContinuedLevel = 6 // a send that continues a job of a missing queue is a plain send
 	ownScheduleLevel      = 6 // a schedule with the name of its queue passes MaxSchedules

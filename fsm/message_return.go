@@ -1,6 +1,10 @@
 package fsm
 
-import "github.com/fastqueue/fastqueue/fsm/fsmpb"
+import (
+	"cmp"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
 
 // applyReturnMessage returns messages to their queue. A node does so without a principal if the
 // response to a receive did not reach the client.
@@ -85,6 +89,10 @@ func (s *state) returnMessage(by *caller, q *queue, r *fsmpb.MessageReturn) *fsm
 	if err != nil {
 		return &fsmpb.ReturnedMessage{Error: err}
 	}
+	if r.Rerun {
+		returned, err := s.rerun(by, q, id)
+		return cmp.Or(returned, &fsmpb.ReturnedMessage{Error: err})
+	}
 	byKey := isKey(r.Receipt)
 	r.Receipt = id
 	m, err := s.named(q, r.Receipt)
@@ -98,6 +106,9 @@ func (s *state) returnMessage(by *caller, q *queue, r *fsmpb.MessageReturn) *fsm
 			searched = m.weight()
 		}
 	}
+	if err == nil && r.Body != nil {
+		searched += int(m.size) + len(*r.Body)
+	}
 	if err == nil && m.received != 0 && r.Wait.GetKind() == fsmpb.StepKind_SIGNAL {
 		if newer, ok := s.sharingReplacement(q, &m); ok {
 			searched += newer.stepWeight()
@@ -105,6 +116,8 @@ func (s *state) returnMessage(by *caller, q *queue, r *fsmpb.MessageReturn) *fsm
 	}
 	pauses := r.Pause != nil && m.received != 0
 	switch {
+	case r.Body != nil && (!byID || by == nil || r.Dead):
+		err = reject(CodeInvalid)
 	case byID && (r.Wait != nil || r.Pause != nil), len(r.Redo) > 0 && (!byID || r.Dead), (r.Restart != nil || r.Stopped) && (byID || by == nil):
 		err = reject(CodeInvalid)
 	case searched > 0 && s.moved > 0 && s.moved+searched > s.budget.movedBytes:
@@ -180,7 +193,7 @@ func (s *state) returnJob(by *caller, q *queue, m *message, r *fsmpb.MessageRetu
 	case err != nil:
 		return nil, err
 	case isID(r.Receipt):
-		return to, s.returnByID(q, to, m, r)
+		return to, s.returnByID(by, q, to, m, r)
 	case !dies(q, m, r) && !m.isReplaced() && !m.began:
 		if err := tooLateFor(to.rec.Settings, r.GetDelayS()); err != nil {
 			return nil, err

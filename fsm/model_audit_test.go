@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -190,6 +191,9 @@ func (m *model) auditAction(c *fsmpb.Command) (action, target string) {
 	switch op := c.Op.(type) {
 	case *fsmpb.Command_CreateTask:
 		action = map[bool]string{true: "return_by_filter", false: "delete_by_filter"}[op.CreateTask.Return != nil]
+		if op.CreateTask.Return.GetRerun() {
+			action = "rerun_by_filter"
+		}
 		if op.CreateTask.Stop != nil {
 			action = "stop_by_filter"
 		}
@@ -203,6 +207,11 @@ func (m *model) auditAction(c *fsmpb.Command) (action, target string) {
 		action = "purge"
 	case *fsmpb.Command_ReturnMessage:
 		action = "return_messages"
+		for _, r := range slices.Backward(op.ReturnMessage.Returns) {
+			if r.Rerun || r.Body != nil {
+				action = map[bool]string{true: "rerun_messages", false: "edit_messages"}[r.Rerun]
+			}
+		}
 	default:
 		action = "delete_messages"
 	}

@@ -274,6 +274,7 @@ func (s *speaker) returns(t *rapid.T, queue string) *fsmpb.ReturnMessage {
 			one.DelayS = proto.Uint32(uint32(draw(t, "delay", 0, 10)))
 		}
 		one.NotBegun = s.atLevel3(t, "not begun", 2)
+		s.addRepair(t, one)
 		c.Returns = append(c.Returns, one)
 	}
 	if s.model.level >= 4 && draw(t, "with a key", 0, 3) == 3 {

@@ -78,7 +78,7 @@ func (m *model) send(by *modelCaller, q *modelQueue, messages []*fsmpb.NewMessag
 // pushWithKey is push for a message that takes its key, if it has one.
 func (m *model) pushWithKey(sender uint64, q *modelQueue, n *fsmpb.NewMessage, set *modelSet, older *modelMessage) *modelMessage {
 	x, key, window := m.push(sender, q, n, q.ownKey(n), set, older), q.keyOf(n), uint32(0)
-	x.once, x.kept, x.sentKeepS = n.IfExists == sendOnce, n.IfExists == sendAsSignal, n.KeepS
+	x.once, x.kept = n.IfExists == sendOnce, n.IfExists == sendAsSignal
 	if n.IfExists == byWindow || x.once {
 		window = q.settings.DeduplicationWindowS
 	}
@@ -90,7 +90,7 @@ func (m *model) pushWithKey(sender uint64, q *modelQueue, n *fsmpb.NewMessage, s
 // push stores a new message. set can be nil, and so can the older job that it replaces.
 func (m *model) push(sender uint64, q *modelQueue, n *fsmpb.NewMessage, key string, set *modelSet, older *modelMessage) *modelMessage {
 	m.sent++
-	x := &modelMessage{number: m.sent, content: n.Content, key: key, sentMS: m.now, group: n.Group, priority: n.Priority, sender: sender, keepS: n.KeepS}
+	x := &modelMessage{number: m.sent, content: n.Content, key: key, sentMS: m.now, group: n.Group, priority: n.Priority, sender: sender, keepS: n.KeepS, sentKeepS: n.KeepS}
 	if set != nil {
 		m.join(set, x)
 	}

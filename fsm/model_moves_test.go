@@ -111,9 +111,12 @@ func (m *model) cannotDieIn(name, next string, fifo uint32) bool {
 }
 
 // returnByID ends the lease or delay of a message, and gives it all its attempts again.
-func (m *model) returnByID(q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn) (to *modelQueue, code string) {
+func (m *model) returnByID(by *modelCaller, q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn) (to *modelQueue, code string) {
 	if code = x.cannotRedo(r); code != "" {
 		return nil, code
+	}
+	if r.Body != nil && (x.mustRollBack() || x.isReplaced()) {
+		return nil, wrongState
 	}
 	if x.mustRollBack() {
 		if x.open > 0 {
@@ -136,6 +139,10 @@ func (m *model) returnByID(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 	if to, code = m.target(q, x, name, died, true); code != "" {
 		return nil, code
 	}
+	content, code := m.edited(by, to, x, r)
+	if code != "" {
+		return nil, code
+	}
 	if code = m.mayReturn(x, r, died, to != q); code != "" {
 		return nil, code
 	}
@@ -148,6 +155,7 @@ func (m *model) returnByID(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 	} else if holder != x.number && (to != q || q.successorOf(x) == nil) {
 		return nil, CodeKeyTaken
 	}
+	x.content = content
 	m.note("a job is retried while another one awaits its key", x.place == "dead" && !died && q.successorOf(x) != nil)
 	if m.level >= 4 && x.hasDied() && x.wait == nil && !died {
 		m.retry(q, to, x, r)

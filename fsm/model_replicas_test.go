@@ -102,6 +102,9 @@ func (c *comparison) logActions() map[string]func(*rapid.T) {
 		"poison":       c.expireLeases,
 		"cron":         c.blockSchedule,
 		"late retry":   c.failCleanUp,
+		"repairs":      c.repairJobs,
+		"explain":      c.askWhy,
+		"explain 2":    c.askWhy,
 		"mistakes":     c.makeMistakes,
 		"replacement":  c.signalReplacement,
 		"publish":      c.publishJobs,
@@ -273,6 +276,9 @@ func (c *comparison) hand(t *rapid.T, r *modelReplica, from, to int) {
 		return
 	}
 	applied := int(r.Applied())
+	if from == applied {
+		c.wantTrueReasons(t, r.FSM, from)
+	}
 	for i, got := range applyAndForget(r.FSM, c.logs[from:to]) {
 		var want []*fsmpb.Result
 		if from+i >= applied {

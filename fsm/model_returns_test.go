@@ -43,11 +43,14 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 		if code != "" {
 			return &fsmpb.ReturnedMessage{Error: &fsmpb.Error{Code: code}}
 		}
-		if earlier := q.awaitedWorkflow(q.find(id.Number), r.Receipt); earlier != nil && earlier.place == "dead" {
+		if earlier := q.awaitedWorkflow(q.find(id.Number), r.Receipt); !r.Rerun && earlier != nil && earlier.place == "dead" {
 			id = &fsmpb.Receipt{Number: earlier.number}
 		}
 		r = proto.CloneOf(r)
 		r.Receipt = id
+	}
+	if r.Rerun {
+		return m.rerun(by, q, r.Receipt)
 	}
 	x, code := m.named(q, r.Receipt)
 	to, byID := q, r.Receipt.GetDelivery() == 0 && r.Receipt.GetQueue() == 0
@@ -57,6 +60,9 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 		if r.Restart != nil && m.level >= 5 {
 			read = x.weight()
 		}
+	}
+	if x != nil && r.Body != nil {
+		read += len(x.content) + len(*r.Body)
 	}
 	if x != nil && x.receivedMS != 0 && r.Wait.GetKind() == signalEntry {
 		if next := q.sharingWith(x); next != nil {
@@ -70,7 +76,7 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 		}
 	}()
 	switch other := m.queues[r.Queue]; {
-	case (byID || by == nil) && (r.Stopped || r.Restart != nil),
+	case (byID || by == nil) && (r.Stopped || r.Restart != nil), r.Body != nil && (!byID || by == nil || r.Dead),
 		byID && (r.Wait != nil || r.Pause != nil), len(r.Redo) > 0 && (!byID || r.Dead):
 		code = CodeInvalid
 	case read > 0 && m.moved > 0 && m.moved+read > m.budget.movedBytes:
@@ -100,7 +106,9 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 	case m.redoesSource(q, x, r) && m.lacksSource(by, fsmpb.Verb_MANAGE, x) != nil:
 		return &fsmpb.ReturnedMessage{Error: m.lacksSource(by, fsmpb.Verb_MANAGE, x).Error}
 	case byID:
-		to, code = m.returnByID(q, x, r)
+		if to, code = m.returnByID(by, q, x, r); code == CodeForbidden {
+			return &fsmpb.ReturnedMessage{Error: m.lacksSource(by, fsmpb.Verb_MANAGE, x).Error}
+		}
 	default:
 		x.voidIn = m.closedSources(by, fsmpb.Verb_RECEIVE, x)
 		m.noteFailure(q, x, r)

@@ -41,7 +41,7 @@ func (m *model) createTask(by *modelCaller, q *modelQueue, c *fsmpb.CreateTask) 
 		return coded(CodeQueueNotFound)
 	case c.Return.GetQueue() != "" && !q.canMoveTo(m.queues[c.Return.Queue]):
 		return coded(CodeInvalid)
-	case (c.Return != nil || c.Stop != nil) && c.Filter.GetState() > fsmpb.MessageState_DEAD:
+	case (c.Return != nil || c.Stop != nil) && (c.Filter.GetState() > fsmpb.MessageState_DEAD) != c.Return.GetRerun():
 		return coded(CodeInvalid)
 	case c.Stop != nil && (c.Return != nil || len(c.Stop.Value) > 256):
 		return coded(CodeInvalid)
@@ -53,7 +53,7 @@ func (m *model) createTask(by *modelCaller, q *modelQueue, c *fsmpb.CreateTask) 
 	if target := c.Return.GetQueue(); target != "" && m.level >= 4 {
 		t.CannotMoveSteps = by.lacks(fsmpb.Verb_RECEIVE, target).GetError()
 	}
-	if len(c.Return.GetRedo()) > 0 && m.level >= 5 || c.Stop != nil {
+	if len(c.Return.GetRedo()) > 0 && m.level >= 5 || c.Stop != nil || c.Return.GetRerun() {
 		t.Can = by.can
 	}
 	m.tasks = append(m.tasks, t)
@@ -79,6 +79,7 @@ func (m *model) updateTask(by *modelCaller, c *fsmpb.UpdateTask) *fsmpb.Result {
 	}
 	if c.Paused != nil {
 		t.Status = map[bool]fsmpb.TaskStatus{true: fsmpb.TaskStatus_PAUSED, false: fsmpb.TaskStatus_RUNNING}[*c.Paused]
+		t.Error = nil
 	}
 	if c.PerSecond != nil {
 		t.Create.PerSecond = *c.PerSecond
@@ -90,6 +91,9 @@ func (m *model) cancelTask(by *modelCaller, id uint64) *fsmpb.Result {
 	t, err := m.taskOf(by, id)
 	if err != nil {
 		return err
+	}
+	if t.EndedMs == 0 {
+		t.Error = nil
 	}
 	m.endTask(t, fsmpb.TaskStatus_CANCELLED)
 	return showTask(t)
@@ -134,6 +138,11 @@ func (m *model) stepTask(c *fsmpb.StepTask) *fsmpb.Result {
 		if code == "busy" {
 			break
 		}
+		if code == CodeQueueFull && t.Create.Return.GetRerun() {
+			m.note("a rerun pauses", true)
+			t.Status, t.Error = fsmpb.TaskStatus_PAUSED, &fsmpb.Error{Code: code}
+			break
+		}
 		if m.level >= 2 && (code == CodeQueueNotFound || code == CodeInvalid) || t.Create.MustMove && code == CodeQueueFull {
 			t.Error = &fsmpb.Error{Code: code}
 		} else if code == CodeForbidden {
@@ -171,6 +180,15 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 		return CodeMessageNotFound
 	case c.Stop != nil:
 		return m.stopForTask(q, x, t)
+	case c.Return.GetRerun():
+		if x.sinceMS > t.CreatedMs {
+			return "skipped"
+		}
+		code = m.rerun(&modelCaller{can: t.Can}, q, &fsmpb.Receipt{Number: x.number}).Error.GetCode()
+		if code == CodeInvalid || code == CodeForbidden {
+			return "skipped"
+		}
+		return code
 	case x.isFinished():
 		m.removeEarly(q, x)
 		return ""
@@ -297,7 +315,9 @@ func (s *speaker) newTask(t *rapid.T, queue string) *fsmpb.CreateTask {
 	} else {
 		c.Cancel = s.cancelOptions(t)
 	}
-	if s.atLevel6(t, "stop", 4) {
+	if s.atLevel6(t, "rerun", 4) || c.Filter.GetState() > dead && s.atLevel6(t, "rerun finished jobs", 2) {
+		c.Return, c.Cancel, c.MustMove = &fsmpb.MessageReturn{Rerun: true}, nil, false
+	} else if s.atLevel6(t, "stop", 4) {
 		c.Stop, c.Cancel, c.MustMove = s.bulkStop(t), nil, false
 		if !rarely(t, "stop with a return", 10) {
 			c.Return = nil

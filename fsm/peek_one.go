@@ -13,6 +13,9 @@ func isSingle(c *fsmpb.PeekMessages) bool { return c.Number != 0 || c.Key != "" 
 // peekOne returns a message by its ID or key, also if it is finished or has left a note. The right send is enough for the caller's
 // own messages.
 func (v *View) peekOne(by *caller, c *fsmpb.PeekMessages) *fsmpb.QueryResult {
+	if c.Explain {
+		v.freeze() // the job, its group and its queue must match
+	}
 	verb := fsmpb.Verb_RECEIVE
 	if Allows(by.can, fsmpb.Verb_SEND, c.Queue) {
 		verb = fsmpb.Verb_SEND
@@ -32,7 +35,11 @@ func (v *View) peekOne(by *caller, c *fsmpb.PeekMessages) *fsmpb.QueryResult {
 		v.freeze() // it has ended or moved between two reads
 		return v.peekOne(by, c)
 	}
-	return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Peek{Peek: &fsmpb.PeekResult{Messages: []*fsmpb.PeekedMessage{m}}}}
+	found := &fsmpb.PeekResult{Messages: []*fsmpb.PeekedMessage{m}}
+	if c.Explain && m.State <= delayed && m.Queue == "" {
+		found.Why = v.why(by, q, m)
+	}
+	return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Peek{Peek: found}}
 }
 
 // addSteps adds the entries to a job that was found through q, and reports whether it still has them.

@@ -221,7 +221,10 @@ func (s *scenario) returnMessages(queue string, names []string, a arguments) str
 		r.FailedSignal = uint32(s.number(a, "failed-signal", 0))
 		r.Redo, r.Stopped = splitList(a.options["redo"]), a.options["stopped"] == "true"
 		r.RollBack, r.KeepSignals = a.options["roll-back"] == "true", a.options["keep-signals"] == "true"
-		r.Technical = a.options["technical"] == "true"
+		r.Technical, r.Rerun = a.options["technical"] == "true", a.options["rerun"] == "true"
+		if body, ok := a.options["body"]; ok {
+			r.Body = &body
+		}
 		r.RedoCalls = splitList(a.options["redo-calls"])
 		r.Redo = append(r.Redo, r.RedoCalls...)
 		if a.options["unread"] != "" {
@@ -252,6 +255,8 @@ func (s *scenario) returnedLine(m *fsmpb.ReturnedMessage) (line string) {
 		return line + "error " + m.Error.Code + " by " + s.messages[m.Error.Holder] + "\n"
 	case m.Error != nil:
 		return line + "error " + m.Error.Code + quotaMarks(m.Error) + "\n"
+	case m.Rerun != 0:
+		return s.nameOf(m.Rerun) + " " + strings.ToLower(m.State.String()) + "\n"
 	case m.UntilMs != 0:
 		return fmt.Sprintf("%s%s for %s\n", line, strings.ToLower(m.State.String()), s.until(m.UntilMs)) + warningLines(m.Warnings)
 	}

@@ -16,12 +16,16 @@ func (s *scenario) peek(args []string, a arguments) string {
 	if len(args) > 1 {
 		one := s.named(args[1:])[0]
 		c.Number, c.Key, c.Group, c.Ended = one.Number, one.Key, one.Group, one.Ended
+		c.Explain = a.options["why"] == "true"
 	}
 	var out strings.Builder
 	for {
 		r := s.fsm.Query(&fsmpb.Query{Principal: s.caller, Op: &fsmpb.Query_PeekMessages{PeekMessages: c}})
 		if r.Error != nil {
 			return errorLine(r.Error)
+		}
+		if why := r.GetPeek().Why; why != nil {
+			return s.whyLine(why)
 		}
 		for _, m := range r.GetPeek().Messages {
 			out.WriteString(s.peeked(m))
@@ -133,4 +137,18 @@ func (s *scenario) peeked(m *fsmpb.PeekedMessage) string {
 		line += " failure=" + f.Error
 	}
 	return line + source(m.Source) + outputs(m) + stepMarks(int(m.StepCount), m.Waiting) + rollbackMarks(m) + "\n"
+}
+
+func (s *scenario) whyLine(why *fsmpb.WaitReason) string {
+	if why.Blocker == "" {
+		return fmt.Sprintf("ahead=%d others=%d\n", why.Ahead, why.Others)
+	}
+	line := "blocked by " + why.Blocker
+	if why.UntilMs != 0 {
+		line += " for " + s.until(why.UntilMs).String()
+	}
+	if why.Job != 0 {
+		line += fmt.Sprintf(": %s %s %s", s.nameOf(why.Job), strings.ToLower(why.JobState.String()), why.JobError)
+	}
+	return strings.TrimSpace(line) + "\n"
 }

@@ -41,6 +41,9 @@ func (s *scenario) createTask(args []string, a arguments) string {
 		c.Return = &fsmpb.MessageReturn{DelayS: s.seconds(a, "delay"), Dead: a.options["dead"] == "true", Queue: a.options["to"]}
 		c.Return.Redo = splitList(a.options["redo"])
 	}
+	if args[0] == "rerun" {
+		c.Return = &fsmpb.MessageReturn{Rerun: true}
+	}
 	if args[0] == "stop" {
 		c.Stop = &fsmpb.SignalMessage{Stop: true, Value: a.options["reason"], BeforeCommit: a.options["before-commit"] == "true"}
 	}

@@ -1,9 +1,6 @@
 package fsm
 
-import (
-	"github.com/fastqueue/fastqueue/fsm/fsmpb"
-	"github.com/fastqueue/fastqueue/fsm/store"
-)
+import "github.com/fastqueue/fastqueue/fsm/fsmpb"
 
 // A restart begins a job again with a new payload and no entries, so a loop can run forever under
 // one ID. It deletes the old entries and links at once, which counts for maxMovedBytes. So nothing
@@ -57,8 +54,7 @@ func (s *state) restartJob(by *caller, q *queue, m *message, r *fsmpb.Restart) *
 		s.appendStep(q, m, e) // a pending stop holds all, so that a backlog cannot delay it
 	}
 	m.limitLateSignals(late)
-	m.size = uint32(len(stored.Content))
-	s.batch.Set(store.MessageKey(q.rec.Id, m.number), s.encodeMessage(stored))
+	s.replaceContent(q, m, stored)
 	if !q.isFIFO() { // at its old position, a loop would keep all newer jobs from running
 		m.position = s.nextNumber
 		s.nextNumber++

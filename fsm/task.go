@@ -12,7 +12,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
-// A task returns, stops or deletes all messages of a queue that match a filter. The leader finds the messages
+// A task returns, reruns, stops or deletes all messages of a queue that match a filter. The leader finds the messages
 // in a snapshot (task_find.go) and proposes steps with their numbers. Each step also records the
 // progress, so the next leader continues behind the last message that was handled.
 
@@ -38,7 +38,8 @@ func (s *state) applyCreateTask(by *caller, c *fsmpb.CreateTask) *fsmpb.Result {
 		}
 	}
 	isInvalidStop := c.Stop != nil && (c.Return != nil || len(c.Stop.Value) > MaxStopReasonBytes)
-	if isInvalidStop || (c.Return != nil || c.Stop != nil) && isFinished(c.Filter.GetState()) { // nodes reject it
+	hasWrongState := (c.Return != nil || c.Stop != nil) && isFinished(c.Filter.GetState()) != c.Return.GetRerun()
+	if isInvalidStop || hasWrongState || c.Return != nil && c.Return.Body != nil { // nodes reject it
 		return rejected(CodeInvalid)
 	}
 	if err := s.noRoomForTasks(q); err != nil {
@@ -76,7 +77,7 @@ func (s *state) startTask(by *caller, q *queue, c *fsmpb.CreateTask) *fsmpb.Task
 	if target := c.Return.GetQueue(); target != "" && s.hasLevel(WorkflowLevel) {
 		t.CannotMoveSteps = by.lacks(fsmpb.Verb_RECEIVE, target)
 	}
-	if len(c.Return.GetRedo()) > 0 && s.hasLevel(isolationLevel) || c.Stop != nil {
+	if len(c.Return.GetRedo()) > 0 && s.hasLevel(isolationLevel) || c.Stop != nil || c.Return.GetRerun() {
 		t.Can = by.can
 	}
 	s.tasks = append(s.tasks, t)
@@ -118,6 +119,10 @@ func (s *state) handleMessages(t *fsmpb.Task, numbers []uint64) bool {
 			err = s.handleMessage(q, &m, t)
 		}
 		if err.GetCode() == CodeTooManyMoves {
+			return false
+		}
+		if t.Create.Return.GetRerun() && err.GetCode() == CodeQueueFull { // a new task would rerun the first jobs again
+			t.Error, t.Status = err, fsmpb.TaskStatus_PAUSED
 			return false
 		}
 		if s.stops(t, err) {
@@ -167,6 +172,11 @@ func (s *state) handleMessage(q *queue, m *message, t *fsmpb.Task) *fsmpb.Error 
 	switch {
 	case c.Stop != nil:
 		return s.stopForTask(q, m, t)
+	case r.GetRerun() && m.since > t.CreatedMs: // it has finished since the operator looked
+		return reject(CodeMessageNotFound)
+	case r.GetRerun():
+		_, err := s.rerun(&caller{can: t.Can}, q, &fsmpb.Receipt{Number: m.number})
+		return err
 	case isFinished(m.state):
 		s.removeFinished(q, m.finishedJob())
 		return nil
@@ -214,7 +224,7 @@ func (s *state) applyUpdateTask(by *caller, c *fsmpb.UpdateTask) *fsmpb.Result {
 		return rejected(CodeTaskEnded)
 	}
 	if c.Paused != nil {
-		t.Status = fsmpb.TaskStatus_RUNNING
+		t.Status, t.Error = fsmpb.TaskStatus_RUNNING, nil
 		if *c.Paused {
 			t.Status = fsmpb.TaskStatus_PAUSED
 		}
@@ -242,6 +252,7 @@ func (s *state) applyCancelTask(by *caller, c *fsmpb.CancelTask) *fsmpb.Result {
 		return &fsmpb.Result{Error: err}
 	}
 	if !ended(t) {
+		t.Error = nil
 		s.endTask(t, fsmpb.TaskStatus_CANCELLED)
 		s.saveTask(t)
 	}

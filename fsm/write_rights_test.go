@@ -146,6 +146,11 @@ var writes = []write{
 		"!return dead m1 redo=refund; steps dead m1", "refund saved-in=dead void"},
 
 	// Writes to a dead letter that take effect in its source
+	{"source: edit", "manage:dead manage:pay", jobDied + "!return dead m1 body=corrected; receive pay", "corrected"},
+	{"source: rerun", "manage:dead manage:pay",
+		"update-queue dead keep_finished=60;" + letterRuns + "delete dead r2; !return dead m1 rerun=true; show dead", hasOneJob},
+	{"source: bulk rerun", "manage:dead manage:pay", "update-queue dead keep_finished=60;" + letterRuns +
+		"delete dead r2; !task rerun dead state=done; step t1; show dead", hasOneJob},
 	{"source: signal", "send:dead send:pay",
 		jobDied + "!signal dead name:k go;" + stepsAtHome, countsFromDead},
 	{"source: signal by ID", "manage:dead manage:pay",

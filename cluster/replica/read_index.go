@@ -88,6 +88,8 @@ func (l *Leadership) addLongPolls(q *fsmpb.Query, result *fsmpb.QueryResult) {
 	var queues []*fsmpb.QueueInfo
 	if one := result.GetQueue(); one != nil {
 		queues = append(queues, one)
+	} else if why := result.GetPeek().GetWhy(); why != nil {
+		queues = append(queues, why.Queue)
 	} else if q.GetListQueues().GetDetails() {
 		queues = result.GetQueues().GetQueues()
 	}

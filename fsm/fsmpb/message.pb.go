@@ -1257,14 +1257,17 @@ type MessageReturn struct {
 	FailedSignal uint32                 `protobuf:"varint,9,opt,name=failed_signal,json=failedSignal,proto3" json:"failed_signal,omitempty"` // with failed_step: the position of a signal with that name, plus 1; 0: none
 	Redo         []string               `protobuf:"bytes,10,rep,name=redo,proto3" json:"redo,omitempty"`                                     // only with an ID or a key: steps and calls that run again
 	// Only with the receipt of a delivery.
-	Restart       *Restart       `protobuf:"bytes,11,opt,name=restart,proto3" json:"restart,omitempty"`
-	Stopped       bool           `protobuf:"varint,12,opt,name=stopped,proto3" json:"stopped,omitempty"`                            // the handler has not caught its stop, so the job is cancelled
-	RollBack      bool           `protobuf:"varint,13,opt,name=roll_back,json=rollBack,proto3" json:"roll_back,omitempty"`          // with dead: the failure is a reason for a rollback
-	Unread        *UnreadSignals `protobuf:"bytes,14,opt,name=unread,proto3" json:"unread,omitempty"`                               // of a failed run. Absent: unknown
-	RedoCalls     []string       `protobuf:"bytes,15,rep,name=redo_calls,json=redoCalls,proto3" json:"redo_calls,omitempty"`        // names in redo whose successful children run again
-	KeepSignals   bool           `protobuf:"varint,16,opt,name=keep_signals,json=keepSignals,proto3" json:"keep_signals,omitempty"` // a retry keeps the signal of which its job has died
-	Pause         *PauseRequest  `protobuf:"bytes,17,opt,name=pause,proto3" json:"pause,omitempty"`                                 // only with the receipt of a delivery
-	Technical     bool           `protobuf:"varint,18,opt,name=technical,proto3" json:"technical,omitempty"`                        // with dead: no handler has decided to give up
+	Restart     *Restart       `protobuf:"bytes,11,opt,name=restart,proto3" json:"restart,omitempty"`
+	Stopped     bool           `protobuf:"varint,12,opt,name=stopped,proto3" json:"stopped,omitempty"`                            // the handler has not caught its stop, so the job is cancelled
+	RollBack    bool           `protobuf:"varint,13,opt,name=roll_back,json=rollBack,proto3" json:"roll_back,omitempty"`          // with dead: the failure is a reason for a rollback
+	Unread      *UnreadSignals `protobuf:"bytes,14,opt,name=unread,proto3" json:"unread,omitempty"`                               // of a failed run. Absent: unknown
+	RedoCalls   []string       `protobuf:"bytes,15,rep,name=redo_calls,json=redoCalls,proto3" json:"redo_calls,omitempty"`        // names in redo whose successful children run again
+	KeepSignals bool           `protobuf:"varint,16,opt,name=keep_signals,json=keepSignals,proto3" json:"keep_signals,omitempty"` // a retry keeps the signal of which its job has died
+	Pause       *PauseRequest  `protobuf:"bytes,17,opt,name=pause,proto3" json:"pause,omitempty"`                                 // only with the receipt of a delivery
+	Technical   bool           `protobuf:"varint,18,opt,name=technical,proto3" json:"technical,omitempty"`                        // with dead: no handler has decided to give up
+	// Only with an ID or a key. See fsm/repair.go.
+	Body          *string `protobuf:"bytes,19,opt,name=body,proto3,oneof" json:"body,omitempty"` // replaces that of the job. Absent: it stays
+	Rerun         bool    `protobuf:"varint,20,opt,name=rerun,proto3" json:"rerun,omitempty"`    // makes a new job of a finished one, and has no other option
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1421,6 +1424,20 @@ func (x *MessageReturn) GetPause() *PauseRequest {
 func (x *MessageReturn) GetTechnical() bool {
 	if x != nil {
 		return x.Technical
+	}
+	return false
+}
+
+func (x *MessageReturn) GetBody() string {
+	if x != nil && x.Body != nil {
+		return *x.Body
+	}
+	return ""
+}
+
+func (x *MessageReturn) GetRerun() bool {
+	if x != nil {
+		return x.Rerun
 	}
 	return false
 }
@@ -2740,6 +2757,7 @@ type ReturnedMessage struct {
 	Queue         string                 `protobuf:"bytes,4,opt,name=queue,proto3" json:"queue,omitempty"`                     // where the message is now. Empty: it has not moved
 	Children      uint32                 `protobuf:"varint,5,opt,name=children,proto3" json:"children,omitempty"`              // that this return has sent
 	Warnings      []*Warning             `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Rerun         uint64                 `protobuf:"varint,7,opt,name=rerun,proto3" json:"rerun,omitempty"` // number of the new job, which has this state
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2814,6 +2832,13 @@ func (x *ReturnedMessage) GetWarnings() []*Warning {
 		return x.Warnings
 	}
 	return nil
+}
+
+func (x *ReturnedMessage) GetRerun() uint64 {
+	if x != nil {
+		return x.Rerun
+	}
+	return 0
 }
 
 // Scope is a list of stored results. It belongs to a session, or to the idempotency keys of a user or an API key.
@@ -5081,7 +5106,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\rReturnMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x126\n" +
 	"\areturns\x18\x02 \x03(\v2\x1c.fastqueue.fsm.MessageReturnR\areturns\x12L\n" +
-	"\x0fidempotency_key\x18\x03 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyB\x04\x88\xb5\x18\x04R\x0eidempotencyKey\"\xcb\x05\n" +
+	"\x0fidempotency_key\x18\x03 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyB\x04\x88\xb5\x18\x04R\x0eidempotencyKey\"\x8f\x06\n" +
 	"\rMessageReturn\x120\n" +
 	"\areceipt\x18\x01 \x01(\v2\x16.fastqueue.fsm.ReceiptR\areceipt\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1c\n" +
@@ -5103,9 +5128,12 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"redo_calls\x18\x0f \x03(\tB\x04\x88\xb5\x18\x05R\tredoCalls\x12'\n" +
 	"\fkeep_signals\x18\x10 \x01(\bB\x04\x88\xb5\x18\x05R\vkeepSignals\x127\n" +
 	"\x05pause\x18\x11 \x01(\v2\x1b.fastqueue.fsm.PauseRequestB\x04\x88\xb5\x18\x05R\x05pause\x12\"\n" +
-	"\ttechnical\x18\x12 \x01(\bB\x04\x88\xb5\x18\x06R\ttechnicalB\n" +
+	"\ttechnical\x18\x12 \x01(\bB\x04\x88\xb5\x18\x06R\ttechnical\x12\x1d\n" +
+	"\x04body\x18\x13 \x01(\tB\x04\x88\xb5\x18\x06H\x01R\x04body\x88\x01\x01\x12\x1a\n" +
+	"\x05rerun\x18\x14 \x01(\bB\x04\x88\xb5\x18\x06R\x05rerunB\n" +
 	"\n" +
-	"\b_delay_s\"\x9e\x03\n" +
+	"\b_delay_sB\a\n" +
+	"\x05_body\"\x9e\x03\n" +
 	"\x04Wait\x12+\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x17.fastqueue.fsm.StepKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -5229,14 +5257,15 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x04sent\x18\x02 \x03(\v2\x19.fastqueue.fsm.SendResultR\x04sent\x128\n" +
 	"\bwarnings\x18\x03 \x03(\v2\x16.fastqueue.fsm.WarningB\x04\x88\xb5\x18\x04R\bwarnings\"J\n" +
 	"\fReturnResult\x12:\n" +
-	"\bmessages\x18\x01 \x03(\v2\x1e.fastqueue.fsm.ReturnedMessageR\bmessages\"\xfd\x01\n" +
+	"\bmessages\x18\x01 \x03(\v2\x1e.fastqueue.fsm.ReturnedMessageR\bmessages\"\x99\x02\n" +
 	"\x0fReturnedMessage\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x121\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateR\x05state\x12\x19\n" +
 	"\buntil_ms\x18\x03 \x01(\x03R\auntilMs\x12\x14\n" +
 	"\x05queue\x18\x04 \x01(\tR\x05queue\x12 \n" +
 	"\bchildren\x18\x05 \x01(\rB\x04\x88\xb5\x18\x03R\bchildren\x128\n" +
-	"\bwarnings\x18\x06 \x03(\v2\x16.fastqueue.fsm.WarningB\x04\x88\xb5\x18\x04R\bwarnings\"\x86\x02\n" +
+	"\bwarnings\x18\x06 \x03(\v2\x16.fastqueue.fsm.WarningB\x04\x88\xb5\x18\x04R\bwarnings\x12\x1a\n" +
+	"\x05rerun\x18\a \x01(\x04B\x04\x88\xb5\x18\x06R\x05rerun\"\x86\x02\n" +
 	"\x05Scope\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05first\x18\x02 \x01(\x04R\x05first\x12\x12\n" +

@@ -108,6 +108,9 @@ func ofChange(queue string, c *fsmpb.VisibilityChange) Write {
 // ofReturn lets failures and waits pass, because a worker has no other way to give up a job. The
 // move of an operator stores a copy before the original is freed.
 func ofReturn(queue string, r *fsmpb.MessageReturn) Write {
+	if r.GetRerun() || r.GetBody() != "" {
+		return Write{RejectedFrom: NoSends}
+	}
 	movedByOperator := r.GetQueue() != "" && r.GetReceipt().GetDelivery() == 0
 	if movedByOperator {
 		return Write{Queue: queue, RejectedFrom: NoNewJobs}

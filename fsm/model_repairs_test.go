@@ -1,0 +1,112 @@
+package fsm
+
+import (
+	"slices"
+	"strings"
+
+	"pgregory.net/rapid"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+const wrongState = "wrong_state"
+
+// edited returns the content with which a job continues after a return by its ID.
+func (m *model) edited(by *modelCaller, to *modelQueue, x *modelMessage, r *fsmpb.MessageReturn) (content []byte, code string) {
+	if r.Body == nil {
+		return x.content, ""
+	}
+	decoded, limit := contentOf(x.content), int(to.settings.MaxMessageBytes)
+	decoded.Body = *r.Body
+	content = encode(decoded)
+	switch {
+	case x.place == "leased", x.wait != nil, x.waitsFor != 0, x.awaitsKey():
+		return nil, wrongState
+	case m.lacksSource(by, fsmpb.Verb_MANAGE, x) != nil:
+		return nil, CodeForbidden
+	case limit > 0 && ContentBytes(decoded) > limit:
+		return nil, CodeMessageTooLong
+	case len(content) > len(x.content) && m.quotaRejects(by, to, &fsmpb.NewMessage{Content: content}, nil):
+		m.note("a quota rejects an edit", true)
+		return nil, CodeQueueFull
+	}
+	m.note("a job with steps is edited", x.hasSteps())
+	return content, ""
+}
+
+// rerun is a send of what a finished job had, unless its key says that the job is out of date.
+func (m *model) rerun(by *modelCaller, q *modelQueue, id *fsmpb.Receipt) *fsmpb.ReturnedMessage {
+	fails := func(code string) *fsmpb.ReturnedMessage {
+		return &fsmpb.ReturnedMessage{Error: &fsmpb.Error{Code: code}}
+	}
+	x := q.job(id.GetNumber())
+	switch {
+	case by == nil || !isID(id):
+		return fails(CodeInvalid)
+	case q.find(id.Number) != nil:
+		return fails(wrongState)
+	case x == nil || !x.isFinished():
+		return fails(CodeMessageNotFound)
+	case m.cannotMove(x):
+		return fails("busy")
+	}
+	m.moved += max(x.weight(), m.budget.movedBytes/m.budget.moved)
+	if err := m.lacksSource(by, fsmpb.Verb_MANAGE, x); err != nil {
+		return &fsmpb.ReturnedMessage{Error: err.Error}
+	}
+	n := &fsmpb.NewMessage{Content: x.content, Group: x.group, Key: x.key, Priority: x.priority, KeepS: x.sentKeepS}
+	if x.once {
+		n.IfExists, n.NeedsLevel_4 = sendOnce, true
+	}
+	if code := m.unsendable(q, n); code != "" {
+		return fails(code)
+	}
+	if text := q.keyOf(n); text != "" {
+		named, _ := m.withoutKey(q, &fsmpb.Receipt{Key: q.ownKey(n), Group: x.group, Ended: true})
+		if named == nil { // a key without a group, in a queue whose keys belong to groups
+			named = &fsmpb.Receipt{Number: max(q.takenBy(m, text), q.newest(true, func(o *modelMessage) bool { return o.name == text }))}
+		}
+		isUndone := func(o *modelMessage) bool { return o.isOpen() && o.reserves == modelReservation{q.id, text} }
+		if m.openWith(q, text, nil) != nil || named.Number > x.number || slices.ContainsFunc(m.jobs(), isUndone) {
+			m.note("a key prevents a rerun", true)
+			return fails(CodeKeyTaken)
+		}
+	}
+	if m.quotaRejects(by, q, n, nil) || uint64(len(q.messages)) >= q.settings.MaxLength {
+		return fails(CodeQueueFull)
+	}
+	m.note("a job with a key is rerun", x.key != "")
+	again := m.pushWithKey(x.sender, q, n, nil, nil)
+	again.topic = x.topic
+	out := &fsmpb.ReturnedMessage{Rerun: again.number, State: again.state()}
+	if again.place == "delayed" {
+		out.UntilMs = again.atMS
+	}
+	return out
+}
+
+func (s *speaker) addRepair(t *rapid.T, r *fsmpb.MessageReturn) {
+	if s.atLevel6(t, "edit", 6) {
+		r.Body = new(strings.Repeat("e", one(t, "bytes", []int{1, 40, 5_000})))
+	} else {
+		r.Rerun = s.atLevel6(t, "rerun", 10)
+	}
+}
+
+// repairJobs edits and reruns the jobs that other actions have left behind, in whatever state they are.
+func (c *comparison) repairJobs(t *rapid.T) {
+	for _, name := range sortedKeys(c.model.queues) {
+		for range 3 {
+			all := c.model.queues[name].all()
+			if c.model.level < 6 || len(all) == 0 {
+				break
+			}
+			x := latest(t, "job", all)
+			r := &fsmpb.MessageReturn{Receipt: &fsmpb.Receipt{Number: x.number}, Rerun: x.isFinished()}
+			if !r.Rerun {
+				r.Body = new(strings.Repeat("e", one(t, "bytes", []int{1, 40, 5_000})))
+			}
+			c.say(t, returnJobs(name, r))
+		}
+	}
+}

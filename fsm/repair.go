@@ -1,0 +1,104 @@
+package fsm
+
+import (
+	"cmp"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
+)
+
+// Operators have two repairs besides a plain retry. Both need the permission manage on the queue and
+// on the sources of a dead letter, and both pass the checks of a send.
+//
+//   - An edit retries a job with another body. It stays the same job, with its ID, key and steps, so
+//     nothing that it has done happens again.
+//   - A rerun makes a new job of a finished one, so everything happens again. Only the newest job of a
+//     key can be rerun. An older one would undo what the newer one has done, and a repeated request
+//     finds its own rerun in the way.
+
+// editedContent returns the record of a job with the body of a return, if the job may continue with it
+// in the queue to.
+func (s *state) editedContent(by *caller, q, to *queue, m *message, r *fsmpb.MessageReturn) (*fsmpb.Message, *fsmpb.Error) {
+	switch {
+	case m.state == leased:
+		return nil, reject(CodeEditOfRunning)
+	case m.mustRollBack():
+		return nil, reject(CodeEditOfStopped)
+	case m.waitsOn != noWait || m.waitsFor != 0 || m.awaitsKey(): // the return would end that wait
+		return nil, reject(CodeEditOfWaiting)
+	}
+	stored := s.content(q, m.number)
+	content := contentOf(stored.Content)
+	content.Body = r.GetBody()
+	stored.Content = s.encode(content)
+	err := cmp.Or(s.lacksSource(by, fsmpb.Verb_MANAGE, m), tooLong(stored.Content, to.rec.Settings.GetMaxMessageBytes()))
+	if err == nil && len(stored.Content) > int(m.size) {
+		err = s.rejectsSend(by, to, &fsmpb.NewMessage{Content: stored.Content}, admission{})
+	}
+	return stored, err
+}
+
+// replaceContent stores the record of a job that has left its state.
+func (s *state) replaceContent(q *queue, m *message, stored *fsmpb.Message) {
+	m.size = uint32(len(stored.Content))
+	s.batch.Set(store.MessageKey(q.rec.Id, m.number), s.encodeMessage(stored))
+}
+
+// rerun sends a finished job again, with its content, group, key, priority and sender. The finished
+// job stays as it is.
+func (s *state) rerun(by *caller, q *queue, id *fsmpb.Receipt) (*fsmpb.ReturnedMessage, *fsmpb.Error) {
+	if by == nil || !isID(id) {
+		return nil, reject(CodeInvalid)
+	}
+	m, isOpen := s.find(q, id.Number)
+	switch {
+	case isOpen:
+		return nil, reject(CodeNotFinished)
+	case !isFinished(m.state):
+		return nil, reject(CodeMessageNotFound)
+	case !s.mayCopy(&m):
+		return nil, reject(CodeTooManyMoves)
+	}
+	s.moved += s.moveCost(&m)
+	old := s.content(q, m.number)
+	n := &fsmpb.NewMessage{Content: old.Content, Group: old.Group, Key: old.Key, Priority: old.Priority, KeepS: old.KeepS}
+	if m.once {
+		n.IfExists, n.NeedsLevel_4 = fsmpb.IfExists_ONCE, true
+	}
+	a := admission{key: q.keyOf(n), topic: old.Topic}
+	text := keyText(q.rec.Settings, n.Group, a.key)
+	err := cmp.Or(s.lacksSource(by, fsmpb.Verb_MANAGE, &m), s.unsendable(q, n))
+	if err == nil && a.key != "" {
+		err = s.isKeyInUse(q, text, m.number)
+	}
+	if err = cmp.Or(err, s.rejectsSend(by, q, n, a)); err != nil {
+		return nil, err
+	}
+	if q.isFull() {
+		return nil, queueFull(q)
+	}
+	if a.key != "" {
+		s.freeKey(q, text)
+	}
+	out := &fsmpb.ReturnedMessage{Rerun: s.nextNumber}
+	s.push(old.Sender, q, n, a)
+	if sent, _ := s.stored(q, out.Rerun); sent.state == delayed {
+		out.State, out.UntilMs = delayed, sent.at
+	}
+	return out, nil
+}
+
+// isKeyInUse returns an error if the key of a finished job names an open job or a newer one, or if a
+// compensation is still undoing its work.
+func (s *state) isKeyInUse(q *queue, text string, finished uint64) *fsmpb.Error {
+	if open := s.openJob(q, text, 0); open != nil {
+		return &fsmpb.Error{Code: CodeKeyHasNewerJob, Holder: open.number}
+	}
+	if newest := s.namedByKey(q, text, true); newest > finished {
+		return &fsmpb.Error{Code: CodeKeyHasNewerJob, Holder: newest}
+	}
+	if s.isReserved(q, text) {
+		return reject(CodeKeyIsReserved)
+	}
+	return nil
+}

@@ -1,0 +1,148 @@
+package fsm
+
+import (
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
+)
+
+// Why does a job wait? The function blocker asks what lease, room and nextTurn ask, but about one job
+// and from a view. A new rule for deliveries needs a case there, and the model test notices if it has none.
+
+// These keep a job from being delivered, however many workers ask. The API shows the same names.
+const (
+	BlockedByClusterPause = "cluster_paused"
+	BlockedByKey          = "key"
+	BlockedByWait         = "wait" // for a time, a signal or children
+	BlockedByBackoff      = "retry_delay"
+	BlockedByDelay        = "delay"
+	BlockedByQueuePause   = "queue_paused"
+	BlockedByJobPause     = "paused_by_job"
+	BlockedByGroupPause   = "group_paused"
+	BlockedByFIFO         = "fifo"
+	BlockedByQuota        = "quota"
+	BlockedByGroupLeases  = "max_leased_per_group"
+	BlockedByGroupRate    = "group_rate"
+	BlockedByLeases       = "max_leased"
+	BlockedByRate         = "rate"
+)
+
+// MaxCountedAhead limits WaitReason.ahead, and the search for the head of a FIFO group.
+const MaxCountedAhead = 10_000
+
+// why explains a job of q that is ready or delayed. The view is frozen.
+func (v *View) why(by *caller, q *fsmpb.Queue, job *fsmpb.PeekedMessage) *fsmpb.WaitReason {
+	m := v.messageState(q.Id, job.Number)
+	if !m.stored {
+		m = readySinceSent(job.Number, job.Message)
+	}
+	g := q.Plain
+	if m.group != "" {
+		g = get(v, store.GroupKey(q.Id, hashOfGroup(m.group)), &fsmpb.Group{})
+	}
+	r := v.blocker(q, g, &m, job)
+	r.Queue = info(q)
+	r.Queue.BlockedBy = v.f.blocker(q.Name)
+	if r.Blocker == "" {
+		r.Ahead = v.countAhead(q, &m)
+		deliverable := q.Plain.GetReady() + q.Grouped
+		r.Others = deliverable - min(deliverable, g.GetReady())
+	}
+	if number := r.Job; number != 0 {
+		r.Job = 0
+		if other, _ := v.follow(by, q, number); other != nil && other.Queue == "" {
+			r.Job, r.JobState = number, other.State
+			if n := len(other.Failures); n > 0 {
+				r.JobError = shorten(other.Failures[n-1].Error, maxOlderErrorBytes)
+			}
+		}
+	}
+	return r
+}
+
+// blocker returns what keeps a job from being delivered now. Of several, it names the one that
+// usually lasts longest. g is the job's group, which has no record without ready and held jobs.
+func (v *View) blocker(q *fsmpb.Queue, g *fsmpb.Group, m *message, job *fsmpb.PeekedMessage) *fsmpb.WaitReason {
+	reason := func(blocker string, untilMS int64, other uint64) *fsmpb.WaitReason {
+		return &fsmpb.WaitReason{Blocker: blocker, UntilMs: untilMS, Job: other}
+	}
+	limits, perGroup := &queue{rec: q}, q.Settings.GetMaxLeasedPerGroup()
+	groupRate := get(v, store.GroupRateKey(q.Id, hashOfGroup(m.group)), &fsmpb.GroupRate{})
+	starts, nextStart := limits.allowed(v.now())
+	switch n := len(job.Failures); {
+	case v.Cluster().GetPaused():
+		return reason(BlockedByClusterPause, 0, 0)
+	case m.waitsFor != 0:
+		return reason(BlockedByKey, 0, m.waitsFor)
+	case m.awaitsKey():
+		return reason(BlockedByKey, 0, v.newestWithKey(q, indexEntry{text: m.uniqueKey}))
+	case m.waitsOn != noWait:
+		return reason(BlockedByWait, job.UntilMs, 0)
+	case m.state == delayed && n > 0 && job.Failures[n-1].UntilMs == m.at:
+		return reason(BlockedByBackoff, m.at, 0)
+	case m.state == delayed:
+		return reason(BlockedByDelay, m.at, 0)
+	case q.Settings.GetPaused() != 0:
+		return reason(BlockedByQueuePause, 0, 0)
+	case q.Pause != nil:
+		return reason(BlockedByJobPause, q.Pause.UntilMs, q.Pause.Job)
+	case g.GetPaused():
+		return reason(BlockedByGroupPause, groupRate.GetPause().GetUntilMs(), groupRate.GetPause().GetJob())
+	case limits.isFIFO() && g.GetHeld() > 0:
+		return reason(BlockedByFIFO, 0, v.headOfGroup(q, g))
+	case q.HoldsFrom != 0 && !m.resumes, limits.isStalled() && q.Leased > 0:
+		return reason(BlockedByQuota, 0, 0)
+	case q.Draining != 0 && !v.mayDrain(q, m):
+		return reason(BlockedByQuota, 0, q.Draining)
+	case m.group != "" && perGroup > 0 && g.GetHeld() >= perGroup:
+		return reason(BlockedByGroupLeases, 0, 0)
+	case g.GetLimited() && !m.resumes:
+		return reason(BlockedByGroupRate, groupRate.GetDueMs(), 0)
+	case limits.room() == 0:
+		return reason(BlockedByLeases, 0, 0)
+	case starts == 0 && !m.resumes:
+		return reason(BlockedByRate, nextStart, 0)
+	}
+	return reason("", 0, 0)
+}
+
+// mayDrain reports whether a stalled queue can deliver a job on the way to the end of another one.
+func (v *View) mayDrain(q *fsmpb.Queue, m *message) bool {
+	draining := v.messageState(q.Id, q.Draining)
+	isInItsLine := q.Settings.GetFifo() != 0 && draining.state == ready && draining.group == m.group
+	return m.number == q.Draining || isInItsLine
+}
+
+// headOfGroup returns the oldest job that holds up a FIFO group, or 0 if there are too many to look at.
+func (v *View) headOfGroup(q *fsmpb.Queue, g *fsmpb.Group) (head uint64) {
+	state, left := leased, g.Held-g.Delayed
+	if g.Delayed > 0 {
+		state, left = delayed, g.Delayed
+	}
+	examined := 0
+	lower, upper := store.Timeline(q.Id, byte(state))
+	v.scan(lower, upper, func(key, _ []byte) bool {
+		if m := v.messageState(q.Id, store.Number(key)); m.group == g.Name && m.deliveries > 0 {
+			if left--; head == 0 || m.number < head {
+				head = m.number
+			}
+		}
+		examined++
+		return left > 0 && examined < MaxCountedAhead
+	})
+	return head
+}
+
+// countAhead counts the ready jobs in front of a job in its group.
+func (v *View) countAhead(q *fsmpb.Queue, m *message) (ahead uint64) {
+	hash, item := hashOfGroup(m.group), m.ready()
+	priority, low := int8(maxRank), uint64(0)
+	if hash == 0 { // passes over the keys of delivered jobs
+		priority, low = int8(q.Plain.GetPriority()), q.Plain.GetLow()
+	}
+	lower, _ := store.ReadyAfter(q.Id, hash, priority, low)
+	v.scan(lower, store.ReadyKey(q.Id, hash, item.priority, item.number), func(_, _ []byte) bool {
+		ahead++
+		return ahead < MaxCountedAhead
+	})
+	return ahead
+}
