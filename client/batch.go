@@ -279,7 +279,7 @@ func entryError(code, detail string) *Error {
 	switch code {
 	case CodeMessageNotFound, CodeReceiptSuperseded, CodeQueueNotFound, CodeSetNotFound:
 		status = http.StatusNotFound
-	case CodeMessageNotLeased, CodeKeyTaken, CodeSetSealed, CodeSetExpired, CodeJobWaits, CodeHasParent, CodeJobNotDead, CodeQueueExists,
+	case CodeMessageNotLeased, CodeKeyTaken, CodeSetSealed, CodeSetExpired, CodeJobWaits, CodeHasParent, CodeJobNotDead, CodeWrongState, CodeQueueExists,
 		CodeCompensationsHeld, CodeStopTooLate, codeJobStopped:
 		status = http.StatusConflict
 	case CodeForbidden:

@@ -72,6 +72,18 @@ type Peeked struct {
 	Rollback *Rollback    `json:"Rollback,omitempty"` // nil: the job has used neither OnRollback nor Commit
 
 	Compensates *Compensated `json:"Compensates,omitempty"` // as in Delivery
+
+	Why *Why `json:"Why,omitempty"` // only from Explain, for a job that is ready or delayed
+}
+
+// Why says why a job waits.
+type Why struct {
+	Cause     string     `json:"Cause"`               // such as rate, fifo or no_workers. Later versions can add causes
+	Blocked   bool       `json:"Blocked"`             // no receive would get the job now, so more workers would not help
+	Detail    string     `json:"Detail"`              // one sentence for people
+	Until     *time.Time `json:"Until,omitempty"`     // when the cause ends, if that is known
+	MessageID string     `json:"MessageId,omitempty"` // of the job in its way, if the caller may see it
+	Queue     string     `json:"Queue,omitempty"`     // another queue that occupies its workers
 }
 
 // Rollback is how far a job with OnRollback or Commit has come.
@@ -104,6 +116,7 @@ type peekRequest struct {
 	After     string  `json:"After,omitzero"`
 	Wait      int64   `json:"WaitTimeSeconds,omitzero"`
 	WaitFor   string  `json:"WaitFor,omitzero"`
+	Explain   bool    `json:"Explain,omitzero"`
 }
 
 // Peek returns the messages of a queue that match a filter, without receiving them. Dead messages
@@ -140,6 +153,18 @@ func (c *Client) PeekOne(ctx context.Context, queue string, m Ref) (Peeked, erro
 	if err != nil {
 		return Peeked{}, err
 	}
+	messages, _, err := c.peek(ctx, queue, in)
+	return onlyMessage(messages, err)
+}
+
+// Explain is PeekOne with Peeked.Why. It costs the cluster more, so do not poll with it. It needs a
+// cluster of version 0.7.
+func (c *Client) Explain(ctx context.Context, queue string, m Ref) (Peeked, error) {
+	in, err := m.peekRequest()
+	if err != nil {
+		return Peeked{}, err
+	}
+	in.Explain = true
 	messages, _, err := c.peek(ctx, queue, in)
 	return onlyMessage(messages, err)
 }

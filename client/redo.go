@@ -26,9 +26,8 @@ func (c *Client) Redo(ctx context.Context, queue string, m Ref, names []string, 
 	if err != nil {
 		return "", err
 	}
-	list, err := json.Marshal(names)
-	if err != nil {
-		return "", fmt.Errorf("request: Redo: %w", err)
+	if e, err = e.withRedo(names); err != nil {
+		return "", err
 	}
 	if err := c.checkRedo(ctx, names); err != nil {
 		return "", err
@@ -36,9 +35,16 @@ func (c *Client) Redo(ctx context.Context, queue string, m Ref, names []string, 
 	if err := c.requireRepairs(ctx, false, o.KeepSignals, o.RedoCalls); err != nil {
 		return "", err
 	}
-	e = append(append(e, `,"Redo":`...), list...)
 	returned := c.named(ctx, m, operation{queue, returnMessage, m.repeatable()}, e)
 	return returned.State, returned.Err
+}
+
+func (e entry) withRedo(names []string) (entry, error) {
+	list, err := json.Marshal(names)
+	if err != nil {
+		return nil, fmt.Errorf("request: Redo: %w", err)
+	}
+	return append(append(e, `,"Redo":`...), list...), nil
 }
 
 // RedoAll starts a task that does what Redo does to all jobs that match a filter. The task skips

@@ -27,7 +27,7 @@ type TaskOptions struct {
 type Task struct {
 	ID        string     `json:"id"`
 	Queue     string     `json:"queue"`
-	Action    string     `json:"action"` // return, stop or delete
+	Action    string     `json:"action"` // return, rerun, stop or delete
 	Status    TaskStatus `json:"status"`
 	PerSecond int        `json:"per_second"` // 0: no limit
 	Total     int64      `json:"total"`      // messages that matched when the task began
@@ -37,7 +37,7 @@ type Task struct {
 	Created   time.Time  `json:"created"`
 	CreatedBy string     `json:"created_by"`
 	Ended     *time.Time `json:"ended"`           // nil: it has not ended
-	Error     string     `json:"error,omitempty"` // why the cluster has cancelled it, such as a deleted queue
+	Error     string     `json:"error,omitempty"` // why the cluster has cancelled or paused it, such as a deleted queue
 
 	Warning string `json:"first_warning,omitempty"` // the Detail of the first Warning
 	Warned  int64  `json:"warned,omitzero"`         // messages with a warning
@@ -74,6 +74,7 @@ type taskRequest struct {
 	RedoCalls   *[]string `json:"RedoCalls,omitzero"`
 	Force       bool      `json:"Force,omitzero"`
 	KeepSignals bool      `json:"KeepSignals,omitzero"`
+	Rerun       bool      `json:"Rerun,omitzero"`
 
 	Reason       string `json:"Reason,omitzero"`
 	BeforeCommit bool   `json:"BeforeCommit,omitzero"`

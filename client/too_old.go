@@ -44,7 +44,7 @@ func explainUnknownPath(err error, action string) error {
 
 // unknownField finds the fields from jobsLevel on in the error of an older node. For those of level 2, callers rely
 // on CodeInvalid.
-var unknownField = regexp.MustCompile(`\b(IfExists|Ended|Overflow|SentAfter|WaitName|SinceBefore|SinceAfter) is not a field of`)
+var unknownField = regexp.MustCompile(`\b(IfExists|Ended|Overflow|SentAfter|WaitName|SinceBefore|SinceAfter|Explain) is not a field of`)
 
 // explainUnknownField turns the error of a node that does not know a field into CodeUpgradeUnfinished.
 func explainUnknownField(e *Error) {

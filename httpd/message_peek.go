@@ -32,7 +32,11 @@ func (s *Server) peekMessage(_ context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return wire.Peeked(r.ctx, s.responses, r.caller.ID, found, &r.held)
+	out, err := wire.Peeked(r.ctx, s.responses, r.caller.ID, found, &r.held)
+	if err == nil && found.GetWhy() != nil {
+		out.Messages[0].Why, err = s.why(r, found.Messages[0], found.Why)
+	}
+	return out, err
 }
 
 // peek runs a query for messages.
@@ -113,7 +117,7 @@ func findOf(p parameters) (*fsmpb.FindJobs, error) {
 // levelOfPeek returns the level from which every leader knows all fields of a query. An older one would ignore them.
 func levelOfPeek(q *fsmpb.PeekMessages) uint32 {
 	switch f := q.GetFilter(); {
-	case fsm.LimitsSince(f):
+	case fsm.LimitsSince(f), q.GetExplain():
 		return fsm.RepairLevel
 	case q.GetEnded(), f.GetSentAfterMs() != 0, f.GetWaitName() != "":
 		return fsm.JobsLevel

@@ -50,7 +50,7 @@ func (s *Server) returnMessageBatch(ctx context.Context, r *request) (any, error
 	var out wire.BatchResponse
 	for i, m := range returned {
 		now := wire.ReturnedMessageOf(m)
-		success := wire.BatchSuccess{ID: ids[i], State: now.State, Until: now.Until, Queue: now.Queue, Warnings: now.Warnings}
+		success := wire.BatchSuccess{ID: ids[i], MessageID: now.MessageID, State: now.State, Until: now.Until, Queue: now.Queue, Warnings: now.Warnings}
 		out.Add(success, returns[i].Failure(m.GetError()))
 	}
 	return out, nil
@@ -73,8 +73,11 @@ func (s *Server) returnNamed(ctx context.Context, r *request, returns []wire.Mes
 		if one.Restart != nil && len(returns) > 1 {
 			return nil, apierror.Invalid(field(i, "Restart"), "not be given in a batch. Use ReturnMessage")
 		}
+		if m.Key != "" && (m.Rerun || m.Body != nil) { // a dead or finished job may have given up its key
+			m.Ended = true
+		}
 		names[i], command.Returns = m.MessageName, append(command.Returns, one)
-		errorBytes, childBytes = errorBytes+len(one.Error), childBytes+m.Wait.Size()
+		errorBytes, childBytes = errorBytes+len(one.Error), childBytes+m.Wait.Size()+len(one.GetBody())
 		for _, name := range slices.Concat(one.Redo, one.RedoCalls) {
 			stepBytes += len(name)
 		}

@@ -1684,7 +1684,7 @@ paths:
           response: ReturnedMessage
           codes:
             [busy, disk_low, has_parent, invalid_step, job_not_dead, job_waits, key_taken, limit_reached, message_not_found, message_too_long,
-             queue_full, receipt_superseded, set_expired, set_not_found, set_sealed, task_running]
+             queue_full, receipt_superseded, set_expired, set_not_found, set_sealed, task_running, wrong_state]
         ReturnMessageBatch: {response: BatchResult, codes: [disk_low, message_too_long]}
         PeekMessage: {response: PeekedMessages, codes: [limit_reached, message_not_found]}
         SignalMessage: {response: SignalledMessage, codes: [disk_low, idempotency_key_reused, limit_reached, message_not_found, queue_full]}
@@ -1787,11 +1787,12 @@ paths:
             - `idempotency_key_reused`: The `Idempotency-Key` belongs to another request. Use a new one.
             - `message_not_leased`: The message was returned or is dead. Receive the message again.
             - `key_taken`: Another message has taken the `MessageDeduplicationId` of the message to return. It stays as it is.
-              Or the job to replace has steps or signals.
+              Or the job to replace has steps or signals. Or the key of the job to rerun is in use.
             - `job_waits`: The job waits for its children, so it cannot be returned or moved.
             - `has_parent`: The job is a child whose parent knows that it has failed. Retry the parent, or use `Redo`.
             - `job_not_dead`: `Redo` needs a dead job, or a dead letter that neither runs nor waits. So does a stop with `Force`
               during a commit.
+            - `wrong_state`: `MessageBody` needs a job that does not run, wait or roll back, and `Rerun` needs a finished job.
             - `job_stopped`: The job is stopped, so no try with `OnRollback` or `Commit` can begin. Return the job with `Stopped`.
             - `stop_too_late`: The stop has `BeforeCommit`, and the commit of the job has begun or succeeded. The job continues.
             - `compensations_held`: The job to cancel holds compensations or is in its commit. Stop it, or use `Force`.
@@ -3882,6 +3883,8 @@ components:
         UnreadSignals: {$ref: '#/components/schemas/UnreadOfFailure'}
         RedoCalls: {$ref: '#/components/schemas/RedoCalls'}
         KeepSignals: {$ref: '#/components/schemas/RetryKeepsSignals'}
+        MessageBody: {$ref: '#/components/schemas/CorrectedBody'}
+        Rerun: {$ref: '#/components/schemas/Rerun'}
     FailureReason:
       type: string
       maxLength: 4096
@@ -3910,6 +3913,7 @@ components:
         State: {$ref: '#/components/schemas/ReturnedState'}
         Until: {type: string, format: date-time, description: 'The end of the delay, if the message is delayed.'}
         Queue: {type: string, description: 'The queue in which the message is now, if it has moved.'}
+        MessageId: {type: string, description: 'With `Rerun`, the ID of the new job, to which `State` belongs.'}
         Warnings: {$ref: '#/components/schemas/JobWarnings'}
     ReturnedState:
       type: string
@@ -4026,6 +4030,8 @@ components:
         UnreadSignals: {$ref: '#/components/schemas/UnreadOfFailure'}
         RedoCalls: {$ref: '#/components/schemas/RedoCalls'}
         KeepSignals: {$ref: '#/components/schemas/RetryKeepsSignals'}
+        MessageBody: {$ref: '#/components/schemas/CorrectedBody'}
+        Rerun: {$ref: '#/components/schemas/Rerun'}
     PeekMessage:
       type: object
       additionalProperties: false
@@ -4049,6 +4055,7 @@ components:
             For one message: `end`, which is the default, or `key` to wait until a message has the `MessageDeduplicationId`.
         MaxNumberOfMessages: {type: integer, minimum: 1, maximum: 1000, default: 100}
         After: {type: string, description: The `Next` of the previous response.}
+        Explain: {type: boolean, description: 'For one message, without a wait: adds `Why` if it is ready or delayed. Requires version 0.7.'}
     MessageFilter:
       type: object
       additionalProperties: false
@@ -4058,7 +4065,7 @@ components:
         State:
           type: string
           enum: [ready, delayed, leased, dead, done, cancelled, expired, finished, any]
-          description: '`finished` is `done`, `cancelled` or `expired`. Finished jobs match only these four, and cannot be returned.'
+          description: '`finished` is `done`, `cancelled` or `expired`. Finished jobs match only these four, and can be returned only with `Rerun`.'
         MessageGroupId: {type: string, minLength: 1, description: The group of the message.}
         Worker: {type: string, minLength: 1, description: The worker that received the message last.}
         Error:
@@ -4123,7 +4130,7 @@ components:
       properties:
         id: {type: string}
         queue: {type: string}
-        action: {type: string, enum: [return, stop, delete]}
+        action: {type: string, enum: [return, rerun, stop, delete]}
         status: {type: string, enum: [running, paused, done, cancelled]}
         per_second: {type: integer, description: 'The number of messages in each second, or 0 for no limit.'}
         total: {type: integer, format: int64, description: The number of messages that matched when the task began.}
@@ -4209,6 +4216,7 @@ components:
         Queue: {type: string, description: 'The queue to which a kept job has moved, if any, or in which a search has found the job.'}
         WaitsFor: {type: string, description: 'The ID of the leased job that this one has replaced, and for whose end it waits.'}
         ReplacedBy: {type: string, description: The ID of the job that has replaced this one.}
+        Why: {$ref: '#/components/schemas/Why'}
         StepCount: {type: integer, description: 'The number of its entries. It has `Steps` only if the request names the job.'}
         Steps: {$ref: '#/components/schemas/Steps'}
         Waiting: {$ref: '#/components/schemas/Waiting'}
@@ -4369,6 +4377,35 @@ components:
         A step from the source of a dead letter needs the right `manage` there.
       items: {$ref: '#/components/schemas/StepName'}
 
+    CorrectedBody:
+      type: string
+      description: |
+        Replaces the body of the job that `MessageId` or `MessageDeduplicationId` names. The job keeps its ID, key, attributes and
+        steps. The body must not be empty, and must pass the limits of a send. The job must neither run nor wait, and a dead letter also needs the
+        permission `manage` on its source. Requires version 0.7.
+    Rerun:
+      type: boolean
+      description: |
+        Makes a new job of a finished one, with its body, attributes, group, key, priority and sender, but without steps, a parent
+        or a set. No other option is allowed. The limits of a send apply, but deduplication does not. Instead, the request fails with
+        `key_taken` if an open or newer job has the key. With `Filter`, which then needs a finished `State`, a task reruns the jobs
+        that have finished before it began. It skips those that fail, and pauses if the queue or its quota is full. Requires version 0.7.
+    Why:
+      type: object
+      description: Why a ready or delayed job waits. Only with `Explain`.
+      required: [Cause, Blocked, Detail]
+      properties:
+        Cause:
+          type: string
+          description: |
+            With `Blocked`: `cluster_paused`, `queue_paused`, `paused_by_job`, `group_paused`, `rate`, `group_rate`, `max_leased`,
+            `max_leased_per_group`, `fifo`, `key`, `quota`, `delay`, `retry_delay` or `wait`. Otherwise `no_workers`, `workers_busy`,
+            `workers_blocked`, `jobs_ahead` or `next`. Later versions can add causes.
+        Blocked: {type: boolean, description: 'No receive would get the job now, so more workers would not help.'}
+        Detail: {type: string, description: One sentence for people. Its wording can change.}
+        Until: {type: string, format: date-time, description: 'When the cause ends, if that is known.'}
+        MessageId: {type: string, description: 'The job in its way, if you may see that job.'}
+        Queue: {type: string, description: 'The queue whose jobs occupy its workers, or in which its workers wait for room.'}
     RedoCalls:
       type: array
       maxItems: 100
@@ -4555,7 +4592,7 @@ components:
       required: [Id]
       properties:
         Id: {type: string, description: The ID of the entry.}
-        MessageId: {type: string, description: 'The ID of the message, if the batch sent it.'}
+        MessageId: {type: string, description: 'The ID of the message, if the batch sent it or has made it with `Rerun`.'}
         Duplicate: {type: boolean, enum: [true], description: 'The `MessageDeduplicationId` was taken, and this is the first message.'}
         State: {$ref: '#/components/schemas/ReturnedState'}
         Until: {type: string, format: date-time, description: 'The end of the delay, if the message is delayed.'}

@@ -36,8 +36,12 @@ func (s *Server) startReturns(ctx context.Context, r *request, task *fsmpb.Creat
 	if m.Error != "" {
 		return nil, apierror.Invalid("Error", "not be given with Filter, because only the consumer of a message can fail an attempt. Filter.Error selects messages by their error")
 	}
-	if task.Filter.GetState() > fsmpb.MessageState_DEAD {
-		return nil, apierror.Invalid("Filter.State", "not be %s, because finished jobs cannot be returned. Send them again", wire.StateName(task.Filter.GetState()))
+	switch state := task.Filter.GetState(); {
+	case state > fsmpb.MessageState_DEAD && !m.Rerun:
+		return nil, apierror.Invalid("Filter.State", "not be %s, because finished jobs cannot be returned. "+
+			`To run them again from the beginning, add Rerun, or use "fastqueue rerun"`, wire.StateName(state))
+	case state <= fsmpb.MessageState_DEAD && m.Rerun:
+		return nil, apierror.Invalid("Filter.State", "be done, cancelled, expired or finished with Rerun. To retry other jobs, leave Rerun out")
 	}
 	var err error
 	if task.Return, err = m.Options(func(name string) string { return name }, s.node); err != nil {
@@ -50,7 +54,7 @@ func (s *Server) startReturns(ctx context.Context, r *request, task *fsmpb.Creat
 type taskView struct {
 	ID        string          `json:"id"`
 	Queue     string          `json:"queue"`
-	Action    string          `json:"action"` // return, stop or delete
+	Action    string          `json:"action"` // return, rerun, stop or delete
 	Status    string          `json:"status"`
 	PerSecond uint32          `json:"per_second"` // 0: no limit
 	Total     uint64          `json:"total"`
@@ -60,7 +64,7 @@ type taskView struct {
 	Created   wire.Timestamp  `json:"created"`
 	CreatedBy string          `json:"created_by"`
 	Ended     *wire.Timestamp `json:"ended"`           // null: it has not ended
-	Error     string          `json:"error,omitempty"` // why the cluster has cancelled it
+	Error     string          `json:"error,omitempty"` // why the cluster has cancelled or paused it
 
 	Warning string `json:"first_warning,omitempty"`
 	Warned  uint64 `json:"warned,omitzero"` // messages with a warning
@@ -85,7 +89,9 @@ type filterView struct {
 
 func viewOfTask(t *fsmpb.Task) taskView {
 	action := "delete"
-	if t.GetCreate().GetReturn() != nil {
+	if t.GetCreate().GetReturn().GetRerun() {
+		action = "rerun"
+	} else if t.GetCreate().GetReturn() != nil {
 		action = "return"
 	} else if t.GetCreate().GetStop() != nil {
 		action = "stop"

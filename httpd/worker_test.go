@@ -16,8 +16,11 @@ import (
 
 func (n *fakeNode) ServeWorkers(func(string) []*cluster.Worker) {}
 
-// Workers lists 1,500 workers. A node fails after the first thousand.
-func (n *fakeNode) Workers(_ context.Context, _, after string, limit uint32) (list cluster.WorkerList) {
+// Workers lists 1,500 workers, except for the queue deserted. A node fails after the first thousand.
+func (n *fakeNode) Workers(_ context.Context, queue, after string, limit uint32) (list cluster.WorkerList) {
+	if queue == "deserted" {
+		return list
+	}
 	for i := range 1_500 {
 		if id := fmt.Sprintf("%04d", i); id > after {
 			list.Workers = append(list.Workers, &cluster.Worker{Id: id, Name: "w", Node: "n1", Slots: 4, Running: 1, SinceMs: 1_800_000_000_000})

@@ -255,6 +255,16 @@ var Explanations = map[string]explanation{
 		"Wait for the job's end, or make it dead first. Then make sure that the commit had no effect."},
 	fsm.CodeNotDead: {http.StatusConflict, "Only a dead job can redo a step, or a dead letter that neither runs nor waits. " +
 		"Nothing was changed. Wait for the job's end, or make it dead first."},
+	fsm.CodeEditOfRunning: {http.StatusConflict, "The body cannot change while a worker has the job. Nothing was changed. " +
+		"Wait until the attempt has ended, or make the job dead first."},
+	fsm.CodeEditOfWaiting: {http.StatusConflict, "The job waits for a time, a signal or other jobs, and a retry would end that wait. " +
+		"Nothing was changed. Edit the job after its wait, or make it dead first."},
+	fsm.CodeEditOfStopped: {http.StatusConflict, "The job is stopped and will roll back, so a new body would never run. " +
+		"Nothing was changed. Send a new job."},
+	fsm.CodeNotFinished: {http.StatusConflict, "Only a finished job can be rerun, and this one can still run. Nothing was changed. Retry it instead."},
+	fsm.CodeKeyHasNewerJob: {http.StatusConflict, "The job was not rerun, because the job {name} has the same MessageDeduplicationId, " +
+		"and is newer or still open. Retry or rerun that job instead."},
+	fsm.CodeKeyIsReserved: {http.StatusConflict, "The job was not rerun, because its compensations have not finished. Try again after them."},
 
 	CodeBodyTooLarge:         {http.StatusRequestEntityTooLarge, "The body is too large."},
 	CodeUnsupportedEncoding:  {http.StatusUnsupportedMediaType, "The body must not be compressed. Send it without Content-Encoding."},

@@ -58,6 +58,8 @@ type PeekRequest struct {
 	Filter *MessageFilter `json:"Filter"`
 	Max    decode.Integer `json:"MaxNumberOfMessages"`
 	After  string         `json:"After"`
+
+	Explain bool `json:"Explain"`
 }
 
 // Query validates the request.
@@ -65,8 +67,14 @@ func (in *PeekRequest) Query(queue string) (*fsmpb.Query, error) {
 	switch one := in.name(); {
 	case one != MessageName{} && in.Filter != nil:
 		return nil, apierror.Invalid("Filter", "not be given with MessageId, MessageDeduplicationId or MessageGroupId. Filter.MessageGroupId selects the messages of a group")
+	case in.Explain && (one == MessageName{} || in.Wait.Given):
+		return nil, apierror.Invalid("Explain", "be given only with the MessageId or MessageDeduplicationId of one message, and not with WaitTimeSeconds")
 	case one != MessageName{}:
-		return in.Single(queue)
+		query, err := in.Single(queue)
+		if err == nil {
+			query.GetPeekMessages().Explain = in.Explain
+		}
+		return query, err
 	case in.Filter == nil:
 		return nil, apierror.Invalid("Filter", `be given, or the MessageId or MessageDeduplicationId of one message. {"State": "any"} selects all messages`)
 	case in.Wait.Given || in.WaitFor != "":
@@ -140,6 +148,18 @@ type PeekedMessage struct {
 
 	Rollback    *RollbackView    `json:"Rollback,omitzero"`
 	Compensates *CompensatedView `json:"Compensates,omitzero"`
+
+	Why *Why `json:"Why,omitzero"` // only with Explain
+}
+
+// Why says why a job waits.
+type Why struct {
+	Cause   string     `json:"Cause"`
+	Blocked bool       `json:"Blocked"` // more workers would not help
+	Detail  string     `json:"Detail"`
+	Until   *Timestamp `json:"Until,omitempty"`
+	ID      string     `json:"MessageId,omitempty"` // of the job in its way
+	Queue   string     `json:"Queue,omitempty"`     // another queue that occupies its workers
 }
 
 // Failure is a failed attempt.

@@ -38,6 +38,9 @@ type MessageReturn struct {
 	KeepSignals bool      `json:"KeepSignals"`   // a retry keeps the signal of which the job has died
 
 	Pause *PauseRequest `json:"Pause"`
+
+	Body  *string `json:"MessageBody"` // replaces that of the job
+	Rerun bool    `json:"Rerun"`       // makes a new job of a finished one
 }
 
 // redoNames is a JSON array with the names of the steps and calls that run again.
@@ -87,6 +90,20 @@ func (m *MessageReturn) addRepairs(out *fsmpb.MessageReturn, field func(name str
 	return nil
 }
 
+// addEdit validates MessageBody and Rerun, and adds them to a command that has all other fields.
+func (m *MessageReturn) addEdit(out *fsmpb.MessageReturn, field func(name string) string) error {
+	switch {
+	case m.Rerun && (m.Handle != "" || m.Body != nil || out.SizeVT() > 0):
+		return apierror.Invalid(field("Rerun"), "be given only with MessageId, MessageDeduplicationId or Filter, and with no other option")
+	case m.Body != nil && (m.MessageID == "" && m.Key == "" || m.Dead):
+		return apierror.Invalid(field("MessageBody"), "be given only with the MessageId or MessageDeduplicationId of one job, and not with Dead")
+	case m.Body != nil && *m.Body == "":
+		return apierror.Invalid(field("MessageBody"), "be a string of at least 1 byte")
+	}
+	out.Body, out.Rerun = m.Body, m.Rerun
+	return CheckSize(len(out.GetBody()))
+}
+
 // ReturnRequest is the JSON of ReturnMessage.
 type ReturnRequest struct {
 	Action string `json:"Action"`
@@ -100,13 +117,15 @@ type ReturnedMessage struct {
 	Until *Timestamp `json:"Until,omitempty"` // end of the delay
 	Queue string     `json:"Queue,omitempty"` // where the message is now, if it has moved
 
+	MessageID string `json:"MessageId,omitempty"` // of the new job of a rerun
+
 	Warnings []Warning `json:"Warnings,omitempty"`
 }
 
 func ReturnedMessageOf(m *fsmpb.ReturnedMessage) ReturnedMessage {
 	return ReturnedMessage{
 		State: strings.ToLower(m.GetState().String()), Until: TimestampOrNull(m.GetUntilMs()), Queue: m.GetQueue(),
-		Warnings: WarningsOf(m.GetWarnings(), 0),
+		MessageID: idOrNothing(m.GetRerun()), Warnings: WarningsOf(m.GetWarnings(), 0),
 	}
 }
 
@@ -164,7 +183,10 @@ func (m *MessageReturn) Options(field func(name string) string, clock Clock) (*f
 	if err := m.addEnd(out, field, clock); err != nil {
 		return nil, err
 	}
-	return out, m.addSteps(out, field, clock)
+	if err := m.addSteps(out, field, clock); err != nil {
+		return nil, err
+	}
+	return out, m.addEdit(out, field)
 }
 
 // Failure returns the error in the result of the return, or nil.

@@ -10,7 +10,7 @@ const ownErrors = [
   /^404 (queue|message|user|task|issuer|quota|schedule|set|api_key|join_token|member)_not_found$/,
   /^405 method_not_allowed$/,
   /^409 ((queue|message|set|schedule|task|user)_\w+|idempotency_key_reused|key_taken)$/,
-  /^409 (job_waits|job_not_dead|has_parent|out_of_order|session_expired|last_admin|limit_reached|stop_too_late)$/,
+  /^409 (job_waits|job_not_dead|has_parent|out_of_order|session_expired|last_admin|limit_reached|stop_too_late|wrong_state)$/,
   /^409 (upgrade_unfinished|majority_at_risk)$/,
   /^409 (job_stopped|compensations_held|no_test_clock|advance_timeout)$/,
   /^413 body_too_large$/,

@@ -1,0 +1,78 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+)
+
+// Edit retries a job with a corrected body, by its ID or key. It stays the same job, with its key,
+// its saved steps and its TurnID, so nothing that it has done happens again. redo names steps that
+// do run again, as in Redo. Of the options, only Delay, Queue, KeepSignals and RedoCalls are allowed.
+//
+// Edit fails with CodeWrongState while the job runs or waits, and for a body that a send would not
+// accept. The job then stays as it is. It needs the permission manage, also on the source of a dead
+// letter, and a cluster of version 0.7.
+func (c *Client) Edit(ctx context.Context, queue string, m Ref, body string, redo []string, o ReturnOptions) (State, error) {
+	if body == "" {
+		return "", errors.New("request: the body is empty")
+	}
+	e, err := c.repairEntry(ctx, "Edit", m, o)
+	if err != nil {
+		return "", err
+	}
+	if e, err = e.withText("MessageBody", body); err != nil {
+		return "", err
+	}
+	if len(redo) > 0 {
+		if e, err = e.withRedo(redo); err != nil {
+			return "", err
+		}
+	}
+	returned := c.named(ctx, m, operation{queue, returnMessage, m.repeatable()}, e)
+	return returned.State, returned.Err
+}
+
+// Rerun makes a new job of a finished one that its queue still keeps, and returns the new ID. The
+// new job has the same body, attributes, group, key and priority, but no steps, parent or set. So all
+// its effects happen again, even if a send with its key would be a duplicate.
+//
+// Rerun fails with CodeWrongState for a job that has not finished, and with CodeKeyTaken if an open
+// or newer job has its key. It needs the same permissions and version as Edit.
+func (c *Client) Rerun(ctx context.Context, queue string, m Ref) (id string, err error) {
+	if _, err := c.repairEntry(ctx, "Rerun", m, ReturnOptions{}); err != nil {
+		return "", err
+	}
+	name, _ := m.peekRequest()
+	name.Action = "ReturnMessage"
+	in := struct {
+		peekRequest
+		Rerun bool `json:"Rerun"`
+	}{name, true}
+	var out struct {
+		ID string `json:"MessageId"`
+	}
+	err = c.do(ctx, call{method: http.MethodPost, path: "/queue/" + url.PathEscape(queue), in: in, out: &out, expect: `"MessageId"`})
+	return out.ID, err
+}
+
+// RerunAll starts a task that does what Rerun does to the jobs that match a filter and have finished
+// by now. The filter needs a finished State, and of the options only PerSecond and Max apply. The task
+// skips the jobs for which Rerun would fail. At a full queue, it pauses until UpdateTask resumes it.
+func (c *Client) RerunAll(ctx context.Context, queue string, f Filter, o TaskOptions) (Task, error) {
+	if err := c.requireLevel(ctx, editionLevel, "Rerun"); err != nil {
+		return Task{}, err
+	}
+	return c.startTask(ctx, queue, "rerun", taskRequest{Action: "ReturnMessage", Filter: f, PerSecond: o.PerSecond, Max: o.Max, Rerun: true})
+}
+
+func (c *Client) repairEntry(ctx context.Context, method string, m Ref, o ReturnOptions) (entry, error) {
+	if m.field != idField && m.field != keyField {
+		return nil, errors.New("request: for " + method + ", use ByID or ByKey")
+	}
+	if err := c.requireLevel(ctx, editionLevel, method); err != nil {
+		return nil, err
+	}
+	return returnEntry(m, o)
+}

@@ -1,0 +1,181 @@
+package httpd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
+)
+
+// why says in one sentence why a job waits. The state machine knows what blocks a job. If nothing
+// does, the cause is among the workers, which only the nodes know.
+func (s *Server) why(r *request, job *fsmpb.PeekedMessage, reason *fsmpb.WaitReason) (*wire.Why, error) {
+	if reason.Blocker != "" {
+		why := &wire.Why{Cause: reason.Blocker, Blocked: true, Until: wire.TimestampOrNull(reason.UntilMs)}
+		if why.Detail = aboutBlocker(job, reason, s.node.Now()); reason.Job != 0 {
+			why.ID = fsm.MessageID(reason.Job)
+		}
+		return why, nil
+	}
+	q, line := reason.Queue, aboutLine(job, reason)
+	switch {
+	case q.GetLongPolls() > 0 && line == "":
+		return &wire.Why{Cause: "next", Detail: "It is next, and a worker asks for it."}, nil
+	case q.GetLongPolls() > 0:
+		return &wire.Why{Cause: "jobs_ahead", Detail: line + "."}, nil
+	case q.Leased > 0 && q.BlockedBy != nil:
+		detail := "The workers of its queue wait for room in " + q.BlockedBy.Queue + "."
+		return &wire.Why{Cause: "workers_blocked", Queue: q.BlockedBy.Queue, Detail: detail}, nil
+	}
+	processes, err := s.processesOf(r, q.Name)
+	if err != nil {
+		return nil, err
+	}
+	neighbour, running := busiestNeighbour(processes, q.Name)
+	switch {
+	case running > q.Leased:
+		detail := "The workers of its queue are busy with " + jobs(running) + " of " + neighbour + "."
+		return &wire.Why{Cause: "workers_busy", Queue: neighbour, Detail: detail}, nil
+	case q.Leased > 0 && line != "": // a worker over HTTP can be busy or gone
+		return &wire.Why{Cause: "jobs_ahead", Detail: line + ", and no worker asks for more than the " + jobs(q.Leased) + " under way."}, nil
+	case q.Leased > 0:
+		return &wire.Why{Cause: "workers_busy", Detail: "It is next, but no worker asks for more than the " + jobs(q.Leased) + " under way."}, nil
+	case len(processes) > 0:
+		return &wire.Why{Cause: "workers_busy", Detail: "Workers are connected to its queue, but none of them asks for a job."}, nil
+	}
+	return &wire.Why{Cause: "no_workers", Detail: "No worker is connected to its queue, or asks it for jobs."}, nil
+}
+
+// processesOf returns the worker processes of a queue, with those of their queues that the caller may see.
+func (s *Server) processesOf(r *request, queue string) ([]*cluster.Process, error) {
+	ctx, cancel := context.WithTimeout(r.ctx, wire.RequestTime)
+	defer cancel()
+	connected := s.node.Workers(ctx, queue, "", 1).Workers
+	if len(connected) == 0 {
+		return nil, nil
+	}
+	me, err := r.caller.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_CheckPrincipal{CheckPrincipal: &fsmpb.CheckPrincipal{}}})
+	if err != nil {
+		return nil, err
+	}
+	all := s.node.Processes(ctx, me.GetCaller().GetCan(), "", cluster.MaxWorkers).Processes
+	serving := slices.DeleteFunc(all, func(p *cluster.Process) bool {
+		return !slices.ContainsFunc(p.Queues, func(q cluster.ProcessQueue) bool { return q.Name == queue })
+	})
+	if len(serving) == 0 { // the list of a large cluster is incomplete
+		serving = append(serving, &cluster.Process{Name: connected[0].Name})
+	}
+	return serving, nil
+}
+
+// busiestNeighbour returns the other queue of which these processes run the most jobs, or "".
+func busiestNeighbour(processes []*cluster.Process, queue string) (busiest string, count uint64) {
+	running := map[string]int64{}
+	for _, p := range processes {
+		for _, q := range p.Queues {
+			if running[q.Name] += q.Running; q.Name != queue && running[q.Name] > running[busiest] {
+				busiest = q.Name
+			}
+		}
+	}
+	return busiest, uint64(running[busiest])
+}
+
+// aboutLine says which ready jobs come before a job, or returns "" if none does.
+func aboutLine(job *fsmpb.PeekedMessage, r *fsmpb.WaitReason) string {
+	ahead := jobs(r.Ahead)
+	if r.Ahead == fsm.MaxCountedAhead {
+		ahead = "at least " + ahead
+	}
+	switch {
+	case r.Ahead == 0 && r.Others == 0:
+		return ""
+	case r.Others == 0:
+		return "It is behind " + ahead
+	case r.Ahead == 0:
+		return "It takes turns with " + jobs(r.Others) + " of other groups"
+	case job.Message.GetGroup() == "":
+		return "It is behind " + ahead + " without a group, which take turns with " + jobs(r.Others) + " in groups"
+	}
+	return "It is behind " + ahead + " of its group, which takes turns with " + jobs(r.Others) + " of other groups"
+}
+
+func jobs(n uint64) string {
+	if n == 1 {
+		return "1 job"
+	}
+	return fmt.Sprint(n, " jobs")
+}
+
+var waitKinds = map[fsmpb.StepKind]string{
+	fsmpb.StepKind_SLEEP: "sleep", fsmpb.StepKind_SIGNAL: "wait for the signal", fsmpb.StepKind_CALL: "call",
+}
+
+// aboutBlocker returns the sentence for a job that is blocked.
+func aboutBlocker(job *fsmpb.PeekedMessage, r *fsmpb.WaitReason, now time.Time) string {
+	settings, group := r.Queue.GetSettings(), job.Message.GetGroup()
+	left := max(time.Second, time.UnixMilli(r.UntilMs).Sub(now).Round(time.Second))
+	period := time.Duration(cmp.Or(settings.GetRatePeriodS(), uint32(fsm.QueueSettingOf("rate_period").Default))) * time.Second
+	switch r.Blocker {
+	case fsm.BlockedByClusterPause:
+		return "The cluster is paused after a restore, until an admin resumes it."
+	case fsm.BlockedByKey:
+		return "Its key is in use by " + aboutOtherJob(r, "an earlier job, or by the compensations of one") + "."
+	case fsm.BlockedByWait:
+		return fmt.Sprintf("Its handler has not got past the %s %q.", waitKinds[job.Waiting.GetKind()], job.Waiting.GetName())
+	case fsm.BlockedByBackoff:
+		return fmt.Sprintf("Its last attempt has failed, and the next one is due in %s.", left)
+	case fsm.BlockedByDelay:
+		return fmt.Sprintf("It is delayed for another %s.", left)
+	case fsm.BlockedByQueuePause:
+		return "Its queue is paused until somebody resumes it."
+	case fsm.BlockedByJobPause:
+		return fmt.Sprintf("A job has paused its queue for another %s.", left)
+	case fsm.BlockedByGroupPause:
+		return fmt.Sprintf("A job has paused its group %q for another %s.", group, left)
+	case fsm.BlockedByFIFO:
+		return fmt.Sprintf("Its FIFO group %q waits for %s.", group, aboutOtherJob(r, "an earlier job"))
+	case fsm.BlockedByQuota:
+		return "Its queue is over its quota, and first has to finish " + aboutOtherJob(r, "the jobs that have begun") + "."
+	case fsm.BlockedByGroupLeases:
+		return fmt.Sprintf("Its group %q has reached max_leased_per_group, which allows %s at a time.", group, jobs(settings.GetMaxLeasedPerGroup()))
+	case fsm.BlockedByGroupRate:
+		return fmt.Sprintf("Its group %q has used up its rate of %s in %s, and continues in %s.",
+			group, jobs(uint64(settings.GetMaxPerPeriodPerGroup())), period, left)
+	case fsm.BlockedByLeases:
+		return fmt.Sprintf("Its queue has reached max_leased, which allows %s at a time.", jobs(cmp.Or(settings.GetMaxLeased(), fsm.MaxLeasesPerQueue)))
+	case fsm.BlockedByRate:
+		return fmt.Sprintf("Its queue has used up its rate of %s, and continues in %s.", aboutRates(settings, period), left)
+	}
+	return "It is blocked by " + r.Blocker + "." // the leader is newer than this node
+}
+
+func aboutRates(settings *fsmpb.QueueSettings, period time.Duration) string {
+	var rates []string
+	if n := settings.GetMaxPerSecond(); n > 0 {
+		rates = append(rates, jobs(uint64(n))+" per second")
+	}
+	if n := settings.GetMaxPerPeriod(); n > 0 {
+		rates = append(rates, fmt.Sprintf("%s in %s", jobs(uint64(n)), period))
+	}
+	return strings.Join(rates, " and ")
+}
+
+// aboutOtherJob describes the job in the way, or returns unknown if the caller cannot see one.
+func aboutOtherJob(r *fsmpb.WaitReason, unknown string) string {
+	if r.Job == 0 {
+		return unknown
+	}
+	state := wire.StateName(r.JobState)
+	if line, _, _ := strings.Cut(r.JobError, "\n"); line != "" {
+		state += fmt.Sprintf(" after the error %.80q", line)
+	}
+	return fmt.Sprintf("job %x, which is %s", r.Job, state)
+}
