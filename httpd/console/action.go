@@ -36,6 +36,8 @@ var actionKinds = map[string]actionKind{
 	"unsubscribe":     {"manage", unsubscribe},
 	"send":            {"send", sendMessages},
 	"retry":           {"manage", changeMessages},
+	"edit":            {"manage", editJob},
+	"rerun":           {"manage", changeMessages},
 	"redo":            {"manage", changeMessages},
 	"move":            {"manage", changeMessages},
 	"stop":            {"manage", changeMessages},
@@ -96,6 +98,7 @@ type action struct {
 type field struct {
 	Name, Label, Hint, Value string
 	Type                     string // of the input, or textarea
+	Rows                     int    // of a textarea; 0: a few
 	Choices                  []pair // of radio buttons: value and label
 	Options                  []pair // of a list, likewise
 }
@@ -158,7 +161,7 @@ func (p *page) act() (next string) {
 	a.in.Set("do", name)
 	if kind, ok := actionKinds[name]; !ok || err != nil {
 		err = invalid("This node does not know the action. Load the page again.")
-	} else if name != "send" && len(p.Body) > maxFormBytes {
+	} else if name != "send" && name != "edit" && len(p.Body) > maxFormBytes {
 		a.in, err = url.Values{}, invalid("The form is too large.")
 	} else {
 		err = kind.describe(a)

@@ -259,11 +259,9 @@ var journeys = []struct {
 		b.click("emails {", "Send 1 message to emails")
 		b.has("emails", 1, 0)
 	}},
-	{"edit and resend", func(b *browser) {
-		b.open("/queue?name=emails")
-		b.press("j", "\r")
-		b.click("Edit and resend")
-		b.fill("times", "3")
+	{"send several", func(b *browser) {
+		b.open("/send?name=emails")
+		b.fill("body", "again", "times", "3")
 		b.click("Send 3 messages")
 		b.has("emails", 4, 0)
 	}},

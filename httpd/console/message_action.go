@@ -30,7 +30,7 @@ type change struct {
 	result    string   // such as "deleted"
 }
 
-// changeMessages retries, redoes, moves, stops or deletes the selected messages, or all that match a filter.
+// changeMessages retries, redoes, reruns, moves, stops or deletes the selected messages, or all that match a filter.
 func changeMessages(a *action) error {
 	q, err := a.page.queueNamed(a.in.Get("queue"))
 	if err != nil {
@@ -54,6 +54,11 @@ func changeMessages(a *action) error {
 			return err
 		}
 		c = a.stopOfMany(q)
+	case "rerun":
+		if err := a.page.needLevel(fsm.RepairLevel); err != nil {
+			return err
+		}
+		c = a.rerunOfMany(q)
 	case "delete":
 		c = change{"DeleteMessage", object{}, []string{"delete", q.Name}, "from " + q.Name, "deleted from " + q.Name}
 		a.Text, a.Cancel, a.Danger = "Nobody can bring a deleted message back.", "Keep them", true
@@ -156,6 +161,9 @@ func (c change) ofFilter(a *action, q *queue) error {
 	if a.Danger && (n == 0 || n >= confirmFrom) {
 		a.Confirm = a.in.Get("count")
 	}
+	if a.Kind == "rerun" && (n == 0 || n > trialSize) { // no trial, because a second task would rerun its jobs again
+		c.askForRate(a)
+	}
 	if (a.Kind == "retry" || a.Kind == "redo") && (n == 0 || n > trialSize) {
 		verb := capital(a.Kind)
 		choices := []pair{{"trial", fmt.Sprintf("%s %d first, and see whether they succeed", verb, trialSize)}, {"all", verb + " " + messages}}
@@ -166,8 +174,7 @@ func (c change) ofFilter(a *action, q *queue) error {
 		if a.ask(field{Name: "how", Label: "How many", Type: "radio", Value: how, Choices: choices}) == "trial" {
 			n, a.Button = trialSize, fmt.Sprintf("%s %d of %s", verb, trialSize, messages)
 		}
-		perSecond := a.ask(field{Name: "rate", Label: "Messages per second", Type: "number", Value: "10"})
-		c.fields["PerSecond"], c.command = integer(perSecond), append(c.command, "--per-second", perSecond)
+		c.askForRate(a)
 	}
 	if n > 0 {
 		c.fields["MaxNumberOfMessages"], c.command = n, append(c.command, "--max", fmt.Sprint(n))
@@ -179,6 +186,11 @@ func (c change) ofFilter(a *action, q *queue) error {
 	a.calls = []call{messageCall(q.Name, c.fields, append(c.command, f.flags...)...)}
 	a.done = toast{"Started: " + a.Button + " " + c.place, q.Link("")}
 	return nil
+}
+
+func (c *change) askForRate(a *action) {
+	perSecond := a.ask(field{Name: "rate", Label: "Messages per second", Type: "number", Value: "10"})
+	c.fields["PerSecond"], c.command = integer(perSecond), append(c.command, "--per-second", perSecond)
 }
 
 // inWords describes the conditions that apply. Of several with the same name, that is the last one.
@@ -242,7 +254,7 @@ func (p *page) Progress() (tasks []*fsmpb.Task) {
 	return first(5, tasks)
 }
 
-// Reason completes "Cancelled" if the cluster has ended a task.
+// Reason completes "Cancelled" or "Paused" if the cluster has ended or paused a task.
 func (p *page) Reason(t *fsmpb.Task) string {
 	switch e := t.GetError(); e.GetCode() {
 	case "":
@@ -251,6 +263,8 @@ func (p *page) Reason(t *fsmpb.Task) string {
 		return ", because there is no queue " + e.Queue
 	case fsm.CodeTargetFull:
 		return ", because the queue " + e.Queue + " is full"
+	case fsm.CodeQueueFull:
+		return ", because the queue or its quota is full. Resume the task when there is room"
 	case fsm.CodeOtherOrder:
 		return ", because only one of the two queues is a FIFO queue"
 	case fsm.CodeForbidden:
@@ -273,7 +287,7 @@ func (p *page) WarningOf(t *fsmpb.Task) string {
 // Outcome says how many messages of a finished retry have died again. It is empty for other tasks.
 func (p *page) Outcome(t *fsmpb.Task) string {
 	q := p.Find(t.Create.Queue)
-	if q == nil || t.EndedMs == 0 || t.Create.Return == nil || t.Create.Return.Queue != "" || p.Lacks("receive", q.Name) != "" {
+	if q == nil || t.EndedMs == 0 || t.Create.Return == nil || t.Create.Return.Queue != "" || t.Create.Return.Rerun || p.Lacks("receive", q.Name) != "" {
 		return ""
 	}
 	newest, more, err := q.peek(&fsmpb.MessageFilter{State: fsmpb.MessageState_DEAD.Enum()}, nil, queryItems)

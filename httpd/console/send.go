@@ -49,9 +49,11 @@ type sendPage struct {
 }
 
 // IsCeleryTask reports whether the body is a task of Celery with a copy of its arguments for display.
-func (d *sendPage) IsCeleryTask() bool {
-	lacks := func(field string) bool { return !strings.Contains(d.Text, `"`+field+`":`) }
-	return d.IsJSON && !slices.ContainsFunc([]string{"task", "args", "content-type", "properties"}, lacks)
+func (d *sendPage) IsCeleryTask() bool { return d.IsJSON && isCeleryTask(d.Text) }
+
+func isCeleryTask(body string) bool {
+	lacks := func(field string) bool { return !strings.Contains(body, `"`+field+`":`) }
+	return !slices.ContainsFunc([]string{"task", "args", "content-type", "properties"}, lacks)
 }
 
 func sendForm(p *page) (data any, err error) {

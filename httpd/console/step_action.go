@@ -173,7 +173,7 @@ func (c *change) adaptRetry(a *action, q *queue) {
 // aboutWaits returns what a retry or a move does to the jobs of a queue that wait.
 func (a *action) aboutWaits(q *queue, isTask bool) string {
 	switch {
-	case q.Waiting == 0 || a.Kind == "delete" || a.Kind == "redo" || a.Kind == "stop":
+	case q.Waiting == 0 || a.Kind == "delete" || a.Kind == "redo" || a.Kind == "rerun" || a.Kind == "stop":
 		return ""
 	case a.Kind == "move":
 		return " A job that waits keeps its wait, and one that waits for children does not move."

@@ -1,0 +1,54 @@
+package console
+
+import (
+	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// CanEdit reports whether a retry could give the job another body.
+func (m *message) CanEdit() bool {
+	waits := m.Waiting != nil || m.WaitsFor != 0
+	return !m.IsFinished() && m.State != fsmpb.MessageState_LEASED && !waits && !m.MustRollBack()
+}
+
+// editJob retries a job with a corrected body.
+func editJob(a *action) error {
+	if err := a.page.needLevel(fsm.RepairLevel); err != nil {
+		return err
+	}
+	m, err := a.openJob()
+	if err != nil {
+		return err
+	}
+	a.Title, a.Button = "Retry job "+m.ID()+" with another body?", "Retry with this body"
+	a.Text = "The job becomes ready now, and the old body is gone. It keeps its ID and its key."
+	if m.HasSteps() {
+		a.Text += " Saved steps do not run again, even if they have used the old body."
+	}
+	input := field{Name: "body", Label: "Body", Type: "textarea", Value: m.Content.Body, Rows: 10}
+	if isCeleryTask(m.Content.Body) {
+		input.Hint = `In this Celery task, "args" and "kwargs" are only for display. To change the arguments, edit "body".`
+	}
+	body := a.ask(input)
+	if strings.Count(m.Content.Body, "\n") == strings.Count(m.Content.Body, "\r\n") && strings.Contains(m.Content.Body, "\r\n") {
+		body = strings.ReplaceAll(strings.ReplaceAll(body, "\r\n", "\n"), "\n", "\r\n") // a form cannot tell the two apart
+	}
+	request := object{"Action": "ReturnMessage", "MessageId": m.ID(), "MessageBody": body}
+	a.calls = []call{messageCall(m.Queue.Name, request, "return", m.Queue.Name, m.ID(), "--body", body)}
+	a.done.Text = "The job is ready with its new body"
+	if m.IsJSON() && !jsontext.Value(body).IsValid() {
+		return invalid("The old body is JSON, but the new one is not. Check its quotes and commas.")
+	}
+	return nil
+}
+
+// rerunOfMany is the change that makes new jobs of finished ones.
+func (a *action) rerunOfMany(q *queue) change {
+	a.Text = "Each finished job is sent again as a new job without steps, so all its effects happen again. " +
+		"A job is skipped if an open or newer job has its key."
+	return change{"ReturnMessage", object{"Rerun": true}, []string{"rerun", q.Name}, "in " + q.Name, "sent again"}
+}

@@ -1,0 +1,68 @@
+package console
+
+import (
+	"github.com/go-json-experiment/json"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
+)
+
+// why is the reason for which a job waits, with a link to what is in its way.
+type why struct {
+	*wire.Why
+	Link, LinkText string
+}
+
+// Why asks the API why the job waits. It returns nil if the page says that already, or the cluster cannot tell.
+func (m *message) Why() *why {
+	p := m.Queue.page
+	if m.State > fsmpb.MessageState_DELAYED || m.Waiting != nil || m.WaitsFor != 0 || p.Stale || !p.Node.HasLevel(fsm.RepairLevel) {
+		return nil
+	}
+	got := p.call(messageCall(m.Queue.Name, object{"Action": "PeekMessage", "MessageId": m.ID(), "Explain": true}))
+	var job struct{ Why *wire.Why }
+	if len(got.Messages) == 0 || json.Unmarshal(got.Messages[0], &job) != nil || job.Why == nil {
+		return nil
+	}
+	w := &why{Why: job.Why}
+	w.LinkText, w.Link = m.linkFor(job.Why)
+	return w
+}
+
+// linkFor returns the page that shows a cause, or nothing if the job's own page does.
+func (m *message) linkFor(w *wire.Why) (text, address string) {
+	q, group := m.Queue, "group:"+m.Message.Group
+	if number, ok := fsm.ParseMessageID(w.ID); ok && number != 0 {
+		return "Open job " + shortID(number), q.Link("/message", "id", shortID(number))
+	}
+	if w.Queue != "" && w.Cause == "workers_busy" {
+		return "Show these jobs", link("/queue", "name", w.Queue, "q", "state:leased")
+	}
+	switch w.Cause {
+	case "workers_blocked":
+		return "Open that queue", link("/queue", "name", w.Queue)
+	case fsm.BlockedByClusterPause:
+		return "Open the cluster", link("/cluster")
+	case fsm.BlockedByQueuePause, fsm.BlockedByJobPause:
+		return "Open the queue", q.Link("")
+	case fsm.BlockedByGroupPause:
+		return "Show the groups", q.Link("/groups")
+	case fsm.BlockedByRate, fsm.BlockedByGroupRate:
+		return "Open the settings", q.Link("/settings")
+	case fsm.BlockedByQuota:
+		return "Show the usage", link("/usage")
+	case fsm.BlockedByFIFO:
+		return "Show the group", q.Link("", "q", group)
+	case fsm.BlockedByGroupLeases:
+		return "Show the running jobs", q.Link("", "q", group, "q", "state:leased")
+	case fsm.BlockedByLeases, "workers_busy", "jobs_ahead":
+		if q.Leased > 0 {
+			return "Show the running jobs", q.Link("", "q", "state:leased")
+		}
+		return "Show the workers", q.Link("/workers")
+	case "no_workers":
+		return "Show all workers", link("/workers")
+	}
+	return "", ""
+}
