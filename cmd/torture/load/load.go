@@ -230,6 +230,7 @@ func (l *Load) workers() (all []*worker, err error) {
 		{l.o.Rates, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.exceedRates) }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.dieTwice) }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.overfill) }},
+		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.repairJobs }},
 		{l.o.Steps, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.runMortalSteps) }},
 		{l.o.Steps, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.newOwner().step) }},
 		{l.o.Topics, func(w *worker) func(context.Context) { return w.withTopic(w.publish) }},
