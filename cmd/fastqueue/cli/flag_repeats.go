@@ -14,7 +14,7 @@ type LastValue struct {
 	flag *pflag.Flag
 }
 
-// WarnOfRepeats makes a command warn if a flag is given with several values. That is no error,
+// WarnOfRepeats makes a command warn if a flag is given with several values. It only warns,
 // because scripts may override a flag.
 func WarnOfRepeats(f *pflag.FlagSet, name string) {
 	flag := f.Lookup(name)

@@ -38,7 +38,8 @@ func NewPeekCommand() *cobra.Command {
 		Long: `Show messages of a queue without receiving them.
 
 Without IDs, the command lists the messages that match all filters. Dead messages come first, from newest to oldest. Then come leased
-and delayed ones, and ready ones in the order of delivery. With IDs or a --key, it shows the history and the body of each message.
+and delayed ones, and ready ones in the order of delivery. With IDs or a --key, it shows the history and the body of each message,
+and why it waits if it is ready or delayed.
 The history has the steps, waits, signals and children of a job since its last restart.
 Long values are cut, except with --output json.
 
@@ -204,7 +205,10 @@ func cell(text string, length int) string {
 func (o *peekOptions) show(c *cobra.Command, api *client.Client, queue string, names []string, refs []client.Ref) error {
 	messages, results := make([]client.Peeked, len(refs)), make([]client.EntryResult, len(refs))
 	for i, m := range refs {
-		messages[i], results[i].Err = api.PeekOne(c.Context(), queue, m)
+		messages[i], results[i].Err = api.Explain(c.Context(), queue, m)
+		if e, ok := errors.AsType[*client.Error](results[i].Err); ok && e.Code == client.CodeUpgradeUnfinished {
+			messages[i], results[i].Err = api.PeekOne(c.Context(), queue, m)
+		}
 	}
 	failed := EntryErrors("peek at "+queue, names, results)
 	messages = slices.DeleteFunc(messages, func(m client.Peeked) bool { return m.MessageID == "" })
@@ -222,6 +226,9 @@ func (o *peekOptions) show(c *cobra.Command, api *client.Client, queue string, n
 func showMessage(w io.Writer, m *client.Peeked) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "message %s\nstate %s\nattempts %d\n%s", m.MessageID, m.State, m.Attempts, Place(m.Group, m.Key, m.Priority))
+	if m.Why != nil {
+		b.WriteString(Labelled("why", m.Why.Detail))
+	}
 	b.WriteString(Labelled("set", m.Set) + Labelled("now in queue", m.Queue) + Labelled("progress", m.Progress))
 	b.WriteString(Labelled("from topic", m.Topic) + Labelled("replaced by job", shortID(m.ReplacedBy)))
 	if !m.RolledBack() {

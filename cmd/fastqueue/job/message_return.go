@@ -25,6 +25,8 @@ type returnOptions struct {
 
 	redo, redoCalls []string
 	keepSignals     bool
+
+	body, bodyFile string
 }
 
 func NewReturnCommand() *cobra.Command {
@@ -42,6 +44,9 @@ dead-letter queue go back to the queue in which they died.
 A job keeps its saved steps, and a failed step stays failed if a later step has succeeded. To run a step, a timed-out wait or the
 failed children of a call again, whatever has followed, name it with --redo. This works only for dead jobs and dead letters.
 
+If a job fails because of its payload, correct that with --body or --body-file. The job keeps its ID, its key and its saved steps,
+so nothing that it has done happens again. This needs one job that neither runs nor waits. For finished jobs, use "fastqueue rerun".
+
 Workers use the receipt handles that "fastqueue receive" prints. Without --error, the messages are ready again and the attempt does
 not count. With --error, the attempt has failed: the messages are delayed for the retry delay of the queue, or dead if they have no
 attempts left. Messages that were returned before keep their state.
@@ -54,6 +59,7 @@ code is 3, or 7 if it returned some of the messages.`,
   fastqueue return jobs 2f 30 31 --delay 1h
   fastqueue return jobs 2f --to urgent-jobs
   fastqueue return orders 2f --redo charge --redo ship
+  fastqueue return orders 2f --body '{"id": "o-1", "zip": "10115"}'
   fastqueue return orders --state dead --redo upload
   fastqueue return reminders --key order-4711
   fastqueue return jobs --state dead --error smtp_timeout --max 5
@@ -74,7 +80,37 @@ code is 3, or 7 if it returned some of the messages.`,
 	f.StringArrayVar(&o.redoCalls, "redo-call", nil,
 		"name of a call whose children a dead job all runs again, also the successful ones; can be given several times")
 	f.BoolVar(&o.keepSignals, "keep-signals", false, "let a dead job read the signal of which it has died again, instead of dropping it")
+	f.StringVar(&o.body, "body", "", "corrected body with which one job is retried")
+	f.StringVar(&o.bodyFile, "body-file", "", "file with that body, or - for standard input")
+	cli.IgnoreSetting(f, "body") // a variable for "fastqueue send" must not replace a job's body
+	cli.IgnoreSetting(f, "body-file")
 	return c
+}
+
+// readBody checks --body and --body-file, and leaves the body in o.body.
+func (o *returnOptions) readBody(c *cobra.Command, messages []string) (err error) {
+	hasText, hasFile := c.Flags().Changed("body"), c.Flags().Changed("body-file")
+	isOneJob := o.key != "" || len(messages) == 1 && isMessageID(messages[0])
+	switch {
+	case !hasText && !hasFile:
+		return nil
+	case hasText && hasFile:
+		return errors.New("--body and --body-file both give the body: use one of them")
+	case !isOneJob || o.dead:
+		return errors.New("a new body is for the retry of one job: give one ID or --key, and leave out filters and --dead")
+	case hasText:
+		o.body, err = ReadBody(strings.NewReader(o.body))
+		return err
+	}
+	file, err := OpenBody(c, o.bodyFile)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	if o.body, err = ReadBody(file); err == nil {
+		WarnOfEncoding(c, o.body)
+	}
+	return err
 }
 
 func (o *returnOptions) validate(c *cobra.Command, messages []string) error {
@@ -94,7 +130,7 @@ func (o *returnOptions) validate(c *cobra.Command, messages []string) error {
 	case !utf8.ValidString(o.reason) || len(o.reason) > client.MaxErrorBytes:
 		return fmt.Errorf("--error: use text in UTF-8 with at most %d bytes", client.MaxErrorBytes)
 	}
-	return cmp.Or(o.validateRedo("--redo", o.redo, messages), o.validateRedo("--redo-call", o.redoCalls, messages))
+	return cmp.Or(o.readBody(c, messages), o.validateRedo("--redo", o.redo, messages), o.validateRedo("--redo-call", o.redoCalls, messages))
 }
 
 func (o *returnOptions) validateRedo(flag string, names, messages []string) error {
@@ -131,7 +167,9 @@ func (o *returnOptions) returnMessages(c *cobra.Command, api *client.Client, arg
 	options := client.ReturnOptions{Error: o.reason, Delay: o.delay.Pointer(), Dead: o.dead, Queue: o.to,
 		KeepSignals: o.keepSignals, RedoCalls: o.calls()}
 	results := forEach(c.Context(), messages, func(ctx context.Context, m client.Ref) (r client.EntryResult) {
-		if len(o.redo) > 0 {
+		if o.body != "" {
+			r.State, r.Err = api.Edit(ctx, queue, m, o.body, o.redo, options)
+		} else if len(o.redo) > 0 {
 			r.State, r.Err = api.Redo(ctx, queue, m, o.redo, options)
 		} else {
 			r.State, r.Err = api.Return(ctx, queue, m, options)
