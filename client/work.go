@@ -6,9 +6,7 @@ import (
 	"log/slog"
 	"math"
 	"net/http"
-	"os"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -106,16 +104,6 @@ func (o WorkerOptions) withDefaults() WorkerOptions {
 		o.DrainTime = DefaultDrainTime
 	}
 	return o
-}
-
-// workerName returns the name of the host and the process ID, such as "payments-1/4711".
-func workerName() string {
-	host, err := os.Hostname()
-	if err != nil {
-		host = "unknown"
-	}
-	process := "/" + strconv.Itoa(os.Getpid())
-	return host[:min(len(host), MaxWorkerBytes-len(process))] + process
 }
 
 // worker is one call of Work, or one queue of WorkQueues.

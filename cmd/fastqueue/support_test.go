@@ -114,6 +114,14 @@ func TestVariablesOfTheLibrariesAreKnown(t *testing.T) {
 	}
 }
 
+func TestMisspeltReleaseVariableIsNamed(t *testing.T) {
+	environment := []string{"FASTQUEUE_RELEASE=v1", "FASTQUEUE_RELAESE=v1"}
+	got := cli.UnknownVariables(environment, cli.SettingNames(newRootCommand()))
+	if len(got) != 1 || !strings.Contains(got[0], "did you mean FASTQUEUE_RELEASE?") {
+		t.Errorf("warnings %q, want only one for the misspelt variable", got)
+	}
+}
+
 func TestFindGivesUpOnAnEndlessQueue(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		time.Sleep(50 * time.Millisecond) // spares the CPU

@@ -143,6 +143,8 @@ type options struct {
 
 	more  []*scene // their queues come after that of the worker's scene
 	words string   // the options
+
+	release string // for FASTQUEUE_RELEASE
 }
 
 func (s *scene) start(o options) *nodes.Process {
@@ -161,6 +163,9 @@ func (s *scene) start(o options) *nodes.Process {
 		return strings.HasPrefix(entry, "FASTQUEUE_") || strings.HasPrefix(entry, "NODE_EXTRA_CA_CERTS=")
 	})
 	cmd.Env = append(cmd.Env, "FASTQUEUE_CONFIG="+os.DevNull, "FASTQUEUE_URL="+s.urls, "FASTQUEUE_API_KEY="+s.key.Key)
+	if o.release != "" {
+		cmd.Env = append(cmd.Env, "FASTQUEUE_RELEASE="+o.release)
+	}
 	if s.posts {
 		s.app = newApplication(s)
 		cmd.Env = append(cmd.Env, "APPLICATION=http://"+s.app.address, "FASTQUEUE_WEBHOOK_SECRET=whsec_"+strings.Repeat("A", 32))

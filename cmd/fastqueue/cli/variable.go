@@ -61,7 +61,8 @@ func SecretVariables() (names []string) {
 // only the command line sets. They are no errors, because Kubernetes sets variables such as
 // FASTQUEUE_SERVICE_HOST for a service with the name fastqueue.
 func UnknownVariables(environment []string, settings map[string]bool) []string {
-	known := append(SecretVariables(), ConfigVariable, VariablePrefix+"STRICT", VariablePrefix+"SILENCE") // the last two are for libraries
+	known := append(SecretVariables(), ConfigVariable)
+	known = append(known, VariablePrefix+"STRICT", VariablePrefix+"SILENCE", VariablePrefix+"RELEASE") // for libraries
 	for name := range maps.Keys(settings) {
 		known = append(known, VariableName(name))
 	}

@@ -2,8 +2,6 @@
 
 import json
 import math
-import os
-import socket
 from collections import deque
 from collections.abc import Callable
 from functools import partial
@@ -16,6 +14,7 @@ from .._job import Job
 from .._net._calls import log
 from .._net._stream import Stream, Write
 from .._outcome import RESTART, UNUSED, Outcome, as_fields, failure, not_begun, technical, with_unread_signals
+from .._worker_name import worker_name
 from ._follow_ups import (
     GONE,
     WaitingDelete,
@@ -105,7 +104,7 @@ class Slots:
         self._begun = 0  # in this step
         self._begun_before = 0
         self._last_heartbeat = time.monotonic()
-        worker = f"{socket.gethostname().encode()[:100].decode(errors='ignore')}/{os.getpid()}"
+        worker = worker_name()
         self._name = f'"QueueName":"{queue}"'
         slots = concurrency * self._jobs_per_slot
         self.subscription = f'{self._name},"Worker":{json.dumps(worker)},"Slots":{slots},"VisibilityTimeout":{visibility}'

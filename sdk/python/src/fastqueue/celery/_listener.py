@@ -4,7 +4,6 @@ import asyncio
 import json
 import math
 import os
-import socket
 import threading
 from collections import OrderedDict
 from collections.abc import Callable
@@ -17,6 +16,7 @@ from .._engine._gevent import start_real_thread
 from .._errors import FastQueueError
 from .._net._calls import Api, Call, log
 from .._net._stream import Stream, Write
+from .._worker_name import worker_name
 from ._bus import note_contact
 
 _BUFFER = 200  # messages
@@ -58,7 +58,7 @@ class Listener:
 
     def __init__(self, queue: Queue[str, str], create: Callable[[Api], Call[None]], wake_loop: Wake) -> None:
         self._name = f'"QueueName":"{queue.name}"'
-        worker = json.dumps(f"{socket.gethostname().encode()[:100].decode(errors='ignore')}/{os.getpid()}")
+        worker = json.dumps(worker_name())
         self.subscription = f'{self._name},"Worker":{worker},"Slots":{_BUFFER},"VisibilityTimeout":{_LEASE}'
         self.wants_jobs = True
         self.is_forbidden = False

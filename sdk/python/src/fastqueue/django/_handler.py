@@ -1,7 +1,5 @@
 """Runs the task of a message in a thread of a worker."""
 
-import os
-import socket
 from contextlib import suppress
 from inspect import iscoroutinefunction
 from typing import Any
@@ -23,6 +21,7 @@ from .._outcome import Failed, after_return
 from .._reason import decision_of, user_gives_up
 from .._shared_queue import delay_for_other_worker
 from .._values._codec import Codec
+from .._worker_name import worker_name
 from ._backend import Backend
 from ._cluster import CRASHES
 from ._history import error_of, fill, moment, reason_of, update
@@ -56,7 +55,7 @@ def _begin(backend: Backend, queue_name: str, job: Job[Any]) -> TaskResult:
         with suppress(FastQueueError):  # the task can run without its earlier errors
             if peeked := backend.peek(id._replace(message=job.id)):
                 fill(result, peeked)
-    workers = [""] * job.attempt + result.worker_ids[:-1] + [f"{socket.gethostname()}/{os.getpid()}"]
+    workers = [""] * job.attempt + result.worker_ids[:-1] + [worker_name()]
     now = timezone.now()
     update(result, status=TaskResultStatus.RUNNING, worker_ids=workers[-job.attempt :], enqueued_at=moment(job.sent))
     update(result, started_at=result.started_at or now, last_attempted_at=now)

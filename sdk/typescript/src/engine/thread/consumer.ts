@@ -1,4 +1,3 @@
-import { hostname } from "node:os";
 import { describe, type Failure, isTemporary, nameQueue } from "../../errors.js";
 import { backoff } from "../../net/response.js";
 import type { Receipt } from "../../net/thread/frame.js";
@@ -7,6 +6,7 @@ import type { Member, Stream } from "../../net/thread/stream.js";
 import { type Command, type Notice, type Plan, toWall } from "../protocol.js";
 import { Leases } from "./leases.js";
 import type { Pool, Sharer } from "./pool.js";
+import { workerName } from "./worker-name.js";
 
 /** How often the times of all jobs are checked. It replaces timers for each job. */
 export const tickMs = 100;
@@ -19,7 +19,6 @@ const leastFlow = 10;
 const unsubscribeMs = 2000;
 const idleHeartbeatSeconds = 20;
 
-const workerName = `${hostname().slice(0, 100)}/${process.pid}`;
 let nextJobId = 1;
 
 /** One queue of a worker, in the stream's thread. It subscribes, sets the credit and stops. */
@@ -166,7 +165,7 @@ export class Consumer implements Member, Subscriber, Sharer {
     const { queue, concurrency, leaseMs } = this.#plan;
     const sharing = link.maxLevel >= 3 ? this.#pool?.sharing : undefined;
     const slots = { Slots: this.#plan.batch?.slots ?? concurrency, Pool: sharing && String(sharing.id), PoolSlots: sharing?.slots };
-    const fields = { QueueName: queue, Worker: workerName, ...slots, VisibilityTimeout: leaseMs / 1000 };
+    const fields = { QueueName: queue, Worker: workerName(), ...slots, VisibilityTimeout: leaseMs / 1000 };
     this.#subscription = link.subscribe(link.maxLevel >= 3 ? { ...fields, Steps: true, Patient: true } : fields, this);
     this.#notify({ type: "subscribed", worker: this.#id });
     this.#pool?.changed();

@@ -18,7 +18,11 @@ final class Shift {
   static final double TICK = 0.1;
 
   /** Names this process for operators. */
-  static final String PROCESS = Text.cut(hostName(), 100) + "/" + ProcessHandle.current().pid();
+  static final String PROCESS =
+      WorkerName.of(
+          hostName(),
+          ProcessHandle.current().pid(),
+          System.getenv().getOrDefault("FASTQUEUE_RELEASE", ""));
 
   private static final double UNSUBSCRIBE_TIME = 2; // for the jobs on their way, to return them
 

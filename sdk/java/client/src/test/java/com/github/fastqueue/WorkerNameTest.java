@@ -1,0 +1,14 @@
+package com.github.fastqueue;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import org.junit.jupiter.api.Test;
+
+class WorkerNameTest {
+  @Test
+  void longHostLeavesRoomForTheRelease() {
+    assertEquals(
+        "é".repeat(39) + "/4194304@" + "r".repeat(40),
+        WorkerName.of("é".repeat(100), 4194304, "r".repeat(41)));
+  }
+}

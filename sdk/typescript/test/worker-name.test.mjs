@@ -1,0 +1,12 @@
+import { afterEach, expect, test, vi } from "vitest";
+import { workerName } from "../src/engine/thread/worker-name.js";
+
+vi.mock("node:os", () => ({ hostname: () => "é".repeat(100) }));
+
+afterEach(() => vi.unstubAllEnvs());
+
+test("a long host leaves room for the release", () => {
+  vi.stubEnv("FASTQUEUE_RELEASE", "r".repeat(41));
+  expect(workerName()).toMatch(new RegExp(`^é+/${process.pid}@r{40}$`));
+  expect([127, 128]).toContain(Buffer.byteLength(workerName()));
+});
