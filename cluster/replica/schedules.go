@@ -1,6 +1,9 @@
 package replica
 
 import (
+	"math/rand/v2"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster/cron"
@@ -53,7 +56,7 @@ func (l *Leadership) disksFull() bool { return l.r.config.DisksFull != nil && l.
 // fire proposes one message for each schedule that is due, also if several of its planned times have passed. It returns the last
 // error.
 func (l *Leadership) fire(now int64) (last *fsm.Error) {
-	due := l.r.fsm.PlannedUntil(now)
+	due := inTurns(l.r.fsm.PlannedUntil(now))
 	due = due[:min(len(due), maxFirings)]
 	done := make(chan *fsm.Error, len(due))
 	for _, s := range due {
@@ -79,6 +82,36 @@ func (l *Leadership) fire(now int64) (last *fsm.Error) {
 		}
 	}
 	return last
+}
+
+// inTurns orders due schedules so that a full queue does not always skip the same ones.
+//
+// Those whose last message found no room go first, and then the others of their queues. Both groups
+// are shuffled, because the state does not say for how long a schedule has been skipped. With 200
+// schedules and room for 100, each one runs every second time. All other schedules keep their order.
+func inTurns(due []*fsmpb.Schedule) []*fsmpb.Schedule {
+	wasSkipped := func(s *fsmpb.Schedule) bool { return strings.HasPrefix(s.Error, fsm.CodeQueueFull) }
+	wasFull := map[string]bool{}
+	for _, s := range due {
+		if wasSkipped(s) {
+			wasFull[s.Queue] = true
+		}
+	}
+	var skipped, neighbours, others []*fsmpb.Schedule
+	for _, s := range due {
+		switch {
+		case wasSkipped(s):
+			skipped = append(skipped, s)
+		case wasFull[s.Queue]:
+			neighbours = append(neighbours, s)
+		default:
+			others = append(others, s)
+		}
+	}
+	for _, group := range [][]*fsmpb.Schedule{skipped, neighbours} {
+		rand.Shuffle(len(group), func(i, j int) { group[i], group[j] = group[j], group[i] })
+	}
+	return slices.Concat(skipped, neighbours, others)
 }
 
 // following returns the next planned time after now, or 0 if this node cannot compute it.
