@@ -7,6 +7,9 @@ Beyond that room, and in a cluster without the option, the worker waits.
 The task waits in its slot, so that its writes, hooks and signals keep their order. If all slots
 have waited for STALL_SECONDS, the worker cannot make room. Only then does the send overflow a queue
 that the worker serves, because one slow slot is enough to keep that queue short.
+
+Beat also repeats a rejected send, but only up to twice a quota, as the cluster's schedules do.
+It never waits, because that would delay the planned runs of all other queues.
 """
 
 import math
@@ -98,6 +101,11 @@ def is_sent_by_celery(_: FastQueueError) -> bool:
     return False
 
 
+def _is_sent_by_beat() -> bool:
+    """The stack tells, because beat can also be a thread of a worker."""
+    return any(module == "celery.beat" for module, _ in _callers())
+
+
 def _send_continuing(send: Send[T], *queues: str) -> T:
     """Names the first of the queues from which this process may receive."""
     for queue in dict.fromkeys(filter(None, queues)):
@@ -111,11 +119,17 @@ def _send_continuing(send: Send[T], *queues: str) -> T:
     return send({})
 
 
-def _quota_allows_overflow(queue: Queue[str, str]) -> bool:
-    """An overflow must leave room for results, because the queue cannot drain without them."""
+def quota_of(queue: Queue[str, str]) -> dict[str, Any]:
+    """Returns the quota that applies to a queue, or an empty dict."""
     quotas = queue._api.run(queue._api.request("GET", "/v1/quotas"))["quotas"]
     matching = [quota for quota in quotas if queue.name.startswith(quota["prefix"])]
     quota: dict[str, Any] = max(matching, key=lambda quota: len(quota["prefix"]), default={})
+    return quota
+
+
+def _quota_allows_overflow(queue: Queue[str, str]) -> bool:
+    """An overflow must leave room for results, because the queue cannot drain without them."""
+    quota = quota_of(queue)
     return not quota.get("max_bytes") or quota["open_bytes"] < 2 * quota["max_bytes"]
 
 
@@ -162,10 +176,15 @@ def send_or_wait(
     send: Send[T],
     applies: Callable[[FastQueueError], bool] = lambda _: True,
 ) -> T:
-    """Outside a worker, and unless `applies` agrees, a limit raises its error as for any producer."""
+    """Outside a worker and beat, and unless `applies` agrees, a limit raises its error as for any producer."""
     try:
         return send({})
     except FastQueueError as error:
+        if lacks_room(error) and _is_sent_by_beat():
+            with suppress(AuthError, NotFoundError, UpgradeError):  # beat then logs the first error
+                if _quota_allows_overflow(target):
+                    return _send_continuing(send, target.name)
+            raise
         is_worker = _cluster.is_worker() or _task_queue()  # a pool process may not be forked
         if not (lacks_room(error) and is_worker and applies(error)):
             raise
