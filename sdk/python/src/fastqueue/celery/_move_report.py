@@ -28,7 +28,7 @@ class Report:
         self.is_dry_run = is_dry_run
         self.is_complete = True
         self.moved = 0
-        self._noun = noun
+        self.noun = noun
 
     def note(self, text: str) -> None:
         clear_bar = "\r\033[K" if sys.stderr.isatty() else ""
@@ -39,7 +39,7 @@ class Report:
         self.note(text)
 
     def summary(self) -> str:
-        return f"{self._noun.capitalize()} {'that would move' if self.is_dry_run else 'moved'}: {self.moved}."
+        return f"{self.noun.capitalize()} {'that would move' if self.is_dry_run else 'moved'}: {self.moved}."
 
     @contextmanager
     def progress(self, label: str, total: int) -> Iterator[Callable[[int], None]]:

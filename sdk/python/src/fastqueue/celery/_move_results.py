@@ -1,5 +1,6 @@
 """Copies results and saved groups from Redis to the result backend of an application."""
 
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from itertools import islice
@@ -14,11 +15,14 @@ from kombu.exceptions import EncodeError
 from .._errors import InvalidError
 from .._reason import headline
 from ._backend import Backend, _key
+from ._move_limits import JOB_BYTES, Limits
 from ._move_report import BAD_URL, Report, shown
+from ._redis_databases import explain_empty
 
 _THREADS = 16  # their writes share commits
 _PAGE = 256
 _PATTERN = "*celery-task*-meta-*"
+_SAMPLE_KEYS = 10_000  # of another database
 
 
 class _DryBackend(Backend):
@@ -44,10 +48,17 @@ def move(app: Any, redis_url: str, report: Report) -> None:
     new._check_queue()
 
     total = _survey(old, report)
-    keys = (key for key in old.client.scan_iter(_PATTERN, 1000, "string") if _is_result(old, key))
+    if not total:
+        report.note(explain_empty(old.client, "results", partial(_has_results, old)))
+    limits = _measure(old, new, total, report)
+    limits.warn()
+    keys = _result_keys(old)
     copy = partial(_copy, old, new)
     with report.progress("results", total) as advance, ThreadPoolExecutor(_THREADS) as threads:
-        while page := list(islice(keys, _PAGE)):
+        pages: Iterator[list[bytes]] = iter(lambda: list(islice(keys, _PAGE)), [])
+        if not report.is_dry_run:
+            pages = (portion for page in pages for portion in limits.portions(new._queue, page, partial(_size, old)))
+        for page in pages:
             for key, outcome in zip(page, threads.map(copy, page), strict=True):
                 if isinstance(outcome, Exception):
                     report.problem(f"The result {shown(key)} stays in Redis. {headline(outcome)}")
@@ -59,6 +70,31 @@ def move(app: Any, redis_url: str, report: Report) -> None:
 def _is_result(old: Any, key: bytes) -> bool:
     is_group = key.startswith(old.group_keyprefix) and not key.endswith((b".s", b".t", b".c"))  # these belong to a chord
     return is_group or key.startswith(old.task_keyprefix)
+
+
+def _result_keys(old: Any) -> Iterator[bytes]:
+    return (key for key in old.client.scan_iter(_PATTERN, 1000, "string") if _is_result(old, key))
+
+
+def _has_results(old: Any, client: Any) -> bool:
+    return any(_is_result(old, key) for key in islice(client.scan_iter(count=1000), _SAMPLE_KEYS))
+
+
+def _size(old: Any, key: bytes) -> int:
+    """Estimates the bytes of a result in FastQueue, which stores a binary one in base64."""
+    value: bytes = old.client.get(key) or b""
+    return JOB_BYTES + (len(value) if value.isascii() else len(value) * 4 // 3)
+
+
+def _measure(old: Any, new: Backend, total: int, report: Report) -> Limits:
+    """What the queue already has counts as copied by an earlier move."""
+    limits, queue = Limits(report), new._queue
+    details = limits.read(queue)
+    jobs = total - details.get("message_count", 0)
+    if jobs > 0 and not new._trims and limits.may_apply(queue, jobs):  # trimmed results fill neither limit
+        size_bytes = sum(_size(old, key) for key in _result_keys(old)) - details.get("bytes", 0)
+        limits.plan(queue, jobs, max(size_bytes, 0), is_lasting=True)
+    return limits
 
 
 def _survey(old: Any, report: Report) -> int:

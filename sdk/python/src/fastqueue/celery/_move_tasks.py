@@ -2,7 +2,8 @@
 
 import hashlib
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from contextlib import suppress
 from typing import Any
 
 import click
@@ -10,10 +11,12 @@ from kombu.utils import json
 
 from .._client import Queue
 from .._errors import FastQueueError, InvalidError, NotFoundError, QueueFullError
+from .._message import size
 from .._operations import _batches
 from .._reason import headline
 from . import _cluster
 from ._channel import Channel
+from ._move_limits import JOB_BYTES, Limits
 from ._move_report import Report, shown
 from ._redis_broker import RedisBroker, TaskList
 from ._transport import Transport
@@ -21,6 +24,7 @@ from ._transport import Transport
 Entry = dict[str, Any]
 
 _LONG_AGO = "2000-01-01T00:00:00+00:00"
+_LONG_DELAY = 300  # seconds, after which a task is unlikely to run during the move
 
 
 class _EntryChannel(Channel):
@@ -41,10 +45,18 @@ def move(app: Any, redis_url: str, queues: list[str], revoked: set[str], takes_u
     if takes_unacked and old.has_workers(app.conf.control_exchange):
         raise click.ClickException("A worker still uses Redis. Stop all old workers, or leave out --unacked.")
 
-    mover = _Mover(old, connection.transport, revoked, report)
+    limits = Limits(report)
+    for queue in queues:
+        limits.read(connection.transport.cluster.queue(queue))
+    mover = _Mover(old, connection.transport, revoked, limits, report)
     mover.handle_unacked(queues, takes_unacked)
     for queue in queues:
+        mover.measure_queue(queue)
+    limits.warn()
+    for queue in queues:
         mover.move_queue(queue)
+    if not report.moved and report.is_complete:
+        report.note(old.explain_empty(queues))
     if mover.has_seen_priority and not connection.transport_options.get("redis_priorities"):
         report.note('Some tasks have a priority. FastQueue runs 9 first, unless you set the transport option "redis_priorities".')
     own_keys = {key for queue in queues for tasks in old.lists_of(queue) for key in tasks.keys}
@@ -58,12 +70,13 @@ def move(app: Any, redis_url: str, queues: list[str], revoked: set[str], takes_u
 
 
 class _Mover:
-    def __init__(self, old: RedisBroker, transport: Transport, revoked: set[str], report: Report) -> None:
+    def __init__(self, old: RedisBroker, transport: Transport, revoked: set[str], limits: Limits, report: Report) -> None:
         self.has_seen_priority = False
         self._old = old
         self._cluster = transport.cluster
         self._channel = _EntryChannel(transport)
         self._revoked = revoked
+        self._limits = limits
         self._report = report
 
     def handle_unacked(self, queues: list[str], takes_them: bool) -> None:
@@ -79,11 +92,24 @@ class _Mover:
                 left[queue] += 1
             elif self._report.is_dry_run:
                 self._report.moved += len(self._convert_all(queue, [task]))
+                self._measure(queue, [task])
             else:
                 self._old.restore(tag, queue, priority, task)
         for queue, count in left.items():
             say = self._report.problem if queue in queues else self._report.note
             say(f"Old workers hold tasks of the queue {queue}: {count}. If any are left after all workers have exited, add --unacked.")
+
+    def measure_queue(self, queue: str) -> None:
+        lists = self._old.lists_of(queue)
+        if self._limits.may_apply(self._cluster.queue(queue), sum(tasks.length() for tasks in lists)):
+            self._measure(queue, (task for tasks in lists for batch in tasks.peek() for task in batch))
+
+    def _measure(self, queue: str, tasks: Iterable[bytes]) -> None:
+        target = self._cluster.queue(queue)
+        for task in tasks:
+            with suppress(Exception):  # the move reports such a task
+                entry = self._convert(queue, task)
+                self._limits.plan(target, 1, _size(entry), entry.get("DelaySeconds", 0) > _LONG_DELAY)
 
     def move_queue(self, queue: str) -> None:
         lists = self._old.lists_of(queue)
@@ -118,7 +144,8 @@ class _Mover:
         """Adds to `confirmed` what FastQueue has. Raises an error that is not the fault of one task, such as a full queue."""
         target, entries = self._cluster.queue(queue), self._convert_all(queue, batch)
         tasks = iter(entries)
-        for part in _batches(list(entries.values())):
+        portions = self._limits.portions(target, list(entries.values()), _size)
+        for part in (part for portion in portions for part in _batches(portion)):
             obstacle = None
             for error in _send(target, part):
                 task = next(tasks)
@@ -164,6 +191,10 @@ class _Mover:
             name = f"An unreadable message of {len(task)} bytes"
         reason = str(error) if isinstance(error, FastQueueError) else headline(error)
         self._report.problem(f"{name} stays in the queue {queue} in Redis. {reason}")
+
+
+def _size(entry: Entry) -> int:
+    return JOB_BYTES + size(entry)
 
 
 def _send(queue: Queue[str, str], entries: list[Entry]) -> list[FastQueueError | None]:

@@ -16,6 +16,7 @@ from kombu import Connection
 from redis import Redis  # type: ignore[import-not-found, unused-ignore]
 
 from ._move_report import BAD_URL
+from ._redis_databases import explain_empty
 
 _BATCH_TASKS, _BATCH_BYTES = 500, 1 << 20
 _PAGE = 100
@@ -113,6 +114,10 @@ class RedisBroker:
     def all_lists(self) -> Iterator[tuple[bytes, int]]:
         for key in self._client.scan_iter(count=1000, _type="list"):
             yield key, self._client.llen(key)
+
+    def explain_empty(self, queues: list[str]) -> str:
+        keys = [key for queue in queues for tasks in self.lists_of(queue) for key in tasks.keys]
+        return explain_empty(self._client, f"tasks for {', '.join(queues)}", lambda other: bool(other.exists(*keys)))
 
     def has_workers(self, control_exchange: str) -> bool:
         """Sends a ping that asks for no reply. Redis counts its receivers, even those that are too busy to read it."""
