@@ -50,6 +50,10 @@ func TestSystemCeleryTaskIsRetried(t *testing.T) {
 	b.logIn("admin")
 	b.open("/dead-letters")
 	b.sees("FileNotFoundError in shop.celery", "No such file or directory: 'invoice-17.txt'")
+	const waiting = "0b5f1c1e-7d1a-4c57-9d0e-3f6a2b8c9d10"
+	run(`app.tasks["add"].apply_async([1, 2], task_id="` + waiting + `", queue="later", countdown=3600)`)
+	b.open("/search?q=" + waiting)
+	b.sees("in shop.later", "delayed")
 	b.open("/queue?name=shop.celery")
 	b.filter("invoice-17")
 	b.sees("1 of 1", "task read", "args ['invoice-17.txt']")

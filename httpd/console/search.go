@@ -2,6 +2,8 @@ package console
 
 import (
 	"cmp"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm"
@@ -64,6 +66,9 @@ func search(p *page) (any, error) {
 	if len(jobs) > 0 || len(named) == 0 {
 		d.Notes = p.limitsOfSearch(text, len(jobs))
 	}
+	if id := taskID.FindStringSubmatch(text); id != nil && len(d.Results) == 0 {
+		return d, p.addTasks(d, id[1]+id[2])
+	}
 	return d, nil
 }
 
@@ -89,7 +94,7 @@ func (p *page) limitsOfSearch(text string, jobs int) (notes []string) {
 		notes = append(notes, "More queues have such a job. These are the first "+number(pageRows)+".")
 	}
 	notes = append(notes, "A finished job is found only while it is kept. A key finds one job in each queue.",
-		"For the jobs of a group, type group:NAME.")
+		"For the jobs of a group, type group:NAME. For a Celery task whose ID is no UUID, type id=ID.")
 	if p.Cluster.Level < fsm.JobsLevel {
 		notes = append(notes, "The upgrade of the cluster is unfinished, so a key is found only during its deduplication window.")
 	}
@@ -157,8 +162,19 @@ func (p *page) findSome(query *fsmpb.FindJobs) (*fsmpb.FoundJobs, error) {
 	return out, nil
 }
 
-// searchGroup adds to rows a summary, the queues that may have more, and the jobs of a group.
-func (p *page) searchGroup(group string, rows []result) (*searchPage, error) {
+// scan is the result of a search that reads the messages of all queues, because it has no index.
+type scan struct {
+	jobs         []result
+	more         []result // links to the queues that may have more
+	isIncomplete bool
+}
+
+// scanQueues finds the unfinished jobs for one condition, in the included queues that the user may read.
+func (p *page) scanQueues(condition string, includes func(name string) bool) (*scan, error) {
+	f, err := filterOf([]string{condition}, p.Now)
+	if err != nil {
+		return nil, err
+	}
 	all, err := p.listQueues(true)
 	if err != nil {
 		return nil, err
@@ -166,12 +182,12 @@ func (p *page) searchGroup(group string, rows []result) (*searchPage, error) {
 	var names []string
 	queues := map[string]*queue{}
 	for _, q := range all {
-		if q.Length() > 0 && p.Lacks("receive", q.Name) == "" {
+		if q.Length() > 0 && p.Lacks("receive", q.Name) == "" && includes(q.Name) {
 			names, queues[q.Name] = append(names, q.Name), q
 		}
 	}
 	jobs, incomplete, err := groupsearch.Search(names, func(name string, limit int) (jobs []result, more bool, err error) {
-		some, next, err := queues[name].peek(&fsmpb.MessageFilter{Group: group}, nil, limit)
+		some, next, err := queues[name].peek(f.query, nil, limit)
 		if fsm.HasCode(err, fsm.CodeQueueNotFound) {
 			return nil, false, nil
 		}
@@ -183,14 +199,46 @@ func (p *page) searchGroup(group string, rows []result) (*searchPage, error) {
 		}
 		return jobs, next != nil, err
 	})
-	summary := result{Icon: "search", Text: count(len(jobs), "job") + " of " + group, Link: p.With()}
-	if len(incomplete) > 0 || len(all) >= maxItems {
+	found := &scan{jobs: jobs, isIncomplete: len(incomplete) > 0 || len(all) >= maxItems}
+	for _, name := range first(pageRows, incomplete) {
+		found.more = append(found.more, result{Icon: "filter", Text: name + " may have more", Link: queues[name].Link("", "q", condition)})
+	}
+	return found, err
+}
+
+// searchGroup adds to rows a summary, the queues that may have more, and the jobs of a group.
+func (p *page) searchGroup(group string, rows []result) (*searchPage, error) {
+	found, err := p.scanQueues("group:"+group, func(string) bool { return true })
+	if err != nil {
+		return nil, err
+	}
+	summary := result{Icon: "search", Text: count(len(found.jobs), "job") + " of " + group, Link: p.With()}
+	if found.isIncomplete {
 		summary.Icon, summary.Text = "warn", "The search is incomplete: "+summary.Text
 	}
-	rows = append(rows, summary)
-	for _, name := range first(pageRows, incomplete) {
-		rows = append(rows, result{Icon: "filter", Text: name + " may have more", Link: queues[name].Link("", "q", "group:"+group)})
-	}
+	rows = slices.Concat(rows, []result{summary}, found.more, found.jobs)
 	const note = "The search leaves out finished jobs, and queues that you may not read."
-	return &searchPage{Results: append(rows, jobs...), Notes: []string{note}}, err
+	return &searchPage{Results: rows, Notes: []string{note}}, nil
+}
+
+// taskID matches the texts for which the search reads messages. It runs while the user types.
+var taskID = regexp.MustCompile(`^(?:id=(.+)|([[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}))$`)
+
+// addTasks adds the Celery tasks with an ID, which is their attribute "id".
+func (p *page) addTasks(d *searchPage, id string) error {
+	found, err := p.scanQueues("attribute:id="+id, func(name string) bool {
+		return !strings.HasSuffix(name, "celery.results") && !strings.HasSuffix(name, "celery.chords")
+	})
+	if err != nil {
+		return err
+	}
+	d.Results = slices.Concat(found.jobs, found.more)
+	if len(found.jobs) > 0 {
+		d.Notes = nil // they say that nothing was found
+	}
+	if found.isIncomplete {
+		d.Notes = append(d.Notes, "The search for a Celery task is incomplete.")
+	}
+	d.Notes = append(d.Notes, "A Celery task is found while it waits or is dead, and with acks_late also while it runs.")
+	return nil
 }
