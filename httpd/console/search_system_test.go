@@ -2,7 +2,11 @@
 
 package console
 
-import "github.com/fastqueue/fastqueue/client"
+import (
+	"testing"
+
+	"github.com/fastqueue/fastqueue/client"
+)
 
 func customerAndLogs(b *browser) {
 	const trace = "4bf92f3577b34da6a3ce929d0e0e4736"
@@ -47,4 +51,26 @@ func customerAndLogs(b *browser) {
 	}
 	b.must(b.api.DeleteQueue(b.Context(), "crm.bill"))
 	b.must(b.api.DeleteQueue(b.Context(), "crm.mail"))
+}
+
+func TestSystemCopiedTextFindsItsMessages(t *testing.T) {
+	b := startBrowser(t)
+	b.logIn("admin")
+	b.queue("crm.news", 0)
+	b.send("crm.news", 2, client.Message{Body: `{"customer":"c-1","url":"/?a=b"}`})
+	b.kill("crm.news", 1, "bounced: no such user")
+	b.send("crm.news", 1, client.Message{Body: `{"customer":"c-2"}`})
+	b.open("/dead-letters")
+	b.filter(`"url": "/?a=b"`)
+	b.sees("Nothing matches")
+	b.click(`"url":"/?a=b"`)
+	b.sees("bounced in crm.news")
+
+	b.open("/queue?name=crm.news")
+	b.filter(`"customer": "c-1"`)
+	b.sees("Nothing matches")
+	b.send("crm.news", 1, client.Message{Body: `{"customer": "c-1"}`})
+	b.sees("1 of 4")
+	b.click(`"customer":"c-1"`)
+	b.sees("2 of 4", `"customer": "c-1"`)
 }
