@@ -1,5 +1,6 @@
 """The option edition: how it reaches queues and workers."""
 
+import threading
 from types import SimpleNamespace
 from unittest import mock
 
@@ -19,7 +20,8 @@ def old_cluster(fastqueue_client, monkeypatch):
     """Returns a function after which the node seems to have level 5. That returns a list for all later writes."""
 
     def request(api, method, path, *arguments, **options):
-        if method != "GET" and path.startswith(("/v1/queues", "/v1/schedules")):
+        is_celery = threading.current_thread().name == "fastqueue-listener"  # it outlives an earlier test of rpc://
+        if method != "GET" and not is_celery and path.startswith(("/v1/queues", "/v1/schedules")):
             writes.append(path)
         response = yield from real(api, method, path, *arguments, **options)
         return response | {"level": 5} if path == "/v1/cluster" else response
