@@ -28,6 +28,7 @@ const directoryFormat = 1
 //	log/            the Raft log, term and vote
 //	state/          the state machine
 //	members.json    the members that this node knows (see access.go), needed before the log is applied
+//	history         the samples of the charts (see history_file.go). The node also starts without it
 //	founding        the initial command of a new cluster, until it is applied
 //	cluster-address, is-copy     find and mark the copy of a running node (see twin.go)
 //	join-token, admin-password   secrets from the first start, mode 0600
@@ -49,6 +50,7 @@ type directory struct {
 const (
 	directoryFile = "node.json"
 	membersFile   = "members.json"
+	historyFile   = "history"
 	bootstrapFile = "founding"
 	logDir        = "log"
 	stateDir      = "state"

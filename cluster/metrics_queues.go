@@ -9,6 +9,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/history"
 )
 
 const (
@@ -61,6 +62,14 @@ var (
 	descQueueBlocked  = queueDescs.add("queue_blocked",
 		"1 if a job waits because full_queue is at a limit, otherwise missing. _other shows one of its queues.",
 		"queue", "full_queue", "limit", "prefix")
+
+	descQueueDone       = queueDescs.add("queue_done_jobs_total", "Jobs that workers have completed. Each node counts those of the whole cluster.", "queue")
+	descQueueFailed     = queueDescs.add("queue_failed_attempts_total", "Attempts that ended with an error or an expired lease.", "queue")
+	descQueueRunTime    = queueDescs.add("queue_run_seconds_total", "Time that the successful attempts of the completed jobs took.", "queue")
+	descQueueNoProgress = queueDescs.add("queue_no_progress_seconds",
+		"Longest time for which a leased job has neither reported progress nor saved a step, or 0. Renewing a lease is no progress.", "queue")
+	descQueueFailing = queueDescs.add("queue_failing_seconds",
+		"Time for which retries have failed and no job has succeeded, or 0. It needs three failed retries, and an open job that has had one.", "queue")
 )
 
 // QueueMetrics returns the metrics of the queues whose names match. The limit on series applies to
@@ -85,6 +94,8 @@ type queueSum struct {
 	blockedBy                *fsmpb.Blocker
 	pauseEndMs               int64
 	pausedGroups             uint64
+
+	attempts history.Totals
 }
 
 func (s *queueSum) add(q *fsmpb.QueueInfo, longPolls int, clusterPaused bool) {
@@ -150,14 +161,19 @@ func (c *queueCollector) Collect(out chan<- prometheus.Metric) {
 			gauge(out, descQueueSkipping, float64(count), skip.Queue, skip.Cause)
 		}
 	}
+	now := r.Now()
 	c.chooseQueues(v, func(q *fsmpb.QueueInfo) {
 		s := empty
 		s.add(q, waiting[q.GetName()], paused)
+		s.attempts = r.FSM().History().Totals(q.GetName())
 		c.show(out, q.GetName(), s, leads)
+		gauge(out, descQueueNoProgress, secondsSince(v.OldestProgressMS(q), now), q.GetName())
+		gauge(out, descQueueFailing, secondsSince(v.FailingSinceMS(q), now), q.GetName())
 		gauge(out, descQueueOldest, c.age(v, q), q.GetName())
 		gauge(out, descQueuePaused, float64(q.GetSettings().GetPaused()), q.GetName())
 	}, func(q *fsmpb.QueueInfo) {
 		others.add(q, waiting[q.GetName()], paused)
+		others.attempts.Add(r.FSM().History().Totals(q.GetName()))
 		summed++
 	})
 	if summed > 0 {
@@ -181,6 +197,9 @@ func (c *queueCollector) show(out chan<- prometheus.Metric, queue string, s queu
 	gauge(out, descQueueHeldBack, float64(s.heldBack), queue)
 	gauge(out, descQueuePauseEnd, float64(s.pauseEndMs)/1000, queue)
 	gauge(out, descQueuePausedGroups, float64(s.pausedGroups), queue)
+	out <- prometheus.MustNewConstMetric(descQueueDone, prometheus.CounterValue, float64(s.attempts.Done), queue)
+	out <- prometheus.MustNewConstMetric(descQueueFailed, prometheus.CounterValue, float64(s.attempts.Failed), queue)
+	out <- prometheus.MustNewConstMetric(descQueueRunTime, prometheus.CounterValue, float64(s.attempts.RunMS)/1000, queue)
 	if b := s.blockedBy; b != nil {
 		gauge(out, descQueueBlocked, 1, queue, b.Queue, b.Limit, b.Quota)
 	}
@@ -209,9 +228,13 @@ func (c *queueCollector) age(v *fsm.View, q *fsmpb.QueueInfo) float64 {
 	if q.GetReady()+q.GetLeased()+q.GetDelayed()+q.GetDead() == 0 {
 		return 0
 	}
-	oldest := v.Queue(q.GetName()).GetOldestMs()
-	if oldest == 0 {
+	return secondsSince(v.Queue(q.GetName()).GetOldestMs(), c.config.Wall())
+}
+
+// secondsSince returns the age of a time, or 0 if ms is 0.
+func secondsSince(ms int64, now time.Time) float64 {
+	if ms == 0 {
 		return 0
 	}
-	return max(0, c.config.Wall().Sub(time.UnixMilli(oldest)).Seconds())
+	return max(0, now.Sub(time.UnixMilli(ms)).Seconds())
 }

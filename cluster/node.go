@@ -60,6 +60,7 @@ type Node struct {
 	prober        *probe.Prober
 	backups       backupWriter
 	workers       workerLister
+	history       historyStore
 	polls         ownPolls
 	writes        writeHealth
 	late          atomic.Pointer[lateness] // nil: receives arrive in time
@@ -177,7 +178,10 @@ func (n *Node) Start() error {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	n.stop = cancel
-	r, err := replica.Open(n.replicaConfig(), first != nil)
+	n.history = historyStore{dir: n.config.DataDir, nodeID: n.ID(), log: n.log}
+	config := n.replicaConfig()
+	config.History = n.history.load()
+	r, err := replica.Open(config, first != nil)
 	if err != nil {
 		cancel()
 		return storageError(n.config.DataDir, err)
@@ -199,6 +203,7 @@ func (n *Node) Start() error {
 	n.ended.Go(func() { n.pollMembers(ctx) })
 	n.ended.Go(func() { n.keepAddresses(ctx) })
 	n.ended.Go(func() { n.reconcileMembers(ctx) })
+	n.ended.Go(func() { n.history.keepSaved(ctx, config.History) })
 	if n.config.Backups.To != nil {
 		n.ended.Go(func() { n.backups.keepSchedule(ctx, r) })
 	}
@@ -243,6 +248,7 @@ func (n *Node) Close() error {
 	}
 	n.ended.Wait()
 	if r != nil {
+		n.history.save(r.FSM().History())
 		err = errors.Join(err, r.Close())
 	}
 	return err

@@ -4,8 +4,45 @@ import "github.com/fastqueue/fastqueue/fsm/history"
 
 // The state machine counts what happens in each queue for the history. These numbers are not stored, and no result depends on them.
 
-// History returns the samples of all queues since this node opened its state.
-func (f *FSM) History() *history.History { return f.history.Load() }
+// History returns the samples of all queues that this node has taken.
+func (f *FSM) History() *history.History { return f.options.History }
+
+// recordBatch moves the activity of the log entries up to an index to the history. After a restart, the
+// saved history can be ahead of the state, and then has that activity already.
+func (f *FSM) recordBatch(index uint64, touched []*queue) {
+	if index < f.firstUnrecorded {
+		for _, q := range touched {
+			q.activity = history.Activity{}
+		}
+		return
+	}
+	f.History().Update(index, func() {
+		for _, q := range touched {
+			if f.state.byID[q.rec.Id] == q {
+				f.record(q)
+			} else {
+				f.History().Forget(q.rec.Name)
+			}
+		}
+	})
+}
+
+// recordLoaded lets the history continue with a state that it may not have seen come about, such as a snapshot.
+func (f *FSM) recordLoaded(index uint64) {
+	if index < f.firstUnrecorded {
+		return
+	}
+	f.History().Update(index, func() {
+		for _, name := range f.History().Queues() {
+			if f.state.queues[name] == nil {
+				f.History().Forget(name)
+			}
+		}
+		for _, q := range f.state.queues { // the order does not change the history
+			f.record(q)
+		}
+	})
+}
 
 // record moves the activity of a batch to the history.
 func (f *FSM) record(q *queue) {
@@ -38,6 +75,34 @@ func (s *state) countEnd(q *queue, m *message, counter *uint32) {
 	*counter++
 	if m.state == leased {
 		q.activity.Ran = append(q.activity.Ran, history.DurationOf(s.now-m.received))
+	}
+}
+
+// countDone counts a job that a worker has completed.
+func (s *state) countDone(q *queue, m *message) {
+	q.activity.Done++
+	q.activity.FailedRetries = 0
+	if m.received != 0 {
+		q.activity.RunMS += uint64(s.now - m.received)
+	}
+}
+
+// countFailure counts a failed attempt.
+func (s *state) countFailure(q *queue, m *message) {
+	s.countEnd(q, m, &q.activity.Failed)
+	if m.attempts > 1 {
+		q.activity.FailedRetries++
+	}
+}
+
+// countRelease notes the release of a worker that takes a job.
+func (q *queue) countRelease(worker string) {
+	if worker == q.lastWorker {
+		return
+	}
+	q.lastWorker = worker
+	if _, release := history.SplitWorker(worker); release != "" && release != q.lastRelease {
+		q.lastRelease, q.activity.Releases = release, append(q.activity.Releases, release)
 	}
 }
 

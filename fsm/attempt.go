@@ -188,7 +188,7 @@ func (s *state) uncount(q *queue, m *message) {
 
 // recordFailure adds the current attempt to the history of a message. f has its error and its delay.
 func (s *state) recordFailure(q *queue, m *message, f *fsmpb.Failure) {
-	s.countEnd(q, m, &q.activity.Failed)
+	s.countFailure(q, m)
 	failures := s.earlierFailures(q, m)
 	if n := len(failures); n > 0 {
 		failures[n-1].Error = shorten(failures[n-1].Error, maxOlderErrorBytes)

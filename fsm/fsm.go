@@ -37,6 +37,8 @@ type Options struct {
 	Log         store.Log      // see store.Options
 	ReadyWindow int            // ready messages of a queue in memory; 0: 4,096. It never changes a result
 
+	History *history.History // that this node has saved, and that the FSM continues; nil: an empty one
+
 	Clock   func() time.Time    // for measurements of the store, never for the state; nil: no measurements
 	OnFlush func(time.Duration) // see store.Options
 
@@ -56,6 +58,8 @@ type FSM struct {
 	onActivity func(*queue) // sees what each batch of a rehearsal has done; nil: there is none
 	failed     atomic.Bool  // the store has called Fatal
 
+	firstUnrecorded uint64 // the first log entry that Options.History lacks; 0: it is empty
+
 	// ApplyBatch publishes these fields after each commit. Any goroutine may read them.
 	queues  atomic.Pointer[sync.Map] // queue name -> *published. A snapshot from another node replaces the map
 	applied atomic.Uint64            // index of the last committed entry
@@ -69,7 +73,6 @@ type FSM struct {
 	issuers atomic.Pointer[fsmpb.IssuerList]
 	level   atomic.Uint32
 	paused  atomic.Bool
-	history atomic.Pointer[history.History]
 
 	kept atomic.Uint64
 
@@ -99,7 +102,11 @@ func Open(dir string, o Options) (*FSM, error) {
 	if o.ReadyWindow == 0 {
 		o.ReadyWindow = defaultReadyWindow
 	}
+	o.History = cmp.Or(o.History, &history.History{})
 	f := &FSM{options: o}
+	if index := o.History.Index(); index > 0 {
+		f.firstUnrecorded = index + 1
+	}
 	f.level.Store(MaxLevel)
 	if fatal := o.Fatal; fatal != nil {
 		o.Fatal = func(err error) { f.failed.Store(true); fatal(err) }
@@ -158,10 +165,9 @@ func (f *FSM) load() error {
 	s.resize(cmp.Or(f.options.budgets, defaultBudgets), cmp.Or(f.options.caches, defaultCaches))
 	f.state = s
 	f.hashes.reset(f.store.Position().Index)
-	f.history.Store(&history.History{})
+	f.recordLoaded(f.store.Position().Index)
 	names := &sync.Map{}
 	for name, q := range s.queues {
-		f.record(q)
 		q.publish(s.deliverable(q))
 		q.forgetGroups()
 		q.counted = q.windowItems() // deliverable may have looked for a job that resumes
@@ -227,7 +233,8 @@ func (f *FSM) TryBatch(logs []*raft.Log) (_ []any, err error) {
 			position.ConfigurationIndex = l.Index
 		}
 		position.Index, position.Term = l.Index, l.Term
-		if i == len(logs)-1 || s.batch.IsFull() {
+		endsSavedHistory := l.Index+1 == f.firstUnrecorded
+		if i == len(logs)-1 || s.batch.IsFull() || endsSavedHistory {
 			f.applying.first = max(logs[0].Index, f.Applied()+1)
 			f.commit(position)
 		}
@@ -242,6 +249,7 @@ func (f *FSM) commit(position store.Position) {
 	s.flush()
 	s.batch.Commit(position)
 	s.tidyWindows(touched)
+	f.recordBatch(position.Index, touched)
 	f.publishQueues(touched)
 	f.publish(position.Index)
 	f.publishChanges()
@@ -254,7 +262,6 @@ func (f *FSM) publishQueues(touched []*queue) {
 	for _, q := range touched {
 		name := q.rec.Name
 		if f.state.byID[q.rec.Id] != q {
-			f.History().Forget(name)
 			if f.state.queues[name] == nil {
 				names.Delete(name)
 				woken = append(woken, name)
@@ -262,7 +269,6 @@ func (f *FSM) publishQueues(touched []*queue) {
 			continue
 		}
 		q.publish(q.deliverable)
-		f.record(q)
 		if known, _ := names.Load(name); known != any(q.published) { // a store allocates
 			names.Store(name, q.published)
 		}

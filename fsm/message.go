@@ -103,6 +103,7 @@ func (s *state) lease(q *queue, c *fsmpb.ReceiveMessage, visibility int64, resul
 		}
 		bytes += size
 		s.countWait(q, &m)
+		q.countRelease(c.Worker)
 		s.serve(q, from, &m)
 		if !m.resumes {
 			allowed--
@@ -365,6 +366,7 @@ func (s *state) changeVisibility(by *caller, q *queue, c *fsmpb.VisibilityChange
 	if m.mustRollBack() {
 		s.warn(WarnJobStopped)
 	}
+	s.noteProgress(q, &m, c)
 	until := s.now + int64(c.VisibilityTimeoutS)*1000
 	if c.Renewal && m.state == leased {
 		until = max(until, m.at)

@@ -73,6 +73,9 @@ func (s *state) finish(q *queue, m *message, how fsmpb.MessageState, result stri
 
 // end is finish for a message that has left its state.
 func (s *state) end(q *queue, m *message, how fsmpb.MessageState, result string) {
+	if how == done {
+		s.countDone(q, m)
+	}
 	s.jobChanges(m, &change{from: q, to: q, outcome: how, result: result})
 	if keepOf(q.rec, m) == 0 {
 		s.delete(q, m)

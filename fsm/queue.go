@@ -38,6 +38,8 @@ type queue struct {
 
 	published *published
 	activity  history.Activity // of the current batch
+
+	lastWorker, lastRelease string // the history knows them
 }
 
 // published is what any goroutine may read of a queue.
@@ -52,6 +54,10 @@ type published struct {
 	leases   atomic.Bool                   // it has leased messages
 	oldest   atomic.Pointer[oldestMessage] // found by a view; nil: unknown
 	blocked  atomic.Pointer[blockedJob]    // nil: no worker waits for room
+
+	id       uint64 // of the queue; never changes
+	loadedMS int64  // the time of the state when this process first saw the queue; never changes
+	progress progressTimes
 }
 
 // spareRoom is how many more messages a queue must take for HasRoom.
@@ -72,7 +78,7 @@ func (s *state) cacheQueue(rec *fsmpb.Queue) *queue {
 	if rec.Plain == nil {
 		rec.Plain = &fsmpb.Group{}
 	}
-	q := &queue{rec: rec, published: &published{}}
+	q := &queue{rec: rec, published: &published{id: rec.Id, loadedMS: s.now}}
 	q.ready = newWindow(s.windowMax, readyBefore, false)
 	q.delayed = newWindow(s.windowMax, momentBefore, false)
 	q.leased = newWindow(s.windowMax, momentBefore, false)

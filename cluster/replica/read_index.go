@@ -80,20 +80,28 @@ func (l *Leadership) query(q *fsmpb.Query, respond func(*fsmpb.QueryResult, *fsm
 		return
 	}
 	l.addLongPolls(q, result)
+	if queues := detailedQueues(q, result); len(queues) > 0 {
+		l.r.fsm.AddTrouble(queues, l.r.Now())
+	}
 	respond(result, nil)
 }
 
 // addLongPolls completes the details of queues. Only the leader knows the long polls.
 func (l *Leadership) addLongPolls(q *fsmpb.Query, result *fsmpb.QueryResult) {
-	var queues []*fsmpb.QueueInfo
-	if one := result.GetQueue(); one != nil {
-		queues = append(queues, one)
-	} else if q.GetListQueues().GetDetails() {
-		queues = result.GetQueues().GetQueues()
-	}
-	for _, one := range queues {
+	for _, one := range detailedQueues(q, result) {
 		one.LongPolls = new(uint32(l.polls.count(one.Name)))
 	}
+}
+
+// detailedQueues returns the queues of a result if the query asks for their details.
+func detailedQueues(q *fsmpb.Query, result *fsmpb.QueryResult) []*fsmpb.QueueInfo {
+	if one := result.GetQueue(); one != nil {
+		return []*fsmpb.QueueInfo{one}
+	}
+	if q.GetListQueues().GetDetails() {
+		return result.GetQueues().GetQueues()
+	}
+	return nil
 }
 
 // confirmQuorum checks that a quorum has no newer term.

@@ -16,6 +16,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/logstore"
 	"github.com/fastqueue/fastqueue/cluster/transport"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/history"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -38,6 +39,7 @@ type Config struct {
 	Restart  func(reason string) // restarts the process
 	Members  func()              // called after a change of the members, on Raft's FSM goroutine. It must not block
 	Wall     func() time.Time    // returns the time of this machine's clock
+	History  *history.History    // see fsm.Options
 
 	// HasWorkers asks all members whether a worker subscribes to a queue, and reports whether all have responded. It can be nil.
 	HasWorkers func(ctx context.Context, queue string) (found, complete bool)
@@ -128,7 +130,7 @@ func Open(c Config, bootstrap bool) (*Replica, error) {
 	}
 	r.fsm, err = fsm.Open(c.StateDir, fsm.Options{
 		Logger: c.Logger.Named("state"), Fatal: c.Fatal, Restart: c.Restart, Log: r.logs, OnCommit: r.wakePolls, OnChange: r.wakeWaits,
-		Clock: time.Now, OnFlush: c.Metrics.flushed, FS: timedFS{vfs.Default, &r.readWaits},
+		Clock: time.Now, OnFlush: c.Metrics.flushed, FS: timedFS{vfs.Default, &r.readWaits}, History: c.History,
 	})
 	if err != nil {
 		return nil, closeAfter(err, r.logs)

@@ -3,6 +3,8 @@
 // The history is not part of the replicated state and changes no result. Its times come from log entries, so a node that applies
 // old entries adds them to the right minutes. A queue has no sample for a minute in which it did not change.
 //
+// A node saves its history with Encode, together with the index of the last log entry in it.
+//
 // The goroutine that applies entries writes the history, and any goroutine may read it.
 package history
 
@@ -10,6 +12,7 @@ import (
 	"slices"
 	"sort"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -28,10 +31,16 @@ const (
 type States struct{ Delayed, Ready, Leased, Dead uint32 }
 
 // Events counts what happened to messages.
-type Events struct{ Sent, Deleted, Failed, Died uint32 }
+type Events struct {
+	Sent, Deleted, Failed, Died uint32
+
+	Done  uint32 // jobs that a worker has completed. Deleted also counts cancelled ones
+	RunMS uint64 // that their last attempts took together
+}
 
 func (e *Events) add(other Events) {
-	*e = Events{e.Sent + other.Sent, e.Deleted + other.Deleted, e.Failed + other.Failed, e.Died + other.Died}
+	*e = Events{e.Sent + other.Sent, e.Deleted + other.Deleted, e.Failed + other.Failed, e.Died + other.Died,
+		e.Done + other.Done, e.RunMS + other.RunMS}
 }
 
 // Times are percentiles of how long jobs waited and ran, in milliseconds.
@@ -41,6 +50,9 @@ type Times struct{ WaitP50, WaitP99, RunP50, RunP99 uint32 }
 type Activity struct {
 	Events
 	Waited, Ran []Duration
+
+	FailedRetries uint32   // after the last job in Done
+	Releases      []string // of workers that took jobs. Known ones can be left out
 }
 
 // Sample describes one minute.
@@ -54,7 +66,7 @@ type Sample struct {
 
 // stored is the short form of a sample.
 type stored struct {
-	minute uint32 // since 1970
+	Minute uint32 // since 1970
 	States
 	Events
 	Times
@@ -64,15 +76,23 @@ type stored struct {
 type series struct {
 	samples []stored // from oldest to newest
 	timings *timings // of the current minute; nil: none
+
+	totals   Totals
+	streak   Streak
+	releases []Release // from oldest to newest
 }
 
 // History has the samples of all queues. The zero value is empty.
 type History struct {
-	mu      sync.Mutex
-	queues  map[string]*series
-	sinceMS int64
-	minute  uint32 // of the newest sample
-	timed   int    // series with timings
+	updating sync.Mutex // held during Update, and taken before mu
+	index    atomic.Uint64
+
+	mu       sync.Mutex
+	queues   map[string]*series
+	sinceMS  int64
+	minute   uint32 // of the newest sample
+	timed    int    // series with timings
+	releases int    // of all series
 }
 
 // Record adds the activity of a queue and resets it. The time must not run backwards.
@@ -90,12 +110,17 @@ func (h *History) Record(queue string, nowMS int64, states States, a *Activity) 
 		s = &series{}
 		h.queues[queue] = s
 	}
-	if n := len(s.samples); n == 0 || s.samples[n-1].minute != h.minute {
-		s.samples = append(s.samples, stored{minute: h.minute})
+	if n := len(s.samples); n == 0 || s.samples[n-1].Minute != h.minute {
+		s.samples = append(s.samples, stored{Minute: h.minute})
 	}
 	current := &s.samples[len(s.samples)-1]
 	current.States = states
 	current.add(a.Events)
+	s.totals.Add(a.totals())
+	s.streak.add(a, nowMS)
+	for _, name := range a.Releases {
+		h.addRelease(s, name, nowMS)
+	}
 	if s.timings == nil && len(a.Waited)+len(a.Ran) > 0 && h.timed < maxTimed {
 		s.timings = &timings{}
 		h.timed++
@@ -110,6 +135,9 @@ func (h *History) Record(queue string, nowMS int64, states States, a *Activity) 
 func (h *History) Forget(queue string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if s := h.queues[queue]; s != nil {
+		h.releases -= len(s.releases)
+	}
 	delete(h.queues, queue)
 }
 
@@ -140,7 +168,7 @@ func (h *History) trim(first uint32) (remaining int) {
 
 // from returns the samples from the one on that has the states of a minute.
 func (s *series) from(minute uint32) []stored {
-	later := sort.Search(len(s.samples), func(i int) bool { return s.samples[i].minute > minute })
+	later := sort.Search(len(s.samples), func(i int) bool { return s.samples[i].Minute > minute })
 	return s.samples[max(0, later-1):]
 }
 
@@ -193,7 +221,7 @@ func (s *series) addTo(out []Sample, first int64) {
 	s.updateTimes()
 	var before States
 	for _, one := range s.from(uint32(first)) {
-		i := int(int64(one.minute) - first)
+		i := int(int64(one.Minute) - first)
 		to := &out[min(max(i, 0), len(out)-1)]
 		to.change(before, one.States)
 		before = one.States
