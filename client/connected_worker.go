@@ -17,6 +17,8 @@ type Worker struct {
 
 	// Caller names its user or API key. Only admins see it, from version 0.5 on.
 	Caller string `json:"caller,omitempty"`
+	// Release is the end of a Name such as host/4711@v1.2.3. Nodes before version 0.7 do not report it.
+	Release string `json:"release,omitempty"`
 }
 
 // MissingNode is a node whose workers or callers are not in a list.
@@ -59,6 +61,8 @@ type WorkerProcess struct {
 
 	// Caller names its user or API key. Only admins see it, from version 0.5 on.
 	Caller string `json:"caller,omitempty"`
+	// Release is the end of a Name such as host/4711@v1.2.3. Nodes before version 0.7 do not report it.
+	Release string `json:"release,omitempty"`
 }
 
 // ProcessQueue is a queue from which a process gets jobs.

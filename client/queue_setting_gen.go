@@ -69,6 +69,11 @@ type QueueDetails struct {
 
 	Pause        *JobPause `json:"pause,omitzero"`         // nil unless a job has paused the queue
 	PausedGroups int64     `json:"paused_groups,omitzero"` // groups that jobs have paused
+
+	// Clusters before version 0.7 report none of the following. See docs/console-reference.md for the rules.
+	Hung         int64     `json:"hung,omitzero"`          // leased jobs that have made no progress for long
+	HungSince    time.Time `json:"hung_since,omitzero"`    // the last progress of the job that has hung longest
+	FailingSince time.Time `json:"failing_since,omitzero"` // zero unless retries fail and no job succeeds
 }
 
 // QueueSettings are the settings of a new queue. Zero values mean the defaults of the cluster, and

@@ -14,7 +14,14 @@ import (
 
 // sampleList is the response to GET /v1/history.
 type sampleList struct {
-	Samples []sampleView `json:"samples"`
+	Samples  []sampleView  `json:"samples"`
+	Releases []releaseView `json:"releases,omitempty"`
+}
+
+// releaseView is the JSON of a release of the workers.
+type releaseView struct {
+	Name string         `json:"name"`
+	Time wire.Timestamp `json:"time"`
 }
 
 // sampleView is the JSON of one minute.
@@ -40,11 +47,15 @@ func (s *Server) showHistory(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	var out sampleList
-	for _, m := range s.node.History().Samples(s.node.Now(), history.MaxMinutes, queues...) {
+	samples := s.node.History().Samples(s.node.Now(), history.MaxMinutes, queues...)
+	for _, m := range samples {
 		out.Samples = append(out.Samples, sampleView{
 			wire.TimestampOf(m.Start.UnixMilli()), m.Delayed, m.Ready, m.Leased, m.Dead,
 			m.Sent, m.Deleted, m.Failed, m.Died, m.WaitP50, m.WaitP99, m.RunP50, m.RunP99,
 		})
+	}
+	for _, release := range s.node.History().Releases(samples[0].Start.UnixMilli(), queues...) {
+		out.Releases = append(out.Releases, releaseView{release.Name, wire.TimestampOf(release.FirstMS)})
 	}
 	return out, nil
 }

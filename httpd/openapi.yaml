@@ -974,8 +974,8 @@ paths:
       tags: [Queues]
       summary: Show the last 24 hours
       description: >-
-        Returns one sample for each minute, from oldest to newest. The last minute is incomplete. Each node keeps the samples in
-        its memory, so they start again after a restart and reach back less far with many busy queues.
+        Returns one sample for each minute, from oldest to newest. The last minute is incomplete. Each node keeps its own samples,
+        also across a restart. They reach back less far with many busy queues.
       parameters:
         - name: queue
           in: query
@@ -992,6 +992,7 @@ paths:
                 samples:
                   - {time: '2026-12-17T03:24:00Z', delayed: 44, ready: 3, leased: 8, dead: 214, sent: 372, deleted: 366, failed: 31, died: 4,
                     wait_p50_ms: 22, wait_p99_ms: 208, run_p50_ms: 208, run_p99_ms: 9216}
+                releases: [{name: v1.2.3, time: '2026-12-17T03:24:41Z'}]
         '400': {$ref: '#/components/responses/InvalidRequest'}
         '401': {$ref: '#/components/responses/Unauthenticated'}
         '403': {$ref: '#/components/responses/Forbidden'}
@@ -3114,6 +3115,16 @@ components:
       required: [samples]
       properties:
         samples: {type: array, description: The minutes from oldest to newest., items: {$ref: '#/components/schemas/Sample'}}
+        releases:
+          type: array
+          description: The releases of workers that took their first job in these minutes, from oldest to newest. It is missing if there are none.
+          items: {$ref: '#/components/schemas/Release'}
+    Release:
+      type: object
+      required: [name, time]
+      properties:
+        name: {type: string, description: "The text after the `@` in a worker's name such as `host/4711@v1.2.3`, cut to 40 bytes."}
+        time: {type: string, format: date-time, description: When a worker of this release first took a job.}
     Sample:
       type: object
       required: [time, delayed, ready, leased, dead, sent, deleted, failed, died, wait_p50_ms, wait_p99_ms, run_p50_ms, run_p99_ms]
@@ -3171,6 +3182,7 @@ components:
         since: {type: string, format: date-time, description: The start of its oldest subscription.}
         queues: {type: array, items: {$ref: '#/components/schemas/WorkerQueue'}}
         caller: {type: string, description: 'The name of its user, API key or subject. Only for admins, and missing for nodes before 0.5.'}
+        release: {type: string, description: 'The release in `name`, such as `v1.2.3` in `host/4711@v1.2.3`. It is missing if there is none.'}
     WorkerQueue:
       type: object
       required: [name, slots, running]
@@ -3195,6 +3207,7 @@ components:
         running: {type: integer, description: Slots in use.}
         since: {type: string, format: date-time, description: 'The start of the subscription, which is new whenever its stream moves.'}
         caller: {type: string, description: 'The name of its user, API key or subject. Only for admins, and missing for nodes before 0.5.'}
+        release: {type: string, description: 'The release in `name`, such as `v1.2.3` in `host/4711@v1.2.3`. It is missing if there is none.'}
     Callers:
       type: object
       required: [callers, missing_nodes]
@@ -3453,6 +3466,18 @@ components:
         demand: {type: integer, description: 'The leased jobs, and the ready ones that pauses and limits allow to start. Autoscale workers on it.'}
         pause: {$ref: '#/components/schemas/JobPause'}
         paused_groups: {type: integer, description: The number of groups that jobs have paused. It is missing if there are none.}
+        hung:
+          type: integer
+          description: |
+            The leased jobs that have neither reported progress nor saved a step for five minutes, and for three times
+            the average run time of the queue. It is missing if there are none, in a stale read, and below level 6.
+        hung_since: {type: string, format: date-time, description: The start or last progress of the job that has hung longest. It comes with `hung`.}
+        failing_since:
+          type: string
+          format: date-time
+          description: |
+            Since when retries have failed and no job has succeeded. That needs three failed retries, and an open job
+            that has had one. It is missing otherwise, in a stale read, and below level 6.
         blocked_by:
           type: object
           description: |

@@ -44,7 +44,7 @@ var responseTypes = map[string]any{
 	"Callers": callerUsageList{}, "CallerUsage": callerUsageView{},
 	"WorkerProcesses": processList{}, "WorkerProcess": processView{}, "WorkerQueue": cluster.ProcessQueue{}, "FoundJobs": foundJobs{},
 	"Issuers": issuerList{}, "Issuer": issuerView{}, "IssuerRule": issuerRule{}, "Quotas": quotaList{}, "Quota": quotaView{},
-	"StartedTask": startedTask{}, "History": sampleList{}, "Sample": sampleView{},
+	"StartedTask": startedTask{}, "History": sampleList{}, "Sample": sampleView{}, "Release": releaseView{},
 	"Groups": groupList{}, "Group": groupView{}, "Tasks": taskList{}, "Task": taskView{}, "PeekedMessages": wire.PeekResponse{}, "PeekedMessage": wire.PeekedMessage{}, "Failure": wire.Failure{},
 	"Step": wire.StepView{}, "Waiting": wire.WaitingView{}, "Parent": wire.ParentView{}, "SignalledMessage": signalledMessage{},
 	"Try": wire.TryView{}, "JobWarning": wire.Warning{}, "Stop": wire.StopView{}, "Rollback": wire.RollbackView{},
@@ -55,7 +55,7 @@ var responseTypes = map[string]any{
 func detailsType() any {
 	always := queueDetails{info: &fsmpb.QueueInfo{}}.object()
 	all := queueDetails{hasBytes: true, info: &fsmpb.QueueInfo{NeededBy: &fsmpb.QueueNeeds{}, LongPolls: new(uint32), PendingNotices: 1, BlockedBy: &fsmpb.Blocker{},
-		Pause: &fsmpb.JobPause{}, PausedGroups: 1, Topics: &fsmpb.QueueTopics{}}}.object()
+		Pause: &fsmpb.JobPause{}, PausedGroups: 1, Hung: &fsmpb.HungJobs{}, FailingSinceMs: 1, Topics: &fsmpb.QueueTopics{}}}.object()
 	all = slices.DeleteFunc(all, func(m member) bool { return m.name == "missed" }) // a topic has it, too
 	all = append(all, viewOfTopics(&fsmpb.QueueInfo{Settings: &fsmpb.QueueSettings{Topic: 1}, Subscribers: []*fsmpb.Subscriber{{}}})...)
 	for i := range all {

@@ -71,6 +71,12 @@ func (d queueDetails) object() object {
 	if b := q.GetBlockedBy(); b != nil {
 		o = append(o, member{"blocked_by", object{{"queue", b.Queue}, {"limit", b.Limit}, {"quota", b.Quota}}})
 	}
+	if h := q.GetHung(); h != nil {
+		o = append(o, member{"hung", h.Count}, member{"hung_since", wire.TimestampOf(h.SinceMs)})
+	}
+	if q.GetFailingSinceMs() != 0 {
+		o = append(o, member{"failing_since", wire.TimestampOf(q.FailingSinceMs)})
+	}
 	if q.GetPause() != nil {
 		o = append(o, member{"pause", wire.JobPauseOf(q.Pause)})
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/history"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
@@ -18,6 +19,7 @@ type workerView struct {
 	Running int64          `json:"running"`
 	Since   wire.Timestamp `json:"since"`
 	Caller  string         `json:"caller,omitempty"`
+	Release string         `json:"release,omitempty"`
 }
 
 // workerList is the response to GET /v1/queues/{name}/workers.
@@ -61,8 +63,9 @@ func (s *Server) listWorkers(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	for _, w := range workers {
+		_, release := history.SplitWorker(w.Name)
 		out.Workers = append(out.Workers, workerView{w.Id, w.Name, w.Node, w.Slots, w.Running,
-			wire.TimestampOf(w.SinceMs), callerShownTo(me.GetCaller(), w.Caller)})
+			wire.TimestampOf(w.SinceMs), callerShownTo(me.GetCaller(), w.Caller), release})
 	}
 	return pageOf(r, p, out, next), nil
 }
@@ -87,6 +90,7 @@ type processView struct {
 	Since   wire.Timestamp         `json:"since"`
 	Queues  []cluster.ProcessQueue `json:"queues"`
 	Caller  string                 `json:"caller,omitempty"`
+	Release string                 `json:"release,omitempty"`
 }
 
 // processList is the response to GET /v1/workers.
@@ -115,8 +119,9 @@ func (s *Server) listProcesses(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	for _, w := range processes {
+		_, release := history.SplitWorker(w.Name)
 		out.Workers = append(out.Workers, processView{w.ID, w.Name, w.Nodes, w.Slots, w.Running,
-			wire.TimestampOf(w.SinceMs), w.Queues, callerShownTo(me.GetCaller(), w.Caller)})
+			wire.TimestampOf(w.SinceMs), w.Queues, callerShownTo(me.GetCaller(), w.Caller), release})
 	}
 	return pageOf(r, p, out, next), nil
 }

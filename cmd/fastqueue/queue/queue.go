@@ -157,6 +157,12 @@ func stateOf(q *client.QueueDetails) string {
 	if q.BlockedBy != nil {
 		state += ", blocked by " + shownBlocker(q.BlockedBy)
 	}
+	if q.Hung > 0 {
+		state += fmt.Sprint(", hung jobs: ", q.Hung)
+	}
+	if !q.FailingSince.IsZero() {
+		state += ", failing"
+	}
 	return state
 }
 

@@ -65,6 +65,14 @@ func DetailTable(q *client.QueueDetails) func(*tabwriter.Writer) {
 		if q.HeldBack > 0 {
 			fmt.Fprintf(t, "held back\t%d of the ready jobs, by its quota; see \"fastqueue quota list\"\n", q.HeldBack)
 		}
+		if q.Hung > 0 {
+			fmt.Fprintf(t, "hung\t%d of the leased jobs, the longest without progress since %s; see \"fastqueue peek %s --state leased\"\n",
+				q.Hung, cli.ShownTime(&q.HungSince), q.Name)
+		}
+		if !q.FailingSince.IsZero() {
+			fmt.Fprintf(t, "failing\tretries fail, and no job has succeeded since %s; see \"fastqueue peek %s --min-attempts 2\"\n",
+				cli.ShownTime(&q.FailingSince), q.Name)
+		}
 		fmt.Fprintf(t, "messages\t%d of %d\n", q.MessageCount, q.MaxLength)
 		fmt.Fprintf(t, "  delayed\t%d\n", q.Delayed)
 		if q.Waiting > 0 {
