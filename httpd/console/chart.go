@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
 	"html/template"
 	"math"
@@ -76,6 +77,7 @@ type chart struct {
 	End          int64 // time of the last minute in milliseconds
 	Lines        []line
 	X, Y, Events []tick
+	Releases     []tick // from newest to oldest
 }
 
 // line is a row of values that ends now. If it is shorter than its chart, the chart begins with a gap.
@@ -225,7 +227,27 @@ func (p *page) failuresChart(s samples, minutes int) *chart {
 	return p.chart("Failed attempts per minute", minutes, wholeNumber, line{Class: "dead", Shape: "bars", values: s.perMinute(failed)})
 }
 
-// timeRange is a choice on the metrics page.
+// shownReleases limits the marks in a chart.
+const shownReleases = 20
+
+// markReleases marks the minutes in which new releases took their first job, in charts of one length.
+// It returns these releases from newest to oldest.
+func (q *queue) markReleases(charts []*chart) []history.Release {
+	end := time.UnixMilli(charts[0].End)
+	start := end.Add(-time.Duration(charts[0].Minutes-1) * time.Minute)
+	releases := q.page.Node.History().Releases(start.UnixMilli(), q.names...)
+	slices.Reverse(releases)
+	releases = first(shownReleases, releases)
+	for _, r := range releases {
+		mark := tick{position(time.UnixMilli(r.FirstMS).Truncate(time.Minute), start, end), r.Name}
+		for _, c := range charts {
+			c.Releases = append(c.Releases, mark)
+		}
+	}
+	return releases
+}
+
+// timeRange is a choice for the charts and for the attempts in the table of queues.
 type timeRange struct {
 	Name    string
 	Minutes int
@@ -233,24 +255,33 @@ type timeRange struct {
 
 var timeRanges = []timeRange{{"15 min", 15}, {"1 h", 60}, {"6 h", 360}, {"24 h", history.MaxMinutes}}
 
+// Range returns the time range that the address of the page selects. The default is an hour.
+func (p *page) Range() timeRange {
+	minutes, _ := strconv.Atoi(cmp.Or(p.Query.Get("minutes"), "60")) // other texts match no range
+	for _, r := range timeRanges {
+		if r.Minutes == minutes {
+			return r
+		}
+	}
+	return timeRanges[1]
+}
+
 // metrics collects the charts of one queue.
 func metrics(p *page) (any, error) {
 	if err := p.openQueue(); err != nil {
 		return nil, err
 	}
-	minutes := 60
-	if len(p.Queue.samples(minutes)) <= 15 {
+	minutes := p.Range().Minutes
+	if !p.Query.Has("minutes") && len(p.Queue.samples(minutes)) <= 15 {
 		minutes = 15
-	}
-	for _, r := range timeRanges {
-		if p.Query.Get("minutes") == strconv.Itoa(r.Minutes) {
-			minutes = r.Minutes
-		}
 	}
 	s := p.Queue.samples(minutes)
 	of := func(name, class string, m measure) line { return line{Name: name, Class: class, values: s.values(m)} }
 	jobs, err := p.jobsChart(s, minutes)
-	return map[string]any{"Ranges": timeRanges, "Minutes": minutes, "From": s[0].Start.UnixMilli(), "Charts": []*chart{
+	if err != nil {
+		return nil, err
+	}
+	charts := []*chart{
 		jobs, p.failuresChart(s, minutes),
 		p.chart("How long a job waits", minutes, milliseconds,
 			of("p50", "ready", func(s *history.Sample) uint32 { return s.WaitP50 }), of("p99", "leased", func(s *history.Sample) uint32 { return s.WaitP99 })),
@@ -259,5 +290,9 @@ func metrics(p *page) (any, error) {
 		p.chart("Messages", minutes, wholeNumber,
 			of("delayed", "delayed", func(s *history.Sample) uint32 { return s.Delayed }), of("ready", "ready", ready), of("dead", "dead", dead)),
 		p.chart("Leased", minutes, wholeNumber, of("", "leased", func(s *history.Sample) uint32 { return s.Leased })),
-	}}, err
+	}
+	return map[string]any{
+		"Ranges": timeRanges, "Minutes": minutes, "From": s[0].Start.UnixMilli(),
+		"Charts": charts, "Releases": p.Queue.markReleases(charts),
+	}, nil
 }

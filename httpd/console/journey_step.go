@@ -133,7 +133,7 @@ func (m *message) steps(sender string, d *death) []step {
 	}
 	switch last, state := steps[len(steps)-1], m.StateName(); {
 	case m.State == fsmpb.MessageState_LEASED && isLate:
-		steps = append(steps, step{Ms: max(last.Ms, m.RenewedMs), Class: state, Icon: "renew", Title: "Renewed", Text: "by", Who: m.Worker, state: state})
+		steps = append(steps, step{Ms: max(last.Ms, m.RenewedMs), Class: state, Icon: "renew", Title: "Renewed", Text: "by", Who: splitWorker(m.Worker).Process, state: state})
 	case m.State == fsmpb.MessageState_LEASED:
 	case last.state != state || last.Ms != m.SinceMs:
 		steps = append(steps, m.lastStep())
@@ -143,7 +143,7 @@ func (m *message) steps(sender string, d *death) []step {
 
 // attemptStep is the start of the attempt with the failure i, or of the one after the last failure.
 func (m *message) attemptStep(i int, ms int64, worker string) step {
-	s := step{Ms: ms, Class: "leased", Icon: "leased", Title: "Attempt", Text: "received by", Who: worker, state: "leased"}
+	s := step{Ms: ms, Class: "leased", Icon: "leased", Title: "Attempt", Text: "received by", Who: splitWorker(worker).String(), state: "leased"}
 	switch earlier := m.earlier(); {
 	case m.HasSteps(): // each step and wait restarts the count, and an attempt that ends with a wait leaves no record
 	case i >= earlier:

@@ -12,7 +12,7 @@ import (
 func first[T any](n int, all []T) []T { return all[:min(n, len(all))] }
 
 func overview(p *page) (any, error) {
-	s := p.Total.samples(60)
+	s := p.Total.samples(p.Range().Minutes)
 	minutes := max(5, len(s))
 	jobs, err := p.jobsChart(s, minutes)
 	if err != nil {
@@ -34,8 +34,9 @@ func overview(p *page) (any, error) {
 			return nil, err
 		}
 	}
+	charts := []*chart{jobs, waiting, p.failuresChart(s, minutes)}
 	return map[string]any{
-		"Notes": notes, "Charts": []*chart{jobs, waiting, p.failuresChart(s, minutes)},
+		"Notes": notes, "Charts": charts, "Releases": p.Total.markReleases(charts), "Ranges": timeRanges,
 		"Columns": columns, "Table": table[*queue]{Rows: first(10, p.Queues)}, "OnLowDisks": onLowDisks,
 	}, nil
 }
@@ -73,6 +74,14 @@ func (q *queue) note() (n note, err error) {
 		n.Text = plural(q.Ready, "ready message waits", "ready messages wait") + " because of a rate."
 	case q.Flag == hasNoWorker:
 		n.Text = "Nobody receives from it, and the oldest message has waited " + span(q.Wait) + ". " + n.Text
+	case q.Flag == hasBusyWorkers:
+		n.Text = q.BusyText() + " The oldest message has waited " + span(q.Wait) + ". " + n.Text
+		n.Button, n.Link = "Show what they run", q.FlagLink()
+	case q.Flag == isHung:
+		n.Text, n.Button, n.Link = q.hungText(), "Show hung jobs", q.FlagLink()
+	case q.Flag == isFailing && q.FailingSinceMs != 0:
+		n.Text = "Its retries fail, and no job has succeeded for " + span(q.page.Since(q.FailingSinceMs)) + "."
+		n.Button, n.Link, n.Spark = "Show failing jobs", q.FlagLink(), spark(q.samples(60).values(failed), "dead")
 	case q.Flag == isBehind:
 		var all []*fsmpb.GroupInfo
 		n.Text += fmt.Sprintf(" Per second, %s jobs arrive and %s are done.", rate(q.In), rate(q.Out))
@@ -85,7 +94,7 @@ func (q *queue) note() (n note, err error) {
 		n.Spark = spark(q.samples(60).values(dead), "dead")
 		n.Text, err = q.commonError()
 	case q.Flag == isFailing:
-		n.Text, n.Link = count(q.Failed, "attempt")+" failed in the last minute.", q.Link("", "q", "attempts:1")
+		n.Text, n.Link = count(q.Failed, "attempt")+" failed in the last minute.", q.FlagLink()
 	}
 	return n, err
 }
@@ -115,14 +124,16 @@ type column struct {
 }
 
 var columns = []column{
-	{"ready", "Ready", "", func(q *queue) float64 { return float64(q.Ready) }},
+	{"ready", "Ready", "backlog", func(q *queue) float64 { return float64(q.Ready) }},
 	{"leased", "Leased", "p2", func(q *queue) float64 { return float64(q.Leased) }},
 	{"delayed", "Delayed", "p3", func(q *queue) float64 { return float64(q.Delayed) }},
-	{"wait", "Oldest wait", "", func(q *queue) float64 { return float64(q.Wait) }},
+	{"wait", "Oldest wait", "backlog", func(q *queue) float64 { return float64(q.Wait) }},
 	{"sent", "In /s", "p2", func(q *queue) float64 { return q.In }},
 	{"done", "Out /s", "p2", func(q *queue) float64 { return q.Out }},
 	{"idle", "Idle workers", "p3", func(q *queue) float64 { return float64(q.Idle) }},
-	{"dead", "Dead", "", func(q *queue) float64 { return float64(q.Dead) }},
+	{"failed", "Failed", "p2 attempts", func(q *queue) float64 { return float64(q.Attempts().Failed) }},
+	{"run", "Run time", "p2 attempts", (*queue).RunMS},
+	{"dead", "Dead", "backlog", func(q *queue) float64 { return float64(q.Dead) }},
 }
 
 func queueList(p *page) (any, error) {
@@ -148,7 +159,10 @@ func queueList(p *page) (any, error) {
 	})
 	for _, c := range columns {
 		if c.Key == p.Query.Get("sort") {
-			slices.SortStableFunc(rows, func(a, b *queue) int { return cmp.Compare(c.value(b), c.value(a)) })
+			for _, q := range rows {
+				q.sortValue = c.value(q)
+			}
+			slices.SortStableFunc(rows, func(a, b *queue) int { return cmp.Compare(b.sortValue, a.sortValue) })
 		}
 	}
 	var problems []string
@@ -156,7 +170,7 @@ func queueList(p *page) (any, error) {
 		problems = append(problems, q.Name+" "+q.Problem())
 	}
 	return map[string]any{
-		"Table": paged(p, "from", rows), "Columns": columns, "Problems": problems,
+		"Table": paged(p, "from", rows), "Columns": columns, "Problems": problems, "Ranges": timeRanges,
 		"Paused": len(p.queuesWith(paused)), "Topics": len(p.queuesWith((*queue).IsTopic)),
 	}, nil
 }

@@ -50,6 +50,9 @@ type page struct {
 	Schedules string // their number
 	Queue     *queue // of a page about one queue
 
+	allProcesses     *processes                    // nil until the page needs them
+	processesByQueue map[string][]*cluster.Process // likewise
+
 	Data    any // of the route
 	Action  *action
 	Toast   toast

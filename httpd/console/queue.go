@@ -26,7 +26,8 @@ type queue struct {
 	IsLate       bool   // a message has waited for long, and not because of a rate or a job's pause
 	Blocker      *queue // of a topic: a full blocking subscriber
 
-	workers *processes // only of the sum on the overview
+	workers   *processes // only of the sum on the overview
+	sortValue float64    // of the column by which the list is sorted
 }
 
 // flag is the worst problem of a queue, or a property worth knowing.
@@ -36,22 +37,24 @@ type flag struct {
 }
 
 var (
-	isStalled   = flag{"Stalled", "bad", 9}
-	isFull      = flag{"Full", "bad", 8}
-	isBlocked   = flag{"Blocked", "bad", 8}
-	isFailing   = flag{"Failing", "bad", 7}
-	isBehind    = flag{"Behind", "warn", 6}
-	isHeldBack  = flag{"Held back", "warn", 6}
-	hasNoWorker = flag{"No workers", "warn", 5}
-	hasDead     = flag{"Dead letters", "warn", 4}
-	isRetrying  = flag{"Retrying", "info", 3}
-	isPaused    = flag{"Paused", "off", 2}
-	hasJobPause = flag{"Paused by a job", "off", 2}
-	groupPaused = flag{"Paused groups", "off", 1}
-	isLimited   = flag{"At its rate", "off", 1}
-	isFIFO      = flag{"FIFO", "off", 0}
-	isTopic     = flag{"Topic", "off", 0}
-	isTemporary = flag{"Temporary", "off", 0}
+	isStalled      = flag{"Stalled", "bad", 9}
+	isFull         = flag{"Full", "bad", 8}
+	isBlocked      = flag{"Blocked", "bad", 8}
+	isHung         = flag{"Hung", "bad", 7}
+	isFailing      = flag{"Failing", "bad", 7}
+	isBehind       = flag{"Behind", "warn", 6}
+	isHeldBack     = flag{"Held back", "warn", 6}
+	hasNoWorker    = flag{"No workers", "warn", 5}
+	hasBusyWorkers = flag{"Workers busy", "warn", 5}
+	hasDead        = flag{"Dead letters", "warn", 4}
+	isRetrying     = flag{"Retrying", "info", 3}
+	isPaused       = flag{"Paused", "off", 2}
+	hasJobPause    = flag{"Paused by a job", "off", 2}
+	groupPaused    = flag{"Paused groups", "off", 1}
+	isLimited      = flag{"At its rate", "off", 1}
+	isFIFO         = flag{"FIFO", "off", 0}
+	isTopic        = flag{"Topic", "off", 0}
+	isTemporary    = flag{"Temporary", "off", 0}
 )
 
 // A queue gets a flag if a message has waited this long.
@@ -115,14 +118,19 @@ func (p *page) newQueue(info *fsmpb.QueueInfo) *queue {
 		q.Flag = isFull
 	case q.Settings.GetPaused() != 0:
 		q.Flag = isPaused
+	case q.Hung != nil:
+		q.Flag = isHung
 	case slices.ContainsFunc(p.Tasks, retries):
 		q.Flag = isRetrying
-	case q.Dead > 0 && recent.sum(died) > 0, q.Failed >= max(5, out):
+	case q.FailingSinceMs != 0, q.Dead > 0 && recent.sum(died) > 0, q.Failed >= max(5, out):
 		q.Flag = isFailing
 	case q.HeldBack > 0:
 		q.Flag = isHeldBack
 	case unpaused > noWorkerAfter && q.Leased == 0 && q.Idle == 0 && out == 0 && !p.Stale && !q.IsLimited:
 		q.Flag = hasNoWorker
+		if len(q.connected()) > 0 {
+			q.Flag = hasBusyWorkers
+		}
 	case q.IsLate:
 		q.Flag = isBehind
 	case q.Dead > 0:
@@ -201,6 +209,14 @@ func (q *queue) samples(minutes int) samples {
 	return q.page.Node.History().Samples(q.page.Now, minutes, q.names...)
 }
 
+// Attempts returns the attempts in the time range of the page.
+func (q *queue) Attempts() history.Totals {
+	return q.page.Node.History().Recent(q.page.Now, q.page.Range().Minutes, q.Name)
+}
+
+// RunMS returns the average time of the successful attempts in the time range of the page.
+func (q *queue) RunMS() float64 { return float64(q.Attempts().MeanRun()) / float64(time.Millisecond) }
+
 // Length returns the number of messages in all states.
 func (q *queue) Length() uint64 { return q.Delayed + q.Ready + q.Leased + q.Dead }
 
@@ -214,7 +230,7 @@ func (q *queue) Link(tab string, pairs ...string) string {
 
 // Spark draws the ready messages of the last hour.
 func (q *queue) Spark() template.HTML {
-	if q.Flag == isBehind || q.Flag == hasNoWorker {
+	if q.Flag == isBehind || q.Flag == hasNoWorker || q.Flag == hasBusyWorkers {
 		return spark(q.samples(60).values(ready), "warn")
 	}
 	return spark(q.samples(60).values(ready), "ink-3")
@@ -237,7 +253,11 @@ func (q *queue) Problem() string {
 		return "is " + span(q.Wait) + " behind"
 	case q.Flag == hasNoWorker:
 		return "has no workers"
-	case q.Dead > 0:
+	case q.Flag == hasBusyWorkers:
+		return "waits for busy workers"
+	case q.Flag == isHung:
+		return "has " + count(q.Hung.Count, "hung job")
+	case q.Dead > 0 && q.FailingSinceMs == 0:
 		return "has " + count(q.Dead, "dead letter")
 	}
 	return "has failing jobs"

@@ -92,7 +92,7 @@ func schedules(p *page) (any, error) {
 			failing = s.Name + " could not send its last message: " + s.Error + "."
 		}
 		if i < pageRows && stuck == "" && !s.Paused {
-			if q := p.Find(s.Queue); q != nil && slices.Contains([]flag{isBlocked, isStalled, isHeldBack, isFull, isPaused, hasNoWorker}, q.Flag) {
+			if q := p.Find(s.Queue); q != nil && slices.Contains([]flag{isBlocked, isStalled, isHeldBack, isFull, isPaused, hasNoWorker, hasBusyWorkers}, q.Flag) {
 				stuck = s.Name + " runs in " + span(p.Until(s.NextMs)) + ", but its queue " + q.Problem() + "."
 			}
 		}

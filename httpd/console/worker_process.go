@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/fsm/history"
 )
 
 // processes are the worker processes that are connected to any node, with the queues that the user may look at.
@@ -16,12 +17,16 @@ type processes struct {
 }
 
 func (p *page) processes() *processes {
+	if p.allProcesses != nil {
+		return p.allProcesses
+	}
 	all := &processes{ProcessList: p.Node.Processes(p.ctx, p.User.GetCan(), "", cluster.MaxWorkers)}
 	for _, one := range all.Processes {
 		if all.Slots, all.Running = all.Slots+one.Slots, all.Running+one.Running; one.Running == 0 {
 			all.Idle++
 		}
 	}
+	p.allProcesses = all
 	return all
 }
 
@@ -38,6 +43,22 @@ func (all *processes) note(longPolls uint32) string {
 		text += ", " + number(all.Idle) + " idle"
 	}
 	return text
+}
+
+// workerName is the name of a worker in its parts.
+type workerName struct{ Process, Release string }
+
+func splitWorker(name string) (w workerName) {
+	w.Process, w.Release = history.SplitWorker(name)
+	return w
+}
+
+// String returns the name for a sentence.
+func (w workerName) String() string {
+	if w.Release == "" {
+		return w.Process
+	}
+	return w.Process + " (release " + w.Release + ")"
 }
 
 // processList is the page with the workers of all queues.
