@@ -282,6 +282,30 @@ groups:
           description: The queue had no leased messages and no long polls for ten minutes.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuenoconsumers
 
+      # Some job types are always slow, so a job also has to be silent for three times their average run time.
+      # A node that lags has missed the latest progress, so the lowest value counts.
+      - alert: FastQueueJobsHung
+        expr: |
+          min by (job, queue) (fastqueue_queue_no_progress_seconds) > 300
+            unless min by (job, queue) (fastqueue_queue_no_progress_seconds)
+              <= 3 * sum by (job, queue) (increase(fastqueue_queue_run_seconds_total[1d]))
+                / sum by (job, queue) (increase(fastqueue_queue_done_jobs_total[1d]))
+        for: 5m
+        labels: {severity: info}
+        annotations:
+          summary: A job of {{ $labels.queue }} has made no progress for {{ $value | humanizeDuration }}
+          description: The job is leased, but neither reports progress nor saves a step. It keeps a slot of its worker.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuejobshung
+
+      - alert: FastQueueJobsFailing
+        expr: max by (job, queue) (fastqueue_queue_failing_seconds) > 0
+        for: 10m
+        labels: {severity: info}
+        annotations:
+          summary: The jobs of {{ $labels.queue }} have only failed for {{ $value | humanizeDuration }}
+          description: Retries fail, and no job succeeds. The jobs are not dead yet.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuejobsfailing
+
       - alert: FastQueueRedeliveryRate
         expr: sum by (job) (rate(fastqueue_messages_redelivered_total[10m])) / sum by (job) (rate(fastqueue_messages_received_total[10m])) > 0.2
         for: 10m

@@ -654,6 +654,39 @@ tests:
           - {labels: '{alertname="FastQueueRollbackBurst",queue="busy-burst",severity="warning"}', value: 1}
           - {labels: '{alertname="FastQueueRollbackBurst",queue="new-burst",severity="warning"}', value: 1}
 
+  - name: hung and failing jobs cause alerts, but progress and a short outage do not
+    interval: 1m
+    input_series:
+      - {series: 'fastqueue_queue_no_progress_seconds{job="a",instance="n1",queue="hung"}', values: '0+60x60'}
+      - {series: 'fastqueue_queue_done_jobs_total{job="a",instance="n1",queue="hung"}', values: '0+100x60'}
+      - {series: 'fastqueue_queue_run_seconds_total{job="a",instance="n1",queue="hung"}', values: '0+50x60'}
+      - {series: 'fastqueue_queue_no_progress_seconds{job="a",instance="n1",queue="never-done"}', values: '0+60x60'}
+      - {series: 'fastqueue_queue_done_jobs_total{job="a",instance="n1",queue="never-done"}', values: '0x60'}
+      - {series: 'fastqueue_queue_run_seconds_total{job="a",instance="n1",queue="never-done"}', values: '0x60'}
+      - {series: 'fastqueue_queue_no_progress_seconds{job="a",instance="n1",queue="slow"}', values: '0+60x60'}
+      - {series: 'fastqueue_queue_done_jobs_total{job="a",instance="n1",queue="slow"}', values: '0+1x60'}
+      - {series: 'fastqueue_queue_run_seconds_total{job="a",instance="n1",queue="slow"}', values: '0+600x60'}
+      - {series: 'fastqueue_queue_no_progress_seconds{job="a",instance="n1",queue="reports-progress"}', values: '240x60'}
+      - {series: 'fastqueue_queue_no_progress_seconds{job="a",instance="lagging",queue="reports-progress"}', values: '0+60x60'}
+      - {series: 'fastqueue_queue_failing_seconds{job="a",instance="n1",queue="failing"}', values: '1+60x60'}
+      - {series: 'fastqueue_queue_failing_seconds{job="a",instance="n1",queue="short-outage"}', values: '0x5 1+60x7 0x47'}
+      - {series: 'fastqueue_queue_failing_seconds{job="a",instance="n1",queue="one-retry"}', values: '0x60'}
+      - {series: 'fastqueue_queue_failed_attempts_total{job="a",instance="n1",queue="one-retry"}', values: '0 1x59'}
+    promql_expr_test:
+      - expr: sum by (alertname, queue, severity) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{alertname="FastQueueJobsHung",queue="hung",severity="info"}', value: 1}
+          - {labels: '{alertname="FastQueueJobsHung",queue="never-done",severity="info"}', value: 1}
+          - {labels: '{alertname="FastQueueJobsFailing",queue="failing",severity="info"}', value: 1}
+      - expr: sum by (alertname, queue, severity) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="FastQueueJobsHung",queue="hung",severity="info"}', value: 1}
+          - {labels: '{alertname="FastQueueJobsHung",queue="never-done",severity="info"}', value: 1}
+          - {labels: '{alertname="FastQueueJobsHung",queue="slow",severity="info"}', value: 1}
+          - {labels: '{alertname="FastQueueJobsFailing",queue="failing",severity="info"}', value: 1}
+
   - name: a relay with short interruptions causes no alerts
     interval: 1m
     input_series:
