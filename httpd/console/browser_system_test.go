@@ -51,27 +51,39 @@ func startCluster(t testing.TB) *browser {
 	b, dir := &browser{TB: t}, t.TempDir()
 	binary := filepath.Join(dir, "fastqueue")
 	b.must(nodes.Build(t.Context(), binary))
+	b.openCluster(binary, dir)
+	return b
+}
+
+// openCluster starts three nodes with additional environment variables.
+func (b *browser) openCluster(binary, dir string, env ...string) {
 	var err error
 	b.cluster, err = nodes.New(binary, dir, 3)
 	b.must(err)
-	t.Cleanup(func() { b.must(b.cluster.Close()) })
-	b.must(b.cluster.Open(t.Context()))
+	for _, n := range b.cluster.Nodes {
+		n.Env = append(n.Env, env...)
+	}
+	b.Cleanup(func() { b.must(b.cluster.Close()) })
+	b.must(b.cluster.Open(b.Context()))
 	b.api, err = b.cluster.NewClient(client.Config{URLs: b.cluster.URLs(0), Username: "admin", Password: password, RetryTimeout: patience})
 	b.must(err)
 	b.address = b.cluster.Nodes[1].URL()
-	return b
 }
 
 func startBrowser(t *testing.T) *browser {
 	b := startCluster(t)
+	b.openTab()
+	return b
+}
+
+func (b *browser) openTab() {
 	process, kill := chromedp.NewExecAllocator(context.Background(), append(chromedp.DefaultExecAllocatorOptions[:],
 		chromedp.WSURLReadTimeout(4*patience), chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-gpu", true))...)
-	t.Cleanup(kill)
+	b.Cleanup(kill)
 	tab, closeTab := chromedp.NewContext(process)
-	t.Cleanup(closeTab)
+	b.Cleanup(closeTab)
 	b.tab = tab
 	b.do(chromedp.EmulateViewport(1440, 900))
-	return b
 }
 
 func (b *browser) do(steps ...chromedp.Action[chromedp.Void]) {
