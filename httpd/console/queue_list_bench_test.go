@@ -1,10 +1,13 @@
+//go:build unix
+
 package console
 
 import (
+	"bytes"
 	"context"
 	"fmt"
-	"net/http"
 	"net/http/httptest"
+	"syscall"
 	"testing"
 	"time"
 
@@ -24,7 +27,7 @@ type localLeader struct {
 	now time.Time
 }
 
-var firstAdmin = &fsmpb.Principal{User: 1, Version: 1}
+var firstAdmin = &fsmpb.Principal{User: 1, Version: 1, Name: "admin"}
 
 func (l *localLeader) Now() time.Time            { return l.now }
 func (l *localLeader) History() *history.History { return l.fsm.History() }
@@ -60,6 +63,15 @@ func (l *localLeader) start(queue string) []*fsmpb.Receipt {
 	return []*fsmpb.Receipt{{Queue: r.Queue, Number: r.Deliveries[0].Number, Delivery: 1}}
 }
 
+// cpuTime returns what the process has used, including the garbage collector.
+func cpuTime(b *testing.B) time.Duration {
+	var usage syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+		b.Fatal(err)
+	}
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+}
+
 // BenchmarkQueueList renders the list of 10,000 queues. Each has ten minutes of history and a running
 // job. In one of 100 queues, another job hangs.
 func BenchmarkQueueList(b *testing.B) {
@@ -90,12 +102,15 @@ func BenchmarkQueueList(b *testing.B) {
 	}
 	for _, order := range []string{"", "ready", "run"} {
 		b.Run("sort="+order, func(b *testing.B) {
+			before := cpuTime(b)
 			for b.Loop() {
 				r := httptest.NewRequest("GET", Path+"/queues?sort="+order, nil)
-				if out, err := Serve(b.Context(), &Request{HTTP: r, Node: l, Caller: l}); err != nil || out.Status != http.StatusOK {
-					b.Fatal(err, out.Status)
+				out, err := Serve(b.Context(), &Request{HTTP: r, Node: l, Caller: l})
+				if err != nil || !bytes.Contains(out.Body, []byte("10,000 queues")) {
+					b.Fatalf("%v: %s", err, out.Body)
 				}
 			}
+			b.ReportMetric((cpuTime(b)-before).Seconds()*1000/float64(b.N), "cpu-ms/op")
 		})
 	}
 }
