@@ -70,20 +70,20 @@ def test_fills_a_quota_twice(tasks, set_quota, run_beat, words):
 
 
 @pytest.mark.parametrize("words", [ALONE, EMBEDDED])
-def test_fills_max_length_twice(tasks, run_beat, words):
+def test_keeps_to_max_length(tasks, run_beat, words):
     tasks.update(max_length=3)
     run_beat(words)
-    assert tasks.details()["ready"] == 6
+    assert tasks.details()["ready"] == 3
 
 
 def test_does_not_wait_to_store_a_state(tasks, fastqueue_client, run_beat):
     results = fastqueue_client.queue("ads.celery.results").create(max_length=1, deduplication_window=0)
     tasks.update(max_length=3)
     run_beat(ALONE, MARKS="1")
-    assert (tasks.details()["ready"], results.details()["delayed"]) == (6, 2)
+    assert (tasks.details()["ready"], results.details()["delayed"]) == (3, 1)
 
 
-def test_needs_the_permission_of_workers(tasks, key_with, run_beat):
-    tasks.update(max_length=3)
+def test_needs_the_permission_of_workers(tasks, key_with, set_quota, run_beat):
+    set_quota(max_bytes=QUOTA)
     run_beat(ALONE, FASTQUEUE_API_KEY=key_with("send ads.*"))
-    assert tasks.details()["ready"] == 3
+    assert QUOTA <= tasks.details()["bytes"] < 1.5 * QUOTA

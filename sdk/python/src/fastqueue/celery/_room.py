@@ -8,7 +8,7 @@ The task waits in its slot, so that its writes, hooks and signals keep their ord
 have waited for STALL_SECONDS, the worker cannot make room. Only then does the send overflow a queue
 that the worker serves, because one slow slot is enough to keep that queue short.
 
-Beat also repeats a rejected send, but only up to twice a quota, as the cluster's schedules do.
+Beat also repeats a send that a quota has rejected, up to twice that quota, as the cluster's schedules do.
 It never waits, because that would delay the planned runs of all other queues.
 """
 
@@ -181,6 +181,8 @@ def send_or_wait(
         return send({})
     except FastQueueError as error:
         if lacks_room(error) and _is_sent_by_beat():
+            if not is_shared_limit(error):  # programs use max_length to keep planned runs from piling up
+                raise
             with suppress(AuthError, NotFoundError, UpgradeError):  # beat then logs the first error
                 if _quota_allows_overflow(target):
                     return _send_continuing(send, target.name)
