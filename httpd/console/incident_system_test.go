@@ -169,27 +169,32 @@ func newRelease(b *incident) {
 	}
 }
 
-func starvedNeighbour(b *incident) {
-	b.retryingQueue("uploads", 10)
-	b.retryingQueue("icons", 0)
+// hang starts a worker for two queues whose jobs never end, and waits until they have taken all its slots.
+func (b *incident) hang(slots int, queue, other string) {
 	var running atomic.Int32
-	hang := func(context.Context, client.Delivery) error {
+	job := func(context.Context, client.Delivery) error {
 		running.Add(1)
 		<-b.Context().Done()
 		return nil
 	}
 	ended := make(chan error)
 	go func() {
-		ended <- b.api.WorkQueues(b.Context(), client.WorkerOptions{Concurrency: 10},
-			client.Handler{Queue: "uploads", Job: hang}, client.Handler{Queue: "icons", Job: hang})
+		ended <- b.api.WorkQueues(b.Context(), client.WorkerOptions{Concurrency: slots},
+			client.Handler{Queue: queue, Job: job}, client.Handler{Queue: other, Job: job})
 	}()
 	b.Cleanup(func() { b.must(<-ended) })
-	b.must(nodes.Until(b.Context(), patience, "ten running jobs", func() error {
-		if n := running.Load(); n != 10 {
+	b.must(nodes.Until(b.Context(), patience, "running jobs", func() error {
+		if n := running.Load(); int(n) != slots {
 			return fmt.Errorf("%d run", n)
 		}
 		return nil
 	}))
+}
+
+func starvedNeighbour(b *incident) {
+	b.retryingQueue("uploads", 10)
+	b.retryingQueue("icons", 0)
+	b.hang(10, "uploads", "icons")
 	b.send("icons", 3, client.Message{Body: "starves"})
 	b.sees("previews has no workers", "icons waits for busy workers", "Its workers are busy with uploads.")
 	b.click("Workers busy")
