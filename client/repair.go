@@ -35,8 +35,8 @@ func (c *Client) Edit(ctx context.Context, queue string, m Ref, body string, red
 }
 
 // Rerun makes a new job of a finished one that its queue still keeps, and returns the new ID. The
-// new job has the same body, attributes, group, key and priority, but no steps, parent or set. So all
-// its effects happen again, even if a send with its key would be a duplicate.
+// new job has the same body, attributes, group, key and priority, but no steps, parent or set. So its
+// handler and all steps run again, even if a send with its key would be a duplicate.
 //
 // Rerun fails with CodeWrongState for a job that has not finished, and with CodeKeyTaken if an open
 // or newer job has its key. It needs the same permissions and version as Edit.
@@ -58,7 +58,7 @@ func (c *Client) Rerun(ctx context.Context, queue string, m Ref) (id string, err
 }
 
 // RerunAll starts a task that does what Rerun does to the jobs that match a filter and have finished
-// by now. The filter needs a finished State, and of the options only PerSecond and Max apply. The task
+// by now. The filter needs the State Done, Cancelled or Expired, and of the options only PerSecond and Max apply. The task
 // skips the jobs for which Rerun would fail. At a full queue, it pauses until UpdateTask resumes it.
 func (c *Client) RerunAll(ctx context.Context, queue string, f Filter, o TaskOptions) (Task, error) {
 	if err := c.requireLevel(ctx, editionLevel, "Rerun"); err != nil {

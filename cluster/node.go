@@ -228,6 +228,7 @@ func (n *Node) replicaConfig() replica.Config {
 		DisksFull:  func() bool { return n.diskStage() >= pressure.NoNewJobs },
 		Tuning:     c.Tuning, WrapLog: c.wrapLog, Unbuffered: c.unbuffered,
 
+		RejectsSends: func() bool { return n.diskStage() >= pressure.NoSends },
 		LogHasMarker: n.directory.LogHasMarker, RecordMarker: n.recordMarker, TestClock: c.TestClock,
 	}
 }

@@ -35,6 +35,10 @@ func (q *queue) stopsPromptly() bool { return q.hasEdition2() }
 // (key_reservation.go).
 func (q *queue) reservesKeys() bool { return q.hasEdition2() }
 
+// sparesCompensations reports whether a bulk delete needs force for a compensation that has not
+// finished (task.go). A refund has the group of its order, so the same filter finds both.
+func (q *queue) sparesCompensations() bool { return q.hasEdition2() }
+
 // keepsFailedCleanUps reports whether the end of a parent leaves a child dead whose own clean-up has
 // failed. q is the queue of the parent, and can be nil.
 func (q *queue) keepsFailedCleanUps() bool { return q != nil && q.hasEdition2() }

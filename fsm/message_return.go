@@ -133,7 +133,7 @@ func (s *state) returnMessage(by *caller, q *queue, r *fsmpb.MessageReturn) *fsm
 		err = s.restartJob(by, q, &m, r.Restart)
 	case err == nil && r.Wait != nil && m.received != 0:
 		err = s.beginWait(by, q, &m, r)
-	case err != nil && byID && s.queues[r.Queue] != nil:
+	case err != nil && byID && s.queues[r.Queue] != nil && r.Body == nil: // a repeated move, which would not edit
 		to = s.queues[r.Queue]
 		m, err = s.named(to, r.Receipt)
 	case err == nil && (byID || m.received != 0):

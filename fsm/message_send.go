@@ -80,6 +80,8 @@ type admission struct {
 	parent *fsmpb.Parent // nil: it is no child
 	topic  string        // from which it is a copy; empty: none
 
+	source, firstSource string // of a dead letter that is rerun
+
 	borrowed     bool // see quota_share.go
 	neverExpires bool
 }
@@ -134,6 +136,7 @@ func (s *state) push(sender uint64, q *queue, n *fsmpb.NewMessage, a admission) 
 	}
 	m := readySinceSent(s.nextNumber, content)
 	m.borrowed, m.kept = a.borrowed || s.borrowers[q], a.neverExpires
+	m.source, m.firstSource = a.source, a.firstSource
 	s.nextNumber++
 	s.batch.Add(store.MessageKey(q.rec.Id, m.number), s.encodeMessage(content))
 	delay := int64(q.rec.Settings.GetDelayS())

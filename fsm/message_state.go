@@ -111,7 +111,7 @@ const maxContentRead = 4 << 10
 // needsRecord reports whether a new message needs a record of its state although it is ready. Without one, the group and the
 // priority are only stored with the content. To find a message by its ID, that must not be large. The record of a group has no room for extras.
 func (m *message) needsRecord() bool {
-	return m.uniqueKey != "" || m.once || m.borrowed || m.kept || m.child != noChild || m.entries > 0 || m.size > maxContentRead && m.hasOrder() || m.group != "" && m.extras != extras{}
+	return m.uniqueKey != "" || m.source != "" || m.firstSource != "" || m.once || m.borrowed || m.kept || m.child != noChild || m.entries > 0 || m.size > maxContentRead && m.hasOrder() || m.group != "" && m.extras != extras{}
 }
 
 // Bits of the first byte, which also has the state.

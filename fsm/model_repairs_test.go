@@ -77,7 +77,8 @@ func (m *model) rerun(by *modelCaller, q *modelQueue, id *fsmpb.Receipt) *fsmpb.
 	}
 	m.note("a job with a key is rerun", x.key != "")
 	again := m.pushWithKey(x.sender, q, n, nil, nil)
-	again.topic = x.topic
+	again.topic, again.source, again.firstSource = x.topic, x.source, x.firstSource
+	m.note("a dead letter is rerun", x.source != "")
 	out := &fsmpb.ReturnedMessage{Rerun: again.number, State: again.state()}
 	if again.place == "delayed" {
 		out.UntilMs = again.atMS

@@ -81,7 +81,7 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 		code = CodeInvalid
 	case read > 0 && m.moved > 0 && m.moved+read > m.budget.movedBytes:
 		code = "busy"
-	case x == nil && byID && other != nil: // a retry of a move
+	case x == nil && byID && other != nil && r.Body == nil: // a retry of a move
 		to = other
 		x, code = m.named(other, r.Receipt)
 	case x == nil, !byID && x.receivedMS == 0: // the first return decides

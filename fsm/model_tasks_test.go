@@ -43,6 +43,8 @@ func (m *model) createTask(by *modelCaller, q *modelQueue, c *fsmpb.CreateTask) 
 		return coded(CodeInvalid)
 	case (c.Return != nil || c.Stop != nil) && (c.Filter.GetState() > fsmpb.MessageState_DEAD) != c.Return.GetRerun():
 		return coded(CodeInvalid)
+	case c.Return.GetRerun() && c.Filter.GetState() == fsmpb.MessageState_FINISHED:
+		return coded(CodeInvalid)
 	case c.Stop != nil && (c.Return != nil || len(c.Stop.Value) > 256):
 		return coded(CodeInvalid)
 	case m.activeTask(q) != nil:
@@ -154,6 +156,9 @@ func (m *model) stepTask(c *fsmpb.StepTask) *fsmpb.Result {
 		}
 		handled++
 		t.Position = number
+		if code == CodeMessageNotFound && t.Create.Return.GetRerun() {
+			t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnRerunTooLate}), t.Warned+1
+		}
 		if code != "" {
 			t.Skipped++
 			continue
@@ -195,6 +200,10 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 	case c.Return == nil && m.resistsDelete(x, nil, c.Cancel):
 		m.note("a task skips a job with compensations", true)
 		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnCompensationsHeld}), t.Warned+1
+		return CodeCompensationsHeld
+	case c.Return == nil && q.isEdition2() && !c.Cancel.GetForce() && x.kept && contentOf(x.content).Compensates != nil:
+		m.note("a task skips a compensation", true)
+		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnCompensationSpared}), t.Warned+1
 		return CodeCompensationsHeld
 	case c.Return == nil:
 		m.cancel(q, x, c.Cancel, "")

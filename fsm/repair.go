@@ -45,7 +45,7 @@ func (s *state) replaceContent(q *queue, m *message, stored *fsmpb.Message) {
 }
 
 // rerun sends a finished job again, with its content, group, key, priority and sender. The finished
-// job stays as it is.
+// job stays as it is. The rerun of a dead letter is a dead letter of the same sources.
 func (s *state) rerun(by *caller, q *queue, id *fsmpb.Receipt) (*fsmpb.ReturnedMessage, *fsmpb.Error) {
 	if by == nil || !isID(id) {
 		return nil, reject(CodeInvalid)
@@ -65,7 +65,7 @@ func (s *state) rerun(by *caller, q *queue, id *fsmpb.Receipt) (*fsmpb.ReturnedM
 	if m.once {
 		n.IfExists, n.NeedsLevel_4 = fsmpb.IfExists_ONCE, true
 	}
-	a := admission{key: q.keyOf(n), topic: old.Topic}
+	a := admission{key: q.keyOf(n), topic: old.Topic, source: m.source, firstSource: m.firstSource}
 	text := keyText(q.rec.Settings, n.Group, a.key)
 	err := cmp.Or(s.lacksSource(by, fsmpb.Verb_MANAGE, &m), s.unsendable(q, n))
 	if err == nil && a.key != "" {

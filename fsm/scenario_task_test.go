@@ -80,6 +80,9 @@ func (s *scenario) step(t *fsmpb.Task, a arguments) string {
 	if gone, ok := a.options["after-delete"]; ok {
 		s.deleteMessages(t.Create.Queue, []string{gone}, a)
 	}
+	if a.options["after-purge"] == "true" {
+		s.outcome(purgeQueue(t.Create.Queue))
+	}
 	if taken, ok := a.options["after-return"]; ok {
 		s.returnMessages(t.Create.Queue, []string{taken}, a)
 	}

@@ -38,7 +38,8 @@ func (s *state) applyCreateTask(by *caller, c *fsmpb.CreateTask) *fsmpb.Result {
 		}
 	}
 	isInvalidStop := c.Stop != nil && (c.Return != nil || len(c.Stop.Value) > MaxStopReasonBytes)
-	hasWrongState := (c.Return != nil || c.Stop != nil) && isFinished(c.Filter.GetState()) != c.Return.GetRerun()
+	state, reruns := c.Filter.GetState(), c.Return.GetRerun()
+	hasWrongState := (c.Return != nil || c.Stop != nil) && isFinished(state) != reruns || reruns && state == fsmpb.MessageState_FINISHED
 	if isInvalidStop || hasWrongState || c.Return != nil && c.Return.Body != nil { // nodes reject it
 		return rejected(CodeInvalid)
 	}
@@ -111,6 +112,7 @@ func (s *state) handleMessages(t *fsmpb.Task, numbers []uint64) bool {
 	q, size := s.byID[t.Queue], 0
 	for _, number := range numbers {
 		m, err := s.ofTask(q, number, t.Create.Filter)
+		isGone := err != nil
 		size += m.weight()
 		if quota, _ := TaskQuota(t, s.now); quota == 0 || size > max(s.budget.taskBytes, m.weight()) {
 			return false
@@ -131,6 +133,9 @@ func (s *state) handleMessages(t *fsmpb.Task, numbers []uint64) bool {
 			return false
 		}
 		t.Position = number
+		if isGone && t.Create.Return.GetRerun() {
+			t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnRerunTooLate}), t.Warned+1
+		}
 		if err != nil {
 			t.Skipped++
 			continue
@@ -182,6 +187,10 @@ func (s *state) handleMessage(q *queue, m *message, t *fsmpb.Task) *fsmpb.Error 
 		return nil
 	case r == nil && m.cannotFinish() && !c.Cancel.GetForce():
 		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnCompensationsHeld}), t.Warned+1
+		return reject(CodeCompensationsHeld)
+	case r == nil && m.kept && q.sparesCompensations() && !c.Cancel.GetForce() &&
+		contentOf(s.content(q, m.number).Content).Compensates != nil:
+		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnCompensationSpared}), t.Warned+1
 		return reject(CodeCompensationsHeld)
 	case r == nil:
 		s.cancel(q, m, c.Cancel, "")

@@ -206,7 +206,7 @@ func ReadsMuch(q *fsmpb.Query) bool {
 	case *fsmpb.Query_CheckPrincipal:
 		return op.CheckPrincipal.GetAdmins()
 	case *fsmpb.Query_PeekMessages:
-		return !isSingle(op.PeekMessages) || op.PeekMessages.GetExplain()
+		return !isSingle(op.PeekMessages)
 	}
 	return true
 }

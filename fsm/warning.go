@@ -53,6 +53,8 @@ const (
 
 	// From EditionLevel.
 	WarnCompensationDropped = "compensation_dropped"
+	WarnCompensationSpared  = "compensation_spared"
+	WarnRerunTooLate        = "rerun_too_late"
 )
 
 // maxWarningNames limits the size of a warning, because results are stored for retries.

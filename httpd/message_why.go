@@ -34,7 +34,7 @@ func (s *Server) why(r *request, job *fsmpb.PeekedMessage, reason *fsmpb.WaitRea
 		detail := "The workers of its queue wait for room in " + q.BlockedBy.Queue + "."
 		return &wire.Why{Cause: "workers_blocked", Queue: q.BlockedBy.Queue, Detail: detail}, nil
 	}
-	processes, err := s.processesOf(r, q.Name)
+	processes, missing, err := s.processesOf(r, q.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -43,36 +43,47 @@ func (s *Server) why(r *request, job *fsmpb.PeekedMessage, reason *fsmpb.WaitRea
 	case running > q.Leased:
 		detail := "The workers of its queue are busy with " + jobs(running) + " of " + neighbour + "."
 		return &wire.Why{Cause: "workers_busy", Queue: neighbour, Detail: detail}, nil
-	case q.Leased > 0 && line != "": // a worker over HTTP can be busy or gone
+	case q.Leased > 0 && len(processes) == 0: // a worker over HTTP has no connection while it is busy
+		detail := "No worker is connected or asks for a job, and the workers that hold " + jobs(q.Leased) + " are busy, shutting down or gone."
+		return &wire.Why{Cause: "workers_busy", Detail: detail}, nil
+	case q.Leased > 0 && line != "":
 		return &wire.Why{Cause: "jobs_ahead", Detail: line + ", and no worker asks for more than the " + jobs(q.Leased) + " under way."}, nil
 	case q.Leased > 0:
 		return &wire.Why{Cause: "workers_busy", Detail: "It is next, but no worker asks for more than the " + jobs(q.Leased) + " under way."}, nil
 	case len(processes) > 0:
 		return &wire.Why{Cause: "workers_busy", Detail: "Workers are connected to its queue, but none of them asks for a job."}, nil
+	case len(missing) > 0:
+		detail := "No worker asks its queue for jobs, but the node " + missing[0].Name + " has not reported its workers."
+		return &wire.Why{Cause: "no_workers", Detail: detail}, nil
 	}
 	return &wire.Why{Cause: "no_workers", Detail: "No worker is connected to its queue, or asks it for jobs."}, nil
 }
 
+// workersWait is how long an explanation waits for the workers of other nodes. A frozen node must not delay every peek.
+const workersWait = 300 * time.Millisecond
+
 // processesOf returns the worker processes of a queue, with those of their queues that the caller may see.
-func (s *Server) processesOf(r *request, queue string) ([]*cluster.Process, error) {
-	ctx, cancel := context.WithTimeout(r.ctx, wire.RequestTime)
+func (s *Server) processesOf(r *request, queue string) ([]*cluster.Process, []cluster.MissingNode, error) {
+	ctx, cancel := context.WithTimeout(r.ctx, workersWait)
 	defer cancel()
-	connected := s.node.Workers(ctx, queue, "", 1).Workers
-	if len(connected) == 0 {
-		return nil, nil
+	connected := s.node.Workers(ctx, queue, "", 1)
+	if len(connected.Workers) == 0 {
+		return nil, connected.Missing, nil
 	}
-	me, err := r.caller.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_CheckPrincipal{CheckPrincipal: &fsmpb.CheckPrincipal{}}})
+	me, err := readWaiting(r.ctx, &r.caller, &fsmpb.Query{Op: &fsmpb.Query_CheckPrincipal{CheckPrincipal: &fsmpb.CheckPrincipal{}}})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
+	ctx, cancel = context.WithTimeout(r.ctx, workersWait)
+	defer cancel()
 	all := s.node.Processes(ctx, me.GetCaller().GetCan(), "", cluster.MaxWorkers).Processes
 	serving := slices.DeleteFunc(all, func(p *cluster.Process) bool {
 		return !slices.ContainsFunc(p.Queues, func(q cluster.ProcessQueue) bool { return q.Name == queue })
 	})
 	if len(serving) == 0 { // the list of a large cluster is incomplete
-		serving = append(serving, &cluster.Process{Name: connected[0].Name})
+		serving = append(serving, &cluster.Process{Name: connected.Workers[0].Name})
 	}
-	return serving, nil
+	return serving, connected.Missing, nil
 }
 
 // busiestNeighbour returns the other queue of which these processes run the most jobs, or "".
@@ -115,7 +126,7 @@ func jobs(n uint64) string {
 }
 
 var waitKinds = map[fsmpb.StepKind]string{
-	fsmpb.StepKind_SLEEP: "sleep", fsmpb.StepKind_SIGNAL: "wait for the signal", fsmpb.StepKind_CALL: "call",
+	fsmpb.StepKind_SLEEP: "the end of its sleep", fsmpb.StepKind_SIGNAL: "the signal", fsmpb.StepKind_CALL: "the child jobs of its call",
 }
 
 // aboutBlocker returns the sentence for a job that is blocked.
@@ -129,7 +140,7 @@ func aboutBlocker(job *fsmpb.PeekedMessage, r *fsmpb.WaitReason, now time.Time) 
 	case fsm.BlockedByKey:
 		return "Its key is in use by " + aboutOtherJob(r, "an earlier job, or by the compensations of one") + "."
 	case fsm.BlockedByWait:
-		return fmt.Sprintf("Its handler has not got past the %s %q.", waitKinds[job.Waiting.GetKind()], job.Waiting.GetName())
+		return fmt.Sprintf("It waits for %s %q.", waitKinds[job.Waiting.GetKind()], job.Waiting.GetName())
 	case fsm.BlockedByBackoff:
 		return fmt.Sprintf("Its last attempt has failed, and the next one is due in %s.", left)
 	case fsm.BlockedByDelay:

@@ -4413,7 +4413,7 @@ components:
       description: |
         Makes a new job of a finished one, with its body, attributes, group, key, priority and sender, but without steps, a parent
         or a set. No other option is allowed. The limits of a send apply, but deduplication does not. Instead, the request fails with
-        `key_taken` if an open or newer job has the key. With `Filter`, which then needs a finished `State`, a task reruns the jobs
+        `key_taken` if an open or newer job has the key. With `Filter`, whose `State` must be `done`, `cancelled` or `expired`, a task reruns the jobs
         that have finished before it began. It skips those that fail, and pauses if the queue or its quota is full. Requires version 0.7.
     Why:
       type: object

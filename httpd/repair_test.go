@@ -57,6 +57,7 @@ func TestInvalidRepairs(t *testing.T) {
 		`"MessageId":"ID","Rerun":true,"MessageBody":"y"`:    "no other option",
 		`"Filter":{"State":"done"},"Rerun":true,"Queue":"q"`: "no other option",
 		`"Filter":{"State":"any"},"Rerun":true`:              "be done, cancelled",
+		`"Filter":{"State":"finished"},"Rerun":true`:         "Choose one",
 		`"Filter":{"State":"done"}`:                          "add Rerun",
 	} {
 		fields = strings.NewReplacer(`"ID"`, `"`+id+`"`, "HANDLE", receipt).Replace(fields)

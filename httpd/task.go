@@ -40,8 +40,9 @@ func (s *Server) startReturns(ctx context.Context, r *request, task *fsmpb.Creat
 	case state > fsmpb.MessageState_DEAD && !m.Rerun:
 		return nil, apierror.Invalid("Filter.State", "not be %s, because finished jobs cannot be returned. "+
 			`To run them again from the beginning, add Rerun, or use "fastqueue rerun"`, wire.StateName(state))
-	case state <= fsmpb.MessageState_DEAD && m.Rerun:
-		return nil, apierror.Invalid("Filter.State", "be done, cancelled, expired or finished with Rerun. To retry other jobs, leave Rerun out")
+	case m.Rerun && (state <= fsmpb.MessageState_DEAD || state == fsmpb.MessageState_FINISHED):
+		return nil, apierror.Invalid("Filter.State", "be done, cancelled or expired with Rerun. "+
+			"Choose one, so that jobs which somebody has cancelled do not run by accident")
 	}
 	var err error
 	if task.Return, err = m.Options(func(name string) string { return name }, s.node); err != nil {

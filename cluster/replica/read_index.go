@@ -65,7 +65,7 @@ func (l *Leadership) Read(q *fsmpb.Query, respond func(*fsmpb.QueryResult, *fsm.
 			return
 		}
 		// These can take longer, and other reads share the quorum check. A key can have had many jobs.
-		if fsm.ReadsMuch(q) || q.GetPeekMessages().GetKey() != "" {
+		if fsm.ReadsMuch(q) || q.GetPeekMessages().GetKey() != "" || q.GetPeekMessages().GetExplain() {
 			go l.query(q, respond)
 			return
 		}

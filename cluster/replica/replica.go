@@ -45,6 +45,8 @@ type Config struct {
 	HasWorkers func(ctx context.Context, queue string) (found, complete bool)
 	// DisksFull reports whether schedules and moves of messages must wait for disk space. It can be nil.
 	DisksFull func() bool
+	// RejectsSends reports whether disks are too low for sends, and so for reruns. It can be nil.
+	RejectsSends func() bool
 	// LogHasMarker says that an earlier start has called RecordMarker, which makes that fact durable
 	// outside of LogDir. RecordMarker can be nil.
 	LogHasMarker bool

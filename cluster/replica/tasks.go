@@ -74,6 +74,9 @@ func (l *Leadership) runTask(id uint64) {
 	for t := l.runningTask(id); t != nil; t = l.runningTask(id) {
 		pause := l.untilQuota(t)
 		lacksSpace := t.Create.GetReturn() != nil && l.disksFull() // a move stores a copy before the original is freed
+		if rejects := l.r.config.RejectsSends; t.Create.GetReturn().GetRerun() && rejects != nil {
+			lacksSpace = rejects()
+		}
 		if pause == 0 && (lacksSpace || !l.stepTask(t, s)) {
 			pause = retryPause
 		}

@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
 func TestRepairs(t *testing.T) {
 	f := fieldTest{t, startFieldNode(t), "repairs"}
 	f.createQueue()
 	id := f.sendKept("wrong", "--key", "k")
-	f.wantSaid([]string{"peek", f.name, id}, "why No worker is connected to its queue")
+	f.wantNotes([]string{"waits: No worker is connected to its queue"}, "peek", f.name, id)
 
 	file := filepath.Join(t.TempDir(), "body")
 	f.check(os.WriteFile(file, []byte("from a file"), 0o600))
@@ -26,6 +27,10 @@ func TestRepairs(t *testing.T) {
 		t.Fatalf("after the edit, a worker gets %+v", jobs)
 	}
 	f.check(f.api.Delete(f.Context(), f.name, jobs[0].ReceiptHandle))
+
+	job := f.sendKept(`{"zip": 1}`)
+	f.wantFailure(cli.ExitUsage, "the old body is JSON", "return", f.name, job, "--body", `{"zip": `)
+	f.wantFailure(1, "fastqueue rerun", "return", f.name, id, "--body", "too late")
 
 	again := strings.TrimSpace(f.out("rerun", f.name, id))
 	f.wantSaid([]string{"peek", f.name, again}, "state ready", "key k", "right")

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -46,9 +47,33 @@ func editJob(a *action) error {
 	return nil
 }
 
+// RerunConditions returns the conditions of a list of finished jobs for a rerun, which takes only one
+// state. Of all finished jobs, that is those which are done.
+func (p *page) RerunConditions() (conditions []string) {
+	f, err := filterOf(p.Conditions(), p.Now)
+	if err != nil || f.query.GetState() != fsmpb.MessageState_FINISHED {
+		return p.Conditions()
+	}
+	isState := func(text string) bool {
+		name, _ := parseCondition(text)
+		return name == "state"
+	}
+	return append(slices.DeleteFunc(slices.Clone(p.Conditions()), isState), "state:done")
+}
+
 // rerunOfMany is the change that makes new jobs of finished ones.
 func (a *action) rerunOfMany(q *queue) change {
-	a.Text = "Each finished job is sent again as a new job without steps, so all its effects happen again. " +
+	a.Text = "Each job is sent again as a new job, so its handler and all its steps run again. " +
 		"A job is skipped if an open or newer job has its key."
+	isCancelled := false
+	if a.in.Has("only") {
+		m, _ := q.message(a.in.Get("id")) // the rerun itself reports a missing job
+		isCancelled = m != nil && m.State == fsmpb.MessageState_CANCELLED
+	} else if f, err := filterOf(a.in["q"], a.page.Now); err == nil {
+		isCancelled = f.query.GetState() == fsmpb.MessageState_CANCELLED
+	}
+	if a.Danger = isCancelled; isCancelled {
+		a.Text += " This takes back a cancellation: an order that was refunded is charged again."
+	}
 	return change{"ReturnMessage", object{"Rerun": true}, []string{"rerun", q.Name}, "in " + q.Name, "sent again"}
 }

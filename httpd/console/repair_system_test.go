@@ -73,9 +73,9 @@ func failingHead(b *incident) {
 
 func missingWorkers(b *incident) {
 	first := b.openSecond("plain", client.QueueSettings{})
-	b.sees("It is next, but no worker asks for more than the 1 job under way.")
+	b.sees("the workers that hold 1 job are busy, shutting down or gone.")
 	b.finish("plain", []client.Delivery{first})
-	b.sees("No worker is connected to its queue")
+	b.sees("No worker is connected to its queue, or")
 
 	// One process serves two queues, and the other queue has taken its slots.
 	b.retryingQueue("exports", 2)
@@ -117,9 +117,14 @@ func rerunJobs(b *incident) {
 	b.click("Rerun", "Rerun 1 message")
 	b.has("bills", 1, 0)
 
-	b.open("/queue?name=bills&q=state:done")
-	b.click("Rerun 8 jobs")
-	b.fitsAPhone("all its effects happen again")
+	cancelled, err := b.api.SendBatch(b.Context(), "bills", []client.Message{{Body: "withdrawn"}})
+	b.must(err)
+	b.open("/queue/message?name=bills&id=" + cancelled[0].MessageID)
+	b.click("Delete 1 message", "Delete 1 message", "Rerun")
+	b.sees("This takes back a cancellation")
+	b.open("/queue?name=bills&q=state:finished")
+	b.click("Rerun jobs")
+	b.fitsAPhone("Only those with the state done", "all its steps run again")
 	b.click("Rerun 8 messages")
 	b.sees("7 are sent again.", "Paused, because the queue or its quota is full")
 	b.finish("bills", b.lease("bills", 8, "shop/1"))

@@ -219,6 +219,9 @@ func (o *peekOptions) show(c *cobra.Command, api *client.Client, queue string, n
 		if err := showMessage(c.OutOrStdout(), &messages[i]); err != nil {
 			return err
 		}
+		if why := messages[i].Why; why != nil { // scripts search standard output for words such as "leased"
+			c.PrintErrf("Why job %s waits: %s\n", shortID(messages[i].MessageID), why.Detail)
+		}
 	}
 	return failed
 }
@@ -226,9 +229,6 @@ func (o *peekOptions) show(c *cobra.Command, api *client.Client, queue string, n
 func showMessage(w io.Writer, m *client.Peeked) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "message %s\nstate %s\nattempts %d\n%s", m.MessageID, m.State, m.Attempts, Place(m.Group, m.Key, m.Priority))
-	if m.Why != nil {
-		b.WriteString(Labelled("why", m.Why.Detail))
-	}
 	b.WriteString(Labelled("set", m.Set) + Labelled("now in queue", m.Queue) + Labelled("progress", m.Progress))
 	b.WriteString(Labelled("from topic", m.Topic) + Labelled("replaced by job", shortID(m.ReplacedBy)))
 	if !m.RolledBack() {

@@ -1,7 +1,6 @@
 package job
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -22,12 +21,13 @@ func NewRerunCommand() *cobra.Command {
 		Short: "Run finished jobs again from the beginning",
 		Long: `Make a new job of each finished job, for example after a bug has let jobs succeed with a wrong result.
 
-A new job has the body, attributes, group, key and priority of the finished one, but no steps, parent or set. So all its effects
-happen again, even where a send with its key would be a duplicate. The queue must still keep the finished job (keep_finished).
+A new job has the body, attributes, group, key and priority of the finished one, but no steps, parent or set. So its handler and
+all steps run again, even where a send with its key would be a duplicate. Jobs that it sends are still deduplicated by their own keys.
+The queue must still keep the finished job (keep_finished).
 Only the newest job of a key can be rerun, and only if no other job with that key is open.
 
 With IDs or a --key, the command prints the IDs of the new jobs. Otherwise filters select the jobs, as in "fastqueue peek", and
---state must be done, cancelled, expired or finished. The cluster then reruns them as a task, which pauses if the queue is full.
+--state must be done, cancelled or expired. The cluster then reruns them as a task, which pauses if the queue is full.
 
 To retry a job that has not finished, use "fastqueue return".`,
 		Example: `  fastqueue rerun invoices 2f
@@ -42,7 +42,7 @@ To retry a job that has not finished, use "fastqueue return".`,
 
 func (o *rerunOptions) validate(c *cobra.Command, ids []string) error {
 	if len(ids) == 0 && o.key == "" && !c.Flags().Changed("state") {
-		return errors.New("no jobs: give their IDs, --key, or filters with --state done, cancelled, expired or finished")
+		return errors.New("no jobs: give their IDs, --key, or filters with --state done, cancelled or expired")
 	}
 	if slices.ContainsFunc(ids, func(id string) bool { return !isMessageID(id) }) {
 		return errors.New(`finished jobs have no receipt handles: use the IDs that "fastqueue peek --state finished" prints`)
@@ -61,13 +61,11 @@ func (o *rerunOptions) rerun(c *cobra.Command, api *client.Client, args []string
 		printStarted(c, api, t)
 		return nil
 	}
-	results := forEach(c.Context(), jobs, func(ctx context.Context, m client.Ref) (r client.EntryResult) {
-		r.MessageID, r.Err = api.Rerun(ctx, queue, m)
-		return r
-	})
-	for _, r := range results {
-		if r.Err == nil {
-			fmt.Fprintln(c.OutOrStdout(), r.MessageID)
+	results := make([]client.EntryResult, len(jobs))
+	for i, m := range jobs { // in turn, which keeps the order of a FIFO group
+		var id string
+		if id, results[i].Err = api.Rerun(c.Context(), queue, m); results[i].Err == nil {
+			fmt.Fprintln(c.OutOrStdout(), id)
 		}
 	}
 	return EntryErrors("rerun in "+queue, names, results)

@@ -87,32 +87,6 @@ code is 3, or 7 if it returned some of the messages.`,
 	return c
 }
 
-// readBody checks --body and --body-file, and leaves the body in o.body.
-func (o *returnOptions) readBody(c *cobra.Command, messages []string) (err error) {
-	hasText, hasFile := c.Flags().Changed("body"), c.Flags().Changed("body-file")
-	isOneJob := o.key != "" || len(messages) == 1 && isMessageID(messages[0])
-	switch {
-	case !hasText && !hasFile:
-		return nil
-	case hasText && hasFile:
-		return errors.New("--body and --body-file both give the body: use one of them")
-	case !isOneJob || o.dead:
-		return errors.New("a new body is for the retry of one job: give one ID or --key, and leave out filters and --dead")
-	case hasText:
-		o.body, err = ReadBody(strings.NewReader(o.body))
-		return err
-	}
-	file, err := OpenBody(c, o.bodyFile)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	if o.body, err = ReadBody(file); err == nil {
-		WarnOfEncoding(c, o.body)
-	}
-	return err
-}
-
 func (o *returnOptions) validate(c *cobra.Command, messages []string) error {
 	if err := o.parse(c.Flags(), messages, "error"); err != nil {
 		return err
@@ -163,6 +137,11 @@ func (o *returnOptions) returnMessages(c *cobra.Command, api *client.Client, arg
 		}
 		printStarted(c, api, t)
 		return nil
+	}
+	if o.body != "" {
+		if err := o.checkEdit(c, api, queue, messages[0]); err != nil {
+			return err
+		}
 	}
 	options := client.ReturnOptions{Error: o.reason, Delay: o.delay.Pointer(), Dead: o.dead, Queue: o.to,
 		KeepSignals: o.keepSignals, RedoCalls: o.calls()}
