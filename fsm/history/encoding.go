@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"slices"
 )
 
@@ -19,13 +20,13 @@ type saved struct {
 	Index   uint64
 	SinceMS int64
 	Minute  uint32
+	Streaks map[string]Streak
 	Queues  []savedQueue
 }
 
 type savedQueue struct {
 	Name     string
 	Samples  []stored
-	Streak   Streak
 	Releases []Release
 }
 
@@ -55,10 +56,10 @@ func (h *History) copy(owner string) *saved {
 	defer h.updating.Unlock()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	all := &saved{owner, h.Index(), h.sinceMS, h.minute, make([]savedQueue, 0, len(h.queues))}
+	all := &saved{owner, h.Index(), h.sinceMS, h.minute, maps.Clone(h.streaks), make([]savedQueue, 0, len(h.queues))}
 	for name, s := range h.queues {
 		s.updateTimes()
-		all.Queues = append(all.Queues, savedQueue{name, slices.Clone(s.samples), s.streak, slices.Clone(s.releases)})
+		all.Queues = append(all.Queues, savedQueue{name, slices.Clone(s.samples), slices.Clone(s.releases)})
 	}
 	return all
 }
@@ -79,13 +80,13 @@ func Decode(b []byte, owner string) (*History, error) {
 	if all.Owner != owner {
 		return nil, fmt.Errorf("it belongs to the node %q", all.Owner)
 	}
-	h := &History{sinceMS: all.SinceMS, minute: all.Minute}
+	h := &History{sinceMS: all.SinceMS, minute: all.Minute, streaks: all.Streaks}
 	h.index.Store(all.Index)
 	if len(all.Queues) > 0 {
 		h.queues = make(map[string]*series, len(all.Queues))
 	}
 	for _, q := range all.Queues {
-		h.queues[q.Name] = &series{samples: q.Samples, streak: q.Streak, releases: q.Releases}
+		h.queues[q.Name] = &series{samples: q.Samples, releases: q.Releases}
 		h.releases += len(q.Releases)
 	}
 	return h, nil

@@ -10,7 +10,6 @@ package history
 
 import (
 	"slices"
-	"sort"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -78,7 +77,6 @@ type series struct {
 	timings *timings // of the current minute; nil: none
 
 	totals   Totals
-	streak   Streak
 	releases []Release // from oldest to newest
 }
 
@@ -89,6 +87,7 @@ type History struct {
 
 	mu       sync.Mutex
 	queues   map[string]*series
+	streaks  map[string]Streak // few queues have one, so this map is much faster to read than queues
 	sinceMS  int64
 	minute   uint32 // of the newest sample
 	timed    int    // series with timings
@@ -117,7 +116,7 @@ func (h *History) Record(queue string, nowMS int64, states States, a *Activity) 
 	current.States = states
 	current.add(a.Events)
 	s.totals.Add(a.totals())
-	s.streak.add(a, nowMS)
+	h.updateStreak(queue, a, nowMS)
 	for _, name := range a.Releases {
 		h.addRelease(s, name, nowMS)
 	}
@@ -139,6 +138,7 @@ func (h *History) Forget(queue string) {
 		h.releases -= len(s.releases)
 	}
 	delete(h.queues, queue)
+	delete(h.streaks, queue)
 }
 
 // begin ends the current minute, and removes the oldest ones if there are too many.
@@ -168,8 +168,11 @@ func (h *History) trim(first uint32) (remaining int) {
 
 // from returns the samples from the one on that has the states of a minute.
 func (s *series) from(minute uint32) []stored {
-	later := sort.Search(len(s.samples), func(i int) bool { return s.samples[i].Minute > minute })
-	return s.samples[max(0, later-1):]
+	i := len(s.samples) - 1
+	for i > 0 && s.samples[i].Minute > minute { // most callers want few minutes, and a binary search would read more memory
+		i--
+	}
+	return s.samples[max(0, i):]
 }
 
 func (s *series) updateTimes() {
@@ -192,6 +195,11 @@ func (h *History) Queues() []string {
 // Samples returns the last minutes of some queues together, from oldest to newest. There is at least the current minute. The
 // percentiles are those of the slowest queue.
 func (h *History) Samples(now time.Time, minutes int, queues ...string) []Sample {
+	return h.SamplesIn(nil, now, minutes, queues...)
+}
+
+// SamplesIn is Samples, but overwrites a buffer if that is large enough.
+func (h *History) SamplesIn(buffer []Sample, now time.Time, minutes int, queues ...string) []Sample {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	nowMS := now.UnixMilli()
@@ -200,7 +208,7 @@ func (h *History) Samples(now time.Time, minutes int, queues ...string) []Sample
 		sinceMS = nowMS
 	}
 	first := max(sinceMS/minuteMS, nowMS/minuteMS-int64(minutes)+1)
-	out := make([]Sample, nowMS/minuteMS-first+1)
+	out := append(buffer[:0], make([]Sample, nowMS/minuteMS-first+1)...)
 	for _, name := range queues {
 		if s := h.queues[name]; s != nil {
 			s.addTo(out, first)

@@ -1,6 +1,9 @@
 package history
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Totals count the attempts of a queue.
 type Totals struct {
@@ -26,21 +29,25 @@ type Streak struct {
 	SinceMS int64 // when the first of them failed
 }
 
-func (s *Streak) add(a *Activity, nowMS int64) {
-	if a.Done > 0 || s.Retries == 0 {
-		*s = Streak{SinceMS: nowMS}
+func (h *History) updateStreak(queue string, a *Activity, nowMS int64) {
+	if a.Done > 0 {
+		delete(h.streaks, queue)
 	}
-	s.Retries += a.FailedRetries
+	if a.FailedRetries == 0 {
+		return
+	}
+	if h.streaks == nil {
+		h.streaks = map[string]Streak{}
+	}
+	s := h.streaks[queue]
+	h.streaks[queue] = Streak{s.Retries + a.FailedRetries, cmp.Or(s.SinceMS, nowMS)}
 }
 
 // Streak returns the current streak of a queue.
 func (h *History) Streak(queue string) Streak {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if s := h.queues[queue]; s != nil {
-		return s.streak
-	}
-	return Streak{}
+	return h.streaks[queue]
 }
 
 // Totals returns the attempts of a queue that this process has recorded. A loaded history starts

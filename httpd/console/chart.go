@@ -1,7 +1,6 @@
 package console
 
 import (
-	"cmp"
 	"fmt"
 	"html/template"
 	"math"
@@ -255,11 +254,10 @@ type timeRange struct {
 
 var timeRanges = []timeRange{{"15 min", 15}, {"1 h", 60}, {"6 h", 360}, {"24 h", history.MaxMinutes}}
 
-// Range returns the time range that the address of the page selects. The default is an hour.
-func (p *page) Range() timeRange {
-	minutes, _ := strconv.Atoi(cmp.Or(p.Query.Get("minutes"), "60")) // other texts match no range
+// rangeOf returns the time range with a number of minutes. The default is an hour.
+func rangeOf(minutes string) timeRange {
 	for _, r := range timeRanges {
-		if r.Minutes == minutes {
+		if strconv.Itoa(r.Minutes) == minutes {
 			return r
 		}
 	}
@@ -271,7 +269,7 @@ func metrics(p *page) (any, error) {
 	if err := p.openQueue(); err != nil {
 		return nil, err
 	}
-	minutes := p.Range().Minutes
+	minutes := p.Range.Minutes
 	if !p.Query.Has("minutes") && len(p.Queue.samples(minutes)) <= 15 {
 		minutes = 15
 	}

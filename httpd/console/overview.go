@@ -12,7 +12,7 @@ import (
 func first[T any](n int, all []T) []T { return all[:min(n, len(all))] }
 
 func overview(p *page) (any, error) {
-	s := p.Total.samples(p.Range().Minutes)
+	s := p.Total.samples(p.Range.Minutes)
 	minutes := max(5, len(s))
 	jobs, err := p.jobsChart(s, minutes)
 	if err != nil {
@@ -136,6 +136,15 @@ var columns = []column{
 	{"dead", "Dead", "backlog", func(q *queue) float64 { return float64(q.Dead) }},
 }
 
+// words returns the text that the filter of the list searches.
+func (q *queue) words() string {
+	words := q.Name + " " + q.Flag.Text
+	for _, t := range q.Settings.GetTags() {
+		words += " " + t.Name + "=" + t.Value
+	}
+	return words
+}
+
 func queueList(p *page) (any, error) {
 	paused := (*queue).HasPause
 	view := p.Query.Get("view")
@@ -150,20 +159,12 @@ func queueList(p *page) (any, error) {
 		"attention": (*queue).isTroubled, "paused": paused, "topics": (*queue).IsTopic,
 		"temporary": func(q *queue) bool { return q.DeletedAfter() > 0 },
 	}[view]
+	isFiltered := p.Query.Has("q")
 	rows = slices.DeleteFunc(rows, func(q *queue) bool {
-		words := q.Name + " " + q.Flag.Text
-		for _, t := range q.Settings.GetTags() {
-			words += " " + t.Name + "=" + t.Value
-		}
-		return !p.matches(words) || inView != nil && !inView(q)
+		return isFiltered && !p.matches(q.words()) || inView != nil && !inView(q)
 	})
-	for _, c := range columns {
-		if c.Key == p.Query.Get("sort") {
-			for _, q := range rows {
-				q.sortValue = c.value(q)
-			}
-			slices.SortStableFunc(rows, func(a, b *queue) int { return cmp.Compare(b.sortValue, a.sortValue) })
-		}
+	if p.sortBy != nil {
+		slices.SortStableFunc(rows, func(a, b *queue) int { return cmp.Compare(b.sortValue, a.sortValue) })
 	}
 	var problems []string
 	for _, q := range first(3, p.Troubled()) {

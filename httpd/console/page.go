@@ -16,6 +16,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/cron"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/history"
 	"github.com/fastqueue/fastqueue/internal/input"
 )
 
@@ -40,6 +41,7 @@ type page struct {
 	Query   url.Values
 	Form    url.Values // nil: the request is no POST
 	Now     time.Time  // in the time zone of the browser
+	Range   timeRange  // for charts, failures and run times
 	Cluster cluster.View
 	Stale   bool // the leader does not respond
 
@@ -52,6 +54,8 @@ type page struct {
 
 	allProcesses     *processes                    // nil until the page needs them
 	processesByQueue map[string][]*cluster.Process // likewise
+	lastMinutes      [2]history.Sample             // a buffer for newQueue, which can run 10,000 times
+	sortBy           func(*queue) float64          // the column by which the list of queues is sorted; nil: none
 
 	Data    any // of the route
 	Action  *action
@@ -68,6 +72,7 @@ func newPage(ctx context.Context, r *Request) *page {
 		}
 	}
 	p.Route = strings.TrimSuffix(strings.TrimPrefix(r.HTTP.URL.Path, Path), "/")
+	p.Range = rangeOf(p.Query.Get("minutes"))
 	p.Total = &queue{QueueInfo: &fsmpb.QueueInfo{}, page: p}
 	p.Stale = p.Cluster.Leader == ""
 	if zone, err := cron.Zone(p.cookie("zone")); err == nil {

@@ -64,6 +64,11 @@ const (
 )
 
 func (p *page) loadQueues() (err error) {
+	for _, c := range columns {
+		if c.Key == p.Query.Get("sort") {
+			p.sortBy = c.value
+		}
+	}
 	p.Queues, err = p.listQueues(false)
 	for _, q := range p.Queues {
 		if !q.IsTopic() { // its copies count in their queues
@@ -90,7 +95,7 @@ func (p *page) listQueues(withTemporary bool) (queues []*queue, err error) {
 
 func (p *page) newQueue(info *fsmpb.QueueInfo) *queue {
 	q := &queue{QueueInfo: info, page: p, names: []string{info.Name}, Idle: info.GetLongPolls()}
-	recent := q.samples(5)
+	recent := samples(p.Node.History().SamplesIn(p.lastMinutes[:], p.Now, len(p.lastMinutes), info.Name))
 	in, seconds := recent.lastMinute(sent)
 	out, _ := recent.lastMinute(deleted)
 	q.In, q.Out = in/seconds, out/seconds
@@ -122,7 +127,7 @@ func (p *page) newQueue(info *fsmpb.QueueInfo) *queue {
 		q.Flag = isHung
 	case slices.ContainsFunc(p.Tasks, retries):
 		q.Flag = isRetrying
-	case q.FailingSinceMs != 0, q.Dead > 0 && recent.sum(died) > 0, q.Failed >= max(5, out):
+	case q.FailingSinceMs != 0, q.Dead > 0 && q.samples(5).sum(died) > 0, q.Failed >= max(5, out):
 		q.Flag = isFailing
 	case q.HeldBack > 0:
 		q.Flag = isHeldBack
@@ -145,6 +150,9 @@ func (p *page) newQueue(info *fsmpb.QueueInfo) *queue {
 		q.Flag = isTemporary
 	case q.Settings.GetFifo() != 0:
 		q.Flag = isFIFO
+	}
+	if p.sortBy != nil { // now, because the queue's history is still in the CPU's cache
+		q.sortValue = p.sortBy(q)
 	}
 	return q
 }
@@ -211,7 +219,7 @@ func (q *queue) samples(minutes int) samples {
 
 // Attempts returns the attempts in the time range of the page.
 func (q *queue) Attempts() history.Totals {
-	return q.page.Node.History().Recent(q.page.Now, q.page.Range().Minutes, q.Name)
+	return q.page.Node.History().Recent(q.page.Now, q.page.Range.Minutes, q.Name)
 }
 
 // RunMS returns the average time of the successful attempts in the time range of the page.
