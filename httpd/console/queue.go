@@ -70,13 +70,16 @@ func (p *page) loadQueues() (err error) {
 		}
 	}
 	p.Queues, err = p.listQueues(false)
+	p.Total.names = make([]string, 0, len(p.Queues))
 	for _, q := range p.Queues {
 		if !q.IsTopic() { // its copies count in their queues
 			p.Total.add(q)
 		}
 	}
 	p.flagBlockedTopics()
-	slices.SortStableFunc(p.Queues, func(a, b *queue) int { return cmp.Compare(b.Flag.rank, a.Flag.rank) })
+	flagged := p.queuesWith(func(q *queue) bool { return q.Flag.rank > 0 }) // usually few, and the others keep their order
+	slices.SortStableFunc(flagged, func(a, b *queue) int { return cmp.Compare(b.Flag.rank, a.Flag.rank) })
+	p.Queues = append(flagged, slices.DeleteFunc(p.Queues, func(q *queue) bool { return q.Flag.rank > 0 })...)
 	return err
 }
 
@@ -190,8 +193,13 @@ func (p *page) openQueue() (err error) {
 	return err
 }
 
-func (p *page) queuesWith(wanted func(*queue) bool) []*queue {
-	return slices.DeleteFunc(slices.Clone(p.Queues), func(q *queue) bool { return !wanted(q) })
+func (p *page) queuesWith(wanted func(*queue) bool) (found []*queue) {
+	for _, q := range p.Queues {
+		if wanted(q) {
+			found = append(found, q)
+		}
+	}
+	return found
 }
 
 // Troubled returns the queues that need attention.
