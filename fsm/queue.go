@@ -58,6 +58,7 @@ type published struct {
 	id       uint64 // of the queue; never changes
 	loadedMS int64  // the time of the state when this process first saw the queue; never changes
 	progress progressTimes
+	trouble  atomic.Pointer[knownTrouble]
 }
 
 // spareRoom is how many more messages a queue must take for HasRoom.

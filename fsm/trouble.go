@@ -30,6 +30,18 @@ const (
 	earlyProgressMS = 10_000
 )
 
+// Clients can ask for the details of a queue many times a second, so a queue with many jobs reuses the last search.
+const (
+	cachedTroubleFrom = 200
+	troubleLifetime   = 5 * time.Second
+)
+
+type knownTrouble struct {
+	at             time.Time
+	hung           *fsmpb.HungJobs // results share it, so it never changes
+	failingSinceMS int64
+}
+
 // progressTimes knows when the long jobs of a queue last made progress.
 type progressTimes struct {
 	mu       sync.Mutex
@@ -81,15 +93,30 @@ func (f *FSM) AddTrouble(queues []*fsmpb.QueueInfo, now time.Time) {
 	v := f.currentView()
 	defer v.Close()
 	for _, q := range queues {
-		q.FailingSinceMs = v.FailingSinceMS(q)
-		if q.Leased == 0 || now.UnixMilli()-f.published(q.Name).progress.oldestMS.Load() < minHungTime.Milliseconds() {
+		if q.Delayed+q.Leased+q.Ready < cachedTroubleFrom {
+			v.addTrouble(q, now)
 			continue
 		}
-		usual := f.History().Recent(now, history.MaxMinutes, q.Name).MeanRun()
-		limit := max(minHungTime, hungRunFactor*usual)
-		if oldestMS, hung := v.searchProgress(q, now.Add(-limit).UnixMilli()); hung > 0 {
-			q.Hung = &fsmpb.HungJobs{Count: hung, SinceMs: oldestMS, AfterS: uint32(limit.Seconds())}
+		cache := &f.published(q.Name).trouble
+		known := cache.Load()
+		if known == nil || now.Sub(known.at).Abs() >= troubleLifetime {
+			v.addTrouble(q, now)
+			known = &knownTrouble{now, q.Hung, q.FailingSinceMs}
+			cache.Store(known)
 		}
+		q.Hung, q.FailingSinceMs = known.hung, known.failingSinceMS
+	}
+}
+
+func (v *View) addTrouble(q *fsmpb.QueueInfo, now time.Time) {
+	q.FailingSinceMs = v.FailingSinceMS(q)
+	if q.Leased == 0 || now.UnixMilli()-v.f.published(q.Name).progress.oldestMS.Load() < minHungTime.Milliseconds() {
+		return
+	}
+	usual := v.f.History().Recent(now, history.MaxMinutes, q.Name).MeanRun()
+	limit := max(minHungTime, hungRunFactor*usual)
+	if oldestMS, hung := v.searchProgress(q, now.Add(-limit).UnixMilli()); hung > 0 {
+		q.Hung = &fsmpb.HungJobs{Count: hung, SinceMs: oldestMS, AfterS: uint32(limit.Seconds())}
 	}
 }
 

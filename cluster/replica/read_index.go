@@ -64,8 +64,9 @@ func (l *Leadership) Read(q *fsmpb.Query, respond func(*fsmpb.QueryResult, *fsm.
 			respond(nil, err)
 			return
 		}
-		// These can take longer, and other reads share the quorum check. A key can have had many jobs.
-		if fsm.ReadsMuch(q) || q.GetPeekMessages().GetKey() != "" || q.GetPeekMessages().GetExplain() {
+		// These can take longer, and other reads share the quorum check. A key can have had many jobs, and the
+		// details of a queue and the explanation of a wait can examine thousands.
+		if peek := q.GetPeekMessages(); fsm.ReadsMuch(q) || peek.GetKey() != "" || peek.GetExplain() || q.GetGetQueue() != nil {
 			go l.query(q, respond)
 			return
 		}

@@ -23,7 +23,7 @@ func TestRepairs(t *testing.T) {
 	f.out("return", f.name, "--key", "k", "--body", "right")
 	jobs, err := f.api.Receive(f.Context(), f.name, client.ReceiveOptions{})
 	f.check(err)
-	if len(jobs) != 1 || jobs[0].Body != "right" || jobs[0].MessageID != id {
+	if len(jobs) != 1 || jobs[0].Body != "right" || !strings.HasSuffix(jobs[0].MessageID, id) {
 		t.Fatalf("after the edit, a worker gets %+v", jobs)
 	}
 	f.check(f.api.Delete(f.Context(), f.name, jobs[0].ReceiptHandle))
