@@ -20,11 +20,11 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
       allowed["systemtest"] = "systemtest cmd client"
 
       # package below cmd/fastqueue -> the others there that it may import, besides cli
-      commands["cli"] = commands["admin"] = commands["node"] = commands["queue"] = ""
+      commands["cli"] = commands["admin"] = commands["node"] = commands["queue"] = commands["task"] = ""
       commands["bench"] = commands["manifest/files"] = commands["manifest/jsonescape"] = commands["relay"] = ""
       commands["manifest"] = "manifest/files manifest/jsonescape"
       commands["schedule"] = "job"
-      commands["job"] = "queue"
+      commands["job"] = "queue task"
       commands["find"] = commands["worker"] = "job queue"
       commands["dev"] = "node"
 

@@ -48,7 +48,7 @@ steps_of_path() {
     httpd/* | auth/*) echo "$node_steps" race_slow console deploy kubernetes sdk ;;
     cmd/fastqueue/relay/*) echo test system relay spring frameworks ;;
     cmd/fastqueue/worker/*) echo test system manual contract:go ;;
-    cmd/fastqueue/job/* | cmd/fastqueue/find/* | cmd/fastqueue/queue/* | cmd/fastqueue/bench/*) echo test system manual ;;
+    cmd/fastqueue/job/* | cmd/fastqueue/find/* | cmd/fastqueue/task/* | cmd/fastqueue/queue/* | cmd/fastqueue/bench/*) echo test system manual ;;
     cmd/fastqueue/manifest/*) echo test system manual libraries kubernetes ;;
     cmd/fastqueue/admin/*) echo test system system_slow manual deploy ;;
     cmd/torture/nodes/* | cmd/torture/load/*) echo all ;; # most system tests use them

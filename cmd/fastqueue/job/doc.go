@@ -1,3 +1,3 @@
-// Package job has the commands for jobs: send, signal, stop, wait, peek, return, delete,
-// set and task.
+// Package job has the commands for jobs: send, signal, stop, wait, peek, return, rerun,
+// delete and set.
 package job

@@ -38,27 +38,3 @@ func PrintWarnings(c *cobra.Command, names []string, results []client.EntryResul
 func printingWarnings(c *cobra.Command) context.Context {
 	return client.WithWarnings(c.Context(), func(w client.Warning) { c.PrintErrln("Warning:", w.Detail) })
 }
-
-// printTaskNotes prints what the numbers of a task do not explain.
-func printTaskNotes(c *cobra.Command, t *client.Task) {
-	if t.Error != "" && t.Status == client.TaskPaused {
-		c.PrintErrf("The cluster has paused task %s: %s To continue: fastqueue task resume %[1]s\n", t.ID, t.Error)
-	} else if t.Error != "" {
-		c.PrintErrf("The cluster has cancelled task %s: %s\n", t.ID, t.Error)
-	}
-	if t.Warning != "" {
-		c.PrintErrf("Task %s has warnings for %d of its messages. The first one: %s\n",
-			t.ID, t.Warned, t.Warning)
-	}
-}
-
-// skipReasons explains the column SKIPPED, because the cluster only counts such messages.
-const skipReasons = `A task skips messages that were deleted or have changed before their turn.
-A return also skips jobs that wait, dead children of another job, and jobs whose key is taken.
-A delete without --force skips jobs that hold compensations. "fastqueue stop" with the same filter rolls them back.
-In edition 2, it also skips compensations that have not finished.
-A stop with --before-commit skips jobs whose commit has begun.
-A rerun skips jobs that have finished since it began, or whose key an open or newer job has.
-A move skips jobs while the other queue is full, or at its quota.
-With --redo, it skips jobs that are not dead, or have no step or failed call for one of the names.
-To see the reason for a dead job, return it by its ID.`
