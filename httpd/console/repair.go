@@ -30,6 +30,9 @@ func editJob(a *action) error {
 	if m.HasSteps() {
 		a.Text += " Saved steps do not run again, even if they have used the old body."
 	}
+	if m.IsCommitUnknown() {
+		a.Text += " The commit " + m.commitName() + " runs again, although an earlier try may have taken effect."
+	}
 	input := field{Name: "body", Label: "Body", Type: "textarea", Value: m.Content.Body, Rows: 10}
 	if isCeleryTask(m.Content.Body) {
 		input.Hint = `In this Celery task, "args" and "kwargs" are only for display. To change the arguments, edit "body".`

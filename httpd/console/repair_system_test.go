@@ -18,6 +18,7 @@ func TestSystemWaitsAndRepairs(t *testing.T) {
 	}{
 		{"limits", jobsAtLimits}, {"a failing FIFO head", failingHead}, {"missing workers", missingWorkers},
 		{"edit and retry", editAndRetry}, {"rerun", rerunJobs},
+		{"a misspelt signal", misspeltSignal}, {"a leaked key", leakedKey}, {"a missed cron job", missedCron},
 	} {
 		t.Run(step.name, func(t *testing.T) {
 			own, tab := *b, *b.browser
@@ -131,4 +132,36 @@ func rerunJobs(b *incident) {
 	b.click("Resume the task", "Resume the task")
 	b.sees("8 are sent again.")
 	b.has("bills", 1, 0)
+}
+
+func misspeltSignal(b *incident) {
+	b.queue("reviews", 1)
+	job := b.run("reviews", client.JobWait{Kind: client.KindSignal, Name: "approval"})
+	_, err := b.api.Signal(b.Context(), "reviews", client.ByID(job.MessageID), "aproval", "true")
+	b.must(err)
+	b.open("/queue/message?name=reviews&id=" + job.MessageID)
+	b.fitsAPhone("Waits for approval", "aproval")
+}
+
+func leakedKey(b *incident) {
+	b.queue("spam", 1)
+	b.open("/queue?name=spam")
+	b.eval("$('.jobs tbody th a').click()")
+	b.click("Open journey")
+	b.sees("by key test")
+}
+
+func missedCron(b *incident) {
+	b.retryingQueue("settlements", 0)
+	job := client.Message{Body: "null", Key: "cron", IfExists: client.IfExistsIgnore}
+	_, err := b.api.CreateSchedule(b.Context(), "settle", client.ScheduleSettings{Cron: "* * * * *", Queue: "settlements", Message: job})
+	b.must(err)
+	b.skip(time.Minute)
+	b.has("settlements", 1, 0)
+	b.fail("settlements", b.lease("settlements", 1, "bank/1"), time.Hour)
+	b.skip(time.Minute)
+	b.open("/schedule?name=settle")
+	b.fitsAPhone("was skipped, because job")
+	b.eval("$('.title a.code').click()")
+	b.sees("KeyError", "the next one is due in")
 }
