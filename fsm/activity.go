@@ -1,6 +1,11 @@
 package fsm
 
-import "github.com/fastqueue/fastqueue/fsm/history"
+import (
+	"github.com/hashicorp/raft"
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/fastqueue/fastqueue/fsm/history"
+)
 
 // The state machine counts what happens in each queue for the history. These numbers are not stored, and no result depends on them.
 
@@ -25,6 +30,30 @@ func (f *FSM) recordBatch(index uint64, touched []*queue) {
 			}
 		}
 	})
+}
+
+// needsOwnSample reports whether the history must get the entries so far before the next one: that one
+// begins a minute, or is the first that the saved history lacks. A node that catches up gets many
+// minutes in one batch.
+func (f *FSM) needsOwnSample(next *raft.Log) bool {
+	return next.Index == f.firstUnrecorded || next.Type == raft.LogCommand && timeOfEntry(next.Data)/60_000 > f.state.now/60_000
+}
+
+// timeOfEntry returns Entry.now_ms without decoding the commands, or 0.
+func timeOfEntry(entry []byte) int64 {
+	const nowField = 2
+	for len(entry) > 0 {
+		field, kind, size := protowire.ConsumeField(entry)
+		if size < 0 {
+			break
+		}
+		if field == nowField && kind == protowire.VarintType {
+			ms, _ := protowire.ConsumeVarint(entry[protowire.SizeTag(field):])
+			return int64(ms)
+		}
+		entry = entry[size:]
+	}
+	return 0
 }
 
 // recordLoaded lets the history continue with a state that it may not have seen come about, such as a snapshot.

@@ -233,8 +233,7 @@ func (f *FSM) TryBatch(logs []*raft.Log) (_ []any, err error) {
 			position.ConfigurationIndex = l.Index
 		}
 		position.Index, position.Term = l.Index, l.Term
-		endsSavedHistory := l.Index+1 == f.firstUnrecorded
-		if i == len(logs)-1 || s.batch.IsFull() || endsSavedHistory {
+		if i == len(logs)-1 || s.batch.IsFull() || f.needsOwnSample(logs[i+1]) {
 			f.applying.first = max(logs[0].Index, f.Applied()+1)
 			f.commit(position)
 		}

@@ -61,7 +61,7 @@ func (m *model) rerun(by *modelCaller, q *modelQueue, id *fsmpb.Receipt) *fsmpb.
 	if code := m.unsendable(q, n); code != "" {
 		return fails(code)
 	}
-	if text := q.keyOf(n); text != "" {
+	if text := q.keyOf(n); x.key != "" {
 		named, _ := m.withoutKey(q, &fsmpb.Receipt{Key: q.ownKey(n), Group: x.group, Ended: true})
 		if named == nil { // a key without a group, in a queue whose keys belong to groups
 			named = &fsmpb.Receipt{Number: max(q.takenBy(m, text), q.newest(true, func(o *modelMessage) bool { return o.name == text }))}
@@ -76,7 +76,12 @@ func (m *model) rerun(by *modelCaller, q *modelQueue, id *fsmpb.Receipt) *fsmpb.
 		return fails(CodeQueueFull)
 	}
 	m.note("a job with a key is rerun", x.key != "")
-	again := m.pushWithKey(x.sender, q, n, nil, nil)
+	var again *modelMessage
+	if x.key != "" {
+		again = m.pushWithKey(x.sender, q, n, nil, nil)
+	} else { // also where a send would get the hash of its body
+		again = m.push(x.sender, q, n, "", nil, nil)
+	}
 	again.topic, again.source, again.firstSource = x.topic, x.source, x.firstSource
 	m.note("a dead letter is rerun", x.source != "")
 	out := &fsmpb.ReturnedMessage{Rerun: again.number, State: again.state()}
@@ -96,6 +101,11 @@ func (s *speaker) addRepair(t *rapid.T, r *fsmpb.MessageReturn) {
 
 // repairJobs edits and reruns the jobs that other actions have left behind, in whatever state they are.
 func (c *comparison) repairJobs(t *rapid.T) {
+	for _, x := range c.model.jobs() {
+		if q, _ := c.model.locate(x.number); q != nil && c.model.level >= 6 && c.repairRarely(t, c.model.nameOf(q), x) {
+			break
+		}
+	}
 	for _, name := range sortedKeys(c.model.queues) {
 		for range 3 {
 			all := c.model.queues[name].all()
@@ -109,5 +119,38 @@ func (c *comparison) repairJobs(t *rapid.T) {
 			}
 			c.say(t, returnJobs(name, r))
 		}
+	}
+}
+
+// repairRarely reruns a dead letter, or lets a bulk delete meet a compensation. It reports false for other jobs.
+func (c *comparison) repairRarely(t *rapid.T, queue string, x *modelMessage) bool {
+	id := &fsmpb.Receipt{Number: x.number}
+	switch {
+	case contentOf(x.content).Compensates != nil:
+		c.pickEdition(t, queue)
+		c.runTask(t, &fsmpb.CreateTask{Queue: queue, Filter: &fsmpb.MessageFilter{}}, nil)
+	case x.source != "":
+		c.say(t, updateQueue(&fsmpb.UpdateQueue{Name: queue, KeepFinishedS: new(uint32(60))}))
+		c.say(t, &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: &fsmpb.DeleteMessage{Queue: queue, Receipts: []*fsmpb.Receipt{id}}}})
+		c.say(t, returnJobs(queue, &fsmpb.MessageReturn{Receipt: id, Rerun: true}))
+		if rarely(t, "too late", 3) {
+			all := &fsmpb.CreateTask{Queue: queue, Filter: &fsmpb.MessageFilter{State: cancelled.Enum()}, Return: &fsmpb.MessageReturn{Rerun: true}}
+			c.runTask(t, all, purgeQueue(queue))
+		}
+	default:
+		return false
+	}
+	return true
+}
+
+// runTask starts a task and takes one step. between can be nil, and comes after the leader's search.
+func (c *comparison) runTask(t *rapid.T, create *fsmpb.CreateTask, between *fsmpb.Command) {
+	c.say(t, &fsmpb.Command{Op: &fsmpb.Command_CreateTask{CreateTask: create}})
+	if task := c.want[len(c.want)-1][0].GetTask(); task != nil {
+		step := c.speaker.step(t, task)
+		if between != nil {
+			c.say(t, between)
+		}
+		c.add(c.speaker.now, []*fsmpb.Command{{Op: &fsmpb.Command_StepTask{StepTask: step}}})
 	}
 }

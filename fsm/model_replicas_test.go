@@ -103,6 +103,7 @@ func (c *comparison) logActions() map[string]func(*rapid.T) {
 		"cron":         c.blockSchedule,
 		"late retry":   c.failCleanUp,
 		"repairs":      c.repairJobs,
+		"repairs 2":    c.repairJobs,
 		"explain":      c.askWhy,
 		"explain 2":    c.askWhy,
 		"mistakes":     c.makeMistakes,

@@ -157,6 +157,7 @@ func (m *model) stepTask(c *fsmpb.StepTask) *fsmpb.Result {
 		handled++
 		t.Position = number
 		if code == CodeMessageNotFound && t.Create.Return.GetRerun() {
+			m.note(WarnRerunTooLate, true)
 			t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnRerunTooLate}), t.Warned+1
 		}
 		if code != "" {
@@ -202,7 +203,7 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnCompensationsHeld}), t.Warned+1
 		return CodeCompensationsHeld
 	case c.Return == nil && q.isEdition2() && !c.Cancel.GetForce() && x.kept && contentOf(x.content).Compensates != nil:
-		m.note("a task skips a compensation", true)
+		m.note(WarnCompensationSpared, true)
 		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnCompensationSpared}), t.Warned+1
 		return CodeCompensationsHeld
 	case c.Return == nil:

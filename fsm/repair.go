@@ -65,7 +65,7 @@ func (s *state) rerun(by *caller, q *queue, id *fsmpb.Receipt) (*fsmpb.ReturnedM
 	if m.once {
 		n.IfExists, n.NeedsLevel_4 = fsmpb.IfExists_ONCE, true
 	}
-	a := admission{key: q.keyOf(n), topic: old.Topic, source: m.source, firstSource: m.firstSource}
+	a := admission{key: old.Key, topic: old.Topic, source: m.source, firstSource: m.firstSource}
 	text := keyText(q.rec.Settings, n.Group, a.key)
 	err := cmp.Or(s.lacksSource(by, fsmpb.Verb_MANAGE, &m), s.unsendable(q, n))
 	if err == nil && a.key != "" {

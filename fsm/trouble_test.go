@@ -268,3 +268,33 @@ func TestARolloutGivesOneMark(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+func TestANodeThatCatchesUpKeepsTheMinutesApart(t *testing.T) {
+	w := newWatched(t)
+	var log []*raft.Log
+	for i := range 3 {
+		c := send("q", i+1)
+		c.Principal = &fsmpb.Principal{User: 1, Version: 1}
+		entry := &fsmpb.Entry{NowMs: w.now + int64(i)*60_000, Commands: [][]byte{encode(c)}}
+		log = append(log, &raft.Log{Index: w.index + uint64(i) + 1, Term: 1, Data: encode(entry)})
+	}
+	w.fsm.ApplyBatch(log)
+	for i, s := range w.fsm.History().Samples(time.UnixMilli(w.fsm.Now()), 3, "q") {
+		if int(s.Sent) != i+1 {
+			t.Errorf("minute %d has %d sends", i, s.Sent)
+		}
+	}
+}
+
+func TestAnEmptyQueueForgetsItsFailures(t *testing.T) {
+	w := newWatched(t)
+	w.fail(w.start(3), 0)
+	jobs := w.take(3)
+	w.fail(jobs, 60)
+	for _, r := range jobs {
+		w.finish(&fsmpb.Receipt{Number: r.Number})
+	}
+	w.fail(w.start(1), 0)
+	w.fail(w.take(1), 60)
+	w.expect("after one failed retry of a later job", 0, false)
+}

@@ -117,6 +117,9 @@ func (h *History) Record(queue string, nowMS int64, states States, a *Activity) 
 	current.add(a.Events)
 	s.totals.Add(a.totals())
 	h.updateStreak(queue, a, nowMS)
+	if states.Delayed+states.Ready+states.Leased == 0 { // a job that fails days later begins another streak
+		delete(h.streaks, queue)
+	}
 	for _, name := range a.Releases {
 		h.addRelease(s, name, nowMS)
 	}

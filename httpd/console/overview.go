@@ -93,6 +93,9 @@ func (q *queue) note() (n note, err error) {
 		n.Button, n.Link = "Review "+count(q.Dead, "message"), link("/dead-letters", "q", "queue:"+q.Name)
 		n.Spark = spark(q.samples(60).values(dead), "dead")
 		n.Text, err = q.commonError()
+	case q.Flag == isFailing && q.Failed < 1 && q.Settings.GetDeadLetterQueue() != "":
+		letters := q.Settings.GetDeadLetterQueue()
+		n.Text, n.Link = "In the last five minutes, jobs have died and moved to "+letters+".", link("/queue", "name", letters)
 	case q.Flag == isFailing:
 		n.Text, n.Link = count(q.Failed, "attempt")+" failed in the last minute.", q.FlagLink()
 	}

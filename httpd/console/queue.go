@@ -130,7 +130,7 @@ func (p *page) newQueue(info *fsmpb.QueueInfo) *queue {
 		q.Flag = isHung
 	case slices.ContainsFunc(p.Tasks, retries):
 		q.Flag = isRetrying
-	case q.FailingSinceMs != 0, q.Dead > 0 && q.samples(5).sum(died) > 0, q.Failed >= max(5, out):
+	case q.FailingSinceMs != 0, (q.Dead > 0 || q.Settings.GetDeadLetterQueue() != "") && q.samples(5).sum(died) > 0, q.Failed >= max(5, out):
 		q.Flag = isFailing
 	case q.HeldBack > 0:
 		q.Flag = isHeldBack

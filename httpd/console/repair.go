@@ -37,9 +37,16 @@ func editJob(a *action) error {
 	if isCeleryTask(m.Content.Body) {
 		input.Hint = `In this Celery task, "args" and "kwargs" are only for display. To change the arguments, edit "body".`
 	}
+	// A browser sends all line breaks in the same way.
+	old := m.Content.Body
+	usesCRLF := strings.Contains(old, "\r")
+	if usesCRLF && strings.ContainsAny(strings.ReplaceAll(old, "\r\n", ""), "\r\n") {
+		a.Button = ""
+		return invalid(`This form would change the line breaks of the body. Use "fastqueue return --body-file".`)
+	}
 	body := a.ask(input)
-	if strings.Count(m.Content.Body, "\n") == strings.Count(m.Content.Body, "\r\n") && strings.Contains(m.Content.Body, "\r\n") {
-		body = strings.ReplaceAll(strings.ReplaceAll(body, "\r\n", "\n"), "\n", "\r\n") // a form cannot tell the two apart
+	if usesCRLF {
+		body = strings.ReplaceAll(strings.ReplaceAll(body, "\r\n", "\n"), "\n", "\r\n")
 	}
 	request := object{"Action": "ReturnMessage", "MessageId": m.ID(), "MessageBody": body}
 	a.calls = []call{messageCall(m.Queue.Name, request, "return", m.Queue.Name, m.ID(), "--body", body)}

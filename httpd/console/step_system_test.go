@@ -52,7 +52,7 @@ func runWithSteps(b *browser) {
 	b.sees("Waits for 1 of 2 children.", "1 done and 1 open", `"label-a"`)
 	b.eval("$('.children .open a').click()")
 	b.sees("It is a child of job")
-	b.eval("$('.title p + p a').click()")
+	b.eval("$('.title p + p:not(.why) a').click()")
 	b.sees("Waits for 1 of 2 children.")
 	b.kill("stickers", 1, "no_paper")
 	b.sees("1 done and 1 failed", "dead: no_paper")

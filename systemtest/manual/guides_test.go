@@ -54,7 +54,7 @@ func TestGuides(t *testing.T) {
 
 	var blocks []commandBlock
 	var workers []snippet // they run until they are stopped
-	for _, page := range append(guides(t), "workers.md") {
+	for _, page := range append(guides(t), "workers.md", "on-call.md") {
 		for _, b := range commandBlocks(t, page) {
 			if strings.Contains(b.commands, "--follow") {
 				workers = append(workers, snippet{page: page, code: map[string]string{"sh": b.commands}, output: b.output})
