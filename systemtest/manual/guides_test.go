@@ -107,7 +107,7 @@ func typeCommands(r *harness.Reader, blocks []commandBlock) {
 		failed := blocks[len(printed)-1]
 		r.T.Fatalf("%s:\n%s\n%v\n%s", failed.page, failed.commands, err, harness.Tail(stderr.String(), 500))
 	}
-	id := regexp.MustCompile(`(?m)00000000-[0-9a-f-]{27}|^[0-9a-f]{12} +`) // each cluster has other IDs
+	id := regexp.MustCompile(`(?m)00000000-[0-9a-f-]{27}|^[0-9a-f]{12} +|job [0-9a-f]{12}`) // each cluster has other IDs
 	plain := func(text string) string {
 		return harness.Changing.ReplaceAllString(id.ReplaceAllString(strings.TrimSpace(text), "ID "), "?")
 	}
