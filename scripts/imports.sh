@@ -20,13 +20,14 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
       allowed["systemtest"] = "systemtest cmd client"
 
       # package below cmd/fastqueue -> the others there that it may import, besides cli
-      commands["cli"] = commands["admin"] = commands["node"] = commands["queue"] = commands["task"] = ""
+      commands["cli"] = commands["admin"] = commands["queue"] = commands["task"] = ""
       commands["bench"] = commands["manifest/files"] = commands["manifest/jsonescape"] = commands["relay"] = ""
       commands["manifest"] = "manifest/files manifest/jsonescape"
       commands["schedule"] = "job"
       commands["job"] = "queue task"
       commands["find"] = commands["worker"] = "job queue"
-      commands["dev"] = "node"
+      commands["node"] = "relay"
+      commands["dev"] = "node relay"
 
       # package below httpd/internal -> the others there that it may import
       parts["apierror"] = parts["cert"] = parts["quota"] = parts["streamtest"] = parts["traffic"] = ""

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -19,6 +20,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/transport"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/node"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/relay"
 )
 
 const (
@@ -49,6 +51,7 @@ type devCluster struct {
 	killed    [maxDevNodes + 1]atomic.Bool // on purpose, so the restart needs no message
 	started   chan error                   // error of a node that ended before all were ready
 	ready     atomic.Bool
+	relay     relay.Embedded
 }
 
 func NewCommand() *cobra.Command {
@@ -66,7 +69,8 @@ its API key and password are saved in your configuration directory, such as ~/.c
   fastqueue dev --demo                   # with a small shop to look at in the console
   fastqueue dev --chaos                  # see that killed leaders lose no job
   fastqueue dev --standby                # with a standby, as for a second site
-  fastqueue dev --data-dir ./dev-data    # keep the data`,
+  fastqueue dev --data-dir ./dev-data    # keep the data
+  fastqueue dev --postgres postgres://shop@127.0.0.1/shop   # with a relay for the outbox`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return d.run(c.Context()) },
 	}
@@ -78,6 +82,7 @@ its API key and password are saved in your configuration directory, such as ~/.c
 	c.Flags().BoolVar(&d.demo, "demo", false, "run a small shop with producers, workers and jobs that fail")
 	c.Flags().BoolVar(&d.chaos, "chaos", false, "run jobs, kill the leader every few seconds, and count the lost jobs")
 	c.Flags().DurationVar(&d.duration, "duration", time.Minute, "how long --chaos runs")
+	d.relay.AddFlags(c.Flags(), "URL of a PostgreSQL database whose outbox is relayed to this cluster, including stops and cancels")
 	cli.AddChoice(c.Flags(), &d.logLevel, "log-level", "error", "log level of the nodes", node.LogLevels()...)
 	return c
 }
@@ -120,6 +125,13 @@ func (d *devCluster) run(ctx context.Context) (err error) {
 	if err := d.greet(ctx); err != nil {
 		return err
 	}
+	if d.relay.IsWanted() {
+		api, err := d.connect()
+		if err != nil {
+			return err
+		}
+		defer d.relay.Start(api, hclog.New(&hclog.LoggerOptions{Name: "relay", Output: os.Stderr}))()
+	}
 	if d.demo {
 		return cli.UnlessStopped(ctx, d.runDemo(ctx))
 	}
@@ -134,6 +146,12 @@ func (d *devCluster) check() error {
 	}
 	if d.chaos && (d.demo || d.dataDir != "" || d.duration <= chaosKillPause) {
 		return fmt.Errorf("--chaos needs a cluster of its own: use it without --demo and --data-dir, and with a --duration above %s", chaosKillPause)
+	}
+	if d.chaos && d.relay.IsWanted() {
+		return errors.New("--chaos needs a cluster of its own: use it without --postgres")
+	}
+	if err := d.relay.Check(); err != nil {
+		return err
 	}
 	if _, err := node.ParseDiskReserve(d.reserve); err != nil {
 		return fmt.Errorf("--disk-reserve: %w", err)

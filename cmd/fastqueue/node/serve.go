@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,13 +10,16 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/cluster/transport"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/relay"
 )
 
 func NewServeCommand() *cobra.Command {
 	var o Options
+	var outbox relay.Embedded
 	c := &cobra.Command{
 		Use:   "serve",
 		Short: "Run a node",
@@ -37,23 +41,53 @@ Use --plain-http only if a load balancer or a service mesh encrypts.`,
   FASTQUEUE_JOIN_TOKEN=... fastqueue serve --peers n1:9081,n2:9081,n3:9081 --tls-cert tls.pem --tls-key tls.key \
       --http-addr 0.0.0.0:9080 --advertise-http n1:9080 --cluster-addr 0.0.0.0:9081 --advertise-cluster n1:9081`,
 		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error { return serve(c.Context(), o) },
+		RunE: func(c *cobra.Command, _ []string) error { return serve(c.Context(), o, &outbox) },
 	}
 	o.AddFlags(c.Flags())
+	outbox.AddFlags(c.Flags(), "URL of a PostgreSQL database whose outbox this node relays; only for tests, with --test-clock")
 	return c
 }
 
-func serve(ctx context.Context, o Options) error {
+func serve(ctx context.Context, o Options, outbox *relay.Embedded) error {
 	cli.IgnoreHangup()
-	if err := o.Complete(); err != nil {
+	if err := cmp.Or(o.Complete(), outbox.Check()); err != nil {
 		return cli.Usage(err)
+	}
+	if outbox.IsWanted() && !o.testClock {
+		return cli.Usage(errors.New(`--postgres is only for a test node with --test-clock: run "fastqueue relay" beside a cluster`))
 	}
 	o.joinToken = cli.SecretOfVariable(cli.JoinTokenVariable)
 	d, err := Open(ctx, o)
 	if err != nil {
 		return cli.UnlessStopped(ctx, err)
 	}
-	return d.serve(ctx, d.Start, d.greet)
+	if !outbox.IsWanted() {
+		return d.serve(ctx, d.Start, d.greet)
+	}
+	stopRelay := func() {}
+	defer func() { stopRelay() }()
+	return d.serve(ctx, func(ctx context.Context) error {
+		if err := d.Start(ctx); err != nil {
+			return err
+		}
+		api, err := d.connectAsAdmin()
+		if err == nil {
+			stopRelay = outbox.Start(api, d.log.Named("relay"))
+		}
+		return err
+	}, d.greet)
+}
+
+// connectAsAdmin returns a client of this node, with the password that the node was started with.
+func (d *Daemon) connectAsAdmin() (*client.Client, error) {
+	password := cli.SecretOfVariable(cli.AdminVariable)
+	if password == "" {
+		var err error
+		if password, err = cli.SecretOf("--postgres", filepath.Join(d.options.dataDir, cli.AdminPasswordFile)); err != nil {
+			return nil, err
+		}
+	}
+	return client.New(client.Config{URLs: []string{"http://" + cli.Dialable(d.options.httpAddr)}, Username: cli.AdminName, Password: password})
 }
 
 // Start starts a member again, or creates or joins a cluster with a new one.

@@ -27,6 +27,11 @@ type batch struct {
 	rejection string          // why the queue can take no plain row; empty if it can
 	notReady  error           // why the rows of job types must wait
 	held      map[string]bool // groups of a FIFO queue whose later rows must wait
+
+	// For actions
+	jobs         Jobs
+	mayCancel    bool
+	earlierSends func(ctx context.Context, keys []string, beforeSeq int64) ([]earlierSend, error)
 }
 
 // queueName matches the names that a queue can have. Others could change the path of a request.
@@ -67,8 +72,9 @@ func (b *batch) inOrder() bool { return b.queue.FIFO }
 
 // send returns the temporary error that has left rows without a result.
 func (b *batch) send(ctx context.Context, rows []*row) (waiting error) {
-	var valid []*row
-	last := map[string]bool{} // groups that get no more rows in this batch
+	var valid, actions []*row
+	last := map[string]bool{}      // groups that get no more rows in this batch
+	hasAction := map[string]bool{} // likewise for keys
 	for _, r := range rows {
 		switch err := r.parse(); {
 		case b.rejection != "" && (r.options == nil || b.queue.Name == "" && b.notReady == nil):
@@ -78,6 +84,12 @@ func (b *batch) send(ctx context.Context, rows []*row) (waiting error) {
 			r.reject(err.Error())
 		case b.notReady != nil:
 			waiting = b.notReady
+		case hasAction[r.message.Key]:
+			if b.inOrder() && r.group != "" {
+				last[r.group] = true
+			}
+		case r.isAction():
+			actions, hasAction[r.message.Key] = append(actions, r), true
 		default:
 			valid = append(valid, r)
 		}
@@ -85,13 +97,19 @@ func (b *batch) send(ctx context.Context, rows []*row) (waiting error) {
 			last[r.group] = true
 		}
 	}
+	if len(actions) > 0 {
+		if err := b.order(ctx, actions, rows); err != nil {
+			return err
+		}
+		waiting = b.actAll(ctx, actions)
+	}
 	if err := b.awaitSubscribers(ctx, valid); err != nil {
 		return err
 	}
 	if slices.ContainsFunc(valid, b.goesAlone) {
-		return b.requestEach(ctx, valid)
+		return cmp.Or(b.requestEach(ctx, valid), waiting)
 	}
-	return cmp.Or(waiting, b.request(ctx, valid))
+	return cmp.Or(b.request(ctx, valid), waiting)
 }
 
 // request sends rows in one request. One invalid message makes a node reject all of them, so it then tries each half.

@@ -27,6 +27,7 @@ type relayOptions struct {
 	logFormat            string
 	once, printSchema    bool
 	acceptRowSecurity    bool
+	allowCancel          bool
 }
 
 // hiddenURL is the value of a flag that can contain a password, so "config show" and errors must not print it.
@@ -47,6 +48,8 @@ changes its data. So the job exists only if that transaction has committed, and 
 
 The relay deletes a row when the cluster has confirmed its job. The ID of the row is the deduplication key. So a row becomes
 exactly one job if an interrupted relay is back within the deduplication window of the queue. Several relays can share a table.
+
+A row can also signal the job with a key, and with --allow-cancel stop or cancel it. The rows of a key take effect in their order.
 
 A row that can never be sent stays in the table, with the reason in its column "error". Set that to NULL to retry the row. In a
 FIFO queue, a rejected row holds up its group. If a queue is full, or the cluster or the database is down, the relay waits.
@@ -79,11 +82,12 @@ func NewCommand() *cobra.Command {
 	o.Connection.AddFlags(f)
 	f.Var(&o.postgres, "postgres", "URL of the database, such as postgres://USER@HOST:5432/DATABASE; the PG variables supply what it lacks")
 	f.StringVar(&o.postgresPasswordFile, "postgres-password-file", "", "file with the password of the database; it is read for each connection")
-	f.StringVar(&o.table, "table", "fastqueue_outbox", "name of the outbox table, TABLE or SCHEMA.TABLE; case-sensitive")
+	f.StringVar(&o.table, "table", defaultTable, "name of the outbox table, TABLE or SCHEMA.TABLE; case-sensitive")
 	f.StringVar(&o.metricsAddr, "metrics-addr", "", "address at which to serve /metrics without credentials, such as 127.0.0.1:9090 (default: none)")
 	cli.AddChoice(f, &o.logFormat, "log-format", "text", "log format: text or json", "text", "json")
 	f.BoolVar(&o.once, "once", false, "stop when no more rows can be sent, and fail if some are left")
 	f.BoolVar(&o.acceptRowSecurity, "accept-row-security", false, "report no problem if row-level security hides rows, as for a relay that serves one tenant")
+	f.BoolVar(&o.allowCancel, "allow-cancel", false, "also carry out the rows that stop or cancel a job; whoever can insert rows can then cause rollbacks")
 	f.BoolVar(&o.printSchema, "print-schema", false, "print the SQL that creates the table, and do nothing else")
 	return c
 }
@@ -110,7 +114,10 @@ func (o *relayOptions) run(c *cobra.Command) error {
 	if err := checkRelayLogin(c.Context(), api, log); err != nil {
 		return err
 	}
-	r := New(Options{Database: database, Table: table, Cluster: api, Log: log, Once: o.once, AcceptRowSecurity: o.acceptRowSecurity})
+	r := New(Options{
+		Database: database, Table: table, Cluster: api, Jobs: api, Log: log,
+		Once: o.once, AcceptRowSecurity: o.acceptRowSecurity, AllowCancel: o.allowCancel,
+	})
 	if o.metricsAddr != "" {
 		server, err := serveRelayMetrics(o.metricsAddr, r.Metrics())
 		if err != nil {

@@ -13,5 +13,6 @@
 //
 // relay.go has the loop, batch.go decides the results, table.go has all SQL, and report.go has the log and the metrics.
 // options.go has the rows of job types, which can have keys of their own, and sends them concurrently.
-// Otherwise one goroutine owns the connection and all state. Only the metrics are read by others.
+// action.go has the rows that signal, stop or cancel a job. embedded.go runs a relay inside "fastqueue dev" and test nodes.
+// Apart from the concurrent requests, one goroutine owns the connection and all state. Only the metrics are read by others.
 package relay

@@ -20,6 +20,7 @@ const (
 	// valid attribute, so a relay of version 0.5 rejects the row instead of ignoring the options.
 	optionsName = "fastqueue.options"
 	keySQL      = `(to_jsonb(attributes) #>> '{` + optionsName + `,MessageDeduplicationId}')`
+	actionSQL   = `(to_jsonb(attributes) #>> '{` + optionsName + `,Action}')`
 
 	maxRequests   = 32  // at a time
 	defaultWindow = 300 // seconds; with a shorter one, the ID of a row is too weak as its key
@@ -30,12 +31,14 @@ type sendOptions struct {
 	IfExists    client.IfExists
 	ReadyAt     time.Time
 	KeepSeconds *uint32
+
+	actionOptions `json:",inline"`
 }
 
 func (r *row) parseOptions(text []byte) error {
 	if err := json.Unmarshal(text, &r.options, json.RejectUnknownMembers(true)); err != nil {
-		return fmt.Errorf("invalid: %s takes MessageDeduplicationId, IfExists, ReadyAt and KeepSeconds: %w",
-			optionsName, err)
+		return fmt.Errorf("invalid: %s takes MessageDeduplicationId, IfExists, ReadyAt and KeepSeconds, "+
+			"or Action with Name, MessageGroupId and BeforeCommit: %w", optionsName, err)
 	}
 	o, m := r.options, &r.message
 	m.Key, m.IfExists, m.ReadyAt = cmp.Or(o.Key, r.id), o.IfExists, o.ReadyAt

@@ -45,6 +45,10 @@ type Options struct {
 
 	// AcceptRowSecurity says that the rows which a policy hides belong to other relays.
 	AcceptRowSecurity bool
+
+	Jobs        Jobs // carries out actions; nil: the relay rejects them
+	AllowCancel bool // rows may stop and cancel jobs, which can cause refunds
+	AwaitSetup  bool // a missing database or table does not end the relay, because a migration may create it later
 }
 
 // Relay sends the rows of a table.
@@ -85,7 +89,7 @@ func (r *Relay) Run(ctx context.Context) error {
 		progress, err := r.round(ctx)
 		switch {
 		case ctx.Err() != nil:
-		case err != nil && (r.Once || !r.started && isSetupError(err)):
+		case err != nil && (r.Once || !r.started && !r.AwaitSetup && isSetupError(err)):
 			return fmt.Errorf("PostgreSQL: %w", withAdvice(err))
 		case err != nil:
 			r.report.databaseFailed(withAdvice(err))
@@ -248,6 +252,10 @@ func (r *Relay) visit(stop context.Context, q *queue) (finished int, err error) 
 		sending, cancel := outlasting(stop, stopTimeout, sendTimeout)
 		defer cancel()
 		q.doubt = cmp.Or(q.doubt, time.Now())
+		b.jobs, b.mayCancel = r.Jobs, r.AllowCancel
+		b.earlierSends = func(ctx context.Context, keys []string, beforeSeq int64) ([]earlierSend, error) {
+			return t.earlierSends(ctx, q.name, keys, beforeSeq)
+		}
 		temporary = b.send(sending, rows)
 		return t.settle(ctx, rows)
 	})

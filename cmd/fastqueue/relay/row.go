@@ -20,6 +20,7 @@ const maxRejectionBytes = 1000
 // row is a locked row of the table.
 type row struct {
 	id           string
+	seq          int64
 	size         int64 // of body and attributes, which are left out above maxRowBytes
 	body         string
 	attributes   []byte // JSON, or nil
@@ -32,6 +33,10 @@ type row struct {
 	blocksKey bool         // it waits for a reason that other keys may not have
 	confirmed bool
 	rejection string
+
+	// Of an action
+	mustWait     bool   // for an earlier row of its key
+	unsentBefore string // ID of an earlier row of its key that needs an operator; empty: none
 }
 
 func (r *row) reject(reason string) {
@@ -56,6 +61,9 @@ func (r *row) parse() (err error) {
 	}
 	if r.attributes != nil {
 		r.message.Attributes, err = r.parseAttributes(r.attributes)
+	}
+	if err == nil && r.options != nil {
+		return r.checkAction()
 	}
 	return err
 }

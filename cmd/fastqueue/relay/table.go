@@ -193,7 +193,7 @@ func (t transaction) lock(ctx context.Context, queue string, inOrder bool, held 
       SELECT FROM {table} r WHERE r.error IS NOT NULL AND r.queue = o.queue AND r.message_group = o.message_group AND r.seq < o.seq)`, "NOWAIT"
 	}
 	rows, _ := t.tx.Query(ctx, t.sql(`
-SELECT id::text, size, CASE WHEN size <= $3 THEN body ELSE '' END, CASE WHEN size <= $3 THEN attributes::text END,
+SELECT id::text, seq, size, CASE WHEN size <= $3 THEN body ELSE '' END, CASE WHEN size <= $3 THEN attributes::text END,
   coalesce(message_group, ''), coalesce(priority, 0), delay_seconds
 FROM (
   SELECT *, sum(size) OVER (ORDER BY seq ROWS UNBOUNDED PRECEDING) AS total FROM (
@@ -204,7 +204,22 @@ FROM (
 WHERE total <= $4 OR total = size ORDER BY seq`), queue, limit, maxRowBytes, fsm.MaxMessageBytes)
 	return pgx.CollectRows(rows, func(from pgx.CollectableRow) (*row, error) {
 		var r row
-		return &r, from.Scan(&r.id, &r.size, &r.body, &r.attributes, &r.group, &r.priority, &r.delaySeconds)
+		return &r, from.Scan(&r.id, &r.seq, &r.size, &r.body, &r.attributes, &r.group, &r.priority, &r.delaySeconds)
+	})
+}
+
+// earlierSends returns the rows of a queue before a position that would send a job with one of the keys. It also
+// finds rejected rows, and those that another relay has locked. Each half of the union uses one of the two indexes.
+func (t transaction) earlierSends(ctx context.Context, queue string, keys []string, beforeSeq int64) ([]earlierSend, error) {
+	rows, _ := t.tx.Query(ctx, t.sql(`
+SELECT id::text, coalesce(`+keySQL+`, id::text), seq, error IS NOT NULL FROM (
+  SELECT id, seq, attributes, error FROM {table} WHERE error IS NULL AND queue = $1 AND seq < $2
+  UNION ALL
+  SELECT id, seq, attributes, error FROM {table} WHERE error IS NOT NULL AND queue = $1 AND seq < $2) earlier
+WHERE coalesce(`+keySQL+`, id::text) = ANY ($3) AND `+actionSQL+` IS NULL`), queue, beforeSeq, keys)
+	return pgx.CollectRows(rows, func(from pgx.CollectableRow) (e earlierSend, err error) {
+		err = from.Scan(&e.id, &e.key, &e.seq, &e.isRejected)
+		return e, err
 	})
 }
 

@@ -1,0 +1,120 @@
+//go:build system
+
+package relay
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/fastqueue/fastqueue/client"
+)
+
+const (
+	signalOf = `"Action": "signal", "Name": "approval"`
+	stopOf   = `"Action": "stop"`
+	cancelOf = `"Action": "cancel"`
+
+	exitRowsLeft = 7
+)
+
+func (o *outbox) act(queue, key, action, body string) {
+	o.Exec(fmt.Sprintf(`INSERT INTO fastqueue_outbox (queue, body, attributes)
+		VALUES ('%s', '%s', $${"fastqueue.options": {"MessageDeduplicationId": %q, %s}}$$)`, queue, body, key, action))
+}
+
+// signals returns the values of a job's signals.
+func signals(job client.Peeked) (values []string) {
+	for _, e := range job.Steps {
+		if e.Kind == client.KindSignal {
+			values = append(values, e.Value)
+		}
+	}
+	return values
+}
+
+func (o *outbox) rejected(want string) {
+	o.t.Helper()
+	o.Await(`SELECT coalesce(string_agg(body || ' ' || split_part(error, ':', 1), ', ' ORDER BY seq), '') FROM fastqueue_outbox`, want)
+}
+
+func TestSystemRelayActions(t *testing.T) {
+	t.Parallel()
+	o := startOutbox(t, 1)
+	o.queue("jobs", client.QueueSettings{})
+	o.act("jobs", "approved", signalOf, "early")
+	o.insert("jobs", "approved", "ignore", "approved")
+	o.act("jobs", "approved", signalOf, "1")
+	o.act("jobs", "approved", signalOf, "2")
+	for _, action := range []string{stopOf, cancelOf} {
+		o.act("jobs", action, action, "no job")
+		o.insert("jobs", action, "ignore", "withdrawn")
+		o.act("jobs", action, action, "")
+		o.insert("jobs", action, "ignore", "corrected")
+	}
+	o.act("jobs", "approved", `"Action": "purge"`, "unknown")
+	o.act("jobs", "approved", cancelOf+`, "Force": true`, "forced")
+	o.ends(exitRowsLeft, "3 are rejected", "--once", "--allow-cancel")
+	o.rejected("early message_not_found, unknown invalid, forced invalid")
+	if got := signals(o.job("jobs", "approved")); !slices.Equal(got, []string{"1", "2"}) {
+		t.Errorf("the job has the signals %q", got)
+	}
+	o.Exec("DELETE FROM fastqueue_outbox")
+
+	o.act("jobs", "approved", cancelOf, "unasked")
+	o.ends(exitRowsLeft, "--allow-cancel", "--once")
+	o.rejected("unasked forbidden")
+	got := o.take("jobs")
+	if slices.Sort(got); !slices.Equal(got, []string{"approved", "corrected", "corrected"}) {
+		t.Errorf("the queue has %q", got)
+	}
+}
+
+// An operator who retries a rejected send must not start a job that a later row has cancelled.
+func TestSystemRelayCancelAfterARejectedSend(t *testing.T) {
+	t.Parallel()
+	o := startOutbox(t, 1)
+	o.queue("lines", client.QueueSettings{FIFO: true})
+	send := func(key, priority string) {
+		o.Exec(fmt.Sprintf(`INSERT INTO fastqueue_outbox (queue, body, message_group, priority, attributes)
+			VALUES ('lines', '%s', 'g', %s, '{"fastqueue.options": {"MessageDeduplicationId": "%[1]s"}}')`, key, priority))
+	}
+	o.act("lines", "missing", signalOf, "lost")
+	send("first", "NULL")
+	send("invalid", "1")
+	send("held", "NULL")
+	o.act("lines", "invalid", cancelOf, "a")
+	o.act("lines", "held", cancelOf, "b")
+	o.ends(exitRowsLeft, "4 are rejected", "--once", "--allow-cancel")
+	o.Exec("DELETE FROM fastqueue_outbox WHERE body = 'lost'")
+	o.Exec("UPDATE fastqueue_outbox SET error = NULL, priority = NULL")
+	o.ends(0, "sent_rows=4", "--once", "--allow-cancel")
+	o.has("lines", "first")
+}
+
+// The relay is killed between an action and its delete, while the next rows of the key are in the table.
+func TestSystemRelayRepeatsAnActionWithoutHarm(t *testing.T) {
+	t.Parallel()
+	o := startOutbox(t, 1)
+	o.queue("jobs", client.QueueSettings{})
+	for key, action := range map[string]string{"signalled": signalOf, "stopped": stopOf, "cancelled": cancelOf} {
+		o.insert("jobs", key, "ignore", "old")
+		o.ends(0, "sent_rows=1", "--once")
+		release := o.blockDeletes()
+		o.act("jobs", key, action, "blocked")
+		o.insert("jobs", key, "ignore", "new")
+		relay := o.relay("--allow-cancel")
+		o.awaitBlocked()
+		must(t, relay.Kill())
+		release()
+		o.Await("SELECT count(*) FROM pg_stat_activity WHERE application_name = 'fastqueue relay'", "0")
+		o.ends(0, "sent_rows=2", "--once", "--allow-cancel")
+		want := "new[]"
+		if action == signalOf {
+			want = "old[blocked]"
+		}
+		if job := o.job("jobs", key); fmt.Sprintf("%s%v", job.Body, signals(job)) != want {
+			t.Errorf("%s: the job is %+v, want %s", key, job, want)
+		}
+	}
+}
