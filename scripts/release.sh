@@ -67,7 +67,7 @@ build_archive() {
   install -D --mode=755 "$out/$name" "$work/$name/fastqueue"
   install --mode=644 "$out/LICENSES.txt" "$work/$name"
   scripts/copy_manual.sh "$work/$name"
-  [[ $name != *-linux-a??64 ]] || install -D --mode=644 --target-directory="$work/$name/deploy" deploy/fastqueue.{service,env.example}
+  [[ $name != *-linux-a??64 ]] || install -D --mode=644 --target-directory="$work/$name/deploy" deploy/fastqueue{.service,-relay.service,.env.example}
   tar --create --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner --directory="$work" "$name" |
     gzip --no-name >"$out/$name.tar.gz"
 }

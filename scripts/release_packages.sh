@@ -18,7 +18,9 @@ scripts/copy_manual.sh "$files/share"
 install --mode=644 deploy/fastqueue.env.example "$files/share"
 find "$files/share" -exec touch --date="@${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}" {} +
 # A package must not write to /usr/local.
-sed 's|/usr/local/bin/|/usr/bin/|' deploy/fastqueue.service >"$files/fastqueue.service"
+for unit in fastqueue fastqueue-relay; do
+  sed 's|/usr/local/bin/|/usr/bin/|' "deploy/$unit.service" >"$files/$unit.service"
+done
 
 cd "$files"
 for format in deb rpm; do

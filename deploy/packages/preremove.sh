@@ -3,7 +3,7 @@
 set -e
 case $1 in
   remove | 0)
-    if [ -d /run/systemd/system ]; then systemctl stop fastqueue.service; fi
-    if command -v systemctl >/dev/null; then systemctl --no-reload disable fastqueue.service || true; fi
+    if [ -d /run/systemd/system ]; then systemctl stop fastqueue.service fastqueue-relay.service; fi
+    if command -v systemctl >/dev/null; then systemctl --no-reload disable fastqueue.service fastqueue-relay.service || true; fi
     ;;
 esac

@@ -15,12 +15,18 @@ import (
 
 func TestSystemUnitIsValid(t *testing.T) {
 	t.Parallel()
-	text := fixture.RepositoryFile(t, "deploy/fastqueue.service")
+	for _, name := range []string{"fastqueue.service", "fastqueue-relay.service"} {
+		t.Run(name, func(t *testing.T) { checkUnit(t, name) })
+	}
+}
+
+func checkUnit(t *testing.T, name string) {
+	text := fixture.RepositoryFile(t, "deploy/"+name)
 	installed := strings.ReplaceAll(text, "/usr/local/bin/fastqueue", harness.Program(t))
 	if installed == text {
 		t.Fatal("the unit does not start /usr/local/bin/fastqueue")
 	}
-	path := filepath.Join(t.TempDir(), "fastqueue.service")
+	path := filepath.Join(t.TempDir(), name)
 	if err := os.WriteFile(path, []byte(installed), 0o600); err != nil {
 		t.Fatal(err)
 	}

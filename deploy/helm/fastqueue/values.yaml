@@ -127,8 +127,17 @@ apply:
   prune: false
   # A Secret with the variables that config names, such as API keys and client secrets.
   existingSecret: ""
-  # An address that the certificate is valid for. Default: https://NAME:9080.
+  # An address that the certificate is valid for, which the relay also uses. Default: https://NAME:9080.
   url: ""
+
+# A Deployment of "fastqueue relay", for an outbox table in PostgreSQL.
+relay:
+  # A Secret with the variables FASTQUEUE_POSTGRES and FASTQUEUE_API_KEY. Without it, there is no relay.
+  existingSecret: ""
+  replicas: 2
+  table: fastqueue_outbox
+  # Lets rows stop and cancel jobs.
+  allowCancel: false
 
 # An upgrade stops no pod: files/kubernetes_update.sh replaces them one at a time.
 update:

@@ -35,3 +35,4 @@ podLabels: {team: shop}
 nodeSelector: {pool: queues}
 tolerations:
   - {key: queues, operator: Exists}
+relay: {existingSecret: outbox, allowCancel: true}

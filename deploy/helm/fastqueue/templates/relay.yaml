@@ -1,0 +1,69 @@
+{{- /* "helm upgrade --reuse-values" from version 0.6 has only the values of the relay that the command sets. */}}
+{{- $relay := .Values.relay | default dict }}
+{{- if and $relay.existingSecret (not (include "fastqueue.isStandby" .)) }}
+{{- $name := include "fastqueue.name" . }}
+{{- $authority := and .Values.tls.enabled .Values.tls.caKey }}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ $name }}-relay
+  labels:
+    {{- include "fastqueue.labels" . | nindent 4 }}
+spec:
+  replicas: {{ hasKey $relay "replicas" | ternary $relay.replicas 2 }}
+  # The label of the nodes would make their Service send requests to these pods.
+  selector:
+    matchLabels: {app: {{ $name }}-relay}
+  template:
+    metadata:
+      labels: {app: {{ $name }}-relay}
+    spec:
+      automountServiceAccountToken: false
+      {{- include "fastqueue.pod" . | nindent 6 }}
+      containers:
+        - name: relay
+          image: {{ include "fastqueue.image" . }}
+          args:
+            - relay
+            - {{ print "--url=" (.Values.apply.url | default (printf "%s://%s:9080" (include "fastqueue.scheme" .) $name)) | quote }}
+            - {{ print "--table=" ($relay.table | default "fastqueue_outbox") | quote }}
+            - --metrics-addr=:9090
+            {{- if $relay.allowCancel }}
+            - --allow-cancel
+            {{- end }}
+            {{- if $authority }}
+            - --ca-file=/tls/ca.crt
+            {{- end }}
+          envFrom:
+            - secretRef: {name: {{ quote $relay.existingSecret }}}
+          ports:
+            - {name: metrics, containerPort: 9090}
+          {{- include "fastqueue.containerSecurity" . | nindent 10 }}
+          {{- include "fastqueue.jobResources" . | nindent 10 }}
+          {{- if $authority }}
+          volumeMounts:
+            - {name: tls, mountPath: /tls, readOnly: true}
+      volumes:
+        - name: tls
+          secret:
+            secretName: {{ include "fastqueue.tlsSecret" . }}
+            items: [{key: {{ quote .Values.tls.caKey }}, path: ca.crt}]
+          {{- end }}
+{{- $monitor := .Values.metrics.serviceMonitor }}
+{{- if $monitor.enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: {{ $name }}-relay
+  labels: {{ merge (dict) $monitor.labels (include "fastqueue.labels" . | fromYaml) | toJson }}
+spec:
+  selector:
+    matchLabels: {app: {{ $name }}-relay}
+  podMetricsEndpoints:
+    - port: metrics
+      interval: {{ $monitor.interval }}
+      relabelings:
+        - {action: replace, targetLabel: job, replacement: fastqueue-relay}
+{{- end }}
+{{- end }}
