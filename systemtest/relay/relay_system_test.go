@@ -114,7 +114,7 @@ func TestSystemRelayPage(t *testing.T) {
 	last := len(p.Blocks) - 1
 	service := p.Blocks[last].Text
 	p.Blocks = p.Blocks[:last]
-	p.RunAll(3)
+	p.RunAll(4)
 
 	// The last block runs until it is stopped.
 	address := fixture.FreeAddress(t)
