@@ -155,7 +155,7 @@ func (m *model) returnByID(by *modelCaller, q *modelQueue, x *modelMessage, r *f
 	} else if holder != x.number && (to != q || q.successorOf(x) == nil) {
 		return nil, CodeKeyTaken
 	}
-	x.content = content
+	x.content, x.edited = content, x.edited || r.Body != nil
 	m.note("a job is retried while another one awaits its key", x.place == "dead" && !died && q.successorOf(x) != nil)
 	if m.level >= 4 && x.hasDied() && x.wait == nil && !died {
 		m.retry(q, to, x, r)

@@ -127,6 +127,9 @@ func (m *model) wantPeek(t *rapid.T, f *FSM) {
 		for _, p := range page.GetMessages() {
 			got = append(got, p.Number)
 			x := cmp.Or(q.find(p.Number), q.findFinished(p.Number))
+			if x.edited && string(p.Message.Content) != string(x.content) {
+				t.Fatalf("job %d has the content %.100q after its edit, the model has %.100q", p.Number, p.Message.Content, x.content)
+			}
 			if p.WaitsFor != x.waitsFor || p.ReplacedBy != x.replacedBy || p.UntilMs != cmp.Or(x.dueMS, x.atMS) && x.place != "dead" && !x.isEndless() ||
 				!proto.Equal(p.Waiting, x.waiting()) || int(p.StepCount) != len(x.entries) || !proto.Equal(p.Rollback, x.shownRollback()) ||
 				x.isEndless() && p.UntilMs != x.deadlineMS() || !proto.Equal(p.Stop, x.shownStop()) || p.Restarts != x.restarts ||

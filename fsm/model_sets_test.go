@@ -349,7 +349,7 @@ func (m *model) wantSets(t *rapid.T, f *FSM) {
 			t.Fatalf("the set is %v, and its members are %v", got, want.counts())
 		}
 		for _, q := range m.queues {
-			if x := q.job(want.Message); x != nil && x.restarts > 0 { // wantState compares its new body
+			if x := q.job(want.Message); x != nil && (x.restarts > 0 || x.edited) { // wantState and wantPeek compare its new body
 				continue
 			}
 			if sent := v.Message(q.id, want.Message); sent != nil && !proto.Equal(decoded(t, sent.Content, &fsmpb.Content{}), want.content()) {

@@ -144,6 +144,7 @@ type modelMessage struct {
 	keepsKey bool             // while it is dead
 	reserves modelReservation // of a compensation
 
+	edited    bool    // an operator has replaced its body
 	once      bool    // it was sent with this value of IfExists
 	sentKeepS *uint32 // keepS before any move
 

@@ -33,16 +33,18 @@ func startEmbedded(t *testing.T, db *harness.Postgres, command string, flags ...
 	p := harness.StartProcess(t, command, harness.Program(t), env, append([]string{command}, flags...))
 	api, err := client.New(client.Config{URLs: []string{"http://127.0.0.1:" + port}, Username: "admin", Password: embeddedPassword})
 	must(t, err)
-	t.Cleanup(func() {
-		api.Close()
-		p.MustSignal(syscall.SIGINT) // dev then removes its directory
-		p.MustWait()
-	})
+	t.Cleanup(func() { api.Close() })
 	harness.Eventually(t, "the node is ready", func() error {
 		_, err := api.CreateQueue(t.Context(), "jobs", client.QueueSettings{})
 		return err
 	})
 	return &outbox{Postgres: db, t: t, api: api}, p
+}
+
+// interrupt lets dev stop its node and remove its directory.
+func interrupt(p *harness.Process) {
+	p.MustSignal(syscall.SIGINT)
+	p.MustWait()
 }
 
 func TestSystemRelayInsideDevAndTestNodes(t *testing.T) {
@@ -52,6 +54,7 @@ func TestSystemRelayInsideDevAndTestNodes(t *testing.T) {
 		t.Run(command, func(t *testing.T) {
 			db.Exec("DROP TABLE IF EXISTS fastqueue_outbox")
 			o, p := startEmbedded(t, db, command, "--postgres="+db.URL())
+			defer interrupt(p)
 			p.Says("--print-schema") // it waits for the migration
 			db.CreateOutbox()
 			o.insert("jobs", "a", "ignore", "kept")
@@ -62,7 +65,8 @@ func TestSystemRelayInsideDevAndTestNodes(t *testing.T) {
 		})
 		db.Await(countRelays, "0")
 		t.Run(command+" without the flag", func(t *testing.T) {
-			o, _ := startEmbedded(t, db, command)
+			o, p := startEmbedded(t, db, command)
+			defer interrupt(p)
 			o.insert("jobs", "", "", "of production")
 			o.has("jobs")
 			o.Await("SELECT ("+countRelays+") || ' ' || ("+countRows+")", "0 1")
