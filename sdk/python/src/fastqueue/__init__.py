@@ -28,6 +28,7 @@ from ._errors import (
 from ._job import Failure, Job
 from ._log_context import add_job_fields, add_job_to_logs
 from ._message import Message, SendOptions
+from ._outbox_handle import AsyncOutboxHandle, OutboxHandle
 from ._queue_settings import QueueSettings, QueueUpdate
 from ._settings import ClientOptions
 from ._status import Compensates, FoundJob, JobStatus, Parent, SetCounts, SetStatus, StepEntry, StopRequest, Waiting
@@ -41,6 +42,7 @@ __all__ = [
     "AsyncClient",
     "AsyncJobHandle",
     "AsyncJobSet",
+    "AsyncOutboxHandle",
     "AsyncQueue",
     "AuthError",
     "BatchError",
@@ -64,6 +66,7 @@ __all__ = [
     "JobType",
     "Message",
     "NotFoundError",
+    "OutboxHandle",
     "Parent",
     "Queue",
     "QueueFullError",

@@ -6,10 +6,12 @@ from functools import update_wrapper
 from typing import TYPE_CHECKING, Any, Literal, Self, Unpack, overload
 
 from ._awaiting import WatchedSend, dropped_sends
+from ._databases._outbox import TABLE
 from ._message import Message, SendOptions
 from ._net._calls import Api
 from ._newest_last import newest_last
 from ._operations import In, JobCalls, Out, QueueCalls, Timeout
+from ._outbox_handle import AsyncOutboxHandle
 from ._queue_settings import QueueSettings, QueueUpdate
 from ._search import Members, find
 from ._sets import SetCalls
@@ -69,6 +71,13 @@ class AsyncJobHandle(JobCalls[Out]):
         With `before_commit`, a job whose commit has begun goes on, and this raises ConflictError with the code "stop_too_late".
         """
         return await self._queue._api.run_async(self._stop(reason, force, before_commit))
+
+    def via_outbox(self, using: object = None, table: str = TABLE) -> AsyncOutboxHandle:
+        """Signals, stops or cancels the job of this handle's key through the outbox `table`, only if your transaction commits.
+
+        `using` is a database alias of Django, by default "default", or an AsyncSession or AsyncConnection of SQLAlchemy.
+        """
+        return AsyncOutboxHandle(self, using, table)
 
 
 class AsyncJobSet(SetCalls):

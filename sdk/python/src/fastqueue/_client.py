@@ -3,9 +3,11 @@
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Literal, Self, Unpack, overload
 
+from ._databases._outbox import TABLE
 from ._message import Message, SendOptions
 from ._net._calls import Api
 from ._operations import In, JobCalls, Out, QueueCalls, Timeout
+from ._outbox_handle import OutboxHandle
 from ._queue_settings import QueueSettings, QueueUpdate
 from ._search import Members, find
 from ._sets import SetCalls
@@ -65,6 +67,13 @@ class JobHandle(JobCalls[Out]):
         With `before_commit`, a job whose commit has begun goes on, and this raises ConflictError with the code "stop_too_late".
         """
         return self._queue._api.run(self._stop(reason, force, before_commit))
+
+    def via_outbox(self, using: object = None, table: str = TABLE) -> OutboxHandle:
+        """Signals, stops or cancels the job of this handle's key through the outbox `table`, only if your transaction commits.
+
+        `using` is a database alias of Django, by default "default", or a Session or Connection of SQLAlchemy.
+        """
+        return OutboxHandle(self, using, table)
 
 
 class JobSet(SetCalls):

@@ -9,9 +9,15 @@ from .testing import Node, _redirected, bound
 
 
 @pytest.fixture(scope="session")
-def fastqueue_node() -> Iterator[Node]:
+def fastqueue_postgres() -> str | None:
+    """Override it to return the URL of your test database. The node then relays the rows of its outbox."""
+    return None
+
+
+@pytest.fixture(scope="session")
+def fastqueue_node(fastqueue_postgres: str | None) -> Iterator[Node]:
     """One real node for all tests."""
-    with Node() as node:
+    with Node(postgres=fastqueue_postgres) as node:
         yield node
 
 

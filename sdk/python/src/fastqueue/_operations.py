@@ -10,6 +10,7 @@ from urllib.parse import quote
 
 from . import _clock as time
 from . import _tracing
+from ._actions import cancel_fields, signal_fields, stop_fields
 from ._databases._transactions import atomic, check_send
 from ._edition import Edition
 from ._errors import (
@@ -34,7 +35,7 @@ from ._queue_settings import SETTING_LEVELS, QueueSettings, QueueUpdate
 from ._queue_setup import api_fields, check_topics, differences
 from ._status import JobStatus
 from ._temporary_queues import note_subscriber
-from ._values._codec import Codec, utf8_size
+from ._values._codec import Codec
 from ._values._schema import SavedAsId
 from ._warnings import log_node_warnings, mistake, warn_of_signal_options
 
@@ -73,7 +74,7 @@ class Sent(NamedTuple):
 
 
 class Recorder(Protocol):
-    """Takes the sends during testing.recording."""
+    """Takes the sends, signals, stops and cancels during testing.recording."""
 
     _api: Api
 
@@ -162,8 +163,8 @@ class QueueCalls(Generic[In, Out]):
     def _delete(self) -> Call[bool]:
         return deleted(self._api.request("DELETE", f"/v1/queues/{self.name}"), "queue_not_found")
 
-    def _check_transactions(self) -> None:
-        check_send(self.name)
+    def _check_transactions(self, action: str | None = None) -> None:
+        check_send(self.name, action)
 
     def _send(self, data: In, options: SendOptions) -> Call[Sent]:
         self._check_transactions()
@@ -421,18 +422,27 @@ class JobCalls(SavedAsId, Generic[Out]):
         result: Any = self._queue._results.decode(peeked["Result"]) if peeked.get("Result") else self._queue._results.missing()
         return result  # type: ignore[no-any-return]
 
+    def _begin_action(self, action: dict[str, Any]) -> bool:
+        """Warns of an open transaction, tells a recording, and returns whether there is a node to ask."""
+        self._queue._check_transactions(action["Action"])
+        recording = self._queue._recording
+        if recording is None:
+            return True
+        recording._add(self._queue, {**self._key, "MessageId": self.id, **action})
+        return self._queue._api is not recording._api
+
     def _signal(self, name: str, value: object, idempotency_key: str | None) -> Call[None]:
-        if not isinstance(name, str) or not 0 < utf8_size(name, "name") <= 128:
-            raise invalid(f"The name of a signal must be a str of 1 to 128 bytes, but is {name!r:.200}.")
+        action = signal_fields(name, value)
         if (key := idempotency_key) is not None and not (
             isinstance(key, str) and key.isprintable() and key == key.strip() and 0 < len(key.encode()) <= 128
         ):
             raise invalid(f"idempotency_key must be a printable str of 1 to 128 bytes without spaces at its ends, but is {key!r:.200}.")
         if not self.id and not self._key["MessageDeduplicationId"]:
             raise invalid(_NOT_STORED)
-        utf8_size(text := "" if value is None else Codec("value").encode(value), "value")
+        if not self._begin_action(action):
+            return
         try:
-            response = yield from self._signal_requests({"Action": "SignalMessage", "Name": name, "Value": text}, key)
+            response = yield from self._signal_requests({"Action": "SignalMessage", "Name": name, "Value": action["MessageBody"]}, key)
         except FastQueueError as error:
             if error.code == "message_not_found":
                 error.detail += " A signal needs a job that was sent, and has not finished."
@@ -471,8 +481,8 @@ class JobCalls(SavedAsId, Generic[Out]):
         yield from self._request("ReturnMessage", "once", **fields)
 
     def _stop(self, reason: str, force: bool, before_commit: bool) -> Call[bool]:
-        if not isinstance(reason, str) or utf8_size(reason, "reason") > 256:
-            raise invalid(f"The reason must be a str of at most 256 bytes, but is {reason!r:.300}.")
+        if not self._begin_action(stop_fields(reason, before_commit)):
+            return True
         fields = yield from self._level_5_fields(force=force)
         if before_commit:
             yield from require_level(self._queue._api, 6, "before_commit")
@@ -487,6 +497,8 @@ class JobCalls(SavedAsId, Generic[Out]):
             raise
 
     def _cancel(self, force: bool, keep_signals: bool) -> Call[bool]:
+        if not self._begin_action(cancel_fields()):
+            return True
         fields = yield from self._level_5_fields(force=force, keep_signals=keep_signals)
         return (yield from deleted(self._cancel_requests(fields), "message_not_found"))
 

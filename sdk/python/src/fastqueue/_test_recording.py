@@ -1,9 +1,11 @@
-"""Records sends instead of making them. The module testing exports it."""
+"""Records sends, signals, stops and cancels instead of making them. The module testing exports it."""
 
+import json
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, NoReturn
+from typing import Any, Literal, NoReturn
 from uuid import uuid4
 
 from ._databases._on_commit import PendingSend
@@ -18,7 +20,38 @@ from ._test_run import FollowUp
 
 class _NoNode(Api):
     def request(self, *args: Any, **options: Any) -> NoReturn:
-        raise invalid("testing.recording only records sends. For a node, use testing.bound or fastqueue_client.")
+        raise invalid(
+            "testing.recording only records sends, signals, stops and cancels. For a node, use testing.bound or fastqueue_client."
+        )
+
+
+@dataclass(frozen=True)
+class RecordedAction:
+    """A signal with its `name` and `value` as plain JSON, a stop with its `reason`, or a cancel.
+
+    `id` is set only if the handle has no `key`.
+    """
+
+    queue: str
+    key: str | None
+    action: Literal["signal", "stop", "cancel"]
+    name: str = ""
+    value: Any = None
+    reason: str = ""
+    id: str | None = None
+
+
+def _action_of(queue: str, fields: dict[str, Any]) -> RecordedAction:
+    key, action, body = fields["MessageDeduplicationId"], fields["Action"], fields["MessageBody"]
+    return RecordedAction(
+        queue,
+        key,
+        action,
+        name=fields.get("Name", ""),
+        value=json.loads(body) if action == "signal" and body else None,
+        reason=body if action == "stop" else "",
+        id=None if key else fields["MessageId"],
+    )
 
 
 class Recording(Sequence[FollowUp]):
@@ -27,6 +60,13 @@ class Recording(Sequence[FollowUp]):
     def __init__(self) -> None:
         self._api: Api = _NoNode(Settings("http://127.0.0.1", {"api_key": "none"}))
         self._sends: list[FollowUp] = []
+        self._actions: list[RecordedAction] = []
+
+    @property
+    def actions(self) -> list[RecordedAction]:
+        """The signals, stops and cancels so far. Those of via_outbox appear after the commit."""
+        self._committed()
+        return list(self._actions)
 
     def of(self, queue: QueueCalls[In, Any]) -> list[In]:
         """Returns the payloads that were sent to a job type, topic or queue."""
@@ -42,6 +82,9 @@ class Recording(Sequence[FollowUp]):
         return self._committed() == other
 
     def _add(self, queue: QueueCalls[Any, Any], fields: dict[str, Any]) -> Sent:
+        if "Action" in fields:
+            self._actions.append(_action_of(queue.name, fields))
+            return Sent("", False, None, None)
         options: Any = {name: fields[field] for name, field in _FIELDS.items() if field in fields}
         if "at" in options:
             options["at"] = datetime.fromisoformat(options["at"])
@@ -59,7 +102,10 @@ class Recording(Sequence[FollowUp]):
 
 @contextmanager
 def recording() -> Iterator[Recording]:
-    """Checks and records the sends of all threads during a `with` block, without a node or an outbox."""
+    """Checks and records the sends of all threads during a `with` block, without a node or an outbox.
+
+    It also records signals, stops and cancels. A direct one still reaches the node of a Client or of `bound`.
+    """
     before, sent = QueueCalls._recording, Recording()
     QueueCalls._recording = sent
     try:

@@ -33,7 +33,7 @@ from ._net._calls import Api
 from ._operations import In, Out, QueueCalls
 from ._settings import Settings
 from ._test_program import find_program
-from ._test_recording import Recording, recording
+from ._test_recording import RecordedAction, Recording, recording
 from ._test_run import FollowUp, Run, RunOptions, run, run_async, run_batch
 from ._test_steps import TIMED_OUT
 from ._threads import _run
@@ -43,6 +43,7 @@ __all__ = [
     "TIMED_OUT",
     "FollowUp",
     "Node",
+    "RecordedAction",
     "Recording",
     "Run",
     "RunOptions",
@@ -69,12 +70,25 @@ class Node:
 
     `program` is the path of the server. By default, it is fastqueue in the PATH, or else that of the package fastqueue-server.
     `flags` are added to "fastqueue serve", which ignores your configuration file and FASTQUEUE_ variables.
+    With `postgres`, the URL of your test database, the node also relays the rows of its outbox.
+    `outbox_table` is that table, by default fastqueue_outbox.
 
     `url` and `api_key` give all rights for queues. `env` has them as variables for other processes.
     """
 
-    def __init__(self, program: str | os.PathLike[str] = "fastqueue", *, flags: Sequence[str] = ()) -> None:
-        self._program, self._flags = find_program(program), flags
+    def __init__(
+        self,
+        program: str | os.PathLike[str] = "fastqueue",
+        *,
+        flags: Sequence[str] = (),
+        postgres: str | None = None,
+        outbox_table: str | None = None,
+    ) -> None:
+        self._program, self._flags = find_program(program), list(flags)
+        if postgres:
+            self._flags += ["--postgres", postgres]
+        if outbox_table:
+            self._flags += ["--outbox-table", outbox_table]
         self.admin_password = secrets.token_hex(16)
         for attempts_left in reversed(range(5)):  # another program can take a free port first
             try:

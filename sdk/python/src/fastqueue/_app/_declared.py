@@ -2,14 +2,13 @@
 
 from collections.abc import Callable, Iterable, Mapping
 from functools import cached_property, partial
-from importlib import import_module
 from typing import TYPE_CHECKING, Any, Unpack, cast
 
 from .._async_client import AsyncJobHandle, AsyncQueue
 from .._awaiting import watched
 from .._client import JobHandle, Queue
 from .._databases._on_commit import database_of, send_on_commit
-from .._databases._outbox import TABLE, send_to_outbox
+from .._databases._outbox import TABLE, insert_async, send_to_outbox
 from .._databases._sessions import check_flushed, watch_sessions
 from .._edition import DEFAULT_EDITION, Edition
 from .._engine._batch import BatchHandling
@@ -101,10 +100,10 @@ class Declared(QueueCalls[In, Out]):
             options["attributes"] = {**(given.get("attributes") or {}), **notice}
         return options  # type: ignore[no-any-return]
 
-    def _check_transactions(self) -> None:
-        super()._check_transactions()
+    def _check_transactions(self, action: str | None = None) -> None:
+        super()._check_transactions(action)
         if self._recording is None:
-            check_flushed(self.name)
+            check_flushed(self.name, action)
 
     def _send_batch(self, entries: list[dict[str, Any]], before: int | None = None) -> Call[list[Sent | FastQueueError]]:
         if isinstance(self, Topic) and self._prepared_for != (state := (type(self._app)._test_binding, len(self._app._declared))):
@@ -160,12 +159,7 @@ class Declared(QueueCalls[In, Out]):
     ) -> None:
         """Like send_to_outbox. `using` is an AsyncSession, an AsyncConnection or an alias of Django."""
         insert = partial(self.send_to_outbox, data, table=table, **options)
-        if isinstance(database := database_of(using), str):
-            await import_module("asgiref.sync").sync_to_async(insert)(database)
-        elif hasattr(database, "run_sync"):
-            await database.run_sync(insert)
-        else:
-            raise invalid(f"A {type(database).__name__} is not async. Use send_to_outbox.")
+        await insert_async(insert, database_of(using), "send_to_outbox")
 
 
 class Topic(Declared[In, None]):

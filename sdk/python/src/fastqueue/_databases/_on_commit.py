@@ -69,7 +69,7 @@ def send_on_commit(queue: QueueCalls[Any, Any], fields: dict[str, Any], database
         if one.alias == database and (one.in_atomic_block or (one.connection and not one.autocommit)):
             one.on_commit(PendingSend(queue, fields))
             return
-    check_send(queue.name)
+    check_send(queue.name, fields.get("Action"))
     queue._api.run(queue._send_entry(fields, queue._recording))
 
 

@@ -1,8 +1,10 @@
-"""Inserts a job into the table that "fastqueue relay" reads."""
+"""Inserts a job, or a signal, stop or cancel, into the table that "fastqueue relay" reads."""
 
 import json
 import re
 import sys
+from collections.abc import Callable
+from importlib import import_module
 from typing import Any
 
 from .. import _tracing
@@ -30,7 +32,7 @@ def send_to_outbox(queue: QueueCalls[Any, Any], fields: dict[str, Any], database
         return
     if queue._recording is None:
         if isinstance(database, str) and not sys.modules["django.db"].connections[database].in_atomic_block:
-            check_send(queue.name)  # the transaction can be that of another database
+            check_send(queue.name, fields.get("Action"))  # the transaction can be that of another database
         _insert(queue.name, fields, database, table.replace(".", '"."'))
     elif hasattr(database, "dialect"):  # a Connection does not report its commit
         queue._recording._add(queue, fields)
@@ -38,9 +40,23 @@ def send_to_outbox(queue: QueueCalls[Any, Any], fields: dict[str, Any], database
         send_on_commit(queue, fields, database)
 
 
+async def insert_async(insert: Callable[[Any], None], database: Any, blocking_name: str) -> None:
+    """Calls insert with the blocking form of a database, in a place where it may block."""
+    if isinstance(database, str):
+        await import_module("asgiref.sync").sync_to_async(insert)(database)
+    elif hasattr(database, "run_sync"):
+        await database.run_sync(insert)
+    else:
+        raise invalid(f"A {type(database).__name__} is not async. Use {blocking_name}.")
+
+
 def _insert(queue: str, fields: dict[str, Any], database: Any, table: str) -> None:
-    _tracing.inject([fields])
-    row = {"queue": queue} | {column: fields.pop(field, None) for column, field in _COLUMNS.items()}
+    row: dict[str, Any] = {"queue": queue}
+    if "Action" in fields:  # its group is a part of the key, and stays in the options
+        row["body"] = fields.pop("MessageBody")
+    else:
+        _tracing.inject([fields])
+        row |= {column: fields.pop(field, None) for column, field in _COLUMNS.items()}
     attributes = fields.pop("MessageAttributes", {})
     row["attributes"] = json.dumps(attributes | {"fastqueue.options": fields})
     insert = f'INSERT INTO "{table}" ({", ".join(row)}) VALUES'

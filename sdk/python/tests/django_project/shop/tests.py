@@ -79,6 +79,33 @@ class InTestTransaction(TestCase):
         assert first == second and first[:5] == ("mail.receipt", "7", "ada", None, 5)
         assert json.loads(first[5]) == {"fastqueue.options": {"MessageDeduplicationId": "7", "IfExists": "once"}}
 
+    def test_outbox_row_of_an_action(self):
+        with connection.cursor() as cursor, transaction.atomic():
+            cursor.execute("CREATE TABLE fastqueue_outbox (queue, body, message_group, priority, delay_seconds, attributes)")
+            receipt.job(7).via_outbox().stop("refund")
+            async_to_sync(receipt.job_async(7).via_outbox().stop)("refund")
+            first, second = cursor.execute("SELECT * FROM fastqueue_outbox").fetchall()
+        assert first == second and first[:5] == ("mail.receipt", "refund", None, None, None)
+        assert json.loads(first[5]) == {"fastqueue.options": {"MessageDeduplicationId": "7", "Action": "stop"}}
+
+    def test_each_direct_action_is_reported(self):
+        for handle, call in (receipt.job(1), lambda method: method), (receipt.job_async(1), async_to_sync):
+            for action, arguments in {"signal": ["approval"], "stop": [], "cancel": []}.items():
+                advice = rf'via_outbox\(using="default"\).{action} .*send_in_transaction'
+                with testing.recording() as sent, transaction.atomic(), self.assertRaisesRegex(InvalidError, advice):
+                    call(getattr(handle, action))(*arguments)
+                assert sent.actions == []
+
+    def test_recording_sees_the_actions_that_would_be_committed(self):
+        with testing.recording() as sent:
+            with transaction.atomic():
+                receipt.job(1).via_outbox().signal("approval")
+                with transaction.atomic():
+                    receipt.job(2).via_outbox().cancel()
+                    transaction.set_rollback(True)
+                assert sent.actions == []
+            assert sent.actions == [testing.RecordedAction("mail.receipt", "1", "signal", "approval")]
+
     def test_guard_and_binding(self):
         with mock.patch.dict(os.environ):
             del os.environ["PYTEST_FASTQUEUE"], os.environ["PYTEST_CURRENT_TEST"]
