@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
@@ -66,6 +67,9 @@ type Config struct {
 
 	// Tracer records sends and jobs as spans. nil means no tracing.
 	Tracer Tracer
+
+	// Logger gets the log records of the client and its workers. nil means the default logger of log/slog.
+	Logger *slog.Logger
 
 	// WithoutRollbacks keeps jobs that have used OnRollback or Commit away from Work. Set it if your
 	// workers hand jobs to a program that runs no steps.
@@ -134,6 +138,7 @@ func New(c Config) (*Client, error) {
 		lanes:    newLanes(&c),
 		sessions: newSession(&c),
 		tracer:   c.Tracer,
+		warnings: warningLog{logger: c.Logger},
 		features: allFeatures,
 
 		onIgnoredFields: c.OnIgnoredFields,

@@ -35,7 +35,7 @@ func (l *warningLog) mistake(code, subject, at, text string, attributes ...any) 
 		e := entryError(code, fmt.Sprintf("%s [%s at %s]", text, code, at))
 		e.Err, err, level = errStrict, e, slog.LevelError // another failure of the job can hide err
 	}
-	slog.Log(context.Background(), level, "fastqueue: "+text, append(attributes, "code", code, "at", at)...)
+	l.log().Log(context.Background(), level, "fastqueue: "+text, append(attributes, "code", code, "at", at)...)
 	return err
 }
 

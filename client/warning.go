@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -32,8 +33,8 @@ var loggedForEachJob = []string{
 type warningHandlerKey struct{}
 
 // WithWarnings returns a context with which Return, Redo, Cancel, Delete, Stop and Signal pass each
-// warning of the node to handle, before they return. Otherwise they write it to the default logger
-// of log/slog: for each job if work or a stop is lost, and otherwise once for each queue and code.
+// warning of the node to handle, before they return. Otherwise they write it to Config.Logger:
+// for each job if work or a stop is lost, and otherwise once for each queue and code.
 func WithWarnings(ctx context.Context, handle func(Warning)) context.Context {
 	return context.WithValue(ctx, warningHandlerKey{}, handle)
 }
@@ -42,7 +43,11 @@ func WithWarnings(ctx context.Context, handle func(Warning)) context.Context {
 type warningLog struct {
 	mu     sync.Mutex
 	logged map[[2]string]bool // by queue and code
+
+	logger *slog.Logger // nil: the default logger
 }
+
+func (l *warningLog) log() *slog.Logger { return cmp.Or(l.logger, slog.Default()) }
 
 // report passes on the warnings in the result of a request for the message m.
 func (l *warningLog) report(ctx context.Context, queue string, m Ref, r EntryResult) EntryResult {
@@ -60,7 +65,7 @@ func (l *warningLog) report(ctx context.Context, queue string, m Ref, r EntryRes
 			if m.field == idField || m.field == keyField { // a receipt handle does not belong in a log
 				attributes = append(attributes, "job", m.value)
 			}
-			slog.WarnContext(ctx, "fastqueue: "+w.Detail, attributes...)
+			l.log().WarnContext(ctx, "fastqueue: "+w.Detail, attributes...)
 		}
 	}
 	return r

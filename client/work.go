@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"math"
 	"net/http"
 	"slices"
@@ -72,7 +71,7 @@ type WorkerOptions struct {
 	// jobs continue, and the other messages stay in the queue. Work calls it often and holds a lock, so it must not block. nil means Concurrency.
 	Throttle func() int
 	// OnError is called for failed jobs and requests, and for jobs that wait to run alone. Work continues. Several
-	// goroutines may call it at the same time. nil means a warning in the default logger of log/slog.
+	// goroutines may call it at the same time. nil means a warning in Config.Logger.
 	OnError func(error)
 
 	// Batch is the largest number of messages in one receive. 0 means MaxBatch.
@@ -182,7 +181,7 @@ func (c *Client) Work(ctx context.Context, queue string, o WorkerOptions, job fu
 
 func (c *Client) newWorker(ctx context.Context, queue string, o WorkerOptions, job func(context.Context, Delivery) error, mu *sync.Mutex) *worker {
 	if o.OnError == nil {
-		o.OnError = func(err error) { slog.Warn("fastqueue: worker", "queue", queue, "error", err) }
+		o.OnError = func(err error) { c.warnings.log().Warn("fastqueue: worker", "queue", queue, "error", err) }
 	}
 	w := &worker{
 		c: c, queue: queue, name: workerName(), o: o, job: o.Middleware.around(queue, job), mu: mu, startedAt: userPlace(),

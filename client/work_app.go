@@ -3,7 +3,6 @@ package client
 import (
 	"cmp"
 	"context"
-	"log/slog"
 	"slices"
 	"time"
 
@@ -59,6 +58,16 @@ func (w *worker) isOfApp() bool {
 	return slices.Contains(queues, w.queue)
 }
 
+// shareSlotsOfApp applies the common limit of an App's worker. Without one, and for batches, each
+// queue has its own slots.
+func shareSlotsOfApp(workers []*worker, o WorkerOptions) {
+	o.Concurrency, _ = workers[0].values.Value(apphook.SharedSlots{}).(int)
+	single := slices.DeleteFunc(slices.Clone(workers), func(w *worker) bool { return w.batches != nil })
+	if o.Concurrency > 0 && len(single) > 1 {
+		shareSlots(single, o)
+	}
+}
+
 // warnIfLong warns once about a long run in an App. The caller holds the mutex.
 func (w *worker) warnIfLong(j *job, now time.Time) {
 	if j.isLong || now.Sub(j.began) < 10*time.Minute {
@@ -66,7 +75,7 @@ func (w *worker) warnIfLong(j *job, now time.Time) {
 	}
 	j.isLong = true
 	if w.isOfApp() {
-		go slog.Warn("fastqueue: a job has run for ten minutes; see TimeLimit",
+		go w.c.warnings.log().Warn("fastqueue: a job has run for ten minutes; see TimeLimit",
 			"queue", w.queue, "id", j.MessageID)
 	}
 }

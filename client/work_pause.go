@@ -3,7 +3,6 @@ package client
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"time"
 )
@@ -71,7 +70,7 @@ func (j *job) pause(err error) {
 		w.mu.Unlock()
 		w.requestPause(j, Pause{e.pause, e.wait})
 		if isLogDue {
-			slog.Info("fastqueue: a job has asked for a pause of its "+string(e.pause),
+			w.c.warnings.log().Info("fastqueue: a job has asked for a pause of its "+string(e.pause),
 				"queue", w.queue, "group", j.Group(), "seconds", seconds(e.wait))
 		}
 		w.mu.Lock()

@@ -62,7 +62,9 @@ func (c *Client) WorkQueues(ctx context.Context, o WorkerOptions, handlers ...Ha
 			workers[i].job = h.Job // without middleware
 		}
 	}
-	if len(workers) > 1 && !workers[0].isOfApp() { // an App has slots for all its queues
+	if workers[0].isOfApp() {
+		shareSlotsOfApp(workers, o)
+	} else if len(workers) > 1 {
 		shareSlots(workers, o)
 	}
 	defer stopWhenEmpty(workers)()

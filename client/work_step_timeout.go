@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"sync"
 	"time"
 )
@@ -38,7 +37,7 @@ func (f *flow) callWithTimeout(ctx context.Context, s *stepRun, run func(context
 	defer cancel()
 	context.AfterFunc(ctx, f.pauses.begin())
 	hang := time.AfterFunc(time.Until(deadline.Add(limitHangTime)), func() {
-		slog.Warn("fastqueue: a step has not ended after its timeout, and the worker waits for it. "+
+		f.warnings.log().Warn("fastqueue: a step has not ended after its timeout, and the worker waits for it. "+
 			"Let its function return when its context ends", "queue", f.queue, "job", f.jobID, "step", s.Name)
 	})
 	defer hang.Stop()

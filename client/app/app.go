@@ -3,20 +3,24 @@
 package app
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/internal/apphook"
 )
 
 // App is a set of job types and topics. Once they are declared, it is safe for concurrent use.
 type App struct {
 	name     string
 	defaults Defaults
-	queues   []*queue // in the order of declaration, so each comes after its On and OnDead
+	logger   *slog.Logger // nil: the default logger
+	queues   []*queue     // in the order of declaration, so each comes after its On and OnDead
 	link     atomic.Pointer[link]
 	workers  atomic.Int32 // that run without Only
 }
@@ -25,6 +29,8 @@ type link struct {
 	client   func() (*client.Client, error)
 	prepared sync.Map // for each topic, the number of declarations when it was last checked
 	warned   sync.Map // the subscribers that the API key may not read
+
+	recorder apphook.Recorder // nil unless a test records the App
 }
 
 // New returns an App whose queues begin with its name and a dot. It makes no request.
@@ -32,7 +38,8 @@ func New(name string, defaults ...Defaults) *App {
 	a := &App{name: name, defaults: optional(defaults)}
 	require(validName.MatchString(name), name, nameRule)
 	readOptions(name, "default", &a.defaults, Defaults{})
-	a.link.Store(&link{client: sync.OnceValues(connect)})
+	a.logger, a.defaults.Logger = a.defaults.Logger, nil // job types do not inherit it
+	a.link.Store(&link{client: sync.OnceValues(a.connect)})
 	return a
 }
 
@@ -45,7 +52,9 @@ func (a *App) Use(c *client.Client) (undo func()) {
 // Client returns the App's client. Under "go test", it fails unless the App was given one.
 func (a *App) Client() (*client.Client, error) { return a.link.Load().client() }
 
-func connect() (*client.Client, error) {
+func (a *App) log() *slog.Logger { return cmp.Or(a.logger, slog.Default()) }
+
+func (a *App) connect() (*client.Client, error) {
 	if testing.Testing() {
 		return nil, errors.New("an App has no node in a test: call clienttest.Start(t).Bind or App.Use")
 	}
@@ -53,6 +62,7 @@ func connect() (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	config.Logger = a.logger
 	return client.New(config)
 }
 

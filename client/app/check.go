@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
 	"strconv"
@@ -47,7 +46,7 @@ func (a *App) Check(ctx context.Context, options ...CheckOptions) (checked int, 
 		}
 		found, err := sample(ctx, c, q.name, size, client.Delayed, client.Ready, client.Leased, client.Dead)
 		if found.dead > 0 {
-			slog.Info("fastqueue: dead jobs with steps were not checked", "queue", q.name, "jobs", found.dead)
+			a.log().Info("fastqueue: dead jobs with steps were not checked", "queue", q.name, "jobs", found.dead)
 		}
 		if err != nil && !hasCode(err, client.CodeQueueNotFound) {
 			failures = append(failures, fmt.Errorf("%s: %w", q.name, advise(err)))
@@ -66,7 +65,7 @@ func (a *App) Check(ctx context.Context, options ...CheckOptions) (checked int, 
 				checked++
 				failures = append(failures, err)
 			} else if err != nil {
-				slog.Info("fastqueue: a job with steps was not checked", "error", err)
+				a.log().Info("fastqueue: a job with steps was not checked", "error", err)
 			}
 			if errors.Is(err, apphook.ErrHangs) {
 				break // each other job of the queue may take as long

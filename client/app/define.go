@@ -20,6 +20,8 @@ const (
 		`day, "ignore" drops a send while the key's job is open, and "replace" cancels that job`
 )
 
+const defaultConcurrency = 10
+
 var (
 	validName  = regexp.MustCompile(`^[\w-]+$`)
 	validQueue = regexp.MustCompile(`^[\w-][\w.-]{0,79}$`)
@@ -37,6 +39,7 @@ type queue struct {
 	handler           client.Handler
 	batch             apphook.Batch // without a Size: none
 	skipsMiddleware   bool
+	declaredIn        string // see currentTest
 }
 
 // AnyJob is a *Job with any payload and result.
@@ -50,10 +53,14 @@ func Define[In, Out any](a *App, name string, options ...Options[In]) *Job[In, O
 	require(validName.MatchString(name), name, nameRule)
 	o := optional(options)
 	j := &Job[In, Out]{sender: declare(a, name, "job", &o), ownConcurrency: optional(options).Concurrency}
+	tags := map[string]string{}
+	maps.Copy(tags, a.defaults.Tags)
+	maps.Copy(tags, o.Tags)
+	tags[appTag] = a.name + "/go"
 	settings := map[string]any{
 		"workflow": true, "max_length": 1_000_000, "keep_finished": 86400, "max_attempts": 20,
 		"max_retry_delay": max(3600, int(o.RetryDelay.Seconds())),
-		"tags":            map[string]string{appTag: a.name + "/go"},
+		"tags":            tags,
 	}
 	if o.IfExists == client.IfExistsOnce {
 		settings["deduplication_window"] = 86400
@@ -65,6 +72,7 @@ func Define[In, Out any](a *App, name string, options ...Options[In]) *Job[In, O
 	}
 	if in := reflect.TypeFor[In](); o.OnDead != nil {
 		require(o.OnDead.takesDead(in), name, "OnDead needs a job that takes app.Dead[%s]", in)
+		require(o.DeadLetterQueue == "", name, "OnDead excludes DeadLetterQueue: choose one")
 		settings["on_dead"] = o.OnDead.Queue()
 	}
 	if o.Cron != "" || o.TimeZone != "" {
@@ -78,7 +86,7 @@ func Define[In, Out any](a *App, name string, options ...Options[In]) *Job[In, O
 		j.schedule.Message = client.Message{Body: "null", Key: "cron", IfExists: "ignore"}
 	}
 	require(o.Concurrency != Off && o.Debounce != Off, name, "Concurrency and Debounce cannot be Off")
-	j.handler.Concurrency, j.handler.TimeLimit = cmp.Or(o.Concurrency, 10), max(o.TimeLimit, 0)
+	j.handler.Concurrency, j.handler.TimeLimit = cmp.Or(o.Concurrency, defaultConcurrency), max(o.TimeLimit, 0)
 	maps.Copy(settings, j.settings)
 	j.settings = settings
 	return j
@@ -90,16 +98,19 @@ func Remote[In, Out any](a *App, name string, options ...Options[In]) *Job[In, O
 	return &Job[In, Out]{sender: declare(a, name, "remote", new(optional(options)))}
 }
 
-// DefineTopic declares a topic. It takes only Key, Group, DeduplicationWindow and FIFO. A name with
-// a dot is the full name of a topic that another program creates.
+// DefineTopic declares a topic. It takes only Key, Group, DeduplicationWindow, FIFO and Tags. A name
+// with a dot is the full name of a topic that another program creates.
 func DefineTopic[In any](a *App, name string, options ...Options[In]) *Topic[In] {
 	t := &Topic[In]{declare(a, name, "topic", new(optional(options)))}
 	t.settings["topic"] = true
+	if tags := optional(options).Tags; len(tags) > 0 {
+		t.settings["tags"] = maps.Clone(tags)
+	}
 	return t
 }
 
 func declare[In any](a *App, name, kind string, o *Options[In]) sender[In] {
-	q := &queue{app: a, name: name, isTopic: kind == "topic", isRemote: true}
+	q := &queue{app: a, name: name, isTopic: kind == "topic", isRemote: true, declaredIn: currentTest()}
 	if !strings.Contains(name, ".") {
 		q.name, q.isRemote = a.name+"."+name, kind == "remote"
 	}

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -72,7 +71,7 @@ func (d *deployment) run(ctx context.Context) (err error) {
 		if err != nil && (isNeeded || isSubscriber || isOutage(err) || ctx.Err() != nil) {
 			return fmt.Errorf("%s: %w", q.name, err)
 		} else if err != nil {
-			slog.Warn("fastqueue: a queue is not ready", "queue", q.name, "error", advise(err))
+			d.log().Warn("fastqueue: a queue is not ready", "queue", q.name, "error", advise(err))
 		}
 	}
 	return d.unhandled(ctx)
@@ -82,7 +81,7 @@ func (d *deployment) needs(name string) bool { return slices.Contains(d.needed, 
 
 func (d *deployment) warnUnreadable(q *queue) {
 	if _, isKnown := d.link.Load().warned.LoadOrStore(q, nil); !isKnown {
-		slog.Warn("fastqueue: the API key may not read a subscriber, which misses messages "+
+		d.log().Warn("fastqueue: the API key may not read a subscriber, which misses messages "+
 			"unless sync or its worker has set it up", "queue", q.name)
 	}
 }
@@ -134,7 +133,12 @@ func (d *deployment) update(ctx context.Context, q *queue, have *client.QueueDet
 	want["edition"] = q.edition.Number()
 	actual := convert[map[string]json.RawMessage](have)
 	actual["edition"] = convert[json.RawMessage](edition.Edition(have.Edition).Number())
-	actual["tags"] = convert[json.RawMessage](map[string]string{appTag: have.Tags[appTag]})
+	declaredTags, _ := want["tags"].(map[string]string)
+	actualTags := map[string]string{} // without the tags of operators, which stay
+	for name := range declaredTags {
+		actualTags[name] = have.Tags[name]
+	}
+	actual["tags"] = convert[json.RawMessage](actualTags)
 	var lines []string
 	for _, name := range slices.Sorted(maps.Keys(want)) {
 		if slices.Equal(convert[json.RawMessage](want[name]), actual[name]) {
@@ -155,7 +159,7 @@ func (d *deployment) update(ctx context.Context, q *queue, have *client.QueueDet
 // postpone reports whether changes must wait for Sync. A worker lists them.
 func (d *deployment) postpone(changes ...string) bool {
 	if d.isWorker {
-		slog.Warn("fastqueue: the cluster differs from the code, so run sync", "changes", changes)
+		d.log().Warn("fastqueue: the cluster differs from the code, so run sync", "changes", changes)
 	}
 	return !d.isSync
 }

@@ -23,12 +23,20 @@ type Job[In, Out any] struct {
 
 // Handle sets the handler and returns j. If the handler refers to its own job type, write
 // "var _ = MyJob.Handle(...)" below the declaration, which avoids an initialization cycle.
+//
+// A second call panics. But a test can replace the handler of a job type that was declared outside
+// that test, such as a package variable, to inject its own fakes.
 func (j *Job[In, Out]) Handle(f func(context.Context, client.Delivery, In) (Out, error)) *Job[In, Out] {
-	require(!j.isRemote && j.handle == nil, j.name, "it is remote, or has a handler already")
+	canSet := j.handle == nil || j.canReplaceHandler()
+	require(!j.isRemote && canSet, j.name, "it is remote, or has a handler already")
 	if j.app.workers.Load() > 0 {
 		err := apphook.Mistake("declared_late", j.name, "", "a job type gets its handler after Work has begun, "+
 			"so that worker never runs it. Call Define and Handle first", "queue", j.name)
 		require(err == nil, j.name, "%v", err)
+	}
+	if j.batch.Size > 0 { // the replaced handler took batches
+		j.batch = apphook.Batch{}
+		j.handler.Concurrency = cmp.Or(j.ownConcurrency, j.app.defaults.Concurrency, defaultConcurrency)
 	}
 	j.handle, j.declared, j.handler.Queue, j.handler.Job = f, f, j.name, j.Run
 	return j
@@ -81,7 +89,8 @@ func (j *Job[In, Out]) SendBatch(ctx context.Context, items []In, o ...SendOptio
 	results, err := j.send(ctx, items, o)
 	refs := make([]Ref[Out], len(items))
 	for i, r := range results {
-		refs[i] = Ref[Out]{r.MessageID, r.Duplicate, j.queue, client.ByID(r.MessageID)}
+		refs[i] = j.ByID(r.MessageID)
+		refs[i].Duplicate = r.Duplicate
 	}
 	return refs, err
 }

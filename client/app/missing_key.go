@@ -1,7 +1,6 @@
 package app
 
 import (
-	"log/slog"
 	"os"
 	"slices"
 	"strings"
@@ -20,16 +19,16 @@ func (j *Job[In, Out]) checkKey(d client.Delivery) {
 	if sender == "" || d.Topic != "" || d.DiedIn() != "" || endsSet || j.hasMissedKey.Swap(true) {
 		return
 	}
-	warn("missing_key", `a job has no key, so "once" does not apply, and duplicates can run. `+
+	j.app.warn("missing_key", `a job has no key, so "once" does not apply, and duplicates can run. `+
 		"Give each sender the Key and IfExists, also in app.Remote. "+
 		"A child job or compensation never has a key, and needs an idempotent handler",
 		"queue", j.name, "id", d.MessageID, "sender", sender)
 }
 
 // warn logs the mistake of another program, which is no error even in strict mode.
-func warn(code, text string, attributes ...any) {
+func (a *App) warn(code, text string, attributes ...any) {
 	silenced := strings.Fields(strings.ReplaceAll(os.Getenv("FASTQUEUE_SILENCE"), ",", " "))
 	if !slices.Contains(silenced, code) {
-		slog.Warn("fastqueue: "+text, append(attributes, "code", code)...)
+		a.log().Warn("fastqueue: "+text, append(attributes, "code", code)...)
 	}
 }

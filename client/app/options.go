@@ -2,6 +2,7 @@ package app
 
 import (
 	"cmp"
+	"log/slog"
 	"math"
 	"reflect"
 	"strings"
@@ -14,7 +15,7 @@ import (
 // Off turns off a limit or a duration of Options, in which 0 means the default.
 const Off = math.MinInt32
 
-// Defaults apply to all job types of an App: Edition, Concurrency, TimeLimit and the settings of queues.
+// Defaults apply to all job types of an App: Edition, Concurrency, TimeLimit, Logger and the settings of queues.
 type Defaults = Options[any]
 
 // Options describe a job type or a topic. Durations are whole seconds.
@@ -34,6 +35,18 @@ type Options[In any] struct {
 
 	Concurrency int           // jobs at a time in each worker; default: 10
 	TimeLimit   time.Duration // of one run; default: none
+
+	// Logger gets the log records of the App, and of the client that the App creates for itself.
+	// It is only for Defaults. nil means the default logger of log/slog.
+	Logger *slog.Logger `for:"default"`
+
+	// Tags are added to the tags of the queue. Those of a job type are added to those of Defaults.
+	Tags map[string]string `for:"job default topic"`
+
+	// DeadLetterQueue is the full name of the queue to which dead jobs move, such as Refund.Queue().
+	// It excludes OnDead. Give that queue FreshAttempts, or the earlier attempts count there.
+	DeadLetterQueue string `queue:"dead_letter_queue" for:"job"`
+	FreshAttempts   bool   `queue:"fresh_attempts"`
 
 	// client.QueueSettings explains the settings of the queue.
 	MaxAttempts          int           `queue:"max_attempts"`    // default: 20

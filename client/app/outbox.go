@@ -31,7 +31,7 @@ type outbox[R any] struct {
 	table string
 }
 
-// ExecContext implements Tx for SendToOutbox, which needs no result.
+// ExecContext implements Tx for SendToOutbox and ViaOutbox, which need no result.
 func (o outbox[R]) ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error) {
 	_, err := o.exec(ctx, strings.Replace(query, outboxTable, o.table, 1), args...)
 	return nil, err
@@ -45,6 +45,13 @@ func (s sender[In]) SendToOutbox(ctx context.Context, tx Tx, in In, o ...SendOpt
 		return err
 	case m.Set != "":
 		return errors.New("a job of the outbox cannot join a set, which could complete before it: use Send")
+	}
+	if err := s.warnOfPool(tx); err != nil {
+		return err
+	}
+	if recorder := s.app.recorder(); recorder != nil {
+		_, err := s.recordSends(ctx, recorder, m)
+		return err
 	}
 	c, _ := s.app.Client() // only for its tracer
 	return apphook.SendWith(ctx, c, s.name, m, func(fields []byte) error {

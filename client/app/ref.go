@@ -1,7 +1,6 @@
 package app
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -13,14 +12,17 @@ type Ref[Out any] struct {
 	Duplicate bool   // the send stored no job, because this earlier one has the key
 	queue     *queue
 	ref       client.Ref
+	key       string // only after ByKey
 }
 
 // ByID names the job with an ID.
-func (j *Job[In, Out]) ByID(id string) Ref[Out] { return Ref[Out]{id, false, j.queue, client.ByID(id)} }
+func (j *Job[In, Out]) ByID(id string) Ref[Out] {
+	return Ref[Out]{ID: id, queue: j.queue, ref: client.ByID(id)}
+}
 
 // ByKey names the open job with a key, or else the newest one that has ended.
 func (j *Job[In, Out]) ByKey(key string) Ref[Out] {
-	return Ref[Out]{queue: j.queue, ref: client.ByKey(key)}
+	return Ref[Out]{queue: j.queue, ref: client.ByKey(key), key: key}
 }
 
 // Result waits for the end of the job or of ctx. A dead job gives a *client.NotDoneError.
@@ -46,11 +48,9 @@ func (r Ref[Out]) Cancel(ctx context.Context) error { return r.CancelWith(ctx, c
 
 // CancelWith is Cancel with options.
 func (r Ref[Out]) CancelWith(ctx context.Context, o client.CancelOptions) error {
-	c, err := r.queue.app.Client()
-	if err != nil {
-		return err
-	}
-	return c.CancelWith(ctx, r.queue.name, r.ref, o)
+	return r.act(cancelAction(), func(c *client.Client) error {
+		return c.CancelWith(ctx, r.queue.name, r.ref, o)
+	})
 }
 
 // Stop rolls the job back. Without compensations, it ends the job at its next wait or call.
@@ -60,28 +60,66 @@ func (r Ref[Out]) Stop(ctx context.Context, reason string) error {
 
 // StopWith is Stop with options.
 func (r Ref[Out]) StopWith(ctx context.Context, o client.StopOptions) error {
-	c, err := r.queue.app.Client()
-	if err == nil {
-		_, err = c.StopWith(ctx, r.queue.name, r.ref, o)
-	}
-	return err
+	return r.act(stopAction(o), func(c *client.Client) error {
+		_, err := c.StopWith(ctx, r.queue.name, r.ref, o)
+		return err
+	})
 }
 
 // ForceStop also rolls back a job that is dead with "commit_unknown", as client.Client.ForceStop does.
 func (r Ref[Out]) ForceStop(ctx context.Context, reason string) error {
-	c, err := r.queue.app.Client()
-	if err == nil {
-		_, err = c.ForceStop(ctx, r.queue.name, r.ref, reason)
-	}
-	return err
+	return r.act(stopAction(client.StopOptions{Reason: reason}), func(c *client.Client) error {
+		_, err := c.ForceStop(ctx, r.queue.name, r.ref, reason)
+		return err
+	})
 }
 
 // Signal gives a value to the job's client.WaitFor with that name.
 func (r Ref[Out]) Signal(ctx context.Context, name string, value any) error {
-	c, noClient := r.queue.app.Client()
-	m, err := client.JSONMessage(value)
-	if err = cmp.Or(err, noClient); err == nil {
-		_, err = c.Signal(ctx, r.queue.name, r.ref, name, m.Body)
+	return r.SignalWith(ctx, name, value, SignalOptions{})
+}
+
+// SignalOptions are the options of SignalWith.
+type SignalOptions struct {
+	// IdempotencyKey makes it safe to repeat the call, as client.IdempotencyKey explains.
+	IdempotencyKey string
+}
+
+// SignalWith is Signal with options.
+func (r Ref[Out]) SignalWith(ctx context.Context, name string, value any, o SignalOptions) error {
+	a, err := signalAction(name, value)
+	if err != nil {
+		return err
+	}
+	return r.act(a, func(c *client.Client) error {
+		_, err := c.Signal(ctx, r.queue.name, r.ref, name, a.Value, client.IdempotencyKey(o.IdempotencyKey))
+		return err
+	})
+}
+
+// RetryOptions are the options of Retry. They apply only to a dead job.
+type RetryOptions struct {
+	Redo        []string // saved steps that run again, or calls whose failed children do
+	RedoCalls   []string // calls whose children all run again
+	KeepSignals bool     // keep the signal of which the job has died
+}
+
+// Retry makes a job that has not finished ready again, like "fastqueue return". By default, its
+// saved steps stay. It needs the permission manage.
+func (r Ref[Out]) Retry(ctx context.Context, options ...RetryOptions) error {
+	c, err := r.queue.app.Client()
+	if err != nil {
+		return err
+	}
+	o := optional(options)
+	returned := client.ReturnOptions{KeepSignals: o.KeepSignals}
+	if len(o.RedoCalls) > 0 {
+		returned.RedoCalls = &o.RedoCalls
+	}
+	if len(o.Redo) > 0 {
+		_, err = c.Redo(ctx, r.queue.name, r.ref, o.Redo, returned)
+	} else {
+		_, err = c.Return(ctx, r.queue.name, r.ref.OrEnded(), returned)
 	}
 	return err
 }

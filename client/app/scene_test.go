@@ -48,7 +48,9 @@ func TestWithNode(t *testing.T) {
 		"compensation": testCompensation, "check of a saga": testCheckOfASaga,
 		"late": testLateHandler, "advice": testAdviceAfterPrune, "missing key": testMissingKey,
 		"edition": testEdition, "edition in an old cluster": testEditionInOldCluster, "check of a retry": testCheckOfARetry,
-		"mixed groups": testPauseOfMixedGroups,
+		"mixed groups": testPauseOfMixedGroups, "replaced batch": testReplacedBatchHandler,
+		"tags": testTagsAndDeadLetters, "retry": testRetryAndAttributes, "signal": testIdempotentSignal,
+		"logger": testLogger, "common limit": testCommonLimit,
 	} {
 		t.Run(name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

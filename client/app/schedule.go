@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"slices"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -40,7 +39,7 @@ func (d *deployment) schedule(ctx context.Context, q *client.QueueDetails, want 
 	case q.Tags[pausedTag] != "":
 		err = d.setPaused(ctx, q.Name, false)
 	case have.Paused:
-		slog.Warn("fastqueue: a schedule is paused", "remedy", "fastqueue schedule resume "+q.Name)
+		d.log().Warn("fastqueue: a schedule is paused", "remedy", "fastqueue schedule resume "+q.Name)
 	}
 	want.Paused = have.Paused
 	isSame := slices.Equal(convert[json.RawMessage](want), convert[json.RawMessage](have.ScheduleSettings))

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -18,7 +19,14 @@ type SendOptions struct {
 	Delay, Keep     time.Duration
 	ReadyAt         time.Time
 	Priority        int
+
+	// Attributes are set as in &app.Attributes{"source": client.StringAttribute("shop")}.
+	// The pointer keeps the options comparable.
+	Attributes *Attributes
 }
+
+// Attributes travel next to a payload. The handler finds them in client.Delivery.Attributes.
+type Attributes map[string]client.Attribute
 
 // sender is what job types and topics share.
 type sender[In any] struct {
@@ -40,6 +48,9 @@ func (s sender[In]) Message(in In, options ...SendOptions) (client.Message, erro
 	body, attributes := partsOf(&in)
 	m, err := client.JSONMessage(orEmpty(body))
 	m.Attributes = map[string]client.Attribute{}
+	if o.Attributes != nil {
+		maps.Copy(m.Attributes, *o.Attributes)
+	}
 	for name, value := range attributes {
 		m.Attributes[name] = client.StringAttribute(*value)
 	}
@@ -101,6 +112,9 @@ func (s sender[In]) send(ctx context.Context, items []In, o []SendOptions) ([]cl
 	link := s.app.link.Load()
 	c, noClient := link.client()
 	messages, err := s.messages(items, o...)
+	if err == nil && link.recorder != nil {
+		return s.recordSends(ctx, link.recorder, messages...)
+	}
 	if err = cmp.Or(err, noClient); err != nil || len(items) == 0 {
 		return nil, err
 	}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"log/slog"
 	"maps"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -69,7 +68,7 @@ func (d *deployment) unhandled(ctx context.Context) error {
 		if err != nil {
 			return err
 		} else if open > 0 || !d.prune {
-			slog.Warn("fastqueue: no job type handles a queue. "+advice, "queue", q.Name, "open_jobs", open)
+			d.log().Warn("fastqueue: no job type handles a queue. "+advice, "queue", q.Name, "open_jobs", open)
 		}
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/http"
 	"slices"
@@ -20,6 +19,10 @@ import (
 type WorkOptions struct {
 	Only       []string // the job types to run, by the names given to Define; default: all
 	HealthPort int      // serves GET /health and /ready on all interfaces; default: none
+
+	// Concurrency limits the jobs of all types together, in addition to the limit of each type.
+	// Batches do not count. By default, there is no common limit.
+	Concurrency int
 
 	DrainTime, VisibilityTimeout time.Duration
 	Middleware                   client.Middleware
@@ -38,9 +41,13 @@ func init() {
 }
 
 // Work creates what is missing, and runs jobs until ctx ends. Then it shuts down gracefully and
-// returns nil. It waits for a cluster that it cannot reach, and logs with slog's default logger.
+// returns nil. It waits for a cluster that it cannot reach, and logs to Defaults.Logger.
 func (a *App) Work(ctx context.Context, options ...WorkOptions) error {
 	o := optional(options)
+	if o.Concurrency < 0 {
+		return fmt.Errorf("the Concurrency is %d: use 0 for no common limit", o.Concurrency)
+	}
+	ctx = context.WithValue(ctx, apphook.SharedSlots{}, o.Concurrency)
 	c, err := a.Client()
 	err = cmp.Or(checkUnit("DrainTime", o.DrainTime),
 		checkUnit("VisibilityTimeout", o.VisibilityTimeout), err)
@@ -66,8 +73,12 @@ func (a *App) Work(ctx context.Context, options ...WorkOptions) error {
 				ctx = context.WithValue(ctx, apphook.BatchOf(q.name), q.batch)
 			}
 			ctx = context.WithValue(ctx, apphook.EditionOf(q.name), q.edition)
-			handlers, d.needed = append(handlers, q.handler), append(d.needed, q.name)
-			worker.Concurrency += q.handler.Concurrency
+			handler := q.handler
+			if o.Concurrency > 0 && q.batch.Size == 0 {
+				handler.Concurrency = min(handler.Concurrency, o.Concurrency)
+			}
+			handlers, d.needed = append(handlers, handler), append(d.needed, q.name)
+			worker.Concurrency += handler.Concurrency
 		}
 	}
 	if len(union(names, o.Only)) > len(names) {
@@ -92,7 +103,7 @@ func (a *App) Work(ctx context.Context, options ...WorkOptions) error {
 	if err := d.runWhenReachable(ctx, c); err != nil || ctx.Err() != nil {
 		return err
 	}
-	slog.Info("fastqueue: working", "jobs", d.needed, "changes", d.changes)
+	a.log().Info("fastqueue: working", "jobs", d.needed, "changes", d.changes)
 	started.Store(true)
 	return c.WorkQueues(context.WithValue(ctx, apphook.Queues{}, d.needed), worker, handlers...)
 }
@@ -102,7 +113,7 @@ func (d *deployment) runWhenReachable(ctx context.Context, c *client.Client) err
 	defer cancel()
 	for _, err := c.Cluster(brief); ctx.Err() == nil; {
 		if isOutage(err) {
-			slog.Warn("fastqueue: waiting for the cluster", "error", advise(err))
+			d.log().Warn("fastqueue: waiting for the cluster", "error", advise(err))
 			time.Sleep(250 * time.Millisecond)
 		}
 		if err = d.run(ctx); !isOutage(err) && ctx.Err() == nil {

@@ -33,13 +33,37 @@ type Node struct {
 // It also creates queues that suit tests: a job has one attempt, and is kept for an hour after its end. Use Client.CreateQueue for other settings.
 func Start(t testing.TB, queues ...string) *Node {
 	t.Helper()
+	return StartWith(t, Options{}, queues...)
+}
+
+// Options are the options of StartWith.
+type Options struct {
+	// Postgres is the URL of your test database. The node then relays the rows of its outbox,
+	// including stops and cancels. It needs version 0.7 of the program fastqueue.
+	Postgres    string
+	OutboxTable string // default: fastqueue_outbox
+}
+
+func (o Options) flags() (flags []string) {
+	if o.Postgres != "" {
+		flags = append(flags, "--postgres", o.Postgres)
+	}
+	if o.OutboxTable != "" {
+		flags = append(flags, "--outbox-table", o.OutboxTable)
+	}
+	return flags
+}
+
+// StartWith is Start with options.
+func StartWith(t testing.TB, o Options, queues ...string) *Node {
+	t.Helper()
 	path, err := program()
 	if err != nil {
 		t.Fatalf("clienttest: %v", err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
-	n, err := serve(ctx, t, path)
+	n, err := serve(ctx, t, path, o.flags()...)
 	if err != nil {
 		t.Fatalf("clienttest: start %s: %v", path, err)
 	}

@@ -22,9 +22,9 @@ import (
 var adminPassword = rand.Text()
 
 // serve runs a node until the test ends, and returns it without a Client.
-func serve(ctx context.Context, t testing.TB, program string) (*Node, error) {
+func serve(ctx context.Context, t testing.TB, program string, flags ...string) (*Node, error) {
 	for {
-		n, err := serveOnce(ctx, t, program)
+		n, err := serveOnce(ctx, t, program, flags...)
 		// Another process can take a free port before the node does.
 		if err == nil || ctx.Err() != nil || !strings.Contains(err.Error(), "in use") {
 			return n, err
@@ -32,7 +32,7 @@ func serve(ctx context.Context, t testing.TB, program string) (*Node, error) {
 	}
 }
 
-func serveOnce(ctx context.Context, t testing.TB, program string) (*Node, error) {
+func serveOnce(ctx context.Context, t testing.TB, program string, flags ...string) (*Node, error) {
 	addresses, err := freeAddresses(2)
 	if err != nil {
 		return nil, err
@@ -46,6 +46,7 @@ func serveOnce(ctx context.Context, t testing.TB, program string) (*Node, error)
 	cmd := exec.CommandContext(running, program, "serve", "--config", config, "--data-dir", filepath.Join(dir, "data"),
 		"--http-addr", addresses[0], "--cluster-addr", addresses[1], "--node-name", "test", "--log-level", "warn",
 		"--heartbeat", "100ms", "--disk-reserve", "1MiB", "--segment-bytes", "4MiB")
+	cmd.Args = append(cmd.Args, flags...)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "FASTQUEUE_") })
 	cmd.Env = append(cmd.Env, "FASTQUEUE_ADMIN_PASSWORD="+adminPassword,
 		"FASTQUEUE_TEST_CLOCK=true") // older programs would reject the flag

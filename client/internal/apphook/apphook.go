@@ -13,6 +13,10 @@ import (
 // Queues is the context key for the []string of queues that the worker of an App runs.
 type Queues struct{}
 
+// SharedSlots is the context key for the int of jobs that the worker of an App runs at a time,
+// apart from its batches. 0 means no common limit.
+type SharedSlots struct{}
+
 // BatchOf is the context key for the Batch of a queue.
 type BatchOf string
 

@@ -1,0 +1,77 @@
+package app_test
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/app"
+	"github.com/fastqueue/fastqueue/client/clienttest"
+)
+
+// insertLog is a transaction that keeps the arguments of its statements.
+type insertLog []string
+
+func (l *insertLog) ExecContext(_ context.Context, _ string, args ...any) (sql.Result, error) {
+	*l = append(*l, fmt.Sprintf("%s|%s|%s", args...))
+	return nil, nil
+}
+
+func TestViaOutboxInsertsRows(t *testing.T) {
+	var rows insertLog
+	ctx, job := t.Context(), app.Define[doc, doc](app.New("box"), "job").ByKey("7").ViaOutbox(&rows)
+	equal(t, job.Signal(ctx, "approval", mail{"ada"}), nil)
+	equal(t, job.StopWith(ctx, client.StopOptions{Reason: "refund", BeforeCommit: true}), nil)
+	equal(t, job.Cancel(ctx), nil)
+	const key = `{"fastqueue.options":{"MessageDeduplicationId":"7",`
+	equal(t, strings.Join(rows, "\n"), `box.job|{"To":"ada"}|`+key+`"Action":"signal","Name":"approval"}}
+box.job|refund|`+key+`"Action":"stop","BeforeCommit":true}}
+box.job||`+key+`"Action":"cancel"}}`)
+}
+
+func TestViaOutboxRejectsBadInput(t *testing.T) {
+	var rows insertLog
+	ctx, job := t.Context(), app.Define[doc, doc](app.New("box"), "job")
+	ref := job.ByKey("7").ViaOutbox(&rows)
+	says(t, job.ByID("an-id").ViaOutbox(&rows).Cancel(ctx), "use ByKey")
+	says(t, job.ByKey("").ViaOutbox(&rows).Cancel(ctx), "1 to 128 bytes")
+	says(t, ref.Signal(ctx, "\xff", 1), "name of the signal")
+	says(t, ref.Signal(ctx, "approval", strings.Repeat("x", 256<<10)), "256 KiB")
+	says(t, ref.Signal(ctx, "approval", func() {}), "func")
+	says(t, ref.Stop(ctx, strings.Repeat("x", 257)), "256 bytes")
+	equal(t, len(rows), 0)
+}
+
+type noDatabase struct{ driver.Connector }
+
+func (noDatabase) Connect(context.Context) (driver.Conn, error) {
+	return nil, errors.New("no database")
+}
+
+func TestOutboxWarnsOfPool(t *testing.T) {
+	db := sql.OpenDB(noDatabase{})
+	defer db.Close()
+	ctx, a := t.Context(), app.New("pool")
+	job, logged := app.Define[doc, doc](a, "job"), captureLog(t)
+	t.Setenv("FASTQUEUE_STRICT", "")
+	says(t, job.SendToOutbox(ctx, db, doc{}), "no database") // the insert still takes place
+	says(t, logged, "outbox_without_transaction", "outbox_ref_test.go")
+
+	t.Setenv("FASTQUEUE_STRICT", "1")
+	clienttest.Record(t, a)
+	wrapped := struct{ *sql.DB }{db}
+	for _, pool := range []app.Tx{db, wrapped, app.Outbox(db.ExecContext), app.Outbox(new(pgxpool.Pool).Exec)} {
+		says(t, job.SendToOutbox(ctx, pool, doc{}), "outbox_without_transaction")
+		says(t, job.ByKey("7").ViaOutbox(pool).Cancel(ctx), "outbox_without_transaction")
+	}
+	for _, tx := range []app.Tx{new(sql.Tx), new(sql.Conn), app.Outbox(new(pgxpool.Tx).Exec)} {
+		equal(t, job.SendToOutbox(ctx, tx, doc{}), nil)
+	}
+}
