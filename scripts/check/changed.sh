@@ -14,13 +14,14 @@ steps_of_path() {
     sdk/python/django_tests/*) echo python django ;;
     sdk/python/framework_tests/*) echo python frameworks ;;
     sdk/python/tests/test_*) echo python ;;
-    sdk/python/*) echo python django frameworks libraries:python "$(library_steps python)" ;;
+    sdk/python/*) echo python django frameworks relay libraries:python "$(library_steps python)" ;;
     sdk/typescript/test/*.test.*) echo typescript ;;
     sdk/typescript/* | package.json) echo typescript relay libraries:typescript "$(library_steps typescript)" ;;
     sdk/java/*Test.java) echo java java_heap java_slow ;;
     sdk/java/spring-boot-starter/*) echo java java_heap java_slow spring documents manual libraries:java compatibility:java ;;
     sdk/java/*) echo java java_heap java_slow spring manual "$(library_steps java)" ;;
     client/*_test.go) echo test race ;;
+    client/app/* | client/clienttest/*) echo test race relay libraries:go "$(library_steps go)" ;;
     client/*) echo test race libraries:go "$(library_steps go)" ;;
     sdk/go/*) echo test libraries:go compatibility:go ;;
 

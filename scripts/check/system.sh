@@ -228,6 +228,8 @@ step_relay() {
   locked need curl
   locked need_node
   locked need_postgresql
+  locked need_python
+  sdk/python/check.sh install
   system_tests '^TestSystemRelay' '^$'
 }
 

@@ -1,0 +1,79 @@
+//go:build system
+
+package relay
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/app"
+	"github.com/fastqueue/fastqueue/client/clienttest"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
+)
+
+func reviewKey(n int) string { return "k" + strconv.Itoa(n) }
+
+var reviewOptions = app.Options[int]{Key: reviewKey, IfExists: client.IfExistsOnce}
+
+func transactionsInGo(t *testing.T, databaseURL string) error {
+	db, err := sql.Open("pgx", databaseURL)
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	review := app.Remote[int, app.None](app.New("shop"), "review", reviewOptions)
+	for n := range transactions {
+		if err := transactionInGo(t.Context(), db, review, n); err != nil {
+			return err
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+	return nil
+}
+
+func transactionInGo(ctx context.Context, db *sql.DB, review *app.Job[int, app.None], n int) error {
+	tx, err := db.BeginTx(ctx, nil)
+	if err != nil {
+		return err
+	}
+	err = review.SendToOutbox(ctx, tx, n)
+	job := review.ByKey(reviewKey(n)).ViaOutbox(tx)
+	if n%2 == 0 {
+		err = errors.Join(err, job.Signal(ctx, "approval", 1), job.Signal(ctx, "approval", 2))
+	} else {
+		err = errors.Join(err, job.Cancel(ctx))
+	}
+	if err != nil || n%3 == 0 {
+		return errors.Join(err, tx.Rollback())
+	}
+	return tx.Commit()
+}
+
+func TestSystemRelayInGoTestNode(t *testing.T) {
+	programIntoPath(t)
+	db, ctx, shop := harness.StartPostgres(t), t.Context(), app.New("shop")
+	db.CreateOutbox("--table=other")
+	review := app.Define[int, app.None](shop, "review", reviewOptions)
+	clienttest.StartWith(t, clienttest.Options{Postgres: db.URL(), OutboxTable: "other"}).Bind(t, shop)
+	_, err := shop.Sync(ctx)
+	must(t, err)
+
+	job := review.ByKey(reviewKey(7))
+	must(t, pgx.BeginFunc(ctx, db.Connect(), func(tx pgx.Tx) error {
+		outbox := app.Outbox(tx.Exec, "other")
+		stop := client.StopOptions{Reason: "refund", BeforeCommit: true}
+		return errors.Join(review.SendToOutbox(ctx, outbox, 7), job.ViaOutbox(outbox).StopWith(ctx, stop))
+	}))
+	db.Await("SELECT count(*) FROM other", "0")
+	status, err := job.Status(ctx)
+	if err != nil || status.State != client.Cancelled {
+		t.Errorf("the stopped job is %q, with the error %v", status.State, err)
+	}
+}
