@@ -52,7 +52,9 @@ func TestSystemGoGuide(t *testing.T) {
 	if got := worker.Output(); strings.Contains(got, "run sync") || !strings.Contains(got, "changes=[]") {
 		t.Errorf("the export differs from the declarations: %s", got)
 	}
-	finish(t, dev.paste(t, dir, "./shop check && ./shop sync"))
+	if got := finish(t, dev.paste(t, dir, "./shop check && ./shop sync")); !strings.Contains(got, "checked 0 jobs") {
+		t.Errorf("check printed %q", got)
+	}
 	for _, args := range []string{"snyc", "sync --prun", "--prune sync"} {
 		if got := finish(t, dev.paste(t, dir, "! ./shop "+args)); !strings.Contains(got, "unknown arguments") {
 			t.Errorf("./shop %s printed %q", args, got)
@@ -67,7 +69,7 @@ func TestSystemGoGuide(t *testing.T) {
 			t.Errorf("after %s, the schedule of a removed job type is %+v", args, gone)
 		}
 	}
-	if got := finish(t, dev.paste(t, dir, "go test -v")); strings.Count(got, "--- PASS") != 2 {
+	if got := finish(t, dev.paste(t, dir, "go test -v")); strings.Count(got, "--- PASS") != 3 {
 		t.Errorf("the tests printed %q", got)
 	}
 
