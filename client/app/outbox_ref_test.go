@@ -9,8 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5/pgxpool"
-
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/app"
 	"github.com/fastqueue/fastqueue/client/clienttest"
@@ -67,11 +65,11 @@ func TestOutboxWarnsOfPool(t *testing.T) {
 	t.Setenv("FASTQUEUE_STRICT", "1")
 	clienttest.Record(t, a)
 	wrapped := struct{ *sql.DB }{db}
-	for _, pool := range []app.Tx{db, wrapped, app.Outbox(db.ExecContext), app.Outbox(new(pgxpool.Pool).Exec)} {
+	for _, pool := range []app.Tx{db, wrapped, app.Outbox(db.ExecContext)} {
 		says(t, job.SendToOutbox(ctx, pool, doc{}), "outbox_without_transaction")
 		says(t, job.ByKey("7").ViaOutbox(pool).Cancel(ctx), "outbox_without_transaction")
 	}
-	for _, tx := range []app.Tx{new(sql.Tx), new(sql.Conn), app.Outbox(new(pgxpool.Tx).Exec)} {
+	for _, tx := range []app.Tx{new(sql.Tx), new(sql.Conn), app.Outbox(new(sql.Tx).ExecContext)} {
 		equal(t, job.SendToOutbox(ctx, tx, doc{}), nil)
 	}
 }

@@ -7,10 +7,12 @@ import (
 	"database/sql"
 	"errors"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/app"
@@ -75,5 +77,18 @@ func TestSystemRelayInGoTestNode(t *testing.T) {
 	status, err := job.Status(ctx)
 	if err != nil || status.State != client.Cancelled {
 		t.Errorf("the stopped job is %q, with the error %v", status.State, err)
+	}
+}
+
+// TestSystemRelayGoRecognizesPgxPool is here because the tests of the library must not import pgx.
+func TestSystemRelayGoRecognizesPgxPool(t *testing.T) {
+	t.Setenv("FASTQUEUE_STRICT", "1")
+	shop := app.New("shop")
+	review := app.Remote[int, app.None](shop, "review", reviewOptions)
+	clienttest.Record(t, shop)
+	must(t, review.SendToOutbox(t.Context(), app.Outbox(new(pgxpool.Tx).Exec), 7))
+	err := review.SendToOutbox(t.Context(), app.Outbox(new(pgxpool.Pool).Exec), 7)
+	if err == nil || !strings.Contains(err.Error(), "outbox_without_transaction") {
+		t.Errorf("a pool gives the error %v", err)
 	}
 }
