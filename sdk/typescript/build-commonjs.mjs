@@ -13,3 +13,10 @@ buildSync({
   banner: { js: `"use strict";\nconst original = { get url() { return require("node:url").pathToFileURL(__dirname + "/../"); } };` },
 });
 writeFileSync("dist/commonjs/package.json", '{ "type": "commonjs" }\n');
+
+// With "module": "node16", a CommonJS file may import only CommonJS types. These files point to the types of
+// the ES module instead of copying them, so that a class is the same type in a project with both kinds of files.
+for (const entry of ["index", "testing"]) {
+  const text = `// @ts-ignore: only the types come from the ES module.\nexport * from "../${entry}.js";\n`;
+  writeFileSync(`dist/commonjs/${entry}.d.ts`, text);
+}
