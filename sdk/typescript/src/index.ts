@@ -1,8 +1,9 @@
 export { App } from "./app/app.js";
 export { type Dead, deadOf } from "./app/dead.js";
 export type { AppJob, AppTopic } from "./app/declared.js";
+export type { DefinedJob } from "./app/defined.js";
 export type { AppCheckOptions, AppOptions, AppWorkOptions, BatchOptions, JobOptions, RemoteOptions, TopicOptions } from "./app/options.js";
-export type { OutboxConnection, OutboxOptions } from "./app/outbox.js";
+export type { OutboxOptions } from "./app/outbox.js";
 export { BatchError } from "./batch.js";
 export { Client } from "./client.js";
 export {
@@ -26,6 +27,8 @@ export { logFields } from "./log-fields.js";
 export type { IfExists, Message, SendOptions } from "./message.js";
 export type { Middleware } from "./middleware.js";
 export type { Module } from "./module.js";
+export type { OutboxHandle } from "./outbox-handle.js";
+export type { OutboxConnection, OutboxTransaction } from "./outbox-transaction.js";
 export { Queue, type QueueOptions } from "./queue.js";
 export type { QueueDetails, Subscriber } from "./queue-details.js";
 export type { GivenSettings, QueueSettings, QueueUpdate } from "./queue-settings.js";

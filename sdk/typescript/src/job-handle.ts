@@ -1,15 +1,17 @@
-import { checkIdempotencyKey, checkOptions, checkStepName, checkSwitch, checkText } from "./check.js";
+import { type Action, cancelAction, signalAction, stopAction } from "./actions.js";
+import { checkIdempotencyKey, checkOptions, checkStepName, checkSwitch } from "./check.js";
 import { type Compensated, compensatedOf, type WireCompensated } from "./compensated.js";
 import { FastQueueError, hasCode, invalid, JobFailedError, UpgradeError } from "./errors.js";
 import { mistake } from "./mistakes.js";
 import type { Http } from "./net/http.js";
+import { OutboxHandle } from "./outbox-handle.js";
+import type { TableOption } from "./outbox-table.js";
+import type { OutboxTransaction } from "./outbox-transaction.js";
 import { entriesOf, type StepEntry, type WireEntry } from "./steps/step-entry.js";
-import { Codec } from "./values/codec.js";
+import type { Codec } from "./values/codec.js";
 import { untyped } from "./values/json.js";
 import { checkWorker, type WaitOptions, waitFor } from "./wait.js";
 import { logWarnings, type Warn, type WireWarning } from "./warnings.js";
-
-const maxStopReasonBytes = 256;
 
 export type JobState = "delayed" | "ready" | "leased" | "dead" | "done" | "cancelled" | "expired";
 
@@ -129,9 +131,12 @@ export function statusOf(job: Peeked): JobStatus {
 /** @internal */
 export interface JobSource {
   http: Http;
+  queue: string;
   path: string;
   result: Codec;
   warn: Warn;
+  /** Returns true if a test has recorded the action, and no request may follow. */
+  intercept?: (action: Action) => boolean;
 }
 
 /** @internal */
@@ -194,6 +199,7 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
     if (!options && given?.constructor === Object) {
       mistake(this.#source.warn, "ignored_argument", "cancel ignores its argument, because it has other keys than force and keepSignals.");
     }
+    if (this.#source.intercept?.(cancelAction)) return true;
     const Force = await this.#level5Switch("force", options?.force);
     const KeepSignals = await this.#level5Switch("keepSignals", options?.keepSignals);
     return this.#byIdOrKey((name) => this.#delete(name, { Force, KeepSignals }));
@@ -239,10 +245,10 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
       idempotencyKey?: string | undefined;
     } = {},
   ): Promise<void> {
-    const codec = new Codec("value", false, undefined, this.#source.warn);
-    const signal = { Action: "SignalMessage", Name: checkStepName(name), Value: codec.encode(value) || undefined };
+    const signal = signalAction(name, value, this.#source.warn);
     checkOptions(options, ["idempotencyKey"]);
-    await this.#tell(signal, options, 3, "signals");
+    if (this.#source.intercept?.(signal)) return;
+    await this.#tell({ Action: "SignalMessage", Name: signal.Name, Value: signal.body || undefined }, options, 3, "signals");
   }
 
   /**
@@ -262,12 +268,10 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
       idempotencyKey?: string | undefined;
     } = {},
   ): Promise<boolean> {
-    const size = Buffer.byteLength(checkText("The reason", reason));
-    if (size > maxStopReasonBytes) {
-      throw invalid(`The reason has ${size} bytes, and the limit is ${maxStopReasonBytes}.`);
-    }
     checkOptions(options, ["idempotencyKey", "force", "beforeCommit"]);
-    const BeforeCommit = checkSwitch("beforeCommit", options.beforeCommit) || undefined;
+    const stop = stopAction(reason, options.beforeCommit);
+    if (this.#source.intercept?.(stop)) return true;
+    const { BeforeCommit } = stop;
     if (BeforeCommit) await this.#source.http.requireLevel(6, "beforeCommit");
     const Force = await this.#level5Switch("force", options.force);
     try {
@@ -277,6 +281,17 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
       if (hasCode(error, "message_not_found")) return false;
       throw error;
     }
+  }
+
+  /** Signals, stops or cancels the job only if your PostgreSQL transaction commits. The handle must come from a key. */
+  viaOutbox(db: OutboxTransaction, options: TableOption = {}): OutboxHandle {
+    if ("MessageId" in this.#name) {
+      throw invalid("viaOutbox needs the handle of a key, but this handle has an ID. Write jobType.job(key).viaOutbox(tx).");
+    }
+    checkOptions(options, ["table"]);
+    const { queue, warn } = this.#source;
+    const outbox = { db, table: options.table, queue, method: "viaOutbox", warn } as const;
+    return new OutboxHandle(outbox, this.#name.MessageDeduplicationId, this.#name.MessageGroupId);
   }
 
   /** Older nodes would ignore the field. */

@@ -66,7 +66,7 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
     this.payload = new Codec("payload", isText, options.payload, this.#warn);
     this.result = new Codec("result", isText, options.result, this.#warn);
     this.#connection = connection;
-    this.#source = { http: connection.http, path: pathOf("queue", name), result: this.result, warn: this.#warn };
+    this.#source = { http: connection.http, queue: name, path: pathOf("queue", name), result: this.result, warn: this.#warn };
   }
 
   /**

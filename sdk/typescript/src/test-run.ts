@@ -154,7 +154,7 @@ export async function runBatch<In, Out, Sent>(
 
 async function runJob(first: unknown, data: unknown, given: TestRunOptions, join?: Task["handler"]): Promise<TestRun> {
   const declared = typeof first === "object" && Object(first).kind === "job" ? (first as AppJob) : undefined;
-  const handler = declared ? await functionOf(declared.handler) : first;
+  const handler = declared ? await functionOf(declared.requireHandler()) : first;
   if (typeof handler !== "function")
     throw invalid("The first argument of run must be the function that runs a job. It can also be a job from app.job.");
   checkOptions(given, [...optionNames, "signals", "children", "stop", "stopBefore", "maxRestarts"]);

@@ -6,6 +6,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { devNull, tmpdir } from "node:os";
 import { join } from "node:path";
 import { testUrls } from "./app/binding.js";
+import { checkName } from "./check.js";
 import { Client } from "./client.js";
 import { performance, sleep } from "./clock.js";
 import { FastQueueError } from "./errors.js";
@@ -14,8 +15,9 @@ import { readSettings } from "./settings.js";
 import { type TestClock, testClock } from "./test-clock.js";
 import { findProgram, installAdvice } from "./test-program.js";
 
+export type { RecordedAction } from "./actions.js";
 export { bindApps } from "./app/binding.js";
-export { type Recording, recording } from "./app/recording.js";
+export { type RecordedActions, type Recording, recording } from "./app/recording.js";
 export type { TestClock } from "./test-clock.js";
 export { run, runBatch, type TestRun, type TestRunOptions } from "./test-run.js";
 export { timedOut } from "./timed-out.js";
@@ -25,6 +27,10 @@ export interface NodeOptions {
   program?: string | undefined;
   /** Seconds until the node must be ready. Your test runner may end a hook earlier. Default: 60. */
   timeout?: number | undefined;
+  /** The URL of a test database. The node then relays its outbox, including stops and cancels. Default: none. */
+  postgres?: string | undefined;
+  /** The outbox in that database, as TABLE or SCHEMA.TABLE. Default: fastqueue_outbox. */
+  outboxTable?: string | undefined;
 }
 
 /** A real node with its data in a temporary folder. */
@@ -43,7 +49,7 @@ export interface TestNode {
 export async function startNode(options: NodeOptions = {}): Promise<TestNode & TestClock> {
   for (let left = 3; ; left--) {
     try {
-      return await start(findProgram(options.program ?? "fastqueue"), options.timeout ?? 60);
+      return await start(findProgram(options.program ?? "fastqueue"), options.timeout ?? 60, relayFlags(options));
     } catch (error) {
       // Another process can take a port before the node does.
       if (left === 0 || !/address already in use|is in use/.test(String(error))) throw error;
@@ -51,14 +57,21 @@ export async function startNode(options: NodeOptions = {}): Promise<TestNode & T
   }
 }
 
-async function start(program: string, timeout: number): Promise<TestNode & TestClock> {
+function relayFlags({ postgres, outboxTable }: NodeOptions): string[] {
+  const flags = [];
+  if (postgres !== undefined) flags.push(`--postgres=${checkName("postgres", postgres)}`);
+  if (outboxTable !== undefined) flags.push(`--outbox-table=${checkName("outboxTable", outboxTable)}`);
+  return flags;
+}
+
+async function start(program: string, timeout: number, moreFlags: string[]): Promise<TestNode & TestClock> {
   const [http, cluster] = await freeAddresses();
   const url = `http://${http}`;
   const folder = mkdtempSync(join(tmpdir(), "fastqueue-"));
   const password = randomUUID();
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("FASTQUEUE_")));
   const flags = [`--data-dir=${join(folder, "data")}`, `--http-addr=${http}`, `--cluster-addr=${cluster}`, "--disk-reserve=16MiB"];
-  const child = spawn(program, ["serve", ...flags, "--segment-bytes=4MiB", "--heartbeat=100ms"], {
+  const child = spawn(program, ["serve", ...flags, ...moreFlags, "--segment-bytes=4MiB", "--heartbeat=100ms"], {
     env: { ...env, FASTQUEUE_CONFIG: devNull, FASTQUEUE_ADMIN_PASSWORD: password, FASTQUEUE_TEST_CLOCK: "true" },
     stdio: ["ignore", "ignore", "pipe"],
   });

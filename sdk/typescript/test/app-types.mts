@@ -91,3 +91,14 @@ await app.batch("insert", { size: 9, middleware: [] }, async (_jobs: Job<number>
 app.batch("wrong", { size: 9, result: Doc }, () => [1]);
 // @ts-expect-error
 app.batch("count", { size: 9 }, async (jobs) => jobs.length);
+
+const total = app.define<{ items: string[] }, number>("total").handle((job) => job.data.items.length);
+(await (await total.send({ items: [] })).result()) satisfies number;
+// @ts-expect-error: the handler must return a number
+total.handle(() => "1");
+const label = app.define("label", { payload: z.object({ id: z.number() }), result: z.string() });
+label.handle((job) => job.data.id.toFixed());
+// @ts-expect-error: the schema wants a string
+label.handle((job) => job.data.id);
+// @ts-expect-error: a string is no transaction
+label.job(1).viaOutbox("tx");

@@ -60,3 +60,26 @@ test("the examples have correct types and print what the guide shows", async (t)
   t.expect(await typo.exit).toBe(1);
   t.expect(typo.stderr).toContain("unknown arguments: snyc");
 });
+
+test('a CommonJS project with "module": "node16" has the same types as an ES module', async (t) => {
+  const cwd = newFolder(t);
+  install(cwd);
+  const files = {
+    "jobs.cts": `import { App } from "fastqueue";
+      import { run } from "fastqueue/testing";
+      export const app = new App("shop");
+      export const double = app.define<number, number>("double").handle((job) => 2 * job.data);
+      // @ts-expect-error: the payload is a number
+      export const wrong = () => double.send("1");
+      run(double, 21).then(({ result }) => console.log(result));`,
+    "main.mts": `import type { App } from "fastqueue";
+      import { app } from "./jobs.cjs";
+      app satisfies App;`,
+    "tsconfig.json": JSON.stringify({ compilerOptions: { strict: true, module: "node16", lib: ["es2023"], types: ["node"] } }),
+  };
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text);
+  await startProcess(t, [join(root, "node_modules/typescript/bin/tsc")], { cwd }).succeeds();
+  const program = startProcess(t, ["jobs.cjs"], { cwd });
+  await program.succeeds();
+  t.expect(program.stdout).toBe("42\n");
+});

@@ -13,6 +13,7 @@ import { batchPlanOf } from "./batches.js";
 import { boundClient, defaultClient } from "./binding.js";
 import { checked, checkQueueName, checkTogether } from "./checks.js";
 import { AppJob, AppTopic, type Declared, type Owner } from "./declared.js";
+import { DefinedJob } from "./defined.js";
 import { type Declarations, Deployment } from "./deployment.js";
 import type { AppCheckOptions, AppOptions, AppWorkOptions, BatchOptions, JobOptions, RemoteOptions, TopicOptions } from "./options.js";
 import { checkApp } from "./replay-check.js";
@@ -80,6 +81,23 @@ export class App {
     return this.#addJob(this.#queueName(name), given, handler);
   }
 
+  /** Declares a job type without its handler, whose results the schema `result` must accept. */
+  define<In = None, Returned = unknown, Sent = In, Out = Returned>(
+    name: string,
+    options: JobOptions<In, Returned, Sent, Out> & Record<"result", object>,
+  ): DefinedJob<In, Out, Sent, Returned>;
+  /** Declares a job type without its handler, so that senders need not import it. The worker calls `handle`. */
+  define<In = None, Returned = unknown, Sent = In>(
+    name: string,
+    options?: JobOptions<In, unknown, Sent> & Partial<Record<"result", undefined>>,
+  ): DefinedJob<In, Saved<Returned>, Sent, Returned>;
+  define(name: string, given: unknown = {}): unknown {
+    const queue = this.#queueName(name);
+    // The options are checked as for any function.
+    const options = this.#jobOptions(queue, given as JobOptions, () => {});
+    return this.#add(new DefinedJob(this.#owner, "job", queue, options));
+  }
+
   /** Declares a batch handler whose results the schema `result` must accept. */
   batch<In = None, Returned = unknown, Sent = In, Out = Returned>(
     name: string,
@@ -104,6 +122,11 @@ export class App {
   }
 
   #addJob(queue: string, given: JobOptions, handler: unknown): AppJob {
+    const options = this.#jobOptions(queue, given, handler);
+    return this.#add(Object.assign(new AppJob(this.#owner, "job", queue, options), { handler }));
+  }
+
+  #jobOptions(queue: string, given: JobOptions, handler: unknown): JobOptions {
     const options = withDefaults(checked(queue, given, optionNames.job), this.#defaults, handler);
     const schemas = new Set(options.on?.flatMap((topic) => (typeof topic === "string" ? [] : [topic.schema])));
     if (options.on?.some((one) => one instanceof AppJob)) throw invalid(`${queue}: on takes topics, not jobs. Use app.topic.`);
@@ -112,7 +135,7 @@ export class App {
     checkTogether(queue, options);
     planOf(queue, handler, options, {});
     if (options.onDead) Object.assign(options.onDead, { takesDead: true });
-    return this.#add(Object.assign(new AppJob(this.#owner, "job", queue, options), { handler }));
+    return options;
   }
 
   /** Declares the topic `<app>.<name>`. Jobs subscribe with the option `on`. */

@@ -31,19 +31,30 @@ export function boundClient(): Client | undefined {
   return bound.client;
 }
 
-/** @internal */
-export function defaultClient(): Client {
-  const { VITEST, JEST_WORKER_ID, NODE_TEST_CONTEXT, TEST_WORKER_INDEX, TAP_CHILD_ID, FASTQUEUE_URL } = process.env;
-  const main = process.argv[1]?.replaceAll("\\", "/") ?? "";
+const mainFile = () => process.argv[1]?.replaceAll("\\", "/") ?? "";
+
+/** Vitest, Jest, node:test or Bun runs this process. */
+function isCertainTest(): boolean {
+  const { VITEST, JEST_WORKER_ID, NODE_TEST_CONTEXT } = process.env;
   // node:test sets no variable if a file runs without the flag --test.
   const hasNodeTest = Object(process).moduleLoadList?.includes("NativeModule test");
+  return Boolean(VITEST || JEST_WORKER_ID || NODE_TEST_CONTEXT || hasNodeTest || (process.versions.bun && testFile.test(mainFile())));
+}
+
+/** @internal */
+export function isUnderTestRunner(): boolean {
+  const { TEST_WORKER_INDEX, TAP_CHILD_ID } = process.env;
+  return isCertainTest() || Boolean(TEST_WORKER_INDEX || TAP_CHILD_ID) || runnerFile.test(mainFile()) || testFile.test(mainFile());
+}
+
+/** @internal */
+export function defaultClient(): Client {
   const advice = 'Call bindApps(await startNode()) of "fastqueue/testing", or give the App a client.';
-  if (VITEST || JEST_WORKER_ID || NODE_TEST_CONTEXT || hasNodeTest || (process.versions.bun && testFile.test(main))) {
+  if (isCertainTest()) {
     throw invalid(`In a test, an App ignores FASTQUEUE_URL, which could be a real cluster. ${advice}`);
   }
   // Programs of 0.5 use the variable under other runners, so those get only a warning.
-  const isTest = TEST_WORKER_INDEX || TAP_CHILD_ID || runnerFile.test(main) || testFile.test(main);
-  if (isTest && !testUrls.has(FASTQUEUE_URL)) {
+  if (isUnderTestRunner() && !testUrls.has(process.env.FASTQUEUE_URL)) {
     mistake(warnConsole, "real_cluster_in_test", `This test uses FASTQUEUE_URL, which could be a real cluster. ${advice}`);
   }
   return new Client();

@@ -3,11 +3,13 @@ import type { BatchHandler } from "../engine/batch-call.js";
 import type { BatchPlan } from "../engine/protocol.js";
 import type { QueueParts } from "../engine/work.js";
 import { hasCode, invalid } from "../errors.js";
-import { type CancelOptions, cancelOptionsOf, type JobHandle } from "../job-handle.js";
+import type { JobHandle } from "../job-handle.js";
 import type { SharedLifespan } from "../lifespan.js";
 import { checkMessage, encodeEntry, type Message, type SendOptions } from "../message.js";
 import { checkSignalSend, mistake } from "../mistakes.js";
 import { isDryRun } from "../net/dry-run.js";
+import { prepareRow } from "../outbox-table.js";
+import type { OutboxTransaction } from "../outbox-transaction.js";
 import { type Outgoing, origin, toOutgoing } from "../outgoing.js";
 import type { Queue } from "../queue.js";
 import type { QueueSettings } from "../queue-settings.js";
@@ -17,8 +19,9 @@ import type { Schema } from "../values/schema.js";
 import { isCompared, readsChange } from "../values/schema-changes.js";
 import type { Warn } from "../warnings.js";
 import { attributesOf, type Dead } from "./dead.js";
+import { handleOfKey } from "./key-handle.js";
 import type { JobOptions } from "./options.js";
-import { type OutboxConnection, type OutboxOptions, prepareInsert } from "./outbox.js";
+import { type OutboxOptions, rowOf } from "./outbox.js";
 import { record, recordings } from "./recording.js";
 
 /** @internal What a declaration needs of its App. */
@@ -98,8 +101,8 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
   }
 
   /** Inserts a job in the PostgreSQL transaction of `db`, and `fastqueue relay` sends it after the commit. */
-  async sendToOutbox(db: OutboxConnection, data: Sent, options: OutboxOptions = {}): Promise<void> {
-    const { table = "fastqueue_outbox", ...others } = options;
+  async sendToOutbox(db: OutboxTransaction, data: Sent, options: OutboxOptions = {}): Promise<void> {
+    const { table, ...others } = options;
     await Trace.send(this.name, async (trace) => {
       // Nothing is awaited before the insert, because a ROLLBACK could overtake it.
       const all = this.optionsFor(data, others);
@@ -112,7 +115,7 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
       }
       checkSignalSend(entry, (code, text) => mistake(this.owner.warn, code, text));
       trace?.inject(entry);
-      const insert = prepareInsert(db, table, this.name, entry);
+      const insert = prepareRow({ db, table, queue: this.name, method: "sendToOutbox", warn: this.owner.warn }, rowOf(entry));
       if (recordings.size > 0) record({ ...entry, [origin]: { target: this, options: all } });
       else if (!isDryRun()) await insert();
     });
@@ -143,6 +146,12 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
     }
     if (debounce && !options.at) options.delay ??= debounce;
     return options;
+  }
+
+  /** @internal Only a job type from `app.define` can lack its handler. */
+  requireHandler(): unknown {
+    if (this.handler) return this.handler;
+    throw invalid(`${this.name} has no handler. Call its method handle first. A worker can also leave the job out with the option only.`);
   }
 
   /** @internal It has no connection, because tests and child processes need none. */
@@ -207,18 +216,7 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
 export class AppJob<In = unknown, Out = unknown, Sent = In> extends Declared<In, Out, Sent> {
   /** Returns the handle of the open job with this key, or else of the newest finished one. */
   job(key: string | number | bigint): JobHandle<Out, undefined> {
-    const name = { key: labelOf("The key", key) };
-    const handle = this.queue.job({ ...name, ended: true });
-    // With `ended`, a cancel would need the permission manage, and delete a finished job.
-    const cancel = async (given?: CancelOptions) => {
-      if (await this.queue.job(name).cancel(given)) return true;
-      const options = cancelOptionsOf(given);
-      if (!options?.force && !options?.keepSignals) return false;
-      // Both options are also meant for a dead job, which only `ended` finds.
-      const found = await handle.status().catch((error) => (hasCode(error, "message_not_found") ? undefined : Promise.reject(error)));
-      return found?.state === "dead" && this.queue.job(found.id).cancel(options);
-    };
-    return Object.assign(handle, { cancel });
+    return handleOfKey<Out>(this, labelOf("The key", key));
   }
 }
 

@@ -1,9 +1,11 @@
 import { randomUUID } from "node:crypto";
+import { type Action, actionRecordings, type RecordedAction, recordAction } from "../actions.js";
 import { invalid } from "../errors.js";
 import { JobHandle, type JobSource } from "../job-handle.js";
-import type { Outgoing } from "../outgoing.js";
+import { type Outgoing, origin } from "../outgoing.js";
 import type { Saved } from "../steps/step.js";
 import { describeSent, type TestSend } from "../test-send.js";
+import { warnConsole } from "../warnings.js";
 import type { Declared } from "./declared.js";
 
 /** The recorded sends in their order. */
@@ -12,17 +14,30 @@ export interface Recording extends Array<TestSend> {
   of<In, Out, Sent>(target: Declared<In, Out, Sent>): Saved<Sent>[];
 }
 
+/** The recorded signals, stops and cancels. */
+export interface RecordedActions {
+  /** The direct ones and those of `viaOutbox`, in their order. */
+  readonly actions: RecordedAction[];
+}
+
 /** @internal The recordings that run. */
 export const recordings = new Set<TestSend[]>();
 
 /** Runs a function, and returns what the Apps of this process send meanwhile. Nothing reaches a node or an outbox. */
-export async function recording(run: () => unknown): Promise<Recording> {
+export async function recording(run: () => unknown): Promise<Recording & RecordedActions> {
   if (typeof run !== "function") throw invalid("recording takes a function, as in await recording(() => checkout()).");
   const sent: TestSend[] = [];
+  const actions: RecordedAction[] = [];
   recordings.add(sent);
-  await (async () => run())().finally(() => recordings.delete(sent));
+  actionRecordings.add(actions);
+  try {
+    await run();
+  } finally {
+    recordings.delete(sent);
+    actionRecordings.delete(actions);
+  }
   const of = ({ name }: Declared) => sent.filter(({ queue }) => queue === name).map(({ data }) => data);
-  return Object.defineProperty(sent, "of", { value: of }) as Recording;
+  return Object.defineProperties(sent, { of: { value: of }, actions: { value: actions } }) as Recording & RecordedActions;
 }
 
 const noNode: Pick<JobSource, "http"> = {
@@ -34,5 +49,8 @@ const noNode: Pick<JobSource, "http"> = {
 /** @internal */
 export function record<Out>(job: Outgoing): JobHandle<Out> {
   for (const sent of recordings) sent.push(describeSent(job));
-  return new JobHandle(noNode as JobSource, { MessageId: randomUUID() });
+  const id = randomUUID();
+  const intercept = (action: Action) => recordAction({ queue: job[origin].target.name, id }, action);
+  const source = Object.assign(Object.create(noNode), { warn: warnConsole, intercept });
+  return new JobHandle(source, { MessageId: id });
 }

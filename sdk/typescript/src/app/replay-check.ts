@@ -36,7 +36,7 @@ export async function checkApp(declared: Declarations, options: AppCheckOptions)
   let unchecked = 0;
   const notes = new Set<string>();
   for (const job of declared.all.filter(({ kind }) => kind === "job")) {
-    const handler = wrap(await functionOf<Task["handler"]>(job.handler), await functionOf<Middleware | undefined>(middleware));
+    const handler = wrap(await functionOf<Task["handler"]>(job.requireHandler()), await functionOf<Middleware | undefined>(middleware));
     const task = { ...job.parts, edition: job.options.edition, handler, context: dryRun(() => new AsyncResource("fastqueue.check")) };
     const { http } = job.queue.parts.connection;
     const others = (await listOthers(http, job.name, sample).catch(ignoreMissing)) ?? { ids: [], unchecked: 0 };

@@ -33,7 +33,9 @@ export async function workApp(declared: Declarations, lifespan: SharedLifespan, 
   const { connection } = declared.client.queue(declared.app).parts;
   const { logger = connection.logger, signal, handleSignals = true } = options;
   const jobs = select(declared, only);
-  const assignments = jobs.map(({ name, parts, handler, batch, options: own }) => {
+  const assignments = jobs.map((job) => {
+    const { name, parts, batch, options: own } = job;
+    const handler = job.requireHandler();
     if (batch && options.middleware && !batch.skipsMiddleware) {
       throw invalid(`${name}: middleware wraps one job, so it cannot wrap a batch. Declare middleware: [] to run without it.`);
     }

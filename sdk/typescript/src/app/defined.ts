@@ -1,0 +1,23 @@
+import { invalid } from "../errors.js";
+import type { DurableJob } from "../job.js";
+import { mistake } from "../mistakes.js";
+import { isUnderTestRunner } from "./binding.js";
+import { AppJob } from "./declared.js";
+
+/** A job type from `app.define`, which gets its handler later. */
+export class DefinedJob<In = unknown, Out = unknown, Sent = In, Returned = Out> extends AppJob<In, Out, Sent> {
+  #current: ((job: DurableJob<In, Sent>) => unknown) | undefined;
+
+  /** Attaches the handler, which a worker needs before it starts. A test can replace the handler. */
+  handle(handler: (job: DurableJob<In, Sent>) => Returned | PromiseLike<Returned>): this {
+    if (typeof handler !== "function") throw invalid(`${this.name}: handle takes a function. Give a module to app.job instead.`);
+    const mayReplace = isUnderTestRunner() || ["test", "development"].includes(process.env.NODE_ENV ?? "");
+    if (this.#current && this.#current !== handler && !mayReplace) {
+      mistake(this.owner.warn, "two_handlers", `${this.name} gets a second handler, which replaces the first. Call handle only once.`);
+    }
+    this.#current = handler;
+    // A running worker keeps this function, and so follows a replacement.
+    this.handler ??= (job: DurableJob<In, Sent>) => this.#current?.call(undefined, job);
+    return this;
+  }
+}

@@ -1,0 +1,44 @@
+import { recordAction } from "../actions.js";
+import { checkKey } from "../check.js";
+import { hasCode } from "../errors.js";
+import { type CancelOptions, cancelOptionsOf, JobHandle, type JobSource } from "../job-handle.js";
+import { pathOf } from "../net/http.js";
+import type { Queue } from "../queue.js";
+import type { Codec } from "../values/codec.js";
+import type { Warn } from "../warnings.js";
+import { boundClient } from "./binding.js";
+
+interface JobType {
+  name: string;
+  result: Codec;
+  owner: { warn: Warn };
+  /** Reading it needs a client. */
+  queue: Pick<Queue, "job" | "parts">;
+}
+
+/** @internal Returns a handle that needs a client only for a request, so not for the outbox or in a recording. */
+export function handleOfKey<Out>(type: JobType, key: string): JobHandle<Out, undefined> {
+  const source: JobSource = {
+    get http() {
+      return type.queue.parts.connection.http;
+    },
+    queue: type.name,
+    path: pathOf("queue", type.name),
+    result: type.result,
+    warn: (text, once = text) => type.owner.warn(`queue ${type.name}: ${text}`, `${type.name} ${once}`),
+    // A test node can have the job from before the recording, so it still gets the request.
+    intercept: (action) => recordAction({ queue: type.name, key }, action) && !boundClient(),
+  };
+  const name = { MessageDeduplicationId: checkKey(key), MessageGroupId: undefined };
+  const handle = new JobHandle<Out, undefined>(source, { ...name, Ended: true });
+  // With `Ended`, a cancel would need the permission manage, and delete a finished job.
+  const cancel = async (given?: CancelOptions) => {
+    if (await new JobHandle(source, name).cancel(given)) return true;
+    const options = cancelOptionsOf(given);
+    if (!options?.force && !options?.keepSignals) return false;
+    // Both options are also meant for a dead job, which only `Ended` finds.
+    const found = await handle.status().catch((error) => (hasCode(error, "message_not_found") ? undefined : Promise.reject(error)));
+    return found?.state === "dead" && type.queue.job(found.id).cancel(options);
+  };
+  return Object.assign(handle, { cancel });
+}

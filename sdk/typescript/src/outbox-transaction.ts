@@ -1,0 +1,94 @@
+// Runs a statement in the transaction of a database library, which it recognizes without importing it.
+
+type Values = (string | number | null)[];
+
+/** A PostgreSQL connection inside your transaction, such as a client of `pg`. */
+export interface OutboxConnection {
+  query(text: string, values: (string | number | null)[]): PromiseLike<unknown>;
+}
+
+interface KyselyTransaction {
+  readonly isTransaction: boolean;
+  executeQuery(query: never): PromiseLike<unknown>;
+}
+
+interface DrizzleTransaction {
+  execute(query: never): PromiseLike<unknown>;
+  $with: unknown;
+}
+
+interface PostgresJsTransaction {
+  unsafe(text: string, values: never): PromiseLike<unknown>;
+}
+
+interface PrismaTransaction {
+  $executeRawUnsafe(text: string, ...values: Values): PromiseLike<unknown>;
+}
+
+/** A PostgreSQL transaction of pg, Kysely, Drizzle, postgres.js, TypeORM or Prisma. */
+export type OutboxTransaction = OutboxConnection | KyselyTransaction | DrizzleTransaction | PostgresJsTransaction | PrismaTransaction;
+
+/** @internal */
+export interface Driver {
+  execute(text: string, values: Values): PromiseLike<unknown>;
+  /** What to pass instead, if the object is known to be no transaction. */
+  remedy: string | undefined;
+}
+
+/** @internal Returns undefined for an object of no known library. */
+export function driverOf(db: OutboxTransaction): Driver | undefined {
+  if (has<OutboxConnection>(db, "query")) return queryDriver(db);
+  if (has<KyselyTransaction>(db, "executeQuery") && "isTransaction" in db) return kyselyDriver(db);
+  if (has<DrizzleTransaction>(db, "execute") && "$with" in db) return drizzleDriver(db);
+  if (has<PostgresJsTransaction>(db, "unsafe")) return postgresJsDriver(db);
+  if (has<PrismaTransaction>(db, "$executeRawUnsafe")) return prismaDriver(db);
+  return undefined;
+}
+
+function has<T>(db: unknown, method: keyof T): db is T {
+  return typeof Object(db)[method] === "function";
+}
+
+/** Serves pg and TypeORM. A DataSource, QueryRunner or Repository of TypeORM has an EntityManager. */
+function queryDriver(db: OutboxConnection): Driver {
+  const manager = Object(db).manager ?? db;
+  const isTypeOrm = manager["@instanceof"] === Symbol.for("EntityManager");
+  const isOutside = isTypeOrm && !manager.queryRunner?.isTransactionActive;
+  return {
+    execute: (text, values) => db.query(text, values),
+    remedy: isOutside ? "the manager of dataSource.transaction(async (manager) => ...)" : undefined,
+  };
+}
+
+function kyselyDriver(db: KyselyTransaction): Driver {
+  return {
+    execute(sql, parameters) {
+      // This is the shape of CompiledQuery.raw.
+      const query = { kind: "RawNode", sqlFragments: [sql], parameters: [] };
+      return db.executeQuery({ sql, parameters, query, queryId: { queryId: "fastqueue" } } as never);
+    },
+    remedy: db.isTransaction ? undefined : "the tx of db.transaction().execute(async (tx) => ...)",
+  };
+}
+
+function drizzleDriver(db: DrizzleTransaction): Driver {
+  return {
+    // Drizzle takes parameters only from an SQLWrapper.
+    execute: (sql, params) => db.execute({ getSQL: () => ({ toQuery: () => ({ sql, params }) }) } as never),
+    remedy: "rollback" in db ? undefined : "the tx of db.transaction(async (tx) => ...)",
+  };
+}
+
+function postgresJsDriver(db: PostgresJsTransaction): Driver {
+  return {
+    execute: (text, values) => db.unsafe(text, values as never),
+    remedy: "reserve" in db ? "the tx of sql.begin(async (tx) => ...)" : undefined,
+  };
+}
+
+function prismaDriver(db: PrismaTransaction): Driver {
+  return {
+    execute: (text, values) => db.$executeRawUnsafe(text, ...values),
+    remedy: Object(db).$connect ? "the tx of prisma.$transaction(async (tx) => ...)" : undefined,
+  };
+}
