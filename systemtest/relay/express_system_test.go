@@ -5,7 +5,6 @@ package relay
 import (
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -18,7 +17,7 @@ import (
 // TestSystemRelayExpressGuide follows docs/app-express.md from its files to a graceful shutdown.
 func TestSystemRelayExpressGuide(t *testing.T) {
 	t.Parallel()
-	db, r, dir := harness.StartPostgres(t), harness.NewReader(t), installExpress(t)
+	db, r, dir := harness.StartPostgres(t), harness.NewReader(t), installProject(t, "express")
 	address := fixture.FreeAddress(t)
 	host, port, err := net.SplitHostPort(address)
 	must(t, err)
@@ -63,22 +62,4 @@ func TestSystemRelayExpressGuide(t *testing.T) {
 	if code := server.MustWait(); code != 0 {
 		t.Errorf("exit code %d after SIGTERM", code)
 	}
-}
-
-// installExpress returns a project with the pinned packages, and this checkout's library and server.
-func installExpress(t *testing.T) string {
-	t.Helper()
-	dir := t.TempDir()
-	must(t, os.CopyFS(dir, os.DirFS("testdata/express")))
-	const script = `library=$PWD/../../sdk/typescript
-		"$library/check.sh" install
-		cd "$1"
-		npm ci --prefer-offline --ignore-scripts --no-audit --no-fund
-		mkdir node_modules/fastqueue
-		cp -R "$library/package.json" "$library/dist" node_modules/fastqueue`
-	if out, err := exec.Command("bash", "-euc", script, "install", dir).CombinedOutput(); err != nil {
-		t.Fatalf("install: %v\n%s", err, out)
-	}
-	must(t, os.Symlink(harness.Program(t), filepath.Join(dir, "node_modules/.bin/fastqueue")))
-	return dir
 }

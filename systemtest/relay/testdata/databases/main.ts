@@ -1,0 +1,69 @@
+// Commits and rolls back rows with each library, and then lets a test node relay them.
+
+import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
+import { App, Client, type OutboxTransaction } from "fastqueue";
+import { bindApps, startNode } from "fastqueue/testing";
+import { pool, pools, transactions } from "./libraries.js";
+
+const table = "jobs.outbox";
+const warnings: string[] = [];
+const client = new Client({ apiKey: "unused", logger: { warn: (text) => void warnings.push(text) } });
+const app = new App("shop", { edition: 2, client });
+const review = app.define<string, unknown>("review", { key: String, ifExists: "once" });
+const text = `"é" 'it' $1 \\ ?`;
+
+const countRows = async () => Number((await pool.query(`SELECT count(*) FROM ${table}`)).rows[0].count);
+
+async function insertRows(tx: OutboxTransaction, name: string): Promise<void> {
+  await review.sendToOutbox(tx, `${name} approved`, { table, priority: 2, group: "acme", delay: 1 });
+  await review.job(`${name} approved`).viaOutbox(tx, { table }).signal("approval", { text });
+  await review.sendToOutbox(tx, `${name} stopped`, { table });
+  await review.job(`${name} stopped`).viaOutbox(tx, { table }).stop(text);
+  await review.sendToOutbox(tx, `${name} cancelled`, { table });
+  await review.job(`${name} cancelled`).viaOutbox(tx, { table }).cancel();
+}
+
+process.env.FASTQUEUE_STRICT = "1";
+for (const [name, transact] of Object.entries(transactions)) {
+  const before = await countRows();
+  let hasInserted = false;
+  await transact(async (tx) => {
+    await insertRows(tx, "rolled back");
+    hasInserted = true;
+    throw new Error("roll back");
+  }).catch((error) => assert.equal(error.message, "roll back"));
+  assert(hasInserted, name);
+  assert.equal(await countRows(), before, `${name} after a rollback`);
+  await transact((tx) => insertRows(tx, name));
+  assert.equal(await countRows(), before + 6, `${name} after a commit`);
+}
+
+for (const [name, db] of Object.entries(pools)) {
+  const before = await countRows();
+  const queue = `pool-${name}`; // each queue warns once
+  const outbox = client.queue(queue).job({ key: "none" }).viaOutbox(db, { table });
+  process.env.FASTQUEUE_STRICT = "1";
+  await assert.rejects(review.sendToOutbox(db, name, { table }), /outbox_without_transaction/, name);
+  await assert.rejects(outbox.cancel(), /outbox_without_transaction/, name);
+  process.env.FASTQUEUE_STRICT = "0";
+  await outbox.cancel();
+  assert.match(warnings.pop() ?? "", /got no transaction/, name);
+  assert.equal(await countRows(), before + 1, `${name} outside strict mode`);
+  await pool.query(`DELETE FROM ${table} WHERE queue = $1`, [queue]);
+}
+await assert.rejects(review.sendToOutbox(pool, "pg", { table }), /pool\.connect/);
+
+bindApps(await startNode({ postgres: process.env.DATABASE_URL, outboxTable: table }));
+await app.sync();
+for (const end = Date.now() + 60_000; (await countRows()) > 0; await sleep(50)) {
+  assert(Date.now() < end, "the test node has not relayed all rows");
+}
+review.handle((job) => job.waitFor("approval", 60));
+const worker = app.work();
+for (const name of Object.keys(transactions)) {
+  assert.deepEqual(await Promise.race([worker, review.job(`${name} approved`).result({ timeout: 60 })]), { text }, name);
+  assert.equal((await review.job(`${name} stopped`).status()).state, "cancelled", name);
+  assert.equal((await review.job(`${name} cancelled`).status()).state, "cancelled", name);
+}
+process.exit();
