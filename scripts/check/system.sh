@@ -223,7 +223,7 @@ step_kubernetes() {
 }
 
 # Runs "fastqueue relay" and docs/outbox.md with PostgreSQL, and kills the relay, the leader and the database.
-# It also runs the project of docs/app-express.md.
+# It also runs TypeScript's database libraries, and the projects of docs/app-express.md and docs/app-nestjs.md.
 step_relay() {
   locked need curl
   locked need_node
