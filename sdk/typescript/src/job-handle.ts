@@ -283,7 +283,7 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
     }
   }
 
-  /** Signals, stops or cancels the job only if your PostgreSQL transaction commits. The handle must come from a key. */
+  /** @internal Only the type KeyHandle shows it. Callers without a type checker get an error for an ID. */
   viaOutbox(db: OutboxTransaction, options: TableOption = {}): OutboxHandle {
     if ("MessageId" in this.#name) {
       throw invalid("viaOutbox needs the handle of a key, but this handle has an ID. Write jobType.job(key).viaOutbox(tx).");

@@ -102,3 +102,9 @@ label.handle((job) => job.data.id.toFixed());
 label.handle((job) => job.data.id);
 // @ts-expect-error: a string is no transaction
 label.job(1).viaOutbox("tx");
+await label
+  .job(1)
+  .viaOutbox({ query: async () => {} })
+  .signal("approval", true);
+// @ts-expect-error: a row cannot name an ID
+label.queue.job("id").viaOutbox({ query: async () => {} });

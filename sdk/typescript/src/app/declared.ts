@@ -19,7 +19,7 @@ import type { Schema } from "../values/schema.js";
 import { isCompared, readsChange } from "../values/schema-changes.js";
 import type { Warn } from "../warnings.js";
 import { attributesOf, type Dead } from "./dead.js";
-import { handleOfKey } from "./key-handle.js";
+import { handleOfKey, type KeyHandle } from "./key-handle.js";
 import type { JobOptions } from "./options.js";
 import { type OutboxOptions, rowOf } from "./outbox.js";
 import { record, recordings } from "./recording.js";
@@ -215,7 +215,7 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
 /** A job type from `app.job` or `app.remote`. Give it to `job.send`, `job.call` or `job.callMany`. */
 export class AppJob<In = unknown, Out = unknown, Sent = In> extends Declared<In, Out, Sent> {
   /** Returns the handle of the open job with this key, or else of the newest finished one. */
-  job(key: string | number | bigint): JobHandle<Out, undefined> {
+  job(key: string | number | bigint): KeyHandle<Out> {
     return handleOfKey<Out>(this, labelOf("The key", key));
   }
 }

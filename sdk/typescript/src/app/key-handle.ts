@@ -3,10 +3,19 @@ import { checkKey } from "../check.js";
 import { hasCode } from "../errors.js";
 import { type CancelOptions, cancelOptionsOf, JobHandle, type JobSource } from "../job-handle.js";
 import { pathOf } from "../net/http.js";
+import type { OutboxHandle } from "../outbox-handle.js";
+import type { TableOption } from "../outbox-table.js";
+import type { OutboxTransaction } from "../outbox-transaction.js";
 import type { Queue } from "../queue.js";
 import type { Codec } from "../values/codec.js";
 import type { Warn } from "../warnings.js";
 import { boundClient } from "./binding.js";
+
+/** The handle from `jobType.job(key)`. */
+export interface KeyHandle<Out = unknown> extends JobHandle<Out, undefined> {
+  /** Signals, stops or cancels the job only if your PostgreSQL transaction commits. */
+  viaOutbox(db: OutboxTransaction, options?: TableOption): OutboxHandle;
+}
 
 interface JobType {
   name: string;
@@ -17,7 +26,7 @@ interface JobType {
 }
 
 /** @internal Returns a handle that needs a client only for a request, so not for the outbox or in a recording. */
-export function handleOfKey<Out>(type: JobType, key: string): JobHandle<Out, undefined> {
+export function handleOfKey<Out>(type: JobType, key: string): KeyHandle<Out> {
   const source: JobSource = {
     get http() {
       return type.queue.parts.connection.http;

@@ -41,8 +41,8 @@ for (const [name, transact] of Object.entries(transactions)) {
 
 for (const [name, db] of Object.entries(pools)) {
   const before = await countRows();
-  const queue = `pool-${name}`; // each queue warns once
-  const outbox = client.queue(queue).job({ key: "none" }).viaOutbox(db, { table });
+  const other = new App("other", { client }).remote(`pools.${name}`); // each job type warns once
+  const outbox = other.job("none").viaOutbox(db, { table });
   process.env.FASTQUEUE_STRICT = "1";
   await assert.rejects(review.sendToOutbox(db, name, { table }), /outbox_without_transaction/, name);
   await assert.rejects(outbox.cancel(), /outbox_without_transaction/, name);
@@ -50,7 +50,7 @@ for (const [name, db] of Object.entries(pools)) {
   await outbox.cancel();
   assert.match(warnings.pop() ?? "", /got no transaction/, name);
   assert.equal(await countRows(), before + 1, `${name} outside strict mode`);
-  await pool.query(`DELETE FROM ${table} WHERE queue = $1`, [queue]);
+  await pool.query(`DELETE FROM ${table} WHERE queue = $1`, [other.name]);
 }
 await assert.rejects(review.sendToOutbox(pool, "pg", { table }), /pool\.connect/);
 
