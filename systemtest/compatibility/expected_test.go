@@ -67,6 +67,16 @@ var singleFailures = []expectedFailure{
 		"test_celery.py: test_what_cannot_work_says_so",
 		intended, "The test expects an error from remote control, which now works."},
 
+	{"TestSystemReleasedJavaStarterTests", release.Level3,
+		"OutboxTest.java: sendThatCouldBeLostIsRejected",
+		intended, outboxTakesKeys},
+	{"TestSystemReleasedJavaStarterTests", release.Level4,
+		"OutboxTest.java: sendThatCouldBeLostIsRejected",
+		intended, outboxTakesKeys},
+	{"TestSystemReleasedJavaStarterTests", release.Level5,
+		"OutboxTest.java: sendThatCouldBeLostIsRejected",
+		intended, outboxTakesKeys},
+
 	{"TestSystemReleasedTypeScriptTests", release.Level4,
 		"step-rules.test.mjs: items get their own results, and a changed list is reported",
 		intended, "The test expects an empty log for items in another order, which now get a warning."},
@@ -207,6 +217,7 @@ const (
 	itemsOfEachRun = "A program for 0.5 may pair the items of each run with the results."
 	lineLeaves     = "The tests hold requests, and expect later sends to wait for them. Those sends now " +
 		"leave after 250 ms, which a busy machine can need for the test's next step. The same tests of 0.6 set that time."
+	outboxTakesKeys = "The test expects an error for a key that is no UUID, which the outbox now takes."
 	prefetchReturns = "The test expects its jobs in order, but a worker whose event loop stalls " +
 		"returns a prefetched job, and begins a later one first."
 	streamFirst = "From version 0.3 the client opens a stream in the background, so a mock that " +

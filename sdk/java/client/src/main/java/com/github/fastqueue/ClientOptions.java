@@ -129,7 +129,9 @@ public final class ClientOptions {
     return this;
   }
 
-  /** A framework's check before each immediate send or signal, in the caller's thread. */
+  /**
+   * A framework's check before each immediate send, signal, stop or cancel, in the caller's thread.
+   */
   public ClientOptions beforeSend(Runnable check) {
     this.beforeSend = check;
     return this;

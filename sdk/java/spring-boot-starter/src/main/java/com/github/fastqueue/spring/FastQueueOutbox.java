@@ -1,12 +1,15 @@
 package com.github.fastqueue.spring;
 
+import com.github.fastqueue.Codec;
 import com.github.fastqueue.JobQueue;
+import com.github.fastqueue.OutboxJob;
 import com.github.fastqueue.SendOptions;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.SQLException;
 import java.sql.Types;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
@@ -24,26 +27,24 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 
 /**
  * Sends jobs in the current PostgreSQL transaction, so a job exists if and only if that commits.
+ * Signals, stops and cancels can be part of the transaction, too.
  *
  * <p>It inserts rows into the table of {@code fastqueue relay --print-schema}, and makes no request
  * to the cluster. <b>The rows wait until {@code fastqueue relay} sends them.</b>
  */
 public final class FastQueueOutbox {
   private static final Set<String> FIELDS_WITH_A_COLUMN =
-      Set.of(
-          "MessageBody",
-          "MessageGroupId",
-          "Priority",
-          "DelaySeconds",
-          "MessageAttributes",
-          "MessageDeduplicationId");
+      Set.of("MessageBody", "MessageGroupId", "Priority", "DelaySeconds", "MessageAttributes");
+  private static final String KEY = "MessageDeduplicationId";
+  private static final long MAX_KEEP_SECONDS = 30 * 86_400;
+  private static final Codec JSON = Codec.standard();
   private static final Pattern UUID_TEXT =
       Pattern.compile("[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}");
 
   private final DataSource managed; // the key under which a transaction keeps its connection
   private final JdbcTemplate jdbc;
   private final OutboxTable table;
-  private final String insert;
+  private final String insertStart;
   private volatile Consumer<OutboxTable.Row> observer = row -> {};
 
   /**
@@ -66,11 +67,11 @@ public final class FastQueueOutbox {
             .map(part -> '"' + part.replace("\"", "\"\"") + '"')
             .collect(Collectors.joining("."));
     this.table = new OutboxTable(managed, quotedName);
-    insert =
+    insertStart =
         "INSERT INTO "
             + quotedName
             + " (id, queue, body, message_group, priority, delay_seconds, attributes)"
-            + " VALUES (?, ?, ?, ?, ?, ?, jsonb_object(?, ?))";
+            + " VALUES (?, ?, ?, ?, ?, ?, jsonb_object(?, ?)";
   }
 
   /**
@@ -85,30 +86,35 @@ public final class FastQueueOutbox {
   /**
    * Inserts a job with options, and returns its future deduplication key.
    *
-   * @param options can be {@code group}, {@code priority}, {@code attribute} and {@code delay},
-   *     which counts from the time when the relay sends the row. A {@code key} must be a UUID in
-   *     lower case, and is the primary key of the row until then
+   * @param options can be all except {@code set}. A {@code delay} counts from the time when the
+   *     relay sends the row. A {@code key} that is a UUID in lower case is the primary key of the
+   *     row until then, unless the send has {@code ifExists}, {@code at} or {@code keep}
    * @throws IllegalTransactionStateException if the data source is not in a transaction
    */
   public <I> String send(JobQueue<I, ?> queue, I data, Consumer<SendOptions> options) {
     Map<String, Object> fields = queue.entry(data, options);
-    String key = (String) fields.get("MessageDeduplicationId");
-    boolean keyFits = key == null || UUID_TEXT.matcher(key).matches();
-    if (!keyFits || !FIELDS_WITH_A_COLUMN.containsAll(fields.keySet())) {
-      throw new IllegalArgumentException(
-          "The outbox has no column for at, key, ifExists, keep or set. Use only group, priority,"
-              + " delay and attribute. To keep results, give the queue keepFinished."
-              + " A key works only if it is a UUID, such as one from UUID.nameUUIDFromBytes.");
-    }
-    requireTransaction(
-        TransactionSynchronizationManager.getResource(managed) instanceof ConnectionHolder holder
-            && Transactions.isOpen(holder)
-            && (!holder.isSynchronizedWithTransaction() || new Probe(managed).hasTransaction()));
-    UUID id = key == null ? UUID.randomUUID() : UUID.fromString(key);
-    ConnectionCallback<Integer> row = connection -> insert(connection, id, queue.name(), fields);
-    jdbc.execute(row);
-    observer.accept(new OutboxTable.Row(table, id, queue.name(), fields));
-    return id.toString();
+    checkOptions(fields);
+    Map<String, Object> rest = new HashMap<>(fields);
+    rest.keySet().removeAll(FIELDS_WITH_A_COLUMN);
+    String key = (String) fields.get(KEY);
+    boolean isKeyTheId = key != null && rest.size() == 1 && UUID_TEXT.matcher(key).matches();
+    UUID id = isKeyTheId ? UUID.fromString(key) : UUID.randomUUID();
+    var row = new OutboxTable.Row(table, id, queue.name(), fields, isKeyTheId ? Map.of() : rest);
+    insert(row);
+    return row.key();
+  }
+
+  /**
+   * Names the job of a deduplication key, to signal, stop or cancel it in the current transaction.
+   * Those calls throw {@link IllegalTransactionStateException} without a transaction.
+   */
+  public OutboxJob job(JobQueue<?, ?> queue, String key) {
+    return job(queue, key, null);
+  }
+
+  /** Like {@link #job(JobQueue, String)}, for a queue with {@code deduplicatePerGroup}. */
+  public OutboxJob job(JobQueue<?, ?> queue, String key, String group) {
+    return new OutboxJob(queue, key, group, action -> insertAction(queue.name(), action));
   }
 
   /** Replaces the observer of inserted rows. */
@@ -138,20 +144,67 @@ public final class FastQueueOutbox {
     }
   }
 
-  private int insert(Connection connection, UUID id, String queue, Map<String, Object> fields)
-      throws SQLException {
+  /** The relay could reject these only after the commit, when the sender can no longer react. */
+  private static void checkOptions(Map<String, Object> fields) {
+    if (fields.containsKey("Set")) {
+      throw new IllegalArgumentException(
+          "The outbox has no column for set, because the set could complete before the job arrives."
+              + " Use queue.send after the commit.");
+    }
+    if (fields.containsKey("IfExists") && !fields.containsKey(KEY)) {
+      throw new IllegalArgumentException("ifExists needs a key, which names the older job.");
+    }
+    if (fields.containsKey("ReadyAt") && fields.containsKey("DelaySeconds")) {
+      throw new IllegalArgumentException("A job takes either at or delay. Remove one of them.");
+    }
+    if (fields.get("KeepSeconds") instanceof Long seconds && seconds > MAX_KEEP_SECONDS) {
+      throw new IllegalArgumentException(
+          "keep can be up to 30 days, but is " + seconds + " seconds.");
+    }
+  }
+
+  private void insertAction(String queue, Map<String, Object> action) {
+    Map<String, Object> options = new HashMap<>(action);
+    Map<String, Object> fields = Map.of("MessageBody", options.remove("MessageBody"));
+    insert(new OutboxTable.Row(table, UUID.randomUUID(), queue, fields, options));
+  }
+
+  private void insert(OutboxTable.Row row) {
+    requireTransaction(
+        TransactionSynchronizationManager.getResource(managed) instanceof ConnectionHolder holder
+            && Transactions.isOpen(holder)
+            && (!holder.isSynchronizedWithTransaction() || new Probe(managed).hasTransaction()));
+    jdbc.execute((ConnectionCallback<Integer>) connection -> insert(connection, row));
+    observer.accept(row);
+  }
+
+  private int insert(Connection connection, OutboxTable.Row row) throws SQLException {
     requireTransaction(!connection.getAutoCommit());
+    Map<String, Object> fields = row.fields();
     Map<?, ?> attributes = (Map<?, ?>) fields.getOrDefault("MessageAttributes", Map.of());
-    try (PreparedStatement statement = connection.prepareStatement(insert)) {
-      statement.setObject(1, id);
-      statement.setString(2, queue);
+    boolean hasOptions = !row.options().isEmpty();
+    String sql = insertStart + (hasOptions ? " || CAST(? AS jsonb))" : ")");
+    try (PreparedStatement statement = connection.prepareStatement(sql)) {
+      statement.setObject(1, row.id());
+      statement.setString(2, row.queue());
       statement.setObject(3, fields.get("MessageBody"), Types.VARCHAR);
       statement.setObject(4, fields.get("MessageGroupId"), Types.VARCHAR);
       statement.setObject(5, fields.get("Priority"), Types.INTEGER);
       statement.setObject(6, fields.get("DelaySeconds"), Types.INTEGER);
       statement.setArray(7, connection.createArrayOf("text", attributes.keySet().toArray()));
       statement.setArray(8, connection.createArrayOf("text", attributes.values().toArray()));
+      if (hasOptions) {
+        statement.setString(9, json(Map.of("fastqueue.options", row.options())));
+      }
       return statement.executeUpdate();
+    }
+  }
+
+  private static String json(Map<String, Object> fields) {
+    try {
+      return JSON.encode(fields, Object.class);
+    } catch (Exception e) {
+      throw new IllegalStateException("The options of a row are not JSON: " + fields, e);
     }
   }
 }

@@ -1,12 +1,12 @@
 package com.github.fastqueue.spring;
 
-import com.github.fastqueue.FastQueue;
 import com.github.fastqueue.FastQueueException;
-import com.github.fastqueue.SendOptions;
 import com.github.fastqueue.TestNode;
 import java.lang.System.Logger.Level;
-import java.time.Duration;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
@@ -20,17 +20,28 @@ import org.springframework.scheduling.concurrent.CustomizableThreadFactory;
  * The relay of {@link AutoConfigureTestRelay}. It has no stereotype, so no component scan finds it.
  */
 final class TestRelay implements SmartInitializingSingleton, AutoCloseable {
+  private record JobKey(String queue, String key) {
+    static JobKey of(OutboxTable.Row row) {
+      return new JobKey(row.queue(), row.key());
+    }
+  }
+
   private static final System.Logger LOG = System.getLogger("fastqueue");
   private static final int POLL_MILLIS = 100;
+  private static final Set<String> FINAL_CODES =
+      Set.of("message_not_found", "stop_too_late", "compensations_held");
 
-  private final FastQueue client;
+  private final RowRequests requests;
   private final ObjectProvider<FastQueueOutbox> outboxes;
   private final Map<OutboxTable, Map<UUID, OutboxTable.Row>> unsent = new ConcurrentHashMap<>();
   private final ScheduledExecutorService timer;
-  private String lastError = "";
+
+  // Only the timer's thread uses these.
+  private final Map<JobKey, UUID> rejectedSends = new HashMap<>();
+  private final Set<Class<?>> loggedErrors = new HashSet<>();
 
   TestRelay(TestNode node, ObjectProvider<FastQueueOutbox> outboxes) {
-    this.client = node.client();
+    this.requests = new RowRequests(node);
     this.outboxes = outboxes;
     var threads = new CustomizableThreadFactory("fastqueue-test-relay-");
     threads.setDaemon(true);
@@ -58,42 +69,75 @@ final class TestRelay implements SmartInitializingSingleton, AutoCloseable {
     if (rows.isEmpty()) {
       return;
     }
+    Set<JobKey> blocked = new HashSet<>(); // their later rows must not overtake one that waits
     try {
       for (UUID id : table.waiting(rows.keySet())) {
         OutboxTable.Row row = rows.get(id);
-        send(row);
-        rows.remove(id, row);
+        if (!blocked.contains(JobKey.of(row)) && finish(row)) {
+          rows.remove(id, row);
+        } else {
+          blocked.add(JobKey.of(row));
+        }
       }
     } catch (RuntimeException e) {
-      if (!timer.isShutdown() && !lastError.equals(e.getClass().getName())) {
-        LOG.log(Level.WARNING, "The test relay will try again: " + e);
-      }
-      lastError = e.getClass().getName();
+      warnOfRetry(e);
     }
   }
 
-  private void send(OutboxTable.Row row) {
+  /** Deletes or rejects a row. Returns false if its key must wait, and throws if all rows must. */
+  private boolean finish(OutboxTable.Row row) {
     try {
-      String body = (String) row.fields().get("MessageBody");
-      client.textQueue(row.queue()).send(body, options -> configure(options, row));
+      if (row.action() == null) {
+        requests.send(row);
+      } else if (!requests.act(row) && followsRejectedSend(row)) {
+        reject(row, "message_not_found: an earlier row has not sent the job");
+        return true;
+      }
       row.table().delete(row.id());
-    } catch (FastQueueException.NotFound | FastQueueException.Invalid e) {
-      LOG.log(Level.ERROR, "The test node has rejected a row of the outbox: " + e.getMessage());
-      row.table().reject(row.id(), e.code() + ": " + e.getMessage());
+    } catch (FastQueueException e) {
+      if (isFinal(e, row)) {
+        reject(row, e.code() + ": " + e.getMessage());
+      } else if (concernsOneKey(e, row)) {
+        warnOfRetry(e);
+        return false;
+      } else {
+        throw e;
+      }
+    }
+    return true;
+  }
+
+  /** Like {@code fastqueue relay}, this lets a row with options wait for its queue. */
+  private static boolean isFinal(FastQueueException error, OutboxTable.Row row) {
+    return error instanceof FastQueueException.Invalid
+        || FINAL_CODES.contains(error.code())
+        || (error instanceof FastQueueException.NotFound && row.options().isEmpty());
+  }
+
+  private static boolean concernsOneKey(FastQueueException error, OutboxTable.Row row) {
+    boolean isSignal = row.action() != null || "signal".equals(row.options().get("IfExists"));
+    return error instanceof FastQueueException.NotFound
+        || error instanceof FastQueueException.Conflict
+        || (error instanceof FastQueueException.QueueFull && isSignal);
+  }
+
+  /** A retry of that send alone would start a job that was meant to be cancelled. */
+  private boolean followsRejectedSend(OutboxTable.Row row) {
+    UUID send = rejectedSends.get(JobKey.of(row));
+    return send != null && row.table().has(send);
+  }
+
+  private void reject(OutboxTable.Row row, String error) {
+    LOG.log(Level.ERROR, "The test node has rejected a row of the outbox: " + error);
+    row.table().reject(row.id(), error);
+    if (row.action() == null) {
+      rejectedSends.put(JobKey.of(row), row.id());
     }
   }
 
-  private static void configure(SendOptions options, OutboxTable.Row row) {
-    Map<String, Object> fields = row.fields();
-    options.key(row.id().toString()).group((String) fields.get("MessageGroupId"));
-    if (fields.get("Priority") instanceof Integer priority) {
-      options.priority(priority);
-    }
-    if (fields.get("DelaySeconds") instanceof Long seconds) {
-      options.delay(Duration.ofSeconds(seconds));
-    }
-    if (fields.get("MessageAttributes") instanceof Map<?, ?> attributes) {
-      attributes.forEach((name, value) -> options.attribute((String) name, (String) value));
+  private void warnOfRetry(RuntimeException error) {
+    if (!timer.isShutdown() && loggedErrors.add(error.getClass())) {
+      LOG.log(Level.WARNING, "The test relay will try again: " + error);
     }
   }
 }

@@ -72,8 +72,9 @@ final class Transactions {
     if (calls.stream().noneMatch(call -> call.contains("SynchronizationUtils.invokeAfter"))
         && calls.stream().anyMatch(call -> call.contains("org.springframework.transaction."))) {
       String text =
-          "A send or signal does not wait for the open transaction, and a rollback does not undo"
-              + " it. Use FastQueueOutbox, job.send in a listener, or send after the commit.";
+          "A send, signal, stop or cancel does not wait for the open transaction, and a rollback"
+              + " does not undo it. Use send or job(queue, key) of FastQueueOutbox, job.send in a"
+              + " listener, or make the call after the commit.";
       mistakes.report("send_in_transaction", null, text);
     }
   }

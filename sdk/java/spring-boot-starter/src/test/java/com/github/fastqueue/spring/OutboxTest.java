@@ -166,7 +166,7 @@ class OutboxTest extends Fixture {
             status -> TransactionSynchronizationManager.registerSynchronization(afterCommit));
 
     assertThat(errors).hasSize(3).allMatch(IllegalTransactionStateException.class::isInstance);
-    assertThatThrownBy(() -> outbox.send(queue, "x", o -> o.key("k")))
+    assertThatThrownBy(() -> outbox.send(queue, "x", o -> o.set("s")))
         .hasMessageContaining("no column for");
     assertThat(column("SELECT body FROM fastqueue_outbox")).isEmpty();
   }

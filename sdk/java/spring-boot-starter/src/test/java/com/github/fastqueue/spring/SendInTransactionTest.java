@@ -53,7 +53,11 @@ class SendInTransactionTest extends Fixture {
         List.of(
             () -> jobs.send("a"),
             () -> jobs.sendMany(List.of("a")),
-            () -> jobs.jobByKey("k").signal("paid", 1));
+            () -> jobs.jobByKey("k").signal("paid", 1),
+            () -> jobs.jobByKey("k").stop(null),
+            () -> jobs.jobByKey("k").stopBeforeCommit(null),
+            () -> jobs.jobByKey("k").forceStop(null),
+            () -> jobs.jobByKey("k").cancel());
     for (Runnable send : sends) {
       assertThatThrownBy(() -> service.write(send)).hasMessageContaining("[send_in_transaction");
     }
