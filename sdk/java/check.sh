@@ -5,7 +5,8 @@
 #   sdk/java/check.sh slow       the tests with the tag "slow", the Javadoc, and the starter with Spring Boot 4
 #   sdk/java/check.sh heap       the starter's test with a full heap, whose garbage collections need idle CPUs
 #   sdk/java/check.sh install    only compiles the programs that systemtest runs
-#   sdk/java/check.sh classpath  compiles the starter, and prints the class path for the examples of the guides
+#   sdk/java/check.sh classpath  compiles the starter, and prints the class path for the examples of the guides.
+#                                "classpath compile" adds the optional dependencies, such as JDBC
 #
 # Further arguments go to Maven, such as: sdk/java/check.sh quick --projects client
 set -euo pipefail
@@ -68,15 +69,15 @@ install_programs() {
 }
 
 print_starter_classpath() {
-  local copy sources=(.mvn pom.xml {client,spring-boot-starter}/{pom.xml,src/main})
+  local copy file=classpath-$1 sources=(.mvn pom.xml {client,spring-boot-starter}/{pom.xml,src/main})
   copy=$CHECK_CACHE/java-programs/starter-$(find "${sources[@]}" -type f -exec cksum {} + | sort | cksum | tr ' ' -)
-  if [[ ! -f $copy/spring-boot-starter/classpath ]]; then
+  if [[ ! -f $copy/spring-boot-starter/$file ]]; then
     mkdir -p "$copy"
     copy_into "$copy" "${sources[@]}"
-    maven --file "$copy/pom.xml" compile dependency:build-classpath -Dmdep.outputFile=classpath -DincludeScope=runtime >&2
+    maven --file "$copy/pom.xml" compile dependency:build-classpath -Dmdep.outputFile="$file" -DincludeScope="$1" >&2
   fi
   touch "$copy"
-  echo "$copy/spring-boot-starter/target/classes:$(<"$copy/spring-boot-starter/classpath"):$(<"$copy/client/classpath")"
+  echo "$copy/spring-boot-starter/target/classes:$(<"$copy/spring-boot-starter/$file"):$(<"$copy/client/$file")"
 }
 
 run_tests() {
@@ -93,7 +94,7 @@ if [[ $mode == install ]]; then
   { lock_descriptor 9 && install_programs; } 9<"$CHECK_CACHE/java-programs"
 elif [[ $mode == classpath ]]; then
   mkdir -p "$CHECK_CACHE/java-programs"
-  { lock_descriptor 9 && print_starter_classpath; } 9<"$CHECK_CACHE/java-programs"
+  { lock_descriptor 9 && print_starter_classpath "${2:-runtime}"; } 9<"$CHECK_CACHE/java-programs"
 else
   { lock_descriptor 9 && run_tests "${@:2}" 9<&-; } 9<pom.xml
 fi

@@ -27,6 +27,9 @@ final class Api {
    */
   volatile boolean hearsNode;
 
+  /** Gets the requests in place of the nodes, or is null. */
+  volatile Recording recording;
+
   private final Semaphore calls = new Semaphore(LANE_WIDTH, true);
   private final Semaphore waits = new Semaphore(LANE_WIDTH, true);
   private volatile double moved; // when a node has last processed a call
@@ -45,6 +48,13 @@ final class Api {
   }
 
   Fields call(Call call) {
+    Recording recorder = recording;
+    if (recorder != null) {
+      return recorder.add(call.request);
+    }
+    if (DeployCheck.isActive() && call.request.effect() != Request.Effect.NONE) {
+      return DeployCheck.insteadOfWrite(this, call.request);
+    }
     if (call.request.waitTime() > 0) { // await has entered the other lane
       return call.run();
     }

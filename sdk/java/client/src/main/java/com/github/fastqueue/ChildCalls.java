@@ -20,6 +20,7 @@ final class ChildCalls {
       JobQueue<I, O> to,
       Collection<Message<I>> messages,
       ChildCallOptions options) {
+    flow.rollback.declare(name, options.rollback);
     boolean commits =
         options.rollback.commits || (name != null && name.equals(flow.rollback.commit));
     if (commits && flow.recordedCall(name) == null && messages.isEmpty()) {

@@ -28,6 +28,9 @@ interface Host {
   /** Learns that a step without a saved value is about to run. */
   default void reached(Job job, String step) {}
 
+  /** Learns that a replay has got to the job's newest record. It has the lock of the flow. */
+  default void reachedNewest(Job job) {}
+
   /** Warns if the queue allows a step fewer attempts than the step asks for. */
   default void checkAttempts(Job job, String step, int attempts) {}
 

@@ -32,7 +32,7 @@ final class ReplayGuard {
   private static final Set<String> LANDMARKS =
       Set.of("step", "call", "compensation", "commit", "timeout", "stop");
 
-  private static final Set<String> WORK = Set.of("step", "call", "compensation", "commit");
+  static final Set<String> WORK = Set.of("step", "call", "compensation", "commit");
   private static final long CATCH_UP_SECONDS = 2;
 
   private final Flow flow;
@@ -57,6 +57,14 @@ final class ReplayGuard {
       hasEnteredRedone = isRedone(name);
       passed += entries.stream().anyMatch(one -> one.text("Name").equals(name)) ? 1 : 0;
     }
+    if (newest != null && (!isBehind() || newest.text("Name").equals(name))) {
+      flow.job.host.reachedNewest(flow.job);
+    }
+  }
+
+  /** Reports whether the job has a record that a replay must reach. */
+  boolean hasNewest() {
+    return newest != null;
   }
 
   /** Ends the run if a step or call has left no trace, and comes too early. Needs the lock. */

@@ -1,5 +1,7 @@
 package com.github.fastqueue;
 
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
@@ -10,6 +12,19 @@ final class RollbackRecords {
 
   /** The name of the commit that has begun, and has not given up, or null. */
   volatile String commit;
+
+  private final Map<String, RollbackOptions> declared = new HashMap<>();
+
+  /** Notes the options that the handler gives a step or call, and returns them. */
+  synchronized RollbackOptions declare(String name, RollbackOptions options) {
+    declared.putIfAbsent(name, options);
+    return options;
+  }
+
+  /** Returns null if the run has not got to that step or call. */
+  synchronized RollbackOptions declared(String name) {
+    return declared.get(name);
+  }
 
   /** Returns how many records the options of a step or call add to the job. */
   int missing(String name, RollbackOptions options) {

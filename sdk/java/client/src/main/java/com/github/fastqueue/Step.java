@@ -37,7 +37,7 @@ final class Step<T> {
     this.format = format;
     this.attempts = options.attempts;
     this.timeout = options.timeout;
-    this.rollback = options.rollback;
+    this.rollback = flow.rollback.declare(name, options.rollback);
     this.timer = new StepTimer(job, name);
     this.tries = flow.tries(name, attempts);
   }

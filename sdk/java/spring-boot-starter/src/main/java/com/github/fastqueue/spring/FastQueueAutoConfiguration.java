@@ -164,6 +164,12 @@ public final class FastQueueAutoConfiguration {
         });
   }
 
+  @Bean
+  @ConditionalOnExpression("'${fastqueue.check.enabled:}' matches '(?i)true|on|yes|1'")
+  static ListenerCheck fastQueueListenerCheck() {
+    return new ListenerCheck();
+  }
+
   private static ThreadFactory threads(Environment environment, ClassLoader classLoader) {
     boolean isVirtual =
         environment.getProperty("spring.threads.virtual.enabled", boolean.class, false)

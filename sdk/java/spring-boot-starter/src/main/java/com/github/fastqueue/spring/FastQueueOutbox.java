@@ -1,6 +1,7 @@
 package com.github.fastqueue.spring;
 
 import com.github.fastqueue.Codec;
+import com.github.fastqueue.DeployCheck;
 import com.github.fastqueue.JobQueue;
 import com.github.fastqueue.OutboxJob;
 import com.github.fastqueue.SendOptions;
@@ -174,6 +175,9 @@ public final class FastQueueOutbox {
         TransactionSynchronizationManager.getResource(managed) instanceof ConnectionHolder holder
             && Transactions.isOpen(holder)
             && (!holder.isSynchronizedWithTransaction() || new Probe(managed).hasTransaction()));
+    if (DeployCheck.isActive()) {
+      return;
+    }
     jdbc.execute((ConnectionCallback<Integer>) connection -> insert(connection, row));
     observer.accept(row);
   }

@@ -21,6 +21,7 @@ import org.springframework.boot.convert.DurationUnit;
  * @param outbox Settings for sends in a transaction.
  * @param appDefaults Whether queues and listeners get the safe settings and retry rules of App.
  * @param edition Rules for which the application is written: 1 or 2, which includes app-defaults.
+ * @param check Settings for the check before a deploy.
  */
 @ConfigurationProperties(prefix = "fastqueue", ignoreUnknownFields = false)
 public record FastQueueProperties(
@@ -33,7 +34,8 @@ public record FastQueueProperties(
     @DefaultValue Listeners listeners,
     @DefaultValue Outbox outbox,
     boolean appDefaults,
-    @DefaultValue("1") int edition) {
+    @DefaultValue("1") int edition,
+    @DefaultValue Check check) {
 
   /** Takes all properties. */
   @ConstructorBinding
@@ -50,7 +52,18 @@ public record FastQueueProperties(
       Listeners listeners,
       Outbox outbox,
       boolean appDefaults) {
-    this(url, apiKey, apiKeyFile, timeout, retryTimeout, ssl, listeners, outbox, appDefaults, 1);
+    this(
+        url,
+        apiKey,
+        apiKeyFile,
+        timeout,
+        retryTimeout,
+        ssl,
+        listeners,
+        outbox,
+        appDefaults,
+        1,
+        new Check(false, 100));
   }
 
   /** Leaves appDefaults off. */
@@ -97,4 +110,12 @@ public record FastQueueProperties(
    * @param table Table that the relay reads, as TABLE or SCHEMA.TABLE. It is case-sensitive.
    */
   public record Outbox(@DefaultValue("fastqueue_outbox") String table) {}
+
+  /**
+   * Settings for the check before a deploy.
+   *
+   * @param enabled Whether to replay open jobs against the listeners and exit, instead of starting.
+   * @param sample Most waiting jobs of each listener to replay, and as many other open ones.
+   */
+  public record Check(boolean enabled, @DefaultValue("100") int sample) {}
 }

@@ -70,6 +70,10 @@ final class Listeners implements SmartInitializingSingleton, SmartLifecycle {
     return !running.isEmpty();
   }
 
+  List<Listener> all() {
+    return listeners;
+  }
+
   /** Returns the queues whose listeners get no jobs at this moment, with the reason. */
   Map<String, String> troubles() {
     Map<String, String> troubles = new TreeMap<>();

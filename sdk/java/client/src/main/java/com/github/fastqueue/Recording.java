@@ -1,0 +1,86 @@
+package com.github.fastqueue;
+
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.CopyOnWriteArrayList;
+
+/**
+ * Records the sends and signals of a client instead of making them, for a test without a node.
+ * Until {@link #close}, the client's other requests throw.
+ */
+public final class Recording implements AutoCloseable {
+  /**
+   * A recorded signal.
+   *
+   * @param job the key of its job, or else the ID
+   * @param name the name of the signal
+   * @param value as plain JSON, or null
+   */
+  public record Signal(String job, String name, Object value) {}
+
+  private final Api api;
+  private final List<Request> requests = new CopyOnWriteArrayList<>();
+
+  /** Begins to record the calls of all threads that use the client or its queues. */
+  public Recording(FastQueue client) {
+    api = client.api;
+    api.recording = this;
+  }
+
+  /** Returns the payloads that were sent to a queue, as its handler would get them. */
+  public <I> List<I> sends(JobQueue<I, ?> queue) {
+    return bodies(queue).stream()
+        .flatMap(body -> body.list("Entries").stream())
+        .map(entry -> queue.payloads.decode(entry.text("MessageBody")))
+        .toList();
+  }
+
+  /** Returns the signals to the jobs of a queue. */
+  public List<Signal> signals(JobQueue<?, ?> queue) {
+    return bodies(queue).stream()
+        .filter(body -> body.text("Action").equals("SignalMessage"))
+        .map(
+            body ->
+                new Signal(
+                    body.optional("MessageDeduplicationId").orElse(body.text("MessageId")),
+                    body.text("Name"),
+                    Json.untyped(body.text("Value"))))
+        .toList();
+  }
+
+  /** Lets the client make requests again. */
+  @Override
+  public void close() {
+    api.recording = null;
+  }
+
+  Fields add(Request request) {
+    String action = body(request).text("Action");
+    if (!action.equals("SendMessageBatch") && !action.equals("SignalMessage")) {
+      throw Errors.invalid("A Recording takes only sends and signals. For more, use a TestNode.");
+    }
+    requests.add(request);
+    return success(request);
+  }
+
+  /** Returns a response to a write that no node has got. */
+  static Fields success(Request write) {
+    List<Map<String, String>> sent =
+        body(write).list("Entries").stream()
+            .map(entry -> Map.of("Id", entry.text("Id"), "MessageId", UUID.randomUUID().toString()))
+            .toList();
+    return Fields.of(Map.of("Successful", sent));
+  }
+
+  private List<Fields> bodies(JobQueue<?, ?> queue) {
+    return requests.stream()
+        .filter(one -> one.path().equals(queue.path()))
+        .map(Recording::body)
+        .toList();
+  }
+
+  private static Fields body(Request request) {
+    return Fields.parse(request.body() == null ? "{}" : Json.write(request.body()));
+  }
+}
