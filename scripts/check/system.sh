@@ -226,6 +226,7 @@ step_kubernetes() {
 # It also runs the project of docs/app-express.md.
 step_relay() {
   locked need curl
+  locked need_java
   locked need_node
   locked need_postgresql
   system_tests '^TestSystemRelay' '^$'

@@ -181,7 +181,8 @@ func runSpringGuide(t *testing.T, maven, pom, database string) {
 	app.Says("rolled back")
 	shop.prints(codeOf(t, "docs/spring.md", "sh")[0], codeOf(t, "docs/spring.md", "text")[0])
 	shop.prints(`fastqueue wait shop.invoice "$(fastqueue send shop.invoice '"17"')"`, `"invoice-17"`)
-	shop.prints(codeOf(t, "docs/spring.md", "sh")[1], "resize: checked 0 of 0", "The check has passed.")
+	shop.prints(codeOf(t, "docs/spring.md", "sh")[1], "resize: checked 0 of 0 jobs that have begun, and 0 failed.",
+		"The check has passed.")
 	shop.run("fastqueue schedule run reports")
 	app.Says("the nightly report")
 

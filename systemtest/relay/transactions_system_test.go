@@ -24,7 +24,8 @@ const transactions = 500
 
 // transactionPrograms has a function for each language, which returns when its program has ended.
 var transactionPrograms = map[string]func(t *testing.T, databaseURL string) error{
-	"SQL": transactionsInSQL,
+	"SQL":  transactionsInSQL,
+	"Java": transactionsInJava,
 }
 
 // TestSystemRelayTransactions kills the relay and the leader while the programs run.

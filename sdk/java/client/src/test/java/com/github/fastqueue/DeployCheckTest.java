@@ -84,6 +84,24 @@ class DeployCheckTest extends EditionFixture {
   }
 
   @Test
+  void committedJobWithSignalsPassesAtItsSleep() throws Exception {
+    Handler<String, String> old =
+        (data, job) -> {
+          step(job, "charge", o -> o.onRollback(mails, "refund " + job.turnId()));
+          String approver = job.waitFor("approval", String.class, DAY);
+          step(job, "ship for " + approver, StepOptions::commit);
+          job.wait("trial", DAY);
+          return "";
+        };
+    JobHandle<String> job = run(old);
+    job.signal("approval", "ada");
+    untilWaiting(job, "trial");
+    worker.close();
+    assertTrue(passes(old), report::toString);
+    assertContains(report.get(0), "checked 1 of 1");
+  }
+
+  @Test
   void jobThatWaitsForAChildNeedsItsCall() throws Exception {
     Handler<String, String> old = (data, job) -> job.call("mail", mails, data);
     begin(old, "mail");

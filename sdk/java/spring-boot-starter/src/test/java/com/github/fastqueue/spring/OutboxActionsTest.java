@@ -3,6 +3,7 @@ package com.github.fastqueue.spring;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.github.fastqueue.DeployCheck;
 import com.github.fastqueue.FastQueue;
 import com.github.fastqueue.Job;
 import com.github.fastqueue.JobQueue;
@@ -209,6 +210,18 @@ class OutboxActionsTest extends Fixture {
         .containsExactly(
             "true {}",
             "false {\"from\": \"shop\", \"fastqueue.options\": {\"MessageDeduplicationId\": \"k\"}}");
+  }
+
+  @Test
+  void checkInsertsNoRow() {
+    startShop(OutboxTest.WithNode.class);
+    var check = new DeployCheck(line -> {});
+    try (check) {
+      commit(() -> outbox.job(idle, outbox.send(idle, "replayed")).cancel());
+    }
+    commit(() -> outbox.send(idle, "real"));
+    assertThat(jdbc.queryForList("SELECT body FROM fastqueue_outbox", String.class))
+        .containsExactly("\"real\"");
   }
 
   @Test
