@@ -226,6 +226,7 @@ step_kubernetes() {
 # It also runs TypeScript's database libraries, and the projects of docs/app-express.md and docs/app-nestjs.md.
 step_relay() {
   locked need curl
+  locked need_java
   locked need_node
   locked need_postgresql
   locked need_python

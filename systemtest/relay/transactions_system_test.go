@@ -28,6 +28,7 @@ var transactionPrograms = map[string]func(t *testing.T, databaseURL string) erro
 	"Go":         transactionsInGo,
 	"Python":     transactionsInPython,
 	"TypeScript": transactionsInTypeScript,
+	"Java":       transactionsInJava,
 }
 
 // TestSystemRelayTransactions kills the relay and the leader while the programs run.
