@@ -13,11 +13,15 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // ignoredParameters change neither the database that the relay uses nor the protection of its connection.
-var ignoredParameters = []string{"gsslib", "gssdelegation", "load_balance_hosts", "sslcompression", "sslkeylogfile"}
+var ignoredParameters = []string{
+	"gsslib", "gssdelegation", "load_balance_hosts", "sslcompression", "sslkeylogfile",
+	"connection_limit", "pool_timeout", "socket_timeout", "pgbouncer", "statement_cache_size", // of Prisma
+}
 
 // missingProtections are the parameters for a protection that pgx lacks, with the values that do not demand it.
 var missingProtections = map[string][]string{
@@ -28,8 +32,8 @@ var tlsVersions = map[string]uint16{
 	"": 0, "tlsv1": tls.VersionTLS10, "tlsv1.1": tls.VersionTLS11, "tlsv1.2": tls.VersionTLS12, "tlsv1.3": tls.VersionTLS13,
 }
 
-// applyLibpqParameters handles the parameters that psql knows and pgx does not. pgx would send them as settings to the server, which
-// rejects the connection. Errors contain no values.
+// applyLibpqParameters handles the parameters that psql or Prisma knows and pgx does not. pgx would send them as settings to the server,
+// which rejects the connection. Errors contain no values.
 func applyLibpqParameters(c *pgconn.Config) error {
 	for _, name := range ignoredParameters {
 		take(c, name)
@@ -38,6 +42,9 @@ func applyLibpqParameters(c *pgconn.Config) error {
 		if value := take(c, name); value != "" && !slices.Contains(harmless, value) {
 			return fmt.Errorf("the relay does not support the protection that %s asks for: remove it, and use sslmode=verify-full", name)
 		}
+	}
+	if schema := take(c, "schema"); schema != "" && schema != "public" { // PgBouncer rejects a search_path, and public needs none
+		c.RuntimeParams["search_path"] = cmp.Or(c.RuntimeParams["search_path"], pgx.Identifier{schema}.Sanitize())
 	}
 	c.RuntimeParams["application_name"] = cmp.Or(c.RuntimeParams["application_name"], take(c, "fallback_application_name"))
 	hosts := append([]*pgconn.FallbackConfig{{Host: c.Host, TLSConfig: c.TLSConfig}}, c.Fallbacks...)

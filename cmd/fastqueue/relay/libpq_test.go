@@ -23,3 +23,16 @@ func TestLibpqParametersTakeEffect(t *testing.T) {
 		t.Errorf("the server gets %v", p)
 	}
 }
+
+func TestURLOfPrisma(t *testing.T) {
+	for schema, want := range map[string]string{"public": "", "Shop": `"Shop"`} {
+		d, err := ParseDatabase("postgres://shop@localhost/shop?connection_limit=5&pool_timeout=2&pgbouncer=true&schema=" + schema)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p := d.config.RuntimeParams
+		if p["search_path"] != want || p["schema"]+p["connection_limit"]+p["pool_timeout"]+p["pgbouncer"] != "" {
+			t.Errorf("with the schema %s, the server gets %v", schema, p)
+		}
+	}
+}
