@@ -19,6 +19,12 @@ const workerGrace = time.Second
 // jobs, while credentials and streams stay in real time.
 type TestNode struct {
 	*Node
+
+	// Outbox, if set, sends the rows of an outbox. It returns what keeps the clock from jumping and the remedy, or "".
+	Outbox interface {
+		Obstacle(ctx context.Context) string
+	}
+
 	advancing sync.Mutex
 	writing   sync.RWMutex // each open write holds a read lock, and a jump of the clock the other one
 }
@@ -75,7 +81,10 @@ func (n *TestNode) Advance(ctx context.Context, total time.Duration, expected []
 		if l == nil || n.Draining() {
 			return replica.OutcomeUnknown("the node is stopping")
 		}
-		if obstacle = watch.obstacle(l); obstacle != "" || !n.skip(l, &watch, left) {
+		if obstacle = watch.obstacle(l); obstacle == "" && n.Outbox != nil {
+			obstacle = n.Outbox.Obstacle(ctx)
+		}
+		if obstacle != "" || !n.skip(l, &watch, left) {
 			continue
 		}
 		if left < time.Millisecond {

@@ -118,3 +118,56 @@ func TestSystemRelayRepeatsAnActionWithoutHarm(t *testing.T) {
 		}
 	}
 }
+
+// An approval of the second version must not reach the first.
+func TestSystemRelaySignalAfterARejectedReplace(t *testing.T) {
+	t.Parallel()
+	o := startOutbox(t, 1)
+	o.queue("jobs", client.QueueSettings{})
+	o.insert("jobs", "order", "ignore", "first")
+	o.Exec(`INSERT INTO fastqueue_outbox (queue, body, priority, attributes)
+		VALUES ('jobs', 'second', 99, '{"fastqueue.options": {"MessageDeduplicationId": "order", "IfExists": "replace"}}')`)
+	o.act("jobs", "order", signalOf, "yes")
+	o.ends(exitRowsLeft, "2 are rejected", "--once")
+	if got := signals(o.job("jobs", "order")); len(got) > 0 {
+		t.Errorf("the first version has the signals %q", got)
+	}
+}
+
+// The jobs that fill a queue can be waiting for the very signals in the table.
+func TestSystemRelayActionsPassAFullQueue(t *testing.T) {
+	t.Parallel()
+	o := startOutbox(t, 1)
+	o.queue("jobs", client.QueueSettings{MaxLength: 1})
+	o.insert("jobs", "open", "ignore", "open")
+	o.ends(0, "sent_rows=1", "--once")
+	for _, action := range []string{"", ", " + cancelOf} { // these cancels must wait for their jobs
+		o.Exec(`INSERT INTO fastqueue_outbox (queue, body, attributes) SELECT 'jobs', 'waits',
+			('{"fastqueue.options": {"MessageDeduplicationId": "k' || n || '"` + action + `}}')::jsonb FROM generate_series(1, 200) n`)
+	}
+	o.act("jobs", "open", signalOf, "1")
+	o.act("jobs", "open", signalOf, "2")
+	o.relay("--allow-cancel")
+	o.Await("SELECT count(*) || ' ' || count(*) FILTER (WHERE body = 'waits' AND error IS NULL) FROM fastqueue_outbox", "400 400")
+	if got := signals(o.job("jobs", "open")); !slices.Equal(got, []string{"1", "2"}) {
+		t.Errorf("the job has the signals %q", got)
+	}
+}
+
+// The key of a plain row is its id. A second relay must not send it while the first has a cancel for that key.
+func TestSystemRelayPlainRowWaitsForItsCancel(t *testing.T) {
+	t.Parallel()
+	const id = "6f1c2a52-8f0e-4b1d-9a57-3c1f0d6e7b11"
+	o := startOutbox(t, 1)
+	o.queue("jobs", client.QueueSettings{})
+	o.act("jobs", id, cancelOf, "cancel")
+	o.Exec("INSERT INTO fastqueue_outbox (queue, body, id) VALUES ('jobs', 'again', '" + id + "'), ('jobs', 'other', DEFAULT)")
+	firstRelay, lock := o.Connect(), "('fastqueue_outbox'::regclass::oid::int, hashtext('jobs'))"
+	_, err := firstRelay.Exec(t.Context(), "SELECT pg_advisory_lock"+lock)
+	must(t, err)
+	o.ends(exitRowsLeft, "sent_rows=1", "--once", "--allow-cancel")
+	_, err = firstRelay.Exec(t.Context(), "SELECT pg_advisory_unlock"+lock)
+	must(t, err)
+	o.ends(0, "sent_rows=2", "--once", "--allow-cancel")
+	o.has("jobs", "other", "again")
+}

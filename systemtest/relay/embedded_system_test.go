@@ -4,8 +4,10 @@ package relay
 
 import (
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
@@ -71,5 +73,24 @@ func TestSystemRelayInsideDevAndTestNodes(t *testing.T) {
 			o.has("jobs")
 			o.Await("SELECT ("+countRelays+") || ' ' || ("+countRows+")", "0 1")
 		})
+	}
+}
+
+// The delay of a row counts from its send, so a jump before that would leave the job waiting.
+func TestSystemRelaySendsBeforeTheClockJumps(t *testing.T) {
+	t.Parallel()
+	db := harness.StartPostgres(t)
+	o, p := startEmbedded(t, db, "serve", "--postgres="+db.URL())
+	defer interrupt(p)
+	_, err := o.api.Advance(t.Context(), time.Hour, client.AdvanceOptions{Timeout: 3 * time.Second})
+	if err == nil || !strings.Contains(err.Error(), "--print-schema") {
+		t.Errorf("without the table, the error is %v", err)
+	}
+	db.CreateOutbox()
+	for range 3 {
+		o.Exec("INSERT INTO fastqueue_outbox (queue, body, delay_seconds) VALUES ('jobs', 'reminder', 600)")
+		_, err = o.api.Advance(t.Context(), time.Hour, client.AdvanceOptions{})
+		must(t, err)
+		o.has("jobs", "reminder")
 	}
 }

@@ -79,6 +79,9 @@ func Open(ctx context.Context, o Options) (*Daemon, error) {
 	var forCallers auth.Cluster = d.Node
 	if o.testClock {
 		testNode = &cluster.TestNode{Node: d.Node}
+		if o.outbox != nil {
+			testNode.Outbox = o.outbox
+		}
 		forCallers = testNode
 	}
 	d.server = httpd.New(httpd.Config{

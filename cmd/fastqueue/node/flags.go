@@ -18,6 +18,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/relay"
 	"github.com/fastqueue/fastqueue/httpd"
 )
 
@@ -32,7 +33,8 @@ type Options struct {
 	advertiseCluster string
 	peers            []string
 	standby          bool
-	joinToken        string // not a flag
+	joinToken        string          // not a flag
+	outbox           *relay.Embedded // of a test node; nil: none
 	logStore         string
 	logLevel         string
 	logFormat        string

@@ -56,6 +56,9 @@ func serve(ctx context.Context, o Options, outbox *relay.Embedded) error {
 	if outbox.IsWanted() && !o.testClock {
 		return cli.Usage(errors.New(`--postgres is only for a test node with --test-clock: run "fastqueue relay" beside a cluster`))
 	}
+	if outbox.IsWanted() {
+		o.outbox = outbox
+	}
 	o.joinToken = cli.SecretOfVariable(cli.JoinTokenVariable)
 	d, err := Open(ctx, o)
 	if err != nil {

@@ -60,11 +60,19 @@ func (r *row) checkAction() error {
 	return nil
 }
 
-// earlierSend is a row that would send a job with the key of an action.
-type earlierSend struct {
+// earlierRow is a row with the key of an action.
+type earlierRow struct {
 	id, key    string
 	seq        int64
 	isRejected bool
+}
+
+// allowActions gives a batch what its actions need.
+func (r *Relay) allowActions(b *batch, t transaction) {
+	b.jobs, b.mayCancel = r.Jobs, r.AllowCancel
+	b.earlierRows = func(ctx context.Context, keys []string, beforeSeq int64) ([]earlierRow, error) {
+		return t.earlierRows(ctx, b.queue.Name, keys, beforeSeq)
+	}
 }
 
 // order notes in each action what is in front of it in the table. all are the rows of the batch.
@@ -73,15 +81,15 @@ func (b *batch) order(ctx context.Context, actions, all []*row) error {
 	for i, r := range actions {
 		byKey[r.options.Key], keys[i] = r, r.options.Key
 	}
-	earlier, err := b.earlierSends(ctx, keys, actions[len(actions)-1].seq)
+	earlier, err := b.earlierRows(ctx, keys, actions[len(actions)-1].seq)
 	isInBatch := make(map[string]bool, len(all))
 	for _, r := range all {
 		isInBatch[r.id] = true
 	}
 	for _, e := range earlier {
 		switch r := byKey[e.key]; {
-		case r == nil || e.seq > r.seq:
-		case e.isRejected, b.inOrder() && !isInBatch[e.id]: // a rejected row holds up its FIFO group
+		case r == nil || e.seq >= r.seq:
+		case e.isRejected, b.inOrder() && !b.hasOnlyActions && !isInBatch[e.id]: // a rejected row holds up its FIFO group
 			r.unsentBefore = e.id
 		default:
 			r.mustWait = true
@@ -100,7 +108,10 @@ func (b *batch) actAll(ctx context.Context, actions []*row) error {
 			r.reject("invalid: this relay only sends jobs")
 		case r.options.Action != actionSignal && !b.mayCancel:
 			r.reject("forbidden: this relay stops and cancels no jobs: start it with --allow-cancel, and then clear this error")
-		case !r.mustWait:
+		case r.mustWait:
+		case r.unsentBefore != "": // it could reach an older job, and a retry of that row alone could start a cancelled one
+			r.reject(fmt.Sprintf("invalid: the earlier row %s has not sent the job: retry both rows, or delete that one", r.unsentBefore))
+		default:
 			requests.Go(func() error { return r.noteAction(b.act(ctx, r)) })
 		}
 	}
@@ -127,8 +138,6 @@ func (b *batch) act(ctx context.Context, r *row) (err error) {
 func (r *row) noteAction(err error) error {
 	e, _ := errors.AsType[*client.Error](err)
 	switch hasNoJob := hasCode(err, client.CodeMessageNotFound); {
-	case hasNoJob && r.unsentBefore != "": // a retry of that row alone would start a job that was meant to be cancelled
-		r.reject(fmt.Sprintf("%s: the earlier row %s has not sent the job: retry or delete both rows", e.Code, r.unsentBefore))
 	case hasNoJob && r.options.Action == actionSignal:
 		r.reject(e.Code + ": the key has no job, because it has finished or was never sent: delete this row, or send the job and retry the row")
 	case err == nil, hasNoJob, hasCode(err, client.CodeKeyReused):

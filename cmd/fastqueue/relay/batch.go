@@ -29,9 +29,10 @@ type batch struct {
 	held      map[string]bool // groups of a FIFO queue whose later rows must wait
 
 	// For actions
-	jobs         Jobs
-	mayCancel    bool
-	earlierSends func(ctx context.Context, keys []string, beforeSeq int64) ([]earlierSend, error)
+	jobs           Jobs
+	mayCancel      bool
+	hasOnlyActions bool // the batch has left out the rows that send jobs
+	earlierRows    func(ctx context.Context, keys []string, beforeSeq int64) ([]earlierRow, error)
 }
 
 // queueName matches the names that a queue can have. Others could change the path of a request.

@@ -1,8 +1,11 @@
 package relay
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/pflag"
@@ -19,6 +22,10 @@ type Embedded struct {
 	table string
 
 	options Options // set by Check
+
+	running atomic.Pointer[Relay]
+	sent    int64  // rows, at the last call of Obstacle
+	failure string // of the database, likewise
 }
 
 // AddFlags adds flags that no variable or configuration file can set. Otherwise a development node
@@ -52,14 +59,43 @@ func (e *Embedded) Start(api *client.Client, log hclog.Logger) (stop func()) {
 	o := e.options
 	o.Cluster, o.Jobs, o.Log, o.AllowCancel, o.AwaitSetup = api, api, log, true, true
 	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan struct{})
+	r, ended := New(o), make(chan struct{})
+	e.running.Store(r)
 	go func() {
 		defer close(ended)
 		defer api.Close()
-		_ = New(o).Run(ctx) // with AwaitSetup, it logs each error and tries again
+		_ = r.Run(ctx) // with AwaitSetup, it logs each error and tries again
 	}()
 	return func() {
 		cancel()
 		<-ended
 	}
+}
+
+// Obstacle sends the committed rows, and returns what keeps a test clock from jumping and the remedy, or "". Rows that must
+// wait, as for a full queue, do not stop the clock. Calls must not overlap.
+func (e *Embedded) Obstacle(ctx context.Context) string {
+	const stillSends = "the relay still sends rows of the outbox. Insert fewer"
+	r := e.running.Load()
+	if r == nil || !r.turn.TryLock() {
+		return cmp.Or(e.failure, stillSends)
+	}
+	defer r.turn.Unlock()
+	for _, q := range r.queues {
+		q.notBefore, q.passNotBefore, q.skipUntil = time.Time{}, time.Time{}, time.Time{}
+	}
+	progress, err := r.round(ctx)
+	if err != nil {
+		r.disconnect()
+		if ctx.Err() == nil { // the timeout is not the cause
+			e.failure = fmt.Sprintf("the relay cannot read the outbox: %v. Correct that", withAdvice(err))
+		}
+		_ = cli.PauseFor(ctx, pollInterval)
+		return cmp.Or(e.failure, stillSends)
+	}
+	before := e.sent
+	if e.sent, e.failure = r.report.sent.Load(), ""; progress || e.sent != before { // the workers get their turn
+		return stillSends
+	}
+	return ""
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -55,6 +56,7 @@ type Options struct {
 type Relay struct {
 	Options
 	report *report
+	turn   sync.Mutex // Run holds it, except while it pauses
 
 	conn    *pgx.Conn // nil: not connected
 	started bool      // the table has passed its check once
@@ -73,6 +75,9 @@ type queue struct {
 	skipped   string    // SQL that leaves out blocked keys, whose rows could fill each batch
 	skipUntil time.Time
 
+	passedSeq     int64 // of the last action that passFullQueue has seen
+	passNotBefore time.Time
+
 	// leftSince is the time of the oldest row that the relay found at its start, until it has sent a batch. A killed relay may
 	// have sent such rows. It is zero with Once, where old rows are usual.
 	leftSince time.Time
@@ -84,6 +89,8 @@ func New(o Options) *Relay { return &Relay{Options: o, report: newReport(o.Log)}
 // Run sends rows until ctx ends, and then finishes the current batch. It returns an error if the credentials of the database
 // or the table are wrong at the start. It logs all other errors, and tries again.
 func (r *Relay) Run(ctx context.Context) error {
+	r.turn.Lock()
+	defer r.turn.Unlock()
 	defer r.disconnect()
 	for ctx.Err() == nil {
 		progress, err := r.round(ctx)
@@ -94,16 +101,22 @@ func (r *Relay) Run(ctx context.Context) error {
 		case err != nil:
 			r.report.databaseFailed(withAdvice(err))
 			r.disconnect()
-			_ = cli.PauseFor(ctx, retryDelay)
+			r.pause(ctx, retryDelay)
 		case progress:
 		case r.Once:
 			return r.finish(ctx)
 		default:
-			_ = cli.PauseFor(ctx, pollInterval)
+			r.pause(ctx, pollInterval)
 		}
 	}
 	r.Log.Info("stopped")
 	return nil
+}
+
+func (r *Relay) pause(ctx context.Context, d time.Duration) {
+	r.turn.Unlock()
+	defer r.turn.Lock()
+	_ = cli.PauseFor(ctx, d)
 }
 
 // finish returns the result of a run with Once.
@@ -139,6 +152,9 @@ func (r *Relay) round(ctx context.Context) (progress bool, err error) {
 		}
 		began := time.Now()
 		finished, err := r.visit(ctx, q)
+		if e, _ := errors.AsType[*client.Error](err); finished == 0 && e != nil && e.Outcome == client.NotApplied && ctx.Err() == nil {
+			finished = r.passFullQueue(ctx, q)
+		}
 		if r.conn.IsClosed() || stateOf(err) == stateReadOnly {
 			return progress, cmp.Or(err, errors.New("the connection is closed"))
 		}
@@ -249,13 +265,15 @@ func (r *Relay) visit(stop context.Context, q *queue) (finished int, err error) 
 		if rows, err = t.lock(ctx, q.name, b.inOrder(), held, q.limit); err != nil || len(rows) == 0 {
 			return err
 		}
+		if held != "" && !b.inOrder() {
+			if rows, err = t.withoutPassingRows(ctx, q.name, rows); err != nil || len(rows) == 0 {
+				return err
+			}
+		}
 		sending, cancel := outlasting(stop, stopTimeout, sendTimeout)
 		defer cancel()
 		q.doubt = cmp.Or(q.doubt, time.Now())
-		b.jobs, b.mayCancel = r.Jobs, r.AllowCancel
-		b.earlierSends = func(ctx context.Context, keys []string, beforeSeq int64) ([]earlierSend, error) {
-			return t.earlierSends(ctx, q.name, keys, beforeSeq)
-		}
+		r.allowActions(b, t)
 		temporary = b.send(sending, rows)
 		return t.settle(ctx, rows)
 	})

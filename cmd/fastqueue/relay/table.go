@@ -208,16 +208,16 @@ WHERE total <= $4 OR total = size ORDER BY seq`), queue, limit, maxRowBytes, fsm
 	})
 }
 
-// earlierSends returns the rows of a queue before a position that would send a job with one of the keys. It also
-// finds rejected rows, and those that another relay has locked. Each half of the union uses one of the two indexes.
-func (t transaction) earlierSends(ctx context.Context, queue string, keys []string, beforeSeq int64) ([]earlierSend, error) {
+// earlierRows returns the rows of a queue before a position that have one of the keys. It also finds
+// rejected sends, and those that another relay has locked. Each half of the union uses one of the two indexes.
+func (t transaction) earlierRows(ctx context.Context, queue string, keys []string, beforeSeq int64) ([]earlierRow, error) {
 	rows, _ := t.tx.Query(ctx, t.sql(`
 SELECT id::text, coalesce(`+keySQL+`, id::text), seq, error IS NOT NULL FROM (
   SELECT id, seq, attributes, error FROM {table} WHERE error IS NULL AND queue = $1 AND seq < $2
   UNION ALL
-  SELECT id, seq, attributes, error FROM {table} WHERE error IS NOT NULL AND queue = $1 AND seq < $2) earlier
-WHERE coalesce(`+keySQL+`, id::text) = ANY ($3) AND `+actionSQL+` IS NULL`), queue, beforeSeq, keys)
-	return pgx.CollectRows(rows, func(from pgx.CollectableRow) (e earlierSend, err error) {
+  SELECT id, seq, attributes, error FROM {table} WHERE error IS NOT NULL AND queue = $1 AND seq < $2 AND `+actionSQL+` IS NULL) earlier
+WHERE coalesce(`+keySQL+`, id::text) = ANY ($3)`), queue, beforeSeq, keys)
+	return pgx.CollectRows(rows, func(from pgx.CollectableRow) (e earlierRow, err error) {
 		err = from.Scan(&e.id, &e.key, &e.seq, &e.isRejected)
 		return e, err
 	})
