@@ -1,5 +1,6 @@
 // Signals, stops and cancels without a node. A recording covers the process, so these tests run in turn.
 
+import { randomUUID } from "node:crypto";
 import { test as concurrent, inject, vi } from "vitest";
 import { App } from "../dist/index.js";
 import { bindApps, recording } from "../dist/testing.js";
@@ -91,9 +92,19 @@ test("a recording lists actions apart from sends, and ends with its function", a
 
 test("a recorded direct call still reaches a bound test node", async ({ expect, onTestFinished }) => {
   onTestFinished(bindApps(inject("node")));
-  const remind = newApp().job("remind", { key: String, ifExists: "once" }, () => {});
+  const remind = new App(randomUUID()).job("remind", { key: String, ifExists: "once" }, () => {});
   const job = await remind.send(1);
   const { actions } = await recording(() => remind.job(1).cancel());
   expect(actions).toEqual([{ queue: remind.name, key: "1", action: "cancel" }]);
+  expect((await job.status()).state).toBe("cancelled");
+});
+
+test("a recorded direct call still reaches the App's own client", async ({ expect }) => {
+  const remind = newApp().job("remind", { key: String, ifExists: "once" }, () => {});
+  const job = await remind.send(1);
+  const { actions } = await recording(async () => {
+    expect([await remind.job(1).cancel(), await remind.job(2).cancel()]).toEqual([true, false]);
+  });
+  expect(actions).toHaveLength(2);
   expect((await job.status()).state).toBe("cancelled");
 });

@@ -46,6 +46,7 @@ export class App {
       lifespan: new SharedLifespan(lifespan),
       warn: (text, once) => this.#warner()(text, once),
       client: () => this.client,
+      hasOwnClient: client !== undefined,
       countDeclarations: () => this.#declarationCount,
       createMissing: async (target) => {
         await new Deployment(this.#declarations(), "send").run([target]);

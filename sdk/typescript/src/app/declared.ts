@@ -29,6 +29,7 @@ export interface Owner {
   lifespan: SharedLifespan;
   warn: Warn;
   client(): Client;
+  hasOwnClient: boolean;
   countDeclarations(): number;
   createMissing(target: Declared): Promise<void>;
 }

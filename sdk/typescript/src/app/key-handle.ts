@@ -20,7 +20,7 @@ export interface KeyHandle<Out = unknown> extends JobHandle<Out, undefined> {
 interface JobType {
   name: string;
   result: Codec;
-  owner: { warn: Warn };
+  owner: { warn: Warn; hasOwnClient: boolean };
   /** Reading it needs a client. */
   queue: Pick<Queue, "job" | "parts">;
 }
@@ -35,8 +35,8 @@ export function handleOfKey<Out>(type: JobType, key: string): KeyHandle<Out> {
     path: pathOf("queue", type.name),
     result: type.result,
     warn: (text, once = text) => type.owner.warn(`queue ${type.name}: ${text}`, `${type.name} ${once}`),
-    // A test node can have the job from before the recording, so it still gets the request.
-    intercept: (action) => recordAction({ queue: type.name, key }, action) && !boundClient(),
+    // A test node or the App's own client can have the job from before the recording, so it still gets the request.
+    intercept: (action) => recordAction({ queue: type.name, key }, action) && !boundClient() && !type.owner.hasOwnClient,
   };
   const name = { MessageDeduplicationId: checkKey(key), MessageGroupId: undefined };
   const handle = new JobHandle<Out, undefined>(source, { ...name, Ended: true });
