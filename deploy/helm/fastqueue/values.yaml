@@ -138,6 +138,9 @@ relay:
   table: fastqueue_outbox
   # Lets rows stop and cancel jobs.
   allowCancel: false
+  # With a service mesh, these pods need its sidecar, too.
+  podLabels: {}
+  podAnnotations: {}
 
 # An upgrade stops no pod: files/kubernetes_update.sh replaces them one at a time.
 update:

@@ -16,7 +16,8 @@ spec:
     matchLabels: {app: {{ $name }}-relay}
   template:
     metadata:
-      labels: {app: {{ $name }}-relay}
+      labels: {{ merge (dict "app" (print $name "-relay")) ($relay.podLabels | default dict) | toJson }}
+      annotations: {{ $relay.podAnnotations | default dict | toJson }}
     spec:
       automountServiceAccountToken: false
       {{- include "fastqueue.pod" . | nindent 6 }}
