@@ -20,6 +20,7 @@ public final class ClientOptions {
   boolean appDefaults;
   Edition edition = Edition.ONE;
   Runnable beforeSend;
+  Runnable beforeStopOrCancel;
   Consumer<Runnable> aroundCreate;
 
   ClientOptions() {}
@@ -129,11 +130,15 @@ public final class ClientOptions {
     return this;
   }
 
-  /**
-   * A framework's check before each immediate send, signal, stop or cancel, in the caller's thread.
-   */
+  /** A framework's check before each immediate send or signal, in the caller's thread. */
   public ClientOptions beforeSend(Runnable check) {
     this.beforeSend = check;
+    return this;
+  }
+
+  /** Like {@link #beforeSend}, for each stop or cancel through a {@link JobHandle}. */
+  public ClientOptions beforeStopOrCancel(Runnable check) {
+    this.beforeStopOrCancel = check;
     return this;
   }
 }

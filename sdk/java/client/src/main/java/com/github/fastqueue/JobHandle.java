@@ -160,7 +160,7 @@ public final class JobHandle<O> {
 
   /** Like {@link #cancel}, with options, which need a cluster of version 0.6. */
   public boolean cancelWith(Consumer<CancelOptions> given) {
-    api.settings.beforeSend.run();
+    api.settings.beforeStopOrCancel.run();
     var options = new CancelOptions();
     given.accept(options);
     if (!options.fields.isEmpty()) {
@@ -179,7 +179,7 @@ public final class JobHandle<O> {
    * @throws FastQueueException.Upgrade if the cluster is older than version 0.5
    */
   public boolean stop(String reason) {
-    api.settings.beforeSend.run();
+    api.settings.beforeStopOrCancel.run();
     try {
       return Api.deleted(
           () -> byIdOrKey("stop", byKey -> sendStop(reason, byKey, Map.of())), "message_not_found");
@@ -196,7 +196,7 @@ public final class JobHandle<O> {
    * @throws FastQueueException.Upgrade if the cluster is older than version 0.7
    */
   public boolean stopBeforeCommit(String reason) {
-    api.settings.beforeSend.run();
+    api.settings.beforeStopOrCancel.run();
     api.requireLevel(6, "stopBeforeCommit");
     Map<String, Object> options = Map.of("BeforeCommit", true);
     return Api.deleted(
@@ -210,7 +210,7 @@ public final class JobHandle<O> {
    * @throws FastQueueException.Conflict if the job is still trying to commit
    */
   public boolean forceStop(String reason) {
-    api.settings.beforeSend.run();
+    api.settings.beforeStopOrCancel.run();
     api.requireLevel(5, "forceStop");
     return Api.deleted(() -> sendStop(reason, false, Map.of("Force", true)), "message_not_found");
   }

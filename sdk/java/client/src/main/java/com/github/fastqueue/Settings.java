@@ -25,6 +25,7 @@ final class Settings {
   final boolean appDefaults;
   final Edition edition;
   final Runnable beforeSend;
+  final Runnable beforeStopOrCancel;
   final Consumer<Runnable> aroundCreate;
 
   private final SSLContext sslContext;
@@ -51,6 +52,7 @@ final class Settings {
     edition = options.edition;
     appDefaults = options.appDefaults || edition.includesAppDefaults();
     beforeSend = Objects.requireNonNullElse(options.beforeSend, () -> {});
+    beforeStopOrCancel = Objects.requireNonNullElse(options.beforeStopOrCancel, () -> {});
     aroundCreate = Objects.requireNonNullElse(options.aroundCreate, Runnable::run);
     sslContext = options.sslContext;
     caFile = file(options.caFile, env.get("FASTQUEUE_CA_FILE"));

@@ -83,7 +83,8 @@ public final class FastQueueAutoConfiguration {
           o.edition(properties.edition()).aroundCreate(setup::run);
           if (Listener.HAS_TRANSACTIONS) {
             var mistakes = new Mistakes();
-            o.beforeSend(() -> Transactions.checkSend(mistakes));
+            Runnable check = () -> Transactions.checkSend(mistakes);
+            o.beforeSend(check).beforeStopOrCancel(check);
           }
           o.timeout(properties.timeout()).retryTimeout(properties.retryTimeout());
           if (node != null) {
@@ -164,10 +165,10 @@ public final class FastQueueAutoConfiguration {
         });
   }
 
+  /** It has no condition, because Spring AOT would evaluate that during the build. */
   @Bean
-  @ConditionalOnExpression("'${fastqueue.check.enabled:}' matches '(?i)true|on|yes|1'")
-  static ListenerCheck fastQueueListenerCheck() {
-    return new ListenerCheck();
+  static ListenerCheck fastQueueListenerCheck(Environment environment) {
+    return new ListenerCheck(environment);
   }
 
   private static ThreadFactory threads(Environment environment, ClassLoader classLoader) {

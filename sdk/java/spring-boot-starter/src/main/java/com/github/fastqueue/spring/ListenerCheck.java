@@ -6,21 +6,30 @@ import java.util.List;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.context.SmartLifecycle;
+import org.springframework.core.env.Environment;
 
 /**
- * Turns the start of an application into a {@link DeployCheck} of its listeners.
+ * Turns the start of an application into a {@link DeployCheck} of its listeners, if
+ * fastqueue.check.enabled is true. Otherwise, it does nothing.
  *
  * <p>The check begins before the application's beans exist, so that these change no queue. It runs
  * in the first phase and ends the JVM, so no web server, scheduled method or runner starts.
  */
 final class ListenerCheck implements BeanFactoryPostProcessor, SmartLifecycle {
+  private final Environment environment;
   private ConfigurableListableBeanFactory beans;
-  private DeployCheck check;
+  private DeployCheck check; // null if the check is off
+
+  ListenerCheck(Environment environment) {
+    this.environment = environment;
+  }
 
   @Override
   public void postProcessBeanFactory(ConfigurableListableBeanFactory beans) {
     this.beans = beans;
-    check = new DeployCheck(System.out::println);
+    if (environment.getProperty("fastqueue.check.enabled", Boolean.class, false)) {
+      check = new DeployCheck(System.out::println);
+    }
   }
 
   @Override
@@ -30,6 +39,9 @@ final class ListenerCheck implements BeanFactoryPostProcessor, SmartLifecycle {
 
   @Override
   public void start() {
+    if (check == null) {
+      return;
+    }
     boolean hasPassed = passes();
     System.out.println(hasPassed ? "The check has passed." : "The check has failed.");
     System.out.flush();

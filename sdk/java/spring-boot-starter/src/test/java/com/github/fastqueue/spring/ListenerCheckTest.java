@@ -6,21 +6,28 @@ import com.github.fastqueue.FastQueue;
 import com.github.fastqueue.Job;
 import com.github.fastqueue.JobQueue;
 import com.github.fastqueue.JobStatus;
+import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
+import javax.tools.ToolProvider;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.ApplicationRunner;
-import org.springframework.boot.SpringApplication;
+import org.springframework.boot.SpringApplicationAotProcessor;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
 
 /** The check ends its JVM, so it runs in a process of its own. */
 class ListenerCheckTest extends Fixture {
+  private static final String MAIN = CheckedProgram.class.getName();
+  private static final String CLASS_PATH = System.getProperty("java.class.path");
+
   @TempDir Path folder;
 
   static class Orders {
@@ -46,10 +53,6 @@ class ListenerCheckTest extends Fixture {
     ApplicationRunner runner() {
       return arguments -> System.out.println("EFFECT of a runner");
     }
-
-    public static void main(String[] args) {
-      SpringApplication.run(Application.class, args);
-    }
   }
 
   @Test
@@ -74,18 +77,55 @@ class ListenerCheckTest extends Fixture {
     assertThat(check("--fastqueue.api-key=wrong", 1)).contains("cannot be checked");
   }
 
-  private String check(String argument, int exitCode) throws Exception {
-    Path log = folder.resolve("log");
-    var builder =
-        new ProcessBuilder(
-            System.getProperty("java.home") + "/bin/java",
-            "-XX:TieredStopAtLevel=1",
-            "-cp",
-            System.getProperty("java.class.path"),
-            Application.class.getName(),
+  @Test
+  void applicationBuiltAheadOfTimeReadsThePropertyAtItsStart() throws Exception {
+    String built = buildAheadOfTime();
+    var ready = queue.send("1");
+    String output =
+        java(
+            0,
+            built,
+            "-Dspring.aot.enabled=true",
+            MAIN,
             "--fastqueue.check.enabled=true",
-            "--q=" + name,
-            argument);
+            "--q=" + name);
+    assertThat(output).contains("The check has passed.").doesNotContain("EFFECT");
+    assertThat(ready.status().state()).isEqualTo(JobStatus.State.READY);
+  }
+
+  @Test
+  void checkThatIsOffLeavesTheApplicationAlone() {
+    set("fastqueue.check.enabled=off");
+    start(Orders.class).start(); // this also starts the beans that have not started by themselves
+    var sent = queue.send("1");
+    eventually(() -> assertThat(sent.status().waiting()).isPresent());
+  }
+
+  /** Does the work of Boot's goal process-aot, and returns the class path with its result. */
+  private String buildAheadOfTime() throws Exception {
+    String out = folder.resolve("aot").toString();
+    String processor = SpringApplicationAotProcessor.class.getName();
+    java(0, CLASS_PATH, processor, MAIN, out, out, out, "group", "artifact");
+    String classPath = out + File.pathSeparator + CLASS_PATH;
+    var arguments = new ArrayList<>(List.of("-proc:none", "-cp", classPath));
+    try (var files = Files.walk(folder)) {
+      files.map(Path::toString).filter(file -> file.endsWith(".java")).forEach(arguments::add);
+    }
+    var compiler = ToolProvider.getSystemJavaCompiler();
+    assertThat(compiler.run(null, null, null, arguments.toArray(String[]::new))).isZero();
+    return classPath;
+  }
+
+  private String check(String argument, int exitCode) throws Exception {
+    return java(
+        exitCode, CLASS_PATH, MAIN, "--fastqueue.check.enabled=true", "--q=" + name, argument);
+  }
+
+  private String java(int exitCode, String classPath, String... arguments) throws Exception {
+    Path log = folder.resolve("log");
+    String java = System.getProperty("java.home") + "/bin/java";
+    var builder = new ProcessBuilder(java, "-XX:TieredStopAtLevel=1", "-cp", classPath);
+    builder.command().addAll(List.of(arguments));
     builder.environment().keySet().removeIf(variable -> variable.startsWith("FASTQUEUE_"));
     builder.environment().put("FASTQUEUE_URL", NODE.url());
     builder.environment().put("FASTQUEUE_API_KEY", NODE.apiKey());
