@@ -59,6 +59,7 @@ func transactionInGo(ctx context.Context, db *sql.DB, review *app.Job[int, app.N
 }
 
 func TestSystemRelayInGoTestNode(t *testing.T) {
+	// Runs alone, because it sets PATH.
 	programIntoPath(t)
 	db, ctx, shop := harness.StartPostgres(t), t.Context(), app.New("shop")
 	db.CreateOutbox("--table=other")
@@ -82,6 +83,7 @@ func TestSystemRelayInGoTestNode(t *testing.T) {
 
 // TestSystemRelayGoRecognizesPgxPool is here because the tests of the library must not import pgx.
 func TestSystemRelayGoRecognizesPgxPool(t *testing.T) {
+	// Runs alone, because it sets FASTQUEUE_STRICT.
 	t.Setenv("FASTQUEUE_STRICT", "1")
 	shop := app.New("shop")
 	review := app.Remote[int, app.None](shop, "review", reviewOptions)

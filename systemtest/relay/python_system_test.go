@@ -28,6 +28,7 @@ func transactionsInPython(t *testing.T, databaseURL string) error {
 }
 
 func TestSystemRelayInPythonTestNode(t *testing.T) {
+	// Runs alone, because it sets PATH.
 	programIntoPath(t)
 	db := harness.StartPostgres(t)
 	db.CreateOutbox()
