@@ -82,7 +82,7 @@ type Why struct {
 	Blocked   bool       `json:"Blocked"`             // no receive would get the job now, so more workers would not help
 	Detail    string     `json:"Detail"`              // one sentence for people
 	Until     *time.Time `json:"Until,omitempty"`     // when the cause ends, if that is known
-	MessageID string     `json:"MessageId,omitempty"` // of the job in its way, if the caller may see it
+	MessageID string     `json:"MessageId,omitempty"` // names the blocking job, if the caller may see it
 	Queue     string     `json:"Queue,omitempty"`     // another queue that occupies its workers
 }
 

@@ -112,7 +112,7 @@ func (v *View) mayDrain(q *fsmpb.Queue, m *message) bool {
 	return m.number == q.Draining || isInItsLine
 }
 
-// headOfGroup returns the oldest job that holds up a FIFO group, or 0 if there are too many to look at.
+// headOfGroup returns the oldest job that blocks a FIFO group, or 0 if there are too many to look at.
 func (v *View) headOfGroup(q *fsmpb.Queue, g *fsmpb.Group) (head uint64) {
 	state, left := leased, g.Held-g.Delayed
 	if g.Delayed > 0 {

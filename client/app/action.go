@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	maxNameBytes   = 128 // of a key and of a signal
+	maxNameBytes   = 128 // limits a key and the name of a signal
 	maxSignalBytes = 256 << 10
 )
 

@@ -20,7 +20,7 @@ type App struct {
 	name     string
 	defaults Defaults
 	logger   *slog.Logger // nil: the default logger
-	queues   []*queue     // in the order of declaration, so each comes after its On and OnDead
+	queues   []*queue     // The order is that of declaration, so a queue follows those that its On and OnDead name.
 	link     atomic.Pointer[link]
 	workers  atomic.Int32 // that run without Only
 }

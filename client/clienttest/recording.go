@@ -14,9 +14,9 @@ import (
 type Action struct {
 	Queue, Key, ID string // ID is set if the Ref does not come from ByKey
 	Kind           string // "signal", "stop" or "cancel"
-	Name, Value    string // of a signal, whose value is JSON
-	Reason         string // of a stop
-	BeforeCommit   bool   // of a stop
+	Name, Value    string // Only a signal has these. Value is JSON.
+	Reason         string // Only a stop has a reason.
+	BeforeCommit   bool   // Only a stop has this option.
 }
 
 // Recording has what an App has done since Record. It is safe for concurrent use.

@@ -89,7 +89,7 @@ func (b *batch) order(ctx context.Context, actions, all []*row) error {
 	for _, e := range earlier {
 		switch r := byKey[e.key]; {
 		case r == nil || e.seq >= r.seq:
-		case e.isRejected, b.inOrder() && !b.hasOnlyActions && !isInBatch[e.id]: // a rejected row holds up its FIFO group
+		case e.isRejected, b.inOrder() && !b.hasOnlyActions && !isInBatch[e.id]: // a rejected row blocks the rest of its FIFO group
 			r.unsentBefore = e.id
 		default:
 			r.mustWait = true
