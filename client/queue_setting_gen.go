@@ -38,6 +38,8 @@ type QueueDetails struct {
 	Workflow             bool              `json:"workflow"`
 	OnDead               string            `json:"on_dead"`
 	Edition              int64             `json:"edition"`
+	Limiter              bool              `json:"limiter"`
+	LimitedBy            string            `json:"limited_by"`
 
 	Published    int64        `json:"published,omitzero"`      // messages that a topic has accepted
 	Unheard      int64        `json:"unheard,omitzero"`        // those of them that found no subscriber
@@ -210,6 +212,15 @@ type QueueSettings struct {
 	// only a decision or a deadline rolls a job back. It includes Workflow. Edition 1 has the rules
 	// of version 0.6. From 1 to 2. It needs a cluster of version 0.7. Default: 1.
 	Edition int64 `json:"edition,omitzero"`
+	// Whether the queue stores nothing, and applies its limits to all queues together that name it
+	// in LimitedBy. Only MaxLeased, MaxLeasedPerGroup, MaxPerSecond, MaxPerPeriod,
+	// MaxPerPeriodPerGroup, RatePeriod, Paused and Tags can then differ from their defaults. This
+	// setting can never change. It needs a cluster of version 0.7. Default: false.
+	Limiter bool `json:"limiter,omitzero"`
+	// The existing limiter whose limits this queue shares with up to 99 others. The queue's own
+	// limits still apply. Joining needs the send permission on the limiter. An empty name means
+	// none. It needs a cluster of version 0.7. Default: none.
+	LimitedBy string `json:"limited_by,omitzero"`
 }
 
 // QueueUpdate changes the settings of a queue. nil means no change.
@@ -334,4 +345,8 @@ type QueueUpdate struct {
 	// only a decision or a deadline rolls a job back. It includes Workflow. Edition 1 has the rules
 	// of version 0.6. From 1 to 2. It needs a cluster of version 0.7.
 	Edition *int64 `json:"edition,omitzero"`
+	// The existing limiter whose limits this queue shares with up to 99 others. The queue's own
+	// limits still apply. Joining needs the send permission on the limiter. An empty name means
+	// none. It needs a cluster of version 0.7.
+	LimitedBy *string `json:"limited_by,omitzero"`
 }

@@ -163,6 +163,18 @@ const (
 	CodeNoSession          = "no_session"         // only between members: likewise, because the session has ended
 )
 
+// Codes of limiters.
+const (
+	CodeIsLimiter       = "invalid.limiter" // a limiter takes no jobs, and delivers none
+	CodeNotALimiter     = "invalid.not_a_limiter"
+	CodeLimiterSetting  = "invalid.limiter_setting" // it would have no effect. Error.queue has its name
+	CodeTemporaryMember = "invalid.temporary_member"
+	CodeLimiterNotFound = "queue_not_found.limiter"
+	CodeHasMembers      = "queue_in_use.members"
+	CodeStillReleasing  = "queue_in_use.releasing" // groups of a former member still wait for the limiter
+	CodeTooManyMembers  = "limit_reached.members"
+)
+
 // Error is why a request failed. httpd adds the status, and the sentence for the code and its values.
 type Error struct {
 	Code       string

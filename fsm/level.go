@@ -73,6 +73,7 @@ const (
 const (
 	EditionLevel          = 6 // the setting edition, and the corrections in edition.go
 	RepairLevel           = 6 // repair.go, why.go, and filters on the time at which a message has entered its state
+	LimiterLevel          = 6 // the settings limiter and limited_by
 	troubleLevel          = 6 // QueueInfo.hung and failing_since_ms
 	sharedWarningLevel    = 6 // a shared signal gets WarnKeyHasTwoJobs
 	missingContinuedLevel = 6 // a send that continues a job of a missing queue is a plain send

@@ -70,6 +70,8 @@ const (
 
 	MaxFollowUps = 500 // messages that a delete sends
 
+	MaxLimiterMembers = 100 // queues that share one limiter
+
 	MaxTopics      = 100   // to which a queue subscribes
 	MaxSubscribers = 1_000 // of a topic
 	// MaxCopiesBytes is the size of the copies of one message, or of the follow-up jobs of one job. A log entry that has stored as

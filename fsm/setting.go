@@ -94,6 +94,9 @@ func updated(settings *fsmpb.QueueSettings, update *fsmpb.UpdateQueue) *fsmpb.Qu
 	if update.OnDead != nil {
 		next.OnDead = *update.OnDead
 	}
+	if update.LimitedBy != nil {
+		next.LimitedBy = *update.LimitedBy
+	}
 	if update.Topics != nil {
 		next.Topics = update.Topics.Names
 	}

@@ -24,6 +24,9 @@ const (
 	BlockedByGroupRate    = "group_rate"
 	BlockedByLeases       = "max_leased"
 	BlockedByRate         = "rate"
+	BlockedByFullTarget   = "full_target" // a member of a limiter has sent to a queue without room
+	BlockedByLimiter      = "limiter"     // WaitReason.limit has one of the other names
+	BlockedByTurn         = "turn"        // only as such a limit: other members come first
 )
 
 // MaxCountedAhead limits WaitReason.ahead, and the search for the head of a FIFO group.

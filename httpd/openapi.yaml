@@ -662,6 +662,8 @@ paths:
                 workflow: false
                 on_dead: ""
                 edition: 1
+                limiter: false
+                limited_by: ""
                 # openapi_example: end
                 ready: 1
                 leased: 1
@@ -2837,6 +2839,7 @@ components:
           workflow: {$ref: '#/components/schemas/Workflow'}
           on_dead: {$ref: '#/components/schemas/OnDead'}
           edition: {$ref: '#/components/schemas/Edition'}
+          limited_by: {$ref: '#/components/schemas/LimitedBy'}
         fifo:
           type: boolean
           description: >-
@@ -2860,6 +2863,14 @@ components:
             for this long. From 10 to 604,800 seconds (7 days). The value 0 means that the queue is
             permanent. This setting can never change. It needs a cluster of version 0.4. The default
             is 0.
+        limiter:
+          type: boolean
+          description: >-
+            Whether the queue stores nothing, and applies its limits to all queues together that
+            name it in `limited_by`. Only `max_leased`, `max_leased_per_group`, `max_per_second`,
+            `max_per_period`, `max_per_period_per_group`, `rate_period`, `paused` and `tags` can
+            then differ from their defaults. This setting can never change. It needs a cluster of
+            version 0.7. The default is false.
     QueueChange:
       type: object
       properties:
@@ -2898,6 +2909,9 @@ components:
           description: An error, because only a new queue can have this setting.
         delete_when_idle:
           type: integer
+          description: An error, because only a new queue can have this setting.
+        limiter:
+          type: boolean
           description: An error, because only a new queue can have this setting.
     MaxLength:
       type: integer
@@ -3110,6 +3124,13 @@ components:
         The rules that the queue follows. With edition 2, work resumes by itself after a failure,
         and only a decision or a deadline rolls a job back. It includes `workflow`. Edition 1 has
         the rules of version 0.6. From 1 to 2. It needs a cluster of version 0.7. The default is 1.
+    LimitedBy:
+      type: string
+      pattern: '^([A-Za-z0-9_-][A-Za-z0-9._-]{0,79})?$'
+      description: >-
+        The existing limiter whose limits this queue shares with up to 99 others. The queue's own
+        limits still apply. Joining needs the `send` permission on the limiter. An empty name means
+        none. It needs a cluster of version 0.7. The default is none.
         # openapi_requests: end
     History:
       type: object
@@ -3259,7 +3280,7 @@ components:
          max_leased_per_group, max_per_second, max_per_period, max_per_period_per_group,
          rate_period, fifo, deduplication_window, deduplicate_content, deduplicate_per_group,
          keep_finished, max_finished, fresh_attempts, topic, topics, delete_when_idle, tags,
-         sqs_attributes, workflow, on_dead, edition,
+         sqs_attributes, workflow, on_dead, edition, limiter, limited_by,
          ready, leased, delayed, dead, finished, waiting, oldest_message_age, created, modified,
          stalled, held_back, demand]
       properties:
@@ -3445,6 +3466,20 @@ components:
             The rules that the queue follows. With edition 2, work resumes by itself after a
             failure, and only a decision or a deadline rolls a job back. It includes `workflow`.
             Edition 1 has the rules of version 0.6. From 1 to 2. It needs a cluster of version 0.7.
+        limiter:
+          type: boolean
+          description: >-
+            Whether the queue stores nothing, and applies its limits to all queues together that
+            name it in `limited_by`. Only `max_leased`, `max_leased_per_group`, `max_per_second`,
+            `max_per_period`, `max_per_period_per_group`, `rate_period`, `paused` and `tags` can
+            then differ from their defaults. This setting can never change. It needs a cluster of
+            version 0.7.
+        limited_by:
+          type: string
+          description: >-
+            The existing limiter whose limits this queue shares with up to 99 others. The queue's
+            own limits still apply. Joining needs the `send` permission on the limiter. An empty
+            name means none. It needs a cluster of version 0.7.
       # openapi_details: end
         ready: {type: integer, description: Messages that consumers can receive now.}
         leased: {type: integer, description: Messages that a consumer has received but not deleted.}

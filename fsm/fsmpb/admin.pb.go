@@ -1500,6 +1500,7 @@ type UpdateQueue struct {
 	OnDead               *string                `protobuf:"bytes,32,opt,name=on_dead,json=onDead,proto3,oneof" json:"on_dead,omitempty"`
 	LiftPauses           bool                   `protobuf:"varint,33,opt,name=lift_pauses,json=liftPauses,proto3" json:"lift_pauses,omitempty"` // that jobs have asked for
 	Edition              *uint32                `protobuf:"varint,34,opt,name=edition,proto3,oneof" json:"edition,omitempty"`
+	LimitedBy            *string                `protobuf:"bytes,35,opt,name=limited_by,json=limitedBy,proto3,oneof" json:"limited_by,omitempty"`
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -1770,6 +1771,13 @@ func (x *UpdateQueue) GetEdition() uint32 {
 		return *x.Edition
 	}
 	return 0
+}
+
+func (x *UpdateQueue) GetLimitedBy() string {
+	if x != nil && x.LimitedBy != nil {
+		return *x.LimitedBy
+	}
+	return ""
 }
 
 type TopicList struct {
@@ -5492,6 +5500,7 @@ type WaitReason struct {
 	Ahead         uint64                 `protobuf:"varint,6,opt,name=ahead,proto3" json:"ahead,omitempty"`                      // ready jobs of its group that come first, up to MaxCountedAhead
 	Others        uint64                 `protobuf:"varint,7,opt,name=others,proto3" json:"others,omitempty"`                    // ready jobs of the other groups that can deliver
 	Queue         *QueueInfo             `protobuf:"bytes,8,opt,name=queue,proto3" json:"queue,omitempty"`                       // with the long polls
+	Limit         string                 `protobuf:"bytes,9,opt,name=limit,proto3" json:"limit,omitempty"`                       // with the blocker "limiter": which limit of the limiter, as in LimiterInfo
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5580,6 +5589,13 @@ func (x *WaitReason) GetQueue() *QueueInfo {
 		return x.Queue
 	}
 	return nil
+}
+
+func (x *WaitReason) GetLimit() string {
+	if x != nil {
+		return x.Limit
+	}
+	return ""
 }
 
 type PeekedMessage struct {
@@ -5950,6 +5966,7 @@ type QueueInfo struct {
 	PausedReady    uint64                 `protobuf:"varint,29,opt,name=paused_ready,json=pausedReady,proto3" json:"paused_ready,omitempty"`            // ready messages of these groups
 	Hung           *HungJobs              `protobuf:"bytes,30,opt,name=hung,proto3" json:"hung,omitempty"`                                              // set by the leader, together with long_polls. Absent: none
 	FailingSinceMs int64                  `protobuf:"varint,31,opt,name=failing_since_ms,json=failingSinceMs,proto3" json:"failing_since_ms,omitempty"` // set together with hung; 0: the queue is not failing
+	Limiter        *LimiterInfo           `protobuf:"bytes,32,opt,name=limiter,proto3" json:"limiter,omitempty"`                                        // of a limiter, and of its members. Only queries set it
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -6201,6 +6218,177 @@ func (x *QueueInfo) GetFailingSinceMs() int64 {
 	return 0
 }
 
+func (x *QueueInfo) GetLimiter() *LimiterInfo {
+	if x != nil {
+		return x.Limiter
+	}
+	return nil
+}
+
+// LimiterInfo is the state of a limiter, as the limiter itself or one of its members shows it.
+type LimiterInfo struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Leased uint64                 `protobuf:"varint,1,opt,name=leased,proto3" json:"leased,omitempty"` // jobs of all members
+	Ready  uint64                 `protobuf:"varint,2,opt,name=ready,proto3" json:"ready,omitempty"`   // likewise
+	// For the limiter: the limit that is reached. For a member: the limit for which its ready jobs wait.
+	// It is one of the constants in fsm/why.go. Empty: none.
+	Limit         string `protobuf:"bytes,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	UntilMs       int64  `protobuf:"varint,4,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"`                   // when that limit ends; 0: unknown
+	Room          uint64 `protobuf:"varint,5,opt,name=room,proto3" json:"room,omitempty"`                                        // of a member: the most jobs that Demand adds to its leased ones
+	WaitingGroups uint64 `protobuf:"varint,6,opt,name=waiting_groups,json=waitingGroups,proto3" json:"waiting_groups,omitempty"` // of a member: its groups that wait for the limiter
+	// The members of the limiter that the caller may see, by name. Only GetQueue sets them.
+	Members       []*LimiterMember `protobuf:"bytes,7,rep,name=members,proto3" json:"members,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LimiterInfo) Reset() {
+	*x = LimiterInfo{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LimiterInfo) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LimiterInfo) ProtoMessage() {}
+
+func (x *LimiterInfo) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LimiterInfo.ProtoReflect.Descriptor instead.
+func (*LimiterInfo) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{80}
+}
+
+func (x *LimiterInfo) GetLeased() uint64 {
+	if x != nil {
+		return x.Leased
+	}
+	return 0
+}
+
+func (x *LimiterInfo) GetReady() uint64 {
+	if x != nil {
+		return x.Ready
+	}
+	return 0
+}
+
+func (x *LimiterInfo) GetLimit() string {
+	if x != nil {
+		return x.Limit
+	}
+	return ""
+}
+
+func (x *LimiterInfo) GetUntilMs() int64 {
+	if x != nil {
+		return x.UntilMs
+	}
+	return 0
+}
+
+func (x *LimiterInfo) GetRoom() uint64 {
+	if x != nil {
+		return x.Room
+	}
+	return 0
+}
+
+func (x *LimiterInfo) GetWaitingGroups() uint64 {
+	if x != nil {
+		return x.WaitingGroups
+	}
+	return 0
+}
+
+func (x *LimiterInfo) GetMembers() []*LimiterMember {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+type LimiterMember struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Queue         string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	Leased        uint64                 `protobuf:"varint,2,opt,name=leased,proto3" json:"leased,omitempty"`
+	Ready         uint64                 `protobuf:"varint,3,opt,name=ready,proto3" json:"ready,omitempty"`
+	Limit         string                 `protobuf:"bytes,4,opt,name=limit,proto3" json:"limit,omitempty"` // as in the LimiterInfo of the member
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LimiterMember) Reset() {
+	*x = LimiterMember{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LimiterMember) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LimiterMember) ProtoMessage() {}
+
+func (x *LimiterMember) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LimiterMember.ProtoReflect.Descriptor instead.
+func (*LimiterMember) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{81}
+}
+
+func (x *LimiterMember) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *LimiterMember) GetLeased() uint64 {
+	if x != nil {
+		return x.Leased
+	}
+	return 0
+}
+
+func (x *LimiterMember) GetReady() uint64 {
+	if x != nil {
+		return x.Ready
+	}
+	return 0
+}
+
+func (x *LimiterMember) GetLimit() string {
+	if x != nil {
+		return x.Limit
+	}
+	return ""
+}
+
 // HungJobs are the leased jobs of a queue that have made no progress for long. See fsm/trouble.go.
 type HungJobs struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6213,7 +6401,7 @@ type HungJobs struct {
 
 func (x *HungJobs) Reset() {
 	*x = HungJobs{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6225,7 +6413,7 @@ func (x *HungJobs) String() string {
 func (*HungJobs) ProtoMessage() {}
 
 func (x *HungJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6238,7 +6426,7 @@ func (x *HungJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HungJobs.ProtoReflect.Descriptor instead.
 func (*HungJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{80}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *HungJobs) GetCount() uint64 {
@@ -6274,7 +6462,7 @@ type Blocker struct {
 
 func (x *Blocker) Reset() {
 	*x = Blocker{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6286,7 +6474,7 @@ func (x *Blocker) String() string {
 func (*Blocker) ProtoMessage() {}
 
 func (x *Blocker) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6299,7 +6487,7 @@ func (x *Blocker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blocker.ProtoReflect.Descriptor instead.
 func (*Blocker) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{81}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Blocker) GetQueue() string {
@@ -6334,7 +6522,7 @@ type Subscriber struct {
 
 func (x *Subscriber) Reset() {
 	*x = Subscriber{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6346,7 +6534,7 @@ func (x *Subscriber) String() string {
 func (*Subscriber) ProtoMessage() {}
 
 func (x *Subscriber) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6359,7 +6547,7 @@ func (x *Subscriber) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscriber.ProtoReflect.Descriptor instead.
 func (*Subscriber) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{82}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Subscriber) GetQueue() string {
@@ -6391,13 +6579,14 @@ type QueueNeeds struct {
 	Sets          uint32                 `protobuf:"varint,3,opt,name=sets,proto3" json:"sets,omitempty"`
 	Tasks         uint32                 `protobuf:"varint,4,opt,name=tasks,proto3" json:"tasks,omitempty"`
 	Subscribers   uint32                 `protobuf:"varint,5,opt,name=subscribers,proto3" json:"subscribers,omitempty"` // without temporary queues
+	Members       uint32                 `protobuf:"varint,6,opt,name=members,proto3" json:"members,omitempty"`         // of a limiter
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *QueueNeeds) Reset() {
 	*x = QueueNeeds{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6409,7 +6598,7 @@ func (x *QueueNeeds) String() string {
 func (*QueueNeeds) ProtoMessage() {}
 
 func (x *QueueNeeds) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6422,7 +6611,7 @@ func (x *QueueNeeds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueNeeds.ProtoReflect.Descriptor instead.
 func (*QueueNeeds) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{83}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *QueueNeeds) GetQueues() uint32 {
@@ -6460,6 +6649,13 @@ func (x *QueueNeeds) GetSubscribers() uint32 {
 	return 0
 }
 
+func (x *QueueNeeds) GetMembers() uint32 {
+	if x != nil {
+		return x.Members
+	}
+	return 0
+}
+
 // Task returns or deletes the messages of a queue that match a filter, in the order of their numbers.
 type Task struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -6490,7 +6686,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6502,7 +6698,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6515,7 +6711,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{84}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Task) GetId() uint64 {
@@ -6677,7 +6873,7 @@ type Cluster struct {
 
 func (x *Cluster) Reset() {
 	*x = Cluster{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6689,7 +6885,7 @@ func (x *Cluster) String() string {
 func (*Cluster) ProtoMessage() {}
 
 func (x *Cluster) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6702,7 +6898,7 @@ func (x *Cluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cluster.ProtoReflect.Descriptor instead.
 func (*Cluster) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{85}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Cluster) GetId() string {
@@ -6739,7 +6935,7 @@ type JoinKey struct {
 
 func (x *JoinKey) Reset() {
 	*x = JoinKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6751,7 +6947,7 @@ func (x *JoinKey) String() string {
 func (*JoinKey) ProtoMessage() {}
 
 func (x *JoinKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6764,7 +6960,7 @@ func (x *JoinKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinKey.ProtoReflect.Descriptor instead.
 func (*JoinKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{86}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *JoinKey) GetId() string {
@@ -6805,7 +7001,7 @@ type SigningKey struct {
 
 func (x *SigningKey) Reset() {
 	*x = SigningKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6817,7 +7013,7 @@ func (x *SigningKey) String() string {
 func (*SigningKey) ProtoMessage() {}
 
 func (x *SigningKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6830,7 +7026,7 @@ func (x *SigningKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SigningKey.ProtoReflect.Descriptor instead.
 func (*SigningKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{87}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *SigningKey) GetId() string {
@@ -6863,7 +7059,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6875,7 +7071,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6888,7 +7084,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{88}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Member) GetId() string {
@@ -6963,7 +7159,7 @@ type User struct {
 
 func (x *User) Reset() {
 	*x = User{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6975,7 +7171,7 @@ func (x *User) String() string {
 func (*User) ProtoMessage() {}
 
 func (x *User) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6988,7 +7184,7 @@ func (x *User) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use User.ProtoReflect.Descriptor instead.
 func (*User) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{89}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *User) GetId() uint64 {
@@ -7071,7 +7267,7 @@ type APIKey struct {
 
 func (x *APIKey) Reset() {
 	*x = APIKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7083,7 +7279,7 @@ func (x *APIKey) String() string {
 func (*APIKey) ProtoMessage() {}
 
 func (x *APIKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7096,7 +7292,7 @@ func (x *APIKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use APIKey.ProtoReflect.Descriptor instead.
 func (*APIKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{90}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *APIKey) GetId() uint64 {
@@ -7203,7 +7399,7 @@ type Issuer struct {
 
 func (x *Issuer) Reset() {
 	*x = Issuer{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7215,7 +7411,7 @@ func (x *Issuer) String() string {
 func (*Issuer) ProtoMessage() {}
 
 func (x *Issuer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7228,7 +7424,7 @@ func (x *Issuer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Issuer.ProtoReflect.Descriptor instead.
 func (*Issuer) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{91}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Issuer) GetId() uint64 {
@@ -7320,7 +7516,7 @@ type IssuerRule struct {
 
 func (x *IssuerRule) Reset() {
 	*x = IssuerRule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7332,7 +7528,7 @@ func (x *IssuerRule) String() string {
 func (*IssuerRule) ProtoMessage() {}
 
 func (x *IssuerRule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7345,7 +7541,7 @@ func (x *IssuerRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssuerRule.ProtoReflect.Descriptor instead.
 func (*IssuerRule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{92}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *IssuerRule) GetId() uint64 {
@@ -7378,7 +7574,7 @@ type DeleteIssuer struct {
 
 func (x *DeleteIssuer) Reset() {
 	*x = DeleteIssuer{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7390,7 +7586,7 @@ func (x *DeleteIssuer) String() string {
 func (*DeleteIssuer) ProtoMessage() {}
 
 func (x *DeleteIssuer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7403,7 +7599,7 @@ func (x *DeleteIssuer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteIssuer.ProtoReflect.Descriptor instead.
 func (*DeleteIssuer) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{93}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *DeleteIssuer) GetName() string {
@@ -7422,7 +7618,7 @@ type ListIssuers struct {
 
 func (x *ListIssuers) Reset() {
 	*x = ListIssuers{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7434,7 +7630,7 @@ func (x *ListIssuers) String() string {
 func (*ListIssuers) ProtoMessage() {}
 
 func (x *ListIssuers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7447,7 +7643,7 @@ func (x *ListIssuers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListIssuers.ProtoReflect.Descriptor instead.
 func (*ListIssuers) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{94}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{96}
 }
 
 type IssuerList struct {
@@ -7459,7 +7655,7 @@ type IssuerList struct {
 
 func (x *IssuerList) Reset() {
 	*x = IssuerList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7471,7 +7667,7 @@ func (x *IssuerList) String() string {
 func (*IssuerList) ProtoMessage() {}
 
 func (x *IssuerList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7484,7 +7680,7 @@ func (x *IssuerList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssuerList.ProtoReflect.Descriptor instead.
 func (*IssuerList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{95}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *IssuerList) GetIssuers() []*Issuer {
@@ -7510,7 +7706,7 @@ type TokenFamily struct {
 
 func (x *TokenFamily) Reset() {
 	*x = TokenFamily{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7522,7 +7718,7 @@ func (x *TokenFamily) String() string {
 func (*TokenFamily) ProtoMessage() {}
 
 func (x *TokenFamily) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7535,7 +7731,7 @@ func (x *TokenFamily) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenFamily.ProtoReflect.Descriptor instead.
 func (*TokenFamily) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{96}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *TokenFamily) GetId() uint64 {
@@ -7598,7 +7794,7 @@ type Rotation struct {
 
 func (x *Rotation) Reset() {
 	*x = Rotation{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7610,7 +7806,7 @@ func (x *Rotation) String() string {
 func (*Rotation) ProtoMessage() {}
 
 func (x *Rotation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7623,7 +7819,7 @@ func (x *Rotation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rotation.ProtoReflect.Descriptor instead.
 func (*Rotation) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{97}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Rotation) GetGeneration() uint64 {
@@ -7661,7 +7857,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7673,7 +7869,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7686,7 +7882,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{98}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -7789,7 +7985,7 @@ type Quota struct {
 
 func (x *Quota) Reset() {
 	*x = Quota{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7801,7 +7997,7 @@ func (x *Quota) String() string {
 func (*Quota) ProtoMessage() {}
 
 func (x *Quota) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7814,7 +8010,7 @@ func (x *Quota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Quota.ProtoReflect.Descriptor instead.
 func (*Quota) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{99}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Quota) GetId() uint64 {
@@ -7879,7 +8075,7 @@ type PutQuota struct {
 
 func (x *PutQuota) Reset() {
 	*x = PutQuota{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7891,7 +8087,7 @@ func (x *PutQuota) String() string {
 func (*PutQuota) ProtoMessage() {}
 
 func (x *PutQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7904,7 +8100,7 @@ func (x *PutQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutQuota.ProtoReflect.Descriptor instead.
 func (*PutQuota) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{100}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *PutQuota) GetPrefix() string {
@@ -7944,7 +8140,7 @@ type DeleteQuota struct {
 
 func (x *DeleteQuota) Reset() {
 	*x = DeleteQuota{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7956,7 +8152,7 @@ func (x *DeleteQuota) String() string {
 func (*DeleteQuota) ProtoMessage() {}
 
 func (x *DeleteQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7969,7 +8165,7 @@ func (x *DeleteQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteQuota.ProtoReflect.Descriptor instead.
 func (*DeleteQuota) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{101}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *DeleteQuota) GetPrefix() string {
@@ -7988,7 +8184,7 @@ type ListQuotas struct {
 
 func (x *ListQuotas) Reset() {
 	*x = ListQuotas{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8000,7 +8196,7 @@ func (x *ListQuotas) String() string {
 func (*ListQuotas) ProtoMessage() {}
 
 func (x *ListQuotas) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8013,7 +8209,7 @@ func (x *ListQuotas) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQuotas.ProtoReflect.Descriptor instead.
 func (*ListQuotas) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{102}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{104}
 }
 
 type QuotaInfo struct {
@@ -8032,7 +8228,7 @@ type QuotaInfo struct {
 
 func (x *QuotaInfo) Reset() {
 	*x = QuotaInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8044,7 +8240,7 @@ func (x *QuotaInfo) String() string {
 func (*QuotaInfo) ProtoMessage() {}
 
 func (x *QuotaInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8057,7 +8253,7 @@ func (x *QuotaInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuotaInfo.ProtoReflect.Descriptor instead.
 func (*QuotaInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{103}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *QuotaInfo) GetPrefix() string {
@@ -8126,7 +8322,7 @@ type QuotaList struct {
 
 func (x *QuotaList) Reset() {
 	*x = QuotaList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8138,7 +8334,7 @@ func (x *QuotaList) String() string {
 func (*QuotaList) ProtoMessage() {}
 
 func (x *QuotaList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8151,7 +8347,7 @@ func (x *QuotaList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuotaList.ProtoReflect.Descriptor instead.
 func (*QuotaList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{104}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *QuotaList) GetQuotas() []*QuotaInfo {
@@ -8266,7 +8462,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\"[\n" +
 	"\vCreateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
-	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\xf8\x0f\n" +
+	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\xb1\x10\n" +
 	"\vUpdateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\"\n" +
 	"\n" +
@@ -8308,7 +8504,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\aon_dead\x18  \x01(\tB\x04\x88\xb5\x18\x04H\x18R\x06onDead\x88\x01\x01\x12%\n" +
 	"\vlift_pauses\x18! \x01(\bB\x04\x88\xb5\x18\x05R\n" +
 	"liftPauses\x12#\n" +
-	"\aedition\x18\" \x01(\rB\x04\x88\xb5\x18\x06H\x19R\aedition\x88\x01\x01B\r\n" +
+	"\aedition\x18\" \x01(\rB\x04\x88\xb5\x18\x06H\x19R\aedition\x88\x01\x01\x12(\n" +
+	"\n" +
+	"limited_by\x18# \x01(\tB\x04\x88\xb5\x18\x06H\x1aR\tlimitedBy\x88\x01\x01B\r\n" +
 	"\v_max_lengthB\x17\n" +
 	"\x15_visibility_timeout_sB\x0f\n" +
 	"\r_max_attemptsB\x10\n" +
@@ -8337,7 +8535,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"\b_on_deadB\n" +
 	"\n" +
-	"\b_edition\"!\n" +
+	"\b_editionB\r\n" +
+	"\v_limited_by\"!\n" +
 	"\tTopicList\x12\x14\n" +
 	"\x05names\x18\x01 \x03(\tR\x05names\"!\n" +
 	"\x0fDeleteIdleQueue\x12\x0e\n" +
@@ -8616,7 +8815,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"PeekResult\x12>\n" +
 	"\bmessages\x18\x01 \x03(\v2\".fastqueue.fsm.admin.PeekedMessageR\bmessages\x125\n" +
 	"\x04next\x18\x02 \x01(\v2!.fastqueue.fsm.admin.PeekPositionR\x04next\x127\n" +
-	"\x03why\x18\x03 \x01(\v2\x1f.fastqueue.fsm.admin.WaitReasonB\x04\x88\xb5\x18\x06R\x03why\"\xbe\x02\n" +
+	"\x03why\x18\x03 \x01(\v2\x1f.fastqueue.fsm.admin.WaitReasonB\x04\x88\xb5\x18\x06R\x03why\"\xda\x02\n" +
 	"\n" +
 	"WaitReason\x12\x1e\n" +
 	"\ablocker\x18\x01 \x01(\tB\x04\x88\xb5\x18\x06R\ablocker\x12\x1f\n" +
@@ -8626,7 +8825,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\tjob_error\x18\x05 \x01(\tB\x04\x88\xb5\x18\x06R\bjobError\x12\x1a\n" +
 	"\x05ahead\x18\x06 \x01(\x04B\x04\x88\xb5\x18\x06R\x05ahead\x12\x1c\n" +
 	"\x06others\x18\a \x01(\x04B\x04\x88\xb5\x18\x06R\x06others\x12:\n" +
-	"\x05queue\x18\b \x01(\v2\x1e.fastqueue.fsm.admin.QueueInfoB\x04\x88\xb5\x18\x06R\x05queue\"\xe5\x06\n" +
+	"\x05queue\x18\b \x01(\v2\x1e.fastqueue.fsm.admin.QueueInfoB\x04\x88\xb5\x18\x06R\x05queue\x12\x1a\n" +
+	"\x05limit\x18\t \x01(\tB\x04\x88\xb5\x18\x06R\x05limit\"\xe5\x06\n" +
 	"\rPeekedMessage\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x120\n" +
 	"\amessage\x18\x02 \x01(\v2\x16.fastqueue.fsm.MessageR\amessage\x121\n" +
@@ -8663,7 +8863,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\fsigning_keys\x18\x01 \x03(\v2\x1f.fastqueue.fsm.admin.SigningKeyR\vsigningKeys\x12\x1f\n" +
 	"\vreceipt_key\x18\x02 \x01(\fR\n" +
 	"receiptKey\x129\n" +
-	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\xf9\t\n" +
+	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\xbb\n" +
+	"\n" +
 	"\tQueueInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
 	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\x12\x14\n" +
@@ -8702,8 +8903,22 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\rpaused_groups\x18\x1c \x01(\x04B\x04\x88\xb5\x18\x05R\fpausedGroups\x12'\n" +
 	"\fpaused_ready\x18\x1d \x01(\x04B\x04\x88\xb5\x18\x05R\vpausedReady\x127\n" +
 	"\x04hung\x18\x1e \x01(\v2\x1d.fastqueue.fsm.admin.HungJobsB\x04\x88\xb5\x18\x06R\x04hung\x12.\n" +
-	"\x10failing_since_ms\x18\x1f \x01(\x03B\x04\x88\xb5\x18\x06R\x0efailingSinceMsB\r\n" +
-	"\v_long_polls\"T\n" +
+	"\x10failing_since_ms\x18\x1f \x01(\x03B\x04\x88\xb5\x18\x06R\x0efailingSinceMs\x12@\n" +
+	"\alimiter\x18  \x01(\v2 .fastqueue.fsm.admin.LimiterInfoB\x04\x88\xb5\x18\x06R\alimiterB\r\n" +
+	"\v_long_polls\"\x8f\x02\n" +
+	"\vLimiterInfo\x12\x1c\n" +
+	"\x06leased\x18\x01 \x01(\x04B\x04\x88\xb5\x18\x06R\x06leased\x12\x1a\n" +
+	"\x05ready\x18\x02 \x01(\x04B\x04\x88\xb5\x18\x06R\x05ready\x12\x1a\n" +
+	"\x05limit\x18\x03 \x01(\tB\x04\x88\xb5\x18\x06R\x05limit\x12\x1f\n" +
+	"\buntil_ms\x18\x04 \x01(\x03B\x04\x88\xb5\x18\x06R\auntilMs\x12\x18\n" +
+	"\x04room\x18\x05 \x01(\x04B\x04\x88\xb5\x18\x06R\x04room\x12+\n" +
+	"\x0ewaiting_groups\x18\x06 \x01(\x04B\x04\x88\xb5\x18\x06R\rwaitingGroups\x12B\n" +
+	"\amembers\x18\a \x03(\v2\".fastqueue.fsm.admin.LimiterMemberB\x04\x88\xb5\x18\x06R\amembers\"\x81\x01\n" +
+	"\rLimiterMember\x12\x1a\n" +
+	"\x05queue\x18\x01 \x01(\tB\x04\x88\xb5\x18\x06R\x05queue\x12\x1c\n" +
+	"\x06leased\x18\x02 \x01(\x04B\x04\x88\xb5\x18\x06R\x06leased\x12\x1a\n" +
+	"\x05ready\x18\x03 \x01(\x04B\x04\x88\xb5\x18\x06R\x05ready\x12\x1a\n" +
+	"\x05limit\x18\x04 \x01(\tB\x04\x88\xb5\x18\x06R\x05limit\"T\n" +
 	"\bHungJobs\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x19\n" +
 	"\bsince_ms\x18\x02 \x01(\x03R\asinceMs\x12\x17\n" +
@@ -8716,14 +8931,15 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"Subscriber\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x1a\n" +
 	"\bblocking\x18\x02 \x01(\bR\bblocking\x12\x1c\n" +
-	"\ttemporary\x18\x03 \x01(\bR\ttemporary\"\x8e\x01\n" +
+	"\ttemporary\x18\x03 \x01(\bR\ttemporary\"\xae\x01\n" +
 	"\n" +
 	"QueueNeeds\x12\x16\n" +
 	"\x06queues\x18\x01 \x01(\rR\x06queues\x12\x1c\n" +
 	"\tschedules\x18\x02 \x01(\rR\tschedules\x12\x12\n" +
 	"\x04sets\x18\x03 \x01(\rR\x04sets\x12\x14\n" +
 	"\x05tasks\x18\x04 \x01(\rR\x05tasks\x12 \n" +
-	"\vsubscribers\x18\x05 \x01(\rR\vsubscribers\"\xe8\x05\n" +
+	"\vsubscribers\x18\x05 \x01(\rR\vsubscribers\x12\x1e\n" +
+	"\amembers\x18\x06 \x01(\rB\x04\x88\xb5\x18\x06R\amembers\"\xe8\x05\n" +
 	"\x04Task\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x127\n" +
 	"\x06status\x18\x02 \x01(\x0e2\x1f.fastqueue.fsm.admin.TaskStatusR\x06status\x127\n" +
@@ -8919,7 +9135,7 @@ func file_fsm_fsmpb_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_fsmpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 105)
+var file_fsm_fsmpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 107)
 var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(TaskStatus)(0),           // 0: fastqueue.fsm.admin.TaskStatus
 	(*RegisterSession)(nil),   // 1: fastqueue.fsm.admin.RegisterSession
@@ -9002,85 +9218,87 @@ var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(*QueueList)(nil),         // 78: fastqueue.fsm.admin.QueueList
 	(*Keys)(nil),              // 79: fastqueue.fsm.admin.Keys
 	(*QueueInfo)(nil),         // 80: fastqueue.fsm.admin.QueueInfo
-	(*HungJobs)(nil),          // 81: fastqueue.fsm.admin.HungJobs
-	(*Blocker)(nil),           // 82: fastqueue.fsm.admin.Blocker
-	(*Subscriber)(nil),        // 83: fastqueue.fsm.admin.Subscriber
-	(*QueueNeeds)(nil),        // 84: fastqueue.fsm.admin.QueueNeeds
-	(*Task)(nil),              // 85: fastqueue.fsm.admin.Task
-	(*Cluster)(nil),           // 86: fastqueue.fsm.admin.Cluster
-	(*JoinKey)(nil),           // 87: fastqueue.fsm.admin.JoinKey
-	(*SigningKey)(nil),        // 88: fastqueue.fsm.admin.SigningKey
-	(*Member)(nil),            // 89: fastqueue.fsm.admin.Member
-	(*User)(nil),              // 90: fastqueue.fsm.admin.User
-	(*APIKey)(nil),            // 91: fastqueue.fsm.admin.APIKey
-	(*Issuer)(nil),            // 92: fastqueue.fsm.admin.Issuer
-	(*IssuerRule)(nil),        // 93: fastqueue.fsm.admin.IssuerRule
-	(*DeleteIssuer)(nil),      // 94: fastqueue.fsm.admin.DeleteIssuer
-	(*ListIssuers)(nil),       // 95: fastqueue.fsm.admin.ListIssuers
-	(*IssuerList)(nil),        // 96: fastqueue.fsm.admin.IssuerList
-	(*TokenFamily)(nil),       // 97: fastqueue.fsm.admin.TokenFamily
-	(*Rotation)(nil),          // 98: fastqueue.fsm.admin.Rotation
-	(*AuditRecord)(nil),       // 99: fastqueue.fsm.admin.AuditRecord
-	(*Quota)(nil),             // 100: fastqueue.fsm.admin.Quota
-	(*PutQuota)(nil),          // 101: fastqueue.fsm.admin.PutQuota
-	(*DeleteQuota)(nil),       // 102: fastqueue.fsm.admin.DeleteQuota
-	(*ListQuotas)(nil),        // 103: fastqueue.fsm.admin.ListQuotas
-	(*QuotaInfo)(nil),         // 104: fastqueue.fsm.admin.QuotaInfo
-	(*QuotaList)(nil),         // 105: fastqueue.fsm.admin.QuotaList
-	(*Right)(nil),             // 106: fastqueue.fsm.Right
-	(*Principal)(nil),         // 107: fastqueue.fsm.Principal
-	(*QueueSettings)(nil),     // 108: fastqueue.fsm.QueueSettings
-	(*Tag)(nil),               // 109: fastqueue.fsm.Tag
-	(*MessageReturn)(nil),     // 110: fastqueue.fsm.MessageReturn
-	(*Cancel)(nil),            // 111: fastqueue.fsm.Cancel
-	(*SignalMessage)(nil),     // 112: fastqueue.fsm.SignalMessage
-	(*ListSets)(nil),          // 113: fastqueue.fsm.admin.ListSets
-	(*GetSet)(nil),            // 114: fastqueue.fsm.admin.GetSet
-	(*Receipt)(nil),           // 115: fastqueue.fsm.Receipt
-	(MessageState)(0),         // 116: fastqueue.fsm.MessageState
-	(*Attribute)(nil),         // 117: fastqueue.fsm.Attribute
-	(*Error)(nil),             // 118: fastqueue.fsm.Error
-	(*SetList)(nil),           // 119: fastqueue.fsm.admin.SetList
-	(*Set)(nil),               // 120: fastqueue.fsm.admin.Set
-	(*JobPause)(nil),          // 121: fastqueue.fsm.JobPause
-	(*NewMessage)(nil),        // 122: fastqueue.fsm.NewMessage
-	(*Message)(nil),           // 123: fastqueue.fsm.Message
-	(*Failure)(nil),           // 124: fastqueue.fsm.Failure
-	(*Waiting)(nil),           // 125: fastqueue.fsm.Waiting
-	(*Step)(nil),              // 126: fastqueue.fsm.Step
-	(*Stop)(nil),              // 127: fastqueue.fsm.Stop
-	(*Rollback)(nil),          // 128: fastqueue.fsm.Rollback
-	(*QueueTopics)(nil),       // 129: fastqueue.fsm.QueueTopics
-	(*Burst)(nil),             // 130: fastqueue.fsm.Burst
-	(*Warning)(nil),           // 131: fastqueue.fsm.Warning
+	(*LimiterInfo)(nil),       // 81: fastqueue.fsm.admin.LimiterInfo
+	(*LimiterMember)(nil),     // 82: fastqueue.fsm.admin.LimiterMember
+	(*HungJobs)(nil),          // 83: fastqueue.fsm.admin.HungJobs
+	(*Blocker)(nil),           // 84: fastqueue.fsm.admin.Blocker
+	(*Subscriber)(nil),        // 85: fastqueue.fsm.admin.Subscriber
+	(*QueueNeeds)(nil),        // 86: fastqueue.fsm.admin.QueueNeeds
+	(*Task)(nil),              // 87: fastqueue.fsm.admin.Task
+	(*Cluster)(nil),           // 88: fastqueue.fsm.admin.Cluster
+	(*JoinKey)(nil),           // 89: fastqueue.fsm.admin.JoinKey
+	(*SigningKey)(nil),        // 90: fastqueue.fsm.admin.SigningKey
+	(*Member)(nil),            // 91: fastqueue.fsm.admin.Member
+	(*User)(nil),              // 92: fastqueue.fsm.admin.User
+	(*APIKey)(nil),            // 93: fastqueue.fsm.admin.APIKey
+	(*Issuer)(nil),            // 94: fastqueue.fsm.admin.Issuer
+	(*IssuerRule)(nil),        // 95: fastqueue.fsm.admin.IssuerRule
+	(*DeleteIssuer)(nil),      // 96: fastqueue.fsm.admin.DeleteIssuer
+	(*ListIssuers)(nil),       // 97: fastqueue.fsm.admin.ListIssuers
+	(*IssuerList)(nil),        // 98: fastqueue.fsm.admin.IssuerList
+	(*TokenFamily)(nil),       // 99: fastqueue.fsm.admin.TokenFamily
+	(*Rotation)(nil),          // 100: fastqueue.fsm.admin.Rotation
+	(*AuditRecord)(nil),       // 101: fastqueue.fsm.admin.AuditRecord
+	(*Quota)(nil),             // 102: fastqueue.fsm.admin.Quota
+	(*PutQuota)(nil),          // 103: fastqueue.fsm.admin.PutQuota
+	(*DeleteQuota)(nil),       // 104: fastqueue.fsm.admin.DeleteQuota
+	(*ListQuotas)(nil),        // 105: fastqueue.fsm.admin.ListQuotas
+	(*QuotaInfo)(nil),         // 106: fastqueue.fsm.admin.QuotaInfo
+	(*QuotaList)(nil),         // 107: fastqueue.fsm.admin.QuotaList
+	(*Right)(nil),             // 108: fastqueue.fsm.Right
+	(*Principal)(nil),         // 109: fastqueue.fsm.Principal
+	(*QueueSettings)(nil),     // 110: fastqueue.fsm.QueueSettings
+	(*Tag)(nil),               // 111: fastqueue.fsm.Tag
+	(*MessageReturn)(nil),     // 112: fastqueue.fsm.MessageReturn
+	(*Cancel)(nil),            // 113: fastqueue.fsm.Cancel
+	(*SignalMessage)(nil),     // 114: fastqueue.fsm.SignalMessage
+	(*ListSets)(nil),          // 115: fastqueue.fsm.admin.ListSets
+	(*GetSet)(nil),            // 116: fastqueue.fsm.admin.GetSet
+	(*Receipt)(nil),           // 117: fastqueue.fsm.Receipt
+	(MessageState)(0),         // 118: fastqueue.fsm.MessageState
+	(*Attribute)(nil),         // 119: fastqueue.fsm.Attribute
+	(*Error)(nil),             // 120: fastqueue.fsm.Error
+	(*SetList)(nil),           // 121: fastqueue.fsm.admin.SetList
+	(*Set)(nil),               // 122: fastqueue.fsm.admin.Set
+	(*JobPause)(nil),          // 123: fastqueue.fsm.JobPause
+	(*NewMessage)(nil),        // 124: fastqueue.fsm.NewMessage
+	(*Message)(nil),           // 125: fastqueue.fsm.Message
+	(*Failure)(nil),           // 126: fastqueue.fsm.Failure
+	(*Waiting)(nil),           // 127: fastqueue.fsm.Waiting
+	(*Step)(nil),              // 128: fastqueue.fsm.Step
+	(*Stop)(nil),              // 129: fastqueue.fsm.Stop
+	(*Rollback)(nil),          // 130: fastqueue.fsm.Rollback
+	(*QueueTopics)(nil),       // 131: fastqueue.fsm.QueueTopics
+	(*Burst)(nil),             // 132: fastqueue.fsm.Burst
+	(*Warning)(nil),           // 133: fastqueue.fsm.Warning
 }
 var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
-	86,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
+	88,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
 	79,  // 1: fastqueue.fsm.admin.InitCluster.keys:type_name -> fastqueue.fsm.admin.Keys
-	89,  // 2: fastqueue.fsm.admin.InitCluster.member:type_name -> fastqueue.fsm.admin.Member
-	89,  // 3: fastqueue.fsm.admin.PutMember.member:type_name -> fastqueue.fsm.admin.Member
-	106, // 4: fastqueue.fsm.admin.Authorize.right:type_name -> fastqueue.fsm.Right
-	87,  // 5: fastqueue.fsm.admin.PutJoinKey.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	88,  // 6: fastqueue.fsm.admin.RotateKeys.signing_key:type_name -> fastqueue.fsm.admin.SigningKey
-	87,  // 7: fastqueue.fsm.admin.RotateKeys.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	106, // 8: fastqueue.fsm.admin.RegisterUser.can:type_name -> fastqueue.fsm.Right
-	107, // 9: fastqueue.fsm.admin.Login.user:type_name -> fastqueue.fsm.Principal
-	107, // 10: fastqueue.fsm.admin.ChangePassword.user:type_name -> fastqueue.fsm.Principal
-	107, // 11: fastqueue.fsm.admin.DeleteUser.user:type_name -> fastqueue.fsm.Principal
-	106, // 12: fastqueue.fsm.admin.SetRights.can:type_name -> fastqueue.fsm.Right
-	106, // 13: fastqueue.fsm.admin.CreateAPIKey.can:type_name -> fastqueue.fsm.Right
-	106, // 14: fastqueue.fsm.admin.UpdateAPIKey.can:type_name -> fastqueue.fsm.Right
-	108, // 15: fastqueue.fsm.admin.CreateQueue.settings:type_name -> fastqueue.fsm.QueueSettings
-	109, // 16: fastqueue.fsm.admin.UpdateQueue.tags:type_name -> fastqueue.fsm.Tag
-	109, // 17: fastqueue.fsm.admin.UpdateQueue.sqs_attributes:type_name -> fastqueue.fsm.Tag
+	91,  // 2: fastqueue.fsm.admin.InitCluster.member:type_name -> fastqueue.fsm.admin.Member
+	91,  // 3: fastqueue.fsm.admin.PutMember.member:type_name -> fastqueue.fsm.admin.Member
+	108, // 4: fastqueue.fsm.admin.Authorize.right:type_name -> fastqueue.fsm.Right
+	89,  // 5: fastqueue.fsm.admin.PutJoinKey.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	90,  // 6: fastqueue.fsm.admin.RotateKeys.signing_key:type_name -> fastqueue.fsm.admin.SigningKey
+	89,  // 7: fastqueue.fsm.admin.RotateKeys.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	108, // 8: fastqueue.fsm.admin.RegisterUser.can:type_name -> fastqueue.fsm.Right
+	109, // 9: fastqueue.fsm.admin.Login.user:type_name -> fastqueue.fsm.Principal
+	109, // 10: fastqueue.fsm.admin.ChangePassword.user:type_name -> fastqueue.fsm.Principal
+	109, // 11: fastqueue.fsm.admin.DeleteUser.user:type_name -> fastqueue.fsm.Principal
+	108, // 12: fastqueue.fsm.admin.SetRights.can:type_name -> fastqueue.fsm.Right
+	108, // 13: fastqueue.fsm.admin.CreateAPIKey.can:type_name -> fastqueue.fsm.Right
+	108, // 14: fastqueue.fsm.admin.UpdateAPIKey.can:type_name -> fastqueue.fsm.Right
+	110, // 15: fastqueue.fsm.admin.CreateQueue.settings:type_name -> fastqueue.fsm.QueueSettings
+	111, // 16: fastqueue.fsm.admin.UpdateQueue.tags:type_name -> fastqueue.fsm.Tag
+	111, // 17: fastqueue.fsm.admin.UpdateQueue.sqs_attributes:type_name -> fastqueue.fsm.Tag
 	27,  // 18: fastqueue.fsm.admin.UpdateQueue.topics:type_name -> fastqueue.fsm.admin.TopicList
 	63,  // 19: fastqueue.fsm.admin.CreateTask.filter:type_name -> fastqueue.fsm.admin.MessageFilter
-	110, // 20: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
-	111, // 21: fastqueue.fsm.admin.CreateTask.cancel:type_name -> fastqueue.fsm.Cancel
-	112, // 22: fastqueue.fsm.admin.CreateTask.stop:type_name -> fastqueue.fsm.SignalMessage
+	112, // 20: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
+	113, // 21: fastqueue.fsm.admin.CreateTask.cancel:type_name -> fastqueue.fsm.Cancel
+	114, // 22: fastqueue.fsm.admin.CreateTask.stop:type_name -> fastqueue.fsm.SignalMessage
 	73,  // 23: fastqueue.fsm.admin.CreateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
 	73,  // 24: fastqueue.fsm.admin.UpdateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	107, // 25: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
+	109, // 25: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
 	42,  // 26: fastqueue.fsm.admin.Query.get_user:type_name -> fastqueue.fsm.admin.GetUser
 	45,  // 27: fastqueue.fsm.admin.Query.list_queues:type_name -> fastqueue.fsm.admin.ListQueues
 	50,  // 28: fastqueue.fsm.admin.Query.get_keys:type_name -> fastqueue.fsm.admin.GetKeys
@@ -9097,24 +9315,24 @@ var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
 	47,  // 39: fastqueue.fsm.admin.Query.list_schedules:type_name -> fastqueue.fsm.admin.ListSchedules
 	58,  // 40: fastqueue.fsm.admin.Query.find_api_key:type_name -> fastqueue.fsm.admin.FindAPIKey
 	43,  // 41: fastqueue.fsm.admin.Query.check_leases:type_name -> fastqueue.fsm.admin.CheckLeases
-	113, // 42: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
-	114, // 43: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
-	95,  // 44: fastqueue.fsm.admin.Query.list_issuers:type_name -> fastqueue.fsm.admin.ListIssuers
+	115, // 42: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
+	116, // 43: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
+	97,  // 44: fastqueue.fsm.admin.Query.list_issuers:type_name -> fastqueue.fsm.admin.ListIssuers
 	48,  // 45: fastqueue.fsm.admin.Query.check_schedule_name:type_name -> fastqueue.fsm.admin.CheckScheduleName
 	61,  // 46: fastqueue.fsm.admin.Query.find_jobs:type_name -> fastqueue.fsm.admin.FindJobs
-	103, // 47: fastqueue.fsm.admin.Query.list_quotas:type_name -> fastqueue.fsm.admin.ListQuotas
-	115, // 48: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
-	109, // 49: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
-	106, // 50: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
-	106, // 51: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
+	105, // 47: fastqueue.fsm.admin.Query.list_quotas:type_name -> fastqueue.fsm.admin.ListQuotas
+	117, // 48: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
+	111, // 49: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
+	108, // 50: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
+	108, // 51: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
 	63,  // 52: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
 	64,  // 53: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
 	77,  // 54: fastqueue.fsm.admin.FoundJobs.jobs:type_name -> fastqueue.fsm.admin.PeekedMessage
-	116, // 55: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
-	117, // 56: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
-	116, // 57: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
-	118, // 58: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
-	90,  // 59: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
+	118, // 55: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
+	119, // 56: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
+	118, // 57: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
+	120, // 58: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
+	92,  // 59: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
 	78,  // 60: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
 	79,  // 61: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
 	80,  // 62: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
@@ -9127,65 +9345,67 @@ var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
 	74,  // 69: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
 	70,  // 70: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
 	72,  // 71: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
-	91,  // 72: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
+	93,  // 72: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
 	44,  // 73: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
-	119, // 74: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
-	120, // 75: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
-	96,  // 76: fastqueue.fsm.admin.QueryResult.issuers:type_name -> fastqueue.fsm.admin.IssuerList
+	121, // 74: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
+	122, // 75: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
+	98,  // 76: fastqueue.fsm.admin.QueryResult.issuers:type_name -> fastqueue.fsm.admin.IssuerList
 	62,  // 77: fastqueue.fsm.admin.QueryResult.found:type_name -> fastqueue.fsm.admin.FoundJobs
-	105, // 78: fastqueue.fsm.admin.QueryResult.quotas:type_name -> fastqueue.fsm.admin.QuotaList
-	90,  // 79: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
-	91,  // 80: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
-	87,  // 81: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	85,  // 82: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
+	107, // 78: fastqueue.fsm.admin.QueryResult.quotas:type_name -> fastqueue.fsm.admin.QuotaList
+	92,  // 79: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
+	93,  // 80: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
+	89,  // 81: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	87,  // 82: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
 	71,  // 83: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
-	121, // 84: fastqueue.fsm.admin.GroupInfo.pause:type_name -> fastqueue.fsm.JobPause
+	123, // 84: fastqueue.fsm.admin.GroupInfo.pause:type_name -> fastqueue.fsm.JobPause
 	73,  // 85: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
-	122, // 86: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
-	99,  // 87: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
+	124, // 86: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
+	101, // 87: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
 	77,  // 88: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
 	64,  // 89: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
 	76,  // 90: fastqueue.fsm.admin.PeekResult.why:type_name -> fastqueue.fsm.admin.WaitReason
-	116, // 91: fastqueue.fsm.admin.WaitReason.job_state:type_name -> fastqueue.fsm.MessageState
+	118, // 91: fastqueue.fsm.admin.WaitReason.job_state:type_name -> fastqueue.fsm.MessageState
 	80,  // 92: fastqueue.fsm.admin.WaitReason.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	123, // 93: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
-	116, // 94: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
-	124, // 95: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
-	125, // 96: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
-	126, // 97: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
-	127, // 98: fastqueue.fsm.admin.PeekedMessage.stop:type_name -> fastqueue.fsm.Stop
-	128, // 99: fastqueue.fsm.admin.PeekedMessage.rollback:type_name -> fastqueue.fsm.Rollback
+	125, // 93: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
+	118, // 94: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
+	126, // 95: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
+	127, // 96: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
+	128, // 97: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
+	129, // 98: fastqueue.fsm.admin.PeekedMessage.stop:type_name -> fastqueue.fsm.Stop
+	130, // 99: fastqueue.fsm.admin.PeekedMessage.rollback:type_name -> fastqueue.fsm.Rollback
 	80,  // 100: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
-	88,  // 101: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
-	87,  // 102: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	108, // 103: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
-	84,  // 104: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
-	129, // 105: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
-	83,  // 106: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
-	82,  // 107: fastqueue.fsm.admin.QueueInfo.blocked_by:type_name -> fastqueue.fsm.admin.Blocker
-	121, // 108: fastqueue.fsm.admin.QueueInfo.pause:type_name -> fastqueue.fsm.JobPause
-	81,  // 109: fastqueue.fsm.admin.QueueInfo.hung:type_name -> fastqueue.fsm.admin.HungJobs
-	0,   // 110: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
-	32,  // 111: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
-	130, // 112: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
-	118, // 113: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
-	118, // 114: fastqueue.fsm.admin.Task.cannot_move_steps:type_name -> fastqueue.fsm.Error
-	131, // 115: fastqueue.fsm.admin.Task.warning:type_name -> fastqueue.fsm.Warning
-	106, // 116: fastqueue.fsm.admin.Task.can:type_name -> fastqueue.fsm.Right
-	106, // 117: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
-	97,  // 118: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
-	106, // 119: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
-	93,  // 120: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
-	109, // 121: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
-	106, // 122: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
-	92,  // 123: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
-	98,  // 124: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
-	104, // 125: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
-	126, // [126:126] is the sub-list for method output_type
-	126, // [126:126] is the sub-list for method input_type
-	126, // [126:126] is the sub-list for extension type_name
-	126, // [126:126] is the sub-list for extension extendee
-	0,   // [0:126] is the sub-list for field type_name
+	90,  // 101: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
+	89,  // 102: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	110, // 103: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
+	86,  // 104: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
+	131, // 105: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
+	85,  // 106: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
+	84,  // 107: fastqueue.fsm.admin.QueueInfo.blocked_by:type_name -> fastqueue.fsm.admin.Blocker
+	123, // 108: fastqueue.fsm.admin.QueueInfo.pause:type_name -> fastqueue.fsm.JobPause
+	83,  // 109: fastqueue.fsm.admin.QueueInfo.hung:type_name -> fastqueue.fsm.admin.HungJobs
+	81,  // 110: fastqueue.fsm.admin.QueueInfo.limiter:type_name -> fastqueue.fsm.admin.LimiterInfo
+	82,  // 111: fastqueue.fsm.admin.LimiterInfo.members:type_name -> fastqueue.fsm.admin.LimiterMember
+	0,   // 112: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
+	32,  // 113: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
+	132, // 114: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
+	120, // 115: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
+	120, // 116: fastqueue.fsm.admin.Task.cannot_move_steps:type_name -> fastqueue.fsm.Error
+	133, // 117: fastqueue.fsm.admin.Task.warning:type_name -> fastqueue.fsm.Warning
+	108, // 118: fastqueue.fsm.admin.Task.can:type_name -> fastqueue.fsm.Right
+	108, // 119: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
+	99,  // 120: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
+	108, // 121: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
+	95,  // 122: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
+	111, // 123: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
+	108, // 124: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
+	94,  // 125: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
+	100, // 126: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
+	106, // 127: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
+	128, // [128:128] is the sub-list for method output_type
+	128, // [128:128] is the sub-list for method input_type
+	128, // [128:128] is the sub-list for extension type_name
+	128, // [128:128] is the sub-list for extension extendee
+	0,   // [0:128] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_admin_proto_init() }
@@ -9249,15 +9469,15 @@ func file_fsm_fsmpb_admin_proto_init() {
 		(*QueryResult_Quotas)(nil),
 	}
 	file_fsm_fsmpb_admin_proto_msgTypes[79].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[91].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[100].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[93].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[102].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_admin_proto_rawDesc), len(file_fsm_fsmpb_admin_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   105,
+			NumMessages:   107,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -3123,6 +3123,8 @@ type QueueSettings struct {
 	Workflow             uint32                 `protobuf:"varint,30,opt,name=workflow,proto3" json:"workflow,omitempty"`                                                           // 1: see fsm/workflow.go
 	OnDead               string                 `protobuf:"bytes,31,opt,name=on_dead,json=onDead,proto3" json:"on_dead,omitempty"`                                                  // name of the queue that gets a notice of each death
 	Edition              uint32                 `protobuf:"varint,32,opt,name=edition,proto3" json:"edition,omitempty"`                                                             // 0: the first one. See fsm/edition.go
+	Limiter              uint32                 `protobuf:"varint,33,opt,name=limiter,proto3" json:"limiter,omitempty"`                                                             // 1: it stores nothing, and limits its members. Never changes
+	LimitedBy            string                 `protobuf:"bytes,34,opt,name=limited_by,json=limitedBy,proto3" json:"limited_by,omitempty"`                                         // the name of an existing limiter. Empty: none
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -3381,6 +3383,20 @@ func (x *QueueSettings) GetEdition() uint32 {
 	return 0
 }
 
+func (x *QueueSettings) GetLimiter() uint32 {
+	if x != nil {
+		return x.Limiter
+	}
+	return 0
+}
+
+func (x *QueueSettings) GetLimitedBy() string {
+	if x != nil {
+		return x.LimitedBy
+	}
+	return ""
+}
+
 type Tag struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -3472,11 +3488,14 @@ type Queue struct {
 	// See fsm/bytes.go.
 	OpenBytes     int64     `protobuf:"varint,36,opt,name=open_bytes,json=openBytes,proto3" json:"open_bytes,omitempty"`
 	FinishedBytes int64     `protobuf:"varint,37,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
-	StalledAbove  int64     `protobuf:"varint,38,opt,name=stalled_above,json=stalledAbove,proto3" json:"stalled_above,omitempty"` // open_bytes at which it delivers again; 0: it delivers
-	HoldsFrom     uint64    `protobuf:"varint,39,opt,name=holds_from,json=holdsFrom,proto3" json:"holds_from,omitempty"`          // new jobs are held back while so many wait; 0: no hold
-	Draining      uint64    `protobuf:"varint,40,opt,name=draining,proto3" json:"draining,omitempty"`                             // the job that a stalled queue takes to its end; 0: none yet
-	Pause         *JobPause `protobuf:"bytes,41,opt,name=pause,proto3" json:"pause,omitempty"`                                    // absent: none
-	PausedReady   uint64    `protobuf:"varint,42,opt,name=paused_ready,json=pausedReady,proto3" json:"paused_ready,omitempty"`    // ready messages of paused groups
+	StalledAbove  int64     `protobuf:"varint,38,opt,name=stalled_above,json=stalledAbove,proto3" json:"stalled_above,omitempty"`     // open_bytes at which it delivers again; 0: it delivers
+	HoldsFrom     uint64    `protobuf:"varint,39,opt,name=holds_from,json=holdsFrom,proto3" json:"holds_from,omitempty"`              // new jobs are held back while so many wait; 0: no hold
+	Draining      uint64    `protobuf:"varint,40,opt,name=draining,proto3" json:"draining,omitempty"`                                 // the job that a stalled queue takes to its end; 0: none yet
+	Pause         *JobPause `protobuf:"bytes,41,opt,name=pause,proto3" json:"pause,omitempty"`                                        // absent: none
+	PausedReady   uint64    `protobuf:"varint,42,opt,name=paused_ready,json=pausedReady,proto3" json:"paused_ready,omitempty"`        // ready messages of paused groups
+	Limiter       *Limiter  `protobuf:"bytes,43,opt,name=limiter,proto3" json:"limiter,omitempty"`                                    // absent: the queue is no limiter
+	WaitingGroups uint64    `protobuf:"varint,44,opt,name=waiting_groups,json=waitingGroups,proto3" json:"waiting_groups,omitempty"`  // groups with Group.waits
+	FullTargets   []uint64  `protobuf:"varint,45,rep,packed,name=full_targets,json=fullTargets,proto3" json:"full_targets,omitempty"` // IDs of queues, sorted. See fsm/limiter_target.go
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3798,6 +3817,157 @@ func (x *Queue) GetPausedReady() uint64 {
 	return 0
 }
 
+func (x *Queue) GetLimiter() *Limiter {
+	if x != nil {
+		return x.Limiter
+	}
+	return nil
+}
+
+func (x *Queue) GetWaitingGroups() uint64 {
+	if x != nil {
+		return x.WaitingGroups
+	}
+	return 0
+}
+
+func (x *Queue) GetFullTargets() []uint64 {
+	if x != nil {
+		return x.FullTargets
+	}
+	return nil
+}
+
+// Limiter is the part of a queue record that only limiters have. See fsm/limiter.go.
+type Limiter struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Line          []*Ticket              `protobuf:"bytes,1,rep,name=line,proto3" json:"line,omitempty"`      // the members that wait for the whole limiter, oldest first
+	Leased        uint64                 `protobuf:"varint,2,opt,name=leased,proto3" json:"leased,omitempty"` // jobs of all members after the last command
+	Ready         uint64                 `protobuf:"varint,3,opt,name=ready,proto3" json:"ready,omitempty"`   // likewise
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Limiter) Reset() {
+	*x = Limiter{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Limiter) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Limiter) ProtoMessage() {}
+
+func (x *Limiter) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Limiter.ProtoReflect.Descriptor instead.
+func (*Limiter) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *Limiter) GetLine() []*Ticket {
+	if x != nil {
+		return x.Line
+	}
+	return nil
+}
+
+func (x *Limiter) GetLeased() uint64 {
+	if x != nil {
+		return x.Leased
+	}
+	return 0
+}
+
+func (x *Limiter) GetReady() uint64 {
+	if x != nil {
+		return x.Ready
+	}
+	return 0
+}
+
+// Ticket is the place of a member in a line of its limiter. See fsm/limiter_line.go.
+type Ticket struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Member        uint64                 `protobuf:"varint,1,opt,name=member,proto3" json:"member,omitempty"`                  // the ID of the queue
+	UntilMs       int64                  `protobuf:"varint,2,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"` // the end of its turn; 0: it waits for a turn, or is absent
+	Absent        bool                   `protobuf:"varint,3,opt,name=absent,proto3" json:"absent,omitempty"`                  // its turn has lapsed, and the member has not asked since
+	Missed        bool                   `protobuf:"varint,4,opt,name=missed,proto3" json:"missed,omitempty"`                  // the ticket has been absent before
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Ticket) Reset() {
+	*x = Ticket{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Ticket) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Ticket) ProtoMessage() {}
+
+func (x *Ticket) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Ticket.ProtoReflect.Descriptor instead.
+func (*Ticket) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *Ticket) GetMember() uint64 {
+	if x != nil {
+		return x.Member
+	}
+	return 0
+}
+
+func (x *Ticket) GetUntilMs() int64 {
+	if x != nil {
+		return x.UntilMs
+	}
+	return 0
+}
+
+func (x *Ticket) GetAbsent() bool {
+	if x != nil {
+		return x.Absent
+	}
+	return false
+}
+
+func (x *Ticket) GetMissed() bool {
+	if x != nil {
+		return x.Missed
+	}
+	return false
+}
+
 // Notices has the positions of the notices that wait for the queue on_dead. See fsm/on_dead.go.
 type Notices struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3812,7 +3982,7 @@ type Notices struct {
 
 func (x *Notices) Reset() {
 	*x = Notices{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3824,7 +3994,7 @@ func (x *Notices) String() string {
 func (*Notices) ProtoMessage() {}
 
 func (x *Notices) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3837,7 +4007,7 @@ func (x *Notices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notices.ProtoReflect.Descriptor instead.
 func (*Notices) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{37}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Notices) GetFirst() uint64 {
@@ -3888,7 +4058,7 @@ type QueueTopics struct {
 
 func (x *QueueTopics) Reset() {
 	*x = QueueTopics{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3900,7 +4070,7 @@ func (x *QueueTopics) String() string {
 func (*QueueTopics) ProtoMessage() {}
 
 func (x *QueueTopics) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3913,7 +4083,7 @@ func (x *QueueTopics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueTopics.ProtoReflect.Descriptor instead.
 func (*QueueTopics) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{38}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *QueueTopics) GetBlocking() []string {
@@ -3956,7 +4126,7 @@ type KeyIndex struct {
 
 func (x *KeyIndex) Reset() {
 	*x = KeyIndex{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3968,7 +4138,7 @@ func (x *KeyIndex) String() string {
 func (*KeyIndex) ProtoMessage() {}
 
 func (x *KeyIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3981,7 +4151,7 @@ func (x *KeyIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyIndex.ProtoReflect.Descriptor instead.
 func (*KeyIndex) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{39}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *KeyIndex) GetOpen() uint64 {
@@ -4013,13 +4183,14 @@ type GroupRates struct {
 	ReviewFrom    uint64                 `protobuf:"varint,3,opt,name=review_from,json=reviewFrom,proto3" json:"review_from,omitempty"` // the groups from this hash on have not been compared with new settings; 0: all have
 	Paused        uint64                 `protobuf:"varint,4,opt,name=paused,proto3" json:"paused,omitempty"`                           // records with a pause
 	Lifts         uint64                 `protobuf:"varint,5,opt,name=lifts,proto3" json:"lifts,omitempty"`                             // how often their pauses were lifted
+	Lines         uint64                 `protobuf:"varint,6,opt,name=lines,proto3" json:"lines,omitempty"`                             // records with a line
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GroupRates) Reset() {
 	*x = GroupRates{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4031,7 +4202,7 @@ func (x *GroupRates) String() string {
 func (*GroupRates) ProtoMessage() {}
 
 func (x *GroupRates) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4044,7 +4215,7 @@ func (x *GroupRates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRates.ProtoReflect.Descriptor instead.
 func (*GroupRates) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{40}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *GroupRates) GetCount() uint64 {
@@ -4082,6 +4253,13 @@ func (x *GroupRates) GetLifts() uint64 {
 	return 0
 }
 
+func (x *GroupRates) GetLines() uint64 {
+	if x != nil {
+		return x.Lines
+	}
+	return 0
+}
+
 // GroupRate has the deliveries of a group in the last rate_period, and its pause.
 type GroupRate struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4090,13 +4268,14 @@ type GroupRate struct {
 	DueMs         int64                  `protobuf:"varint,3,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"` // when it can deliver again. Without limited: when the record may be obsolete
 	Pause         *JobPause              `protobuf:"bytes,4,opt,name=pause,proto3" json:"pause,omitempty"`               // due_ms is then its end. Absent: none
 	Lifts         uint64                 `protobuf:"varint,5,opt,name=lifts,proto3" json:"lifts,omitempty"`              // GroupRates.lifts when the pause began
+	Line          []*Ticket              `protobuf:"bytes,6,rep,name=line,proto3" json:"line,omitempty"`                 // in a limiter: the members that wait for this group
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GroupRate) Reset() {
 	*x = GroupRate{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4108,7 +4287,7 @@ func (x *GroupRate) String() string {
 func (*GroupRate) ProtoMessage() {}
 
 func (x *GroupRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4121,7 +4300,7 @@ func (x *GroupRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRate.ProtoReflect.Descriptor instead.
 func (*GroupRate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{41}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *GroupRate) GetRecent() []*Burst {
@@ -4159,6 +4338,13 @@ func (x *GroupRate) GetLifts() uint64 {
 	return 0
 }
 
+func (x *GroupRate) GetLine() []*Ticket {
+	if x != nil {
+		return x.Line
+	}
+	return nil
+}
+
 // FinishedJobs has the counters of the finished jobs of a queue. See fsm/finished.go.
 type FinishedJobs struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4175,7 +4361,7 @@ type FinishedJobs struct {
 
 func (x *FinishedJobs) Reset() {
 	*x = FinishedJobs{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4187,7 +4373,7 @@ func (x *FinishedJobs) String() string {
 func (*FinishedJobs) ProtoMessage() {}
 
 func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4200,7 +4386,7 @@ func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobs.ProtoReflect.Descriptor instead.
 func (*FinishedJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{42}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *FinishedJobs) GetCount() uint64 {
@@ -4263,7 +4449,7 @@ type Burst struct {
 
 func (x *Burst) Reset() {
 	*x = Burst{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4275,7 +4461,7 @@ func (x *Burst) String() string {
 func (*Burst) ProtoMessage() {}
 
 func (x *Burst) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4288,7 +4474,7 @@ func (x *Burst) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Burst.ProtoReflect.Descriptor instead.
 func (*Burst) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{43}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Burst) GetLastMs() int64 {
@@ -4321,13 +4507,14 @@ type Group struct {
 	Details       []uint64 `protobuf:"varint,8,rep,packed,name=details,proto3" json:"details,omitempty"`
 	Limited       bool     `protobuf:"varint,10,opt,name=limited,proto3" json:"limited,omitempty"` // as in GroupRate
 	Paused        bool     `protobuf:"varint,11,opt,name=paused,proto3" json:"paused,omitempty"`   // its GroupRate has a pause
+	Waits         bool     `protobuf:"varint,12,opt,name=waits,proto3" json:"waits,omitempty"`     // its ticket in the line of a limiter waits for a turn
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4339,7 +4526,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4352,7 +4539,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{44}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Group) GetName() string {
@@ -4432,6 +4619,13 @@ func (x *Group) GetPaused() bool {
 	return false
 }
 
+func (x *Group) GetWaits() bool {
+	if x != nil {
+		return x.Waits
+	}
+	return false
+}
+
 // Message is the part of a message that never changes while it is in one queue.
 type Message struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -4454,7 +4648,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4466,7 +4660,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4479,7 +4673,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{45}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Message) GetSentMs() int64 {
@@ -4576,7 +4770,7 @@ type Failures struct {
 
 func (x *Failures) Reset() {
 	*x = Failures{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4588,7 +4782,7 @@ func (x *Failures) String() string {
 func (*Failures) ProtoMessage() {}
 
 func (x *Failures) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4601,7 +4795,7 @@ func (x *Failures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failures.ProtoReflect.Descriptor instead.
 func (*Failures) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{46}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Failures) GetFailures() []*Failure {
@@ -4627,7 +4821,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4639,7 +4833,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4652,7 +4846,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{47}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Failure) GetDelivery() uint32 {
@@ -4726,7 +4920,7 @@ type Content struct {
 
 func (x *Content) Reset() {
 	*x = Content{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4738,7 +4932,7 @@ func (x *Content) String() string {
 func (*Content) ProtoMessage() {}
 
 func (x *Content) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4751,7 +4945,7 @@ func (x *Content) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Content.ProtoReflect.Descriptor instead.
 func (*Content) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{48}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Content) GetBody() string {
@@ -4797,7 +4991,7 @@ type Compensated struct {
 
 func (x *Compensated) Reset() {
 	*x = Compensated{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4809,7 +5003,7 @@ func (x *Compensated) String() string {
 func (*Compensated) ProtoMessage() {}
 
 func (x *Compensated) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4822,7 +5016,7 @@ func (x *Compensated) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Compensated.ProtoReflect.Descriptor instead.
 func (*Compensated) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{49}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Compensated) GetQueue() string {
@@ -4876,7 +5070,7 @@ type SavedValue struct {
 
 func (x *SavedValue) Reset() {
 	*x = SavedValue{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4888,7 +5082,7 @@ func (x *SavedValue) String() string {
 func (*SavedValue) ProtoMessage() {}
 
 func (x *SavedValue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4901,7 +5095,7 @@ func (x *SavedValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SavedValue.ProtoReflect.Descriptor instead.
 func (*SavedValue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{50}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SavedValue) GetValue() string {
@@ -4926,7 +5120,7 @@ type Attribute struct {
 
 func (x *Attribute) Reset() {
 	*x = Attribute{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4938,7 +5132,7 @@ func (x *Attribute) String() string {
 func (*Attribute) ProtoMessage() {}
 
 func (x *Attribute) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4951,7 +5145,7 @@ func (x *Attribute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attribute.ProtoReflect.Descriptor instead.
 func (*Attribute) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{51}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Attribute) GetName() string {
@@ -5287,7 +5481,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\fR\x04name\x12!\n" +
 	"\frequest_hash\x18\x03 \x01(\fR\vrequestHash\x12\x16\n" +
-	"\x06result\x18\x04 \x01(\fR\x06result\"\x8a\n" +
+	"\x06result\x18\x04 \x01(\fR\x06result\"\xcf\n" +
 	"\n" +
 	"\rQueueSettings\x12\x1d\n" +
 	"\n" +
@@ -5325,10 +5519,13 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x12delete_when_idle_s\x18\x1d \x01(\rB\x04\x88\xb5\x18\x03R\x0fdeleteWhenIdleS\x12 \n" +
 	"\bworkflow\x18\x1e \x01(\rB\x04\x88\xb5\x18\x04R\bworkflow\x12\x1d\n" +
 	"\aon_dead\x18\x1f \x01(\tB\x04\x88\xb5\x18\x04R\x06onDead\x12\x1e\n" +
-	"\aedition\x18  \x01(\rB\x04\x88\xb5\x18\x06R\aedition\"/\n" +
+	"\aedition\x18  \x01(\rB\x04\x88\xb5\x18\x06R\aedition\x12\x1e\n" +
+	"\alimiter\x18! \x01(\rB\x04\x88\xb5\x18\x06R\alimiter\x12#\n" +
+	"\n" +
+	"limited_by\x18\" \x01(\tB\x04\x88\xb5\x18\x06R\tlimitedBy\"/\n" +
 	"\x03Tag\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xf9\v\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\x87\r\n" +
 	"\x05Queue\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x128\n" +
@@ -5381,7 +5578,19 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"holds_from\x18' \x01(\x04B\x04\x88\xb5\x18\x04R\tholdsFrom\x12 \n" +
 	"\bdraining\x18( \x01(\x04B\x04\x88\xb5\x18\x05R\bdraining\x123\n" +
 	"\x05pause\x18) \x01(\v2\x17.fastqueue.fsm.JobPauseB\x04\x88\xb5\x18\x05R\x05pause\x12'\n" +
-	"\fpaused_ready\x18* \x01(\x04B\x04\x88\xb5\x18\x05R\vpausedReady\"z\n" +
+	"\fpaused_ready\x18* \x01(\x04B\x04\x88\xb5\x18\x05R\vpausedReady\x126\n" +
+	"\alimiter\x18+ \x01(\v2\x16.fastqueue.fsm.LimiterB\x04\x88\xb5\x18\x06R\alimiter\x12+\n" +
+	"\x0ewaiting_groups\x18, \x01(\x04B\x04\x88\xb5\x18\x06R\rwaitingGroups\x12'\n" +
+	"\ffull_targets\x18- \x03(\x04B\x04\x88\xb5\x18\x06R\vfullTargets\"t\n" +
+	"\aLimiter\x12/\n" +
+	"\x04line\x18\x01 \x03(\v2\x15.fastqueue.fsm.TicketB\x04\x88\xb5\x18\x06R\x04line\x12\x1c\n" +
+	"\x06leased\x18\x02 \x01(\x04B\x04\x88\xb5\x18\x06R\x06leased\x12\x1a\n" +
+	"\x05ready\x18\x03 \x01(\x04B\x04\x88\xb5\x18\x06R\x05ready\"\x83\x01\n" +
+	"\x06Ticket\x12\x1c\n" +
+	"\x06member\x18\x01 \x01(\x04B\x04\x88\xb5\x18\x06R\x06member\x12\x1f\n" +
+	"\buntil_ms\x18\x02 \x01(\x03B\x04\x88\xb5\x18\x06R\auntilMs\x12\x1c\n" +
+	"\x06absent\x18\x03 \x01(\bB\x04\x88\xb5\x18\x06R\x06absent\x12\x1c\n" +
+	"\x06missed\x18\x04 \x01(\bB\x04\x88\xb5\x18\x06R\x06missed\"z\n" +
 	"\aNotices\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\x04R\x05first\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\x04R\x04next\x12\x15\n" +
@@ -5396,7 +5605,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\bKeyIndex\x12\x12\n" +
 	"\x04open\x18\x01 \x01(\x04R\x04open\x12\x14\n" +
 	"\x05ended\x18\x02 \x01(\x04R\x05ended\x12\x18\n" +
-	"\ahighest\x18\x03 \x01(\x04R\ahighest\"\x94\x01\n" +
+	"\ahighest\x18\x03 \x01(\x04R\ahighest\"\xb0\x01\n" +
 	"\n" +
 	"GroupRates\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x15\n" +
@@ -5404,13 +5613,15 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\vreview_from\x18\x03 \x01(\x04R\n" +
 	"reviewFrom\x12\x1c\n" +
 	"\x06paused\x18\x04 \x01(\x04B\x04\x88\xb5\x18\x05R\x06paused\x12\x1a\n" +
-	"\x05lifts\x18\x05 \x01(\x04B\x04\x88\xb5\x18\x05R\x05lifts\"\xcd\x01\n" +
+	"\x05lifts\x18\x05 \x01(\x04B\x04\x88\xb5\x18\x05R\x05lifts\x12\x1a\n" +
+	"\x05lines\x18\x06 \x01(\x04B\x04\x88\xb5\x18\x06R\x05lines\"\xfe\x01\n" +
 	"\tGroupRate\x122\n" +
 	"\x06recent\x18\x01 \x03(\v2\x14.fastqueue.fsm.BurstB\x04\x88\xb5\x18\x03R\x06recent\x12\x1e\n" +
 	"\alimited\x18\x02 \x01(\bB\x04\x88\xb5\x18\x03R\alimited\x12\x1b\n" +
 	"\x06due_ms\x18\x03 \x01(\x03B\x04\x88\xb5\x18\x03R\x05dueMs\x123\n" +
 	"\x05pause\x18\x04 \x01(\v2\x17.fastqueue.fsm.JobPauseB\x04\x88\xb5\x18\x05R\x05pause\x12\x1a\n" +
-	"\x05lifts\x18\x05 \x01(\x04B\x04\x88\xb5\x18\x05R\x05lifts\"\xb3\x01\n" +
+	"\x05lifts\x18\x05 \x01(\x04B\x04\x88\xb5\x18\x05R\x05lifts\x12/\n" +
+	"\x04line\x18\x06 \x03(\v2\x15.fastqueue.fsm.TicketB\x04\x88\xb5\x18\x06R\x04line\"\xb3\x01\n" +
 	"\fFinishedJobs\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x14\n" +
 	"\x05notes\x18\x02 \x01(\x04R\x05notes\x12\x14\n" +
@@ -5421,7 +5632,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\atrimmed\x18\a \x01(\x04R\atrimmed\"6\n" +
 	"\x05Burst\x12\x17\n" +
 	"\alast_ms\x18\x01 \x01(\x03R\x06lastMs\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\rR\x05count\"\x8f\x02\n" +
+	"\x05count\x18\x02 \x01(\rR\x05count\"\xab\x02\n" +
 	"\x05Group\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05ready\x18\x02 \x01(\x04R\x05ready\x12\x12\n" +
@@ -5434,7 +5645,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\adetails\x18\b \x03(\x04R\adetails\x12\x1e\n" +
 	"\alimited\x18\n" +
 	" \x01(\bB\x04\x88\xb5\x18\x03R\alimited\x12\x1c\n" +
-	"\x06paused\x18\v \x01(\bB\x04\x88\xb5\x18\x05R\x06paused\"\xf7\x02\n" +
+	"\x06paused\x18\v \x01(\bB\x04\x88\xb5\x18\x05R\x06paused\x12\x1a\n" +
+	"\x05waits\x18\f \x01(\bB\x04\x88\xb5\x18\x06R\x05waits\"\xf7\x02\n" +
 	"\aMessage\x12\x17\n" +
 	"\asent_ms\x18\x01 \x01(\x03R\x06sentMs\x12\x18\n" +
 	"\acontent\x18\x02 \x01(\fR\acontent\x12\x14\n" +
@@ -5530,7 +5742,7 @@ func file_fsm_fsmpb_message_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_message_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
+var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
 var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(Verb)(0),                // 0: fastqueue.fsm.Verb
 	(IfExists)(0),            // 1: fastqueue.fsm.IfExists
@@ -5572,27 +5784,29 @@ var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(*QueueSettings)(nil),    // 37: fastqueue.fsm.QueueSettings
 	(*Tag)(nil),              // 38: fastqueue.fsm.Tag
 	(*Queue)(nil),            // 39: fastqueue.fsm.Queue
-	(*Notices)(nil),          // 40: fastqueue.fsm.Notices
-	(*QueueTopics)(nil),      // 41: fastqueue.fsm.QueueTopics
-	(*KeyIndex)(nil),         // 42: fastqueue.fsm.KeyIndex
-	(*GroupRates)(nil),       // 43: fastqueue.fsm.GroupRates
-	(*GroupRate)(nil),        // 44: fastqueue.fsm.GroupRate
-	(*FinishedJobs)(nil),     // 45: fastqueue.fsm.FinishedJobs
-	(*Burst)(nil),            // 46: fastqueue.fsm.Burst
-	(*Group)(nil),            // 47: fastqueue.fsm.Group
-	(*Message)(nil),          // 48: fastqueue.fsm.Message
-	(*Failures)(nil),         // 49: fastqueue.fsm.Failures
-	(*Failure)(nil),          // 50: fastqueue.fsm.Failure
-	(*Content)(nil),          // 51: fastqueue.fsm.Content
-	(*Compensated)(nil),      // 52: fastqueue.fsm.Compensated
-	(*SavedValue)(nil),       // 53: fastqueue.fsm.SavedValue
-	(*Attribute)(nil),        // 54: fastqueue.fsm.Attribute
-	(*Step)(nil),             // 55: fastqueue.fsm.Step
-	(*Try)(nil),              // 56: fastqueue.fsm.Try
-	(StepKind)(0),            // 57: fastqueue.fsm.StepKind
-	(*Warning)(nil),          // 58: fastqueue.fsm.Warning
-	(*QueueSteps)(nil),       // 59: fastqueue.fsm.QueueSteps
-	(*Parent)(nil),           // 60: fastqueue.fsm.Parent
+	(*Limiter)(nil),          // 40: fastqueue.fsm.Limiter
+	(*Ticket)(nil),           // 41: fastqueue.fsm.Ticket
+	(*Notices)(nil),          // 42: fastqueue.fsm.Notices
+	(*QueueTopics)(nil),      // 43: fastqueue.fsm.QueueTopics
+	(*KeyIndex)(nil),         // 44: fastqueue.fsm.KeyIndex
+	(*GroupRates)(nil),       // 45: fastqueue.fsm.GroupRates
+	(*GroupRate)(nil),        // 46: fastqueue.fsm.GroupRate
+	(*FinishedJobs)(nil),     // 47: fastqueue.fsm.FinishedJobs
+	(*Burst)(nil),            // 48: fastqueue.fsm.Burst
+	(*Group)(nil),            // 49: fastqueue.fsm.Group
+	(*Message)(nil),          // 50: fastqueue.fsm.Message
+	(*Failures)(nil),         // 51: fastqueue.fsm.Failures
+	(*Failure)(nil),          // 52: fastqueue.fsm.Failure
+	(*Content)(nil),          // 53: fastqueue.fsm.Content
+	(*Compensated)(nil),      // 54: fastqueue.fsm.Compensated
+	(*SavedValue)(nil),       // 55: fastqueue.fsm.SavedValue
+	(*Attribute)(nil),        // 56: fastqueue.fsm.Attribute
+	(*Step)(nil),             // 57: fastqueue.fsm.Step
+	(*Try)(nil),              // 58: fastqueue.fsm.Try
+	(StepKind)(0),            // 59: fastqueue.fsm.StepKind
+	(*Warning)(nil),          // 60: fastqueue.fsm.Warning
+	(*QueueSteps)(nil),       // 61: fastqueue.fsm.QueueSteps
+	(*Parent)(nil),           // 62: fastqueue.fsm.Parent
 }
 var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	4,  // 0: fastqueue.fsm.Principal.subject:type_name -> fastqueue.fsm.Subject
@@ -5609,8 +5823,8 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	21, // 11: fastqueue.fsm.DeleteMessage.cancel:type_name -> fastqueue.fsm.Cancel
 	14, // 12: fastqueue.fsm.ChangeVisibility.changes:type_name -> fastqueue.fsm.VisibilityChange
 	25, // 13: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
-	55, // 14: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
-	56, // 15: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
+	57, // 14: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
+	58, // 15: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
 	10, // 16: fastqueue.fsm.VisibilityChange.send:type_name -> fastqueue.fsm.QueuedMessage
 	18, // 17: fastqueue.fsm.VisibilityChange.rollback:type_name -> fastqueue.fsm.RollbackOptions
 	19, // 18: fastqueue.fsm.VisibilityChange.pause:type_name -> fastqueue.fsm.PauseRequest
@@ -5621,7 +5835,7 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	23, // 23: fastqueue.fsm.MessageReturn.restart:type_name -> fastqueue.fsm.Restart
 	22, // 24: fastqueue.fsm.MessageReturn.unread:type_name -> fastqueue.fsm.UnreadSignals
 	19, // 25: fastqueue.fsm.MessageReturn.pause:type_name -> fastqueue.fsm.PauseRequest
-	57, // 26: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
+	59, // 26: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
 	8,  // 27: fastqueue.fsm.Wait.children:type_name -> fastqueue.fsm.NewMessage
 	18, // 28: fastqueue.fsm.Wait.rollback:type_name -> fastqueue.fsm.RollbackOptions
 	10, // 29: fastqueue.fsm.RollbackOptions.on_rollback:type_name -> fastqueue.fsm.QueuedMessage
@@ -5634,43 +5848,46 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	26, // 36: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
 	30, // 37: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
 	26, // 38: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
-	48, // 39: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
-	50, // 40: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
-	55, // 41: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
-	56, // 42: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
+	50, // 39: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
+	52, // 40: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
+	57, // 41: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
+	58, // 42: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
 	26, // 43: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
 	27, // 44: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
-	58, // 45: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
+	60, // 45: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
 	33, // 46: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
 	26, // 47: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
 	2,  // 48: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
-	58, // 49: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
+	60, // 49: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
 	36, // 50: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
 	38, // 51: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
 	38, // 52: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
 	37, // 53: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
-	47, // 54: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
-	46, // 55: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
-	45, // 56: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
-	46, // 57: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
-	43, // 58: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
-	42, // 59: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
-	59, // 60: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
-	41, // 61: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
-	40, // 62: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
+	49, // 54: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
+	48, // 55: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
+	47, // 56: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
+	48, // 57: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
+	45, // 58: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
+	44, // 59: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
+	61, // 60: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
+	43, // 61: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
+	42, // 62: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
 	20, // 63: fastqueue.fsm.Queue.pause:type_name -> fastqueue.fsm.JobPause
-	46, // 64: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
-	20, // 65: fastqueue.fsm.GroupRate.pause:type_name -> fastqueue.fsm.JobPause
-	60, // 66: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
-	50, // 67: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
-	54, // 68: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
-	52, // 69: fastqueue.fsm.Content.compensates:type_name -> fastqueue.fsm.Compensated
-	53, // 70: fastqueue.fsm.Compensated.values:type_name -> fastqueue.fsm.SavedValue
-	71, // [71:71] is the sub-list for method output_type
-	71, // [71:71] is the sub-list for method input_type
-	71, // [71:71] is the sub-list for extension type_name
-	71, // [71:71] is the sub-list for extension extendee
-	0,  // [0:71] is the sub-list for field type_name
+	40, // 64: fastqueue.fsm.Queue.limiter:type_name -> fastqueue.fsm.Limiter
+	41, // 65: fastqueue.fsm.Limiter.line:type_name -> fastqueue.fsm.Ticket
+	48, // 66: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
+	20, // 67: fastqueue.fsm.GroupRate.pause:type_name -> fastqueue.fsm.JobPause
+	41, // 68: fastqueue.fsm.GroupRate.line:type_name -> fastqueue.fsm.Ticket
+	62, // 69: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
+	52, // 70: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
+	56, // 71: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
+	54, // 72: fastqueue.fsm.Content.compensates:type_name -> fastqueue.fsm.Compensated
+	55, // 73: fastqueue.fsm.Compensated.values:type_name -> fastqueue.fsm.SavedValue
+	74, // [74:74] is the sub-list for method output_type
+	74, // [74:74] is the sub-list for method input_type
+	74, // [74:74] is the sub-list for extension type_name
+	74, // [74:74] is the sub-list for extension extendee
+	0,  // [0:74] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_message_proto_init() }
@@ -5686,9 +5903,9 @@ func file_fsm_fsmpb_message_proto_init() {
 	file_fsm_fsmpb_message_proto_msgTypes[13].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[14].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[26].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[45].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[50].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[51].OneofWrappers = []any{
+	file_fsm_fsmpb_message_proto_msgTypes[47].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[52].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[53].OneofWrappers = []any{
 		(*Attribute_StringValue)(nil),
 		(*Attribute_BinaryValue)(nil),
 	}
@@ -5698,7 +5915,7 @@ func file_fsm_fsmpb_message_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_message_proto_rawDesc), len(file_fsm_fsmpb_message_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   52,
+			NumMessages:   54,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -44,6 +44,10 @@ var settingRows = []setting{
 		Help: "0 means no limit.",
 	},
 	{
+		Name: "limited_by", Label: "Limiter",
+		Help: "The queue shares the limits of this limiter with its other members. Empty: none.",
+	},
+	{
 		Name: "max_length", Label: "Maximum length", Unit: "messages",
 		Help: "A full queue rejects sends.",
 	},

@@ -19,4 +19,6 @@ var Setting = Fields{
 	"on_dead":                  4,
 	"lift_pauses":              5,
 	"edition":                  6,
+	"limiter":                  6,
+	"limited_by":               6,
 }

@@ -8,7 +8,7 @@ sections:
     names: [visibility_timeout, max_attempts, retry_delay, max_retry_delay]
   - title: Limits
     names: [max_per_second, max_per_period, max_per_period_per_group, rate_period, max_leased,
-      max_leased_per_group, max_length, max_message_bytes]
+      max_leased_per_group, limited_by, max_length, max_message_bytes]
   - {title: Time, names: [delay, retention, wait_time, deduplication_window]}
   - {title: Finished jobs, names: [keep_finished, max_finished]}
   - {title: Dead letters, names: [dead_letter_queue, fresh_attempts, on_dead]}
@@ -355,3 +355,22 @@ settings:
     guide: editions.md
     label: Edition
     hint: "2 is recommended: work recovers by itself, and no bug rolls a job back. It includes Workflow."
+
+  - name: limiter
+    value: {type: switch, level: 6, only: create}
+    doc: Whether the queue stores nothing, and applies its limits to all queues together that name it
+      in `limited_by`. Only `max_leased`, `max_leased_per_group`, `max_per_second`, `max_per_period`,
+      `max_per_period_per_group`, `rate_period`, `paused` and `tags` can then differ from their
+      defaults.
+    guide: api-rate-limits.md
+    flag: store nothing, and apply the limits to all queues together that join with --limited-by
+
+  - name: limited_by
+    value: {type: queue, level: 6}
+    doc: The existing limiter whose limits this queue shares with up to 99 others. The queue's own
+      limits still apply. Joining needs the `send` permission on the limiter. An empty name means
+      none.
+    flag: limiter whose limits this queue shares with others; its own limits still apply
+    guide: api-rate-limits.md
+    label: Limiter
+    hint: "The queue shares the limits of this limiter with its other members. Empty: none."

@@ -32,4 +32,6 @@ var settingUsages = map[string]string{
 	"workflow":                 "treat all runs of a job, and its children, as one job; recommended for jobs with steps",
 	"on_dead":                  "queue that gets a notice of each job that dies here; the dead job stays",
 	"edition":                  "rules of the queue, MIN to MAX; 2 is recommended and includes --workflow; DEFAULT in a new queue",
+	"limiter":                  "store nothing, and apply the limits to all queues together that join with --limited-by",
+	"limited_by":               "limiter whose limits this queue shares with others; its own limits still apply",
 }

@@ -188,6 +188,19 @@ export interface QueueSettings {
    * of version 0.6. From 1 to 2. It needs a cluster of version 0.7. Default: 1.
    */
   edition?: number;
+  /**
+   * Whether the queue stores nothing, and applies its limits to all queues together that name it in
+   * `limitedBy`. Only `maxLeased`, `maxLeasedPerGroup`, `maxPerSecond`, `maxPerPeriod`,
+   * `maxPerPeriodPerGroup`, `ratePeriod`, `paused` and `tags` can then differ from their defaults.
+   * This setting can never change. It needs a cluster of version 0.7. Default: false.
+   */
+  limiter?: boolean;
+  /**
+   * The existing limiter whose limits this queue shares with up to 99 others. The queue's own
+   * limits still apply. Joining needs the `send` permission on the limiter. An empty name means
+   * none. It needs a cluster of version 0.7. Default: none.
+   */
+  limitedBy?: string;
 }
 
 /** What `create` and `update` take. Other queues can be queue objects or their names. */
@@ -212,7 +225,8 @@ export interface GivenSettings extends Omit<QueueSettings, "deadLetterQueue" | "
 type FixedSetting =
   | "fifo"
   | "topic"
-  | "deleteWhenIdle";
+  | "deleteWhenIdle"
+  | "limiter";
 
 /** What `update` takes. Other queues can be queue objects or their names. */
 export interface QueueUpdate extends Omit<GivenSettings, FixedSetting> {
@@ -245,7 +259,9 @@ export type NewerSetting =
   | "deleteWhenIdle"
   | "workflow"
   | "onDead"
-  | "edition";
+  | "edition"
+  | "limiter"
+  | "limitedBy";
 
 /** @internal Nodes ignore unknown settings of a new queue, so the client checks the names. */
 export const settingNames = [
@@ -281,6 +297,8 @@ export const settingNames = [
   "workflow",
   "onDead",
   "edition",
+  "limiter",
+  "limitedBy",
 ];
 
 /** @internal The names that `update` accepts. */
@@ -301,4 +319,6 @@ export const settingLevels = {
   onDead: 4,
   liftPauses: 5,
   edition: 6,
+  limiter: 6,
+  limitedBy: 6,
 };

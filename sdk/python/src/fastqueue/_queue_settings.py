@@ -23,6 +23,8 @@ SETTING_LEVELS = {
     "on_dead": 4,
     "lift_pauses": 5,
     "edition": 6,
+    "limiter": 6,
+    "limited_by": 6,
 }
 
 
@@ -153,6 +155,15 @@ class QueueSettings(TypedDict, total=False):
     """The rules that the queue follows. With edition 2, work resumes by itself after a failure, and
     only a decision or a deadline rolls a job back. It includes `workflow`. Edition 1 has the rules
     of version 0.6. From 1 to 2. It needs a cluster of version 0.7. Default: 1."""
+    limiter: bool
+    """Whether the queue stores nothing, and applies its limits to all queues together that name it
+    in `limited_by`. Only `max_leased`, `max_leased_per_group`, `max_per_second`, `max_per_period`,
+    `max_per_period_per_group`, `rate_period`, `paused` and `tags` can then differ from their
+    defaults. This setting can never change. It needs a cluster of version 0.7. Default: False."""
+    limited_by: str | Named
+    """The existing limiter whose limits this queue shares with up to 99 others. The queue's own
+    limits still apply. Joining needs the `send` permission on the limiter. An empty name means
+    none. It needs a cluster of version 0.7. Default: none."""
 
 
 class QueueUpdate(QueueSettings, total=False):

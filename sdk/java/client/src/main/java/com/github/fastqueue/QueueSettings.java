@@ -27,7 +27,9 @@ public final class QueueSettings {
           Map.entry("workflow", 4),
           Map.entry("on_dead", 4),
           Map.entry("lift_pauses", 5),
-          Map.entry("edition", 6));
+          Map.entry("edition", 6),
+          Map.entry("limiter", 6),
+          Map.entry("limited_by", 6));
 
   final Map<String, Object> fields = new LinkedHashMap<>();
 
@@ -346,6 +348,26 @@ public final class QueueSettings {
    */
   public QueueSettings edition(int limit) {
     return put("edition", limit);
+  }
+
+  /**
+   * Whether the queue stores nothing, and applies its limits to all queues together that name it in
+   * {@link #limitedBy}. Only {@link #maxLeased}, {@link #maxLeasedPerGroup}, {@link #maxPerSecond},
+   * {@link #maxPerPeriod}, {@link #maxPerPeriodPerGroup}, {@link #ratePeriod}, {@link #paused} and
+   * {@link #tags} can then differ from their defaults. This setting can never change. It needs a
+   * cluster of version 0.7. Default: false.
+   */
+  public QueueSettings limiter(boolean isOn) {
+    return put("limiter", isOn);
+  }
+
+  /**
+   * The existing limiter whose limits this queue shares with up to 99 others. The queue's own
+   * limits still apply. Joining needs the {@code send} permission on the limiter. An empty name
+   * means none. It needs a cluster of version 0.7. Default: none.
+   */
+  public QueueSettings limitedBy(String name) {
+    return put("limited_by", name);
   }
 
   private QueueSettings put(String name, Object value) {
