@@ -18,6 +18,7 @@ import (
 // UpdateQueue to change them. Queue.Warning also reports a DeadLetterQueue that does not exist yet.
 //
 // It fails with CodeQueueExists if the existing queue lacks one of the Topics, or is no topic despite Topic.
+// It also fails if the queue is no limiter despite Limiter, or does not have the given LimitedBy.
 func (c *Client) EnsureQueue(ctx context.Context, name string, s QueueSettings) (Queue, error) {
 	q, err := c.ensureQueue(ctx, name, s)
 	if err != nil || s.DeadLetterQueue == "" {
@@ -50,6 +51,9 @@ func (c *Client) ensureQueue(ctx context.Context, name string, s QueueSettings) 
 		return Queue{}, err
 	}
 	if err := checkTopics(s, &q); err != nil {
+		return Queue{}, err
+	}
+	if err := checkLimiter(s, &q); err != nil {
 		return Queue{}, err
 	}
 	other, err := otherSettings(given, &q)

@@ -43,6 +43,7 @@ type QueueNeeds struct {
 	Tasks     int64 `json:"tasks"`     // that move messages to it, or return those of its dead-letter queue
 
 	Subscribers int64 `json:"subscribers"` // of a topic, without temporary queues
+	Members     int64 `json:"members"`     // of a limiter
 }
 
 // Subscriber is a queue that gets the messages of a topic.
@@ -153,7 +154,7 @@ func (c *Client) PurgeQueue(ctx context.Context, name string) (Queue, error) {
 }
 
 // DeleteQueue deletes a queue and its messages. It fails with CodeQueueNotFound if the queue does
-// not exist, and with CodeQueueInUse if it is a topic with permanent subscribers.
+// not exist, and with CodeQueueInUse if it is a topic with permanent subscribers or a limiter with members.
 func (c *Client) DeleteQueue(ctx context.Context, name string) error {
 	return c.do(ctx, call{method: http.MethodDelete, path: queuePath(name)})
 }

@@ -76,6 +76,9 @@ type QueueDetails struct {
 	Hung         int64     `json:"hung,omitzero"`          // leased jobs that have made no progress for long
 	HungSince    time.Time `json:"hung_since,omitzero"`    // the last progress of the job that has hung longest
 	FailingSince time.Time `json:"failing_since,omitzero"` // zero unless retries fail and no job succeeds
+
+	// LimiterState is nil unless the queue is a limiter or has LimitedBy.
+	LimiterState *LimiterState `json:"limiter_state,omitzero"`
 }
 
 // QueueSettings are the settings of a new queue. Zero values mean the defaults of the cluster, and

@@ -562,7 +562,7 @@ paths:
         '409':
           description: |
             - `queue_exists`: There is already a queue with this name.
-            - `limit_reached`: The cluster has 100,000 queues, or there would be too many topics or subscribers.
+            - `limit_reached`: The cluster has 100,000 queues, or there would be too many topics, subscribers or members of a limiter.
               Or the quota of the queue is at its `max_objects`.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         '507': {$ref: '#/components/responses/DiskLow'}
@@ -710,7 +710,8 @@ paths:
         '404': {$ref: '#/components/responses/QueueNotFound'}
         '409':
           description: |
-            - `limit_reached`: There would be too many tags, topics or subscribers.
+            - `limit_reached`: There would be too many tags, topics, subscribers or members of a limiter.
+            - `queue_in_use`: The queue has just left a limiter. Try again in a moment.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         '507': {$ref: '#/components/responses/DiskLow'}
         default: {$ref: '#/components/responses/Error'}
@@ -725,7 +726,7 @@ paths:
         '404': {$ref: '#/components/responses/QueueNotFound'}
         '409':
           description: |
-            - `queue_in_use`: The queue is a topic with permanent subscribers, and stays.
+            - `queue_in_use`: The queue is a topic with permanent subscribers or a limiter with members, and stays.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
 
@@ -747,7 +748,7 @@ paths:
         '409':
           description: |
             - `queue_not_empty`: The queue has messages, and stays.
-            - `queue_in_use`: The queue is a topic with permanent subscribers, and stays.
+            - `queue_in_use`: The queue is a topic with permanent subscribers or a limiter with members, and stays.
             - `upgrade_unfinished`: Some nodes are too old for this request. The queue stays.
           content:
             application/json:
@@ -770,7 +771,7 @@ paths:
         '409':
           description: |
             - `queue_not_empty`: The queue has messages, and stays.
-            - `queue_in_use`: Another queue, a schedule, a set or a task sends to the queue, or it has permanent subscribers. It stays.
+            - `queue_in_use`: Another queue, a schedule, a set or a task sends to the queue, or it has permanent subscribers or members. It stays.
             - `upgrade_unfinished`: Some nodes are too old for this request. The queue stays.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
@@ -2417,7 +2418,7 @@ components:
       content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
     QueueNotFound:
       description: |
-        - `queue_not_found`: There is no queue with this name, or one of its `topics` does not exist.
+        - `queue_not_found`: There is no queue with this name, or its limiter or one of its `topics` does not exist.
       content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
     APIKeyNotFound:
       description: |
@@ -3539,6 +3540,8 @@ components:
             sets: {type: integer, description: Its sets that have not ended.}
             tasks: {type: integer, description: 'Tasks that move messages to it, or return those of its dead-letter queue.'}
             subscribers: {type: integer, description: Permanent queues that subscribe to this topic.}
+            members: {type: integer, description: Queues that have this limiter in `limited_by`.}
+        limiter_state: {$ref: '#/components/schemas/LimiterState'}
         published: {type: integer, description: Only for a topic. The messages that it has accepted.}
         unheard: {type: integer, description: Only for a topic. Those of them that found no subscriber.}
         subscribers:
@@ -3560,6 +3563,34 @@ components:
           description: For a subscriber, the messages of its other topics that it could not take. For a topic, the copies that temporary queues could not take.
         long_polls: {type: integer, description: Receives that wait for a message. It is missing with `consistency=stale`.}
         warning: {$ref: '#/components/schemas/Warning'}
+
+    LimiterState:
+      type: object
+      description: The state of a limiter. Only the limiter itself and its members have it.
+      required: [leased, ready]
+      properties:
+        leased: {type: integer, description: The leased jobs of all members.}
+        ready: {type: integer, description: The ready jobs of all members.}
+        limit:
+          type: string
+          description: |
+            For the limiter, the limit that is reached: `queue_paused`, `paused_by_job`, `max_leased` or `rate`. For a member,
+            the limit for which its ready jobs wait, or `turn` if other members come first. It is missing if there is none.
+        until: {type: string, format: date-time, description: 'When that limit ends, if that is known.'}
+        waiting_groups: {type: integer, description: The groups of a member that wait for the limiter. It is missing if there are none.}
+        members:
+          type: array
+          description: The members that you may see, sorted by name. It is missing in lists, and if there are none.
+          items: {$ref: '#/components/schemas/LimiterMember'}
+    LimiterMember:
+      type: object
+      description: A queue that has the limiter in `limited_by`.
+      required: [queue, leased, ready]
+      properties:
+        queue: {type: string, description: The name of the queue.}
+        leased: {type: integer, description: Its leased jobs.}
+        ready: {type: integer, description: Its ready jobs.}
+        limit: {type: string, description: 'The limit of the limiter for which its ready jobs wait, if any.'}
 
     SendMessage:
       type: object

@@ -38,6 +38,9 @@ func (s *Server) createQueue(ctx context.Context, r *request) (any, error) {
 	if err := r.decode(in.object().target()); err != nil {
 		return nil, err
 	}
+	if err := s.checkLimiterLevel(&in.queueSettings); err != nil {
+		return nil, err
+	}
 	settings, err := in.settings()
 	if err != nil {
 		return nil, err
@@ -84,12 +87,18 @@ func (d queueDetails) object() object {
 		o = append(o, member{"paused_groups", q.PausedGroups})
 	}
 	if n := q.GetNeededBy(); n != nil {
-		o = append(o, member{"needed_by", object{{"queues", n.Queues}, {"schedules", n.Schedules}, {"sets", n.Sets}, {"tasks", n.Tasks}, {"subscribers", n.Subscribers}}})
+		o = append(o, member{"needed_by", object{
+			{"queues", n.Queues}, {"schedules", n.Schedules}, {"sets", n.Sets}, {"tasks", n.Tasks},
+			{"subscribers", n.Subscribers}, {"members", n.Members},
+		}})
 	}
 	if q.GetPendingNotices()+q.GetDroppedNotices() > 0 {
 		o = append(o, member{"pending_notices", q.PendingNotices}, member{"dropped_notices", q.DroppedNotices})
 	}
 	o = append(o, viewOfTopics(q)...)
+	if q.GetLimiter() != nil {
+		o = append(o, member{"limiter_state", viewOfLimiter(q.Limiter)})
+	}
 	if q.LongPolls != nil { // only the leader knows it
 		o = append(o, member{"long_polls", q.GetLongPolls()})
 	}
@@ -201,6 +210,9 @@ func queueFilter(p parameters) (*fsmpb.ListQueues, error) {
 func (s *Server) updateQueue(ctx context.Context, r *request) (any, error) {
 	var in queueChange
 	if err := r.decode(in.object().target()); err != nil {
+		return nil, err
+	}
+	if err := s.checkLimiterLevel(&in.queueSettings); err != nil {
 		return nil, err
 	}
 	update, err := in.update()

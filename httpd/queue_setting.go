@@ -19,6 +19,7 @@ type queueSettings struct {
 	switches        map[string]**bool
 	deadLetterQueue *string
 	onDead          *string
+	limitedBy       *string
 	tags            tags
 	sqsAttributes   tags
 	topics          *decode.BoundedList[string]
@@ -27,7 +28,7 @@ type queueSettings struct {
 // object returns the JSON of the settings, whose members point into q.
 func (q *queueSettings) object() object {
 	o := object{{"dead_letter_queue", &q.deadLetterQueue}, {"tags", &q.tags}, {"sqs_attributes", &q.sqsAttributes}, {"topics", &q.topics}}
-	o = append(o, member{"on_dead", &q.onDead})
+	o = append(o, member{"on_dead", &q.onDead}, member{"limited_by", &q.limitedBy})
 	q.numbers, q.switches = map[string]*decode.Integer{}, map[string]**bool{}
 	for _, s := range fsm.QueueSettings {
 		if s.Switch {
@@ -80,6 +81,9 @@ func (q *queueSettings) put(command proto.Message, isNew bool) error {
 	if q.onDead != nil && *q.onDead != "" && !decode.IsQueueName(*q.onDead) {
 		return apierror.Invalid("on_dead", "be empty, or the name of a queue, %s", decode.QueueNameRule)
 	}
+	if q.limitedBy != nil && *q.limitedBy != "" && !decode.IsQueueName(*q.limitedBy) {
+		return apierror.Invalid("limited_by", "be empty, or the name of a limiter, %s", decode.QueueNameRule)
+	}
 	if err := checkQueueNames("topics", q.topicList().GetNames()); err != nil {
 		return err
 	}
@@ -107,6 +111,7 @@ func (q *newQueue) settings() (*fsmpb.QueueSettings, error) {
 	s := &fsmpb.QueueSettings{Tags: q.tags, SqsAttributes: q.sqsAttributes.withValues(), Topics: q.topicList().GetNames()}
 	replace(&s.DeadLetterQueue, q.deadLetterQueue)
 	replace(&s.OnDead, q.onDead)
+	replace(&s.LimitedBy, q.limitedBy)
 	return s, q.put(s, true)
 }
 
@@ -136,6 +141,7 @@ func (q *queueChange) update() (*fsmpb.UpdateQueue, error) {
 	}
 	u := &fsmpb.UpdateQueue{DeadLetterQueue: q.deadLetterQueue, Tags: q.tags, RemoveTags: q.removeTags, SqsAttributes: q.sqsAttributes}
 	u.Topics, u.RemoveSubscribers, u.OnDead = q.topicList(), q.removeSubscribers, q.onDead
+	u.LimitedBy = q.limitedBy
 	if err := checkQueueNames("remove_subscribers", u.RemoveSubscribers); err != nil {
 		return nil, err
 	}
@@ -168,7 +174,7 @@ func viewOfSettings(settings *fsmpb.QueueSettings) (o object) {
 			o = append(o, member{"dead_letter_queue", settings.GetDeadLetterQueue()})
 		}
 	}
-	o = append(o, member{"on_dead", settings.GetOnDead()})
+	o = append(o, member{"on_dead", settings.GetOnDead()}, member{"limited_by", settings.GetLimitedBy()})
 	return append(o, member{"tags", tags(settings.GetTags())}, member{"sqs_attributes", tags(settings.GetSqsAttributes())},
 		member{"topics", append([]string{}, settings.GetTopics()...)})
 }

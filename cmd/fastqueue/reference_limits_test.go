@@ -54,6 +54,7 @@ var limitRows = map[string]string{
 	"Chain":                     "MaxDeadLetterChain",
 	"Filter":                    "MaxTaskFilterBytes",
 	"Topics of":                 "MaxTopics MaxSubscribers",
+	"Members of a limiter":      "MaxLimiterMembers",
 	"Copies of":                 "MaxCopiesBytes minCopyBytes",
 	"Idle time":                 "MinIdle delete_when_idle.Max",
 	"Queues;":                   "MaxQueues MaxSchedules",

@@ -25,6 +25,7 @@ type setting struct {
 var textSettings = map[string]func(*fsmpb.QueueSettings) string{
 	"dead_letter_queue": (*fsmpb.QueueSettings).GetDeadLetterQueue,
 	"on_dead":           (*fsmpb.QueueSettings).GetOnDead,
+	"limited_by":        (*fsmpb.QueueSettings).GetLimitedBy,
 }
 
 func (s setting) isText() bool { return textSettings[s.Name] != nil }

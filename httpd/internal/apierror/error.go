@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
@@ -33,6 +32,7 @@ const (
 	CodeNoJobToStop          = "message_not_found.stop"
 	CodeNoJobToSignal        = "message_not_found.signal"
 	CodeNoJobToWaitFor       = "message_not_found.wait"
+	CodeTooOldForLimiters    = "upgrade_unfinished.limiter"
 )
 
 // explanation is what a client reads about an error code.
@@ -266,6 +266,23 @@ var Explanations = map[string]explanation{
 		"and is newer or still open. Retry or rerun that job instead."},
 	fsm.CodeKeyIsReserved: {http.StatusConflict, "The job was not rerun, because its compensations have not finished. Try again after them."},
 
+	fsm.CodeIsLimiter: {http.StatusBadRequest, "{name} is a limiter, so it neither takes nor delivers messages. " +
+		"Use a queue that names it in the setting limited_by."},
+	fsm.CodeNotALimiter: {http.StatusBadRequest, "limited_by must name a limiter, but {name} is not one. " +
+		"Create a limiter under another name, with limiter true."},
+	fsm.CodeLimiterSetting: {http.StatusBadRequest, "A limiter cannot have {name}. It has only max_leased, max_leased_per_group, " +
+		"the rates, paused and tags. Set everything else on its members."},
+	fsm.CodeTemporaryMember: {http.StatusBadRequest, "A temporary queue cannot have limited_by. Use a queue without delete_when_idle."},
+	fsm.CodeLimiterNotFound: {http.StatusNotFound, "The limiter {name} does not exist. Create it first, with limiter true."},
+	fsm.CodeHasMembers: {http.StatusConflict, "The limiter was not deleted, because queues still use it ({count}). " +
+		"Delete these queues first, or set their limited_by to an empty name."},
+	fsm.CodeStillReleasing: {http.StatusConflict, "A queue has just left a limiter, and its waiting groups are still being released. " +
+		"Nothing was changed. Try again in a moment."},
+	fsm.CodeTooManyMembers: {http.StatusConflict, "The limiter has {count} members, and the limit is {limit}. " +
+		"Remove a member first, or divide the limits between two limiters."},
+	CodeTooOldForLimiters: {http.StatusConflict, "limiter and limited_by need version 0.7 on all nodes, so nothing was changed. " +
+		"Finish the upgrade, and wait until the level has risen."},
+
 	CodeBodyTooLarge:         {http.StatusRequestEntityTooLarge, "The body is too large."},
 	CodeUnsupportedEncoding:  {http.StatusUnsupportedMediaType, "The body must not be compressed. Send it without Content-Encoding."},
 	fsm.CodeQueueFull:        {http.StatusTooManyRequests, "The queue has {count} messages, and its max_length is {limit}. Receive and delete messages, or raise max_length."},
@@ -360,41 +377,4 @@ func CheckResults(results, requests int) error {
 		return nil
 	}
 	return &fsm.Error{Code: auth.CodeInternal, Unknown: true, Cause: fmt.Errorf("%d results for %d requests", results, requests)}
-}
-
-// Outcomes of a failed write.
-const (
-	OutcomeNotApplied = "not_applied"
-	OutcomeUnknown    = "unknown"
-)
-
-// Body is the JSON of every error.
-type Body struct {
-	Detail    string `json:"detail"`
-	Code      string `json:"code"`
-	Right     string `json:"right,omitempty"` // the missing one, only if the code is forbidden
-	RequestID string `json:"request_id"`
-	Outcome   string `json:"outcome,omitempty"` // only for writes
-}
-
-// Response builds the response to a failed request. The text of an unexpected error is only
-// for the log.
-func Response(err error, requestID string, isWrite bool) (status int, retryAfter time.Duration, body Body) {
-	e := &fsm.Error{Code: auth.CodeInternal, Unknown: true}
-	errors.As(err, &e)
-	status, code, detail := Explain(e)
-	body = Body{Detail: detail, Code: code, RequestID: requestID}
-	if code == fsm.CodeForbidden && len(e.Names) > 0 {
-		body.Right = e.Names[0]
-	}
-	if isWrite {
-		body.Outcome = OutcomeNotApplied
-		if e.Unknown {
-			body.Outcome = OutcomeUnknown
-		}
-	}
-	if MayRetry(status) {
-		retryAfter = max(e.RetryAfter, time.Second)
-	}
-	return status, retryAfter, body
 }

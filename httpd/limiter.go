@@ -1,0 +1,51 @@
+package httpd
+
+import (
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
+)
+
+// checkLimiterLevel rejects a request that creates or joins a limiter during an upgrade. Other new
+// settings are ignored then, but a queue without its limiter would overload the service behind it.
+func (s *Server) checkLimiterLevel(q *queueSettings) error {
+	creates := q.given(fsm.QueueSettingOf("limiter")).Value == 1
+	joins := q.limitedBy != nil && *q.limitedBy != ""
+	if !creates && !joins {
+		return nil
+	}
+	err := s.checkLevel(fsm.LimiterLevel)
+	if fsm.HasCode(err, fsm.CodeUpgradeUnfinished) {
+		return &fsm.Error{Code: apierror.CodeTooOldForLimiters}
+	}
+	return err
+}
+
+// limiterView is the JSON of the state of a limiter, in its own details and in those of its members.
+type limiterView struct {
+	Leased        uint64              `json:"leased"`
+	Ready         uint64              `json:"ready"`
+	Limit         string              `json:"limit,omitempty"`
+	Until         *wire.Timestamp     `json:"until,omitempty"`
+	WaitingGroups uint64              `json:"waiting_groups,omitzero"`
+	Members       []limiterMemberView `json:"members,omitempty"`
+}
+
+type limiterMemberView struct {
+	Queue  string `json:"queue"`
+	Leased uint64 `json:"leased"`
+	Ready  uint64 `json:"ready"`
+	Limit  string `json:"limit,omitempty"`
+}
+
+func viewOfLimiter(l *fsmpb.LimiterInfo) limiterView {
+	view := limiterView{
+		Leased: l.Leased, Ready: l.Ready, WaitingGroups: l.WaitingGroups,
+		Limit: l.Limit, Until: wire.TimestampOrNull(l.UntilMs),
+	}
+	for _, m := range l.Members {
+		view.Members = append(view.Members, limiterMemberView{m.Queue, m.Leased, m.Ready, m.Limit})
+	}
+	return view
+}
