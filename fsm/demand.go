@@ -21,5 +21,8 @@ func Demand(q *fsmpb.QueueInfo, clusterPaused bool) uint64 {
 	for _, rate := range [...]uint64{uint64(settings.GetMaxPerSecond()), uint64(settings.GetMaxPerPeriod())} {
 		more = min(more, q.Resuming+cmp.Or(rate, more))
 	}
+	if settings.GetLimitedBy() != "" && q.Limiter != nil {
+		more = min(more, q.Limiter.Room)
+	}
 	return q.Leased + more
 }

@@ -26,6 +26,9 @@
 // Each queue decides how long it keeps messages (retention.go), and how many of them it delivers (order.go, rate.go,
 // rate_group.go). A job can pause its queue or group (pause_job.go).
 //
+// A limiter applies its limits to several queues together (limiter*.go). Its members take turns, and none of their jobs
+// waits for room while it holds a slot.
+//
 // A message can move to another queue. If its queue has a dead-letter queue, it does so instead of being dead (move.go).
 // Or it stays, and another queue gets a notice (on_dead.go).
 //
@@ -84,7 +87,7 @@
 //     entry_error.go names the log entry of a panic. Only timer.go sets and removes timers.
 //     A result can have warnings (warning.go).
 //   - Upgrades: level.go lists the features of each level, and level_wire.go finds that of a command.
-//   - Messages: message_send.go, probe.go, message.go (lease, extend, delete), message_return.go,
+//   - Messages: message_send.go, probe.go, message_receive.go, message.go (extend, delete), message_return.go,
 //     follow_up.go, position.go (keys in the store), time.go (expiry), skip.go (test nodes)
 //     and find.go (search).
 //   - Queues: setting.go, queue_need.go (what sends to a queue), task.go (bulk operations),

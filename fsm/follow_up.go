@@ -63,6 +63,9 @@ func (s *state) sendChecked(by *caller, room *followUpRoom, jobs []*fsmpb.Queued
 		sent = append(sent, s.send(by, s.queues[f.Queue], []*fsmpb.NewMessage{f.Message}, room.sender).GetSend())
 	}
 	s.borrowers = nil
+	for _, to := range room.passed {
+		s.awaitRoom(room.from, to)
+	}
 	s.adviseFollowUps(room.sender, jobs, sent)
 	return sent
 }
@@ -177,6 +180,7 @@ type followUpRoom struct {
 	signals  map[keyInQueue][]*fsmpb.Step
 
 	borrowers map[*queue]bool // their new jobs have borrowed bytes (see quota_share.go)
+	passed    []*queue        // they have no room, and get their jobs anyway (see limiter_target.go)
 
 	hasSubscribers   bool
 	copied, listened int // bytes: see requiredBytes and whoMisses
@@ -192,6 +196,16 @@ func (r *followUpRoom) growth(q *queue) uint64 {
 
 func (r *followUpRoom) isFull(q *queue) bool { return !q.takes(r.growth(q), forSends) }
 
+// pass reports whether a queue without room gets its follow-up jobs anyway, and remembers it if so.
+// Without overflow, the worker expects an error and does not wait.
+func (r *followUpRoom) pass(to *queue) bool {
+	passes := r.overflow && r.from.passesLimitsOf(to)
+	if passes && !slices.Contains(r.passed, to) {
+		r.passed = append(r.passed, to)
+	}
+	return passes
+}
+
 // addFollowUp counts a message, and returns an error if its queue has no room for it.
 func (s *state) addFollowUp(r *followUpRoom, to *queue, n *fsmpb.NewMessage) *fsmpb.Error {
 	growth, factor := r.growth(to), forSends
@@ -206,7 +220,7 @@ func (s *state) addFollowUp(r *followUpRoom, to *queue, n *fsmpb.NewMessage) *fs
 	if r.overflow && r.added[to] > to.capacity(factor) {
 		return to.noRoom(CodeNeverFits, r.added[to], factor)
 	}
-	if !to.takes(growth, factor) {
+	if !to.takes(growth, factor) && !r.pass(to) {
 		return &fsmpb.Error{Code: CodeQueueFull, Count: to.length() + growth - 1, Limit: to.capacity(factor)}
 	}
 	return s.grow(r, to, bytesOfNew(n.Content))

@@ -116,6 +116,7 @@ func (s *state) enterGroup(q *queue, m *message) {
 		}
 	}
 	q.change(g)
+	s.groupChanged(q, g, m.state, 1)
 	// The counters grow here, because the times of sortGroups differ between replicas.
 	if m.resumes && g.hash != 0 && len(q.rec.Turns) == resumeRank {
 		q.rec.Turns = append(q.rec.Turns, make([]uint32, resumeRank)...)
@@ -145,6 +146,7 @@ func (s *state) leaveGroup(q *queue, m *message) {
 		}
 	}
 	q.change(g)
+	s.groupChanged(q, g, m.state, -1)
 }
 
 // holds reports whether a message counts for Group.held.

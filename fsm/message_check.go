@@ -19,6 +19,8 @@ func (q *queue) invalid(m *fsmpb.NewMessage) *fsmpb.Error {
 	switch {
 	case m == nil, m.Priority < -MaxPriority, m.Priority > MaxPriority, m.GetKeepS() > maxKeepSeconds: // nodes check it before, but a wrong one would stop all replicas
 		return reject(CodeInvalid)
+	case q.isLimiter():
+		return storesNothing(q.rec)
 	case q.isTopic() && (m.IfExists != byWindow || m.GetKeepS() > 0 || m.Set != ""):
 		return reject(CodeNotInTopic)
 	case q.isFIFO() && m.Group == "":

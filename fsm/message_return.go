@@ -199,9 +199,13 @@ func (s *state) returnJob(by *caller, q *queue, m *message, r *fsmpb.MessageRetu
 			return nil, err
 		}
 	}
+	passes := q.passesLimitsOf(to) && s.rejectsArrival(q, to, m, r) != nil
 	s.refundRates(q, m, r)
 	s.leave(q, m)
 	m.borrowed = m.borrowed || movesByShare(q, to, m, r)
 	s.settle(q, to, m, r)
+	if passes {
+		s.awaitRoom(q, to)
+	}
 	return to, nil
 }

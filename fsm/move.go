@@ -31,27 +31,33 @@ func (s *state) destination(q *queue, m *message, r *fsmpb.MessageReturn) (*queu
 	switch {
 	case to == q:
 		return q, nil
-	case died && (to == nil || to.isFull() || s.rejectsReturn(q, to, m, r) != nil):
+	case died && (to == nil || s.rejectsArrival(q, to, m, r) != nil):
 		return q, nil
 	case to == nil:
 		return nil, targetNotFound(r.Queue)
-	case to.isTopic():
-		return nil, isTopic(to)
+	case !to.storesJobs():
+		return nil, storesNothing(to.rec)
 	case to.isFIFO() != q.isFIFO():
 		return nil, otherOrder(to)
-	case to.isFull():
-		return nil, to.noRoom(CodeTargetFull, to.length(), forSends)
-	case s.rejectsReturn(q, to, m, r) != nil:
-		return nil, s.rejectsReturn(q, to, m, r)
+	case s.rejectsArrival(q, to, m, r) != nil && (isID(r.Receipt) || !q.passesLimitsOf(to)):
+		return nil, s.rejectsArrival(q, to, m, r)
 	case !s.mayCopy(m):
 		return nil, reject(CodeTooManyMoves)
 	}
 	return to, nil
 }
 
+// rejectsArrival returns an error if another queue has no room for a returned message.
+func (s *state) rejectsArrival(q, to *queue, m *message, r *fsmpb.MessageReturn) *fsmpb.Error {
+	if to.isFull() {
+		return to.noRoom(CodeTargetFull, to.length(), forSends)
+	}
+	return s.rejectsReturn(q, to, m, r)
+}
+
 // similar returns the queue with this name if messages of q can move there, or nil.
 func (s *state) similar(q *queue, name string) *queue {
-	if to := s.queues[name]; to != nil && to.isFIFO() == q.isFIFO() && !to.isTopic() {
+	if to := s.queues[name]; to != nil && to.isFIFO() == q.isFIFO() && to.storesJobs() {
 		return to
 	}
 	return nil
@@ -165,8 +171,8 @@ func (s *state) checkDeadLetterQueue(name, next string, fifo uint32) *fsmpb.Erro
 	}
 	switch to := s.queues[next]; {
 	case to == nil:
-	case to.isTopic():
-		return isTopic(to)
+	case !to.storesJobs():
+		return storesNothing(to.rec)
 	case to.isTemporary():
 		return &fsmpb.Error{Code: CodeTemporaryLetters, Queue: next}
 	case to.rec.Settings.GetFifo() != fifo:

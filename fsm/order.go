@@ -42,6 +42,9 @@ func (s *state) serve(q *queue, g *group, m *message) {
 		s.countRate(q)
 		s.countGroupRate(q, g)
 	}
+	if q.isMember() {
+		q.limiter.countDelivery(q, g)
+	}
 }
 
 // takeTurn puts a group behind all others.
@@ -90,7 +93,7 @@ func turnBefore(a, b store.Turn) bool {
 // turnOf returns the place of a group among those that can deliver, or false if it cannot. A limit of
 // leases does not count here, so that a new limit needs no new places.
 func (q *queue) turnOf(g *group) (store.Turn, bool) {
-	if g.rec.Ready == 0 || g.rec.Paused || g.rec.Limited && g.at(0).priority <= MaxPriority || g.rec.Held > 0 && q.isFIFO() {
+	if g.rec.Ready == 0 || g.rec.Paused || g.rec.Waits || g.rec.Limited && g.at(0).priority <= MaxPriority || g.rec.Held > 0 && q.isFIFO() {
 		return store.Turn{}, false
 	}
 	return store.Turn{Priority: g.at(0).priority, Held: g.rec.Held, Served: g.rec.Turn, Group: g.hash}, true
@@ -187,7 +190,7 @@ func (s *state) firstTurn(q *queue, priority int8) store.Turn {
 // room returns how many messages receives can lease now, if enough are ready and the rates allow it.
 func (q *queue) room() uint64 {
 	settings := q.rec.Settings
-	if settings.GetPaused() != 0 || q.rec.Pause != nil {
+	if settings.GetPaused() != 0 || q.rec.Pause != nil || len(q.rec.FullTargets) > 0 {
 		return 0
 	}
 	limit := settings.GetMaxLeased()
@@ -197,9 +200,17 @@ func (q *queue) room() uint64 {
 	return limit - min(limit, q.rec.Leased)
 }
 
-// deliverable returns how many ready messages can be leased. It is 0 exactly if a receive would return
-// nothing, and can be too high if groups have limits.
+// deliverable returns how many ready messages can be leased. It is 0 exactly if a receive would neither
+// return a message nor get a ticket of a limiter, and can be too high if groups have limits.
 func (s *state) deliverable(q *queue) int64 {
+	if q.isMember() {
+		return q.limiter.deliverable(q, s.ownDeliverable(q))
+	}
+	return s.ownDeliverable(q)
+}
+
+// ownDeliverable is deliverable without the limits of the whole limiter.
+func (s *state) ownDeliverable(q *queue) int64 {
 	room := s.room(q)
 	if allowed := q.allowedStarts(s.now); allowed < room {
 		if s.canResume(q) {

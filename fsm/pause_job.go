@@ -30,6 +30,9 @@ func (s *state) pauseBy(q *queue, m *message, c *fsmpb.PauseRequest) {
 		s.warn(WarnLongPause, strconv.Itoa(int(length.Minutes())))
 	}
 	pause := &fsmpb.JobPause{UntilMs: s.now + min(length, MaxJobPause).Milliseconds(), Job: m.number}
+	if q.isMember() { // all members call the same API
+		q = q.limiter.q
+	}
 	s.touch(q)
 	switch {
 	case length == 0:

@@ -24,8 +24,8 @@ func (v *View) peekOne(by *caller, c *fsmpb.PeekMessages) *fsmpb.QueryResult {
 	if err != nil {
 		return &fsmpb.QueryResult{Error: err}
 	}
-	if q.Settings.GetTopic() != 0 {
-		return &fsmpb.QueryResult{Error: &fsmpb.Error{Code: CodeIsTopic, Queue: q.Name}}
+	if err := storesNothing(q); err != nil {
+		return &fsmpb.QueryResult{Error: err}
 	}
 	m, err := v.named(by, q, c)
 	if err != nil {

@@ -35,7 +35,7 @@ func neverBegan(q *queue, m *message) bool { return m.unconfirmed && isLastAttem
 // in bursts.
 func (q *queue) isLimited() bool {
 	settings := q.rec.Settings
-	return q.hasRate() || settings.GetMaxLeasedPerGroup() > 0 ||
+	return q.hasRate() || q.isMember() || settings.GetMaxLeasedPerGroup() > 0 ||
 		settings.GetMaxLeased() > 0 && settings.GetMaxLeased() < MaxLeasesPerQueue
 }
 

@@ -17,6 +17,7 @@ const (
 	needOfSources                 // a task in this queue returns messages to the queues that they came from
 	needOfSubscriber              // a permanent queue subscribes to this topic
 	needOfProducerSet             // the part of needOfSet with Set.of_producer
+	needOfMember                  // a queue is a member of this limiter
 	needKinds
 )
 
@@ -85,5 +86,6 @@ func (all *queueNeeds) of(q *fsmpb.Queue) *fsmpb.QueueNeeds {
 	return &fsmpb.QueueNeeds{
 		Queues: uint32(c[needOfQueue]), Schedules: uint32(c[needOfSchedule]),
 		Sets: uint32(c[needOfSet]), Tasks: uint32(c[needOfTask] + c[needOfSources]), Subscribers: uint32(c[needOfSubscriber]),
+		Members: uint32(c[needOfMember]),
 	}
 }

@@ -60,7 +60,7 @@ func (s *state) grow(r *followUpRoom, to *queue, bytes int64) *fsmpb.Error {
 		if !r.sender.borrowed {
 			return nil
 		}
-	case full != nil:
+	case full != nil && !r.pass(to):
 		return full.overQuota(CodeQueueFull, forWorkers)
 	}
 	if r.borrowers == nil {

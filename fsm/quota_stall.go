@@ -68,7 +68,7 @@ func (s *state) nextToDrain(q *queue) (*group, message, bool) {
 		m = s.messageOf(q, g, s.first(q, g))
 	}
 	mayStart := m.resumes || !g.rec.Limited && q.allowedStarts(s.now) > 0
-	return g, m, mayStart && g.rec.Held == 0 && !g.rec.Paused
+	return g, m, mayStart && g.rec.Held == 0 && !g.rec.Paused && !g.rec.Waits
 }
 
 // publishStalls tells long polls that stalled queues deliver from this level on.

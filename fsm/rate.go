@@ -123,9 +123,20 @@ func (s *state) countRate(q *queue) {
 // refundRates takes a delivery whose job has not begun out of all rates. The message has not left its state yet. After a change
 // of the settings, nobody knows which rates have counted the delivery, so it stays.
 func (s *state) refundRates(q *queue, m *message, r *fsmpb.MessageReturn) {
-	if !r.NotBegun || r.Error != "" || m.resumes || m.received <= q.rec.ModifiedMs {
+	if !r.NotBegun || r.Error != "" || m.received <= q.rec.ModifiedMs {
 		return
 	}
+	if !m.resumes {
+		s.refundDelivery(q, m)
+	}
+	if q.isMember() && m.received > q.limiter.q.rec.ModifiedMs {
+		s.refundDelivery(q.limiter.q, m)
+	}
+}
+
+// refundDelivery takes a delivery out of the rates of a queue or a limiter.
+func (s *state) refundDelivery(q *queue, m *message) {
+	s.touch(q)
 	q.rec.Recent, _ = perSecond(0).withoutEvent(q.rec.Recent, m.received, s.now)
 	q.rec.InPeriod, _ = perPeriod(q.rec.Settings, 0).withoutEvent(q.rec.InPeriod, m.received, s.now)
 	hash := hashOfGroup(m.group)
@@ -150,10 +161,11 @@ func (s *state) awaitRate(q *queue) {
 	}
 }
 
-// rateDue handles the timer of awaitRate and awaitPause.
+// rateDue handles the timer of awaitRate, awaitPause, awaitRoom and the line of a limiter.
 func (s *state) rateDue(q *queue) {
 	s.touch(q) // publishes that it can deliver again
 	s.awaitPause(q)
+	s.reviewFullTargets(q)
 	if s.hasLevel(burstLevel) {
 		s.awaitRate(q) // the limit may be lower now
 	}

@@ -68,6 +68,7 @@ func (s *state) reviewGroup(q *queue, hash uint64, r *fsmpb.GroupRate) {
 	if s.reviewPause(q, hash, r); r.Pause != nil {
 		due = r.Pause.UntilMs
 	}
+	due = earliest(due, s.groupLineDue(q, r))
 	if limited != r.Limited {
 		if g := s.group(q, hash); g.rec.Ready+g.rec.Held > 0 {
 			g.rec.Limited = limited
@@ -134,6 +135,7 @@ func (s *state) groupRatesDue(q *queue) (handled int, more bool) {
 			return handled, true
 		}
 		s.reviewGroup(q, first.number, s.groupRate(q, first.number))
+		q.asLimiter().noteGroup(groupChange{hash: first.number})
 	}
 }
 
@@ -150,6 +152,7 @@ func (s *state) continueReview(q *queue) (handled int) {
 	}
 	for _, hash := range hashes {
 		s.reviewGroup(q, hash, s.groupRate(q, hash))
+		q.asLimiter().recheckGroup(hash)
 	}
 	return max(1, len(hashes)*reviewCost)
 }

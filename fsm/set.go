@@ -61,8 +61,8 @@ func (s *state) applyCreateSet(by *caller, c *fsmpb.CreateSet) *fsmpb.Result {
 	case err.GetCode() == CodeQueueNotFound:
 		err = setNoQueue(c.Queue)
 	case err != nil:
-	case q.isTopic():
-		err = isTopic(q)
+	case !q.storesJobs():
+		err = storesNothing(q.rec)
 	case c.Name == "": // nodes check it before, but loadSets would not find it
 		err = reject(CodeInvalid)
 	case s.sets.byName[c.Name] != nil:

@@ -65,7 +65,7 @@ func (s *state) sendSetMessage(t *set) *fsmpb.Error {
 		return nil
 	}
 	q := s.queues[t.rec.Queue]
-	if q == nil || q.isTopic() {
+	if q == nil || !q.storesJobs() {
 		return setNoQueue(t.rec.Queue)
 	}
 	if q.isFull() {

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -140,7 +141,7 @@ func contradiction(s *fsmpb.QueueSettings) *fsmpb.Error {
 	if s.GetOnDead() != "" && s.DeadLetterQueue != "" {
 		return reject(CodeOnDeadConflict)
 	}
-	if err := unfitForTopic(s); err != nil {
+	if err := cmp.Or(unfitForTopic(s), unfitForLimiter(s)); err != nil {
 		return err
 	}
 	if retention := s.GetRetentionS(); retention > 0 && s.GetDelayS() >= retention {
@@ -160,6 +161,26 @@ func contradiction(s *fsmpb.QueueSettings) *fsmpb.Error {
 		}
 	}
 	return nil
+}
+
+// uselessSetting returns the name of a setting that a topic or a limiter has without an effect, or "".
+func uselessSetting(s *fsmpb.QueueSettings, hasEffect func(name string) bool) string {
+	switch {
+	case len(s.Topics) > 0:
+		return "topics"
+	case s.DeadLetterQueue != "":
+		return "dead_letter_queue"
+	case s.OnDead != "":
+		return "on_dead"
+	case s.LimitedBy != "":
+		return "limited_by"
+	}
+	for _, setting := range QueueSettings {
+		if value := setting.Of(s); value != 0 && value != setting.Default && !hasEffect(setting.Name) {
+			return setting.Name
+		}
+	}
+	return ""
 }
 
 func tagBytes(tags []*fsmpb.Tag) (n int) {

@@ -125,8 +125,8 @@ func (s *state) checkChildren(c *call, count uint64) *fsmpb.Error {
 	if to == nil {
 		return targetNotFound(c.Queue)
 	}
-	if to.isTopic() {
-		return isTopic(to)
+	if !to.storesJobs() {
+		return storesNothing(to.rec)
 	}
 	for i, n := range c.Children {
 		err := s.unsendable(to, n)

@@ -85,12 +85,10 @@ func (s *state) compensationOf(by *caller, q *queue, m *message, name string, jo
 	if err := to.invalid(n); err != nil {
 		return nil, err
 	}
-	if to.quota.isAt(forWorkers) { // a rollback cannot wait for room, so the first try does
-		if full := s.lacksShare(q, to); full != nil {
-			err := full.overQuota(CodeRollbackFull, forWorkers)
-			s.noteBlocked(q, m.number, job.Queue, err)
-			return nil, err
-		}
+	// A rollback cannot wait for room, so the first try does.
+	if err := s.lacksBytes(q, to, CodeRollbackFull); err != nil && !q.passesLimitsOf(to) {
+		s.noteBlocked(q, m.number, job.Queue, err)
+		return nil, err
 	}
 	e := &fsmpb.Step{
 		Kind: fsmpb.StepKind_COMPENSATION, Name: name, Value: content.Body, Queue: job.Queue,
@@ -104,7 +102,7 @@ func (s *state) compensationOf(by *caller, q *queue, m *message, name string, jo
 }
 
 // takesCompensations is false for the queues that can drop a job without running it. q can be nil.
-func takesCompensations(q *queue) bool { return q != nil && !q.isTopic() && !q.isTemporary() }
+func takesCompensations(q *queue) bool { return q != nil && q.storesJobs() && !q.isTemporary() }
 
 // saveOptions appends what checkOptions has returned. The caller stores the state of the job.
 func (s *state) saveOptions(q *queue, m *message, added []*fsmpb.Step) {
@@ -114,6 +112,9 @@ func (s *state) saveOptions(q *queue, m *message, added []*fsmpb.Step) {
 	s.jobMayGrow(q)
 	m.voidIn = "" // that of a worker who has handled the job as a dead letter
 	for _, e := range added {
+		if to := s.queues[e.Queue]; to != nil && q.passesLimitsOf(to) && s.lacksBytes(q, to, CodeRollbackFull) != nil {
+			s.awaitRoom(q, to)
+		}
 		s.appendStep(q, m, e)
 		if e.Kind == fsmpb.StepKind_COMMIT {
 			s.adviseDroppedCompensation(q, m)

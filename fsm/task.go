@@ -30,8 +30,8 @@ func (s *state) applyCreateTask(by *caller, c *fsmpb.CreateTask) *fsmpb.Result {
 		if to == nil {
 			return &fsmpb.Result{Error: targetNotFound(name)}
 		}
-		if to.isTopic() {
-			return &fsmpb.Result{Error: isTopic(to)}
+		if !to.storesJobs() {
+			return &fsmpb.Result{Error: storesNothing(to.rec)}
 		}
 		if to.isFIFO() != q.isFIFO() {
 			return &fsmpb.Result{Error: otherOrder(to)}

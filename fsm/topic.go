@@ -18,8 +18,6 @@ func IsTopicSetting(name string) bool { return slices.Contains(topicSettings, na
 
 func (q *queue) isTopic() bool { return q.rec.Settings.GetTopic() != 0 }
 
-func isTopic(q *queue) *fsmpb.Error { return &fsmpb.Error{Code: CodeIsTopic, Queue: q.rec.Name} }
-
 // unfitForTopic returns an error if these are the settings of a topic, and one of them would have no effect.
 func unfitForTopic(s *fsmpb.QueueSettings) *fsmpb.Error {
 	switch {
@@ -27,17 +25,9 @@ func unfitForTopic(s *fsmpb.QueueSettings) *fsmpb.Error {
 		return nil
 	case s.DeduplicationWindowS == 0: // a key would last as long as its message
 		return reject(CodeTopicWindow)
-	case len(s.Topics) > 0:
-		return &fsmpb.Error{Code: CodeTopicSetting, Queue: "topics"}
-	case s.DeadLetterQueue != "":
-		return &fsmpb.Error{Code: CodeTopicSetting, Queue: "dead_letter_queue"}
-	case s.OnDead != "":
-		return &fsmpb.Error{Code: CodeTopicSetting, Queue: "on_dead"}
 	}
-	for _, setting := range QueueSettings {
-		if value := setting.Of(s); value != 0 && value != setting.Default && !IsTopicSetting(setting.Name) {
-			return &fsmpb.Error{Code: CodeTopicSetting, Queue: setting.Name}
-		}
+	if name := uselessSetting(s, IsTopicSetting); name != "" {
+		return &fsmpb.Error{Code: CodeTopicSetting, Queue: name}
 	}
 	return nil
 }

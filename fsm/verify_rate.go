@@ -7,11 +7,15 @@ import (
 
 // groupRates checks that a timer will look at the recent deliveries of each group, and end each pause.
 func (v *queueVerifier) groupRates() {
-	all, paused := v.q.rec.GroupRates, uint64(0)
+	all, paused, lines := v.q.rec.GroupRates, uint64(0), uint64(0)
 	n := eachRecord(v.verifier, between(store.GroupRates(v.id)), func(key []byte, r *fsmpb.GroupRate) {
+		if len(r.Line) > 0 {
+			lines++
+			v.lineOfGroup(store.Number(key), r)
+		}
 		if r.Pause != nil {
 			paused++
-		} else if len(r.Recent) == 0 {
+		} else if len(r.Recent) == 0 && len(r.Line) == 0 {
 			v.damaged(key)
 		}
 		if !v.has(&v.reached.timeline, store.TimelineKey(v.id, byte(rated), r.DueMs, store.Number(key)), nil) {
@@ -21,6 +25,7 @@ func (v *queueVerifier) groupRates() {
 	})
 	v.counts(v.name, "groups with a rate", all.GetCount(), n)
 	v.counts(v.name, "paused groups", all.GetPaused(), paused)
+	v.counts(v.name, "lines of groups", all.GetLines(), lines)
 	if pause := v.q.rec.Pause; pause != nil {
 		v.wakesBy(store.DueRate, pause.UntilMs)
 	}

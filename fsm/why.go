@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"cmp"
+
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
@@ -44,7 +46,7 @@ func (v *View) why(by *caller, q *fsmpb.Queue, job *fsmpb.PeekedMessage) *fsmpb.
 	}
 	r := v.blocker(q, g, &m, job)
 	r.Queue = info(q)
-	r.Queue.BlockedBy = v.f.blocker(q.Name)
+	r.Queue.BlockedBy, r.Queue.Limiter = v.f.blocker(q.Name), v.limiterInfo(q)
 	if r.Blocker == "" {
 		r.Ahead = v.countAhead(q, &m)
 		deliverable := q.Plain.GetReady() + q.Grouped
@@ -90,6 +92,8 @@ func (v *View) blocker(q *fsmpb.Queue, g *fsmpb.Group, m *message, job *fsmpb.Pe
 		return reason(BlockedByJobPause, q.Pause.UntilMs, q.Pause.Job)
 	case g.GetPaused():
 		return reason(BlockedByGroupPause, groupRate.GetPause().GetUntilMs(), groupRate.GetPause().GetJob())
+	case len(q.FullTargets) > 0:
+		return reason(BlockedByFullTarget, 0, 0)
 	case limits.isFIFO() && g.GetHeld() > 0:
 		return reason(BlockedByFIFO, 0, v.headOfGroup(q, g))
 	case q.HoldsFrom != 0 && !m.resumes, limits.isStalled() && q.Leased > 0:
@@ -105,7 +109,7 @@ func (v *View) blocker(q *fsmpb.Queue, g *fsmpb.Group, m *message, job *fsmpb.Pe
 	case starts == 0 && !m.resumes:
 		return reason(BlockedByRate, nextStart, 0)
 	}
-	return reason("", 0, 0)
+	return cmp.Or(v.limiterBlocker(q, g), reason("", 0, 0))
 }
 
 // mayDrain reports whether a stalled queue can deliver a job on the way to the end of another one.

@@ -15,9 +15,13 @@ func (s *state) inheritGroup(q *queue, sender *message, to *queue, n *fsmpb.NewM
 	case sender.group == "" || n == nil || n.Group != "" || to == nil || to.isFIFO() || to.isTopic():
 	case q.isWorkflow():
 		n.Group = sender.group
-	case to.rec.Settings.GetMaxLeasedPerGroup() > 0 || to.rec.Settings.GetMaxPerPeriodPerGroup() > 0:
+	case to.limitsGroups(), to.isMember() && to.limiter.q.limitsGroups():
 		s.warn(WarnGroupNotInherited, to.rec.Name)
 	}
+}
+
+func (q *queue) limitsGroups() bool {
+	return q.rec.Settings.GetMaxLeasedPerGroup() > 0 || q.rec.Settings.GetMaxPerPeriodPerGroup() > 0
 }
 
 // A job that resumes after a wait must be delivered while a rate holds back new jobs. To find it

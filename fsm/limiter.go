@@ -1,0 +1,170 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
+)
+
+// A limiter is a queue that stores nothing. Its limits apply to the sum of its members, which are the
+// queues that name it in limited_by (limiter_member.go). Its rates and pauses use the same records
+// and timers as those of any queue.
+//
+// A delivery needs a share of the whole limiter's room, and one of its group's room
+// (limiter_group.go). Each has a line in which refused members wait (limiter_line.go).
+//
+// A command only notes what it changes, and endCommand reviews the lines. A review in the middle
+// would see room that does not exist, because a renewal ends a lease before it begins the next one.
+
+// limiter is the working copy of a limiter.
+type limiter struct {
+	s       *state
+	q       *queue   // has the settings and the record
+	members []*queue // not stored, because load finds them again
+
+	changed       []*queue      // the limiter or members that the current command has touched
+	changedGroups []groupChange // likewise
+}
+
+// freeRoom is how many more jobs a limiter allows, in all or of one group.
+type freeRoom struct {
+	jobs    uint64
+	limit   string // if jobs is 0: which limit is reached, as a name from why.go
+	untilMS int64  // when that limit ends; 0: unknown
+}
+
+// roomOfLimiter returns the free room of a limiter whose members have leased jobs.
+func roomOfLimiter(rec *fsmpb.Queue, leased uint64, now int64) freeRoom {
+	limits := queue{rec: rec}
+	starts, nextStart := limits.allowed(now)
+	switch leases := limits.room(); {
+	case rec.Settings.GetPaused() != 0:
+		return freeRoom{limit: BlockedByQueuePause}
+	case rec.Pause != nil:
+		return freeRoom{limit: BlockedByJobPause, untilMS: rec.Pause.UntilMs}
+	case leased >= leases:
+		return freeRoom{limit: BlockedByLeases}
+	case starts == 0:
+		return freeRoom{limit: BlockedByRate, untilMS: nextStart}
+	default:
+		return freeRoom{jobs: min(leases-leased, starts)}
+	}
+}
+
+func (l *limiter) line() line { return l.q.rec.Limiter.Line }
+
+// sums returns the numbers of leased and ready jobs of all members.
+func (l *limiter) sums() (leased, ready uint64) {
+	for _, q := range l.members {
+		leased, ready = leased+q.rec.Leased, ready+q.rec.Ready
+	}
+	return leased, ready
+}
+
+func (l *limiter) share(q *queue) uint64 {
+	leased, _ := l.sums()
+	return l.line().share(q.rec.Id, roomOfLimiter(l.q.rec, leased, l.s.now).jobs)
+}
+
+// ask returns how many jobs a receive can take from a member. If the limiter refuses a member that
+// could deliver, the member waits in the line.
+func (l *limiter) ask(q *queue) uint64 {
+	share := l.share(q)
+	if share == 0 {
+		l.s.touch(q)
+		if l.canDeliver(q) {
+			l.q.rec.Limiter.Line = l.line().withRefused(q.rec.Id)
+		}
+	}
+	return share
+}
+
+// canDeliver reports whether a member has a job that only the whole limiter can keep back.
+func (l *limiter) canDeliver(q *queue) bool {
+	l.s.sortGroups(q)
+	return l.s.ownDeliverable(q) > 0
+}
+
+// deliverable returns how many of a member's own deliverable jobs the leader offers to long polls.
+// Without a share, it is still 1 until the member waits in the line, so that a receive gets the ticket.
+//
+// A change of the share wakes nobody, unless it begins or ends a turn. A number that is too high
+// costs an empty receive, and one that is too low delays the second long poll by one commit.
+func (l *limiter) deliverable(q *queue, own int64) int64 {
+	if own == 0 || waitsForTurn(l.line().ticketOf(q.rec.Id)) {
+		return 0
+	}
+	return min(own, max(1, int64(l.share(q))))
+}
+
+// countDelivery counts every run of a job, also one after a wait, because each can call the API.
+func (l *limiter) countDelivery(q *queue, g *group) {
+	l.s.touch(l.q)
+	l.q.rec.Limiter.Line = l.line().without(q.rec.Id)
+	l.s.countRate(l.q)
+	l.s.countGroupRate(l.q, g)
+	l.noteGroup(groupChange{hash: g.hash, member: q, isServed: true})
+}
+
+// note lets the end of the command review the line. q is the limiter or a member.
+func (l *limiter) note(q *queue) {
+	if q.isNoted {
+		return
+	}
+	if len(l.changed) == 0 {
+		l.s.changedLimiters = append(l.s.changedLimiters, l)
+	}
+	q.isNoted, l.changed = true, append(l.changed, q)
+}
+
+// reviewLimiters runs after each command, when all jobs are in their lists again.
+func (s *state) reviewLimiters() {
+	for i := 0; i < len(s.changedLimiters); i++ { // a former member can touch its new limiter
+		l := s.changedLimiters[i]
+		l.reviewGroups()
+		l.review()
+		for _, q := range l.changed {
+			q.isNoted = false
+		}
+		l.changed = l.changed[:0]
+	}
+	s.changedLimiters = s.changedLimiters[:0]
+}
+
+// review brings the line of the whole limiter up to date, and sets the timer for its next change.
+func (l *limiter) review() {
+	s, rec := l.s, l.q.rec
+	s.touch(l.q)
+	rec.Limiter.Leased, rec.Limiter.Ready = l.sums()
+	if len(l.line()) == 0 {
+		return
+	}
+	for _, q := range l.changed {
+		if l.line().ticketOf(q.rec.Id) != nil && !l.canDeliver(q) {
+			rec.Limiter.Line = l.line().without(q.rec.Id)
+		}
+	}
+	l.line().lapse(s.now, func(uint64) bool { return false })
+	l.line().giveTurns(s.now, roomOfLimiter(rec, rec.Limiter.Leased, s.now).jobs, func(t *fsmpb.Ticket) {
+		s.touch(s.byID[t.Member]) // publishes what it can deliver, and wakes its long polls
+	})
+	if due := lineDue(rec, s.now); due != 0 {
+		s.schedule(l.q, store.DueRate, due)
+	}
+}
+
+// lineDue returns when the line of a whole limiter needs a review, or 0. A pause has its own timer.
+func lineDue(rec *fsmpb.Queue, now int64) int64 {
+	moreAt := earliest(perSecond(0).nextExpiry(rec.Recent, now), perPeriod(rec.Settings, 0).nextExpiry(rec.InPeriod, now))
+	return line(rec.Limiter.GetLine()).due(now, moreAt)
+}
+
+// nextExpiry returns when the oldest event stops counting, or 0 if none counts.
+func (r rate) nextExpiry(recent []*fsmpb.Burst, now int64) int64 {
+	i := slices.IndexFunc(recent, func(b *fsmpb.Burst) bool { return b.LastMs+r.periodMS > now })
+	if i < 0 {
+		return 0
+	}
+	return recent[i].LastMs + r.periodMS
+}

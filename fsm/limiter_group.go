@@ -1,0 +1,233 @@
+package fsm
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// Groups with the same name share the limits of a limiter, in whichever member they are. The line
+// for a name is in the limiter's GroupRate, beside the rate and the pause of that name.
+//
+// While a member's ticket waits for a turn, the member's group has Group.waits. Like a paused group,
+// it leaves the order of deliveries, and costs receives nothing.
+
+// idleLineMS is the timer of a line that only waits for leases, because each GroupRate needs one.
+const idleLineMS = 3_600_000
+
+// groupChange is a reason to review the line of a group.
+type groupChange struct {
+	hash     uint64
+	member   *queue // whose jobs have changed; nil: none
+	isServed bool   // that member has delivered a job of the group
+}
+
+// roomOfGroup returns the free room of a group name with leased jobs in all members. r can be nil.
+func roomOfGroup(limiter *fsmpb.Queue, r *fsmpb.GroupRate, leased uint64, now int64) freeRoom {
+	leases := cmp.Or(limiter.Settings.GetMaxLeasedPerGroup(), math.MaxUint64)
+	starts, nextStart := uint64(math.MaxUint64), int64(0)
+	if limit := limiter.Settings.GetMaxPerPeriodPerGroup(); limit > 0 {
+		starts, nextStart = perPeriod(limiter.Settings, limit).allows(r.GetRecent(), now)
+	}
+	switch {
+	case r.GetPause() != nil:
+		return freeRoom{limit: BlockedByGroupPause, untilMS: r.Pause.UntilMs}
+	case leased >= leases:
+		return freeRoom{limit: BlockedByGroupLeases}
+	case starts == 0:
+		return freeRoom{limit: BlockedByGroupRate, untilMS: nextStart}
+	}
+	return freeRoom{jobs: min(leases-leased, starts)}
+}
+
+func (l *limiter) freeInGroup(hash uint64, r *fsmpb.GroupRate) uint64 {
+	var leased uint64
+	if l.q.rec.Settings.GetMaxLeasedPerGroup() > 0 {
+		for _, q := range l.members {
+			if q.rec.Leased > 0 {
+				leased += uint64(l.s.leasesByGroup(q)[hash])
+			}
+		}
+	}
+	return roomOfGroup(l.q.rec, r, leased, l.s.now).jobs
+}
+
+// leasesByGroup returns how many jobs each group of a queue has leased. The records of the groups
+// have these numbers too, but reading one for each of 100 members would cost more than the job.
+// The first call after a start reads the queue's leases, and countGroupLease does the rest.
+func (s *state) leasesByGroup(q *queue) map[uint64]uint32 {
+	if q.groupLeases == nil {
+		q.groupLeases = map[uint64]uint32{}
+		for _, lease := range s.scanTimeline(q, leased, moment{}, math.MaxInt) {
+			q.countGroupLease(hashOfGroup(s.listed(q, lease.number).group), 1)
+		}
+	}
+	return q.groupLeases
+}
+
+// countGroupLease counts the beginning (1) or the end (-1) of a lease.
+func (q *queue) countGroupLease(hash uint64, n int) {
+	if q.groupLeases == nil || hash == 0 {
+		return
+	}
+	q.groupLeases[hash] += uint32(n)
+	if q.groupLeases[hash] == 0 {
+		delete(q.groupLeases, hash)
+	}
+}
+
+// groupChanged runs after a message has entered (1) or left (-1) the counters of its group.
+func (s *state) groupChanged(q *queue, g *group, state fsmpb.MessageState, n int) {
+	if state == leased {
+		q.countGroupLease(g.hash, n)
+	}
+	if g.rec.Ready == 0 {
+		q.setWaits(g, false)
+	}
+	if q.isMember() && (state == leased || g.rec.Ready == 0) {
+		q.limiter.noteGroup(groupChange{hash: g.hash, member: q})
+	}
+}
+
+func (q *queue) setWaits(g *group, waits bool) {
+	if waits == g.rec.Waits {
+		return
+	}
+	if waits {
+		q.rec.WaitingGroups++
+	} else {
+		q.rec.WaitingGroups--
+	}
+	g.rec.Waits = waits
+	q.change(g)
+}
+
+// groupShares has what is left of each group's share during one receive.
+type groupShares map[uint64]uint64
+
+// takeShare reports whether a receive can deliver one more job of a member's group. If the group had
+// no share to begin with, it waits afterwards.
+func (l *limiter) takeShare(q *queue, g *group, shares groupShares) bool {
+	if g.hash == 0 {
+		return true
+	}
+	left, hasAsked := shares[g.hash]
+	if !hasAsked {
+		left = l.askForGroup(q, g)
+	}
+	shares[g.hash] = left - min(left, 1)
+	return left > 0
+}
+
+// askForGroup is ask for a group that has a ready job.
+func (l *limiter) askForGroup(q *queue, g *group) uint64 {
+	r := l.s.groupRate(l.q, g.hash)
+	share := line(r.GetLine()).share(q.rec.Id, l.freeInGroup(g.hash, r))
+	if share == 0 {
+		r = cmp.Or(r, &fsmpb.GroupRate{})
+		l.storeLine(g.hash, r, line(r.Line).withRefused(q.rec.Id))
+		q.setWaits(g, true)
+	}
+	return share
+}
+
+// storeLine stores the record of a group with another line.
+func (l *limiter) storeLine(hash uint64, r *fsmpb.GroupRate, next line) {
+	l.s.touch(l.q)
+	all := cmp.Or(l.q.rec.GroupRates, &fsmpb.GroupRates{})
+	all.Lines += uint64(min(1, len(next)) - min(1, len(r.Line)))
+	l.q.rec.GroupRates, r.Line = all, next
+	l.s.reviewGroup(l.q, hash, r)
+}
+
+// groupLineDue returns when the line in a limiter's record of a group needs a review, or 0 if there is none.
+func (s *state) groupLineDue(q *queue, r *fsmpb.GroupRate) int64 {
+	if len(r.Line) == 0 {
+		return 0
+	}
+	latest := s.now + idleLineMS
+	if r.DueMs > s.now { // an early look is cheaper than a new timer
+		latest = r.DueMs
+	}
+	return earliest(latest, line(r.Line).due(s.now, q.groupRate().nextExpiry(r.Recent, s.now)))
+}
+
+// noteGroup lets the end of the command review the line of a group. l can be nil.
+func (l *limiter) noteGroup(c groupChange) {
+	if l == nil || c.hash == 0 || l.q.rec.GroupRates.GetLines() == 0 {
+		return
+	}
+	l.note(l.q)
+	if n := len(l.changedGroups); n > 0 && l.changedGroups[n-1].hash == c.hash && l.changedGroups[n-1].member == c.member {
+		l.changedGroups[n-1].isServed = l.changedGroups[n-1].isServed || c.isServed
+		return
+	}
+	l.changedGroups = append(l.changedGroups, c)
+}
+
+func (l *limiter) reviewGroups() {
+	for _, c := range l.changedGroups {
+		if r := l.s.groupRate(l.q, c.hash); len(r.GetLine()) > 0 {
+			l.reviewGroupLine(c, r)
+		}
+	}
+	l.changedGroups = l.changedGroups[:0]
+}
+
+func (l *limiter) reviewGroupLine(c groupChange, r *fsmpb.GroupRate) {
+	s, next := l.s, line(r.Line)
+	if q := c.member; q != nil && (c.isServed || s.group(q, c.hash).rec.Ready == 0) {
+		next = next.without(q.rec.Id)
+	}
+	// A member cannot use the turn of its group while it waits for the whole limiter.
+	hasLapsed := next.lapse(s.now, func(member uint64) bool {
+		t := l.line().ticketOf(member)
+		return t != nil && !t.Absent
+	})
+	changed := hasLapsed || len(next) != len(r.Line)
+	next.giveTurns(s.now, l.freeInGroup(c.hash, r), func(t *fsmpb.Ticket) {
+		changed = true
+		l.setWaits(t, c.hash, waitsForTurn(t))
+	})
+	if changed {
+		l.storeLine(c.hash, r, next)
+	}
+}
+
+// setWaits changes the group of a ticket. Its queue may be gone, or may have left the limiter.
+func (l *limiter) setWaits(t *fsmpb.Ticket, hash uint64, waits bool) {
+	if q := l.s.byID[t.Member]; q != nil {
+		l.s.touch(q)
+		g := l.s.group(q, hash)
+		q.setWaits(g, waits && g.rec.Ready > 0)
+	}
+}
+
+// recheckGroups begins a review of all lines of groups, after a change that names no group.
+func (l *limiter) recheckGroups() {
+	if l.q.rec.GroupRates.GetLines() > 0 {
+		l.s.touch(l.q)
+		l.s.beginReview(l.q)
+	}
+}
+
+// recheckGroup is the part of that review for one group. It removes the tickets of former members and
+// of purged jobs. l can be nil.
+func (l *limiter) recheckGroup(hash uint64) {
+	if l == nil || l.q.rec.GroupRates.GetLines() == 0 {
+		return
+	}
+	r := l.s.groupRate(l.q, hash)
+	if len(r.GetLine()) == 0 {
+		return
+	}
+	l.storeLine(hash, r, slices.DeleteFunc(slices.Clone(r.Line), func(t *fsmpb.Ticket) bool {
+		q := l.s.byID[t.Member]
+		isValid := q != nil && q.limiter == l && l.s.group(q, hash).rec.Ready > 0
+		l.setWaits(t, hash, isValid && waitsForTurn(t))
+		return !isValid
+	}))
+	l.noteGroup(groupChange{hash: hash})
+}

@@ -1,0 +1,137 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// With a shared counter alone, the member with the fastest workers would take every free slot. So a
+// member whose receive is refused gets a ticket, and the free room belongs to the oldest tickets. For
+// example, with room for 5 jobs and 3 tickets, the members can take 2, 2 and 1 jobs. A member without
+// a ticket stands at the end. A delivery uses up the ticket.
+//
+// A ticket with a share has its turn. Its worker may be dead, so the turn lapses after firstTurnMS.
+// The ticket is then absent: others can take its share, but it keeps its place. If the member is
+// refused again, its worker was only busy, and its next turn lasts longer.
+
+const (
+	firstTurnMS = 1_000
+	laterTurnMS = 60_000
+)
+
+// line has the tickets for a whole limiter or for one group name in it, oldest first.
+type line []*fsmpb.Ticket
+
+// waitsForTurn is false for nil.
+func waitsForTurn(t *fsmpb.Ticket) bool { return t != nil && !t.Absent && t.UntilMs == 0 }
+
+// ticketOf returns the ticket of a member, or nil.
+func (l line) ticketOf(member uint64) *fsmpb.Ticket {
+	for _, t := range l {
+		if t.Member == member {
+			return t
+		}
+	}
+	return nil
+}
+
+func (l line) without(member uint64) line {
+	return slices.DeleteFunc(l, func(t *fsmpb.Ticket) bool { return t.Member == member })
+}
+
+// withRefused returns the line after a refused receive of a member.
+func (l line) withRefused(member uint64) line {
+	if t := l.ticketOf(member); t != nil {
+		t.Absent, t.UntilMs = false, 0
+		return l
+	}
+	return append(l, &fsmpb.Ticket{Member: member})
+}
+
+// share returns how many jobs a member can take of the free room.
+func (l line) share(member, free uint64) uint64 {
+	var ahead, others uint64
+	isAhead := true
+	for _, t := range l {
+		if t.Member == member {
+			isAhead = false
+		} else if !t.Absent {
+			others++
+			if isAhead {
+				ahead++
+			}
+		}
+	}
+	share := free / (others + 1)
+	if ahead < free%(others+1) {
+		share++
+	}
+	return share
+}
+
+// lapse makes the tickets absent whose turns have ended. A member for which isExcused returns true
+// gets a new turn instead. It reports whether it has changed a ticket.
+func (l line) lapse(now int64, isExcused func(member uint64) bool) (changed bool) {
+	for _, t := range l {
+		switch {
+		case t.UntilMs == 0 || t.UntilMs > now:
+			continue
+		case isExcused(t.Member):
+			t.UntilMs = endOfTurn(t, now)
+		default:
+			t.Absent, t.Missed, t.UntilMs = true, true, 0
+		}
+		changed = true
+	}
+	return changed
+}
+
+// giveTurns gives a turn to each ticket with a share, and lets the others wait. It calls
+// onChange for each ticket that it has changed.
+func (l line) giveTurns(now int64, free uint64, onChange func(*fsmpb.Ticket)) {
+	var ahead uint64
+	for _, t := range l {
+		if t.Absent {
+			continue
+		}
+		hasShare := ahead < free
+		ahead++
+		switch {
+		case hasShare && t.UntilMs == 0:
+			t.UntilMs = endOfTurn(t, now)
+		case !hasShare && t.UntilMs != 0:
+			t.UntilMs = 0
+		default:
+			continue
+		}
+		onChange(t)
+	}
+}
+
+func endOfTurn(t *fsmpb.Ticket, now int64) int64 {
+	if t.Missed {
+		return now + laterTurnMS
+	}
+	return now + firstTurnMS
+}
+
+// due returns when time alone can change the line next, or 0. A rate has more room at moreAt, unless that is 0.
+func (l line) due(now, moreAt int64) (due int64) {
+	for _, t := range l {
+		if waitsForTurn(t) {
+			due = earliest(due, moreAt)
+		} else if t.UntilMs > now {
+			due = earliest(due, t.UntilMs)
+		}
+	}
+	return due
+}
+
+// earliest returns the earlier of two times, where 0 means never.
+func earliest(a, b int64) int64 {
+	if a == 0 || b == 0 {
+		return max(a, b)
+	}
+	return min(a, b)
+}
