@@ -143,7 +143,7 @@ func (s *scenario) whyLine(why *fsmpb.WaitReason) string {
 	if why.Blocker == "" {
 		return fmt.Sprintf("ahead=%d others=%d\n", why.Ahead, why.Others)
 	}
-	line := "blocked by " + why.Blocker
+	line := "blocked by " + why.Blocker + markIf(why.Limit != "", ", "+why.Limit)
 	if why.UntilMs != 0 {
 		line += " for " + s.until(why.UntilMs).String()
 	}

@@ -324,6 +324,7 @@ func (s *scenario) command(line string) string {
 			MaxRetryDelayS:     uint32(s.number(a, "max-retry", 300)),
 			DeadLetterQueue:    a.options["dead-letters"],
 			OnDead:             a.options["on-dead"],
+			LimitedBy:          a.options["limited-by"],
 			Tags:               tagsOf(a.options["tags"]),
 			Topics:             splitList(a.options["topics"]),
 		}
@@ -342,6 +343,9 @@ func (s *scenario) command(line string) string {
 		}
 		if name, ok := a.options["on-dead"]; ok {
 			c.OnDead = &name
+		}
+		if name, ok := a.options["limited-by"]; ok {
+			c.LimitedBy = &name
 		}
 		c.Tags, c.RemoveTags = tagsOf(a.options["tags"]), splitList(a.options["remove-tags"])
 		c.SqsAttributes, c.RemoveSubscribers = tagsOf(a.options["sqs"]), splitList(a.options["remove-subscribers"])
@@ -372,6 +376,8 @@ func (s *scenario) command(line string) string {
 		return s.peek(args, a)
 	case "find":
 		return s.find(args[0])
+	case "limiter":
+		return s.limiter(args[0])
 	case "pauses":
 		return s.pauses(args[0])
 	case "groups":

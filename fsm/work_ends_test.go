@@ -3,6 +3,7 @@ package fsm
 import (
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -70,6 +71,24 @@ func TestAcceptedWorkEnds(t *testing.T) {
 	slices.Sort(peaks)
 	if below, _ := slices.BinarySearch(peaks, 2); len(peaks) > 0 {
 		t.Logf("%d of %d reach twice their quota, and the peak is %.1f times", len(peaks)-below, len(peaks), slices.Max(peaks))
+	}
+}
+
+func TestAcceptedWorkEndsWithALimiter(t *testing.T) {
+	var runs, tickets, fullTargets, isolations uint64
+	eachWorkload(t, kindsThatEnd, *workloads, func(t *testing.T, w *workload) {
+		w.addLimiter(rand.New(rand.NewPCG(w.seed, 1)))
+		r := startWorkload(t, w, MaxLevel)
+		r.wantEnd()
+		r.wantBound()
+		runs++
+		tickets += uint64(bitIf(r.sawTicket, 1))
+		fullTargets += uint64(bitIf(r.sawFullTarget, 1))
+		isolations += uint64(bitIf(r.sawIsolation, 1))
+	})
+	t.Logf("of %d workloads, %d have tickets, %d full targets and %d isolated jobs", runs, tickets, fullTargets, isolations)
+	if runs >= 20 && min(tickets, fullTargets, isolations) == 0 {
+		t.Error("the workloads are too easy")
 	}
 }
 

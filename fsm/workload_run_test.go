@@ -31,6 +31,8 @@ type workloadRun struct {
 	sent     int
 	progress int     // counts the changes that can have made room
 	peak     float64 // open bytes, in quotas
+
+	sawTicket, sawFullTarget, sawIsolation bool
 }
 
 type workloadJob struct {
@@ -42,6 +44,11 @@ type workloadJob struct {
 	saved, hasFailed bool
 	wasHeld          bool
 	rejectedAt       int // workloadRun.progress
+
+	group             string
+	receivedMS        int64
+	crashes, requeues int
+	isIsolated        bool
 }
 
 const (
@@ -65,6 +72,9 @@ func startWorkload(t *testing.T, w *workload, level uint32) *workloadRun {
 		Cluster: &fsmpb.Cluster{Level: level}, Keys: &fsmpb.Keys{SigningKeys: []*fsmpb.SigningKey{{}}},
 		AdminName: "admin", Member: modelMember("n"),
 	}}})
+	if w.limiter != nil {
+		r.create(workloadLimiter, w.limiter)
+	}
 	for _, q := range w.queues {
 		settings := proto.CloneOf(cmp.Or(q.settings, &fsmpb.QueueSettings{}))
 		r.create("to-"+q.name, &fsmpb.QueueSettings{Topic: 1, Fifo: settings.Fifo, DeduplicationWindowS: 1})
@@ -120,6 +130,9 @@ func (r *workloadRun) message(index int) *fsmpb.NewMessage {
 		n.Key = fmt.Sprint(r.sent)
 	} else {
 		n.DelayS = &s.delayS
+		if r.priorities && !s.byTopic {
+			n.Priority = int32(r.sent % 3)
+		}
 	}
 	if index == 0 && s.rollsBack && r.hasEdition2() {
 		n.Key, n.IfExists = fmt.Sprint(r.sent), fsmpb.IfExists_IGNORE
@@ -134,7 +147,10 @@ func (r *workloadRun) work() bool {
 		before := r.progress
 		r.passSecond()
 		for i, q := range r.queues {
-			r.running[i] = slices.DeleteFunc(r.running[i], func(j *workloadJob) bool { return r.run(q.name, j) })
+			if !r.waitsForBatch(i) {
+				r.running[i] = slices.DeleteFunc(r.running[i], func(j *workloadJob) bool { return r.run(q.name, j) })
+			}
+			r.sawFullTarget = r.sawFullTarget || len(r.fsm.state.queues[q.name].rec.FullTargets) > 0
 			r.take(i)
 		}
 		if r.progress > before {
@@ -172,17 +188,20 @@ func (r *workloadRun) take(i int) {
 	c := receive(q.name, free)
 	c.GetReceiveMessage().Pushed, c.GetReceiveMessage().Rollbacks = true, r.stages[0].rollsBack
 	result := r.must(c).GetReceive()
-	for _, receipt := range receiptsOf(result) {
+	for n, receipt := range receiptsOf(result) {
 		j := r.begun[receipt.Number]
 		if j == nil {
 			v := r.fsm.currentView()
 			job := v.Message(receipt.Queue, receipt.Number)
-			j = &workloadJob{stage: int(contentOf(job.Content).Body[0] - '0'), key: job.Key}
+			j = &workloadJob{stage: int(contentOf(job.Content).Body[0] - '0'), key: job.Key, group: job.Group}
 			v.Close()
 			r.begun[receipt.Number] = j
 		}
-		j.receipt, j.rejectedAt = receipt, 0
-		r.running[i] = append(r.running[i], j)
+		j.receipt, j.rejectedAt, j.receivedMS, j.isIsolated = receipt, 0, r.now, result.Deliveries[n].Alone
+		r.running[i], r.sawIsolation = append(r.running[i], j), r.sawIsolation || j.isIsolated
+	}
+	if q.settings.GetLimitedBy() != "" {
+		r.checkLimiter(r.running[i])
 	}
 }
 
@@ -205,6 +224,10 @@ func (r *workloadRun) holdCompensations(queue string, j *workloadJob, s stage) b
 // run continues a job, and reports whether its slot is free.
 func (r *workloadRun) run(queue string, j *workloadJob) bool {
 	switch s := r.stages[j.stage]; {
+	case r.crashesOrIsolates(queue, j):
+		return true
+	case s.movesTo != "" && s.movesTo != queue:
+		return r.move(queue, j, s.movesTo)
 	case s.rollsBack && !r.holdCompensations(queue, j, s):
 		return false
 	case j.receipt.Number%10 == 0 && !j.hasFailed:

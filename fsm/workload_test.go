@@ -11,6 +11,7 @@ import (
 // A workload is a program of a user: queues with workers, handlers, and the jobs of a producer.
 // Each of the teams a and b has a quota of workloadQuota bytes.
 type workload struct {
+	seed    uint64
 	queues  []workloadQueue
 	stages  []stage // the producer sends to the first one
 	jobs    int
@@ -21,6 +22,10 @@ type workload struct {
 	// Its workflow queues have edition 2, if the cluster has that. Some sagas are then held by a
 	// technical failure first, and the producer sends its rolled back jobs once more.
 	edition2 bool
+
+	limiter    *fsmpb.QueueSettings // nil: none
+	priorities bool
+	crashes    bool // the first leases of some jobs expire
 }
 
 const workloadQuota = 100_000
@@ -30,6 +35,7 @@ type workloadQueue struct {
 	settings          *fsmpb.QueueSettings
 	slots             int
 	awayFrom, awayToS int64 // its workers take no jobs in these seconds
+	batches           bool  // its worker collects jobs before it runs them
 }
 
 // A stage is a handler. It saves a step before each wait, and then ends with its follow-up jobs.
@@ -42,6 +48,7 @@ type stage struct {
 	rollsBack                 bool  // they are its compensations instead, and it fails after its waits
 	byTopic                   bool  // it gets its jobs as copies
 	dies                      bool
+	movesTo                   string // its jobs move to this queue, and end there
 }
 
 type stageWait struct {
@@ -79,7 +86,7 @@ func drawWorkload(kind string, seed uint64) *workload {
 			runs += n * (1 + len(w.stages[i].waits))
 		}
 		if runs <= 12 {
-			w.pauses, w.edition2 = seed%2 == 1, seed%3 != 0
+			w.seed, w.pauses, w.edition2 = seed, seed%2 == 1, seed%3 != 0
 			return w
 		}
 	}

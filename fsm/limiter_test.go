@@ -1,0 +1,244 @@
+package fsm
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// flood plays the leader and the workers of members whose backlogs never end. Like the leader, it
+// proposes a receive only for a queue that has published deliverable jobs, so a lost wake-up starves it.
+type flood struct {
+	*driver
+	members []*floodMember
+	ended   int
+	stepMS  int64
+}
+
+type floodMember struct {
+	name     string
+	fifo     bool
+	groups   []string
+	slots    int
+	runMS    int64
+	isDead   bool // its worker
+	combines bool // its worker acknowledges a job and receives the next one in one log entry
+
+	published *published
+	running   []floodJob
+	served    map[string]int // by group
+}
+
+type floodJob struct {
+	receipt *fsmpb.Receipt
+	group   string
+	endsMS  int64
+}
+
+func openFlood(tb testing.TB, limits *fsmpb.QueueSettings) *flood {
+	machine, err := Open("state", Options{FS: vfs.NewMem(), Fatal: func(err error) { tb.Fatal(err) }})
+	if err != nil {
+		tb.Fatal(err)
+	}
+	f := &flood{driver: &driver{tb: tb, fsm: machine, now: 3_600_000}, stepMS: 20}
+	tb.Cleanup(f.close)
+	f.apply(&fsmpb.Command{Op: &fsmpb.Command_InitCluster{InitCluster: &fsmpb.InitCluster{
+		Cluster: &fsmpb.Cluster{Level: MaxLevel}, Keys: &fsmpb.Keys{SigningKeys: []*fsmpb.SigningKey{{}}},
+		AdminName: "admin", Member: &fsmpb.Member{Id: "n"},
+	}}})
+	create := createQueue("api")
+	create.GetCreateQueue().Settings = proto.CloneOf(limits)
+	create.GetCreateQueue().Settings.Limiter = 1
+	f.must(create)
+	return f
+}
+
+func (f *flood) must(commands ...*fsmpb.Command) []*fsmpb.Result {
+	results := f.apply(commands...)
+	for _, r := range results {
+		if r.Error != nil {
+			f.tb.Fatal(r.Error)
+		}
+	}
+	return results
+}
+
+func (f *flood) join(m *floodMember) {
+	create := createQueue(m.name)
+	settings := create.GetCreateQueue().Settings
+	settings.LimitedBy, settings.VisibilityTimeoutS, settings.Fifo = "api", endlessLeaseS, uint32(bitIf(m.fifo, 1))
+	f.must(create)
+	for _, group := range m.groups {
+		f.must(sendToGroup(m.name, group, 2*m.slots))
+	}
+	m.served, m.published, f.members = map[string]int{}, f.fsm.published(m.name), append(f.members, m)
+}
+
+// step passes some time. It acknowledges and replaces the jobs that have ended, and serves the long polls.
+func (f *flood) step() {
+	f.now += f.stepMS
+	var commands []*fsmpb.Command
+	var receivers []*floodMember
+	for _, m := range f.members {
+		before := len(m.running)
+		m.running = slices.DeleteFunc(m.running, func(j floodJob) bool {
+			if j.endsMS <= f.now {
+				ack := &fsmpb.DeleteMessage{Queue: m.name, Receipts: []*fsmpb.Receipt{j.receipt}}
+				commands = append(commands, &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: ack}}, sendToGroup(m.name, j.group, 1))
+			}
+			return j.endsMS <= f.now
+		})
+		f.ended += before - len(m.running)
+		if m.combines && len(m.running) < before {
+			commands, receivers = append(commands, receive(m.name, before-len(m.running))), append(receivers, m)
+		}
+	}
+	if len(commands) == 0 && f.fsm.NextDue() <= f.now {
+		commands = append(commands, tick())
+	}
+	f.propose(commands, receivers)
+	for f.serveLongPolls() {
+	}
+}
+
+func (f *flood) serveLongPolls() bool {
+	var commands []*fsmpb.Command
+	var receivers []*floodMember
+	for _, m := range f.members {
+		if !m.isDead && len(m.running) < m.slots && m.published.ready.Load() > 0 {
+			commands, receivers = append(commands, receive(m.name, m.slots-len(m.running))), append(receivers, m)
+		}
+	}
+	f.propose(commands, receivers)
+	return len(commands) > 0
+}
+
+// propose applies commands as one log entry. Its receives are those of the receivers, in order.
+func (f *flood) propose(commands []*fsmpb.Command, receivers []*floodMember) {
+	if len(commands) == 0 {
+		return
+	}
+	for _, r := range f.must(commands...) {
+		if r.GetReceive() == nil {
+			continue
+		}
+		m := receivers[0]
+		receivers = receivers[1:]
+		f.fsm.FillMessages(r.GetReceive())
+		for i, receipt := range receiptsOf(r.GetReceive()) {
+			group := r.GetReceive().Deliveries[i].Message.Group
+			m.running = append(m.running, floodJob{receipt, group, f.now + m.runMS})
+			m.served[group]++
+		}
+	}
+}
+
+// run continues until some more jobs have ended.
+func (f *flood) run(jobs int) {
+	for goal, last, lastMS := f.ended+jobs, f.ended, f.now; f.ended < goal; f.step() {
+		if f.ended > last {
+			last, lastMS = f.ended, f.now
+		} else if f.now-lastMS > 2*laterTurnMS {
+			f.tb.Fatalf("no job has ended for two minutes, after %d", f.ended)
+		}
+	}
+	for _, problem := range f.fsm.Verify() {
+		f.tb.Errorf("the state is damaged: %v", problem)
+	}
+}
+
+func TestFloodStarvesNoMemberOrGroup(t *testing.T) {
+	for seed := range uint64(max(8, *workloads/3)) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			r := rand.New(rand.NewPCG(seed, 0))
+			limits := &fsmpb.QueueSettings{
+				MaxLeased: anyOf[uint64](r, 1, 2, 5, 0), MaxPerSecond: anyOf[uint32](r, 1, 3, 20, 0),
+				MaxLeasedPerGroup: anyOf[uint64](r, 1, 1, 2, 0), MaxPerPeriodPerGroup: anyOf[uint32](r, 1, 4, 0, 0), RatePeriodS: 2,
+			}
+			f := openFlood(t, limits)
+			f.stepMS = 100
+			for i := range 2 + r.IntN(3) {
+				m := &floodMember{
+					name: fmt.Sprint("m", i), slots: anyOf(r, 1, 3, 10), runMS: anyOf[int64](r, 100, 300, 3_000), combines: r.IntN(3) == 0,
+					groups: anyOf(r, []string{""}, []string{"x"}, []string{"x", "y"}, []string{"x", "y", "z"}, []string{"", "x"}),
+				}
+				m.fifo = m.groups[0] != "" && r.IntN(3) == 0
+				f.join(m)
+			}
+			f.run(200)
+			for _, m := range f.members {
+				clear(m.served)
+			}
+			for until := f.now + laterTurnMS; f.now < until; { // fast members end 600 jobs before a slow one ends three
+				f.run(600)
+			}
+			for _, m := range f.members {
+				if len(m.served) < len(m.groups) {
+					t.Errorf("with the limits %v, %s has the groups %q, and has served only %v", limits, m.name, m.groups, m.served)
+				}
+			}
+		})
+	}
+}
+
+func TestMembersUseTheWholeRateBesideADeadWorker(t *testing.T) {
+	f := openFlood(t, &fsmpb.QueueSettings{MaxPerSecond: 10})
+	for _, name := range []string{"a", "b", "dead"} {
+		f.join(&floodMember{name: name, groups: []string{""}, slots: 10, runMS: 50})
+	}
+	f.run(100)
+	f.members[2].isDead = true
+	began := f.now
+	f.run(1_000)
+	if seconds := float64(f.now-began) / 1000; seconds < 98 || seconds > 106 {
+		t.Errorf("1,000 jobs took %.1f s of virtual time, at 10 a second", seconds)
+	}
+	if a, b := f.members[0].served[""], f.members[1].served[""]; max(a, b) > min(a, b)*5/4 {
+		t.Errorf("two equal members have got %d and %d jobs", a, b)
+	}
+}
+
+func TestLimiterOutlastsTheWaitsOfAFormerMember(t *testing.T) {
+	const accounts = 2 * maxDuePerEntry / reviewCost
+	f := openFlood(t, &fsmpb.QueueSettings{MaxLeasedPerGroup: 1})
+	m := &floodMember{name: "a", slots: 1}
+	for i := range accounts {
+		m.groups = append(m.groups, fmt.Sprint(i))
+	}
+	f.join(m)
+	for m.published.ready.Load() > 0 {
+		f.must(receive("a", 100))
+	}
+	f.must(updateQueue(&fsmpb.UpdateQueue{Name: "a", LimitedBy: new("")}))
+	if err := f.apply(deleteQueue("api"))[0].Error; err.GetCode() != CodeStillReleasing {
+		t.Fatalf("a limiter for which groups still wait was deleted: %v", err)
+	}
+	for f.fsm.NextDue() <= f.now {
+		f.must(tick())
+	}
+	f.must(deleteQueue("api"))
+	if ready := m.published.ready.Load(); ready != accounts {
+		t.Errorf("the former member can deliver %d of %d jobs", ready, accounts)
+	}
+}
+
+func TestLimiterHasAtMost100Members(t *testing.T) {
+	f := newFlood(t, &fsmpb.QueueSettings{}, MaxLimiterMembers, 0)
+	f.must(createQueue("late"))
+	join := func() *fsmpb.Error {
+		return f.apply(updateQueue(&fsmpb.UpdateQueue{Name: "late", LimitedBy: new("api")}))[0].Error
+	}
+	if err := join(); err.GetCode() != CodeTooManyMembers || err.Count != 100 {
+		t.Fatalf("one more member gets %v", err)
+	}
+	f.must(deleteQueue("m0"))
+	if err := join(); err != nil {
+		t.Errorf("after a member is gone, another one gets %v", err)
+	}
+}
