@@ -9,7 +9,8 @@ import (
 )
 
 // BenchmarkLimiterMembers compares the CPU time of a job among 10 and among 100 members. All members
-// have a backlog and a long poll, so the lines are as long as they can be.
+// have a backlog and a long poll, so the lines are as long as they can be. Both runs have the same
+// number of jobs and worker slots.
 func BenchmarkLimiterMembers(b *testing.B) {
 	for _, load := range []struct {
 		name     string
@@ -45,14 +46,14 @@ func BenchmarkLimiterMembers(b *testing.B) {
 func newFlood(tb testing.TB, limits *fsmpb.QueueSettings, members, accounts int) *flood {
 	f := openFlood(tb, limits)
 	for i := range members {
-		m := &floodMember{name: fmt.Sprint("m", i), slots: 5, groups: []string{""}}
+		m := &floodMember{name: fmt.Sprint("m", i), slots: 500 / members, groups: []string{""}}
 		if accounts > 0 {
 			m.groups = nil
-			for j := range min(accounts, 20) {
+			for j := range min(accounts, 2_000/members) {
 				m.groups = append(m.groups, fmt.Sprint("account", (i*7+j*13)%accounts))
 			}
 		}
-		f.join(m)
+		f.join(m, 4_000/members/len(m.groups))
 	}
 	return f
 }

@@ -25,6 +25,11 @@ type limiter struct {
 
 	changed       []*queue      // the limiter or members that the current command has touched
 	changedGroups []groupChange // likewise
+
+	// The record of a group that was stored last, or nil. Each job of a contested group reads it
+	// three times, and its line can have 100 tickets.
+	lastHash uint64
+	lastRate *fsmpb.GroupRate
 }
 
 // freeRoom is how many more jobs a limiter allows, in all or of one group.

@@ -69,13 +69,14 @@ func (f *flood) must(commands ...*fsmpb.Command) []*fsmpb.Result {
 	return results
 }
 
-func (f *flood) join(m *floodMember) {
+// join adds a member with some jobs of each of its groups.
+func (f *flood) join(m *floodMember, backlog int) {
 	create := createQueue(m.name)
 	settings := create.GetCreateQueue().Settings
 	settings.LimitedBy, settings.VisibilityTimeoutS, settings.Fifo = "api", endlessLeaseS, uint32(bitIf(m.fifo, 1))
 	f.must(create)
 	for _, group := range m.groups {
-		f.must(sendToGroup(m.name, group, 2*m.slots))
+		f.must(sendToGroup(m.name, group, backlog))
 	}
 	m.served, m.published, f.members = map[string]int{}, f.fsm.published(m.name), append(f.members, m)
 }
@@ -169,7 +170,7 @@ func TestFloodStarvesNoMemberOrGroup(t *testing.T) {
 					groups: anyOf(r, []string{""}, []string{"x"}, []string{"x", "y"}, []string{"x", "y", "z"}, []string{"", "x"}),
 				}
 				m.fifo = m.groups[0] != "" && r.IntN(3) == 0
-				f.join(m)
+				f.join(m, 2*m.slots)
 			}
 			f.run(200)
 			for _, m := range f.members {
@@ -190,7 +191,7 @@ func TestFloodStarvesNoMemberOrGroup(t *testing.T) {
 func TestMembersUseTheWholeRateBesideADeadWorker(t *testing.T) {
 	f := openFlood(t, &fsmpb.QueueSettings{MaxPerSecond: 10})
 	for _, name := range []string{"a", "b", "dead"} {
-		f.join(&floodMember{name: name, groups: []string{""}, slots: 10, runMS: 50})
+		f.join(&floodMember{name: name, groups: []string{""}, slots: 10, runMS: 50}, 20)
 	}
 	f.run(100)
 	f.members[2].isDead = true
@@ -211,7 +212,7 @@ func TestLimiterOutlastsTheWaitsOfAFormerMember(t *testing.T) {
 	for i := range accounts {
 		m.groups = append(m.groups, fmt.Sprint(i))
 	}
-	f.join(m)
+	f.join(m, 2)
 	for m.published.ready.Load() > 0 {
 		f.must(receive("a", 100))
 	}

@@ -24,6 +24,9 @@ func (s *state) groupRate(q *queue, hash uint64) *fsmpb.GroupRate {
 	if q.rec.GroupRates.GetCount() == 0 || hash == 0 {
 		return nil
 	}
+	if l := q.asLimiter(); l != nil && l.lastHash == hash {
+		return l.lastRate
+	}
 	key := store.GroupRateKey(q.rec.Id, hash)
 	value, ok := s.batch.Get(key)
 	if !ok {
@@ -80,10 +83,14 @@ func (s *state) reviewGroup(q *queue, hash uint64, r *fsmpb.GroupRate) {
 	switch r.Limited, r.DueMs = limited, due; {
 	case due == 0:
 		s.batch.Delete(key)
+		r = nil
 	case isNew:
 		s.batch.Add(key, s.encode(r))
 	default:
 		s.batch.Set(key, s.encode(r))
+	}
+	if l := q.asLimiter(); l != nil {
+		l.lastHash, l.lastRate = hash, r
 	}
 }
 
