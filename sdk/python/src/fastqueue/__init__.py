@@ -8,6 +8,7 @@ job.result(timeout=30)
 
 from ._app._app import App
 from ._app._declared import JobType, Topic
+from ._app._limiter import Limiter
 from ._app._types import Dead
 from ._async_client import AsyncClient, AsyncJobHandle, AsyncJobSet, AsyncQueue
 from ._client import Client, JobHandle, JobSet, Queue
@@ -64,6 +65,7 @@ __all__ = [
     "JobSet",
     "JobStatus",
     "JobType",
+    "Limiter",
     "Message",
     "NotFoundError",
     "OutboxHandle",

@@ -133,7 +133,7 @@ class AsyncQueue(QueueCalls[In, Out]):
         """Creates the queue with QueueSettings. An existing queue stays as it is, and any right on it is enough.
 
         If the given settings differ from those of that queue, it logs a warning. `update` changes them.
-        It raises ConflictError if that queue lacks one of the `topics`, or is no topic despite `topic`.
+        It raises ConflictError if that queue lacks one of the `topics`, or is no topic or limiter despite that setting.
         By default, a queue holds 10,000 jobs (`max_length`), retries them forever (`max_attempts`),
         and keeps no results (`keep_finished`).
         """

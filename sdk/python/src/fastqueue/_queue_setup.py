@@ -19,7 +19,7 @@ def api_fields(settings: QueueSettings, known: type = QueueSettings) -> dict[str
     for name, value in settings.items():
         if isinstance(value, timedelta) and timedelta in get_args(known.__annotations__[name]):
             fields[name] = math.ceil(seconds(name, value))
-        elif name in ("dead_letter_queue", "on_dead"):
+        elif name in ("dead_letter_queue", "on_dead", "limited_by"):
             fields[name] = getattr(value, "name", value)
         elif name in ("topics", "remove_subscribers", "nonblocking_topics") and value is not None:
             fields[name] = _names(name, value)
@@ -36,10 +36,12 @@ def _names(setting: str, queues: object) -> list[str]:
 
 
 def check_topics(queue: str, given: Mapping[str, Any], actual: Mapping[str, Any]) -> None:
-    """Raises an error if jobs would not reach their subscribers. After a mere warning, they would be lost."""
+    """Raises an error if the queue is of another kind, or if jobs would not reach their subscribers and so be lost."""
     has = actual.get("topics", [])
     if given.get("topic") and not actual.get("topic"):
         detail = f"The queue {queue} exists, and cannot become a topic. Delete it, or choose another name."
+    elif given.get("limiter") and not actual.get("limiter"):
+        detail = f"The queue {queue} exists, and cannot become a limiter. Delete it, or choose another name."
     elif missing := [name for name in given.get("topics") or () if name not in has]:
         detail = f"The queue {queue} exists, and does not subscribe to {', '.join(missing)}. "
         detail += f"Subscribe with queue.update(topics={json.dumps(has + missing)})."

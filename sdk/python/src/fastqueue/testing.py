@@ -172,7 +172,7 @@ class Node:
         path = "/v1/queues?details=true&temporary=true" if has_topics else "/v1/queues"
         with self.client() as client:
             while items := self._call(self.api_key, "GET", path)["queues"]:
-                for item in sorted(items, key=lambda queue: queue.get("topic", False)):  # subscribers first
+                for item in sorted(items, key=lambda queue: any(map(queue.get, ("topic", "limiter")))):  # subscribers and members first
                     client.queue(item["name"]).delete()
 
     def close(self) -> None:

@@ -25,6 +25,7 @@ from .._worker import Worker, WorkOptions
 from . import _options
 from ._declared import Declared, JobType, Topic
 from ._fit import asks_for_unset_fields, warn_of_misfit
+from ._limiter import Limiter, LimiterOptions
 from ._options import JobDefaults, JobOptions, RemoteOptions, TopicOptions, check_combination, check_types, queue_fields
 from ._setup import TAG, Setup, schedule_of
 from ._types import DeadPayloads, hinted_types, is_bare_wrapper
@@ -116,6 +117,8 @@ class App:
         check_combination(name, given := _options.with_defaults(self._defaults, options))
         if any(isinstance(one, JobType) for one in given.get("on", ())):
             raise invalid(f"{name}: on takes topics from app.topic, and no jobs.")
+        if isinstance(limiter := given.get("limited_by"), Declared):
+            raise invalid(f"{name}: limited_by takes a limiter from app.limiter or its full name, but {limiter.name} is a job or topic.")
         if "time_zone" in options and "cron" not in options:
             raise invalid(f"{name}: time_zone needs cron.")
         given = _options.for_batches(name, given, options, *batch) if batch else given
@@ -168,6 +171,18 @@ class App:
         topic = Topic[Any](self, self._own_name(name), options, lambda: (payload, None))
         topic._settings = {"topic": True} | queue_fields(options)
         return self._add(topic)
+
+    def limiter(self, name: str, **options: Unpack[LimiterOptions]) -> Limiter:
+        """Declares limits that apply to all jobs together that have the result in `limited_by`.
+
+        LimiterOptions are max_leased, max_leased_per_group, max_per_second, max_per_period,
+        max_per_period_per_group, rate_period and tags. The defaults of the app do not apply.
+        """
+        check_types(name, options, LimiterOptions.__annotations__)
+        declared = Declared[Any, Any](self, self._own_name(name), {}, lambda: (None, None))
+        declared._settings = {"limiter": True} | queue_fields(options)
+        self._add(declared)
+        return Limiter(declared.name, declared.queue)
 
     def discover(self) -> None:
         """Includes the module `jobs` of each installed Django app, and sets Django up if necessary.
@@ -238,7 +253,7 @@ class App:
             import_module("django.utils.module_loading").autodiscover_modules("jobs")
 
     def _own(self) -> list[Declared[Any, Any]]:
-        """Topics come first. The target of on_dead is always declared before the job that names it."""
+        """Topics and limiters come first. The target of on_dead is always declared before the job that names it."""
         return sorted((one for one in self._declared.values() if one._settings), key=lambda one: isinstance(one, JobType))
 
     def _check(self) -> None:

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 Fields = dict[str, Any]
 
 TAG = "fastqueue.app"
+_LIMITER_LEVEL = 6
 # These tags of a queue record what sync has done, so that only another sync undoes it.
 _ENDED, _PAUSED = "fastqueue.ended.", "fastqueue.paused"
 _CRON_MESSAGE = {"MessageBody": "null", "MessageDeduplicationId": "cron", "IfExists": "ignore"}
@@ -49,6 +50,9 @@ class Setup:
 
     def for_worker(self, running: Collection[str], prune: bool = False) -> Call[None]:
         yield from require_level(self._api, 4, "App, which needs level 4 (version 0.5)")
+        needed = [one for one in self._app._own() if one.name in running]
+        yield from self._require_limiters(*needed)
+        limiters = {one._settings.get("limited_by") for one in needed}
         try:
             yield from self._require_editions(*self._app._own())
         except UpgradeError as error:
@@ -58,7 +62,7 @@ class Setup:
         for one in self._app._own():
             if (actual := (yield from self._read("queue", one.name, one.name in running))) is not None:
                 is_subscriber = any(topic in self._app._declared for topic in one._settings.get("topics", ()))
-                is_needed = one.name in running or not actual or is_subscriber  # any job can publish
+                is_needed = one.name in running or one.name in limiters or not actual or is_subscriber  # any job can publish
                 yield from self._explained(one.name, is_needed, self._match(one, actual, one.name in running))
         for one in self._app._declared.values():
             if not one._settings and (yield from self._read("queue", one.name)) == {}:
@@ -84,6 +88,11 @@ class Setup:
         """An older node would ignore the setting."""
         if any("edition" in one._settings for one in declared):
             yield from require_level(self._api, EDITION_LEVEL, "edition 2, which needs version 0.7")
+
+    def _require_limiters(self, *declared: "Declared[Any, Any]") -> Call[None]:
+        """An older node would ignore the settings, and jobs would run without their limit."""
+        if any(one._settings.get("limiter") or one._settings.get("limited_by") for one in declared):
+            yield from require_level(self._api, _LIMITER_LEVEL, "limiters, which need version 0.7")
 
     def _explained(self, name: str, is_needed: bool, call: Call[Any]) -> Call[None]:
         try:
@@ -137,10 +146,11 @@ class Setup:
     def _add_queue(self, one: "Declared[Any, Any]", actual: Fields) -> Call[Fields]:
         if not actual:
             yield from self._require_editions(one)
+            yield from self._require_limiters(one)
             actual = yield from self._create("queue", one.name, one._settings)
-        for field, wanted in ("topic", "topic" in one._settings), ("fifo", one._settings.get("fifo", False)):
-            if actual[field] != wanted:
-                detail = f"The queue has {field}={actual[field]}, which can never change. Choose another name, or delete it."
+        for field in "topic", "fifo", "limiter":
+            if (has := actual.get(field, False)) != one._settings.get(field, False):
+                detail = f"The queue has {field}={has}, which can never change. Choose another name, or delete it."
                 raise ConflictError(detail, code="queue_exists")
         if not self._may_change:  # sync changes all topics in one request
             added = [topic for topic in one._settings.get("topics", ()) if _ENDED + topic not in actual["tags"]]
@@ -149,7 +159,7 @@ class Setup:
 
     def _match(self, one: "Declared[Any, Any]", actual: Fields, is_running: bool) -> Call[None]:
         actual = yield from self._add_queue(one, actual)
-        cleared = {"on_dead": ""} if actual["on_dead"].startswith(f"{self._app.name}.") else {}
+        cleared = {field: "" for field in ("on_dead", "limited_by") if actual.get(field, "").startswith(f"{self._app.name}.")}
         yield from self._change("queue", actual, {"edition": 1} | cleared | one._settings)
         yield from self._remove_tags(actual, [_ENDED + topic for topic in actual["topics"]])
         if "cron" not in one._given:

@@ -1,0 +1,110 @@
+"""How an App declares, creates and changes limiters."""
+
+from datetime import timedelta
+
+import pytest
+
+from fastqueue import App, AuthError, Client, ConflictError, InvalidError, NotFoundError, UpgradeError, testing
+from fastqueue._net._calls import Api
+
+
+def echo(job):
+    return job.data
+
+
+def declare(limit=2, api_key=None, **options):
+    app = App("a", client=Client(api_key=api_key), edition=2, max_attempts=3, max_per_second=99)
+    job = app.job(echo, **options)
+    return app, job, app.limiter("api", max_leased=limit)
+
+
+def test_declarations_need_no_node():
+    app = App("a", max_attempts=3)
+    api = app.limiter("api", max_per_period=5, rate_period=timedelta(minutes=1))
+    job = app.job(echo, limited_by=api)
+    assert testing.run(job, 7).result == 7
+    with testing.recording() as sent:
+        job.send(1)
+    assert len(sent) == 1
+    limiter, member = app.export()["queues"]
+    assert limiter == {"name": "a.api", "limiter": True, "max_per_period": 5, "rate_period": 60}
+    assert member["limited_by"] == "a.api"
+    for problem, wrong in {
+        "declared twice": lambda: app.limiter("echo"),
+        'no option "max_attempts"': lambda: app.limiter("b", max_attempts=1),
+        "max_leased must be": lambda: app.limiter("b", max_leased=-1),
+        'no option "limiter"': lambda: app.job(echo, name="b", limiter=True),
+        "is a job or topic": lambda: app.job(echo, name="b", limited_by=job),
+    }.items():
+        with pytest.raises(InvalidError, match=problem):
+            wrong()
+
+
+def test_sender_creates_the_limiter_first(fastqueue_client, key_with, warnings):
+    _, job, api = declare(limited_by="a.api")
+    handle = job.send(7)
+    assert job.queue.details()["limited_by"] == "a.api"
+    assert api.queue.details().items() >= {"limiter": True, "max_leased": 2, "max_per_second": 0}.items()
+    declare(api_key=key_with("receive a.echo"), limited_by="a.api")[0].work(until_empty=True)
+    assert handle.result(timeout=0) == 7 and not warnings("a.api")
+
+
+def test_only_sync_changes_limits_and_members(fastqueue_client, warnings):
+    app, _, api = declare(limited_by="a.api")
+    app.work(until_empty=True)
+    api.queue.update(paused=True)
+    assert app.sync() == []
+    assert declare(3)[0].sync(prune=True) == ["update queue a.api: max_leased: 2 -> 3", 'update queue a.echo: limited_by: "a.api" -> ""']
+    assert api.queue.details()["paused"]
+    app.work(until_empty=True)
+    assert warnings('limited_by: "" -> "a.api"')
+
+    shared = fastqueue_client.queue("apis.shared").create(limiter=True)
+    assert declare(3, limited_by=shared)[0].sync() == ['update queue a.echo: limited_by: "" -> "apis.shared"']
+    assert declare(3)[0].sync() == []
+    assert declare(3, limited_by="")[0].sync() == ['update queue a.echo: limited_by: "apis.shared" -> ""']
+
+
+def assert_all_fail(app, job, error, text):
+    for request in app.sync, job.send, lambda: app.work(until_empty=True):
+        with pytest.raises(error, match=text):
+            request()
+
+
+def test_wrong_limiter_is_an_error(fastqueue_client, key_with):
+    fastqueue_client.queue("apis.foreign").create(limiter=True)
+    fastqueue_client.queue("apis.plain").create()
+    assert_all_fail(*declare(limited_by="apis.missing")[:2], NotFoundError, "apis.missing")
+    assert_all_fail(*declare(limited_by="apis.plain")[:2], InvalidError, "apis.plain")
+    assert_all_fail(*declare(api_key=key_with("manage a.*"), limited_by="apis.foreign")[:2], AuthError, "apis.foreign")
+
+
+def test_existing_queue_cannot_become_a_limiter(fastqueue_client):
+    fastqueue_client.queue("a.echo").create()
+    plain = fastqueue_client.queue("a.api").create()
+    app, _, _ = declare(limited_by="a.api")
+    for request in app.sync, lambda: app.work(until_empty=True), lambda: plain.create(limiter=True):
+        with pytest.raises(ConflictError, match="limiter"):
+            request()
+
+
+def test_old_cluster_is_an_error(fastqueue_client, monkeypatch):
+    def request(api, method, path, *arguments, **options):
+        response = yield from real(api, method, path, *arguments, **options)
+        return response | {"level": 5} if path == "/v1/cluster" else response
+
+    real = Api.request
+    monkeypatch.setattr(Api, "request", request)
+    app = App("a", limited_by="apis.openai")
+    job = app.job(echo)
+    assert_all_fail(app, job, UpgradeError, "too old for limiters")
+    job.queue.create()
+    with pytest.raises(UpgradeError, match="too old for limiters"):
+        app.work(until_empty=True)
+
+
+def test_plain_create(fastqueue_client, warnings):
+    api = fastqueue_client.queue("api").create(limiter=True, max_leased=1)
+    assert fastqueue_client.queue("member").create(limited_by=api).details()["limited_by"] == "api"
+    fastqueue_client.queue("other").create().create(limited_by=api)
+    assert warnings("limited_by is '', not 'api'")
