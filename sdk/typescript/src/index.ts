@@ -3,7 +3,17 @@ export { type Dead, deadOf } from "./app/dead.js";
 export type { AppJob, AppTopic } from "./app/declared.js";
 export type { DefinedJob } from "./app/defined.js";
 export type { KeyHandle } from "./app/key-handle.js";
-export type { AppCheckOptions, AppOptions, AppWorkOptions, BatchOptions, JobOptions, RemoteOptions, TopicOptions } from "./app/options.js";
+export type { AppLimiter } from "./app/limiter.js";
+export type {
+  AppCheckOptions,
+  AppOptions,
+  AppWorkOptions,
+  BatchOptions,
+  JobOptions,
+  LimiterOptions,
+  RemoteOptions,
+  TopicOptions,
+} from "./app/options.js";
 export type { OutboxOptions } from "./app/outbox.js";
 export { BatchError } from "./batch.js";
 export { Client } from "./client.js";

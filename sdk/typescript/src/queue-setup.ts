@@ -18,10 +18,11 @@ function namesOf(setting: string, queues: unknown): string[] {
   throw invalid(`${setting} must be an array of queues or their names, such as ["orders.paid"].`);
 }
 
-/** @internal Throws if jobs would not reach their subscribers. After a mere warning, they would be lost. */
-export function checkTopics(queue: string, given: QueueSettings, { topic, topics = [] }: QueueSettings): void {
+/** @internal Throws if the queue is of another kind, or if jobs would not reach their subscribers and so be lost. */
+export function checkTopics(queue: string, given: QueueSettings, { topic, topics = [], limiter }: QueueSettings): void {
   const conflict = (text: string) => new ConflictError({ code: "queue_exists", status: 409, detail: `The queue ${queue} exists, ${text}` });
   if (given.topic && !topic) throw conflict("and cannot become a topic. Delete it, or choose another name.");
+  if (given.limiter && !limiter) throw conflict("and cannot become a limiter. Delete it, or choose another name.");
   const missing = given.topics?.filter((name) => !topics.includes(name)) ?? [];
   if (missing.length === 0) return;
   const all = JSON.stringify([...topics, ...missing]);

@@ -108,3 +108,10 @@ await label
   .signal("approval", true);
 // @ts-expect-error: a row cannot name an ID
 label.queue.job("id").viaOutbox({ query: async () => {} });
+const api = app.limiter("api", { maxLeased: 2 });
+app.job("member", { limitedBy: api }, () => {});
+app.job("guest", { limitedBy: "apis.openai" }, () => {});
+// @ts-expect-error: a job is no limiter
+app.job("wrong", { limitedBy: label }, () => {});
+// @ts-expect-error: a limiter has only limits and tags
+app.limiter("other", { maxAttempts: 2 });

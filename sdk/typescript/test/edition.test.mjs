@@ -1,27 +1,12 @@
 // The option edition, and the setting of the same name.
 
-import { createServer } from "node:http";
 import { test } from "vitest";
 import { App, ConflictError, UpgradeError, Worker } from "../dist/index.js";
 import { parseFrame } from "../dist/net/thread/frame.js";
 import { run } from "../dist/testing.js";
 import { nothing, working } from "./app-helpers.mjs";
-import { appWith } from "./edition-helpers.mjs";
-import { client, failure, listen, newClient, newQueue, node, startWorker } from "./helpers.mjs";
-
-/** Forwards HTTP requests to the node, but reports level 5. `writes` has the bodies of the other requests. */
-async function olderCluster(t) {
-  const writes = [];
-  const server = createServer(async (request, response) => {
-    const body = Buffer.concat(await request.toArray()).toString() || undefined;
-    if (body) writes.push(body);
-    const answer = await fetch(node.url + request.url, { method: request.method, headers: { "X-API-Key": node.apiKey }, body });
-    const fields = await answer.json();
-    if ("level" in fields) fields.level = 5;
-    response.writeHead(answer.status, { "Content-Type": "application/json" }).end(JSON.stringify(fields));
-  });
-  return { url: await listen(t, server), writes };
-}
+import { appWith, olderCluster } from "./edition-helpers.mjs";
+import { client, failure, newClient, newQueue, startWorker } from "./helpers.mjs";
 
 test("only the editions 1 and 2 exist", async ({ expect }) => {
   for (const edition of [0, 3, "2", null]) {

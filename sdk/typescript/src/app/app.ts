@@ -12,10 +12,20 @@ import { planOf } from "../work-options.js";
 import { batchPlanOf } from "./batches.js";
 import { boundClient, defaultClient } from "./binding.js";
 import { checked, checkQueueName, checkTogether } from "./checks.js";
-import { AppJob, AppTopic, type Declared, type Owner } from "./declared.js";
+import { AppJob, AppTopic, Declared, type Owner } from "./declared.js";
 import { DefinedJob } from "./defined.js";
 import { type Declarations, Deployment } from "./deployment.js";
-import type { AppCheckOptions, AppOptions, AppWorkOptions, BatchOptions, JobOptions, RemoteOptions, TopicOptions } from "./options.js";
+import { AppLimiter } from "./limiter.js";
+import type {
+  AppCheckOptions,
+  AppOptions,
+  AppWorkOptions,
+  BatchOptions,
+  JobOptions,
+  LimiterOptions,
+  RemoteOptions,
+  TopicOptions,
+} from "./options.js";
 import { checkApp } from "./replay-check.js";
 import { optionNames, scheduleOf, settingsOf, withDefaults } from "./settings.js";
 import { noNodeAdvice, workApp } from "./work.js";
@@ -149,6 +159,13 @@ export class App {
     return this.#add(new AppTopic<In, Sent>(this.#owner, "topic", queue, own));
   }
 
+  /** Declares the limiter `<app>.<name>`, whose limits apply to all jobs together that have it in `limitedBy`. */
+  limiter(name: string, options: LimiterOptions = {}): AppLimiter {
+    const queue = this.#queueName(name);
+    const own = checked(queue, options, optionNames.limiter);
+    return new AppLimiter(this.#add(new Declared(this.#owner, "limiter", queue, own)));
+  }
+
   /** Declares a job that another program creates and runs. A name with a dot is a full queue name. */
   remote<In = None, Returned = unknown, Sent = In, Out = Returned>(
     name: string,
@@ -233,9 +250,10 @@ export class App {
     return warnOnce(worker?.logger ?? this.#client?.queue(this.name).parts.connection.logger);
   }
 
-  /** `on` can name a topic that is declared later, but the target of onDead is always earlier. */
+  /** `on` and `limitedBy` can name what is declared later, but the target of onDead is always earlier. */
   #declarations(): Declarations {
-    const all = this.#all.toSorted((a, b) => Number(b.kind === "topic") - Number(a.kind === "topic"));
+    const comesFirst = ({ kind }: Declared) => Number(kind === "topic" || kind === "limiter");
+    const all = this.#all.toSorted((a, b) => comesFirst(b) - comesFirst(a));
     return { app: this.name, client: this.client, all };
   }
 }

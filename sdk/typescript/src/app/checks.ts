@@ -19,6 +19,11 @@ const kinds: [options: string, expected: string, fits: (value: unknown) => boole
   ["ifExists", "once, ignore, replace, update or signal", (value) => /^(once|ignore|replace|update|signal)$/.test(`${value}`)],
   ["on only", "an array of declarations or names", (value) => Array.isArray(value) && value.every(isNamed)],
   ["onDead", "a job from app.job or app.remote", (value) => ["job", "remote"].includes(Object(value).kind)],
+  [
+    "limitedBy",
+    "a limiter from app.limiter, or its full name",
+    (value) => typeof value === "string" || (isNamed(value) && !Object(value).kind),
+  ],
   ["deadLetterQueue", "a queue or its name", (value) => value === "" || isNamed(value)],
   ["lifespan", "a function or a module", (value) => typeof value === "function" || (isModule(value) && Boolean(moduleUrl(value)))],
   ["client", "a Client", (value) => typeof Object(value).queue === "function"],

@@ -45,7 +45,7 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
   /** The full name of the queue. */
   readonly name: string;
   /** @internal */
-  readonly kind: "job" | "topic" | "remote";
+  readonly kind: "job" | "topic" | "remote" | "limiter";
   /** @internal */
   readonly options: JobOptions;
   /** @internal */

@@ -3,7 +3,7 @@ import { editionLevel, editionOf, needsSetting } from "../edition.js";
 import { FastQueueError, hasCode, invalid, tooOld, UnavailableError } from "../errors.js";
 import { camelCase, type Http, pathOf } from "../net/http.js";
 import type { QueueDetails } from "../queue-details.js";
-import type { QueueSettings } from "../queue-settings.js";
+import { type QueueSettings, settingLevels } from "../queue-settings.js";
 import { differences } from "../queue-setup.js";
 import type { Logger } from "../settings.js";
 import { type Declared, missingRemote } from "./declared.js";
@@ -41,7 +41,7 @@ export class Deployment {
     this.#warn = (text) => (logger ?? connection.logger).warn(`fastqueue: ${text}`);
   }
 
-  /** Returns a line for each change. Trouble is an error only for the `needed` queues and for subscribers. */
+  /** Returns a line for each change. Trouble is an error only for the `needed` queues, their limiters, and subscribers. */
   async run(needed: Declared[], { prune = false, skipSchedules = false, requiresEdition = false } = {}): Promise<string[]> {
     const level = await this.#read<number>("/cluster", "level");
     if (level < 4) {
@@ -49,6 +49,9 @@ export class Deployment {
       const message = `App needs cluster level 4, but the cluster has level ${level}. ${advice}`;
       throw Object.assign(tooOld("App"), { message });
     }
+    // An older cluster would run the jobs without their limit.
+    const limited = needed.find(({ settings }) => settings.limiter || settings.limitedBy);
+    if (limited && level < settingLevels.limiter) throw tooOld(`the limiter ${limited.settings.limitedBy ?? limited.name}`);
     this.#hasEditions = level >= editionLevel;
     const tooNew = this.#hasEditions ? undefined : needed.find((one) => needsSetting(one.settings));
     if (tooNew && this.#mode !== "send") {
@@ -62,6 +65,7 @@ export class Deployment {
     for (const one of this.#declared.all) {
       const isNeeded = needed.includes(one) && one.kind !== "remote";
       const isSubscriber = one.settings.topics?.some((topic) => targets.includes(topic)) ?? false;
+      const isNeededLimiter = needed.some(({ settings }) => settings.limitedBy === one.name);
       try {
         const actual = await this.#deploy(one, isNeeded, isSubscriber);
         if (isNeeded && one.kind === "job" && this.#mode !== "send" && !skipSchedules) {
@@ -71,7 +75,7 @@ export class Deployment {
         if (!(error instanceof FastQueueError) || error instanceof UnavailableError) throw error;
         const advice = " Check the API key, or let an operator give the output of app.export() to `fastqueue apply -f -`.";
         error.message = `${one.name} cannot be set up: ${error.message}${error.code === "forbidden" ? advice : ""}`;
-        if (isNeeded || isSubscriber) throw error;
+        if (isNeeded || isSubscriber || isNeededLimiter) throw error;
         this.#warn(error.message);
       }
     }
@@ -106,11 +110,12 @@ export class Deployment {
   }
 
   async #compare({ name, queue, settings }: Declared, actual: QueueDetails): Promise<void> {
-    const { topic = false, fifo = false, topics = [], ...wanted } = settings;
-    const [fixed] = differences({ topic, fifo }, actual);
+    const { topic = false, fifo = false, limiter = false, topics = [], ...wanted } = settings;
+    const [fixed] = differences({ topic, fifo, limiter }, actual);
     if (fixed) throw invalid(`${fixed}, and this setting can never change. Choose another name, or delete the queue.`);
     if (actual.onDead?.startsWith(`${this.#declared.app}.`)) wanted.onDead ??= "";
-    wanted.edition = this.#hasEditions && !topic ? editionOf(settings) : undefined;
+    if (actual.limitedBy?.startsWith(`${this.#declared.app}.`)) wanted.limitedBy ??= "";
+    wanted.edition = this.#hasEditions && !topic && !limiter ? editionOf(settings) : undefined;
     await this.#reconcile(`queue ${name}`, wanted, actual, (changed) => queue.update(changed));
     await this.#subscribe(actual, topics);
   }

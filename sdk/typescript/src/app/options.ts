@@ -6,10 +6,20 @@ import type { GivenSettings } from "../queue-settings.js";
 import type { Schema } from "../values/schema.js";
 import type { HandlerOptions, WorkerOptions } from "../work-options.js";
 import type { Dead } from "./dead.js";
+import type { AppLimiter } from "./limiter.js";
 
-type NoSetting = "topic" | "topics" | "onDead" | "paused" | "deleteWhenIdle" | "visibilityTimeout";
-type JobSettings = Omit<GivenSettings, NoSetting> & HandlerOptions;
+type NoSetting = "topic" | "topics" | "onDead" | "limiter" | "limitedBy" | "paused" | "deleteWhenIdle" | "visibilityTimeout";
+type JobSettings = Omit<GivenSettings, NoSetting> & HandlerOptions & MemberOptions;
+type Limit = "maxLeased" | "maxLeasedPerGroup" | "maxPerSecond" | "maxPerPeriod" | "maxPerPeriodPerGroup" | "ratePeriod";
 type TopicSettings = Pick<GivenSettings, "fifo" | "maxMessageBytes" | "tags" | (keyof GivenSettings & `dedup${string}`)>;
+
+interface MemberOptions {
+  /** A limiter from `app.limiter`, or the full name of one. An empty name means none. Default: none. */
+  limitedBy?: string | AppLimiter;
+}
+
+/** Each limit applies to all members of the limiter together. */
+export interface LimiterOptions extends Pick<GivenSettings, Limit | "tags"> {}
 
 /** The settings are defaults for all jobs of the App. */
 export interface AppOptions extends JobSettings {

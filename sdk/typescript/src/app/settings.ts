@@ -8,7 +8,7 @@ import type { Declared } from "./declared.js";
 import type { JobOptions } from "./options.js";
 
 const day = 86_400;
-const queueNames = settingNames.filter((name) => !/^(topics?|onDead|paused|deleteWhenIdle|visibilityTimeout)$/.test(name));
+const queueNames = settingNames.filter((name) => !/^(topics?|onDead|limiter|paused|deleteWhenIdle|visibilityTimeout)$/.test(name));
 const topicSettings = settingNames.filter((name) => /^(fifo$|maxMessageBytes|tags|dedup)/.test(name));
 const remote = ["payload", "result", "key", "group", "ifExists", "debounce"];
 
@@ -16,6 +16,7 @@ export const optionNames = {
   app: ["client", "lifespan", ...queueNames, ...handlerOptionNames],
   job: [...remote, "cron", "timeZone", "on", "onDead", ...queueNames, ...handlerOptionNames],
   topic: ["payload", "key", "group", ...topicSettings],
+  limiter: ["maxLeased", "maxLeasedPerGroup", "maxPerSecond", "maxPerPeriod", "maxPerPeriodPerGroup", "ratePeriod", "tags"],
   remote,
 };
 
@@ -34,6 +35,7 @@ export function withDefaults(own: JobOptions, defaults: JobOptions, handler: unk
 export function settingsOf(app: string, { kind, options }: Declared): QueueSettings {
   const given = Object.fromEntries(Object.entries(options).filter(([name]) => queueNames.includes(name)));
   if (kind === "topic") return { topic: true, ...given };
+  if (kind === "limiter") return { limiter: true, ...given };
   return withNames({
     workflow: true,
     maxLength: 1_000_000,
@@ -43,6 +45,7 @@ export function settingsOf(app: string, { kind, options }: Declared): QueueSetti
     ...(options.ifExists === "once" && { deduplicationWindow: day }),
     ...(options.onDead && { onDead: options.onDead.name }),
     ...given,
+    ...(typeof options.limitedBy === "object" && { limitedBy: options.limitedBy.name }),
     topics: options.on ?? [],
     tags: { ...options.tags, [tagName]: tagOf(app) },
   });

@@ -1,0 +1,84 @@
+// How an App declares, creates and changes limiters.
+
+import { randomUUID } from "node:crypto";
+import { test } from "vitest";
+import { App, ConflictError, UpgradeError } from "../dist/index.js";
+import { recording, run } from "../dist/testing.js";
+import { nodeWithKeys, nothing } from "./app-helpers.mjs";
+import { appWith, olderCluster } from "./edition-helpers.mjs";
+import { client, newClient } from "./helpers.mjs";
+
+function declare(name, maxLeased, limitedBy, clientOptions) {
+  const app = appWith({ edition: 2, maxAttempts: 3, maxPerSecond: 99 }, name, clientOptions);
+  return { app, job: app.job("job", { limitedBy }, () => 7), api: app.limiter("api", { maxLeased }) };
+}
+
+async function expectAllToFail(t, { app, job }, text) {
+  for (const request of [() => app.sync(), () => app.drain(), () => job.send()]) await t.expect(request()).rejects.toThrow(text);
+}
+
+test("declarations need no node", async ({ expect }) => {
+  const app = new App("a", { maxAttempts: 3 });
+  const api = app.limiter("api", { maxPerPeriod: 5, ratePeriod: 60 });
+  const job = app.job("job", { limitedBy: api }, () => 7);
+  expect((await run(job, null)).result).toBe(7);
+  expect(await recording(() => job.send())).toHaveLength(1);
+  const [limiter, member] = JSON.parse(app.export()).queues;
+  expect(limiter).toEqual({ name: "a.api", limiter: true, max_per_period: 5, rate_period: 60 });
+  expect(member.limited_by).toBe("a.api");
+  expect(() => app.limiter("job")).toThrow("declared twice");
+  expect(() => app.limiter("b", { maxAttempts: 1 })).toThrow("no option maxAttempts");
+  expect(() => app.job("b", { limiter: true }, nothing)).toThrow("no option limiter");
+  expect(() => app.job("b", { limitedBy: job }, nothing)).toThrow("must be a limiter");
+});
+
+test("a sender creates the limiter first, and only sync changes it", async ({ expect }) => {
+  const name = randomUUID();
+  const { app, job, api } = declare(name, 2, `${name}.api`);
+  const handle = await job.send();
+  expect(await api.queue.details()).toMatchObject({ limiter: true, maxLeased: 2, maxPerSecond: 0 });
+  await app.drain();
+  expect(await handle.result()).toBe(7);
+  expect(app.log).not.toContain("differs");
+
+  const sync = (limitedBy) => declare(name, 3, limitedBy).app.sync({ prune: true });
+  await api.queue.update({ paused: true });
+  expect(await app.sync()).toEqual([]);
+  expect(await sync()).toEqual([`queue ${name}.api: set maxLeased to 3`, `queue ${name}.job: set limitedBy to ""`]);
+  expect((await api.queue.details()).paused).toBe(true);
+  await app.drain();
+  expect(app.log).toContain(`limitedBy is "", not "${name}.api"`);
+
+  const shared = await client.queue(randomUUID()).create({ limiter: true });
+  expect(await sync(shared.name)).toHaveLength(1);
+  expect(await sync()).toEqual([]);
+  expect(await sync("")).toEqual([`queue ${name}.job: set limitedBy to ""`]);
+});
+
+test("a wrong limiter is an error", async (t) => {
+  const name = randomUUID();
+  await expectAllToFail(t, declare(randomUUID(), 2, "apis.missing"), "apis.missing");
+  const plain = await client.queue(`${name}.api`).create();
+  await expectAllToFail(t, declare(name, 2, plain.name), "limiter is false, not true");
+  await t.expect(plain.create({ limiter: true })).rejects.toThrow(ConflictError);
+});
+
+test("joining needs a permission on the limiter, and working needs none", async (t) => {
+  const keyWith = await nodeWithKeys(t);
+  await newClient(await keyWith("manage apis.*"))
+    .queue("apis.foreign")
+    .create({ limiter: true });
+  await expectAllToFail(t, declare("a", 2, "apis.foreign", await keyWith("manage a.*")), "apis.foreign");
+  await declare("a", 2, "a.api", await keyWith("manage a.*")).app.sync();
+  await declare("a", 2, "a.api", await keyWith("receive a.job")).app.drain();
+});
+
+test("an older cluster is an error, also for an existing queue", async (t) => {
+  const { url, writes } = await olderCluster(t);
+  const app = appWith({ limitedBy: "apis.openai" }, undefined, { url });
+  const job = app.job("job", nothing);
+  await expectAllToFail(t, { app, job }, "too old for the limiter apis.openai");
+  await client.queue(job.name).create();
+  await t.expect(app.drain()).rejects.toThrow(UpgradeError);
+  t.expect(writes.join()).not.toContain("limited_by");
+});
