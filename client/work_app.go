@@ -8,6 +8,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
 	"github.com/fastqueue/fastqueue/client/internal/edition"
+	"github.com/fastqueue/fastqueue/internal/since"
 )
 
 func init() {
@@ -26,6 +27,9 @@ func init() {
 	}
 	apphook.RequireEditions = func(ctx context.Context, c any) error {
 		return c.(*Client).requireLevel(ctx, editionLevel, "edition")
+	}
+	apphook.RequireLimiters = func(ctx context.Context, c any) error {
+		return c.(*Client).requireLevel(ctx, since.Setting["limiter"], "limiters")
 	}
 	apphook.CheckSpelling = func(d, into any, e edition.Edition) error { return checkSpelling(d.(Delivery), into, e) }
 	apphook.PausesGroup = func(err error) bool { return longestPauseIn(err, ScopeGroup) != nil }

@@ -15,12 +15,12 @@ import (
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
 )
 
-// App is a set of job types and topics. Once they are declared, it is safe for concurrent use.
+// App is a set of job types, topics and limiters. Once they are declared, it is safe for concurrent use.
 type App struct {
 	name     string
 	defaults Defaults
 	logger   *slog.Logger // nil: the default logger
-	queues   []*queue     // The order is that of declaration, so a queue follows those that its On and OnDead name.
+	queues   []*queue     // Limiters come first, and then the order is that of declaration, so a queue follows those that it names.
 	link     atomic.Pointer[link]
 	workers  atomic.Int32 // that run without Only
 }

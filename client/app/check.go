@@ -41,7 +41,7 @@ func (a *App) Check(ctx context.Context, options ...CheckOptions) (checked int, 
 	defer a.Use(apphook.ReadOnly(c).(*client.Client))()
 	failures := a.checkUndeclared(ctx, c)
 	for _, q := range a.queues {
-		if q.isTopic || q.isRemote {
+		if !q.hasWorker() {
 			continue
 		}
 		found, err := sample(ctx, c, q.name, size, client.Delayed, client.Ready, client.Leased, client.Dead)

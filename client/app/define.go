@@ -32,6 +32,7 @@ type queue struct {
 	app               *App
 	name              string
 	isTopic, isRemote bool
+	isLimiter         bool
 	settings          map[string]any
 	edition           edition.Edition
 	topics            []string
@@ -41,6 +42,9 @@ type queue struct {
 	skipsMiddleware   bool
 	declaredIn        string // see currentTest
 }
+
+// hasWorker reports whether the queue is a job type that this App runs.
+func (q *queue) hasWorker() bool { return !q.isTopic && !q.isLimiter && !q.isRemote }
 
 // AnyJob is a *Job with any payload and result.
 type AnyJob interface {
@@ -111,6 +115,7 @@ func DefineTopic[In any](a *App, name string, options ...Options[In]) *Topic[In]
 
 func declare[In any](a *App, name, kind string, o *Options[In]) sender[In] {
 	q := &queue{app: a, name: name, isTopic: kind == "topic", isRemote: true, declaredIn: currentTest()}
+	q.isLimiter = kind == "limiter"
 	if !strings.Contains(name, ".") {
 		q.name, q.isRemote = a.name+"."+name, kind == "remote"
 	}

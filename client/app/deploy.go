@@ -43,6 +43,9 @@ func (d *deployment) run(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	if err := d.requireLimiters(ctx); err != nil {
+		return err
+	}
 	for _, q := range d.queues {
 		isNeeded := d.needs(q.name) || d.isSync && !q.isRemote
 		have, err := d.c.Queue(ctx, q.name)
@@ -65,10 +68,10 @@ func (d *deployment) run(ctx context.Context) (err error) {
 		if err == nil {
 			err = d.update(ctx, q, &have)
 		}
-		if err == nil && isNeeded && (d.isSync || d.isWorker) && !q.isTopic {
+		if err == nil && isNeeded && (d.isSync || d.isWorker) && q.hasWorker() {
 			err = d.schedule(ctx, &have, q.schedule)
 		}
-		if err != nil && (isNeeded || isSubscriber || isOutage(err) || ctx.Err() != nil) {
+		if err != nil && (isNeeded || isSubscriber || d.needsLimiter(q.name) || isOutage(err) || ctx.Err() != nil) {
 			return fmt.Errorf("%s: %w", q.name, err)
 		} else if err != nil {
 			d.log().Warn("fastqueue: a queue is not ready", "queue", q.name, "error", advise(err))
@@ -125,10 +128,16 @@ func (d *deployment) update(ctx context.Context, q *queue, have *client.QueueDet
 	if have.Topic != q.isTopic || have.FIFO != (q.settings["fifo"] == true) {
 		return errors.New("topic or fifo differs and can never change: delete it, or use another name")
 	}
+	if have.Limiter != q.isLimiter {
+		return fmt.Errorf("the queue has limiter=%t, which can never change: delete it, or use another name", have.Limiter)
+	}
 	want := maps.Clone(q.settings)
 	delete(want, "topics")
 	if strings.HasPrefix(have.OnDead, d.name+".") {
 		want["on_dead"] = cmp.Or[any](want["on_dead"], "")
+	}
+	if strings.HasPrefix(have.LimitedBy, d.name+".") {
+		want["limited_by"] = q.limitedBy()
 	}
 	want["edition"] = q.edition.Number()
 	actual := convert[map[string]json.RawMessage](have)

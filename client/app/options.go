@@ -48,6 +48,10 @@ type Options[In any] struct {
 	DeadLetterQueue string `queue:"dead_letter_queue" for:"job"`
 	FreshAttempts   bool   `queue:"fresh_attempts"`
 
+	// LimitedBy is a result of DefineLimiter, or the full name of a limiter that another program
+	// creates. The job type shares the limits of that limiter, and its own limits still apply.
+	LimitedBy Limiter `queue:"limited_by"`
+
 	// client.QueueSettings explains the settings of the queue.
 	MaxAttempts          int           `queue:"max_attempts"`    // default: 20
 	MaxLength            int           `queue:"max_length"`      // default: a million
@@ -56,12 +60,12 @@ type Options[In any] struct {
 	RetryDelay           time.Duration `queue:"retry_delay"`
 	Retention            time.Duration `queue:"retention"`
 	MaxFinished          int           `queue:"max_finished"`
-	MaxLeased            int           `queue:"max_leased"`
-	MaxLeasedPerGroup    int           `queue:"max_leased_per_group"`
-	MaxPerSecond         int           `queue:"max_per_second"`
-	MaxPerPeriod         int           `queue:"max_per_period"`
-	MaxPerPeriodPerGroup int           `queue:"max_per_period_per_group"`
-	RatePeriod           time.Duration `queue:"rate_period"`
+	MaxLeased            int           `queue:"max_leased" for:"job default limiter"`
+	MaxLeasedPerGroup    int           `queue:"max_leased_per_group" for:"job default limiter"`
+	MaxPerSecond         int           `queue:"max_per_second" for:"job default limiter"`
+	MaxPerPeriod         int           `queue:"max_per_period" for:"job default limiter"`
+	MaxPerPeriodPerGroup int           `queue:"max_per_period_per_group" for:"job default limiter"`
+	RatePeriod           time.Duration `queue:"rate_period" for:"job default limiter"`
 	DeduplicationWindow  time.Duration `queue:"deduplication_window" for:"job default topic"`
 	FIFO                 bool          `queue:"fifo" for:"job default topic"`
 }
@@ -85,6 +89,11 @@ func readOptions[In any](name, kind string, o *Options[In], defaults Defaults) m
 		case int:
 			require(v > 0 || v == Off, name, "%s is %d: use app.Off for no limit", field.Name, v)
 			setting = max(v, 0)
+		case Limiter:
+			setting = string(v)
+			if v == NoLimiter {
+				setting = ""
+			}
 		case time.Duration:
 			require(v > 0 && v%time.Second == 0 || v == Off, name,
 				"%s is %s: use whole seconds, such as 90 * time.Second, or app.Off", field.Name, v)

@@ -51,6 +51,7 @@ func TestWithNode(t *testing.T) {
 		"mixed groups": testPauseOfMixedGroups, "replaced batch": testReplacedBatchHandler,
 		"tags": testTagsAndDeadLetters, "retry": testRetryAndAttributes, "signal": testIdempotentSignal,
 		"logger": testLogger, "common limit": testCommonLimit,
+		"limiter": testLimiter, "wrong limiter": testWrongLimiter, "limiter in an old cluster": testLimiterInOldCluster,
 	} {
 		t.Run(name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

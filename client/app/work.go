@@ -32,7 +32,7 @@ type WorkOptions struct {
 func init() {
 	apphook.WorkedQueues = func(a any) (names []string) {
 		for _, q := range a.(*App).queues {
-			if !q.isTopic && !q.isRemote {
+			if q.hasWorker() {
 				names = append(names, q.name)
 			}
 		}
@@ -57,7 +57,7 @@ func (a *App) Work(ctx context.Context, options ...WorkOptions) error {
 	var names []string
 	var handlers []client.Handler
 	for _, q := range a.queues {
-		if q.isTopic || q.isRemote {
+		if !q.hasWorker() {
 			continue
 		}
 		name := strings.TrimPrefix(q.name, a.name+".")

@@ -57,6 +57,8 @@ var (
 	UseEdition func(d any, e edition.Edition)
 	// RequireEditions fails if the cluster of a *client.Client is too old for the setting edition.
 	RequireEditions func(ctx context.Context, c any) error
+	// RequireLimiters fails if the cluster of a *client.Client is too old for limiters.
+	RequireLimiters func(ctx context.Context, c any) error
 	// ShareError returns the error for each job of a batch whose function has failed.
 	ShareError func(err error, jobs int) error
 	// CheckSpelling fails or warns if the body of a client.Delivery misspells a field of its payload.
