@@ -1,6 +1,8 @@
 package com.github.fastqueue;
 
 import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -29,6 +31,9 @@ final class Api {
 
   /** Gets the requests in place of the nodes, or is null. */
   volatile Recording recording;
+
+  /** The postponed creates of queues that have a limiter, by the name of the queue. */
+  final Map<String, QueueSetup> postponedMembers = new ConcurrentHashMap<>();
 
   private final Semaphore calls = new Semaphore(LANE_WIDTH, true);
   private final Semaphore waits = new Semaphore(LANE_WIDTH, true);

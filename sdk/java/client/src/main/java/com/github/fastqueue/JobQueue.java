@@ -44,10 +44,12 @@ public final class JobQueue<I, O> {
    * enough. If its settings differ, this logs a warning, and {@link #update} changes them.
    *
    * @throws FastQueueException.Conflict if that queue lacks one of the topics, or should be a topic
+   *     or a limiter
    */
   public JobQueue<I, O> create(Consumer<QueueSettings> settings) {
     var setup = new QueueSetup(client.api, name, settings);
     client.settings.aroundCreate.accept(setup::create);
+    setup.noteIfPostponed();
     created = setup;
     return this;
   }

@@ -1,6 +1,7 @@
 package com.github.fastqueue;
 
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -11,6 +12,7 @@ final class QueueSetup {
   private final Api api;
   private final String name;
   private final Map<String, Object> fields;
+  private volatile boolean isCreated;
 
   QueueSetup(Api api, String name, Consumer<QueueSettings> given) {
     var settings = new QueueSettings();
@@ -34,6 +36,10 @@ final class QueueSetup {
     if (fields.containsKey("lift_pauses")) {
       throw Errors.invalid("Only update takes liftPauses.");
     }
+    QueueSetup postponed = api.postponedMembers.get(name);
+    if (postponed != null && postponed != this && !postponed.isCreated) {
+      postponed.create();
+    }
     var named = withDefaults();
     // A listener repeats the create of its queue's bean, without the settings that the bean chose.
     boolean isFirst = api.settings.mistakes.isNew("create", name);
@@ -52,10 +58,24 @@ final class QueueSetup {
       }
     }
     checkDeadLetterQueue();
+    isCreated = true;
+  }
+
+  /**
+   * Spring postpones a create while the cluster is down. If the limiter is missing afterwards, a
+   * listener must not create the same queue without it. So later creates repeat this one first.
+   */
+  void noteIfPostponed() {
+    if (!isCreated && fields.containsKey("limited_by")) {
+      api.postponedMembers.put(name, this);
+    }
   }
 
   private Map<String, Object> withDefaults() {
     var all = new LinkedHashMap<>(fields);
+    if (Fields.of(fields).flag("limiter")) {
+      return all;
+    }
     if (api.settings.appDefaults && !Fields.of(fields).flag("topic") && !isTemporary()) {
       all.putIfAbsent("workflow", true);
       all.putIfAbsent("max_length", 1_000_000);
@@ -107,19 +127,19 @@ final class QueueSetup {
     try {
       actual = details(api, name);
     } catch (FastQueueException e) {
-      if (rejected.is("queue_exists") && !given.flag("topic") && given.texts("topics").isEmpty()) {
+      boolean hasTopics = given.flag("topic") || !given.texts("topics").isEmpty();
+      boolean hasLimiter = given.flag("limiter") || given.has("limited_by");
+      if (rejected.is("queue_exists") && !hasTopics && !hasLimiter) {
         return;
       }
       throw e.isTemporary() ? e : rejected;
     }
-    // After a mere warning, jobs would not reach their subscribers.
-    if (given.flag("topic") && !actual.flag("topic")) {
-      throw Errors.of(
-          409,
-          "queue_exists",
-          "The queue "
-              + name
-              + " exists, and cannot become a topic. Delete it, or choose another name.");
+    // After a mere warning, jobs would not reach their subscribers, or would have no limit.
+    for (String kind : List.of("topic", "limiter")) {
+      if (given.flag(kind) && !actual.flag(kind)) {
+        String problem = "The queue " + name + " exists, and cannot become a " + kind;
+        throw Errors.of(409, "queue_exists", problem + ". Delete it, or choose another name.");
+      }
     }
     if (!actual.texts("topics").containsAll(given.texts("topics"))) {
       throw Errors.of(

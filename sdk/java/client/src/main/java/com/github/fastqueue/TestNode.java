@@ -175,8 +175,9 @@ public final class TestNode implements AutoCloseable {
       List<Fields> items;
       do {
         items = api.call(Request.get("/v1/" + kind + query, kind)).list(kind);
+        // Subscribers and members go first.
         items.stream()
-            .sorted(Comparator.comparing(item -> item.flag("topic"))) // subscribers first
+            .sorted(Comparator.comparing(item -> item.flag("topic") || item.flag("limiter")))
             .forEach(
                 item -> api.delete("/v1/" + kind + "/" + item.text("name"), "queue_not_found"));
       } while (!items.isEmpty());
