@@ -159,7 +159,7 @@ func queueList(p *page) (any, error) {
 		}
 	}
 	inView := map[string]func(*queue) bool{
-		"attention": (*queue).isTroubled, "paused": paused, "topics": (*queue).IsTopic,
+		"attention": (*queue).isTroubled, "paused": paused, "topics": (*queue).IsTopic, "limiters": (*queue).IsLimiter,
 		"temporary": func(q *queue) bool { return q.DeletedAfter() > 0 },
 	}[view]
 	isFiltered := p.Query.Has("q")
@@ -176,5 +176,6 @@ func queueList(p *page) (any, error) {
 	return map[string]any{
 		"Table": paged(p, "from", rows), "Columns": columns, "Problems": problems, "Ranges": timeRanges,
 		"Paused": len(p.queuesWith(paused)), "Topics": len(p.queuesWith((*queue).IsTopic)),
+		"Limiters": len(p.queuesWith((*queue).IsLimiter)),
 	}, nil
 }

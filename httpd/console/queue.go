@@ -22,7 +22,7 @@ type queue struct {
 	Wait         time.Duration
 	Idle         uint32 // long polls
 	Flag         flag
-	IsLimited    bool   // a rate holds the ready messages back
+	IsLimited    bool   // a rate or a limiter holds the ready messages back
 	IsLate       bool   // a message has waited for long, and not because of a rate or a job's pause
 	Blocker      *queue // of a topic: a full blocking subscriber
 
@@ -52,6 +52,9 @@ var (
 	hasJobPause    = flag{"Paused by a job", "off", 2}
 	groupPaused    = flag{"Paused groups", "off", 1}
 	isLimited      = flag{"At its rate", "off", 1}
+	isAtLimit      = flag{"At its limit", "off", 1}
+	awaitsLimiter  = flag{"Waits for limiter", "off", 1}
+	isLimiter      = flag{"Limiter", "off", 0}
 	isFIFO         = flag{"FIFO", "off", 0}
 	isTopic        = flag{"Topic", "off", 0}
 	isTemporary    = flag{"Temporary", "off", 0}
@@ -112,12 +115,14 @@ func (p *page) newQueue(info *fsmpb.QueueInfo) *queue {
 	if unpaused > noWorkerAfter { // a warning must not quote the wait of a paused group
 		q.Wait = unpaused
 	}
-	q.IsLimited = q.Pause == nil && q.PausedReady < q.Ready && q.waitsForRate()
+	q.IsLimited = q.waitsForLimiter() || q.Pause == nil && q.PausedReady < q.Ready && q.waitsForRate()
 	q.IsLate = unpaused > behindAfter && !q.IsLimited
 	retries := func(t *fsmpb.Task) bool { return t.EndedMs == 0 && t.Create.Queue == q.Name && t.Create.Return != nil }
 	switch {
 	case q.IsTopic():
 		q.Flag = isTopic
+	case q.IsLimiter():
+		q.Flag = q.flagOfLimiter()
 	case q.BlockedBy != nil: // first, because this can be why the queue stays stalled or full
 		q.Flag = isBlocked
 	case q.Stalled:
@@ -147,6 +152,8 @@ func (p *page) newQueue(info *fsmpb.QueueInfo) *queue {
 		q.Flag = hasJobPause
 	case q.PausedGroups > 0:
 		q.Flag = groupPaused
+	case q.waitsForLimiter():
+		q.Flag = awaitsLimiter
 	case q.IsLimited:
 		q.Flag = isLimited
 	case q.DeletedAfter() > 0:
@@ -241,6 +248,9 @@ func (q *queue) Link(tab string, pairs ...string) string {
 	if tab == "" && q.IsTopic() {
 		tab = "/topics"
 	}
+	if tab == "" && q.IsLimiter() {
+		tab = "/members"
+	}
 	return link("/queue"+tab, append([]string{"name", q.Name}, pairs...)...)
 }
 
@@ -308,6 +318,9 @@ func (q *queue) Life() []stage {
 	}
 	if q.IsLimited {
 		life[2].Note = "waits for a rate"
+	}
+	if q.waitsForLimiter() {
+		life[2].Note = "waits for its limiter"
 	}
 	if q.IsLate {
 		life[2].Tone = "warn"

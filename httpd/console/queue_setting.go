@@ -43,6 +43,9 @@ func (p *page) settingsOfForm() []setting {
 		rows = slices.DeleteFunc(rows, func(s setting) bool { return !fsm.IsTopicSetting(s.Name) })
 		rows[0].Section = "Messages"
 	}
+	if p.Queue.IsLimiter() {
+		rows = slices.DeleteFunc(rows, func(s setting) bool { return !fsm.IsLimiterSetting(s.Name) })
+	}
 	for i := range rows {
 		s := &rows[i]
 		if s.isText() {
@@ -120,6 +123,8 @@ func (q *queue) effect(s setting) string {
 		return "The queue has " + count(q.Length(), "message") + ", so it will reject sends."
 	case s.Name == "max_leased" && n < q.Leased:
 		return "The " + count(q.Leased, "running job") + " can finish."
+	case s.Name == "limited_by" && s.Value == "":
+		return "The limits of " + s.Was + " no longer apply to this queue."
 	case s.Name == "retention" && n > 0:
 		return "Messages older than " + span(time.Duration(n)*time.Second) + " are deleted at once, and nobody can bring them back."
 	case s.Name == "edition" && value == 1 && q.Settings.GetWorkflow() == 0:

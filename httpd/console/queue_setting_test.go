@@ -12,7 +12,7 @@ import (
 
 // The form lacks some settings: a queue is paused with a button, two belong to FIFO queues, and the others never change.
 func TestEverySettingHasARow(t *testing.T) {
-	switches := []string{"paused", "fifo", "deduplicate_content", "deduplicate_per_group", "topic", "delete_when_idle"}
+	switches := []string{"paused", "fifo", "deduplicate_content", "deduplicate_per_group", "topic", "delete_when_idle", "limiter"}
 	for _, s := range fsm.QueueSettings {
 		if !slices.Contains(switches, s.Name) && !slices.ContainsFunc(settingRows, func(row setting) bool { return row.Name == s.Name }) {
 			t.Errorf("settingRows lacks %s", s.Name)

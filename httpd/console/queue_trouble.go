@@ -24,6 +24,8 @@ func (q *queue) FlagLink() string {
 		return link("/queue", "name", q.BusyWith()[0], "q", "state:leased")
 	case q.Flag == hasBusyWorkers, q.Flag == hasNoWorker:
 		return q.Link("/workers")
+	case q.Flag == awaitsLimiter:
+		return q.LimiterLink()
 	}
 	return ""
 }

@@ -52,6 +52,8 @@ func search(p *page) (any, error) {
 		named = append(named, result{Icon: "queues", Text: q.Name, Kind: "queue", Link: q.Link("")})
 		if q.IsTopic() {
 			named[len(named)-1].Kind = "topic"
+		} else if q.IsLimiter() {
+			named[len(named)-1].Kind = "limiter"
 		}
 	}
 	for _, r := range mainPages {

@@ -62,7 +62,7 @@ func sendForm(p *page) (data any, err error) {
 	if q == nil && (p.Query.Has("copy") || p.Query.Has("sent")) {
 		q, _ = p.queueNamed(p.Query.Get("name")) // it may be temporary, or gone
 	}
-	if q != nil && !q.IsTopic() && p.Lacks("receive", q.Name) == "" {
+	if q != nil && !q.IsTopic() && !q.IsLimiter() && p.Lacks("receive", q.Name) == "" {
 		if d.Original, err = q.message(p.Query.Get("copy")); err != nil {
 			return nil, err
 		}

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -74,6 +75,7 @@ var routes = map[string]route{
 	"/queue/groups":   {"Groups", "groups", groups},
 	"/queue/workers":  {"Workers", "workers", workers},
 	topicsRoute:       {"Subscriptions", "topics", subscriptions},
+	membersRoute:      {"Members", "limiter", limiterMembers},
 	"/queue/settings": {"Settings", "settings", settings},
 	"/queue/message":  {"Message", "journey", journey},
 	"/dead-letters":   {"Dead letters", "dead_letters", deadLetters},
@@ -135,7 +137,7 @@ func (p *page) serve() (err error) {
 			return p.redirect(next)
 		}
 	}
-	if next := p.pageOfTopic(); next != "" {
+	if next := cmp.Or(p.pageOfTopic(), p.pageOfLimiter()); next != "" {
 		return p.redirect(next)
 	}
 	if p.Data, err = rt.data(p); err != nil {

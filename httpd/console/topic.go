@@ -152,7 +152,7 @@ func subscribe(a *action) error {
 
 func (p *page) canSubscribe(q, topic *queue) bool {
 	can := p.User.GetCan()
-	return topic.IsTopic() && !q.IsTopic() && topic.Settings.GetFifo() == q.Settings.GetFifo() &&
+	return topic.IsTopic() && !q.IsTopic() && !q.IsLimiter() && topic.Settings.GetFifo() == q.Settings.GetFifo() &&
 		!slices.Contains(q.Settings.GetTopics(), topic.Name) &&
 		fsm.Allows(can, fsmpb.Verb_MANAGE, q.Name) && fsm.Allows(can, fsmpb.Verb_RECEIVE, topic.Name)
 }

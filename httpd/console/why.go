@@ -40,8 +40,12 @@ func (m *message) linkFor(w *wire.Why) (text, address string) {
 		return "Show these jobs", link("/queue", "name", w.Queue, "q", "state:leased")
 	}
 	switch w.Cause {
-	case "workers_blocked":
-		return "Open that queue", link("/queue", "name", w.Queue)
+	case "workers_blocked", fsm.BlockedByFullTarget:
+		if w.Queue != "" {
+			return "Open that queue", link("/queue", "name", w.Queue)
+		}
+	case fsm.BlockedByLimiter:
+		return "Open the limiter", q.LimiterLink()
 	case fsm.BlockedByClusterPause:
 		return "Open the cluster", link("/cluster")
 	case fsm.BlockedByQueuePause, fsm.BlockedByJobPause:
