@@ -1,6 +1,9 @@
 package httpd
 
 import (
+	"fmt"
+	"time"
+
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
@@ -48,4 +51,29 @@ func viewOfLimiter(l *fsmpb.LimiterInfo) limiterView {
 		view.Members = append(view.Members, limiterMemberView{m.Queue, m.Leased, m.Ready, m.Limit})
 	}
 	return view
+}
+
+// aboutLimiter returns the sentence for a job that waits for the limiter of its queue. It has no
+// values of the limits, because the caller may lack the permission to see the limiter.
+func aboutLimiter(r *fsmpb.WaitReason, group string, left time.Duration) string {
+	limiter := "limiter " + r.Queue.GetSettings().GetLimitedBy()
+	switch r.Limit {
+	case fsm.BlockedByQueuePause:
+		return fmt.Sprintf("The %s is paused until somebody resumes it.", limiter)
+	case fsm.BlockedByJobPause:
+		return fmt.Sprintf("A job has paused the %s for another %s.", limiter, left)
+	case fsm.BlockedByLeases:
+		return fmt.Sprintf("The queues of the %s have together reached its max_leased.", limiter)
+	case fsm.BlockedByRate:
+		return fmt.Sprintf("The %s has used up its rate, and continues in %s.", limiter, left)
+	case fsm.BlockedByGroupPause:
+		return fmt.Sprintf("A job has paused the group %q in the %s for another %s.", group, limiter, left)
+	case fsm.BlockedByGroupLeases:
+		return fmt.Sprintf("Its group %q has reached max_leased_per_group of the %s.", group, limiter)
+	case fsm.BlockedByGroupRate:
+		return fmt.Sprintf("Its group %q has used up its rate in the %s, and continues in %s.", group, limiter, left)
+	case fsm.BlockedByTurn:
+		return fmt.Sprintf("The queues of the %s take turns, and another queue comes first.", limiter)
+	}
+	return fmt.Sprintf("It waits for the %s.", limiter)
 }

@@ -22,6 +22,12 @@ func (s *Server) why(r *request, job *fsmpb.PeekedMessage, reason *fsmpb.WaitRea
 		if why.Detail = aboutBlocker(job, reason, s.node.Now()); reason.Job != 0 {
 			why.ID = fsm.MessageID(reason.Job)
 		}
+		switch reason.Blocker {
+		case fsm.BlockedByLimiter:
+			why.Queue, why.Limit = reason.Queue.GetSettings().GetLimitedBy(), reason.Limit
+		case fsm.BlockedByFullTarget:
+			why.Queue = reason.Queue.GetBlockedBy().GetQueue()
+		}
 		return why, nil
 	}
 	q, line := reason.Queue, aboutLine(job, reason)
@@ -164,6 +170,11 @@ func aboutBlocker(job *fsmpb.PeekedMessage, r *fsmpb.WaitReason, now time.Time) 
 		return fmt.Sprintf("Its queue has reached max_leased, which allows %s at a time.", jobs(cmp.Or(settings.GetMaxLeased(), fsm.MaxLeasesPerQueue)))
 	case fsm.BlockedByRate:
 		return fmt.Sprintf("Its queue has used up its rate of %s, and continues in %s.", aboutRates(settings, period), left)
+	case fsm.BlockedByLimiter:
+		return aboutLimiter(r, group, left)
+	case fsm.BlockedByFullTarget:
+		target := cmp.Or(r.Queue.GetBlockedBy().GetQueue(), "another queue")
+		return "Its queue has a limiter, and starts no job until there is room in " + target + ", to which its jobs send."
 	}
 	return "It is blocked by " + r.Blocker + "." // the leader is newer than this node
 }

@@ -711,7 +711,6 @@ paths:
         '409':
           description: |
             - `limit_reached`: There would be too many tags, topics, subscribers or members of a limiter.
-            - `queue_in_use`: The queue has just left a limiter. Try again in a moment.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         '507': {$ref: '#/components/responses/DiskLow'}
         default: {$ref: '#/components/responses/Error'}
@@ -4490,13 +4489,18 @@ components:
           type: string
           description: |
             With `Blocked`: `cluster_paused`, `queue_paused`, `paused_by_job`, `group_paused`, `rate`, `group_rate`, `max_leased`,
-            `max_leased_per_group`, `fifo`, `key`, `quota`, `delay`, `retry_delay` or `wait`. Otherwise `no_workers`, `workers_busy`,
-            `workers_blocked`, `jobs_ahead` or `next`. Later versions can add causes.
+            `max_leased_per_group`, `fifo`, `key`, `quota`, `limiter`, `full_target`, `delay`, `retry_delay` or `wait`.
+            Otherwise `no_workers`, `workers_busy`, `workers_blocked`, `jobs_ahead` or `next`. Later versions can add causes.
         Blocked: {type: boolean, description: 'No receive would get the job now, so more workers would not help.'}
         Detail: {type: string, description: One sentence for people. Its wording can change.}
         Until: {type: string, format: date-time, description: 'When the cause ends, if that is known.'}
         MessageId: {type: string, description: 'The job in its way, if you may see that job.'}
-        Queue: {type: string, description: 'The queue whose jobs occupy its workers, or in which its workers wait for room.'}
+        Queue: {type: string, description: 'The queue whose jobs occupy its workers, the queue that has no room, or the limiter.'}
+        Limit:
+          type: string
+          description: |
+            Only with the cause `limiter`. The limit of the limiter: `queue_paused`, `paused_by_job`, `group_paused`, `rate`, `group_rate`,
+            `max_leased` or `max_leased_per_group`. It is `turn` if another member comes first.
     RedoCalls:
       type: array
       maxItems: 100

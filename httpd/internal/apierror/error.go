@@ -276,8 +276,8 @@ var Explanations = map[string]explanation{
 	fsm.CodeLimiterNotFound: {http.StatusNotFound, "The limiter {name} does not exist. Create it first, with limiter true."},
 	fsm.CodeHasMembers: {http.StatusConflict, "The limiter was not deleted, because queues still use it ({count}). " +
 		"Delete these queues first, or set their limited_by to an empty name."},
-	fsm.CodeStillReleasing: {http.StatusConflict, "A queue has just left a limiter, and its waiting groups are still being released. " +
-		"Nothing was changed. Try again in a moment."},
+	fsm.CodeStillReleasing: {http.StatusConflict, "The limiter was not deleted, because it is still releasing the groups " +
+		"of a queue that has just left. Try again in a moment."},
 	fsm.CodeTooManyMembers: {http.StatusConflict, "The limiter has {count} members, and the limit is {limit}. " +
 		"Remove a member first, or divide the limits between two limiters."},
 	CodeTooOldForLimiters: {http.StatusConflict, "limiter and limited_by need version 0.7 on all nodes, so nothing was changed. " +

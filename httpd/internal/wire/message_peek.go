@@ -159,7 +159,8 @@ type Why struct {
 	Detail  string     `json:"Detail"`
 	Until   *Timestamp `json:"Until,omitempty"`
 	ID      string     `json:"MessageId,omitempty"` // of the job in its way
-	Queue   string     `json:"Queue,omitempty"`     // another queue that occupies its workers
+	Queue   string     `json:"Queue,omitempty"`     // another queue that occupies its workers, is full, or is its limiter
+	Limit   string     `json:"Limit,omitempty"`     // which limit of the limiter is reached
 }
 
 // Failure is a failed attempt.
