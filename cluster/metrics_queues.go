@@ -70,6 +70,12 @@ var (
 		"Longest time for which a leased job has neither reported progress nor saved a step, or 0. Renewing a lease is no progress.", "queue")
 	descQueueFailing = queueDescs.add("queue_failing_seconds",
 		"Time for which retries have failed and no job has succeeded, or 0. It needs three failed retries, and an open job that has had one.", "queue")
+
+	descLimiterJobs    = queueDescs.add("queue_limiter_jobs", "Jobs of all members of the limiter by state: ready or leased. Limiters only.", "queue", "state")
+	descLimiterAtLimit = queueDescs.add("queue_limiter_at_limit",
+		"1 if the limiter is paused, at max_leased or at a rate, otherwise 0. Limiters only.", "queue")
+	descQueueWaitsForLimiter = queueDescs.add("queue_waits_for_limiter",
+		"1 if ready jobs of the queue wait for its limiter, otherwise 0. Members only.", "queue", "limiter")
 )
 
 // QueueMetrics returns the metrics of the queues whose names match. The limit on series applies to
@@ -171,6 +177,7 @@ func (c *queueCollector) Collect(out chan<- prometheus.Metric) {
 		gauge(out, descQueueFailing, secondsSince(v.FailingSinceMS(q), now), q.GetName())
 		gauge(out, descQueueOldest, c.age(v, q), q.GetName())
 		gauge(out, descQueuePaused, float64(q.GetSettings().GetPaused()), q.GetName())
+		showLimiter(out, q)
 	}, func(q *fsmpb.QueueInfo) {
 		others.add(q, waiting[q.GetName()], paused)
 		others.attempts.Add(r.FSM().History().Totals(q.GetName()))

@@ -252,7 +252,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The oldest ready message in {{ $labels.queue }} is {{ $value | humanizeDuration }} old
-          description: A pause or a rate holds it back, there are too few workers, or it fails again and again.
+          description: A pause, a rate or a limiter holds it back, there are too few workers, or it fails again and again.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuequeueoldestmessage
 
       - alert: FastQueueQueueNearLimit
@@ -267,14 +267,15 @@ groups:
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuequeuenearlimit
 
       # If all workers are busy, the queue has leased messages and no long polls. A subscription with a free slot counts as a long poll.
-      # While jobs have paused all ready messages, an autoscaler is right to stop the workers.
+      # While pauses by jobs or a limiter hold back all ready messages, an autoscaler is right to stop the workers.
       - alert: FastQueueNoConsumers
         expr: |
           max by (job, queue) (fastqueue_queue_messages{state="ready",queue!~".*celery[.](results|chords|bus[.]_revoked(_ids)?)"}) > 0
             and on (job, queue) max by (job, queue) (fastqueue_queue_messages{state="leased"}) == 0
             and on (job, queue) max by (job, queue) (fastqueue_queue_long_polls) == 0
             unless on (job, queue) (max by (job, queue) (fastqueue_queue_demand) == 0
-              and on (job, queue) (fastqueue_queue_pause_end_timestamp_seconds > 0 or fastqueue_queue_paused_groups > 0))
+              and on (job, queue) (fastqueue_queue_pause_end_timestamp_seconds > 0 or fastqueue_queue_paused_groups > 0
+                or fastqueue_queue_waits_for_limiter == 1))
         for: 10m
         labels: {severity: info}
         annotations:
@@ -337,10 +338,10 @@ groups:
           description: That is more than in the hour before. An outage or a bug may be undoing good orders.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuerollbackburst
 
-      # A pause for maintenance is shorter.
+      # A pause for maintenance is shorter. For a limiter, the ready messages of its members count.
       - alert: FastQueueQueuePaused
         expr: |
-          max by (job, queue) (fastqueue_queue_messages{state="ready"}) > 0
+          max by (job, queue) (fastqueue_queue_limiter_jobs{state="ready"} or fastqueue_queue_messages{state="ready"}) > 0
             and on (job, queue) max by (job, queue) (fastqueue_queue_paused) == 1
         for: 1h
         labels: {severity: warning}

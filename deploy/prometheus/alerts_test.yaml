@@ -418,6 +418,31 @@ tests:
           - {labels: '{alertname="FastQueueNoConsumers",queue="others"}', value: 1}
           - {labels: '{alertname="FastQueueNoConsumers",queue="ended"}', value: 1}
 
+  - name: a paused limiter counts the jobs of its members, which need consumers only if they have demand
+    interval: 1m
+    input_series:
+      - {series: 'fastqueue_queue_messages{job="fq",instance="n0",queue="api",state="ready"}', values: '0x80'}
+      - {series: 'fastqueue_queue_messages{job="fq",instance="n0",queue="api",state="leased"}', values: '0x80'}
+      - {series: 'fastqueue_queue_long_polls{job="fq",instance="n0",queue="api"}', values: '0x80'}
+      - {series: 'fastqueue_queue_limiter_jobs{job="fq",instance="n0",queue="api",state="ready"}', values: '5x80'}
+      - {series: 'fastqueue_queue_paused{job="fq",instance="n0",queue="api"}', values: '1x80'}
+      - {series: 'fastqueue_queue_messages{job="fq",instance="n0",queue="member",state="ready"}', values: '5x80'}
+      - {series: 'fastqueue_queue_messages{job="fq",instance="n0",queue="member",state="leased"}', values: '0x80'}
+      - {series: 'fastqueue_queue_long_polls{job="fq",instance="n0",queue="member"}', values: '0x80'}
+      - {series: 'fastqueue_queue_demand{job="fq",instance="n0",queue="member"}', values: '0x80'}
+      - {series: 'fastqueue_queue_waits_for_limiter{job="fq",instance="n0",queue="member",limiter="api"}', values: '1x80'}
+      - {series: 'fastqueue_queue_messages{job="fq",instance="n0",queue="deserted",state="ready"}', values: '5x80'}
+      - {series: 'fastqueue_queue_messages{job="fq",instance="n0",queue="deserted",state="leased"}', values: '0x80'}
+      - {series: 'fastqueue_queue_long_polls{job="fq",instance="n0",queue="deserted"}', values: '0x80'}
+      - {series: 'fastqueue_queue_demand{job="fq",instance="n0",queue="deserted"}', values: '5x80'}
+      - {series: 'fastqueue_queue_waits_for_limiter{job="fq",instance="n0",queue="deserted",limiter="busy"}', values: '1x80'}
+    promql_expr_test:
+      - expr: sum by (alertname, queue) (ALERTS{alertstate="firing"})
+        eval_time: 75m
+        exp_samples:
+          - {labels: '{alertname="FastQueueQueuePaused",queue="api"}', value: 1}
+          - {labels: '{alertname="FastQueueNoConsumers",queue="deserted"}', value: 1}
+
   - name: a subscriber that misses its first message, one that has missed some long ago, and a topic without subscribers
     interval: 1m
     input_series:
