@@ -28,7 +28,7 @@ func allSettings(update bool) settingValues {
 	for i, s := range fsm.QueueSettings {
 		n := min(s.Min+100+2*int64(i), s.Max-1)
 		switch {
-		case s.Fixed && update, s.Name == "topic": // a topic cannot have the others; see TestTopics
+		case s.Fixed && update, s.Name == "topic", s.Name == "limiter": // these cannot have the others; see TestTopics and TestLimiters
 		case s.Switch:
 			all[s.Name] = !update
 		case s.Name == "edition": // it has only two values, so it changes like a switch
@@ -97,17 +97,18 @@ func (f fieldTest) queueSettings() {
 	f.createTopics()
 	var settings client.QueueSettings
 	for name := range f.fill(&settings, allSettings(false)) {
-		if name != "topic" && name != "on_dead" { // on_dead excludes dead_letter_queue; see TestOnDead
+		// on_dead excludes dead_letter_queue, and limited_by excludes delete_when_idle. See TestOnDead and TestLimiters.
+		if name != "topic" && name != "on_dead" && name != "limiter" && name != "limited_by" {
 			f.Errorf("this test needs a value for %s of client.QueueSettings", name)
 		}
 	}
 	f.done(f.api.CreateQueue(f.Context(), f.name, settings))
 	f.wantSettings(allSettings(false))
-	f.wantFilled(f.stored(&fsmpb.Query{Op: &fsmpb.Query_GetQueue{GetQueue: &fsmpb.GetQueue{Name: f.name}}}).GetQueue().GetSettings(), "topic", "on_dead")
+	f.wantFilled(f.stored(&fsmpb.Query{Op: &fsmpb.Query_GetQueue{GetQueue: &fsmpb.GetQueue{Name: f.name}}}).GetQueue().GetSettings(), "topic", "on_dead", "limiter", "limited_by")
 
 	var update client.QueueUpdate
 	for name := range f.fill(&update, allSettings(true)) {
-		if name != "remove_tags" && name != "remove_subscribers" && name != "nonblocking_topics" && name != "lift_pauses" && name != "on_dead" {
+		if name != "remove_tags" && name != "remove_subscribers" && name != "nonblocking_topics" && name != "lift_pauses" && name != "on_dead" && name != "limited_by" {
 			f.Errorf("this test needs a value for %s of client.QueueUpdate", name)
 		}
 	}

@@ -97,6 +97,8 @@ func (o *peekOptions) list(c *cobra.Command, api *client.Client, queue string) e
 		c.PrintErrln("No message matches.")
 		if q, err := api.Queue(c.Context(), queue); err == nil && q.Topic {
 			c.PrintErrf("%s is a topic, which stores nothing. `fastqueue queue show %s` lists its subscribers.\n", queue, queue)
+		} else if q.Limiter {
+			c.PrintErrf("%s is a limiter, which stores nothing. `fastqueue queue show %s` lists its members.\n", queue, queue)
 		}
 		return nil
 	}

@@ -12,6 +12,7 @@ func TestWorkflowOptionsNeedTheirLevel(t *testing.T) {
 		"message: {MessageBody: x, MessageDeduplicationId: k, IfExists: "
 	for text, needed := range map[string]uint32{
 		"queues: [{name: q, on_dead: b}, {name: b}]": fsm.WorkflowLevel,
+		"queues: [{name: q, limiter: true}]":         fsm.LimiterLevel,
 		schedule + "once}}]":                         fsm.WorkflowLevel,
 		schedule + "signal}}]":                       fsm.WorkflowLevel,
 		schedule + "ignore}}]":                       fsm.StepsLevel,

@@ -108,6 +108,7 @@ type planner struct {
 	foreign     []string         // names of the current kind that --prune leaves to other teams
 	sources     map[string]int64 // how many of the visible queues have a queue as their deathTarget
 	subscribers map[string]int64 // how many of them subscribe to a topic
+	members     map[string]int64 // how many of them use a limiter
 
 	forecast *quotaForecast
 

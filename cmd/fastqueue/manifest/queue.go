@@ -44,6 +44,7 @@ func queueFields() []field {
 	return append(fields,
 		field{name: "dead_letter_queue", initial: "", help: "The queue to which messages move when they die. By default, they stay."},
 		field{name: "on_dead", initial: "", help: "The queue that gets a notice of each death. The dead job stays."},
+		field{name: "limited_by", initial: "", help: "The limiter whose limits the queue shares with others."},
 		field{name: "topics", form: words, initial: []string{}, help: "The topics of whose messages the queue gets copies."},
 		field{name: nonblockingTopics, form: words, initial: []string{}, ownRule: true,
 			help: "Those of the topics whose messages the queue misses while it is full, instead of failing their sends."},
@@ -106,7 +107,7 @@ func planQueue(p *planner, e *entry) {
 	changes, lines := differences(queues.fields, have, e.object)
 	if have != nil {
 		lines = p.block(e, have, changes, p.pause(e, have, changes, lines))
-		for _, fixed := range []string{"fifo", "topic"} {
+		for _, fixed := range []string{"fifo", "topic", "limiter"} {
 			if have.on(fixed) != e.on(fixed) {
 				p.problems.add(e.at(fixed), "the queue %s exists with %s: %t, which cannot change: use another name", e.name, fixed, have.on(fixed))
 			}
@@ -125,6 +126,11 @@ func planQueue(p *planner, e *entry) {
 	}
 	p.checkDeathTarget(e, afterDeath(changes))
 	p.checkSubscriptions(e, have)
+	p.checkLimiter(e, changes.text("limited_by"))
+	if e.on("limiter") {
+		wave = -1 // before its members
+		p.requireLevel(since.Setting["limiter"], e.at("limiter"), "limiter")
+	}
 	if e.on("topic") {
 		wave = -1 // before its subscribers
 		p.requireLevel(since.Setting["topic"], e.at("topic"), "topic")

@@ -58,6 +58,8 @@ func (p *planner) checkDeathTarget(e *entry, t deathTarget) {
 		p.problems.add(at, "there is no queue %s in the file or in the cluster: correct the name, or add the queue", t.name)
 	case target.on("topic"):
 		p.problems.add(at, "%s is a topic, so it cannot be a %s: name a queue", t.name, t.role)
+	case target.on("limiter"):
+		p.problems.add(at, "%s is a limiter, so it cannot be a %s: name a queue", t.name, t.role)
 	case target.on("fifo") != e.on("fifo"):
 		p.problems.add(at, "the queue %s and its %s %s must have the same value of fifo", e.name, t.role, t.name)
 	}
@@ -72,6 +74,9 @@ func exportDeathTarget(x *exporter, q object) {
 		delete(q, t.setting)
 	case target.on("topic"): // it was created after the setting
 		x.note("The %s of %s is left out, because %s is a topic.", t.role, q.text("name"), t.name)
+		delete(q, t.setting)
+	case target.on("limiter"):
+		x.note("The %s of %s is left out, because %s is a limiter.", t.role, q.text("name"), t.name)
 		delete(q, t.setting)
 	}
 }

@@ -14,9 +14,10 @@ var celeryName = regexp.MustCompile(`(^|\.)celery(\.|$)|celery\.(results$|chords
 
 // loadNeeds completes what the list of queues says about their needs.
 func (p *planner) loadNeeds(ctx context.Context) error {
-	p.sources, p.subscribers = map[string]int64{}, map[string]int64{}
+	p.sources, p.subscribers, p.members = map[string]int64{}, map[string]int64{}, map[string]int64{}
 	for _, q := range p.lists[queues] {
 		p.sources[afterDeath(q).name]++
+		p.members[q.text("limited_by")]++
 		for _, topic := range q.list("topics") {
 			p.subscribers[topic]++
 		}
@@ -50,6 +51,8 @@ func (p *planner) reasonToKeep(q object) string {
 		return "it is the dead-letter queue of a queue that the caller cannot see, or gets its notices"
 	case needs.number("subscribers") > p.subscribers[name]:
 		return "a queue that the caller cannot see subscribes to it"
+	case needs.number("members") > p.members[name]:
+		return usedBy("a queue that the caller cannot see")
 	case needs.number("sets") > 0:
 		return "it has a set that has not ended"
 	case needs.number("tasks") > 0:
@@ -58,13 +61,16 @@ func (p *planner) reasonToKeep(q object) string {
 	return ""
 }
 
-// neededQueues returns the queues to which something sends or subscribes after the run, with the reason.
+// neededQueues returns the queues that something sends to, subscribes to or is limited by after the run, with the reason.
 func (p *planner) neededQueues() map[string]string {
 	needed := map[string]string{}
 	keepChain := func(name string) {
 		for {
 			for _, topic := range p.queueAfter(name).list("topics") {
 				needed[topic] = "the queue " + name + " subscribes to it"
+			}
+			if limiter := p.queueAfter(name).text("limited_by"); limiter != "" {
+				needed[limiter] = usedBy(name)
 			}
 			next := afterDeath(p.queueAfter(name))
 			if next.name == "" || needed[next.name] != "" {
@@ -121,8 +127,8 @@ func pruneQueue(p *planner, q object) {
 		for next := q; next != nil && wave >= -fsm.MaxDeadLetterChain; next = p.queueAfter(afterDeath(next).name) {
 			wave--
 		}
-		if q.on("topic") {
-			wave = 0 // after its subscribers
+		if q.on("topic") || q.on("limiter") {
+			wave = 0 // after its subscribers or members
 		}
 		p.add("delete", name, details, wave, func(ctx context.Context) error { return p.deleteQueue(ctx, q) })
 	}

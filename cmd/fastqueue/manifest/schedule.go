@@ -118,6 +118,8 @@ func (p *planner) checkMessage(e *entry) {
 	q := p.queueAfter(e.text("queue"))
 	if q == nil {
 		p.problems.add(e.at("queue"), "there is no queue %s in the file or in the cluster: correct the name, or add the queue", e.text("queue"))
+	} else if q.on("limiter") {
+		p.problems.add(e.at("queue"), "%s is a limiter, which takes no messages: name one of its members", e.text("queue"))
 	} else if err := httpd.CheckSchedule(e.json(), q.only("name", "topic", "fifo", "retention", "max_message_bytes").json()); err != nil {
 		p.problems.add(e.at("message"), "the queue %s rejects this message: %v", e.text("queue"), err)
 	}

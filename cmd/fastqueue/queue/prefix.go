@@ -46,8 +46,8 @@ func (p *prefixFlags) check(c *cobra.Command, args []string) error {
 	return nil
 }
 
-// preview prints the queues with the prefix, and returns them. Topics come last, because only a
-// topic without subscribers can be deleted.
+// preview prints the queues with the prefix, and returns them. Topics and limiters come last,
+// because they can be deleted only after their subscribers and members.
 func (p *prefixFlags) preview(c *cobra.Command, api *client.Client) ([]client.QueueDetails, error) {
 	all, err := cli.Collect(api.EachQueue(c.Context(), client.QueueFilter{Prefix: p.prefix, Temporary: true}))
 	if err != nil {
@@ -62,9 +62,9 @@ func (p *prefixFlags) preview(c *cobra.Command, api *client.Client) ([]client.Qu
 	for _, q := range all {
 		fmt.Fprintf(t, "%s\t%d\t%s\t%s\n", q.Name, q.MessageCount, stateOf(&q), shownNeeds(q.NeededBy))
 	}
-	topics := slices.DeleteFunc(slices.Clone(all), func(q client.QueueDetails) bool { return !q.Topic })
-	queues := slices.DeleteFunc(all, func(q client.QueueDetails) bool { return q.Topic })
-	return append(queues, topics...), t.Flush()
+	isLast := func(q client.QueueDetails) bool { return q.Topic || q.Limiter }
+	last := slices.DeleteFunc(slices.Clone(all), func(q client.QueueDetails) bool { return !isLast(q) })
+	return append(slices.DeleteFunc(all, isLast), last...), t.Flush()
 }
 
 // shownNeeds returns the column NEEDED BY of a preview.
@@ -80,6 +80,7 @@ func shownNeeds(n client.QueueNeeds) string {
 	add(n.Sets, "set")
 	add(n.Tasks, "task")
 	add(n.Subscribers, "subscriber")
+	add(n.Members, "member")
 	if parts == nil {
 		return "-"
 	}
@@ -91,6 +92,9 @@ func (p *prefixFlags) setPaused(c *cobra.Command, api *client.Client, paused boo
 	queues, err := p.preview(c, api)
 	if err != nil {
 		return err
+	}
+	if !paused && !p.dryRun {
+		defer notePausedLimiters(c, api, slices.Clone(queues))
 	}
 	queues = slices.DeleteFunc(queues, func(q client.QueueDetails) bool {
 		lifts := !paused && hasJobPause(&q)

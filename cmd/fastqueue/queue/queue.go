@@ -53,7 +53,9 @@ queue twice.
 
 A queue with --topic stores nothing. Each queue that names it in --topics gets a copy of each later message. If you manage the topic and
 the subscriber is permanent, the subscription is blocking: sends to the topic fail while the subscriber is full. Other subscribers miss
-such messages.`,
+such messages.
+
+A queue with --limiter also stores nothing. Its limits apply to all queues together that name it in --limited-by.`,
 		Example: `  fastqueue queue create jobs
   fastqueue queue create jobs --max-attempts 5 --retry-delay 30s
   fastqueue queue create jobs --max-attempts 5 --dead-letter-queue failed-jobs
@@ -62,7 +64,8 @@ such messages.`,
   fastqueue queue create resize --keep-finished 24h
   fastqueue queue create orders --fifo --retention 14d
   fastqueue queue create orders.paid --topic
-  fastqueue queue create invoices --topics orders.paid`,
+  fastqueue queue create invoices --topics orders.paid
+  fastqueue queue create apis.openai --limiter --max-leased 20 --max-per-second 8`,
 		Args: cobra.ExactArgs(1),
 		PreRunE: func(c *cobra.Command, _ []string) error {
 			_, err := settings.forCreate(c.Flags())
@@ -117,8 +120,8 @@ func newQueueListCommand() *cobra.Command {
 		return out.Print(c.OutOrStdout(), map[string][]client.QueueDetails{"queues": queues}, func(t *tabwriter.Writer) {
 			fmt.Fprintln(t, "QUEUE\tMESSAGES\tDEAD\tMAX LENGTH\tVISIBILITY TIMEOUT\tSTATE")
 			for _, q := range queues {
-				if q.Topic {
-					fmt.Fprintf(t, "%s\t-\t-\t-\t-\ttopic\n", q.Name)
+				if q.Topic || q.Limiter {
+					fmt.Fprintf(t, "%s\t-\t-\t-\t-\t%s\n", q.Name, stateOf(&q))
 					continue
 				}
 				fmt.Fprintf(t, "%s\t%d\t%d\t%d\t%ds\t%s\n", q.Name, q.MessageCount, q.Dead, q.MaxLength, q.VisibilityTimeout, stateOf(&q))
@@ -148,6 +151,7 @@ func stateOf(q *client.QueueDetails) string {
 	case q.HeldBack > 0:
 		state = "held back"
 	}
+	state = withLimiter(state, q)
 	if q.DeleteWhenIdle > 0 {
 		state += ", temporary"
 	}
@@ -176,7 +180,12 @@ func shownBlocker(b *client.Blocker) string {
 // queueTable prints a queue after a change.
 func queueTable(c *cobra.Command, api *client.Client, q client.Queue) func(*tabwriter.Writer) {
 	return func(t *tabwriter.Writer) {
-		if details, err := api.Queue(c.Context(), q.Name); err == nil && details.Topic {
+		details, err := api.Queue(c.Context(), q.Name)
+		if err == nil && details.Limiter {
+			fmt.Fprintf(t, "LIMITER\tMEMBERS\n%s\t%d\n", q.Name, details.NeededBy.Members)
+			return
+		}
+		if err == nil && details.Topic {
 			fmt.Fprintf(t, "TOPIC\tSUBSCRIBERS\n%s\t%d\n", q.Name, len(details.Subscribers))
 			return
 		}
@@ -195,10 +204,11 @@ func newQueueUpdateCommand() *cobra.Command {
 
 If the queue holds more than --max-length messages, it keeps them and rejects new ones until it is shorter. A lower limit of leased
 messages takes no lease away. A new visibility timeout does not change current leases, new retry settings apply to later failures, and
-a new --deduplication-window applies to later sends. Only a new queue can get --fifo, --topic or --delete-when-idle.
---topics replaces all subscriptions, and makes those blocking whose topics you manage.`,
+a new --deduplication-window applies to later sends. Only a new queue can get --fifo, --topic, --limiter or --delete-when-idle.
+--topics replaces all subscriptions, and makes those blocking whose topics you manage. With --limited-by "", a queue leaves its limiter.`,
 		Example: `  fastqueue queue update jobs --max-length 2000000
   fastqueue queue update jobs --max-attempts 10 --max-retry-delay 1h
+  fastqueue queue update jobs --limited-by apis.openai
   fastqueue queue update jobs --tag team=payments --remove-tag owner`,
 		Args: cobra.ExactArgs(1),
 		PreRunE: func(c *cobra.Command, _ []string) error {
@@ -236,7 +246,7 @@ func newQueuePauseCommand() *cobra.Command {
 		Use:   "pause QUEUE",
 		Short: "Pause a queue, so that consumers receive no messages",
 		Long: `Pause a queue, so that consumers receive no messages. Messages that are leased already can be finished, and producers can
-continue to send messages.`,
+continue to send messages. Pausing a limiter pauses all its members.`,
 		Example: `  fastqueue queue pause jobs
   fastqueue queue pause --prefix ads. --dry-run`,
 	}, nil, func(c *cobra.Command, api *client.Client, args []string) error {
@@ -270,6 +280,7 @@ func newQueueResumeCommand() *cobra.Command {
 			return fmt.Errorf("resume queue %s: %w", args[0], err)
 		}
 		c.PrintErrf("Resumed the queue %s.\n", args[0])
+		notePausedLimiter(c, api, args[0])
 		cli.NoteClusterPause(c, api)
 		return nil
 	})

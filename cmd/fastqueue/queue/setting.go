@@ -113,6 +113,7 @@ type queueFlags struct {
 	settings        []*settingFlag
 	deadLetterQueue string
 	onDead          string
+	limitedBy       string
 	tags            []string
 	removeTags      []string
 
@@ -133,6 +134,7 @@ func (q *queueFlags) add(f *pflag.FlagSet, isNew bool) {
 	}
 	f.StringVar(&q.deadLetterQueue, "dead-letter-queue", "", "queue to which messages move when they die; by default, they stay")
 	f.StringVar(&q.onDead, "on-dead", "", settingUsages["on_dead"])
+	f.StringVar(&q.limitedBy, "limited-by", "", settingUsages["limited_by"])
 	f.StringArrayVar(&q.tags, "tag", nil, "label of the queue, as NAME=VALUE; can be given several times")
 	f.StringSliceVar(&q.topics, "topics", nil, `all topics to which the queue subscribes, separated by commas; "" means none`)
 	if !isNew {
@@ -161,6 +163,9 @@ func (q *queueFlags) given(f *pflag.FlagSet, zero int64) (map[string]any, error)
 	}
 	if f.Changed("on-dead") {
 		settings["on_dead"] = q.onDead
+	}
+	if f.Changed("limited-by") {
+		settings["limited_by"] = q.limitedBy
 	}
 	if f.Changed("topics") {
 		settings["topics"] = append([]string{}, q.topics...) // nil would mean no change

@@ -40,6 +40,9 @@ func DetailTable(q *client.QueueDetails) func(*tabwriter.Writer) {
 	if q.Topic {
 		return topicTable(q)
 	}
+	if q.Limiter {
+		return limiterTable(q)
+	}
 	oldest := "-"
 	if q.Ready > 0 {
 		oldest = cli.ShownSeconds(q.OldestMessageAge)
@@ -61,6 +64,9 @@ func DetailTable(q *client.QueueDetails) func(*tabwriter.Writer) {
 		}
 		if q.BlockedBy != nil {
 			fmt.Fprintf(t, "blocked by\t%s, so jobs wait for room there\n", shownBlocker(q.BlockedBy))
+		}
+		if wait := limiterWait(q); wait != "" {
+			fmt.Fprintf(t, "waits for\t%s\n", wait)
 		}
 		if q.HeldBack > 0 {
 			fmt.Fprintf(t, "held back\t%d of the ready jobs, by its quota; see \"fastqueue quota list\"\n", q.HeldBack)
@@ -118,6 +124,7 @@ func specialSettings(q *client.QueueDetails) (settings [][2]string) {
 	add("keep finished", cli.ShownSeconds(q.KeepFinished), q.KeepFinished > 0)
 	add("wait time", cli.ShownSeconds(q.WaitTime), q.WaitTime > 0)
 	add("max message size", cli.DataSize(q.MaxMessageBytes).String(), q.MaxMessageBytes != cli.MaxBodyBytes)
+	add("limited by", q.LimitedBy, q.LimitedBy != "")
 	number("max leased", q.MaxLeased, fsm.MaxLeasesPerQueue)
 	number("max leased per group", q.MaxLeasedPerGroup, 0)
 	number("max per second", q.MaxPerSecond, 0)
@@ -134,7 +141,7 @@ func specialSettings(q *client.QueueDetails) (settings [][2]string) {
 	if q.DeduplicationWindow == 0 {
 		window = "keys are taken while their message exists"
 	}
-	add("deduplication", window, true)
+	add("deduplication", window, !q.Limiter)
 	add("", "the body is the key of messages without one", q.DeduplicateContent)
 	add("", "each group has its own keys", q.DeduplicatePerGroup)
 	for _, name := range slices.Sorted(maps.Keys(q.Tags)) {
