@@ -19,7 +19,7 @@ class LimiterOptions(TypedDict, total=False):
     tags: dict[str, str]
 
 
-@dataclass(frozen=True)
+@dataclass(eq=False)
 class Limiter:
     """Limits that several job types share. Give it to the option `limited_by` of each one."""
 
