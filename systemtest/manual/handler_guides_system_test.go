@@ -45,8 +45,6 @@ func TestSystemHandlerGuides(t *testing.T) {
 		p, python := newGuideProject(t, "python", ".py"), sdk+"/python/.venv/bin/python"
 		p.Bash("cd " + p.dir + "; " + python + " -m pytest --quiet search.py >&2")
 		p.work(python + " -m fastqueue work $APP:app")
-		p.answers("chat.summarize", "a text", "SUMMARIZE: A TEXT")
-		p.answers("chat.translate", "a text", "TRANSLATE: A TEXT")
 		p.answers("search.count", "ab", "2")
 		_, err := p.result(p.send("search.count", "")[0])
 		if err == nil || !strings.Contains(err.Error(), "empty text") {
@@ -118,7 +116,22 @@ func (p guideProject) work(command string) {
 		harness.StartProcess(p.T, name, "bash", p.Env, []string{"-c", script})
 	}
 	p.pausesAndResumes()
+	p.sharesALimiter()
 	p.embedsTogether()
+}
+
+func (p guideProject) sharesALimiter() {
+	p.answers("chat.summarize", "a text", "SUMMARIZE: A TEXT")
+	p.answers("chat.translate", "a text", "TRANSLATE: A TEXT")
+	for _, member := range []string{"chat.summarize", "chat.translate"} {
+		q, err := p.Client.Queue(p.T.Context(), member)
+		must(p.T, err)
+		limiter, err := p.Client.Queue(p.T.Context(), q.LimitedBy)
+		if err != nil || limiter.Name != "chat.provider" || limiter.MaxLeased != 20 || limiter.MaxPerSecond != 8 {
+			p.T.Errorf("%s has the limiter %+v: %v", member, limiter, err)
+		}
+	}
+	p.Bash("fastqueue queue update chat.summarize --limited-by chat.provider")
 }
 
 func (p guideProject) pausesAndResumes() {
