@@ -109,7 +109,6 @@ func (l *limiter) countDelivery(q *queue, g *group) {
 	l.q.rec.Limiter.Line = l.line().without(q.rec.Id)
 	l.s.countRate(l.q)
 	l.s.countGroupRate(l.q, g)
-	l.noteGroup(groupChange{hash: g.hash, member: q, isServed: true})
 }
 
 // note lets the end of the command review the line. q is the limiter or a member.
@@ -138,6 +137,8 @@ func (s *state) reviewLimiters() {
 }
 
 // review brings the line of the whole limiter up to date, and sets the timer for its next change.
+// While that timer is late, the turns wait for it. So they never depend on which queues a command
+// happens to touch.
 func (l *limiter) review() {
 	s, rec := l.s, l.q.rec
 	s.touch(l.q)
@@ -149,6 +150,9 @@ func (l *limiter) review() {
 		if l.line().ticketOf(q.rec.Id) != nil && !l.canDeliver(q) {
 			rec.Limiter.Line = l.line().without(q.rec.Id)
 		}
+	}
+	if due := rec.RateDueMs; due != 0 && due <= s.now {
+		return
 	}
 	l.line().lapse(s.now, func(uint64) bool { return false })
 	l.line().giveTurns(s.now, roomOfLimiter(rec, rec.Limiter.Leased, s.now).jobs, func(t *fsmpb.Ticket) {

@@ -19,9 +19,8 @@ const idleLineMS = 3_600_000
 
 // groupChange is a reason to review the line of a group.
 type groupChange struct {
-	hash     uint64
-	member   *queue // whose jobs have changed; nil: none
-	isServed bool   // that member has delivered a job of the group
+	hash   uint64
+	member *queue // whose jobs have changed; nil: none
 }
 
 // roomOfGroup returns the free room of a group name with leased jobs in all members. r can be nil.
@@ -121,7 +120,7 @@ func (l *limiter) takeShare(q *queue, g *group, shares groupShares) bool {
 	return left > 0
 }
 
-// askForGroup is ask for a group that has a ready job.
+// askForGroup is ask for a group that has a ready job. With a share, a delivery follows and uses up the ticket.
 func (l *limiter) askForGroup(q *queue, g *group) uint64 {
 	r := l.s.groupRate(l.q, g.hash)
 	share := line(r.GetLine()).share(q.rec.Id, l.freeInGroup(g.hash, r))
@@ -129,8 +128,17 @@ func (l *limiter) askForGroup(q *queue, g *group) uint64 {
 		r = cmp.Or(r, &fsmpb.GroupRate{})
 		l.storeLine(g.hash, r, line(r.Line).withRefused(q.rec.Id))
 		q.setWaits(g, true)
+	} else {
+		l.leaveLine(q, g.hash, r)
 	}
 	return share
+}
+
+// leaveLine removes the ticket of a member, if it has one. r can be nil.
+func (l *limiter) leaveLine(q *queue, hash uint64, r *fsmpb.GroupRate) {
+	if tickets := line(r.GetLine()); tickets.ticketOf(q.rec.Id) != nil {
+		l.storeLine(hash, r, tickets.without(q.rec.Id))
+	}
 }
 
 // storeLine stores the record of a group with another line.
@@ -154,45 +162,53 @@ func (s *state) groupLineDue(q *queue, r *fsmpb.GroupRate) int64 {
 	return earliest(latest, line(r.Line).due(s.now, q.groupRate().nextExpiry(r.Recent, s.now)))
 }
 
-// noteGroup lets the end of the command review the line of a group. l can be nil.
+// noteGroup lets the end of the command review the line of a group.
 func (l *limiter) noteGroup(c groupChange) {
-	if l == nil || c.hash == 0 || l.q.rec.GroupRates.GetLines() == 0 {
+	if c.hash == 0 || l.q.rec.GroupRates.GetLines() == 0 {
 		return
 	}
 	l.note(l.q)
-	if n := len(l.changedGroups); n > 0 && l.changedGroups[n-1].hash == c.hash && l.changedGroups[n-1].member == c.member {
-		l.changedGroups[n-1].isServed = l.changedGroups[n-1].isServed || c.isServed
-		return
+	if n := len(l.changedGroups); n == 0 || l.changedGroups[n-1] != c {
+		l.changedGroups = append(l.changedGroups, c)
 	}
-	l.changedGroups = append(l.changedGroups, c)
 }
 
+// reviewGroups removes all obsolete tickets before it gives turns, so the order of the changes has no effect.
 func (l *limiter) reviewGroups() {
-	for _, c := range l.changedGroups {
-		if r := l.s.groupRate(l.q, c.hash); len(r.GetLine()) > 0 {
-			l.reviewGroupLine(c, r)
+	changes := slices.DeleteFunc(l.changedGroups, func(c groupChange) bool { return l.awaitsRecheck(c.hash) })
+	for _, c := range changes {
+		if q := c.member; q != nil && l.s.group(q, c.hash).rec.Ready == 0 {
+			l.leaveLine(q, c.hash, l.s.groupRate(l.q, c.hash))
+		}
+	}
+	for _, c := range changes {
+		// A line whose timer is late waits for it, as in review.
+		if r := l.s.groupRate(l.q, c.hash); len(r.GetLine()) > 0 && r.DueMs > l.s.now {
+			l.reviewGroupLine(c.hash, r)
 		}
 	}
 	l.changedGroups = l.changedGroups[:0]
 }
 
-func (l *limiter) reviewGroupLine(c groupChange, r *fsmpb.GroupRate) {
-	s, next := l.s, line(r.Line)
-	if q := c.member; q != nil && (c.isServed || s.group(q, c.hash).rec.Ready == 0) {
-		next = next.without(q.rec.Id)
-	}
+// awaitsRecheck reports whether recheckGroups has yet to reach a group.
+func (l *limiter) awaitsRecheck(hash uint64) bool {
+	from := l.q.rec.GroupRates.GetReviewFrom()
+	return from != 0 && hash >= from
+}
+
+func (l *limiter) reviewGroupLine(hash uint64, r *fsmpb.GroupRate) {
+	s, tickets := l.s, line(r.Line)
 	// A member cannot use the turn of its group while it waits for the whole limiter.
-	hasLapsed := next.lapse(s.now, func(member uint64) bool {
+	changed := tickets.lapse(s.now, func(member uint64) bool {
 		t := l.line().ticketOf(member)
 		return t != nil && !t.Absent
 	})
-	changed := hasLapsed || len(next) != len(r.Line)
-	next.giveTurns(s.now, l.freeInGroup(c.hash, r), func(t *fsmpb.Ticket) {
+	tickets.giveTurns(s.now, l.freeInGroup(hash, r), func(t *fsmpb.Ticket) {
 		changed = true
-		l.setWaits(t, c.hash, waitsForTurn(t))
+		l.setWaits(t, hash, waitsForTurn(t))
 	})
 	if changed {
-		l.storeLine(c.hash, r, next)
+		l.storeLine(hash, r, tickets)
 	}
 }
 
@@ -229,5 +245,4 @@ func (l *limiter) recheckGroup(hash uint64) {
 		l.setWaits(t, hash, isValid && waitsForTurn(t))
 		return !isValid
 	}))
-	l.noteGroup(groupChange{hash: hash})
 }

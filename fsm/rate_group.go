@@ -91,6 +91,9 @@ func (s *state) reviewGroup(q *queue, hash uint64, r *fsmpb.GroupRate) {
 	}
 	if l := q.asLimiter(); l != nil {
 		l.lastHash, l.lastRate = hash, r
+		if len(r.GetLine()) > 0 { // a refund, a pause or the time may have changed its room
+			l.noteGroup(groupChange{hash: hash})
+		}
 	}
 }
 
@@ -142,7 +145,6 @@ func (s *state) groupRatesDue(q *queue) (handled int, more bool) {
 			return handled, true
 		}
 		s.reviewGroup(q, first.number, s.groupRate(q, first.number))
-		q.asLimiter().noteGroup(groupChange{hash: first.number})
 	}
 }
 
