@@ -23,6 +23,7 @@ func (m *model) command(c *fsmpb.Command) *fsmpb.Result {
 	m.tellParents()
 	m.endSets()
 	m.settleQuotas()
+	m.reviewLimiters()
 	if code := result.Error.GetCode(); r == nil || code == CodeUnauthenticated || code == "busy" || temporary && code != CodeForbidden {
 		return result
 	}

@@ -165,7 +165,7 @@ func (m *model) cannotCall(c modelCall, n int) *fsmpb.Error {
 	if to == nil {
 		return &fsmpb.Error{Code: CodeQueueNotFound}
 	}
-	if to.isTopic() {
+	if to.storesNothing() {
 		return &fsmpb.Error{Code: CodeInvalid}
 	}
 	for i, item := range items {

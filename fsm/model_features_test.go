@@ -67,6 +67,7 @@ func (m *model) featuresOf(q *modelQueue, x *modelMessage) []jobFeature {
 		{"rate", runs && o.MaxPerSecond+o.MaxPerPeriod > 0},
 		{"rate of a group", runs && x.group != "" && o.MaxPerPeriodPerGroup > 0},
 		{"leases of a group", runs && x.group != "" && o.MaxLeasedPerGroup > 0},
+		{"limiter", o.LimitedBy != ""},
 	}
 }
 

@@ -53,7 +53,7 @@ func (m *model) deleteAndSend(by *modelCaller, q *modelQueue, c *fsmpb.DeleteMes
 		} else {
 			m.finish(q, x, "done", strings.Join(c.Results, ""))
 		}
-		result := &fsmpb.DeleteResult{Errors: []*fsmpb.Error{{}}, Sent: m.sendEach(by, x, c.Send)}
+		result := &fsmpb.DeleteResult{Errors: []*fsmpb.Error{{}}, Sent: m.sendEach(by, q, x, c.Send)}
 		if lost := m.bequeath(q, x, last, unread); x.hasSends() {
 			m.warnOfLost(lost)
 		} else {
@@ -75,9 +75,9 @@ func (c *modelCaller) lacksAny(jobs []*fsmpb.QueuedMessage) *fsmpb.Error {
 	return nil
 }
 
-func (m *model) sendEach(by *modelCaller, x *modelMessage, jobs []*fsmpb.QueuedMessage) (sent []*fsmpb.SendResult) {
+func (m *model) sendEach(by *modelCaller, from *modelQueue, x *modelMessage, jobs []*fsmpb.QueuedMessage) (sent []*fsmpb.SendResult) {
 	m.listened = 0
-	last := m.sent
+	last, passed := m.sent, m.passed
 	for _, f := range jobs {
 		sent = append(sent, m.send(by, m.queues[f.Queue], []*fsmpb.NewMessage{f.Message}, x).GetSend())
 	}
@@ -85,6 +85,12 @@ func (m *model) sendEach(by *modelCaller, x *modelMessage, jobs []*fsmpb.QueuedM
 		for _, job := range q.messages {
 			job.borrowed = job.borrowed || borrows && job.number > last
 		}
+	}
+	for _, to := range passed {
+		m.note("a follow-up job of a member passes a limit", from.find(x.number) == nil)
+		m.note("a send in a member's run passes a limit", from.find(x.number) != nil)
+		m.note("a member passes the limit of a subscriber", !slices.ContainsFunc(jobs, func(f *fsmpb.QueuedMessage) bool { return m.queues[f.Queue] == to }))
+		m.awaitRoom(from, to)
 	}
 	m.adviseFollowUps(x, jobs, sent)
 	return sent
@@ -106,7 +112,7 @@ func (m *model) sendInRun(by *modelCaller, q *modelQueue, x *modelMessage, jobs 
 	if x.place != "leased" {
 		m.hold(q, x, "leased", 0)
 	}
-	return m.sendEach(by, x, c.Send), nil
+	return m.sendEach(by, q, x, c.Send), nil
 }
 
 // cannotSend returns the first job that x cannot send. ending is x if that is deleted, or else nil. With overflow, a
@@ -121,7 +127,14 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x, ending *modelMessa
 		}
 		return len(taker.messages) + added[taker]
 	}
-	outgrows := m.growthCheck(q, ending)
+	m.passed = nil
+	passes := func(to *modelQueue) bool {
+		if c.Overflow && m.passes(q, to) {
+			m.passed = append(m.passed, to)
+		}
+		return slices.Contains(m.passed, to)
+	}
+	outgrows := m.growthCheck(q, ending, passes)
 	for i, f := range c.Send {
 		if len(full) > 0 && !c.Overflow {
 			break
@@ -219,7 +232,7 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x, ending *modelMessa
 				return i, &fsmpb.Error{Code: CodeQueueFull}
 			case c.Overflow && added[taker] > 2*limit:
 				return i, &fsmpb.Error{Code: CodeInvalid}
-			case c.Overflow && length >= 2*limit:
+			case c.Overflow && length >= 2*limit && !passes(taker):
 				full = append(full, i)
 			}
 			if outgrows(taker, newBytes(f.Message)) {

@@ -25,6 +25,7 @@ func (m *model) pauseBy(q *modelQueue, x *modelMessage, c *fsmpb.PauseRequest) {
 	if noGroup || c.Seconds == 0 {
 		return
 	}
+	q = cmp.Or(m.limiterOf(q), q)
 	pause := &fsmpb.JobPause{Job: x.number, UntilMs: m.now + 1000*int64(min(c.Seconds, 86_400))}
 	if !c.Group {
 		m.note("a shorter pause changes nothing", pause.UntilMs < q.pause.GetUntilMs())

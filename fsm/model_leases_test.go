@@ -9,7 +9,7 @@ import (
 )
 
 func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmpb.Result {
-	if q.isTopic() {
+	if q.storesNothing() {
 		return coded(CodeInvalid)
 	}
 	if c.Tries || c.Pushed && m.level >= 3 {
@@ -31,10 +31,10 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 		return whole
 	}
 	leases := q.settings.MaxLeased
-	result.Limited = c.Pushed && (q.hasRate() || q.settings.MaxLeasedPerGroup > 0 || leases != 0 && leases != MaxLeasesPerQueue)
+	result.Limited = c.Pushed && (q.hasRate() || m.limiterOf(q) != nil || q.settings.MaxLeasedPerGroup > 0 || leases != 0 && leases != MaxLeasesPerQueue)
 	var received []*modelMessage
 	var last *modelMessage
-	bytes, room, allowed := 0, m.room(q), m.allowed(q)
+	bytes, room, allowed, shares := 0, min(m.room(q), m.askLimiter(q)), m.allowed(q), map[string]int{}
 	for len(received) < min(int(c.Max), room) {
 		if allowed == 0 {
 			last = nil
@@ -51,12 +51,20 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 			break
 		}
 		isTooNew := x.isSaga() && !c.Rollbacks
+		isHeldBack := isTooNew || x.has(stopEntry) && x.source == "" && !c.Tries
+		if !isHeldBack && !m.takesShare(q, x, shares) {
+			if last = nil; q.waits[x.group] || q.settings.Fifo != 0 {
+				continue
+			}
+			m.note("a receive ends with the share of a group", true)
+			break
+		}
 		if isTooNew {
 			x.output = waitsForNewerWorker
 		} else if x.output == waitsForNewerWorker {
 			x.output = ""
 		}
-		if isTooNew || x.has(stopEntry) && x.source == "" && !c.Tries {
+		if isHeldBack {
 			m.note("an old worker does not get a stopped job", !isTooNew)
 			m.note("an old worker does not get a saga", isTooNew)
 			m.hold(q, x, "delayed", 5_000)
@@ -86,6 +94,7 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 			m.countRate(q)
 			m.countGroupRate(q, x.group)
 		}
+		m.countForLimiter(q, x)
 		lostLease := slices.ContainsFunc(x.failures, func(f *fsmpb.Failure) bool {
 			return f.Error == "lease_expired" && f.Delivery >= x.progress
 		})

@@ -225,6 +225,10 @@ func (m *model) clear(q *modelQueue) {
 		})
 	}
 	m.purgeRelatives(q)
+	if len(q.messages) > 0 {
+		m.beginLineReview(m.limiterOf(q))
+	}
+	clear(q.waits)
 	maps.DeleteFunc(m.promises, func(_ uint64, p modelPromise) bool { return p.queue == q })
 	q.finished, q.toTrim, q.remains, q.notices = nil, 0, nil, nil
 	q.messages, q.keys, q.switches.looked = nil, nil, m.sent

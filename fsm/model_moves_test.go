@@ -18,6 +18,9 @@ func (m *model) target(q *modelQueue, x *modelMessage, name string, died, byID b
 		overQuota = !m.hasShare(q, to)
 	}
 	full = full || overQuota
+	if m.passed = nil; full && !byID && !died && m.passes(q, to) {
+		full, m.passed = false, []*modelQueue{to}
+	}
 	other := to != nil && !q.canMoveTo(to)
 	isBusy := m.cannotMove(x)
 	switch {
@@ -39,7 +42,7 @@ func (m *model) target(q *modelQueue, x *modelMessage, name string, died, byID b
 
 // canMoveTo reports whether the other queue exists, stores messages, and has the same order.
 func (q *modelQueue) canMoveTo(to *modelQueue) bool {
-	return to != nil && !to.isTopic() && to.settings.Fifo == q.settings.Fifo
+	return to != nil && !to.storesNothing() && to.settings.Fifo == q.settings.Fifo
 }
 
 // moveCost counts a small message as its share of the bytes.
@@ -101,7 +104,7 @@ func (m *model) move(from, to *modelQueue, x *modelMessage, died bool) {
 // cannotDieIn reports whether another queue is no dead-letter queue for a queue: it is a topic or temporary, dead letters would come back, or
 // only one of them is a FIFO queue.
 func (m *model) cannotDieIn(name, next string, fifo uint32) bool {
-	if to := m.queues[next]; to.isTopic() || to.isTemporary() || to != nil && to.settings.Fifo != fifo {
+	if to := m.queues[next]; to.storesNothing() || to.isTemporary() || to != nil && to.settings.Fifo != fifo {
 		return true
 	}
 	for m.queues[next] != nil && next != name {

@@ -19,7 +19,7 @@ func (m *model) wantNeeds(t *rapid.T, f *FSM, name string) {
 
 // neededBy searches everything for what will send to a queue. It returns nil if nothing does.
 func (m *model) neededBy(name string) *fsmpb.QueueNeeds {
-	n := &fsmpb.QueueNeeds{}
+	n := &fsmpb.QueueNeeds{Members: uint32(len(m.membersOf(m.queues[name])))}
 	for _, q := range m.queues {
 		if q.settings.GetDeadLetterQueue() == name || q.settings.OnDead == name {
 			n.Queues++

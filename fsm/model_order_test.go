@@ -17,6 +17,7 @@ func (m *model) put(q *modelQueue, x *modelMessage, place string, at int64) {
 	if m.level >= 3 && x.place == "delayed" && x.deliveries == 0 {
 		x.readyMS = x.atMS
 	}
+	q.endGroupWait(x)
 	x.place, x.atMS, x.sinceMS = place, at, m.now
 	joined := place == "ready" || q.holds(x)
 	if joined && !x.joined && !slices.ContainsFunc(q.messages, func(o *modelMessage) bool { return o.joined && o.group == x.group }) {
@@ -66,7 +67,7 @@ func (q *modelQueue) next(last *modelMessage) *modelMessage {
 	var can []*modelMessage
 	for _, x := range q.messages {
 		atLimit := !fifo && x.group != "" && limit > 0 && held[x.group] >= limit || q.isAtRate(x.group) && !x.resumes
-		if x.place == "ready" && !atLimit && !q.isPaused(x.group) && !q.waitsForDrain(x) && (!fifo || held[x.group] == 0 || continues(x) == 0) {
+		if x.place == "ready" && !atLimit && !q.isPaused(x.group) && !q.waits[x.group] && !q.waitsForDrain(x) && (!fifo || held[x.group] == 0 || continues(x) == 0) {
 			can = append(can, x)
 		}
 	}
@@ -88,7 +89,7 @@ func (q *modelQueue) next(last *modelMessage) *modelMessage {
 func (q *modelQueue) deliverable() (n int) {
 	held, resuming, fifo := q.held(), q.resuming(), q.settings.Fifo != 0
 	for _, x := range q.messages {
-		if x.place == "ready" && !q.isPaused(x.group) && !(fifo && held[x.group] > 0) && (!q.isAtRate(x.group) || resuming[x.group] > 0) {
+		if x.place == "ready" && !q.isPaused(x.group) && !q.waits[x.group] && !(fifo && held[x.group] > 0) && (!q.isAtRate(x.group) || resuming[x.group] > 0) {
 			n++
 		}
 	}

@@ -127,7 +127,7 @@ func (m *model) quotaRejects(by *modelCaller, q *modelQueue, n *fsmpb.NewMessage
 
 // growthCheck returns a function that reports for each follow-up job whether its quota rejects it.
 // Together, they can use the bytes of the job in q that ends, which can be nil.
-func (m *model) growthCheck(q *modelQueue, ending *modelMessage) func(*modelQueue, int64) bool {
+func (m *model) growthCheck(q *modelQueue, ending *modelMessage, passes func(*modelQueue) bool) func(*modelQueue, int64) bool {
 	var freed int64
 	isRestricted := ending != nil && ending.borrowed && m.isAt(q, 3)
 	if isRestricted {
@@ -145,6 +145,9 @@ func (m *model) growthCheck(q *modelQueue, ending *modelMessage) func(*modelQueu
 			m.borrowers[to] = m.borrowers[to] || ending.borrowed
 		case m.hasShare(q, to):
 			m.note("a follow-up job takes a share", true)
+			m.borrowers[to] = true
+		case passes(to):
+			m.note("a member passes a quota", true)
 			m.borrowers[to] = true
 		default:
 			m.note("a quota rejects a follow-up job", true)
@@ -181,6 +184,7 @@ func (q *modelQueue) waitsForDrain(x *modelMessage) bool {
 }
 
 func (q *modelQueue) jobLeaves(x *modelMessage) {
+	q.endGroupWait(x)
 	if q.draining == x {
 		q.draining = nil
 	}

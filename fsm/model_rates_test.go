@@ -52,6 +52,7 @@ type modelGroupRate struct {
 	dueMS      int64 // of the next look
 	pause      *fsmpb.JobPause
 	lifted     bool
+	tickets    []*modelTicket // of a limiter
 }
 
 func (q *modelQueue) isAtRate(group string) bool {
@@ -69,9 +70,19 @@ func (m *model) countGroupRate(q *modelQueue, group string) {
 
 // refund forgets the latest delivery of a job that has not begun, unless the settings may have changed since.
 func (m *model) refund(q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn) {
-	if !r.NotBegun || r.Error != "" || x.resumes || q.changedMS >= x.receivedMS {
+	if !r.NotBegun || r.Error != "" || q.changedMS >= x.receivedMS {
 		return
 	}
+	if !x.resumes {
+		m.forgetDelivery(q, x)
+	}
+	if l := m.limiterOf(q); l != nil && l.changedMS < x.receivedMS {
+		m.note("a limiter refunds a delivery while a member waits", l.hasRate() && len(l.tickets)+len(l.line(x.group)) > 0)
+		m.forgetDelivery(l, x)
+	}
+}
+
+func (m *model) forgetDelivery(q *modelQueue, x *modelMessage) {
 	i := slices.IndexFunc(q.switches.rate, func(e modelEvent) bool { return e.level >= 2 && e.untilMS >= x.receivedMS+1000 })
 	if i >= 0 && m.now < x.receivedMS+1000 {
 		q.switches.rate = slices.Delete(q.switches.rate, i, i+1)
@@ -97,9 +108,15 @@ func (m *model) lookAtGroup(q *modelQueue, group string) {
 	if r.lifted || r.pause.GetUntilMs() <= m.now {
 		r.pause, r.lifted = nil, false
 	}
+	lineDue := m.now + 3_600_000
+	if r.dueMS > m.now {
+		lineDue = r.dueMS
+	}
 	switch r.limited = limit > 0 && used >= int(limit); {
 	case r.pause != nil:
 		r.dueMS = r.pause.UntilMs
+	case (limit == 0 || used == 0) && len(r.tickets) > 0:
+		r.dueMS = lineDue
 	case limit == 0 || used == 0:
 		delete(q.groupRates, group)
 		return
@@ -107,6 +124,9 @@ func (m *model) lookAtGroup(q *modelQueue, group string) {
 		r.dueMS = r.deliveries.below(limit, m.now, period)
 	case r.dueMS <= m.now || r.dueMS > idle:
 		r.dueMS = idle
+	}
+	if len(r.tickets) > 0 {
+		r.dueMS = min(r.dueMS, lineDue, cmp.Or(m.nextChange(q, group), lineDue))
 	}
 	m.wakeBy(q, "group rates", r.dueMS)
 }
@@ -126,6 +146,7 @@ func (m *model) groupRatesDue(q *modelQueue) (work int, more bool) {
 				break
 			}
 			m.lookAtGroup(q, group)
+			m.recheckLine(q, group)
 			work += 4
 		}
 		return work, true

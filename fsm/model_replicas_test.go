@@ -110,6 +110,8 @@ func (c *comparison) logActions() map[string]func(*rapid.T) {
 		"replacement":  c.signalReplacement,
 		"publish":      c.publishJobs,
 		"limit rates":  c.limitRates,
+		"limiters":     c.shareLimits,
+		"limiters 2":   c.shareLimits,
 		"crowd sets":   c.crowdSets,
 		"crowd timers": c.crowdTimers,
 		"quotas":       c.reachQuotas,
@@ -124,7 +126,7 @@ func modelRound(t *rapid.T) {
 	witnessRound(t)
 	one(t, "other witness", []func(*rapid.T){
 		callRound, boundChildrenRound, continuationsRound, sharedLettersRound, foreignStepsRound,
-		stepSendsRound, sentSignalsRound, stopRound, drainRound, sagaRound, editionRound,
+		stepSendsRound, sentSignalsRound, stopRound, drainRound, sagaRound, editionRound, limiterRound,
 	})(t)
 	c := newComparison(t, 3)
 	actions := c.logActions()

@@ -173,7 +173,12 @@ func (m *model) endAttempt(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 		return nil, CodeInvalid
 	}
 	x.borrowed = x.borrowed || m.quotaOf(to) != m.quotaOf(q) && m.isAt(to, 1)
+	passes := len(m.passed) > 0
 	m.applyReturn(q, to, x, r, died)
+	if passes {
+		m.note("a member moves a job to a full queue", true)
+		m.awaitRoom(q, to)
+	}
 	if returned || died {
 		x.receivedMS = 0
 	}

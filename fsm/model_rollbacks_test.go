@@ -91,7 +91,7 @@ func (m *model) optionRecords(by *modelCaller, q *modelQueue, x *modelMessage, w
 		if err != nil {
 			return nil, err
 		}
-		if to := m.queues[e.Queue]; m.isAt(to, 2) && !m.hasShare(q, to) {
+		if to := m.queues[e.Queue]; m.lacksBytes(q, to) && !m.passes(q, to) {
 			return nil, &fsmpb.Error{Code: CodeQueueFull}
 		}
 		added = append(added, e)
@@ -121,7 +121,7 @@ func (m *model) compensation(by *modelCaller, q *modelQueue, x *modelMessage, jo
 		return nil, forbidden.Error
 	case to == nil:
 		return nil, &fsmpb.Error{Code: CodeQueueNotFound}
-	case to.isTopic() || to.isTemporary():
+	case to.storesNothing() || to.isTemporary():
 		return nil, &fsmpb.Error{Code: invalidStep}
 	case n.Key+n.Set != "" || n.IfExists != byWindow:
 		return nil, &fsmpb.Error{Code: CodeInvalid}
@@ -142,6 +142,10 @@ func (m *model) saveOptions(q *modelQueue, x *modelMessage, added, entries []*fs
 	now := x.modelFlow
 	x.entries, x.tries = entries, tries
 	m.mayStall(q)
+	if to := m.queues[added[0].Queue]; to != nil && m.passes(q, to) && m.lacksBytes(q, to) {
+		m.note("a compensation of a member passes a quota", true)
+		m.awaitRoom(q, to)
+	}
 	x.entries, x.tries, x.voidIn = now.entries, now.tries, nil
 	for _, e := range added {
 		m.addEntry(x, e)
@@ -290,7 +294,7 @@ func (m *model) rollBack(q *modelQueue, x *modelMessage) {
 	m.moved += m.moveCost(x)
 	for _, e := range x.compensations() {
 		to := m.queues[e.Queue]
-		if to == nil || to.isTopic() || to.isTemporary() || to.settings.Fifo != 0 && to.invalid(jobOfCompensation(e)) != "" {
+		if to == nil || to.storesNothing() || to.isTemporary() || to.settings.Fifo != 0 && to.invalid(jobOfCompensation(e)) != "" {
 			m.warn(WarnRollbackBlocked, e.Queue)
 			m.kill(q, x, fmt.Sprintf(rollbackBlockedError, e.Queue))
 			return

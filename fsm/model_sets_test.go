@@ -143,7 +143,7 @@ func (m *model) createSet(by *modelCaller, c *fsmpb.CreateSet) *fsmpb.Result {
 	switch {
 	case q == nil:
 		return coded(CodeQueueNotFound)
-	case q.isTopic():
+	case q.storesNothing():
 		return coded(CodeInvalid)
 	case m.sets[c.Name] != nil:
 		return coded(CodeSetExists)
@@ -282,7 +282,7 @@ func (m *model) sendSetMessage(t *modelSet) (code string) {
 	switch {
 	case !t.HasMessage:
 		return ""
-	case q == nil, q.isTopic():
+	case q == nil, q.storesNothing():
 		return CodeQueueNotFound
 	case uint64(len(q.messages)) >= q.settings.MaxLength, m.isAt(q, 2):
 		return CodeQueueFull

@@ -46,6 +46,7 @@ var settingValues = map[string]struct {
 	"edition":                  {6, []uint64{2, 1}},
 	"fifo":                     {1, []uint64{0, 1}},
 	"topic":                    {3, []uint64{0, 0, 1}},
+	"limiter":                  {6, []uint64{0, 0, 0, 1}},
 }
 
 // rarely is true for about one in n calls. The sum evens out rapid's preference for small numbers.
@@ -70,13 +71,19 @@ func (s *speaker) settings(t *rapid.T, name string) *fsmpb.QueueSettings {
 	if s.atLevel3(t, "subscriber", 2) {
 		o.Topics = s.topics(t)
 	}
+	if s.model.level >= LimiterLevel {
+		o.LimitedBy = s.limitedBy(t)
+	}
 	if rarely(t, "settings that may not fit", 12) {
 		o.DeadLetterQueue = s.queue(t)
 		if s.atLevel4(t, "on_dead", 2) {
 			o.OnDead, o.DeadLetterQueue = s.queue(t), one(t, "beside it", []string{"", "", "c"})
 		}
 	} else {
-		o.Fifo, o.Topic = s.fifo, 0
+		o.Fifo, o.Topic, o.Limiter = s.fifo, 0, 0
+		if o.DeleteWhenIdleS != 0 {
+			o.LimitedBy = ""
+		}
 		o.DeduplicateContent *= o.Fifo
 		o.DeduplicatePerGroup *= o.Fifo
 		later := map[string][]string{"a": {"b", "c", "b"}, "b": {"c"}}[name]
@@ -84,6 +91,10 @@ func (s *speaker) settings(t *rapid.T, name string) *fsmpb.QueueSettings {
 		if s.atLevel4(t, "notices instead", 5) {
 			o.OnDead, o.DeadLetterQueue = o.DeadLetterQueue, ""
 		}
+	}
+	isLimiter := o.Limiter != 0 || s.model.level >= LimiterLevel && slices.Contains(sharedLimiters, name)
+	if isLimiter && !rarely(t, "limiter with the settings of a queue", 20) {
+		return limiterSettingsOf(o)
 	}
 	isTopic := o.Topic != 0 || s.model.level >= TopicsLevel && slices.Contains(sharedTopics, name)
 	if !isTopic || rarely(t, "topic with the settings of a queue", 20) {
@@ -95,10 +106,13 @@ func (s *speaker) settings(t *rapid.T, name string) *fsmpb.QueueSettings {
 	}
 }
 
-// queue draws a name. A few are those of a topic, or of a queue that seldom exists.
+// queue draws a name. A few are those of a topic, of a limiter, or of a queue that seldom exists.
 func (s *speaker) queue(t *rapid.T) string {
 	if s.inTeams {
 		return one(t, "queue", teamQueues)
+	}
+	if s.model.level >= LimiterLevel && rarely(t, "limiter", 25) {
+		return "l"
 	}
 	return one(t, "queue", []string{"a", "b", "a", "c", "a", "b", "a", "b", "t", "d", "c"})
 }
@@ -125,6 +139,9 @@ func (s *speaker) update(t *rapid.T, name string) *fsmpb.UpdateQueue {
 			u.OnDead = &o.OnDead
 		}
 	}
+	if s.atLevel6(t, "with limited_by", max(2, n)) {
+		u.LimitedBy = &o.LimitedBy
+	}
 	if s.atLevel3(t, "with topics", 4) {
 		u.Topics = &fsmpb.TopicList{Names: o.Topics}
 	}
@@ -144,6 +161,9 @@ func (c *comparison) prepareQueues(t *rapid.T) {
 	if c.model.level < TopicsLevel {
 		names = names[len(sharedTopics):]
 	}
+	if c.model.level >= LimiterLevel {
+		names = slices.Concat(sharedLimiters, names)
+	}
 	for _, prefix := range sortedKeys(c.model.quotas) {
 		if rarely(t, "end of a quota", 2) {
 			c.say(t, deleteQuota(prefix))
@@ -152,7 +172,7 @@ func (c *comparison) prepareQueues(t *rapid.T) {
 	for _, name := range names {
 		switch q := c.model.queues[name]; {
 		case q == nil:
-		case q.isTopic() != slices.Contains(sharedTopics, name), rarely(t, "new queue", 20):
+		case q.isTopic() != slices.Contains(sharedTopics, name), q.isLimiter() != slices.Contains(sharedLimiters, name), rarely(t, "new queue", 20):
 			c.say(t, deleteQueue(name))
 		case len(q.messages) > 25:
 			c.say(t, purgeQueue(name))

@@ -23,6 +23,7 @@ func (m *model) wantState(t *rapid.T, f *FSM) {
 	}
 	m.wantGroups(t, f)
 	m.wantTopics(t, f)
+	m.wantLimiters(t, f)
 	m.wantQuotas(t, f)
 	m.wantClientUses(t, f)
 	if f.Level() != m.level {
@@ -62,7 +63,7 @@ func (m *model) state() string {
 			members += t.openIn(q)
 		}
 		lines = append(lines, fmt.Sprintf(finishedCounters, q.id, len(q.finished), notes, q.toTrim, q.trimmed, members))
-		lines = slices.Concat(lines, q.jobLines(), q.rateLines(), q.flowLines(), q.topicLines())
+		lines = slices.Concat(lines, q.jobLines(), q.rateLines(), q.flowLines(), q.topicLines(), q.limiterLines())
 		for _, n := range q.notices {
 			lines = append(lines, fmt.Sprintf(noticeOfQueue, q.id, encode(n)))
 		}
@@ -168,9 +169,16 @@ func (s *stored) add(key, value []byte) {
 		s.note(finishedCounters, q.Id, all.GetCount(), all.GetNotes(), all.GetToTrim(), all.GetTrimmed(), q.Members)
 		s.note(ratesOfQueue, q.Id, deliveriesIn(q.InPeriod), q.GroupRates.GetReviewFrom(), q.Pause.GetUntilMs())
 		s.note(topicsOfQueue, q.Id, encode(q.Topics))
+		s.note(limitsOfMember, q.Id, q.WaitingGroups, q.FullTargets)
+		s.addTickets(q.Id, 0, q.Limiter.GetLine())
+	case store.GroupKey(0, 0)[0]:
+		if decoded(s.t, value, &fsmpb.Group{}).Waits {
+			s.note(waitingGroup, bigEndian(key[1:9]), store.Number(key))
+		}
 	case store.GroupRateKey(0, 0)[0]:
 		r := decoded(s.t, value, &fsmpb.GroupRate{})
 		s.note(rateOfGroup, bigEndian(key[1:9]), store.Number(key), deliveriesIn(r.Recent), r.Limited, r.DueMs, r.Pause.GetJob())
+		s.addTickets(bigEndian(key[1:9]), store.Number(key), r.Line)
 	case store.IndexOfKey(0, 0)[0]:
 		e, _ := decodeIndexEntry(value)
 		s.note(nameOfJob, bigEndian(key[1:9]), store.Number(key), e.text, e.ended)

@@ -53,7 +53,7 @@ func (r modelRate) used(now int64) (n int) {
 // invalid returns an error code if the queue does not accept a message.
 func (q *modelQueue) invalid(n *fsmpb.NewMessage) string {
 	switch {
-	case q.isTopic() && (n.IfExists != byWindow || n.GetKeepS() > 0 || n.Set != ""):
+	case q.isLimiter(), q.isTopic() && (n.IfExists != byWindow || n.GetKeepS() > 0 || n.Set != ""):
 		return CodeInvalid
 	case q.settings.Fifo != 0 && (n.Group == "" || n.Priority != 0 || n.DelayS != nil):
 		return CodeInvalid
@@ -80,7 +80,7 @@ func (m *model) unsendable(q *modelQueue, n *fsmpb.NewMessage) string {
 
 // room returns how many messages the next receive can get if they are ready and the rates allow it.
 func (m *model) room(q *modelQueue) int {
-	if q.settings.Paused != 0 || q.pause != nil || m.paused || q.stalledAbove != 0 && m.level < 5 {
+	if q.settings.Paused != 0 || q.pause != nil || len(q.fullTargets) > 0 || m.paused || q.stalledAbove != 0 && m.level < 5 {
 		return 0
 	}
 	room := MaxLeasesPerQueue
@@ -205,7 +205,7 @@ func (m *model) outlive(q *modelQueue, x *modelMessage) {
 
 // contradicts returns an error code if settings do not fit together.
 func contradicts(s *fsmpb.QueueSettings) string {
-	if s.RetentionS > 0 && s.DelayS >= s.RetentionS || s.Topic != 0 && !fitsTopic(s) ||
+	if s.RetentionS > 0 && s.DelayS >= s.RetentionS || s.Topic != 0 && !fitsTopic(s) || s.Limiter != 0 && !fitsLimiter(s) ||
 		s.OnDead != "" && s.DeadLetterQueue != "" {
 		return CodeInvalid
 	}
@@ -250,20 +250,28 @@ func (m *model) updateSwitches(q *modelQueue, c *fsmpb.UpdateQueue) {
 	m.awaitRate(q)
 }
 
-// wantDeliverable checks the published number of messages that long polls wait for. It can be too low, but not 0, if the last
-// change of the queue was in an earlier second.
-func (m *model) wantDeliverable(t *rapid.T, f *FSM, name string, q *modelQueue) {
+// ownDeliverable counts the messages that receives could lease, apart from the limits of a whole limiter.
+func (m *model) ownDeliverable(q *modelQueue) int {
 	allowed := m.allowed(q)
 	if x := q.next(nil); x != nil && x.resumes {
 		for _, n := range q.resuming() {
 			allowed += n
 		}
 	}
-	want := int64(min(q.deliverable(), m.room(q), allowed))
+	return min(q.deliverable(), m.room(q), allowed)
+}
+
+// wantDeliverable checks the published number of messages that long polls wait for. It can be too low, but not 0, if the last
+// change of the queue was in an earlier second, or if the queue is a member. A member that waits for its turn publishes 0.
+func (m *model) wantDeliverable(t *rapid.T, f *FSM, name string, q *modelQueue) {
+	want, l := int64(m.ownDeliverable(q)), m.limiterOf(q)
+	if l != nil && l.ticketOf(wholeLimiter, q).isWaiting() {
+		want = 0
+	}
 	got, ok := f.ReadyMessages(name)
-	stale := q.settings.MaxPerSecond+q.settings.MaxPerPeriod > 0 && 0 < got && got < want
+	stale := (l != nil || q.settings.MaxPerSecond+q.settings.MaxPerPeriod > 0) && 0 < got && got < want
 	overdue := q.timers["rate"] != 0 && q.timers["rate"] <= m.now // the next entry publishes it
-	if ok == q.isTopic() || got != want && !stale && !overdue {
+	if ok == q.storesNothing() || got != want && !stale && !overdue {
 		t.Fatalf("queue %s: %d messages can be received (%v), in the model %d", name, got, ok, want)
 	}
 }

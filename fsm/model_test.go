@@ -61,6 +61,7 @@ type model struct {
 	due    map[store.Due]bool   // may contain finished work, so check each item again
 
 	borrowers map[*modelQueue]bool // of the latest check of follow-up jobs or children
+	passed    []*modelQueue        // full queues that the latest check of follow-up jobs has let a member pass
 }
 
 type modelQueue struct {
@@ -88,6 +89,8 @@ type modelQueue struct {
 	trimmed  uint64
 
 	rolledBack uint64
+
+	modelLimits
 
 	notices        []*fsmpb.NewMessage // that wait for the queue on_dead
 	droppedNotices uint64
@@ -174,6 +177,7 @@ func (m *model) entry(now int64, commands []*fsmpb.Command) (results []*fsmpb.Re
 	m.tellParents()
 	m.endSets()
 	m.settleQuotas()
+	m.reviewLimiters()
 	m.unmerged = nil
 	for _, c := range commands {
 		results = append(results, m.once(c))
@@ -230,6 +234,7 @@ func (m *model) advance(now int64) {
 			if delete(m.queueOf(d).timers, "rate"); m.level >= 2 {
 				m.awaitRate(m.queueOf(d))
 				m.lookAtPause(m.queueOf(d))
+				m.lookAtTargets(m.queueOf(d))
 			}
 		case store.DueGroupRate:
 			handled, more = m.groupRatesDue(m.queueOf(d))
@@ -315,13 +320,13 @@ func (m *model) createQueue(by *modelCaller, name string, settings *fsmpb.QueueS
 	if settings.Fifo == 0 && settings.DeduplicateContent+settings.DeduplicatePerGroup > 0 {
 		return coded(CodeInvalid)
 	}
-	if err := m.cannotSubscribe(by, nil, settings); err != nil {
+	if err := cmp.Or(m.cannotSubscribe(by, nil, settings), m.cannotJoin(by, "", settings)); err != nil {
 		return err
 	}
 	m.queues[name] = &modelQueue{id: m.newID(), createdMS: m.now, changedMS: m.now, settings: proto.CloneOf(settings), timers: map[string]int64{}, served: map[string]uint64{}}
 	q := m.queues[name]
 	q.groupRates, q.topics, q.settings.Topics = map[string]*modelGroupRate{}, &fsmpb.QueueTopics{}, nil
-	q.settings.DeadLetterQueue = ""
+	q.settings.DeadLetterQueue, q.waits = "", map[string]bool{}
 	m.nameDeadLetterQueue(by, q, settings.DeadLetterQueue)
 	m.subscribe(by, q, settings.Topics)
 	return m.showQueue(name)
@@ -338,13 +343,18 @@ func (m *model) updateQueue(by *modelCaller, c *fsmpb.UpdateQueue) *fsmpb.Result
 	if q.settings.Fifo == 0 && c.GetDeduplicateContent()+c.GetDeduplicatePerGroup() > 0 {
 		return coded(CodeInvalid)
 	}
-	if err := m.cannotSubscribe(by, q.settings.Topics, updated(q.settings, c)); err != nil {
+	next := updated(q.settings, c)
+	if err := cmp.Or(m.cannotSubscribe(by, q.settings.Topics, next), m.cannotJoin(by, q.settings.LimitedBy, next)); err != nil {
 		return err
 	}
 	if len(c.RemoveSubscribers) > 0 && !q.isTopic() {
 		return coded(CodeInvalid)
 	}
+	m.setLimiter(q, next.LimitedBy)
 	m.updateSwitches(q, c)
+	if next.MaxLeasedPerGroup != q.settings.MaxLeasedPerGroup {
+		m.beginLineReview(q)
+	}
 	if c.LiftPauses {
 		m.liftPauses(q)
 	}
@@ -411,6 +421,7 @@ func (m *model) updateQueue(by *modelCaller, c *fsmpb.UpdateQueue) *fsmpb.Result
 func (m *model) deleteQueue(q *modelQueue) *fsmpb.Result {
 	m.unsubscribe(q, sortedKeys(m.queues))
 	m.endTask(m.activeTask(q), fsmpb.TaskStatus_CANCELLED)
+	m.setLimiter(q, "")
 	m.clear(q)
 	m.unplan(q, "rate")
 	m.unplan(q, "group rates")

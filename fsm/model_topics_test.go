@@ -48,12 +48,16 @@ func fitsTopic(s *fsmpb.QueueSettings) bool {
 	rest := proto.CloneOf(s)
 	rest.Topic, rest.Fifo, rest.MaxMessageBytes, rest.Tags = 0, 0, 0, nil
 	rest.DeduplicationWindowS, rest.DeduplicateContent, rest.DeduplicatePerGroup = 0, 0, 0
+	return s.DeduplicationWindowS > 0 && hasOnlyDefaults(rest)
+}
+
+func hasOnlyDefaults(rest *fsmpb.QueueSettings) bool {
 	for _, setting := range QueueSettings {
 		if setting.Of(rest) == setting.Default {
 			setting.Put(rest, 0)
 		}
 	}
-	return s.DeduplicationWindowS > 0 && proto.Size(rest) == 0
+	return proto.Size(rest) == 0
 }
 
 // cannotSubscribe returns why a queue cannot have the topics of its next settings. It had the others before.

@@ -136,7 +136,7 @@ func (m *model) queueCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result {
 			(op.DeleteQueue.IfEmpty || op.DeleteQueue.IfUnused) && len(q.notices) > 0 {
 			return &fsmpb.Result{Error: &fsmpb.Error{Code: CodeQueueNotEmpty}}
 		}
-		if op.DeleteQueue.IfUnused && m.neededBy(named) != nil || m.neededBy(named).GetSubscribers() > 0 {
+		if op.DeleteQueue.IfUnused && m.neededBy(named) != nil || m.neededBy(named).GetSubscribers() > 0 || m.isNeededLimiter(q) {
 			return coded(CodeQueueInUse)
 		}
 		return m.deleteQueue(q)

@@ -36,6 +36,9 @@ func (c *comparison) wantTrueReasons(t *rapid.T, f *FSM, next int) {
 	for _, d := range c.want[next][0].GetReceive().Deliveries {
 		delivered = append(delivered, d.Number)
 	}
+	if published, _ := f.ReadyMessages(receive.Queue); published == 0 && len(delivered) > 0 {
+		t.Fatalf("entry %d delivers %v, but no long poll would have asked", next+1, delivered)
+	}
 	takesAny := receive.Max > 0 && receive.Tries && receive.Rollbacks
 	for number, why := range explainAll(f, receive.Queue) {
 		c.model.note("a job waits because of: "+why.Blocker, true)

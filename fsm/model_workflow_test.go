@@ -49,9 +49,12 @@ func (m *model) inheritGroup(q *modelQueue, x *modelMessage, to *modelQueue, n *
 	if x.group == "" || n.Group != "" || to == nil || to.settings.Fifo+to.settings.Topic > 0 {
 		return
 	}
+	limitsGroups := func(o *modelQueue) bool {
+		return o != nil && (o.settings.MaxLeasedPerGroup > 0 || o.settings.MaxPerPeriodPerGroup > 0)
+	}
 	if q.isWorkflow() {
 		n.Group = x.group
-	} else if to.settings.MaxLeasedPerGroup > 0 || to.settings.MaxPerPeriodPerGroup > 0 {
+	} else if limitsGroups(to) || limitsGroups(m.limiterOf(to)) {
 		m.warn(WarnGroupNotInherited, m.nameOf(to))
 	}
 }

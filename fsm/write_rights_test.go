@@ -107,6 +107,8 @@ var writes = []write{
 		"!update-queue other on-dead=pay; send other x; return other m1 dead=yes; show pay", hasOneJob},
 	{"subscribe", "manage:pay receive:news",
 		"create-topic news; !update-queue pay topics=news; send news x; show pay", hasOneJob},
+	{"join a limiter", "manage:pay send:api",
+		"create-queue api limiter=1 paused=1;" + jobSent + "!update-queue pay limited-by=api; receive pay; show pay", hasOneJob},
 	{"signal a dead-letter handler through the source", "send:pay send:dead",
 		jobDied + "!signal pay name:k go; steps dead m1", "by=tenant saved-in=pay\n"},
 
