@@ -58,6 +58,8 @@ type Cases struct {
 	GroupPaused int // one has got only the jobs of other groups
 
 	StepPurchases, CallPurchases PurchaseCases
+
+	Limiters LimiterCases
 }
 
 // Cases returns what the last call of Findings has counted.
@@ -123,7 +125,11 @@ func (c Cases) counts(level uint32) []caseCount {
 	all = append(all, caseCount{"follow-up jobs at twice their quota (I39)", c.AtQuota})
 	all = append(all, caseCount{"receives from a paused queue (I41)", c.QueuePaused})
 	all = append(all, caseCount{"receives that passed a paused group (I41)", c.GroupPaused})
-	return slices.Concat(all, c.StepPurchases.counts("steps"), c.CallPurchases.counts("calls"))
+	all = slices.Concat(all, c.StepPurchases.counts("steps"), c.CallPurchases.counts("calls"))
+	if level < LimiterLevel {
+		return all
+	}
+	return append(all, c.Limiters.counts()...)
 }
 
 // Missing returns the names of the cases of a cluster level that have not occurred.
@@ -138,7 +144,7 @@ func (c Cases) Missing(level uint32) (names []string) {
 
 func (c Cases) String() string {
 	var parts []string
-	for _, n := range c.counts(DrainLevel) {
+	for _, n := range c.counts(LimiterLevel) {
 		parts = append(parts, fmt.Sprint(n.count, " ", n.name))
 	}
 	return strings.Join(parts, ", ")

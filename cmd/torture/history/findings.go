@@ -91,6 +91,13 @@ const (
 	PurchaseStuck      Kind = "I40 order without an end"
 
 	PauseBroken Kind = "I41 delivered during a job's pause"
+
+	SharedLeases Kind = "I42 members above the leases of their limiter"
+	SharedRate   Kind = "I42 members above the rate of their limiter"
+	SharedPause  Kind = "I42 delivered during the pause of a limiter"
+	SlotBlocked  Kind = "I43 job of a member blocked by a full queue"
+	LimiterStuck Kind = "I43 members of a limiter stuck"
+	LimiterLost  Kind = "I43 job of a member lost"
 )
 
 // Finding is one violation of a guarantee.
@@ -147,6 +154,7 @@ func (h *History) Findings() (findings []Finding, undecided []string) {
 	c.checkPipeline()
 	c.checkPurchases()
 	c.checkJobPauses()
+	c.checkLimiters()
 	c.checkOperations()
 	h.cases = c.cases
 	return append(c.findings, h.seen...), c.undecided

@@ -30,14 +30,18 @@ func (h *History) AddJobPause(p *JobPause) {
 	h.jobPauses = append(h.jobPauses, p)
 }
 
+// covers reports whether a request was certainly within the pause.
+func (p *JobPause) covers(request Span) bool {
+	return !request.Start.Before(p.End) && request.End.Before(p.Start.Add(minDuration(p.Length)))
+}
+
 // checkJobPauses checks the receives that were certainly within a pause (I41).
 func (c *check) checkJobPauses() {
 	for _, p := range c.h.jobPauses {
-		earliestEnd := p.Start.Add(minDuration(p.Length))
 		isPaused := func(group string) bool { return p.Group == "" || group == p.Group }
 		for _, r := range p.Receives {
 			switch {
-			case r.Start.Before(p.End) || !r.End.Before(earliestEnd):
+			case !p.covers(r.Span):
 			case slices.ContainsFunc(r.Groups, isPaused):
 				c.add(PauseBroken, "a return %s paused %s (group %q) for %s, but a receive %s got jobs of %q",
 					p.Span, p.Queue, p.Group, p.Length, r.Span, r.Groups)

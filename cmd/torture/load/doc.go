@@ -19,6 +19,8 @@
 //	full-*      send follow-up jobs into a full queue, with and without Overflow
 //	team-*      fill a quota, lower it, and drain the queue with a follow-up job
 //	pipeline.*  pass growing jobs through three stages, which fill twice their quota and must drain; needs level 5
+//	slots.*     share the leases of the limiter slots, one for each account, and send follow-up jobs to a full member; needs level 6
+//	rate.*      share the rate of the limiter rate, and pause it or an account in it; needs level 6
 //	limited-*   send and receive while another worker pauses and limits the queue
 //	flooded-*   flood a queue with one group, and check that another group is served and that both keep their limit
 //	purged-*    fill a queue and purge it

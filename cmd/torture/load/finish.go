@@ -30,6 +30,9 @@ func (l *Load) Finish(ctx context.Context) error {
 	others.Go(func() { l.finishTenants(ctx) })
 	others.Go(func() { l.pipeline.finish(ctx) })
 	others.Go(func() { l.purchaseOwner.finish(ctx) })
+	for _, shared := range l.limiters {
+		others.Go(func() { shared.finish(ctx) })
+	}
 	err := l.emptyQueues(ctx)
 	if err != nil {
 		cancel()

@@ -90,6 +90,7 @@ type Load struct {
 	tenants   []*tenant
 
 	pipeline      *pipeline // nil without scenarios
+	limiters      []*limiter
 	sagaOwner     sagaOwner
 	purchaseOwner purchaseOwner
 	shopOwners    []*shopOwner
@@ -244,7 +245,7 @@ func (l *Load) workers() (all []*worker, err error) {
 	pipelines := []role{{min(l.o.Scenarios, 1), func(w *worker) func(context.Context) { return w.newPipeline().step }}}
 	pauses := []role{{4 * min(l.o.Scenarios, 1), func(w *worker) func(context.Context) { return w.pauseByJob }}}
 	editions := []role{{min(l.o.Steps, 1), func(w *worker) func(context.Context) { return w.changeEditions }}}
-	for _, r := range slices.Concat(roles, l.shopRoles(false), l.shopRoles(true), l.sagaRoles(), pipelines, l.purchaseRoles(), pauses, editions) {
+	for _, r := range slices.Concat(roles, l.shopRoles(false), l.shopRoles(true), l.sagaRoles(), pipelines, l.purchaseRoles(), pauses, editions, l.limiterRoles()) {
 		for range r.n {
 			w := &worker{Load: l, number: len(all), random: rand.New(rand.NewPCG(l.o.Seed, uint64(len(all)+1)))}
 			if err := w.connect(); err != nil {

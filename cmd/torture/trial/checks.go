@@ -97,14 +97,17 @@ func (r *round) checkCases() {
 		return
 	}
 	if level := r.load.Level(); level > 0 && level < load.JobsLevel {
-		r.logf("I25 to I33 and I35 to I41 were not checked, because the cluster has level %d", level)
+		r.logf("I25 to I33 and I35 to I43 were not checked, because the cluster has level %d", level)
 		return
 	}
 	if r.load.Level() == load.JobsLevel {
-		r.logf("I36 to I41 were not checked, because the cluster has level %d", load.JobsLevel)
+		r.logf("I36 to I43 were not checked, because the cluster has level %d", load.JobsLevel)
 	}
 	if r.load.Level() == history.RetryLevel {
-		r.logf("I39 to I41 were not checked, because the cluster has level %d", history.RetryLevel)
+		r.logf("I39 to I43 were not checked, because the cluster has level %d", history.RetryLevel)
+	}
+	if r.load.Level() == history.DrainLevel {
+		r.logf("I42 and I43 were not checked, because the cluster has level %d", history.DrainLevel)
 	}
 	cases := r.load.History().Cases()
 	r.logf("checked %s", cases)
