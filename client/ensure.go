@@ -18,7 +18,7 @@ import (
 // UpdateQueue to change them. Queue.Warning also reports a DeadLetterQueue that does not exist yet.
 //
 // It fails with CodeQueueExists if the existing queue lacks one of the Topics, or is no topic despite Topic.
-// It also fails if the queue is no limiter despite Limiter, or does not have the given LimitedBy.
+// It also fails if the queue is no limiter despite Limiter.
 func (c *Client) EnsureQueue(ctx context.Context, name string, s QueueSettings) (Queue, error) {
 	q, err := c.ensureQueue(ctx, name, s)
 	if err != nil || s.DeadLetterQueue == "" {

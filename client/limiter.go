@@ -29,18 +29,15 @@ type LimiterMember struct {
 	Leased int64  `json:"leased"`
 	Ready  int64  `json:"ready"`
 	Limit  string `json:"limit,omitzero"` // as in the LimiterState of this queue
+
+	WaitingGroups int64 `json:"waiting_groups,omitzero"` // its groups that wait for the limiter
 }
 
-// checkLimiter fails if an existing queue would ignore a shared limit. After a mere warning, its
-// jobs would overload the service that the limit protects.
+// checkLimiter fails if an existing queue cannot be the limiter that its members expect.
 func checkLimiter(s QueueSettings, q *QueueDetails) error {
-	switch {
-	case s.Limiter && !q.Limiter:
+	if s.Limiter && !q.Limiter {
 		return entryError(CodeQueueExists, fmt.Sprintf(
 			"The queue %s exists, and cannot become a limiter. Delete it, or choose another name.", q.Name))
-	case s.LimitedBy != "" && s.LimitedBy != q.LimitedBy:
-		return entryError(CodeQueueExists, fmt.Sprintf(
-			"The queue %s exists, and is not limited by %s. Set its LimitedBy with UpdateQueue.", q.Name, s.LimitedBy))
 	}
 	return nil
 }

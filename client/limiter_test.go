@@ -19,13 +19,11 @@ func TestEnsureQueueFailsIfALimitWouldBeIgnored(t *testing.T) {
 			t.Errorf("warning %q", q.Warning)
 		}
 	}
-	for want, settings := range map[string]client.QueueSettings{
-		"cannot become a limiter":      {Limiter: true},
-		"is not limited by " + limiter: {LimitedBy: limiter},
-	} {
-		_, err := c.EnsureQueue(ctx, plain, settings)
-		if e, ok := errors.AsType[*client.Error](err); !ok || e.Code != client.CodeQueueExists || !strings.Contains(e.Error(), want) {
-			t.Errorf("got %v, want an error with %s", err, want)
-		}
+	if q := checked(c.EnsureQueue(ctx, plain, client.QueueSettings{LimitedBy: limiter})); !strings.Contains(q.Warning, "limited_by") {
+		t.Errorf("a queue without its limiter has the warning %q", q.Warning)
+	}
+	_, err := c.EnsureQueue(ctx, plain, client.QueueSettings{Limiter: true})
+	if e, ok := errors.AsType[*client.Error](err); !ok || e.Code != client.CodeQueueExists || !strings.Contains(e.Error(), "cannot become a limiter") {
+		t.Errorf("a plain queue as a limiter gives %v", err)
 	}
 }

@@ -197,7 +197,7 @@ func (w *worker) forgetPace(now time.Time) {
 // have no limit. In a FIFO queue, it takes one message, because more would come from the same group.
 func (w *worker) poll(ctx context.Context, q *QueueDetails) (more bool, err error) {
 	isLimited := q.MaxAttempts > 0 || q.FIFO || q.MaxPerSecond > 0 || q.MaxLeasedPerGroup > 0 || q.MaxLeased > 0 && q.MaxLeased < noLeaseLimit ||
-		q.MaxPerPeriod > 0 || q.MaxPerPeriodPerGroup > 0
+		q.MaxPerPeriod > 0 || q.MaxPerPeriodPerGroup > 0 || q.LimitedBy != ""
 	most := w.awaitNeed(ctx, !isLimited)
 	if most == 0 {
 		return false, nil

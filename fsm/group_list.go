@@ -27,6 +27,7 @@ func (v *View) listGroups(by *caller, c *fsmpb.ListGroups) *fsmpb.QueryResult {
 				one.LimitedUntilMs = r.GetDueMs()
 			}
 		}
+		v.addLimiterState(q, one)
 		if g.Ready > 0 {
 			oldest.addGroup(hashOfGroup(g.Name), g)
 			one.OldestMs = oldest.take()

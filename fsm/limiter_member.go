@@ -72,6 +72,19 @@ func (s *state) checkLimitedBy(by *caller, before, next *fsmpb.QueueSettings) *f
 	return nil
 }
 
+// adviseMissingGroup warns if a job has run without any limit of its limiter, because all of them are for groups.
+func (s *state) adviseMissingGroup(q *queue, m *message) {
+	if m.group != "" || !q.isMember() {
+		return
+	}
+	l := q.limiter.q
+	settings := l.rec.Settings
+	limitsAll := settings.MaxPerSecond > 0 || settings.MaxPerPeriod > 0 || settings.MaxLeased > 0 && settings.MaxLeased < MaxLeasesPerQueue
+	if l.limitsGroups() && !limitsAll {
+		s.warn(WarnLimiterNeedsGroup, l.rec.Name)
+	}
+}
+
 // loadMembers runs when all queues are loaded.
 func (s *state) loadMembers() {
 	for _, id := range slices.Sorted(maps.Keys(s.byID)) {

@@ -45,7 +45,7 @@ func (v *View) limiterInfo(q *fsmpb.Queue) *fsmpb.LimiterInfo {
 	room := roomOfLimiter(l, l.Limiter.Leased, v.now())
 	shown := &fsmpb.LimiterInfo{Leased: l.Limiter.Leased, Ready: l.Limiter.Ready}
 	if l != q {
-		shown.Room, shown.WaitingGroups = demandRoom(l, q.Leased), q.WaitingGroups
+		shown.Room, shown.WaitingGroups = demandRoom(l, q), q.WaitingGroups
 		room = room.forMember(l.Limiter.Line, q)
 		if q.Ready == 0 || (&queue{rec: q}).room() == 0 {
 			room = freeRoom{}
@@ -65,9 +65,12 @@ func (r freeRoom) forMember(tickets line, q *fsmpb.Queue) freeRoom {
 
 // demandRoom returns how many more jobs a limiter lets a member run. The jobs of other members do not
 // count, because a member without demand would get no worker, and so never a turn.
-func demandRoom(l *fsmpb.Queue, leased uint64) uint64 {
+func demandRoom(l, member *fsmpb.Queue) uint64 {
+	if len(member.FullTargets) > 0 {
+		return 0
+	}
 	leases := (&queue{rec: l}).room()
-	room := leases - min(leases, leased)
+	room := leases - min(leases, member.Leased)
 	for _, rate := range [...]uint32{l.Settings.GetMaxPerSecond(), l.Settings.GetMaxPerPeriod()} {
 		room = min(room, cmp.Or(uint64(rate), room))
 	}
@@ -78,7 +81,9 @@ func demandRoom(l *fsmpb.Queue, leased uint64) uint64 {
 func (v *View) visibleMembers(by *caller, limiter *fsmpb.Queue) (members []*fsmpb.LimiterMember) {
 	for _, q := range v.membersOf(limiter) {
 		if Allows(by.can, fsmpb.Verb_LOOK, q.Name) {
-			members = append(members, &fsmpb.LimiterMember{Queue: q.Name, Leased: q.Leased, Ready: q.Ready, Limit: v.limiterInfo(q).GetLimit()})
+			members = append(members, &fsmpb.LimiterMember{
+				Queue: q.Name, Leased: q.Leased, Ready: q.Ready, Limit: v.limiterInfo(q).GetLimit(), WaitingGroups: q.WaitingGroups,
+			})
 		}
 	}
 	return members
@@ -114,4 +119,19 @@ func (v *View) roomOfGroup(l, q *fsmpb.Queue, hash uint64) freeRoom {
 	}
 	r := get(v, store.GroupRateKey(l.Id, hash), &fsmpb.GroupRate{})
 	return roomOfGroup(l, r, leased, v.now()).forMember(r.GetLine(), q)
+}
+
+// addLimiterState adds the pause and the rate that a group has in the limiter of its queue, unless its own last longer.
+func (v *View) addLimiterState(q *fsmpb.Queue, g *fsmpb.GroupInfo) {
+	l := v.limiterOf(q)
+	if l.GetGroupRates().GetCount() == 0 || g.Name == "" {
+		return
+	}
+	r := get(v, store.GroupRateKey(l.Id, hashOfGroup(g.Name)), &fsmpb.GroupRate{})
+	if r.GetPause().GetUntilMs() > g.Pause.GetUntilMs() {
+		g.Pause = r.Pause
+	}
+	if room := roomOfGroup(l, r, 0, v.now()); room.limit == BlockedByGroupRate {
+		g.LimitedUntilMs = max(g.LimitedUntilMs, room.untilMS)
+	}
 }

@@ -21,7 +21,7 @@ func (s *scenario) limiter(queue string) string {
 	out.WriteString(markIf(l.WaitingGroups > 0, fmt.Sprint(" waiting-groups=", l.WaitingGroups)))
 	out.WriteString(markIf(q.NeededBy.GetMembers() > 0, fmt.Sprint(" members=", q.NeededBy.GetMembers())) + "\n")
 	for _, m := range l.Members {
-		fmt.Fprintf(&out, "  %s leased=%d ready=%d%s\n", m.Queue, m.Leased, m.Ready, markIf(m.Limit != "", " limit="+m.Limit))
+		fmt.Fprintf(&out, "  %s leased=%d ready=%d%s\n", m.Queue, m.Leased, m.Ready, markIf(m.Limit != "", " limit="+m.Limit)+markIf(m.WaitingGroups > 0, " with waiting groups"))
 	}
 	return out.String()
 }

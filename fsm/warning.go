@@ -55,6 +55,9 @@ const (
 	WarnCompensationDropped = "compensation_dropped"
 	WarnCompensationSpared  = "compensation_spared"
 	WarnRerunTooLate        = "rerun_too_late"
+
+	// From LimiterLevel.
+	WarnLimiterNeedsGroup = "limiter_needs_group"
 )
 
 // maxWarningNames limits the size of a warning, because results are stored for retries.

@@ -36,10 +36,11 @@ type limiterView struct {
 }
 
 type limiterMemberView struct {
-	Queue  string `json:"queue"`
-	Leased uint64 `json:"leased"`
-	Ready  uint64 `json:"ready"`
-	Limit  string `json:"limit,omitempty"`
+	Queue         string `json:"queue"`
+	Leased        uint64 `json:"leased"`
+	Ready         uint64 `json:"ready"`
+	Limit         string `json:"limit,omitempty"`
+	WaitingGroups uint64 `json:"waiting_groups,omitzero"`
 }
 
 func viewOfLimiter(l *fsmpb.LimiterInfo) limiterView {
@@ -48,7 +49,7 @@ func viewOfLimiter(l *fsmpb.LimiterInfo) limiterView {
 		Limit: l.Limit, Until: wire.TimestampOrNull(l.UntilMs),
 	}
 	for _, m := range l.Members {
-		view.Members = append(view.Members, limiterMemberView{m.Queue, m.Leased, m.Ready, m.Limit})
+		view.Members = append(view.Members, limiterMemberView{m.Queue, m.Leased, m.Ready, m.Limit, m.WaitingGroups})
 	}
 	return view
 }

@@ -3177,7 +3177,7 @@ components:
         ready: {type: integer, description: Messages that are ready.}
         leased: {type: integer, description: Messages that a consumer has received but not deleted.}
         oldest_message_age: {type: integer, description: 'Seconds since the oldest ready message was first ready, or 0 if there is none.'}
-        limited_until: {type: string, format: date-time, description: 'Only at `max_per_period_per_group`: when the group can deliver again.'}
+        limited_until: {type: string, format: date-time, description: 'Only at `max_per_period_per_group` of the queue or its limiter: when the group can deliver again.'}
         pause: {$ref: '#/components/schemas/JobPause'}
     JobPause:
       type: object
@@ -3590,6 +3590,7 @@ components:
         leased: {type: integer, description: Its leased jobs.}
         ready: {type: integer, description: Its ready jobs.}
         limit: {type: string, description: 'The limit of the limiter for which its ready jobs wait, if any.'}
+        waiting_groups: {type: integer, description: 'Its groups that wait for the limiter, if any.'}
 
     SendMessage:
       type: object

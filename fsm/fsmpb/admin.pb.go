@@ -6326,7 +6326,8 @@ type LimiterMember struct {
 	Queue         string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	Leased        uint64                 `protobuf:"varint,2,opt,name=leased,proto3" json:"leased,omitempty"`
 	Ready         uint64                 `protobuf:"varint,3,opt,name=ready,proto3" json:"ready,omitempty"`
-	Limit         string                 `protobuf:"bytes,4,opt,name=limit,proto3" json:"limit,omitempty"` // as in the LimiterInfo of the member
+	Limit         string                 `protobuf:"bytes,4,opt,name=limit,proto3" json:"limit,omitempty"`                                       // as in the LimiterInfo of the member
+	WaitingGroups uint64                 `protobuf:"varint,5,opt,name=waiting_groups,json=waitingGroups,proto3" json:"waiting_groups,omitempty"` // likewise
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6387,6 +6388,13 @@ func (x *LimiterMember) GetLimit() string {
 		return x.Limit
 	}
 	return ""
+}
+
+func (x *LimiterMember) GetWaitingGroups() uint64 {
+	if x != nil {
+		return x.WaitingGroups
+	}
+	return 0
 }
 
 // HungJobs are the leased jobs of a queue that have made no progress for long. See fsm/trouble.go.
@@ -8913,12 +8921,13 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\buntil_ms\x18\x04 \x01(\x03B\x04\x88\xb5\x18\x06R\auntilMs\x12\x18\n" +
 	"\x04room\x18\x05 \x01(\x04B\x04\x88\xb5\x18\x06R\x04room\x12+\n" +
 	"\x0ewaiting_groups\x18\x06 \x01(\x04B\x04\x88\xb5\x18\x06R\rwaitingGroups\x12B\n" +
-	"\amembers\x18\a \x03(\v2\".fastqueue.fsm.admin.LimiterMemberB\x04\x88\xb5\x18\x06R\amembers\"\x81\x01\n" +
+	"\amembers\x18\a \x03(\v2\".fastqueue.fsm.admin.LimiterMemberB\x04\x88\xb5\x18\x06R\amembers\"\xae\x01\n" +
 	"\rLimiterMember\x12\x1a\n" +
 	"\x05queue\x18\x01 \x01(\tB\x04\x88\xb5\x18\x06R\x05queue\x12\x1c\n" +
 	"\x06leased\x18\x02 \x01(\x04B\x04\x88\xb5\x18\x06R\x06leased\x12\x1a\n" +
 	"\x05ready\x18\x03 \x01(\x04B\x04\x88\xb5\x18\x06R\x05ready\x12\x1a\n" +
-	"\x05limit\x18\x04 \x01(\tB\x04\x88\xb5\x18\x06R\x05limit\"T\n" +
+	"\x05limit\x18\x04 \x01(\tB\x04\x88\xb5\x18\x06R\x05limit\x12+\n" +
+	"\x0ewaiting_groups\x18\x05 \x01(\x04B\x04\x88\xb5\x18\x06R\rwaitingGroups\"T\n" +
 	"\bHungJobs\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x19\n" +
 	"\bsince_ms\x18\x02 \x01(\x03R\asinceMs\x12\x17\n" +

@@ -31,6 +31,8 @@ func limiterTable(q *client.QueueDetails) func(*tabwriter.Writer) {
 			fmt.Fprintf(t, "  %s\t%d leased, %d ready", m.Queue, m.Leased, m.Ready)
 			if m.Limit != "" {
 				fmt.Fprintf(t, ", waits (%s)", shownLimit(m.Limit))
+			} else if m.WaitingGroups > 0 {
+				fmt.Fprintf(t, ", waits (%s)", english.Plural(int(m.WaitingGroups), "group", ""))
 			}
 			fmt.Fprintln(t)
 		}

@@ -28,6 +28,8 @@ var WarningTexts = map[string]string{
 		"If the job dies of it, retry with --redo {first}.",
 	fsm.WarnRateCountsRuns: "After the wait {names}, the job counts for the rate of its queue again, and can stall halfway. " +
 		"With the queue setting workflow, a rate counts a job once.",
+	fsm.WarnLimiterNeedsGroup: "The job has no group, so it has run without a limit: the limiter {names} limits only groups. " +
+		"Send the job with a group, or give the limiter max_leased or a rate for all jobs.",
 	fsm.WarnGroupNotInherited: "The jobs for {names} have no group, so the limits for each group do not apply to them. " +
 		"Give them a group, or turn on the setting workflow in the sender's queue.",
 	fsm.WarnChildrenContinue: "The children of the call {names} continue without their parent. " +
