@@ -39,10 +39,24 @@ type freeRoom struct {
 	untilMS int64  // when that limit ends; 0: unknown
 }
 
+// stepOfSecond returns the rate that spreads a limiter's max_per_second over the second.
+//
+// If all jobs of a second started together, a few milliseconds of jitter would put two such bursts
+// into one second of the API, which would see twice the rate. So each tenth of a second allows an
+// eighth of the rate, rounded up. With 8 jobs a second, the API then sees at most 9. The two spare
+// tenths make up for the time that it takes to wake a worker.
+func stepOfSecond(settings *fsmpb.QueueSettings) rate {
+	return rate{limit: (settings.GetMaxPerSecond() + 7) / 8, periodMS: 100}
+}
+
 // roomOfLimiter returns the free room of a limiter whose members have leased jobs.
 func roomOfLimiter(rec *fsmpb.Queue, leased uint64, now int64) freeRoom {
 	limits := queue{rec: rec}
 	starts, nextStart := limits.allowed(now)
+	if rec.Settings.GetMaxPerSecond() > 0 {
+		inStep, nextStep := stepOfSecond(rec.Settings).allows(rec.Recent, now)
+		starts, nextStart = min(starts, inStep), max(nextStart, nextStep)
+	}
 	switch leases := limits.room(); {
 	case rec.Settings.GetPaused() != 0:
 		return freeRoom{limit: BlockedByQueuePause}
@@ -166,6 +180,7 @@ func (l *limiter) review() {
 // lineDue returns when the line of a whole limiter needs a review, or 0. A pause has its own timer.
 func lineDue(rec *fsmpb.Queue, now int64) int64 {
 	moreAt := earliest(perSecond(0).nextExpiry(rec.Recent, now), perPeriod(rec.Settings, 0).nextExpiry(rec.InPeriod, now))
+	moreAt = earliest(moreAt, stepOfSecond(rec.Settings).nextExpiry(rec.Recent, now))
 	return line(rec.Limiter.GetLine()).due(now, moreAt)
 }
 
