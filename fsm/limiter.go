@@ -24,7 +24,7 @@ type limiter struct {
 	members []*queue // not stored, because load finds them again
 
 	changed       []*queue      // the limiter or members that the current command has touched
-	changedGroups []groupChange // likewise
+	changedGroups []groupChange // the groups whose lines the current command can have changed
 
 	// The record of a group that was stored last, or nil. Each job of a contested group reads it
 	// three times, and its line can have 100 tickets.
@@ -120,6 +120,7 @@ func (l *limiter) deliverable(q *queue, own int64) int64 {
 // countDelivery counts every run of a job, also one after a wait, because each can call the API.
 func (l *limiter) countDelivery(q *queue, g *group) {
 	l.s.touch(l.q)
+	q.rec.ServedMs = l.s.now
 	l.q.rec.Limiter.Line = l.line().without(q.rec.Id)
 	l.s.countRate(l.q)
 	l.s.countGroupRate(l.q, g)
@@ -168,7 +169,7 @@ func (l *limiter) review() {
 	if due := rec.RateDueMs; due != 0 && due <= s.now {
 		return
 	}
-	l.line().lapse(s.now, func(uint64) bool { return false })
+	l.line().lapse(s.now, func(*fsmpb.Ticket) bool { return false })
 	l.line().giveTurns(s.now, roomOfLimiter(rec, rec.Limiter.Leased, s.now).jobs, func(t *fsmpb.Ticket) {
 		s.touch(s.byID[t.Member]) // publishes what it can deliver, and wakes its long polls
 	})

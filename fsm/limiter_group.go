@@ -46,24 +46,29 @@ func (l *limiter) freeInGroup(hash uint64, r *fsmpb.GroupRate) uint64 {
 	if l.q.rec.Settings.GetMaxLeasedPerGroup() > 0 {
 		for _, q := range l.members {
 			if q.rec.Leased > 0 {
-				leased += uint64(l.s.leasesByGroup(q)[hash])
+				leased += l.s.leasesOfGroup(q, hash)
 			}
 		}
 	}
 	return roomOfGroup(l.q.rec, r, leased, l.s.now).jobs
 }
 
-// leasesByGroup returns how many jobs each group of a queue has leased. The records of the groups
-// have these numbers too, but reading one for each of 100 members would cost more than the job.
-// The first call after a start reads the queue's leases, and countGroupLease does the rest.
-func (s *state) leasesByGroup(q *queue) map[uint64]uint32 {
+// leasesOfGroup returns how many jobs of a group a member has leased. The record of the group has this
+// number, but reading one for each of 100 members would cost more than the job. So a member counts its
+// leases in memory. After a start, it reads them once, as soon as there are few enough for one log entry.
+func (s *state) leasesOfGroup(q *queue, hash uint64) uint64 {
+	if q.groupLeases == nil && q.rec.Leased > uint64(s.budget.duePerEntry) {
+		s.touch(q) // counts the memory of the group
+		g := s.group(q, hash).rec
+		return g.Held - g.Delayed
+	}
 	if q.groupLeases == nil {
 		q.groupLeases = map[uint64]uint32{}
 		for _, lease := range s.scanTimeline(q, leased, moment{}, math.MaxInt) {
 			q.countGroupLease(hashOfGroup(s.listed(q, lease.number).group), 1)
 		}
 	}
-	return q.groupLeases
+	return uint64(q.groupLeases[hash])
 }
 
 // countGroupLease counts the beginning (1) or the end (-1) of a lease.
@@ -82,6 +87,9 @@ func (s *state) groupChanged(q *queue, g *group, state fsmpb.MessageState, n int
 	if state == leased {
 		q.countGroupLease(g.hash, n)
 	}
+	if state == ready && g.rec.Waits {
+		q.rec.WaitingReady += uint64(n)
+	}
 	if g.rec.Ready == 0 {
 		q.setWaits(g, false)
 	}
@@ -96,8 +104,10 @@ func (q *queue) setWaits(g *group, waits bool) {
 	}
 	if waits {
 		q.rec.WaitingGroups++
+		q.rec.WaitingReady += g.rec.Ready
 	} else {
 		q.rec.WaitingGroups--
+		q.rec.WaitingReady -= g.rec.Ready
 	}
 	g.rec.Waits = waits
 	q.change(g)
@@ -120,7 +130,8 @@ func (l *limiter) takeShare(q *queue, g *group, shares groupShares) bool {
 	return left > 0
 }
 
-// askForGroup is ask for a group that has a ready job. With a share, a delivery follows and uses up the ticket.
+// askForGroup returns how many jobs a receive can take from a group that has a ready one. Without a share,
+// the member gets a ticket. With a share, a delivery follows, so the member's ticket is used up.
 func (l *limiter) askForGroup(q *queue, g *group) uint64 {
 	r := l.s.groupRate(l.q, g.hash)
 	share := line(r.GetLine()).share(q.rec.Id, l.freeInGroup(g.hash, r))
@@ -156,7 +167,7 @@ func (s *state) groupLineDue(q *queue, r *fsmpb.GroupRate) int64 {
 		return 0
 	}
 	latest := s.now + idleLineMS
-	if r.DueMs > s.now { // an early look is cheaper than a new timer
+	if r.DueMs > s.now { // keeping the timer saves writes, and a review that comes too early changes nothing
 		latest = r.DueMs
 	}
 	return earliest(latest, line(r.Line).due(s.now, q.groupRate().nextExpiry(r.Recent, s.now)))
@@ -198,11 +209,7 @@ func (l *limiter) awaitsRecheck(hash uint64) bool {
 
 func (l *limiter) reviewGroupLine(hash uint64, r *fsmpb.GroupRate) {
 	s, tickets := l.s, line(r.Line)
-	// A member cannot use the turn of its group while it waits for the whole limiter.
-	changed := tickets.lapse(s.now, func(member uint64) bool {
-		t := l.line().ticketOf(member)
-		return t != nil && !t.Absent
-	})
+	changed := tickets.lapse(s.now, l.isKeptFromTurn)
 	tickets.giveTurns(s.now, l.freeInGroup(hash, r), func(t *fsmpb.Ticket) {
 		changed = true
 		l.setWaits(t, hash, waitsForTurn(t))
@@ -210,6 +217,14 @@ func (l *limiter) reviewGroupLine(hash uint64, r *fsmpb.GroupRate) {
 	if changed {
 		l.storeLine(hash, r, tickets)
 	}
+}
+
+// isKeptFromTurn reports whether a member could not use the turn of a group, because it has waited
+// for the whole limiter all that time. If it has delivered other jobs, such as those with a higher
+// priority, it must not keep the group from other members.
+func (l *limiter) isKeptFromTurn(t *fsmpb.Ticket) bool {
+	whole := l.line().ticketOf(t.Member)
+	return whole != nil && !whole.Absent && l.s.byID[t.Member].rec.ServedMs <= t.UntilMs-turnMS(t)
 }
 
 // setWaits changes the group of a ticket. Its queue may be gone, or may have left the limiter.

@@ -70,15 +70,15 @@ func (l line) share(member, free uint64) uint64 {
 	return share
 }
 
-// lapse makes the tickets absent whose turns have ended. A member for which isExcused returns true
+// lapse makes the tickets absent whose turns have ended. A ticket for which isExcused returns true
 // gets a new turn instead. It reports whether it has changed a ticket.
-func (l line) lapse(now int64, isExcused func(member uint64) bool) (changed bool) {
+func (l line) lapse(now int64, isExcused func(*fsmpb.Ticket) bool) (changed bool) {
 	for _, t := range l {
 		switch {
 		case t.UntilMs == 0 || t.UntilMs > now:
 			continue
-		case isExcused(t.Member):
-			t.UntilMs = endOfTurn(t, now)
+		case isExcused(t):
+			t.UntilMs = now + turnMS(t)
 		default:
 			t.Absent, t.Missed, t.UntilMs = true, true, 0
 		}
@@ -99,7 +99,7 @@ func (l line) giveTurns(now int64, free uint64, onChange func(*fsmpb.Ticket)) {
 		ahead++
 		switch {
 		case hasShare && t.UntilMs == 0:
-			t.UntilMs = endOfTurn(t, now)
+			t.UntilMs = now + turnMS(t)
 		case !hasShare && t.UntilMs != 0:
 			t.UntilMs = 0
 		default:
@@ -109,11 +109,11 @@ func (l line) giveTurns(now int64, free uint64, onChange func(*fsmpb.Ticket)) {
 	}
 }
 
-func endOfTurn(t *fsmpb.Ticket, now int64) int64 {
+func turnMS(t *fsmpb.Ticket) int64 {
 	if t.Missed {
-		return now + laterTurnMS
+		return laterTurnMS
 	}
-	return now + firstTurnMS
+	return firstTurnMS
 }
 
 // due returns when time alone can change the line next, or 0. A rate has more room at moreAt, unless that is 0.

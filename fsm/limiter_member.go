@@ -103,7 +103,8 @@ func (s *state) limiterNamed(name string) *limiter {
 }
 
 // setLimiter makes a queue a member of the limiter with this name, or of none if the name is empty.
-// Its running jobs count for the new limiter immediately.
+// Its running jobs count for the new limiter immediately. Its full targets stay, because leaving and
+// joining would otherwise pass any quota.
 func (s *state) setLimiter(q *queue, name string) {
 	before, next := q.limiter, s.limiterNamed(name)
 	if q.isLimiter() || next == before {
@@ -112,7 +113,6 @@ func (s *state) setLimiter(q *queue, name string) {
 	before.remove(q)
 	next.add(q)
 	if next == nil {
-		s.forgetFullTargets(q)
 		return
 	}
 	s.touch(next.q)

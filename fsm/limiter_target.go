@@ -12,18 +12,33 @@ import (
 // would keep the slot that the full queue, or one after it, needs to make room.
 //
 // So the follow-up jobs, compensations and moves of a member's job pass max_length and quotas. The member
-// waits instead: it delivers nothing until each of these full targets has room. A target therefore exceeds
-// its limit by at most what the running jobs write.
+// waits instead: it delivers nothing until each of these full targets has room.
+//
+// Running jobs can go on writing, such as one with many steps that send. So at a hard limit, far above the usual
+// one, they wait after all. A member's first write to a full target always passes, so that a slot becomes free.
 
 // fullTargetMS is the time between two looks at the full targets.
 const fullTargetMS = 1_000
+
+// The hard limit of a target is this multiple of its max_length, but at least minHardLength jobs. For the
+// bytes of its quota, it is forContinuing.
+const (
+	forMembers    fillFactor = 10
+	minHardLength            = 1_000
+)
 
 // wholeQueue stands for a job in noteBlocked, if no single job waits.
 const wholeQueue = math.MaxUint64
 
 // passesLimitsOf reports whether a job of q can write to a queue that has no room. Its own queue is
 // an exception, because that could never make room while it delivers nothing.
-func (q *queue) passesLimitsOf(to *queue) bool { return q.isMember() && to != q }
+func (q *queue) passesLimitsOf(to *queue) bool {
+	if !q.isMember() || to == q {
+		return false
+	}
+	isAtHardLimit := to.length() >= max(to.capacity(forMembers), minHardLength) || to.quota.isAt(forContinuing)
+	return !isAtHardLimit || !slices.Contains(q.rec.FullTargets, to.rec.Id)
+}
 
 // lacksBytes returns an error if a quota has no room for what a job of from sends to a queue.
 func (s *state) lacksBytes(from, to *queue, code string) *fsmpb.Error {
@@ -61,15 +76,11 @@ func (s *state) awaitRoom(q, to *queue) {
 // reviewFullTargets handles the timer of awaitRoom.
 func (s *state) reviewFullTargets(q *queue) {
 	targets := q.rec.FullTargets
-	s.forgetFullTargets(q)
+	q.rec.FullTargets = nil
+	q.noteUnblocked(wholeQueue)
 	for _, id := range targets {
 		if to := s.byID[id]; to != nil {
 			s.awaitRoom(q, to)
 		}
 	}
-}
-
-func (s *state) forgetFullTargets(q *queue) {
-	q.rec.FullTargets = nil
-	q.noteUnblocked(wholeQueue)
 }

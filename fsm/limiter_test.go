@@ -243,3 +243,52 @@ func TestLimiterHasAtMost100Members(t *testing.T) {
 		t.Errorf("after a member is gone, another one gets %v", err)
 	}
 }
+
+// A job with many steps that send must not pass a limit without end.
+func TestRunningMemberWaitsAtTheHardLimit(t *testing.T) {
+	for limit, check := range map[string]func(*queue) bool{
+		"max_length": func(q *queue) bool { return q.length() >= minHardLength && q.length() <= minHardLength+5 },
+		"max_bytes":  func(q *queue) bool { return q.quota.isAt(forContinuing) && !q.quota.isAt(forContinuing+1) },
+	} {
+		s := newScenario(t)
+		s.command("create-queue api limiter=1")
+		s.command("create-queue a limited-by=api visibility=1h")
+		s.command("create-queue target max=" + map[string]string{"max_length": "5", "max_bytes": "100000"}[limit])
+		if limit == "max_bytes" {
+			s.command("quota target bytes=5000")
+		}
+		s.command("send a x")
+		s.command("receive a")
+		for i := range 300 {
+			step := &fsmpb.VisibilityChange{Receipt: s.receipts[0], Renewal: true, Step: &fsmpb.Step{Name: fmt.Sprint(i)}}
+			for range 5 {
+				step.Send = append(step.Send, &fsmpb.QueuedMessage{Queue: "target", Message: withBody("x")})
+			}
+			s.apply(commandOf(s.admin, "a", &fsmpb.Operation{Change: step}))
+			s.command("update-queue a limited-by=")
+			s.command("update-queue a limited-by=api")
+		}
+		if q := s.fsm.state.queues["target"]; !check(q) {
+			t.Errorf("with %s, the target has %d jobs and %d bytes", limit, q.length(), q.rec.OpenBytes)
+		}
+	}
+}
+
+func TestMemberDeliversAfterTheClockIsReset(t *testing.T) {
+	s := newScenario(t)
+	rightMS := s.now
+	for _, line := range []string{
+		"create-queue api limiter=1 max_per_period=1 rate_period=3600", "create-queue a limited-by=api visibility=12h",
+		"tick 8760h", "send a 1 2", "receive a", "receive a",
+	} {
+		s.command(line)
+	}
+	if n, _ := s.fsm.ReadyMessages("a"); n != 0 {
+		t.Fatalf("a member at the rate can deliver %d jobs", n)
+	}
+	s.fsm.Rewind(rightMS, nil)
+	checkState(t, s.fsm)
+	if n, _ := s.fsm.ReadyMessages("a"); n != 1 {
+		t.Errorf("the limiter has forgotten its deliveries, but the member can deliver %d jobs", n)
+	}
+}

@@ -25,7 +25,7 @@ func (v *View) membersOf(limiter *fsmpb.Queue) (members []*fsmpb.Queue) {
 	if names == nil {
 		return nil
 	}
-	for _, name := range *names { // they can be newer than the view
+	for _, name := range *names { // the published names can be newer than the view
 		if q := get(v, store.QueueKey(name), &fsmpb.Queue{}); q.GetSettings().GetLimitedBy() == limiter.Name {
 			members = append(members, q)
 		}
@@ -70,7 +70,7 @@ func demandRoom(l, member *fsmpb.Queue) uint64 {
 		return 0
 	}
 	leases := (&queue{rec: l}).room()
-	room := leases - min(leases, member.Leased)
+	room := min(leases-min(leases, member.Leased), member.Ready-member.WaitingReady)
 	for _, rate := range [...]uint32{l.Settings.GetMaxPerSecond(), l.Settings.GetMaxPerPeriod()} {
 		room = min(room, cmp.Or(uint64(rate), room))
 	}

@@ -47,6 +47,7 @@ func (m *model) finish(q *modelQueue, x *modelMessage, how, result string) {
 	if x == nil {
 		return
 	}
+	m.adviseMissingGroup(q, x, how)
 	m.note("a cancel of a job that sleeps", how == "cancelled" && x.waiting().GetKind() == sleepEntry)
 	m.note("a cancel of a job that waits for a signal", how == "cancelled" && x.waiting().GetKind() == signalEntry)
 	if x.once && how != "done" && x.stop == nil {

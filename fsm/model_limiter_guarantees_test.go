@@ -89,7 +89,7 @@ func (w *limiterWitness) forbids(group string, slack bool) bool {
 	isLeased := func(limit uint64, group string) bool { return limit > 0 && len(w.running("", group)) >= int(limit) }
 	o, periodMS := w.settings, int64(w.settings.RatePeriodS)*1000
 	return w.now < max(w.pausedMS[wholeLimiter], w.pausedMS[group]) || isLeased(o.MaxLeased, wholeLimiter) ||
-		isAt(o.MaxPerSecond, wholeLimiter, 1000) || isAt(o.MaxPerPeriod, wholeLimiter, periodMS) ||
+		slack && isAt((o.MaxPerSecond+7)/8, wholeLimiter, 120) || isAt(o.MaxPerSecond, wholeLimiter, 1000) || isAt(o.MaxPerPeriod, wholeLimiter, periodMS) ||
 		group != "" && (isLeased(o.MaxLeasedPerGroup, group) || isAt(o.MaxPerPeriodPerGroup, group, periodMS))
 }
 

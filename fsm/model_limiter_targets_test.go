@@ -3,7 +3,10 @@ package fsm
 import "slices"
 
 // passes reports whether a job of q can write to a queue that has no room.
-func (m *model) passes(q, to *modelQueue) bool { return m.limiterOf(q) != nil && to != q }
+func (m *model) passes(q, to *modelQueue) bool {
+	isFarTooFull := uint64(len(to.messages)) >= max(10*to.settings.MaxLength, 1_000) || m.isAt(to, 5)
+	return m.limiterOf(q) != nil && to != q && !(isFarTooFull && slices.Contains(q.fullTargets, to.id))
+}
 
 func (m *model) lacksBytes(from, to *modelQueue) bool { return m.isAt(to, 2) && !m.hasShare(from, to) }
 

@@ -19,6 +19,7 @@ const wholeLimiter = ""
 type modelLimits struct {
 	tickets     []*modelTicket  // of a limiter, for the whole of it
 	waits       map[string]bool // the groups of a member that are out of the order of deliveries
+	servedMS    int64           // the latest delivery of a member
 	fullTargets []uint64        // IDs of the queues for whose room a member waits
 }
 
@@ -87,7 +88,6 @@ func (m *model) setLimiter(q *modelQueue, name string) {
 	}
 	if next == nil {
 		m.note("a member leaves while it has a full target", len(q.fullTargets) > 0)
-		q.fullTargets = nil
 	} else if q.count("leased") > 0 {
 		m.note("a queue joins with running jobs while groups wait", next.hasGroupLines())
 		m.beginLineReview(next)
@@ -129,6 +129,9 @@ func (m *model) freeRoom(l *modelQueue, group string) (jobs int, limit string) {
 		leased += q.countIn(group, "leased")
 	}
 	leases, starts := int(cmp.Or(l.settings.MaxLeased, MaxLeasesPerQueue))-leased, m.allowed(l)
+	if rate := int(l.settings.MaxPerSecond); rate > 0 { // an eighth in each tenth of a second
+		starts = min(starts, (rate+7)/8-l.switches.rate.used(m.now+900))
+	}
 	isPaused, names := l.pause != nil, []string{BlockedByJobPause, BlockedByLeases, BlockedByRate}
 	if group != wholeLimiter {
 		used := cmp.Or(l.groupRates[group], &modelGroupRate{}).deliveries.used(m.now, l.periodMS())
@@ -254,6 +257,7 @@ func (m *model) countForLimiter(q *modelQueue, x *modelMessage) {
 		m.note("a limiter counts a job that resumes", x.resumes && l.hasRate())
 		m.note("a member uses its turn", l.ticketOf(wholeLimiter, q).isPresent())
 		m.dropTickets(l, wholeLimiter, func(t *modelTicket) bool { return t.member == q })
+		q.servedMS = m.now
 		m.countRate(l)
 		m.countGroupRate(l, x.group)
 	}
@@ -327,7 +331,8 @@ func (m *model) giveTurns(l *modelQueue, group string) (changed bool) {
 		if t.turnEndMS == 0 || t.turnEndMS > m.now {
 			continue
 		}
-		if changed = true; group != wholeLimiter && l.ticketOf(wholeLimiter, t.member).isPresent() {
+		wasServed := t.member.servedMS > t.turnEndMS-[]int64{1_000, 60_000}[min(t.lapses, 1)]
+		if changed = true; group != wholeLimiter && l.ticketOf(wholeLimiter, t.member).isPresent() && !wasServed {
 			m.note("the turn of a group lasts while its member waits for the limiter", true)
 			beginTurn(t)
 		} else {
@@ -368,7 +373,7 @@ func (m *model) nextChange(l *modelQueue, group string) int64 {
 		}
 		for _, e := range l.switches.rate {
 			if group == wholeLimiter {
-				times = append(times, e.untilMS)
+				times = append(times, e.untilMS, e.untilMS-900)
 			}
 		}
 	}
@@ -376,4 +381,13 @@ func (m *model) nextChange(l *modelQueue, group string) int64 {
 		return 0
 	}
 	return slices.Min(times)
+}
+
+// adviseMissingGroup warns of a done job to which no limit of its limiter has applied.
+func (m *model) adviseMissingGroup(q *modelQueue, x *modelMessage, how string) {
+	if l := m.limiterOf(q); l != nil && how == "done" && x.group == "" {
+		o := l.settings
+		limitsAll := o.MaxPerSecond+o.MaxPerPeriod > 0 || o.MaxLeased%MaxLeasesPerQueue > 0
+		m.advise(!limitsAll && o.MaxLeasedPerGroup+uint64(o.MaxPerPeriodPerGroup) > 0, WarnLimiterNeedsGroup, m.nameOf(l))
+	}
 }

@@ -62,6 +62,23 @@ func (f *FSM) Rewind(nowMS int64, next func(*fsmpb.Schedule) int64) {
 	s.flush()
 	r.commit()
 	f.reload()
+	r.limiters()
+}
+
+// limiters reviews the lines of all limiters, because their rates now have other room.
+func (r *rewind) limiters() {
+	s := r.f.state
+	for _, id := range sortedIDs(s.byID, (*queue).isLimiter) {
+		s.touch(s.byID[id])
+		s.byID[id].limiter.recheckGroups()
+	}
+	if len(s.changedLimiters) == 0 {
+		return
+	}
+	s.reviewLimiters()
+	s.flush()
+	r.commit()
+	r.f.reload()
 }
 
 // time returns what a time becomes. It keeps the order of times, on which timers, retention and FIFO queues rely.

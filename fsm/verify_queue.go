@@ -151,7 +151,7 @@ func (v *queueVerifier) keys() {
 }
 
 func (v *queueVerifier) groups() {
-	rec, paused, waiting := v.q.rec, uint64(0), uint64(0)
+	rec, paused, waiting, waitingReady := v.q.rec, uint64(0), uint64(0), uint64(0)
 	inGroups, grouped, turns := uint64(0), uint64(0), make([]uint32, max(2*MaxPriority+1, len(rec.Turns)))
 	held, heldDelayed := rec.Plain.GetHeld()*weightOfGroup(0), rec.Plain.GetDelayed()*weightOfGroup(0)
 	n := eachRecord(v.verifier, between(store.Groups(v.id)), func(key []byte, record *fsmpb.Group) {
@@ -163,7 +163,7 @@ func (v *queueVerifier) groups() {
 			paused += record.Ready
 		}
 		if record.Waits {
-			waiting++
+			waiting, waitingReady = waiting+1, waitingReady+record.Ready
 			v.waitingGroup(name, g)
 		}
 		held += record.Held * weightOfGroup(g.hash)
@@ -182,6 +182,7 @@ func (v *queueVerifier) groups() {
 	v.counts(v.name, "messages of groups that can deliver", rec.Grouped, grouped)
 	v.counts(v.name, "ready messages of paused groups", rec.PausedReady, paused)
 	v.counts(v.name, "groups that wait for a limiter", rec.WaitingGroups, waiting)
+	v.counts(v.name, "ready messages of these groups", rec.WaitingReady, waitingReady)
 	if held != v.held || heldDelayed != v.heldDelayed {
 		v.report("%s has a group with a wrong count of held messages", v.name)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 func TestLimitersAreNeverIgnoredDuringAnUpgrade(t *testing.T) {
@@ -153,4 +154,17 @@ func TestSQSClientsCannotUseALimiter(t *testing.T) {
 		default:
 		}
 	}
+}
+
+func TestProgramOfVersion06CanSendTheDetailsBack(t *testing.T) {
+	a := newLimiterAPI(t, "")
+	a.undocumented = true // it sends fields that only responses have
+	details := a.shows(a.do("GET", "/v1/queues/q", ""), `{"limiter":false}`).fields
+	for _, fixed := range []string{"fifo", "topic", "delete_when_idle"} {
+		delete(details, fixed)
+	}
+	details["max_attempts"] = 7
+	a.must("PATCH", "/v1/queues/q", string(wire.Encoded(details)))
+	a.shows(a.do("GET", "/v1/queues/q", ""), `{"max_attempts":7,"limited_by":"api"}`)
+	a.rejectsWith(a.do("PATCH", "/v1/queues/q", `{"limiter":true}`), 400, fsm.CodeInvalid, "cannot change")
 }

@@ -6228,8 +6228,8 @@ func (x *QueueInfo) GetLimiter() *LimiterInfo {
 // LimiterInfo is the state of a limiter, as the limiter itself or one of its members shows it.
 type LimiterInfo struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
-	Leased uint64                 `protobuf:"varint,1,opt,name=leased,proto3" json:"leased,omitempty"` // jobs of all members
-	Ready  uint64                 `protobuf:"varint,2,opt,name=ready,proto3" json:"ready,omitempty"`   // likewise
+	Leased uint64                 `protobuf:"varint,1,opt,name=leased,proto3" json:"leased,omitempty"` // leased jobs of all members
+	Ready  uint64                 `protobuf:"varint,2,opt,name=ready,proto3" json:"ready,omitempty"`   // ready jobs of all members
 	// For the limiter: the limit that is reached. For a member: the limit for which its ready jobs wait.
 	// It is one of the constants in fsm/why.go. Empty: none.
 	Limit         string `protobuf:"bytes,3,opt,name=limit,proto3" json:"limit,omitempty"`
@@ -6327,7 +6327,7 @@ type LimiterMember struct {
 	Leased        uint64                 `protobuf:"varint,2,opt,name=leased,proto3" json:"leased,omitempty"`
 	Ready         uint64                 `protobuf:"varint,3,opt,name=ready,proto3" json:"ready,omitempty"`
 	Limit         string                 `protobuf:"bytes,4,opt,name=limit,proto3" json:"limit,omitempty"`                                       // as in the LimiterInfo of the member
-	WaitingGroups uint64                 `protobuf:"varint,5,opt,name=waiting_groups,json=waitingGroups,proto3" json:"waiting_groups,omitempty"` // likewise
+	WaitingGroups uint64                 `protobuf:"varint,5,opt,name=waiting_groups,json=waitingGroups,proto3" json:"waiting_groups,omitempty"` // its groups that wait for the limiter
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -3496,6 +3496,8 @@ type Queue struct {
 	Limiter       *Limiter  `protobuf:"bytes,43,opt,name=limiter,proto3" json:"limiter,omitempty"`                                    // absent: the queue is no limiter
 	WaitingGroups uint64    `protobuf:"varint,44,opt,name=waiting_groups,json=waitingGroups,proto3" json:"waiting_groups,omitempty"`  // groups with Group.waits
 	FullTargets   []uint64  `protobuf:"varint,45,rep,packed,name=full_targets,json=fullTargets,proto3" json:"full_targets,omitempty"` // IDs of queues, sorted. See fsm/limiter_target.go
+	WaitingReady  uint64    `protobuf:"varint,46,opt,name=waiting_ready,json=waitingReady,proto3" json:"waiting_ready,omitempty"`     // ready messages of the groups with Group.waits
+	ServedMs      int64     `protobuf:"varint,47,opt,name=served_ms,json=servedMs,proto3" json:"served_ms,omitempty"`                 // when it last delivered a job as a member of a limiter
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3838,12 +3840,26 @@ func (x *Queue) GetFullTargets() []uint64 {
 	return nil
 }
 
+func (x *Queue) GetWaitingReady() uint64 {
+	if x != nil {
+		return x.WaitingReady
+	}
+	return 0
+}
+
+func (x *Queue) GetServedMs() int64 {
+	if x != nil {
+		return x.ServedMs
+	}
+	return 0
+}
+
 // Limiter is the part of a queue record that only limiters have. See fsm/limiter.go.
 type Limiter struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Line          []*Ticket              `protobuf:"bytes,1,rep,name=line,proto3" json:"line,omitempty"`      // the members that wait for the whole limiter, oldest first
-	Leased        uint64                 `protobuf:"varint,2,opt,name=leased,proto3" json:"leased,omitempty"` // jobs of all members after the last command
-	Ready         uint64                 `protobuf:"varint,3,opt,name=ready,proto3" json:"ready,omitempty"`   // likewise
+	Leased        uint64                 `protobuf:"varint,2,opt,name=leased,proto3" json:"leased,omitempty"` // leased jobs of all members after the last command
+	Ready         uint64                 `protobuf:"varint,3,opt,name=ready,proto3" json:"ready,omitempty"`   // ready jobs of all members after the last command
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5525,7 +5541,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"limited_by\x18\" \x01(\tB\x04\x88\xb5\x18\x06R\tlimitedBy\"/\n" +
 	"\x03Tag\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\x87\r\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xd5\r\n" +
 	"\x05Queue\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x128\n" +
@@ -5581,7 +5597,9 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\fpaused_ready\x18* \x01(\x04B\x04\x88\xb5\x18\x05R\vpausedReady\x126\n" +
 	"\alimiter\x18+ \x01(\v2\x16.fastqueue.fsm.LimiterB\x04\x88\xb5\x18\x06R\alimiter\x12+\n" +
 	"\x0ewaiting_groups\x18, \x01(\x04B\x04\x88\xb5\x18\x06R\rwaitingGroups\x12'\n" +
-	"\ffull_targets\x18- \x03(\x04B\x04\x88\xb5\x18\x06R\vfullTargets\"t\n" +
+	"\ffull_targets\x18- \x03(\x04B\x04\x88\xb5\x18\x06R\vfullTargets\x12)\n" +
+	"\rwaiting_ready\x18. \x01(\x04B\x04\x88\xb5\x18\x06R\fwaitingReady\x12!\n" +
+	"\tserved_ms\x18/ \x01(\x03B\x04\x88\xb5\x18\x06R\bservedMs\"t\n" +
 	"\aLimiter\x12/\n" +
 	"\x04line\x18\x01 \x03(\v2\x15.fastqueue.fsm.TicketB\x04\x88\xb5\x18\x06R\x04line\x12\x1c\n" +
 	"\x06leased\x18\x02 \x01(\x04B\x04\x88\xb5\x18\x06R\x06leased\x12\x1a\n" +

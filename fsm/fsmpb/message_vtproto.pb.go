@@ -3176,6 +3176,20 @@ func (m *Queue) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.ServedMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ServedMs))
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0xf8
+	}
+	if m.WaitingReady != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.WaitingReady))
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0xf0
+	}
 	if len(m.FullTargets) > 0 {
 		var pksize2 int
 		for _, num := range m.FullTargets {
@@ -6174,6 +6188,12 @@ func (m *Queue) SizeVT() (n int) {
 			l += protohelpers.SizeOfVarint(uint64(e))
 		}
 		n += 2 + protohelpers.SizeOfVarint(uint64(l)) + l
+	}
+	if m.WaitingReady != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.WaitingReady))
+	}
+	if m.ServedMs != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.ServedMs))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -16108,6 +16128,44 @@ func (m *Queue) UnmarshalVT(dAtA []byte) error {
 				}
 			} else {
 				return fmt.Errorf("proto: wrong wireType = %d for field FullTargets", wireType)
+			}
+		case 46:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field WaitingReady", wireType)
+			}
+			m.WaitingReady = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.WaitingReady |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 47:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ServedMs", wireType)
+			}
+			m.ServedMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ServedMs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
 			}
 		default:
 			iNdEx = preIndex
