@@ -381,6 +381,7 @@ func FuzzKnownCommands(f *testing.F) {
 		f.Add(entry)
 	}
 	f.Add(hostileTopics(g.receipts[len(g.receipts)-1]))
+	f.Add(hostileLimiters(g.receipts[len(g.receipts)-1]))
 	for range 8 {
 		f.Add(g.entry())
 	}

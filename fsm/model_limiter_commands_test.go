@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"slices"
+	"testing"
 
 	"pgregory.net/rapid"
 
@@ -10,6 +11,16 @@ import (
 
 // sharedLimiters are the limiters that the shared queues join.
 var sharedLimiters = []string{"l", "k"}
+
+// TestLimitersMatchModel repeats one action of the model test, in which few rounds have the level of limiters.
+func TestLimitersMatchModel(t *testing.T) {
+	fewerChecks(t, 20)
+	checkForModelTime(t, func(t *rapid.T) {
+		c := newComparisonAt(t, 1, drawBudgets(t), MaxLevel)
+		c.shareLimits(t)
+		c.shareLimits(t)
+	})
+}
 
 // limiterSettingsOf keeps the settings that have an effect in a limiter.
 func limiterSettingsOf(o *fsmpb.QueueSettings) *fsmpb.QueueSettings {
@@ -74,7 +85,7 @@ func (c *comparison) shareLimits(t *rapid.T) {
 		default:
 			c.askWhy(t)
 		}
-		if rarely(t, "check", 20) {
+		if rarely(t, "check", 10) {
 			c.check(t)
 		}
 	}

@@ -31,7 +31,7 @@ type limitedJob struct {
 var limiterMembers = []string{"a", "b", "fifo"}
 
 func TestLimiterKeepsItsGuarantees(t *testing.T) {
-	fewerChecks(t, 20)
+	fewerChecks(t, 60)
 	rapid.Check(t, limiterRound)
 }
 
