@@ -94,9 +94,9 @@ func (s *state) loadMembers() {
 	}
 }
 
-// limiterNamed returns a limiter, or nil.
+// limiterNamed returns a limiter, or nil. An empty name means none, even if a queue has that name.
 func (s *state) limiterNamed(name string) *limiter {
-	if q := s.queues[name]; q != nil {
+	if q := s.queues[name]; q != nil && name != "" {
 		return q.asLimiter()
 	}
 	return nil
