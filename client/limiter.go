@@ -28,7 +28,7 @@ type LimiterMember struct {
 	Queue  string `json:"queue"`
 	Leased int64  `json:"leased"`
 	Ready  int64  `json:"ready"`
-	Limit  string `json:"limit,omitzero"` // as in the LimiterState of this queue
+	Limit  string `json:"limit,omitzero"` // as in its LimiterState, or member_paused or full_target
 
 	WaitingGroups int64 `json:"waiting_groups,omitzero"` // its groups that wait for the limiter
 }

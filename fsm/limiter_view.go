@@ -82,11 +82,22 @@ func (v *View) visibleMembers(by *caller, limiter *fsmpb.Queue) (members []*fsmp
 	for _, q := range v.membersOf(limiter) {
 		if Allows(by.can, fsmpb.Verb_LOOK, q.Name) {
 			members = append(members, &fsmpb.LimiterMember{
-				Queue: q.Name, Leased: q.Leased, Ready: q.Ready, Limit: v.limiterInfo(q).GetLimit(), WaitingGroups: q.WaitingGroups,
+				Queue: q.Name, Leased: q.Leased, Ready: q.Ready, Limit: v.limitOfMember(q), WaitingGroups: q.WaitingGroups,
 			})
 		}
 	}
 	return members
+}
+
+// limitOfMember returns why a member delivers nothing, or an empty string.
+func (v *View) limitOfMember(q *fsmpb.Queue) string {
+	switch {
+	case q.Settings.GetPaused() != 0:
+		return BlockedByMemberPause
+	case len(q.FullTargets) > 0:
+		return BlockedByFullTarget
+	}
+	return v.limiterInfo(q).GetLimit()
 }
 
 // limiterBlocker is the part of blocker for the limiter of a queue. It returns nil if that allows a job of the group g.

@@ -29,6 +29,9 @@ const (
 	BlockedByFullTarget   = "full_target" // a member of a limiter has sent to a queue without room
 	BlockedByLimiter      = "limiter"     // WaitReason.limit has one of the other names
 	BlockedByTurn         = "turn"        // only as such a limit: other members come first
+
+	// BlockedByMemberPause appears only in the list of a limiter's members.
+	BlockedByMemberPause = "member_paused"
 )
 
 // MaxCountedAhead limits WaitReason.ahead, and the search for the head of a FIFO group.

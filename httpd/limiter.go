@@ -1,7 +1,9 @@
 package httpd
 
 import (
+	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm"
@@ -23,6 +25,32 @@ func (s *Server) checkLimiterLevel(q *queueSettings) error {
 		return &fsm.Error{Code: apierror.CodeTooOldForLimiters}
 	}
 	return err
+}
+
+// readQueue returns nil if the read fails, such as for a queue that the caller may not see.
+func (r *request) readQueue(ctx context.Context, name string) *fsmpb.QueueInfo {
+	result, _ := r.caller.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_GetQueue{GetQueue: &fsmpb.GetQueue{Name: name}}})
+	return result.GetQueue()
+}
+
+// warnOfLeaving adds a warning after a queue has left a limiter, if that splits a limit or drops a
+// pause. A caller who may not see the limiter always gets the same warning, which reveals nothing.
+func (r *request) warnOfLeaving(ctx context.Context, name string) {
+	limiter := r.readQueue(ctx, name)
+	var facts []string
+	if limiter.GetSettings().GetPaused() != 0 || limiter.GetPause() != nil {
+		facts = append(facts, "is paused")
+	}
+	if n := limiter.GetNeededBy().GetMembers(); n > 0 {
+		facts = append(facts, fmt.Sprintf("still has other members (%d)", n))
+	}
+	switch left := " The queue has left the limiter " + name; {
+	case limiter == nil:
+		r.warning += left + ", whose limits and pauses no longer apply to it."
+	case len(facts) > 0:
+		r.warning += left + ", which " + strings.Join(facts, " and ") + ". Its limits and pauses no longer apply to this queue. " +
+			"To rename a limiter, move all its members, and pause the new one if the old one is paused."
+	}
 }
 
 // limiterView is the JSON of the state of a limiter, in its own details and in those of its members.

@@ -168,3 +168,34 @@ func TestProgramOfVersion06CanSendTheDetailsBack(t *testing.T) {
 	a.shows(a.do("GET", "/v1/queues/q", ""), `{"max_attempts":7,"limited_by":"api"}`)
 	a.rejectsWith(a.do("PATCH", "/v1/queues/q", `{"limiter":true}`), 400, fsm.CodeInvalid, "cannot change")
 }
+
+func TestLeavingALimiterWarns(t *testing.T) {
+	a := newLimiterAPI(t, "")
+	a.must("POST", "/v1/queues", `{"name":"next","limiter":true}`)
+	move := func(caller *api, queue, limiter, want string) {
+		t.Helper()
+		body := caller.must("PATCH", "/v1/queues/"+queue, `{"limited_by":"`+limiter+`"}`).body
+		if !strings.Contains(body, want) || strings.Contains(body, "warning") != (want != "") {
+			t.Errorf("%s moves to %q: got %s, want the warning %q", queue, limiter, body, want)
+		}
+	}
+	move(a, "q", "api", "")
+	move(a, "q", "next", "left the limiter api, which still has other members (1).")
+	move(a, "other", "next", "")
+	a.must("PATCH", "/v1/queues/next", `{"paused":true}`)
+	move(a.withRights("manage q"), "q", "", "left the limiter next, whose limits and pauses no longer apply to it.")
+	move(a, "other", "", "left the limiter next, which is paused.")
+	move(a, "other", "api", "")
+}
+
+func TestWhyAMemberInTheListWaits(t *testing.T) {
+	a := newLimiterAPI(t, "")
+	a.must("POST", "/v1/queues", `{"name":"full","max_length":1}`)
+	a.sendTo("full", "")
+	for range 2 {
+		_, h := a.startJob("q", "")
+		a.action("q", "DeleteMessage", `"ReceiptHandle":%q,"Overflow":true,"Send":[{"Queue":"full","MessageBody":"x"}]`, h)
+	}
+	a.must("PATCH", "/v1/queues/other", `{"paused":true}`)
+	a.shows(a.do("GET", "/v1/queues/api", ""), `{"limiter_state":{"members":[{"limit":"member_paused"},{"limit":"full_target"}]}}`)
+}

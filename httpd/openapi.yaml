@@ -3589,7 +3589,7 @@ components:
         queue: {type: string, description: The name of the queue.}
         leased: {type: integer, description: Its leased jobs.}
         ready: {type: integer, description: Its ready jobs.}
-        limit: {type: string, description: 'The limit of the limiter for which its ready jobs wait, if any.'}
+        limit: {type: string, description: 'The limit of the limiter for which its ready jobs wait, if any. It is `member_paused` if the member itself is paused, and `full_target` while it waits for a full queue.'}
         waiting_groups: {type: integer, description: 'Its groups that wait for the limiter, if any.'}
 
     SendMessage:

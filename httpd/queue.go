@@ -223,7 +223,14 @@ func (s *Server) updateQueue(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	update.Name = r.queue
+	var oldLimiter string
+	if in.limitedBy != nil {
+		oldLimiter = r.readQueue(ctx, r.queue).GetSettings().GetLimitedBy()
+	}
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_UpdateQueue{UpdateQueue: update}})
+	if err == nil && oldLimiter != "" && oldLimiter != *in.limitedBy {
+		r.warnOfLeaving(ctx, oldLimiter)
+	}
 	r.warnOfSettings(result.GetQueue())
 	return viewOf(result.GetQueue()), err
 }

@@ -108,6 +108,10 @@ func (q *newQueue) settings() (*fsmpb.QueueSettings, error) {
 	if err := decode.CheckNewQueueName(q.name, q.given(fsm.QueueSettingOf("fifo")).Value == 1); err != nil {
 		return nil, err
 	}
+	if q.given(fsm.QueueSettingOf("topic")).Value == 1 && q.given(fsm.QueueSettingOf("limiter")).Value == 1 {
+		return nil, apierror.Invalid("limiter", "not be combined with topic, because a queue cannot be both. "+
+			"To limit the subscribers of a topic, create a separate limiter, and name it in their limited_by")
+	}
 	s := &fsmpb.QueueSettings{Tags: q.tags, SqsAttributes: q.sqsAttributes.withValues(), Topics: q.topicList().GetNames()}
 	replace(&s.DeadLetterQueue, q.deadLetterQueue)
 	replace(&s.OnDead, q.onDead)

@@ -50,6 +50,9 @@ func (f fieldTest) shownLimiter() {
 	f.wantOutput("limited by shown.api", "queue", "show", "shown.busy")
 	f.wantSaid([]string{"peek", "shown.idle", id}, "The queues of the limiter shown.api have together reached its max_leased.")
 	f.wantSaid([]string{"peek", "shown.api"}, "shown.api is a limiter")
+	for _, command := range []string{"purge", "purge --yes", "groups", "workers"} {
+		f.wantFailure(cli.ExitUsage, "fastqueue queue show shown.api", strings.Fields("queue "+command+" shown.api")...)
+	}
 
 	const want = `
 # HELP fastqueue_queue_limiter_at_limit 1 if the limiter is paused, at max_leased or at a rate, otherwise 0. Limiters only.
@@ -70,7 +73,7 @@ fastqueue_queue_waits_for_limiter{limiter="shown.api",queue="shown.idle"} 1
 		"fastqueue_queue_limiter_at_limit", "fastqueue_queue_limiter_jobs", "fastqueue_queue_waits_for_limiter"))
 
 	f.wantFailure(cli.ExitConflict, "queues still use it (2)", "queue", "delete", "shown.api", "--yes")
-	f.out("queue", "update", "shown.idle", "--limited-by", "")
+	f.wantSaid([]string{"queue", "update", "shown.idle", "--limited-by", ""}, "has left the limiter shown.api")
 	f.wantSaid(strings.Fields("queue delete --prefix shown. --yes"), "1 member", "Deleted 3 of 3 queues")
 }
 
@@ -89,7 +92,7 @@ func (f fieldTest) appliedLimiter() {
 	const limiters = "{name: $.x, limiter: true, max_per_second: 5}, {name: $.y, limiter: true}]"
 	f.wantSaid(f.applying("queues: [{name: $, limited_by: $.x}, "+limiters), "applied.x", "applied.y", "applied")
 	f.wantOutput("- name: applied limited_by: applied.x - name: applied.x max_per_second: 5 limiter: true", "export")
-	f.wantFailure(cli.ExitUsage, "limiter: true, which cannot change", f.applying("queues: [{name: $.x}]")...)
+	f.wantFailure(cli.ExitUsage, "is a limiter: add limiter: true", f.applying("queues: [{name: $.x}]")...)
 
 	f.wantSaid(f.applying("queues: [{name: $, limited_by: $.y}]", "--prune"),
 		"applied.y is not in the file, but stays, because it is the limiter of applied")
@@ -116,6 +119,7 @@ func (f fieldTest) wrongLimiter() {
 	} {
 		f.wantFailure(cli.ExitUsage, want, f.applying("queues: "+file)...)
 	}
+	f.wantFailure(cli.ExitUsage, "cannot be both", "queue", "create", "wrong.b", "--topic", "--limiter")
 	f.wantFailure(cli.ExitDenied, `"send foreign"`, f.applying("queues: [{name: $, limited_by: foreign}]")...)
 	f.wantFailure(cli.ExitNotFound, "not found", "queue", "show", "wrong.b")
 }

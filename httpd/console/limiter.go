@@ -16,6 +16,23 @@ const membersRoute = "/queue/members"
 // IsLimiter reports whether the queue is a limiter.
 func (q *queue) IsLimiter() bool { return q.Settings.GetLimiter() != 0 }
 
+// ListedReady returns the ready jobs for the queue's row in a list. A limiter shows those of its
+// members, which totals must not count again.
+func (q *queue) ListedReady() uint64 {
+	if q.IsLimiter() {
+		return q.Limiter.GetReady()
+	}
+	return q.Ready
+}
+
+// ListedLeased is ListedReady for leased jobs.
+func (q *queue) ListedLeased() uint64 {
+	if q.IsLimiter() {
+		return q.Limiter.GetLeased()
+	}
+	return q.Leased
+}
+
 // KnowsLimiters reports whether the level of the cluster allows limiters.
 func (p *page) KnowsLimiters() bool { return p.Cluster.Level >= fsm.LimiterLevel }
 
@@ -52,11 +69,13 @@ func (q *queue) flagOfLimiter() flag {
 
 // limitTexts say what the limits in fsmpb.LimiterInfo mean.
 var limitTexts = map[string]string{
-	fsm.BlockedByQueuePause: "The limiter is paused.",
-	fsm.BlockedByJobPause:   "A job has paused the limiter.",
-	fsm.BlockedByLeases:     "The limiter is at its maximum of leased jobs.",
-	fsm.BlockedByRate:       "The limiter has used up its rate.",
-	fsm.BlockedByTurn:       "It is the turn of another member.",
+	fsm.BlockedByQueuePause:  "The limiter is paused.",
+	fsm.BlockedByJobPause:    "A job has paused the limiter.",
+	fsm.BlockedByLeases:      "The limiter is at its maximum of leased jobs.",
+	fsm.BlockedByRate:        "The limiter has used up its rate.",
+	fsm.BlockedByTurn:        "It is the turn of another member.",
+	fsm.BlockedByMemberPause: "The member itself is paused.",
+	fsm.BlockedByFullTarget:  "It waits for room in a queue to which its jobs send.",
 }
 
 // LimitText explains a limit of a limiter in one sentence.

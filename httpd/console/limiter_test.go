@@ -28,3 +28,13 @@ func TestWorkersAreNotBlamedForALimiter(t *testing.T) {
 		}
 	}
 }
+
+func TestALimiterIsListedWithTheJobsOfItsMembers(t *testing.T) {
+	p, sums := fakePage(fsm.LimiterLevel, nil), &fsmpb.LimiterInfo{Ready: 7, Leased: 3}
+	limiter := p.newQueue(&fsmpb.QueueInfo{Limiter: sums, Settings: &fsmpb.QueueSettings{Limiter: 1}})
+	member := p.newQueue(&fsmpb.QueueInfo{Ready: 2, Leased: 1, Limiter: sums, Settings: &fsmpb.QueueSettings{LimitedBy: "api"}})
+	got := [...]uint64{limiter.ListedReady(), limiter.ListedLeased(), limiter.Ready, member.ListedReady(), member.ListedLeased()}
+	if want := [...]uint64{7, 3, 0, 2, 1}; got != want {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}

@@ -127,8 +127,8 @@ type column struct {
 }
 
 var columns = []column{
-	{"ready", "Ready", "backlog", func(q *queue) float64 { return float64(q.Ready) }},
-	{"leased", "Leased", "p2", func(q *queue) float64 { return float64(q.Leased) }},
+	{"ready", "Ready", "backlog", func(q *queue) float64 { return float64(q.ListedReady()) }},
+	{"leased", "Leased", "p2", func(q *queue) float64 { return float64(q.ListedLeased()) }},
 	{"delayed", "Delayed", "p3", func(q *queue) float64 { return float64(q.Delayed) }},
 	{"wait", "Oldest wait", "backlog", func(q *queue) float64 { return float64(q.Wait) }},
 	{"sent", "In /s", "p2", func(q *queue) float64 { return q.In }},

@@ -108,7 +108,9 @@ func planQueue(p *planner, e *entry) {
 	if have != nil {
 		lines = p.block(e, have, changes, p.pause(e, have, changes, lines))
 		for _, fixed := range []string{"fifo", "topic", "limiter"} {
-			if have.on(fixed) != e.on(fixed) {
+			if fixed == "limiter" && have.on(fixed) && !e.on(fixed) {
+				p.problems.add(e.at(fixed), "the queue %s is a limiter: add limiter: true, which an export of version 0.6 leaves out", e.name)
+			} else if have.on(fixed) != e.on(fixed) {
 				p.problems.add(e.at(fixed), "the queue %s exists with %s: %t, which cannot change: use another name", e.name, fixed, have.on(fixed))
 			}
 		}

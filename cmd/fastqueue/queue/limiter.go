@@ -2,8 +2,10 @@ package queue
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"text/tabwriter"
+	"time"
 
 	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
@@ -54,6 +56,10 @@ func shownLimit(limit string) string {
 		return "paused by a job"
 	case fsm.BlockedByTurn:
 		return "another member's turn"
+	case fsm.BlockedByMemberPause:
+		return "its own pause"
+	case fsm.BlockedByFullTarget:
+		return "a queue to which it sends is full"
 	}
 	return limit
 }
@@ -85,6 +91,17 @@ func withLimiter(state string, q *client.QueueDetails) string {
 		return state + ", waits for " + wait
 	}
 	return state
+}
+
+// rejectLimiter fails for a limiter, in a command about jobs or workers. The command itself reports other errors.
+func rejectLimiter(c *cobra.Command, api *client.Client, name string) error {
+	ctx, cancel := context.WithTimeout(c.Context(), 3*time.Second)
+	defer cancel()
+	if q, err := api.Queue(ctx, name); err != nil || !q.Limiter {
+		return nil
+	}
+	return cli.Usage(fmt.Errorf("%s is a limiter, which has no jobs or workers: use this command on its members, "+
+		`which "fastqueue queue show %s" lists`, name, name))
 }
 
 // notePausedLimiters calls notePausedLimiter for the members among some queues.

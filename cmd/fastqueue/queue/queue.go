@@ -298,6 +298,9 @@ func newQueuePurgeCommand() *cobra.Command {
   fastqueue queue purge jobs --yes`,
 		Args: cobra.ExactArgs(1),
 	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
+		if err := rejectLimiter(c, api, args[0]); err != nil {
+			return err
+		}
 		if !yes {
 			c.PrintErrln("A purge also frees all deduplication keys, so a repeated send runs a finished job again.")
 			if err := confirmLoss(c, api, "delete all messages of the queue "+args[0], args[0]); err != nil {

@@ -163,6 +163,9 @@ has reached --max-per-period-per-group, or a job has paused the group, the list 
   fastqueue queue groups webhooks -o json`,
 		Args: cobra.ExactArgs(1),
 	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
+		if err := rejectLimiter(c, api, args[0]); err != nil {
+			return err
+		}
 		groups, err := cli.Collect(api.Groups(c.Context(), args[0]))
 		if err != nil {
 			return fmt.Errorf("groups of %s: %w", args[0], err)

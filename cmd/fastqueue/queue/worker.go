@@ -33,6 +33,9 @@ list lacks consumers that receive with HTTP requests. SINCE begins again wheneve
 		if len(args) == 0 {
 			return listProcesses(c, api, &out, withCallers)
 		}
+		if err := rejectLimiter(c, api, args[0]); err != nil {
+			return err
+		}
 		list, err := api.Workers(c.Context(), args[0])
 		if cli.HasCode(err, "not_found") {
 			return fmt.Errorf("workers of %s: the node is older than this program, and has no connected workers: %w", args[0], err)

@@ -271,17 +271,18 @@ var Explanations = map[string]explanation{
 	fsm.CodeNotALimiter: {http.StatusBadRequest, "limited_by must name a limiter, but {name} is not one. " +
 		"Create a limiter under another name, with limiter true."},
 	fsm.CodeLimiterSetting: {http.StatusBadRequest, "A limiter cannot have {name}. It has only max_leased, max_leased_per_group, " +
-		"the rates, paused and tags. Set everything else on its members."},
+		"max_per_second, max_per_period, max_per_period_per_group, rate_period, paused and tags. Set everything else on its members."},
 	fsm.CodeTemporaryMember: {http.StatusBadRequest, "A temporary queue cannot have limited_by. Use a queue without delete_when_idle."},
-	fsm.CodeLimiterNotFound: {http.StatusNotFound, "The limiter {name} does not exist. Create it first, with limiter true."},
+	fsm.CodeLimiterNotFound: {http.StatusNotFound, "The limiter {name} does not exist. Give its full name, such as chat.provider, " +
+		"or in an App the declared limiter itself. If the name is right, its owner must create the limiter first."},
 	fsm.CodeHasMembers: {http.StatusConflict, "The limiter was not deleted, because queues still use it ({count}). " +
-		"Delete these queues first, or set their limited_by to an empty name."},
+		`List them with "fastqueue queue show LIMITER", and set their limited_by to another limiter or to an empty name.`},
 	fsm.CodeStillReleasing: {http.StatusConflict, "The limiter was not deleted, because it is still releasing the groups " +
-		"of a queue that has just left. Try again in a moment."},
+		"of a queue that has just left. That takes a moment, unless the cluster is paused. Resume a paused cluster, and try again."},
 	fsm.CodeTooManyMembers: {http.StatusConflict, "The limiter has {count} members, and the limit is {limit}. " +
 		"Remove a member first, or divide the limits between two limiters."},
 	CodeTooOldForLimiters: {http.StatusConflict, "limiter and limited_by need version 0.7 on all nodes, so nothing was changed. " +
-		"Finish the upgrade, and wait until the level has risen."},
+		`New features start an hour after the last node was upgraded, and "fastqueue cluster status" shows when.`},
 
 	CodeBodyTooLarge:         {http.StatusRequestEntityTooLarge, "The body is too large."},
 	CodeUnsupportedEncoding:  {http.StatusUnsupportedMediaType, "The body must not be compressed. Send it without Content-Encoding."},
