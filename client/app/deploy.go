@@ -69,7 +69,7 @@ func (d *deployment) run(ctx context.Context) (err error) {
 			err = d.update(ctx, q, &have)
 		}
 		if err == nil && isNeeded && (d.isSync || d.isWorker) && q.hasWorker() {
-			err = d.schedule(ctx, &have, q.schedule)
+			err = cmp.Or(d.schedule(ctx, &have, q.schedule), d.checkBatch(ctx, q))
 		}
 		if err != nil && (isNeeded || isSubscriber || d.needsLimiter(q.name) || isOutage(err) || ctx.Err() != nil) {
 			return fmt.Errorf("%s: %w", q.name, err)
@@ -156,10 +156,16 @@ func (d *deployment) update(ctx context.Context, q *queue, have *client.QueueDet
 			lines = append(lines, describe(q.name, name, actual[name], want[name]))
 		}
 	}
+	if limiter := q.limitedBy(); d.isWorker && limiter != "" && limiter != have.LimitedBy {
+		d.log().Warn("fastqueue: until you run sync, these jobs run without the limits of their limiter", "queue", q.name, "limiter", limiter)
+	}
 	if len(lines) > 0 && !d.postpone(lines...) {
-		_, err := d.c.UpdateQueue(ctx, q.name, convert[client.QueueUpdate](want))
+		updated, err := d.c.UpdateQueue(ctx, q.name, convert[client.QueueUpdate](want))
 		if d.record(err, lines...) != nil {
 			return err
+		}
+		if updated.Warning != "" {
+			d.log().Warn("fastqueue: "+updated.Warning, "queue", q.name)
 		}
 	}
 	return d.subscribe(ctx, have, q.topics)

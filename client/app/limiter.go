@@ -2,8 +2,11 @@ package app
 
 import (
 	"context"
+	"fmt"
 	"maps"
+	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
@@ -26,6 +29,7 @@ type LimiterOptions struct {
 // DefineLimiter declares the limiter APP.NAME. Job types share its limits if they have it in
 // Options.LimitedBy. The App's Defaults do not apply to it.
 func DefineLimiter(a *App, name string, limits LimiterOptions) Limiter {
+	require(!strings.Contains(name, "."), name, "the name of a limiter has no dot. To join that of another App, use LimitedBy: %q", name)
 	require(validName.MatchString(name), name, nameRule)
 	q := declare(a, name, "limiter", &Options[None]{
 		MaxLeased: limits.MaxLeased, MaxLeasedPerGroup: limits.MaxLeasedPerGroup,
@@ -61,6 +65,32 @@ func (d *deployment) requireLimiters(ctx context.Context) error {
 		isUsed := d.isSync || d.isWorker && d.needs(q.name)
 		if isUsed && (q.isLimiter || q.limitedBy() != "") {
 			return apphook.RequireLimiters(ctx, d.c)
+		}
+	}
+	return nil
+}
+
+// checkBatch warns if the limiter of a batch handler keeps its batches from filling. The waiting
+// jobs would then hold the slots of all members. It skips a foreign limiter that it cannot read.
+func (d *deployment) checkBatch(ctx context.Context, q *queue) error {
+	name, batch := q.limitedBy(), q.batch
+	if name == "" || batch.Size == 0 {
+		return nil
+	}
+	var limits map[string]any
+	if own := d.find(name); own != nil {
+		limits = convert[map[string]any](own.settings)
+	} else if foreign, err := d.c.Queue(ctx, name); err == nil {
+		limits = convert[map[string]any](foreign)
+	}
+	for _, setting := range []string{"max_leased", "max_per_second", "max_per_period", "max_leased_per_group", "max_per_period_per_group"} {
+		jobs, _ := limits[setting].(float64)
+		if setting == "max_per_second" { // Each tenth of a second allows an eighth of the rate.
+			jobs = min(jobs*max(batch.Wait.Seconds(), 1), math.Ceil(jobs/8)*float64(batch.Wait/(time.Second/10)+1))
+		}
+		if jobs > 0 && jobs < float64(batch.Size) && (batch.ByGroup || !strings.HasSuffix(setting, "_group")) {
+			return apphook.Mistake("batch_limited", q.name+" "+name, "", fmt.Sprintf("%s of the limiter %s lets a batch collect only "+
+				"%d of %d jobs, and other members can wait meanwhile, so lower Size", setting, name, int(jobs), batch.Size), "queue", q.name)
 		}
 	}
 	return nil

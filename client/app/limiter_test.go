@@ -1,6 +1,7 @@
 package app_test
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -30,7 +31,7 @@ func TestLimiterWithoutANode(t *testing.T) {
 
 	for want, declare := range map[string]func(){
 		"declared twice":     func() { app.DefineLimiter(a, "job", app.LimiterOptions{}) },
-		"use letters":        func() { app.DefineLimiter(a, "apis.openai", app.LimiterOptions{}) },
+		"LimitedBy: \"apis":  func() { app.DefineLimiter(a, "apis.openai", app.LimiterOptions{}) },
 		"use app.Off":        func() { app.DefineLimiter(a, "other", app.LimiterOptions{MaxLeased: -1}) },
 		"not a topic option": func() { app.DefineTopic(a, "topic", options{LimitedBy: api}) },
 	} {
@@ -69,12 +70,32 @@ func testLimiter(s scene) {
 	equal(s, s.queue("limited.api").Paused, true)
 	equal(s, sync(3, ""), `[update queue limited.job: limited_by "limited.api" -> ""]`)
 	equal(s, s.drain(a), nil)
-	says(s, log, "run sync", "limited_by")
+	says(s, log, "run sync", "limited_by", "without the limits", "left the limiter limited.api, which is paused")
 
 	must(s.Client.CreateQueue(s.ctx, "apis.shared", client.QueueSettings{Limiter: true}))
 	says(s, sync(3, "apis.shared"), `"" -> "apis.shared"`)
 	equal(s, sync(3, ""), "[]")
 	says(s, sync(3, app.NoLimiter), `"apis.shared" -> ""`)
+}
+
+func testBatchInALimiter(s scene) {
+	log := captureLog(s)
+	must(s.Client.CreateQueue(s.ctx, "apis.narrow", client.QueueSettings{Limiter: true, MaxLeased: 5}))
+	a := s.app("narrow")
+	groups := app.DefineLimiter(a, "groups", app.LimiterOptions{MaxLeasedPerGroup: 1})
+	rate := app.DefineLimiter(a, "rate", app.LimiterOptions{MaxPerSecond: 24})
+	define := func(name string, limiter app.Limiter, b app.Batch) {
+		app.Define[doc, doc](a, name, options{LimitedBy: limiter}).HandleBatch(b,
+			func(context.Context, []app.BatchJob[doc]) ([]app.BatchResult[doc], error) { return nil, nil })
+	}
+	define("foreign", "apis.narrow", app.Batch{Size: 20})
+	define("grouped", groups, app.Batch{Size: 20, ByGroup: true})
+	define("spread", rate, app.Batch{Size: 20})
+	define("mixed", groups, app.Batch{Size: 20})
+	define("patient", rate, app.Batch{Size: 20, Wait: time.Second})
+	must(a.Sync(s.ctx))
+	says(s, log, "max_leased of the limiter apis.narrow", "max_leased_per_group of", "max_per_second of")
+	equal(s, strings.Count(log.String(), "batch_limited"), 3)
 }
 
 func testWrongLimiter(s scene) {

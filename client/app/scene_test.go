@@ -50,7 +50,7 @@ func TestWithNode(t *testing.T) {
 		"edition": testEdition, "edition in an old cluster": testEditionInOldCluster, "check of a retry": testCheckOfARetry,
 		"mixed groups": testPauseOfMixedGroups, "replaced batch": testReplacedBatchHandler,
 		"tags": testTagsAndDeadLetters, "retry": testRetryAndAttributes, "signal": testIdempotentSignal,
-		"logger": testLogger, "common limit": testCommonLimit,
+		"logger": testLogger, "common limit": testCommonLimit, "batch in a limiter": testBatchInALimiter,
 		"limiter": testLimiter, "wrong limiter": testWrongLimiter, "limiter in an old cluster": testLimiterInOldCluster,
 	} {
 		t.Run(name, func(t *testing.T) {

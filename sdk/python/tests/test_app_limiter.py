@@ -34,6 +34,7 @@ def test_declarations_need_no_node():
         'no option "max_attempts"': lambda: app.limiter("b", max_attempts=1),
         "max_leased must be": lambda: app.limiter("b", max_leased=-1),
         'no option "limiter"': lambda: app.job(echo, name="b", limiter=True),
+        'limited_by="chat.provider"': lambda: app.limiter("chat.provider"),
         "is a job or topic": lambda: app.job(echo, name="b", limited_by=job),
     }.items():
         with pytest.raises(InvalidError, match=problem):
@@ -58,6 +59,7 @@ def test_only_sync_changes_limits_and_members(fastqueue_client, warnings):
     assert api.queue.details()["paused"]
     app.work(until_empty=True)
     assert warnings('limited_by: "" -> "a.api"')
+    assert warnings("without the limits of a.api") and warnings("left the limiter a.api, which is paused")
 
     shared = fastqueue_client.queue("apis.shared").create(limiter=True)
     assert declare(3, limited_by=shared)[0].sync() == ['update queue a.echo: limited_by: "" -> "apis.shared"']
@@ -108,3 +110,28 @@ def test_plain_create(fastqueue_client, warnings):
     assert fastqueue_client.queue("member").create(limited_by=api).details()["limited_by"] == "api"
     fastqueue_client.queue("other").create().create(limited_by=api)
     assert warnings("limited_by is '', not 'api'")
+
+
+def test_short_name_of_a_limiter(fastqueue_client):
+    with pytest.raises(NotFoundError, match="full name") as caught:
+        declare(limited_by="api")[0].sync()
+    assert "queue.create" not in str(caught.value)
+
+
+@pytest.mark.parametrize(
+    ("limits", "batch", "warns"),
+    [
+        ({"max_leased": 5}, {}, True),
+        ({"max_leased_per_group": 1}, {"by_group": True}, True),
+        ({"max_leased_per_group": 1}, {}, False),
+        ({"max_per_second": 24}, {}, True),
+        ({"max_per_second": 24}, {"wait": 1}, False),
+    ],
+)
+def test_batch_that_cannot_fill(fastqueue_client, warnings, limits, batch, warns):
+    app = App("a")
+    own, foreign = app.limiter("api", **limits), fastqueue_client.queue("apis.foreign").create(limiter=True, **limits)
+    for name, limiter in ("one", own), ("two", foreign):
+        app.batch(size=20, name=name, limited_by=limiter, **batch)(lambda jobs: None)
+    app.work(until_empty=True)
+    assert len(warnings("batch_limited")) == 2 * warns

@@ -28,6 +28,7 @@ test("declarations need no node", async ({ expect }) => {
   expect(member.limited_by).toBe("a.api");
   expect(() => app.limiter("job")).toThrow("declared twice");
   expect(() => app.limiter("b", { maxAttempts: 1 })).toThrow("no option maxAttempts");
+  expect(() => app.limiter("chat.provider")).toThrow('limitedBy: "chat.provider"');
   expect(() => app.job("b", { limiter: true }, nothing)).toThrow("no option limiter");
   expect(() => app.job("b", { limitedBy: job }, nothing)).toThrow("must be a limiter");
 });
@@ -48,6 +49,7 @@ test("a sender creates the limiter first, and only sync changes it", async ({ ex
   expect((await api.queue.details()).paused).toBe(true);
   await app.drain();
   expect(app.log).toContain(`limitedBy is "", not "${name}.api"`);
+  expect(app.log).toContain(`without the limits of ${name}.api`);
 
   const shared = await client.queue(randomUUID()).create({ limiter: true });
   expect(await sync(shared.name)).toHaveLength(1);
@@ -81,4 +83,35 @@ test("an older cluster is an error, also for an existing queue", async (t) => {
   await client.queue(job.name).create();
   await t.expect(app.drain()).rejects.toThrow(UpgradeError);
   t.expect(writes.join()).not.toContain("limited_by");
+});
+
+test("sync warns when a job type leaves a paused limiter", async ({ expect }) => {
+  const name = randomUUID();
+  const { app, api } = declare(name, 2, `${name}.api`);
+  await app.sync();
+  await api.queue.update({ paused: true });
+  const next = declare(name, 2).app;
+  await next.sync();
+  expect(next.log).toContain(`left the limiter ${name}.api, which is paused`);
+});
+
+test("the short name of a limiter gets one piece of advice", async ({ expect }) => {
+  const sync = declare(randomUUID(), 2, "api").app.sync();
+  await expect(sync).rejects.toThrow("full name");
+  await expect(sync).rejects.not.toThrow("queue.create");
+});
+
+test.for([
+  [{ maxLeased: 5 }, {}, 2],
+  [{ maxLeasedPerGroup: 1 }, { byGroup: true }, 2],
+  [{ maxLeasedPerGroup: 1 }, {}, 0],
+  [{ maxPerSecond: 24 }, {}, 2],
+  [{ maxPerSecond: 24 }, { wait: 1 }, 0],
+])("a limiter with %j and a batch with %j cause %i warnings", async ([limits, batch, count], { expect }) => {
+  const app = appWith({});
+  const foreign = await client.queue(randomUUID()).create({ limiter: true, ...limits });
+  app.batch("one", { size: 20, limitedBy: app.limiter("api", limits), ...batch }, nothing);
+  app.batch("two", { size: 20, limitedBy: foreign.name, ...batch }, nothing);
+  await app.drain();
+  expect(app.log.split("batch_limited").length - 1).toBe(count);
 });

@@ -161,6 +161,9 @@ export class App {
 
   /** Declares the limiter `<app>.<name>`, whose limits apply to all jobs together that have it in `limitedBy`. */
   limiter(name: string, options: LimiterOptions = {}): AppLimiter {
+    if (String(name).includes(".")) {
+      throw invalid(`The name of a limiter has no dot. To join the limiter of another App, use limitedBy: "${name}" in your job.`);
+    }
     const queue = this.#queueName(name);
     const own = checked(queue, options, optionNames.limiter);
     return new AppLimiter(this.#add(new Declared(this.#owner, "limiter", queue, own)));

@@ -2,7 +2,9 @@ import { checkNumber } from "../check.js";
 import type { BatchPlan } from "../engine/protocol.js";
 import { invalid } from "../errors.js";
 import { mistake } from "../mistakes.js";
+import type { QueueSettings } from "../queue-settings.js";
 import type { Warn } from "../warnings.js";
+import type { Declared } from "./declared.js";
 import type { BatchOptions, JobOptions } from "./options.js";
 
 const limits = ["maxLeased", "maxPerSecond", "maxPerPeriod"] as const;
@@ -21,4 +23,18 @@ export function batchPlanOf(queue: string, options: BatchOptions & JobOptions, w
   if (limit) report(`${limit} counts jobs, and is below the size ${size}. Raise it, or lower the size.`);
   if (options.maxAttempts === 1 && size > 1) report("With maxAttempts: 1, one bad job kills its whole batch. Allow at least 2.");
   return { size, waitMs: 1000 * wait, byGroup, slots: size * (concurrency + 1) };
+}
+
+/** Warns if a limiter keeps a batch from filling. The waiting jobs would hold the slots of all members. */
+export function checkLimiterOfBatch(job: Declared, { size, waitMs, byGroup }: BatchPlan, limiter: QueueSettings, warn: Warn): void {
+  const perGroup = byGroup ? (["maxLeasedPerGroup", "maxPerPeriodPerGroup"] as const) : [];
+  for (const name of [...limits, ...perGroup]) {
+    let jobs = limiter[name] ?? 0;
+    // Each tenth of a second allows an eighth of the rate.
+    if (name === "maxPerSecond") jobs = Math.min(jobs * Math.max(waitMs / 1000, 1), Math.ceil(jobs / 8) * Math.floor(waitMs / 100 + 1));
+    if (jobs === 0 || jobs >= size) continue;
+    const problem = `${name} of the limiter ${job.settings.limitedBy} lets a batch collect only ${Math.floor(jobs)} of ${size} jobs`;
+    const text = `${job.name}: ${problem}, and other members can wait meanwhile. Lower the size.`;
+    mistake(warn, "batch_limited", text, { once: text, origin: job.origin });
+  }
 }

@@ -6,6 +6,7 @@ import type { QueueDetails } from "../queue-details.js";
 import { type QueueSettings, settingLevels } from "../queue-settings.js";
 import { differences } from "../queue-setup.js";
 import type { Logger } from "../settings.js";
+import { checkLimiterOfBatch } from "./batches.js";
 import { type Declared, missingRemote } from "./declared.js";
 import { type Schedule, scheduleOf, tagName, tagOf } from "./settings.js";
 
@@ -68,6 +69,7 @@ export class Deployment {
       const isNeededLimiter = needed.some(({ settings }) => settings.limitedBy === one.name);
       try {
         const actual = await this.#deploy(one, isNeeded, isSubscriber);
+        if (isNeeded && this.#mode !== "send") await this.#checkBatch(one);
         if (isNeeded && one.kind === "job" && this.#mode !== "send" && !skipSchedules) {
           await this.#deploySchedule(one, Boolean(actual?.tags?.[pausedTag]));
         }
@@ -81,6 +83,16 @@ export class Deployment {
     }
     if (this.#mode !== "send") await this.#findUnhandled(prune);
     return this.#changes;
+  }
+
+  /** Skips a limiter of another program that the API key may not read. */
+  async #checkBatch(one: Declared): Promise<void> {
+    const { limitedBy } = one.settings;
+    if (!one.batch || !limitedBy) return;
+    const own = this.#declared.all.find(({ name }) => name === limitedBy);
+    const foreign = this.#declared.client.queue(limitedBy);
+    const limiter = own?.settings ?? (await foreign.details().catch(() => ({})));
+    checkLimiterOfBatch(one, one.batch.plan, limiter, this.#warn);
   }
 
   /** Returns the details of a queue that has existed before. */
@@ -117,6 +129,9 @@ export class Deployment {
     if (actual.limitedBy?.startsWith(`${this.#declared.app}.`)) wanted.limitedBy ??= "";
     wanted.edition = this.#hasEditions && !topic && !limiter ? editionOf(settings) : undefined;
     await this.#reconcile(`queue ${name}`, wanted, actual, (changed) => queue.update(changed));
+    if (this.#mode === "work" && wanted.limitedBy && wanted.limitedBy !== actual.limitedBy) {
+      this.#warn(`until you run app.sync(), the jobs of ${name} run without the limits of ${wanted.limitedBy}.`);
+    }
     await this.#subscribe(actual, topics);
   }
 

@@ -178,6 +178,8 @@ class App:
         LimiterOptions are max_leased, max_leased_per_group, max_per_second, max_per_period,
         max_per_period_per_group, rate_period and tags. The defaults of the app do not apply.
         """
+        if "." in str(name):
+            raise invalid(f'The name of a limiter has no dot. To join the limiter of another app, use limited_by="{name}" in your job.')
         check_types(name, options, LimiterOptions.__annotations__)
         declared = Declared[Any, Any](self, self._own_name(name), {}, lambda: (None, None))
         declared._settings = {"limiter": True} | queue_fields(options)

@@ -1,10 +1,13 @@
-"""What app.limiter takes and returns."""
+"""What app.limiter takes and returns, and the check of a batch handler against its limiter."""
 
+import math
+from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any, TypedDict
 
 from .._client import Queue
+from .._warnings import mistake
 
 
 class LimiterOptions(TypedDict, total=False):
@@ -27,3 +30,16 @@ class Limiter:
     """The full name, with which other programs can join."""
     queue: Queue[Any, Any]
     """The limiter at the lower level, as in `queue.update(paused=True)`."""
+
+
+def warn_of_batch(owner: str, batch: tuple[int, float, bool], limiter: str, limits: Mapping[str, Any], at: object) -> None:
+    """Warns if a limiter keeps a batch from filling. The waiting jobs would hold the slots of all members."""
+    size, wait, by_group = batch
+    per_group = ("max_leased_per_group", "max_per_period_per_group") if by_group else ()
+    for name in ("max_leased", "max_per_second", "max_per_period", *per_group):
+        jobs = limits.get(name, 0)
+        if name == "max_per_second":  # Each tenth of a second allows an eighth of the rate.
+            jobs = min(int(jobs * max(wait, 1)), math.ceil(jobs / 8) * int(10 * wait + 1))
+        if 0 < jobs < size:
+            problem = f"{name} of the limiter {limiter} lets a batch collect only {jobs} of {size} jobs"
+            mistake("batch_limited", f"Queue {owner}: {problem}, and other members can wait meanwhile. Lower the size.", at=at)

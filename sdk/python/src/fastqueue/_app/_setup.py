@@ -11,6 +11,7 @@ from .._net._calls import Api, Call, log
 from .._operations import require_level
 from .._queue_setup import differences
 from .._warnings import warn_once
+from ._limiter import warn_of_batch
 
 if TYPE_CHECKING:
     from ._app import App
@@ -64,6 +65,11 @@ class Setup:
                 is_subscriber = any(topic in self._app._declared for topic in one._settings.get("topics", ()))
                 is_needed = one.name in running or one.name in limiters or not actual or is_subscriber  # any job can publish
                 yield from self._explained(one.name, is_needed, self._match(one, actual, one.name in running))
+        for one in needed:
+            if "batch" in one._given and (limiter := one._settings.get("limited_by")):
+                own = self._app._declared.get(limiter)
+                limits = own._settings if own else (yield from self._read("queue", limiter))
+                warn_of_batch(one.name, one._given["batch"], limiter, limits or {}, one._function)
         for one in self._app._declared.values():
             if not one._settings and (yield from self._read("queue", one.name)) == {}:
                 log.warning("%s", missing_remote(one.name).detail)
@@ -132,13 +138,17 @@ class Setup:
         lines = [f"{field}: {json.dumps(actual[field])} -> {json.dumps(value)}" for field, value in changes.items()]
         if changes and not (self._may_change or always):
             log.warning('The %s %s differs from the code. "python -m fastqueue sync" changes %s', kind, name, ", ".join(lines))
+            if limiter := changes.get("limited_by"):
+                log.warning("Until you run sync, the jobs of %s run without the limits of %s.", name, limiter)
         elif changes:
             if "topics" in changes:  # naming a subscription again would make it blocking
                 kept = set(actual["topics"]) & set(changes["topics"])
                 changes["nonblocking_topics"] = sorted(kept.difference(actual.get("blocks_topics", ())))
                 if ended := set(actual["topics"]) - kept:
                     changes["tags"] = changes.get("tags", {}) | {_ENDED + topic: "sync" for topic in ended}
-            yield from self._api.request("PATCH", f"/v1/{kind}s/{name}", changes, expect="name")
+            updated = yield from self._api.request("PATCH", f"/v1/{kind}s/{name}", changes, expect="name")
+            if "warning" in updated:
+                log.warning("%s: %s", name, updated["warning"])
             actual |= yield from self._read(kind, name, True)
             for line in lines:
                 self._report(f"update {kind} {name}: {line}")

@@ -12,7 +12,7 @@ import java.util.Map;
 record BatchHandling<I>(
     JobQueue<I, ?> queue, BatchHandler<I> handler, int size, double waitSeconds) {
   /** Rejects or warns of settings that do not suit batches. */
-  void checkQueue() {
+  void checkQueue(boolean byGroup) {
     Fields details;
     try {
       details = QueueSetup.details(queue.client.api, queue.name());
@@ -34,6 +34,36 @@ record BatchHandling<I>(
     }
     if (details.number("max_attempts") == 1 && size > 1) {
       warn("max_attempts of the " + queue + " is 1, so one bad job makes its whole batch dead.");
+    }
+    if (!details.text("limited_by").isEmpty()) {
+      checkLimiter(details.text("limited_by"), byGroup);
+    }
+  }
+
+  /** A batch that cannot fill holds the slots of all members of its limiter while it waits. */
+  private void checkLimiter(String name, boolean byGroup) {
+    Fields limiter;
+    try {
+      limiter = QueueSetup.details(queue.client.api, name);
+    } catch (FastQueueException e) {
+      return; // A worker needs no permission on the limiter.
+    }
+    var limits = new ArrayList<>(List.of("max_leased", "max_per_second", "max_per_period"));
+    if (byGroup) {
+      limits.addAll(List.of("max_leased_per_group", "max_per_period_per_group"));
+    }
+    for (String limit : limits) {
+      double jobs = (double) limiter.number(limit);
+      if (limit.equals("max_per_second")) { // Each tenth of a second allows an eighth of the rate.
+        double inSteps = Math.ceil(jobs / 8) * Math.floor(10 * waitSeconds + 1);
+        jobs = Math.min(jobs * Math.max(waitSeconds, 1), inSteps);
+      }
+      if (jobs > 0 && jobs < size) {
+        String problem = "%s of the limiter %s lets a batch of the %s collect only %d of %d jobs";
+        warn(
+            problem.formatted(limit, name, queue, (long) jobs, size)
+                + ", and other members can wait meanwhile. Lower the size.");
+      }
     }
   }
 

@@ -69,10 +69,11 @@ final class Errors {
     if (given.contains("IfExists must be ignore, replace or update")) {
       return tooOld(NEWER_IF_EXISTS).withStatus(status);
     }
-    // For these two, an API key is not what is missing, or the node's text has the advice.
+    // For these, an API key is not what is missing, or the node's text has the advice.
     boolean isExplained =
         (code.equals("unauthenticated") && given.contains("issuer"))
-            || given.startsWith("The topic ");
+            || given.startsWith("The topic ")
+            || given.startsWith("The limiter ");
     String detail =
         isExplained || !ADVICE.containsKey(code) ? given : given + " " + ADVICE.get(code);
     FastQueueException error =

@@ -222,7 +222,7 @@ public final class Worker implements AutoCloseable {
         if (!middleware.isEmpty() || !one.options().middleware.isEmpty()) {
           throw Errors.invalid("Middleware wraps one job, so batches need a worker without it.");
         }
-        one.batch().checkQueue();
+        one.batch().checkQueue(one.options().byGroup);
       }
     }
     Signals.watchShutdown();

@@ -164,6 +164,17 @@ class BatchHandlerTest {
   }
 
   @Test
+  void limitsOfTheLimiterCauseWarnings() {
+    client.textQueue("api").create(s -> s.limiter(true).maxLeased(5).maxPerSecond(24));
+    var member = client.textQueue("member").create(s -> s.limitedBy("api"));
+    try (var warnings = new Warnings()) {
+      var wait = Duration.ofMillis(500);
+      new Worker().addBatch(member, 20, wait, (data, jobs) -> null, o -> {}).start().close();
+      assertEquals(2, warnings.with("of the limiter api").size());
+    }
+  }
+
+  @Test
   void thrownPauseReachesAllGroups() throws Exception {
     queue.create();
     List.of("a", "b", "c").forEach(group -> queue.send(1, o -> o.group(group)));
