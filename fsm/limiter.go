@@ -49,9 +49,9 @@ func stepOfSecond(settings *fsmpb.QueueSettings) rate {
 	return rate{limit: (settings.GetMaxPerSecond() + 7) / 8, periodMS: 100}
 }
 
-// roomOfLimiter returns the free room of a limiter whose members have leased jobs.
-func roomOfLimiter(rec *fsmpb.Queue, leased uint64, now int64) freeRoom {
-	limits := queue{rec: rec}
+// roomOfLimiter returns the free room of a limiter.
+func roomOfLimiter(rec *fsmpb.Queue, now int64) freeRoom {
+	limits, leased := queue{rec: rec}, rec.Limiter.Leased
 	starts, nextStart := limits.allowed(now)
 	if rec.Settings.GetMaxPerSecond() > 0 {
 		inStep, nextStep := stepOfSecond(rec.Settings).allows(rec.Recent, now)
@@ -73,17 +73,25 @@ func roomOfLimiter(rec *fsmpb.Queue, leased uint64, now int64) freeRoom {
 
 func (l *limiter) line() line { return l.q.rec.Limiter.Line }
 
-// sums returns the numbers of leased and ready jobs of all members.
-func (l *limiter) sums() (leased, ready uint64) {
-	for _, q := range l.members {
-		leased, ready = leased+q.rec.Leased, ready+q.rec.Ready
+// countJob counts a job of a member that enters (1) or leaves (-1) a state.
+func (l *limiter) countJob(state fsmpb.MessageState, n int) {
+	switch state {
+	case leased:
+		l.q.rec.Limiter.Leased += uint64(n)
+	case ready:
+		l.q.rec.Limiter.Ready += uint64(n)
 	}
-	return leased, ready
+}
+
+// countMember counts all jobs of a member when they begin (1) or cease (-1) to be those of the limiter.
+func (l *limiter) countMember(q *queue, n int) {
+	l.s.touch(l.q)
+	l.countJob(leased, n*int(q.rec.Leased))
+	l.countJob(ready, n*int(q.rec.Ready))
 }
 
 func (l *limiter) share(q *queue) uint64 {
-	leased, _ := l.sums()
-	return l.line().share(q.rec.Id, roomOfLimiter(l.q.rec, leased, l.s.now).jobs)
+	return l.line().share(q.rec.Id, roomOfLimiter(l.q.rec, l.s.now).jobs)
 }
 
 // ask returns how many jobs a receive can take from a member. If the limiter refuses a member that
@@ -157,7 +165,6 @@ func (s *state) reviewLimiters() {
 func (l *limiter) review() {
 	s, rec := l.s, l.q.rec
 	s.touch(l.q)
-	rec.Limiter.Leased, rec.Limiter.Ready = l.sums()
 	if len(l.line()) == 0 {
 		return
 	}
@@ -170,7 +177,7 @@ func (l *limiter) review() {
 		return
 	}
 	l.line().lapse(s.now, func(*fsmpb.Ticket) bool { return false })
-	l.line().giveTurns(s.now, roomOfLimiter(rec, rec.Limiter.Leased, s.now).jobs, func(t *fsmpb.Ticket) {
+	l.line().giveTurns(s.now, roomOfLimiter(rec, s.now).jobs, func(t *fsmpb.Ticket) {
 		s.touch(s.byID[t.Member]) // publishes what it can deliver, and wakes its long polls
 	})
 	if due := lineDue(rec, s.now); due != 0 {

@@ -87,6 +87,9 @@ func (s *state) groupChanged(q *queue, g *group, state fsmpb.MessageState, n int
 	if state == leased {
 		q.countGroupLease(g.hash, n)
 	}
+	if q.isMember() {
+		q.limiter.countJob(state, n)
+	}
 	if state == ready && g.rec.Waits {
 		q.rec.WaitingReady += uint64(n)
 	}

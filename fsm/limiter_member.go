@@ -115,7 +115,7 @@ func (s *state) setLimiter(q *queue, name string) {
 	if next == nil {
 		return
 	}
-	s.touch(next.q)
+	next.countMember(q, 1)
 	if q.rec.Leased > 0 {
 		next.recheckGroups()
 	}
@@ -134,7 +134,7 @@ func (l *limiter) remove(q *queue) {
 	if l == nil {
 		return
 	}
-	l.s.touch(l.q)
+	l.countMember(q, -1)
 	q.limiter, l.members = nil, slices.DeleteFunc(l.members, func(other *queue) bool { return other == q })
 	l.q.rec.Limiter.Line = l.line().without(q.rec.Id)
 	l.membersChanged(-1)

@@ -42,7 +42,7 @@ func (v *View) limiterInfo(q *fsmpb.Queue) *fsmpb.LimiterInfo {
 	if l.GetLimiter() == nil {
 		return nil
 	}
-	room := roomOfLimiter(l, l.Limiter.Leased, v.now())
+	room := roomOfLimiter(l, v.now())
 	shown := &fsmpb.LimiterInfo{Leased: l.Limiter.Leased, Ready: l.Limiter.Ready}
 	if l != q {
 		shown.Room, shown.WaitingGroups = demandRoom(l, q), q.WaitingGroups
@@ -104,7 +104,7 @@ func (v *View) limitOfMember(q *fsmpb.Queue) string {
 func (v *View) limiterBlocker(q *fsmpb.Queue, g *fsmpb.Group) *fsmpb.WaitReason {
 	var room freeRoom
 	if l := v.limiterOf(q); l.GetLimiter() != nil {
-		room = roomOfLimiter(l, l.Limiter.Leased, v.now()).forMember(l.Limiter.Line, q)
+		room = roomOfLimiter(l, v.now()).forMember(l.Limiter.Line, q)
 		isPaused := room.limit == BlockedByQueuePause || room.limit == BlockedByJobPause
 		if ofGroup := v.roomOfGroup(l, q, hashOfGroup(g.GetName())); ofGroup.limit != "" && !isPaused {
 			room = ofGroup

@@ -27,7 +27,10 @@ func (v *queueVerifier) limiter() {
 	if v.messages != [moved + 1]uint64{} {
 		v.report("%s is a limiter, but stores messages", v.name)
 	}
-	leased, ready := l.sums()
+	var leased, ready uint64
+	for _, q := range l.members {
+		leased, ready = leased+q.rec.Leased, ready+q.rec.Ready
+	}
 	v.counts(v.name, "leased jobs of its members", rec.Limiter.Leased, leased)
 	v.counts(v.name, "ready jobs of its members", rec.Limiter.Ready, ready)
 	for _, t := range l.line() {
@@ -39,7 +42,7 @@ func (v *queueVerifier) limiter() {
 		v.wakesBy(store.DueRate, due)
 	}
 	if due := rec.RateDueMs; due == 0 || due > v.s.now {
-		v.turns(l.line(), roomOfLimiter(rec, leased, v.s.now))
+		v.turns(l.line(), roomOfLimiter(rec, v.s.now))
 	}
 }
 

@@ -3858,8 +3858,8 @@ func (x *Queue) GetServedMs() int64 {
 type Limiter struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Line          []*Ticket              `protobuf:"bytes,1,rep,name=line,proto3" json:"line,omitempty"`      // the members that wait for the whole limiter, oldest first
-	Leased        uint64                 `protobuf:"varint,2,opt,name=leased,proto3" json:"leased,omitempty"` // leased jobs of all members after the last command
-	Ready         uint64                 `protobuf:"varint,3,opt,name=ready,proto3" json:"ready,omitempty"`   // ready jobs of all members after the last command
+	Leased        uint64                 `protobuf:"varint,2,opt,name=leased,proto3" json:"leased,omitempty"` // leased jobs of all members
+	Ready         uint64                 `protobuf:"varint,3,opt,name=ready,proto3" json:"ready,omitempty"`   // ready jobs of all members
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
