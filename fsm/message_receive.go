@@ -146,6 +146,9 @@ func (s *state) lease(q *queue, c *fsmpb.ReceiveMessage, visibility int64, resul
 		s.leaveGroup(q, &m)
 		s.expire(q, &m, nil)
 	}
+	if n := len(result.Deliveries); shares != nil && n > 0 && n < int(c.Max) {
+		q.limiter.ask(q) // the worker wants more, so a ticket now saves the receive that would be refused
+	}
 }
 
 // deliver begins an attempt, and describes it in d.

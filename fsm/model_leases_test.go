@@ -117,6 +117,9 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 		}
 		m.lease(q, x, visibility, false)
 	}
+	if len(received) > 0 && len(received) < int(c.Max) {
+		m.askLimiter(q)
+	}
 	if m.addSettings(q, c, result); result.Repeatable && len(received) > 0 {
 		m.storeKey(by, modelResult{name: []byte(attempt), bornMS: m.now, result: whole})
 	}
