@@ -24,7 +24,7 @@ const fullTargetMS = 1_000
 // bytes of its quota, it is forContinuing.
 const (
 	forMembers    fillFactor = 10
-	minHardLength            = 1_000
+	minHardLength uint64     = 1_000
 )
 
 // wholeQueue stands for a job in noteBlocked, if no single job waits.
