@@ -20,7 +20,6 @@ const (
 	StreamLevel      = 2 // merged commands and pushed jobs
 	IssuerLevel      = 2 // trusted issuers
 	SQSLevel         = 2 // Receipt.lenient, Content.trace_header and CreateTask.must_move
-	blocksLevel      = 2 // the store packs messages into blocks
 	burstLevel       = 2 // Burst; before, an event counts until its second of the clock ends
 	deadLetterLevel  = 2 // Delivery.dead_letter_queue and Message.dead_letter_ms
 	duplicateLevel   = 2 // Schedule.duplicate_of
@@ -74,6 +73,7 @@ const (
 	EditionLevel          = 6 // the setting edition, and the corrections in edition.go
 	RepairLevel           = 6 // repair.go, why.go, and filters on the time at which a message has entered its state
 	LimiterLevel          = 6 // the settings limiter and limited_by
+	runsLevel             = 6 // the store packs records into runs
 	troubleLevel          = 6 // QueueInfo.hung and failing_since_ms
 	sharedWarningLevel    = 6 // a shared signal gets WarnKeyHasTwoJobs
 	missingContinuedLevel = 6 // a send that continues a job of a missing queue is a plain send

@@ -8,8 +8,8 @@
 // of the log, and Raft applies the rest again.
 //
 // New writes stay in a write buffer before Pebble gets them. A message that is sent, received and deleted soon never
-// reaches Pebble. Readers, snapshots and checkpoints first move the buffer to Pebble, where successive messages share blocks (block.go).
-// A block has up to 64 messages, and no other package knows about blocks. A full buffer moves in a goroutine of
+// reaches Pebble. Readers, snapshots and checkpoints first move the buffer to Pebble, where successive records of a queue share runs (run.go).
+// A run has up to 64 records, and no other package knows about runs. A full buffer moves in a goroutine of
 // its own (write_buffer.go). A batch reads neighbouring records with one scan (read_ahead.go).
 //
 // Deleted records stay on disk until Pebble merges their files. [Store.Reclaim] starts that if few writes arrive.

@@ -50,7 +50,7 @@ func (s *Store) Scan(lower, upper []byte, f func(key, value []byte) bool) {
 	}
 }
 
-// GetEach is Get for n keys, and reads a block only once for successive ones. f gets the keys that exist, and its value is valid during the
+// GetEach is Get for n keys, and reads a run only once for successive ones. f gets the keys that exist, and its value is valid during the
 // call. A value can be as old as the call of GetEach.
 func (s *Store) GetEach(n int, key func(i int) []byte, f func(i int, value []byte)) {
 	g := s.acquire()
@@ -58,7 +58,8 @@ func (s *Store) GetEach(n int, key func(i int) []byte, f func(i int, value []byt
 	var found *finder // most keys are in the write buffer
 	for i := range n {
 		k := key(i)
-		if w, ok := g.buffer.get(k); ok {
+		w, version, ok := g.buffer.lookUp(k)
+		if ok {
 			if !w.deleted {
 				f(i, w.value)
 			}
@@ -68,6 +69,7 @@ func (s *Store) GetEach(n int, key func(i int) []byte, f func(i int, value []byt
 			found = new(finder)
 			defer func() { s.must("read", found.release()) }()
 		}
+		found.runs.validFor(version)
 		v, ok, err := found.find(g.db, k)
 		if s.must("read", err); ok {
 			f(i, v)

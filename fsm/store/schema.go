@@ -3,8 +3,8 @@ package store
 import "encoding/binary"
 
 // The tables of the state. A key has one byte for the table and then its fields. Numbers are big-endian, so keys sort in the
-// order of the numbers. Table 0x00 belongs to the store itself, and so do 'B' and 'C', which hold records of 'm' and 'r' in blocks (block.go).
-// Package fsm writes all others.
+// order of the numbers. Table 0x00 belongs to the store itself, and so do '@' to 'C', which hold records of other tables in runs and blocks
+// (run.go, block.go). Package fsm writes all others.
 //
 //	table  key                              value                  written by
 //	'D'    queue ID, position               fsmpb.NewMessage       a notice of a death that has to wait (see fsm/on_dead.go)
@@ -68,6 +68,8 @@ import "encoding/binary"
 // 'd' has one timer for the delayed messages of a queue and one for the leased ones. Each expires no later than the first of
 // these messages.
 const (
+	tableRunValues = '@'
+	tableRun       = 'A'
 	tableHead      = 'B'
 	tableValues    = 'C'
 	tableNotice    = 'D'

@@ -151,8 +151,8 @@ func (s *Store) Close() error {
 	return errors.Join(err, s.lock.Close())
 }
 
-// UseBlocks lets the store write blocks, which 0.2 cannot read. It holds until the next Restore. Call it after the Commit that allows it.
-func (s *Store) UseBlocks() { s.current().buffer.least.Store(int32(s.o.Sizes.MinPacked)) }
+// UseRuns lets the store write runs, which 0.6 cannot read. It holds until the next Restore. Call it after the Commit that allows it.
+func (s *Store) UseRuns() { s.current().buffer.least.Store(int32(s.o.Sizes.MinPacked)) }
 
 // Position returns the position of the last Commit or Restore.
 func (s *Store) Position() Position { return *s.position.Load() }
