@@ -81,7 +81,7 @@ func TestRunsAndBlocksBehaveLikeMap(t *testing.T) {
 			s.UseRuns()
 		}
 		want, committed := map[string]string{}, map[string]string{}
-		states := map[uint64]map[string]string{} // by index
+		states := map[uint64]map[string]string{}                                            // by index
 		kinds := rapid.SliceOfN(rapid.IntRange(0, len(keyKinds)-1), 1, 4).Draw(rt, "kinds") // few, so that the actions meet
 		keysOf := func(t *rapid.T) func(uint64) []byte {
 			queue, kind := uint64(rapid.IntRange(1, 2).Draw(t, "queue")), rapid.SampledFrom(kinds).Draw(t, "kind")
