@@ -94,11 +94,12 @@ func (c *Client) Send(ctx context.Context, queue string, m Message, options ...S
 }
 
 func (c *Client) send(ctx context.Context, o operation, key string, m Message) (Sent, error) {
+	body := cutBody(&m)
 	e, err := newSendEntry(m)
 	if err = cmp.Or(err, c.warnings.checkSignal(o.queue, &m)); err != nil {
 		return Sent{}, err
 	}
-	r := c.one(ctx, o, key, e)
+	r := c.oneWithBody(ctx, o, key, e, body)
 	return Sent{r.MessageID, r.Duplicate}, r.Err
 }
 

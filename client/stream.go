@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/coder/websocket"
+
+	"github.com/fastqueue/fastqueue/internal/rawframe"
 )
 
 // Protocol says how a Client sends single messages and gets the jobs of Work. All other calls are HTTP requests.
@@ -225,10 +227,10 @@ func (s *streams) dialNodes(ctx context.Context, token string) (*link, error) {
 func (s *streams) dial(ctx context.Context, node uint32, token string) (*link, *Error) {
 	ctx, cancel := context.WithTimeout(ctx, s.c.timeout)
 	defer cancel()
-	id, asked := rand.Text(), time.Now()
+	id, asked, features := rand.Text(), time.Now(), s.c.features+", "+rawframe.Feature
 	ws, response, err := websocket.Dial(ctx, s.c.bases[node]+"/stream?session="+s.session, &websocket.DialOptions{
 		HTTPClient: s.c.http, Subprotocols: []string{streamProtocol},
-		HTTPHeader: http.Header{"Authorization": {bearer(token)}, "X-Request-Id": {id}, featuresHeader: {s.c.features}},
+		HTTPHeader: http.Header{"Authorization": {bearer(token)}, "X-Request-Id": {id}, featuresHeader: {features}},
 	})
 	if err != nil && response == nil {
 		return nil, networkError(err, id)
@@ -251,6 +253,9 @@ func (s *streams) dial(ctx context.Context, node uint32, token string) (*link, *
 		return nil, networkError(err, id)
 	}
 	l.time, l.clock, l.maxLevel = hello.Time, linkClock{asked, hello.Time}, hello.MaxLevel
+	if hello.RawBodies {
+		l.raw = &rawframe.Writer[string]{}
+	}
 	return l, nil
 }
 

@@ -13,13 +13,21 @@ const freeMoves = 3
 
 // one carries out an operation for one message: on the stream if possible, and otherwise with a request.
 func (c *Client) one(ctx context.Context, o operation, key string, e entry) EntryResult {
+	return c.oneWithBody(ctx, o, key, e, "")
+}
+
+// oneWithBody is one for an entry and a result of cutBody.
+func (c *Client) oneWithBody(ctx context.Context, o operation, key string, e entry, body string) EntryResult {
 	if c.mustNotWrite(ctx) {
 		return EntryResult{Err: errReadOnly}
 	}
-	if c.streams != nil && o.queue != "" && len(e) <= maxBatchBytes && (key == "" || !e.needsBatch(key)) {
-		if result, ok := c.streams.call(ctx, o, key, e); ok {
+	if c.streams != nil && o.queue != "" && len(e)+len(body) <= maxBatchBytes && (key == "" || !e.needsBatch(key)) {
+		if result, ok := c.streams.call(ctx, o, key, e, body); ok {
 			return result
 		}
+	}
+	if body != "" {
+		e = e.appendWithBody(make([]byte, 0, len(e)+len(body)*5/4), body, nil)
 	}
 	if o.action == renewLease {
 		o.action = changeVisibility
@@ -34,7 +42,7 @@ func (c *Client) one(ctx context.Context, o operation, key string, e entry) Entr
 func (c *Client) unbatched(ctx context.Context, o operation, e entry) error {
 	result, ok := EntryResult{}, false
 	if c.streams != nil && len(e) <= maxBatchBytes {
-		result, ok = c.streams.call(ctx, o, "", e)
+		result, ok = c.streams.call(ctx, o, "", e, "")
 	}
 	if !ok {
 		if o.action == renewLease {
@@ -58,9 +66,9 @@ var waitingCalls = sync.Pool{New: func() any {
 }}
 
 // call carries out a write on the stream. It returns false if the write has had no effect and must use HTTP.
-func (s *streams) call(ctx context.Context, o operation, key string, e entry) (result EntryResult, ok bool) {
+func (s *streams) call(ctx context.Context, o operation, key string, e entry, body string) (result EntryResult, ok bool) {
 	w := waitingCalls.Get().(*waitingCall)
-	w.operation, w.fields = o, e
+	w.operation, w.fields, w.body = o, e, body
 	if key != "" {
 		w.fields, _ = e.withText("IdempotencyKey", key) // sendOperation has checked the UTF-8
 	}

@@ -12,7 +12,8 @@ import (
 	"time"
 
 	"github.com/coder/websocket"
-	"github.com/go-json-experiment/json"
+
+	"github.com/fastqueue/fastqueue/internal/rawframe"
 )
 
 const (
@@ -46,7 +47,8 @@ type link struct {
 	node     uint32 // index of its address
 	id       string // request ID for the log of the node
 	as       *identity
-	maxLevel uint32 // of the node; 0 before version 0.4
+	maxLevel uint32                   // of the node; 0 before version 0.4
+	raw      *rawframe.Writer[string] // for the writing goroutine; nil: the node takes no binary frames
 	received bytes.Buffer
 	reader   frameReader
 	clock    linkClock     // only the reading goroutine uses it
@@ -71,6 +73,7 @@ type link struct {
 type request struct {
 	operation
 	fields entry
+	body   string // see cutBody
 	number uint64
 	time   int64 // Time of the frame with the first attempt of a write
 	doubt  bool  // an earlier attempt may have had an effect
@@ -88,7 +91,8 @@ type request struct {
 // nodeFrame is a frame of a node.
 type nodeFrame struct {
 	Time         int64        `json:"Time"`
-	MaxLevel     uint32       `json:"MaxLevel"` // only in the first frame
+	MaxLevel     uint32       `json:"MaxLevel"`  // only in the first frame
+	RawBodies    bool         `json:"RawBodies"` // only in the first frame
 	Results      []nodeResult `json:"Results"`
 	Subscription uint64       `json:"Subscription"`
 	MaxAttempts  *int         `json:"MaxAttempts"`
@@ -192,7 +196,7 @@ func (l *link) watch() {
 }
 
 func (l *link) readFrame(ctx context.Context, f *nodeFrame) error {
-	_, r, err := l.ws.Reader(ctx)
+	kind, r, err := l.ws.Reader(ctx)
 	if err != nil {
 		return err
 	}
@@ -203,11 +207,7 @@ func (l *link) readFrame(ctx context.Context, f *nodeFrame) error {
 	if _, err := l.received.ReadFrom(&l.reader); err != nil {
 		return err
 	}
-	if f.decodeQuickly(l.received.Bytes()) {
-		return nil
-	}
-	*f = nodeFrame{}
-	return json.Unmarshal(l.received.Bytes(), f)
+	return f.decode(kind, l.received.Bytes())
 }
 
 // read hands out results and jobs until the link ends.

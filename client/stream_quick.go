@@ -4,6 +4,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/fastqueue/fastqueue/internal/quickjson"
+	"github.com/fastqueue/fastqueue/internal/rawframe"
 )
 
 // Frames point to these values, which saves an allocation. Nothing changes them.
@@ -68,8 +69,11 @@ func (j *pushedJob) read(r *quickjson.Reader, last *[]string) bool {
 	j.MessageID = r.Text("")
 	r.Expect(`,"ReceiptHandle":`)
 	j.ReceiptHandle = r.Text("")
-	r.Expect(`,"Body":`)
-	j.Body = r.Text("")
+	if r.Skip(`,"Body":`) {
+		j.Body = r.Text("")
+	} else {
+		j.Range = rawframe.ReadRange(r)
+	}
 	count := 0
 	text := func() string {
 		if count++; count > len(*last) {

@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"sync/atomic"
 	"time"
+
+	"github.com/fastqueue/fastqueue/internal/rawframe"
 )
 
 // pushedJob is a message that a node pushes, or that a worker receives with a request.
@@ -11,6 +13,8 @@ type pushedJob struct {
 	Delivery
 	Confirm bool `json:"Confirm"` // a last attempt, which begins after its lease is renewed
 	Alone   bool `json:"Alone"`   // no other job may run in the process
+
+	Range rawframe.Range `json:"BodyRange"` // in a binary frame, instead of the body
 
 	Tries     []stepTry `json:"Tries"`
 	Uncounted bool      `json:"Uncounted"` // an attempt has failed in a worker that counts no tries

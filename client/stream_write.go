@@ -7,6 +7,8 @@ import (
 
 	"github.com/coder/websocket"
 	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/fastqueue/fastqueue/internal/rawframe"
 )
 
 // write writes all that has gathered during its last write, until the link ends.
@@ -24,12 +26,17 @@ func (l *link) write() {
 		case isOver:
 			_ = l.ws.Close(websocket.StatusNormalClosure, "") // nothing is left to lose
 			return
-		case len(frame) > 0 && l.ws.Write(context.Background(), websocket.MessageText, frame) != nil:
+		case len(frame) > 0 && l.writeFrame(frame) != nil:
 			return // read finds the reason, after the results that have arrived
 		case cap(frame) > 2*maxFrameBytes:
 			frame = nil
 		}
 	}
+}
+
+func (l *link) writeFrame(frame []byte) error {
+	kind, message := rawframe.Message(frame)
+	return l.ws.Write(context.Background(), kind, message)
 }
 
 // nextFrame appends a frame with the first unsent operations, or nothing if there are none. The caller holds the mutex.
@@ -38,10 +45,10 @@ func (l *link) nextFrame(b []byte) []byte {
 		return b
 	}
 	count, size := 0, 0
-	for ; count < min(len(l.unsent), maxFrameOperations) && (count == 0 || size+len(l.unsent[count].fields) < maxFrameBytes); count++ {
-		size += len(l.unsent[count].fields) + 50
+	for ; count < min(len(l.unsent), maxFrameOperations) && (count == 0 || size+l.unsent[count].size() < maxFrameBytes); count++ {
+		size += l.unsent[count].size() + 50
 	}
-	b = strconv.AppendInt(append(b, `{"Time":`...), l.time, 10)
+	b = strconv.AppendInt(append(l.raw.Begin(b), `{"Time":`...), l.time, 10)
 	b = strconv.AppendUint(append(b, `,"LowestOpen":`...), l.s.lowest, 10)
 	empty := len(b)
 	for _, action := range frameOrder {
@@ -61,8 +68,10 @@ func (l *link) nextFrame(b []byte) []byte {
 	if b = l.appendCredits(b); len(b) == empty {
 		return b[:0]
 	}
-	return append(b, '}')
+	return l.raw.End(append(b, '}'))
 }
+
+func (r *request) size() int { return len(r.fields) + len(r.body) }
 
 // appendRequest appends the fields after Number.
 func (l *link) appendRequest(b []byte, r *request) []byte {
@@ -75,7 +84,7 @@ func (l *link) appendRequest(b []byte, r *request) []byte {
 		b, _ = jsontext.AppendQuote(append(b, `,"QueueName":`...), r.queue) // no queue has a name with invalid UTF-8
 	}
 	if len(r.fields) > 0 {
-		b = append(append(b, ','), r.fields...)
+		b = r.fields.appendWithBody(append(b, ','), r.body, l.raw)
 	}
 	return append(b, '}')
 }

@@ -77,10 +77,19 @@ func JSONSize(received *fsmpb.ReceiveResult, deleted []string) (text, memory int
 	for _, handle := range deleted {
 		text += EscapedBytes(handle) + MaxResultBytes
 	}
+	return withDeliveries(text, received, EscapedBytes[[]byte])
+}
+
+// FrameSize is JSONSize for a frame of the stream, in which an encoded Content takes up to contentBytes.
+func FrameSize(received *fsmpb.ReceiveResult, contentBytes func([]byte) int64) (text, memory int64) {
+	return withDeliveries(0, received, contentBytes)
+}
+
+func withDeliveries(text int64, received *fsmpb.ReceiveResult, contentBytes func([]byte) int64) (_, memory int64) {
 	for _, d := range received.GetDeliveries() {
 		content := d.GetMessage().GetContent()
 		n := int64(len(content))
-		text += EscapedBytes(content) + attributesOverhead(content) + deliveryOverhead
+		text += contentBytes(content) + attributesOverhead(content) + deliveryOverhead
 		if d.GetSource() != "" {
 			text += sourceOverhead
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/fastqueue/fastqueue/httpd/internal/quota"
 	"github.com/fastqueue/fastqueue/httpd/internal/traffic"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
+	"github.com/fastqueue/fastqueue/internal/rawframe"
 )
 
 const (
@@ -79,7 +80,7 @@ func (f *frame) release() {
 
 // readFrame reads a frame and starts its operations. An *fsm.Error is a reason to close the stream.
 func (st *stream) readFrame(kind websocket.MessageType, r io.Reader) error {
-	if kind != websocket.MessageText {
+	if kind != websocket.MessageText && !st.rawBodies {
 		return apierror.Invalid("A frame", "be text, not binary")
 	}
 	h := st.hub
@@ -99,9 +100,13 @@ func (st *stream) readFrame(kind websocket.MessageType, r io.Reader) error {
 	case err != nil:
 		return err
 	}
-	fields := b.Len() / 32 // an estimate is enough for small frames
-	if b.Len() > wire.FreeBodyBytes {
-		fields = wire.CountFields(b.Bytes())
+	text, bodies, ok := rawframe.Split(kind, b.Bytes())
+	if !ok {
+		return apierror.Invalid("A binary frame", "begin with the length of its JSON, in 4 bytes")
+	}
+	fields := len(text) / 32 // an estimate is enough for small frames
+	if len(text) > wire.FreeBodyBytes {
+		fields = wire.CountFields(text)
 	}
 	switch {
 	case fields > wire.MaxBodyFields:
@@ -111,12 +116,13 @@ func (st *stream) readFrame(kind websocket.MessageType, r io.Reader) error {
 	case h.Node.Draining(), st.hasDrifted():
 		return errMove
 	}
-	if !f.decodeQuickly(b.Bytes()) {
+	if !f.decodeQuickly(text) {
 		f.time, f.lowestOpen, f.operations = 0, 0, nil
-		if err := f.decode(b); err != nil {
+		if err := f.decode(bytes.NewBuffer(text)); err != nil {
 			return err
 		}
 	}
+	f.attachBodies(bodies)
 	operations = len(f.operations)
 	st.carryOut(f)
 	return nil

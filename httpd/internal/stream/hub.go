@@ -23,6 +23,7 @@ import (
 	"github.com/fastqueue/fastqueue/httpd/internal/metrics"
 	"github.com/fastqueue/fastqueue/httpd/internal/quota"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
+	"github.com/fastqueue/fastqueue/internal/rawframe"
 )
 
 // streamProtocol is the subprotocol of the WebSocket, which names the version of docs/stream.md.
@@ -100,6 +101,7 @@ type Upgrade struct {
 	countsTries bool
 	rollbacks   bool
 	editions    bool
+	rawBodies   bool
 }
 
 // Admit checks a handshake and takes a place for its stream. After a success, call Accept.
@@ -131,7 +133,8 @@ func (h *Hub) Admit(r *http.Request, user uint64, session string) (Upgrade, erro
 		h.Places.Release(user, 1)
 		return Upgrade{}, quota.ConnectionsError(h.Connections)
 	}
-	return Upgrade{session, wire.CountsTries(r.Header), wire.KnowsRollbacks(r.Header), wire.KnowsEditions(r.Header)}, nil
+	rawBodies := hasToken(r.Header, "FastQueue-Features", rawframe.Feature)
+	return Upgrade{session, wire.CountsTries(r.Header), wire.KnowsRollbacks(r.Header), wire.KnowsEditions(r.Header), rawBodies}, nil
 }
 
 func isWebSocketKey(values []string) bool {
@@ -165,7 +168,7 @@ func (h *Hub) Accept(w http.ResponseWriter, r *http.Request, by auth.Caller, req
 	}
 	ws.SetReadLimit(-1) // readFrame has its own, with a better error
 	st := newStream(h, by, requestID, ws, taken.out, u.session)
-	st.countsTries, st.rollbacks, st.editions = u.countsTries, u.rollbacks, u.editions
+	st.countsTries, st.rollbacks, st.editions, st.rawBodies = u.countsTries, u.rollbacks, u.editions, u.rawBodies
 	isLate := !h.add(st)
 	h.Metrics.Streams.Inc()
 	st.start()

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/coder/websocket"
+
+	"github.com/fastqueue/fastqueue/internal/rawframe"
 )
 
 // maxGathered is the size limit for frames that wait for a common write.
@@ -93,8 +95,9 @@ func (o *outlet) send(ws *websocket.Conn, frame []byte, share bool, limit time.D
 		o.gather(true)
 		err = errors.Join(err, ws.Write(context.Background(), websocket.MessageText, earlier))
 	}
+	kind, frame := rawframe.Message(frame)
 	start := o.gather(len(frame) < maxGathered)
-	err = errors.Join(err, ws.Write(context.Background(), websocket.MessageText, frame))
+	err = errors.Join(err, ws.Write(context.Background(), kind, frame))
 	o.gather(false)
 	if share && err == nil {
 		o.turn.Unlock()

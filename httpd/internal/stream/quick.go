@@ -3,6 +3,7 @@ package stream
 import (
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/internal/quickjson"
+	"github.com/fastqueue/fastqueue/internal/rawframe"
 )
 
 // decodeQuickly parses a frame as the libraries write it: without white space and without mistakes. It returns false for others, which
@@ -55,8 +56,11 @@ func readFrequent(r *quickjson.Reader, kind string, queue *string) (in operation
 	case "SendMessage":
 		send := &streamSend{writeFields: common}
 		send.Keep = readInteger(r, `,"KeepSeconds":`)
-		r.Expect(`,"MessageBody":`)
-		send.Body = string(r.Bytes())
+		if r.Skip(`,"MessageBody":`) {
+			send.Body = string(r.Bytes())
+		} else {
+			send.Range = rawframe.ReadRange(r)
+		}
 		send.Priority = readInteger(r, `,"Priority":`)
 		send.Group, send.Key = readText(r, `,"MessageGroupId":`), readText(r, `,"MessageDeduplicationId":`)
 		in = send

@@ -15,6 +15,7 @@ import (
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 	"github.com/fastqueue/fastqueue/internal/quickjson"
+	"github.com/fastqueue/fastqueue/internal/rawframe"
 )
 
 // Frequent results and jobs are encoded by hand, because json.Marshal would take a large part of their CPU time.
@@ -92,7 +93,8 @@ func withoutPurged(received *fsmpb.ReceiveResult) *fsmpb.ReceiveResult {
 }
 
 // appendJobs appends the field Messages. Each one is as in the response to a receive with all system attributes.
-func appendJobs(b []byte, received *fsmpb.ReceiveResult, receipts *fsm.Receipts) ([]byte, error) {
+// Large bodies go to raw instead, unless that is nil.
+func appendJobs(b []byte, received *fsmpb.ReceiveResult, receipts *fsm.Receipts, raw *rawframe.Writer[[]byte]) ([]byte, error) {
 	b = append(b, `,"Messages":[`...)
 	for i, d := range received.GetDeliveries() {
 		var content fsmpb.Content
@@ -105,10 +107,13 @@ func appendJobs(b []byte, received *fsmpb.ReceiveResult, receipts *fsm.Receipts)
 		}
 		b = fsm.AppendMessageID(append(b, `{"MessageId":"`...), d.GetNumber())
 		b = receipts.Append(append(b, `","ReceiptHandle":"`...), wire.ReceiptOf(received, d))
-		if b = append(b, `","Body":`...); content.Body != "" {
-			b = appendText(b, content.Body)
-		} else {
-			b = appendText(b, body)
+		switch {
+		case content.Body != "":
+			b = appendText(append(b, `","Body":`...), content.Body)
+		case raw != nil && len(body) >= rawframe.MinBodyBytes:
+			b = raw.AppendRange(append(b, `",`...), body)
+		default:
+			b = appendText(append(b, `","Body":`...), body)
 		}
 		if b = append(b, `,"Attributes":`...); len(content.GetAttributes()) == 0 {
 			b = append(b, "{}"...)

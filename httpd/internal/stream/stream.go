@@ -48,6 +48,7 @@ type stream struct {
 	countsTries bool // see wire.CountsTries
 	rollbacks   bool // see wire.KnowsRollbacks
 	editions    bool // see wire.KnowsEditions
+	rawBodies   bool // both sides can send binary frames
 	ws          *websocket.Conn
 	socket      net.Conn
 	ctx         context.Context // ends when the stream begins to close
@@ -92,7 +93,11 @@ func (st *stream) start() {
 	if left := st.caller.Expires.Sub(st.hub.RealTime()); !st.caller.Expires.IsZero() && left < life {
 		life, reason = left, &fsm.Error{Code: auth.CodeTokenExpired}
 	}
-	st.write(fmt.Appendf(st.beginFrame(nil), `,"MaxLevel":%d}`, fsm.MaxLevel))
+	hello := fmt.Appendf(st.beginFrame(nil), `,"MaxLevel":%d`, fsm.MaxLevel)
+	if st.rawBodies {
+		hello = append(hello, `,"RawBodies":true`...)
+	}
+	st.write(append(hello, '}'))
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	if !st.ending {

@@ -14,6 +14,7 @@ import (
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/httpd/internal/quota"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
+	"github.com/fastqueue/fastqueue/internal/rawframe"
 )
 
 const (
@@ -299,7 +300,7 @@ func (u *subscription) write(ctx context.Context, p *poll) error {
 	if err != nil {
 		return err
 	}
-	text, memory := quota.JSONSize(received, nil)
+	text, memory := quota.FrameSize(received, st.contentBytes)
 	var held quota.HeldMemory
 	if err := h.Responses.Reserve(ctx, st.caller.ID, &held, memory); err != nil {
 		return err
@@ -311,7 +312,11 @@ func (u *subscription) write(ctx context.Context, p *poll) error {
 	}
 	buffer := h.Buffers.Sized(int(text))
 	defer h.Buffers.Put(buffer)
-	b := strconv.AppendUint(append(st.beginFrameAt(buffer.AvailableBuffer(), leased), `,"Subscription":`...), u.number, 10)
+	var raw *rawframe.Writer[[]byte]
+	if st.rawBodies {
+		raw = &rawframe.Writer[[]byte]{}
+	}
+	b := strconv.AppendUint(append(st.beginFrameAt(raw.Begin(buffer.AvailableBuffer()), leased), `,"Subscription":`...), u.number, 10)
 	if u.steps && received.MaxAttempts != nil {
 		b = strconv.AppendUint(append(b, `,"MaxAttempts":`...), uint64(*received.MaxAttempts), 10)
 		if received.Workflow != nil {
@@ -324,9 +329,10 @@ func (u *subscription) write(ctx context.Context, p *poll) error {
 			b = strconv.AppendUint(append(b, `,"Edition":`...), uint64(received.Edition), 10)
 		}
 	}
-	if b, err = appendJobs(b, received, fsm.NewReceipts(keys.GetReceiptKey())); err != nil {
+	if b, err = appendJobs(b, received, fsm.NewReceipts(keys.GetReceiptKey()), raw); err != nil {
 		return err
 	}
+	b = raw.End(append(b, '}'))
 	st.pushing.RLock()
 	defer st.pushing.RUnlock()
 	if p.outdated {
@@ -335,7 +341,7 @@ func (u *subscription) write(ctx context.Context, p *poll) error {
 	if !u.spend(p) {
 		return errNoCredit
 	}
-	if !st.writeWithResults(append(b, '}')) {
+	if !st.writeWithResults(b) {
 		return context.Canceled
 	}
 	return nil
