@@ -26,7 +26,7 @@ type fastQueueConnection struct {
 
 // message returns a new message of the shape.
 func (c *fastQueueConnection) message() client.Message {
-	m := client.Message{Body: randomBody(bodyText, c.shape.bodyBytes())}
+	m := client.Message{Body: randomText(c.shape.bodyBytes())}
 	if c.shape.groups > 0 {
 		m.Group = "customer-" + strconv.Itoa(rand.N(c.shape.groups))
 	}
@@ -84,6 +84,9 @@ func (c *fastQueueConnection) work(ctx context.Context, n int, started func(stam
 		workers.Go(func() error {
 			return c.client.Work(ctx, queue, o, func(_ context.Context, d client.Delivery) error {
 				started(stampOf(d.Body))
+				if c.shape.jobTime > 0 {
+					sleepUntil(ctx, time.Now().Add(rand.N(2*c.shape.jobTime)))
+				}
 				if c.shape.kept {
 					d.SetResult(d.Body)
 				} else if c.shape.history > 0 {

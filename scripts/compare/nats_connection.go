@@ -17,7 +17,7 @@ type natsConnection struct {
 }
 
 func (c *natsConnection) send(ctx context.Context) error {
-	return c.sendBody(ctx, randomBody(bodyData, c.bodyBytes))
+	return c.sendBody(ctx, randomData(c.bodyBytes))
 }
 
 func (c *natsConnection) sendBody(ctx context.Context, body []byte) error {

@@ -73,7 +73,7 @@ func parseOptions(args []string) (*options, error) {
 	f.DurationVar(&o.expiringDuration, "expiring-duration", 3*time.Minute, "duration of "+jobsExpiring+"; at least 10s more than --key-window")
 	f.DurationVar(&o.keyWindow, "key-window", 20*time.Second, "deduplication window of "+jobsExpiring+", in whole seconds")
 	f.DurationVar(&o.memoryDuration, "memory-duration", 30*time.Second, "duration of "+jobsMemory+", of which the first third is the warm-up")
-	f.Float64Var(&o.scale, "scale", 1, "factor for the counts of app, once and workers, from 0.001 to 1, for a smoke test")
+	f.Float64Var(&o.scale, "scale", 1, "factor for the counts of the app loads, once and workers, from 0.001 to 1, for a smoke test")
 	if err := f.Parse(args); err != nil {
 		return nil, err
 	}
@@ -81,7 +81,7 @@ func parseOptions(args []string) (*options, error) {
 	f.Visit(func(set *flag.Flag) { given = append(given, set.Name) })
 	if o.rounds > 0 && !otherThan(given, "write", "tree", "dir", "rounds", "duration", "expiring-duration", "key-window", "memory-duration", "scale") { // the whole comparison
 		waiting, o.sizing = strconv.Itoa(tenMillion), true
-		chosen = strings.Join([]string{chosen, "zones", "producers", jobsMemory, jobsExpiring, appJobs, onceJobs, manyWorkers}, ",")
+		chosen = strings.Join([]string{chosen, "zones", "producers", jobsMemory, jobsExpiring, appJobs, appMedium, appRunning, onceJobs, manyWorkers}, ",")
 	}
 	if o.from != "" && otherThan(given, "from", "write", "tree", "dir") {
 		return nil, errors.New("--from uses the flags of its file: give only --write, --tree or --dir with it")

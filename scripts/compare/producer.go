@@ -27,7 +27,7 @@ func (l *load) startProducer(f *fastQueue) (*process, error) {
 	dir := filepath.Join(f.dir, l.shape.name)
 	env := []string{"-i", "PATH=" + os.Getenv("PATH"), "XDG_CONFIG_HOME=" + dir,
 		"FASTQUEUE_URL=" + f.urls[(l.leader+1)%f.size], "FASTQUEUE_API_KEY=" + f.key,
-		fmt.Sprint("PRODUCERS=", producers), "QUEUE=" + f.queues[0], "BODY=" + randomBody(bodyText, smallBody)}
+		fmt.Sprint("PRODUCERS=", producers), "QUEUE=" + f.queues[0], "BODY=" + randomText(smallBody)}
 	return startProcess(dir, nil, "env", slices.Concat(env, f.producers[l.shape.library])...)
 }
 

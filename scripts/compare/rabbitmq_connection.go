@@ -33,7 +33,7 @@ func newRabbitConnection(conn *amqp.Connection, queues queueShare, bodyBytes int
 }
 
 func (c *rabbitConnection) send(ctx context.Context) error {
-	return c.sendBody(ctx, randomBody(bodyData, c.bodyBytes))
+	return c.sendBody(ctx, randomData(c.bodyBytes))
 }
 
 func (c *rabbitConnection) sendBody(ctx context.Context, body []byte) error {

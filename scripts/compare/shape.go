@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"time"
 )
@@ -18,7 +19,7 @@ type shape struct {
 	oursOnly   bool // only FastQueue is measured
 	leaderOnly bool // all connections use the node that leads the queue
 	burst      bool // all callers send one message at the same time after each pause
-	large      bool // bodies have 16 KiB
+	body       int  // bytes of each body; 0 means smallBody
 	pace       int  // sends per second at planned times; the latency ends at the start of the job
 	queues     int  // each message goes to a random one of this many queues; 0 means 1
 
@@ -41,14 +42,11 @@ type shape struct {
 	workers int  // connections of workers; 0 means clients
 	maxRate int  // jobs per second, or 0
 	once    bool // each job has its own key, and IfExistsOnce
+
+	jobTime time.Duration // each job takes a random time with this mean
 }
 
-func (s shape) bodyBytes() int {
-	if s.large {
-		return largeBody
-	}
-	return smallBody
-}
+func (s shape) bodyBytes() int { return cmp.Or(s.body, smallBody) }
 
 // Names of shapes that other code uses.
 const (
@@ -58,6 +56,7 @@ const (
 	requests256    = "requests-256"
 	jobsOne        = "jobs-1"
 	jobs512        = "jobs-512"
+	jobsMedium     = "jobs-2k"
 	jobsLarge      = "jobs-16k"
 	jobsQueues     = "jobs-queues"
 	jobsGroups     = "jobs-groups"
@@ -69,13 +68,15 @@ const (
 	jobsExpiring   = "jobs-expiring"
 	jobsMemory     = "jobs-memory"
 	appJobs        = "app"
+	appMedium      = "app-2k"
+	appRunning     = "app-running"
 	onceJobs       = "once"
 	manyWorkers    = "workers"
 )
 
 // documentedShapes returns the names of the short shapes in docs/benchmarks.md that share a cluster.
 func documentedShapes() []string {
-	return []string{sends1600, jobs512, jobsLarge, sendsOne, jobsOne, jobsPaced, jobsSlow, sends256, requests256, jobsQueues, jobsGroups, jobsKeys, jobsKept}
+	return []string{sends1600, jobs512, jobsMedium, jobsLarge, sendsOne, jobsOne, jobsPaced, jobsSlow, sends256, requests256, jobsQueues, jobsGroups, jobsKeys, jobsKept}
 }
 
 // hasRate reports whether the rate of the shape depends on the system, and not on pauses.
@@ -86,7 +87,8 @@ func shapes() []shape {
 	return []shape{
 		{name: sends1600, title: "sends, 1,600 callers in 16 clients", clients: 16, callers: 100, messages: 1, call: connection.send},
 		jobsOf512(),
-		{name: jobsLarge, title: "jobs of 16 KiB, 512 at a time", clients: 16, callers: 32, messages: 1, call: connection.send, jobs: true, large: true},
+		{name: jobsMedium, title: "jobs of 2 KiB, 512 at a time", clients: 16, callers: 32, messages: 1, call: connection.send, jobs: true, body: mediumBody},
+		{name: jobsLarge, title: "jobs of 16 KiB, 512 at a time", clients: 16, callers: 32, messages: 1, call: connection.send, jobs: true, body: largeBody},
 		{name: sendsOne, title: "sends, 1 caller", clients: 1, callers: 1, messages: 1, call: connection.send},
 		{name: jobsOne, title: "jobs, 1 at a time", clients: 1, callers: 1, messages: 1, call: connection.send, jobs: true},
 		{name: jobsPaced, title: "send to start of job, 1,000 a second", clients: 16, callers: 32, messages: 1, jobs: true, pace: 1000},
@@ -114,6 +116,10 @@ func shapes() []shape {
 		{name: jobsExpiring, title: "jobs with expiring keys and results", clients: 16, callers: 32, messages: 1, call: connection.send, jobs: true, oursOnly: true, keys: true, kept: true},
 		{name: appJobs, title: "App: 20 job types, 500,000 kept jobs", clients: 4, callers: 128, messages: 1, call: connection.send, jobs: true, oursOnly: true,
 			workers: 4, slots: 64, queues: 20, history: 500_000, fill: 550_000, count: 450_000},
+		{name: appMedium, title: "App: bodies of 2 KiB, 150,000 kept jobs", clients: 4, callers: 128, messages: 1, call: connection.send, jobs: true, oursOnly: true,
+			workers: 4, slots: 64, queues: 20, body: mediumBody, history: 150_000, fill: 170_000, count: 130_000},
+		{name: appRunning, title: "App: 10,000 running jobs", clients: 4, callers: 2500, messages: 1, call: connection.send, jobs: true, oursOnly: true,
+			workers: 4, slots: 1000, queues: 20, jobTime: time.Second, history: 100_000, fill: 120_000, count: 100_000},
 		{name: onceJobs, title: "jobs that run once for a key", clients: 4, callers: 128, messages: 1, call: connection.send, jobs: true, oursOnly: true,
 			workers: 4, slots: 64, once: true, history: 1_000_000, fill: 20_000, count: 60_000},
 		{name: manyWorkers, title: "2,000 workers, up to 1,000 jobs a second", clients: 4, callers: 16, messages: 1, call: connection.send, jobs: true, oursOnly: true,
