@@ -944,6 +944,7 @@ paths:
             With `tries`, a worker says that it counts the tries of steps. Its deliveries then have `Workflow` and `Tries`.
             With `tries, rollbacks`, it can also use `OnRollback` and `Commit`, and gets the jobs that have used them.
             With `tries, rollbacks, editions`, its deliveries also have `Edition`.
+            With `raw-bodies`, both sides can send binary frames, in which bodies are not escaped.
           schema: {type: string}
       responses:
         '101':

@@ -23,6 +23,7 @@ type peer struct {
 	jobs    []peerJob
 	last    []byte // frame
 	beats   int
+	isRaw   bool // it has asked for binary frames
 }
 
 type peerResult struct {
@@ -62,7 +63,11 @@ func (r *rig) dialWith(scheme, session string, options *websocket.DialOptions) *
 	r.t.Cleanup(func() { _ = ws.CloseNow() })
 	ws.SetReadLimit(-1)
 	p := &peer{t: r.t, ws: ws, queue: r.queue, results: map[int]peerResult{}}
-	if noError(r.t, p.read()); string(p.last) != fmt.Sprintf(`{"Time":%d,"MaxLevel":6}`, p.time) {
+	features := ""
+	if p.isRaw = strings.Contains(options.HTTPHeader.Get("FastQueue-Features"), "raw-bodies"); p.isRaw {
+		features = `,"RawBodies":true`
+	}
+	if noError(r.t, p.read()); string(p.last) != fmt.Sprintf(`{"Time":%d,"MaxLevel":6%s}`, p.time, features) {
 		r.t.Errorf("the first frame is %s", p.last)
 	}
 	return p

@@ -39,6 +39,8 @@ func TestStream(t *testing.T) {
 		{"tokens of an issuer", (*rig).tokensOfAnIssuer},
 		{"expired token", (*rig).expiredToken},
 		{"invalid frames", (*rig).invalidFrames},
+		{"raw bodies", (*rig).rawBodies},
+		{"invalid raw bodies", (*rig).invalidRawBodies},
 		{"invalid operations", (*rig).invalidOperations},
 		{"forged handles", (*rig).forgedHandles},
 		{"repeats", (*rig).repeats},
