@@ -15,11 +15,11 @@ type runScan struct {
 	heads    *pebble.Iterator
 	separate *pebble.Iterator // for the values that are not in heads; nil until a run needs it
 
-	run       run // at which heads is; without slots after the last one
-	slot      int // the next one to pass on
-	values    values
-	hasValues bool
-	key       []byte
+	run         run // at which heads is; without slots after the last one
+	slot        int // the next one to pass on
+	values      values
+	hasValues   bool
+	key, memory []byte // of the current record, and of values
 }
 
 // newRunScan begins at the first record between the bounds. Close it.
@@ -106,9 +106,10 @@ func (c *runScan) readValues() bool {
 			}
 		}
 		var err error
-		if encoded, err = c.run.separateValues(c.separate); c.s.failed(err) {
+		if c.memory, err = c.run.separateValues(c.separate, c.memory); c.s.failed(err) {
 			return false
 		}
+		encoded = c.memory
 	}
 	c.hasValues = !c.s.failed(c.run.decodeValues(&c.values, encoded))
 	return c.hasValues

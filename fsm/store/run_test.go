@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"crypto/rand"
 	"fmt"
 	"maps"
 	"slices"
@@ -287,6 +288,12 @@ func change(s *Store, n uint64, f func(b *Batch, number uint64)) {
 	}
 }
 
+func incompressible(size int) []byte {
+	b := make([]byte, size)
+	_, _ = rand.Read(b) // never fails
+	return b
+}
+
 // whileReading checks that a reader without a snapshot always finds a key.
 func whileReading(t *testing.T, s *Store, key []byte, size int, work func()) {
 	var done atomic.Bool
@@ -316,7 +323,7 @@ func TestManyQueuesFillRunsAndSurvivorsLeaveThem(t *testing.T) {
 			}
 		})
 	}
-	each(func(b *Batch, key []byte, _ uint64) { b.Add(key, make([]byte, size)) })
+	each(func(b *Batch, key []byte, _ uint64) { b.Add(key, incompressible(size)) })
 	runs, _ := physical(t, s, tableRunValues)
 	if singles, _ := physical(t, s, tableMessage); runs != messages/pageKeys || singles != 0 {
 		t.Errorf("%d messages are in %d runs and %d single records", messages, runs, singles)
@@ -415,8 +422,9 @@ func FuzzRun(f *testing.F) {
 		if slot, isLive := r.search(wanted, len(wanted)); isLive && !bytes.Equal(r.appendKey(nil, slot), wanted) {
 			t.Fatalf("%q is found as %q", wanted, r.appendKey(nil, slot))
 		}
+		_, _ = r.decompress(nil, wanted) // it must not panic
 		var all values
-		if r.decodeValues(&all, r.inline) == nil && all.size(firstSlots(r.count)) > len(r.inline) {
+		if r.decodeValues(&all, r.inline) == nil && len(all.append(nil, firstSlots(r.count))) > len(r.inline) {
 			t.Fatalf("the values are longer than their encoding %q", r.inline)
 		}
 	})
@@ -432,7 +440,7 @@ func TestDeletedAndNewRunsOfLongQueueGoToDifferentFiles(t *testing.T) {
 				b.Delete(MessageKey(1, n))
 			}
 			for n := range added {
-				b.Add(MessageKey(1, first+n), make([]byte, 100))
+				b.Add(MessageKey(1, first+n), incompressible(100))
 			}
 		})
 		if err := s.flush(s.gen); err != nil {

@@ -18,16 +18,6 @@ func (v *values) decode(stored slots, b []byte) bool {
 	return len(b) == 0
 }
 
-// size returns the number of bytes that append adds.
-func (v *values) size(stored slots) (n int) {
-	for slot := range stored.all() {
-		if n += 1 + len(v[slot]); len(v[slot]) >= 1<<7 {
-			n++ // maxPackedBytes needs no third byte
-		}
-	}
-	return n
-}
-
 func (v *values) append(b []byte, stored slots) []byte {
 	for slot := range stored.all() {
 		b = append(binary.AppendUvarint(b, uint64(len(v[slot]))), v[slot]...)
