@@ -9,6 +9,7 @@ from websockets.typing import Subprotocol
 
 from .._errors import FastQueueError, InvalidError, UpgradeError, from_fields, from_response
 from .._settings import Address, Settings
+from ._frames import RAW_BODIES
 from ._socket import Connection, open_socket
 
 _quiet = logging.Logger("fastqueue.websockets", logging.WARNING)  # its debug log would show the API key
@@ -34,7 +35,7 @@ async def open_stream(settings: Settings, address: Address, session: str, author
         socket = await _Connect(
             f"ws{address.url.removeprefix('http')}/v1/stream?session={session}",
             subprotocols=[Subprotocol("fastqueue.v1")],
-            additional_headers={"Authorization": authorization, "FastQueue-Features": features},
+            additional_headers={"Authorization": authorization, "FastQueue-Features": f"{features}, {RAW_BODIES}"},
             ssl=settings.tls if address.is_tls else None,
             open_timeout=None,
             close_timeout=1,

@@ -1,7 +1,6 @@
 """The stream of docs/stream.md: one connection at a time, and a session that makes writes safe to repeat."""
 
 import asyncio
-import json
 import math
 from collections import defaultdict, deque
 from collections.abc import Callable
@@ -18,6 +17,7 @@ from ._caller import is_same_caller
 from ._calls import log, pause_after
 from ._connect import end_of_stream
 from ._dialer import Dialed, Dialer, discard
+from ._frames import parse_frame
 from ._link_clock import LinkClock, Moment
 
 if TYPE_CHECKING:
@@ -253,7 +253,7 @@ class Stream:
         writer = asyncio.create_task(self._write_frames(link))
         try:
             while True:
-                self._read(link, json.loads(await link.socket.recv(decode=False)))
+                self._read(link, parse_frame(await link.socket.recv(decode=False)))
         except ConnectionClosed as closed:
             error = end_of_stream(link.address, closed)
         finally:
