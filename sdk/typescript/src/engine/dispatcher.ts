@@ -181,7 +181,7 @@ export class Dispatcher {
     for (const [number, save] of this.#saves) if (save.offer.runner === runner) this.saved(number, leaseLost);
   }
 
-  offer(runner: Runner, { frame, firstId, states, leased }: Notice & { type: "jobs" }): void {
+  offer(runner: Runner, { frame, bodies, firstId, states, leased }: Notice & { type: "jobs" }): void {
     const beginBy = fromWall(leased) + runner.plan.leaseMs / 2;
     runner.waiting = runner.waiting.slice(runner.next);
     runner.next = 0;
@@ -190,6 +190,7 @@ export class Dispatcher {
     if (runner.batcher) runner.batcher.arrived += Messages.length;
     runner.batcher?.wake();
     Messages.forEach((message, index) => {
+      message.Body = bodies?.[index] ?? message.Body;
       message.MaxAttempts = MaxAttempts;
       message.Workflow = Workflow;
       message.Rollbacks = Rollbacks;

@@ -150,7 +150,15 @@ export type Command =
 
 /** To the application's thread. "jobs" has the node's frame, because parsing it again is faster than cloning objects. */
 export type Notice =
-  | { type: "jobs"; worker: number; firstId: number; frame: string; states: Int32Array; leased: number }
+  | {
+      type: "jobs";
+      worker: number;
+      firstId: number;
+      frame: string;
+      bodies?: (string | undefined)[] | undefined;
+      states: Int32Array;
+      leased: number;
+    }
   | { type: "confirmed"; id: number; leased: number }
   | { type: "saved"; number: number; unsaved: Unsaved | undefined }
   | { type: "pauseAnswered"; worker: number; number: number }

@@ -1,6 +1,6 @@
 import { describe, type Failure, isTemporary, nameQueue } from "../../errors.js";
 import { backoff } from "../../net/response.js";
-import type { Receipt } from "../../net/thread/frame.js";
+import type { FrameText, Receipt } from "../../net/thread/frame.js";
 import type { Subscriber } from "../../net/thread/link.js";
 import type { Member, Stream } from "../../net/thread/stream.js";
 import { type Command, type Notice, type Plan, toWall } from "../protocol.js";
@@ -193,7 +193,14 @@ export class Consumer implements Member, Subscriber, Sharer {
     return Math.min(bySlots, Math.max(this.#endedNow, this.#endedBefore), maxAhead);
   }
 
-  deliver(messages: Receipt[], frame: string, leased: number, hasLevel3: boolean, hasLevel4: boolean, hasLevel6: boolean): void {
+  deliver(
+    messages: Receipt[],
+    { frame, bodies }: FrameText,
+    leased: number,
+    hasLevel3: boolean,
+    hasLevel4: boolean,
+    hasLevel6: boolean,
+  ): void {
     this.#leases.knowsNotBegun = hasLevel3;
     this.#leases.hasLevel4 = hasLevel4;
     this.#leases.hasLevel6 = hasLevel6;
@@ -207,7 +214,7 @@ export class Consumer implements Member, Subscriber, Sharer {
     // These jobs will return. The next subscription corrects the clock of the link if it is wrong.
     if (performance.now() - leased > this.#plan.leaseMs / 2) this.#stream.link?.unsubscribe(this.#subscription);
     if (this.#stop) this.#leases.check();
-    else this.#notify({ type: "jobs", worker: this.#id, firstId, frame, states, leased: toWall(leased) });
+    else this.#notify({ type: "jobs", worker: this.#id, firstId, frame, bodies, states, leased: toWall(leased) });
   }
 
   unsubscribed(failure: Failure | undefined): void {

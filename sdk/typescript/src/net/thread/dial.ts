@@ -18,7 +18,7 @@ export function dial(url: string, session: string, authorization: string, settin
   return new Promise((resolve) => {
     const socket = new WebSocket(`${url.replace(/^http/, "ws")}/v1/stream?session=${session}`, "fastqueue.v1", {
       ...settings.tls,
-      headers: { Authorization: authorization, "FastQueue-Features": "tries, rollbacks, editions" },
+      headers: { Authorization: authorization, "FastQueue-Features": "tries, rollbacks, editions, raw-bodies" },
       perMessageDeflate: false,
     });
     const fail = (failure: Failure) => {

@@ -2,7 +2,7 @@ import type WebSocket from "ws";
 import type { Failure } from "../../errors.js";
 import { networkFailure, notFastQueue, wireFailure } from "../response.js";
 import type { Connection } from "./dialer.js";
-import { type Frame, parseFrame, type Receipt } from "./frame.js";
+import { type Frame, type FrameText, type Receipt, readFrame } from "./frame.js";
 import { LinkClock, Moment } from "./link-clock.js";
 import type { Writes } from "./writes.js";
 
@@ -18,7 +18,7 @@ export interface Subscriber {
   /** Returns the free slots, and how many more jobs can begin soon. */
   demand(): [free: number, ahead: number];
   /** leased is the earliest start of their leases, by performance.now(). */
-  deliver(messages: Receipt[], frame: string, leased: number, hasLevel3: boolean, hasLevel4: boolean, hasLevel6: boolean): void;
+  deliver(messages: Receipt[], text: FrameText, leased: number, hasLevel3: boolean, hasLevel4: boolean, hasLevel6: boolean): void;
   /** The failure is undefined after Unsubscribe, and if the link has ended. */
   unsubscribed(failure: Failure | undefined): void;
 }
@@ -64,7 +64,7 @@ export class Link {
     this.#timeoutMs = timeoutMs;
     this.ended = new Promise((resolve) => socket.on("close", (code, reason) => resolve(this.#closed(code, String(reason)))));
     socket.on("error", (error) => this.#break(networkFailure(url, error, true)));
-    socket.on("message", (data) => this.#read(String(data)));
+    socket.on("message", (data, isBinary) => this.#read(data as Buffer, isBinary));
     socket.resume();
   }
 
@@ -162,10 +162,11 @@ export class Link {
     return text !== "";
   }
 
-  #read(text: string): void {
+  #read(data: Buffer, isBinary: boolean): void {
     let frame: Frame;
+    let text: FrameText;
     try {
-      frame = parseFrame(text);
+      [frame, text] = readFrame(data, isBinary);
       this.#time = frame.Time;
     } catch {
       this.#break(notFastQueue(this.#url));
