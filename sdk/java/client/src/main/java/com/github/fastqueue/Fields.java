@@ -90,6 +90,10 @@ final class Fields {
     return object.get(name);
   }
 
+  void put(String name, String text) {
+    object.addProperty(name, text);
+  }
+
   @SuppressWarnings("unchecked")
   Map<String, Object> toMap() {
     return (Map<String, Object>) Json.plain(object);

@@ -7,6 +7,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /**
  * The stream of a worker, with one connection at a time. Only write and wake are for all threads.
@@ -145,17 +146,17 @@ final class Session {
     opened = Clock.now();
     var current = new Link(socket, writes, subscribers);
     link = current;
-    socket.frames = frame -> loop.execute(() -> read(current, frame));
+    socket.frames = parser -> loop.execute(() -> read(current, parser));
     loop.when(socket.ended, (error, unused) -> ended(current, error));
     subscribers.forEach(Slots::connected);
     flush();
   }
 
-  private void read(Link from, String text) {
+  private void read(Link from, Supplier<Fields> parser) {
     if (link != from) {
       return;
     }
-    Fields frame = Fields.parse(text);
+    Fields frame = parser.get();
     if (frame == null) {
       from.socket.abort();
       return;

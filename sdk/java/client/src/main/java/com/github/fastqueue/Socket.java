@@ -1,10 +1,12 @@
 package com.github.fastqueue;
 
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.WebSocket;
 import java.net.http.WebSocketHandshakeException;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -13,6 +15,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /** One WebSocket. The JDK calls it in its own threads, but never twice at a time. */
 final class Socket implements WebSocket.Listener {
@@ -30,10 +33,14 @@ final class Socket implements WebSocket.Listener {
   /** Set by each part of a frame. */
   final AtomicBoolean isArriving = new AtomicBoolean();
 
-  /** Before a link sets it, the node has nothing to say but the time. */
-  volatile Consumer<String> frames = frame -> {};
+  /**
+   * Takes the parser of each frame, which returns null if the frame is malformed. Before a link
+   * sets it, the node has nothing to say but the time.
+   */
+  volatile Consumer<Supplier<Fields>> frames = parser -> {};
 
   private StringBuilder parts = new StringBuilder();
+  private ByteArrayOutputStream binaryParts = new ByteArrayOutputStream();
   private volatile WebSocket socket;
 
   Socket(String url, String authorization) {
@@ -75,7 +82,7 @@ final class Socket implements WebSocket.Listener {
           http.newWebSocketBuilder()
               .subprotocols("fastqueue.v1")
               .header("Authorization", authorization)
-              .header("FastQueue-Features", "tries, rollbacks, editions")
+              .header("FastQueue-Features", "tries, rollbacks, editions, raw-bodies")
               .connectTimeout(Duration.ofNanos(Clock.nanos(settings.timeout)))
               .buildAsync(address, this);
     } catch (RejectedExecutionException e) {
@@ -121,17 +128,36 @@ final class Socket implements WebSocket.Listener {
       frame = parts.append(frame).toString();
       parts = new StringBuilder(); // a large buffer would stay
     }
+    String text = frame;
+    receive(() -> Fields.parse(text));
+    return null;
+  }
+
+  @Override
+  public CompletionStage<?> onBinary(WebSocket webSocket, ByteBuffer part, boolean isLast) {
+    isArriving.set(!isLast);
+    byte[] bytes = new byte[part.remaining()];
+    part.get(bytes);
+    binaryParts.writeBytes(bytes);
+    if (isLast) {
+      byte[] frame = binaryParts.toByteArray();
+      binaryParts = new ByteArrayOutputStream(); // A large buffer would otherwise stay.
+      receive(() -> RawFrame.parse(frame));
+    }
+    return null;
+  }
+
+  private void receive(Supplier<Fields> parser) {
     if (opened.isDone()) {
-      frames.accept(frame);
+      frames.accept(parser);
     } else {
-      Fields first = Fields.parse(frame);
+      Fields first = parser.get();
       if (first == null) {
         end(Errors.badResponse(url + " does not respond like FastQueue. Check FASTQUEUE_URL."));
       } else {
         opened.complete(first);
       }
     }
-    return null;
   }
 
   @Override
