@@ -37,7 +37,18 @@ func (f *FSM) Backup(version string, nowMS int64) (store.Backup, error) {
 	if c == nil {
 		return store.Backup{}, errors.New("the state has no cluster yet")
 	}
-	return f.store.Backup(&storepb.Backup{ClusterId: c.Id, Level: c.Level, Version: version, CreatedMs: nowMS})
+	for {
+		backup, err := f.store.Backup(&storepb.Backup{ClusterId: c.Id, Level: c.Level, Version: version, CreatedMs: nowMS})
+		later := v.Cluster()
+		if err != nil || later.GetLevel() == c.Level {
+			return backup, err
+		}
+		// The level has risen meanwhile, so the backup can have records that a node of the level in its manifest would miss.
+		if err := backup.Close(); err != nil {
+			return store.Backup{}, err
+		}
+		c = later
+	}
 }
 
 // Unpack writes a backup to dir as a state for Open. If this version cannot read the backup, it

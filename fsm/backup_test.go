@@ -162,3 +162,34 @@ func TestRecountFindsWrongCounters(t *testing.T) {
 		t.Errorf("Recount returns %v", err)
 	}
 }
+
+// The store asks for the time between the read of the level and the flush, so the clock raises the level at that moment.
+func TestBackupNamesTheLevelOfItsRecords(t *testing.T) {
+	d, raise := &driver{tb: t, now: time.Hour.Milliseconds()}, false
+	var err error
+	d.fsm, err = Open(t.TempDir(), Options{Fatal: func(err error) { t.Fatal(err) }, Clock: func() time.Time {
+		if raise {
+			raise = false
+			d.apply(&fsmpb.Command{Op: &fsmpb.Command_RaiseLevel{RaiseLevel: &fsmpb.RaiseLevel{Level: 6}}})
+		}
+		return restoreTime
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.close()
+	d.apply(&fsmpb.Command{Op: &fsmpb.Command_InitCluster{InitCluster: &fsmpb.InitCluster{
+		Cluster: &fsmpb.Cluster{Level: 5}, Keys: &fsmpb.Keys{SigningKeys: []*fsmpb.SigningKey{{}}}, AdminName: "admin", Member: &fsmpb.Member{Id: "n", MaxLevel: 6},
+	}}})
+	d.apply(createQueue("q"), send("q", 100))
+	raise = true
+	backup, err := d.fsm.Backup("v", 5)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer backup.Close()
+	manifest, err := Unpack(backup, t.TempDir())
+	if err != nil || manifest.Backup.Level != 6 {
+		t.Errorf("got %v, %v, want level 6", manifest.GetBackup(), err)
+	}
+}
