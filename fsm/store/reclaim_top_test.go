@@ -77,3 +77,30 @@ func TestReclaimFreesLargeBodiesAmongSmallOnes(t *testing.T) {
 		})
 	}
 }
+
+// Each queue is one run, whose last record stays. Its old values lie several levels below the flush.
+func TestReclaimFreesRunsThatWereWrittenAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const total, parts, perQueue = 16_000, 10, 16
+		f, low := openStore(t, vfs.NewMem(), func(o *Options) { o.Sizes.MemTableBytes = 2 << 20 }), Space{Free: 1 << 30, Low: true}
+		f.UseRuns()
+		key := func(n uint64) []byte { return MessageKey(n/perQueue, n) }
+		for part := range uint64(parts) {
+			f.storeRandom(total/parts, 2048, func(n uint64) []byte { return key(part*total/parts + n) })
+			f.reclaimed(low)
+		}
+		before, b := f.Stats().DiskBytes, f.NewBatch()
+		for n := range uint64(total) {
+			if n%perQueue < perQueue-2 {
+				b.Delete(key(n))
+			}
+		}
+		b.Commit(at(f.Position().Index + 1))
+		for range parts {
+			f.reclaimed(low)
+		}
+		if left := f.Stats().DiskBytes * 100 / before; left > 15 {
+			t.Errorf("%d %% of the state are left for an eighth of the messages", left)
+		}
+	})
+}
