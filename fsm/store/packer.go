@@ -3,11 +3,12 @@ package store
 import (
 	"bytes"
 	"errors"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// packer moves the pages of a layer to a batch of Pebble, as runs and single records.
+// packer moves the writes of a layer to a batch of Pebble, as runs and single records.
 type packer struct {
 	from    pebble.Reader // the state below the layer
 	to      *pebble.Batch
@@ -18,27 +19,27 @@ type packer struct {
 
 	blocks *pebble.Iterator // over the heads of blocks; nil until a page needs it
 	key    []byte           // of a slot of the current page
+	rest   page             // memory for passRest
 }
 
 // pass copies all writes of a layer, which others can read meanwhile.
 func (k *packer) pass(l *layer) error {
-	pages, runs := l.sorted(), &runWriter{packer: k}
-	rests := make([]slots, len(pages))
-	for i, p := range pages {
-		rests[i] = p.written
-	}
+	runs, all := &runWriter{packer: k}, slices.Clone(l.series.listed)
+	slices.SortFunc(all, func(a, b *sortedWrites) int { return bytes.Compare(a.key(), b.key()) })
 	var err error
-	for first, end := 0, 0; end < len(pages) && err == nil; first = end {
-		series := seriesOf(pages[first].key)
-		for end++; end < len(pages) && bytes.Equal(seriesOf(pages[end].key), series); {
-			end++
+	for i := 0; i < len(all) && err == nil; i++ {
+		writes, changesOld := runs.collect(all[i])
+		if series := seriesOf(all[i].key()); series != nil && (changesOld || len(writes) >= k.least) {
+			err = runs.passSeries(series, writes)
 		}
-		if series != nil {
-			err = runs.passSeries(series, pages[first:end], rests[first:end])
+		if err == nil {
+			err = k.passRest(writes)
 		}
 	}
-	for i := 0; i < len(pages) && err == nil; i++ {
-		err = k.passPage(pages[i], rests[i])
+	for _, p := range l.sorted() {
+		if err == nil {
+			err = k.passPage(p)
+		}
 	}
 	return errors.Join(err, closeIterator(runs.heads), closeIterator(k.blocks))
 }
@@ -51,8 +52,30 @@ func closeIterator(it *pebble.Iterator) error {
 	return errors.Join(it.Error(), it.Close())
 }
 
-// passPage writes some slots of a page as single records.
-func (k *packer) passPage(p *page, single slots) (err error) {
+// passRest passes on the writes of a series that no run has taken. It collects them in pages, because that is how blocks lie.
+func (k *packer) passRest(writes []seriesWrite) error {
+	p := &k.rest
+	for i := 0; i < len(writes); {
+		if *writes[i].isTaken {
+			i++
+			continue
+		}
+		*p = page{values: p.values[:0]}
+		for p.key = appendPageKey(p.keyMemory[:0], writes[i].key); i < len(writes) && p.has(writes[i].key); i++ {
+			if !*writes[i].isTaken {
+				p.put(slotOf(writes[i].key), writes[i].write)
+			}
+		}
+		if err := k.passPage(p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// passPage writes a page as single records.
+func (k *packer) passPage(p *page) (err error) {
+	single := p.written
 	k.key = append(k.key[:0], p.key...)
 	if changed := single &^ p.added; changed != 0 && isInBlocks(p.key) {
 		left, err := k.leaveBlock(changed)
