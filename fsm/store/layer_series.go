@@ -6,7 +6,7 @@ const (
 	// keptQueues is the number of queues for which an empty layer keeps its memory.
 	keptQueues = 256
 	// seriesOverhead is what a series counts for the size of a layer, so that queues without writes cannot pile up.
-	seriesOverhead = 16
+	seriesOverhead = 32
 )
 
 // These are the series of a queue.

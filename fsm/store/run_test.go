@@ -58,6 +58,7 @@ var keyKinds = []func(queue, n uint64) []byte{
 	func(queue, n uint64) []byte { return FinishedKey(queue, byte(DueFinished), int64(n/5), int64(n%7), n) },
 	func(queue, n uint64) []byte { return FinishedKey(queue, byte(DueEarly), int64(n), 0, n) },
 	func(queue, n uint64) []byte { return TimelineKey(queue, byte(DueKey), int64(n/20), n) },
+	func(queue, n uint64) []byte { return TimelineKey(queue, byte(DueLeased), int64(n%11), n) },
 	func(queue, n uint64) []byte { return TimelineKey(queue, byte(DueRetention), int64(n), n) },
 }
 

@@ -13,9 +13,11 @@ import (
 
 const (
 	chunkEntries = 64
+	// fewEntries fit into a chunk itself, so that many queues with few writes take little memory.
+	fewEntries = 8
 	// These are the approximate bytes of an entry without its value, and of a chunk without its entries.
 	entryOverhead = 56
-	chunkOverhead = 100
+	chunkOverhead = 200
 
 	maxSeriesKeyBytes = 34
 )
@@ -41,13 +43,31 @@ type chunk struct {
 	end     rank // of the last entry
 	entries []entry
 	written int
+	few     [fewEntries]entry
 }
 
-var freeChunks = sync.Pool{New: func() any { return new(chunk) }}
+var (
+	freeChunks = sync.Pool{New: func() any {
+		c := new(chunk)
+		c.entries = c.few[:0]
+		return c
+	}}
+	freeEntries = sync.Pool{New: func() any { return new([chunkEntries]entry) }}
+)
+
+// reserve makes room for n entries.
+func (c *chunk) reserve(n int) {
+	if n > cap(c.entries) {
+		c.entries = append(freeEntries.Get().(*[chunkEntries]entry)[:0], c.entries...)
+		clear(c.few[:])
+	}
+}
 
 func (c *chunk) free() {
-	clear(c.entries)
-	c.entries, c.written = c.entries[:0], 0
+	if clear(c.entries); cap(c.entries) == chunkEntries {
+		freeEntries.Put((*[chunkEntries]entry)(c.entries[:chunkEntries]))
+	}
+	c.entries, c.written = c.few[:0], 0
 	freeChunks.Put(c)
 }
 
@@ -63,6 +83,7 @@ func (c *chunk) bytes() int {
 // cut moves the entries from an index on to a new chunk.
 func (c *chunk) cut(from int) *chunk {
 	next := freeChunks.Get().(*chunk)
+	next.reserve(chunkEntries)
 	next.entries, next.end = append(next.entries, c.entries[from:]...), c.end
 	for i := range next.entries {
 		if next.entries[i].written {
@@ -119,7 +140,7 @@ func (s *sortedWrites) search(r rank) (at, i int) {
 		at = sort.Search(last-1, func(c int) bool { return !s.chunks[c].end.before(r) })
 	}
 	all := s.chunks[at].entries
-	if at > 0 && r.before(all[0].rank) { // Appending to the previous chunk moves no entry.
+	if at > 0 && r.before(all[0].rank) && len(s.chunks[at-1].entries) < chunkEntries { // Appending to the previous chunk moves no entry.
 		return at - 1, len(s.chunks[at-1].entries)
 	}
 	for end := len(all); i < end; {
@@ -180,6 +201,7 @@ func (s *sortedWrites) moveTo(r rank) (grown int) {
 				grown -= s.dropIfEmpty(at + 1)
 			}
 		}
+		c.reserve(len(c.entries) + 1)
 		if grown += entryOverhead; i == len(c.entries) {
 			c.entries, c.end = append(c.entries, entry{rank: r}), r
 		} else {
@@ -219,9 +241,8 @@ func (s *sortedWrites) take(newer *sortedWrites) (grown int) {
 	return grown
 }
 
-// count returns the number of writes.
-func (s *sortedWrites) count() (n int) {
-	for _, c := range s.chunks {
+func countWrites(chunks []*chunk) (n int) {
+	for _, c := range chunks {
 		n += c.written
 	}
 	return n

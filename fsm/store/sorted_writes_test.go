@@ -52,7 +52,7 @@ func checkLayer(t *testing.T, l *layer, want map[string]write, queue, from, leng
 	t.Helper()
 	counted, writes := 0, 0
 	for _, s := range l.series.listed {
-		counted, writes = counted+seriesOverhead, writes+s.count()
+		counted, writes = counted+seriesOverhead, writes+countWrites(s.chunks)
 		for _, c := range s.chunks {
 			if counted += c.bytes(); c.written == 0 || len(c.entries) > chunkEntries {
 				t.Fatalf("a chunk has %d entries and %d writes", len(c.entries), c.written)
@@ -83,5 +83,51 @@ func checkLayer(t *testing.T, l *layer, want map[string]write, queue, from, leng
 		if !slices.Equal(got, inside) {
 			t.Fatalf("a scan from %q to %q has %d keys, want %d", o.lower, o.upper, len(got), len(inside))
 		}
+	}
+}
+
+func TestDescendingWritesShareChunks(t *testing.T) {
+	const writes = 5_000
+	l := new(newLayer(batchPages))
+	for number := range uint64(chunkEntries) {
+		l.put(MessageKey(1, number), write{})
+	}
+	for number := uint64(writes); number > chunkEntries; number-- {
+		l.put(MessageKey(1, number), write{})
+	}
+	if chunks := len(l.series.listed[0].chunks); chunks > writes/(chunkEntries/4) {
+		t.Errorf("%d writes have %d chunks", writes, chunks)
+	}
+}
+
+func TestScanDoesNotCopyLongTimeline(t *testing.T) {
+	l := new(newLayer(batchPages))
+	key := func(n uint64) []byte { return TimelineKey(1, byte(DueLeased), int64(n), n) }
+	for n := range uint64(2 * maxOverlayPages) {
+		l.put(key(n), write{})
+	}
+	for last, want := range map[uint64]bool{100: true, 2 * maxOverlayPages: false} {
+		if o := (overlay{lower: key(0), upper: key(last), maxPages: maxOverlayPages}); o.add(l) != want {
+			t.Errorf("a scan of %d writes copied %d", last, len(o.writes))
+		}
+	}
+}
+
+func TestManyQueuesWithOneWriteTakeLittleMemory(t *testing.T) {
+	l := new(newLayer(batchPages))
+	for number := range uint64(100 * chunkEntries) {
+		l.put(MessageKey(1, number), write{})
+	}
+	l.empty()
+	for queue := range uint64(2 * keptQueues) {
+		l.put(MessageKey(queue, 1), write{})
+	}
+	for _, s := range l.series.listed {
+		if room := cap(s.chunks[0].entries); room > fewEntries {
+			t.Fatalf("a chunk with one entry has room for %d", room)
+		}
+	}
+	if l.empty(); len(l.series.queues) > 0 {
+		t.Errorf("an empty layer keeps %d queues", len(l.series.queues))
 	}
 }
