@@ -84,7 +84,7 @@ type Why struct {
 	Until     *time.Time `json:"Until,omitempty"`     // when the cause ends, if that is known
 	MessageID string     `json:"MessageId,omitempty"` // names the blocking job, if the caller may see it
 	Queue     string     `json:"Queue,omitempty"`     // another queue that occupies its workers, is full, or is its limiter
-	Limit     string     `json:"Limit,omitempty"`     // with the Cause limiter: its limit, such as rate or turn
+	Limit     string     `json:"Limit,omitempty"`     // If Cause is limiter, this names the limit, such as rate or turn.
 }
 
 // Rollback is how far a job with OnRollback or Commit has come.

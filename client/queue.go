@@ -43,7 +43,7 @@ type QueueNeeds struct {
 	Tasks     int64 `json:"tasks"`     // that move messages to it, or return those of its dead-letter queue
 
 	Subscribers int64 `json:"subscribers"` // of a topic, without temporary queues
-	Members     int64 `json:"members"`     // of a limiter
+	Members     int64 `json:"members"`     // This counts the queues that use a limiter.
 }
 
 // Subscriber is a queue that gets the messages of a topic.

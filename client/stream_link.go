@@ -48,7 +48,7 @@ type link struct {
 	id       string // request ID for the log of the node
 	as       *identity
 	maxLevel uint32                   // of the node; 0 before version 0.4
-	raw      *rawframe.Writer[string] // for the writing goroutine; nil: the node takes no binary frames
+	raw      *rawframe.Writer[string] // Only the writing goroutine uses it. It is nil if the node takes no binary frames.
 	received bytes.Buffer
 	reader   frameReader
 	clock    linkClock     // only the reading goroutine uses it

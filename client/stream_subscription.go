@@ -14,7 +14,7 @@ type pushedJob struct {
 	Confirm bool `json:"Confirm"` // a last attempt, which begins after its lease is renewed
 	Alone   bool `json:"Alone"`   // no other job may run in the process
 
-	Range rawframe.Range `json:"BodyRange"` // in a binary frame, instead of the body
+	Range rawframe.Range `json:"BodyRange"` // It says where the body is in a binary frame.
 
 	Tries     []stepTry `json:"Tries"`
 	Uncounted bool      `json:"Uncounted"` // an attempt has failed in a worker that counts no tries

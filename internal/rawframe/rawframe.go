@@ -5,7 +5,8 @@
 //
 //	length of the JSON (4 bytes, big-endian) | JSON | bodies
 //
-// Instead of its body, a message has BodyRange: the offsets of its start and its end in the bodies.
+// In the JSON, a message has the field BodyRange instead of Body. It holds the start and end offsets of
+// the body, counted from the first byte after the JSON.
 package rawframe
 
 import (

@@ -90,7 +90,7 @@ func (l *limiter) update(change func(*history.Limiter)) {
 	change(&l.record)
 }
 
-// finish empties the members. In a short round, the load first goes on until each check has a case.
+// finish empties the member queues. A short round first continues the load until each check has something to verify.
 func (l *limiter) finish(ctx context.Context) {
 	if !l.created {
 		return
