@@ -8,8 +8,9 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// Groups with the same name share the limits of a limiter, in whichever member they are. The line
-// for a name is in the limiter's GroupRate, beside the rate and the pause of that name.
+// Groups with the same name share the limits of a limiter, even if they are in different member
+// queues. For each name, the limiter has a GroupRate record. It stores the rate, the pause, and the
+// line of members that wait for a turn.
 //
 // While a member's ticket waits for a turn, the member's group has Group.waits. Like a paused group,
 // it leaves the order of deliveries, and costs receives nothing.
@@ -20,7 +21,7 @@ const idleLineMS = 3_600_000
 // groupChange is a reason to review the line of a group.
 type groupChange struct {
 	hash   uint64
-	member *queue // whose jobs have changed; nil: none
+	member *queue // It is the member whose jobs have changed, or nil.
 }
 
 // roomOfGroup returns the free room of a group name with leased jobs in all members. r can be nil.
@@ -196,7 +197,7 @@ func (l *limiter) reviewGroups() {
 		}
 	}
 	for _, c := range changes {
-		// A line whose timer is late waits for it, as in review.
+		// A line whose timer is already due is skipped, because that timer will review it.
 		if r := l.s.groupRate(l.q, c.hash); len(r.GetLine()) > 0 && r.DueMs > l.s.now {
 			l.reviewGroupLine(c.hash, r)
 		}

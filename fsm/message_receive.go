@@ -116,22 +116,7 @@ func (s *state) lease(q *queue, c *fsmpb.ReceiveMessage, visibility int64, resul
 		d := &memory[0]
 		memory = memory[1:]
 		s.deliver(&m, c.Worker, until, d)
-		m.borrowed = m.borrowed || q.isStalled()
-		m.counted, d.HasTries = c.Tries, c.Tries && m.triesBytes > 0
-		d.KeepS, d.Member = keepOf(q.rec, &m), s.showsSet(q, &m)
-		isRedone := m.child == reportedChild && m.source == "" && s.hasLevel(WorkflowLevel)
-		if m.child == openChild || isRedone { // so that its worker sends the result
-			d.KeepS = max(d.KeepS, 1)
-		}
-		if c.Rollbacks {
-			d.Restarts = m.restarts
-		}
-		if c.History {
-			d.Last, d.Failed = isLastAttempt(q, &m), m.failed
-		}
-		if c.Pushed {
-			s.pushed(q, &m, d)
-		}
+		s.completeDelivery(q, &m, c, d)
 		result.Deliveries = append(result.Deliveries, d)
 		if visibility == 0 {
 			m.state = leased
@@ -148,6 +133,26 @@ func (s *state) lease(q *queue, c *fsmpb.ReceiveMessage, visibility int64, resul
 	}
 	if n := len(result.Deliveries); shares != nil && n > 0 && n < int(c.Max) {
 		q.limiter.ask(q) // the worker wants more, so a ticket now saves the receive that would be refused
+	}
+}
+
+// completeDelivery adds to an attempt and its delivery what depends on the queue and on the receive's options.
+func (s *state) completeDelivery(q *queue, m *message, c *fsmpb.ReceiveMessage, d *fsmpb.Delivery) {
+	m.borrowed = m.borrowed || q.isStalled()
+	m.counted, d.HasTries = c.Tries, c.Tries && m.triesBytes > 0
+	d.KeepS, d.Member = keepOf(q.rec, m), s.showsSet(q, m)
+	isRedone := m.child == reportedChild && m.source == "" && s.hasLevel(WorkflowLevel)
+	if m.child == openChild || isRedone { // so that its worker sends the result
+		d.KeepS = max(d.KeepS, 1)
+	}
+	if c.Rollbacks {
+		d.Restarts = m.restarts
+	}
+	if c.History {
+		d.Last, d.Failed = isLastAttempt(q, m), m.failed
+	}
+	if c.Pushed {
+		s.pushed(q, m, d)
 	}
 }
 

@@ -180,7 +180,7 @@ func asAdmin(c *comparison, commands ...*fsmpb.Command) []*fsmpb.Command {
 	return commands
 }
 
-// changeMembership changes a member or its limiter, and goes on before the timers have seen that.
+// changeMembership changes a member or its limiter, and receives in the same log entry, before any timer can react.
 func (c *comparison) changeMembership(t *rapid.T, queue string) {
 	leaveAll := []*fsmpb.Command{joinLimiter("a", ""), joinLimiter("b", ""), joinLimiter("c", ""), deleteQueue("l")}
 	changes := one(t, "change", [][]*fsmpb.Command{

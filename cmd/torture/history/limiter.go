@@ -36,7 +36,7 @@ type MemberReceive struct {
 // LimitedJob is a job that a member has delivered.
 type LimitedJob struct {
 	Body, Group string
-	Delivered   time.Time // by the clock of the cluster; zero: unknown
+	Delivered   time.Time // It is a time of the cluster's clock, or zero if that is unknown.
 }
 
 // LimiterCases counts the situations in which a limiter could have failed.
@@ -96,7 +96,7 @@ func (r *MemberReceive) holdsAt(t time.Time) bool {
 // checkSharedLeases counts the certain leases at the end of each receive. The receives are sorted by their ends.
 func (c *check) checkSharedLeases(l *Limiter, receives []*MemberReceive) {
 	var holding []*MemberReceive
-	lastMember := map[string]string{} // by group
+	lastMember := map[string]string{} // It maps each group to the member that delivered it last.
 	for _, r := range receives {
 		holding = slices.DeleteFunc(append(holding, r), func(o *MemberReceive) bool { return !o.holdsAt(r.End) })
 		leased, ofGroup, members := 0, map[string]int{}, map[string]bool{}

@@ -40,7 +40,7 @@ type member struct {
 	accounts []string // the groups of the jobs that it sends
 	fifo     bool
 	lease    time.Duration
-	longest  time.Duration // of a run
+	longest  time.Duration // No job runs for longer than this.
 	followUp *member       // gets follow-up jobs for each finished job; nil: none
 
 	backlog map[string]string // the account of each confirmed job that it has not received yet
