@@ -2,6 +2,9 @@ package store
 
 import "github.com/cockroachdb/pebble/v2"
 
+// A block is dissolved when only one in sparseShare of its records is left.
+const sparseShare = 4
+
 // leaveBlock takes changed keys of the current page out of its block, and returns those that the block had.
 func (k *packer) leaveBlock(changed slots) (left slots, err error) {
 	h, err := k.head()

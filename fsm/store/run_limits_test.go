@@ -32,3 +32,35 @@ func TestLayerFrozenBeforeUseRunsHasNoRuns(t *testing.T) {
 		t.Errorf("%d runs at a position before UseRuns", runs)
 	}
 }
+
+// A third of the messages stays, but only the large ones are deleted.
+func TestSmallSurvivorsDoNotKeepLargeValues(t *testing.T) {
+	const messages, large = 300, 7_500
+	s := openStore(t, vfs.NewMem()).Store
+	s.UseRuns()
+	each := func(f func(b *Batch, key []byte, isSmall bool)) {
+		change(s, 10, func(b *Batch, batch uint64) {
+			for n := batch * messages / 10; n < (batch+1)*messages/10; n++ {
+				f(b, MessageKey(1, n), n%3 == 0)
+			}
+		})
+	}
+	each(func(b *Batch, key []byte, isSmall bool) {
+		if isSmall {
+			b.Add(key, incompressible(9))
+		} else {
+			b.Add(key, incompressible(large))
+		}
+	})
+	if _, size := physical(t, s, tableRunValues); size < messages*2/3*large {
+		t.Fatalf("the runs have only %d bytes", size)
+	}
+	each(func(b *Batch, key []byte, isSmall bool) {
+		if !isSmall {
+			b.Delete(key)
+		}
+	})
+	if _, size := physical(t, s, tableRunValues); size >= large {
+		t.Errorf("%d bytes of values are left for %d messages of 9 bytes", size, messages/3)
+	}
+}

@@ -339,7 +339,7 @@ func TestManyQueuesFillRunsAndSurvivorsLeaveThem(t *testing.T) {
 		_, bytes := physical(t, s, of)
 		left += bytes
 	}
-	if most := sparseShare * messages / 100 * size; left > most {
+	if most := 2 * messages / 100 * size; left > most {
 		t.Errorf("one message in a hundred takes %d bytes, want at most %d", left, most)
 	}
 }
@@ -404,14 +404,15 @@ func TestDamagedRunIsFatal(t *testing.T) {
 		"short value":               {live: 1, count: 1, shared: 17, inline: []byte{5, 0}},
 		"more values":               {live: 1, count: 1, shared: 17, inline: []byte{0, 0}},
 	} {
+		r.weights = make([]byte, r.count)
 		wantDamage(t, name, key, inTable(tableRun, key), r.appendHead(nil))
 	}
 }
 
 func FuzzRun(f *testing.F) {
 	key := MessageKey(1, 7)
-	f.Add(key, (&run{live: 1, count: 1, shared: 17, inline: []byte{1, 'a'}}).appendHead(nil), key)
-	f.Add(key, (&run{live: 2, count: 2, shared: 16, rests: []byte{3, 7}, inline: []byte{0, 1, 'a'}}).appendHead(nil), key[:9])
+	f.Add(key, (&run{live: 1, count: 1, shared: 17, weights: []byte{1}, inline: []byte{1, 'a'}}).appendHead(nil), key)
+	f.Add(key, (&run{live: 2, count: 2, shared: 16, weights: []byte{1, 1}, rests: []byte{3, 7}, inline: []byte{0, 1, 'a'}}).appendHead(nil), key[:9])
 	f.Fuzz(func(t *testing.T, last, head, wanted []byte) {
 		r, err := decodeRun(last, head)
 		if err != nil {
