@@ -1,10 +1,12 @@
 package httpd
 
 import (
+	"context"
 	"crypto/rand"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"net"
 	"net/http"
 	"strings"
 
@@ -72,8 +74,10 @@ func (r *rig) invalidRawBodies() {
 	p := r.dialRaw()
 	p.sendRaw("abc\xffdef", `"BodyRange":[0,2]`, `"BodyRange":[1,3]`, `"BodyRange":[3,4]`, `"BodyRange":[4,8]`, `"BodyRange":[5,5]`,
 		`"BodyRange":[4,5],"MessageBody":"x"`, `"BodyRange":[0,0]`, `"BodyRange":[-1,5]`, `"BodyRange":[5,4294967302]`, `"BodyRange":[5]`,
-		`"BodyRange":[5,7]`)
-	for i, detail := range []string{"", "earlier ranges", "UTF-8", "after the JSON", "at least 1 byte", "one of them", "MessageBody", "BodyRange", "BodyRange", "BodyRange", ""} {
+		`"BodyRange":[null,7]`, `"BodyRange":[5,6,7]`, `"BodyRange":"5"`, `"BodyRange":[5.0,7]`)
+	const numbers = "two whole numbers"
+	for i, detail := range []string{"", "earlier ranges", "UTF-8", "is [4,8], and the frame has 7 bytes", "at least 1 byte", "one of them", "MessageBody",
+		numbers, numbers, numbers, numbers, numbers, numbers, ""} {
 		if e := p.result(i + 1).Error; (e.Status == 400) != (detail != "") || !strings.Contains(e.Detail, detail) {
 			r.t.Errorf("send %d gets %+v, want %q", i+1, e, detail)
 		}
@@ -84,5 +88,35 @@ func (r *rig) invalidRawBodies() {
 		p := r.dialRaw()
 		noError(r.t, p.ws.Write(r.t.Context(), websocket.MessageBinary, []byte(frame)))
 		p.expectClose(4400, "invalid: A binary frame must begin")
+	}
+}
+
+// A proxy can split a frame into fragments, and then close the connection between two of them.
+func (r *rig) unfinishedFrame() {
+	var socket net.Conn
+	dial := func(ctx context.Context, network, address string) (_ net.Conn, err error) {
+		socket, err = new(net.Dialer).DialContext(ctx, network, address)
+		return socket, err
+	}
+	p := r.dialWith("http", rand.Text(), &websocket.DialOptions{
+		HTTPHeader: http.Header{"Authorization": {"Bearer " + r.token}},
+		HTTPClient: &http.Client{Transport: &http.Transport{DialContext: dial}},
+	})
+	text := fmt.Sprintf(`{"Time":%d,"SendMessage":[{"Number":1,"QueueName":%q,"MessageBody":"unfinished"}]}`, p.time, p.queue)
+	const textWithoutEnd, maskedWithTwoLengthBytes = 0x01, 0x80 | 126
+	head := binary.BigEndian.AppendUint16([]byte{textWithoutEnd, maskedWithTwoLengthBytes}, 200)
+	_, err := socket.Write(fmt.Appendf(head, "\x00\x00\x00\x00%-200s", text))
+	noError(r.t, err)
+	noError(r.t, socket.(*net.TCPConn).CloseWrite())
+	for p.read() == nil { // The node closes the connection.
+	}
+
+	other := r.dial()
+	other.send(`{$T,"SendMessage":[{"Number":1,$Q,"MessageBody":"whole"}]}`)
+	other.expect(1, "")
+	other.send(`{"Subscribe":[{"Number":2,$Q,"Slots":4,"VisibilityTimeout":30}]}`)
+	noError(r.t, other.read())
+	if len(other.jobs) != 1 || !strings.Contains(string(other.last), `"Body":"whole"`) {
+		r.t.Errorf("a worker gets %s", other.last)
 	}
 }

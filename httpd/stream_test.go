@@ -41,6 +41,7 @@ func TestStream(t *testing.T) {
 		{"invalid frames", (*rig).invalidFrames},
 		{"raw bodies", (*rig).rawBodies},
 		{"invalid raw bodies", (*rig).invalidRawBodies},
+		{"unfinished frame", (*rig).unfinishedFrame},
 		{"invalid operations", (*rig).invalidOperations},
 		{"forged handles", (*rig).forgedHandles},
 		{"repeats", (*rig).repeats},

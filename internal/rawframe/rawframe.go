@@ -63,6 +63,9 @@ func Split(kind websocket.MessageType, frame []byte) (json []byte, bodies Bodies
 	return frame[lengthBytes:end], Bodies{all: frame[end:]}, true
 }
 
+// Len returns the bytes of all bodies together.
+func (b *Bodies) Len() int { return len(b.all) }
+
 // Take returns a body. It returns false unless the range is in the frame, and after all earlier ones.
 // With overlapping ranges, a small frame could stand for gigabytes.
 func (b *Bodies) Take(r Range) ([]byte, bool) {

@@ -81,7 +81,7 @@ func (f *frame) release() {
 // readFrame reads a frame and starts its operations. An *fsm.Error is a reason to close the stream.
 func (st *stream) readFrame(kind websocket.MessageType, r io.Reader) error {
 	if kind != websocket.MessageText && !st.rawBodies {
-		return apierror.Invalid("A frame", "be text, not binary")
+		return apierror.Invalid("A frame", "be text, not binary, unless the header FastQueue-Features has %s", rawframe.Feature)
 	}
 	h := st.hub
 	f, b := &frame{held: quota.Holding{Quota: h.Bodies, User: st.caller.ID}}, h.Buffers.Get()

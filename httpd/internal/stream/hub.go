@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/base64"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"strings"
@@ -200,7 +201,20 @@ func (t *takeover) Hijack() (socket net.Conn, buffers *bufio.ReadWriter, err err
 		buffers.Reader = bufio.NewReaderSize(socket, streamReadBuffer)
 	}
 	t.out.socket, buffers.Writer = socket, bufio.NewWriterSize(t.out, streamWriteBuffer)
-	return socket, buffers, nil
+	return endlessConn{socket}, buffers, nil
+}
+
+// endlessConn reports the end of a connection as an error. Package websocket would take io.EOF for
+// the end of the current message, even if the rest of that message never arrived.
+type endlessConn struct{ net.Conn }
+
+// Read implements io.Reader.
+func (c endlessConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if err == io.EOF {
+		err = io.ErrUnexpectedEOF
+	}
+	return n, err
 }
 
 // add records a stream. It returns false if the server is closing.

@@ -59,7 +59,7 @@ func readFrequent(r *quickjson.Reader, kind string, queue *string) (in operation
 		if r.Skip(`,"MessageBody":`) {
 			send.Body = string(r.Bytes())
 		} else {
-			send.Range = rawframe.ReadRange(r)
+			send.Range = bodyRange(rawframe.ReadRange(r))
 		}
 		send.Priority = readInteger(r, `,"Priority":`)
 		send.Group, send.Key = readText(r, `,"MessageGroupId":`), readText(r, `,"MessageDeduplicationId":`)

@@ -12,7 +12,6 @@ import (
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
-	"github.com/fastqueue/fastqueue/internal/rawframe"
 )
 
 // maxPartBytes is the size at which the writes of a frame continue in another command.
@@ -37,8 +36,8 @@ func (f *writeFields) common() *writeFields { return f }
 type streamSend struct {
 	writeFields
 	wire.DirectFields
-	Range          rawframe.Range `json:"BodyRange"` // in a binary frame, instead of the body
-	IdempotencyKey *string        `json:"IdempotencyKey"`
+	Range          bodyRange `json:"BodyRange"` // in a binary frame, instead of the body
+	IdempotencyKey *string   `json:"IdempotencyKey"`
 }
 
 func (in *streamSend) encode(w *writes, o *fsmpb.Operation) (err error) {
