@@ -19,9 +19,9 @@ type caller struct {
 	id      int
 	api     *client.Client // shared with other callers
 	http    *httpCaller    // used instead of api with --http
-	padding string         // what follows the label in the body of a message
-	newest  []int          // per sender, the newest message that this caller received
-	handled chan int       // numbers of its messages that a worker has received
+	filler  filler
+	newest  []int    // per sender, the newest message that this caller received
+	handled chan int // numbers of its messages that a worker has received
 }
 
 // load carries out operations until the time of the run is over.
@@ -54,7 +54,7 @@ func (c *caller) load(ctx context.Context) {
 // send is the operation of the modes send and fill.
 func (c *caller) send(ctx context.Context) (label, error) {
 	m := c.b.ledger.reserve(c.id)
-	body, err := string(appendLabel(nil, m))+c.padding, error(nil)
+	body, err := string(appendLabel(nil, m))+c.filler.next(), error(nil)
 	if c.http != nil {
 		err = c.http.send(ctx, body)
 	} else {

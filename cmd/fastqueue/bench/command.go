@@ -46,7 +46,7 @@ const benchLong = `Measure a running cluster, and check that no message was lost
 
 The command creates a queue, sends messages to it, and deletes it at the end. Each caller has one operation at a time. With
 --rate, operations start on a schedule, and their latency includes the delay after the scheduled start. Without --rate, each
-caller starts its next operation after the last one.
+caller starts its next operation after the last one. The bodies are random letters, which the nodes cannot compress.
 
 The callers share a Go client for each node. It uses the stream, or HTTP if the cluster or a proxy offers none. To be sure what
 you measure, set --stream. Over HTTP, the client sends the messages of concurrent callers in one request. With --http, each caller

@@ -22,7 +22,7 @@ func (c *caller) sendBatch(ctx context.Context) (label, error) {
 	var messages [BatchLength]client.Message
 	for i := range labels {
 		labels[i] = c.b.ledger.reserve(c.id)
-		messages[i].Body = string(appendLabel(nil, labels[i])) + c.padding
+		messages[i].Body = string(appendLabel(nil, labels[i])) + c.filler.next()
 	}
 	results, err := c.api.SendBatch(ctx, c.b.queue, messages[:])
 	for i, r := range results {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -116,10 +115,10 @@ func (b *bench) newCallers(ctx context.Context, n int) ([]*caller, error) {
 	if err != nil {
 		return nil, fmt.Errorf("login: %w", err)
 	}
-	padding := strings.Repeat("x", b.o.Size-labelBytes)
+	filler := newFiller(b.o.Size - labelBytes)
 	callers := make([]*caller, n)
 	for i := range callers {
-		callers[i] = &caller{b: b, id: i, api: b.nodes[i%len(b.nodes)], padding: padding, newest: make([]int, b.o.Callers), handled: make(chan int, 1)}
+		callers[i] = &caller{b: b, id: i, api: b.nodes[i%len(b.nodes)], filler: filler, newest: make([]int, b.o.Callers), handled: make(chan int, 1)}
 		if b.o.HTTP {
 			conn, err := NewConn(b.o.URLs, b.o.TLS, i)
 			if err != nil {
