@@ -3,7 +3,6 @@ package cluster
 import (
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -19,7 +18,7 @@ func TestLogIsLimitedInBytes(t *testing.T) {
 			c.SnapshotBytes, c.SegmentBytes = snapshotBytes, snapshotBytes/2 // as with the defaults
 		}, func(c *virtualCluster) {
 			c.createQueue(0, "q")
-			body := strings.Repeat("x", 20<<10)
+			body := incompressible(20 << 10)
 			for range 8 { // processes
 				for range 20 { // a fifth more than snapshotBytes in three of them
 					c.send(0, "q", body)

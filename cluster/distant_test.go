@@ -3,7 +3,6 @@ package cluster
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 )
@@ -109,7 +108,7 @@ func TestPipelineCatchesUpWithoutNewEntries(t *testing.T) {
 		c.network.change(func() { c.network.delay = time.Millisecond })
 		c.network.hold(address(2), address(0), true)
 		for i := range 200 {
-			c.send(0, "q", strings.Repeat("x", 1+i/197*700_000))
+			c.send(0, "q", incompressible(1+i/197*700_000))
 		}
 		leader, follower := c.nodes[0].replica.Load(), c.nodes[2].replica.Load()
 		if behind := leader.LastIndex() - follower.LastIndex(); behind < 150 {

@@ -15,8 +15,10 @@ func (c *testCluster) setFull(full bool) {
 	c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_PutQuota{PutQuota: &fsmpb.PutQuota{Prefix: "q", Full: &full}}})
 }
 
+var largeBody = incompressible(50_000)
+
 func largeOperation(number int) *fsmpb.Operation {
-	body := fmt.Sprint(number) + strings.Repeat(" ", 50_000)
+	body := fmt.Sprint(number) + " " + largeBody
 	return &fsmpb.Operation{Number: uint64(number), Send: sendCommand("q", body).GetSendMessage().Messages[0]}
 }
 
@@ -44,7 +46,11 @@ func TestRejectedSendsStayOutOfTheLog(t *testing.T) {
 			return request(c, number, largeOperation(number).Send)
 		},
 		"batch": func(c *virtualCluster, number int) (uint64, *fsmpb.Error) {
-			return request(c, number, publishBatch(fsm.MaxBatchEntries).GetSendMessage().Messages...)
+			var messages []*fsmpb.NewMessage
+			for body := range slices.Chunk([]byte(largeBody[:10*fsm.MaxBatchEntries]), 10) {
+				messages = append(messages, sendCommand("q", string(body)).GetSendMessage().Messages[0])
+			}
+			return request(c, number, messages...)
 		},
 		"stream": func(c *virtualCluster, number int) (uint64, *fsmpb.Error) {
 			r := <-c.merge(1, "client", largeOperation(number), testDeadline)
@@ -105,7 +111,8 @@ func TestProbedSendsKeepTheirOrder(t *testing.T) {
 				c.t.Fatalf("a send has the result %+v", r)
 			}
 		}
-		if got := strings.Fields(strings.Join(c.receive(1, "q", 100, 0), "")); !slices.Equal(got, numbersUpTo(15)) {
+		bodies := strings.ReplaceAll(strings.Join(c.receive(1, "q", 100, 0), ""), largeBody, "")
+		if got := strings.Fields(bodies); !slices.Equal(got, numbersUpTo(15)) {
 			c.t.Errorf("the queue has %q", got)
 		}
 	})

@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -59,7 +58,7 @@ func TestLowDiskShortensLog(t *testing.T) {
 		time.Sleep(2 * pollInterval)
 		c.crash(2)
 		for range 100 {
-			c.send(0, "q", strings.Repeat("x", 20<<10))
+			c.send(0, "q", incompressible(20<<10))
 		}
 		full := logSize(t, c.nodes[0].dir)
 		for i := range disks.free {

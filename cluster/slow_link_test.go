@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"math/rand/v2"
 	"testing"
 	"time"
 )
@@ -12,13 +11,8 @@ const slowLink = 2_500_000
 // sendLarge sends messages of 900 KiB that do not compress.
 func (c *virtualCluster) sendLarge(via, messages int) {
 	c.t.Helper()
-	random := rand.New(rand.NewPCG(1, 2))
-	body := make([]byte, 900<<10)
 	for range messages {
-		for i := range body {
-			body[i] = byte('!' + random.IntN(90))
-		}
-		c.send(via, "q", string(body))
+		c.send(via, "q", incompressible(900<<10))
 	}
 }
 

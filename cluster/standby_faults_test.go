@@ -63,7 +63,7 @@ func TestStandbyCatchesUpOverThinLink(t *testing.T) {
 		c.send(0, "q", "the leader retries this entry")
 		time.Sleep(time.Second)
 		for range 100 {
-			c.send(0, "q", strings.Repeat("x", 7_000))
+			c.send(0, "q", incompressible(7_000))
 		}
 		c.network.slow(address(0), address(standby), 125_000)
 		c.restart(standby)

@@ -3,7 +3,9 @@ package fsm
 import (
 	"fmt"
 	"slices"
+	"sync"
 
+	"github.com/minio/minlz"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -33,6 +35,23 @@ func decodeEntry(b []byte) (*fsmpb.Entry, error) {
 		return entry, nil
 	}
 	return entry, proto.Unmarshal(b, entry)
+}
+
+// commandBuffers has the memory for decompressed commands.
+var commandBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// decodeCommand reads a command of a log entry, and returns the level that its fields need. A compressed command
+// is a MinLZ block. Such a block begins with a zero byte, which no protobuf message does.
+func decodeCommand(b []byte, into *fsmpb.Command) (level uint32, err error) {
+	if len(b) > 0 && b[0] == 0 {
+		buffer := commandBuffers.Get().(*[]byte)
+		defer commandBuffers.Put(buffer) // The decoded command has copies of all its values.
+		if b, err = minlz.Decode(*buffer, b); err != nil {
+			return 0, fmt.Errorf("decompress: %w", err)
+		}
+		*buffer = b
+	}
+	return commandFields.level(b), decode(b, into)
 }
 
 // appendTo appends the encoding of a message, with the fields in the order of their numbers.

@@ -73,6 +73,7 @@ const (
 	EditionLevel          = 6 // the setting edition, and the corrections in edition.go
 	RepairLevel           = 6 // repair.go, why.go, and filters on the time at which a message has entered its state
 	LimiterLevel          = 6 // the settings limiter and limited_by
+	CompressedLogLevel    = 6 // the commands in a log entry can be compressed
 	runsLevel             = 6 // the store packs records into runs
 	troubleLevel          = 6 // QueueInfo.hung and failing_since_ms
 	sharedWarningLevel    = 6 // a shared signal gets WarnKeyHasTwoJobs

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/fastqueue/fastqueue/cluster/internal/turns"
 	"github.com/fastqueue/fastqueue/fsm"
@@ -56,6 +55,8 @@ type coalescer struct {
 	follow func(batch []proposal) []proposal
 	// isDistant is optional, too. See mayOverlap.
 	isDistant func() bool
+	// mayCompress reports whether all members can read compressed commands. It is optional, too.
+	mayCompress func() bool
 
 	mu           sync.Mutex
 	queue        []proposal
@@ -228,7 +229,7 @@ func withoutExpired(batch []proposal, now time.Time) (kept, expired []proposal) 
 func (c *coalescer) propose(batch []proposal) {
 	c.m.entryCommands.Observe(float64(len(batch)))
 	began := time.Now()
-	future := c.apply(encodeEntry(c.stamp(), batch), enqueueTimeout)
+	future := c.apply(c.encode(batch), enqueueTimeout)
 	var once sync.Once
 	timer := time.AfterFunc(c.limit, func() {
 		once.Do(func() { c.fail(batch, OutcomeUnknown("the entry was not committed in time")) })
@@ -343,20 +344,4 @@ func (c *coalescer) pendingCommands() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.pending
-}
-
-// encodeEntry encodes an fsmpb.Entry from commands that are encoded already.
-func encodeEntry(nowMS int64, batch []proposal) []byte {
-	size := 16
-	for _, p := range batch {
-		size += len(p.data) + 8
-	}
-	b := make([]byte, 0, size)
-	b = protowire.AppendTag(b, 2, protowire.VarintType)
-	b = protowire.AppendVarint(b, uint64(nowMS))
-	for _, p := range batch {
-		b = protowire.AppendTag(b, 3, protowire.BytesType)
-		b = protowire.AppendBytes(b, p.data)
-	}
-	return b
 }

@@ -57,7 +57,7 @@ func NewMetrics(registry prometheus.Registerer) *Metrics {
 		syncSeconds: histogram("wal_fsync_seconds",
 			"Time to write to the Raft log, including fsync.", callBuckets()),
 		appendedBytes: counter("wal_appended_bytes_total",
-			"Bytes of log entries appended to the Raft log."),
+			"Bytes of log entries appended to the Raft log, after compression."),
 		flushSeconds: histogram("store_flush_seconds",
 			"Time to write the state to disk for a snapshot.", slowBuckets()),
 		snapshotSeconds: histogram("snapshot_seconds",

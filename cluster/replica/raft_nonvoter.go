@@ -53,7 +53,7 @@ func (t *retryingTransport) readEntries(known []*raft.Log, last uint64) (entries
 		} else if t.getLog(index, entry) != nil { // it was compacted, and Raft notices that with its next request
 			break
 		}
-		entries, bytes = append(entries, entry), bytes+len(entry.Data)
+		entries, bytes = append(entries, entry), bytes+plainBytes(entry)
 	}
 	return entries
 }

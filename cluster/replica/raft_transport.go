@@ -19,7 +19,8 @@ import (
 // retryInterval is the pause between two attempts to reach a member.
 const retryInterval = 100 * time.Millisecond
 
-// maxRequestBytes limits one AppendEntries, which must arrive within raftTimeout.
+// maxRequestBytes limits one AppendEntries, which must arrive within raftTimeout. It counts
+// uncompressed bytes, because it also limits the work that can wait for a follower's state machine.
 const maxRequestBytes = 1 << 20
 
 // retryingTransport retries AppendEntries every 100 ms until the follower responds, leaves the
@@ -88,7 +89,7 @@ func (t *retryingTransport) prepare(id raft.ServerID, args *raft.AppendEntriesRe
 func entriesPerRequest(entries []*raft.Log) int {
 	bytes := 0
 	for i, e := range entries {
-		if bytes += len(e.Data); bytes > maxRequestBytes && i > 0 {
+		if bytes += plainBytes(e); bytes > maxRequestBytes && i > 0 {
 			return i
 		}
 	}

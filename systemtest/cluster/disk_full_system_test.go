@@ -108,7 +108,7 @@ func fill(t *testing.T, path string) {
 // sendUntil sends large messages until a condition is true.
 func sendUntil(c *harness.Cluster, done func() bool) {
 	c.T.Helper()
-	body := strings.Repeat("x", bigBody)
+	body := noise(bigBody)
 	api := c.Client(0)
 	harness.Eventually(c.T, "enough was sent", func() error {
 		if done() {

@@ -1,0 +1,58 @@
+package cluster
+
+import (
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/fastqueue/fastqueue/fsm"
+)
+
+// incompressible returns a body that takes its full size in the log.
+func incompressible(size int) string {
+	body := make([]byte, size)
+	for i := range body {
+		body[i] = byte('!' + rand.IntN(90))
+	}
+	return string(body)
+}
+
+// loggedBytes sends a body through node 1, and returns how much that adds to the log of node 0.
+func (c *virtualCluster) loggedBytes(body string) int {
+	before := c.nodes[0].must(c.t, "wal_appended_bytes_total")
+	c.send(1, "q", body)
+	synctest.Wait()
+	return int(c.nodes[0].must(c.t, "wal_appended_bytes_total") - before)
+}
+
+// Older members read the log until the level has risen. Node 2 is down, and gets all entries from the leader's log.
+func TestLogIsCompressedOnlyFromItsLevel(t *testing.T) {
+	t.Parallel()
+	orders := strings.Repeat(`{"title":"grüne Lampe","quantity":1},`, 1_000)
+	noise := incompressible(len(orders))
+	for _, logStore := range []string{"bolt", "wal"} {
+		dir := t.TempDir()
+		virtual(t, logStore, 0, measured, func(c *virtualCluster) {
+			c.startAtLevel(dir, 3, fsm.CompressedLogLevel-1)
+			c.lead(0)
+			c.createQueue(0, "q")
+			if n := c.loggedBytes(orders); n < len(orders) {
+				c.t.Errorf("%s: below the level, %d bytes take %d in the log", logStore, len(orders), n)
+			}
+			c.raiseLevelTo(fsm.CompressedLogLevel)
+			c.crash(2)
+			if n := c.loggedBytes(orders); n > len(orders)/10 {
+				c.t.Errorf("%s: at the level, %d bytes take %d in the log", logStore, len(orders), n)
+			}
+			if n := c.loggedBytes(noise); n < len(noise) || n > len(noise)+500 {
+				c.t.Errorf("%s: %d random bytes take %d in the log", logStore, len(noise), n)
+			}
+			c.restart(2)
+			time.Sleep(2 * pollInterval)
+			c.lead(2)
+			c.wantAll("q", orders, orders, noise)
+		})
+	}
+}
