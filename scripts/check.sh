@@ -13,10 +13,14 @@
 #
 # CHECK_INSTALL=1 installs missing programs on Debian and Ubuntu. Otherwise a step only names them.
 # CHECK_STEPS (2) steps with tests run concurrently, and CHECK_TESTS (3) system tests in each.
+# Raise both on a larger machine.
 # CHECK_LOGS names an empty directory that keeps the output of each step.
 # CHECK_SEED (1) selects the cases of the random tests. "new" draws a seed, and prints it.
 # CHECK_FULL=1 runs 1,000 random programs and 1,000 orders instead of 100 and 200. "nightly" and
 # any seed but 1 imply it.
+#
+# Each line of output appears immediately, after the name of its step. A run ends with the slowest
+# system tests and the failures.
 #
 # The steps python, typescript and java must work without Git, and use only what macOS has: Bash 3.2
 # and the BSD tools. The other steps can rely on Linux.
@@ -44,7 +48,8 @@ slow_steps=(alone java_heap race_slow contract compatibility system_slow librari
 nightly_steps=(airflow fuzz macos soak older_release seeded_breaks)
 
 # These steps keep all CPUs busy, and their nodes have real timeouts. So they run first and in turn,
-# and only the static steps run at the same time. soak is here because it compares latencies.
+# and only the static steps run at the same time, with a low priority. soak is here because it
+# compares latencies.
 exclusive_steps=(alone java_heap test soak older_release)
 
 # These come next, in turn, because they leave room only for a waiting step.
