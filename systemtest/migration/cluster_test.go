@@ -77,9 +77,9 @@ func (c *cluster) runOld(n *nodes.Node, dir string, args ...string) {
 	must(c.t, n.StartCommand(exec.Command(c.Binary, append(append(args, "--data-dir", dir), flagsOf(n)...)...)))
 }
 
-// guide returns the only command of the migration in docs/upgrading.md that matches a pattern.
+// guide returns the only command of the migration in docs/upgrading-older.md that matches a pattern.
 func (c *cluster) guide(pattern string) string {
-	_, text, _ := strings.Cut(c.read(repository, "docs/upgrading.md"), "## Migrate from")
+	_, text, _ := strings.Cut(c.read(repository, "docs/upgrading-older.md"), "## Migrate from")
 	found := regexp.MustCompile(`(?m)^ *(`+pattern+`)$`).FindAllStringSubmatch(text, -1)
 	if len(found) != 1 {
 		c.t.Fatalf("the guide has %d commands like %s", len(found), pattern)
