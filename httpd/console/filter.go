@@ -213,6 +213,13 @@ func (f *filter) addTime(at time.Time, field, flag string) int64 {
 	return max(1, at.UnixMilli())
 }
 
+// selectsEnded reports whether the filter asks for dead or finished jobs. Other jobs change their
+// state all the time, so freeze would leave out some that the user has seen.
+func (f *filter) selectsEnded() bool {
+	state := f.query.GetState()
+	return state == fsmpb.MessageState_DEAD || isFinished(state)
+}
+
 // freeze leaves out the messages that have entered their state after a time, such as a job that has died since then.
 func (f *filter) freeze(atMS int64) {
 	if f.query.SinceBeforeMs != 0 && f.query.SinceBeforeMs <= atMS {

@@ -23,6 +23,19 @@ func TestBulkActionSparesJobsThatDieWhileItsDialogIsOpen(t *testing.T) {
 	}
 }
 
+func TestOnlyActionsOnDeadOrFinishedJobsSpareThoseThatChangeTheirState(t *testing.T) {
+	const form = "delete&all=yes&q=group:acme&count=2&asked=1924344000&opened=1924344000250"
+	for state, want := range map[string]bool{
+		"": false, "&q=ready": false, "&q=delayed": false, "&q=leased": false,
+		"&q=dead": true, "&q=done": true, "&q=finished": true,
+	} {
+		_, sent := confirmInEdition2(t, fsm.RepairLevel, form+state)
+		if wantTexts(t, sent, "--group acme"); strings.Contains(sent, "SinceBefore") != want {
+			t.Errorf("with %q, it sends %s", state, sent)
+		}
+	}
+}
+
 func TestReplacedConditionIsNamed(t *testing.T) {
 	a, _ := confirmInEdition2(t, fsm.MaxLevel, "delete&all=yes&count=2&q=acme&q=a=1&q=b=2&q=dead&q=news&q=state:dead")
 	if wantTexts(t, a.Text, "The condition acme has no effect"); strings.Count(a.Text, "has no effect") != 1 {

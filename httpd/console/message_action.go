@@ -114,8 +114,8 @@ func (c change) ofSelection(a *action, q *queue) error {
 	return nil
 }
 
-// ofFilter starts a task. The dialog counts the messages once. The task handles no more than it has said, and
-// none that has arrived or changed its state since the dialog has opened.
+// ofFilter starts a task. The dialog counts the messages once. The task handles no more than it has said. If the filter
+// asks for dead or finished jobs, the task also leaves out those that have died or finished since the dialog has opened.
 func (c change) ofFilter(a *action, q *queue) error {
 	conditions := a.in["q"]
 	if !a.in.Has("asked") { // a condition on the time must not select more while the dialog is open
@@ -179,7 +179,7 @@ func (c change) ofFilter(a *action, q *queue) error {
 	if n > 0 {
 		c.fields["MaxNumberOfMessages"], c.command = n, append(c.command, "--max", fmt.Sprint(n))
 	}
-	if a.page.Node.HasLevel(fsm.RepairLevel) {
+	if f.selectsEnded() && a.page.Node.HasLevel(fsm.RepairLevel) {
 		f.freeze(int64(whole(a.in.Get("opened"))))
 	}
 	c.fields["Action"], c.fields["Filter"] = c.apiAction, f.json
