@@ -21,7 +21,6 @@ func (s *state) send(by *caller, q *queue, messages []*fsmpb.NewMessage, parent 
 
 // sendInto is send with empty memory, which it can use for its result.
 func (s *state) sendInto(sent *fsmpb.SendResult, by *caller, q *queue, messages []*fsmpb.NewMessage, parent *message) *fsmpb.SendResult {
-	s.ignoreMissingContinued(by, messages)
 	if q.isTopic() {
 		return s.publish(by, q, messages, parent)
 	}

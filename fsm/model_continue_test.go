@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -36,7 +35,7 @@ func (c *modelCaller) mayNotContinue(n *fsmpb.NewMessage) *fsmpb.Error {
 }
 
 func (m *model) isAtWorkersLimit(q *modelQueue, n *fsmpb.NewMessage) bool {
-	if n.Continues != "" && m.quotaFor(n.Continues) == m.quotaOf(q) {
+	if m.quotaSeesContinued(n) && m.quotaFor(n.Continues) == m.quotaOf(q) {
 		return m.isAt(q, 5)
 	}
 	return m.isAt(q, 2)
@@ -52,13 +51,6 @@ func (m *model) isTooLongFor(q *modelQueue, n *fsmpb.NewMessage) bool {
 	return uint64(len(q.messages)) >= q.settings.GetMaxLength()
 }
 
-func (m *model) withoutMissingContinued(by *modelCaller, given []*fsmpb.NewMessage) (messages []*fsmpb.NewMessage) {
-	for _, n := range given {
-		if m.level >= 6 && n.Continues != "" && m.queues[n.Continues] == nil && by.mayNotContinue(n) == nil {
-			n = proto.CloneOf(n)
-			n.Continues = ""
-		}
-		messages = append(messages, n)
-	}
-	return messages
+func (m *model) quotaSeesContinued(n *fsmpb.NewMessage) bool {
+	return n.Continues != "" && (m.level < 6 || m.queues[n.Continues] != nil)
 }

@@ -21,7 +21,7 @@ func (m *model) send(by *modelCaller, q *modelQueue, messages []*fsmpb.NewMessag
 		}
 		if x := m.receiver(q, n, nil); x != nil {
 			e := &fsmpb.SendException{Index: uint32(i), Error: m.cannotTake(x, sentSignal(by, n))}
-			isBraked := m.quotaOf(q).GetFull() && !by.isSchedule && n.Continues == ""
+			isBraked := m.quotaOf(q).GetFull() && !by.isSchedule && !m.quotaSeesContinued(n)
 			if parent == nil && (isBraked || m.isAtWorkersLimit(q, n) && !x.wait.endsWith(sentSignal(by, n))) {
 				e.Error = &fsmpb.Error{Code: CodeQueueFull}
 			}

@@ -111,12 +111,12 @@ func (m *model) quotaRejects(by *modelCaller, q *modelQueue, n *fsmpb.NewMessage
 	case newBytes(n) <= older.replacedBytes():
 		m.note("a replacement passes a quota", m.isAt(q, 1))
 		return false
-	case t.Full && !by.isSchedule && n.Continues == "":
+	case t.Full && !by.isSchedule && !m.quotaSeesContinued(n):
 		m.note("the brake rejects a send", true)
 		return true
 	case q.isTopic() && !slices.ContainsFunc(m.subscribers(q), isOwn):
 		return false
-	case n.Continues != "":
+	case m.quotaSeesContinued(n):
 		return m.isAtWorkersLimit(q, n)
 	case by.isSchedule:
 		return m.isAt(q, 2)

@@ -147,7 +147,7 @@ func (m *model) queueCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result {
 		return m.createTask(by, q, op.CreateTask)
 	case *fsmpb.Command_SendMessage:
 		return m.onceForKey(by.id, q, op.SendMessage.IdempotencyKey, func() (*fsmpb.Result, bool) {
-			result := m.send(by, q, m.withoutMissingContinued(by, op.SendMessage.Messages), nil)
+			result := m.send(by, q, op.SendMessage.Messages, nil)
 			return result, result.GetSend().Stored > 0 || slices.ContainsFunc(result.GetSend().Exceptions, func(e *fsmpb.SendException) bool { return e.Duplicate > 0 })
 		})
 	case *fsmpb.Command_SignalMessage:

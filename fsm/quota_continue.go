@@ -12,15 +12,11 @@ const forContinuing fillFactor = 5
 
 func continuesJob(n *fsmpb.NewMessage) bool { return n.GetContinues() != "" }
 
-// ignoreMissingContinued makes a plain send of each message that names a missing queue, which has no
-// job to continue. A caller without the permission keeps its error, and so learns nothing of the queue.
-func (s *state) ignoreMissingContinued(by *caller, messages []*fsmpb.NewMessage) {
-	for _, n := range messages {
-		isMissing := continuesJob(n) && s.queues[n.Continues] == nil
-		if isMissing && s.hasLevel(missingContinuedLevel) && by.lacksContinued(n) == nil {
-			n.Continues = ""
-		}
-	}
+// continuesForQuotas reports whether quotas give a message the room of a continued job. A missing
+// queue has no such job, so its name passes no quota. The message keeps its room in max_length,
+// because the queue can have been deleted while its job ran.
+func (s *state) continuesForQuotas(n *fsmpb.NewMessage) bool {
+	return continuesJob(n) && (s.queues[n.Continues] != nil || !s.hasLevel(missingContinuedLevel))
 }
 
 // lengthFactor returns how many times its max_length a direct send can fill a queue. A worker
@@ -37,7 +33,7 @@ func lengthFactor(to *queue, n *fsmpb.NewMessage) fillFactor {
 
 // bytesFactor returns how many times max_bytes a message with the room of workers can fill the quota of a queue.
 func (s *state) bytesFactor(to *queue, n *fsmpb.NewMessage) fillFactor {
-	if continuesJob(n) && s.quotas.of(n.Continues) == to.quota {
+	if s.continuesForQuotas(n) && s.quotas.of(n.Continues) == to.quota {
 		return forContinuing
 	}
 	return forWorkers

@@ -58,13 +58,13 @@ func (s *state) rejectsSend(by *caller, q *queue, n *fsmpb.NewMessage, a admissi
 	switch {
 	case q.quota == nil, bytesOfNew(n.Content)+int64(n.Omitted.GetBytes()) <= freedByReplacing(a.older):
 		return nil
-	case !by.isSchedule && !continuesJob(n) && q.quota.rec.Load().Full:
+	case !by.isSchedule && !s.continuesForQuotas(n) && q.quota.rec.Load().Full:
 		return &fsmpb.Error{Code: CodeQueueFull, Queue: q.rec.Name, Quota: q.quota.rec.Load().Prefix}
 	case !q.quota.isAt(forSends), q.isTopic() && !slices.ContainsFunc(s.topics.subscribers[q.rec.Name], sharesQuota):
 		return nil
 	case waitsForSend(a.receiver):
 		return nil
-	case by.isSchedule, a.receiver != nil, continuesJob(n):
+	case by.isSchedule, a.receiver != nil, s.continuesForQuotas(n):
 		return q.overQuota(CodeQueueFull, s.bytesFactor(q, n))
 	}
 	return q.overQuota(CodeQueueFull, forSends)
