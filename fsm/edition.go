@@ -39,6 +39,11 @@ func (q *queue) reservesKeys() bool { return q.hasEdition2() }
 // finished (task.go). A refund has the group of its order, so the same filter finds both.
 func (q *queue) sparesCompensations() bool { return q.hasEdition2() }
 
+// informsCompensations reports whether a compensation gets the saved values of its step and the
+// reason of the rollback (step_rollback.go). q is the queue of the job that rolls back. The
+// compensation can go to another team, which then reads the values and has them in its quota.
+func (q *queue) informsCompensations() bool { return q.hasEdition2() }
+
 // keepsFailedCleanUps reports whether the end of a parent leaves a child dead whose own clean-up has
 // failed. q is the queue of the parent, and can be nil.
 func (q *queue) keepsFailedCleanUps() bool { return q != nil && q.hasEdition2() }

@@ -260,7 +260,11 @@ func jobOfCompensation(e *fsmpb.Step) *fsmpb.NewMessage {
 
 // undone returns what the compensation of a step or call learns.
 func (m *model) undone(q *modelQueue, x *modelMessage, name string) *fsmpb.Compensated {
-	c := &fsmpb.Compensated{Queue: m.nameOf(q), Job: x.number, Step: name, Reason: x.stop.reason}
+	c := &fsmpb.Compensated{Queue: m.nameOf(q), Job: x.number, Step: name}
+	if !q.isEdition2() {
+		return c
+	}
+	c.Reason = x.stop.reason
 	saved := x.lastNamed(name)
 	if saved == nil {
 		return c

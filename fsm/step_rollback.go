@@ -91,7 +91,11 @@ func (s *state) heldJobs(q *queue, m *message) (all []heldJob) {
 
 // compensated returns what the compensation of a step or call learns about it.
 func (s *state) compensated(q *queue, m *message, name string) *fsmpb.Compensated {
-	c := &fsmpb.Compensated{Queue: q.rec.Name, Job: m.number, Step: name, Reason: m.shownStop().GetReason()}
+	c := &fsmpb.Compensated{Queue: q.rec.Name, Job: m.number, Step: name}
+	if !q.informsCompensations() {
+		return c
+	}
+	c.Reason = m.shownStop().GetReason()
 	switch saved := s.stepNamed(q, m, name); {
 	case saved == nil:
 	case saved.Kind == fsmpb.StepKind_CALL:

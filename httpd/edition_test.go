@@ -94,7 +94,7 @@ func TestMisplacedTechnicalMarkChangesNothing(t *testing.T) {
 
 func TestCompensationShowsWhatItUndoes(t *testing.T) {
 	for value, saved := range map[string]string{`"4711"`: `"Value":"4711"`, `null`: `"Error":"timeout"`} {
-		c := newCheckout(t)
+		c := newCheckoutIn(t, 2)
 		c.shows(c.try(chargeTry), `{}`)
 		c.shows(c.saveStep(c.receipt, `"Name":"charge",`+saved), `{}`)
 		c.returnAs("cancelled", `"Dead":true,"RollBack":true,"Error":"sold out"`)
@@ -105,6 +105,16 @@ func TestCompensationShowsWhatItUndoes(t *testing.T) {
 		c.showsJob(c.action("refunds", "ReceiveMessage", `"Worker":"w"`), want)
 		c.is(`"Compensates":null`, 1)
 	}
+}
+
+func TestCompensationOfEdition1HasNoValueAndNoReason(t *testing.T) {
+	c := newCheckoutIn(t, 1)
+	c.charge()
+	c.returnAs("cancelled", `"Dead":true,"RollBack":true,"Error":"sold out"`)
+
+	const want = `"Compensates":{"Queue":"q","Step":"charge","Reason":"","Value":null,"Values":null}`
+	c.showsJob(c.peekJob("refunds", fsm.MessageID(2)), want)
+	c.showsJob(c.action("refunds", "ReceiveMessage", `"Worker":"w"`), want)
 }
 
 func TestCompensationOfACallShowsEachChild(t *testing.T) {

@@ -4544,7 +4544,9 @@ components:
     Compensated:
       type: object
       required: [Queue, MessageId, Step, Reason]
-      description: What a compensation undoes. Only for a job that a rollback has sent at level 6 or later.
+      description: |
+        What a compensation undoes. Only for a job that a rollback has sent at level 6 or later. Unless the queue of the job
+        that has rolled back had edition 2, `Reason` is empty, and `Value` and `Values` are absent.
       properties:
         Queue: {type: string, description: The queue of the job that has rolled back.}
         MessageId: {type: string, description: The ID of the job that has rolled back.}
