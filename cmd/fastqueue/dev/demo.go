@@ -66,6 +66,8 @@ type demoShop struct {
 	out    *lineWriter
 	orders atomic.Int64
 	doomed sync.Map // bodies of the jobs that fail until they are dead. A retry after that succeeds
+
+	edition int // create chooses the edition of the queues and workers.
 }
 
 // runDemo runs the shop until ctx ends.
@@ -94,16 +96,35 @@ func (d *devCluster) runDemo(ctx context.Context) error {
 }
 
 // create creates the queues and schedules, unless the data directory has them already.
+// With the data of an older version, the shop has edition 1 until it starts after the level has risen.
 func (s *demoShop) create(ctx context.Context) error {
-	for _, q := range demoQueues {
-		q.settings.MaxLength, q.settings.MaxAttempts, q.settings.Edition = 100_000, demoAttempts, demoEdition
-		if _, err := s.api.CreateQueue(ctx, q.name, q.settings); err != nil && !cli.HasCode(err, client.CodeQueueExists) {
-			return err
-		}
+	s.edition = demoEdition
+	err := s.createQueues(ctx)
+	if cli.HasCode(err, client.CodeUpgradeUnfinished) {
+		s.edition = 1
+		err = s.createQueues(ctx)
+	}
+	if err != nil {
+		return err
 	}
 	for name, settings := range demoSchedules {
 		settings.Message.Body = `{"scope":"all"}`
 		if _, err := s.api.CreateSchedule(ctx, name, settings); err != nil && !cli.HasCode(err, client.CodeScheduleExists) {
+			return err
+		}
+	}
+	return nil
+}
+
+// createQueues creates the missing queues, and gives all queues the edition of the workers.
+func (s *demoShop) createQueues(ctx context.Context) error {
+	for _, q := range demoQueues {
+		q.settings.MaxLength, q.settings.MaxAttempts, q.settings.Edition = 100_000, demoAttempts, int64(s.edition)
+		_, err := s.api.CreateQueue(ctx, q.name, q.settings)
+		if cli.HasCode(err, client.CodeQueueExists) && s.edition > 1 {
+			_, err = s.api.UpdateQueue(ctx, q.name, client.QueueUpdate{Edition: &q.settings.Edition})
+		}
+		if err != nil && !cli.HasCode(err, client.CodeQueueExists) {
 			return err
 		}
 	}
@@ -188,7 +209,7 @@ func (s *demoShop) produceSets(ctx context.Context, q demoQueue) error {
 
 func (s *demoShop) work(ctx context.Context, q demoQueue) error {
 	options := client.WorkerOptions{
-		Edition: demoEdition, Concurrency: q.workers, DrainTime: time.Millisecond, OnError: func(error) {},
+		Edition: s.edition, Concurrency: q.workers, DrainTime: time.Millisecond, OnError: func(error) {},
 	}
 	if q.name == demoOrders.name {
 		return s.api.Work(ctx, q.name, options, s.checkOut)
