@@ -13,18 +13,22 @@ import (
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
 )
 
+// maxScanned is the number of ready jobs, and of leased ones, that Check reads to find its sample.
+const maxScanned = 10_000
+
 // CheckOptions are the options of Check.
 type CheckOptions struct {
-	Sample int // waiting jobs of each type, and as many other open ones; default: 100
+	Sample int // waiting jobs of each type, and in edition 2 as many other open ones; default: 100
 }
 
 // Check tells you before a deploy whether the handlers still fit the waiting jobs. It replays a
 // sample, and returns its size. The error names each job that does not reach its present wait with
 // the OnRollback and Commit that it has saved, and each queue with waiting jobs that the App no
-// longer declares. Check logs how many dead jobs with steps it has left out.
+// longer declares. Check logs how many jobs with steps it has left out.
 //
-// Check also replays other open jobs up to their newest entries. In edition 2, they count, and the
-// error names each job that would fail with "code_changed". In edition 1, Check only logs those.
+// In edition 2, Check also replays other open jobs up to their newest entries, and the error names
+// each job that would fail with "code_changed". Of the ready jobs and of the leased ones, it looks
+// only at the first 10,000.
 //
 // No step runs, but the code outside steps does. The sends of job types and topics are skipped, and
 // other writes with the handler's context fail. Run Check in a process of its own, because the App
@@ -44,35 +48,45 @@ func (a *App) Check(ctx context.Context, options ...CheckOptions) (checked int, 
 		if !q.hasWorker() {
 			continue
 		}
-		found, err := sample(ctx, c, q.name, size, client.Delayed, client.Ready, client.Leased, client.Dead)
-		if found.dead > 0 {
-			a.log().Info("fastqueue: dead jobs with steps were not checked", "queue", q.name, "jobs", found.dead)
-		}
+		ids, err := a.selectJobs(ctx, c, q, size)
 		if err != nil && !hasCode(err, client.CodeQueueNotFound) {
 			failures = append(failures, fmt.Errorf("%s: %w", q.name, advise(err)))
 		}
-		for _, id := range slices.Concat(found.waiting, found.others) {
+		for _, id := range ids {
 			m, err := c.PeekOne(ctx, q.name, client.ByID(id))
 			if err != nil && !hasCode(err, client.CodeMessageNotFound) {
 				return checked, errors.Join(append(failures, advise(err))...)
 			}
 			m.Queue = q.name
-			if err != nil || !apphook.NeedsReplay(m) { // it may have gone on since
+			needsReplay := m.Waiting != nil || q.edition.HoldsChangedCode() && apphook.NeedsReplay(m)
+			if err != nil || !needsReplay { // it may have gone on since
 				continue
 			}
+			checked++
 			err = q.replay(ctx, m)
-			if m.Waiting != nil || q.edition.HoldsChangedCode() {
-				checked++
-				failures = append(failures, err)
-			} else if err != nil {
-				a.log().Info("fastqueue: a job with steps was not checked", "error", err)
-			}
+			failures = append(failures, err)
 			if errors.Is(err, apphook.ErrHangs) {
 				break // each other job of the queue may take as long
 			}
 		}
 	}
 	return checked, errors.Join(failures...)
+}
+
+// selectJobs returns the IDs of the jobs of a queue that Check replays, and logs what it leaves out.
+func (a *App) selectJobs(ctx context.Context, c *client.Client, q *queue, size int) ([]string, error) {
+	if !q.edition.HoldsChangedCode() {
+		found, err := sample(ctx, c, q.name, size, client.Delayed, client.Dead)
+		if left := found.open + found.dead; left > 0 {
+			a.log().Info("fastqueue: retrying and dead jobs with steps were not checked", "queue", q.name, "jobs", left)
+		}
+		return found.waiting, err
+	}
+	found, err := sample(ctx, c, q.name, size, client.Delayed, client.Ready, client.Leased, client.Dead)
+	if found.dead > 0 {
+		a.log().Info("fastqueue: dead jobs with steps were not checked", "queue", q.name, "jobs", found.dead)
+	}
+	return slices.Concat(found.waiting, found.others), err
 }
 
 // checkUndeclared returns an error for each queue of the App whose waiting jobs would lose their handler.
@@ -113,13 +127,14 @@ func (q *queue) replay(ctx context.Context, m client.Peeked) error {
 // jobSample has the IDs of the jobs that Check replays.
 type jobSample struct {
 	waiting, others []string
-	dead            int // the number of dead jobs with steps
+	open, dead      int // These count the jobs with steps that do not wait.
 }
 
 // sample returns up to size waiting jobs in some states, and as many other open jobs with steps.
 func sample(ctx context.Context, c *client.Client, queue string, size int, states ...client.State) (jobSample, error) {
-	byWait, byProgress, dead := spread{}, spread{}, 0
+	byWait, byProgress, open, dead := spread{}, spread{}, 0, 0
 	for _, state := range states {
+		scanned, isBacklog := 0, state == client.Ready || state == client.Leased
 		for m, err := range c.Peek(ctx, queue, client.Filter{State: state}) {
 			switch {
 			case err != nil:
@@ -129,11 +144,16 @@ func sample(ctx context.Context, c *client.Client, queue string, size int, state
 			case m.StepCount > 0 && state == client.Dead:
 				dead++
 			case m.StepCount > 0:
+				open++
 				byProgress.add(strconv.Itoa(m.StepCount), m.MessageID, size)
+			}
+			scanned++
+			if isBacklog && scanned == maxScanned {
+				break
 			}
 		}
 	}
-	return jobSample{byWait.take(size), byProgress.take(size), dead}, nil
+	return jobSample{byWait.take(size), byProgress.take(size), open, dead}, nil
 }
 
 // spread has the IDs of jobs by the place that they have got to.

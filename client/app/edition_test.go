@@ -121,5 +121,28 @@ func testCheckOfARetry(s scene) {
 	says(s, errorOf(a.Check(s.ctx)), "retry.order: job", `code_changed: step "pay"`, `step "charge"`)
 	a, _ = version(app.Defaults{}, "pay")
 	equal(s, must(a.Check(s.ctx)), 0)
+	says(s, log, "retrying and dead jobs with steps were not checked", "queue=retry.order jobs=1")
+	equal(s, strings.Contains(log.String(), "edition 2 would hold"), false)
+}
+
+func testCheckOfARemovedStep(s scene) {
+	log := captureLog(s)
+	version := func(hasStep bool) (*app.App, *app.Job[doc, doc]) {
+		a := s.app("removed")
+		return a, app.Define[doc, doc](a, "order").Handle(func(ctx context.Context, d client.Delivery, in doc) (doc, error) {
+			if hasStep {
+				if err := d.Do(ctx, "charge", func(context.Context) error { return nil }); err != nil {
+					return in, err
+				}
+			}
+			_, err := client.WaitFor[any](ctx, d, "approval", time.Hour)
+			return in, err
+		})
+	}
+	a, order := version(true)
+	must(order.Send(s.ctx, doc{}))
+	equal(s, s.drain(a), nil)
+	a, _ = version(false)
+	equal(s, must(a.Check(s.ctx)), 1)
 	says(s, log, "edition 2 would hold")
 }
