@@ -33,11 +33,11 @@ func (c *Client) EnsureQueue(ctx context.Context, name string, s QueueSettings) 
 
 func (c *Client) ensureQueue(ctx context.Context, name string, s QueueSettings) (Queue, error) {
 	s.Topics = slices.Compact(slices.Sorted(slices.Values(s.Topics))) // as the cluster stores them
-	given, err := json.Marshal(s, withZeros, json.Deterministic(true))
+	sent, err := json.Marshal(s.withoutNewDefaults(), withZeros)
 	if err != nil {
 		return Queue{}, fmt.Errorf("request: %w", err)
 	}
-	if err := c.requireSettings(ctx, given); err != nil {
+	if err := c.requireSettings(ctx, sent); err != nil {
 		return Queue{}, err
 	}
 	q, err := c.Queue(ctx, name)
@@ -56,7 +56,8 @@ func (c *Client) ensureQueue(ctx context.Context, name string, s QueueSettings) 
 	if err := checkLimiter(s, &q); err != nil {
 		return Queue{}, err
 	}
-	other, err := otherSettings(given, &q)
+	q.Edition = max(q.Edition, 1) // A node of version 0.6 reports no edition.
+	other, err := otherSettings(s, &q)
 	if len(other) > 0 {
 		q.Warning = strings.TrimSpace("The queue exists with other settings: " + strings.Join(other, "; ") + ". " + q.Warning)
 	}
@@ -76,9 +77,13 @@ func checkTopics(s QueueSettings, q *QueueDetails) error {
 	return nil
 }
 
-// otherSettings describes the settings in a body that a queue does not have.
-func otherSettings(given []byte, q *QueueDetails) (other []string, err error) {
+// otherSettings describes the given settings that a queue does not have.
+func otherSettings(s QueueSettings, q *QueueDetails) (other []string, err error) {
 	var wanted, actual map[string]jsontext.Value
+	given, err := json.Marshal(s, withZeros, json.Deterministic(true))
+	if err != nil {
+		return nil, fmt.Errorf("compare settings: %w", err)
+	}
 	text, err := json.Marshal(q, json.Deterministic(true))
 	if err = errors.Join(err, json.Unmarshal(given, &wanted), json.Unmarshal(text, &actual)); err != nil {
 		return nil, fmt.Errorf("compare settings: %w", err)

@@ -71,7 +71,7 @@ func (c *Client) CreateQueue(ctx context.Context, name string, s QueueSettings) 
 	in := struct {
 		Name string `json:"name"`
 		QueueSettings
-	}{name, s}
+	}{name, s.withoutNewDefaults()}
 	var q Queue
 	body, err := json.Marshal(in, withZeros)
 	if err != nil {
@@ -135,6 +135,9 @@ func (c *Client) Queue(ctx context.Context, name string) (QueueDetails, error) {
 // UpdateQueue changes the settings of a queue.
 func (c *Client) UpdateQueue(ctx context.Context, name string, u QueueUpdate) (Queue, error) {
 	var q Queue
+	if err := c.dropNewDefaults(ctx, &u); err != nil {
+		return q, err
+	}
 	body, err := json.Marshal(u)
 	if err != nil {
 		return q, fmt.Errorf("request: %w", err)

@@ -76,6 +76,37 @@ func (c *Client) requireSettings(ctx context.Context, body []byte) error {
 	return nil
 }
 
+// withoutNewDefaults leaves out edition 1, which older clusters follow but reject as a setting.
+func (s QueueSettings) withoutNewDefaults() QueueSettings {
+	if s.Edition == 1 {
+		s.Edition = 0
+	}
+	return s
+}
+
+// dropNewDefaults removes the defaults of the settings of editionLevel from an update, unless a queue
+// can have other values. A program that copies QueueDetails through JSON gives them without knowing them.
+func (c *Client) dropNewDefaults(ctx context.Context, u *QueueUpdate) error {
+	if u.Edition != nil && *u.Edition == 0 { // A node of version 0.6 reports no edition.
+		u.Edition = nil
+	}
+	isFirstEdition := u.Edition != nil && *u.Edition == 1
+	isUnlimited := u.LimitedBy != nil && *u.LimitedBy == ""
+	if !isFirstEdition && !isUnlimited {
+		return nil
+	}
+	if err := c.requireLevel(ctx, editionLevel, "edition"); !hasCode(err, CodeUpgradeUnfinished) {
+		return err
+	}
+	if isFirstEdition {
+		u.Edition = nil
+	}
+	if isUnlimited {
+		u.LimitedBy = nil
+	}
+	return nil
+}
+
 // requireRepairs fails if the cluster is too old for an option of a cancel or retry.
 func (c *Client) requireRepairs(ctx context.Context, force, keepSignals bool, redoCalls *[]string) error {
 	switch {
