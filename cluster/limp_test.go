@@ -168,7 +168,7 @@ func TestStuckLeaderWithoutSuccessorSaysSo(t *testing.T) {
 		}
 		time.Sleep(30 * time.Second)
 		for i := range 2 {
-			c.wantSummary(i, "Stalled.", "n0")
+			c.wantSummary(i, "Degraded.", "Stalled. Writes through n0")
 			if got, _ := sample(t, c.nodes[i].registry(), "writes_stalled"); got != 1 {
 				c.t.Errorf("the metric of %s is %v", name(i), got)
 			}

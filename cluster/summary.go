@@ -43,14 +43,18 @@ func summary(v View) string {
 			counted += " (" + enumerate(down) + " " + isOrAre(len(down)) + " down)"
 		}
 		spare := max(0, up-needed)
-		state := "Healthy."
-		if len(down) > 0 || degraded {
-			state = "Degraded."
+		numbers := fmt.Sprintf("%s. You can lose %d node%s.", counted, spare, plural(spare))
+		degraded = degraded || len(down) > 0
+		switch {
+		case degraded && v.WritesStalled(): // Monitors match the beginning, so a stall must not hide "Degraded."
+			s = append(s, "Degraded.", numbers, "Stalled.")
+		case degraded:
+			s = append(s, "Degraded.", numbers)
+		case v.WritesStalled():
+			s = append(s, "Stalled.", numbers)
+		default:
+			s = append(s, "Healthy.", numbers)
 		}
-		if v.WritesStalled() {
-			state = "Stalled."
-		}
-		s = append(s, fmt.Sprintf("%s %s. You can lose %d node%s.", state, counted, spare, plural(spare)))
 	}
 	s = append(s, v.MemberProblems()...)
 	if len(v.ForeignPeers) > 0 {
