@@ -93,6 +93,7 @@ func (e *Embedded) Obstacle(ctx context.Context) string {
 		_ = cli.PauseFor(ctx, pollInterval)
 		return cmp.Or(e.failure, stillSends)
 	}
+	progress = progress || r.finishPasses(ctx) || ctx.Err() != nil
 	before := e.sent
 	if e.sent, e.failure = r.report.sent.Load(), ""; progress || e.sent != before { // the workers get their turn
 		return stillSends

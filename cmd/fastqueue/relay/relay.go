@@ -75,7 +75,7 @@ type queue struct {
 	skipped   string    // SQL that leaves out blocked keys, whose rows could fill each batch
 	skipUntil time.Time
 
-	passedSeq     int64 // of the last action that passFullQueue has seen
+	passedSeq     int64 // passFullQueue continues after this row. It is 0 unless a search is under way.
 	passNotBefore time.Time
 
 	// leftSince is the time of the oldest row that the relay found at its start, until it has sent a batch. A killed relay may
@@ -102,7 +102,7 @@ func (r *Relay) Run(ctx context.Context) error {
 			r.report.databaseFailed(withAdvice(err))
 			r.disconnect()
 			r.pause(ctx, retryDelay)
-		case progress:
+		case progress, r.Once && r.finishPasses(ctx):
 		case r.Once:
 			return r.finish(ctx)
 		default:
@@ -147,7 +147,13 @@ func (r *Relay) round(ctx context.Context) (progress bool, err error) {
 	r.report.isUp.Store(true)
 	r.report.logStatusIfDue()
 	for _, q := range r.queues { // in random order, so a queue whose rows break the connection cannot starve the others
-		if ctx.Err() != nil || !r.Once && time.Now().Before(q.notBefore) {
+		if ctx.Err() != nil {
+			continue
+		}
+		if !r.Once && time.Now().Before(q.notBefore) {
+			if q.passedSeq > 0 && r.passFullQueue(ctx, q) > 0 { // One part for each retry would be too slow.
+				progress = true
+			}
 			continue
 		}
 		began := time.Now()
