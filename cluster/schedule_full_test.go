@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -62,18 +63,50 @@ func TestSchedulesWithRoomSendInTheOrderOfTheirNames(t *testing.T) {
 	})
 }
 
+// TestFIFOSchedulesTakeTurnsInOrder has one group with room for half of its schedules, and then for all.
+func TestFIFOSchedulesTakeTurnsInOrder(t *testing.T) {
+	t.Parallel()
+	const schedules = 10
+	virtual(t, "wal", 3, nil, func(c *virtualCluster) {
+		create := createQueueCommand("q")
+		settings := create.GetCreateQueue().Settings
+		settings.MaxLength, settings.Fifo = schedules/2, 1
+		c.propose(0, create)
+		for i := range schedules {
+			message := &fsmpb.NewMessage{Content: fmt.Append(nil, i), Group: "g"}
+			s := &fsmpb.Schedule{
+				Name: fmt.Sprint(i), Cron: "* * * * *", TimeZone: "UTC", Queue: "q", NextMs: nextMinute().UnixMilli(), Message: message,
+			}
+			c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_CreateSchedule{CreateSchedule: &fsmpb.CreateSchedule{Schedule: s}}})
+		}
+		wantSent := func(want string) {
+			c.t.Helper()
+			if sent := strings.Join(c.sentInNextMinute(), ""); sent != want {
+				c.t.Errorf("the schedules have sent in the order %s, want %s", sent, want)
+			}
+		}
+		wantSent("01234")
+		wantSent("56789")
+		wantSent("01234")
+		update := &fsmpb.UpdateQueue{Name: "q", MaxLength: new(uint64(schedules))}
+		c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_UpdateQueue{UpdateQueue: update}})
+		wantSent("0123456789")
+	})
+}
+
 // sentInNextMinute waits for the planned time, empties the queue, and returns the bodies.
 func (c *virtualCluster) sentInNextMinute() (bodies []string) {
 	c.t.Helper()
 	time.Sleep(time.Until(nextMinute()) + time.Second)
-	received := c.receiveAll("q")
-	c.nodes[c.leader()].FSM().FillMessages(received)
-	deletion := &fsmpb.DeleteMessage{Queue: "q"}
-	for _, d := range received.Deliveries {
-		bodies = append(bodies, string(d.Message.Content))
-		receipt := &fsmpb.Receipt{Queue: received.Queue, Number: d.Number, Delivery: d.Delivery}
-		deletion.Receipts = append(deletion.Receipts, receipt)
+	for received := c.receiveAll("q"); len(received.GetDeliveries()) > 0; received = c.receiveAll("q") {
+		c.nodes[c.leader()].FSM().FillMessages(received)
+		deletion := &fsmpb.DeleteMessage{Queue: "q"}
+		for _, d := range received.Deliveries {
+			bodies = append(bodies, string(d.Message.Content))
+			receipt := &fsmpb.Receipt{Queue: received.Queue, Number: d.Number, Delivery: d.Delivery}
+			deletion.Receipts = append(deletion.Receipts, receipt)
+		}
+		c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: deletion}})
 	}
-	c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: deletion}})
 	return bodies
 }

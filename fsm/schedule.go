@@ -263,6 +263,11 @@ func (f *FSM) PlannedUntil(now int64) []*fsmpb.Schedule {
 	return slices.DeleteFunc(slices.Clone(f.plan.Load().schedules), func(r *fsmpb.Schedule) bool { return !isPlanned(r) || r.NextMs > now })
 }
 
+// ScheduledGroup returns the group of a schedule's message, or "" if there is no such schedule.
+func (v *View) ScheduledGroup(name string) string {
+	return get(v, store.ScheduleKey(name), &fsmpb.Schedule{}).GetMessage().GetGroup()
+}
+
 // FailingSchedules returns how many schedules of each queue could not send their last message.
 func (f *FSM) FailingSchedules() map[string]int {
 	failing := map[string]int{}

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -56,7 +57,7 @@ func (l *Leadership) disksFull() bool { return l.r.config.DisksFull != nil && l.
 // fire proposes one message for each schedule that is due, also if several of its planned times have passed. It returns the last
 // error.
 func (l *Leadership) fire(now int64) (last *fsm.Error) {
-	due := inTurns(l.r.fsm.PlannedUntil(now))
+	due := l.inTurns(l.r.fsm.PlannedUntil(now))
 	due = due[:min(len(due), maxFirings)]
 	done := make(chan *fsm.Error, len(due))
 	for _, s := range due {
@@ -89,7 +90,7 @@ func (l *Leadership) fire(now int64) (last *fsm.Error) {
 // Those whose last message found no room go first, and then the others of their queues. Both groups
 // are shuffled, because the state does not say for how long a schedule has been skipped. With 200
 // schedules and room for 100, each one runs every second time. All other schedules keep their order.
-func inTurns(due []*fsmpb.Schedule) []*fsmpb.Schedule {
+func (l *Leadership) inTurns(due []*fsmpb.Schedule) []*fsmpb.Schedule {
 	wasSkipped := func(s *fsmpb.Schedule) bool { return strings.HasPrefix(s.Error, fsm.CodeQueueFull) }
 	wasFull := map[string]bool{}
 	for _, s := range due {
@@ -111,7 +112,48 @@ func inTurns(due []*fsmpb.Schedule) []*fsmpb.Schedule {
 	for _, group := range [][]*fsmpb.Schedule{skipped, neighbours} {
 		rand.Shuffle(len(group), func(i, j int) { group[i], group[j] = group[j], group[i] })
 	}
-	return slices.Concat(skipped, neighbours, others)
+	turns := slices.Concat(skipped, neighbours)
+	if len(turns) > 0 {
+		view := l.r.fsm.View()
+		defer view.Close()
+		keepFIFOOrder(view, turns)
+	}
+	return append(turns, others...)
+}
+
+// keepFIFOOrder sorts the schedules of each FIFO group by name, at the place of the group's first turn.
+//
+// The turns still decide which schedules get the room that max_length leaves. With the turns c, a, b
+// and room for two, the order is a, c, b, so the queue gets a and c. The room under a quota or in the
+// subscribers of a topic is unknown, so only whole groups take turns there.
+func keepFIFOOrder(view *fsm.View, turns []*fsmpb.Schedule) {
+	type part struct {
+		queue, group string
+		fits         bool
+	}
+	queues, taken := map[string]*fsmpb.QueueInfo{}, map[string]uint64{}
+	firstTurn, place := map[part]int{}, map[string]int{}
+	for i, s := range turns {
+		q, isKnown := queues[s.Queue]
+		if !isKnown {
+			q = view.Queue(s.Queue)
+			queues[s.Queue] = q
+		}
+		place[s.Name] = i
+		if q.GetSettings().GetFifo() == 0 {
+			continue
+		}
+		taken[s.Queue]++
+		length := q.Ready + q.Delayed + q.Leased + q.Dead + taken[s.Queue]
+		p := part{s.Queue, view.ScheduledGroup(s.Name), length <= q.Settings.MaxLength}
+		if _, hasTurn := firstTurn[p]; !hasTurn {
+			firstTurn[p] = i
+		}
+		place[s.Name] = firstTurn[p]
+	}
+	slices.SortFunc(turns, func(a, b *fsmpb.Schedule) int {
+		return cmp.Or(cmp.Compare(place[a.Name], place[b.Name]), cmp.Compare(a.Name, b.Name))
+	})
 }
 
 // following returns the next planned time after now, or 0 if this node cannot compute it.
