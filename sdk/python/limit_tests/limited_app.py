@@ -3,6 +3,7 @@
 import json
 import os
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from celery import Celery
 from kombu.exceptions import OperationalError
@@ -68,6 +69,15 @@ def make(prefix, **settings):
         except OperationalError:
             return "rejected"
         return "sent"
+
+    @app.task(shared=False, name="notifies")
+    def notifies(in_thread):
+        send = add.s(1, 1).set(queue="notices").delay
+        if in_thread:
+            with ThreadPoolExecutor() as threads:
+                threads.submit(send).result()
+        else:
+            send()
 
     return app
 

@@ -358,10 +358,17 @@ def test_retry_in_an_older_cluster_waits_while_another_slot_is_slow(start, tmp_p
     assert "returns to its queue" not in team._log.read_text()
 
 
+def fill_parts(team):
+    """Uses up the room of workers, so that not even the first next task of fan_out fits."""
+    for _ in range(6):
+        team.tasks["text"].apply_async([1], queue="parts")
+
+
 @pytest.mark.parametrize("pool", ["prefork", "threads", "solo"])
 def test_shutdown_requeues_a_waiting_task_with_acks_late(start, pool):
     team = start(task_acks_late=True)
     team.queue.update(max_attempts=1)
+    fill_parts(team)
     parts = fan_out(team, "parts")
     worker = team.start_worker("--pool", pool, *ONE_SLOT)
     team.await_log("waits for room")
@@ -375,6 +382,7 @@ def test_shutdown_requeues_a_waiting_task_with_acks_late(start, pool):
 def test_remote_shutdown_requeues_the_task_of_a_recycled_process(start):
     team = start(task_acks_late=True)
     team.tasks["add"].delay(1, 2)
+    fill_parts(team)
     fan_out(team, "parts")
     worker = team.start_worker(*ONE_SLOT, "--max-tasks-per-child", "1")
     team.await_log("waits for room")
@@ -386,6 +394,7 @@ def test_remote_shutdown_requeues_the_task_of_a_recycled_process(start):
 @pytest.mark.parametrize(("acks_late", "expires"), [(False, None), (True, 3600)])
 def test_shutdown_waits_for_a_task_that_might_not_run_again(start, acks_late, expires):
     team = start(task_acks_late=acks_late)
+    fill_parts(team)
     parts = fan_out(team, "parts", expires=expires)
     worker = team.start_worker(*ONE_SLOT)
     team.await_log("waits for room")
@@ -396,7 +405,26 @@ def test_shutdown_waits_for_a_task_that_might_not_run_again(start, acks_late, ex
     team.client.queue("ads.parts").update(max_length=100)
     assert worker.wait(PATIENCE) == 0
     assert (team.queue.details()["message_count"], parts.parent.state) == (0, "SUCCESS")
-    assert team.client.queue("ads.parts").details()["ready"] == 10
+    assert team.client.queue("ads.parts").details()["ready"] == 6 + 10
+
+
+@pytest.mark.parametrize(("pool", "sender"), [("prefork", "group"), ("threads", "task"), ("solo", "thread")])
+def test_shutdown_waits_for_a_task_that_has_sent_another(start, pool, sender):
+    team = start(task_acks_late=True)
+    if sender == "group":
+        fan_out(team, "parts")
+    else:
+        fill_parts(team)
+        team.client.queue("ads.parts").update(max_length=3)
+        (team.tasks["notifies"].s(sender == "thread") | team.tasks["text"].si(1).set(queue="parts")).delay()
+    worker = team.start_worker("--pool", pool, *ONE_SLOT)
+    team.await_log("waits for room")
+    worker.terminate()
+    with pytest.raises(subprocess.TimeoutExpired):
+        worker.wait(8)
+    parts = team.client.queue("ads.parts").update(max_length=100)
+    assert worker.wait(PATIENCE) == 0
+    assert (team.queue.details()["message_count"], parts.details()["ready"]) == (0, 10 if sender == "group" else 7)
 
 
 @pytest.mark.parametrize("acks_late", [False, True])

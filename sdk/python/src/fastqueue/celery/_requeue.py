@@ -2,16 +2,20 @@
 
 import mmap
 from collections.abc import Callable
+from contextvars import ContextVar
 from functools import partial
 from typing import Any
 
 from billiard.einfo import ExceptionInfo
 from celery import current_app
+from celery._state import get_current_worker_task
 from celery.exceptions import Reject
 
 TRACER = (__name__, "_trace")  # only code below this function may raise Interrupt
 
 _stopping = mmap.mmap(-1, 1)  # the main process sets this byte, and its forked processes read it
+_current_run = ContextVar[object]("run", default=None)
+_runs_without_sends: set[object] = set()  # of the interruptible tasks that are running in this process
 
 
 class Interrupt(BaseException):
@@ -23,6 +27,8 @@ class NoRoom(Reject):
 
 
 def _trace(trace: Callable[..., Any], *args: Any, **options: Any) -> Any:
+    _runs_without_sends.add(run := object())
+    token = _current_run.set(run)
     try:
         return trace(*args, **options)
     except Interrupt:
@@ -32,6 +38,21 @@ def _trace(trace: Callable[..., Any], *args: Any, **options: Any) -> Any:
             raise NoRoom("no room", requeue=True) from None
         except NoRoom as error:  # ExceptionInfo reads the current exception
             return trace_ok_t(ExceptionInfo(), TraceInfo("REJECTED", error), None, None)
+    finally:
+        _current_run.reset(token)
+        _runs_without_sends.discard(run)
+
+
+def note_send() -> None:
+    """Notes that a message is stored, so that another run of its task would send it twice."""
+    if run := _current_run.get():
+        _runs_without_sends.discard(run)
+    elif not get_current_worker_task():  # any running task may have started this thread
+        _runs_without_sends.clear()
+
+
+def has_sent() -> bool:
+    return _current_run.get() not in _runs_without_sends
 
 
 def make_interruptible(task: Any) -> None:

@@ -156,6 +156,8 @@ def _should_requeue(target: str, error: FastQueueError, is_stalled: bool) -> boo
         return False
     if "celery.bus." in queue or get_current_worker_task().request.expires:
         return False  # it might never run again: a Broadcast queue is deleted with its worker
+    if _requeue.has_sent():
+        return False  # the tasks that it has sent would run twice
     is_retry = ("celery.app.task", "retry") in callers
     blocks_queue = is_stalled and is_retry and target == queue and not is_shared_limit(error)
     return blocks_queue or _requeue.is_stopping()

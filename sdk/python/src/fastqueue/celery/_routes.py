@@ -14,7 +14,7 @@ from .._client import Queue
 from .._errors import AuthError, FastQueueError, NotFoundError, QueueFullError, UnavailableError, invalid
 from .._net._calls import log
 from .._warnings import mistake, warn_once
-from . import _cluster, _envelope, _repeatable, _revoked, _room
+from . import _cluster, _envelope, _repeatable, _requeue, _revoked, _room
 from ._bindings import Binding, Bindings
 from ._bus import IDLE_SECONDS, LONGEST_IDLE, Bus, note_contact
 
@@ -200,6 +200,7 @@ class RoutingChannel(virtual.Channel):
                 if is_mailbox(exchange):  # first, so that a worker that is starting gets one of the two
                     _revoked.remember(self._bus, message)
                 self._bus.broadcast(exchange, entry, is_command=is_mailbox(exchange))
+                _requeue.note_send()
             elif not self._send_to_bound(entry, exchange, routing_key):
                 self._bindings.forget()  # a worker may have just started
                 if not self._send_to_bound(entry, exchange, routing_key):
@@ -227,6 +228,7 @@ class RoutingChannel(virtual.Channel):
             return _cluster.send(queue, entry | more, {}) if creates else _cluster.send_if_exists(queue, entry | more)
 
         exists = _room.send_or_wait(queue, send, _room.is_sent_by_celery)
+        _requeue.note_send()
         note_contact()
         return exists
 
