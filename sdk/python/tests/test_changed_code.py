@@ -15,6 +15,7 @@ from test_changed_waits import record
 from test_step_tries import FakeWorker
 
 from fastqueue import App, GiveUp, Job, RetryAfter, SignalTimeout, StepFailed, Stopped, testing
+from fastqueue._app import _check
 from fastqueue._edition import Edition
 from fastqueue._engine._handler import Handling
 from fastqueue._engine._runners import waiting_in
@@ -356,6 +357,19 @@ def test_check_applies_the_rule_to_open_jobs(fastqueue_client, tmp_path, edition
     done = subprocess.run([sys.executable, "-m", "fastqueue", "check", "jobs:app"], cwd=tmp_path, capture_output=True, text=True)
     lines = dict(line.split(": ", 1) for line in done.stdout.splitlines() if line.startswith("shop."))
     assert (done.returncode, done.stderr) == (edition - 1, "") and "EFFECT" not in done.stdout
-    assert set(lines) == {"shop.renamed", "shop.removed"} and 'code_changed: step "pay"' in lines["shop.renamed"]
     assert all(("passes, but" in line) == (edition == 1) for line in lines.values())
-    assert f"Checked 2 other open jobs with steps: {edition - 1} failed." in done.stdout
+    if edition == 1:
+        assert set(lines) == {"shop.removed"} and "other open jobs" not in done.stdout
+        assert "Not checked: at least 2 jobs" in done.stdout
+    else:
+        assert set(lines) == {"shop.renamed", "shop.removed"} and 'code_changed: step "pay"' in lines["shop.renamed"]
+        assert "Checked 2 other open jobs with steps: 1 failed." in done.stdout
+
+
+@pytest.mark.parametrize(("edition", "is_batch", "pages"), [(1, False, 0), (2, True, 0), (2, False, 1)])
+def test_check_does_not_page_through_a_backlog_without_steps(fastqueue_client, monkeypatch, edition, is_batch, pages):
+    app, peeks, peek = App("shop", edition=edition), [], _check._peek
+    mail = (app.batch(size=2, name="mail") if is_batch else app.job(name="mail"))(lambda job: None)
+    mail.send_many(range(2001))
+    monkeypatch.setattr(_check, "_peek", lambda job, **fields: peeks.append(fields) or peek(job, **fields))
+    assert _check._check_jobs(app, 100, None) and len(peeks) == pages

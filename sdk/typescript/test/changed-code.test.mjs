@@ -1,7 +1,7 @@
 // A deploy that changes the code of a job which has records.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { test } from "vitest";
+import { test, vi } from "vitest";
 import { GiveUp, isFailure, RetryAfter, SignalTimeoutError } from "../dist/index.js";
 import { run, timedOut } from "../dist/testing.js";
 import { nothing } from "./app-helpers.mjs";
@@ -171,10 +171,11 @@ test("a job goes on after a call is redone behind its clean-up", async ({ expect
   expect(await job.status()).toMatchObject({ state: "done" });
 });
 
-test.for([1, 2])("check finds a renamed step of a retrying job in edition %i, and runs nothing new", async (edition, { expect }) => {
+test.for([1, 2])("check replays a retrying job only in edition 2, and runs nothing new: %i", async (edition, { expect }) => {
   const version = versions({ edition });
-  let tails = 0;
+  let [heads, tails] = [0, 0];
   const code = (name) => async (job) => {
+    heads++;
     await job.step(name, nothing);
     tails++;
     throw new RetryAfter(600);
@@ -182,11 +183,25 @@ test.for([1, 2])("check finds a renamed step of a retrying job in edition %i, an
   const old = version(code("charge"));
   await old.order.send();
   await old.drain();
-  expect(await old.check()).toBe("Waiting jobs checked: 0, failed: 0.");
+  const unchecked = edition === 1 ? "\nRetrying or dead jobs with steps, not checked: 1." : "";
+  expect(await old.check()).toBe(`Waiting jobs checked: 0, failed: 0.${unchecked}`);
   const renamed = version(code("pay")).check();
-  if (edition === 1) expect(await renamed).toMatch(/failed: 0.\nNote: .*step "pay" is new/);
+  if (edition === 1) expect(await renamed).toBe(`Waiting jobs checked: 0, failed: 0.${unchecked}`);
   else await expect(renamed).rejects.toThrow('would fail with code_changed: step "pay" is new');
-  expect(tails).toBe(1);
+  expect([heads > 1, tails]).toEqual([edition === 2, 1]);
+});
+
+test.for([
+  [1, "job", 0],
+  [2, "batch", 0],
+  [2, "job", 1],
+])("check does not page through a backlog without steps: edition %i, %s", async ([edition, kind, pages], { expect }) => {
+  const app = appWith({ edition });
+  const mail = app[kind]("mail", kind === "batch" ? { size: 2 } : {}, nothing);
+  await mail.sendMany(Array.from({ length: 2001 }, (_, data) => ({ data })));
+  const call = vi.spyOn(mail.queue.parts.connection.http, "call");
+  await app.check();
+  expect(call.mock.calls.filter(([{ body }]) => body?.Filter?.State === "ready")).toHaveLength(pages);
 });
 
 test.for([1, 2])("check accepts the guards with job.has in edition %i", async (edition, { expect }) => {

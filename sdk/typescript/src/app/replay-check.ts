@@ -18,8 +18,15 @@ import { describeWait, findChangedCode, Replay } from "./replay.js";
 
 /** The waiting jobs of a queue among which the sample is chosen, unless the sample is larger. */
 const maxListed = 10_000;
+const pageSize = 1000;
 const advice = "Keep the old steps and waits for these jobs, guard a new one with job.has, or use a new job name.";
-const openStates = ["delayed", "ready", "leased"];
+const openStates = ["delayed", "leased", "ready"];
+
+/** The jobs with steps that do not wait. */
+interface Others {
+  ids: string[];
+  unchecked: number;
+}
 
 interface Findings {
   problem?: string;
@@ -39,14 +46,18 @@ export async function checkApp(declared: Declarations, options: AppCheckOptions)
     const handler = wrap(await functionOf<Task["handler"]>(job.requireHandler()), await functionOf<Middleware | undefined>(middleware));
     const task = { ...job.parts, edition: job.options.edition, handler, context: dryRun(() => new AsyncResource("fastqueue.check")) };
     const { http } = job.queue.parts.connection;
-    const others = (await listOthers(http, job.name, sample).catch(ignoreMissing)) ?? { ids: [], unchecked: 0 };
     const waiting = (await sampleOf(http, job.name, sample).catch(ignoreMissing)) ?? [];
+    // A job that does not wait may be running, so its code outside steps would run twice. A batch has no steps.
+    const takesOthers = holdsChangedCode(task) && !job.batch;
+    const search = takesOthers ? listOthers(http, job.name, sample, waiting.length > 0) : countOthers(http, job.name);
+    const others = (await search.catch(ignoreMissing)) ?? { ids: [], unchecked: 0 };
     unchecked += others.unchecked;
     for (const MessageId of new Set([...waiting, ...others.ids])) {
       const body = { Action: "PeekMessage", MessageId };
       const call = { method: "POST", path: pathOf("queue", job.name), body, expect: "Messages", isRead: true } as const;
       const peeked = (await http.call<{ Messages: Peeked[] }>(call).catch(ignoreMissing))?.Messages[0];
       if (!peeked || !openStates.includes(peeked.State)) continue; // it has ended since the list was read
+      if (!peeked.Waiting && !takesOthers) continue; // it has gone on meanwhile
       const delivery = () => ({ ...deliveryOf(peeked), Workflow: job.settings.workflow || impliesWorkflow(job.settings) });
       if (peeked.Waiting) count++;
       const found: Findings = peeked.Waiting
@@ -102,25 +113,40 @@ async function sampleOf(http: Http, queue: string, size: number): Promise<string
 
 /**
  * Samples the open jobs that have steps, but no wait to compare, from each number of records in turn.
- * It counts the rest and the dead ones.
+ * It counts the rest and the dead ones. Most job types have no steps, so until it has seen a job
+ * with a wait or a record, it reads one page of each state.
  */
-async function listOthers(http: Http, queue: string, size: number): Promise<{ ids: string[]; unchecked: number }> {
+async function listOthers(http: Http, queue: string, size: number, hasWaits: boolean): Promise<Others> {
   const counts = new Map<number, number>();
   const jobs = [];
   let dead = 0;
   for (const State of [...openStates, "dead"]) {
     let listed = 0;
-    for await (const { MessageId, StepCount, Waiting } of peekAll(http, queue, { State })) {
-      if (++listed > maxListed) break;
-      if (!StepCount || Waiting) continue;
-      const rank = counts.get(StepCount) ?? 0;
-      if (State === "dead") dead++;
-      else jobs.push({ MessageId, rank });
-      counts.set(StepCount, rank + 1);
+    for await (const { MessageId, StepCount, Waiting } of peekAll(http, queue, { State }, pageSize)) {
+      if (StepCount && !Waiting) {
+        const rank = counts.get(StepCount) ?? 0;
+        if (State === "dead") dead++;
+        else jobs.push({ MessageId, rank });
+        counts.set(StepCount, rank + 1);
+      }
+      if (++listed >= (hasWaits || counts.size > 0 ? maxListed : pageSize)) break;
     }
   }
   jobs.sort((a, b) => a.rank - b.rank);
   return { ids: jobs.slice(0, size).map((job) => job.MessageId), unchecked: dead + Math.max(0, jobs.length - size) };
+}
+
+/** Counts the delayed and dead jobs that have steps, but no wait to compare. */
+async function countOthers(http: Http, queue: string): Promise<Others> {
+  let unchecked = 0;
+  for (const State of ["delayed", "dead"]) {
+    let listed = 0;
+    for await (const { StepCount, Waiting } of peekAll(http, queue, { State })) {
+      if (StepCount && !Waiting) unchecked++;
+      if (++listed >= maxListed) break;
+    }
+  }
+  return { ids: [], unchecked };
 }
 
 function deliveryOf(job: Peeked): Pushed {

@@ -62,7 +62,10 @@ def _sample(job: JobType[Any, Any], size: int) -> Iterator[dict[str, Any]]:
 
 
 def _sample_of_others(job: JobType[Any, Any], queue: dict[str, Any], size: int) -> list[dict[str, Any]]:
-    """Takes open jobs that have records and do not wait. Those with as many records are probably at the same step."""
+    """Takes open jobs that have records and do not wait. Those with as many records are probably at the same step.
+
+    Most job types have no steps, so until it has seen a job with a wait or a record, it reads one page of each state.
+    """
     by_place: dict[Hashable, list[str]] = defaultdict(list)
     for state in (state for state in ("delayed", "leased", "ready") if queue.get(state)):
         after: dict[str, str] = {}
@@ -71,7 +74,7 @@ def _sample_of_others(job: JobType[Any, Any], queue: dict[str, Any], size: int) 
             for one in page["Messages"]:
                 if one.get("StepCount") and "Waiting" not in one:
                     by_place[state, one["StepCount"]].append(one["MessageId"])
-            if "Next" not in page:
+            if "Next" not in page or not (by_place or queue.get("waiting")):
                 break
             after = {"After": page["Next"]}
     return [one for one in _in_turns(job, by_place.values(), size) if "Waiting" not in one and "Finished" not in one]
@@ -91,16 +94,16 @@ def _count_unchecked(job: JobType[Any, Any], queue: dict[str, Any], others: list
     return sum(1 for page in pages for one in page if one.get("StepCount") and "Waiting" not in one and one["MessageId"] not in checked)
 
 
-def _exit_after_hang(subject: str, status: int) -> None:
+def _exit_after_hang(subject: str) -> None:
     """Nothing else can end a handler that blocks its thread or the event loop."""
     problem = f"has not ended its replay within {_MAX_REPLAY_SECONDS} s, so the check ends here"
     print(f"{subject} {problem}. Move slow work into steps.", flush=True)
-    os._exit(status)
+    os._exit(1)
 
 
-def _passes(job: JobType[Any, Any], queue: dict[str, Any], peeked: dict[str, Any], wait: Wait, hang_status: int = 1) -> bool:
+def _passes(job: JobType[Any, Any], queue: dict[str, Any], peeked: dict[str, Any], wait: Wait) -> bool:
     subject, handling = f"{job.name}: job {peeked['MessageId']}", job._handling(())
-    (timer := threading.Timer(_MAX_REPLAY_SECONDS, _exit_after_hang, [subject, hang_status])).start()
+    (timer := threading.Timer(_MAX_REPLAY_SECONDS, _exit_after_hang, [subject])).start()
     try:
         problem, missed, code_changed = replay(handling, queue, peeked, wait)
     finally:
@@ -116,12 +119,9 @@ def _passes(job: JobType[Any, Any], queue: dict[str, Any], peeked: dict[str, Any
     return not problem
 
 
-def _check_others(samples: list[tuple[JobType[Any, Any], dict[str, Any], dict[str, Any]]], wait: Wait, has_failed: bool) -> int:
-    """Returns the number of failures. Without the rule for changed code, not even a hang changes the exit status."""
-    failed = 0
-    for job, queue, peeked in sorted(samples, key=lambda one: not one[0]._handling(()).edition.holds_changed_code):
-        hang_is_failure = job._handling(()).edition.holds_changed_code or has_failed or failed > 0
-        failed += not _passes(job, queue, peeked, wait, int(hang_is_failure))
+def _check_others(samples: list[tuple[JobType[Any, Any], dict[str, Any], dict[str, Any]]], wait: Wait) -> int:
+    """Returns the number of failures."""
+    failed = sum(not _passes(job, queue, peeked, wait) for job, queue, peeked in samples)
     if samples:
         print(f"Checked {len(samples)} other open jobs with steps: {failed} failed.")
     return failed
@@ -140,7 +140,9 @@ def _check_jobs(app: App, size: int, wait: Wait) -> bool:
         for peeked in _sample(job, size) if queue.get("waiting") else ():
             checked += 1
             failed += not _passes(job, queue, peeked, wait)
-        sample = _sample_of_others(job, queue, size)
+        # A job that does not wait may be running, so its code outside steps would run twice. A batch has no steps.
+        takes_others = job._edition and job._edition.holds_changed_code and "batch" not in job._given
+        sample = _sample_of_others(job, queue, size) if takes_others else []
         others += [(job, queue, peeked) for peeked in sample]
         unchecked += _count_unchecked(job, queue, sample)
     for left in app._api().run(Setup(app, app._api()).undeclared()):
@@ -148,7 +150,7 @@ def _check_jobs(app: App, size: int, wait: Wait) -> bool:
             checked, failed, waiting = checked + count, failed + count, waiting + count
             print(f"{left['name']}: no function handles its {count} waiting jobs. Keep the declaration until they have ended.")
     print(f"Checked {checked} of {waiting} waiting jobs: {failed} failed.")
-    failed += _check_others(others, wait, failed > 0)
+    failed += _check_others(others, wait)
     if unchecked:
         print(f"Not checked: at least {unchecked} jobs with steps that are retrying or dead.")
     return not failed

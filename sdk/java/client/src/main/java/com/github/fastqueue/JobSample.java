@@ -28,8 +28,8 @@ final class JobSample {
     this.size = size;
     this.takesOthers = takesOthers;
     scan("delayed", MAX_DELAYED_PAGES);
-    scan("ready", MAX_OTHER_PAGES);
     scan("leased", MAX_OTHER_PAGES);
+    scan("ready", MAX_OTHER_PAGES);
   }
 
   /** Returns how many open jobs with a wait or a record the search has seen. */
@@ -61,7 +61,9 @@ final class JobSample {
     for (int i = 0; i < maxPages; i++) {
       Fields page = peek(fields);
       page.list("Messages").forEach(this::add);
-      if (!page.has("Next")) {
+      // Most queues have no steps, so a long backlog is read only if some job has begun any.
+      boolean isPlainBacklog = begun == 0 && !state.equals("delayed");
+      if (!page.has("Next") || isPlainBacklog) {
         return;
       }
       fields.put("After", page.text("Next"));
