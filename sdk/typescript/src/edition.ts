@@ -41,3 +41,6 @@ export const savesUnencodableSteps = hasEdition2;
 
 /** An attempt fails if middleware swallows its RetryAfter. */
 export const failsSwallowedRetry = hasEdition2;
+
+/** A recording keeps direct signals, stops and cancels from FASTQUEUE_URL, which could be a real cluster. */
+export const recordingGuardsUrl = hasEdition2;

@@ -56,6 +56,7 @@ export class App {
       lifespan: new SharedLifespan(lifespan),
       warn: (text, once) => this.#warner()(text, once),
       client: () => this.client,
+      edition: defaults.edition,
       hasOwnClient: client !== undefined,
       countDeclarations: () => this.#declarationCount,
       createMissing: async (target) => {

@@ -1,6 +1,7 @@
 // Chooses the client of an App, so that a test cannot reach a real cluster by accident.
 
 import { Client } from "../client.js";
+import { type HasEdition, recordingGuardsUrl } from "../edition.js";
 import { invalid } from "../errors.js";
 import { mistake } from "../mistakes.js";
 import { warnConsole } from "../warnings.js";
@@ -45,6 +46,11 @@ function isCertainTest(): boolean {
 export function isUnderTestRunner(): boolean {
   const { TEST_WORKER_INDEX, TAP_CHILD_ID } = process.env;
   return isCertainTest() || Boolean(TEST_WORKER_INDEX || TAP_CHILD_ID) || runnerFile.test(mainFile()) || testFile.test(mainFile());
+}
+
+/** @internal Reports whether a recorded signal, stop or cancel also goes to the client from defaultClient. */
+export function recordingUsesUrl(program: HasEdition): boolean {
+  return !isCertainTest() && (!recordingGuardsUrl(program) || testUrls.has(process.env.FASTQUEUE_URL));
 }
 
 /** @internal */

@@ -1,5 +1,6 @@
 import { recordAction } from "../actions.js";
 import { checkKey } from "../check.js";
+import type { HasEdition } from "../edition.js";
 import { hasCode } from "../errors.js";
 import { type CancelOptions, cancelOptionsOf, JobHandle, type JobSource } from "../job-handle.js";
 import { pathOf } from "../net/http.js";
@@ -9,7 +10,7 @@ import type { OutboxTransaction } from "../outbox-transaction.js";
 import type { Queue } from "../queue.js";
 import type { Codec } from "../values/codec.js";
 import type { Warn } from "../warnings.js";
-import { boundClient } from "./binding.js";
+import { boundClient, recordingUsesUrl } from "./binding.js";
 
 /** The handle from `jobType.job(key)`. */
 export interface KeyHandle<Out = unknown> extends JobHandle<Out, undefined> {
@@ -20,9 +21,14 @@ export interface KeyHandle<Out = unknown> extends JobHandle<Out, undefined> {
 interface JobType {
   name: string;
   result: Codec;
-  owner: { warn: Warn; hasOwnClient: boolean };
+  options: HasEdition;
+  owner: HasEdition & { warn: Warn; hasOwnClient: boolean };
   /** Reading it needs a client. */
   queue: Pick<Queue, "job" | "parts">;
+}
+
+function hasNode({ options, owner }: JobType): boolean {
+  return Boolean(boundClient()) || owner.hasOwnClient || recordingUsesUrl({ edition: options.edition ?? owner.edition });
 }
 
 /** @internal Returns a handle that needs a client only for a request, so not for the outbox or in a recording. */
@@ -35,8 +41,8 @@ export function handleOfKey<Out>(type: JobType, key: string): KeyHandle<Out> {
     path: pathOf("queue", type.name),
     result: type.result,
     warn: (text, once = text) => type.owner.warn(`queue ${type.name}: ${text}`, `${type.name} ${once}`),
-    // A test node or the App's own client can have the job from before the recording, so it still gets the request.
-    intercept: (action) => recordAction({ queue: type.name, key }, action) && !boundClient() && !type.owner.hasOwnClient,
+    // A node can have the job from before the recording, so it still gets the request.
+    intercept: (action) => recordAction({ queue: type.name, key }, action) && !hasNode(type),
   };
   const name = { MessageDeduplicationId: checkKey(key), MessageGroupId: undefined };
   const handle = new JobHandle<Out, undefined>(source, { ...name, Ended: true });
