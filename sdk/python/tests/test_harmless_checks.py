@@ -157,7 +157,17 @@ def test_annotation_is_not_evaluated(queue, warnings):
     assert not calls and warnings("expects a Patch")
 
 
-@pytest.mark.parametrize("value", [{"id": uuid4()}, defaultdict(int, a=1), enum.StrEnum("Size", "S").S])
+class Status(enum.Enum):
+    PAID = "paid"
+
+    def __eq__(self, other):
+        return self.value == getattr(other, "value", other)
+
+    def __hash__(self):
+        return hash(self.value)
+
+
+@pytest.mark.parametrize("value", [{"id": uuid4()}, defaultdict(int, a=1), enum.StrEnum("Size", "S").S, (Status.PAID,)])
 def test_step_value_that_keeps_its_meaning(monkeypatch, value):
     monkeypatch.setenv("FASTQUEUE_STRICT", "1")
     assert testing.run(lambda job: job.step("s", lambda: value), 1).error is None

@@ -422,7 +422,7 @@ class Step:
             return invalid_step(f'the value of step "{self._name}" has {size} bytes, and the limit is {_MAX_VALUE_BYTES}. {advice}')
         if value is not None:
             self._entry["Value"] = text
-        return self._warn_of_value(value, problem)
+        return self._warn_of_value(value, text, problem)
 
     def _encode(self, value: object) -> tuple[str, str | None]:
         """Returns the text to save, and why that is not the value."""
@@ -434,12 +434,12 @@ class Step:
             return unsaved_text(value), f"the value is not saved, so reading it fails: {error}".removesuffix(".")
         return text, None
 
-    def _warn_of_value(self, value: object, problem: str | None) -> Mistake | None:
+    def _warn_of_value(self, value: object, text: str, problem: str | None) -> Mistake | None:
         if self.uncommitted:
             with suppress(Exception):  # another branch may be using the session
                 if any(test() for test in self.uncommitted.values()) and (error := self._warn_of_transaction()):
                     return error
-        if change := problem or self._codec.untyped_change(value):
+        if change := problem or self._codec.untyped_change(value, text):
             advice = "Give the step its type with result=, or return only JSON types"
             error = self._flow.warn("step_value_changes", "", f'in step "{self._name}", {change}. {advice}')
             return None if self._tries else error  # a step that limits its tries must not run again

@@ -6,7 +6,7 @@ from functools import partial
 from typing import Any
 
 from .._errors import InvalidError, invalid
-from .._warnings import mistake
+from .._warnings import is_strict, mistake
 from ._arrival import Change, find_changes, find_conversions
 from ._schema import plain, plain_or_id, plain_round_trip, read_with_decimals, reader_for
 
@@ -80,12 +80,19 @@ class Codec:
         for change in changes:
             mistake("value_changes", f"{where}{change}", topic=(self.queue, self._what, change.how))
 
-    def untyped_change(self, value: object) -> str | None:
+    def untyped_change(self, value: object, text: str) -> str | None:
         """Says how JSON changes a value without a declared type."""
         with suppress(RuntimeError):  # the value is too deep, or another thread changes it
             if not self.has_type and (change := next(find_conversions(value, self._path), None)):
-                return str(change).removesuffix(".")
+                is_harmless = is_strict("step_value_changes") and self._equals_its_json(value, text)
+                return None if is_harmless else str(change).removesuffix(".")
         return None
+
+    def _equals_its_json(self, value: object, text: str) -> bool:
+        """A class can define that its values equal their JSON. Asking it runs the user's code."""
+        with suppress(Exception):  # from the comparisons of the value's class
+            return (read := _parse(text)) == value or not find_changes(value, read, (self._what, Any))
+        return True
 
     def can_drop(self, job: Any) -> bool:
         """Reports whether a job succeeds although its result cannot be stored.
