@@ -19,6 +19,8 @@ export interface MistakeOptions {
   origin?: Origin | undefined;
   /** The mistake is an error outside strict mode, too. */
   isError?: boolean;
+  /** A correct program can get this case of the code, so it is no error in strict mode. */
+  onlyWarns?: boolean | undefined;
   /** Gets the error of strict mode where nothing may be thrown. The mistake is then logged, too. */
   fail?: ((error: MistakeError) => void) | undefined;
 }
@@ -28,12 +30,12 @@ export type Report = (code: string, text: string, options?: MistakeOptions) => v
 export const isStrict = (): boolean => /^(1|true)$/i.test(process.env.FASTQUEUE_STRICT ?? "");
 
 /** A correct program can get these warnings, so they are no errors in strict mode. */
-const mayBeHarmless = ["call_order", "call_iterator", "call_items_changed", "edition_mismatch"];
+const mayBeHarmless = ["call_order", "call_iterator", "call_items_changed", "edition_mismatch", "not_executed", "pause_mixed_groups"];
 
 /** Logs a mistake with its code and place, or throws it in strict mode. */
 export function mistake(warn: Warn, code: string, text: string, options: MistakeOptions = {}): void {
   const { once, scope = warn, origin, fail } = options;
-  const isError = options.isError || (isStrict() && !mayBeHarmless.includes(code));
+  const isError = options.isError || (isStrict() && !options.onlyWarns && !mayBeHarmless.includes(code));
   if (isSilenced(code) || (once && !isError && !isFirst(scope, `${code} ${once}`))) return;
   const place = placeOf(deepStack()) ?? placeOf(origin);
   const detail = `${text} [${code}${place ? ` at ${place}` : ""}]`;

@@ -52,7 +52,8 @@ export function prepareRow(outbox: Outbox, row: Row): () => PromiseLike<unknown>
   ];
   for (const [isBroken, text] of rules) if (isBroken) throw invalid(`${call}: ${text}.`);
   if (driver.remedy) {
-    mistake(warn, "outbox_without_transaction", `${call} got no transaction, so a rollback will not undo the row. Pass ${driver.remedy}.`);
+    const text = `${call} got no transaction, so a rollback will not undo the row. Pass ${driver.remedy}.`;
+    mistake(warn, "outbox_without_transaction", text, { onlyWarns: driver.isUncertain });
   }
 
   const typed = Object.entries(MessageAttributes).map(([name, StringValue]) => [name, { DataType: "String", StringValue }]);

@@ -31,8 +31,10 @@ export type OutboxTransaction = OutboxConnection | KyselyTransaction | DrizzleTr
 /** @internal */
 export interface Driver {
   execute(text: string, values: Values): PromiseLike<unknown>;
-  /** What to pass instead, if the object is known to be no transaction. */
+  /** What to pass instead, if the object shows no transaction. */
   remedy: string | undefined;
+  /** The object may be in a transaction all the same. */
+  isUncertain?: boolean;
 }
 
 /** @internal Returns undefined for an object of no known library. */
@@ -57,6 +59,8 @@ function queryDriver(db: OutboxConnection): Driver {
   return {
     execute: (text, values) => db.query(text, values),
     remedy: isOutside ? "the manager of dataSource.transaction(async (manager) => ...)" : undefined,
+    // TypeORM does not notice a raw BEGIN, and typeorm-transactional routes the queries of a DataSource to a transaction.
+    isUncertain: true,
   };
 }
 

@@ -65,6 +65,7 @@ class Observable {
 }
 
 test.for([new Observable(), { execute: nothing }])("work that nobody has started gets a warning: %#", async (value, { expect }) => {
+  vi.stubEnv("FASTQUEUE_STRICT", "1"); // the work may have been started, so this is no error
   for (const handler of [() => value, async (job) => void (await job.step("a", () => value))]) {
     const { log, Error: error } = await deliverTo(1, handler);
     expect([log, error]).toEqual([expect.stringContaining("[not_executed"), undefined]);

@@ -7,7 +7,7 @@ import { App, InvalidError, RetryAfter, Worker } from "../dist/index.js";
 import { run } from "../dist/testing.js";
 import { newApp, nothing, working } from "./app-helpers.mjs";
 import { deliver } from "./deliver.mjs";
-import { failure, newQueue } from "./helpers.mjs";
+import { failure, newQueue, until } from "./helpers.mjs";
 
 const test = concurrent.sequential;
 beforeEach(() => {
@@ -121,4 +121,23 @@ test("middleware must not swallow a RetryAfter that would run the job again", as
   expect(await end((job) => job.step("ask", busy), swallow)).toBe("retry");
   expect(await end(busy, (_, next) => next().catch((error) => error))).toBe("retry");
   expect(await end(vi.fn().mockImplementationOnce(busy), (_, next) => next().catch(next))).toBe("done");
+});
+
+test("a pause for a batch with several groups only warns", async (t) => {
+  const app = newApp();
+  const type = app.batch("b", { size: 2, wait: 60 }, () => new RetryAfter(600, { pause: "group" }));
+  const jobs = await type.sendMany(["a", "b"].map((group) => ({ data: 1, group })));
+  await working(t, app, {}, "[pause_mixed_groups");
+  await until(async () => (await type.queue.details()).delayed === 2);
+  for (const job of jobs) t.expect((await job.status()).errors).toEqual([]);
+});
+
+test("TypeORM can have a transaction that its objects do not show, so the outbox only warns", async ({ expect }) => {
+  const manager = { "@instanceof": Symbol.for("EntityManager"), queryRunner: { isTransactionActive: false } };
+  const query = vi.fn();
+  const order = new App("a").remote("order");
+  await order.sendToOutbox({ manager, query }, 1);
+  expect(query).toHaveBeenCalledOnce();
+  expect(console.warn).toHaveBeenCalledWith(expect.stringContaining("[outbox_without_transaction"));
+  await expect(order.sendToOutbox({ executeQuery: query, isTransaction: false }, 1)).rejects.toThrow("[outbox_without_transaction");
 });

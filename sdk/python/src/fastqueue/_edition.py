@@ -48,6 +48,11 @@ class Edition:
         return self.number >= 2
 
     @property
+    def rejects_early_actions(self) -> bool:
+        """Strict mode fails a direct signal, stop or cancel inside a transaction."""
+        return self.number >= 2
+
+    @property
     def restores_autocommit(self) -> bool:
         """A job that leaves Django's autocommit off loses its open transaction and its attempt."""
         return self.number >= 2

@@ -12,7 +12,7 @@ from ._log_context import RunningJob, current_job
 from ._net._calls import log
 
 _MAX_REMEMBERED = 10_000
-_MAY_BE_HARMLESS = ("call_order", "call_iterator", "call_items_changed")  # so strict mode only warns of them
+_MAY_BE_HARMLESS = ("call_order", "call_iterator", "call_items_changed", "pause_mixed_groups")  # so strict mode only warns of them
 _FOR_EACH_JOB = ("unread_signals", "failure_stays", "not_committed", "child_not_cleaned_up", "signal_dropped", "sends_dropped")
 _FOR_EACH_STOP = ("stop_ignored", "stop_skips_call", "stop_after_commit", "already_stopped")
 _FOR_EACH_ROLLBACK = ("rollback_blocked", "dead_children_cancelled")
@@ -24,17 +24,19 @@ class Mistake(InvalidError):
     """A warning in strict mode. It fails an attempt, but never makes a job give up or roll back."""
 
 
-def mistake(code: str, text: str, topic: Hashable = None, *, at: object = None, can_raise: bool = True) -> Mistake | None:
+def mistake(
+    code: str, text: str, topic: Hashable = None, *, at: object = None, can_raise: bool = True, only_warns: bool = False
+) -> Mistake | None:
     """Warns once for each code, place and topic. `at` is a function or a place, instead of the caller.
 
-    Strict mode raises the error. Where nothing can raise, it logs the error and returns it.
+    Strict mode raises the error, except with `only_warns`. Where nothing can raise, it logs the error and returns it.
     """
     if _is_silenced(code):
         return None
     job = current_job.get()
     place = _place_of(at or _caller() or (job and job._handler))
     warning = f"{text} [{code} at {place}]", (code, place, text if topic is None else topic)
-    if is_strict(code) and code not in _MAY_BE_HARMLESS:
+    if is_strict(code) and code not in _MAY_BE_HARMLESS and not only_warns:
         error = Mistake(warning[0], code=code)
         if not can_raise:
             log.error("%s", error)

@@ -102,7 +102,7 @@ export class StepRunner {
       if (this.#owner.rollback.commit === name) outcome.NoEffect = true;
     } else {
       const lazy = describeLazy(result.value);
-      if (lazy) this.#owner.warn("not_executed", name, lazy, this.#owner.failLater);
+      if (lazy) this.#owner.warn("not_executed", name, lazy);
       outcome.Value = (await this.#encode(name, result.value, codec)) || undefined;
       if (typeof result.value === "object" && !types.isDate(result.value) && outcome.Value?.[0] === '"' && !codec.hasSchema) {
         const text = "It returns an object, such as a URL, but you get a string. Return a string, or convert it with the option result.";

@@ -44,12 +44,15 @@ for (const [name, db] of Object.entries(pools)) {
   const other = new App("other", { client }).remote(`pools.${name}`); // each job type warns once
   const outbox = other.job("none").viaOutbox(db, { table });
   process.env.FASTQUEUE_STRICT = "1";
-  await assert.rejects(review.sendToOutbox(db, name, { table }), /outbox_without_transaction/, name);
-  await assert.rejects(outbox.cancel(), /outbox_without_transaction/, name);
-  process.env.FASTQUEUE_STRICT = "0";
+  // TypeORM can have a transaction that its objects do not show, so even strict mode only warns.
+  if (!name.startsWith("typeorm")) {
+    await assert.rejects(review.sendToOutbox(db, name, { table }), /outbox_without_transaction/, name);
+    await assert.rejects(outbox.cancel(), /outbox_without_transaction/, name);
+    process.env.FASTQUEUE_STRICT = "0";
+  }
   await outbox.cancel();
   assert.match(warnings.pop() ?? "", /got no transaction/, name);
-  assert.equal(await countRows(), before + 1, `${name} outside strict mode`);
+  assert.equal(await countRows(), before + 1, `${name} after a warning`);
   await pool.query(`DELETE FROM ${table} WHERE queue = $1`, [other.name]);
 }
 await assert.rejects(review.sendToOutbox(pool, "pg", { table }), /pool\.connect/);

@@ -46,6 +46,9 @@ class _PlainQueue(Queue[In, Out]):
     def __getattr__(self, name: str) -> Any:
         return object.__getattribute__(self._declared if name in ("_api", "_payloads", "_results") else self, name)
 
+    def _edition_of_caller(self) -> Edition:
+        return self._declared._edition_of_caller()
+
 
 class Declared(QueueCalls[In, Out]):
     _function: Callable[[Job[In]], Any] | None = None
@@ -100,10 +103,13 @@ class Declared(QueueCalls[In, Out]):
             options["attributes"] = {**(given.get("attributes") or {}), **notice}
         return options  # type: ignore[no-any-return]
 
-    def _check_transactions(self, action: str | None = None) -> None:
-        super()._check_transactions(action)
+    def _edition_of_caller(self) -> Edition:
+        return self._edition or Edition(self._app._defaults.get("edition", 1))
+
+    def _check_transactions(self, action: str | None = None, only_warns: bool = False) -> None:
+        super()._check_transactions(action, only_warns)
         if self._recording is None:
-            check_flushed(self.name, action)
+            check_flushed(self.name, action, only_warns)
 
     def _send_batch(self, entries: list[dict[str, Any]], before: int | None = None) -> Call[list[Sent | FastQueueError]]:
         if isinstance(self, Topic) and self._prepared_for != (state := (type(self._app)._test_binding, len(self._app._declared))):

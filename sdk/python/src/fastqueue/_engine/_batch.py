@@ -44,7 +44,7 @@ class Batch(Job[list[Job[Any]]]):
         if pauses_groups and len({job.group for job in self.data}) > 1:
             problem = f'Queue {self.queue}: RetryAfter with pause="group" pauses all the different groups of a batch'
             advice = "Use by_group=True, or return the error as the result of one group's jobs"
-            mistake("pause_mixed_groups", f"{problem}. {advice}.", self.queue, at=self._handler, can_raise=False)
+            mistake("pause_mixed_groups", f"{problem}. {advice}.", self.queue, at=self._handler)
 
 
 class BatchHandling(Handling):

@@ -15,6 +15,7 @@ from fastqueue import App, Client, InvalidError, JobFailedError, UnavailableErro
 from shop.models import Order
 
 receipt = App("mail").remote("receipt", int, key=str, if_exists="once", group=lambda _: "ada")
+ACTIONS = {"signal": ["approval"], "stop": [], "cancel": []}
 
 
 @App("children").job(processes=1, max_attempts=1)
@@ -89,12 +90,21 @@ class InTestTransaction(TestCase):
         assert json.loads(first[5]) == {"fastqueue.options": {"MessageDeduplicationId": "7", "Action": "stop"}}
 
     def test_each_direct_action_is_reported(self):
-        for handle, call in (receipt.job(1), lambda method: method), (receipt.job_async(1), async_to_sync):
-            for action, arguments in {"signal": ["approval"], "stop": [], "cancel": []}.items():
+        app = App("mail", edition=2)
+        remote, own = app.remote("receipt", key=str, if_exists="once"), app.job(lambda job: None, name="own", key=str, if_exists="once")
+        blocking = [(handle, lambda method: method) for handle in (remote.job(1), own.job(1), own.queue.job(key="1"))]
+        for handle, call in *blocking, (remote.job_async(1), async_to_sync):
+            for action, arguments in ACTIONS.items():
                 advice = rf'via_outbox\(using="default"\).{action} .*send_in_transaction'
                 with testing.recording() as sent, transaction.atomic(), self.assertRaisesRegex(InvalidError, advice):
                     call(getattr(handle, action))(*arguments)
                 assert sent.actions == []
+
+    def test_direct_action_only_warns_in_edition_1(self):
+        for action, arguments in ACTIONS.items():
+            with testing.recording() as sent, transaction.atomic(), self.assertLogs("fastqueue", "WARNING") as logged:
+                getattr(receipt.job(1), action)(*arguments)
+            assert len(sent.actions) == 1 and "[send_in_transaction" in logged.output[0]
 
     def test_recording_sees_the_actions_that_would_be_committed(self):
         with testing.recording() as sent:

@@ -19,7 +19,12 @@ public final class Mistakes {
 
   /** A correct program can get these, so they are only warnings in strict mode, too. */
   private static final Set<String> NEVER_ERRORS =
-      Set.of("call_order", "call_items_changed", "edition_mismatch", "payload_mismatch");
+      Set.of(
+          "call_order",
+          "call_items_changed",
+          "edition_mismatch",
+          "pause_mixed_groups",
+          "payload_mismatch");
 
   private final Map<String, Set<String>> keysByCode = new ConcurrentHashMap<>();
 
@@ -28,20 +33,26 @@ public final class Mistakes {
     report(code, key, text, "", Mistakes::rethrow);
   }
 
+  /** Like {@link #report(String, String, String)}, but it only warns in strict mode, too. */
+  public void warn(String code, String key, String text) {
+    warn(code, key, text, "");
+  }
+
+  private void warn(String code, String key, String text, String origin) {
+    if (!isSilenced(code) && isNew(code, key == null ? place(origin) : key)) {
+      Log.warn(text + " [" + code + place(origin) + "]");
+    }
+  }
+
   /** {@code origin} is the place to name if the stack has only frames of libraries. */
   void report(
       String code, String key, String text, String origin, Consumer<RuntimeException> fail) {
-    boolean isStrict = isStrict() && !NEVER_ERRORS.contains(code);
-    if (isSilenced(code) || !(isStrict || isNew(code, key == null ? place(origin) : key))) {
-      return;
-    }
-    String message = text + " [" + code + place(origin) + "]";
-    if (isStrict) {
-      var error = new FastQueueException.Invalid(code, message);
+    if (!isStrict() || NEVER_ERRORS.contains(code)) {
+      warn(code, key, text, origin);
+    } else if (!isSilenced(code)) {
+      var error = new FastQueueException.Invalid(code, text + " [" + code + place(origin) + "]");
       error.isMistake = true;
       fail.accept(error);
-    } else {
-      Log.warn(message);
     }
   }
 

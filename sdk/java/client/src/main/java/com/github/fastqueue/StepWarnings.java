@@ -120,7 +120,7 @@ final class StepWarnings {
       String text =
           "its batch has several groups, and pauseGroup pauses them all."
               + " Use byGroup, or return the RetryAfter only for the jobs of one group";
-      warn(batch.get(0), "pause_mixed_groups", "", text, e -> Log.error(e.getMessage()));
+      warn(batch.get(0), "pause_mixed_groups", "", text);
     }
   }
 

@@ -6,4 +6,9 @@ record EditionRules(int edition) {
   boolean startsWithoutCluster() {
     return edition >= 2;
   }
+
+  /** Strict mode fails a direct stop or cancel inside a transaction, as it does a send. */
+  boolean rejectsEarlyStops() {
+    return edition >= 2;
+  }
 }

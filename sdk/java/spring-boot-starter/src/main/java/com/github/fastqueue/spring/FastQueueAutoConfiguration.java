@@ -83,8 +83,9 @@ public final class FastQueueAutoConfiguration {
           o.edition(properties.edition()).aroundCreate(setup::run);
           if (Listener.HAS_TRANSACTIONS) {
             var mistakes = new Mistakes();
-            Runnable check = () -> Transactions.checkSend(mistakes);
-            o.beforeSend(check).beforeStopOrCancel(check);
+            boolean rejectsStops = new EditionRules(properties.edition()).rejectsEarlyStops();
+            o.beforeSend(() -> Transactions.checkSend(mistakes, true));
+            o.beforeStopOrCancel(() -> Transactions.checkSend(mistakes, rejectsStops));
           }
           o.timeout(properties.timeout()).retryTimeout(properties.retryTimeout());
           if (node != null) {

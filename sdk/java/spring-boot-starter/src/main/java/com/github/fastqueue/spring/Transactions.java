@@ -63,7 +63,7 @@ final class Transactions {
   }
 
   /** Only the stack tells a test's own transaction, and callbacks after a commit, from the rest. */
-  static void checkSend(Mistakes mistakes) {
+  static void checkSend(Mistakes mistakes, boolean failsInStrictMode) {
     if (!TransactionSynchronizationManager.isActualTransactionActive()
         || TransactionSynchronizationManager.isCurrentTransactionReadOnly()) {
       return;
@@ -75,7 +75,11 @@ final class Transactions {
           "A send, signal, stop or cancel does not wait for the open transaction, and a rollback"
               + " does not undo it. Use send or job(queue, key) of FastQueueOutbox, job.send in a"
               + " listener, or make the call after the commit.";
-      mistakes.report("send_in_transaction", null, text);
+      if (failsInStrictMode) {
+        mistakes.report("send_in_transaction", null, text);
+      } else {
+        mistakes.warn("send_in_transaction", null, text);
+      }
     }
   }
 

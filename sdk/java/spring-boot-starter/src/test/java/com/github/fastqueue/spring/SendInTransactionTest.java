@@ -53,11 +53,7 @@ class SendInTransactionTest extends Fixture {
         List.of(
             () -> jobs.send("a"),
             () -> jobs.sendMany(List.of("a")),
-            () -> jobs.jobByKey("k").signal("paid", 1),
-            () -> jobs.jobByKey("k").stop(null),
-            () -> jobs.jobByKey("k").stopBeforeCommit(null),
-            () -> jobs.jobByKey("k").forceStop(null),
-            () -> jobs.jobByKey("k").cancel());
+            () -> jobs.jobByKey("k").signal("paid", 1));
     for (Runnable send : sends) {
       assertThatThrownBy(() -> service.write(send)).hasMessageContaining("[send_in_transaction");
     }
@@ -68,6 +64,31 @@ class SendInTransactionTest extends Fixture {
       assertThat(warnings.with("[send_in_transaction")).hasSize(1);
     }
     assertThat(queue.details()).containsEntry("message_count", 2L);
+  }
+
+  private List<Runnable> stopsAndCancels() {
+    return List.of(
+        () -> jobs.jobByKey("k").stop(null),
+        () -> jobs.jobByKey("k").stopBeforeCommit(null),
+        () -> jobs.jobByKey("k").forceStop(null),
+        () -> jobs.jobByKey("k").cancel());
+  }
+
+  @Test
+  void earlyStopOrCancelOnlyWarnsInEdition1() {
+    try (var warnings = new Warnings()) {
+      stopsAndCancels().forEach(service::write);
+      assertThat(warnings.with("[send_in_transaction")).isNotEmpty();
+    }
+  }
+
+  @Test
+  void earlyStopOrCancelFailsInEdition2() {
+    set("fastqueue.edition=2");
+    startStrictly();
+    for (Runnable call : stopsAndCancels()) {
+      assertThatThrownBy(() -> service.write(call)).hasMessageContaining("[send_in_transaction");
+    }
   }
 
   @Test
