@@ -120,12 +120,10 @@ func (f BatchFunc[In, Out]) withGroupCheck(queue string) BatchFunc[In, Out] {
 		results, err := f(ctx, jobs)
 		isOtherGroup := func(j BatchJob[In]) bool { return j.Group() != jobs[0].Group() }
 		if apphook.PausesGroup(err) && slices.ContainsFunc(jobs, isOtherGroup) {
-			mistake := apphook.Mistake("pause_mixed_groups", queue, "", "a PauseGroup for a whole batch pauses "+
+			// A correct program can get this warning, so it is no error in strict mode either.
+			_ = apphook.Mistake("pause_mixed_groups", queue, "", "a PauseGroup for a whole batch pauses "+
 				"the groups of all its jobs, so one tenant can starve others. Set Batch.ByGroup, or put the "+
 				"pause into the results of the affected jobs", "queue", queue)
-			if mistake != nil {
-				err = errors.Join(err, mistake)
-			}
 		}
 		return results, err
 	}

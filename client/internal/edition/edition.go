@@ -27,6 +27,9 @@ func (e Edition) ImpliesWorkflow() bool { return e >= 2 }
 // HoldsTechnicalFailures reports whether only a decision or a deadline rolls a job back.
 func (e Edition) HoldsTechnicalFailures() bool { return e >= 2 }
 
+// InformsCompensations reports whether a compensation gets the values of its step and the reason.
+func (e Edition) InformsCompensations() bool { return e >= 2 }
+
 // HoldsChangedCode reports whether nothing new begins before a replay has reached the newest entry.
 func (e Edition) HoldsChangedCode() bool { return e >= 2 }
 

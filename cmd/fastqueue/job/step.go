@@ -81,6 +81,9 @@ func compensatesText(undone *client.Compensated) string {
 	if undone.Reason != "" {
 		text += Labelled("reason of the rollback", cell(undone.Reason, client.MaxStopReasonBytes))
 	}
+	if undone.Reason == "" && undone.Value == nil && len(undone.Values) == 0 {
+		return text + Labelled("saved value", "unknown: the step has saved none, or its queue has edition 1")
+	}
 	if len(undone.Values) == 0 {
 		return text + Labelled("saved value", savedText(undone.Value))
 	}

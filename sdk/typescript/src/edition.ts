@@ -30,6 +30,9 @@ export const impliesWorkflow = hasEdition2;
 /** Only a decision or a deadline rolls a job back. The cluster applies this rule, and so does testing.run. */
 export const holdsTechnicalFailures = hasEdition2;
 
+/** A compensation gets the values of its step and the reason. The cluster applies this rule, and so does testing.run. */
+export const informsCompensations = hasEdition2;
+
 /** Nothing new begins until a replay has reached the newest record of its job (steps/code-guard.ts). */
 export const holdsChangedCode = hasEdition2;
 

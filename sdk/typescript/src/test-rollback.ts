@@ -46,14 +46,15 @@ export class FakeRollback {
   }
 
   /** Returns the compensations as a rollback of this job sends them. */
-  send(job: Pick<WireCompensated, "Queue" | "MessageId" | "Reason">): TestSend[] {
+  send(job: Pick<WireCompensated, "Queue" | "MessageId" | "Reason">, informsCompensations: boolean): TestSend[] {
     return Array.from(this.held, ([Step, sent]) => {
       const records = this.#entries.filter(({ Name }) => Name === Step);
       const outcomes = records.filter(({ Kind }) => Kind === "step" || Kind === "child");
       const texts = outcomes.map(({ Value = "", Error: failure }) => (failure ? null : Value));
       const Value = texts.length === 1 ? (texts[0] ?? undefined) : undefined;
       const Values = records.some(({ Kind }) => Kind === "call") ? texts : undefined;
-      return Object.defineProperty(sent, "compensates", { value: compensatedOf({ ...job, Step, Value, Values }, decodeOrKeep) });
+      const wire = informsCompensations ? { ...job, Step, Value, Values } : { ...job, Step, Reason: "" };
+      return Object.defineProperty(sent, "compensates", { value: compensatedOf(wire, decodeOrKeep) });
     });
   }
 

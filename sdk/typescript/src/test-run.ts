@@ -213,7 +213,7 @@ function failureOf(
   const isHeld = fields?.Technical && world.holdsTechnicalFailures;
   if (canRollBack && (stop || (fields?.RollBack && !isHeld))) {
     const [Reason = ""] = stop ? [world.stopReason] : (fields?.Error ?? "").split("\n", 1);
-    return { state: "dead", ...stop, rolledBack: true, compensations: world.rollback.send({ ...job, Reason }) };
+    return { state: "dead", ...stop, rolledBack: true, compensations: world.rollback.send({ ...job, Reason }, world.informsCompensations) };
   }
   if (stop) return { state: "dead", ...stop };
   const kept = held.size > 0 && { heldCompensations: [...held.values()] };

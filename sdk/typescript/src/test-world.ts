@@ -1,5 +1,5 @@
 import { checkNumber, checkOptions, checkStepName } from "./check.js";
-import { type HasEdition, holdsTechnicalFailures } from "./edition.js";
+import { type HasEdition, holdsTechnicalFailures, informsCompensations } from "./edition.js";
 import type { Restart, ReturnFields, RollbackFields, StepWrite, Try, Unsaved, Wait } from "./engine/protocol.js";
 import { invalid } from "./errors.js";
 import { type FollowUp, type Outgoing, origin } from "./outgoing.js";
@@ -33,6 +33,7 @@ export class World {
   pause: "queue" | "group" | undefined;
   rollback = new FakeRollback(this.entries);
   readonly holdsTechnicalFailures: boolean;
+  readonly informsCompensations: boolean;
   readonly stopReason: string;
   readonly #allowsRollback: boolean;
   readonly #stopBefore: string | undefined;
@@ -54,6 +55,7 @@ export class World {
     this.stopReason = stop?.reason ?? "";
     this.#stopBefore = stopBefore;
     this.holdsTechnicalFailures = holdsTechnicalFailures({ edition });
+    this.informsCompensations = informsCompensations({ edition });
     this.#allowsRollback = allowsRollback;
     this.#maxRestarts = checkNumber("maxRestarts", maxRestarts, 0, Infinity);
     this.#signals = copyLists("signals", signals);

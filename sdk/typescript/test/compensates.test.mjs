@@ -25,7 +25,7 @@ const byStep = (all) => Object.fromEntries(all.map(({ step, ...others }) => [ste
 const expectedOf = (job) => Object.fromEntries(Object.entries(expected).map(([step, saved]) => [step, { ...job, reason, ...saved }]));
 
 test("a batch, a peek and a test run get the same values", async ({ expect }) => {
-  const app = appWith({});
+  const app = appWith({ edition: 2 });
   const seen = [];
   const undo = app.batch("undo", { size: 4 }, (jobs) => void seen.push(...jobs));
   const seat = app.job("seat", (job) => (job.data === 1 ? "1A" : new GiveUp()));
@@ -45,7 +45,7 @@ test("a batch, a peek and a test run get the same values", async ({ expect }) =>
 });
 
 test("a child process gets the reason of a stop, and another job gets nothing", async ({ expect }) => {
-  const app = appWith({});
+  const app = appWith({ edition: 2 });
   const undo = app.job("undo", new URL("./modules/compensation.mjs", import.meta.url));
   const order = app.job("order", async (job) => {
     await job.step("a", () => 5, { onRollback: [undo, 1] });
@@ -59,4 +59,12 @@ test("a child process gets the reason of a stop, and another job gets nothing", 
   const { Messages } = await request("POST", `/queue/${undo.name}`, { Action: "PeekMessage", Filter: { State: "done" } });
   const { MessageId } = Messages.find((one) => one.MessageId !== plain.id);
   expect(await undo.queue.job(MessageId).result()).toMatchObject({ step: "a", value: 5, reason: "customer" });
+});
+
+test("in edition 1, a test run tells no value and no reason", async ({ expect }) => {
+  const app = appWith({});
+  const order = app.job("order", trip(app.job("undo", nothing), app.job("seat", nothing)));
+  const { compensations } = await run(order, null, { id: "7", children: { seats: ["1A", new GiveUp()] } });
+  const bare = Object.keys(expected).map((step) => ({ queue: order.name, jobId: "7", step, reason: "", hasValue: false }));
+  expect(compensations.map((job) => job.compensates)).toEqual(bare);
 });

@@ -29,6 +29,11 @@ class Edition:
         return self.number >= 2
 
     @property
+    def informs_compensations(self) -> bool:
+        """A compensation gets the values of its step and the reason. This is a rule of the cluster, which test runs imitate."""
+        return self.number >= 2
+
+    @property
     def holds_changed_code(self) -> bool:
         """Nothing new begins until a replay has reached the job's newest record."""
         return self.number >= 2

@@ -269,12 +269,14 @@ def _run(handler: Handler[In, Out], data: object, options: RunOptions, wait: Wai
     run.steps = [StepEntry._of(one) for one in host.entries]
     for name, held in host.rollback.held.items():
         target, _ = reached[name].on_rollback or (None, None)
-        compensates = _compensates(name, job, host) if run.rolled_back else None
+        compensates = _compensates(name, job, host, edition) if run.rolled_back else None
         run.compensations.append(FollowUp(held["Queue"], payloads_of(target).decode(held["MessageBody"]), {}, compensates))
     return run
 
 
-def _compensates(name: str, job: _TestJob, host: Rehearsal) -> Compensates | None:
+def _compensates(name: str, job: _TestJob, host: Rehearsal, edition: Edition) -> Compensates | None:
+    if not edition.informs_compensations:
+        return Compensates(queue=job.queue, job_id=job.id, step=name)
     error = job.run.error
     cause = decision.reason if error and (decision := decision_of(error)) else error
     reason = host.stop.reason if host.stop else describe(cause).partition("\n")[0]

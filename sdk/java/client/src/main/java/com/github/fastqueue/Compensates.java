@@ -4,7 +4,10 @@ import java.lang.reflect.Type;
 import java.util.List;
 import java.util.Optional;
 
-/** What a {@linkplain StepOptions#onRollback compensation} undoes. */
+/**
+ * What a {@linkplain StepOptions#onRollback compensation} undoes. The reason and the values are
+ * empty unless the queue of the job that has rolled back has edition 2.
+ */
 public final class Compensates {
   private final Fields fields;
   private final Codec codec;
