@@ -125,4 +125,69 @@
 // Only Raft's FSM goroutine calls Apply, ApplyBatch, Snapshot and Restore, and only it uses the type
 // state. Other goroutines read the store through View and Query, or the few values that ApplyBatch
 // publishes after a commit. The file store/schema.go lists all records.
+//
+// # Glossary
+//
+// These words have a special meaning in this package and its store. The words that users see are
+// in docs/glossary.md.
+//
+//   - A job runs "alone" (in isolation) if it is a suspected poison job. Its worker then runs no
+//     other job, so that a crash shows which job is at fault (isolation.go, pushed.go).
+//   - A job is "borrowed" if it was accepted beyond its quota, to let workers make progress. The
+//     flag keeps follow-up jobs from growing the quota's usage without a bound (quota_share.go).
+//   - A "budget" limits the work of one log entry or the size of a record. Unlike the size of a
+//     cache, it changes results, so it must be the same on all replicas (budget.go).
+//   - A "due" is a timer in the store, which fires when the time in the log reaches it (timer.go).
+//   - An "entry" is usually a Raft log entry (fsm.go). In step*.go and message.entries, it is a
+//     step record: the saved outcome of a step, wait or child job, or a signal (step.go).
+//   - A "family" is the chain of refresh tokens of one login (login.go). For a parent job, it is
+//     the record through which child jobs find the parent after a move (step_link.go).
+//   - A "generation" is one Pebble directory, which a restored snapshot replaces
+//     (store/generation.go). In login.go, it numbers the refresh tokens of a login.
+//   - A "hold" is backpressure on workflows: a queue that is well over its quota delivers no new
+//     jobs, so that those that have begun can finish (quota_hold.go).
+//   - A "kept" job is retained with its result after it has finished (finished.go). The field
+//     message.kept means something else: the queue's retention does not expire that message.
+//   - A "key" is a deduplication key in key*.go, an idempotency key in state.keyIndex, an API key
+//     in state.keyIDs, and a secret of the cluster in state.keys. Functions such as store.StateKey
+//     return database keys (store/schema.go).
+//   - A "line" is the waiting list of a limiter, with the oldest ticket first (limiter_line.go). In
+//     finished.go, it is a timeline, and in merged.go, the sends that must keep their order.
+//   - A "listener" is a subscriber of a topic that cannot block the publisher. It misses a message
+//     instead (topic_listener.go).
+//   - A "need" is a reference to a queue that marks it as in use, usually because the cluster
+//     itself will send to that queue (queue_need.go).
+//   - A "notice" is the job that the setting on_dead sends when another job dies. Unlike a dead
+//     letter, it is a copy, and the dead job stays in its queue (on_dead.go).
+//   - A "part" has the operations of one client in a merged command, which is a batch of
+//     operations from many clients (merged.go).
+//   - A "probe" is a send without the contents of its messages. A node proposes one if it expects
+//     a rejection, so that the log does not carry contents that nobody stores (probe.go).
+//   - A job "resumes" when it is delivered after a wait. In a queue with the setting workflow, rate
+//     limits do not count that delivery as a new job (workflow.go).
+//   - "Room" is free capacity: for more jobs in a queue (room.go) or a quota, or for more
+//     deliveries under a limiter (limiter.go).
+//   - A "run" in the store packs up to 64 successive records into one or two records of Pebble
+//     (store/run.go). Elsewhere, it is one execution of a job's handler (workflow.go), or a job
+//     that a schedule has sent (schedule_run.go).
+//   - A "scope" is one list of stored results, from which retried commands get their answers
+//     (idempotency.go, session.go).
+//   - To "settle" a message is to decide its next state after an attempt that was not
+//     acknowledged, such as a retry or its death. It never means an acknowledgement (attempt.go).
+//   - A "share" is a quota's bytes divided by the number of its queues. Workers can always send to
+//     a queue that is below its share, which prevents a deadlock (quota_share.go).
+//   - A queue is "stalled" if its step records keep growing far beyond its quota. It then leases
+//     at most one job at a time (quota_stall.go).
+//   - A "successor" is a follow-up job with the same queue and deduplication key as its sender.
+//     It continues a long loop, and inherits the unread signals (step_successor.go).
+//   - A "ticket" is a queue's place in the waiting list of a limiter. The queue gets one when the
+//     limiter refuses its receive, and free capacity goes to the oldest tickets (limiter_line.go).
+//   - A "timeline" is an index of one queue that is sorted by time, such as that of its delayed or
+//     its leased messages (position.go). A "moment" is one item of it.
+//   - A "turn" is a group's place in the order of fair delivery (order.go), or the time for which
+//     a limiter reserves capacity for a ticket (limiter_line.go). Neither is a workflow's turn.
+//   - To "void" a step record is to invalidate it, so that workers skip the record and a retry
+//     runs its step again (step_retry.go).
+//   - A "window" is a cache of the first items of an ordered table, and its size never changes a
+//     result (window.go). The deduplication window in key.go is a period of time instead.
 package fsm
