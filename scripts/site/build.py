@@ -12,6 +12,7 @@ from urllib.parse import urlsplit
 import pages
 from assets import HERE, add_assets
 from links import broken_links
+from llms import add_llms_txt
 
 
 def write_pages(manual: Path, out: Path) -> None:
@@ -71,6 +72,8 @@ def build(version: str, manual: Path, out: Path) -> None:
         add_assets(site)
         if problems := list(broken_links(site)):
             sys.exit("\n".join(problems))
+        # This comes after the check, so that a page cannot pass it with a link to raw Markdown.
+        add_llms_txt(version, manual, site)
         shutil.copytree(site, out)
 
 

@@ -123,6 +123,10 @@ func TestSystemSiteInBrowser(t *testing.T) {
 	contains(t, harness.ReadText(t, site+"/LICENSES.txt"), "Zensical", "iframe-worker", "Zeno Rocha", "Lucide",
 		"tslib", "The full text of this NOTICE")
 
+	contains(t, harness.ReadText(t, site+"/llms.txt"), "\n> FastQueue is a job queue",
+		"\n## Reference\n", "](docs/python.md): ", "](docs/decisions/time.md): ")
+	followMarkdownLinks(t, site+"/llms.txt", map[string]bool{})
+
 	root := "file://" + site + "/"
 	b := startBrowser(t, root)
 	b.do(chromedp.EmulateViewport(1440, 900), chromedp.Navigate(root+"index.html"))
