@@ -152,7 +152,7 @@ func runSpringGuide(t *testing.T, maven, pom, database string) {
 	}
 
 	// This project has no library that is optional for the starter.
-	first := mavenProject(t, pom, "// src/main/java/first/First.java\n"+codeOf(t, "README.md", "java")[0])
+	first := mavenProject(t, pom, "// src/main/java/first/First.java\n"+codeOf(t, "docs/first-job.md", "java")[0])
 	in(first).prints("mvn --batch-mode --quiet spring-boot:run", "Hello, Ada!")
 
 	db.CreateOutbox()

@@ -108,14 +108,25 @@ func withoutStartLog(output string) string {
 	return strings.TrimSpace(line.ReplaceAllString(output, ""))
 }
 
-func installFirstJobs(t *testing.T) []firstJob {
-	_, section, _ := strings.Cut(fixture.RepositoryFile(t, "README.md"), "\n## Your first job\n")
+// readmeSection returns the text below a heading of the README.
+func readmeSection(t *testing.T, heading string) string {
+	_, section, _ := strings.Cut(fixture.RepositoryFile(t, "README.md"), "\n## "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
+	return section
+}
+
+// firstJobsText returns the instructions for the first job in all languages.
+func firstJobsText(t *testing.T) string {
+	return readmeSection(t, "Your first job") + fixture.RepositoryFile(t, "docs/first-job.md")
+}
+
+func installFirstJobs(t *testing.T) []firstJob {
+	section := firstJobsText(t)
 	// typed returns a command that stands in the text.
 	typed := func(command string) string {
 		t.Helper()
 		if !strings.Contains(section, "`"+command+"`") {
-			t.Fatalf("\"Your first job\" in README.md lacks the command %s", command)
+			t.Fatalf("the first jobs lack the command %s", command)
 		}
 		return command
 	}
@@ -123,7 +134,7 @@ func installFirstJobs(t *testing.T) []firstJob {
 		t.Helper()
 		blocks := codeIn(section, language)
 		if len(blocks) != 1 {
-			t.Fatalf("\"Your first job\" in README.md has %d blocks of %s, want one", len(blocks), language)
+			t.Fatalf("the first jobs have %d blocks of %s, want one", len(blocks), language)
 		}
 		must(t, os.WriteFile(filepath.Join(dir, name), []byte(blocks[0]), 0o644))
 	}

@@ -64,16 +64,16 @@ while not withdrawn.status().waiting:
 withdrawn.stop("withdrawn")
 `
 
-// TestSystemFirstWorkflow runs the README's first screen with the wheel and with the Git URL.
+// TestSystemFirstWorkflow runs the README's workflow with the wheel and with the Git URL.
 func TestSystemFirstWorkflow(t *testing.T) {
 	t.Parallel()
-	firstScreen, _, _ := strings.Cut(fixture.RepositoryFile(t, "README.md"), "\n## ")
+	section := readmeSection(t, "A workflow")
 	const work = "python -m fastqueue work jobs:app"
-	if !strings.Contains(firstScreen, "`"+work+"`") {
-		t.Fatalf("the first screen of README.md lacks the command %s", work)
+	if !strings.Contains(section, "`"+work+"`") {
+		t.Fatalf("the workflow of README.md lacks the command %s", work)
 	}
 	files := map[string]string{
-		"jobs.py": codeIn(firstScreen, "python")[0], "shop.py": firstShop, "customer.py": firstCustomer,
+		"jobs.py": codeIn(section, "python")[0], "shop.py": firstShop, "customer.py": firstCustomer,
 	}
 	for _, dir := range []string{wheelProject(t), gitProject(t)} {
 		for name, text := range files {

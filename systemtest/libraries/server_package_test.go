@@ -97,8 +97,7 @@ func (n newcomer) documented(beginning string) string {
 // runFirstJob runs the README's program with "fastqueue dev", which must then obey SIGTERM.
 func (n newcomer) runFirstJob(program, language, runner, file string) {
 	t := n.t
-	_, section, _ := strings.Cut(fixture.RepositoryFile(t, "README.md"), "\n## Your first job\n")
-	must(t, os.WriteFile(filepath.Join(n.dir, file), []byte(codeIn(section, language)[0]), 0o644))
+	must(t, os.WriteFile(filepath.Join(n.dir, file), []byte(codeIn(firstJobsText(t), language)[0]), 0o644))
 	home := t.TempDir()
 	dev := startWithoutCluster(t, n.dir, "PATH="+n.path, "HOME="+home, "XDG_CONFIG_HOME="+home, "TMPDIR="+home,
 		program, "dev", "--port", strconv.Itoa(fixture.FreeDevPort(t)), "--disk-reserve", "64MiB")
