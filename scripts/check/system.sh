@@ -231,6 +231,7 @@ step_relay() {
   locked need_postgresql
   locked need_python
   sdk/python/check.sh install
+  sdk/java/check.sh classpath compile >/dev/null # A test with a time limit would otherwise run Maven.
   system_tests '^TestSystemRelay' '^$'
 }
 
