@@ -69,7 +69,7 @@ func TestSystemSecretFields(t *testing.T) {
 	for job, err := range p.Client.Peek(t.Context(), "payroll.pay", client.Filter{State: client.Done}) {
 		must(t, err)
 		jobs++
-		shown := p.Bash("fastqueue peek payroll.pay --id " + job.MessageID + " --output json")
+		shown := p.Bash("fastqueue peek payroll.pay " + job.MessageID + " --output json")
 		if !strings.Contains(shown, "ada") || !strings.Contains(shown, "transfer") || strings.Contains(shown, secretIBAN) {
 			t.Errorf("an admin sees %s", shown)
 		}
