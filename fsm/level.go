@@ -77,7 +77,7 @@ const (
 	runsLevel             = 6 // the store packs records into runs
 	troubleLevel          = 6 // QueueInfo.hung and failing_since_ms
 	sharedWarningLevel    = 6 // a shared signal gets WarnKeyHasTwoJobs
-	missingContinuedLevel = 6 // for quotas, a send that continues a job of a missing queue is a plain send
+	missingContinuedLevel = 6 // Quotas treat a send that continues a job of a missing queue as a plain send.
 	ownScheduleLevel      = 6 // a schedule with the name of its queue passes MaxSchedules
 )
 

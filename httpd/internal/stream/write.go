@@ -36,7 +36,7 @@ func (f *writeFields) common() *writeFields { return f }
 type streamSend struct {
 	writeFields
 	wire.DirectFields
-	Range          bodyRange `json:"BodyRange"` // in a binary frame, instead of the body
+	Range          bodyRange `json:"BodyRange"` // It replaces the body in a binary frame.
 	IdempotencyKey *string   `json:"IdempotencyKey"`
 }
 

@@ -90,7 +90,7 @@ class Codec:
 
     def _equals_its_json(self, value: object, text: str) -> bool:
         """A class can define that its values equal their JSON. Asking it runs the user's code."""
-        with suppress(Exception):  # from the comparisons of the value's class
+        with suppress(Exception):  # The comparisons of the value's class can raise any error.
             return (read := _parse(text)) == value or not find_changes(value, read, (self._what, Any))
         return True
 

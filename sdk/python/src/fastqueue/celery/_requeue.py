@@ -15,7 +15,7 @@ TRACER = (__name__, "_trace")  # only code below this function may raise Interru
 
 _stopping = mmap.mmap(-1, 1)  # the main process sets this byte, and its forked processes read it
 _current_run = ContextVar[object]("run", default=None)
-_runs_without_sends: set[object] = set()  # of the interruptible tasks that are running in this process
+_runs_without_sends: set[object] = set()  # It has this process's running, interruptible tasks that have sent nothing yet.
 
 
 class Interrupt(BaseException):
