@@ -48,7 +48,6 @@ func (q *queue) informsCompensations() bool { return q.hasEdition2() }
 // failed. q is the queue of the parent, and can be nil.
 func (q *queue) keepsFailedCleanUps() bool { return q != nil && q.hasEdition2() }
 
-// defersStopsAfterDecline reports whether a job without compensations keeps a stop for its next wait
-// after a declined commit. Otherwise, only a stop during a stoppable wait reaches the handler, and
-// any other one cancels the job, so that no further step runs.
+// defersStopsAfterDecline reports whether a job without compensations gets a stop at its current or
+// next wait after a declined commit. Otherwise, the stop cancels the job, and no further step runs.
 func (q *queue) defersStopsAfterDecline() bool { return q.hasEdition2() }

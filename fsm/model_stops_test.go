@@ -120,7 +120,7 @@ func (m *model) stopForTask(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code
 
 func (m *model) stop(q *modelQueue, x *modelMessage, reason, by string) {
 	m.withdrawCommit(q, x)
-	cancels := !q.isEdition2() && x.stop == nil && (x.wait == nil || !x.wait.stoppable)
+	cancels := !q.isEdition2() && x.stop == nil
 	x.catchesStop = x.catchesStop && x.place != "dead" && !cancels
 	m.note("a second stop", x.stop != nil)
 	if x.stop != nil {

@@ -101,7 +101,7 @@ func (s *state) stopJob(q *queue, m *message, text string) {
 	}
 	s.withdrawCommit(q, m)
 	m.requestStop(text)
-	reachesHandler := m.state != dead && (!isFirst || m.stoppable || q.defersStopsAfterDecline())
+	reachesHandler := m.state != dead && (!isFirst || q.defersStopsAfterDecline())
 	m.catchesStop = m.catchesStop && reachesHandler
 	switch {
 	case s.rollBackIfDue(q, m):
