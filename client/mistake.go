@@ -24,9 +24,17 @@ var processWarnings warningLog
 
 // mistake logs a likely mistake in the user's program, once for each code and subject. In strict
 // mode, it also returns an error each time. at is the place to name if the stack has no user's code.
-func (l *warningLog) mistake(code, subject, at, text string, attributes ...any) (err error) {
+func (l *warningLog) mistake(code, subject, at, text string, attributes ...any) error {
 	isStrict := slices.Contains([]string{"1", "true"}, strings.ToLower(os.Getenv("FASTQUEUE_STRICT")))
-	isStrict = isStrict && !slices.Contains(neverErrors, code)
+	return l.logMistake(isStrict && !slices.Contains(neverErrors, code), code, subject, at, text, attributes)
+}
+
+// suspicion logs what may be a mistake, but can also be correct. Strict mode does not fail it.
+func (l *warningLog) suspicion(code, subject, text string, attributes ...any) {
+	_ = l.logMistake(false, code, subject, "", text, attributes)
+}
+
+func (l *warningLog) logMistake(isStrict bool, code, subject, at, text string, attributes []any) (err error) {
 	if isSilenced(code) || !isStrict && !l.isFirst(subject, code) {
 		return nil
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 func init() {
-	apphook.Fatal, apphook.Mistake = fatal, processWarnings.mistake
+	apphook.Fatal, apphook.Mistake, apphook.Suspicion = fatal, processWarnings.mistake, processWarnings.suspicion
 	apphook.Marshal, apphook.SendWith = marshalValue, sendWith
 	apphook.BadCompensation = func(err error) any { return StepOption(func(o *stepOptions) { o.mistake = err }) }
 	apphook.ForbidSteps = func(d any) {

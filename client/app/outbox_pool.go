@@ -12,16 +12,21 @@ import (
 // warnOfPool warns if tx commits each row by itself. A single connection gets no warning, because
 // the program may have sent BEGIN on it.
 func (q *queue) warnOfPool(tx Tx) error {
-	if !isPool(tx) {
-		return nil
+	const text = "the outbox has got a pool in place of a transaction, so its row stays after a rollback. " +
+		"Pass the result of Begin"
+	if isPool(tx) {
+		return apphook.Mistake("outbox_without_transaction", q.name, "", text, "queue", q.name)
 	}
-	return apphook.Mistake("outbox_without_transaction", q.name, "", "the outbox has got a pool "+
-		"in place of a transaction, so its row stays after a rollback. Pass the result of Begin", "queue", q.name)
+	// A type that embeds a pool can be correct, because it can take a transaction from the context.
+	if _, embedsPool := tx.(interface{ Stats() sql.DBStats }); embedsPool {
+		apphook.Suspicion("outbox_without_transaction", q.name, text, "queue", q.name)
+	}
+	return nil
 }
 
 func isPool(tx Tx) bool {
 	switch tx := tx.(type) {
-	case interface{ Stats() sql.DBStats }: // a *sql.DB, or a type that embeds one
+	case *sql.DB:
 		return true
 	case interface{ execName() string }:
 		name := tx.execName()

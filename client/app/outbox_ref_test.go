@@ -64,12 +64,22 @@ func TestOutboxWarnsOfPool(t *testing.T) {
 
 	t.Setenv("FASTQUEUE_STRICT", "1")
 	clienttest.Record(t, a)
-	wrapped := struct{ *sql.DB }{db}
-	for _, pool := range []app.Tx{db, wrapped, app.Outbox(db.ExecContext)} {
+	for _, pool := range []app.Tx{db, app.Outbox(db.ExecContext)} {
 		says(t, job.SendToOutbox(ctx, pool, doc{}), "outbox_without_transaction")
 		says(t, job.ByKey("7").ViaOutbox(pool).Cancel(ctx), "outbox_without_transaction")
 	}
 	for _, tx := range []app.Tx{new(sql.Tx), new(sql.Conn), app.Outbox(new(sql.Tx).ExecContext)} {
 		equal(t, job.SendToOutbox(ctx, tx, doc{}), nil)
 	}
+}
+
+// A type that embeds a pool can take its transaction from the context, so its program can be correct.
+func TestStrictModeOnlyWarnsOfWrappedPool(t *testing.T) {
+	t.Setenv("FASTQUEUE_STRICT", "1")
+	a, wrapped := app.New("wrapped"), struct{ *sql.DB }{}
+	job, logged := app.Define[doc, doc](a, "job"), captureLog(t)
+	clienttest.Record(t, a)
+	equal(t, job.SendToOutbox(t.Context(), wrapped, doc{}), nil)
+	equal(t, job.ByKey("7").ViaOutbox(wrapped).Cancel(t.Context()), nil)
+	says(t, logged, "outbox_without_transaction", "outbox_ref_test.go")
 }
