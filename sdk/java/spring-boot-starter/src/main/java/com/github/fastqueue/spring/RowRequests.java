@@ -36,22 +36,22 @@ final class RowRequests {
     client.textQueue(row.queue()).send(row.body(), options -> configure(options, row));
   }
 
-  /** Signals, stops or cancels. Returns false if a stop or cancel has found no job. */
-  boolean act(OutboxTable.Row row) {
+  /** Signals, stops or cancels. A stop or cancel that finds no job does nothing. */
+  void act(OutboxTable.Row row) {
     Map<String, Object> options = row.options();
     String group = (String) options.get("MessageGroupId");
     JobHandle<?> job = client.textQueue(row.queue()).jobByKey(row.key(), group, false);
-    return switch (row.action()) {
-      case "signal" -> {
-        job.signal((String) options.get("Name"), row.body(), row.id().toString());
-        yield true;
+    switch (row.action()) {
+      case "signal" -> job.signal((String) options.get("Name"), row.body(), row.id().toString());
+      case "stop" -> {
+        if (options.containsKey("BeforeCommit")) {
+          job.stopBeforeCommit(row.body());
+        } else {
+          job.stop(row.body());
+        }
       }
-      case "stop" ->
-          options.containsKey("BeforeCommit")
-              ? job.stopBeforeCommit(row.body())
-              : job.stop(row.body());
       default -> job.cancel();
-    };
+    }
   }
 
   private static void configure(SendOptions options, OutboxTable.Row row) {

@@ -89,9 +89,11 @@ final class TestRelay implements SmartInitializingSingleton, AutoCloseable {
     try {
       if (row.action() == null) {
         requests.send(row);
-      } else if (!requests.act(row) && followsRejectedSend(row)) {
-        reject(row, "message_not_found: an earlier row has not sent the job");
+      } else if (followsRejectedSend(row)) {
+        reject(row, "invalid: an earlier row has not sent the job");
         return true;
+      } else {
+        requests.act(row);
       }
       row.table().delete(row.id());
     } catch (FastQueueException e) {
@@ -121,7 +123,10 @@ final class TestRelay implements SmartInitializingSingleton, AutoCloseable {
         || (error instanceof FastQueueException.QueueFull && isSignal);
   }
 
-  /** A retry of that send alone would start a job that was meant to be cancelled. */
+  /**
+   * Such an action could reach an older job with the key, and a retry of the send alone would start
+   * a job that was meant to be cancelled.
+   */
   private boolean followsRejectedSend(OutboxTable.Row row) {
     UUID send = rejectedSends.get(JobKey.of(row));
     return send != null && row.table().has(send);

@@ -180,6 +180,7 @@ class OutboxActionsTest extends Fixture {
     startShop(relay);
     var late = client.queue("late", String.class);
     var fifo = client.queue("fifo", String.class).create(s -> s.fifo(true));
+    fifo.send("older", o -> o.key("unsent").group("ada"));
     commit(
         () -> {
           outbox.send(late, "waits", o -> o.key("late-1"));
@@ -195,7 +196,8 @@ class OutboxActionsTest extends Fixture {
     awaitRelay();
 
     assertThat(client.find("late-1")).hasSize(1);
-    assertThat(errors()).containsExactly("message_not_found", "invalid", "message_not_found");
+    assertThat(errors()).containsExactly("message_not_found", "invalid", "invalid");
+    assertThat(fifo.details()).containsEntry("message_count", 1L);
   }
 
   @Test
