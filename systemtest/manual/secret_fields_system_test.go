@@ -14,7 +14,17 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
-const secretIBAN = "DE02120300000000202051"
+const (
+	secretIBAN  = "DE02120300000000202051"
+	unknownIBAN = "XX02500105170137075030"
+	fakeBank    = `class bank:
+    @staticmethod
+    def transfer(iban, key):
+        if iban.startswith("XX"):
+            raise LookupError("no account " + iban)
+        return "paid to " + iban
+`
+)
 
 // secretProject is a node and a folder with the programs of the guide to secret fields.
 type secretProject struct {
@@ -24,7 +34,7 @@ type secretProject struct {
 
 func newSecretProject(t *testing.T) secretProject {
 	p := secretProject{Reader: harness.NewReader(t), dir: t.TempDir()}
-	files := map[string]string{"services.py": "class bank:\n    transfer = staticmethod(lambda iban, key: 'paid to ' + iban)\n"}
+	files := map[string]string{"services.py": fakeBank}
 	for _, b := range harness.BlocksOf(t, "docs/secret-fields.md") {
 		switch {
 		case b.Language == "sh":
@@ -95,5 +105,26 @@ func TestSystemSecretFieldsAfterAChangeOfKeys(t *testing.T) {
 	p.work(newKey + "," + oldKey)
 	if got := p.python(newKey, "print(unseal(pay.job(id='"+id+"').result(timeout=60)))"); got != "paid to "+secretIBAN {
 		t.Errorf("the receipt is %q", got)
+	}
+}
+
+// The bank's error names the account, but neither the job's failure nor the worker's log may.
+func TestSystemSecretFieldsStayOutOfErrors(t *testing.T) {
+	t.Parallel()
+	p := newSecretProject(t)
+	key := p.Bash(p.newKey)
+	id := p.python(key, "print(pay.send(Salary('ada', seal('"+unknownIBAN+"'))).id)")
+	worker := p.work(key)
+	worker.Says("bank_failed")
+	var shown string
+	harness.Eventually(t, "the failure is stored", func() error {
+		shown = p.Bash("fastqueue peek payroll.pay " + id + " --output json")
+		if !strings.Contains(shown, "LookupError") {
+			return fmt.Errorf("an admin sees %s", shown)
+		}
+		return nil
+	})
+	if strings.Contains(shown+worker.Output(), unknownIBAN) {
+		t.Errorf("an admin sees %s, and the worker has logged %s", shown, worker.Output())
 	}
 }
