@@ -32,7 +32,8 @@ var (
 
 const (
 	firstJob = "#first"
-	allPages = "overview= dead-letters=/dead-letters sets=/sets run=/queue?name=orders.checkout&q=waits-for:delivery&q=size=large" + firstJob
+	allPages = "overview=?minutes=15 dead-letters=/dead-letters sets=/sets " +
+		`run=/queue?name=orders.checkout&q=waits-for:delivery&q=size=large&q="parcels":3` + firstJob
 )
 
 func main() {
