@@ -95,6 +95,8 @@ def scene(fastqueue_node: Any, queue: Queue[Any, Any], monkeypatch: pytest.Monke
         scene = Scene(runner, fastqueue_node.url, queue)
         with closing(scene.server):
             yield scene
+        for _ in range(10):  # A connection that the proxy has just accepted is closed only if its handler begins.
+            runner.run(asyncio.sleep(0))
 
 
 def fields_of(errors: list[FastQueueError]) -> list[object]:

@@ -7,11 +7,11 @@ import { isRunning } from "./modules/actions.mjs";
 
 const leftovers = new URL("./modules/leftovers.mjs", import.meta.url);
 
-/** Runs the actions in this order, with one attempt each. */
+/** Runs the actions in this order, with one attempt each. Without FIFO, a busy worker can return a prefetched job and begin a later one. */
 async function start(t, actions, options) {
-  const queue = await newQueue({ maxAttempts: 1 });
-  const jobs = await queue.sendMany(actions.map((data) => ({ data })));
-  return { queue, jobs, ...startWorker(t, queue, leftovers, options) };
+  const queue = await newQueue({ maxAttempts: 1, fifo: true });
+  const jobs = await queue.sendMany(actions.map((data, i) => ({ data, group: "all", key: `${i}` })));
+  return { jobs, ...startWorker(t, queue, leftovers, options) };
 }
 
 test("errors of a finished job let the next one finish, and then the child is replaced", async (t) => {
@@ -49,12 +49,9 @@ test("a worker and its child outlast the reader of their log", async (t) => {
 });
 
 test("a failed attempt ends with its processes, and keeps its child if it has none", async (t) => {
-  // A busy worker can return a prefetched job and begin a later one, so each job is sent after the end of the last.
-  const { queue, jobs } = await start(t, ["pid"]);
-  const pid = await jobs[0].result();
-  await failure((await queue.send("fail")).result());
-  t.expect(await (await queue.send("pid")).result()).toBe(pid);
-  const orphan = Number((await failure((await queue.send("orphan")).result())).reason);
+  const { jobs } = await start(t, ["pid", "fail", "pid", "orphan"]);
+  t.expect(await jobs[2].result()).toBe(await jobs[0].result());
+  const orphan = Number((await failure(jobs[3].result())).reason);
   t.expect(orphan).toBeGreaterThan(0);
   await t.expect.poll(() => isRunning(orphan), { timeout: 10_000 }).toBe(false);
 });
