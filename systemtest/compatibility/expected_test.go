@@ -86,15 +86,6 @@ var singleFailures = []expectedFailure{
 	{"TestSystemReleasedTypeScriptTests", release.Level2,
 		"worker.test.mjs: follow-up jobs are sent only with a success",
 		intended, "The test expects an error for 11 follow-up jobs, and the limit is now 500."},
-	{"TestSystemReleasedTypeScriptTests", release.Level3,
-		"leftovers.test.mjs: a failed attempt ends with its processes, and keeps its child if it has none",
-		dependsOnTiming, prefetchReturns},
-	{"TestSystemReleasedTypeScriptTests", release.Level4,
-		"leftovers.test.mjs: a failed attempt ends with its processes, and keeps its child if it has none",
-		dependsOnTiming, prefetchReturns},
-	{"TestSystemReleasedTypeScriptTests", release.Level5,
-		"leftovers.test.mjs: a failed attempt ends with its processes, and keeps its child if it has none",
-		dependsOnTiming, prefetchReturns},
 	{"TestSystemQuickTypeScriptNames", release.Level2,
 		"151b220-fakes.mts:6:",
 		irreparable, "Job has ten more required members, which a user's fake lacks."},
@@ -176,7 +167,17 @@ var timedFailures = slices.Concat(
 		"retryRepeatsTheBatch", "badSendFailsAloneAfterALostResponse",
 		"badSendFailsAloneAfterAnInterrupt", "batchThatMayBeStoredIsNotSentAgainInParts",
 		"interruptedSendsEndAlone", "batchWithoutCallersFreesItsPlace", "interruptLeavesAFrozenNode"),
+	expectedFailure{"TestSystemReleasedPythonTests", release.Level5, "test_combiner.py: ", dependsOnTiming,
+		"The file's own proxy can leave a connection open when its loop ends, and pytest blames a later test for that."}.of(
+		"test_shutdown_that_cancels_other_tasks_fails_no_send"),
+	leftoversInOrder(release.Level3), leftoversInOrder(release.Level4), leftoversInOrder(release.Level5),
 )
+
+func leftoversInOrder(commit string) []expectedFailure {
+	return expectedFailure{"TestSystemReleasedTypeScriptTests", commit, "leftovers.test.mjs: ", dependsOnTiming, prefetchReturns}.of(
+		"a failed attempt ends with its processes, and keeps its child if it has none",
+		"a child without file descriptors is replaced")
+}
 
 var narrowedWarnings = slices.Concat(
 	narrowed("Python", "test_strict.py").of("test_unset_fields_matter_only_to_a_job_that_asks_for_them"),
