@@ -21,7 +21,7 @@ git archive "$last_release" | tar --extract --directory "$source"
 scripts/go.sh -C "$source" build -buildvcs=false -o "$out/released" ./cmd/fastqueue
 
 # Prints the names of the faults from $1 to $2 in the order of "torture list", except for those with their own rounds.
-between() { "$out/torture" list | cut -d' ' -f1 | sed -n "/^upgrade\$/d; /^two-versions\$/d; /^distant-nodes\$/d; /^$1\$/,/^$2\$/p" | paste -sd,; }
+between() { "$out/torture" list | cut -d' ' -f1 | sed -n "/^upgrade\$/d; /^two-versions\$/d; /^distant-nodes\$/d; /^unread-damage-/d; /^$1\$/,/^$2\$/p" | paste -sd,; }
 
 # round STORE SEED TIMES FAULTS [FLAG...]. A failed round does not hide the results of the later ones.
 round() {
@@ -31,10 +31,13 @@ round() {
     --injections $(($3 * kinds)) --fault "$4" "${@:5}" >>"$out/$1.log" 2>&1 || status=1
 }
 
-# The first six rounds have all faults but those that need the machine to themselves. The last one repeats short ones that leave outcomes unknown.
+# The first rounds have all faults but those that need the machine to themselves. The last one repeats short ones that leave outcomes unknown.
 rounds() {
+  local seed
   round "$1" 101 "$times" "$(between kill-leader site-lost),$(between cut-streams half-open-streams),clock-jump,clock-skew"
   round "$1" 201 "$times" "$(between write-error stall-follower),$(between slow-disks cut-log)"
+  # These two need a new cluster. In a larger state, a compaction reads the damage before the backup or snapshot does.
+  for seed in $(seq 221 $((220 + times))); do round "$1" "$seed" 1 unread-damage-join,unread-damage-backup; done
   round "$1" 301 "$times" cut-responses,forgotten-responses --node-flag=--snapshot-entries=10 --node-flag=--trailing-logs=5
   round "$1" 401 "$times" "$(between isolate-leader reset-clients)"
   round "$1" 701 $((2 * times)) upgrade,kill-leader --binary "$out/released" --next-binary "$out/fastqueue" # there and back
