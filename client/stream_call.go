@@ -99,7 +99,7 @@ func (s *streams) retry(ctx context.Context, w *waitingCall) (ok bool, err error
 		isMove := errors.Is(err, errClosedByNode) && !isOverloaded(err) ||
 			isUnauthorized(err) && w.number != 0 && !s.c.sessions.fixed
 		switch {
-		case !known || ctx.Err() != nil:
+		case !known:
 			return true, err
 		case !w.doubt && !s.forced && (e.Code == codeSessionExpired || e.Code == CodeLimitReached):
 			return false, nil
@@ -110,7 +110,7 @@ func (s *streams) retry(ctx context.Context, w *waitingCall) (ok bool, err error
 			moves++
 			s.renumber(w)
 			continue
-		case !isUnavailable(e) && !(w.doubt && isRefusal(err) && w.err == nil):
+		case ctx.Err() != nil, !isUnavailable(e) && !(w.doubt && isRefusal(err) && w.err == nil):
 			return true, err
 		case end.IsZero():
 			end = time.Now().Add(s.c.retryFor)

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -108,6 +109,35 @@ func TestSendThatIsOvertakenOftenIsSentAgain(t *testing.T) {
 	c := streamClient(t, Config{URLs: []string{n.url}})
 	if _, err := c.Send(t.Context(), "orders", Message{Body: "x", Group: "g"}); err != nil {
 		t.Error(err)
+	}
+}
+
+// lateContext has ended when late is set. Its Done never closes, so a call always gets the result that arrives at the same moment.
+type lateContext struct {
+	context.Context
+	late *atomic.Bool
+}
+
+func (c lateContext) Err() error {
+	if c.late.Load() {
+		return context.DeadlineExceeded
+	}
+	return nil
+}
+
+func TestCallThatEndsBeforeItsNextAttemptReportsItsContext(t *testing.T) {
+	for _, code := range []string{codeOutOfOrder, codeSessionExpired} {
+		ctx := lateContext{t.Context(), new(atomic.Bool)}
+		n := newStreamNode(t, func(_ int64, ws *websocket.Conn, f sendFrame) {
+			for _, send := range f.SendMessage {
+				ctx.late.Store(true)
+				say(ws, `{"Time":1000,"Results":[{"Number":%d,"Error":{"status":409,"code":%q,"outcome":"not_applied"}}]}`, send.Number, code)
+			}
+		})
+		_, err := streamClient(t, Config{URLs: []string{n.url}}).Send(ctx, "orders", Message{Body: "x", Group: "g"})
+		if e, ok := errors.AsType[*Error](err); !ok || !errors.Is(err, context.DeadlineExceeded) || e.Outcome != NotApplied {
+			t.Errorf("after %s: %v", code, err)
+		}
 	}
 }
 
