@@ -77,9 +77,20 @@ func (r *recorder) newWire(node string, socket io.ReadWriteCloser) *Wire {
 	return w
 }
 
+// maxBacklog is how many reads pump can be ahead of the client. If it waited for a client that rests, it would notice a break late,
+// and the next fault would get the blame.
+const maxBacklog = 1_000
+
 // pump passes the frames of the node to the client, until the socket ends. An end without a reason counts as a failed request.
 func (w *Wire) pump() {
 	var read frames
+	backlog := make(chan func(), maxBacklog)
+	defer close(backlog)
+	go func() {
+		for pass := range backlog {
+			pass()
+		}
+	}()
 	for b := make([]byte, 32<<10); ; {
 		n, err := w.socket.Read(b)
 		answers := 0
@@ -91,7 +102,8 @@ func (w *Wire) pump() {
 		}
 		w.mu.Unlock()
 		if !deaf && n > 0 {
-			_, _ = w.received.Write(b[:n]) // the client may have left
+			chunk := slices.Clone(b[:n])
+			backlog <- func() { _, _ = w.received.Write(chunk) } // the client may have left
 		}
 		if err == nil {
 			continue
@@ -100,7 +112,7 @@ func (w *Wire) pump() {
 			w.r.count(w.node, "broken streams")
 		}
 		if !deaf {
-			w.received.CloseWithError(err)
+			backlog <- func() { w.received.CloseWithError(err) }
 		}
 		w.r.mu.Lock()
 		defer w.r.mu.Unlock()

@@ -1,9 +1,14 @@
 package load
 
 import (
+	"fmt"
+	"io"
+	"net"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 )
 
 func TestFramesAreFoundWhereverTheBytesAreDivided(t *testing.T) {
@@ -22,5 +27,29 @@ func TestFramesAreFoundWhereverTheBytesAreDivided(t *testing.T) {
 		if !slices.Equal(got, want) || !f.closed {
 			t.Errorf("in chunks of %d bytes: %d texts, closed: %t", size, len(got), f.closed)
 		}
+	}
+}
+
+// A break that is counted late would be blamed on the next fault.
+func TestBrokenStreamIsCountedBeforeItsClientReads(t *testing.T) {
+	const sent = "\x81\x02{}\x81\x02{}"
+	r := newRecorder(nil)
+	socket, node := net.Pipe()
+	w := r.newWire("n1", socket)
+	go func() {
+		defer node.Close()
+		_, _ = io.WriteString(node, sent) // the comparison below notices a failure
+	}()
+	err := nodes.Until(t.Context(), nodes.Timeout, "the break is counted", func() error {
+		if failed := r.failedExcept("n2"); failed["broken streams"] != 1 {
+			return fmt.Errorf("failed requests: %v", failed)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Error(err)
+	}
+	if got, err := io.ReadAll(w); string(got) != sent || err != nil {
+		t.Errorf("the client has read %q, %v", got, err)
 	}
 }
