@@ -12,6 +12,7 @@ import fastqueue.celery
 
 fastqueue.celery._access._LOOK_SECONDS = 0.2
 fastqueue.celery._room.STALL_SECONDS = int(os.environ.get("STALL_SECONDS", "2"))
+fastqueue.celery._room.SHARED_STALL_SECONDS = int(os.environ.get("SHARED_STALL_SECONDS", "3600"))
 
 
 def make(prefix, **settings):
@@ -37,7 +38,7 @@ def make(prefix, **settings):
         return len(text)
 
     @app.task(shared=False, name="wait_for_file")
-    def wait_for_file(path):
+    def wait_for_file(*_, path):
         while not os.path.exists(path):
             time.sleep(0.1)
 

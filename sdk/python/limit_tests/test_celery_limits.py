@@ -311,7 +311,7 @@ PARALLEL_POOLS = ["prefork", "threads"]
 def test_fan_out_keeps_max_length_while_another_slot_is_slow(start, tmp_path, pool):
     team = start(task_acks_late=True)
     queue = team.client.queue("ads.parts").create().update(max_length=3)
-    slow = team.tasks["wait_for_file"].si(str(tmp_path / "go")).set(queue="parts")
+    slow = team.tasks["wait_for_file"].si(path=str(tmp_path / "go")).set(queue="parts")
     parts = (team.tasks["add"].s(0, 0) | group(slow.clone() for _ in range(12))).delay()
     team.start_worker("--pool", pool, "--queues", "celery,parts", *TWO_SLOTS)
     team.await_log("waits for room")
@@ -332,6 +332,57 @@ def test_worker_overflows_when_all_slots_wait(start, pool):
     assert [parts.get(PATIENCE) for parts in groups] == [list(range(10))] * 2
 
 
+def start_busy_worker(team, path):
+    """Starts a worker of the queue "parts" whose only slot is taken until that file exists."""
+    team.tasks["wait_for_file"].apply_async(kwargs={"path": str(path)}, queue="parts")
+    team.start_worker("--queues", "parts", "--hostname", "busy", *ONE_SLOT)
+    team.await_log("] received")
+
+
+def test_fan_out_leaves_the_quota_to_producers_while_another_worker_is_slow(start, tmp_path):
+    team = start(task_acks_late=True)
+    start_busy_worker(team, tmp_path / "go")
+    team.client.queue("ads.parts").update(max_length=2)
+    team.quota(max_bytes=4 * QUOTA)
+    large = team.tasks["wait_for_file"].s(path=str(tmp_path / "go")).set(queue="parts")
+    parts = (team.tasks["text"].s(40_000) | group(large.clone() for _ in range(12))).delay()
+    team.start_worker("--queues", "celery,parts", *ONE_SLOT)
+    team.await_log("waits for room")
+    time.sleep(8)  # longer than a stall
+    assert not team.rejects_producers()
+    (tmp_path / "go").touch()
+    assert parts.get(PATIENCE) == [None] * 12
+
+
+@pytest.mark.parametrize(("max_bytes", "shared_stall_seconds"), [(0, "3600"), (QUOTA, "5")])
+def test_two_stalled_workers_make_room(start, monkeypatch, max_bytes, shared_stall_seconds):
+    monkeypatch.setenv("SHARED_STALL_SECONDS", shared_stall_seconds)
+    team = start(task_acks_late=True)
+    team.quota(max_bytes=max_bytes)
+    groups = [fan_out(team, "parts") for _ in range(2)]
+    queue = team.client.queue("ads.parts").update(paused=True)
+    for name in "ab":
+        team.start_worker("--queues", "celery,parts", "--hostname", name, *ONE_SLOT)
+    eventually(lambda: team._log.read_text().count("waits for room") >= 2)
+    queue.update(paused=False)
+    assert [parts.get(PATIENCE) for parts in groups] == [list(range(10))] * 2
+
+
+@pytest.mark.skipif("OLD_PROGRAM" not in os.environ, reason="needs the program of version 0.5")
+def test_retry_in_an_older_cluster_waits_while_another_worker_is_slow(start, tmp_path):
+    team = start(os.environ["OLD_PROGRAM"], task_acks_late=True)
+    start_busy_worker(team, tmp_path / "go")
+    result = team.tasks["flaky"].apply_async(queue="parts")
+    team.tasks["add"].apply_async((1, 1), queue="parts")
+    team.client.queue("ads.parts").update(max_length=2)
+    team.start_worker("--queues", "parts", *ONE_SLOT)
+    team.await_log("waits for room")
+    time.sleep(8)  # longer than a stall
+    (tmp_path / "go").touch()
+    assert result.get(PATIENCE) == 2
+    assert "returns to its queue" not in team._log.read_text()
+
+
 def test_main_process_overflows_because_it_blocks_all_slots(start):
     team = start(task_acks_late=True)
     result = team.tasks["crash"].delay()
@@ -348,7 +399,7 @@ def test_retry_in_an_older_cluster_waits_while_another_slot_is_slow(start, tmp_p
     team = start(os.environ["OLD_PROGRAM"], task_acks_late=True)
     result = team.tasks["flaky"].delay()
     for _ in range(4):
-        team.tasks["wait_for_file"].delay(str(tmp_path / "go"))
+        team.tasks["wait_for_file"].delay(path=str(tmp_path / "go"))
     team.queue.update(max_length=5)
     team.start_worker(*TWO_SLOTS)
     team.await_log("waits for room")

@@ -8,6 +8,9 @@ The task waits in its slot, so that its writes, hooks and signals keep their ord
 have waited for STALL_SECONDS, the worker cannot make room. Only then does the send overflow a queue
 that the worker serves, because one slow slot is enough to keep that queue short.
 
+Another worker of that queue may be slow or stalled, and the two look the same. So a remedy that
+has a price, such as filling a quota or running a task again, waits for SHARED_STALL_SECONDS then.
+
 Beat also repeats a send that a quota has rejected, up to twice that quota, as the cluster's schedules do.
 It never waits, because that would delay the planned runs of all other queues.
 """
@@ -32,8 +35,10 @@ from . import _cluster, _requeue, _stall
 
 T = TypeVar("T")
 Send = Callable[[dict[str, Any]], T]  # gets the fields to add to its messages
+HasStalled = Callable[[float], bool]  # tells whether the worker has been unable to make room for so many seconds
 
 STALL_SECONDS = 20
+SHARED_STALL_SECONDS = 3600
 _FIRST_PAUSE, _LONGEST_PAUSE, _LOG_PAUSE = 0.1, 5, 60  # seconds
 _QUEUE_PROPERTY = "fastqueue_queue"
 _SERVED_PROPERTY = "fastqueue_served_queues"
@@ -127,29 +132,46 @@ def quota_of(queue: Queue[str, str]) -> dict[str, Any]:
     return quota
 
 
-def _quota_allows_overflow(queue: Queue[str, str]) -> bool:
+def _allows_overflow(quota: dict[str, Any]) -> bool:
     """An overflow must leave room for results, because the queue cannot drain without them."""
-    quota = quota_of(queue)
     return not quota.get("max_bytes") or quota["open_bytes"] < 2 * quota["max_bytes"]
 
 
-def _send_or_overflow(send: Send[T], target: Queue[str, str], task_queue: str, is_stalled: bool) -> T:
+def _is_deadlocked(queue: Queue[str, str], has_stalled: HasStalled) -> bool:
+    """Tells whether no worker is likely to make room in a queue that this worker serves."""
+    if not has_stalled(STALL_SECONDS):
+        return False
+    with suppress(FastQueueError):
+        listed = queue._api.run(queue._api.request("GET", f"/v1/queues/{queue.name}/workers"))
+        if len(listed["workers"]) == 1 and not listed.get("missing_nodes"):
+            return True
+    return has_stalled(SHARED_STALL_SECONDS)
+
+
+def _should_overflow(queue: Queue[str, str], has_stalled: HasStalled) -> bool:
+    has_begun = time.monotonic() < _overflows_until.get(queue.name, -math.inf)
+    if not (has_begun or has_stalled(STALL_SECONDS)):
+        return False
+    quota = quota_of(queue)
+    return _allows_overflow(quota) and (has_begun or not quota.get("max_bytes") or _is_deadlocked(queue, has_stalled))
+
+
+def _send_or_overflow(send: Send[T], target: Queue[str, str], task_queue: str, has_stalled: HasStalled) -> T:
     name = target.name
     try:
         return _send_continuing(send, task_queue, name)
     except FastQueueError as error:
         is_served = name in _task_properties().get(_SERVED_PROPERTY, [task_queue])
-        is_due = is_stalled or time.monotonic() < _overflows_until.get(name, -math.inf)
-        if lacks_room(error) and is_served and is_due:
+        if lacks_room(error) and is_served:
             with suppress(AuthError, NotFoundError, UpgradeError):  # the task then keeps waiting
-                if _quota_allows_overflow(target):
+                if _should_overflow(target, has_stalled):
                     result = send({"Continues": name, "OverflowOwnQueue": True})
                     _overflows_until[name] = time.monotonic() + _LONGEST_PAUSE
                     return result
         raise
 
 
-def _should_requeue(target: str, error: FastQueueError, is_stalled: bool) -> bool:
+def _should_requeue(target: Queue[str, str], error: FastQueueError, has_stalled: HasStalled) -> bool:
     """A waiting task runs again only if it blocks a shutdown, or its retry stalls its queue."""
     callers, queue = _callers(), _task_properties().get(_QUEUE_PROPERTY)
     if _requeue.TRACER not in callers or not queue:
@@ -159,8 +181,8 @@ def _should_requeue(target: str, error: FastQueueError, is_stalled: bool) -> boo
     if _requeue.has_sent():
         return False  # the tasks that it has sent would run twice
     is_retry = ("celery.app.task", "retry") in callers
-    blocks_queue = is_stalled and is_retry and target == queue and not is_shared_limit(error)
-    return blocks_queue or _requeue.is_stopping()
+    waits_for_own_queue = is_retry and target.name == queue and not is_shared_limit(error)
+    return _requeue.is_stopping() or (waits_for_own_queue and _is_deadlocked(target, has_stalled))
 
 
 def send_now(target: Queue[str, str], send: Send[T]) -> T:
@@ -186,7 +208,7 @@ def send_or_wait(
             if not is_shared_limit(error):  # programs use max_length to keep planned runs from piling up
                 raise
             with suppress(AuthError, NotFoundError, UpgradeError):  # beat then logs the first error
-                if _quota_allows_overflow(target):
+                if _allows_overflow(quota_of(target)):
                     return _send_continuing(send, target.name)
             raise
         is_worker = _cluster.is_worker() or _task_queue()  # a pool process may not be forked
@@ -226,19 +248,21 @@ def _blocks_dispatch() -> bool:
 
 def _wait_for_room(target: Queue[str, str], send: Send[T], task_queue: str) -> T:
     pause, logged, began = _FIRST_PAUSE, -math.inf, time.monotonic()
+
+    def has_stalled(seconds: float) -> bool:
+        return time.monotonic() - began > seconds and (_blocks_dispatch() or _stall.has_lasted(seconds))
+
     while True:
         try:
-            is_overdue = time.monotonic() - began > STALL_SECONDS
-            is_stalled = is_overdue and (_blocks_dispatch() or _stall.has_lasted(STALL_SECONDS))
             try:
-                return _send_or_overflow(send, target, task_queue, is_stalled)
+                return _send_or_overflow(send, target, task_queue, has_stalled)
             except FastQueueError as error:
                 if not lacks_room(error):
                     raise
                 if time.monotonic() - logged > _LOG_PAUSE:
                     logged = time.monotonic()
                     log.warning("A task waits for room in %s: %s", target.name, error)
-                if is_overdue and _should_requeue(target.name, error, is_stalled):
+                if time.monotonic() - began > STALL_SECONDS and _should_requeue(target, error, has_stalled):
                     log.warning("A task returns to its queue, because %s has no room", target.name)
                     raise _requeue.Interrupt from None
             time.sleep(pause)
