@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -125,6 +126,31 @@ func TestHangingFlushStopsProcess(t *testing.T) {
 	if err := await(t, "end of the flush", done); err != nil {
 		t.Error(err)
 	}
+}
+
+// slowDisk needs two seconds for each sync of a table.
+type slowDisk struct{}
+
+func (slowDisk) String() string { return "slow disk" }
+
+func (slowDisk) MaybeError(op errorfs.Op) error {
+	if (op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData) && strings.HasSuffix(op.Path, ".sst") {
+		<-time.After(2 * time.Second)
+	}
+	return nil
+}
+
+func TestSlowFlushOfManyFilesIsNoHang(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := openStore(t, errorfs.Wrap(vfs.NewMem(), slowDisk{}))
+		for table := range 26 {
+			f.apply(uint64(1+table), string(rune('a'+table)), "1")
+		}
+		began := time.Now()
+		if err := f.flush(f.current()); err != nil || time.Since(began) <= defaultFlushLimit {
+			t.Errorf("the flush has ended after %s: %v", time.Since(began), err)
+		}
+	})
 }
 
 func TestDamagedDataStopsProcess(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -42,8 +43,8 @@ type Options struct {
 	// Fatal ends the process. It is called once, from any goroutine, at the first error of the disk
 	// or of Pebble. It only returns in tests.
 	Fatal func(error)
-	// FlushLimit is the longest time for a flush or a checkpoint. After it, Fatal is called. The
-	// default is 30 s.
+	// FlushLimit is the longest time that a flush or a checkpoint may go without beginning a file.
+	// After it, Fatal is called. The default is 30 s.
 	FlushLimit time.Duration
 	// Now is the clock for measurements. Without it, no durations are measured. The state never
 	// depends on it.
@@ -68,6 +69,8 @@ type Options struct {
 	step func(name string)
 
 	splits *splits
+	// flushFiles counts the files that flushes have begun. One flush can have more than 60, and syncs each of them.
+	flushFiles *atomic.Uint64
 }
 
 // Sizes decide how the store keeps records, but never what a read returns. Tests lower them. 0 is the default.
@@ -110,7 +113,7 @@ func (o Options) withDefaults() (Options, error) {
 	if o.FS == nil {
 		o.FS = vfs.Default
 	}
-	o.FS, o.splits = orderedFS{o.FS}, &splits{}
+	o.FS, o.splits, o.flushFiles = orderedFS{o.FS}, &splits{}, new(atomic.Uint64)
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
@@ -146,9 +149,9 @@ func (o *Options) fail(err error) error {
 	return err
 }
 
-// limited runs f. It calls Fatal if f fails or takes longer than FlushLimit.
+// limited runs f. It calls Fatal if f fails, or if no flush makes progress within FlushLimit.
 func (o *Options) limited(what string, f func() error) error {
-	stop := watchdog.Watch(o.FlushLimit, func() {
+	stop := watchdog.WatchProgress(o.FlushLimit, o.flushFiles.Load, func() {
 		_ = o.fail(&hangError{what, o.FlushLimit}) // f still runs, so nobody can receive the error
 	})
 	defer stop()

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"os"
 	"os/exec"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -23,6 +24,22 @@ func TestHangingCallIsReported(t *testing.T) {
 		<-time.After(time.Minute)
 		if len(hung) != 0 {
 			t.Error("a call that came back counts as hanging")
+		}
+	})
+}
+
+func TestCallHangsOnlyAfterItsLastProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var steps atomic.Uint64
+		hung := make(chan time.Time, 1)
+		WatchProgress(5*time.Second, steps.Load, func() { hung <- time.Now() })
+		for range 10 {
+			<-time.After(4 * time.Second)
+			steps.Add(1)
+		}
+		last := time.Now()
+		if took := (<-hung).Sub(last); took < 5*time.Second || took > 6*time.Second {
+			t.Errorf("noticed %s after the last step", took)
 		}
 	})
 }
