@@ -339,19 +339,33 @@ def start_busy_worker(team, path):
     team.await_log("] received")
 
 
-def test_fan_out_leaves_the_quota_to_producers_while_another_worker_is_slow(start, tmp_path):
+@pytest.mark.parametrize("is_stopped", [False, True])
+def test_fan_out_leaves_the_quota_to_producers_while_another_worker_is_slow(start, tmp_path, is_stopped):
     team = start(task_acks_late=True)
     start_busy_worker(team, tmp_path / "go")
     team.client.queue("ads.parts").update(max_length=2)
     team.quota(max_bytes=4 * QUOTA)
     large = team.tasks["wait_for_file"].s(path=str(tmp_path / "go")).set(queue="parts")
     parts = (team.tasks["text"].s(40_000) | group(large.clone() for _ in range(12))).delay()
-    team.start_worker("--queues", "celery,parts", *ONE_SLOT)
+    worker = team.start_worker("--queues", "celery,parts", *ONE_SLOT)
     team.await_log("waits for room")
-    time.sleep(8)  # longer than a stall
+    if is_stopped:
+        worker.terminate()
+    time.sleep(13)  # longer than a stall and the time alone
     assert not team.rejects_producers()
     (tmp_path / "go").touch()
     assert parts.get(PATIENCE) == [None] * 12
+
+
+def test_only_worker_finishes_its_group_under_a_quota_before_it_stops(start):
+    team = start()
+    team.quota(max_bytes=QUOTA)
+    fan_out(team, "parts")
+    worker = team.start_worker("--queues", "celery,parts", *ONE_SLOT)
+    team.await_log("waits for room")
+    worker.terminate()
+    assert worker.wait(PATIENCE) == 0
+    assert team.client.queue("ads.parts").details()["message_count"] == 10
 
 
 @pytest.mark.parametrize(("max_bytes", "shared_stall_seconds"), [(0, "3600"), (QUOTA, "5")])
@@ -377,7 +391,7 @@ def test_retry_in_an_older_cluster_waits_while_another_worker_is_slow(start, tmp
     team.client.queue("ads.parts").update(max_length=2)
     team.start_worker("--queues", "parts", *ONE_SLOT)
     team.await_log("waits for room")
-    time.sleep(8)  # longer than a stall
+    time.sleep(13)  # longer than a stall and the time alone
     (tmp_path / "go").touch()
     assert result.get(PATIENCE) == 2
     assert "returns to its queue" not in team._log.read_text()

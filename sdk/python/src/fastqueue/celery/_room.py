@@ -35,7 +35,6 @@ from . import _cluster, _requeue, _stall
 
 T = TypeVar("T")
 Send = Callable[[dict[str, Any]], T]  # gets the fields to add to its messages
-HasStalled = Callable[[float], bool]  # tells whether the worker has been unable to make room for so many seconds
 
 STALL_SECONDS = 20
 SHARED_STALL_SECONDS = 3600
@@ -137,26 +136,47 @@ def _allows_overflow(quota: dict[str, Any]) -> bool:
     return not quota.get("max_bytes") or quota["open_bytes"] < 2 * quota["max_bytes"]
 
 
-def _is_deadlocked(queue: Queue[str, str], has_stalled: HasStalled) -> bool:
-    """Tells whether no worker is likely to make room in a queue that this worker serves."""
-    if not has_stalled(STALL_SECONDS):
+def _is_only_worker(queue: Queue[str, str]) -> bool:
+    """A worker that stops is no longer listed. Nor are workers without a stream, so an empty list proves nothing else."""
+    try:
+        listed = queue._api.run(queue._api.request("GET", f"/v1/queues/{queue.name}/workers"))["workers"]
+    except FastQueueError:
         return False
-    with suppress(FastQueueError):
-        listed = queue._api.run(queue._api.request("GET", f"/v1/queues/{queue.name}/workers"))
-        if len(listed["workers"]) == 1 and not listed.get("missing_nodes"):
-            return True
-    return has_stalled(SHARED_STALL_SECONDS)
+    return [worker["name"] for worker in listed] == [_stall.main_name()] or (not listed and _requeue.is_stopping())
 
 
-def _should_overflow(queue: Queue[str, str], has_stalled: HasStalled) -> bool:
+class _Wait:
+    """Judges whether one wait for room in a queue can end by itself."""
+
+    def __init__(self, queue: Queue[str, str]) -> None:
+        self._queue = queue
+        self._began = time.monotonic()
+        self._alone_since = math.inf
+
+    def has_lasted(self, seconds: float) -> bool:
+        return time.monotonic() - self._began > seconds
+
+    def has_stalled(self, seconds: float) -> bool:
+        return self.has_lasted(seconds) and (_blocks_dispatch() or _stall.has_lasted(seconds))
+
+    def is_deadlocked(self) -> bool:
+        """The worker must stay alone for a while, because another one may only be restarting."""
+        if not self.has_stalled(STALL_SECONDS):
+            return False
+        now = time.monotonic()
+        self._alone_since = min(self._alone_since, now) if _is_only_worker(self._queue) else math.inf
+        return now - self._alone_since >= STALL_SECONDS or self.has_stalled(SHARED_STALL_SECONDS)
+
+
+def _should_overflow(queue: Queue[str, str], wait: _Wait) -> bool:
     has_begun = time.monotonic() < _overflows_until.get(queue.name, -math.inf)
-    if not (has_begun or has_stalled(STALL_SECONDS)):
+    if not (has_begun or wait.has_stalled(STALL_SECONDS)):
         return False
     quota = quota_of(queue)
-    return _allows_overflow(quota) and (has_begun or not quota.get("max_bytes") or _is_deadlocked(queue, has_stalled))
+    return _allows_overflow(quota) and (has_begun or not quota.get("max_bytes") or wait.is_deadlocked())
 
 
-def _send_or_overflow(send: Send[T], target: Queue[str, str], task_queue: str, has_stalled: HasStalled) -> T:
+def _send_or_overflow(send: Send[T], target: Queue[str, str], task_queue: str, wait: _Wait) -> T:
     name = target.name
     try:
         return _send_continuing(send, task_queue, name)
@@ -164,14 +184,14 @@ def _send_or_overflow(send: Send[T], target: Queue[str, str], task_queue: str, h
         is_served = name in _task_properties().get(_SERVED_PROPERTY, [task_queue])
         if lacks_room(error) and is_served:
             with suppress(AuthError, NotFoundError, UpgradeError):  # the task then keeps waiting
-                if _should_overflow(target, has_stalled):
+                if _should_overflow(target, wait):
                     result = send({"Continues": name, "OverflowOwnQueue": True})
                     _overflows_until[name] = time.monotonic() + _LONGEST_PAUSE
                     return result
         raise
 
 
-def _should_requeue(target: Queue[str, str], error: FastQueueError, has_stalled: HasStalled) -> bool:
+def _should_requeue(target: str, error: FastQueueError, wait: _Wait) -> bool:
     """A waiting task runs again only if it blocks a shutdown, or its retry stalls its queue."""
     callers, queue = _callers(), _task_properties().get(_QUEUE_PROPERTY)
     if _requeue.TRACER not in callers or not queue:
@@ -181,8 +201,8 @@ def _should_requeue(target: Queue[str, str], error: FastQueueError, has_stalled:
     if _requeue.has_sent():
         return False  # the tasks that it has sent would run twice
     is_retry = ("celery.app.task", "retry") in callers
-    waits_for_own_queue = is_retry and target.name == queue and not is_shared_limit(error)
-    return _requeue.is_stopping() or (waits_for_own_queue and _is_deadlocked(target, has_stalled))
+    waits_for_own_queue = is_retry and target == queue and not is_shared_limit(error)
+    return _requeue.is_stopping() or (waits_for_own_queue and wait.is_deadlocked())
 
 
 def send_now(target: Queue[str, str], send: Send[T]) -> T:
@@ -247,22 +267,18 @@ def _blocks_dispatch() -> bool:
 
 
 def _wait_for_room(target: Queue[str, str], send: Send[T], task_queue: str) -> T:
-    pause, logged, began = _FIRST_PAUSE, -math.inf, time.monotonic()
-
-    def has_stalled(seconds: float) -> bool:
-        return time.monotonic() - began > seconds and (_blocks_dispatch() or _stall.has_lasted(seconds))
-
+    pause, logged, wait = _FIRST_PAUSE, -math.inf, _Wait(target)
     while True:
         try:
             try:
-                return _send_or_overflow(send, target, task_queue, has_stalled)
+                return _send_or_overflow(send, target, task_queue, wait)
             except FastQueueError as error:
                 if not lacks_room(error):
                     raise
                 if time.monotonic() - logged > _LOG_PAUSE:
                     logged = time.monotonic()
                     log.warning("A task waits for room in %s: %s", target.name, error)
-                if time.monotonic() - began > STALL_SECONDS and _should_requeue(target, error, has_stalled):
+                if wait.has_lasted(STALL_SECONDS) and _should_requeue(target.name, error, wait):
                     log.warning("A task returns to its queue, because %s has no room", target.name)
                     raise _requeue.Interrupt from None
             time.sleep(pause)

@@ -13,10 +13,12 @@ from typing import Any, cast
 from billiard.process import current_process
 
 from .. import _clock as time
+from .._worker_name import worker_name
 
 _MAX_PROCESSES = 4096
 
 _slots = math.inf  # of this process; a spawned one cannot see the others, so it never stalls
+_main_name = ""
 _waits: set[object] = set()
 _blocked_since: MutableSequence[float] = [0.0] * _MAX_PROCESSES  # by the index in the pool
 
@@ -27,8 +29,8 @@ def _note(blocked_since: float) -> None:
 
 def begin_worker(sender: Any, **_: object) -> None:
     """Handles the signal worker_init."""
-    global _slots, _blocked_since
-    _slots = sender.concurrency
+    global _slots, _main_name, _blocked_since
+    _slots, _main_name = sender.concurrency, worker_name()
     table = memoryview(mmap.mmap(-1, 8 * _MAX_PROCESSES)).cast("d")
     _blocked_since = cast(MutableSequence[float], table)
 
@@ -56,6 +58,11 @@ def waiting() -> Iterator[None]:
     finally:
         _waits.remove(wait)
         _note(math.inf)
+
+
+def main_name() -> str:
+    """Returns the name under which the cluster lists this worker."""
+    return _main_name
 
 
 def has_lasted(seconds: float) -> bool:
