@@ -59,6 +59,7 @@ func serveOnce(ctx context.Context, t testing.TB, program string, flags ...strin
 	go func() {
 		defer close(ended)
 		runtime.LockOSThread() // for endWithParent, the parent is this thread
+		defer runtime.UnlockOSThread()
 		exited(fmt.Errorf("the node has ended: %v", cmd.Run()))
 	}()
 	stop := func() string {
