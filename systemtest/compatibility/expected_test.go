@@ -190,12 +190,19 @@ var narrowedWarnings = slices.Concat(
 		"a mistake inside a step uses none of its tries"),
 	narrowed("JavaClient", "MistakesTest.java").of("untypedStepWarnsOnlyIfItsValueChanges"),
 	narrowed("JavaStarter", "CodecTest.java").of("senderLearnsOfEachChange"),
+	narrowed("JavaStarter", "CodecTest.java").in(release.Level4).of("senderLearnsOfEachChange"),
 )
 
 // narrowed is for the tests in a file of 0.6 that expect a warning which no longer appears.
 func narrowed(library, file string) expectedFailure {
 	const reason = "The check changed correct programs, or warned of them. It is narrower, or needs strict mode."
 	return expectedFailure{"TestSystemReleased" + library + "Tests", release.Level5, file + ": ", intended, reason}
+}
+
+// in returns the same entry for another release.
+func (e expectedFailure) in(commit string) expectedFailure {
+	e.commit = commit
+	return e
 }
 
 // of returns an entry for each of some tests in the file that e.failure names.
