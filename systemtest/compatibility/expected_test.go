@@ -190,7 +190,7 @@ var narrowedWarnings = slices.Concat(
 		"a mistake inside a step uses none of its tries"),
 	narrowed("JavaClient", "MistakesTest.java").of("untypedStepWarnsOnlyIfItsValueChanges"),
 	narrowed("JavaStarter", "CodecTest.java").of("senderLearnsOfEachChange"),
-	narrowed("JavaStarter", "CodecTest.java").in(release.Level4).of("senderLearnsOfEachChange"),
+	narrowed("JavaStarter", "CodecTest.java").forRelease(release.Level4).of("senderLearnsOfEachChange"),
 )
 
 // narrowed is for the tests in a file of 0.6 that expect a warning which no longer appears.
@@ -199,8 +199,8 @@ func narrowed(library, file string) expectedFailure {
 	return expectedFailure{"TestSystemReleased" + library + "Tests", release.Level5, file + ": ", intended, reason}
 }
 
-// in returns the same entry for another release.
-func (e expectedFailure) in(commit string) expectedFailure {
+// forRelease returns a copy of the entry that applies to another release.
+func (e expectedFailure) forRelease(commit string) expectedFailure {
 	e.commit = commit
 	return e
 }
