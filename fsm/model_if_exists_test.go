@@ -140,16 +140,17 @@ func (m *model) deleteReceiver(q *modelQueue, x *modelMessage, c *fsmpb.DeleteMe
 }
 
 // bequeath passes on the unread signals of a job that has ended, and returns the lost ones. A job
-// with its key gets all if it was sent after the number last. Otherwise only sends go on.
+// with its key gets all if it was sent after the number last. Otherwise only sends go on, as they do
+// if that job waits to replace another one, which then gets them.
 func (m *model) bequeath(q *modelQueue, x *modelMessage, last uint64, unread []*fsmpb.Step) (lost []*fsmpb.Step) {
 	if len(unread) == 0 || x.key == "" {
 		return unread
 	}
 	heir := m.openWith(q, q.inGroup(x.group, x.key), nil)
-	if heir != nil && slices.ContainsFunc(unread, wasSent) {
-		heir = cmp.Or(q.find(heir.waitsFor), heir)
-	}
 	getsAll := heir != nil && heir.number > last && m.cannotTake(heir, unread...) == nil
+	if heir != nil && q.find(heir.waitsFor) != nil && slices.ContainsFunc(unread, wasSent) {
+		heir, getsAll = q.find(heir.waitsFor), false
+	}
 	var passed []*fsmpb.Step
 	for _, e := range unread {
 		if getsAll || wasSent(e) {

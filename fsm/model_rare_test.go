@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -95,5 +96,26 @@ func TestCancelOfAJobWithSendsKeepsItsResult(t *testing.T) {
 		cancel := cancelJob("q", 1)
 		cancel.GetDeleteMessage().Results = []string{"withdrawn"}
 		say(cancel)
+	})
+}
+
+// A job sends its key three times, so that one of its successors waits to replace another. Only its unread sends go on then.
+func TestSuccessorWaitsToReplaceItsSibling(t *testing.T) {
+	compareScript(t, func(t *rapid.T, _ *comparison, say func(*fsmpb.Command) *fsmpb.Result) {
+		create := createQueue("q")
+		create.GetCreateQueue().Settings.Workflow = 1
+		say(create)
+		say(sendWithKey("q", "k", sendAsSignal))
+		finish := deleteReceived("q", say(receive("q", 1)))
+		say(sendWithKey("q", "k", sendAsSignal))
+		say(&fsmpb.Command{Op: &fsmpb.Command_SignalMessage{SignalMessage: &fsmpb.SignalMessage{Queue: "q", Job: &fsmpb.Receipt{Number: 1}, Name: "y"}}})
+
+		for _, how := range []fsmpb.IfExists{sendAsSignal, sendAsSignal, fsmpb.IfExists_UPDATE} {
+			next := &fsmpb.QueuedMessage{Queue: "q", Message: messageWithKey("k", how)}
+			finish.GetDeleteMessage().Send = append(finish.GetDeleteMessage().Send, next)
+		}
+		if w := only(say(finish).GetDelete().GetWarnings()); w.Code != WarnUnreadSignals || !slices.Equal(w.Names, []string{"y"}) {
+			t.Fatalf("the warning is %v", w)
+		}
 	})
 }
