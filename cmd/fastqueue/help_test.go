@@ -146,7 +146,7 @@ func TestUsageErrorsSuggestAFix(t *testing.T) {
 		{"serve --data-dir /proc/x", []string{"--data-dir /proc/x", "file system is 0"}},
 		{"serve --data-dir /etc/passwd", []string{"--data-dir /etc/passwd", "is not a directory"}},
 		{"join 127.0.0.1:1 --token t --data-dir /etc/passwd/x", []string{"--data-dir /etc/passwd/x", "is a file"}},
-		{"dev --data-dir /etc/passwd", []string{"is not a directory"}},
+		{"dev --data-dir /etc/passwd --port " + strconv.Itoa(fixture.FreeDevPort(t)), []string{"is not a directory"}},
 		{"auth reset-password ada --data-dir /etc/passwd", []string{"is not a directory"}},
 		{"join 127.0.0.1:1 --token short", []string{"join token has 5 characters"}},
 		{"serve extra", []string{"extra", "usage: fastqueue serve"}},
