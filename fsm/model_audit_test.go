@@ -164,7 +164,7 @@ func (m *model) auditAction(c *fsmpb.Command) (action, target string) {
 	case *fsmpb.Command_PauseCluster:
 		return map[bool]string{true: "pause_cluster", false: "resume_cluster"}[op.PauseCluster.Paused], ""
 	case *fsmpb.Command_SignalMessage:
-		if op.SignalMessage.Stop && (op.SignalMessage.Job.Key == "" || op.SignalMessage.Force) {
+		if op.SignalMessage.Stop && (op.SignalMessage.Job.Number != 0 || op.SignalMessage.Job.Ended || op.SignalMessage.Force) {
 			return "stop_message", "queue " + op.SignalMessage.Queue
 		}
 	case *fsmpb.Command_TrimFinished:

@@ -119,3 +119,13 @@ func TestSuccessorWaitsToReplaceItsSibling(t *testing.T) {
 		}
 	})
 }
+
+// A stop with neither an ID nor a key is invalid, and leaves no audit record.
+func TestStopWithoutAJobIsNotAudited(t *testing.T) {
+	compareScript(t, func(t *rapid.T, _ *comparison, say func(*fsmpb.Command) *fsmpb.Result) {
+		say(createQueue("q"))
+		if result := say(stopByID("q", 0)); result.Error.GetCode() != CodeInvalid {
+			t.Fatalf("the result is %v", result)
+		}
+	})
+}
