@@ -139,9 +139,10 @@ func (m *model) deleteReceiver(q *modelQueue, x *modelMessage, c *fsmpb.DeleteMe
 	return code
 }
 
-// bequeath passes on the unread signals of a job that has ended, and returns the lost ones. A job
-// with its key gets all if it was sent after the number last. Otherwise only sends go on, as they do
-// if that job waits to replace another one, which then gets them.
+// bequeath passes on the unread signals of a job that has ended, and returns the lost ones.
+// A follow-up job with the same key, whose number is above last, gets all of them.
+// Any other job with that key gets only the signals that came from sends.
+// If there are such signals and that job is a waiting replacement, the job that it waits for gets them, and the rest are lost.
 func (m *model) bequeath(q *modelQueue, x *modelMessage, last uint64, unread []*fsmpb.Step) (lost []*fsmpb.Step) {
 	if len(unread) == 0 || x.key == "" {
 		return unread

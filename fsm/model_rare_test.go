@@ -99,7 +99,8 @@ func TestCancelOfAJobWithSendsKeepsItsResult(t *testing.T) {
 	})
 }
 
-// A job sends its key three times, so that one of its successors waits to replace another. Only its unread sends go on then.
+// A job finishes with three follow-up jobs that have its own deduplication key, and the last one waits to replace the first.
+// The first one gets the job's unread payload. The unread signal "y" is dropped with a warning.
 func TestSuccessorWaitsToReplaceItsSibling(t *testing.T) {
 	compareScript(t, func(t *rapid.T, _ *comparison, say func(*fsmpb.Command) *fsmpb.Result) {
 		create := createQueue("q")
