@@ -12,7 +12,7 @@ mkdir "$1" # a new directory, so that no older round counts
 out=$(realpath "$1")
 cd "$(dirname "$0")/.."
 scripts/go.sh build -tags faultclock -o "$out/fastqueue" ./cmd/fastqueue
-scripts/go.sh build -o "$out/torture" ./cmd/torture
+scripts/go.sh build -o "$out/torture" ./systemtest/torture
 
 last_release=50bb336c
 source=${XDG_CACHE_HOME:-$HOME/.cache}/fastqueue/faults-$last_release # always the same path, for the build cache

@@ -17,7 +17,7 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
       allowed["httpd"] = "httpd auth cluster fsm internal"
       allowed["cmd"] = "cmd httpd auth cluster fsm client internal"
       allowed["scripts"] = "scripts cluster fsm"
-      allowed["systemtest"] = "systemtest cmd client"
+      allowed["systemtest"] = "systemtest cmd client cluster internal"
 
       # package below cmd/fastqueue -> the others there that it may import, besides cli
       commands["cli"] = commands["admin"] = commands["queue"] = commands["task"] = ""

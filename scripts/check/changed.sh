@@ -27,6 +27,8 @@ steps_of_path() {
 
     systemtest/bench/testdata/* | systemtest/soak/testdata/*) echo python typescript ;;
     systemtest/soak/*) echo test ;;
+    systemtest/torture/nodes/* | systemtest/torture/load/*) echo all ;; # most system tests use them
+    systemtest/torture/* | scripts/seeded_bugs/*) echo test system alone system_slow seeded_bugs ;;
     systemtest/bench/* | systemtest/scale/*) ;; # the static steps compile these benchmarks
     systemtest/cli/* | systemtest/migration/*) echo test system system_slow ;;
     systemtest/cluster/*) echo test system alone system_slow ;;
@@ -52,8 +54,6 @@ steps_of_path() {
     cmd/fastqueue/job/* | cmd/fastqueue/find/* | cmd/fastqueue/task/* | cmd/fastqueue/queue/* | cmd/fastqueue/bench/*) echo test system manual ;;
     cmd/fastqueue/manifest/*) echo test system manual libraries kubernetes ;;
     cmd/fastqueue/admin/*) echo test system system_slow manual deploy ;;
-    cmd/torture/nodes/* | cmd/torture/load/*) echo all ;; # most system tests use them
-    cmd/torture/* | scripts/seeded_bugs/*) echo test system alone system_slow seeded_bugs ;;
     deploy/helm/* | deploy/kubernetes*) echo test system kubernetes release ;;
     deploy/*) echo test deploy manual alone compatibility sdk release ;;
     scripts/seeded_breaks/* | scripts/check_guard.sh) echo seeded_breaks ;;

@@ -24,7 +24,7 @@ const (
 // delayProxy is a TCP proxy that adds a round-trip time between the nodes. It needs neither root nor a kernel with netem. It is a
 // process of its own, so that its bytes do not wait for the goroutines of the load.
 //
-// The proxy of cmd/torture would distort the figures: Go's timers make it late, and its small reads
+// The proxy of systemtest/torture would distort the figures: Go's timers make it late, and its small reads
 // cost about a third more CPU time for large messages.
 type delayProxy struct {
 	addresses []string // one for each target

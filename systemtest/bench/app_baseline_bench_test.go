@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 var appBaseline = flag.String("app-baseline", "../..", "the other checkout of BenchmarkAppBaseline")

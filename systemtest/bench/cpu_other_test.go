@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 // waitUntilIdle gives background work a fixed time, because reading a node's CPU clock needs Linux.

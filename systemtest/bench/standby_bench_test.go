@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
-	link "github.com/fastqueue/fastqueue/cmd/torture/proxy"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
+	link "github.com/fastqueue/fastqueue/systemtest/torture/proxy"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 var noiseTime = flag.Duration("noise-time", 3*time.Second, "measuring time of a row in BenchmarkTeams")

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 // manyQueues returns a file with n queues, in pairs of a queue and its dead-letter queue.

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 // TestDevQuickStart pastes what dev prints into a shell, also after a restart with the same data.

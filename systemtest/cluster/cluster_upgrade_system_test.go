@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 // The second node gets a version that does not start. The upgrade must stop there, because the

@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
-	"github.com/fastqueue/fastqueue/cmd/torture/seeded"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/torture/seeded"
 )
 
 const exitBug = 70

@@ -13,12 +13,12 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/torture/fault"
-	"github.com/fastqueue/fastqueue/cmd/torture/load"
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
-	"github.com/fastqueue/fastqueue/cmd/torture/seeded"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
+	"github.com/fastqueue/fastqueue/systemtest/torture/fault"
+	"github.com/fastqueue/fastqueue/systemtest/torture/load"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/torture/seeded"
 )
 
 // allOrders makes TestSystemUpgradeInAnyOrder upgrade the nodes in every order instead of one.

@@ -16,7 +16,7 @@ func TestSystemFaultClockNeedsItsBuildTag(t *testing.T) {
 		if err != nil {
 			t.Fatalf("go list -tags %q: %v", tags, err)
 		}
-		if has := strings.Contains(string(out), "cmd/torture/clock\n"); has != want {
+		if has := strings.Contains(string(out), "systemtest/torture/clock\n"); has != want {
 			t.Errorf("built with the tags %q it has a fault clock: %v, want %v", tags, has, want)
 		}
 	}

@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/torture/load"
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/systemtest/release"
+	"github.com/fastqueue/fastqueue/systemtest/torture/load"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 var backlogMessages = flag.Int("backlog", 1_000_000, "number of messages that the release stores in TestSystemUpgradeWithBacklog")

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 const apidiff = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f"

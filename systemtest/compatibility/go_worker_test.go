@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/release"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 // Version 0.3 knows neither Overflow nor the pool of a subscription, so the worker must do without them.

@@ -13,9 +13,9 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 // metricExceptions are the metrics of a release that cannot return.

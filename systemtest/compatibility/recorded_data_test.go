@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/cmd/torture/clock"
 	"github.com/fastqueue/fastqueue/systemtest/release"
+	"github.com/fastqueue/fastqueue/systemtest/torture/clock"
 )
 
 // Leases, tokens and keys expire, so recorded data would decay within minutes. Therefore the

@@ -4,7 +4,7 @@ package compatibility
 
 import (
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/torture/history"
+	"github.com/fastqueue/fastqueue/systemtest/torture/history"
 )
 
 // deadParent is a job of a workflowStock that dies of its second child, which has a saved step.

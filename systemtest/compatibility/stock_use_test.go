@@ -7,7 +7,7 @@ import (
 	"net/http"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 // use continues where the clients of a stock have stopped. It checks what no list shows, such as hashes, indexes and counters.

@@ -12,12 +12,12 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/torture/fault"
-	"github.com/fastqueue/fastqueue/cmd/torture/load"
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
+	"github.com/fastqueue/fastqueue/systemtest/torture/fault"
+	"github.com/fastqueue/fastqueue/systemtest/torture/load"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 var lightLoad = load.Options{Plain: 8, Registers: 1, Interval: 10 * time.Millisecond}

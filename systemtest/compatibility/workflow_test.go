@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 // Each worker begins workflows before a rolling upgrade. Afterwards, the worker with the other

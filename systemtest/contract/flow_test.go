@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 // op is an operation of the action flow. A list of operations can also have strings, which are actions.

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 // scene is one variant of one case: a queue, an API key, a proxy and workers. Its methods end the test if they fail.

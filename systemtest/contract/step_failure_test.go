@@ -2,7 +2,7 @@
 
 package contract
 
-import "github.com/fastqueue/fastqueue/cmd/torture/nodes"
+import "github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 
 func timeLimitUsesAttemptsOfStep(s *scene) {
 	s.createForSteps(0)

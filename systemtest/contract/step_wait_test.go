@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 func TestSystemWorkerStepsWait(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 // Rule 8. An idle worker keeps its temporary queue. If it is cut off for too long, it says that the queue is gone.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/torture/load"
+	"github.com/fastqueue/fastqueue/systemtest/torture/load"
 )
 
 const loadWorkers = 64

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 // NewNodes prepares a cluster without starting it. The end of the test stops the nodes, and shows

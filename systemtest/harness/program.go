@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 // What users and their scripts know of the program. The values are repeated here, so that a change fails a test.

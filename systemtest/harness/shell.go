@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 // Shell runs the program like a user, with its own home directory.

@@ -20,8 +20,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 // Cluster is an API server with its etcd. It checks rights with RBAC. The end of the test stops it.

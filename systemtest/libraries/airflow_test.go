@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 // TestSystemAirflow sets up Airflow with the commands of the guide. The cluster loses its leader while

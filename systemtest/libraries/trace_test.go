@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 // The programs traced.* in testdata use the OpenTelemetry SDK of their language, and print each span that has ended.

@@ -15,9 +15,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 func TestSystemQuickKilledClusterIsMigrated(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 const insertBenchRows = "INSERT INTO fastqueue_outbox (queue, body) SELECT 'jobs', repeat('b', 256) FROM generate_series(1, %d)"

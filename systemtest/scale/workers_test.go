@@ -18,7 +18,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 // Each worker is a Go client with its own stream. 10,000 of them need a limit of 20,000 open files.

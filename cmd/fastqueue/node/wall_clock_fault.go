@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/fastqueue/fastqueue/cmd/torture/clock"
+	"github.com/fastqueue/fastqueue/systemtest/torture/clock"
 )
 
 // wallClock is a clock that a test sets wrong, if the environment names its file.

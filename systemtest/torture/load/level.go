@@ -1,0 +1,35 @@
+package load
+
+import (
+	"context"
+	"time"
+
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
+)
+
+// JobsLevel is the cluster level of steps, topics, IfExists, Overflow, fresh attempts, group rates, and keys that outlast their window.
+const JobsLevel = 3
+
+// Level returns the highest level that the cluster has reported to a worker, or 0.
+func (l *Load) Level() uint32 { return l.level.Load() }
+
+// hasLevel reports whether the cluster certainly has a level. The load also runs during upgrades.
+func (l *Load) hasLevel(ctx context.Context, level uint32) bool {
+	if known := l.Level(); known < level {
+		if c, err := l.allNodes.Cluster(ctx); err == nil && uint32(c.Level) > known {
+			l.level.CompareAndSwap(known, uint32(c.Level))
+		}
+	}
+	return l.Level() >= level
+}
+
+// fromJobsLevel returns a step that only waits as long as the cluster is older.
+func (l *Load) fromJobsLevel(step func(context.Context)) func(context.Context) {
+	return func(ctx context.Context) {
+		if l.hasLevel(ctx, JobsLevel) {
+			step(ctx)
+		} else {
+			nodes.Pause(ctx, time.Second)
+		}
+	}
+}
