@@ -323,7 +323,7 @@ settings:
       manages the topic or the subscription has blocked so far.
 
   - name: workflow
-    value: {type: switch, level: 4}
+    value: {type: switch, level: 4, retired: true}
     doc: Whether all runs of a job, and its children, count as one job. For example, rates then
       count a job once, children get the group of their parent, and cancelling a job cancels its
       children. Set it on each queue whose jobs have steps, waits or children.
@@ -346,7 +346,7 @@ settings:
     doc: Whether to end the pauses that jobs have asked for, also those of groups.
 
   - name: edition
-    value: {type: number, min: 1, max: 2, default: 1, level: 6}
+    value: {type: number, min: 1, max: 2, default: 1, level: 6, retired: true}
     doc: The rules that the queue follows. With edition 2, work resumes by itself after a failure,
       and only a decision or a deadline rolls a job back. It includes `workflow`. Edition 1 has the
       rules of version 0.6.

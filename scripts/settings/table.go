@@ -50,6 +50,7 @@ type Value struct {
 	Level             int    // the cluster level that the setting needs
 	Only              string // "create" or "update", if only that request takes the setting
 	Long              bool   // Java takes a long instead of an int
+	Retired           bool   // programs may still name the setting, but nothing shows it
 }
 
 func (v Value) IsNumber() bool     { return types[v.Type]["api"] == "integer" }
