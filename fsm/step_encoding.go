@@ -95,7 +95,8 @@ func (w *workflow) hasControl() bool {
 func (w *workflow) appendControl(b []byte) []byte {
 	hasSources := w.firstSource != "" || w.voidIn != ""
 	flags := uint64(w.stop) | bitIf(w.stoppable, 1<<2) | bitIf(w.timedOut, 1<<3) | bitIf(w.mustEnd, 1<<4) |
-		bitIf(w.hasSends, 1<<5) | bitIf(w.once, 1<<6) | bitIf(hasSources, 1<<7) | uint64(w.shared)<<8
+		bitIf(w.hasSends, 1<<5) | bitIf(w.once, 1<<6) | bitIf(hasSources, 1<<7) | uint64(w.shared)<<8 |
+		uint64(w.replayMS)<<24
 	for _, v := range [...]uint64{flags, uint64(w.deadlineMS), uint64(w.restarts), uint64(w.held), uint64(w.late)} {
 		b = binary.AppendUvarint(b, v)
 	}
@@ -115,6 +116,7 @@ func (w *workflow) cutControl(b []byte) (rest []byte, ok bool) {
 	w.control = control{restarts: uint32(v[2]), shared: uint16(v[0] >> 8), hasSends: has(5), once: has(6)}
 	w.stop, w.deadlineMS, w.held, w.late = stopState(v[0]&3), int64(v[1]), uint16(v[3]), uint16(v[4])
 	w.stoppable, w.timedOut, w.mustEnd = has(2), has(3), has(4)
+	w.replayMS = uint32(v[0] >> 24)
 	if has(7) {
 		if w.firstSource, b, ok = cutText(b); !ok {
 			return nil, false

@@ -31,6 +31,7 @@ type suspension struct {
 	otherNames string // of the signals that also end its wait, each after nameSeparator
 	waitMS     int64  // when the wait began; 0: at message.since
 	stoppable  bool   // a stop can end its wait
+	replayMS   uint32 // for the entry that ends its wait
 
 	items      uint16 // of the call for which it waits
 	open       uint16 // children of that call that have not ended
@@ -71,6 +72,9 @@ func (u *suspension) beginWaiting(kind waitKind, w *fsmpb.Wait, deadlineMS int64
 		u.otherNames += nameSeparator + name
 	}
 }
+
+// noteReplayTime runs before a wait begins, because a pending stop can end the wait at once.
+func (u *suspension) noteReplayTime(w *fsmpb.Wait) { u.replayMS = min(w.ReplayMs, MaxReplayMS) }
 
 // limitWait notes that an operator has given a wait a deadline.
 func (u *suspension) limitWait() {

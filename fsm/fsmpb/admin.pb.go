@@ -8376,22 +8376,22 @@ var File_fsm_fsmpb_admin_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x15fsm/fsmpb/admin.proto\x12\x13fastqueue.fsm.admin\x1a\x15fsm/fsmpb/level.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x14fsm/fsmpb/step.proto\x1a\x13fsm/fsmpb/set.proto\"U\n" +
+	"\x15fsm/fsmpb/admin.proto\x12\x13fastqueue.fsm.admin\x1a\x17fsm/fsmpb/message.proto\x1a\x14fsm/fsmpb/step.proto\x1a\x13fsm/fsmpb/set.proto\"U\n" +
 	"\x0fRegisterSession\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\rR\x05index\x12\x14\n" +
-	"\x05nonce\x18\x03 \x01(\tR\x05nonce\"=\n" +
+	"\x05nonce\x18\x03 \x01(\tR\x05nonce\"7\n" +
 	"\x04Tick\x12\x16\n" +
-	"\x06leader\x18\x01 \x01(\tR\x06leader\x12\x1d\n" +
-	"\askip_ms\x18\x02 \x01(\x03B\x04\x88\xb5\x18\x05R\x06skipMs\"\xa7\x02\n" +
+	"\x06leader\x18\x01 \x01(\tR\x06leader\x12\x17\n" +
+	"\askip_ms\x18\x02 \x01(\x03R\x06skipMs\"\xa1\x02\n" +
 	"\vInitCluster\x126\n" +
 	"\acluster\x18\x01 \x01(\v2\x1c.fastqueue.fsm.admin.ClusterR\acluster\x12-\n" +
 	"\x04keys\x18\x02 \x01(\v2\x19.fastqueue.fsm.admin.KeysR\x04keys\x12\x1d\n" +
 	"\n" +
 	"admin_name\x18\x03 \x01(\tR\tadminName\x12.\n" +
 	"\x13admin_password_hash\x18\x04 \x01(\tR\x11adminPasswordHash\x123\n" +
-	"\x06member\x18\x05 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06member\x12-\n" +
-	"\x0fskipped_numbers\x18\x06 \x01(\x04B\x04\x88\xb5\x18\x04R\x0eskippedNumbers\"@\n" +
+	"\x06member\x18\x05 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06member\x12'\n" +
+	"\x0fskipped_numbers\x18\x06 \x01(\x04R\x0eskippedNumbers\"@\n" +
 	"\tPutMember\x123\n" +
 	"\x06member\x18\x01 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06member\"\x1e\n" +
 	"\fRemoveMember\x12\x0e\n" +
@@ -8450,19 +8450,19 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\rResetPassword\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rpassword_hash\x18\x02 \x01(\tR\fpasswordHash\x12\x14\n" +
-	"\x05local\x18\x03 \x01(\bR\x05local\"\xb7\x01\n" +
+	"\x05local\x18\x03 \x01(\bR\x05local\"\xb1\x01\n" +
 	"\fCreateAPIKey\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\x12\x12\n" +
 	"\x04hint\x18\x03 \x01(\tR\x04hint\x12&\n" +
 	"\x0fexpires_in_days\x18\x04 \x01(\rR\rexpiresInDays\x12&\n" +
-	"\x03can\x18\x05 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\x12\x1b\n" +
-	"\x06no_sqs\x18\x06 \x01(\bB\x04\x88\xb5\x18\x02R\x05noSqs\"\xa4\x01\n" +
+	"\x03can\x18\x05 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\x12\x15\n" +
+	"\x06no_sqs\x18\x06 \x01(\bR\x05noSqs\"\x9e\x01\n" +
 	"\fUpdateAPIKey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
 	"\x03can\x18\x02 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\x12+\n" +
-	"\x0fexpires_in_days\x18\x03 \x01(\rH\x00R\rexpiresInDays\x88\x01\x01\x12\x1b\n" +
-	"\x06no_sqs\x18\x04 \x01(\bB\x04\x88\xb5\x18\x02R\x05noSqsB\x12\n" +
+	"\x0fexpires_in_days\x18\x03 \x01(\rH\x00R\rexpiresInDays\x88\x01\x01\x12\x15\n" +
+	"\x06no_sqs\x18\x04 \x01(\bR\x05noSqsB\x12\n" +
 	"\x10_expires_in_days\"\x1e\n" +
 	"\fDeleteAPIKey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\"\x1e\n" +
@@ -8470,7 +8470,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\"[\n" +
 	"\vCreateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
-	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\xb1\x10\n" +
+	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\xdd\x0f\n" +
 	"\vUpdateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\"\n" +
 	"\n" +
@@ -8498,23 +8498,23 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x04tags\x18\x13 \x03(\v2\x12.fastqueue.fsm.TagR\x04tags\x12\x1f\n" +
 	"\vremove_tags\x18\x14 \x03(\tR\n" +
 	"removeTags\x129\n" +
-	"\x0esqs_attributes\x18\x15 \x03(\v2\x12.fastqueue.fsm.TagR\rsqsAttributes\x121\n" +
-	"\x0fkeep_finished_s\x18\x16 \x01(\rB\x04\x88\xb5\x18\x02H\x11R\rkeepFinishedS\x88\x01\x01\x12,\n" +
-	"\fmax_finished\x18\x17 \x01(\x04B\x04\x88\xb5\x18\x02H\x12R\vmaxFinished\x88\x01\x01\x12/\n" +
-	"\x0emax_per_period\x18\x18 \x01(\rB\x04\x88\xb5\x18\x03H\x13R\fmaxPerPeriod\x88\x01\x01\x12A\n" +
-	"\x18max_per_period_per_group\x18\x19 \x01(\rB\x04\x88\xb5\x18\x03H\x14R\x14maxPerPeriodPerGroup\x88\x01\x01\x12-\n" +
-	"\rrate_period_s\x18\x1a \x01(\rB\x04\x88\xb5\x18\x03H\x15R\vratePeriodS\x88\x01\x01\x120\n" +
-	"\x0efresh_attempts\x18\x1b \x01(\rB\x04\x88\xb5\x18\x03H\x16R\rfreshAttempts\x88\x01\x01\x12<\n" +
-	"\x06topics\x18\x1c \x01(\v2\x1e.fastqueue.fsm.admin.TopicListB\x04\x88\xb5\x18\x03R\x06topics\x123\n" +
-	"\x12remove_subscribers\x18\x1d \x03(\tB\x04\x88\xb5\x18\x03R\x11removeSubscribers\x123\n" +
-	"\x12nonblocking_topics\x18\x1e \x03(\tB\x04\x88\xb5\x18\x04R\x11nonblockingTopics\x12%\n" +
-	"\bworkflow\x18\x1f \x01(\rB\x04\x88\xb5\x18\x04H\x17R\bworkflow\x88\x01\x01\x12\"\n" +
-	"\aon_dead\x18  \x01(\tB\x04\x88\xb5\x18\x04H\x18R\x06onDead\x88\x01\x01\x12%\n" +
-	"\vlift_pauses\x18! \x01(\bB\x04\x88\xb5\x18\x05R\n" +
-	"liftPauses\x12#\n" +
-	"\aedition\x18\" \x01(\rB\x04\x88\xb5\x18\x06H\x19R\aedition\x88\x01\x01\x12(\n" +
+	"\x0esqs_attributes\x18\x15 \x03(\v2\x12.fastqueue.fsm.TagR\rsqsAttributes\x12+\n" +
+	"\x0fkeep_finished_s\x18\x16 \x01(\rH\x11R\rkeepFinishedS\x88\x01\x01\x12&\n" +
+	"\fmax_finished\x18\x17 \x01(\x04H\x12R\vmaxFinished\x88\x01\x01\x12)\n" +
+	"\x0emax_per_period\x18\x18 \x01(\rH\x13R\fmaxPerPeriod\x88\x01\x01\x12;\n" +
+	"\x18max_per_period_per_group\x18\x19 \x01(\rH\x14R\x14maxPerPeriodPerGroup\x88\x01\x01\x12'\n" +
+	"\rrate_period_s\x18\x1a \x01(\rH\x15R\vratePeriodS\x88\x01\x01\x12*\n" +
+	"\x0efresh_attempts\x18\x1b \x01(\rH\x16R\rfreshAttempts\x88\x01\x01\x126\n" +
+	"\x06topics\x18\x1c \x01(\v2\x1e.fastqueue.fsm.admin.TopicListR\x06topics\x12-\n" +
+	"\x12remove_subscribers\x18\x1d \x03(\tR\x11removeSubscribers\x12-\n" +
+	"\x12nonblocking_topics\x18\x1e \x03(\tR\x11nonblockingTopics\x12\x1f\n" +
+	"\bworkflow\x18\x1f \x01(\rH\x17R\bworkflow\x88\x01\x01\x12\x1c\n" +
+	"\aon_dead\x18  \x01(\tH\x18R\x06onDead\x88\x01\x01\x12\x1f\n" +
+	"\vlift_pauses\x18! \x01(\bR\n" +
+	"liftPauses\x12\x1d\n" +
+	"\aedition\x18\" \x01(\rH\x19R\aedition\x88\x01\x01\x12\"\n" +
 	"\n" +
-	"limited_by\x18# \x01(\tB\x04\x88\xb5\x18\x06H\x1aR\tlimitedBy\x88\x01\x01B\r\n" +
+	"limited_by\x18# \x01(\tH\x1aR\tlimitedBy\x88\x01\x01B\r\n" +
 	"\v_max_lengthB\x17\n" +
 	"\x15_visibility_timeout_sB\x0f\n" +
 	"\r_max_attemptsB\x10\n" +
@@ -8548,18 +8548,18 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\tTopicList\x12\x14\n" +
 	"\x05names\x18\x01 \x03(\tR\x05names\"!\n" +
 	"\x0fDeleteIdleQueue\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\x04R\x02id\"e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\"Y\n" +
 	"\vDeleteQueue\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n" +
-	"\bif_empty\x18\x02 \x01(\bB\x04\x88\xb5\x18\x02R\aifEmpty\x12!\n" +
-	"\tif_unused\x18\x03 \x01(\bB\x04\x88\xb5\x18\x03R\bifUnused\" \n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
+	"\bif_empty\x18\x02 \x01(\bR\aifEmpty\x12\x1b\n" +
+	"\tif_unused\x18\x03 \x01(\bR\bifUnused\" \n" +
 	"\n" +
 	"PurgeQueue\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"O\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"I\n" +
 	"\fTrimFinished\x12\x18\n" +
-	"\apercent\x18\x01 \x01(\rR\apercent\x12%\n" +
-	"\vspare_bytes\x18\x02 \x01(\x03B\x04\x88\xb5\x18\x04R\n" +
-	"spareBytes\"\xd5\x02\n" +
+	"\apercent\x18\x01 \x01(\rR\apercent\x12\x1f\n" +
+	"\vspare_bytes\x18\x02 \x01(\x03R\n" +
+	"spareBytes\"\xc3\x02\n" +
 	"\n" +
 	"CreateTask\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12:\n" +
@@ -8567,10 +8567,10 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x06return\x18\x03 \x01(\v2\x1c.fastqueue.fsm.MessageReturnR\x06return\x12\x1d\n" +
 	"\n" +
 	"per_second\x18\x04 \x01(\rR\tperSecond\x12\x10\n" +
-	"\x03max\x18\x05 \x01(\x04R\x03max\x12!\n" +
-	"\tmust_move\x18\x06 \x01(\bB\x04\x88\xb5\x18\x02R\bmustMove\x123\n" +
-	"\x06cancel\x18\a \x01(\v2\x15.fastqueue.fsm.CancelB\x04\x88\xb5\x18\x05R\x06cancel\x126\n" +
-	"\x04stop\x18\b \x01(\v2\x1c.fastqueue.fsm.SignalMessageB\x04\x88\xb5\x18\x06R\x04stop\"t\n" +
+	"\x03max\x18\x05 \x01(\x04R\x03max\x12\x1b\n" +
+	"\tmust_move\x18\x06 \x01(\bR\bmustMove\x12-\n" +
+	"\x06cancel\x18\a \x01(\v2\x15.fastqueue.fsm.CancelR\x06cancel\x120\n" +
+	"\x04stop\x18\b \x01(\v2\x1c.fastqueue.fsm.SignalMessageR\x04stop\"t\n" +
 	"\bStepTask\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x18\n" +
@@ -8587,13 +8587,13 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\v_per_second\"\x1c\n" +
 	"\n" +
 	"CancelTask\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\x04R\x02id\"v\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\"p\n" +
 	"\x0eCreateSchedule\x129\n" +
-	"\bschedule\x18\x01 \x01(\v2\x1d.fastqueue.fsm.admin.ScheduleR\bschedule\x12)\n" +
-	"\rextended_cron\x18\x02 \x01(\bB\x04\x88\xb5\x18\x02R\fextendedCron\"v\n" +
+	"\bschedule\x18\x01 \x01(\v2\x1d.fastqueue.fsm.admin.ScheduleR\bschedule\x12#\n" +
+	"\rextended_cron\x18\x02 \x01(\bR\fextendedCron\"p\n" +
 	"\x0eUpdateSchedule\x129\n" +
-	"\bschedule\x18\x01 \x01(\v2\x1d.fastqueue.fsm.admin.ScheduleR\bschedule\x12)\n" +
-	"\rextended_cron\x18\x02 \x01(\bB\x04\x88\xb5\x18\x02R\fextendedCron\"$\n" +
+	"\bschedule\x18\x01 \x01(\v2\x1d.fastqueue.fsm.admin.ScheduleR\bschedule\x12#\n" +
+	"\rextended_cron\x18\x02 \x01(\bR\fextendedCron\"$\n" +
 	"\x0eDeleteSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"Z\n" +
 	"\fFireSchedule\x12\x12\n" +
@@ -8602,10 +8602,10 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"planned_ms\x18\x02 \x01(\x03R\tplannedMs\x12\x17\n" +
 	"\anext_ms\x18\x03 \x01(\x03R\x06nextMs\")\n" +
 	"\x11RegisteredSession\x12\x14\n" +
-	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\"\xf3\f\n" +
+	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\"\xc3\f\n" +
 	"\x05Query\x126\n" +
-	"\tprincipal\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\tprincipal\x12\x1d\n" +
-	"\await_ms\x18\x02 \x01(\x03B\x04\x88\xb5\x18\x02R\x06waitMs\x129\n" +
+	"\tprincipal\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\tprincipal\x12\x17\n" +
+	"\await_ms\x18\x02 \x01(\x03R\x06waitMs\x129\n" +
 	"\bget_user\x18\n" +
 	" \x01(\v2\x1c.fastqueue.fsm.admin.GetUserH\x00R\agetUser\x12B\n" +
 	"\vlist_queues\x18\v \x01(\v2\x1f.fastqueue.fsm.admin.ListQueuesH\x00R\n" +
@@ -8627,14 +8627,14 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"listGroups\x12K\n" +
 	"\x0elist_schedules\x18\x17 \x01(\v2\".fastqueue.fsm.admin.ListSchedulesH\x00R\rlistSchedules\x12C\n" +
 	"\ffind_api_key\x18\x18 \x01(\v2\x1f.fastqueue.fsm.admin.FindAPIKeyH\x00R\n" +
-	"findApiKey\x12K\n" +
-	"\fcheck_leases\x18\x19 \x01(\v2 .fastqueue.fsm.admin.CheckLeasesB\x04\x88\xb5\x18\x02H\x00R\vcheckLeases\x12B\n" +
-	"\tlist_sets\x18\x1a \x01(\v2\x1d.fastqueue.fsm.admin.ListSetsB\x04\x88\xb5\x18\x02H\x00R\blistSets\x12<\n" +
-	"\aget_set\x18\x1b \x01(\v2\x1b.fastqueue.fsm.admin.GetSetB\x04\x88\xb5\x18\x02H\x00R\x06getSet\x12K\n" +
-	"\flist_issuers\x18\x1c \x01(\v2 .fastqueue.fsm.admin.ListIssuersB\x04\x88\xb5\x18\x02H\x00R\vlistIssuers\x12^\n" +
-	"\x13check_schedule_name\x18\x1d \x01(\v2&.fastqueue.fsm.admin.CheckScheduleNameB\x04\x88\xb5\x18\x03H\x00R\x11checkScheduleName\x12B\n" +
-	"\tfind_jobs\x18\x1e \x01(\v2\x1d.fastqueue.fsm.admin.FindJobsB\x04\x88\xb5\x18\x03H\x00R\bfindJobs\x12H\n" +
-	"\vlist_quotas\x18\x1f \x01(\v2\x1f.fastqueue.fsm.admin.ListQuotasB\x04\x88\xb5\x18\x04H\x00R\n" +
+	"findApiKey\x12E\n" +
+	"\fcheck_leases\x18\x19 \x01(\v2 .fastqueue.fsm.admin.CheckLeasesH\x00R\vcheckLeases\x12<\n" +
+	"\tlist_sets\x18\x1a \x01(\v2\x1d.fastqueue.fsm.admin.ListSetsH\x00R\blistSets\x126\n" +
+	"\aget_set\x18\x1b \x01(\v2\x1b.fastqueue.fsm.admin.GetSetH\x00R\x06getSet\x12E\n" +
+	"\flist_issuers\x18\x1c \x01(\v2 .fastqueue.fsm.admin.ListIssuersH\x00R\vlistIssuers\x12X\n" +
+	"\x13check_schedule_name\x18\x1d \x01(\v2&.fastqueue.fsm.admin.CheckScheduleNameH\x00R\x11checkScheduleName\x12<\n" +
+	"\tfind_jobs\x18\x1e \x01(\v2\x1d.fastqueue.fsm.admin.FindJobsH\x00R\bfindJobs\x12B\n" +
+	"\vlist_quotas\x18\x1f \x01(\v2\x1f.fastqueue.fsm.admin.ListQuotasH\x00R\n" +
 	"listQuotasB\x04\n" +
 	"\x02op\"\x1d\n" +
 	"\aGetUser\x12\x12\n" +
@@ -8644,7 +8644,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\breceipts\x18\x02 \x03(\v2\x16.fastqueue.fsm.ReceiptR\breceipts\"*\n" +
 	"\n" +
 	"LostLeases\x12\x1c\n" +
-	"\tpositions\x18\x01 \x03(\rR\tpositions\"\xe9\x01\n" +
+	"\tpositions\x18\x01 \x03(\rR\tpositions\"\xe3\x01\n" +
 	"\n" +
 	"ListQueues\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12\x14\n" +
@@ -8652,8 +8652,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x11dead_letter_queue\x18\x03 \x01(\tR\x0fdeadLetterQueue\x12\x18\n" +
 	"\adetails\x18\x04 \x01(\bR\adetails\x12\x16\n" +
 	"\x06prefix\x18\x05 \x01(\tR\x06prefix\x12$\n" +
-	"\x03tag\x18\x06 \x01(\v2\x12.fastqueue.fsm.TagR\x03tag\x12+\n" +
-	"\x0ewith_temporary\x18\a \x01(\bB\x04\x88\xb5\x18\x03R\rwithTemporary\"N\n" +
+	"\x03tag\x18\x06 \x01(\v2\x12.fastqueue.fsm.TagR\x03tag\x12%\n" +
+	"\x0ewith_temporary\x18\a \x01(\bR\rwithTemporary\"N\n" +
 	"\n" +
 	"ListGroups\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
@@ -8671,15 +8671,15 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\vCheckBackup\"T\n" +
 	"\x0eCheckPrincipal\x12*\n" +
 	"\x05right\x18\x01 \x01(\v2\x14.fastqueue.fsm.RightR\x05right\x12\x16\n" +
-	"\x06admins\x18\x02 \x01(\bR\x06admins\"\xa8\x01\n" +
+	"\x06admins\x18\x02 \x01(\bR\x06admins\"\xa2\x01\n" +
 	"\x06Caller\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1c\n" +
 	"\n" +
 	"is_api_key\x18\x03 \x01(\bR\bisApiKey\x12&\n" +
 	"\x03can\x18\x04 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\x12\x16\n" +
-	"\x06admins\x18\x05 \x03(\tR\x06admins\x12\x1c\n" +
-	"\x06issuer\x18\x06 \x01(\tB\x04\x88\xb5\x18\x02R\x06issuer\"7\n" +
+	"\x06admins\x18\x05 \x03(\tR\x06admins\x12\x16\n" +
+	"\x06issuer\x18\x06 \x01(\tR\x06issuer\"7\n" +
 	"\tListUsers\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\"X\n" +
@@ -8701,7 +8701,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x14\n" +
 	"\x05queue\x18\x04 \x01(\tR\x05queue\x12\x16\n" +
-	"\x06newest\x18\x05 \x01(\bR\x06newest\"\xca\x02\n" +
+	"\x06newest\x18\x05 \x01(\bR\x06newest\"\xb8\x02\n" +
 	"\fPeekMessages\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12:\n" +
@@ -8709,11 +8709,11 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05after\x18\x04 \x01(\v2!.fastqueue.fsm.admin.PeekPositionR\x05after\x12\x14\n" +
 	"\x05limit\x18\x05 \x01(\rR\x05limit\x12\x10\n" +
 	"\x03key\x18\x06 \x01(\tR\x03key\x12\x14\n" +
-	"\x05group\x18\a \x01(\tR\x05group\x12\x1d\n" +
-	"\afor_key\x18\b \x01(\bB\x04\x88\xb5\x18\x02R\x06forKey\x12\x1a\n" +
-	"\x05ended\x18\t \x01(\bB\x04\x88\xb5\x18\x03R\x05ended\x12\x1e\n" +
+	"\x05group\x18\a \x01(\tR\x05group\x12\x17\n" +
+	"\afor_key\x18\b \x01(\bR\x06forKey\x12\x14\n" +
+	"\x05ended\x18\t \x01(\bR\x05ended\x12\x18\n" +
 	"\aexplain\x18\n" +
-	" \x01(\bB\x04\x88\xb5\x18\x06R\aexplain\"`\n" +
+	" \x01(\bR\aexplain\"`\n" +
 	"\bFindJobs\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x14\n" +
@@ -8721,7 +8721,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05after\x18\x04 \x01(\tR\x05after\"W\n" +
 	"\tFoundJobs\x126\n" +
 	"\x04jobs\x18\x01 \x03(\v2\".fastqueue.fsm.admin.PeekedMessageR\x04jobs\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\x8a\x04\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xe6\x03\n" +
 	"\rMessageFilter\x126\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateH\x00R\x05state\x88\x01\x01\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\tR\x06worker\x12\x14\n" +
@@ -8732,22 +8732,22 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x04text\x18\x05 \x01(\tR\x04text\x12!\n" +
 	"\fmin_attempts\x18\x06 \x01(\rR\vminAttempts\x12$\n" +
 	"\x0esent_before_ms\x18\a \x01(\x03R\fsentBeforeMs\x12\x14\n" +
-	"\x05group\x18\b \x01(\tR\x05group\x12\x16\n" +
-	"\x03set\x18\t \x01(\tB\x04\x88\xb5\x18\x02R\x03set\x12\x1d\n" +
+	"\x05group\x18\b \x01(\tR\x05group\x12\x10\n" +
+	"\x03set\x18\t \x01(\tR\x03set\x12\x17\n" +
 	"\aopen_in\x18\n" +
-	" \x01(\x04B\x04\x88\xb5\x18\x02R\x06openIn\x12(\n" +
-	"\rsent_after_ms\x18\v \x01(\x03B\x04\x88\xb5\x18\x03R\vsentAfterMs\x12!\n" +
-	"\twait_name\x18\f \x01(\tB\x04\x88\xb5\x18\x03R\bwaitName\x12,\n" +
-	"\x0fsince_before_ms\x18\r \x01(\x03B\x04\x88\xb5\x18\x06R\rsinceBeforeMs\x12*\n" +
-	"\x0esince_after_ms\x18\x0e \x01(\x03B\x04\x88\xb5\x18\x06R\fsinceAfterMsB\b\n" +
-	"\x06_state\"\xc1\x01\n" +
+	" \x01(\x04R\x06openIn\x12\"\n" +
+	"\rsent_after_ms\x18\v \x01(\x03R\vsentAfterMs\x12\x1b\n" +
+	"\twait_name\x18\f \x01(\tR\bwaitName\x12&\n" +
+	"\x0fsince_before_ms\x18\r \x01(\x03R\rsinceBeforeMs\x12$\n" +
+	"\x0esince_after_ms\x18\x0e \x01(\x03R\fsinceAfterMsB\b\n" +
+	"\x06_state\"\xbb\x01\n" +
 	"\fPeekPosition\x121\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateR\x05state\x12\x13\n" +
 	"\x05at_ms\x18\x02 \x01(\x03R\x04atMs\x12\x16\n" +
 	"\x06number\x18\x03 \x01(\x04R\x06number\x12\x14\n" +
 	"\x05group\x18\x04 \x01(\x04R\x05group\x12\x1a\n" +
-	"\bpriority\x18\x05 \x01(\x11R\bpriority\x12\x1f\n" +
-	"\buntil_ms\x18\x06 \x01(\x03B\x04\x88\xb5\x18\x02R\auntilMs\"\xf3\t\n" +
+	"\bpriority\x18\x05 \x01(\x11R\bpriority\x12\x19\n" +
+	"\buntil_ms\x18\x06 \x01(\x03R\auntilMs\"\xcf\t\n" +
 	"\vQueryResult\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x12/\n" +
 	"\x04user\x18\n" +
@@ -8765,14 +8765,14 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05audit\x18\x15 \x01(\v2\x1e.fastqueue.fsm.admin.AuditListH\x00R\x05audit\x128\n" +
 	"\x06groups\x18\x16 \x01(\v2\x1e.fastqueue.fsm.admin.GroupListH\x00R\x06groups\x12A\n" +
 	"\tschedules\x18\x17 \x01(\v2!.fastqueue.fsm.admin.ScheduleListH\x00R\tschedules\x126\n" +
-	"\aapi_key\x18\x18 \x01(\v2\x1b.fastqueue.fsm.admin.APIKeyH\x00R\x06apiKey\x12H\n" +
-	"\vlost_leases\x18\x19 \x01(\v2\x1f.fastqueue.fsm.admin.LostLeasesB\x04\x88\xb5\x18\x02H\x00R\n" +
-	"lostLeases\x128\n" +
-	"\x04sets\x18\x1a \x01(\v2\x1c.fastqueue.fsm.admin.SetListB\x04\x88\xb5\x18\x02H\x00R\x04sets\x122\n" +
-	"\x03set\x18\x1b \x01(\v2\x18.fastqueue.fsm.admin.SetB\x04\x88\xb5\x18\x02H\x00R\x03set\x12A\n" +
-	"\aissuers\x18\x1c \x01(\v2\x1f.fastqueue.fsm.admin.IssuerListB\x04\x88\xb5\x18\x02H\x00R\aissuers\x12<\n" +
-	"\x05found\x18\x1d \x01(\v2\x1e.fastqueue.fsm.admin.FoundJobsB\x04\x88\xb5\x18\x03H\x00R\x05found\x12>\n" +
-	"\x06quotas\x18\x1e \x01(\v2\x1e.fastqueue.fsm.admin.QuotaListB\x04\x88\xb5\x18\x04H\x00R\x06quotasB\a\n" +
+	"\aapi_key\x18\x18 \x01(\v2\x1b.fastqueue.fsm.admin.APIKeyH\x00R\x06apiKey\x12B\n" +
+	"\vlost_leases\x18\x19 \x01(\v2\x1f.fastqueue.fsm.admin.LostLeasesH\x00R\n" +
+	"lostLeases\x122\n" +
+	"\x04sets\x18\x1a \x01(\v2\x1c.fastqueue.fsm.admin.SetListH\x00R\x04sets\x12,\n" +
+	"\x03set\x18\x1b \x01(\v2\x18.fastqueue.fsm.admin.SetH\x00R\x03set\x12;\n" +
+	"\aissuers\x18\x1c \x01(\v2\x1f.fastqueue.fsm.admin.IssuerListH\x00R\aissuers\x126\n" +
+	"\x05found\x18\x1d \x01(\v2\x1e.fastqueue.fsm.admin.FoundJobsH\x00R\x05found\x128\n" +
+	"\x06quotas\x18\x1e \x01(\v2\x1e.fastqueue.fsm.admin.QuotaListH\x00R\x06quotasB\a\n" +
 	"\x05value\"O\n" +
 	"\bUserList\x12/\n" +
 	"\x05users\x18\x01 \x03(\v2\x19.fastqueue.fsm.admin.UserR\x05users\x12\x12\n" +
@@ -8788,17 +8788,17 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x04more\x18\x02 \x01(\bR\x04more\"W\n" +
 	"\tGroupList\x126\n" +
 	"\x06groups\x18\x01 \x03(\v2\x1e.fastqueue.fsm.admin.GroupInfoR\x06groups\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\xcf\x01\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xc3\x01\n" +
 	"\tGroupInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05ready\x18\x02 \x01(\x04R\x05ready\x12\x16\n" +
 	"\x06leased\x18\x03 \x01(\x04R\x06leased\x12\x1b\n" +
-	"\toldest_ms\x18\x04 \x01(\x03R\boldestMs\x12.\n" +
-	"\x10limited_until_ms\x18\x05 \x01(\x03B\x04\x88\xb5\x18\x03R\x0elimitedUntilMs\x123\n" +
-	"\x05pause\x18\x06 \x01(\v2\x17.fastqueue.fsm.JobPauseB\x04\x88\xb5\x18\x05R\x05pause\"_\n" +
+	"\toldest_ms\x18\x04 \x01(\x03R\boldestMs\x12(\n" +
+	"\x10limited_until_ms\x18\x05 \x01(\x03R\x0elimitedUntilMs\x12-\n" +
+	"\x05pause\x18\x06 \x01(\v2\x17.fastqueue.fsm.JobPauseR\x05pause\"_\n" +
 	"\fScheduleList\x12;\n" +
 	"\tschedules\x18\x01 \x03(\v2\x1d.fastqueue.fsm.admin.ScheduleR\tschedules\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\xfb\x02\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xf5\x02\n" +
 	"\bSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n" +
@@ -8814,27 +8814,27 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	" \x01(\x03R\tcreatedMs\x12\x1d\n" +
 	"\n" +
 	"created_by\x18\v \x01(\tR\tcreatedBy\x12\x18\n" +
-	"\aversion\x18\f \x01(\x04R\aversion\x12'\n" +
-	"\fduplicate_of\x18\r \x01(\x04B\x04\x88\xb5\x18\x02R\vduplicateOf\"[\n" +
+	"\aversion\x18\f \x01(\x04R\aversion\x12!\n" +
+	"\fduplicate_of\x18\r \x01(\x04R\vduplicateOf\"[\n" +
 	"\tAuditList\x12:\n" +
 	"\arecords\x18\x01 \x03(\v2 .fastqueue.fsm.admin.AuditRecordR\arecords\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\xbc\x01\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xb6\x01\n" +
 	"\n" +
 	"PeekResult\x12>\n" +
 	"\bmessages\x18\x01 \x03(\v2\".fastqueue.fsm.admin.PeekedMessageR\bmessages\x125\n" +
-	"\x04next\x18\x02 \x01(\v2!.fastqueue.fsm.admin.PeekPositionR\x04next\x127\n" +
-	"\x03why\x18\x03 \x01(\v2\x1f.fastqueue.fsm.admin.WaitReasonB\x04\x88\xb5\x18\x06R\x03why\"\xda\x02\n" +
+	"\x04next\x18\x02 \x01(\v2!.fastqueue.fsm.admin.PeekPositionR\x04next\x121\n" +
+	"\x03why\x18\x03 \x01(\v2\x1f.fastqueue.fsm.admin.WaitReasonR\x03why\"\xa4\x02\n" +
 	"\n" +
-	"WaitReason\x12\x1e\n" +
-	"\ablocker\x18\x01 \x01(\tB\x04\x88\xb5\x18\x06R\ablocker\x12\x1f\n" +
-	"\buntil_ms\x18\x02 \x01(\x03B\x04\x88\xb5\x18\x06R\auntilMs\x12\x16\n" +
-	"\x03job\x18\x03 \x01(\x04B\x04\x88\xb5\x18\x06R\x03job\x12>\n" +
-	"\tjob_state\x18\x04 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateB\x04\x88\xb5\x18\x06R\bjobState\x12!\n" +
-	"\tjob_error\x18\x05 \x01(\tB\x04\x88\xb5\x18\x06R\bjobError\x12\x1a\n" +
-	"\x05ahead\x18\x06 \x01(\x04B\x04\x88\xb5\x18\x06R\x05ahead\x12\x1c\n" +
-	"\x06others\x18\a \x01(\x04B\x04\x88\xb5\x18\x06R\x06others\x12:\n" +
-	"\x05queue\x18\b \x01(\v2\x1e.fastqueue.fsm.admin.QueueInfoB\x04\x88\xb5\x18\x06R\x05queue\x12\x1a\n" +
-	"\x05limit\x18\t \x01(\tB\x04\x88\xb5\x18\x06R\x05limit\"\xe5\x06\n" +
+	"WaitReason\x12\x18\n" +
+	"\ablocker\x18\x01 \x01(\tR\ablocker\x12\x19\n" +
+	"\buntil_ms\x18\x02 \x01(\x03R\auntilMs\x12\x10\n" +
+	"\x03job\x18\x03 \x01(\x04R\x03job\x128\n" +
+	"\tjob_state\x18\x04 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateR\bjobState\x12\x1b\n" +
+	"\tjob_error\x18\x05 \x01(\tR\bjobError\x12\x14\n" +
+	"\x05ahead\x18\x06 \x01(\x04R\x05ahead\x12\x16\n" +
+	"\x06others\x18\a \x01(\x04R\x06others\x124\n" +
+	"\x05queue\x18\b \x01(\v2\x1e.fastqueue.fsm.admin.QueueInfoR\x05queue\x12\x14\n" +
+	"\x05limit\x18\t \x01(\tR\x05limit\"\x97\x06\n" +
 	"\rPeekedMessage\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x120\n" +
 	"\amessage\x18\x02 \x01(\v2\x16.fastqueue.fsm.MessageR\amessage\x121\n" +
@@ -8847,23 +8847,23 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x06worker\x18\b \x01(\tR\x06worker\x122\n" +
 	"\bfailures\x18\t \x03(\v2\x16.fastqueue.fsm.FailureR\bfailures\x12\x16\n" +
 	"\x06source\x18\n" +
-	" \x01(\tR\x06source\x12%\n" +
-	"\vreceived_ms\x18\v \x01(\x03B\x04\x88\xb5\x18\x02R\n" +
-	"receivedMs\x12 \n" +
-	"\bprogress\x18\f \x01(\tB\x04\x88\xb5\x18\x02R\bprogress\x12\x1c\n" +
-	"\x06result\x18\r \x01(\tB\x04\x88\xb5\x18\x02R\x06result\x12\x1b\n" +
-	"\x06keep_s\x18\x0e \x01(\rB\x04\x88\xb5\x18\x02R\x05keepS\x12\x1a\n" +
-	"\x05queue\x18\x0f \x01(\tB\x04\x88\xb5\x18\x02R\x05queue\x12!\n" +
-	"\twaits_for\x18\x10 \x01(\x04B\x04\x88\xb5\x18\x03R\bwaitsFor\x12%\n" +
-	"\vreplaced_by\x18\x11 \x01(\x04B\x04\x88\xb5\x18\x03R\n" +
-	"replacedBy\x126\n" +
-	"\awaiting\x18\x12 \x01(\v2\x16.fastqueue.fsm.WaitingB\x04\x88\xb5\x18\x03R\awaiting\x12#\n" +
+	" \x01(\tR\x06source\x12\x1f\n" +
+	"\vreceived_ms\x18\v \x01(\x03R\n" +
+	"receivedMs\x12\x1a\n" +
+	"\bprogress\x18\f \x01(\tR\bprogress\x12\x16\n" +
+	"\x06result\x18\r \x01(\tR\x06result\x12\x15\n" +
+	"\x06keep_s\x18\x0e \x01(\rR\x05keepS\x12\x14\n" +
+	"\x05queue\x18\x0f \x01(\tR\x05queue\x12\x1b\n" +
+	"\twaits_for\x18\x10 \x01(\x04R\bwaitsFor\x12\x1f\n" +
+	"\vreplaced_by\x18\x11 \x01(\x04R\n" +
+	"replacedBy\x120\n" +
+	"\awaiting\x18\x12 \x01(\v2\x16.fastqueue.fsm.WaitingR\awaiting\x12\x1d\n" +
 	"\n" +
-	"step_count\x18\x13 \x01(\rB\x04\x88\xb5\x18\x03R\tstepCount\x12/\n" +
-	"\x05steps\x18\x14 \x03(\v2\x13.fastqueue.fsm.StepB\x04\x88\xb5\x18\x03R\x05steps\x12-\n" +
-	"\x04stop\x18\x1e \x01(\v2\x13.fastqueue.fsm.StopB\x04\x88\xb5\x18\x04R\x04stop\x12 \n" +
-	"\brestarts\x18\x1f \x01(\rB\x04\x88\xb5\x18\x04R\brestarts\x129\n" +
-	"\brollback\x18  \x01(\v2\x17.fastqueue.fsm.RollbackB\x04\x88\xb5\x18\x05R\brollback\"W\n" +
+	"step_count\x18\x13 \x01(\rR\tstepCount\x12)\n" +
+	"\x05steps\x18\x14 \x03(\v2\x13.fastqueue.fsm.StepR\x05steps\x12'\n" +
+	"\x04stop\x18\x1e \x01(\v2\x13.fastqueue.fsm.StopR\x04stop\x12\x1a\n" +
+	"\brestarts\x18\x1f \x01(\rR\brestarts\x123\n" +
+	"\brollback\x18  \x01(\v2\x17.fastqueue.fsm.RollbackR\brollback\"W\n" +
 	"\tQueueList\x126\n" +
 	"\x06queues\x18\x01 \x03(\v2\x1e.fastqueue.fsm.admin.QueueInfoR\x06queues\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\"\xa6\x01\n" +
@@ -8871,8 +8871,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\fsigning_keys\x18\x01 \x03(\v2\x1f.fastqueue.fsm.admin.SigningKeyR\vsigningKeys\x12\x1f\n" +
 	"\vreceipt_key\x18\x02 \x01(\fR\n" +
 	"receiptKey\x129\n" +
-	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\xbb\n" +
-	"\n" +
+	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\xbd\t\n" +
 	"\tQueueInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
 	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\x12\x14\n" +
@@ -8888,46 +8887,46 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\aexpired\x18\n" +
 	" \x01(\x04R\aexpired\x12\"\n" +
 	"\n" +
-	"long_polls\x18\v \x01(\rH\x00R\tlongPolls\x88\x01\x01\x12 \n" +
-	"\bfinished\x18\f \x01(\x04B\x04\x88\xb5\x18\x02R\bfinished\x12\x1e\n" +
-	"\atrimmed\x18\r \x01(\x04B\x04\x88\xb5\x18\x02R\atrimmed\x12B\n" +
-	"\tneeded_by\x18\x0e \x01(\v2\x1f.fastqueue.fsm.admin.QueueNeedsB\x04\x88\xb5\x18\x03R\bneededBy\x12\x1e\n" +
-	"\awaiting\x18\x0f \x01(\x04B\x04\x88\xb5\x18\x03R\awaiting\x128\n" +
-	"\x06topics\x18\x10 \x01(\v2\x1a.fastqueue.fsm.QueueTopicsB\x04\x88\xb5\x18\x03R\x06topics\x12G\n" +
-	"\vsubscribers\x18\x11 \x03(\v2\x1f.fastqueue.fsm.admin.SubscriberB\x04\x88\xb5\x18\x03R\vsubscribers\x12-\n" +
-	"\x0fpending_notices\x18\x12 \x01(\x04B\x04\x88\xb5\x18\x04R\x0ependingNotices\x12-\n" +
-	"\x0fdropped_notices\x18\x13 \x01(\x04B\x04\x88\xb5\x18\x04R\x0edroppedNotices\x12#\n" +
+	"long_polls\x18\v \x01(\rH\x00R\tlongPolls\x88\x01\x01\x12\x1a\n" +
+	"\bfinished\x18\f \x01(\x04R\bfinished\x12\x18\n" +
+	"\atrimmed\x18\r \x01(\x04R\atrimmed\x12<\n" +
+	"\tneeded_by\x18\x0e \x01(\v2\x1f.fastqueue.fsm.admin.QueueNeedsR\bneededBy\x12\x18\n" +
+	"\awaiting\x18\x0f \x01(\x04R\awaiting\x122\n" +
+	"\x06topics\x18\x10 \x01(\v2\x1a.fastqueue.fsm.QueueTopicsR\x06topics\x12A\n" +
+	"\vsubscribers\x18\x11 \x03(\v2\x1f.fastqueue.fsm.admin.SubscriberR\vsubscribers\x12'\n" +
+	"\x0fpending_notices\x18\x12 \x01(\x04R\x0ependingNotices\x12'\n" +
+	"\x0fdropped_notices\x18\x13 \x01(\x04R\x0edroppedNotices\x12\x1d\n" +
 	"\n" +
-	"open_bytes\x18\x14 \x01(\x03B\x04\x88\xb5\x18\x04R\topenBytes\x12+\n" +
-	"\x0efinished_bytes\x18\x15 \x01(\x03B\x04\x88\xb5\x18\x04R\rfinishedBytes\x12\x1e\n" +
-	"\astalled\x18\x16 \x01(\bB\x04\x88\xb5\x18\x04R\astalled\x12!\n" +
-	"\theld_back\x18\x17 \x01(\x04B\x04\x88\xb5\x18\x04R\bheldBack\x12 \n" +
-	"\bresuming\x18\x18 \x01(\x04B\x04\x88\xb5\x18\x04R\bresuming\x12A\n" +
+	"open_bytes\x18\x14 \x01(\x03R\topenBytes\x12%\n" +
+	"\x0efinished_bytes\x18\x15 \x01(\x03R\rfinishedBytes\x12\x18\n" +
+	"\astalled\x18\x16 \x01(\bR\astalled\x12\x1b\n" +
+	"\theld_back\x18\x17 \x01(\x04R\bheldBack\x12\x1a\n" +
+	"\bresuming\x18\x18 \x01(\x04R\bresuming\x12;\n" +
 	"\n" +
-	"blocked_by\x18\x19 \x01(\v2\x1c.fastqueue.fsm.admin.BlockerB\x04\x88\xb5\x18\x05R\tblockedBy\x12%\n" +
-	"\vrolled_back\x18\x1a \x01(\x04B\x04\x88\xb5\x18\x05R\n" +
-	"rolledBack\x123\n" +
-	"\x05pause\x18\x1b \x01(\v2\x17.fastqueue.fsm.JobPauseB\x04\x88\xb5\x18\x05R\x05pause\x12)\n" +
-	"\rpaused_groups\x18\x1c \x01(\x04B\x04\x88\xb5\x18\x05R\fpausedGroups\x12'\n" +
-	"\fpaused_ready\x18\x1d \x01(\x04B\x04\x88\xb5\x18\x05R\vpausedReady\x127\n" +
-	"\x04hung\x18\x1e \x01(\v2\x1d.fastqueue.fsm.admin.HungJobsB\x04\x88\xb5\x18\x06R\x04hung\x12.\n" +
-	"\x10failing_since_ms\x18\x1f \x01(\x03B\x04\x88\xb5\x18\x06R\x0efailingSinceMs\x12@\n" +
-	"\alimiter\x18  \x01(\v2 .fastqueue.fsm.admin.LimiterInfoB\x04\x88\xb5\x18\x06R\alimiterB\r\n" +
-	"\v_long_polls\"\x8f\x02\n" +
-	"\vLimiterInfo\x12\x1c\n" +
-	"\x06leased\x18\x01 \x01(\x04B\x04\x88\xb5\x18\x06R\x06leased\x12\x1a\n" +
-	"\x05ready\x18\x02 \x01(\x04B\x04\x88\xb5\x18\x06R\x05ready\x12\x1a\n" +
-	"\x05limit\x18\x03 \x01(\tB\x04\x88\xb5\x18\x06R\x05limit\x12\x1f\n" +
-	"\buntil_ms\x18\x04 \x01(\x03B\x04\x88\xb5\x18\x06R\auntilMs\x12\x18\n" +
-	"\x04room\x18\x05 \x01(\x04B\x04\x88\xb5\x18\x06R\x04room\x12+\n" +
-	"\x0ewaiting_groups\x18\x06 \x01(\x04B\x04\x88\xb5\x18\x06R\rwaitingGroups\x12B\n" +
-	"\amembers\x18\a \x03(\v2\".fastqueue.fsm.admin.LimiterMemberB\x04\x88\xb5\x18\x06R\amembers\"\xae\x01\n" +
-	"\rLimiterMember\x12\x1a\n" +
-	"\x05queue\x18\x01 \x01(\tB\x04\x88\xb5\x18\x06R\x05queue\x12\x1c\n" +
-	"\x06leased\x18\x02 \x01(\x04B\x04\x88\xb5\x18\x06R\x06leased\x12\x1a\n" +
-	"\x05ready\x18\x03 \x01(\x04B\x04\x88\xb5\x18\x06R\x05ready\x12\x1a\n" +
-	"\x05limit\x18\x04 \x01(\tB\x04\x88\xb5\x18\x06R\x05limit\x12+\n" +
-	"\x0ewaiting_groups\x18\x05 \x01(\x04B\x04\x88\xb5\x18\x06R\rwaitingGroups\"T\n" +
+	"blocked_by\x18\x19 \x01(\v2\x1c.fastqueue.fsm.admin.BlockerR\tblockedBy\x12\x1f\n" +
+	"\vrolled_back\x18\x1a \x01(\x04R\n" +
+	"rolledBack\x12-\n" +
+	"\x05pause\x18\x1b \x01(\v2\x17.fastqueue.fsm.JobPauseR\x05pause\x12#\n" +
+	"\rpaused_groups\x18\x1c \x01(\x04R\fpausedGroups\x12!\n" +
+	"\fpaused_ready\x18\x1d \x01(\x04R\vpausedReady\x121\n" +
+	"\x04hung\x18\x1e \x01(\v2\x1d.fastqueue.fsm.admin.HungJobsR\x04hung\x12(\n" +
+	"\x10failing_since_ms\x18\x1f \x01(\x03R\x0efailingSinceMs\x12:\n" +
+	"\alimiter\x18  \x01(\v2 .fastqueue.fsm.admin.LimiterInfoR\alimiterB\r\n" +
+	"\v_long_polls\"\xe5\x01\n" +
+	"\vLimiterInfo\x12\x16\n" +
+	"\x06leased\x18\x01 \x01(\x04R\x06leased\x12\x14\n" +
+	"\x05ready\x18\x02 \x01(\x04R\x05ready\x12\x14\n" +
+	"\x05limit\x18\x03 \x01(\tR\x05limit\x12\x19\n" +
+	"\buntil_ms\x18\x04 \x01(\x03R\auntilMs\x12\x12\n" +
+	"\x04room\x18\x05 \x01(\x04R\x04room\x12%\n" +
+	"\x0ewaiting_groups\x18\x06 \x01(\x04R\rwaitingGroups\x12<\n" +
+	"\amembers\x18\a \x03(\v2\".fastqueue.fsm.admin.LimiterMemberR\amembers\"\x90\x01\n" +
+	"\rLimiterMember\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x16\n" +
+	"\x06leased\x18\x02 \x01(\x04R\x06leased\x12\x14\n" +
+	"\x05ready\x18\x03 \x01(\x04R\x05ready\x12\x14\n" +
+	"\x05limit\x18\x04 \x01(\tR\x05limit\x12%\n" +
+	"\x0ewaiting_groups\x18\x05 \x01(\x04R\rwaitingGroups\"T\n" +
 	"\bHungJobs\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x19\n" +
 	"\bsince_ms\x18\x02 \x01(\x03R\asinceMs\x12\x17\n" +
@@ -8940,15 +8939,15 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"Subscriber\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x1a\n" +
 	"\bblocking\x18\x02 \x01(\bR\bblocking\x12\x1c\n" +
-	"\ttemporary\x18\x03 \x01(\bR\ttemporary\"\xae\x01\n" +
+	"\ttemporary\x18\x03 \x01(\bR\ttemporary\"\xa8\x01\n" +
 	"\n" +
 	"QueueNeeds\x12\x16\n" +
 	"\x06queues\x18\x01 \x01(\rR\x06queues\x12\x1c\n" +
 	"\tschedules\x18\x02 \x01(\rR\tschedules\x12\x12\n" +
 	"\x04sets\x18\x03 \x01(\rR\x04sets\x12\x14\n" +
 	"\x05tasks\x18\x04 \x01(\rR\x05tasks\x12 \n" +
-	"\vsubscribers\x18\x05 \x01(\rR\vsubscribers\x12\x1e\n" +
-	"\amembers\x18\x06 \x01(\rB\x04\x88\xb5\x18\x06R\amembers\"\xe8\x05\n" +
+	"\vsubscribers\x18\x05 \x01(\rR\vsubscribers\x12\x18\n" +
+	"\amembers\x18\x06 \x01(\rR\amembers\"\xbe\x05\n" +
 	"\x04Task\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x127\n" +
 	"\x06status\x18\x02 \x01(\x0e2\x1f.fastqueue.fsm.admin.TaskStatusR\x06status\x127\n" +
@@ -8966,18 +8965,18 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x04done\x18\v \x01(\x04R\x04done\x12\x18\n" +
 	"\askipped\x18\f \x01(\x04R\askipped\x12\x16\n" +
 	"\x06second\x18\r \x01(\x03R\x06second\x12\x1b\n" +
-	"\tin_second\x18\x0e \x01(\rR\binSecond\x122\n" +
-	"\x06recent\x18\x0f \x03(\v2\x14.fastqueue.fsm.BurstB\x04\x88\xb5\x18\x02R\x06recent\x120\n" +
-	"\x05error\x18\x10 \x01(\v2\x14.fastqueue.fsm.ErrorB\x04\x88\xb5\x18\x02R\x05error\x12\x16\n" +
-	"\x03set\x18\x11 \x01(\x04B\x04\x88\xb5\x18\x03R\x03set\x12F\n" +
-	"\x11cannot_move_steps\x18\x12 \x01(\v2\x14.fastqueue.fsm.ErrorB\x04\x88\xb5\x18\x04R\x0fcannotMoveSteps\x126\n" +
-	"\awarning\x18\x13 \x01(\v2\x16.fastqueue.fsm.WarningB\x04\x88\xb5\x18\x04R\awarning\x12\x1c\n" +
-	"\x06warned\x18\x14 \x01(\x04B\x04\x88\xb5\x18\x04R\x06warned\x12,\n" +
-	"\x03can\x18\x15 \x03(\v2\x14.fastqueue.fsm.RightB\x04\x88\xb5\x18\x05R\x03can\"M\n" +
+	"\tin_second\x18\x0e \x01(\rR\binSecond\x12,\n" +
+	"\x06recent\x18\x0f \x03(\v2\x14.fastqueue.fsm.BurstR\x06recent\x12*\n" +
+	"\x05error\x18\x10 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x12\x10\n" +
+	"\x03set\x18\x11 \x01(\x04R\x03set\x12@\n" +
+	"\x11cannot_move_steps\x18\x12 \x01(\v2\x14.fastqueue.fsm.ErrorR\x0fcannotMoveSteps\x120\n" +
+	"\awarning\x18\x13 \x01(\v2\x16.fastqueue.fsm.WarningR\awarning\x12\x16\n" +
+	"\x06warned\x18\x14 \x01(\x04R\x06warned\x12&\n" +
+	"\x03can\x18\x15 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\"G\n" +
 	"\aCluster\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
-	"\x05level\x18\x02 \x01(\rR\x05level\x12\x1c\n" +
-	"\x06paused\x18\x03 \x01(\bB\x04\x88\xb5\x18\x03R\x06paused\"i\n" +
+	"\x05level\x18\x02 \x01(\rR\x05level\x12\x16\n" +
+	"\x06paused\x18\x03 \x01(\bR\x06paused\"i\n" +
 	"\aJoinKey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x1d\n" +
@@ -8988,7 +8987,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"SigningKey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
-	"\x06secret\x18\x02 \x01(\fR\x06secret\"\xec\x01\n" +
+	"\x06secret\x18\x02 \x01(\fR\x06secret\"\xe6\x01\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12'\n" +
@@ -8996,8 +8995,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\fhttp_address\x18\x04 \x01(\tR\vhttpAddress\x12\x18\n" +
 	"\aversion\x18\x05 \x01(\tR\aversion\x12\x1b\n" +
 	"\tmin_level\x18\x06 \x01(\rR\bminLevel\x12\x1b\n" +
-	"\tmax_level\x18\a \x01(\rR\bmaxLevel\x12\x1e\n" +
-	"\astandby\x18\b \x01(\bB\x04\x88\xb5\x18\x03R\astandby\"\x8b\x02\n" +
+	"\tmax_level\x18\a \x01(\rR\bmaxLevel\x12\x18\n" +
+	"\astandby\x18\b \x01(\bR\astandby\"\x85\x02\n" +
 	"\x04User\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12#\n" +
@@ -9006,8 +9005,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x03can\x18\x05 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\x128\n" +
 	"\x06logins\x18\x06 \x03(\v2 .fastqueue.fsm.admin.TokenFamilyR\x06logins\x12\x1d\n" +
 	"\n" +
-	"created_ms\x18\a \x01(\x03R\tcreatedMs\x12\x1f\n" +
-	"\bapi_keys\x18\b \x01(\rB\x04\x88\xb5\x18\x02R\aapiKeys\"\xdc\x02\n" +
+	"created_ms\x18\a \x01(\x03R\tcreatedMs\x12\x19\n" +
+	"\bapi_keys\x18\b \x01(\rR\aapiKeys\"\xca\x02\n" +
 	"\x06APIKey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1d\n" +
 	"\n" +
@@ -9021,11 +9020,11 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"expires_ms\x18\b \x01(\x03R\texpiresMs\x12 \n" +
 	"\flast_used_ms\x18\t \x01(\x03R\n" +
-	"lastUsedMs\x12\x1a\n" +
+	"lastUsedMs\x12\x14\n" +
 	"\x05owner\x18\n" +
-	" \x01(\tB\x04\x88\xb5\x18\x02R\x05owner\x12\x1b\n" +
-	"\x06no_sqs\x18\v \x01(\bB\x04\x88\xb5\x18\x02R\x05noSqs\x12&\n" +
-	"\vfingerprint\x18\f \x01(\tB\x04\x88\xb5\x18\x02R\vfingerprint\"\xca\x02\n" +
+	" \x01(\tR\x05owner\x12\x15\n" +
+	"\x06no_sqs\x18\v \x01(\bR\x05noSqs\x12 \n" +
+	"\vfingerprint\x18\f \x01(\tR\vfingerprint\"\xca\x02\n" +
 	"\x06Issuer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
@@ -9085,16 +9084,16 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	" \x01(\tR\aaddress\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\v \x01(\tR\trequestId\x12\x14\n" +
-	"\x05count\x18\f \x01(\rR\x05count\"\xdc\x01\n" +
-	"\x05Quota\x12\x14\n" +
-	"\x02id\x18\x01 \x01(\x04B\x04\x88\xb5\x18\x04R\x02id\x12\x1c\n" +
-	"\x06prefix\x18\x02 \x01(\tB\x04\x88\xb5\x18\x04R\x06prefix\x12!\n" +
-	"\tmax_bytes\x18\x03 \x01(\x03B\x04\x88\xb5\x18\x04R\bmaxBytes\x12%\n" +
-	"\vmax_objects\x18\x04 \x01(\x03B\x04\x88\xb5\x18\x04R\n" +
-	"maxObjects\x12\x18\n" +
-	"\x04full\x18\x05 \x01(\bB\x04\x88\xb5\x18\x04R\x04full\x12\x1b\n" +
-	"\x06due_ms\x18\x06 \x01(\x03B\x04\x88\xb5\x18\x04R\x05dueMs\x12\x1e\n" +
-	"\aceiling\x18\a \x01(\x03B\x04\x88\xb5\x18\x04R\aceiling\"\xaa\x01\n" +
+	"\x05count\x18\f \x01(\rR\x05count\"\xb2\x01\n" +
+	"\x05Quota\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
+	"\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x1b\n" +
+	"\tmax_bytes\x18\x03 \x01(\x03R\bmaxBytes\x12\x1f\n" +
+	"\vmax_objects\x18\x04 \x01(\x03R\n" +
+	"maxObjects\x12\x12\n" +
+	"\x04full\x18\x05 \x01(\bR\x04full\x12\x15\n" +
+	"\x06due_ms\x18\x06 \x01(\x03R\x05dueMs\x12\x18\n" +
+	"\aceiling\x18\a \x01(\x03R\aceiling\"\xaa\x01\n" +
 	"\bPutQuota\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12 \n" +
 	"\tmax_bytes\x18\x02 \x01(\x03H\x00R\bmaxBytes\x88\x01\x01\x12$\n" +
@@ -9108,7 +9107,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\vDeleteQuota\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\"\f\n" +
 	"\n" +
-	"ListQuotas\"\xf7\x01\n" +
+	"ListQuotas\"\xf1\x01\n" +
 	"\tQuotaInfo\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x1b\n" +
 	"\tmax_bytes\x18\x02 \x01(\x03R\bmaxBytes\x12\x1f\n" +
@@ -9118,8 +9117,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"open_bytes\x18\x05 \x01(\x03R\topenBytes\x12%\n" +
 	"\x0efinished_bytes\x18\x06 \x01(\x03R\rfinishedBytes\x12\x18\n" +
-	"\aobjects\x18\a \x01(\x03R\aobjects\x12 \n" +
-	"\btrimming\x18\b \x01(\bB\x04\x88\xb5\x18\x05R\btrimming\"_\n" +
+	"\aobjects\x18\a \x01(\x03R\aobjects\x12\x1a\n" +
+	"\btrimming\x18\b \x01(\bR\btrimming\"_\n" +
 	"\tQuotaList\x126\n" +
 	"\x06quotas\x18\x01 \x03(\v2\x1e.fastqueue.fsm.admin.QuotaInfoR\x06quotas\x12\x1a\n" +
 	"\bcounting\x18\x02 \x01(\bR\bcounting*>\n" +
@@ -9422,7 +9421,6 @@ func file_fsm_fsmpb_admin_proto_init() {
 	if File_fsm_fsmpb_admin_proto != nil {
 		return
 	}
-	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_message_proto_init()
 	file_fsm_fsmpb_step_proto_init()
 	file_fsm_fsmpb_set_proto_init()

@@ -1430,7 +1430,7 @@ var File_fsm_fsmpb_command_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\n" +
-	"\x17fsm/fsmpb/command.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/admin.proto\x1a\x15fsm/fsmpb/level.proto\x1a\x16fsm/fsmpb/merged.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x13fsm/fsmpb/set.proto\x1a\x14fsm/fsmpb/step.proto\"\xa6\x1e\n" +
+	"\x17fsm/fsmpb/command.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/admin.proto\x1a\x16fsm/fsmpb/merged.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x13fsm/fsmpb/set.proto\x1a\x14fsm/fsmpb/step.proto\"\xd8\x1d\n" +
 	"\aCommand\x126\n" +
 	"\tprincipal\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\tprincipal\x120\n" +
 	"\asession\x18\x02 \x01(\v2\x16.fastqueue.fsm.SessionR\asession\x123\n" +
@@ -1449,8 +1449,8 @@ const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"raiseLevel\x12B\n" +
 	"\vrotate_keys\x18\x12 \x01(\v2\x1f.fastqueue.fsm.admin.RotateKeysH\x00R\n" +
 	"rotateKeys\x12>\n" +
-	"\tauthorize\x18\x13 \x01(\v2\x1e.fastqueue.fsm.admin.AuthorizeH\x00R\tauthorize\x12N\n" +
-	"\rpause_cluster\x18> \x01(\v2!.fastqueue.fsm.admin.PauseClusterB\x04\x88\xb5\x18\x03H\x00R\fpauseCluster\x12H\n" +
+	"\tauthorize\x18\x13 \x01(\v2\x1e.fastqueue.fsm.admin.AuthorizeH\x00R\tauthorize\x12H\n" +
+	"\rpause_cluster\x18> \x01(\v2!.fastqueue.fsm.admin.PauseClusterH\x00R\fpauseCluster\x12H\n" +
 	"\rregister_user\x18\x14 \x01(\v2!.fastqueue.fsm.admin.RegisterUserH\x00R\fregisterUser\x122\n" +
 	"\x05login\x18\x15 \x01(\v2\x1a.fastqueue.fsm.admin.LoginH\x00R\x05login\x12H\n" +
 	"\rrefresh_token\x18\x16 \x01(\v2!.fastqueue.fsm.admin.RefreshTokenH\x00R\frefreshToken\x12N\n" +
@@ -1464,18 +1464,18 @@ const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\x0ecreate_api_key\x18\x1c \x01(\v2!.fastqueue.fsm.admin.CreateAPIKeyH\x00R\fcreateApiKey\x12I\n" +
 	"\x0edelete_api_key\x18\x1d \x01(\v2!.fastqueue.fsm.admin.DeleteAPIKeyH\x00R\fdeleteApiKey\x12I\n" +
 	"\x0eupdate_api_key\x182 \x01(\v2!.fastqueue.fsm.admin.UpdateAPIKeyH\x00R\fupdateApiKey\x12I\n" +
-	"\x0erecord_key_use\x183 \x01(\v2!.fastqueue.fsm.admin.RecordKeyUseH\x00R\frecordKeyUse\x12B\n" +
+	"\x0erecord_key_use\x183 \x01(\v2!.fastqueue.fsm.admin.RecordKeyUseH\x00R\frecordKeyUse\x12<\n" +
 	"\n" +
-	"put_issuer\x18< \x01(\v2\x1b.fastqueue.fsm.admin.IssuerB\x04\x88\xb5\x18\x02H\x00R\tputIssuer\x12N\n" +
-	"\rdelete_issuer\x18= \x01(\v2!.fastqueue.fsm.admin.DeleteIssuerB\x04\x88\xb5\x18\x02H\x00R\fdeleteIssuer\x12B\n" +
-	"\tput_quota\x18? \x01(\v2\x1d.fastqueue.fsm.admin.PutQuotaB\x04\x88\xb5\x18\x04H\x00R\bputQuota\x12K\n" +
-	"\fdelete_quota\x18@ \x01(\v2 .fastqueue.fsm.admin.DeleteQuotaB\x04\x88\xb5\x18\x04H\x00R\vdeleteQuota\x12E\n" +
+	"put_issuer\x18< \x01(\v2\x1b.fastqueue.fsm.admin.IssuerH\x00R\tputIssuer\x12H\n" +
+	"\rdelete_issuer\x18= \x01(\v2!.fastqueue.fsm.admin.DeleteIssuerH\x00R\fdeleteIssuer\x12<\n" +
+	"\tput_quota\x18? \x01(\v2\x1d.fastqueue.fsm.admin.PutQuotaH\x00R\bputQuota\x12E\n" +
+	"\fdelete_quota\x18@ \x01(\v2 .fastqueue.fsm.admin.DeleteQuotaH\x00R\vdeleteQuota\x12E\n" +
 	"\fcreate_queue\x18\x1e \x01(\v2 .fastqueue.fsm.admin.CreateQueueH\x00R\vcreateQueue\x12E\n" +
 	"\fupdate_queue\x18\x1f \x01(\v2 .fastqueue.fsm.admin.UpdateQueueH\x00R\vupdateQueue\x12E\n" +
 	"\fdelete_queue\x18  \x01(\v2 .fastqueue.fsm.admin.DeleteQueueH\x00R\vdeleteQueue\x12B\n" +
 	"\vpurge_queue\x18! \x01(\v2\x1f.fastqueue.fsm.admin.PurgeQueueH\x00R\n" +
-	"purgeQueue\x12X\n" +
-	"\x11delete_idle_queue\x18& \x01(\v2$.fastqueue.fsm.admin.DeleteIdleQueueB\x04\x88\xb5\x18\x03H\x00R\x0fdeleteIdleQueue\x12B\n" +
+	"purgeQueue\x12R\n" +
+	"\x11delete_idle_queue\x18& \x01(\v2$.fastqueue.fsm.admin.DeleteIdleQueueH\x00R\x0fdeleteIdleQueue\x12B\n" +
 	"\vcreate_task\x18\" \x01(\v2\x1f.fastqueue.fsm.admin.CreateTaskH\x00R\n" +
 	"createTask\x12<\n" +
 	"\tstep_task\x18# \x01(\v2\x1d.fastqueue.fsm.admin.StepTaskH\x00R\bstepTask\x12B\n" +
@@ -1486,33 +1486,32 @@ const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\x0fcreate_schedule\x184 \x01(\v2#.fastqueue.fsm.admin.CreateScheduleH\x00R\x0ecreateSchedule\x12N\n" +
 	"\x0fupdate_schedule\x185 \x01(\v2#.fastqueue.fsm.admin.UpdateScheduleH\x00R\x0eupdateSchedule\x12N\n" +
 	"\x0fdelete_schedule\x186 \x01(\v2#.fastqueue.fsm.admin.DeleteScheduleH\x00R\x0edeleteSchedule\x12H\n" +
-	"\rfire_schedule\x187 \x01(\v2!.fastqueue.fsm.admin.FireScheduleH\x00R\ffireSchedule\x12E\n" +
+	"\rfire_schedule\x187 \x01(\v2!.fastqueue.fsm.admin.FireScheduleH\x00R\ffireSchedule\x12?\n" +
 	"\n" +
-	"create_set\x188 \x01(\v2\x1e.fastqueue.fsm.admin.CreateSetB\x04\x88\xb5\x18\x02H\x00R\tcreateSet\x12?\n" +
-	"\bseal_set\x189 \x01(\v2\x1c.fastqueue.fsm.admin.SealSetB\x04\x88\xb5\x18\x02H\x00R\asealSet\x12E\n" +
+	"create_set\x188 \x01(\v2\x1e.fastqueue.fsm.admin.CreateSetH\x00R\tcreateSet\x129\n" +
+	"\bseal_set\x189 \x01(\v2\x1c.fastqueue.fsm.admin.SealSetH\x00R\asealSet\x12?\n" +
 	"\n" +
-	"delete_set\x18: \x01(\v2\x1e.fastqueue.fsm.admin.DeleteSetB\x04\x88\xb5\x18\x02H\x00R\tdeleteSet\x12N\n" +
-	"\rtrim_finished\x18; \x01(\v2!.fastqueue.fsm.admin.TrimFinishedB\x04\x88\xb5\x18\x02H\x00R\ftrimFinished\x12?\n" +
+	"delete_set\x18: \x01(\v2\x1e.fastqueue.fsm.admin.DeleteSetH\x00R\tdeleteSet\x12H\n" +
+	"\rtrim_finished\x18; \x01(\v2!.fastqueue.fsm.admin.TrimFinishedH\x00R\ftrimFinished\x12?\n" +
 	"\fsend_message\x18( \x01(\v2\x1a.fastqueue.fsm.SendMessageH\x00R\vsendMessage\x12H\n" +
 	"\x0freceive_message\x18) \x01(\v2\x1d.fastqueue.fsm.ReceiveMessageH\x00R\x0ereceiveMessage\x12E\n" +
 	"\x0edelete_message\x18* \x01(\v2\x1c.fastqueue.fsm.DeleteMessageH\x00R\rdeleteMessage\x12E\n" +
 	"\x0ereturn_message\x18+ \x01(\v2\x1c.fastqueue.fsm.ReturnMessageH\x00R\rreturnMessage\x12N\n" +
-	"\x11change_visibility\x18, \x01(\v2\x1f.fastqueue.fsm.ChangeVisibilityH\x00R\x10changeVisibility\x12@\n" +
-	"\fmerged_sends\x18- \x01(\v2\x15.fastqueue.fsm.MergedB\x04\x88\xb5\x18\x02H\x00R\vmergedSends\x125\n" +
-	"\x06merged\x18. \x01(\v2\x15.fastqueue.fsm.MergedB\x04\x88\xb5\x18\x02H\x00R\x06merged\x12K\n" +
-	"\x0esignal_message\x18/ \x01(\v2\x1c.fastqueue.fsm.SignalMessageB\x04\x88\xb5\x18\x03H\x00R\rsignalMessageB\x04\n" +
+	"\x11change_visibility\x18, \x01(\v2\x1f.fastqueue.fsm.ChangeVisibilityH\x00R\x10changeVisibility\x12:\n" +
+	"\fmerged_sends\x18- \x01(\v2\x15.fastqueue.fsm.MergedH\x00R\vmergedSends\x12/\n" +
+	"\x06merged\x18. \x01(\v2\x15.fastqueue.fsm.MergedH\x00R\x06merged\x12E\n" +
+	"\x0esignal_message\x18/ \x01(\v2\x1c.fastqueue.fsm.SignalMessageH\x00R\rsignalMessageB\x04\n" +
 	"\x02op\"^\n" +
 	"\aSession\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x16\n" +
 	"\x06number\x18\x03 \x01(\x04R\x06number\x12\x1f\n" +
 	"\vlowest_open\x18\x04 \x01(\x04R\n" +
-	"lowestOpenJ\x04\b\x01\x10\x02\"\x8c\n" +
-	"\n" +
+	"lowestOpenJ\x04\b\x01\x10\x02\"\xe2\t\n" +
 	"\x06Result\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x123\n" +
 	"\breplayed\x18\x02 \x01(\x0e2\x17.fastqueue.fsm.ReplayedR\breplayed\x126\n" +
-	"\x05audit\x18\x03 \x01(\v2 .fastqueue.fsm.admin.AuditRecordR\x05audit\x128\n" +
-	"\bwarnings\x18\x04 \x03(\v2\x16.fastqueue.fsm.WarningB\x04\x88\xb5\x18\x05R\bwarnings\x12/\n" +
+	"\x05audit\x18\x03 \x01(\v2 .fastqueue.fsm.admin.AuditRecordR\x05audit\x122\n" +
+	"\bwarnings\x18\x04 \x03(\v2\x16.fastqueue.fsm.WarningR\bwarnings\x12/\n" +
 	"\x04user\x18\n" +
 	" \x01(\v2\x19.fastqueue.fsm.admin.UserH\x00R\x04user\x12:\n" +
 	"\x06family\x18\v \x01(\v2 .fastqueue.fsm.admin.TokenFamilyH\x00R\x06family\x126\n" +
@@ -1526,14 +1525,14 @@ const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\asession\x18\x13 \x01(\v2&.fastqueue.fsm.admin.RegisteredSessionH\x00R\asession\x125\n" +
 	"\x06return\x18\x14 \x01(\v2\x1b.fastqueue.fsm.ReturnResultH\x00R\x06return\x12/\n" +
 	"\x04task\x18\x15 \x01(\v2\x19.fastqueue.fsm.admin.TaskH\x00R\x04task\x12;\n" +
-	"\bschedule\x18\x16 \x01(\v2\x1d.fastqueue.fsm.admin.ScheduleH\x00R\bschedule\x12;\n" +
-	"\x06merged\x18\x17 \x01(\v2\x1b.fastqueue.fsm.MergedResultB\x04\x88\xb5\x18\x02H\x00R\x06merged\x122\n" +
-	"\x03set\x18\x18 \x01(\v2\x18.fastqueue.fsm.admin.SetB\x04\x88\xb5\x18\x02H\x00R\x03set\x12;\n" +
-	"\x06issuer\x18\x19 \x01(\v2\x1b.fastqueue.fsm.admin.IssuerB\x04\x88\xb5\x18\x02H\x00R\x06issuer\x12$\n" +
-	"\tsignalled\x18\x1a \x01(\x04B\x04\x88\xb5\x18\x03H\x00R\tsignalled\x12%\n" +
+	"\bschedule\x18\x16 \x01(\v2\x1d.fastqueue.fsm.admin.ScheduleH\x00R\bschedule\x125\n" +
+	"\x06merged\x18\x17 \x01(\v2\x1b.fastqueue.fsm.MergedResultH\x00R\x06merged\x12,\n" +
+	"\x03set\x18\x18 \x01(\v2\x18.fastqueue.fsm.admin.SetH\x00R\x03set\x125\n" +
+	"\x06issuer\x18\x19 \x01(\v2\x1b.fastqueue.fsm.admin.IssuerH\x00R\x06issuer\x12\x1e\n" +
+	"\tsignalled\x18\x1a \x01(\x04H\x00R\tsignalled\x12\x1f\n" +
 	"\n" +
-	"was_paused\x18\x1b \x01(\bB\x04\x88\xb5\x18\x03H\x00R\twasPaused\x12<\n" +
-	"\x05quota\x18\x1c \x01(\v2\x1e.fastqueue.fsm.admin.QuotaInfoB\x04\x88\xb5\x18\x04H\x00R\x05quotaB\a\n" +
+	"was_paused\x18\x1b \x01(\bH\x00R\twasPaused\x126\n" +
+	"\x05quota\x18\x1c \x01(\v2\x1e.fastqueue.fsm.admin.QuotaInfoH\x00R\x05quotaB\a\n" +
 	"\x05value*D\n" +
 	"\bReplayed\x12\x10\n" +
 	"\fNOT_REPLAYED\x10\x00\x12\x0e\n" +
@@ -1722,7 +1721,6 @@ func file_fsm_fsmpb_command_proto_init() {
 		return
 	}
 	file_fsm_fsmpb_admin_proto_init()
-	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_merged_proto_init()
 	file_fsm_fsmpb_message_proto_init()
 	file_fsm_fsmpb_set_proto_init()

@@ -536,9 +536,9 @@ var File_fsm_fsmpb_merged_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_merged_proto_rawDesc = "" +
 	"\n" +
-	"\x16fsm/fsmpb/merged.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x14fsm/fsmpb/step.proto\"9\n" +
+	"\x16fsm/fsmpb/merged.proto\x12\rfastqueue.fsm\x1a\x17fsm/fsmpb/message.proto\x1a\x14fsm/fsmpb/step.proto\"9\n" +
 	"\x06Merged\x12)\n" +
-	"\x05parts\x18\x02 \x03(\v2\x13.fastqueue.fsm.PartR\x05partsJ\x04\b\x01\x10\x02\"\xad\x01\n" +
+	"\x05parts\x18\x02 \x03(\v2\x13.fastqueue.fsm.PartR\x05partsJ\x04\b\x01\x10\x02\"\xa7\x01\n" +
 	"\x04Part\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x1f\n" +
 	"\vlowest_open\x18\x02 \x01(\x04R\n" +
@@ -546,8 +546,8 @@ const file_fsm_fsmpb_merged_proto_rawDesc = "" +
 	"\n" +
 	"operations\x18\x03 \x03(\v2\x18.fastqueue.fsm.OperationR\n" +
 	"operations\x12\x14\n" +
-	"\x05queue\x18\x04 \x01(\tR\x05queue\x12\x1a\n" +
-	"\x05after\x18\x05 \x03(\x04B\x04\x88\xb5\x18\x04R\x05after\"\xe9\x04\n" +
+	"\x05queue\x18\x04 \x01(\tR\x05queue\x12\x14\n" +
+	"\x05after\x18\x05 \x03(\x04R\x05after\"\xd1\x04\n" +
 	"\tOperation\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x12-\n" +
@@ -560,13 +560,13 @@ const file_fsm_fsmpb_merged_proto_rawDesc = "" +
 	"\x0fidempotency_key\x18\b \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\x12\x16\n" +
 	"\x06result\x18\t \x01(\tR\x06result\x12\x14\n" +
 	"\x05queue\x18\n" +
-	" \x01(\tR\x05queue\x12 \n" +
-	"\boverflow\x18\v \x01(\bB\x04\x88\xb5\x18\x03R\boverflow\x12:\n" +
-	"\x06signal\x18\f \x01(\v2\x1c.fastqueue.fsm.SignalMessageB\x04\x88\xb5\x18\x03R\x06signal\x12+\n" +
-	"\x0eunread_signals\x18\r \x03(\rB\x04\x88\xb5\x18\x03R\runreadSignals\x12\x1f\n" +
-	"\ball_read\x18\x0e \x01(\bB\x04\x88\xb5\x18\x04R\aallRead\"H\n" +
+	" \x01(\tR\x05queue\x12\x1a\n" +
+	"\boverflow\x18\v \x01(\bR\boverflow\x124\n" +
+	"\x06signal\x18\f \x01(\v2\x1c.fastqueue.fsm.SignalMessageR\x06signal\x12%\n" +
+	"\x0eunread_signals\x18\r \x03(\rR\runreadSignals\x12\x19\n" +
+	"\ball_read\x18\x0e \x01(\bR\aallRead\"H\n" +
 	"\fMergedResult\x128\n" +
-	"\aresults\x18\x01 \x03(\v2\x1e.fastqueue.fsm.OperationResultR\aresults\"\xd2\x02\n" +
+	"\aresults\x18\x01 \x03(\v2\x1e.fastqueue.fsm.OperationResultR\aresults\"\xcc\x02\n" +
 	"\x0fOperationResult\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\x04R\amessage\x12\x1c\n" +
@@ -574,16 +574,16 @@ const file_fsm_fsmpb_merged_proto_rawDesc = "" +
 	"\breturned\x18\x04 \x01(\v2\x1e.fastqueue.fsm.ReturnedMessageR\breturned\x12-\n" +
 	"\x04sent\x18\x05 \x03(\v2\x19.fastqueue.fsm.SendResultR\x04sent\x12\x1a\n" +
 	"\brepeated\x18\x06 \x01(\bR\brepeated\x12\x1a\n" +
-	"\breplayed\x18\a \x01(\bR\breplayed\x128\n" +
-	"\bwarnings\x18\b \x03(\v2\x16.fastqueue.fsm.WarningB\x04\x88\xb5\x18\x04R\bwarnings\"\xd7\x01\n" +
-	"\rClientSession\x12\x14\n" +
-	"\x02id\x18\x01 \x01(\x04B\x04\x88\xb5\x18\x02R\x02id\x12\x1c\n" +
-	"\x06caller\x18\x02 \x01(\x04B\x04\x88\xb5\x18\x02R\x06caller\x12\x18\n" +
-	"\x04name\x18\x03 \x01(\tB\x04\x88\xb5\x18\x02R\x04name\x12\x1f\n" +
-	"\buntil_ms\x18\x04 \x01(\x03B\x04\x88\xb5\x18\x02R\auntilMs\x12\x1b\n" +
-	"\x06due_ms\x18\x05 \x01(\x03B\x04\x88\xb5\x18\x02R\x05dueMs\x12\x1a\n" +
-	"\x05floor\x18\x06 \x01(\x04B\x04\x88\xb5\x18\x02R\x05floor\x12\x1e\n" +
-	"\aresults\x18\a \x01(\fB\x04\x88\xb5\x18\x02R\aresultsB*Z(github.com/fastqueue/fastqueue/fsm/fsmpbb\x06proto3"
+	"\breplayed\x18\a \x01(\bR\breplayed\x122\n" +
+	"\bwarnings\x18\b \x03(\v2\x16.fastqueue.fsm.WarningR\bwarnings\"\xad\x01\n" +
+	"\rClientSession\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
+	"\x06caller\x18\x02 \x01(\x04R\x06caller\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x19\n" +
+	"\buntil_ms\x18\x04 \x01(\x03R\auntilMs\x12\x15\n" +
+	"\x06due_ms\x18\x05 \x01(\x03R\x05dueMs\x12\x14\n" +
+	"\x05floor\x18\x06 \x01(\x04R\x05floor\x12\x18\n" +
+	"\aresults\x18\a \x01(\fR\aresultsB*Z(github.com/fastqueue/fastqueue/fsm/fsmpbb\x06proto3"
 
 var (
 	file_fsm_fsmpb_merged_proto_rawDescOnce sync.Once
@@ -644,7 +644,6 @@ func file_fsm_fsmpb_merged_proto_init() {
 	if File_fsm_fsmpb_merged_proto != nil {
 		return
 	}
-	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_message_proto_init()
 	file_fsm_fsmpb_step_proto_init()
 	type x struct{}

@@ -93,8 +93,8 @@ const (
 	IfExists_IGNORE    IfExists = 1
 	IfExists_REPLACE   IfExists = 2
 	IfExists_UPDATE    IfExists = 3
-	IfExists_ONCE      IfExists = 4 // from level 4. See fsm/if_exists_once.go
-	IfExists_AS_SIGNAL IfExists = 5 // from level 4. See fsm/if_exists_signal.go
+	IfExists_ONCE      IfExists = 4 // see fsm/if_exists_once.go
+	IfExists_AS_SIGNAL IfExists = 5 // see fsm/if_exists_signal.go
 )
 
 // Enum value maps for IfExists.
@@ -151,7 +151,7 @@ const (
 	MessageState_DELAYED MessageState = 1
 	MessageState_LEASED  MessageState = 2
 	MessageState_DEAD    MessageState = 3
-	// From level 2, finished jobs can stay. See fsm/finished.go.
+	// Finished jobs can stay. See fsm/finished.go.
 	MessageState_DONE      MessageState = 4
 	MessageState_CANCELLED MessageState = 5
 	MessageState_EXPIRED   MessageState = 6
@@ -1455,6 +1455,7 @@ type Wait struct {
 	Stoppable     bool                   `protobuf:"varint,8,opt,name=stoppable,proto3" json:"stoppable,omitempty"`
 	HasTimeout    bool                   `protobuf:"varint,9,opt,name=has_timeout,json=hasTimeout,proto3" json:"has_timeout,omitempty"` // a call has the delay of its return as a deadline
 	Rollback      *RollbackOptions       `protobuf:"bytes,10,opt,name=rollback,proto3" json:"rollback,omitempty"`                       // of a call
+	ReplayMs      uint32                 `protobuf:"varint,11,opt,name=replay_ms,json=replayMs,proto3" json:"replay_ms,omitempty"`      // as in Step
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1557,6 +1558,13 @@ func (x *Wait) GetRollback() *RollbackOptions {
 		return x.Rollback
 	}
 	return nil
+}
+
+func (x *Wait) GetReplayMs() uint32 {
+	if x != nil {
+		return x.ReplayMs
+	}
+	return 0
 }
 
 // RollbackOptions are those of a step or a call. See fsm/step_commit.go.
@@ -2340,6 +2348,7 @@ type ReceiveResult struct {
 	Workflow      *bool                  `protobuf:"varint,7,opt,name=workflow,proto3,oneof" json:"workflow,omitempty"`                          // of the queue. Only with ReceiveMessage.tries and deliveries
 	Rollbacks     bool                   `protobuf:"varint,8,opt,name=rollbacks,proto3" json:"rollbacks,omitempty"`                              // as in ReceiveMessage. Only with deliveries
 	Edition       uint32                 `protobuf:"varint,9,opt,name=edition,proto3" json:"edition,omitempty"`                                  // of the queue, from 1 on. Only with rollbacks
+	Level         uint32                 `protobuf:"varint,10,opt,name=level,proto3" json:"level,omitempty"`                                     // of the cluster. Only with deliveries and ReceiveMessage.history
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2433,6 +2442,13 @@ func (x *ReceiveResult) GetRollbacks() bool {
 func (x *ReceiveResult) GetEdition() uint32 {
 	if x != nil {
 		return x.Edition
+	}
+	return 0
+}
+
+func (x *ReceiveResult) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
 	}
 	return 0
 }
@@ -4926,8 +4942,7 @@ type Content struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Body       string                 `protobuf:"bytes,1,opt,name=body,proto3" json:"body,omitempty"`
 	Attributes []*Attribute           `protobuf:"bytes,2,rep,name=attributes,proto3" json:"attributes,omitempty"` // sorted by name
-	// AWSTraceHeader of SQS, which does not count for the size. Commands contain a Content as bytes, so the leader cannot check
-	// this level. The node must.
+	// AWSTraceHeader of SQS, which does not count for the size.
 	TraceHeader   string       `protobuf:"bytes,3,opt,name=trace_header,json=traceHeader,proto3" json:"trace_header,omitempty"`
 	Compensates   *Compensated `protobuf:"bytes,4,opt,name=compensates,proto3" json:"compensates,omitempty"` // only a rollback sets it
 	unknownFields protoimpl.UnknownFields
@@ -5223,7 +5238,7 @@ var File_fsm_fsmpb_message_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\n" +
-	"\x17fsm/fsmpb/message.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\x1a\x14fsm/fsmpb/step.proto\"\xd7\x01\n" +
+	"\x17fsm/fsmpb/message.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\x1a\x14fsm/fsmpb/step.proto\"\xd1\x01\n" +
 	"\tPrincipal\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\x04R\x04user\x12\x18\n" +
@@ -5231,8 +5246,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06family\x18\x04 \x01(\x04R\x06family\x12\x17\n" +
 	"\aapi_key\x18\x05 \x01(\fR\x06apiKey\x12\x1f\n" +
 	"\vsigning_key\x18\x06 \x01(\tR\n" +
-	"signingKey\x126\n" +
-	"\asubject\x18\a \x01(\v2\x16.fastqueue.fsm.SubjectB\x04\x88\xb5\x18\x02R\asubject\"[\n" +
+	"signingKey\x120\n" +
+	"\asubject\x18\a \x01(\v2\x16.fastqueue.fsm.SubjectR\asubject\"[\n" +
 	"\aSubject\x12\x16\n" +
 	"\x06issuer\x18\x01 \x01(\x04R\x06issuer\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x12\n" +
@@ -5249,22 +5264,22 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"needs_keys\x18\x04 \x01(\bR\tneedsKeys\"E\n" +
 	"\x0eIdempotencyKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12!\n" +
-	"\frequest_hash\x18\x02 \x01(\fR\vrequestHash\"\xd6\x03\n" +
+	"\frequest_hash\x18\x02 \x01(\fR\vrequestHash\"\xac\x03\n" +
 	"\n" +
 	"NewMessage\x12\x18\n" +
 	"\acontent\x18\x01 \x01(\fR\acontent\x12\x1c\n" +
 	"\adelay_s\x18\x02 \x01(\rH\x00R\x06delayS\x88\x01\x01\x12\x14\n" +
 	"\x05group\x18\x03 \x01(\tR\x05group\x12\x10\n" +
 	"\x03key\x18\x04 \x01(\tR\x03key\x12\x1a\n" +
-	"\bpriority\x18\x05 \x01(\x11R\bpriority\x12 \n" +
-	"\x06keep_s\x18\x06 \x01(\rB\x04\x88\xb5\x18\x02H\x01R\x05keepS\x88\x01\x01\x12\x16\n" +
-	"\x03set\x18\a \x01(\tB\x04\x88\xb5\x18\x02R\x03set\x12:\n" +
-	"\tif_exists\x18\b \x01(\x0e2\x17.fastqueue.fsm.IfExistsB\x04\x88\xb5\x18\x03R\bifExists\x12(\n" +
-	"\rneeds_level_4\x18\t \x01(\bB\x04\x88\xb5\x18\x04R\vneedsLevel4\x12=\n" +
+	"\bpriority\x18\x05 \x01(\x11R\bpriority\x12\x1a\n" +
+	"\x06keep_s\x18\x06 \x01(\rH\x01R\x05keepS\x88\x01\x01\x12\x10\n" +
+	"\x03set\x18\a \x01(\tR\x03set\x124\n" +
+	"\tif_exists\x18\b \x01(\x0e2\x17.fastqueue.fsm.IfExistsR\bifExists\x12\"\n" +
+	"\rneeds_level_4\x18\t \x01(\bR\vneedsLevel4\x127\n" +
 	"\aomitted\x18\n" +
-	" \x01(\v2\x1d.fastqueue.fsm.OmittedContentB\x04\x88\xb5\x18\x04R\aomitted\x12\"\n" +
-	"\tcontinues\x18\v \x01(\tB\x04\x88\xb5\x18\x05R\tcontinues\x122\n" +
-	"\x12overflow_own_queue\x18\f \x01(\bB\x04\x88\xb5\x18\x06R\x10overflowOwnQueueB\n" +
+	" \x01(\v2\x1d.fastqueue.fsm.OmittedContentR\aomitted\x12\x1c\n" +
+	"\tcontinues\x18\v \x01(\tR\tcontinues\x12,\n" +
+	"\x12overflow_own_queue\x18\f \x01(\bR\x10overflowOwnQueueB\n" +
 	"\n" +
 	"\b_delay_sB\t\n" +
 	"\a_keep_s\"]\n" +
@@ -5274,7 +5289,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\arepeats\x18\x03 \x01(\rR\arepeats\"Z\n" +
 	"\rQueuedMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x123\n" +
-	"\amessage\x18\x02 \x01(\v2\x19.fastqueue.fsm.NewMessageR\amessage\"\xed\x02\n" +
+	"\amessage\x18\x02 \x01(\v2\x19.fastqueue.fsm.NewMessageR\amessage\"\xd5\x02\n" +
 	"\x0eReceiveMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x10\n" +
 	"\x03max\x18\x02 \x01(\rR\x03max\x125\n" +
@@ -5282,131 +5297,132 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06delete\x18\x04 \x03(\v2\x16.fastqueue.fsm.ReceiptR\x06delete\x12\x16\n" +
 	"\x06worker\x18\x05 \x01(\tR\x06worker\x12\x1d\n" +
 	"\n" +
-	"attempt_id\x18\x06 \x01(\tR\tattemptId\x12\x1c\n" +
-	"\x06pushed\x18\a \x01(\bB\x04\x88\xb5\x18\x02R\x06pushed\x12\x1e\n" +
-	"\ahistory\x18\b \x01(\bB\x04\x88\xb5\x18\x03R\ahistory\x12\x1a\n" +
-	"\x05tries\x18\t \x01(\bB\x04\x88\xb5\x18\x04R\x05tries\x12\"\n" +
+	"attempt_id\x18\x06 \x01(\tR\tattemptId\x12\x16\n" +
+	"\x06pushed\x18\a \x01(\bR\x06pushed\x12\x18\n" +
+	"\ahistory\x18\b \x01(\bR\ahistory\x12\x14\n" +
+	"\x05tries\x18\t \x01(\bR\x05tries\x12\x1c\n" +
 	"\trollbacks\x18\n" +
-	" \x01(\bB\x04\x88\xb5\x18\x05R\trollbacksB\x17\n" +
-	"\x15_visibility_timeout_s\"\x98\x03\n" +
+	" \x01(\bR\trollbacksB\x17\n" +
+	"\x15_visibility_timeout_s\"\xfa\x02\n" +
 	"\rDeleteMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x122\n" +
 	"\breceipts\x18\x02 \x03(\v2\x16.fastqueue.fsm.ReceiptR\breceipts\x120\n" +
 	"\x04send\x18\x03 \x03(\v2\x1c.fastqueue.fsm.QueuedMessageR\x04send\x12F\n" +
-	"\x0fidempotency_key\x18\x04 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\x12\x1e\n" +
-	"\aresults\x18\x05 \x03(\tB\x04\x88\xb5\x18\x02R\aresults\x12 \n" +
-	"\boverflow\x18\x06 \x01(\bB\x04\x88\xb5\x18\x03R\boverflow\x12+\n" +
-	"\x0eunread_signals\x18\a \x03(\rB\x04\x88\xb5\x18\x03R\runreadSignals\x12\x1f\n" +
-	"\ball_read\x18\b \x01(\bB\x04\x88\xb5\x18\x04R\aallRead\x123\n" +
-	"\x06cancel\x18\t \x01(\v2\x15.fastqueue.fsm.CancelB\x04\x88\xb5\x18\x05R\x06cancel\"c\n" +
+	"\x0fidempotency_key\x18\x04 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\x12\x18\n" +
+	"\aresults\x18\x05 \x03(\tR\aresults\x12\x1a\n" +
+	"\boverflow\x18\x06 \x01(\bR\boverflow\x12%\n" +
+	"\x0eunread_signals\x18\a \x03(\rR\runreadSignals\x12\x19\n" +
+	"\ball_read\x18\b \x01(\bR\aallRead\x12-\n" +
+	"\x06cancel\x18\t \x01(\v2\x15.fastqueue.fsm.CancelR\x06cancel\"c\n" +
 	"\x10ChangeVisibility\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x129\n" +
-	"\achanges\x18\x02 \x03(\v2\x1f.fastqueue.fsm.VisibilityChangeR\achanges\"\xd8\x03\n" +
+	"\achanges\x18\x02 \x03(\v2\x1f.fastqueue.fsm.VisibilityChangeR\achanges\"\xae\x03\n" +
 	"\x10VisibilityChange\x120\n" +
 	"\areceipt\x18\x01 \x01(\v2\x16.fastqueue.fsm.ReceiptR\areceipt\x120\n" +
-	"\x14visibility_timeout_s\x18\x02 \x01(\rR\x12visibilityTimeoutS\x12\x1e\n" +
-	"\arenewal\x18\x03 \x01(\bB\x04\x88\xb5\x18\x02R\arenewal\x12%\n" +
-	"\bprogress\x18\x04 \x01(\tB\x04\x88\xb5\x18\x02H\x00R\bprogress\x88\x01\x01\x12-\n" +
-	"\x04step\x18\x05 \x01(\v2\x13.fastqueue.fsm.StepB\x04\x88\xb5\x18\x03R\x04step\x12*\n" +
-	"\x03try\x18\x06 \x01(\v2\x12.fastqueue.fsm.TryB\x04\x88\xb5\x18\x04R\x03try\x126\n" +
-	"\x04send\x18\a \x03(\v2\x1c.fastqueue.fsm.QueuedMessageB\x04\x88\xb5\x18\x04R\x04send\x12@\n" +
-	"\brollback\x18\b \x01(\v2\x1e.fastqueue.fsm.RollbackOptionsB\x04\x88\xb5\x18\x05R\brollback\x127\n" +
-	"\x05pause\x18\t \x01(\v2\x1b.fastqueue.fsm.PauseRequestB\x04\x88\xb5\x18\x05R\x05pauseB\v\n" +
-	"\t_progress\"\xab\x01\n" +
+	"\x14visibility_timeout_s\x18\x02 \x01(\rR\x12visibilityTimeoutS\x12\x18\n" +
+	"\arenewal\x18\x03 \x01(\bR\arenewal\x12\x1f\n" +
+	"\bprogress\x18\x04 \x01(\tH\x00R\bprogress\x88\x01\x01\x12'\n" +
+	"\x04step\x18\x05 \x01(\v2\x13.fastqueue.fsm.StepR\x04step\x12$\n" +
+	"\x03try\x18\x06 \x01(\v2\x12.fastqueue.fsm.TryR\x03try\x120\n" +
+	"\x04send\x18\a \x03(\v2\x1c.fastqueue.fsm.QueuedMessageR\x04send\x12:\n" +
+	"\brollback\x18\b \x01(\v2\x1e.fastqueue.fsm.RollbackOptionsR\brollback\x121\n" +
+	"\x05pause\x18\t \x01(\v2\x1b.fastqueue.fsm.PauseRequestR\x05pauseB\v\n" +
+	"\t_progress\"\xa5\x01\n" +
 	"\rReturnMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x126\n" +
-	"\areturns\x18\x02 \x03(\v2\x1c.fastqueue.fsm.MessageReturnR\areturns\x12L\n" +
-	"\x0fidempotency_key\x18\x03 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyB\x04\x88\xb5\x18\x04R\x0eidempotencyKey\"\x8f\x06\n" +
+	"\areturns\x18\x02 \x03(\v2\x1c.fastqueue.fsm.MessageReturnR\areturns\x12F\n" +
+	"\x0fidempotency_key\x18\x03 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\"\xb5\x05\n" +
 	"\rMessageReturn\x120\n" +
 	"\areceipt\x18\x01 \x01(\v2\x16.fastqueue.fsm.ReceiptR\areceipt\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1c\n" +
 	"\adelay_s\x18\x03 \x01(\rH\x00R\x06delayS\x88\x01\x01\x12\x12\n" +
 	"\x04dead\x18\x04 \x01(\bR\x04dead\x12\x14\n" +
-	"\x05queue\x18\x05 \x01(\tR\x05queue\x12-\n" +
-	"\x04wait\x18\x06 \x01(\v2\x13.fastqueue.fsm.WaitB\x04\x88\xb5\x18\x03R\x04wait\x12%\n" +
-	"\vfailed_step\x18\a \x01(\tB\x04\x88\xb5\x18\x03R\n" +
-	"failedStep\x12!\n" +
-	"\tnot_begun\x18\b \x01(\bB\x04\x88\xb5\x18\x03R\bnotBegun\x12)\n" +
-	"\rfailed_signal\x18\t \x01(\rB\x04\x88\xb5\x18\x03R\ffailedSignal\x12\x18\n" +
+	"\x05queue\x18\x05 \x01(\tR\x05queue\x12'\n" +
+	"\x04wait\x18\x06 \x01(\v2\x13.fastqueue.fsm.WaitR\x04wait\x12\x1f\n" +
+	"\vfailed_step\x18\a \x01(\tR\n" +
+	"failedStep\x12\x1b\n" +
+	"\tnot_begun\x18\b \x01(\bR\bnotBegun\x12#\n" +
+	"\rfailed_signal\x18\t \x01(\rR\ffailedSignal\x12\x12\n" +
 	"\x04redo\x18\n" +
-	" \x03(\tB\x04\x88\xb5\x18\x04R\x04redo\x126\n" +
-	"\arestart\x18\v \x01(\v2\x16.fastqueue.fsm.RestartB\x04\x88\xb5\x18\x04R\arestart\x12\x1e\n" +
-	"\astopped\x18\f \x01(\bB\x04\x88\xb5\x18\x04R\astopped\x12!\n" +
-	"\troll_back\x18\r \x01(\bB\x04\x88\xb5\x18\x05R\brollBack\x12:\n" +
-	"\x06unread\x18\x0e \x01(\v2\x1c.fastqueue.fsm.UnreadSignalsB\x04\x88\xb5\x18\x05R\x06unread\x12#\n" +
+	" \x03(\tR\x04redo\x120\n" +
+	"\arestart\x18\v \x01(\v2\x16.fastqueue.fsm.RestartR\arestart\x12\x18\n" +
+	"\astopped\x18\f \x01(\bR\astopped\x12\x1b\n" +
+	"\troll_back\x18\r \x01(\bR\brollBack\x124\n" +
+	"\x06unread\x18\x0e \x01(\v2\x1c.fastqueue.fsm.UnreadSignalsR\x06unread\x12\x1d\n" +
 	"\n" +
-	"redo_calls\x18\x0f \x03(\tB\x04\x88\xb5\x18\x05R\tredoCalls\x12'\n" +
-	"\fkeep_signals\x18\x10 \x01(\bB\x04\x88\xb5\x18\x05R\vkeepSignals\x127\n" +
-	"\x05pause\x18\x11 \x01(\v2\x1b.fastqueue.fsm.PauseRequestB\x04\x88\xb5\x18\x05R\x05pause\x12\"\n" +
-	"\ttechnical\x18\x12 \x01(\bB\x04\x88\xb5\x18\x06R\ttechnical\x12\x1d\n" +
-	"\x04body\x18\x13 \x01(\tB\x04\x88\xb5\x18\x06H\x01R\x04body\x88\x01\x01\x12\x1a\n" +
-	"\x05rerun\x18\x14 \x01(\bB\x04\x88\xb5\x18\x06R\x05rerunB\n" +
+	"redo_calls\x18\x0f \x03(\tR\tredoCalls\x12!\n" +
+	"\fkeep_signals\x18\x10 \x01(\bR\vkeepSignals\x121\n" +
+	"\x05pause\x18\x11 \x01(\v2\x1b.fastqueue.fsm.PauseRequestR\x05pause\x12\x1c\n" +
+	"\ttechnical\x18\x12 \x01(\bR\ttechnical\x12\x17\n" +
+	"\x04body\x18\x13 \x01(\tH\x01R\x04body\x88\x01\x01\x12\x14\n" +
+	"\x05rerun\x18\x14 \x01(\bR\x05rerunB\n" +
 	"\n" +
 	"\b_delay_sB\a\n" +
-	"\x05_body\"\x9e\x03\n" +
+	"\x05_body\"\x9d\x03\n" +
 	"\x04Wait\x12+\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x17.fastqueue.fsm.StepKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
 	"\x05queue\x18\x03 \x01(\tR\x05queue\x125\n" +
-	"\bchildren\x18\x04 \x03(\v2\x19.fastqueue.fsm.NewMessageR\bchildren\x12%\n" +
-	"\bprogress\x18\x05 \x01(\tB\x04\x88\xb5\x18\x04H\x00R\bprogress\x88\x01\x01\x12 \n" +
-	"\bpostpone\x18\x06 \x01(\bB\x04\x88\xb5\x18\x04R\bpostpone\x12%\n" +
-	"\vother_names\x18\a \x03(\tB\x04\x88\xb5\x18\x04R\n" +
-	"otherNames\x12\"\n" +
-	"\tstoppable\x18\b \x01(\bB\x04\x88\xb5\x18\x04R\tstoppable\x12%\n" +
-	"\vhas_timeout\x18\t \x01(\bB\x04\x88\xb5\x18\x04R\n" +
-	"hasTimeout\x12@\n" +
+	"\bchildren\x18\x04 \x03(\v2\x19.fastqueue.fsm.NewMessageR\bchildren\x12\x1f\n" +
+	"\bprogress\x18\x05 \x01(\tH\x00R\bprogress\x88\x01\x01\x12\x1a\n" +
+	"\bpostpone\x18\x06 \x01(\bR\bpostpone\x12\x1f\n" +
+	"\vother_names\x18\a \x03(\tR\n" +
+	"otherNames\x12\x1c\n" +
+	"\tstoppable\x18\b \x01(\bR\tstoppable\x12\x1f\n" +
+	"\vhas_timeout\x18\t \x01(\bR\n" +
+	"hasTimeout\x12:\n" +
 	"\brollback\x18\n" +
-	" \x01(\v2\x1e.fastqueue.fsm.RollbackOptionsB\x04\x88\xb5\x18\x05R\brollbackB\v\n" +
-	"\t_progress\"t\n" +
-	"\x0fRollbackOptions\x12C\n" +
-	"\von_rollback\x18\x01 \x01(\v2\x1c.fastqueue.fsm.QueuedMessageB\x04\x88\xb5\x18\x05R\n" +
-	"onRollback\x12\x1c\n" +
-	"\x06commit\x18\x02 \x01(\bB\x04\x88\xb5\x18\x05R\x06commit\"J\n" +
-	"\fPauseRequest\x12\x1a\n" +
-	"\x05group\x18\x01 \x01(\bB\x04\x88\xb5\x18\x05R\x05group\x12\x1e\n" +
-	"\aseconds\x18\x02 \x01(\rB\x04\x88\xb5\x18\x05R\aseconds\"C\n" +
-	"\bJobPause\x12\x1f\n" +
-	"\buntil_ms\x18\x01 \x01(\x03B\x04\x88\xb5\x18\x05R\auntilMs\x12\x16\n" +
-	"\x03job\x18\x02 \x01(\x04B\x04\x88\xb5\x18\x05R\x03job\"M\n" +
-	"\x06Cancel\x12\x1a\n" +
-	"\x05force\x18\x01 \x01(\bB\x04\x88\xb5\x18\x05R\x05force\x12'\n" +
-	"\fkeep_signals\x18\x02 \x01(\bB\x04\x88\xb5\x18\x05R\vkeepSignals\"3\n" +
-	"\rUnreadSignals\x12\"\n" +
-	"\tpositions\x18\x01 \x03(\rB\x04\x88\xb5\x18\x05R\tpositions\"\x96\x01\n" +
+	" \x01(\v2\x1e.fastqueue.fsm.RollbackOptionsR\brollback\x12!\n" +
+	"\treplay_ms\x18\v \x01(\rB\x04\x88\xb5\x18\aR\breplayMsB\v\n" +
+	"\t_progress\"h\n" +
+	"\x0fRollbackOptions\x12=\n" +
+	"\von_rollback\x18\x01 \x01(\v2\x1c.fastqueue.fsm.QueuedMessageR\n" +
+	"onRollback\x12\x16\n" +
+	"\x06commit\x18\x02 \x01(\bR\x06commit\">\n" +
+	"\fPauseRequest\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\bR\x05group\x12\x18\n" +
+	"\aseconds\x18\x02 \x01(\rR\aseconds\"7\n" +
+	"\bJobPause\x12\x19\n" +
+	"\buntil_ms\x18\x01 \x01(\x03R\auntilMs\x12\x10\n" +
+	"\x03job\x18\x02 \x01(\x04R\x03job\"A\n" +
+	"\x06Cancel\x12\x14\n" +
+	"\x05force\x18\x01 \x01(\bR\x05force\x12!\n" +
+	"\fkeep_signals\x18\x02 \x01(\bR\vkeepSignals\"-\n" +
+	"\rUnreadSignals\x12\x1c\n" +
+	"\tpositions\x18\x01 \x03(\rR\tpositions\"\x96\x01\n" +
 	"\aRestart\x12\x12\n" +
 	"\x04body\x18\x01 \x01(\tR\x04body\x120\n" +
 	"\x04send\x18\x02 \x03(\v2\x1c.fastqueue.fsm.QueuedMessageR\x04send\x12%\n" +
 	"\x0eunread_signals\x18\x03 \x03(\rR\runreadSignals\x12\x1e\n" +
 	"\n" +
 	"unreported\x18\x04 \x01(\bR\n" +
-	"unreported\"\xa2\x02\n" +
+	"unreported\"\x90\x02\n" +
 	"\rSignalMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12(\n" +
 	"\x03job\x18\x02 \x01(\v2\x16.fastqueue.fsm.ReceiptR\x03job\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x14\n" +
 	"\x05value\x18\x04 \x01(\tR\x05value\x12F\n" +
-	"\x0fidempotency_key\x18\x05 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\x12\x18\n" +
-	"\x04stop\x18\x06 \x01(\bB\x04\x88\xb5\x18\x04R\x04stop\x12\x1a\n" +
-	"\x05force\x18\a \x01(\bB\x04\x88\xb5\x18\x05R\x05force\x12)\n" +
-	"\rbefore_commit\x18\b \x01(\bB\x04\x88\xb5\x18\x06R\fbeforeCommit\"\xb7\x01\n" +
+	"\x0fidempotency_key\x18\x05 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\x12\x12\n" +
+	"\x04stop\x18\x06 \x01(\bR\x04stop\x12\x14\n" +
+	"\x05force\x18\a \x01(\bR\x05force\x12#\n" +
+	"\rbefore_commit\x18\b \x01(\bR\fbeforeCommit\"\xab\x01\n" +
 	"\aReceipt\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\x04R\x05queue\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x1a\n" +
 	"\bdelivery\x18\x03 \x01(\rR\bdelivery\x12\x10\n" +
 	"\x03key\x18\x04 \x01(\tR\x03key\x12\x14\n" +
-	"\x05group\x18\x05 \x01(\tR\x05group\x12\x1e\n" +
-	"\alenient\x18\x06 \x01(\bB\x04\x88\xb5\x18\x02R\alenient\x12\x1a\n" +
-	"\x05ended\x18\a \x01(\bB\x04\x88\xb5\x18\x03R\x05ended\"\xe4\x01\n" +
+	"\x05group\x18\x05 \x01(\tR\x05group\x12\x18\n" +
+	"\alenient\x18\x06 \x01(\bR\alenient\x12\x14\n" +
+	"\x05ended\x18\a \x01(\bR\x05ended\"\xd8\x01\n" +
 	"\x05Error\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\x04R\x05limit\x12.\n" +
 	"\amissing\x18\x04 \x01(\v2\x14.fastqueue.fsm.RightR\amissing\x12\x14\n" +
 	"\x05queue\x18\x05 \x01(\tR\x05queue\x12\x1b\n" +
-	"\tfollow_up\x18\x06 \x01(\rR\bfollowUp\x12\x1c\n" +
-	"\x06holder\x18\a \x01(\x04B\x04\x88\xb5\x18\x02R\x06holder\x12\x1a\n" +
-	"\x05quota\x18\b \x01(\tB\x04\x88\xb5\x18\x04R\x05quota\"\xda\x01\n" +
+	"\tfollow_up\x18\x06 \x01(\rR\bfollowUp\x12\x16\n" +
+	"\x06holder\x18\a \x01(\x04R\x06holder\x12\x14\n" +
+	"\x05quota\x18\b \x01(\tR\x05quota\"\xd4\x01\n" +
 	"\n" +
 	"SendResult\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\x04R\x05queue\x12\x14\n" +
@@ -5415,12 +5431,12 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x05error\x18\x04 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x12<\n" +
 	"\n" +
 	"exceptions\x18\x05 \x03(\v2\x1c.fastqueue.fsm.SendExceptionR\n" +
-	"exceptions\x12\x1e\n" +
-	"\anumbers\x18\x06 \x03(\x04B\x04\x88\xb5\x18\x03R\anumbers\"o\n" +
+	"exceptions\x12\x18\n" +
+	"\anumbers\x18\x06 \x03(\x04R\anumbers\"o\n" +
 	"\rSendException\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\rR\x05index\x12\x1c\n" +
 	"\tduplicate\x18\x02 \x01(\x04R\tduplicate\x12*\n" +
-	"\x05error\x18\x03 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\"\x90\x03\n" +
+	"\x05error\x18\x03 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\"\x8e\x03\n" +
 	"\rReceiveResult\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\x04R\x05queue\x127\n" +
 	"\n" +
@@ -5429,14 +5445,16 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\rdelete_errors\x18\x03 \x03(\v2\x14.fastqueue.fsm.ErrorR\fdeleteErrors\x12\x1e\n" +
 	"\n" +
 	"repeatable\x18\x04 \x01(\bR\n" +
-	"repeatable\x12\x1e\n" +
-	"\alimited\x18\x05 \x01(\bB\x04\x88\xb5\x18\x02R\alimited\x12,\n" +
-	"\fmax_attempts\x18\x06 \x01(\rB\x04\x88\xb5\x18\x03H\x00R\vmaxAttempts\x88\x01\x01\x12%\n" +
-	"\bworkflow\x18\a \x01(\bB\x04\x88\xb5\x18\x04H\x01R\bworkflow\x88\x01\x01\x12\"\n" +
-	"\trollbacks\x18\b \x01(\bB\x04\x88\xb5\x18\x05R\trollbacks\x12\x1e\n" +
-	"\aedition\x18\t \x01(\rB\x04\x88\xb5\x18\x06R\aeditionB\x0f\n" +
+	"repeatable\x12\x18\n" +
+	"\alimited\x18\x05 \x01(\bR\alimited\x12&\n" +
+	"\fmax_attempts\x18\x06 \x01(\rH\x00R\vmaxAttempts\x88\x01\x01\x12\x1f\n" +
+	"\bworkflow\x18\a \x01(\bH\x01R\bworkflow\x88\x01\x01\x12\x1c\n" +
+	"\trollbacks\x18\b \x01(\bR\trollbacks\x12\x18\n" +
+	"\aedition\x18\t \x01(\rR\aedition\x12\x1a\n" +
+	"\x05level\x18\n" +
+	" \x01(\rB\x04\x88\xb5\x18\aR\x05levelB\x0f\n" +
 	"\r_max_attemptsB\v\n" +
-	"\t_workflow\"\xf8\x05\n" +
+	"\t_workflow\"\xa4\x05\n" +
 	"\bDelivery\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x1f\n" +
@@ -5445,60 +5463,59 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x10first_receive_ms\x18\x04 \x01(\x03R\x0efirstReceiveMs\x120\n" +
 	"\amessage\x18\x05 \x01(\v2\x16.fastqueue.fsm.MessageR\amessage\x12\x1a\n" +
 	"\bdelivery\x18\x06 \x01(\rR\bdelivery\x12\x16\n" +
-	"\x06source\x18\a \x01(\tR\x06source\x120\n" +
-	"\x11dead_letter_queue\x18\b \x01(\x04B\x04\x88\xb5\x18\x02R\x0fdeadLetterQueue\x12\x1e\n" +
+	"\x06source\x18\a \x01(\tR\x06source\x12*\n" +
+	"\x11dead_letter_queue\x18\b \x01(\x04R\x0fdeadLetterQueue\x12\x18\n" +
 	"\aconfirm\x18\n" +
-	" \x01(\bB\x04\x88\xb5\x18\x02R\aconfirm\x12\x1a\n" +
-	"\x05alone\x18\t \x01(\bB\x04\x88\xb5\x18\x02R\x05alone\x12\x1b\n" +
-	"\x06keep_s\x18\v \x01(\rB\x04\x88\xb5\x18\x02R\x05keepS\x12\x1c\n" +
-	"\x06member\x18\f \x01(\bB\x04\x88\xb5\x18\x02R\x06member\x12\x18\n" +
-	"\x04last\x18\r \x01(\bB\x04\x88\xb5\x18\x03R\x04last\x12\x1c\n" +
-	"\x06failed\x18\x0e \x01(\bB\x04\x88\xb5\x18\x03R\x06failed\x128\n" +
-	"\bfailures\x18\x0f \x03(\v2\x16.fastqueue.fsm.FailureB\x04\x88\xb5\x18\x03R\bfailures\x12#\n" +
+	" \x01(\bR\aconfirm\x12\x14\n" +
+	"\x05alone\x18\t \x01(\bR\x05alone\x12\x15\n" +
+	"\x06keep_s\x18\v \x01(\rR\x05keepS\x12\x16\n" +
+	"\x06member\x18\f \x01(\bR\x06member\x12\x12\n" +
+	"\x04last\x18\r \x01(\bR\x04last\x12\x16\n" +
+	"\x06failed\x18\x0e \x01(\bR\x06failed\x122\n" +
+	"\bfailures\x18\x0f \x03(\v2\x16.fastqueue.fsm.FailureR\bfailures\x12\x1d\n" +
 	"\n" +
-	"step_count\x18\x10 \x01(\rB\x04\x88\xb5\x18\x03R\tstepCount\x12/\n" +
-	"\x05steps\x18\x11 \x03(\v2\x13.fastqueue.fsm.StepB\x04\x88\xb5\x18\x03R\x05steps\x12!\n" +
-	"\thas_tries\x18\x12 \x01(\bB\x04\x88\xb5\x18\x04R\bhasTries\x12.\n" +
-	"\x05tries\x18\x13 \x03(\v2\x12.fastqueue.fsm.TryB\x04\x88\xb5\x18\x04R\x05tries\x12'\n" +
-	"\fheld_signals\x18\x14 \x01(\rB\x04\x88\xb5\x18\x04R\vheldSignals\x12 \n" +
-	"\brestarts\x18\x15 \x01(\rB\x04\x88\xb5\x18\x05R\brestarts\"\xa5\x01\n" +
+	"step_count\x18\x10 \x01(\rR\tstepCount\x12)\n" +
+	"\x05steps\x18\x11 \x03(\v2\x13.fastqueue.fsm.StepR\x05steps\x12\x1b\n" +
+	"\thas_tries\x18\x12 \x01(\bR\bhasTries\x12(\n" +
+	"\x05tries\x18\x13 \x03(\v2\x12.fastqueue.fsm.TryR\x05tries\x12!\n" +
+	"\fheld_signals\x18\x14 \x01(\rR\vheldSignals\x12\x1a\n" +
+	"\brestarts\x18\x15 \x01(\rR\brestarts\"\x9f\x01\n" +
 	"\fDeleteResult\x12,\n" +
 	"\x06errors\x18\x01 \x03(\v2\x14.fastqueue.fsm.ErrorR\x06errors\x12-\n" +
-	"\x04sent\x18\x02 \x03(\v2\x19.fastqueue.fsm.SendResultR\x04sent\x128\n" +
-	"\bwarnings\x18\x03 \x03(\v2\x16.fastqueue.fsm.WarningB\x04\x88\xb5\x18\x04R\bwarnings\"J\n" +
+	"\x04sent\x18\x02 \x03(\v2\x19.fastqueue.fsm.SendResultR\x04sent\x122\n" +
+	"\bwarnings\x18\x03 \x03(\v2\x16.fastqueue.fsm.WarningR\bwarnings\"J\n" +
 	"\fReturnResult\x12:\n" +
-	"\bmessages\x18\x01 \x03(\v2\x1e.fastqueue.fsm.ReturnedMessageR\bmessages\"\x99\x02\n" +
+	"\bmessages\x18\x01 \x03(\v2\x1e.fastqueue.fsm.ReturnedMessageR\bmessages\"\x87\x02\n" +
 	"\x0fReturnedMessage\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x121\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateR\x05state\x12\x19\n" +
 	"\buntil_ms\x18\x03 \x01(\x03R\auntilMs\x12\x14\n" +
-	"\x05queue\x18\x04 \x01(\tR\x05queue\x12 \n" +
-	"\bchildren\x18\x05 \x01(\rB\x04\x88\xb5\x18\x03R\bchildren\x128\n" +
-	"\bwarnings\x18\x06 \x03(\v2\x16.fastqueue.fsm.WarningB\x04\x88\xb5\x18\x04R\bwarnings\x12\x1a\n" +
-	"\x05rerun\x18\a \x01(\x04B\x04\x88\xb5\x18\x06R\x05rerun\"\x86\x02\n" +
+	"\x05queue\x18\x04 \x01(\tR\x05queue\x12\x1a\n" +
+	"\bchildren\x18\x05 \x01(\rR\bchildren\x122\n" +
+	"\bwarnings\x18\x06 \x03(\v2\x16.fastqueue.fsm.WarningR\bwarnings\x12\x14\n" +
+	"\x05rerun\x18\a \x01(\x04R\x05rerun\"\xfa\x01\n" +
 	"\x05Scope\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05first\x18\x02 \x01(\x04R\x05first\x12\x12\n" +
 	"\x04next\x18\x03 \x01(\x04R\x04next\x12\x15\n" +
-	"\x06due_ms\x18\x04 \x01(\x03R\x05dueMs\x12+\n" +
-	"\x0ehashed_records\x18\x05 \x01(\x04B\x04\x88\xb5\x18\x02R\rhashedRecords\x12%\n" +
-	"\vhashed_keys\x18\x06 \x01(\x04B\x04\x88\xb5\x18\x02R\n" +
+	"\x06due_ms\x18\x04 \x01(\x03R\x05dueMs\x12%\n" +
+	"\x0ehashed_records\x18\x05 \x01(\x04R\rhashedRecords\x12\x1f\n" +
+	"\vhashed_keys\x18\x06 \x01(\x04R\n" +
 	"hashedKeys\x12\x16\n" +
 	"\x06member\x18\n" +
 	" \x01(\tR\x06member\x12\x14\n" +
 	"\x05index\x18\v \x01(\rR\x05index\x12\x14\n" +
 	"\x05nonce\x18\f \x01(\tR\x05nonce\x12\x14\n" +
-	"\x05floor\x18\r \x01(\x04R\x05floor\"}\n" +
+	"\x05floor\x18\r \x01(\x04R\x05floor\"w\n" +
 	"\rStoredResults\x12\x17\n" +
 	"\aborn_ms\x18\x01 \x01(\x03R\x06bornMs\x125\n" +
-	"\aresults\x18\x02 \x03(\v2\x1b.fastqueue.fsm.StoredResultR\aresults\x12\x1c\n" +
-	"\x06hashes\x18\x03 \x01(\fB\x04\x88\xb5\x18\x02R\x06hashes\"u\n" +
+	"\aresults\x18\x02 \x03(\v2\x1b.fastqueue.fsm.StoredResultR\aresults\x12\x16\n" +
+	"\x06hashes\x18\x03 \x01(\fR\x06hashes\"u\n" +
 	"\fStoredResult\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\fR\x04name\x12!\n" +
 	"\frequest_hash\x18\x03 \x01(\fR\vrequestHash\x12\x16\n" +
-	"\x06result\x18\x04 \x01(\fR\x06result\"\xcf\n" +
-	"\n" +
+	"\x06result\x18\x04 \x01(\fR\x06result\"\xfb\t\n" +
 	"\rQueueSettings\x12\x1d\n" +
 	"\n" +
 	"max_length\x18\x01 \x01(\x04R\tmaxLength\x120\n" +
@@ -5523,25 +5540,25 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x13deduplicate_content\x18\x11 \x01(\rR\x12deduplicateContent\x122\n" +
 	"\x15deduplicate_per_group\x18\x12 \x01(\rR\x13deduplicatePerGroup\x12&\n" +
 	"\x04tags\x18\x13 \x03(\v2\x12.fastqueue.fsm.TagR\x04tags\x129\n" +
-	"\x0esqs_attributes\x18\x14 \x03(\v2\x12.fastqueue.fsm.TagR\rsqsAttributes\x12,\n" +
-	"\x0fkeep_finished_s\x18\x15 \x01(\rB\x04\x88\xb5\x18\x02R\rkeepFinishedS\x12'\n" +
-	"\fmax_finished\x18\x16 \x01(\x04B\x04\x88\xb5\x18\x02R\vmaxFinished\x12*\n" +
-	"\x0emax_per_period\x18\x17 \x01(\rB\x04\x88\xb5\x18\x03R\fmaxPerPeriod\x12<\n" +
-	"\x18max_per_period_per_group\x18\x18 \x01(\rB\x04\x88\xb5\x18\x03R\x14maxPerPeriodPerGroup\x12(\n" +
-	"\rrate_period_s\x18\x19 \x01(\rB\x04\x88\xb5\x18\x03R\vratePeriodS\x12+\n" +
-	"\x0efresh_attempts\x18\x1a \x01(\rB\x04\x88\xb5\x18\x03R\rfreshAttempts\x12\x1a\n" +
-	"\x05topic\x18\x1b \x01(\rB\x04\x88\xb5\x18\x03R\x05topic\x12\x1c\n" +
-	"\x06topics\x18\x1c \x03(\tB\x04\x88\xb5\x18\x03R\x06topics\x121\n" +
-	"\x12delete_when_idle_s\x18\x1d \x01(\rB\x04\x88\xb5\x18\x03R\x0fdeleteWhenIdleS\x12 \n" +
-	"\bworkflow\x18\x1e \x01(\rB\x04\x88\xb5\x18\x04R\bworkflow\x12\x1d\n" +
-	"\aon_dead\x18\x1f \x01(\tB\x04\x88\xb5\x18\x04R\x06onDead\x12\x1e\n" +
-	"\aedition\x18  \x01(\rB\x04\x88\xb5\x18\x06R\aedition\x12\x1e\n" +
-	"\alimiter\x18! \x01(\rB\x04\x88\xb5\x18\x06R\alimiter\x12#\n" +
+	"\x0esqs_attributes\x18\x14 \x03(\v2\x12.fastqueue.fsm.TagR\rsqsAttributes\x12&\n" +
+	"\x0fkeep_finished_s\x18\x15 \x01(\rR\rkeepFinishedS\x12!\n" +
+	"\fmax_finished\x18\x16 \x01(\x04R\vmaxFinished\x12$\n" +
+	"\x0emax_per_period\x18\x17 \x01(\rR\fmaxPerPeriod\x126\n" +
+	"\x18max_per_period_per_group\x18\x18 \x01(\rR\x14maxPerPeriodPerGroup\x12\"\n" +
+	"\rrate_period_s\x18\x19 \x01(\rR\vratePeriodS\x12%\n" +
+	"\x0efresh_attempts\x18\x1a \x01(\rR\rfreshAttempts\x12\x14\n" +
+	"\x05topic\x18\x1b \x01(\rR\x05topic\x12\x16\n" +
+	"\x06topics\x18\x1c \x03(\tR\x06topics\x12+\n" +
+	"\x12delete_when_idle_s\x18\x1d \x01(\rR\x0fdeleteWhenIdleS\x12\x1a\n" +
+	"\bworkflow\x18\x1e \x01(\rR\bworkflow\x12\x17\n" +
+	"\aon_dead\x18\x1f \x01(\tR\x06onDead\x12\x18\n" +
+	"\aedition\x18  \x01(\rR\aedition\x12\x18\n" +
+	"\alimiter\x18! \x01(\rR\alimiter\x12\x1d\n" +
 	"\n" +
-	"limited_by\x18\" \x01(\tB\x04\x88\xb5\x18\x06R\tlimitedBy\"/\n" +
+	"limited_by\x18\" \x01(\tR\tlimitedBy\"/\n" +
 	"\x03Tag\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xd5\r\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xd1\f\n" +
 	"\x05Queue\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x128\n" +
@@ -5562,8 +5579,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x05plain\x18\r \x01(\v2\x14.fastqueue.fsm.GroupR\x05plain\x12\x12\n" +
 	"\x04turn\x18\x0e \x01(\x04R\x04turn\x12\x18\n" +
 	"\agrouped\x18\x0f \x01(\x04R\agrouped\x12\x14\n" +
-	"\x05turns\x18\x17 \x03(\rR\x05turns\x122\n" +
-	"\x06recent\x18\x1a \x03(\v2\x14.fastqueue.fsm.BurstB\x04\x88\xb5\x18\x02R\x06recent\x12\x16\n" +
+	"\x05turns\x18\x17 \x03(\rR\x05turns\x12,\n" +
+	"\x06recent\x18\x1a \x03(\v2\x14.fastqueue.fsm.BurstR\x06recent\x12\x16\n" +
 	"\x06second\x18\x10 \x01(\x03R\x06second\x12\x1b\n" +
 	"\tin_second\x18\x11 \x01(\rR\binSecond\x12\x1e\n" +
 	"\vrate_due_ms\x18\x16 \x01(\x03R\trateDueMs\x12\"\n" +
@@ -5574,41 +5591,41 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"key_due_ms\x18\x14 \x01(\x03R\bkeyDueMs\x12\x12\n" +
 	"\x04keys\x18\x18 \x01(\x04R\x04keys\x12\"\n" +
 	"\rfifo_ready_ms\x18\x15 \x01(\x03R\vfifoReadyMs\x12\x18\n" +
-	"\aexpired\x18\x19 \x01(\x04R\aexpired\x12=\n" +
-	"\bfinished\x18\x1b \x01(\v2\x1b.fastqueue.fsm.FinishedJobsB\x04\x88\xb5\x18\x02R\bfinished\x12\x1e\n" +
-	"\amembers\x18\x1c \x01(\x04B\x04\x88\xb5\x18\x02R\amembers\x127\n" +
-	"\tin_period\x18\x1d \x03(\v2\x14.fastqueue.fsm.BurstB\x04\x88\xb5\x18\x03R\binPeriod\x12@\n" +
-	"\vgroup_rates\x18\x1e \x01(\v2\x19.fastqueue.fsm.GroupRatesB\x04\x88\xb5\x18\x03R\n" +
-	"groupRates\x12:\n" +
-	"\tkey_index\x18\x1f \x01(\v2\x17.fastqueue.fsm.KeyIndexB\x04\x88\xb5\x18\x03R\bkeyIndex\x125\n" +
-	"\x05steps\x18  \x01(\v2\x19.fastqueue.fsm.QueueStepsB\x04\x88\xb5\x18\x03R\x05steps\x128\n" +
-	"\x06topics\x18! \x01(\v2\x1a.fastqueue.fsm.QueueTopicsB\x04\x88\xb5\x18\x03R\x06topics\x12%\n" +
-	"\vhides_steps\x18\" \x01(\bB\x04\x88\xb5\x18\x04R\n" +
-	"hidesSteps\x126\n" +
-	"\anotices\x18# \x01(\v2\x16.fastqueue.fsm.NoticesB\x04\x88\xb5\x18\x04R\anotices\x12#\n" +
+	"\aexpired\x18\x19 \x01(\x04R\aexpired\x127\n" +
+	"\bfinished\x18\x1b \x01(\v2\x1b.fastqueue.fsm.FinishedJobsR\bfinished\x12\x18\n" +
+	"\amembers\x18\x1c \x01(\x04R\amembers\x121\n" +
+	"\tin_period\x18\x1d \x03(\v2\x14.fastqueue.fsm.BurstR\binPeriod\x12:\n" +
+	"\vgroup_rates\x18\x1e \x01(\v2\x19.fastqueue.fsm.GroupRatesR\n" +
+	"groupRates\x124\n" +
+	"\tkey_index\x18\x1f \x01(\v2\x17.fastqueue.fsm.KeyIndexR\bkeyIndex\x12/\n" +
+	"\x05steps\x18  \x01(\v2\x19.fastqueue.fsm.QueueStepsR\x05steps\x122\n" +
+	"\x06topics\x18! \x01(\v2\x1a.fastqueue.fsm.QueueTopicsR\x06topics\x12\x1f\n" +
+	"\vhides_steps\x18\" \x01(\bR\n" +
+	"hidesSteps\x120\n" +
+	"\anotices\x18# \x01(\v2\x16.fastqueue.fsm.NoticesR\anotices\x12\x1d\n" +
 	"\n" +
-	"open_bytes\x18$ \x01(\x03B\x04\x88\xb5\x18\x04R\topenBytes\x12+\n" +
-	"\x0efinished_bytes\x18% \x01(\x03B\x04\x88\xb5\x18\x04R\rfinishedBytes\x12)\n" +
-	"\rstalled_above\x18& \x01(\x03B\x04\x88\xb5\x18\x04R\fstalledAbove\x12#\n" +
+	"open_bytes\x18$ \x01(\x03R\topenBytes\x12%\n" +
+	"\x0efinished_bytes\x18% \x01(\x03R\rfinishedBytes\x12#\n" +
+	"\rstalled_above\x18& \x01(\x03R\fstalledAbove\x12\x1d\n" +
 	"\n" +
-	"holds_from\x18' \x01(\x04B\x04\x88\xb5\x18\x04R\tholdsFrom\x12 \n" +
-	"\bdraining\x18( \x01(\x04B\x04\x88\xb5\x18\x05R\bdraining\x123\n" +
-	"\x05pause\x18) \x01(\v2\x17.fastqueue.fsm.JobPauseB\x04\x88\xb5\x18\x05R\x05pause\x12'\n" +
-	"\fpaused_ready\x18* \x01(\x04B\x04\x88\xb5\x18\x05R\vpausedReady\x126\n" +
-	"\alimiter\x18+ \x01(\v2\x16.fastqueue.fsm.LimiterB\x04\x88\xb5\x18\x06R\alimiter\x12+\n" +
-	"\x0ewaiting_groups\x18, \x01(\x04B\x04\x88\xb5\x18\x06R\rwaitingGroups\x12'\n" +
-	"\ffull_targets\x18- \x03(\x04B\x04\x88\xb5\x18\x06R\vfullTargets\x12)\n" +
-	"\rwaiting_ready\x18. \x01(\x04B\x04\x88\xb5\x18\x06R\fwaitingReady\x12!\n" +
-	"\tserved_ms\x18/ \x01(\x03B\x04\x88\xb5\x18\x06R\bservedMs\"t\n" +
-	"\aLimiter\x12/\n" +
-	"\x04line\x18\x01 \x03(\v2\x15.fastqueue.fsm.TicketB\x04\x88\xb5\x18\x06R\x04line\x12\x1c\n" +
-	"\x06leased\x18\x02 \x01(\x04B\x04\x88\xb5\x18\x06R\x06leased\x12\x1a\n" +
-	"\x05ready\x18\x03 \x01(\x04B\x04\x88\xb5\x18\x06R\x05ready\"\x83\x01\n" +
-	"\x06Ticket\x12\x1c\n" +
-	"\x06member\x18\x01 \x01(\x04B\x04\x88\xb5\x18\x06R\x06member\x12\x1f\n" +
-	"\buntil_ms\x18\x02 \x01(\x03B\x04\x88\xb5\x18\x06R\auntilMs\x12\x1c\n" +
-	"\x06absent\x18\x03 \x01(\bB\x04\x88\xb5\x18\x06R\x06absent\x12\x1c\n" +
-	"\x06missed\x18\x04 \x01(\bB\x04\x88\xb5\x18\x06R\x06missed\"z\n" +
+	"holds_from\x18' \x01(\x04R\tholdsFrom\x12\x1a\n" +
+	"\bdraining\x18( \x01(\x04R\bdraining\x12-\n" +
+	"\x05pause\x18) \x01(\v2\x17.fastqueue.fsm.JobPauseR\x05pause\x12!\n" +
+	"\fpaused_ready\x18* \x01(\x04R\vpausedReady\x120\n" +
+	"\alimiter\x18+ \x01(\v2\x16.fastqueue.fsm.LimiterR\alimiter\x12%\n" +
+	"\x0ewaiting_groups\x18, \x01(\x04R\rwaitingGroups\x12!\n" +
+	"\ffull_targets\x18- \x03(\x04R\vfullTargets\x12#\n" +
+	"\rwaiting_ready\x18. \x01(\x04R\fwaitingReady\x12\x1b\n" +
+	"\tserved_ms\x18/ \x01(\x03R\bservedMs\"b\n" +
+	"\aLimiter\x12)\n" +
+	"\x04line\x18\x01 \x03(\v2\x15.fastqueue.fsm.TicketR\x04line\x12\x16\n" +
+	"\x06leased\x18\x02 \x01(\x04R\x06leased\x12\x14\n" +
+	"\x05ready\x18\x03 \x01(\x04R\x05ready\"k\n" +
+	"\x06Ticket\x12\x16\n" +
+	"\x06member\x18\x01 \x01(\x04R\x06member\x12\x19\n" +
+	"\buntil_ms\x18\x02 \x01(\x03R\auntilMs\x12\x16\n" +
+	"\x06absent\x18\x03 \x01(\bR\x06absent\x12\x16\n" +
+	"\x06missed\x18\x04 \x01(\bR\x06missed\"z\n" +
 	"\aNotices\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\x04R\x05first\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\x04R\x04next\x12\x15\n" +
@@ -5623,23 +5640,23 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\bKeyIndex\x12\x12\n" +
 	"\x04open\x18\x01 \x01(\x04R\x04open\x12\x14\n" +
 	"\x05ended\x18\x02 \x01(\x04R\x05ended\x12\x18\n" +
-	"\ahighest\x18\x03 \x01(\x04R\ahighest\"\xb0\x01\n" +
+	"\ahighest\x18\x03 \x01(\x04R\ahighest\"\x9e\x01\n" +
 	"\n" +
 	"GroupRates\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x15\n" +
 	"\x06due_ms\x18\x02 \x01(\x03R\x05dueMs\x12\x1f\n" +
 	"\vreview_from\x18\x03 \x01(\x04R\n" +
-	"reviewFrom\x12\x1c\n" +
-	"\x06paused\x18\x04 \x01(\x04B\x04\x88\xb5\x18\x05R\x06paused\x12\x1a\n" +
-	"\x05lifts\x18\x05 \x01(\x04B\x04\x88\xb5\x18\x05R\x05lifts\x12\x1a\n" +
-	"\x05lines\x18\x06 \x01(\x04B\x04\x88\xb5\x18\x06R\x05lines\"\xfe\x01\n" +
-	"\tGroupRate\x122\n" +
-	"\x06recent\x18\x01 \x03(\v2\x14.fastqueue.fsm.BurstB\x04\x88\xb5\x18\x03R\x06recent\x12\x1e\n" +
-	"\alimited\x18\x02 \x01(\bB\x04\x88\xb5\x18\x03R\alimited\x12\x1b\n" +
-	"\x06due_ms\x18\x03 \x01(\x03B\x04\x88\xb5\x18\x03R\x05dueMs\x123\n" +
-	"\x05pause\x18\x04 \x01(\v2\x17.fastqueue.fsm.JobPauseB\x04\x88\xb5\x18\x05R\x05pause\x12\x1a\n" +
-	"\x05lifts\x18\x05 \x01(\x04B\x04\x88\xb5\x18\x05R\x05lifts\x12/\n" +
-	"\x04line\x18\x06 \x03(\v2\x15.fastqueue.fsm.TicketB\x04\x88\xb5\x18\x06R\x04line\"\xb3\x01\n" +
+	"reviewFrom\x12\x16\n" +
+	"\x06paused\x18\x04 \x01(\x04R\x06paused\x12\x14\n" +
+	"\x05lifts\x18\x05 \x01(\x04R\x05lifts\x12\x14\n" +
+	"\x05lines\x18\x06 \x01(\x04R\x05lines\"\xda\x01\n" +
+	"\tGroupRate\x12,\n" +
+	"\x06recent\x18\x01 \x03(\v2\x14.fastqueue.fsm.BurstR\x06recent\x12\x18\n" +
+	"\alimited\x18\x02 \x01(\bR\alimited\x12\x15\n" +
+	"\x06due_ms\x18\x03 \x01(\x03R\x05dueMs\x12-\n" +
+	"\x05pause\x18\x04 \x01(\v2\x17.fastqueue.fsm.JobPauseR\x05pause\x12\x14\n" +
+	"\x05lifts\x18\x05 \x01(\x04R\x05lifts\x12)\n" +
+	"\x04line\x18\x06 \x03(\v2\x15.fastqueue.fsm.TicketR\x04line\"\xb3\x01\n" +
 	"\fFinishedJobs\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x14\n" +
 	"\x05notes\x18\x02 \x01(\x04R\x05notes\x12\x14\n" +
@@ -5650,7 +5667,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\atrimmed\x18\a \x01(\x04R\atrimmed\"6\n" +
 	"\x05Burst\x12\x17\n" +
 	"\alast_ms\x18\x01 \x01(\x03R\x06lastMs\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\rR\x05count\"\xab\x02\n" +
+	"\x05count\x18\x02 \x01(\rR\x05count\"\x99\x02\n" +
 	"\x05Group\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05ready\x18\x02 \x01(\x04R\x05ready\x12\x12\n" +
@@ -5660,28 +5677,28 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\bpriority\x18\x05 \x01(\x11R\bpriority\x12\x10\n" +
 	"\x03low\x18\x06 \x01(\x04R\x03low\x12\x14\n" +
 	"\x05first\x18\a \x03(\x04R\x05first\x12\x18\n" +
-	"\adetails\x18\b \x03(\x04R\adetails\x12\x1e\n" +
+	"\adetails\x18\b \x03(\x04R\adetails\x12\x18\n" +
 	"\alimited\x18\n" +
-	" \x01(\bB\x04\x88\xb5\x18\x03R\alimited\x12\x1c\n" +
-	"\x06paused\x18\v \x01(\bB\x04\x88\xb5\x18\x05R\x06paused\x12\x1a\n" +
-	"\x05waits\x18\f \x01(\bB\x04\x88\xb5\x18\x06R\x05waits\"\xf7\x02\n" +
+	" \x01(\bR\alimited\x12\x16\n" +
+	"\x06paused\x18\v \x01(\bR\x06paused\x12\x14\n" +
+	"\x05waits\x18\f \x01(\bR\x05waits\"\xd3\x02\n" +
 	"\aMessage\x12\x17\n" +
 	"\asent_ms\x18\x01 \x01(\x03R\x06sentMs\x12\x18\n" +
 	"\acontent\x18\x02 \x01(\fR\acontent\x12\x14\n" +
 	"\x05group\x18\x03 \x01(\tR\x05group\x12\x10\n" +
 	"\x03key\x18\x04 \x01(\tR\x03key\x12\x1a\n" +
 	"\bpriority\x18\x05 \x01(\x11R\bpriority\x12\x16\n" +
-	"\x06sender\x18\x06 \x01(\x04R\x06sender\x12*\n" +
-	"\x0edead_letter_ms\x18\a \x01(\x03B\x04\x88\xb5\x18\x02R\fdeadLetterMs\x12 \n" +
-	"\x06keep_s\x18\b \x01(\rB\x04\x88\xb5\x18\x02H\x00R\x05keepS\x88\x01\x01\x12\x16\n" +
-	"\x03set\x18\t \x01(\tB\x04\x88\xb5\x18\x02R\x03set\x12\x1b\n" +
+	"\x06sender\x18\x06 \x01(\x04R\x06sender\x12$\n" +
+	"\x0edead_letter_ms\x18\a \x01(\x03R\fdeadLetterMs\x12\x1a\n" +
+	"\x06keep_s\x18\b \x01(\rH\x00R\x05keepS\x88\x01\x01\x12\x10\n" +
+	"\x03set\x18\t \x01(\tR\x03set\x12\x15\n" +
 	"\x06set_id\x18\n" +
-	" \x01(\x04B\x04\x88\xb5\x18\x02R\x05setId\x123\n" +
-	"\x06parent\x18\v \x01(\v2\x15.fastqueue.fsm.ParentB\x04\x88\xb5\x18\x03R\x06parent\x12\x1a\n" +
-	"\x05topic\x18\f \x01(\tB\x04\x88\xb5\x18\x03R\x05topicB\t\n" +
+	" \x01(\x04R\x05setId\x12-\n" +
+	"\x06parent\x18\v \x01(\v2\x15.fastqueue.fsm.ParentR\x06parent\x12\x14\n" +
+	"\x05topic\x18\f \x01(\tR\x05topicB\t\n" +
 	"\a_keep_s\">\n" +
 	"\bFailures\x122\n" +
-	"\bfailures\x18\x01 \x03(\v2\x16.fastqueue.fsm.FailureR\bfailures\"\xef\x01\n" +
+	"\bfailures\x18\x01 \x03(\v2\x16.fastqueue.fsm.FailureR\bfailures\"\xe3\x01\n" +
 	"\aFailure\x12\x1a\n" +
 	"\bdelivery\x18\x01 \x01(\rR\bdelivery\x12\x1f\n" +
 	"\vreceived_ms\x18\x02 \x01(\x03R\n" +
@@ -5689,26 +5706,26 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\tfailed_ms\x18\x03 \x01(\x03R\bfailedMs\x12\x19\n" +
 	"\buntil_ms\x18\x04 \x01(\x03R\auntilMs\x12\x16\n" +
 	"\x06worker\x18\x05 \x01(\tR\x06worker\x12\x14\n" +
-	"\x05error\x18\x06 \x01(\tR\x05error\x12\x1e\n" +
-	"\acounted\x18\a \x01(\bB\x04\x88\xb5\x18\x04R\acounted\x12!\n" +
-	"\tbacks_off\x18\b \x01(\bB\x04\x88\xb5\x18\x06R\bbacksOff\"\xc4\x01\n" +
+	"\x05error\x18\x06 \x01(\tR\x05error\x12\x18\n" +
+	"\acounted\x18\a \x01(\bR\acounted\x12\x1b\n" +
+	"\tbacks_off\x18\b \x01(\bR\bbacksOff\"\xb8\x01\n" +
 	"\aContent\x12\x12\n" +
 	"\x04body\x18\x01 \x01(\tR\x04body\x128\n" +
 	"\n" +
 	"attributes\x18\x02 \x03(\v2\x18.fastqueue.fsm.AttributeR\n" +
-	"attributes\x12'\n" +
-	"\ftrace_header\x18\x03 \x01(\tB\x04\x88\xb5\x18\x02R\vtraceHeader\x12B\n" +
-	"\vcompensates\x18\x04 \x01(\v2\x1a.fastqueue.fsm.CompensatedB\x04\x88\xb5\x18\x06R\vcompensates\"\xd1\x01\n" +
-	"\vCompensated\x12\x1a\n" +
-	"\x05queue\x18\x01 \x01(\tB\x04\x88\xb5\x18\x06R\x05queue\x12\x16\n" +
-	"\x03job\x18\x02 \x01(\x04B\x04\x88\xb5\x18\x06R\x03job\x12\x18\n" +
-	"\x04step\x18\x03 \x01(\tB\x04\x88\xb5\x18\x06R\x04step\x12\x1c\n" +
-	"\x06reason\x18\x04 \x01(\tB\x04\x88\xb5\x18\x06R\x06reason\x12\x1d\n" +
-	"\ais_call\x18\x05 \x01(\bB\x04\x88\xb5\x18\x06R\x06isCall\x127\n" +
-	"\x06values\x18\x06 \x03(\v2\x19.fastqueue.fsm.SavedValueB\x04\x88\xb5\x18\x06R\x06values\"7\n" +
+	"attributes\x12!\n" +
+	"\ftrace_header\x18\x03 \x01(\tR\vtraceHeader\x12<\n" +
+	"\vcompensates\x18\x04 \x01(\v2\x1a.fastqueue.fsm.CompensatedR\vcompensates\"\xad\x01\n" +
+	"\vCompensated\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x10\n" +
+	"\x03job\x18\x02 \x01(\x04R\x03job\x12\x12\n" +
+	"\x04step\x18\x03 \x01(\tR\x04step\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x17\n" +
+	"\ais_call\x18\x05 \x01(\bR\x06isCall\x121\n" +
+	"\x06values\x18\x06 \x03(\v2\x19.fastqueue.fsm.SavedValueR\x06values\"1\n" +
 	"\n" +
-	"SavedValue\x12\x1f\n" +
-	"\x05value\x18\x01 \x01(\tB\x04\x88\xb5\x18\x06H\x00R\x05value\x88\x01\x01B\b\n" +
+	"SavedValue\x12\x19\n" +
+	"\x05value\x18\x01 \x01(\tH\x00R\x05value\x88\x01\x01B\b\n" +
 	"\x06_value\"\x8f\x01\n" +
 	"\tAttribute\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +

@@ -1280,6 +1280,11 @@ func (m *Wait) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.ReplayMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ReplayMs))
+		i--
+		dAtA[i] = 0x58
+	}
 	if m.Rollback != nil {
 		size, err := m.Rollback.MarshalToSizedBufferVT(dAtA[:i])
 		if err != nil {
@@ -2144,6 +2149,11 @@ func (m *ReceiveResult) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.Level != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Level))
+		i--
+		dAtA[i] = 0x50
 	}
 	if m.Edition != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Edition))
@@ -5305,6 +5315,9 @@ func (m *Wait) SizeVT() (n int) {
 		l = m.Rollback.SizeVT()
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
+	if m.ReplayMs != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.ReplayMs))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -5625,6 +5638,9 @@ func (m *ReceiveResult) SizeVT() (n int) {
 	}
 	if m.Edition != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Edition))
+	}
+	if m.Level != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Level))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -10341,6 +10357,25 @@ func (m *Wait) UnmarshalVT(dAtA []byte) error {
 				return err
 			}
 			iNdEx = postIndex
+		case 11:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ReplayMs", wireType)
+			}
+			m.ReplayMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ReplayMs |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -12441,6 +12476,25 @@ func (m *ReceiveResult) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.Edition |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 10:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Level", wireType)
+			}
+			m.Level = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Level |= uint32(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

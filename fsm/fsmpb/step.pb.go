@@ -32,9 +32,9 @@ const (
 	StepKind_TIMEOUT StepKind = 3 // a wait for a signal has ended without one
 	StepKind_CALL    StepKind = 4 // children were sent
 	StepKind_CHILD   StepKind = 5 // one of them has ended
-	StepKind_STOP    StepKind = 6 // a stop has ended a wait, a call or a restart. From level 4
+	StepKind_STOP    StepKind = 6 // a stop has ended a wait, a call or a restart
 	StepKind_RESTART StepKind = 7 // only in Step.ends
-	// From level 5. See fsm/step_commit.go.
+	// See fsm/step_commit.go.
 	StepKind_COMPENSATION StepKind = 8 // has queue, value, job and sender. After the rollback, child is the sent job
 	StepKind_COMMIT       StepKind = 9
 )
@@ -171,19 +171,22 @@ type Step struct {
 	Key           []byte                 `protobuf:"bytes,16,opt,name=key,proto3" json:"key,omitempty"`                                           // of a signal: a hash of its idempotency key
 	RepeatedAfter uint32                 `protobuf:"varint,21,opt,name=repeated_after,json=repeatedAfter,proto3" json:"repeated_after,omitempty"` // of a repeated call: the entries that its job had then
 	// See fsm/step_move.go.
-	SavedIn       string   `protobuf:"bytes,17,opt,name=saved_in,json=savedIn,proto3" json:"saved_in,omitempty"`          // a queue. Empty: the job has not moved since
-	HiddenMs      int64    `protobuf:"varint,18,opt,name=hidden_ms,json=hiddenMs,proto3" json:"hidden_ms,omitempty"`      // since when workers get it as void; 0: they do not
-	ShownIn       string   `protobuf:"bytes,19,opt,name=shown_in,json=shownIn,proto3" json:"shown_in,omitempty"`          // the queue in which a hidden entry counts again
-	ClosedTo      string   `protobuf:"bytes,20,opt,name=closed_to,json=closedTo,proto3" json:"closed_to,omitempty"`       // of a signal: a dead-letter queue to which its sender could not send
-	Sent          uint32   `protobuf:"varint,22,opt,name=sent,proto3" json:"sent,omitempty"`                              // of a step: its jobs. Of a signal: 1 if it was a send
-	Ends          StepKind `protobuf:"varint,23,opt,name=ends,proto3,enum=fastqueue.fsm.StepKind" json:"ends,omitempty"`  // of a stop: SLEEP, SIGNAL, CALL or RESTART
-	VoidIn        []string `protobuf:"bytes,24,rep,name=void_in,json=voidIn,proto3" json:"void_in,omitempty"`             // sources on which its author had no permission. See fsm/source_right.go
-	Sender        *uint64  `protobuf:"varint,25,opt,name=sender,proto3,oneof" json:"sender,omitempty"`                    // of a signal that was a send: as in Message
-	Shared        bool     `protobuf:"varint,26,opt,name=shared,proto3" json:"shared,omitempty"`                          // of a signal. See fsm/step_signal_shared.go
-	OtherNames    []string `protobuf:"bytes,27,rep,name=other_names,json=otherNames,proto3" json:"other_names,omitempty"` // of a timeout or a stop: as in Waiting
-	Job           []byte   `protobuf:"bytes,28,opt,name=job,proto3" json:"job,omitempty"`                                 // of a compensation: a NewMessage without its body
-	NoEffect      bool     `protobuf:"varint,29,opt,name=no_effect,json=noEffect,proto3" json:"no_effect,omitempty"`      // only in a command: no try of this failed step had an effect
-	Technical     bool     `protobuf:"varint,30,opt,name=technical,proto3" json:"technical,omitempty"`                    // of a failed step or child: nobody has decided to give up
+	SavedIn    string   `protobuf:"bytes,17,opt,name=saved_in,json=savedIn,proto3" json:"saved_in,omitempty"`          // a queue. Empty: the job has not moved since
+	HiddenMs   int64    `protobuf:"varint,18,opt,name=hidden_ms,json=hiddenMs,proto3" json:"hidden_ms,omitempty"`      // since when workers get it as void; 0: they do not
+	ShownIn    string   `protobuf:"bytes,19,opt,name=shown_in,json=shownIn,proto3" json:"shown_in,omitempty"`          // the queue in which a hidden entry counts again
+	ClosedTo   string   `protobuf:"bytes,20,opt,name=closed_to,json=closedTo,proto3" json:"closed_to,omitempty"`       // of a signal: a dead-letter queue to which its sender could not send
+	Sent       uint32   `protobuf:"varint,22,opt,name=sent,proto3" json:"sent,omitempty"`                              // of a step: its jobs. Of a signal: 1 if it was a send
+	Ends       StepKind `protobuf:"varint,23,opt,name=ends,proto3,enum=fastqueue.fsm.StepKind" json:"ends,omitempty"`  // of a stop: SLEEP, SIGNAL, CALL or RESTART
+	VoidIn     []string `protobuf:"bytes,24,rep,name=void_in,json=voidIn,proto3" json:"void_in,omitempty"`             // sources on which its author had no permission. See fsm/source_right.go
+	Sender     *uint64  `protobuf:"varint,25,opt,name=sender,proto3,oneof" json:"sender,omitempty"`                    // of a signal that was a send: as in Message
+	Shared     bool     `protobuf:"varint,26,opt,name=shared,proto3" json:"shared,omitempty"`                          // of a signal. See fsm/step_signal_shared.go
+	OtherNames []string `protobuf:"bytes,27,rep,name=other_names,json=otherNames,proto3" json:"other_names,omitempty"` // of a timeout or a stop: as in Waiting
+	Job        []byte   `protobuf:"bytes,28,opt,name=job,proto3" json:"job,omitempty"`                                 // of a compensation: a NewMessage without its body
+	NoEffect   bool     `protobuf:"varint,29,opt,name=no_effect,json=noEffect,proto3" json:"no_effect,omitempty"`      // only in a command: no try of this failed step had an effect
+	Technical  bool     `protobuf:"varint,30,opt,name=technical,proto3" json:"technical,omitempty"`                    // of a failed step or child: nobody has decided to give up
+	// How long the run had lasted when its handler asked for this step, call or wait. A replay needs
+	// no longer to get there, so a worker waits accordingly before it concludes that the code has changed.
+	ReplayMs      uint32 `protobuf:"varint,31,opt,name=replay_ms,json=replayMs,proto3" json:"replay_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -426,6 +429,13 @@ func (x *Step) GetTechnical() bool {
 		return x.Technical
 	}
 	return false
+}
+
+func (x *Step) GetReplayMs() uint32 {
+	if x != nil {
+		return x.ReplayMs
+	}
+	return 0
 }
 
 // Parent is the job that waits for a child.
@@ -829,6 +839,7 @@ type Try struct {
 	Count         uint32                 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
 	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`                        // its last failure, which waits for other steps
 	RaisedIn      uint32                 `protobuf:"varint,4,opt,name=raised_in,json=raisedIn,proto3" json:"raised_in,omitempty"` // the delivery whose try may still run; 0: none
+	ReplayMs      uint32                 `protobuf:"varint,5,opt,name=replay_ms,json=replayMs,proto3" json:"replay_ms,omitempty"` // only in a command: for the entries of its options, as in Step
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -887,6 +898,13 @@ func (x *Try) GetError() string {
 func (x *Try) GetRaisedIn() uint32 {
 	if x != nil {
 		return x.RaisedIn
+	}
+	return 0
+}
+
+func (x *Try) GetReplayMs() uint32 {
+	if x != nil {
+		return x.ReplayMs
 	}
 	return 0
 }
@@ -1122,100 +1140,102 @@ var File_fsm_fsmpb_step_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"\n" +
-	"\x14fsm/fsmpb/step.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\"\xee\a\n" +
-	"\x04Step\x121\n" +
-	"\x04kind\x18\x01 \x01(\x0e2\x17.fastqueue.fsm.StepKindB\x04\x88\xb5\x18\x03R\x04kind\x12\x18\n" +
-	"\x04name\x18\x02 \x01(\tB\x04\x88\xb5\x18\x03R\x04name\x12\x1a\n" +
-	"\x05value\x18\x03 \x01(\tB\x04\x88\xb5\x18\x03R\x05value\x12\x1a\n" +
-	"\x05error\x18\x04 \x01(\tB\x04\x88\xb5\x18\x03R\x05error\x12\x19\n" +
-	"\x05at_ms\x18\x05 \x01(\x03B\x04\x88\xb5\x18\x03R\x04atMs\x12\x1f\n" +
-	"\bbegan_ms\x18\x06 \x01(\x03B\x04\x88\xb5\x18\x03R\abeganMs\x12\x1d\n" +
-	"\avoid_ms\x18\a \x01(\x03B\x04\x88\xb5\x18\x03R\x06voidMs\x12\x14\n" +
-	"\x02by\x18\b \x01(\tB\x04\x88\xb5\x18\x03R\x02by\x12\x1a\n" +
-	"\x05queue\x18\t \x01(\tB\x04\x88\xb5\x18\x03R\x05queue\x12 \n" +
+	"\x14fsm/fsmpb/step.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\"\xdd\x06\n" +
+	"\x04Step\x12+\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x17.fastqueue.fsm.StepKindR\x04kind\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
+	"\x05value\x18\x03 \x01(\tR\x05value\x12\x14\n" +
+	"\x05error\x18\x04 \x01(\tR\x05error\x12\x13\n" +
+	"\x05at_ms\x18\x05 \x01(\x03R\x04atMs\x12\x19\n" +
+	"\bbegan_ms\x18\x06 \x01(\x03R\abeganMs\x12\x17\n" +
+	"\avoid_ms\x18\a \x01(\x03R\x06voidMs\x12\x0e\n" +
+	"\x02by\x18\b \x01(\tR\x02by\x12\x14\n" +
+	"\x05queue\x18\t \x01(\tR\x05queue\x12\x1a\n" +
 	"\bchildren\x18\n" +
-	" \x03(\x04B\x04\x88\xb5\x18\x03R\bchildren\x12\x1a\n" +
-	"\x05index\x18\v \x01(\rB\x04\x88\xb5\x18\x03R\x05index\x12\x1a\n" +
-	"\x05child\x18\f \x01(\x04B\x04\x88\xb5\x18\x03R\x05child\x12\x1c\n" +
-	"\x06hashes\x18\r \x01(\fB\x04\x88\xb5\x18\x04R\x06hashes\x12\x18\n" +
-	"\x04redo\x18\x0e \x01(\bB\x04\x88\xb5\x18\x04R\x04redo\x12(\n" +
+	" \x03(\x04R\bchildren\x12\x14\n" +
+	"\x05index\x18\v \x01(\rR\x05index\x12\x14\n" +
+	"\x05child\x18\f \x01(\x04R\x05child\x12\x16\n" +
+	"\x06hashes\x18\r \x01(\fR\x06hashes\x12\x12\n" +
+	"\x04redo\x18\x0e \x01(\bR\x04redo\x12\"\n" +
 	"\n" +
-	"late_value\x18\x0f \x01(\tB\x04\x88\xb5\x18\x04H\x00R\tlateValue\x88\x01\x01\x12\x16\n" +
-	"\x03key\x18\x10 \x01(\fB\x04\x88\xb5\x18\x04R\x03key\x12+\n" +
-	"\x0erepeated_after\x18\x15 \x01(\rB\x04\x88\xb5\x18\x04R\rrepeatedAfter\x12\x1f\n" +
-	"\bsaved_in\x18\x11 \x01(\tB\x04\x88\xb5\x18\x04R\asavedIn\x12!\n" +
-	"\thidden_ms\x18\x12 \x01(\x03B\x04\x88\xb5\x18\x04R\bhiddenMs\x12\x1f\n" +
-	"\bshown_in\x18\x13 \x01(\tB\x04\x88\xb5\x18\x04R\ashownIn\x12!\n" +
-	"\tclosed_to\x18\x14 \x01(\tB\x04\x88\xb5\x18\x04R\bclosedTo\x12\x18\n" +
-	"\x04sent\x18\x16 \x01(\rB\x04\x88\xb5\x18\x04R\x04sent\x121\n" +
-	"\x04ends\x18\x17 \x01(\x0e2\x17.fastqueue.fsm.StepKindB\x04\x88\xb5\x18\x04R\x04ends\x12\x1d\n" +
-	"\avoid_in\x18\x18 \x03(\tB\x04\x88\xb5\x18\x05R\x06voidIn\x12!\n" +
-	"\x06sender\x18\x19 \x01(\x04B\x04\x88\xb5\x18\x05H\x01R\x06sender\x88\x01\x01\x12\x1c\n" +
-	"\x06shared\x18\x1a \x01(\bB\x04\x88\xb5\x18\x05R\x06shared\x12%\n" +
-	"\vother_names\x18\x1b \x03(\tB\x04\x88\xb5\x18\x05R\n" +
-	"otherNames\x12\x16\n" +
-	"\x03job\x18\x1c \x01(\fB\x04\x88\xb5\x18\x05R\x03job\x12!\n" +
-	"\tno_effect\x18\x1d \x01(\bB\x04\x88\xb5\x18\x05R\bnoEffect\x12\"\n" +
-	"\ttechnical\x18\x1e \x01(\bB\x04\x88\xb5\x18\x06R\ttechnicalB\r\n" +
+	"late_value\x18\x0f \x01(\tH\x00R\tlateValue\x88\x01\x01\x12\x10\n" +
+	"\x03key\x18\x10 \x01(\fR\x03key\x12%\n" +
+	"\x0erepeated_after\x18\x15 \x01(\rR\rrepeatedAfter\x12\x19\n" +
+	"\bsaved_in\x18\x11 \x01(\tR\asavedIn\x12\x1b\n" +
+	"\thidden_ms\x18\x12 \x01(\x03R\bhiddenMs\x12\x19\n" +
+	"\bshown_in\x18\x13 \x01(\tR\ashownIn\x12\x1b\n" +
+	"\tclosed_to\x18\x14 \x01(\tR\bclosedTo\x12\x12\n" +
+	"\x04sent\x18\x16 \x01(\rR\x04sent\x12+\n" +
+	"\x04ends\x18\x17 \x01(\x0e2\x17.fastqueue.fsm.StepKindR\x04ends\x12\x17\n" +
+	"\avoid_in\x18\x18 \x03(\tR\x06voidIn\x12\x1b\n" +
+	"\x06sender\x18\x19 \x01(\x04H\x01R\x06sender\x88\x01\x01\x12\x16\n" +
+	"\x06shared\x18\x1a \x01(\bR\x06shared\x12\x1f\n" +
+	"\vother_names\x18\x1b \x03(\tR\n" +
+	"otherNames\x12\x10\n" +
+	"\x03job\x18\x1c \x01(\fR\x03job\x12\x1b\n" +
+	"\tno_effect\x18\x1d \x01(\bR\bnoEffect\x12\x1c\n" +
+	"\ttechnical\x18\x1e \x01(\bR\ttechnical\x12!\n" +
+	"\treplay_ms\x18\x1f \x01(\rB\x04\x88\xb5\x18\aR\breplayMsB\r\n" +
 	"\v_late_valueB\t\n" +
-	"\a_sender\"x\n" +
-	"\x06Parent\x12\x1a\n" +
-	"\x05queue\x18\x01 \x01(\tB\x04\x88\xb5\x18\x03R\x05queue\x12\x1c\n" +
-	"\x06number\x18\x02 \x01(\x04B\x04\x88\xb5\x18\x03R\x06number\x12\x1a\n" +
-	"\x05index\x18\x03 \x01(\rB\x04\x88\xb5\x18\x03R\x05index\x12\x18\n" +
-	"\x04call\x18\x04 \x01(\tB\x04\x88\xb5\x18\x04R\x04call\"\xaf\x02\n" +
+	"\a_sender\"`\n" +
+	"\x06Parent\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x16\n" +
+	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x14\n" +
+	"\x05index\x18\x03 \x01(\rR\x05index\x12\x12\n" +
+	"\x04call\x18\x04 \x01(\tR\x04call\"\x91\x02\n" +
 	"\n" +
 	"QueueSteps\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\x12\x18\n" +
 	"\awaiting\x18\x02 \x01(\x04R\awaiting\x12\x1a\n" +
 	"\bchildren\x18\x03 \x01(\x04R\bchildren\x12\x1d\n" +
 	"\n" +
-	"child_list\x18\x04 \x01(\x04R\tchildList\x12\x1e\n" +
-	"\aparents\x18\x05 \x01(\x04B\x04\x88\xb5\x18\x04R\aparents\x12%\n" +
-	"\vparent_list\x18\x06 \x01(\x04B\x04\x88\xb5\x18\x04R\n" +
-	"parentList\x12 \n" +
-	"\bresuming\x18\a \x01(\x04B\x04\x88\xb5\x18\x04R\bresuming\x12%\n" +
-	"\vrolled_back\x18\b \x01(\x04B\x04\x88\xb5\x18\x05R\n" +
-	"rolledBack\x12\"\n" +
-	"\treserving\x18\t \x03(\x04B\x04\x88\xb5\x18\x06R\treserving\"\xa1\x01\n" +
+	"child_list\x18\x04 \x01(\x04R\tchildList\x12\x18\n" +
+	"\aparents\x18\x05 \x01(\x04R\aparents\x12\x1f\n" +
+	"\vparent_list\x18\x06 \x01(\x04R\n" +
+	"parentList\x12\x1a\n" +
+	"\bresuming\x18\a \x01(\x04R\bresuming\x12\x1f\n" +
+	"\vrolled_back\x18\b \x01(\x04R\n" +
+	"rolledBack\x12\x1c\n" +
+	"\treserving\x18\t \x03(\x04R\treserving\"\x9b\x01\n" +
 	"\aWaiting\x12+\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x17.fastqueue.fsm.StepKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1a\n" +
 	"\bchildren\x18\x03 \x01(\rR\bchildren\x12\x12\n" +
-	"\x04open\x18\x04 \x01(\rR\x04open\x12%\n" +
-	"\vother_names\x18\x05 \x03(\tB\x04\x88\xb5\x18\x04R\n" +
-	"otherNames\">\n" +
-	"\x06Family\x12\x1a\n" +
-	"\x05queue\x18\x01 \x01(\x04B\x04\x88\xb5\x18\x04R\x05queue\x12\x18\n" +
-	"\x04next\x18\x02 \x01(\x04B\x04\x88\xb5\x18\x04R\x04next\"\xc5\x01\n" +
-	"\x04Link\x12\x1a\n" +
-	"\x05queue\x18\x01 \x01(\x04B\x04\x88\xb5\x18\x04R\x05queue\x12 \n" +
-	"\bposition\x18\x02 \x01(\rB\x04\x88\xb5\x18\x04R\bposition\x12!\n" +
-	"\tfailed_in\x18\x03 \x01(\tB\x04\x88\xb5\x18\x04R\bfailedIn\x12$\n" +
+	"\x04open\x18\x04 \x01(\rR\x04open\x12\x1f\n" +
+	"\vother_names\x18\x05 \x03(\tR\n" +
+	"otherNames\"2\n" +
+	"\x06Family\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\x04R\x05queue\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\x04R\x04next\"\xa1\x01\n" +
+	"\x04Link\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\x04R\x05queue\x12\x1a\n" +
+	"\bposition\x18\x02 \x01(\rR\bposition\x12\x1b\n" +
+	"\tfailed_in\x18\x03 \x01(\tR\bfailedIn\x12\x1e\n" +
 	"\n" +
-	"deliveries\x18\x04 \x01(\rB\x04\x88\xb5\x18\x04R\n" +
-	"deliveries\x12\x1a\n" +
-	"\x05began\x18\x05 \x01(\bB\x04\x88\xb5\x18\x04R\x05began\x12\x1a\n" +
-	"\x05bound\x18\x06 \x01(\bB\x04\x88\xb5\x18\x04R\x05bound\"z\n" +
-	"\x03Try\x12\x18\n" +
-	"\x04name\x18\x01 \x01(\tB\x04\x88\xb5\x18\x04R\x04name\x12\x1a\n" +
-	"\x05count\x18\x02 \x01(\rB\x04\x88\xb5\x18\x04R\x05count\x12\x1a\n" +
-	"\x05error\x18\x03 \x01(\tB\x04\x88\xb5\x18\x04R\x05error\x12!\n" +
-	"\traised_in\x18\x04 \x01(\rB\x04\x88\xb5\x18\x04R\braisedIn\"7\n" +
-	"\x05Tries\x12.\n" +
-	"\x05tries\x18\x01 \x03(\v2\x12.fastqueue.fsm.TryB\x04\x88\xb5\x18\x04R\x05tries\"[\n" +
-	"\aWarning\x12\x18\n" +
-	"\x04code\x18\x01 \x01(\tB\x04\x88\xb5\x18\x04R\x04code\x12\x1a\n" +
-	"\x05names\x18\x02 \x03(\tB\x04\x88\xb5\x18\x04R\x05names\x12\x1a\n" +
-	"\x05index\x18\x03 \x01(\rB\x04\x88\xb5\x18\x04R\x05index\"\\\n" +
-	"\x04Stop\x12\x1c\n" +
-	"\x06reason\x18\x01 \x01(\tB\x04\x88\xb5\x18\x04R\x06reason\x12\x14\n" +
-	"\x02by\x18\x02 \x01(\tB\x04\x88\xb5\x18\x04R\x02by\x12 \n" +
-	"\brecorded\x18\x03 \x01(\bB\x04\x88\xb5\x18\x04R\brecorded\"\x8e\x01\n" +
-	"\bRollback\x128\n" +
-	"\x05state\x18\x01 \x01(\x0e2\x1c.fastqueue.fsm.RollbackStateB\x04\x88\xb5\x18\x05R\x05state\x12*\n" +
-	"\rcompensations\x18\x02 \x01(\rB\x04\x88\xb5\x18\x05R\rcompensations\x12\x1c\n" +
-	"\x06commit\x18\x03 \x01(\tB\x04\x88\xb5\x18\x05R\x06commit*\x82\x01\n" +
+	"deliveries\x18\x04 \x01(\rR\n" +
+	"deliveries\x12\x14\n" +
+	"\x05began\x18\x05 \x01(\bR\x05began\x12\x14\n" +
+	"\x05bound\x18\x06 \x01(\bR\x05bound\"\x85\x01\n" +
+	"\x03Try\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05count\x18\x02 \x01(\rR\x05count\x12\x14\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error\x12\x1b\n" +
+	"\traised_in\x18\x04 \x01(\rR\braisedIn\x12!\n" +
+	"\treplay_ms\x18\x05 \x01(\rB\x04\x88\xb5\x18\aR\breplayMs\"1\n" +
+	"\x05Tries\x12(\n" +
+	"\x05tries\x18\x01 \x03(\v2\x12.fastqueue.fsm.TryR\x05tries\"I\n" +
+	"\aWarning\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\x12\x14\n" +
+	"\x05names\x18\x02 \x03(\tR\x05names\x12\x14\n" +
+	"\x05index\x18\x03 \x01(\rR\x05index\"J\n" +
+	"\x04Stop\x12\x16\n" +
+	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x0e\n" +
+	"\x02by\x18\x02 \x01(\tR\x02by\x12\x1a\n" +
+	"\brecorded\x18\x03 \x01(\bR\brecorded\"|\n" +
+	"\bRollback\x122\n" +
+	"\x05state\x18\x01 \x01(\x0e2\x1c.fastqueue.fsm.RollbackStateR\x05state\x12$\n" +
+	"\rcompensations\x18\x02 \x01(\rR\rcompensations\x12\x16\n" +
+	"\x06commit\x18\x03 \x01(\tR\x06commit*\x82\x01\n" +
 	"\bStepKind\x12\b\n" +
 	"\x04STEP\x10\x00\x12\t\n" +
 	"\x05SLEEP\x10\x01\x12\n" +

@@ -48,6 +48,13 @@ func (m *Step) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.ReplayMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ReplayMs))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xf8
+	}
 	if m.Technical {
 		i--
 		if m.Technical {
@@ -660,6 +667,11 @@ func (m *Try) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.ReplayMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ReplayMs))
+		i--
+		dAtA[i] = 0x28
+	}
 	if m.RaisedIn != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RaisedIn))
 		i--
@@ -1011,6 +1023,9 @@ func (m *Step) SizeVT() (n int) {
 	if m.Technical {
 		n += 3
 	}
+	if m.ReplayMs != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.ReplayMs))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -1173,6 +1188,9 @@ func (m *Try) SizeVT() (n int) {
 	}
 	if m.RaisedIn != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.RaisedIn))
+	}
+	if m.ReplayMs != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.ReplayMs))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -2108,6 +2126,25 @@ func (m *Step) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Technical = bool(v != 0)
+		case 31:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ReplayMs", wireType)
+			}
+			m.ReplayMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ReplayMs |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -3130,6 +3167,25 @@ func (m *Try) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.RaisedIn |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 5:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ReplayMs", wireType)
+			}
+			m.ReplayMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ReplayMs |= uint32(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
