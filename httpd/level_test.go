@@ -56,7 +56,7 @@ func (n upgradingNode) Propose(ctx context.Context, c *fsmpb.Command) (*fsmpb.Re
 
 func newUpgradingAPI(t *testing.T, level uint32) *api {
 	t.Helper()
-	a := newStateAPI(t)
+	a := newStateAPIAt(t, Config{}, max(level, fsm.MinLevel))
 	a.use(upgradingNode{a.server.node.(*stateNode), level})
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
 	return a

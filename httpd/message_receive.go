@@ -49,6 +49,9 @@ func (s *Server) receiveMessage(ctx context.Context, r *request) (any, error) {
 	if !wire.KnowsEditions(r.http.Header) {
 		out.Edition = 0
 	}
+	if !wire.WantsLevel(r.http.Header) {
+		out.Level = 0
+	}
 	r.received = received
 	s.metrics.Delivered(received.GetDeliveries())
 	out.DeleteResults, err = wire.DeleteOutcomes(in.Delete, received.GetDeleteErrors())

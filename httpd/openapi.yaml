@@ -943,7 +943,7 @@ paths:
           description: |
             With `tries`, a worker says that it counts the tries of steps. Its deliveries then have `Workflow` and `Tries`.
             With `tries, rollbacks`, it can also use `OnRollback` and `Commit`, and gets the jobs that have used them.
-            With `tries, rollbacks, editions`, its deliveries also have `Edition`.
+            With `tries, rollbacks, editions`, its deliveries also have `Edition`. With `tries, level`, they have `Level`.
             With `raw-bodies`, both sides can send binary frames, in which bodies are not escaped.
           schema: {type: string}
       responses:
@@ -1568,7 +1568,7 @@ paths:
           description: |
             With `tries`, a worker says that it counts the tries of steps. Its deliveries then have `Workflow` and `Tries`.
             With `tries, rollbacks`, it can also use `OnRollback` and `Commit`, and gets the jobs that have used them.
-            With `tries, rollbacks, editions`, its deliveries also have `Edition`.
+            With `tries, rollbacks, editions`, its deliveries also have `Edition`. With `tries, level`, they have `Level`.
           schema: {type: string}
         - name: Return-Idempotency-Key
           in: header
@@ -3791,6 +3791,12 @@ components:
           type: integer
           minimum: 1
           description: 'Only with `FastQueue-Features: tries, rollbacks, editions` and messages: the `edition` of the queue. If it is present, the cluster has level 6.'
+        Level:
+          type: integer
+          minimum: 7
+          description: |
+            Only with `FastQueue-Features: tries, level` and messages: the level of the cluster at the time of the delivery.
+            If it is missing, an upgrade is unfinished, and the worker must not begin a step, a wait or a call.
     Message:
       type: object
       required: [MessageId, Body, Attributes, ReceiptHandle]
@@ -4338,6 +4344,7 @@ components:
           type: boolean
           enum: [true]
           description: The step or child has failed without deciding to give up, for example because it has used up its attempts.
+        ReplayMs: {type: integer, minimum: 1, maximum: 86400000, description: 'The `ReplayMs` of the step, try, wait or call, unless that was 0.'}
         Voided:
           type: string
           format: date-time
@@ -4451,6 +4458,7 @@ components:
         Error: {type: string, maxLength: 4096, description: 'The last failure of the step, if it cannot be saved yet.'}
         OnRollback: {$ref: '#/components/schemas/OnRollback'}
         Commit: {$ref: '#/components/schemas/Commit'}
+        ReplayMs: {$ref: '#/components/schemas/ReplayMs'}
 
     Try:
       type: object
@@ -4591,7 +4599,16 @@ components:
         Value: {$ref: '#/components/schemas/StepValue'}
         Error: {type: string, maxLength: 4096, description: 'Why the step has failed for good, instead of `Value`.'}
         NoEffect: {type: boolean, description: 'Only with `Error`: no try of this commit had an effect, so the job can roll back again.'}
-        Technical: {type: boolean, description: 'Only with `Error`: the step has failed without deciding to give up. It needs level 6.'}
+        Technical: {type: boolean, description: 'Only with `Error`: the step has failed without deciding to give up.'}
+        ReplayMs: {$ref: '#/components/schemas/ReplayMs'}
+    ReplayMs:
+      type: integer
+      format: int64
+      minimum: 0
+      description: |
+        The milliseconds for which the handler had run when it asked for this step, wait or call. The resulting entry of `Steps`
+        keeps the value, and more than a day becomes a day. A worker that replays the job allows the handler that time to
+        reach the entry, before it concludes that the code has changed. It needs a delivery with `Level`.
     Wait:
       type: object
       additionalProperties: false
@@ -4612,6 +4629,7 @@ components:
         Stoppable: {type: boolean, description: 'A stop can end this wait. Needs a receive with `FastQueue-Features: tries`.'}
         OnRollback: {$ref: '#/components/schemas/OnRollback'}
         Commit: {$ref: '#/components/schemas/Commit'}
+        ReplayMs: {$ref: '#/components/schemas/ReplayMs'}
     Child:
       type: object
       additionalProperties: false

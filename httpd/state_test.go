@@ -36,6 +36,11 @@ func newStateAPI(t *testing.T) *api {
 
 func newStateAPIWith(t *testing.T, cfg Config) *api {
 	t.Helper()
+	return newStateAPIAt(t, cfg, fsm.MaxLevel)
+}
+
+func newStateAPIAt(t *testing.T, cfg Config, level uint32) *api {
+	t.Helper()
 	f, err := fsm.Open("state", fsm.Options{FS: vfs.NewMem(), Fatal: func(err error) { t.Fatal(err) }})
 	if err != nil {
 		t.Fatal(err)
@@ -45,7 +50,7 @@ func newStateAPIWith(t *testing.T, cfg Config) *api {
 	a := &api{t: t, node: fake, server: serverFor(cfg, n, routes())}
 	a.server.registration = RegistrationOpen
 	if _, err := n.Propose(t.Context(), &fsmpb.Command{Op: &fsmpb.Command_InitCluster{InitCluster: &fsmpb.InitCluster{
-		Cluster: &fsmpb.Cluster{Level: fsm.MaxLevel, Id: "c"}, Keys: fake.keys, AdminName: "admin", Member: &fsmpb.Member{Id: "n"},
+		Cluster: &fsmpb.Cluster{Level: level, Id: "c"}, Keys: fake.keys, AdminName: "admin", Member: &fsmpb.Member{Id: "n", MinLevel: fsm.MinLevel, MaxLevel: fsm.MaxLevel},
 	}}}); err != nil {
 		t.Fatal(err)
 	}

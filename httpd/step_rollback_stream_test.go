@@ -40,8 +40,10 @@ func (r *rig) beginChargeWith(features string) (p *peer, receipt, refunds string
 			r.t.Errorf("the delivery lacks %s: %s", fields, frame)
 		}
 	}
-	if strings.Contains(frame, `"Edition"`) != (features == editionFeatures) {
-		r.t.Errorf("a worker with the features %q gets %s", features, frame)
+	for field, feature := range map[string]string{`"Edition"`: "editions", `"Level"`: "level"} {
+		if strings.Contains(frame, field) != strings.Contains(features, feature) {
+			r.t.Errorf("a worker with the features %q gets %s", features, frame)
+		}
 	}
 	p.send(renewalFrame, 3, receipt, `"Try":{`+strings.Replace(chargeTry, "refunds", refunds, 1)+`}`)
 	p.expect(3, "")

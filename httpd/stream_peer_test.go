@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/coder/websocket"
+
+	"github.com/fastqueue/fastqueue/fsm"
 )
 
 // peer is the client's end of a stream. It reads only when a test waits for something.
@@ -67,7 +69,7 @@ func (r *rig) dialWith(scheme, session string, options *websocket.DialOptions) *
 	if p.isRaw = strings.Contains(options.HTTPHeader.Get("FastQueue-Features"), "raw-bodies"); p.isRaw {
 		features = `,"RawBodies":true`
 	}
-	if noError(r.t, p.read()); string(p.last) != fmt.Sprintf(`{"Time":%d,"MaxLevel":6%s}`, p.time, features) {
+	if noError(r.t, p.read()); string(p.last) != fmt.Sprintf(`{"Time":%d,"MaxLevel":%d%s}`, p.time, fsm.MaxLevel, features) {
 		r.t.Errorf("the first frame is %s", p.last)
 	}
 	return p

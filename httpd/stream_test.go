@@ -52,6 +52,7 @@ func TestStream(t *testing.T) {
 		{"steps", (*rig).steps},
 		{"rollbacks", (*rig).rollbacks},
 		{"end before the commit", (*rig).endBeforeTheCommit},
+		{"level and replay times", (*rig).levelAndReplayTimes},
 		{"technical failure", (*rig).technicalFailure},
 		{"stops that come too late", (*rig).stopsThatComeTooLate},
 		{"pauses", (*rig).pauses},

@@ -102,6 +102,7 @@ type Upgrade struct {
 	countsTries bool
 	rollbacks   bool
 	editions    bool
+	wantsLevel  bool
 	rawBodies   bool
 }
 
@@ -134,8 +135,14 @@ func (h *Hub) Admit(r *http.Request, user uint64, session string) (Upgrade, erro
 		h.Places.Release(user, 1)
 		return Upgrade{}, quota.ConnectionsError(h.Connections)
 	}
-	rawBodies := hasToken(r.Header, "FastQueue-Features", rawframe.Feature)
-	return Upgrade{session, wire.CountsTries(r.Header), wire.KnowsRollbacks(r.Header), wire.KnowsEditions(r.Header), rawBodies}, nil
+	return Upgrade{
+		session:     session,
+		countsTries: wire.CountsTries(r.Header),
+		rollbacks:   wire.KnowsRollbacks(r.Header),
+		editions:    wire.KnowsEditions(r.Header),
+		wantsLevel:  wire.WantsLevel(r.Header),
+		rawBodies:   hasToken(r.Header, "FastQueue-Features", rawframe.Feature),
+	}, nil
 }
 
 func isWebSocketKey(values []string) bool {
@@ -170,6 +177,7 @@ func (h *Hub) Accept(w http.ResponseWriter, r *http.Request, by auth.Caller, req
 	ws.SetReadLimit(-1) // readFrame has its own, with a better error
 	st := newStream(h, by, requestID, ws, taken.out, u.session)
 	st.countsTries, st.rollbacks, st.editions, st.rawBodies = u.countsTries, u.rollbacks, u.editions, u.rawBodies
+	st.wantsLevel = u.wantsLevel
 	isLate := !h.add(st)
 	h.Metrics.Streams.Inc()
 	st.start()

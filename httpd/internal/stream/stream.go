@@ -48,6 +48,7 @@ type stream struct {
 	countsTries bool // see wire.CountsTries
 	rollbacks   bool // see wire.KnowsRollbacks
 	editions    bool // see wire.KnowsEditions
+	wantsLevel  bool // see wire.WantsLevel
 	rawBodies   bool // both sides can send binary frames
 	ws          *websocket.Conn
 	socket      net.Conn

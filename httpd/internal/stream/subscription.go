@@ -328,6 +328,9 @@ func (u *subscription) write(ctx context.Context, p *poll) error {
 		if st.editions && received.Edition != 0 {
 			b = strconv.AppendUint(append(b, `,"Edition":`...), uint64(received.Edition), 10)
 		}
+		if st.wantsLevel && received.Level != 0 {
+			b = strconv.AppendUint(append(b, `,"Level":`...), uint64(received.Level), 10)
+		}
 	}
 	if b, err = appendJobs(b, received, fsm.NewReceipts(keys.GetReceiptKey()), raw); err != nil {
 		return err

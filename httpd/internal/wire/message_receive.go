@@ -66,6 +66,7 @@ type ReceivedMessages struct {
 	Workflow    *bool             `json:"Workflow,omitzero"`    // of the queue. Only with CountsTries and messages
 	Rollbacks   bool              `json:"Rollbacks,omitzero"`   // only with KnowsRollbacks and messages
 	Edition     uint32            `json:"Edition,omitzero"`     // of the queue. Only with KnowsEditions and messages
+	Level       uint32            `json:"Level,omitzero"`       // of the cluster. Only with WantsLevel and messages
 
 	DeleteResults []DeleteOutcome `json:"DeleteResults,omitempty"` // for each of DeleteReceiptHandles, in the same order
 }
@@ -147,7 +148,7 @@ func ReceivedResponse(receiptKey []byte, received *fsmpb.ReceiveResult, system [
 			Tries: TriesOf(d), Uncounted: IsUncounted(received, d), Restarts: d.GetRestarts(),
 		})
 		out.MaxAttempts, out.Workflow, out.Rollbacks = received.MaxAttempts, received.Workflow, received.Rollbacks
-		out.Edition = received.Edition
+		out.Edition, out.Level = received.Edition, received.Level
 	}
 	return out, nil
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"math"
 	"slices"
 	"strings"
 
@@ -21,6 +22,19 @@ type SavedStep struct {
 
 	NoEffect  bool `json:"NoEffect"`  // no try of this commit had an effect
 	Technical bool `json:"Technical"` // the step has not decided to give up
+	replayTime
+}
+
+// replayTime is the field that steps, tries and waits share. It is how long the handler had run when it got there. A worker that
+// replays the job waits accordingly for the handler to reach the record, before it concludes that the code has changed.
+type replayTime struct {
+	ReplayMs decode.Integer `json:"ReplayMs"`
+}
+
+// encodeReplayMs validates the time. A long one is shortened, so that a long run can still save its step.
+func (in replayTime) encodeReplayMs(prefix string) (uint32, error) {
+	ms, err := in.ReplayMs.Between(prefix+"ReplayMs", 0, math.MaxInt64, 0)
+	return uint32(min(ms, fsm.MaxReplayMS)), err
 }
 
 // encode validates the step. prefix precedes field names in error messages.
@@ -29,11 +43,14 @@ func (in *SavedStep) encode(prefix string) (*fsmpb.Step, error) {
 	if err := checkStepName(prefix+"Name", in.Name); err != nil {
 		return nil, err
 	}
+	var err error
+	if out.ReplayMs, err = in.encodeReplayMs(prefix); err != nil {
+		return nil, err
+	}
 	if in.Value != nil {
 		out.Value = *in.Value
 	}
 	if in.Error != nil {
-		var err error
 		if out.Error, err = in.Error.Within(prefix+"Error", fsm.MaxErrorBytes); err != nil {
 			return nil, err
 		}
@@ -79,7 +96,8 @@ type StepView struct {
 	Began  *Timestamp `json:"Began,omitempty"` // of a sleep or a timeout
 	By     string     `json:"By,omitempty"`
 
-	Technical bool `json:"Technical,omitzero"` // of a failure
+	Technical bool   `json:"Technical,omitzero"` // of a failure
+	ReplayMs  uint32 `json:"ReplayMs,omitzero"`  // see replayTime
 
 	SavedIn string `json:"SavedIn,omitempty"` // a queue; only if the job has moved
 	Sent    uint32 `json:"Sent,omitzero"`     // the jobs of a step, or 1 for a signal that was a send
@@ -119,6 +137,7 @@ func StepsOf(all []*fsmpb.Step) []StepView {
 			Kind: stepKindNames[e.Kind], Name: e.Name, Time: TimestampOf(e.AtMs), Value: e.Value, Error: e.Error,
 			Voided: TimestampOrNull(e.VoidMs), Began: TimestampOrNull(e.BeganMs), By: e.By, Queue: e.Queue, SavedIn: e.SavedIn,
 			Sent: e.Sent, OtherNames: e.OtherNames, ID: idOrNothing(e.Child), Technical: e.Technical, RepeatedAfter: e.RepeatedAfter,
+			ReplayMs: e.ReplayMs,
 		}
 		if e.Kind == fsmpb.StepKind_STOP {
 			out[i].Ends = stepKindNames[e.Ends]

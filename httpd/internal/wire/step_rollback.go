@@ -13,8 +13,7 @@ import (
 // KnowsRollbacks reports whether a worker says that it keeps the rules of compensations and commits.
 func KnowsRollbacks(h http.Header) bool { return hasFeature(h, "rollbacks") && CountsTries(h) }
 
-// KnowsEditions reports whether a worker wants Edition in its deliveries. The fast parsers in the
-// libraries of 0.6 do not know that field, and would fall back to their slow path.
+// KnowsEditions reports whether a worker wants Edition in its deliveries.
 func KnowsEditions(h http.Header) bool { return hasFeature(h, "editions") && KnowsRollbacks(h) }
 
 // CheckWorker rejects the options of a worker that would never get its job again. o can be nil.

@@ -12,9 +12,11 @@ import (
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
 
-// CountsTries reports whether a worker says that it counts the tries of steps. It does so in a
-// header, because older nodes reject a subscription with an unknown field.
+// CountsTries reports whether a worker says that it counts the tries of steps.
 func CountsTries(h http.Header) bool { return hasFeature(h, "tries") }
+
+// WantsLevel reports whether a worker asks for the level of the cluster in its deliveries. Without it, a worker runs no steps.
+func WantsLevel(h http.Header) bool { return hasFeature(h, "level") }
 
 func hasFeature(h http.Header, name string) bool {
 	for feature := range strings.SplitSeq(strings.Join(h["Fastqueue-Features"], ","), ",") {
@@ -31,6 +33,7 @@ type NewTry struct {
 	Count decode.Integer  `json:"Count"`
 	Error decode.FreeText `json:"Error"`
 	RollbackOptions
+	replayTime
 }
 
 // encode validates the counter. prefix precedes field names in error messages.
@@ -45,8 +48,12 @@ func (in *NewTry) encode(prefix string) (*fsmpb.Try, error) {
 	if err != nil {
 		return nil, err
 	}
+	replayMs, err := in.encodeReplayMs(prefix)
+	if err != nil {
+		return nil, err
+	}
 	reason, err := in.Error.Within(prefix+"Error", fsm.MaxErrorBytes)
-	return &fsmpb.Try{Name: in.Name, Count: uint32(count), Error: reason}, err
+	return &fsmpb.Try{Name: in.Name, Count: uint32(count), Error: reason, ReplayMs: replayMs}, err
 }
 
 // TryView is the JSON of a counter in a delivery.

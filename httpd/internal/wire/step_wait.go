@@ -25,6 +25,7 @@ type JobWait struct {
 	OtherNames decode.BoundedList[string] `json:"OtherNames"` // of signals
 	Stoppable  bool                       `json:"Stoppable"`
 	RollbackOptions
+	replayTime
 }
 
 // children is a JSON array of at most fsm.MaxChildren elements.
@@ -70,6 +71,9 @@ func (m *MessageReturn) addSteps(out *fsmpb.MessageReturn, field func(name strin
 		return apierror.Invalid(field("Wait"), "not be given with Error, Dead or Queue, because a wait is no failure and no move")
 	}
 	out.Wait, err = m.Wait.encode(out.DelayS, field, clock)
+	if err == nil {
+		out.Wait.ReplayMs, err = m.Wait.encodeReplayMs(field("Wait."))
+	}
 	if err == nil {
 		out.Wait.Rollback, err = m.Wait.encodeOptions(field("Wait."), clock)
 	}
