@@ -63,6 +63,11 @@ func (c *cluster) hasLevel4Data() bool { return releasedSince(c.origin, release.
 // hasLevel5Data reports whether the cluster has had rollbacks, shares and pauses by jobs from its start.
 func (c *cluster) hasLevel5Data() bool { return releasedSince(c.origin, release.Level5) }
 
+// hasLevel6Data reports whether the cluster has had editions and limiters from its start.
+func (c *cluster) hasLevel6Data() bool { return releasedSince(c.origin, release.Level6) }
+
+func (c *cluster) level() uint32 { return get(c.admin().ClusterNow(c.t.Context()))(c.t).Level }
+
 // connect returns a client for all nodes.
 func (c *cluster) connect(config client.Config) *client.Client {
 	c.t.Helper()
@@ -92,7 +97,7 @@ func (c *cluster) retry(what string, request func() *http.Request) (text string)
 	c.t.Helper()
 	must(c.t, nodes.Until(c.t.Context(), nodes.Timeout, what, func() (err error) {
 		var status int
-		if status, text = exchange(c.t, request()); status == http.StatusOK {
+		if status, text = exchange(c.t, request()); status/100 == 2 {
 			return nil
 		}
 		if err = fmt.Errorf("%d %s", status, text); status != http.StatusServiceUnavailable {

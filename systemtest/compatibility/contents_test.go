@@ -37,7 +37,7 @@ func (c *cluster) contents() facts {
 	}
 	for _, q := range read(http.MethodGet, queues, "")["queues"].([]any) {
 		name := q.(map[string]any)["name"].(string)
-		if q.(map[string]any)["topic"] == true {
+		if q.(map[string]any)["topic"] == true || q.(map[string]any)["limiter"] == true {
 			continue
 		}
 		read(http.MethodGet, "/v1/queues/"+name+"/groups", "")

@@ -29,6 +29,9 @@ func (s *stock) handles() map[string]any {
 	if s.level4 != nil {
 		all["level 4"] = &s.level4.ids
 	}
+	if s.level6 != nil {
+		all["level 6"] = &s.level6.ids
+	}
 	return all
 }
 
@@ -46,6 +49,9 @@ func (c *cluster) recordedStock(name string, handles json.RawMessage) *stock {
 	}
 	if c.hasLevel5Data() {
 		s.level5 = &level5Stock{&sagaStock{s, rollbackQueue}}
+	}
+	if c.hasLevel6Data() {
+		s.level6 = emptyLevel6Stock(s)
 	}
 	var values map[string]json.RawMessage
 	must(c.t, json.Unmarshal(handles, &values))

@@ -106,8 +106,7 @@ func (s *level5Stock) usePauses() {
 	s.receive("paused-group", "b1")
 	for _, queue := range []string{"paused-queue", "paused-group"} {
 		s.receiveNothing(queue, "a job has asked for a pause")
-		resume := command(s.t, s.c.Binary, "queue", "resume", s.n(queue))
-		outputOf(s.t, s.c.withKey(resume, s.key))
+		s.resume(queue)
 		s.receive(queue, "a2")
 	}
 }

@@ -188,8 +188,11 @@ func (s *sagaStock) post(request fields) string {
 		r := get(http.NewRequestWithContext(s.t.Context(), http.MethodPost, url, bytes.NewReader(body)))(s.t)
 		r.Header.Set("Authorization", "Bearer "+s.c.Token())
 		r.Header.Set("FastQueue-Features", "tries")
-		if s.queue == rollbackQueue {
+		switch s.queue {
+		case rollbackQueue:
 			r.Header.Set("FastQueue-Features", "tries, rollbacks")
+		case "orders", "old-orders":
+			r.Header.Set("FastQueue-Features", "tries, rollbacks, editions")
 		}
 		return r
 	})

@@ -51,6 +51,7 @@ type stock struct {
 	level3 *level3Stock // nil: the release is older
 	level4 *level4Stock // nil: the release is older
 	level5 *level5Stock // nil: the release is older
+	level6 *level6Stock // nil: the release is older
 }
 
 func (c *cluster) emptyStock(name string) *stock {
@@ -77,6 +78,9 @@ func (c *cluster) newStock(name string) *stock {
 	}
 	if c.hasLevel5Data() {
 		s.level5 = newLevel5Stock(s)
+	}
+	if c.hasLevel6Data() {
+		s.level6 = newLevel6Stock(s)
 	}
 	return s
 }
@@ -271,6 +275,35 @@ func (s *stock) receive(queue string, bodies ...string) (all []client.Delivery) 
 		all = append(all, got[0])
 	}
 	return all
+}
+
+// receiveSoon waits for a message that the cluster releases in a later log entry.
+func (s *stock) receiveSoon(queue, body string) {
+	s.t.Helper()
+	must(s.t, nodes.Until(s.t.Context(), nodes.Timeout, s.n(queue)+" delivers "+body, func() error {
+		got := get(s.api.Receive(s.t.Context(), s.n(queue), client.ReceiveOptions{}))(s.t)
+		if len(got) == 0 {
+			return errors.New("it delivers nothing")
+		}
+		equal(s.t, "message of "+s.n(queue), got[0].Body, body)
+		return nil
+	}))
+}
+
+func (s *stock) waitReady(queue string, want int64) {
+	s.t.Helper()
+	must(s.t, nodes.Until(s.t.Context(), nodes.Timeout, s.n(queue)+" has its ready messages", func() error {
+		if ready := s.details(queue).Ready; ready != want {
+			return fmt.Errorf("%d are ready, want %d", ready, want)
+		}
+		return nil
+	}))
+}
+
+// resume ends the pauses that jobs have asked for.
+func (s *stock) resume(queue string) {
+	s.t.Helper()
+	outputOf(s.t, s.c.withKey(command(s.t, s.c.Binary, "queue", "resume", s.n(queue)), s.key))
 }
 
 // get takes the results of a call, and returns its value or ends the test.

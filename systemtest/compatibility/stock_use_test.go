@@ -42,6 +42,9 @@ func (s *stock) useRestored() {
 	if s.level5 != nil {
 		s.level5.useData()
 	}
+	if s.level6 != nil {
+		s.level6.useData()
+	}
 }
 
 func (s *stock) useLogins() {
