@@ -68,9 +68,7 @@ func planAPIKey(p *planner, e *entry) {
 		if !ok {
 			return
 		}
-		i := slices.IndexFunc(named, func(k object) bool {
-			return k.text("fingerprint") == fingerprint || k["fingerprint"] == nil && k.text("hint") == auth.APIKeyHint(key) // of an older node
-		})
+		i := slices.IndexFunc(named, func(k object) bool { return k.text("fingerprint") == fingerprint })
 		if i < 0 {
 			planNewAPIKey(p, e, key, at)
 			return
@@ -119,7 +117,6 @@ func planNewAPIKey(p *planner, e *entry, key string, at position) {
 			len(old), e.name)
 		return
 	}
-	p.requireLevel(2, at, "an API key with a given secret")
 	action, details := "create", []string(nil)
 	if len(old) == 1 {
 		_, details = differences(apiKeys.fields, old[0], e.object)
@@ -153,7 +150,6 @@ func planAPIKeyUpdate(p *planner, e *entry, have object) {
 	case sqs && !have.on("sqs"):
 		p.problems.add(e.at("sqs"), "the API key %s exists without an SQS credential, and cannot get one: give it a new secret", e.name)
 	case given && !sqs && have.on("sqs"): // it cannot be undone, so a missing field does not mean it
-		p.requireLevel(2, e.at("sqs"), "sqs: false")
 		changes["sqs"], lines = false, append(lines, "sqs: true -> false")
 	}
 	if len(changes) == 0 {

@@ -124,8 +124,6 @@ func withProblemCode(err error) error {
 		return err
 	case problems.Denied:
 		return cli.WithExitCode(err, cli.ExitDenied)
-	case problems.TooOld:
-		return cli.WithExitCode(err, cli.ExitConflict)
 	}
 	return cli.Usage(err)
 }

@@ -17,7 +17,6 @@ import (
 // exporter is what kinds use to write a file.
 type exporter struct {
 	*cluster
-	level     uint32
 	notes     []string
 	variables map[string]bool
 }
@@ -29,11 +28,7 @@ func Export(ctx context.Context, api *client.Client) (file []byte, notes []strin
 	if err != nil {
 		return nil, nil, err
 	}
-	status, err := api.Cluster(ctx)
-	if err != nil {
-		return nil, nil, fmt.Errorf("read the level of the cluster: %w", err)
-	}
-	x := &exporter{cluster: c, level: status.Level, variables: map[string]bool{}}
+	x := &exporter{cluster: c, variables: map[string]bool{}}
 	top := &yaml.Node{Kind: yaml.MappingNode}
 	for _, k := range kinds {
 		if !c.mayRead(k) {
@@ -85,7 +80,7 @@ func (x *exporter) variable(prefix, name string) string {
 func fieldsNode(fields []field, o object) *yaml.Node {
 	n := &yaml.Node{Kind: yaml.MappingNode}
 	for _, f := range fields {
-		if !f.required && f.isInitial(o) {
+		if f.hidden || !f.required && f.isInitial(o) {
 			continue
 		}
 		var value *yaml.Node

@@ -37,7 +37,7 @@ func issuerKind() *kind {
 
 func listIssuers(ctx context.Context, api *client.Client) ([]object, error) {
 	all, err := api.Issuers(ctx)
-	if unless(unless(err, "not_found"), client.CodeUpgradeUnfinished) != nil { // an older cluster has none
+	if err != nil {
 		return nil, err
 	}
 	return objectsOf(all)
@@ -75,7 +75,6 @@ func planIssuer(p *planner, e *entry) {
 	switch lines = append(lines, change...); {
 	case have == nil:
 		action, lines = "create", nil
-		p.requireLevel(2, e.start, "a trusted issuer")
 		if count := p.issuersBeforePruning(); count > fsm.MaxIssuers {
 			p.problems.add(p.starts[issuers], "the cluster would have %d issuers, and the limit is %d: delete others first", count, fsm.MaxIssuers)
 		}

@@ -30,7 +30,7 @@ type kind struct {
 	section, noun string
 	fields        []field // the first one is the name
 	adminOnly     bool
-	omitEmpty     bool // Export leaves out an empty section, which older programs would reject
+	omitEmpty     bool // Export leaves out an empty section
 	parallel      int  // requests at the same time
 
 	// list returns what the cluster has, with the names of the API.
@@ -71,6 +71,7 @@ type field struct {
 	form       form
 	required   bool
 	ownRule    bool // the kind decides what a difference means
+	hidden     bool // a file can have it, but no export, hint or description shows it
 	free       bool // the text can be anything, also an API key
 	min, max   int64
 	initial    any     // what a missing field means; nil: the cluster leaves it out, too

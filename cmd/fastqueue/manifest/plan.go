@@ -100,7 +100,6 @@ type planner struct {
 	Options
 	plan     Plan
 	problems Problems
-	level    uint32
 	token    string // of the caller
 	kind     *kind  // that is compared now
 
@@ -135,19 +134,12 @@ func (f *File) Plan(ctx context.Context, api *client.Client, options Options) (*
 			}
 		}
 	}
-	status, err := api.Cluster(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("read the level of the cluster: %w", err)
-	}
-	p.level = status.Level
 	if p.token, err = api.Token(ctx); err != nil {
 		return nil, err
 	}
 	p.reviewer = p.isReviewer()
 	if p.Prune && f.byName[queues] != nil {
-		if err := p.loadNeeds(ctx); err != nil {
-			return nil, err
-		}
+		p.loadNeeds()
 	}
 	if err := p.checkTemporaryNames(ctx); err != nil {
 		return nil, err
@@ -155,7 +147,7 @@ func (f *File) Plan(ctx context.Context, api *client.Client, options Options) (*
 	if err := p.checkScheduleNames(ctx); err != nil {
 		return nil, err
 	}
-	if f.byName[quotas] == nil && p.level >= fsm.QuotaLevel {
+	if f.byName[quotas] == nil {
 		_ = c.load(ctx, quotas) // without them, the cluster still rejects what does not fit
 	}
 	p.forecast = forecastQuotas(p)
@@ -217,14 +209,6 @@ func (p *planner) require(at position, verb fsmpb.Verb, queue string) bool {
 		p.problems.add(at, "this needs the right %q, which the caller does not have", fsm.RightText(&fsmpb.Right{Verb: verb, Pattern: queue}))
 	}
 	return p.may(verb, queue)
-}
-
-// requireLevel reports a change that a cluster below a level rejects or ignores.
-func (p *planner) requireLevel(level uint32, at position, what string) {
-	if p.level < level {
-		p.problems.TooOld = true
-		p.problems.add(at, "%s needs an upgrade of the cluster: install this version on all nodes, and wait until the level has risen", what)
-	}
 }
 
 // pause adds the field paused to changes. A file can pause, but only an operator resumes.

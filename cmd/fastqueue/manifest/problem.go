@@ -23,7 +23,6 @@ func (p position) String() string { return fmt.Sprintf("%s:%d", p.file, p.line) 
 // Problems is the error for files that cannot be applied. Nothing has changed.
 type Problems struct {
 	Denied bool // the caller lacks a right
-	TooOld bool // the cluster needs an upgrade
 
 	lines []string
 	more  bool

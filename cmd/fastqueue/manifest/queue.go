@@ -11,7 +11,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd"
-	"github.com/fastqueue/fastqueue/internal/since"
+	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
 func queueKind() *kind {
@@ -36,6 +36,9 @@ func queueFields() []field {
 		case strings.HasSuffix(s.Name, "_bytes"):
 			f.form = size
 		}
+		if retired.IsSetting(s.Name) {
+			f.hidden, f.ownRule, f.initial = true, true, nil
+		}
 		if s.Name == "max_retry_delay" {
 			f.initialIn = func(q object) any { return fsm.DefaultMaxRetryDelay(q.number("retry_delay")) }
 		}
@@ -53,18 +56,13 @@ func queueFields() []field {
 }
 
 func listQueues(ctx context.Context, api *client.Client) ([]object, error) {
-	all, err := objects(api.EachQueue(ctx, client.QueueFilter{}))
-	for _, q := range all {
-		for _, s := range fsm.QueueSettings {
-			if s.Implied && q.number(s.Name) == 0 { // older nodes do not have it
-				delete(q, s.Name)
-			}
-		}
-	}
-	return all, err
+	return objects(api.EachQueue(ctx, client.QueueFilter{}))
 }
 
 func checkQueue(e *entry) error {
+	if err := checkRetired(e); err != nil {
+		return err
+	}
 	maps.DeleteFunc(e.inner("sqs_attributes"), func(_ string, v any) bool { return v == "" }) // as the API does
 	settings := maps.Clone(e.object)
 	delete(settings, nonblockingTopics) // only an update takes it
@@ -74,7 +72,7 @@ func checkQueue(e *entry) error {
 // checkTemporaryNames reports new queues whose names temporary queues have. The usual list leaves those out.
 func (p *planner) checkTemporaryNames(ctx context.Context) error {
 	isNew := func(e *entry) bool { return p.find(queues, e.name) == nil }
-	if p.level < since.Setting["delete_when_idle"] || !slices.ContainsFunc(p.sections[queues], isNew) {
+	if !slices.ContainsFunc(p.sections[queues], isNew) {
 		return nil
 	}
 	for q, err := range p.api.EachQueue(ctx, client.QueueFilter{Temporary: true}) {
@@ -107,10 +105,9 @@ func planQueue(p *planner, e *entry) {
 	changes, lines := differences(queues.fields, have, e.object)
 	if have != nil {
 		lines = p.block(e, have, changes, p.pause(e, have, changes, lines))
+		lines = append(lines, raiseRetired(e, have, changes)...)
 		for _, fixed := range []string{"fifo", "topic", "limiter"} {
-			if fixed == "limiter" && have.on(fixed) && !e.on(fixed) {
-				p.problems.add(e.at(fixed), "the queue %s is a limiter: add limiter: true, which an export of version 0.6 leaves out", e.name)
-			} else if have.on(fixed) != e.on(fixed) {
+			if have.on(fixed) != e.on(fixed) {
 				p.problems.add(e.at(fixed), "the queue %s exists with %s: %t, which cannot change: use another name", e.name, fixed, have.on(fixed))
 			}
 		}
@@ -129,16 +126,8 @@ func planQueue(p *planner, e *entry) {
 	p.checkDeathTarget(e, afterDeath(changes))
 	p.checkSubscriptions(e, have)
 	p.checkLimiter(e, changes.text("limited_by"))
-	if e.on("limiter") {
-		wave = -1 // before its members
-		p.requireLevel(since.Setting["limiter"], e.at("limiter"), "limiter")
-	}
-	if e.on("topic") {
-		wave = -1 // before its subscribers
-		p.requireLevel(since.Setting["topic"], e.at("topic"), "topic")
-	}
-	for _, name := range slices.Sorted(maps.Keys(changes)) {
-		p.requireLevel(since.Setting[name], e.at(name), name)
+	if e.on("limiter") || e.on("topic") {
+		wave = -1 // before its members or subscribers
 	}
 	if have == nil {
 		p.add("create", e.name, nil, wave, func(ctx context.Context) error { return createQueue(ctx, p.api, e) })
@@ -150,12 +139,6 @@ func planQueue(p *planner, e *entry) {
 func createQueue(ctx context.Context, api *client.Client, e *entry) error {
 	given := maps.Clone(e.object)
 	delete(given, nonblockingTopics)
-	for _, f := range queues.fields {
-		if since.Setting[f.name] > 0 && f.isInitial(e.object) { // older clusters reject even the default
-			delete(given, f.name)
-		}
-	}
-	given["max_retry_delay"] = e.queueSetting("max_retry_delay") // older nodes have a fixed default
 	for name, v := range given {
 		if v == int64(0) {
 			given[name] = -1 // for the client, 0 means the default
@@ -196,7 +179,7 @@ func updateQueue(ctx context.Context, api *client.Client, have, changes object) 
 }
 
 func exportQueue(x *exporter, q object) object {
-	exportSubscriptions(x, q)
+	exportSubscriptions(q)
 	exportDeathTarget(x, q)
 	return q
 }

@@ -13,7 +13,7 @@ import (
 var celeryName = regexp.MustCompile(`(^|\.)celery(\.|$)|celery\.(results$|chords$|bus\.)`)
 
 // loadNeeds completes what the list of queues says about their needs.
-func (p *planner) loadNeeds(ctx context.Context) error {
+func (p *planner) loadNeeds() {
 	p.sources, p.subscribers, p.members = map[string]int64{}, map[string]int64{}, map[string]int64{}
 	for _, q := range p.lists[queues] {
 		p.sources[afterDeath(q).name]++
@@ -22,18 +22,6 @@ func (p *planner) loadNeeds(ctx context.Context) error {
 			p.subscribers[topic]++
 		}
 	}
-	if p.level < fsm.ResultsLevel || p.level >= fsm.NeedsLevel {
-		return nil
-	}
-	for set, err := range p.api.Sets(ctx) { // older nodes do not count them
-		if err != nil {
-			return fmt.Errorf("list sets: %w", err)
-		}
-		if q := p.find(queues, set.Queue); q != nil && set.Ended == nil {
-			q["needed_by"] = object{"sets": int64(1)}
-		}
-	}
-	return nil
 }
 
 // reasonToKeep returns why a queue that is not in the file stays for its own sake, or nothing.
@@ -119,10 +107,6 @@ func pruneQueue(p *planner, q object) {
 		if n := q.number("finished"); n > 0 {
 			details = []string{fmt.Sprintf("with its finished jobs (%d)", n)}
 		}
-		if p.level < fsm.NeedsLevel {
-			p.noteOnce("Until the cluster is upgraded, --prune may miss that a task needs a queue, or that a queue which the caller cannot see does.")
-		}
-		p.requireLevel(2, p.starts[queues], "--prune for queues")
 		wave := 0 // before its deathTarget, which must stay if a message arrives
 		for next := q; next != nil && wave >= -fsm.MaxDeadLetterChain; next = p.queueAfter(afterDeath(next).name) {
 			wave--
@@ -139,11 +123,7 @@ func (p *planner) deleteQueue(ctx context.Context, q object) error {
 	name := q.text("name")
 	reason, stays := p.spared.Load(name)
 	if !stays {
-		remove := p.api.DeleteQueueIfUnused
-		if p.level < fsm.NeedsLevel {
-			remove = p.api.DeleteQueueIfEmpty
-		}
-		switch err := remove(ctx, name); {
+		switch err := p.api.DeleteQueueIfUnused(ctx, name); {
 		case hasCode(err, client.CodeQueueNotEmpty):
 			reason = staysError("a message has arrived")
 		case hasCode(err, client.CodeQueueInUse):

@@ -14,12 +14,11 @@ import (
 )
 
 func TestPruneKeepsDeadLetterQueuesWhenAMessageArrives(t *testing.T) {
-	pruneBusyQueue(t, 2, "if-empty", "queue_not_empty")
-	pruneBusyQueue(t, 3, "if-unused", "queue_not_empty")
+	pruneBusyQueue(t, "queue_not_empty")
 }
 
 func TestPruneKeepsAQueueThatIsNeededAfterThePlan(t *testing.T) {
-	pruneBusyQueue(t, 3, "if-unused", "queue_in_use")
+	pruneBusyQueue(t, "queue_in_use")
 }
 
 func TestPruneKeepsTheTargetOfATask(t *testing.T) {
@@ -35,10 +34,10 @@ func TestPruneKeepsTheTargetOfATask(t *testing.T) {
 	}
 }
 
-// pruneBusyQueue prunes at a node that rejects one deletion with a code, if it has the condition.
-func pruneBusyQueue(t *testing.T, level uint32, condition, code string) {
+// pruneBusyQueue prunes at a node that rejects one deletion with a code.
+func pruneBusyQueue(t *testing.T, code string) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if path.Base(path.Dir(r.URL.Path)) != "busy" || path.Base(r.URL.Path) != condition {
+		if path.Base(path.Dir(r.URL.Path)) != "busy" || path.Base(r.URL.Path) != "if-unused" {
 			w.WriteHeader(http.StatusNoContent)
 			return
 		}
@@ -62,7 +61,7 @@ func pruneBusyQueue(t *testing.T, level uint32, condition, code string) {
 		q := object{"name": names[0], "dead_letter_queue": names[1]}
 		c.lists[queues], c.live[queues][names[0]] = append(c.lists[queues], q), []object{q}
 	}
-	p := &planner{cluster: c, File: file, Options: Options{Prune: true}, level: level}
+	p := &planner{cluster: c, File: file, Options: Options{Prune: true}}
 	p.compare(queues)
 	p.plan.Notes = nil
 	slices.SortStableFunc(p.plan.steps, compareSteps)

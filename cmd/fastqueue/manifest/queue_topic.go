@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
-	"github.com/fastqueue/fastqueue/internal/since"
 )
 
 const nonblockingTopics = "nonblocking_topics"
@@ -57,11 +56,11 @@ func (p *planner) checkSubscriptions(e *entry, have object) {
 }
 
 // exportSubscriptions states the kinds, so that they do not depend on who applies the file.
-func exportSubscriptions(x *exporter, q object) {
+func exportSubscriptions(q object) {
 	nonblocking := slices.DeleteFunc(slices.Clone(q.list("topics")), func(name string) bool {
 		return slices.Contains(q.list("blocks_topics"), name)
 	})
-	if len(nonblocking) > 0 && x.level >= since.Setting[nonblockingTopics] {
+	if len(nonblocking) > 0 {
 		q[nonblockingTopics] = nonblocking
 	}
 }

@@ -33,7 +33,7 @@ func quotaKind() *kind {
 
 func listQuotas(ctx context.Context, api *client.Client) ([]object, error) {
 	list, err := api.Quotas(ctx)
-	if unless(err, client.CodeUpgradeUnfinished) != nil { // an older cluster has none
+	if err != nil {
 		return nil, err
 	}
 	return objectsOf(list.Quotas)
@@ -53,7 +53,6 @@ func planQuota(p *planner, e *entry) {
 	switch {
 	case have == nil:
 		action, lines = "create", nil
-		p.requireLevel(fsm.QuotaLevel, e.start, "a quota")
 	case len(lines) == 0:
 		return
 	}

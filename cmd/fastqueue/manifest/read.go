@@ -156,7 +156,9 @@ func (r *reader) object(e *entry, n *yaml.Node, prefix, what string, fields []fi
 		if i < 0 {
 			var known []string
 			for _, f := range fields {
-				known = append(known, f.name)
+				if !f.hidden {
+					known = append(known, f.name)
+				}
 			}
 			r.unknown(p, "a field of "+what, known)
 			continue

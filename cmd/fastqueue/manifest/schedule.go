@@ -3,15 +3,11 @@ package manifest
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cluster/cron"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd"
-	"github.com/fastqueue/fastqueue/internal/since"
 )
 
 func scheduleKind() *kind {
@@ -65,16 +61,6 @@ func planSchedule(p *planner, e *entry) {
 		return
 	}
 	p.checkMessage(e)
-	for _, name := range slices.Sorted(maps.Keys(e.inner("message"))) {
-		p.requireLevel(since.Message[name], e.at("message."+name), name)
-	}
-	switch value := client.IfExists(e.inner("message").text("IfExists")); value {
-	case client.IfExistsOnce, client.IfExistsSignal:
-		p.requireLevel(fsm.WorkflowLevel, e.at("message.IfExists"), "IfExists: "+string(value))
-	}
-	if cron.IsExtended(e.text("cron")) {
-		p.requireLevel(2, e.at("cron"), "this form of cron")
-	}
 	if have == nil {
 		p.add("create", e.name, nil, 0, func(ctx context.Context) (err error) {
 			var settings client.ScheduleSettings
@@ -101,9 +87,6 @@ func (p *planner) checkScheduleNames(ctx context.Context) error {
 			continue
 		}
 		switch err := p.api.CheckScheduleName(ctx, e.name); {
-		case hasCode(err, client.CodeUpgradeUnfinished):
-			p.noteOnce("Until the cluster is upgraded, apply cannot check whether another team has the name of a new schedule.")
-			return nil
 		case hasCode(err, client.CodeScheduleExists):
 			p.problems.add(e.at("name"), "a queue that the caller cannot see has a schedule %s: choose another name", e.name)
 		case err != nil:
