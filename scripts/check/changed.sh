@@ -59,7 +59,7 @@ steps_of_path() {
     scripts/seeded_breaks/* | scripts/check_guard.sh) echo seeded_breaks ;;
     scripts/compare/*) echo test python typescript ;;
     scripts/release_server.py) echo python libraries release ;;
-    scripts/migrate/*) echo test system system_slow ;;
+    scripts/migrate/*) echo compatibility ;;
     *) echo all ;;
   esac
 }

@@ -1,31 +1,224 @@
 #!/usr/bin/env bash
-# Migrates a data directory of version 0.1. It builds two programs into scripts/migrate/bin, and passes its arguments to
-# one of them. See docs/upgrading.md, or run it with --help.
+# Migrates the data directory of any release. This version lacks the rules of old log entries, so
+# the data goes through the previous release, which the script builds from the Git history.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
+
+previous_version=0.7
+previous_commit=cff73456
+first_commit=5412592 # version 0.1, whose directories only its own code can read
+
+usage() {
+  cat <<END
+Migrate the data directory of a stopped node of any release. See docs/upgrading.md.
+
+  scripts/migrate/run.sh [OPTION...] DATA_DIR
+
+DATA_DIR then holds a new cluster with one node, and keeps the old files in a subdirectory old-*.
+
+For a directory of 0.2 or later:
+  --old-binary PATH    use this fastqueue of $previous_version, instead of building it from the Git history
+  --new-binary PATH    use this fastqueue of the new version, instead of building it from this clone
+  --paused             pause the new cluster until "fastqueue cluster resume"
+
+For a directory of 0.1:
+  --position           print where the log of the node ends, and change nothing
+  DATA_DIR POSITION... migrate the node of a cluster, unless another one has newer data
+  --without-majority   migrate although the disks of most nodes are lost; confirmed writes can be missing
+END
+}
 
 fail() {
   echo "migrate: $1" >&2
   exit 1
 }
 
-for tool in git go tar; do
-  command -v "$tool" >/dev/null || fail "$tool is not in \$PATH: install it, or build on another machine (docs/upgrading.md)"
+usage_error() {
+  printf 'migrate: %s\n\n%s\n' "$1" "$(usage)" >&2
+  exit 2
+}
+
+need() {
+  command -v "$1" >/dev/null || fail "$1 is not in \$PATH: install it, or migrate on another machine (docs/upgrading.md)"
+}
+
+# Prints the cache of a release, which has its files in the folder "source". That path never
+# changes, so Go compiles them only once. The tests use the same cache.
+cache_of() {
+  local commit cache unfinished
+  need git && need go && need tar
+  commit=$(git -C "$here" rev-parse --quiet --verify "$1^{commit}") ||
+    fail "this copy of FastQueue lacks the commit $1, whose code reads the old data: use a Git clone, and run \"git fetch --unshallow\" in a shallow one"
+  cache=${XDG_CACHE_HOME:-$HOME/.cache}/fastqueue/releases/$commit
+  if [[ ! -d $cache/source ]]; then
+    mkdir -p "$cache" && unfinished=$(mktemp -d "$cache/unfinished-XXXXXX") && mkdir "$unfinished/source" || exit
+    git -C "$here/../.." archive "$commit" | tar -x -C "$unfinished/source" || exit
+    mv "$unfinished/source" "$cache" || [[ -d $cache/source ]] || exit # another process can be faster
+    rm -rf "$unfinished"
+  fi
+  echo "$cache"
+}
+
+# Usage: build_once PROGRAM SOURCE_DIR PACKAGE_OR_FILES...
+build_once() {
+  [[ ! -x $1 ]] || return 0
+  echo "migrate: building $1" >&2
+  "$here/../go.sh" build -C "$2" -buildvcs=false -o "$1.$$" "${@:3}"
+  mv -f "$1.$$" "$1"
+}
+
+# The migration of the previous release converts the data, and this version opens its result.
+migrate_from_first_version() {
+  local first previous tools code
+  first=$(cache_of "$first_commit")
+  previous=$(cache_of "$previous_commit")
+  tools=$previous/migrate-$(go env GOVERSION)
+  code=$previous/source/scripts/migrate
+  build_once "$tools/export" "$first/source" "$code/export.go" "$code/record.go"
+  build_once "$tools/migrate" "$code" .
+  exec "$tools/migrate" "$@"
+}
+
+build_missing_binaries() {
+  local previous
+  if [[ -z $old_binary ]]; then
+    previous=$(cache_of "$previous_commit")
+    old_binary=$previous/program-$(go env GOVERSION)
+    build_once "$old_binary" "$previous/source" ./cmd/fastqueue
+  fi
+  if [[ -z $new_binary ]]; then
+    need go
+    built=$(mktemp -d)
+    new_binary=$built/fastqueue
+    build_once "$new_binary" "$here/../.." ./cmd/fastqueue
+  fi
+  [[ $("$old_binary" version) == *" $previous_version."* ]] ||
+    fail "$old_binary is not FastQueue $previous_version: correct --old-binary"
+  [[ $("$new_binary" version) == *" $("$here/../version.sh")"* ]] ||
+    fail "$new_binary is not FastQueue $("$here/../version.sh"): correct --new-binary"
+}
+
+# The work happens inside the data directory, because that can be a mount point, and because a node
+# that found it missing would start an empty cluster. Its node.json says what to do after a kill:
+#
+#   the old one   the old data is untouched, and the migration begins again
+#   the marker    no version starts. The new files are complete, and only the moves are left
+#   the new one   the migration is done
+marker='{"migration": "unfinished"}'
+
+has_marker() { [[ $(<"$dir/node.json") == "$marker" ]]; }
+
+# Writes the new files to the work directory, and changes nothing else.
+write_new_files() {
+  local name
+  [[ ! -e $kept ]] || fail "$dir is already migrated, and $kept has its old data: start the node with \"fastqueue serve\""
+  for name in log state; do
+    [[ ! -L $dir/$name ]] || fail "$dir/$name is a link: copy the data directory with \"cp -aL\", and migrate the copy"
+  done
+  build_missing_binaries
+  if [[ -z ${FASTQUEUE_JOIN_TOKEN:-} && -f $dir/join-token ]]; then
+    FASTQUEUE_JOIN_TOKEN=$(<"$dir/join-token")
+    export FASTQUEUE_JOIN_TOKEN
+  fi
+  rm -rf "$work"
+  mkdir -m 700 "$work" "$work/old"
+  # The first restore applies the old log, and the second one raises the level.
+  if ! "$old_binary" restore "$dir" --data-dir "$work/previous" >/dev/null ||
+    ! "$new_binary" restore "$work/previous" --data-dir "$work/new" "--paused=$paused" >"$work/report"; then
+    rm -rf "$work"
+    fail "$dir is unchanged"
+  fi
+  rm -rf "$work/previous"
+}
+
+place_marker() {
+  local name owner
+  for name in node.json join-token admin-password; do
+    [[ ! -e $dir/$name ]] || cp -p "$dir/$name" "$work/old/"
+  done
+  echo "$marker" >"$work/marker"
+  if ((EUID == 0)); then
+    # shellcheck disable=SC2012 # the options of stat differ between Linux and macOS
+    owner=$(ls -ln "$dir/node.json" | awk '{ print $3 ":" $4 }')
+    chown -R "$owner" "$work"
+  fi
+  sync "$work"/old/* "$work/old" "$work/marker" "$work" "$dir"
+  move "$work/marker" "$dir/node.json"
+}
+
+# Renames a file durably, if it exists.
+move() {
+  [[ -e $1 ]] || return 0
+  mv -f "$1" "$2"
+  sync "${2%/*}" "${1%/*}"
+}
+
+# Moves the old files out and the new ones in. It skips what an earlier run has done. Files of the
+# operator stay.
+swap_files() {
+  local name file
+  [[ -e $work/new/node.json ]] || fail "$work has lost the new files: restore $dir from a copy"
+  if [[ -d $work/old ]]; then
+    for name in log state members.json founding local-secret history cluster-address http-address; do
+      move "$dir/$name" "$work/old/$name"
+    done
+    move "$work/old" "$kept"
+  fi
+  for file in "$work"/new/*; do
+    [[ $file == */node.json ]] || move "$file" "$dir/${file##*/}"
+  done
+  move "$work/new/node.json" "$dir/node.json"
+}
+
+migrate_by_restore() {
+  work=$dir/unfinished-restore kept=$dir/old-data built=
+  trap 'rm -rf "$built"' EXIT
+  exec 9<"$dir"
+  if command -v flock >/dev/null; then # macOS has none
+    flock --nonblock 9 || fail "another migration uses $dir: wait until it has ended"
+  fi
+  if has_marker; then
+    swap_files
+  elif [[ ! -d $work || ! -d $kept ]]; then # with both, a kill has left only the work directory
+    write_new_files
+    place_marker
+    swap_files
+  fi
+  [[ ! -f $work/report ]] || sed '/^$/q' "$work/report" # the counts
+  rm -rf "$work"
+  echo "$dir is migrated, and the old data is in $kept."
+  echo 'Start this node with "fastqueue serve". Other nodes need empty data directories and "fastqueue join".'
+  echo "People log in again, and old receipts are no longer valid."
+}
+
+dir='' old_binary='' new_binary='' paused=false first_version_arguments=()
+while (($# > 0)); do
+  case $1 in
+    -h | --help) usage && exit ;;
+    --old-binary | --new-binary)
+      (($# > 1)) || usage_error "$1 needs a path"
+      if [[ $1 == --old-binary ]]; then old_binary=$2; else new_binary=$2; fi
+      shift
+      ;;
+    --paused) paused=true ;;
+    --position | --without-majority) first_version_arguments+=("$1") ;;
+    -*) usage_error "unknown flag $1" ;;
+    *) if [[ -z $dir ]]; then dir=$1; else first_version_arguments+=("$1"); fi ;;
+  esac
+  shift
 done
-commit=$(git -C "$here" rev-parse --quiet --verify '5412592^{commit}') ||
-  fail "this copy of FastQueue lacks the commit of version 0.1, whose code reads the old data: use a Git clone, and run \"git fetch --unshallow\" in a shallow one"
+[[ -n $dir ]] || usage_error "DATA_DIR is missing"
+[[ ! -d $dir || -x $dir && (-r $dir/node.json || ! -e $dir/node.json) ]] ||
+  fail "cannot read $dir: run the migration as the owner of the directory, or as root"
+[[ -f $dir/node.json ]] || fail "$dir is not the data directory of a node: give the --data-dir of the node"
 
-# The path of the old source never changes, so Go compiles it only once. The tests use the same copy.
-release=${XDG_CACHE_HOME:-$HOME/.cache}/fastqueue/releases/$commit
-if [[ ! -d $release/source ]]; then
-  mkdir -p "$release"
-  unfinished=$(mktemp -d "$release/unfinished-XXXXXX")
-  mkdir "$unfinished/source"
-  git -C "$here/../.." archive "$commit" | tar -x -C "$unfinished/source"
-  mv "$unfinished/source" "$release" || [[ -d $release/source ]] # another process can be faster
-  rm -rf "$unfinished"
+if grep -q '"incarnation"' "$dir/node.json" || [[ -d $dir/unfinished-migration ]]; then
+  [[ $paused == false ]] || usage_error "--paused needs a directory of 0.2 or later"
+  migrate_from_first_version "$dir" ${first_version_arguments[@]+"${first_version_arguments[@]}"}
+elif [[ -d $dir/old-$first_commit && ! -d $dir/unfinished-restore ]]; then
+  fail "$dir is already migrated from 0.1: start the node with \"fastqueue serve\". If the node refuses, move $dir/old-$first_commit away, and migrate again"
+elif ((${#first_version_arguments[@]} > 0)); then
+  usage_error "${first_version_arguments[0]} needs a directory of 0.1"
+else
+  migrate_by_restore
 fi
-
-"$here/../go.sh" build -C "$release/source" -buildvcs=false -o "$here/bin/export" "$here/export.go" "$here/record.go"
-"$here/../go.sh" build -C "$here" -buildvcs=false -o "$here/bin/migrate" .
-exec "$here/bin/migrate" "$@"
