@@ -29,7 +29,7 @@ func (s *Server) viewCluster(ctx context.Context, r *request) (any, error) {
 		}
 		return viewOfCluster(s.node.ClusterNow(ctx)), nil
 	case "":
-		s.node.HasLevel(fsm.MaxLevel) // updates the level of the view, by which the libraries reject new options
+		s.node.HasLevel(fsm.MaxLevel) // asks the leader, because the level in the view of a follower can be outdated
 	case stale:
 	default:
 		return nil, apierror.Invalid("consistency", "be %s, which asks all nodes anew, or %s (the default)", linearizable, stale)

@@ -188,27 +188,6 @@ func TestBulkStopIsATask(t *testing.T) {
 	c.expectError(c.work("StopMessage", fields), 409, "task_running")
 }
 
-func TestFieldsOfEditionsWaitForTheirLevel(t *testing.T) {
-	c := startCheckout(newUpgradingAPI(t, fsm.EditionLevel-1))
-	for _, r := range []reply{
-		c.saveStep(c.receipt, `"Name":"pack","Error":"e","Technical":true`),
-		c.byReceipt("ReturnMessage", `"Dead":true,"Technical":true`),
-		c.byID("StopMessage", `"BeforeCommit":true`),
-		c.work("StopMessage", `"Filter":{"State":"any"}`),
-		c.work("PeekMessage", `"Filter":{"SinceAfter":"2027-01-01T00:00:00Z"}`),
-		c.work("DeleteMessage", `"Filter":{"SinceBefore":"2027-01-01T00:00:00Z"}`),
-	} {
-		c.expectError(r, 409, "upgrade_unfinished")
-	}
-	c.is(`"State":"leased","Steps":null,"Stop":null`, 0)
-
-	// Nodes of 0.6 ignore the unknown settings of a queue.
-	if got := c.must("PATCH", "/v1/queues/q", `{"edition":2}`).header.Get(ignoredHeader); got != `["edition"]` {
-		t.Errorf("ignored: %s", got)
-	}
-	c.shows(c.do("GET", "/v1/queues/q", ""), `{"edition":1}`)
-}
-
 func (r *rig) technicalFailure() {
 	p, receipt, refunds := r.beginChargeWith(editionFeatures)
 	r.must("PATCH", "/v1/queues/"+r.queue, `{"edition":2}`)

@@ -28,8 +28,7 @@ type fakeNode struct {
 	leader   *fsmpb.Keys // the leader's copy
 	notReady []string
 
-	levelUnknown bool
-	draining     bool
+	draining bool
 
 	lastID   uint64
 	users    map[string]*fsmpb.User
@@ -95,7 +94,7 @@ func (n *fakeNode) HasLevel(uint32) bool { return true }
 func (n *fakeNode) Draining() bool       { return n.draining }
 
 func (n *fakeNode) Contact() cluster.Contact {
-	return cluster.Contact{Current: true, LevelUnknown: n.levelUnknown}
+	return cluster.Contact{Current: true}
 }
 
 func (n *fakeNode) Cluster() cluster.View {

@@ -206,14 +206,3 @@ func (r *rig) replacedJob() {
 		r.t.Errorf("the replaced job is %+v", got)
 	}
 }
-
-func (r *rig) newFieldsDuringAnUpgrade() {
-	r.node.upgrading.Store(true)
-	p := r.dial()
-	p.send(`{$T,"SendMessage":[{"Number":1,$Q,"MessageBody":"x"},{"Number":2,$Q,%s},{"Number":3,$Q,"MessageBody":"x"}]}`,
-		unique("x", "ignore"))
-	p.expect(1, "")
-	p.expect(2, fsm.CodeUpgradeUnfinished)
-	p.expect(3, "")
-	r.expectMessages(2)
-}

@@ -2,10 +2,8 @@ package httpd
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -14,10 +12,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
-	"github.com/fastqueue/fastqueue/httpd/internal/wire"
-	"github.com/fastqueue/fastqueue/internal/since"
 )
 
 const (
@@ -38,57 +33,9 @@ func (r *request) decode(into any) error {
 	t := decode.StructAt(reflect.TypeOf(into), "")
 	names := namesIn(r.body, t)
 	if unknown := names.unknown(); len(unknown) > 0 {
-		all := slices.Concat(r.tooNew, unknown)
-		r.ignored, r.warning = asciiList(all[:min(len(all), maxIgnoredFields)]), names.warning(decode.FieldNames(t))
+		r.ignored, r.warning = asciiList(unknown), names.warning(decode.FieldNames(t))
 	}
 	return decode.Error(json.Unmarshal(r.body, into, json.MatchCaseInsensitiveNames(!names.twice)), r.body, into)
-}
-
-// codeValueTooNew rejects a new value of an older field, which ignoring must not remove.
-const codeValueTooNew = fsm.CodeUpgradeUnfinished + ".value"
-
-// ignoring returns a handler for a request of the original API that has got new fields. Until the cluster has their level, they have
-// no effect, as on the older nodes. It removes the newest ones first, because only the leader is sure of the level.
-func ignoring(h handler, fields since.Fields) handler {
-	return func(s *Server, ctx context.Context, r *request) (any, error) {
-		value, err := h(s, ctx, r)
-		for level := uint32(fsm.MaxLevel); s.mayBeTooNew(err, level) && level > fsm.MinLevel; level-- {
-			if r.removeFields(fields, level) {
-				value, err = h(s, ctx, r)
-			}
-		}
-		return value, err
-	}
-}
-
-// removeFields removes the fields of one level from the body, and reports whether it had any.
-func (r *request) removeFields(fields since.Fields, level uint32) (removed bool) {
-	var members map[string]jsontext.Value
-	if json.Unmarshal(r.body, &members) != nil {
-		return false
-	}
-	for _, name := range slices.Sorted(maps.Keys(members)) {
-		for field, from := range fields {
-			if from == level && decode.Folded(field) == decode.Folded(name) {
-				r.tooNew, removed = appendName(r.tooNew, decode.Clip(name)), true
-				delete(members, name)
-			}
-		}
-	}
-	if removed {
-		r.body, r.ignored, r.warning = wire.Encoded(members), asciiList(r.tooNew), ""
-	}
-	return removed
-}
-
-// mayBeTooNew reports whether a request had no effect, and nodes below a level might have accepted it. They also ignore a new field with
-// an invalid value.
-func (s *Server) mayBeTooNew(err error, level uint32) bool {
-	e, ok := errors.AsType[*fsm.Error](err)
-	if !ok || e.Unknown {
-		return false
-	}
-	return e.Code == fsm.CodeUpgradeUnfinished || e.Code == fsm.CodeInvalid && s.isBelow(level)
 }
 
 // bodyNames are the names in a JSON object, compared with the fields of a struct.

@@ -172,7 +172,7 @@ func (s *Server) deleteIssuer(ctx context.Context, r *request) (any, error) {
 }
 
 func (s *Server) listIssuers(ctx context.Context, r *request) (any, error) {
-	if err := r.caller.Verify(ctx, adminRight); err != nil || !s.node.HasLevel(fsm.IssuerLevel) { // the leader may not know the query
+	if err := r.caller.Verify(ctx, adminRight); err != nil {
 		return issuerList{}, err
 	}
 	result, err := r.caller.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_ListIssuers{ListIssuers: &fsmpb.ListIssuers{}}})

@@ -8,24 +8,8 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
-	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
-
-// checkLimiterLevel rejects a request that creates or joins a limiter during an upgrade. Other new
-// settings are ignored then, but a queue without its limiter would overload the service behind it.
-func (s *Server) checkLimiterLevel(q *queueSettings) error {
-	creates := q.given(fsm.QueueSettingOf("limiter")).Value == 1
-	joins := q.limitedBy != nil && *q.limitedBy != ""
-	if !creates && !joins {
-		return nil
-	}
-	err := s.checkLevel(fsm.LimiterLevel)
-	if fsm.HasCode(err, fsm.CodeUpgradeUnfinished) {
-		return &fsm.Error{Code: apierror.CodeTooOldForLimiters}
-	}
-	return err
-}
 
 // readQueue returns nil if the read fails, such as for a queue that the caller may not see.
 func (r *request) readQueue(ctx context.Context, name string) *fsmpb.QueueInfo {

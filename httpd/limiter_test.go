@@ -6,27 +6,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm"
-	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
-
-func TestLimitersAreNeverIgnoredDuringAnUpgrade(t *testing.T) {
-	a := newUpgradingAPI(t, fsm.LimiterLevel-1)
-	a.undocumented = true // one name is invalid
-	for _, request := range []string{
-		`POST /v1/queues {"name":"new","limiter":true,"max_leased":1}`,
-		`POST /v1/queues {"name":"new","limitedBy":"api"}`,
-		`POST /v1/queues {"name":"new","limited_by":"a b"}`,
-		`PATCH /v1/queues/q {"limited_by":"api","max_length":7}`,
-	} {
-		parts := strings.SplitN(request, " ", 3)
-		a.rejectsWith(a.do(parts[0], parts[1], parts[2]), 409, fsm.CodeUpgradeUnfinished, "need version 0.7")
-	}
-	a.expectError(a.do("GET", "/v1/queues/new", ""), 404, fsm.CodeQueueNotFound)
-	a.shows(a.do("GET", "/v1/queues/q", ""), `{"max_length":10000}`)
-
-	a.must("POST", "/v1/queues", `{"name":"new","limiter":false,"limited_by":""}`)
-	a.shows(a.do("PATCH", "/v1/queues/q", `{"limited_by":"","max_length":7}`), `{"max_length":7}`)
-}
 
 // newLimiterAPI has the limiter api with these settings, and its members q and other.
 func newLimiterAPI(t *testing.T, settings string) *api {
@@ -154,19 +134,6 @@ func TestSQSClientsCannotUseALimiter(t *testing.T) {
 		default:
 		}
 	}
-}
-
-func TestProgramOfVersion06CanSendTheDetailsBack(t *testing.T) {
-	a := newLimiterAPI(t, "")
-	a.undocumented = true // it sends fields that only responses have
-	details := a.shows(a.do("GET", "/v1/queues/q", ""), `{"limiter":false}`).fields
-	for _, fixed := range []string{"fifo", "topic", "delete_when_idle"} {
-		delete(details, fixed)
-	}
-	details["max_attempts"] = 7
-	a.must("PATCH", "/v1/queues/q", string(wire.Encoded(details)))
-	a.shows(a.do("GET", "/v1/queues/q", ""), `{"max_attempts":7,"limited_by":"api"}`)
-	a.rejectsWith(a.do("PATCH", "/v1/queues/q", `{"limiter":true}`), 400, fsm.CodeInvalid, "cannot change")
 }
 
 func TestLeavingALimiterWarns(t *testing.T) {

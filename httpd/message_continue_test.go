@@ -21,16 +21,6 @@ func TestContinuingSendNeedsReceive(t *testing.T) {
 	a.rejectsWith(a.action("q", "SendMessage", continuingFields), 403, fsm.CodeForbidden, "receive q")
 }
 
-// Nodes of 0.5 ignore the field in a single send, and reject it in a batch.
-func TestContinuingSendDuringAnUpgrade(t *testing.T) {
-	a := newUpgradingAPI(t, 4)
-	r := a.action("q", "SendMessage", continuingFields+`,"MessageDeduplicationId":"k","IfExists":"once"`)
-	if ignored := r.header.Get(ignoredHeader); r.status != 200 || ignored != `["Continues"]` {
-		t.Errorf("%d %s, ignored %s", r.status, r.body, ignored)
-	}
-	a.expectError(a.action("q", "SendMessageBatch", `"Entries":[{"Id":"a",%s}]`, continuingFields), 409, fsm.CodeUpgradeUnfinished)
-}
-
 const overflowingFields = continuingFields + `,"OverflowOwnQueue":true`
 
 func TestOverflowOfTheOwnQueueHasABound(t *testing.T) {
@@ -44,21 +34,4 @@ func TestOverflowOfTheOwnQueueHasABound(t *testing.T) {
 	a.expectError(a.action("q", "SendMessage", continuingFields), 429, fsm.CodeQueueFull)
 	a.shows(a.action("q", "SendMessage", overflowingFields), `{"status":"sent"}`)
 	a.expectError(a.action("q", "SendMessage", overflowingFields), 429, fsm.CodeQueueFull)
-}
-
-// Nodes of 0.6 ignore the field in a single send, and reject it in a batch.
-func TestOverflowOfTheOwnQueueDuringAnUpgrade(t *testing.T) {
-	a := newUpgradingAPI(t, 5)
-	a.undocumented = true // one value is invalid on purpose
-	for _, fields := range []string{
-		overflowingFields,
-		`"MessageBody":"x","OverflowOwnQueue":"yes"`,
-		`"MessageBody":"x","OverflowOwnQueue":true,"MessageDeduplicationId":"k","IfExists":"once"`,
-	} {
-		r := a.action("q", "SendMessage", "%s", fields)
-		if ignored := r.header.Get(ignoredHeader); r.status != 200 || ignored != `["OverflowOwnQueue"]` {
-			t.Errorf("%s: %d %s, ignored %s", fields, r.status, r.body, ignored)
-		}
-	}
-	a.expectError(a.action("q", "SendMessageBatch", `"Entries":[{"Id":"a",%s}]`, overflowingFields), 409, fsm.CodeUpgradeUnfinished)
 }

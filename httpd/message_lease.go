@@ -125,11 +125,7 @@ func (s *Server) deleteMessage(ctx context.Context, r *request) (any, error) {
 	if len(in.Send) > 0 {
 		return s.deleteAndSend(ctx, r, &in, cancel)
 	}
-	unread, allRead, err := in.Unread.ForDelete(s.node, false)
-	if err != nil {
-		return nil, err
-	}
-	command := &fsmpb.DeleteMessage{Results: wire.ResultsOf(in.Result), UnreadSignals: unread, AllRead: allRead, Cancel: cancel}
+	command := &fsmpb.DeleteMessage{Results: wire.ResultsOf(in.Result), UnreadSignals: in.Unread, AllRead: in.Unread.IsEmptyList(), Cancel: cancel}
 	deleted, err := s.deleteNamed(ctx, r, []wire.MessageName{in.MessageName}, command)
 	if err != nil {
 		return nil, err
@@ -213,14 +209,10 @@ func (s *Server) deleteAndSend(ctx context.Context, r *request, in *wire.Deletio
 	if err != nil {
 		return nil, err
 	}
-	unread, allRead, err := in.Unread.ForDelete(s.node, true)
-	if err != nil {
-		return nil, err
-	}
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{
 		DeleteMessage: &fsmpb.DeleteMessage{
 			Queue: r.queue, Receipts: receipts, Results: wire.ResultsOf(in.Result), Send: send, IdempotencyKey: key, Overflow: in.Overflow,
-			UnreadSignals: unread, AllRead: allRead, Cancel: cancel,
+			UnreadSignals: in.Unread, AllRead: in.Unread.IsEmptyList(), Cancel: cancel,
 		},
 	}})
 	if err != nil {

@@ -41,9 +41,6 @@ func (s *Server) peekMessage(_ context.Context, r *request) (any, error) {
 
 // peek runs a query for messages.
 func (s *Server) peek(ctx context.Context, by *auth.Caller, query *fsmpb.Query) (*fsmpb.PeekResult, error) {
-	if err := s.checkLevel(levelOfPeek(query.GetPeekMessages())); err != nil {
-		return nil, err
-	}
 	result, err := readWaiting(ctx, by, query)
 	if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == fsm.CodeMessageNotFound && query.WaitMs > 0 {
 		e.Code = apierror.CodeNoJobToWaitFor
@@ -78,9 +75,6 @@ func (s *Server) findJobs(_ context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.checkLevel(fsm.JobsLevel); err != nil {
-		return nil, err
-	}
 	if err := s.beginPoll(r); err != nil {
 		return nil, err
 	}
@@ -112,31 +106,4 @@ func findOf(p parameters) (*fsmpb.FindJobs, error) {
 		return nil, apierror.Invalid("group", "be 1 to %d bytes of printable text", fsm.MaxGroupBytes)
 	}
 	return find, nil
-}
-
-// levelOfPeek returns the level from which every leader knows all fields of a query. An older one would ignore them.
-func levelOfPeek(q *fsmpb.PeekMessages) uint32 {
-	switch f := q.GetFilter(); {
-	case fsm.LimitsSince(f), q.GetExplain():
-		return fsm.RepairLevel
-	case q.GetEnded(), f.GetSentAfterMs() != 0, f.GetWaitName() != "":
-		return fsm.JobsLevel
-	case f.GetSet() != "", f.GetState() > fsmpb.MessageState_DEAD:
-		return fsm.ResultsLevel
-	}
-	return 0
-}
-
-// checkLevel rejects a request that needs a higher level than that of the cluster.
-func (s *Server) checkLevel(level uint32) error {
-	if has, err := wire.HasLevel(s.node, level); has || err != nil {
-		return err
-	}
-	return &fsm.Error{Code: fsm.CodeUpgradeUnfinished}
-}
-
-// isBelow reports whether the cluster has certainly not reached a level.
-func (s *Server) isBelow(level uint32) bool {
-	has, err := wire.HasLevel(s.node, level)
-	return !has && err == nil
 }

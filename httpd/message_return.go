@@ -102,11 +102,7 @@ func (s *Server) returnNamed(ctx context.Context, r *request, returns []wire.Mes
 	for i, receipt := range receipts {
 		command.Returns[i].Receipt = receipt
 	}
-	key, err := s.keyOfReturns(r, names)
-	if err != nil {
-		return nil, err
-	}
-	returned, err := proposeReturns(ctx, r, command, key)
+	returned, err := proposeReturns(ctx, r, command, keyOfReturns(r, names))
 	if err != nil {
 		return nil, err
 	}
@@ -122,16 +118,12 @@ const returnKeyHeader = "Return-Idempotency-Key"
 
 // keyOfReturns returns the idempotency key of a request, or "" if it needs none. A receipt handle
 // prevents a second effect by itself, but a return by ID or key acts on whatever state the job has.
-func (s *Server) keyOfReturns(r *request, names []wire.MessageName) (string, error) {
-	key := r.http.Header.Get(returnKeyHeader)
+func keyOfReturns(r *request, names []wire.MessageName) string {
 	byOperator := func(name wire.MessageName) bool { return name.Handle == "" }
-	if key == "" || !slices.ContainsFunc(names, byOperator) {
-		return "", nil
+	if !slices.ContainsFunc(names, byOperator) {
+		return ""
 	}
-	if has, err := wire.HasLevel(s.node, fsm.ReturnKeyLevel); !has {
-		return "", err
-	}
-	return key, nil
+	return r.http.Header.Get(returnKeyHeader)
 }
 
 // keyOfCommand joins a client's key with the content of a command, because one request can need

@@ -24,10 +24,6 @@ func (s *Server) sendMessage(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	sent, err := s.send(ctx, r, &one)
-	hasNewerFields := in.Continues != nil || in.OverflowOwnQueue
-	if one.Messages[0].NeedsLevel_4 && !hasNewerFields && fsm.HasCode(err, fsm.CodeUpgradeUnfinished) {
-		return nil, &fsm.Error{Code: codeValueTooNew}
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -97,14 +97,3 @@ func (r *rig) longPollsInAPause() {
 		receipt = handle(r.t, <-response)
 	}
 }
-
-func (r *rig) pauseDuringAnUpgrade() {
-	_, receipt := r.startJob(r.queue, "")
-	r.node.upgrading.Store(true)
-	p := r.dial()
-	p.send(`{$T,"RenewLease":[{"Number":1,$Q,"ReceiptHandle":%q,"VisibilityTimeout":60,%s}],
-		"ReturnMessage":[{"Number":2,$Q,"ReceiptHandle":%[1]q}]}`, receipt, pauseOf("queue", 600))
-	p.expect(1, fsm.CodeUpgradeUnfinished)
-	p.expect(2, "")
-	r.shows(r.do("GET", "/v1/queues/"+r.queue, ""), `{"ready":1,"pause":null}`)
-}

@@ -133,16 +133,3 @@ func TestJobPauseIsLiftedOnlyOnPurpose(t *testing.T) {
 		t.Errorf("the audit trail lacks the lift: %s", audit())
 	}
 }
-
-func TestJobPauseWaitsForItsLevel(t *testing.T) {
-	a := newUpgradingAPI(t, fsm.JobPauseLevel-1)
-	_, receipt := a.startJob("q", "")
-	eachPauseCarrier(t, func(_ *testing.T, c pauseCarrier) {
-		a.expectError(c.send(a, receipt, pauseOf("queue", 9)), 409, fsm.CodeUpgradeUnfinished)
-	})
-	r := a.must("PATCH", "/v1/queues/q", `{"workflow":true,"lift_pauses":true}`)
-	if got := r.header.Get(ignoredHeader); got != `["lift_pauses"]` {
-		t.Errorf("the ignored fields are %s", got)
-	}
-	a.shows(a.do("GET", "/v1/queues/q", ""), `{"leased":1,"workflow":true,"pause":null}`)
-}

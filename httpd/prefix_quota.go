@@ -50,9 +50,6 @@ func (s *Server) listQuotas(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.checkLevel(fsm.QuotaLevel); err != nil {
-		return nil, err
-	}
 	result, err := read(ctx, &fsmpb.Query{Op: &fsmpb.Query_ListQuotas{ListQuotas: &fsmpb.ListQuotas{}}})
 	out := quotaList{Counting: result.GetQuotas().GetCounting()}
 	for _, q := range result.GetQuotas().GetQuotas() {

@@ -37,9 +37,6 @@ func TestInvalidQuotas(t *testing.T) {
 		a.undocumented = c[0] == ""
 		a.rejectsWith(a.do("PATCH", "/v1/quotas/"+c[0], c[1]), 400, "invalid", c[2])
 	}
-	a = newUpgradingAPI(t, 3)
-	a.expectError(a.do("GET", "/v1/quotas", ""), 409, "upgrade_unfinished")
-	a.expectError(a.do("PATCH", "/v1/quotas/q", `{"full":true}`), 409, "upgrade_unfinished")
 }
 
 func TestRejectionsNameTheQuota(t *testing.T) {

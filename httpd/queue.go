@@ -38,9 +38,6 @@ func (s *Server) createQueue(ctx context.Context, r *request) (any, error) {
 	if err := r.decode(in.object().target()); err != nil {
 		return nil, err
 	}
-	if err := s.checkLimiterLevel(&in.queueSettings); err != nil {
-		return nil, err
-	}
 	settings, err := in.settings()
 	if err != nil {
 		return nil, err
@@ -57,8 +54,6 @@ type queueDetails struct {
 	info   *fsmpb.QueueInfo
 	oldest int64 // age in seconds; 0 if no message is ready
 	demand uint64
-
-	hasBytes bool // the cluster counts them
 }
 
 func (d queueDetails) object() object {
@@ -67,9 +62,7 @@ func (d queueDetails) object() object {
 		{"ready", q.GetReady()}, {"leased", q.GetLeased()}, {"delayed", q.GetDelayed()}, {"dead", q.GetDead()}, {"finished", q.GetFinished()},
 		{"waiting", q.GetWaiting()}, {"oldest_message_age", d.oldest}, {"created", wire.TimestampOf(q.GetCreatedMs())}, {"modified", wire.TimestampOf(q.GetModifiedMs())},
 	})
-	if bytes := q.GetOpenBytes() + q.GetFinishedBytes(); d.hasBytes || bytes > 0 {
-		o = append(o, member{"bytes", bytes}, member{"finished_bytes", q.GetFinishedBytes()})
-	}
+	o = append(o, member{"bytes", q.GetOpenBytes() + q.GetFinishedBytes()}, member{"finished_bytes", q.GetFinishedBytes()})
 	o = append(o, member{"stalled", q.GetStalled()}, member{"held_back", q.GetHeldBack()}, member{"demand", d.demand})
 	if b := q.GetBlockedBy(); b != nil {
 		o = append(o, member{"blocked_by", object{{"queue", b.Queue}, {"limit", b.Limit}, {"quota", b.Quota}}})
@@ -109,7 +102,7 @@ func (d queueDetails) object() object {
 func (d queueDetails) MarshalJSONTo(e *jsontext.Encoder) error { return d.object().MarshalJSONTo(e) }
 
 func (s *Server) detailsOf(q *fsmpb.QueueInfo, clusterPaused bool) queueDetails {
-	d := queueDetails{info: q, demand: fsm.Demand(q, clusterPaused), hasBytes: s.node.Level() >= fsm.QuotaLevel}
+	d := queueDetails{info: q, demand: fsm.Demand(q, clusterPaused)}
 	if q.GetOldestMs() > 0 {
 		d.oldest = s.ageOf(q.GetOldestMs())
 	}
@@ -156,11 +149,6 @@ func (s *Server) listQueues(ctx context.Context, r *request) (any, error) {
 	filter, err := queueFilter(p)
 	if err != nil {
 		return nil, err
-	}
-	if filter.WithTemporary {
-		if err := s.checkLevel(fsm.TopicsLevel); err != nil {
-			return nil, err
-		}
 	}
 	queues, next, err := collect(ctx, at, func(ctx context.Context, after string, limit uint32) ([]*fsmpb.QueueInfo, bool, error) {
 		page := proto.CloneOf(filter)
@@ -212,9 +200,6 @@ func (s *Server) updateQueue(ctx context.Context, r *request) (any, error) {
 	if err := r.decode(in.object().target()); err != nil {
 		return nil, err
 	}
-	if err := s.checkLimiterLevel(&in.queueSettings); err != nil {
-		return nil, err
-	}
 	update, err := in.update()
 	if err != nil {
 		return nil, err
@@ -239,7 +224,6 @@ func (s *Server) deleteQueue(ctx context.Context, r *request) (any, error) {
 	return nil, proposeDeletion(ctx, r, &fsmpb.DeleteQueue{Name: r.queue})
 }
 
-// deleteEmptyQueue has a path of its own, because older nodes would ignore a parameter and delete the messages.
 func (s *Server) deleteEmptyQueue(ctx context.Context, r *request) (any, error) {
 	return nil, proposeDeletion(ctx, r, &fsmpb.DeleteQueue{Name: r.queue, IfEmpty: true})
 }

@@ -133,10 +133,6 @@ func (q *queueChange) object() object {
 
 // update returns the command for a change, without the name of the queue.
 func (q *queueChange) update() (*fsmpb.UpdateQueue, error) {
-	// A program of 0.6 can send back the details that it has read, without the fixed settings that it knows.
-	if q.given(fsm.QueueSettingOf("limiter")).Value == 0 {
-		*q.switches["limiter"] = nil
-	}
 	for _, s := range fsm.QueueSettings {
 		if s.Fixed && q.given(s).Given {
 			return nil, apierror.Invalid(s.Name, "not be given here, because it cannot change. Create another queue")

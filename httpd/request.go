@@ -53,8 +53,6 @@ type request struct {
 	ignored  string // header Ignored-Fields; empty: none
 	warning  string // field of the response about ignored fields or contradicting settings; empty: none
 
-	tooNew []string // fields that were removed from the body, because the cluster is not upgraded yet
-
 	// For the counts of the caller:
 	isCounted       bool
 	bodyBytes       int64 // including discarded ones

@@ -17,7 +17,6 @@ import (
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 	"github.com/fastqueue/fastqueue/httpd/sqs"
-	"github.com/fastqueue/fastqueue/internal/since"
 )
 
 // access is who may use a route.
@@ -79,10 +78,10 @@ func routes() []route {
 		{http.MethodGet, "/v1/auth/me", user, read, http.StatusOK, (*Server).showCaller},
 		{http.MethodPost, "/v1/auth/reset-password", adminOrLocal, write, http.StatusOK, (*Server).resetPassword},
 
-		{http.MethodPost, "/v1/queues", user, write, http.StatusCreated, ignoring((*Server).createQueue, since.Setting)},
+		{http.MethodPost, "/v1/queues", user, write, http.StatusCreated, (*Server).createQueue},
 		{http.MethodGet, "/v1/queues", user, read, http.StatusOK, (*Server).listQueues},
 		{http.MethodGet, "/v1/queues/:name", user, read, http.StatusOK, (*Server).getQueue},
-		{http.MethodPatch, "/v1/queues/:name", user, write, http.StatusOK, ignoring((*Server).updateQueue, since.Setting)},
+		{http.MethodPatch, "/v1/queues/:name", user, write, http.StatusOK, (*Server).updateQueue},
 		{http.MethodDelete, "/v1/queues/:name", user, write, http.StatusNoContent, (*Server).deleteQueue},
 		{http.MethodDelete, "/v1/queues/:name/if-empty", user, write, http.StatusNoContent, (*Server).deleteEmptyQueue},
 		{http.MethodDelete, "/v1/queues/:name/if-unused", user, write, http.StatusNoContent, (*Server).deleteUnusedQueue},
@@ -211,9 +210,9 @@ type action struct {
 // unknown fields.
 func actions() []action {
 	return []action{
-		{"SendMessage", ignoring((*Server).sendMessage, since.Send)},
-		{"ReceiveMessage", ignoring((*Server).receiveMessage, since.Receive)},
-		{"DeleteMessage", ignoring((*Server).deleteMessage, since.Delete)},
+		{"SendMessage", (*Server).sendMessage},
+		{"ReceiveMessage", (*Server).receiveMessage},
+		{"DeleteMessage", (*Server).deleteMessage},
 		{"SendMessageBatch", (*Server).sendMessageBatch},
 		{"DeleteMessageBatch", (*Server).deleteMessageBatch},
 		{"ChangeMessageVisibility", (*Server).changeMessageVisibility},

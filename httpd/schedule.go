@@ -218,9 +218,6 @@ func (s *Server) checkScheduleName(ctx context.Context, r *request) (any, error)
 	if !decode.IsQueueName(name) {
 		return nil, apierror.Invalid("name", "be %s", decode.QueueNameRule)
 	}
-	if s.isBelow(fsm.NeedsLevel) {
-		return nil, &fsm.Error{Code: fsm.CodeUpgradeUnfinished}
-	}
 	_, err := r.caller.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_CheckScheduleName{CheckScheduleName: &fsmpb.CheckScheduleName{Name: name}}})
 	return nil, err
 }

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm"
@@ -30,20 +29,17 @@ func isSQS(r *http.Request) bool {
 }
 
 func sqsRoute() *route {
-	upgraded := &atomic.Bool{}
-	return &route{path: sqsPath, access: signed, kind: write, handler: func(s *Server, ctx context.Context, r *request) (any, error) {
-		return s.serveSQS(ctx, r, &sqsCaller{s, r, upgraded})
-	}}
+	return &route{path: sqsPath, access: signed, kind: write, handler: (*Server).serveSQS}
 }
 
 // serveSQS carries out a request of an SQS client.
-func (s *Server) serveSQS(ctx context.Context, r *request, caller sqs.Caller) (any, error) {
+func (s *Server) serveSQS(ctx context.Context, r *request) (any, error) {
 	keys, err := s.auth.Keys(ctx)
 	if err != nil {
 		return nil, err
 	}
 	in := s.sqsRequest(r)
-	in.Body, in.ReceiptKey, in.Caller = r.body, keys.GetReceiptKey(), caller
+	in.Body, in.ReceiptKey, in.Caller = r.body, keys.GetReceiptKey(), &sqsCaller{s, r}
 	if r.signature != nil {
 		in.Region = r.signature.Region
 	}
@@ -80,16 +76,8 @@ func (s *Server) replySQS(w http.ResponseWriter, r *request, out sqs.Response) (
 
 // sqsCaller carries out the commands of an SQS request.
 type sqsCaller struct {
-	s        *Server
-	r        *request
-	upgraded *atomic.Bool // shared by all requests, because the level never falls and the view of the cluster is expensive
-}
-
-func (c *sqsCaller) IsUpgraded() bool {
-	if !c.upgraded.Load() && c.s.node.Cluster().Level >= fsm.SQSLevel {
-		c.upgraded.Store(true)
-	}
-	return c.upgraded.Load()
+	s *Server
+	r *request
 }
 
 func (c *sqsCaller) Propose(ctx context.Context, command *fsmpb.Command) (*fsmpb.Result, error) {

@@ -26,7 +26,7 @@ func TestDeliveryShowsTheLevelOnRequest(t *testing.T) {
 func TestLevelOfADeliveryComesFromTheLeader(t *testing.T) {
 	c := newCheckout(t)
 	c.returnAs("ready", `"DelaySeconds":0`)
-	c.use(upgradingNode{c.server.node.(*stateNode), fsm.MinLevel})
+	c.use(upgradingNode{c.server.node.(*stateNode)})
 	c.features = levelFeatures
 	c.shows(c.receive(), fmt.Sprintf(`{"Level":%d}`, fsm.MaxLevel))
 }
@@ -73,7 +73,7 @@ func TestInvalidReplayTimeChangesNothing(t *testing.T) {
 }
 
 func TestReplayTimesWaitForTheEndOfAnUpgrade(t *testing.T) {
-	c := startCheckout(newUpgradingAPI(t, fsm.MinLevel))
+	c := startCheckout(newUpgradingAPI(t))
 	for _, r := range c.withReplayTime("1000") {
 		c.expectError(r, 409, fsm.CodeUpgradeUnfinished)
 	}

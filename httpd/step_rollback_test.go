@@ -261,31 +261,3 @@ func TestInvalidRollbackOptionsChangeNothing(t *testing.T) {
 	c.rejectsWith(c.byID("ReturnMessage", `"RollBack":true,"Dead":true`), 400, "invalid", "stop it")
 	c.is(`"State":"leased","Rollback":null,"Steps":null`, 0)
 }
-
-func TestRollbacksWaitForTheirLevel(t *testing.T) {
-	c := startCheckout(newUpgradingAPI(t, fsm.RollbackLevel-1))
-	c.returnAs("ready", `"Restart":{"MessageBody":"y"}`)
-	c.shows(c.receive(), `{"Workflow":true,"Rollbacks":null,"Messages":[{"Restarts":null}]}`)
-	for _, r := range []reply{
-		c.try(chargeTry),
-		c.try(shipTry),
-		c.saveStep(c.receipt, `"Name":"ship","Error":"e","NoEffect":true`),
-		c.byReceipt("ReturnMessage", `"Wait":{`+callOf("refunds", `{"MessageBody":"x"}`)+`,"Commit":true}`),
-		c.byReceipt("ReturnMessage", `"Dead":true,"RollBack":true`),
-		c.byReceipt("ReturnMessage", `"Dead":true,"UnreadSignals":[]`),
-		c.byID("ReturnMessage", `"RedoCalls":["c"]`),
-		c.byID("ReturnMessage", `"KeepSignals":true`),
-		c.work("ReturnMessage", `"Filter":{"State":"dead"},"KeepSignals":true`),
-		c.byID("StopMessage", `"Force":true`),
-	} {
-		c.expectError(r, 409, "upgrade_unfinished")
-	}
-	c.is(`"State":"leased","Steps":null,"Stop":null`, 0)
-	c.shows(c.try(`"Name":"ship","Count":1,"Commit":false`), `{}`)
-
-	// Nodes of 0.5 ignore the unknown fields of a delete.
-	r := c.shows(c.byID("DeleteMessage", `"Force":true,"KeepSignals":true`), `{}`)
-	if got := r.header.Get(ignoredHeader); got != `["Force","KeepSignals"]` {
-		t.Errorf("ignored: %s", got)
-	}
-}

@@ -215,22 +215,6 @@ func TestSignals(t *testing.T) {
 	})
 }
 
-func TestStepsWaitForTheEndOfAnUpgrade(t *testing.T) {
-	a := newUpgradingAPI(t, 2)
-	id, h := a.startJob("q", "")
-	for _, r := range []reply{
-		a.saveStep(h, `"Name":"a"`),
-		a.beginWait(h, `"Kind":"signal","Name":"n"`, ""),
-		a.action("q", "ReturnMessage", `"ReceiptHandle":%q,"Dead":true,"FailedStep":"n"`, h),
-		a.action("q", "SignalMessage", `"MessageId":%q,"Name":"n"`, id),
-		a.action("q", "PeekMessage", `"Filter":{"WaitName":"n"}`),
-		a.action("q", "DeleteMessage", `"Filter":{"WaitName":"n"}`),
-	} {
-		a.expectError(r, 409, fsm.CodeUpgradeUnfinished)
-	}
-	a.showsJob(a.peekJob("q", id), `"State":"leased"`)
-}
-
 func TestSQSClientGetsAJobWithEntries(t *testing.T) {
 	a := newQueueAPI(t, "")
 	key := a.must("POST", "/v1/auth/api-keys", `{"name":"k"}`)

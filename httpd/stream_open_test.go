@@ -65,9 +65,7 @@ func (r *rig) handshakes() {
 	r.expectHandshake(403, "foreign_page", "Origin", "null")
 	r.expectHandshake(403, "foreign_page", "Sec-Fetch-Site", "cross-site")
 	r.expectHandshake(426, "websocket_required", "Upgrade", "")
-	r.node.old.Store(true)
-	r.expectHandshake(409, "upgrade_unfinished")
-	r.node.starting.Store(true)
+	r.node.stateless.Store(true)
 	r.expectHandshake(503, "move")
 }
 

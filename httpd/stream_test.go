@@ -58,11 +58,9 @@ func TestStream(t *testing.T) {
 		{"pauses", (*rig).pauses},
 		{"no push follows a pause", (*rig).noPushFollowsAPause},
 		{"long polls in a pause", (*rig).longPollsInAPause},
-		{"pause during an upgrade", (*rig).pauseDuringAnUpgrade},
 		{"topics", (*rig).topics},
 		{"large batch for a topic", (*rig).largeBatchForATopic},
 		{"new fields during an upgrade", (*rig).newFieldsDuringAnUpgrade},
-		{"unknown level", (*rig).unknownLevel},
 		{"processes", (*rig).processes},
 		{"metrics", (*rig).countedOperations},
 		{"credit", (*rig).credit},
@@ -149,20 +147,20 @@ func noError(t *testing.T, err error) {
 // hinderedNode is a real node with faults that a test turns on.
 type hinderedNode struct {
 	*cluster.Node
-	starting, stopping, old, broken atomic.Bool
-	upgrading                       atomic.Bool  // its leader rejects each part with a field of level 3
-	ahead                           atomic.Int64 // of its clock
-	election                        atomic.Int64 // how long one can take
-	silence                         atomic.Int64 // of its leader; unless it is 0, reads wait
-	stall                           atomic.Int64 // after the next receive
-	most                            atomic.Int64 // messages that the latest receive has asked for
-	slow                            sync.RWMutex // while it is locked, writes get no results and reads wait
-	merged, polls, reads            atomic.Int64 // operations, receives and reads at the leader so far
-	patient                         atomic.Int64 // operations that nobody has waited for
-	overdue                         atomic.Int64 // reads that have lasted for the longest wait
-	distant, stateless              atomic.Bool
-	open, asked                     atomic.Int64 // receives in progress, and the messages that they ask for
-	onePoll                         atomic.Bool  // its leader rejects the next long poll that overlaps another
+	starting, stopping, broken atomic.Bool
+	upgrading                  atomic.Bool  // its leader rejects each part with a field of the newest level
+	ahead                      atomic.Int64 // of its clock
+	election                   atomic.Int64 // how long one can take
+	silence                    atomic.Int64 // of its leader; unless it is 0, reads wait
+	stall                      atomic.Int64 // after the next receive
+	most                       atomic.Int64 // messages that the latest receive has asked for
+	slow                       sync.RWMutex // while it is locked, writes get no results and reads wait
+	merged, polls, reads       atomic.Int64 // operations, receives and reads at the leader so far
+	patient                    atomic.Int64 // operations that nobody has waited for
+	overdue                    atomic.Int64 // reads that have lasted for the longest wait
+	distant, stateless         atomic.Bool
+	open, asked                atomic.Int64 // receives in progress, and the messages that they ask for
+	onePoll                    atomic.Bool  // its leader rejects the next long poll that overlaps another
 
 	holdJobs atomic.Pointer[chan struct{}] // the next receive returns only when this is closed
 }
@@ -185,7 +183,7 @@ func (n *hinderedNode) Contact() cluster.Contact {
 		return cluster.Contact{Stateless: true}
 	}
 	if n.starting.Load() {
-		return cluster.Contact{LevelUnknown: true}
+		return cluster.Contact{}
 	}
 	if silence := time.Duration(n.silence.Load()); silence > 0 {
 		return cluster.Contact{Silence: silence, Election: time.Duration(n.election.Load())}
@@ -193,14 +191,9 @@ func (n *hinderedNode) Contact() cluster.Contact {
 	return n.Node.Contact()
 }
 
-func (n *hinderedNode) HasLevel(level uint32) bool { return n.Level() >= level }
-
 func (n *hinderedNode) Level() uint32 {
-	if n.old.Load() {
-		return 1
-	}
 	if n.upgrading.Load() {
-		return 2
+		return fsm.MinLevel
 	}
 	return n.Node.Level()
 }
@@ -210,7 +203,7 @@ func (n *hinderedNode) Merge(by *fsmpb.Principal, part *fsmpb.Part, patient bool
 	if patient {
 		n.patient.Add(int64(len(part.Operations)))
 	}
-	if n.upgrading.Load() && cluster.TooNew(2, part.Operations...) {
+	if n.upgrading.Load() && cluster.TooNew(fsm.MinLevel, part.Operations...) {
 		go done(nil, false, &fsm.Error{Code: fsm.CodeUpgradeUnfinished})
 		return
 	}

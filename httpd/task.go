@@ -20,9 +20,6 @@ type startedTask struct {
 }
 
 func (s *Server) startTask(ctx context.Context, r *request, task *fsmpb.CreateTask) (any, error) {
-	if err := s.checkLevel(levelOfPeek(&fsmpb.PeekMessages{Filter: task.Filter})); err != nil {
-		return nil, err
-	}
 	task.Queue = r.queue
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_CreateTask{CreateTask: task}})
 	if err != nil {

@@ -93,16 +93,3 @@ func TestNoticeOfADeath(t *testing.T) {
 	a.showsJob(a.action("failures", "ReceiveMessage", `"Worker":"w"`),
 		`"Body":"x","Attributes":{"fastqueue.dead.id":"`+id+`","fastqueue.dead.queue":"q","fastqueue.dead.error":"broken"}`)
 }
-
-func TestWorkflowCallsWaitForTheirLevel(t *testing.T) {
-	a := newUpgradingAPI(t, 3)
-	id, h := a.startJob("q", "")
-	for _, r := range []reply{
-		a.action("q", "StopMessage", `"MessageId":%q`, id),
-		a.action("q", "SendMessage", "%s", unique("x", "once")),
-		a.action("q", "ReturnMessage", `"ReceiptHandle":%q,"Restart":{"MessageBody":"2"}`, h),
-		a.beginWait(h, callOf("q", `{"MessageBody":"x"}`), `,"DelaySeconds":5`),
-	} {
-		a.expectError(r, 409, "upgrade_unfinished")
-	}
-}

@@ -78,16 +78,6 @@ func TestStepOfAnExpiredJobNamesTheSetting(t *testing.T) {
 	a.rejectsWith(a.saveStep(h, `"Name":"charge"`), 404, "message_not_found", "setting workflow")
 }
 
-func TestWorkflowRulesWaitForTheirLevel(t *testing.T) {
-	a := newUpgradingAPI(t, 3)
-	a.action("q", "SendMessage", `"MessageBody":"x"`)
-	r := a.receiveCounting()
-	if handle(t, r); strings.Contains(r.body, "Workflow") {
-		t.Errorf("a delivery at level 3: %s", r.body)
-	}
-	a.expectError(a.action("q", "ReturnMessage", `"MessageId":"1","Redo":["ship"]`), 409, "upgrade_unfinished")
-}
-
 func TestEveryWarningIsDocumented(t *testing.T) {
 	text, err := os.ReadFile("../docs/api.md")
 	noError(t, err)

@@ -149,12 +149,9 @@ func createKey(a *action) error {
 	if days := a.askDays(); days != "0" {
 		body["expires_in_days"], command = integer(days), append(command, "--expires-in-days", days)
 	}
-	switch {
-	case a.page.Cluster.Level < 2:
-		a.Text += " Until the upgrade has finished, it also has a credential for SQS clients."
-	case a.ask(sqsField) == "yes":
+	if a.ask(sqsField) == "yes" {
 		command = append(command, "--sqs")
-	default:
+	} else {
 		body["sqs"] = false
 	}
 	a.sends(http.MethodPost, "/v1/auth/api-keys", body, command...)

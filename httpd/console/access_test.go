@@ -10,7 +10,7 @@ import (
 )
 
 // confirm carries out an action, and returns the body of its request to the API.
-func confirm(t *testing.T, level uint32, form, response string) (request string, a *action) {
+func confirm(t *testing.T, form, response string) (request string, a *action) {
 	t.Helper()
 	api := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
@@ -25,7 +25,6 @@ func confirm(t *testing.T, level uint32, form, response string) (request string,
 		t.Fatal(err)
 	}
 	p := &page{Request: &Request{HTTP: httptest.NewRequest("POST", Path, nil), API: api}, ctx: t.Context(), response: &Response{Header: http.Header{}}, Form: values}
-	p.Cluster.Level = level
 	p.act()
 	return request, p.Action
 }
@@ -33,22 +32,21 @@ func confirm(t *testing.T, level uint32, form, response string) (request string,
 func TestKeysHaveSQSOnlyIfAsked(t *testing.T) {
 	const create = "do=create-key&name=k&can=look+*"
 	for _, c := range []struct {
-		level uint32
-		form  string
-		off   bool
-	}{{2, create, true}, {2, create + "&sqs=yes", false}, {1, create, false}, {2, "do=revoke-key&key=7&only=sqs", true}} {
-		if request, _ := confirm(t, c.level, c.form, `{}`); request == "" || strings.Contains(request, `"sqs":false`) != c.off {
-			t.Errorf("%s at level %d sends %s", c.form, c.level, request)
+		form string
+		off  bool
+	}{{create, true}, {create + "&sqs=yes", false}, {"do=revoke-key&key=7&only=sqs", true}} {
+		if request, _ := confirm(t, c.form, `{}`); request == "" || strings.Contains(request, `"sqs":false`) != c.off {
+			t.Errorf("%s sends %s", c.form, request)
 		}
 	}
-	if _, a := confirm(t, 2, create, `{"key":"fqk_1"}`); a.Secret != "FASTQUEUE_API_KEY=fqk_1" {
+	if _, a := confirm(t, create, `{"key":"fqk_1"}`); a.Secret != "FASTQUEUE_API_KEY=fqk_1" {
 		t.Errorf("a key without SQS is shown as %q", a.Secret)
 	}
 }
 
 func TestRunOfAScheduleShowsADuplicate(t *testing.T) {
 	for response, want := range map[string]string{`{}`: "s has run", `{"Duplicate":true}`: "s sent nothing, because another message has its key"} {
-		if _, a := confirm(t, 2, "do=change-schedule&name=s&how=run", response); a.done.Text != want {
+		if _, a := confirm(t, "do=change-schedule&name=s&how=run", response); a.done.Text != want {
 			t.Errorf("after %s: %q", response, a.done.Text)
 		}
 	}

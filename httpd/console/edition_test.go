@@ -13,13 +13,13 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// confirmInEdition2 sends a form for a queue in which the job 30 has finished, and the
+// confirmInQueue sends a form for a queue in which the job 30 has finished, and the
 // job 31 has committed. It returns the action, and its commands with their requests.
-func confirmInEdition2(t *testing.T, level uint32, form string) (a *action, sent string) {
+func confirmInQueue(t *testing.T, form string) (a *action, sent string) {
 	t.Helper()
 	p := pageOfJob(checkout("DEAD HELD"), fsmpb.Verb_MANAGE)
 	p.Queues[0].Settings.Edition, p.Queues[0].Dead = 2, 120
-	p.Node, p.ctx, p.response = fakeNode{level: level}, t.Context(), &Response{Header: http.Header{}}
+	p.Node, p.ctx, p.response = fakeNode{}, t.Context(), &Response{Header: http.Header{}}
 	p.Form, _ = url.ParseQuery("queue=q&confirmed=yes&do=" + form)
 	requests := 0
 	p.API = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -41,21 +41,18 @@ func confirmInEdition2(t *testing.T, level uint32, form string) (a *action, sent
 }
 
 func TestStopOfASelectionSkipsWhatIsTooLate(t *testing.T) {
-	a, sent := confirmInEdition2(t, fsm.EditionLevel, "stop&id=30&id=31&id=2f&reason=fraud")
+	a, sent := confirmInQueue(t, "stop&id=30&id=31&id=2f&reason=fraud")
 	wantTexts(t, sent, "stop q 30 ", "stop q 2f --reason fraud --before-commit", `"BeforeCommit":true`, `"Reason":"fraud"`)
 	wantTexts(t, a.done.Text, "1 message is stopped. 2 were skipped")
 }
 
 func TestStopOfAFilter(t *testing.T) {
 	const form = "stop&all=yes&q=dead&late=stop"
-	a, sent := confirmInEdition2(t, fsm.EditionLevel, form)
+	a, sent := confirmInQueue(t, form)
 	if wantTexts(t, a.Problem, "Type 120"); sent != "" {
 		t.Errorf("without the confirmation, it sends %s", sent)
 	}
-	if a, sent = confirmInEdition2(t, fsm.EditionLevel-1, form+"&typed=120"); a.Problem == "" || sent != "" {
-		t.Errorf("during an upgrade, it sends %s, with the problem %q", sent, a.Problem)
-	}
-	_, sent = confirmInEdition2(t, fsm.EditionLevel, form+"&typed=120")
+	_, sent = confirmInQueue(t, form+"&typed=120")
 	wantTexts(t, sent, "stop q --max 120 --state dead", `"Action":"StopMessage"`, `"State":"dead"}`)
 	if strings.Contains(sent, "BeforeCommit") {
 		t.Errorf("it sends %s", sent)
@@ -63,7 +60,7 @@ func TestStopOfAFilter(t *testing.T) {
 }
 
 func TestPurgeInEdition2WarnsOfCompensations(t *testing.T) {
-	a, _ := confirmInEdition2(t, fsm.EditionLevel, "purge")
+	a, _ := confirmInQueue(t, "purge")
 	wantTexts(t, a.Text, "compensations")
 }
 

@@ -3,23 +3,18 @@ package console
 import (
 	"strings"
 	"testing"
-
-	"github.com/fastqueue/fastqueue/fsm"
 )
 
 func TestBulkActionSparesJobsThatDieWhileItsDialogIsOpen(t *testing.T) {
 	const form = "delete&all=yes&q=dead&count=2&asked=1924344000&opened=1924344000250"
-	_, sent := confirmInEdition2(t, fsm.RepairLevel, form)
+	_, sent := confirmInQueue(t, form)
 	wantTexts(t, sent, "--since-before 2030-12-24T12:00:00.251Z", `"Filter":{"SinceBefore":"2030-12-24T12:00:00.251Z","State":"dead"}`)
 
 	for condition, want := range map[string]string{"2h": "T10:00:00Z", "2031-01-01": "T12:00:00.251Z"} {
-		_, sent = confirmInEdition2(t, fsm.RepairLevel, form+"&q=since-before:"+condition)
+		_, sent = confirmInQueue(t, form+"&q=since-before:"+condition)
 		if strings.Count(sent, "--since-before") != 1 || strings.Count(sent, want) != 2 {
 			t.Errorf("with since-before:%s, it sends %s", condition, sent)
 		}
-	}
-	if _, sent = confirmInEdition2(t, fsm.RepairLevel-1, form); !strings.Contains(sent, `"Filter":{"State":"dead"}`) {
-		t.Errorf("during an upgrade, it sends %s", sent)
 	}
 }
 
@@ -29,7 +24,7 @@ func TestOnlyActionsOnDeadOrFinishedJobsSpareThoseThatChangeTheirState(t *testin
 		"": false, "&q=ready": false, "&q=delayed": false, "&q=leased": false,
 		"&q=dead": true, "&q=done": true, "&q=finished": true,
 	} {
-		_, sent := confirmInEdition2(t, fsm.RepairLevel, form+state)
+		_, sent := confirmInQueue(t, form+state)
 		if wantTexts(t, sent, "--group acme"); strings.Contains(sent, "SinceBefore") != want {
 			t.Errorf("with %q, it sends %s", state, sent)
 		}
@@ -37,7 +32,7 @@ func TestOnlyActionsOnDeadOrFinishedJobsSpareThoseThatChangeTheirState(t *testin
 }
 
 func TestReplacedConditionIsNamed(t *testing.T) {
-	a, _ := confirmInEdition2(t, fsm.MaxLevel, "delete&all=yes&count=2&q=acme&q=a=1&q=b=2&q=dead&q=news&q=state:dead")
+	a, _ := confirmInQueue(t, "delete&all=yes&count=2&q=acme&q=a=1&q=b=2&q=dead&q=news&q=state:dead")
 	if wantTexts(t, a.Text, "The condition acme has no effect"); strings.Count(a.Text, "has no effect") != 1 {
 		t.Errorf("the dialog says: %s", a.Text)
 	}

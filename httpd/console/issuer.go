@@ -11,7 +11,7 @@ import (
 
 // trustedIssuers returns the issuers with their rules. The query checks no right, so users who are not admins get none.
 func (p *page) trustedIssuers() ([]*fsmpb.Issuer, error) {
-	if p.Lacks("admin", "") != "" || !p.Node.HasLevel(fsm.IssuerLevel) {
+	if p.Lacks("admin", "") != "" {
 		return nil, nil
 	}
 	found, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_ListIssuers{ListIssuers: &fsmpb.ListIssuers{}}})

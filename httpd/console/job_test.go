@@ -9,19 +9,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/history"
 )
 
-// fakeNode has a level and an empty history.
-type fakeNode struct {
-	Node
-	level uint32
-}
+// fakeNode has an empty history.
+type fakeNode struct{ Node }
 
-func (n fakeNode) HasLevel(level uint32) bool { return n.level >= level }
-func (fakeNode) History() *history.History    { return new(history.History) }
+func (fakeNode) History() *history.History { return new(history.History) }
 
 // fakeCaller answers the queries of a page that has no leader.
 type fakeCaller struct {
@@ -33,15 +28,14 @@ func (c fakeCaller) ReadStale(_ context.Context, q *fsmpb.Query) (*fsmpb.QueryRe
 	return c.answer(q)
 }
 
-func fakePage(level uint32, answer func(*fsmpb.Query) (*fsmpb.QueryResult, error)) *page {
-	r := &Request{HTTP: httptest.NewRequest("GET", Path, nil), Node: fakeNode{level: level}, Caller: fakeCaller{answer: answer}}
+func fakePage(answer func(*fsmpb.Query) (*fsmpb.QueryResult, error)) *page {
+	r := &Request{HTTP: httptest.NewRequest("GET", Path, nil), Node: fakeNode{}, Caller: fakeCaller{answer: answer}}
 	p := &page{Request: r, Stale: true, Now: time.Now(), Query: url.Values{}, Form: url.Values{}}
-	p.Cluster.Level = level
 	return p
 }
 
 func TestSearchReadsAllPagesAndPutsJobsFirst(t *testing.T) {
-	p := fakePage(fsm.JobsLevel, func(q *fsmpb.Query) (*fsmpb.QueryResult, error) {
+	p := fakePage(func(q *fsmpb.Query) (*fsmpb.QueryResult, error) {
 		found := &fsmpb.FoundJobs{Next: "m"}
 		if c := q.GetFindJobs(); c.After == "m" && c.Key == "order" && c.Group == "" {
 			found = &fsmpb.FoundJobs{Jobs: []*fsmpb.PeekedMessage{{Number: 31, Queue: "refund", Source: "ship", State: fsmpb.MessageState_DONE}}}
@@ -58,30 +52,6 @@ func TestSearchReadsAllPagesAndPutsJobsFirst(t *testing.T) {
 		p.Query.Set("q", text)
 		if d, err := search(p); err != nil || !strings.Contains(fmt.Sprint(d), want) {
 			t.Errorf("%s gives %v, %v", text, d, err)
-		}
-	}
-}
-
-func TestAnUnfinishedUpgrade(t *testing.T) {
-	p := fakePage(fsm.JobsLevel-1, func(q *fsmpb.Query) (*fsmpb.QueryResult, error) {
-		if c := q.GetPeekMessages(); c.GetKey() != "order-4711" || c.GetEnded() {
-			t.Errorf("an older node may not know %v", q)
-		}
-		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Peek{Peek: &fsmpb.PeekResult{Messages: []*fsmpb.PeekedMessage{{Number: 1}}}}}, nil
-	})
-	q := &queue{page: p, QueueInfo: &fsmpb.QueueInfo{Name: "q", Ready: 1, Settings: &fsmpb.QueueSettings{}}}
-	p.Queues, p.Query = []*queue{q}, url.Values{"q": {"order-4711"}, "name": {"q"}}
-	d, err := search(p)
-	if got := fmt.Sprint(d); err != nil || !strings.Contains(got, "Job 1 in q") || !strings.Contains(got, "upgrade of the cluster is unfinished") {
-		t.Errorf("the search gives %s, %v", got, err)
-	}
-	p.Form = url.Values{"was.fresh_attempts": {"false"}, "fresh_attempts": {"true"}}
-	for name, err := range map[string]error{
-		"a new setting": updateQueue(&action{page: p}),
-		"a bulk delete": changeMessages(&action{page: p, Kind: "delete", in: url.Values{"queue": {"q"}, "all": {"yes"}, "q": {"after:1h"}}}),
-	} {
-		if !fsm.HasCode(err, fsm.CodeUpgradeUnfinished) {
-			t.Errorf("%s gives %v", name, err)
 		}
 	}
 }
@@ -127,7 +97,7 @@ func TestAQueueAtItsRateIsNotStuck(t *testing.T) {
 		"a group at its rate": {&fsmpb.QueueSettings{MaxPerPeriodPerGroup: 5}, 0, []*fsmpb.GroupInfo{limited}, isLimited},
 		"another group waits": {&fsmpb.QueueSettings{MaxPerPeriodPerGroup: 5}, 0, []*fsmpb.GroupInfo{limited, other}, isBehind},
 	} {
-		p := fakePage(fsm.JobsLevel, func(*fsmpb.Query) (*fsmpb.QueryResult, error) {
+		p := fakePage(func(*fsmpb.Query) (*fsmpb.QueryResult, error) {
 			return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Groups{Groups: &fsmpb.GroupList{Groups: c.groups}}}, nil
 		})
 		c.settings.MaxLength, c.settings.MaxLeased = 100, 100

@@ -33,9 +33,6 @@ func (q *queue) ListedLeased() uint64 {
 	return q.Leased
 }
 
-// KnowsLimiters reports whether the level of the cluster allows limiters.
-func (p *page) KnowsLimiters() bool { return p.Cluster.Level >= fsm.LimiterLevel }
-
 // LimiterLink returns the address of the limiter of a member.
 func (q *queue) LimiterLink() string { return link(membersRoute, "name", q.Settings.GetLimitedBy()) }
 

@@ -8,7 +8,7 @@ import (
 )
 
 func TestWorkersAreNotBlamedForALimiter(t *testing.T) {
-	p := fakePage(fsm.LimiterLevel, nil)
+	p := fakePage(nil)
 	for name, test := range map[string]struct {
 		state *fsmpb.LimiterInfo
 		idle  uint32
@@ -30,7 +30,7 @@ func TestWorkersAreNotBlamedForALimiter(t *testing.T) {
 }
 
 func TestALimiterIsListedWithTheJobsOfItsMembers(t *testing.T) {
-	p, sums := fakePage(fsm.LimiterLevel, nil), &fsmpb.LimiterInfo{Ready: 7, Leased: 3}
+	p, sums := fakePage(nil), &fsmpb.LimiterInfo{Ready: 7, Leased: 3}
 	limiter := p.newQueue(&fsmpb.QueueInfo{Limiter: sums, Settings: &fsmpb.QueueSettings{Limiter: 1}})
 	member := p.newQueue(&fsmpb.QueueInfo{Ready: 2, Leased: 1, Limiter: sums, Settings: &fsmpb.QueueSettings{LimitedBy: "api"}})
 	got := [...]uint64{limiter.ListedReady(), limiter.ListedLeased(), limiter.Ready, member.ListedReady(), member.ListedLeased()}

@@ -45,21 +45,6 @@ func (q *queue) readMessages(query *fsmpb.PeekMessages) (all []*message, next *f
 
 // peek returns up to limit messages. It gives up after a few queries, and next then says where to continue.
 func (q *queue) peek(f *fsmpb.MessageFilter, after *fsmpb.PeekPosition, limit int) (all []*message, next *fsmpb.PeekPosition, err error) {
-	if f.GetSet() != "" || isFinished(f.GetState()) {
-		if err := q.page.needLevel(fsm.ResultsLevel); err != nil {
-			return nil, nil, err
-		}
-	}
-	if f.GetSentAfterMs() != 0 || f.GetWaitName() != "" {
-		if err := q.page.needLevel(fsm.JobsLevel); err != nil {
-			return nil, nil, err
-		}
-	}
-	if fsm.LimitsSince(f) {
-		if err := q.page.needLevel(fsm.RepairLevel); err != nil {
-			return nil, nil, err
-		}
-	}
 	next = after
 	for range 1 + limit/queryItems {
 		var some []*message

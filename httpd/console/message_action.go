@@ -41,23 +41,14 @@ func changeMessages(a *action) error {
 	lacksNames := false
 	switch a.Kind {
 	case "redo":
-		if err := a.page.needLevel(fsm.WorkflowLevel); err != nil {
-			return err
-		}
 		lacksNames = !c.addRedo(a)
 	case "move":
 		to := clip(fsm.MaxQueueNameBytes, a.ask(field{Name: "to", Label: "To the queue"}))
 		c = change{"ReturnMessage", object{"Queue": to}, []string{"return", q.Name, "--to", to}, "from " + q.Name, "moved to " + to}
 		a.Text = "Each message becomes ready in the other queue and keeps its ID."
 	case "stop":
-		if err := a.page.needLevel(fsm.EditionLevel); err != nil {
-			return err
-		}
 		c = a.stopOfMany(q)
 	case "rerun":
-		if err := a.page.needLevel(fsm.RepairLevel); err != nil {
-			return err
-		}
 		c = a.rerunOfMany(q)
 	case "delete":
 		c = change{"DeleteMessage", object{}, []string{"delete", q.Name}, "from " + q.Name, "deleted from " + q.Name}
@@ -179,7 +170,7 @@ func (c change) ofFilter(a *action, q *queue) error {
 	if n > 0 {
 		c.fields["MaxNumberOfMessages"], c.command = n, append(c.command, "--max", fmt.Sprint(n))
 	}
-	if f.selectsEnded() && a.page.Node.HasLevel(fsm.RepairLevel) {
+	if f.selectsEnded() {
 		f.freeze(int64(whole(a.in.Get("opened"))))
 	}
 	c.fields["Action"], c.fields["Filter"] = c.apiAction, f.json

@@ -152,7 +152,7 @@ func queueList(p *page) (any, error) {
 	paused := (*queue).HasPause
 	view := p.Query.Get("view")
 	rows := slices.Clone(p.Queues)
-	if view == "temporary" && p.KnowsTopics() {
+	if view == "temporary" {
 		var err error
 		if rows, err = p.listQueues(true); err != nil {
 			return nil, err

@@ -135,14 +135,6 @@ func (p *page) askLeader(q *fsmpb.Query) (*fsmpb.QueryResult, error) {
 	return p.Caller.ReadStale(p.ctx, q)
 }
 
-// needLevel returns an error during an upgrade, because an older node would misread or ignore a part of a request.
-func (p *page) needLevel(level uint32) error {
-	if level > 0 && !p.Node.HasLevel(level) {
-		return &fsm.Error{Code: fsm.CodeUpgradeUnfinished}
-	}
-	return nil
-}
-
 // collect reads a list up to maxItems. next returns the items after the last one, which is nil at first.
 func collect[T any](next func(last *T) (items []*T, more bool, err error)) (all []*T, err error) {
 	var last *T

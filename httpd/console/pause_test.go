@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -44,7 +43,7 @@ func TestJobPauseIsNoLackOfWorkers(t *testing.T) {
 		{nil, now + 600_000, "q Paused groups .* Jobs have paused 1 group"},
 		{nil, old, "q No workers"},
 	} {
-		node := pausedCluster{crowdedCluster{level: fsm.MaxLevel}, &fsmpb.QueueInfo{
+		node := pausedCluster{crowdedCluster{}, &fsmpb.QueueInfo{
 			Name: "q", Settings: &fsmpb.QueueSettings{MaxLength: 9}, Ready: 2, OldestMs: old,
 			Pause: c.pause, PausedGroups: 1, PausedReady: 1,
 		}, []*fsmpb.GroupInfo{
@@ -61,13 +60,8 @@ func TestJobPauseIsNoLackOfWorkers(t *testing.T) {
 }
 
 func TestJobPauseEndsWithResume(t *testing.T) {
-	for level, want := range map[uint32]string{
-		fsm.JobPauseLevel - 1: "map[paused:false]",
-		fsm.JobPauseLevel:     "map[lift_pauses:true paused:false]",
-	} {
-		a := &action{page: fakePage(level, nil), Kind: "resume", in: url.Values{"queue": {"q"}}}
-		if err := pauseQueues(a); err != nil || fmt.Sprint(a.calls[0].body) != want {
-			t.Errorf("level %d: %+v, %v", level, a.calls, err)
-		}
+	a := &action{page: fakePage(nil), Kind: "resume", in: url.Values{"queue": {"q"}}}
+	if err := pauseQueues(a); err != nil || fmt.Sprint(a.calls[0].body) != "map[lift_pauses:true paused:false]" {
+		t.Errorf("%+v, %v", a.calls, err)
 	}
 }

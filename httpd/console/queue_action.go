@@ -5,7 +5,6 @@ import (
 	"net/http"
 
 	"github.com/fastqueue/fastqueue/fsm"
-	"github.com/fastqueue/fastqueue/internal/since"
 )
 
 func createQueue(a *action) error {
@@ -30,7 +29,7 @@ func pauseQueues(a *action) error {
 		return invalid("Select at least one queue.")
 	}
 	body := object{"paused": a.Kind == "pause"}
-	if a.Kind == "resume" && a.page.Cluster.Level >= since.Setting["lift_pauses"] {
+	if a.Kind == "resume" {
 		body["lift_pauses"] = true
 	}
 	for _, name := range names {

@@ -81,7 +81,7 @@ func BenchmarkQueueList(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer state.Close()
-	l := &localLeader{crowdedCluster{level: fsm.MaxLevel}, b, state, time.Unix(1_800_000_000, 0)}
+	l := &localLeader{crowdedCluster{}, b, state, time.Unix(1_800_000_000, 0)}
 	l.apply(&fsmpb.Command{Op: &fsmpb.Command_InitCluster{InitCluster: &fsmpb.InitCluster{
 		Cluster: &fsmpb.Cluster{Level: fsm.MaxLevel}, Keys: &fsmpb.Keys{SigningKeys: []*fsmpb.SigningKey{{}}},
 		AdminName: "admin", Member: &fsmpb.Member{Id: "n"},

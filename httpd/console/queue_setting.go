@@ -10,7 +10,6 @@ import (
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/internal/input"
-	"github.com/fastqueue/fastqueue/internal/since"
 )
 
 // setting is a row of the settings page.
@@ -151,9 +150,8 @@ func updateQueue(a *action) error {
 		return err
 	}
 	body, command := object{}, []string{"queue", "update", p.Queue.Name}
-	var level uint32
 	for _, s := range changed(p.settingsOfForm()) {
-		body[s.Name], level = s.forAPI(), max(level, since.Setting[s.Name])
+		body[s.Name] = s.forAPI()
 		if flag := "--" + strings.ReplaceAll(s.Name, "_", "-"); s.IsSwitch() {
 			command = append(command, flag+"="+s.Value)
 		} else {
@@ -162,9 +160,6 @@ func updateQueue(a *action) error {
 	}
 	if a.Button = "Save"; len(body) == 0 {
 		return invalid("You have not changed a setting.")
-	}
-	if err := p.needLevel(level); err != nil { // the API would ignore the setting
-		return err
 	}
 	a.sends(http.MethodPatch, apiPath("queues", p.Queue.Name), body, command...)
 	a.done.Text = count(len(body), "setting") + " of " + p.Queue.Name + " changed"

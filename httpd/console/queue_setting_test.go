@@ -20,7 +20,6 @@ func TestEverySettingHasARow(t *testing.T) {
 	}
 }
 
-// A cluster at level 1 rejects the settings of finished jobs, so the form must not send them along with others.
 func TestSavingSendsOnlyChangedSettings(t *testing.T) {
 	q := &queue{QueueInfo: &fsmpb.QueueInfo{Name: "q", Settings: &fsmpb.QueueSettings{MaxLength: 10}}}
 	p := &page{Queues: []*queue{q}, Queue: q, Query: url.Values{"name": {"q"}}, Form: url.Values{}}

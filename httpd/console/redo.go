@@ -8,12 +8,11 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// CanRedo reports whether the job is dead, or a dead letter that neither runs nor waits, in a
-// cluster that knows redo.
+// CanRedo reports whether the job is dead, or a dead letter that neither runs nor waits.
 func (m *message) CanRedo() bool {
 	isIdle := !m.IsFinished() && m.State != fsmpb.MessageState_LEASED && m.Waiting == nil && !m.MustRollBack()
 	isDead := m.State == fsmpb.MessageState_DEAD || m.Source != ""
-	return isIdle && isDead && m.Queue.page.needLevel(fsm.WorkflowLevel) == nil
+	return isIdle && isDead
 }
 
 // CanRedoEntry reports whether a redo would repeat the step, the timed-out wait, or failed children of the call.

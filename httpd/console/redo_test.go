@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -24,20 +23,18 @@ func TestWhatOffersRedo(t *testing.T) {
 		{Kind: kindTimeout, Name: "review", VoidMs: 5},
 	}
 	for name, c := range map[string]struct {
-		job   *fsmpb.PeekedMessage
-		level uint32
-		want  string
+		job  *fsmpb.PeekedMessage
+		want string
 	}{
-		"dead":           {&fsmpb.PeekedMessage{State: fsmpb.MessageState_DEAD}, 4, "charge ship receipt"},
-		"old cluster":    {&fsmpb.PeekedMessage{State: fsmpb.MessageState_DEAD}, 3, ""},
-		"ready":          {&fsmpb.PeekedMessage{}, 4, ""},
-		"dead letter":    {&fsmpb.PeekedMessage{Source: "a"}, 4, "charge ship receipt"},
-		"running letter": {&fsmpb.PeekedMessage{Source: "a", State: fsmpb.MessageState_LEASED}, 4, ""},
-		"waiting letter": {&fsmpb.PeekedMessage{Source: "a", Waiting: &fsmpb.Waiting{}}, 4, ""},
-		"done letter":    {&fsmpb.PeekedMessage{Source: "a", State: fsmpb.MessageState_DONE}, 4, ""},
+		"dead":           {&fsmpb.PeekedMessage{State: fsmpb.MessageState_DEAD}, "charge ship receipt"},
+		"ready":          {&fsmpb.PeekedMessage{}, ""},
+		"dead letter":    {&fsmpb.PeekedMessage{Source: "a"}, "charge ship receipt"},
+		"running letter": {&fsmpb.PeekedMessage{Source: "a", State: fsmpb.MessageState_LEASED}, ""},
+		"waiting letter": {&fsmpb.PeekedMessage{Source: "a", Waiting: &fsmpb.Waiting{}}, ""},
+		"done letter":    {&fsmpb.PeekedMessage{Source: "a", State: fsmpb.MessageState_DONE}, ""},
 	} {
 		c.job.Steps = records
-		q := &queue{page: fakePage(c.level, nil), QueueInfo: &fsmpb.QueueInfo{}}
+		q := &queue{page: fakePage(nil), QueueInfo: &fsmpb.QueueInfo{}}
 		m := &message{PeekedMessage: c.job, Queue: q}
 		var got []string
 		for _, s := range m.entrySteps() {
@@ -60,10 +57,6 @@ func TestRequestsOfRedo(t *testing.T) {
 	} {
 		in, _ := url.ParseQuery(form + "&queue=q&id=2f")
 		a := &action{page: pageOfJob(&fsmpb.PeekedMessage{}, fsmpb.Verb_MANAGE), Kind: "redo", in: in}
-		if err := changeMessages(a); !fsm.HasCode(err, fsm.CodeUpgradeUnfinished) {
-			t.Errorf("%s in an old cluster: %v", form, err)
-		}
-		a.page.Node = fakePage(fsm.WorkflowLevel, nil).Node
 		err := changeMessages(a)
 		got := fmt.Sprint(err)
 		if err == nil {

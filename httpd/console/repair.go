@@ -6,7 +6,6 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -18,9 +17,6 @@ func (m *message) CanEdit() bool {
 
 // editJob retries a job with a corrected body.
 func editJob(a *action) error {
-	if err := a.page.needLevel(fsm.RepairLevel); err != nil {
-		return err
-	}
 	m, err := a.openJob()
 	if err != nil {
 		return err

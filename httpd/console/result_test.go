@@ -84,23 +84,6 @@ func TestStatusOfASet(t *testing.T) {
 	}
 }
 
-type nodeAtLevel1 struct{ Node }
-
-func (nodeAtLevel1) HasLevel(level uint32) bool { return level <= 1 }
-
-// The page has no Caller, so a query would panic.
-func TestAnOlderLeaderGetsNoNewQueries(t *testing.T) {
-	p := &page{Request: &Request{Node: nodeAtLevel1{}}}
-	_, listErr := setList(p)
-	_, setErr := oneSet(p)
-	_, _, peekErr := (&queue{page: p}).peek(&fsmpb.MessageFilter{Set: "a"}, nil, 1)
-	for _, err := range []error{listErr, setErr, peekErr} {
-		if !fsm.HasCode(err, fsm.CodeUpgradeUnfinished) {
-			t.Errorf("got %v", err)
-		}
-	}
-}
-
 func TestTimesShowTheirZone(t *testing.T) {
 	p := &page{Now: time.Date(2030, 12, 24, 12, 0, 0, 0, time.FixedZone("CET", 3600))}
 	for ago, want := range map[time.Duration]string{time.Hour: "11:00:00 CET", day: "23 Dec 12:00 CET"} {

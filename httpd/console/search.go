@@ -97,9 +97,6 @@ func (p *page) limitsOfSearch(text string, jobs int) (notes []string) {
 	}
 	notes = append(notes, "A finished job is found only while it is kept. A key finds one job in each queue.",
 		"For the jobs of a group, type group:NAME. For a Celery task whose ID is no UUID, type id=ID.")
-	if p.Cluster.Level < fsm.JobsLevel {
-		notes = append(notes, "The upgrade of the cluster is unfinished, so a key is found only during its deduplication window.")
-	}
 	keysOfGroups := p.queuesWith(func(q *queue) bool { return q.Settings.GetDeduplicatePerGroup() != 0 })
 	if len(keysOfGroups) > 0 && !strings.Contains(text, groupOfKey) {
 		notes = append(notes, "Keys in "+keysOfGroups[0].Name+" belong to groups. Search like this: order-4711 group:shop-17")
@@ -123,45 +120,19 @@ func (p *page) findJobs(text string) (jobs []*message, err error) {
 	seen := map[uint64]bool{}
 	for _, query := range queries {
 		for more := true; more && len(jobs) <= pageRows; more = query.After != "" {
-			found, err := p.findSome(query)
+			found, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_FindJobs{FindJobs: query}})
 			if err != nil {
 				return nil, err
 			}
-			for _, job := range found.GetJobs() {
+			for _, job := range found.GetFound().GetJobs() {
 				if !seen[job.Number] {
 					seen[job.Number], jobs = true, append(jobs, &message{PeekedMessage: job})
 				}
 			}
-			query.After = found.GetNext()
+			query.After = found.GetFound().GetNext()
 		}
 	}
 	return jobs, nil
-}
-
-// findSome returns a page of jobs. During an upgrade, the leader may not know the query, so this node looks into each queue.
-func (p *page) findSome(query *fsmpb.FindJobs) (*fsmpb.FoundJobs, error) {
-	if p.Node.HasLevel(fsm.JobsLevel) {
-		found, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_FindJobs{FindJobs: query}})
-		return found.GetFound(), err
-	}
-	out := &fsmpb.FoundJobs{}
-	for _, q := range p.queuesWith(func(q *queue) bool { return q.Length()+q.Finished > 0 }) {
-		peek := &fsmpb.PeekMessages{Queue: q.Name, Number: query.Number, Key: query.Key, Group: query.Group}
-		found, err := p.Caller.ReadStale(p.ctx, &fsmpb.Query{Op: &fsmpb.Query_PeekMessages{PeekMessages: peek}})
-		if fsm.HasCode(err, fsm.CodeMessageNotFound, fsm.CodeKeyNotTaken, fsm.CodeKeyWithoutGroup, fsm.CodeQueueNotFound, fsm.CodeForbidden) {
-			continue
-		} else if err != nil {
-			return nil, err
-		}
-		job := found.GetPeek().GetMessages()[0]
-		if job.Queue == "" {
-			job.Queue = q.Name
-		} else if query.Key == "" { // it has moved, and its ID finds it there
-			continue
-		}
-		out.Jobs = append(out.Jobs, job)
-	}
-	return out, nil
 }
 
 // scan is the result of a search that reads the messages of all queues, because it has no index.

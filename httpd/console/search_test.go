@@ -4,13 +4,12 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
 func TestAGroupSearchThatGivesUpSaysSo(t *testing.T) {
 	var asked []string
-	p := fakePage(fsm.JobsLevel, func(q *fsmpb.Query) (*fsmpb.QueryResult, error) {
+	p := fakePage(func(q *fsmpb.Query) (*fsmpb.QueryResult, error) {
 		if q.GetFindJobs().GetKey() == "group:a" {
 			found := &fsmpb.FoundJobs{Jobs: []*fsmpb.PeekedMessage{{Number: 1, Queue: "keys"}}}
 			return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Found{Found: found}}, nil
@@ -34,7 +33,7 @@ func TestAGroupSearchThatGivesUpSaysSo(t *testing.T) {
 func TestSearchForACeleryTask(t *testing.T) {
 	const id = "0b5f1c1e-7d1a-4c57-9d0e-3f6a2b8c9d10"
 	var asked []string
-	p := fakePage(fsm.JobsLevel, func(q *fsmpb.Query) (*fsmpb.QueryResult, error) {
+	p := fakePage(func(q *fsmpb.Query) (*fsmpb.QueryResult, error) {
 		if q.GetListQueues() != nil {
 			var all []*fsmpb.QueueInfo
 			for _, name := range []string{"hidden", "shop.celery.results", "shop.long", "shop.mail"} {

@@ -26,7 +26,6 @@ const policy = "default-src 'none'; script-src 'self'; style-src 'self'; style-s
 type Node interface {
 	Cluster() cluster.View
 	History() *history.History
-	HasLevel(level uint32) bool
 	Now() time.Time
 	Workers(ctx context.Context, queue, after string, limit uint32) cluster.WorkerList
 	Processes(ctx context.Context, can []*fsmpb.Right, after string, limit uint32) cluster.ProcessList

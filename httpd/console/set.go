@@ -76,9 +76,6 @@ func (s set) Parts() []part {
 
 // setList shows the sets that cannot send first, then the running ones, and the newest first among equals.
 func setList(p *page) (any, error) {
-	if err := p.needLevel(fsm.ResultsLevel); err != nil {
-		return nil, err
-	}
 	all, err := collect(func(last *fsmpb.Set) ([]*fsmpb.Set, bool, error) {
 		found, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_ListSets{ListSets: &fsmpb.ListSets{After: last.GetName(), Limit: queryItems}}})
 		return found.GetSets().GetSets(), found.GetSets().GetMore(), err
@@ -102,9 +99,6 @@ func setList(p *page) (any, error) {
 }
 
 func (p *page) setNamed(name string) (set, error) {
-	if err := p.needLevel(fsm.ResultsLevel); err != nil {
-		return set{}, err
-	}
 	found, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_GetSet{GetSet: &fsmpb.GetSet{Name: name}}})
 	if fsm.HasCode(err, fsm.CodeSetNotFound) {
 		return set{}, &fsm.Error{Code: "not_found", Detail: "There is no set with this name. A set stays for " + span(fsm.SetLifetime) + " after its end, unless it is deleted."}

@@ -38,9 +38,6 @@ func (p *page) DoSignal(m *message) template.HTMLAttr {
 
 // openJob reads the unfinished job of an action. Dialogs do so again when the user confirms them.
 func (a *action) openJob() (*message, error) {
-	if err := a.page.needLevel(fsm.StepsLevel); err != nil {
-		return nil, err
-	}
 	q, err := a.page.queueNamed(a.in.Get("queue"))
 	if err != nil {
 		return nil, err
@@ -147,10 +144,10 @@ func cancelJob(a *action) error {
 
 func isSignal(e *fsmpb.Step) bool { return e.Kind == fsmpb.StepKind_SIGNAL && e.VoidMs == 0 }
 
-// askToKeepSignals adds a choice with these two labels, if the cluster knows the option.
+// askToKeepSignals adds a choice with these two labels.
 func (c *change) askToKeepSignals(a *action, drop, keep string) {
 	choice := field{Name: "signals", Label: "Signals", Value: "drop", Choices: []pair{{"drop", drop}, {"keep", keep}}}
-	if a.page.needLevel(fsm.RollbackLevel) == nil && a.ask(choice) == "keep" {
+	if a.ask(choice) == "keep" {
 		c.fields["KeepSignals"], c.command = true, append(c.command, "--keep-signals")
 	}
 }

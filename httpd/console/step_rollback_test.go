@@ -76,7 +76,7 @@ func TestNoRedoOfASuccessWithOptions(t *testing.T) {
 		{Kind: fsmpb.StepKind_COMPENSATION, Name: "insure"}, {Name: "insure", Error: "declined"},
 		{Name: "ship"}, {Name: "mail"},
 	}...)
-	q := &queue{page: fakePage(fsm.RollbackLevel, nil), QueueInfo: &fsmpb.QueueInfo{}}
+	q := &queue{page: fakePage(nil), QueueInfo: &fsmpb.QueueInfo{}}
 	m := &message{PeekedMessage: job, Queue: q}
 	var got []string
 	for _, s := range m.entrySteps() {
@@ -107,7 +107,7 @@ func TestOnlyAnInformedUserForces(t *testing.T) {
 		{"READY HELD", "signal&name=go", "signal q 2f go", ""},
 	} {
 		p, command := pageOfJob(checkout(c.job), fsmpb.Verb_MANAGE), ""
-		p.Node, p.ctx, p.response = fakeNode{level: fsm.RollbackLevel}, t.Context(), &Response{Header: http.Header{}}
+		p.Node, p.ctx, p.response = fakeNode{}, t.Context(), &Response{Header: http.Header{}}
 		p.Form, _ = url.ParseQuery("queue=q&id=2f&confirmed=yes&do=" + c.form)
 		p.API = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			command = strings.Join(p.Action.calls[0].command, " ")

@@ -11,7 +11,7 @@ import (
 // CanStop reports whether the job has steps or may be in its first one, and a stop has an effect.
 func (m *message) CanStop() bool {
 	isWorkflow := m.HasSteps() || fsm.IsWorkflow(m.Queue.Settings)
-	return isWorkflow && m.takesStop() && !m.IsFinished() && m.Queue.page.needLevel(fsm.WorkflowLevel) == nil
+	return isWorkflow && m.takesStop() && !m.IsFinished()
 }
 
 // takesStop is true for the first stop, and for one that repeats a blocked rollback.
@@ -65,9 +65,6 @@ func (a *action) askForStopReason() string {
 }
 
 func stopJob(a *action) error {
-	if err := a.page.needLevel(fsm.WorkflowLevel); err != nil {
-		return err
-	}
 	isForced := a.in.Has("force") // its value is the time of the death that the page has shown
 	if a.Attempt() == "" {        // a repeated request gets its stored result, even if the job has finished since
 		m, err := a.openJob()

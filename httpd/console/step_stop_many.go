@@ -8,11 +8,7 @@ import (
 )
 
 // offersStop reports whether a list gets a button that stops many jobs.
-func offersStop(jobs []*message) bool {
-	return slices.ContainsFunc(jobs, func(m *message) bool {
-		return m.CanStop() && m.Queue.page.needLevel(fsm.EditionLevel) == nil
-	})
-}
+func offersStop(jobs []*message) bool { return slices.ContainsFunc(jobs, (*message).CanStop) }
 
 // offersRollback is offersStop for dead jobs, which a stop ends only if they hold compensations.
 func offersRollback(jobs []*message) bool {

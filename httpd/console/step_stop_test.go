@@ -9,20 +9,19 @@ import (
 
 func TestWhatOffersStop(t *testing.T) {
 	for name, c := range map[string]struct {
-		job             *fsmpb.PeekedMessage
-		level, workflow uint32
-		want            bool
+		job      *fsmpb.PeekedMessage
+		workflow uint32
+		want     bool
 	}{
-		"with steps":  {&fsmpb.PeekedMessage{StepCount: 1}, 4, 0, true},
-		"restarted":   {&fsmpb.PeekedMessage{Restarts: 1}, 4, 0, true},
-		"first step":  {&fsmpb.PeekedMessage{}, 4, 1, true},
-		"plain job":   {&fsmpb.PeekedMessage{}, 4, 0, false},
-		"old cluster": {&fsmpb.PeekedMessage{StepCount: 1}, 3, 0, false},
-		"stopped":     {&fsmpb.PeekedMessage{Stop: &fsmpb.Stop{}}, 4, 1, false},
-		"done":        {&fsmpb.PeekedMessage{State: fsmpb.MessageState_DONE}, 4, 1, false},
+		"with steps": {&fsmpb.PeekedMessage{StepCount: 1}, 0, true},
+		"restarted":  {&fsmpb.PeekedMessage{Restarts: 1}, 0, true},
+		"first step": {&fsmpb.PeekedMessage{}, 1, true},
+		"plain job":  {&fsmpb.PeekedMessage{}, 0, false},
+		"stopped":    {&fsmpb.PeekedMessage{Stop: &fsmpb.Stop{}}, 1, false},
+		"done":       {&fsmpb.PeekedMessage{State: fsmpb.MessageState_DONE}, 1, false},
 	} {
 		info := &fsmpb.QueueInfo{Settings: &fsmpb.QueueSettings{Workflow: c.workflow}}
-		m := &message{PeekedMessage: c.job, Queue: &queue{page: fakePage(c.level, nil), QueueInfo: info}}
+		m := &message{PeekedMessage: c.job, Queue: &queue{page: fakePage(nil), QueueInfo: info}}
 		if m.CanStop() != c.want {
 			t.Errorf("%s: want %t", name, c.want)
 		}

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -24,7 +23,7 @@ func pageOfJob(job *fsmpb.PeekedMessage, can fsmpb.Verb) *page {
 	if job.Number, job.StepCount = 0x2f, uint32(len(job.Steps)); job.Message == nil {
 		job.Message = &fsmpb.Message{SentMs: 1, Sender: 1}
 	}
-	p := fakePage(fsm.StepsLevel, func(*fsmpb.Query) (*fsmpb.QueryResult, error) {
+	p := fakePage(func(*fsmpb.Query) (*fsmpb.QueryResult, error) {
 		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Peek{Peek: &fsmpb.PeekResult{Messages: []*fsmpb.PeekedMessage{job}}}}, nil
 	})
 	p.Now, p.Query = time.UnixMilli(100).UTC(), url.Values{"name": {"q"}, "id": {"2f"}}
@@ -170,8 +169,5 @@ func TestFilterForWaitingJobs(t *testing.T) {
 	f, err := filterOf([]string{"waits-for:approval"}, time.Time{})
 	if err != nil || f.query.WaitName != "approval" || fmt.Sprint(f.json, f.flags) != "map[State:any WaitName:approval] [--waits-for approval --state any]" {
 		t.Fatalf("got %+v, %v", f, err)
-	}
-	if _, _, err := (&queue{page: fakePage(fsm.StepsLevel-1, nil)}).peek(f.query, nil, 1); !fsm.HasCode(err, fsm.CodeUpgradeUnfinished) {
-		t.Errorf("an older leader would ignore the filter: %v", err)
 	}
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
-	"github.com/fastqueue/fastqueue/internal/since"
 )
 
 // topicsRoute shows the subscribers of a topic, or the topics of a queue.
@@ -26,9 +25,6 @@ func (q *queue) DeletedAfter() time.Duration {
 func (q *queue) ShowsTopics() bool {
 	return len(q.Settings.GetTopics()) > 0 || q.page.Route == topicsRoute || slices.ContainsFunc(q.page.Queues, (*queue).IsTopic)
 }
-
-// KnowsTopics reports whether the level of the cluster allows topics and temporary queues.
-func (p *page) KnowsTopics() bool { return p.Cluster.Level >= fsm.TopicsLevel }
 
 // flagBlockedTopics marks the topics that have a full blocking subscriber, as far as the user may see it.
 func (p *page) flagBlockedTopics() {
@@ -90,9 +86,6 @@ func subscriptions(p *page) (any, error) {
 }
 
 func createTopic(a *action) error {
-	if err := a.page.needLevel(fsm.TopicsLevel); err != nil { // the API would create a queue
-		return err
-	}
 	a.Title, a.Button = "New topic", "Create the topic"
 	a.Text = "A topic stores nothing. It gives a copy of each message to every queue that subscribes."
 	name := a.ask(field{Name: "name", Label: "Name", Hint: "Letters, digits, dots, hyphens and underscores."})
@@ -163,7 +156,7 @@ func (a *action) setsTopics(q *queue, topics []string) {
 	nonblocking := slices.DeleteFunc(slices.Clone(q.Settings.GetTopics()), func(topic string) bool {
 		return !slices.Contains(topics, topic) || slices.Contains(q.GetTopics().GetBlocking(), topic)
 	})
-	if len(nonblocking) > 0 && a.page.Cluster.Level >= since.Setting["nonblocking_topics"] {
+	if len(nonblocking) > 0 {
 		body["nonblocking_topics"] = nonblocking
 		command = append(command, "--nonblocking-topics", strings.Join(nonblocking, ","))
 	}

@@ -6,12 +6,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
 func TestSubscribingKeepsOtherTopicsAndNamesItsKind(t *testing.T) {
-	p := fakePage(fsm.TopicsLevel, nil)
+	p := fakePage(nil)
 	for name, settings := range map[string]*fsmpb.QueueSettings{
 		"q": {Topics: []string{"old"}}, "old": {Topic: 1}, "ordered": {Topic: 1, Fifo: 1}, "secret": {Topic: 1}, "own": {Topic: 1}, "read": {Topic: 1},
 	} {
@@ -32,15 +31,8 @@ func TestSubscribingKeepsOtherTopicsAndNamesItsKind(t *testing.T) {
 	}
 }
 
-func TestNoTopicIsCreatedDuringAnUpgrade(t *testing.T) {
-	a := &action{page: fakePage(fsm.TopicsLevel-1, nil), in: url.Values{"name": {"t"}}}
-	if err := createTopic(a); !fsm.HasCode(err, fsm.CodeUpgradeUnfinished) || len(a.calls) > 0 {
-		t.Errorf("%+v, %v", a.calls, err)
-	}
-}
-
 func TestQueuesOfCeleryNeedNoWorkers(t *testing.T) {
-	p := fakePage(fsm.TopicsLevel, nil)
+	p := fakePage(nil)
 	for name, want := range map[string]flag{"shop.celery.chords": {}, "celery.results": {}, "celery": isBehind} {
 		if q := p.newQueue(&fsmpb.QueueInfo{Name: name, Ready: 1, OldestMs: 1, Settings: &fsmpb.QueueSettings{MaxLength: 9}}); q.Flag != want {
 			t.Errorf("%s has the flag %q", name, q.Flag.Text)
@@ -49,7 +41,7 @@ func TestQueuesOfCeleryNeedNoWorkers(t *testing.T) {
 }
 
 func TestUnsubscribingKeepsTheKindOfOtherSubscriptions(t *testing.T) {
-	p := fakePage(fsm.MaxLevel, nil)
+	p := fakePage(nil)
 	p.Queues = append(p.Queues, &queue{page: p, QueueInfo: &fsmpb.QueueInfo{
 		Name: "q", Settings: &fsmpb.QueueSettings{Topics: []string{"a", "b", "c"}}, Topics: &fsmpb.QueueTopics{Blocking: []string{"a"}},
 	}})

@@ -7,7 +7,6 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -31,9 +30,8 @@ type storage struct {
 }
 
 // storage reads all queues, because the largest one can be beyond the maxItems that the frame has.
-// The result is empty until the cluster counts bytes.
 func (p *page) storage() (all storage, err error) {
-	for after, more := "", p.Cluster.Level >= fsm.QuotaLevel; more; {
+	for after, more := "", true; more; {
 		list := &fsmpb.ListQueues{After: after, Limit: queryItems, WithTemporary: true}
 		found, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_ListQueues{ListQueues: list}})
 		if err != nil {
@@ -85,17 +83,14 @@ func (q quota) Flag() flag {
 
 // usagePage is the data of the page Usage.
 type usagePage struct {
-	Storage                storage
-	Callers                cluster.CallerList
-	Quotas                 table[quota] // the fullest first
-	IsUpgraded, IsCounting bool
+	Storage    storage
+	Callers    cluster.CallerList
+	Quotas     table[quota] // the fullest first
+	IsCounting bool
 }
 
 func usage(p *page) (_ any, err error) {
-	out := usagePage{Callers: p.callers(), IsUpgraded: p.Cluster.Level >= fsm.QuotaLevel}
-	if !out.IsUpgraded {
-		return out, nil
-	}
+	out := usagePage{Callers: p.callers()}
 	if out.Storage, err = p.storage(); err != nil {
 		return nil, err
 	}

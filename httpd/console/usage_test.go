@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/history"
 )
@@ -19,15 +18,13 @@ import (
 type crowdedCluster struct {
 	Node
 	Caller
-	level uint32
 }
 
-func (c crowdedCluster) Cluster() cluster.View {
-	return cluster.View{Leader: "n1", Level: c.level, Members: []cluster.MemberView{{Name: "n1", Up: true, DiskLow: true}}}
+func (crowdedCluster) Cluster() cluster.View {
+	return cluster.View{Leader: "n1", Members: []cluster.MemberView{{Name: "n1", Up: true, DiskLow: true}}}
 }
-func (c crowdedCluster) HasLevel(level uint32) bool { return c.level >= level }
-func (crowdedCluster) Now() time.Time               { return time.Now() }
-func (crowdedCluster) History() *history.History    { return &history.History{} }
+func (crowdedCluster) Now() time.Time            { return time.Now() }
+func (crowdedCluster) History() *history.History { return &history.History{} }
 func (crowdedCluster) Processes(context.Context, []*fsmpb.Right, string, uint32) cluster.ProcessList {
 	return cluster.ProcessList{}
 }
@@ -69,22 +66,18 @@ func (crowdedCluster) Read(_ context.Context, q *fsmpb.Query) (*fsmpb.QueryResul
 }
 
 func TestPagesShowSizes(t *testing.T) {
-	for _, c := range []struct {
-		level      uint32
-		path, want string
-	}{
-		{fsm.QuotaLevel, "", "The largest queue is crawl . It holds 3.0 GiB of the 4.0 GiB"},
-		{fsm.QuotaLevel, "/usage", "Size crawl Stalled 0 2.0 GiB 1.0 GiB 3.0 GiB bills Held back 2 1.0 GiB 0 B 1.0 GiB Busiest"},
-		{fsm.QuotaLevel, "/usage", "still counting"},
-		{fsm.MaxLevel, "/usage", "ads. Deleting results"},
-		{fsm.QuotaLevel, "/queue?name=crawl", "crawl Stalled Only one job runs at a time"},
-		{fsm.MaxLevel, "/queue?name=fetch", "fetch Blocked Jobs wait for room in parse, which is at its limit (max_length)"},
-		{fsm.MaxLevel, "/queue?name=parse", "parse Blocked Jobs wait for room in ads.store, whose quota ads. is beyond max_bytes"},
-		{fsm.QuotaLevel, "/queue?name=bills", "bills Held back 2 ready jobs cannot begin"},
-		{fsm.QuotaLevel, "/queue?name=crawl", "holds 3.0 GiB , of which finished jobs take 1.0 GiB."},
-		{fsm.QuotaLevel - 1, "/usage", "appear when all nodes are upgraded"},
+	for _, c := range []struct{ path, want string }{
+		{"", "The largest queue is crawl . It holds 3.0 GiB of the 4.0 GiB"},
+		{"/usage", "Size crawl Stalled 0 2.0 GiB 1.0 GiB 3.0 GiB bills Held back 2 1.0 GiB 0 B 1.0 GiB Busiest"},
+		{"/usage", "still counting"},
+		{"/usage", "ads. Deleting results"},
+		{"/queue?name=crawl", "crawl Stalled Only one job runs at a time"},
+		{"/queue?name=fetch", "fetch Blocked Jobs wait for room in parse, which is at its limit (max_length)"},
+		{"/queue?name=parse", "parse Blocked Jobs wait for room in ads.store, whose quota ads. is beyond max_bytes"},
+		{"/queue?name=bills", "bills Held back 2 ready jobs cannot begin"},
+		{"/queue?name=crawl", "holds 3.0 GiB , of which finished jobs take 1.0 GiB."},
 	} {
-		node := crowdedCluster{level: c.level}
+		node := crowdedCluster{}
 		out, err := Serve(t.Context(), &Request{HTTP: httptest.NewRequest("GET", Path+c.path, nil), Node: node, Caller: node})
 		text := regexp.MustCompile(`(<[^>]*>|\s)+`).ReplaceAllString(string(out.Body), " ")
 		if err != nil || !strings.Contains(text, c.want) {

@@ -26,9 +26,7 @@ type machine struct {
 	principal *fsmpb.Principal
 }
 
-func newMachine(t testing.TB) *machine { return newMachineAt(t, fsm.MaxLevel) }
-
-func newMachineAt(t testing.TB, level uint32) *machine {
+func newMachine(t testing.TB) *machine {
 	t.Helper()
 	f, err := fsm.Open("state", fsm.Options{FS: vfs.NewMem(), Fatal: func(err error) { t.Fatal(err) }})
 	if err != nil {
@@ -36,7 +34,7 @@ func newMachineAt(t testing.TB, level uint32) *machine {
 	}
 	m := &machine{t: t, fsm: f, now: 1_000_000}
 	if _, err := m.Propose(t.Context(), &fsmpb.Command{Op: &fsmpb.Command_InitCluster{InitCluster: &fsmpb.InitCluster{
-		Cluster: &fsmpb.Cluster{Level: level, Id: "c"}, Keys: &fsmpb.Keys{}, AdminName: "admin", Member: &fsmpb.Member{Id: "n"},
+		Cluster: &fsmpb.Cluster{Level: fsm.MaxLevel, Id: "c"}, Keys: &fsmpb.Keys{}, AdminName: "admin", Member: &fsmpb.Member{Id: "n"},
 	}}}); err != nil {
 		t.Fatal(err)
 	}
@@ -50,15 +48,10 @@ func (m *machine) Propose(_ context.Context, c *fsmpb.Command) (*fsmpb.Result, e
 	return m.propose(c)
 }
 
-func (m *machine) IsUpgraded() bool { return m.fsm.Level() >= fsm.SQSLevel }
-
 func (m *machine) propose(c *fsmpb.Command) (*fsmpb.Result, error) {
 	command, err := proto.Marshal(c)
 	if err != nil {
 		return nil, err
-	}
-	if !fsm.Known(command, max(m.fsm.Level(), fsm.MinLevel)) {
-		return nil, &fsm.Error{Code: fsm.CodeUpgradeUnfinished}
 	}
 	entry, err := proto.Marshal(&fsmpb.Entry{NowMs: m.now, Commands: [][]byte{command}})
 	if err != nil {

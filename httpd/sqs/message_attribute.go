@@ -22,8 +22,8 @@ type attribute struct {
 }
 
 const (
-	// traceHeader is the only system attribute that producers can send. Messages store it in Content.trace_header. During an
-	// upgrade, or if it is too long for that, it is an attribute whose name producers cannot use.
+	// traceHeader is the only system attribute that producers can send. Messages store it in Content.trace_header. If it is
+	// too long for that, it is an attribute whose name producers cannot use.
 	traceHeader    = "AWSTraceHeader"
 	traceAttribute = "AWS.TraceHeader"
 

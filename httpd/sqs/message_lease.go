@@ -110,7 +110,7 @@ func (c *call) receipts(handles []string) ([]*fsmpb.Receipt, []error) {
 				errs[i] = missingParameter("ReceiptHandle")
 			}
 		}
-		r.Lenient = ok && c.Caller.IsUpgraded()
+		r.Lenient = ok
 		receipts[i] = r
 	}
 	return receipts, errs

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -105,28 +104,5 @@ func TestFIFOGroupWaitsForAllItsLeases(t *testing.T) {
 	m.must("ChangeMessageVisibility", with(q, both[1].Handle)+`,"VisibilityTimeout":0}`)
 	if got := m.receive(q); len(got) != 1 || got[0].Body != "1" {
 		t.Errorf("received %v, want the first message", got)
-	}
-}
-
-// Older nodes stop at a field that they do not know. The harness rejects it, as the leader does.
-func TestDuringAnUpgrade(t *testing.T) {
-	m := newMachineAt(t, fsm.SQSLevel-1)
-	m.create("dead", "")
-	q := m.create("q", redriveTo("dead", 5))
-	slow, next := m.overtaken(q)
-	m.must("DeleteMessage", with(q, slow)+`}`)
-	m.must("ChangeMessageVisibility", with(q, next)+`,"VisibilityTimeout":60}`)
-	m.has(q, leased, "1")
-	m.must("StartMessageMoveTask", `{"SourceArn":"a:dead"}`)
-	m.must("SendMessage", q+`,"MessageBody":"x",`+traced+`}`)
-	received, err := m.Receive(t.Context(), &fsmpb.Command{Op: &fsmpb.Command_ReceiveMessage{ReceiveMessage: &fsmpb.ReceiveMessage{
-		Queue: "q", Max: 1, VisibilityTimeoutS: new(uint32),
-	}}}, 0)
-	content := &fsmpb.Content{}
-	if err != nil || content.UnmarshalVT(received.Deliveries[0].Message.Content) != nil || content.TraceHeader != "" {
-		t.Errorf("stored %v, %v", content, err)
-	}
-	if got := m.receive(q + `,"AttributeNames":["All"],"MessageAttributeNames":["All"]`)[0]; got.System[traceHeader] != "Root=1" || len(got.Attributes) > 0 {
-		t.Errorf("received %+v", got)
 	}
 }

@@ -69,7 +69,7 @@ func (m *newMessage) encode(c *call) (*fsmpb.NewMessage, error) {
 		return nil, err
 	}
 	content := &fsmpb.Content{Body: m.Body, Attributes: attributes}
-	if trace := system[traceHeader].StringValue; trace != nil && len(*trace) <= fsm.MaxTraceHeaderBytes && c.Caller.IsUpgraded() {
+	if trace := system[traceHeader].StringValue; trace != nil && len(*trace) <= fsm.MaxTraceHeaderBytes {
 		content.TraceHeader = *trace
 		content.Attributes = slices.DeleteFunc(attributes, func(a *fsmpb.Attribute) bool { return a.Name == traceAttribute })
 	}

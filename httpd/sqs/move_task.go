@@ -53,7 +53,7 @@ func startMessageMoveTask(ctx context.Context, c *call, in *startMoveInput) (any
 	}
 	result, err := c.Caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_CreateTask{CreateTask: &fsmpb.CreateTask{
 		Queue: source, Filter: &fsmpb.MessageFilter{State: fsmpb.MessageState_READY.Enum()},
-		Return: &fsmpb.MessageReturn{Queue: queueOfARN(in.Destination)}, PerSecond: uint32(perSecond), MustMove: c.Caller.IsUpgraded(),
+		Return: &fsmpb.MessageReturn{Queue: queueOfARN(in.Destination)}, PerSecond: uint32(perSecond), MustMove: true,
 	}}})
 	switch {
 	case fsm.HasCode(err, fsm.CodeTaskRunning):

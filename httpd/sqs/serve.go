@@ -16,8 +16,6 @@ type Caller interface {
 	// Receive leases messages and waits for the first one. If the response does not reach the client, the messages return to
 	// their queue.
 	Receive(ctx context.Context, command *fsmpb.Command, wait time.Duration) (*fsmpb.ReceiveResult, error)
-	// IsUpgraded reports whether the cluster has reached fsm.SQSLevel. Until then, commands must not have the fields of that level.
-	IsUpgraded() bool
 }
 
 // Request is a request of an SQS client.

@@ -32,7 +32,6 @@ const (
 	CodeNoJobToStop          = "message_not_found.stop"
 	CodeNoJobToSignal        = "message_not_found.signal"
 	CodeNoJobToWaitFor       = "message_not_found.wait"
-	CodeTooOldForLimiters    = "upgrade_unfinished.limiter"
 )
 
 // explanation is what a client reads about an error code.
@@ -217,8 +216,7 @@ var Explanations = map[string]explanation{
 		"because only such workers get a stopped job."},
 	fsm.CodeRestartOfLetter: {http.StatusBadRequest, "A dead letter cannot restart, because a retry in its source needs its payload and its steps. " +
 		"Send a follow-up job instead."},
-	fsm.CodeSignalsUnreported: {http.StatusBadRequest, "The job has got sends as signals, so its delete or restart needs UnreadSignals, even if that is empty. " +
-		"Use a worker of FastQueue 0.5 or later."},
+	fsm.CodeSignalsUnreported: {http.StatusBadRequest, "The job has got sends as signals, so its delete or restart needs UnreadSignals, even if that is empty."},
 	fsm.CodeSignalsFull: {http.StatusTooManyRequests, "The job {name} has this key, and has no room for more signals. Retry later. " +
 		"Signals that it has read count until it restarts or ends."},
 	fsm.CodeSignalTooLong: {http.StatusBadRequest, "The body has {count} bytes. With IfExists signal, the limit is that of a signal, {limit}. " +
@@ -281,8 +279,6 @@ var Explanations = map[string]explanation{
 		"of a queue that has just left. That takes a moment, unless the cluster is paused. Resume a paused cluster, and try again."},
 	fsm.CodeTooManyMembers: {http.StatusConflict, "The limiter has {count} members, and the limit is {limit}. " +
 		"Remove a member first, or divide the limits between two limiters."},
-	CodeTooOldForLimiters: {http.StatusConflict, "limiter and limited_by need version 0.7 on all nodes, so nothing was changed. " +
-		`New features start an hour after the last node was upgraded, and "fastqueue cluster status" shows when.`},
 
 	CodeBodyTooLarge:         {http.StatusRequestEntityTooLarge, "The body is too large."},
 	CodeUnsupportedEncoding:  {http.StatusUnsupportedMediaType, "The body must not be compressed. Send it without Content-Encoding."},

@@ -13,8 +13,8 @@ func Folded(name string) string {
 	return strings.ToUpper(strings.ToLower(withoutSeparators.Replace(name)))
 }
 
-// IsSpellingOf reports whether the decoder takes a name for a field. Fields that are newer than
-// 0.2 have the tag case:strict, because programs may have sent similar names without an effect.
+// IsSpellingOf reports whether the decoder takes a name for a field. A field with the tag case:strict
+// has one spelling, because programs for the original API may send similar names without an effect.
 func IsSpellingOf(name string, f reflect.StructField) bool {
 	field := JSONName(f)
 	return field != "" && (name == field || !strings.Contains(f.Tag.Get("json"), "case:strict") && Folded(name) == Folded(field))

@@ -44,9 +44,7 @@ type Node interface {
 	wire.Clock
 	Contact() cluster.Contact
 	Draining() bool
-	Ready() []string
 	Level() uint32
-	HasLevel(level uint32) bool
 }
 
 // KeySource returns the keys for receipt handles, as this node or the leader knows them.
@@ -119,10 +117,6 @@ func (h *Hub) Admit(r *http.Request, user uint64, session string) (Upgrade, erro
 		return Upgrade{}, apierror.Invalid("Sec-WebSocket-Key", "be 16 bytes in base64")
 	case h.Node.Draining(), h.Node.Contact().Stateless:
 		return Upgrade{}, errMove
-	case !h.Node.HasLevel(fsm.StreamLevel) && len(h.Node.Ready()) > 0: // a node that is catching up does not know the level
-		return Upgrade{}, errMove
-	case h.Node.Level() < fsm.StreamLevel:
-		return Upgrade{}, &fsm.Error{Code: fsm.CodeUpgradeUnfinished}
 	}
 	if len(session) < minSessionBytes || len(session) > fsm.MaxClientSessionBytes || !decode.IsWord(session, "-_") {
 		return Upgrade{}, apierror.Invalid("session", "be %d to %d random characters of A-Z, a-z, 0-9, _ and -, such as a UUID", minSessionBytes, fsm.MaxClientSessionBytes)

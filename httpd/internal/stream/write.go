@@ -83,10 +83,7 @@ func (in *streamDelete) encode(w *writes, o *fsmpb.Operation) (err error) {
 			return err
 		}
 	}
-	o.UnreadSignals, o.AllRead, err = in.Unread.ForDelete(w.st.hub.Node, len(in.Send) > 0)
-	if err != nil {
-		return err
-	}
+	o.UnreadSignals, o.AllRead = in.Unread, in.Unread.IsEmptyList()
 	o.Delete, err = w.receipt(in.Handle)
 	return err
 }
@@ -162,7 +159,7 @@ func (w *writes) add(in streamWrite) {
 		err = in.encode(w, o)
 	}
 	switch {
-	case errors.Is(err, errNoReceiptKey), errors.Is(err, wire.ErrLevelUnknown):
+	case errors.Is(err, errNoReceiptKey):
 		err = doubted(err, isRepeat)
 	case err != nil:
 	case w.frame.time == 0:

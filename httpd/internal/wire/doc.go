@@ -3,7 +3,6 @@
 //
 //	message_*.go   one file for each operation, and for attributes, batches, filters and names
 //	follow_up.go   jobs that a delete sends
-//	level.go       fields that depend on the level of the cluster
 //	step.go        saved steps and signals
 //	step_wait.go   waits for a time, a signal or children
 //	body.go        size limits and buffers for bodies and frames

@@ -115,7 +115,7 @@ func (j JobResult) CheckResult(prefix string, name MessageName) error {
 	return nil
 }
 
-// ResultsOf returns the field results of a command. It is empty if all of them are, so that such commands work at every level.
+// ResultsOf returns the field results of a command. It is empty if all of them are, which keeps the log small.
 func ResultsOf(results ...string) []string {
 	if !slices.ContainsFunc(results, func(r string) bool { return r != "" }) {
 		return nil
