@@ -14,7 +14,7 @@ import (
 
 var (
 	linkPattern    = regexp.MustCompile(`\]\(([^)\s#]*)#?([^)\s]*)\)`)
-	pathPattern    = regexp.MustCompile("`((?:auth|client|cluster|cmd|deploy|docs|fsm|httpd|scripts)/[^` *]*)`")
+	pathPattern    = regexp.MustCompile("`((?:auth|client|cluster|cmd|deploy|docs|fsm|httpd|scripts|systemtest)/[^` *]*)`")
 	headingPattern = regexp.MustCompile(`(?m)^#+ (.*)$|<a id="([^"]+)">`)
 	mentionPattern = regexp.MustCompile(`\b(docs/[\w/-]+\.md)(?:#([\w-]+))?`)
 )
@@ -23,7 +23,7 @@ var (
 func TestDocumentsNameExistingFiles(t *testing.T) {
 	t.Parallel()
 	var documents []string
-	for _, pattern := range []string{"*.md", "docs/*.md", "docs/decisions/*.md", "docs/measurements/*.md", "docs/examples/*/*.md", "deploy/*.md", "scripts/*/*.md", "sdk/README.md", "sdk/*/README.md", "client/*.md", "cmd/*/*.md"} {
+	for _, pattern := range []string{"*.md", "docs/*.md", "docs/decisions/*.md", "docs/measurements/*.md", "docs/examples/*/*.md", "deploy/*.md", "scripts/*/*.md", "sdk/README.md", "sdk/*/README.md", "client/*.md", "systemtest/*/*.md"} {
 		found, err := filepath.Glob(filepath.Join("../..", pattern))
 		if err != nil {
 			t.Fatal(err)
@@ -57,8 +57,7 @@ func TestDocumentsNameExistingFiles(t *testing.T) {
 // TestCodeNamesExistingPages looks for each page and anchor of the manual that the program, the libraries and deploy name.
 func TestCodeNamesExistingPages(t *testing.T) {
 	t.Parallel()
-	// Only an alert of version 0.1 has this link.
-	texts := map[string]string{"version 0.1": "docs/operations.md#fastqueuecertexpiry"}
+	texts := map[string]string{}
 	for _, folder := range []string{"auth", "client", "cluster", "cmd", "deploy", "fsm", "httpd", "internal", "sdk/go", "sdk/python/src", "sdk/typescript/src"} {
 		must(t, filepath.WalkDir(filepath.Join("../..", folder), func(path string, entry fs.DirEntry, err error) error {
 			if err == nil && entry.Type().IsRegular() && !strings.HasSuffix(path, ".pyc") && !strings.Contains(path, "testdata") {

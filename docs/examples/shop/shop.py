@@ -24,7 +24,7 @@ class Payment:
     key: str
 
 
-app = App("shop", edition=2)
+app = App("shop")
 renewed = app.topic("renewed", Order)
 label = app.remote("label", str, str)  # warehouse.mts runs these two
 index = app.remote("index", str, key=lambda change: change.split()[0], debounce=5)

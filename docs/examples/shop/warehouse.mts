@@ -7,7 +7,7 @@ type Order = { id: string; total: number; items: string[] };
 
 const record = (effect: string): Promise<void> => appendFile("ledger.txt", `${effect}\n`);
 
-const app = new App("shop", { edition: 2 });
+const app = new App("shop");
 const renewed = app.topic<Order>("renewed");
 const refund = app.remote<Dead<Order>>("refund"); // shop.py runs it
 

@@ -19,7 +19,7 @@ class Snippets {
       System.out.println("begin " + name);
       var application = new SpringApplication(Snippets.class, Class.forName(name));
       application.setBannerMode(Banner.Mode.OFF);
-      try (var context = application.run("--fastqueue.edition=2")) {
+      try (var context = application.run()) {
         while (!Files.exists(Path.of(name))) {
           Thread.sleep(20);
         }
