@@ -37,7 +37,7 @@
 //     the copies for topics that exceeded the budget of a log entry. internal/probe keeps the
 //     contents of rejected sends out of the log.
 //   - Members: bootstrap.go, join.go, members.go, remove_member.go, discovery.go (new addresses)
-//     and level.go (upgrades).
+//     and level.go and old_level.go (upgrades).
 //   - Health: view.go, ready.go, metrics*.go, and worker*.go and caller_usage.go, which gather
 //     their lists with ask_members.go. handover.go moves the leadership away from a node that limps,
 //     write_health.go tells whether writes succeed, state_check.go looks for damaged files, and

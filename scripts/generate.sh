@@ -12,10 +12,9 @@ bin=$(mktemp -d)
 trap 'rm -rf "$bin"' EXIT
 export GOBIN=$bin PATH=$bin:$PATH
 go install google.golang.org/protobuf/cmd/protoc-gen-go github.com/planetscale/vtprotobuf/cmd/protoc-gen-go-vtproto
-go install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.6.2 # go.mod does not contain its version
 
 module=module=github.com/fastqueue/fastqueue
-protoc --go_out="$out" --go_opt=$module --go-grpc_out="$out" --go-grpc_opt=$module \
+protoc --go_out="$out" --go_opt=$module \
   fsm/fsmpb/{entry,command,message,merged,set,step,admin,level}.proto fsm/store/storepb/store.proto cluster/clusterpb/{peer,admin,append}.proto
 
 # Code without reflection is fast but long, so only the messages of the hot paths get it.

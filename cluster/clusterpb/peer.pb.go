@@ -25,6 +25,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// Each frame carries requests or responses of many callers.
 type RequestFrame struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Requests      []*Request             `protobuf:"bytes,1,rep,name=requests,proto3" json:"requests,omitempty"`
@@ -356,7 +357,7 @@ type Request_ListWorkers struct {
 }
 
 type Request_Wait struct {
-	Wait *fsmpb.Query `protobuf:"bytes,20,opt,name=wait,proto3,oneof"` // a read with wait_ms, which older leaders must reject
+	Wait *fsmpb.Query `protobuf:"bytes,20,opt,name=wait,proto3,oneof"` // a read with wait_ms
 }
 
 type Request_ListCallers struct {
@@ -390,8 +391,8 @@ func (*Request_ListCallers) isRequest_Op() {}
 type Response struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	Lease *Lease                 `protobuf:"bytes,2,opt,name=lease,proto3" json:"lease,omitempty"`  // of a receive with messages. Leaders before version 0.4 send none
-	Level uint32                 `protobuf:"varint,3,opt,name=level,proto3" json:"level,omitempty"` // of the cluster, after a receive. Leaders before version 0.5 send none
+	Lease *Lease                 `protobuf:"bytes,2,opt,name=lease,proto3" json:"lease,omitempty"`  // of a receive with messages
+	Level uint32                 `protobuf:"varint,3,opt,name=level,proto3" json:"level,omitempty"` // of the cluster, after a receive
 	// Types that are valid to be assigned to Result:
 	//
 	//	*Response_Propose
@@ -1000,9 +1001,7 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\">\n" +
 	"\x0fReadRoundResult\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x17\n" +
-	"\awall_ms\x18\x02 \x01(\x03R\x06wallMs2Y\n" +
-	"\x04Peer\x12Q\n" +
-	"\bExchange\x12\x1f.fastqueue.cluster.RequestFrame\x1a .fastqueue.cluster.ResponseFrame(\x010\x01B2Z0github.com/fastqueue/fastqueue/cluster/clusterpbb\x06proto3"
+	"\awall_ms\x18\x02 \x01(\x03R\x06wallMsB2Z0github.com/fastqueue/fastqueue/cluster/clusterpbb\x06proto3"
 
 var (
 	file_cluster_clusterpb_peer_proto_rawDescOnce sync.Once
@@ -1068,10 +1067,8 @@ var file_cluster_clusterpb_peer_proto_depIdxs = []int32{
 	22, // 21: fastqueue.cluster.Response.list_workers:type_name -> fastqueue.cluster.admin.ListWorkersResult
 	5,  // 22: fastqueue.cluster.Response.failure:type_name -> fastqueue.cluster.Failure
 	23, // 23: fastqueue.cluster.Response.list_callers:type_name -> fastqueue.cluster.admin.ListCallersResult
-	0,  // 24: fastqueue.cluster.Peer.Exchange:input_type -> fastqueue.cluster.RequestFrame
-	1,  // 25: fastqueue.cluster.Peer.Exchange:output_type -> fastqueue.cluster.ResponseFrame
-	25, // [25:26] is the sub-list for method output_type
-	24, // [24:25] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for method output_type
+	24, // [24:24] is the sub-list for method input_type
 	24, // [24:24] is the sub-list for extension type_name
 	24, // [24:24] is the sub-list for extension extendee
 	0,  // [0:24] is the sub-list for field type_name
@@ -1118,7 +1115,7 @@ func file_cluster_clusterpb_peer_proto_init() {
 			NumEnums:      0,
 			NumMessages:   9,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   0,
 		},
 		GoTypes:           file_cluster_clusterpb_peer_proto_goTypes,
 		DependencyIndexes: file_cluster_clusterpb_peer_proto_depIdxs,

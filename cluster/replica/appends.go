@@ -21,7 +21,7 @@ const (
 )
 
 // appendTransport carries AppendEntries as protobuf, on connections of their own. The transport of the library carries all other
-// requests, and those of members that are older than version 0.4.
+// requests.
 type appendTransport struct {
 	memberTransport
 	layer     raft.StreamLayer
@@ -30,16 +30,15 @@ type appendTransport struct {
 	requests  chan raft.RPC // of both transports
 	heartbeat atomic.Pointer[func(raft.RPC)]
 
-	mu    sync.Mutex
-	idle  map[raft.ServerAddress][]*transport.FrameConn
-	older map[raft.ServerAddress]bool // until a request fails, because the member may then have been upgraded
+	mu   sync.Mutex
+	idle map[raft.ServerAddress][]*transport.FrameConn
 }
 
 // newAppendTransport calls prepare with each request that the transport of the library has got, before Raft sees it.
 func newAppendTransport(library memberTransport, layer raft.StreamLayer, prepare func(raft.RPC)) *appendTransport {
 	t := &appendTransport{
 		memberTransport: library, layer: layer, requests: make(chan raft.RPC),
-		idle: map[raft.ServerAddress][]*transport.FrameConn{}, older: map[raft.ServerAddress]bool{},
+		idle: map[raft.ServerAddress][]*transport.FrameConn{},
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	go t.accept()
@@ -72,13 +71,8 @@ func (t *appendTransport) Close() error {
 }
 
 // AppendEntries implements raft.Transport.
-func (t *appendTransport) AppendEntries(id raft.ServerID, at raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (t *appendTransport) AppendEntries(_ raft.ServerID, at raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	c, err := t.connection(at)
-	if errors.Is(err, transport.ErrNoAppends) {
-		err = t.memberTransport.AppendEntries(id, at, args, resp)
-		t.noteOlder(at, err == nil)
-		return err
-	}
 	if err != nil {
 		return err
 	}
@@ -125,11 +119,7 @@ func (t *appendTransport) connection(at raft.ServerAddress) (*transport.FrameCon
 		t.idle[at] = idle[:len(idle)-1]
 		return idle[len(idle)-1], nil
 	}
-	isOlder := t.older[at]
 	t.mu.Unlock()
-	if isOlder {
-		return nil, transport.ErrNoAppends
-	}
 	c, err := t.layer.Dial(at, raftTimeout)
 	if err != nil {
 		return nil, err
@@ -146,16 +136,6 @@ func (t *appendTransport) keep(at raft.ServerAddress, c *transport.FrameConn) bo
 	}
 	t.idle[at] = append(t.idle[at], c)
 	return true
-}
-
-func (t *appendTransport) noteOlder(at raft.ServerAddress, isOlder bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if isOlder {
-		t.older[at] = true
-	} else {
-		delete(t.older, at)
-	}
 }
 
 // relay passes on the requests that the transport of the library has got.

@@ -4,14 +4,11 @@ import (
 	"errors"
 	"net"
 	"reflect"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/fastqueue/fastqueue/cluster/transport"
 )
 
 func sampleAppend() *raft.AppendEntriesRequest {
@@ -58,46 +55,19 @@ func FuzzDecodeAppend(f *testing.F) {
 	})
 }
 
-// agingLayer can pretend that the other member has no append service.
-type agingLayer struct {
-	*stream
-	old *atomic.Bool
-}
-
-func (l agingLayer) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	if l.old.Load() {
-		return nil, transport.ErrNoAppends
-	}
-	return l.stream.Dial(to, timeout)
-}
-
-// libraryTransport counts the requests that it carries.
-type libraryTransport struct {
-	*raft.InmemTransport
-	appends atomic.Int64
-}
-
-func (l *libraryTransport) AppendEntries(id raft.ServerID, at raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	l.appends.Add(1)
-	return l.InmemTransport.AppendEntries(id, at, args, resp)
-}
-
-func TestAppendsReachAMemberBeforeAndAfterItsUpgrade(t *testing.T) {
+func TestAppendsReachAMemberAfterAFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		all, old := streams{}, new(atomic.Bool)
-		member := func(address raft.ServerAddress) (*appendTransport, *libraryTransport) {
+		all := streams{}
+		member := func(address raft.ServerAddress) *appendTransport {
 			all[address] = &stream{address: address, all: all, dialled: make(chan net.Conn), closed: make(chan struct{})}
-			_, memory := raft.NewInmemTransport(address)
-			library := &libraryTransport{InmemTransport: memory}
-			own := newAppendTransport(library, agingLayer{all[address], old}, func(raft.RPC) {})
+			_, library := raft.NewInmemTransport(address)
+			own := newAppendTransport(library, all[address], func(raft.RPC) {})
 			t.Cleanup(func() { _ = own.Close() })
-			return own, library
+			return own
 		}
-		leader, library := member("a")
-		follower, itsLibrary := member("b")
-		library.Connect("b", itsLibrary.InmemTransport)
+		leader, follower := member("a"), member("b")
 		want := raft.AppendEntriesResponse{RPCHeader: raft.RPCHeader{ProtocolVersion: 3, ID: []byte("b"), Addr: []byte("b")}, Term: 2, LastLog: 9, Success: true, NoRetryBackoff: true}
-		exchange := func(failure error, viaLibrary int64) {
+		exchange := func(failure error) {
 			t.Helper()
 			go func() {
 				rpc := <-follower.Consumer()
@@ -108,17 +78,13 @@ func TestAppendsReachAMemberBeforeAndAfterItsUpgrade(t *testing.T) {
 			}()
 			var got raft.AppendEntriesResponse
 			err := leader.AppendEntries("b", "b", sampleAppend(), &got)
-			if (err == nil) != (failure == nil) || err == nil && !reflect.DeepEqual(got, want) || library.appends.Load() != viaLibrary {
-				t.Errorf("the leader gets %+v and %v, and the library has carried %d requests", got, err, library.appends.Load())
+			if (err == nil) != (failure == nil) || err == nil && !reflect.DeepEqual(got, want) {
+				t.Errorf("the leader gets %+v and %v", got, err)
 			}
 		}
-		old.Store(true)
-		exchange(nil, 1)
-		old.Store(false)
-		exchange(errors.New("the member restarts"), 2)
-		exchange(nil, 2)
-		exchange(errors.New("the disk is full"), 2)
-		exchange(nil, 2)
+		exchange(nil)
+		exchange(errors.New("the disk is full"))
+		exchange(nil)
 	})
 }
 

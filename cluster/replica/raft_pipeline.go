@@ -52,8 +52,7 @@ func (f *pipelined) Start() time.Time                      { return f.start }
 func (f *pipelined) Request() *raft.AppendEntriesRequest   { return &f.args }
 func (f *pipelined) Response() *raft.AppendEntriesResponse { return &f.resp }
 
-// AppendEntriesPipeline implements raft.Transport. Near members, standbys and members before
-// version 0.4 get single calls.
+// AppendEntriesPipeline implements raft.Transport. Near members and standbys get single calls.
 func (t *retryingTransport) AppendEntriesPipeline(id raft.ServerID, at raft.ServerAddress) (raft.AppendPipeline, error) {
 	r := t.raft.Load()
 	if r == nil || t.connect == nil || !t.isDistant() || isNonvoter(r, id) {

@@ -289,15 +289,17 @@ func completeForSlowMember(t *testing.T) {
 	if completed > 100 { // one frame
 		t.Errorf("%d responses were completed before anything was written", completed)
 	}
-	stream := &frameRecorder{}
+	var frames [][]byte
 	for batch := e.take(nil); len(batch) > 0; batch = e.take(nil) {
-		if err := stream.SendMsg(frame(batch)); err != nil {
+		encoded := make([]byte, frame(batch).SizeVT())
+		if _, err := frame(batch).MarshalToSizedBufferVT(encoded); err != nil {
 			t.Fatal(err)
 		}
+		frames = append(frames, encoded)
 		synctest.Wait()
 	}
 	written := 0
-	for i, f := range stream.frames {
+	for i, f := range frames {
 		var got clusterpb.ResponseFrame
 		if err := proto.Unmarshal(f, &got); err != nil {
 			t.Fatal(err)
@@ -312,21 +314,9 @@ func completeForSlowMember(t *testing.T) {
 			t.Errorf("frame %d has %d bytes", i, len(f))
 		}
 	}
-	if written != responses || len(stream.frames) > 5 {
-		t.Errorf("%d responses in %d frames", written, len(stream.frames))
+	if written != responses || len(frames) > 5 {
+		t.Errorf("%d responses in %d frames", written, len(frames))
 	}
-}
-
-// frameRecorder is a stream that records its frames.
-type frameRecorder struct {
-	frameStream
-	frames [][]byte
-}
-
-func (r *frameRecorder) SendMsg(m any) error {
-	data, err := frameCodec{}.Marshal(m)
-	r.frames = append(r.frames, data.Materialize())
-	return err
 }
 
 func TestHandledBytesAreBounded(t *testing.T) {

@@ -72,9 +72,6 @@ func (p *Port) handshake(ctx context.Context, conn *tls.Conn, pre preamble) erro
 		if err := conn.HandshakeContext(ctx); err != nil {
 			return fmt.Errorf("TLS handshake: %w", err)
 		}
-		if pre.service == serviceAppend && !speaksFrames(conn) {
-			return ErrNoAppends
-		}
 		return sendPreamble(conn, pre)
 	})
 }

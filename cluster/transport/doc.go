@@ -13,8 +13,6 @@
 // self-signed certificates, and Options.Authorize decides who may use the services for members. Everyone who can reach the
 // port can use join, so it has small limits. Both sides first prove that they know the join token.
 //
-// Nodes agree on frames during the TLS handshake. Older members have no append service, and get the frames of rpc through gRPC.
-//
 // The package knows members by ID. It asks for the address of a member for each connection (Options.Addresses), so
 // addresses may change.
 //

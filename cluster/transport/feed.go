@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"errors"
 	"net"
 	"sync"
 	"time"
@@ -90,10 +89,7 @@ func (l raftLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.
 	return c, nil
 }
 
-// ErrNoAppends means that a member is older than version 0.4, and takes entries only through RaftLayer.
-var ErrNoAppends = errors.New("the member has no append service")
-
-// AppendLayer is RaftLayer for the connections that carry only AppendEntries. Its Dial can fail with ErrNoAppends.
+// AppendLayer is RaftLayer for the connections that carry only AppendEntries.
 func (p *Port) AppendLayer() raft.StreamLayer {
 	return raftLayer{feed: p.appends, port: p, service: serviceAppend}
 }

@@ -2,7 +2,6 @@ package transport
 
 import (
 	"bufio"
-	"crypto/tls"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -12,7 +11,7 @@ import (
 	"time"
 )
 
-// framesProtocol is the ALPN name with which two nodes agree on a FrameConn. Nodes before version 0.4 do not offer it.
+// framesProtocol is the ALPN name of the cluster port. A member of 0.7 speaks another protocol to a node that does not offer it.
 const framesProtocol = "fastqueue.frames"
 
 // lengthBytes is the size of the big-endian length before each frame.
@@ -34,8 +33,6 @@ func returnBuffer(b *[]byte) {
 		frameBuffers.Put(b)
 	}
 }
-
-func speaksFrames(c *tls.Conn) bool { return c.ConnectionState().NegotiatedProtocol == framesProtocol }
 
 // FrameConn carries protobuf messages with only their length before them. One goroutine can send while another one receives.
 type FrameConn struct {
@@ -100,20 +97,11 @@ func (c *FrameConn) readLength() (int, error) {
 	return int(size), err
 }
 
-// frameStream carries the frames of the rpc service. It is a FrameConn, or a stream of gRPC for an older member.
-type frameStream interface {
-	SendMsg(m any) error // m is a frame
-	RecvMsg(m any) error // m is a decodable
-}
-
 // decodable is a RequestFrame or ResponseFrame. It copies what it keeps.
 type decodable interface{ UnmarshalVT([]byte) error }
 
-// SendMsg implements frameStream.
-func (c *FrameConn) SendMsg(m any) error { return c.Send(m.(frame)) }
-
-// RecvMsg implements frameStream.
-func (c *FrameConn) RecvMsg(m any) error {
+// receive reads the next frame into m.
+func (c *FrameConn) receive(m decodable) error {
 	size, err := c.readLength()
 	if err != nil {
 		return err
@@ -123,7 +111,7 @@ func (c *FrameConn) RecvMsg(m any) error {
 	if _, err := io.ReadFull(c.reader, *b); err != nil {
 		return err
 	}
-	return m.(decodable).UnmarshalVT(*b)
+	return m.UnmarshalVT(*b)
 }
 
 // frame is a RequestFrame or ResponseFrame whose items are encoded already.

@@ -2,31 +2,21 @@ package transport
 
 import (
 	"bytes"
-	"errors"
 	"net"
 	"strings"
 	"testing"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 )
 
-func TestMembersOfBothVersionsUnderstandEachOther(t *testing.T) {
-	for _, old := range [][2]bool{{false, false}, {true, false}, {false, true}} {
-		d := newDirectory()
-		b := memberPort(t, d, "b", Options{Handler: handlerFunc(echo), withoutFrames: old[1]})
-		a := memberPort(t, d, "a", Options{withoutFrames: old[0]})
-		long := strings.Repeat("z", 3*maxPooledFrame) // unlike "x", it parses as few protobuf fields
-		for _, text := range []string{"short", long} {
-			if resp, err := a.Call(contextFor(t), idOf("b"), propose(text)); err != nil || echoed(resp) != text {
-				t.Errorf("old caller and callee %v: a call of %d bytes fails: %v", old, len(text), err)
-			}
-		}
-		go func() { _, _ = b.AppendLayer().Accept() }()
-		_, err := a.AppendLayer().Dial(raft.ServerAddress(idOf("b")), patience)
-		if isOld := old[0] || old[1]; errors.Is(err, ErrNoAppends) != isOld || !isOld && err != nil {
-			t.Errorf("old caller and callee %v: the append service gives %v", old, err)
+func TestAFrameCanBeLargerThanThePooledBuffers(t *testing.T) {
+	d := newDirectory()
+	memberPort(t, d, "b", Options{Handler: handlerFunc(echo)})
+	a := memberPort(t, d, "a", Options{})
+	long := strings.Repeat("z", 3*maxPooledFrame) // unlike "x", it parses as few protobuf fields
+	for _, text := range []string{"short", long} {
+		if resp, err := a.Call(contextFor(t), idOf("b"), propose(text)); err != nil || echoed(resp) != text {
+			t.Errorf("a call of %d bytes fails: %v", len(text), err)
 		}
 	}
 }
@@ -56,7 +46,7 @@ func FuzzFrames(f *testing.F) {
 			}
 			rest = rest[len(frame):]
 		}
-		for c = NewFrameConn(recordedConn{bytes: bytes.NewReader(data)}, limit); c.RecvMsg(new(clusterpb.RequestFrame)) == nil; {
+		for c = NewFrameConn(recordedConn{bytes: bytes.NewReader(data)}, limit); c.receive(new(clusterpb.RequestFrame)) == nil; {
 		}
 	})
 }

@@ -49,20 +49,12 @@ func selfSigned(key ed25519.PrivateKey) (tls.Certificate, error) {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, nil
 }
 
-// protocols returns the names that this node offers with ALPN.
-func (p *Port) protocols() []string {
-	if p.opts.withoutFrames {
-		return nil
-	}
-	return []string{framesProtocol}
-}
-
 // serverConfig accepts every key. The preamble decides.
 func (p *Port) serverConfig() *tls.Config {
 	return &tls.Config{
 		MinVersion:             tls.VersionTLS13,
 		Certificates:           []tls.Certificate{p.certificate},
-		NextProtos:             p.protocols(),
+		NextProtos:             []string{framesProtocol},
 		ClientAuth:             tls.RequireAnyClientCert,
 		SessionTicketsDisabled: true, // every connection must show its key
 	}
@@ -74,7 +66,7 @@ func (p *Port) clientConfig(id string) *tls.Config {
 	return &tls.Config{
 		MinVersion:         tls.VersionTLS13,
 		Certificates:       []tls.Certificate{p.certificate},
-		NextProtos:         p.protocols(),
+		NextProtos:         []string{framesProtocol},
 		InsecureSkipVerify: true, // there is no authority and no host name, so VerifyConnection replaces the default check
 		VerifyConnection: func(state tls.ConnectionState) error {
 			if id == "" {

@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"google.golang.org/grpc"
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/cluster/internal/turns"
@@ -178,17 +175,7 @@ func (l *link) exchange(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	context.AfterFunc(ctx, func() { closeQuietly(conn) }) // ends a read or write
-	var stream frameStream = NewFrameConn(conn, maxMessage)
-	if !speaksFrames(conn.Conn) {
-		cc, err := newClient(l.target, conn)
-		if err != nil {
-			return err
-		}
-		defer closeQuietly(cc)
-		if stream, err = clusterpb.NewPeerClient(cc).Exchange(ctx, grpc.ForceCodecV2(frameCodec{})); err != nil {
-			return fmt.Errorf("open stream: %w", err)
-		}
-	}
+	stream := NewFrameConn(conn, maxMessage)
 	var reader sync.WaitGroup
 	reader.Go(func() { cancel(l.read(stream)) })
 	err = l.write(ctx, stream)
@@ -199,7 +186,7 @@ func (l *link) exchange(ctx context.Context) error {
 
 // write sends queued requests until the stream ends. Gosched lets other callers queue their
 // requests first. Without it, most frames would contain one request.
-func (l *link) write(ctx context.Context, stream frameStream) error {
+func (l *link) write(ctx context.Context, stream *FrameConn) error {
 	var batch []item
 	for {
 		select {
@@ -211,12 +198,7 @@ func (l *link) write(ctx context.Context, stream frameStream) error {
 		for batch = l.take(batch[:0]); len(batch) > 0; batch = l.take(batch[:0]) {
 			l.port.sentRequests.Add(uint64(len(batch)))
 			l.port.sentFrames.Add(1)
-			err := stream.SendMsg(frame(batch))
-			if errors.Is(err, io.EOF) { // the stream has ended, and the reader gets the reason
-				<-ctx.Done()
-				return ctx.Err()
-			}
-			if err != nil {
+			if err := stream.Send(frame(batch)); err != nil {
 				return fmt.Errorf("send frame: %w", err)
 			}
 			clear(batch)
@@ -245,11 +227,11 @@ func (l *link) take(batch []item) []item {
 }
 
 // read passes responses to their callers until the stream ends.
-func (l *link) read(stream frameStream) error {
+func (l *link) read(stream *FrameConn) error {
 	var calls []*call
 	for {
 		var f clusterpb.ResponseFrame
-		if err := stream.RecvMsg(&f); err != nil {
+		if err := stream.receive(&f); err != nil {
 			return fmt.Errorf("stream ended: %w", err)
 		}
 		calls = l.claim(f.Responses, calls[:0])

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"google.golang.org/grpc"
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -63,8 +62,7 @@ type Options struct {
 	// connection after 10 s.
 	Admit func(ctx context.Context, remote net.Addr, key *fsmpb.JoinKey, req *clusterpb.JoinRequest) *clusterpb.JoinResponse
 
-	joinTimeout   time.Duration // tests shorten it
-	withoutFrames bool          // tests make the port speak like one before version 0.4
+	joinTimeout time.Duration // tests shorten it
 }
 
 // Port is the cluster port of a node. Its methods are safe for concurrent use.
@@ -76,8 +74,6 @@ type Port struct {
 
 	raft         *feed
 	appends      *feed
-	rpc          *feed
-	grpc         *grpc.Server
 	joins        chan struct{} // one token per join request
 	unidentified unidentified
 	reportCopy   sync.Once
@@ -127,7 +123,6 @@ func Listen(addr string, o Options) (*Port, error) {
 		opts:         o,
 		listener:     listener,
 		certificate:  certificate,
-		rpc:          newFeed(listener.Addr),
 		joins:        make(chan struct{}, maxJoins),
 		unidentified: unidentified{log: o.Logger, limit: LogLimit{PerSecond: 1}},
 		rejectedLog:  LogLimit{PerSecond: 1},
@@ -138,12 +133,6 @@ func Listen(addr string, o Options) (*Port, error) {
 	p.raft, p.appends = newFeed(p.raftAddr), newFeed(p.raftAddr)
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.cluster.Store("")
-	p.grpc = newPeerServer(p)
-	p.start(func() {
-		if err := p.grpc.Serve(p.rpc); err != nil && p.ctx.Err() == nil {
-			p.opts.Logger.Error("the rpc service of the cluster port ended", "error", err)
-		}
-	})
 	p.start(p.accept)
 	return p, nil
 }
@@ -167,7 +156,6 @@ func (p *Port) Close() error {
 	p.closeConns() // first, so that a stalled member cannot delay the following steps
 	p.raft.shut()
 	p.appends.shut()
-	p.grpc.Stop()
 	p.wg.Wait()
 	if err != nil {
 		return fmt.Errorf("close cluster port: %w", err)
@@ -316,12 +304,6 @@ func (c *memberConn) Close() error {
 	defer c.release()
 	return c.Conn.Close()
 }
-
-// rpcConn is a connection of the rpc service. Its address tells the gRPC server who sends.
-type rpcConn struct{ *memberConn }
-
-// RemoteAddr implements net.Conn.
-func (c rpcConn) RemoteAddr() net.Addr { return idAddr(c.peer) }
 
 // closeQuietly closes a connection and ignores errors, because the connection is given up.
 func closeQuietly(c interface{ Close() error }) {

@@ -121,11 +121,7 @@ func (p *Port) dispatch(c *memberConn, s service) {
 	case serviceAppend:
 		p.appends.deliver(c)
 	case serviceRPC:
-		if speaksFrames(c.Conn) {
-			p.serveFrames(c)
-		} else {
-			p.rpc.deliver(rpcConn{c})
-		}
+		p.serveFrames(c)
 	case serviceJoin:
 		defer closeQuietly(c)
 		if err := p.serveJoin(c); err != nil {

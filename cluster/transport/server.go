@@ -30,31 +30,27 @@ type Handler interface {
 	Handle(ctx context.Context, sender string, req *clusterpb.Request, respond func(*clusterpb.Response))
 }
 
-// serveFrames serves the rpc service on a connection without gRPC.
+// serveFrames serves the rpc service for one member.
 func (p *Port) serveFrames(c *memberConn) {
-	err := p.serveExchange(p.ctx, c.peer, NewFrameConn(c, maxMessage), func() { closeQuietly(c) })
-	p.opts.Logger.Debug("stream from member ended", "member", c.peer, "error", err)
-}
-
-// serveExchange serves the stream of one member. hangUp ends the reads and writes of the stream, if ctx does not.
-func (p *Port) serveExchange(ctx context.Context, sender string, stream frameStream, hangUp func()) error {
-	e := &exchange{handler: p.opts.Handler, complete: p.opts.Complete, sender: sender, out: newOutbox(), shrunk: make(chan struct{}, 1)}
+	stream := NewFrameConn(c, maxMessage)
+	e := &exchange{handler: p.opts.Handler, complete: p.opts.Complete, sender: c.peer, out: newOutbox(), shrunk: make(chan struct{}, 1)}
 	e.byClass = map[turns.Class]int{}
 	e.mayComplete.L = &e.mu
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(p.ctx)
 	var writer sync.WaitGroup
 	writer.Go(func() {
 		e.write(ctx, stream)
 		cancel()
-		hangUp()
+		closeQuietly(c) // ends the read
 	})
 	for range completers {
 		writer.Go(e.completeReceives)
 	}
 	defer writer.Wait()
-	defer hangUp()
+	defer closeQuietly(c)
 	defer cancel()
-	return e.read(ctx, stream)
+	err := e.read(ctx, stream)
+	p.opts.Logger.Debug("stream from member ended", "member", c.peer, "error", err)
 }
 
 // exchange is the stream of one member on the server.
@@ -74,11 +70,11 @@ type exchange struct {
 	mayComplete sync.Cond
 }
 
-func (e *exchange) read(ctx context.Context, stream frameStream) error {
+func (e *exchange) read(ctx context.Context, stream *FrameConn) error {
 	defer e.end()
 	for {
 		var f clusterpb.RequestFrame
-		if err := stream.RecvMsg(&f); err != nil {
+		if err := stream.receive(&f); err != nil {
 			return err
 		}
 		for _, req := range f.Requests {
@@ -201,7 +197,7 @@ func (e *exchange) end() {
 }
 
 // write sends responses until the stream ends. See link.write for the Gosched.
-func (e *exchange) write(ctx context.Context, stream frameStream) {
+func (e *exchange) write(ctx context.Context, stream *FrameConn) {
 	var batch []item
 	for {
 		select {
@@ -211,7 +207,7 @@ func (e *exchange) write(ctx context.Context, stream frameStream) {
 		}
 		runtime.Gosched()
 		for batch = e.take(batch[:0]); len(batch) > 0; batch = e.take(batch[:0]) {
-			if err := stream.SendMsg(frame(batch)); err != nil {
+			if err := stream.Send(frame(batch)); err != nil {
 				return
 			}
 			clear(batch)
