@@ -6,8 +6,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/fastqueue/fastqueue/fsm"
 )
 
 // incompressible returns a body that takes its full size in the log.
@@ -27,24 +25,18 @@ func (c *virtualCluster) loggedBytes(body string) int {
 	return int(c.nodes[0].must(c.t, "wal_appended_bytes_total") - before)
 }
 
-// Older members read the log until the level has risen. Node 2 is down, and gets all entries from the leader's log.
-func TestLogIsCompressedOnlyFromItsLevel(t *testing.T) {
+// Node 2 is down, and gets all entries from the leader's log.
+func TestLogIsCompressed(t *testing.T) {
 	t.Parallel()
 	orders := strings.Repeat(`{"title":"grüne Lampe","quantity":1},`, 1_000)
 	noise := incompressible(len(orders))
 	for _, logStore := range []string{"bolt", "wal"} {
-		dir := t.TempDir()
-		virtual(t, logStore, 0, measured, func(c *virtualCluster) {
-			c.startAtLevel(dir, 3, fsm.CompressedLogLevel-1)
+		virtual(t, logStore, 3, measured, func(c *virtualCluster) {
 			c.lead(0)
 			c.createQueue(0, "q")
-			if n := c.loggedBytes(orders); n < len(orders) {
-				c.t.Errorf("%s: below the level, %d bytes take %d in the log", logStore, len(orders), n)
-			}
-			c.raiseLevelTo(fsm.CompressedLogLevel)
 			c.crash(2)
 			if n := c.loggedBytes(orders); n > len(orders)/10 {
-				c.t.Errorf("%s: at the level, %d bytes take %d in the log", logStore, len(orders), n)
+				c.t.Errorf("%s: %d bytes take %d in the log", logStore, len(orders), n)
 			}
 			if n := c.loggedBytes(noise); n < len(noise) || n > len(noise)+500 {
 				c.t.Errorf("%s: %d random bytes take %d in the log", logStore, len(noise), n)
@@ -52,7 +44,7 @@ func TestLogIsCompressedOnlyFromItsLevel(t *testing.T) {
 			c.restart(2)
 			time.Sleep(2 * pollInterval)
 			c.lead(2)
-			c.wantAll("q", orders, orders, noise)
+			c.wantAll("q", orders, noise)
 		})
 	}
 }

@@ -101,7 +101,7 @@ func readDirectory(dir string) (d directory, ok bool, err error) {
 func checkFormat(dir string, content []byte) error {
 	var d struct {
 		Format                 int
-		Incarnation, Migration any // only in the files of 0.1 and of MigrationMarker
+		Incarnation, Migration any // only in the files of 0.1 and of an unfinished migration from it
 	}
 	switch err := json.Unmarshal(content, &d); {
 	case err != nil: // damaged
@@ -109,10 +109,10 @@ func checkFormat(dir string, content []byte) error {
 		return fmt.Errorf("%s has format %d and this version reads format %d: run the version that wrote it",
 			filepath.Join(dir, directoryFile), d.Format, directoryFormat)
 	case d.Incarnation != nil:
-		return fmt.Errorf("%s %w. Keep the directory, stop all nodes, and run \"scripts/migrate/run.sh %[1]s\" in a clone of FastQueue. "+
-			"docs/upgrading.md has the steps", dir, ErrNeedsMigration)
+		return fmt.Errorf("%s has the data of FastQueue 0.1, which needs a migration through 0.7. Keep the directory, stop all nodes, "+
+			"and run \"scripts/migrate/run.sh %[1]s\" in a clone of FastQueue. docs/upgrading.md has the steps", dir)
 	case d.Migration != nil:
-		return fmt.Errorf("%s %w: run \"scripts/migrate/run.sh %[1]s\" again", dir, ErrUnfinishedMigration)
+		return fmt.Errorf("%s has an unfinished migration: run \"scripts/migrate/run.sh %[1]s\" again", dir)
 	}
 	return nil
 }
@@ -131,7 +131,8 @@ func (n *Node) checkState() error {
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("open log: %w", err)
 	}
-	return fsm.Check(filepath.Join(n.config.DataDir, stateDir), fsm.Options{Logger: n.config.Logger.Named("state"), Fatal: n.exitAfter})
+	err = fsm.Check(filepath.Join(n.config.DataDir, stateDir), fsm.Options{Logger: n.config.Logger.Named("state"), Fatal: n.exitAfter})
+	return withUpgradeSteps(err, oldStateSteps, n.config.DataDir)
 }
 
 // rejectRemains rejects a directory with a log or a state but without node.json. No crash leaves

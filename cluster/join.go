@@ -54,11 +54,6 @@ func (n *Node) Join(ctx context.Context, targets []string, token string) error {
 }
 
 func (n *Node) askToJoin(ctx context.Context, target string, key *fsmpb.JoinKey) (*clusterpb.JoinResponse, error) {
-	if n.config.Standby {
-		if err := n.checkStandbyLevel(ctx, target, key); err != nil {
-			return nil, err
-		}
-	}
 	ctx, cancel := context.WithTimeout(ctx, admitTimeout+askTimeout)
 	defer cancel()
 	resp, err := n.port.Join(ctx, target, key.Key, &clusterpb.JoinRequest{Member: n.self()})
@@ -184,7 +179,6 @@ func (n *Node) admitRemote(ctx context.Context, remote net.Addr, key *fsmpb.Join
 	id := n.clusterID()
 	r := n.replica.Load()
 	if req.Member == nil {
-		n.HasLevel(fsm.StandbyLevel) // updates the level, by which a standby decides whether it can join
 		resp := &clusterpb.JoinResponse{ClusterId: id, Level: n.Level()}
 		if r != nil {
 			resp.Membership = n.membership(r)

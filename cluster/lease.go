@@ -60,18 +60,13 @@ func (n *Node) receive(ctx context.Context, c *fsmpb.Command, wait time.Duration
 func (n *Node) receiveAfter(ctx context.Context, c *fsmpb.Command, wait time.Duration, late *lateness) (*fsmpb.Result, error) {
 	began := time.Now()
 	longer, extra := n.lengthen(c, late)
-	sent := n.withKnownFields(longer)
-	result, lease, err := n.receiveOnce(ctx, sent, wait)
+	result, lease, err := n.receiveOnce(ctx, longer, wait)
 	if err != nil || lease.Length == 0 {
 		return result, err
 	}
 	delay, received := lease.Age(), result.GetReceive()
 	last := n.lastAttempts(c.GetReceiveMessage(), received)
 	if lease = (Lease{lease.Began.Add(extra), lease.Length - extra}); !lease.IsHalfOver() {
-		// If the level has risen meanwhile, the worker would run these jobs like one of an older version.
-		if sent != longer && !proto.Equal(sent, n.withKnownFields(longer)) {
-			return n.receiveAgain(ctx, c, received, wait-time.Since(began), late)
-		}
 		if latest := n.late.Load(); latest != nil && delay <= latest.allowed {
 			n.late.Store(nil)
 		}
@@ -176,20 +171,13 @@ func (n *Node) measureLease(l *replica.Leadership, c *fsmpb.ReceiveMessage, resu
 	return &clusterpb.Lease{LengthMs: n.leaseLength(c).Milliseconds(), ExpiresMs: held + deadline - l.Now()}
 }
 
-// leaseOf returns the lease of a response. The first attempt of its receive began at first, and the one with the response at last.
-func (n *Node) leaseOf(c *fsmpb.ReceiveMessage, resp *clusterpb.Response, first, last time.Time) Lease {
-	deadline := firstDeadline(resp.GetReceive())
-	if deadline == 0 {
+// leaseOf returns the lease of a response, whose request began at a time.
+func leaseOf(resp *clusterpb.Response, began time.Time) Lease {
+	m := resp.GetLease()
+	if m == nil {
 		return Lease{}
 	}
-	if m := resp.Lease; m != nil {
-		return Lease{last.Add(time.Duration(m.ExpiresMs-m.LengthMs) * time.Millisecond), time.Duration(m.LengthMs) * time.Millisecond}
-	}
-	// An older leader leaves only the clocks. If they differ from the cluster's time, the lease counts from the request.
-	now, whole := time.Now(), Lease{first, n.leaseLength(c)}
-	age := n.Now().Add(whole.Length).Sub(time.UnixMilli(deadline))
-	age = min(max(age, n.replica.Load().TimeAhead(), -age), whole.Age())
-	return Lease{now.Add(-age), whole.Length}
+	return Lease{began.Add(time.Duration(m.ExpiresMs-m.LengthMs) * time.Millisecond), time.Duration(m.LengthMs) * time.Millisecond}
 }
 
 // returnUndelivered returns the messages of a response whose client has disconnected.

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -108,26 +107,6 @@ func TestShortLeasesArriveInASlowCluster(t *testing.T) {
 		c.pollWithLease(via, "q")()
 		if got, _ := c.pollWithLease(via, "q")(); len(got) != 1 || time.Until(time.UnixMilli(got[0].DeadlineMs)) > 1500*time.Millisecond {
 			c.t.Errorf("leases stay longer in a cluster that is fast again: %v", got)
-		}
-	})
-}
-
-func TestLeaseFromAnOlderLeader(t *testing.T) {
-	t.Parallel()
-	virtual(t, "wal", 1, nil, func(c *virtualCluster) {
-		for _, test := range []struct{ asked, byClocks, want time.Duration }{
-			{asked: time.Minute},
-			{asked: time.Minute, byClocks: 20 * time.Second, want: 20 * time.Second},
-			{asked: time.Second, byClocks: time.Hour, want: time.Second},
-			{asked: time.Minute, byClocks: -time.Hour, want: time.Minute},
-		} {
-			now := time.Now()
-			received := &fsmpb.ReceiveResult{Deliveries: []*fsmpb.Delivery{{DeadlineMs: now.Add(30*time.Second - test.byClocks).UnixMilli()}}}
-			resp := &clusterpb.Response{Result: &clusterpb.Response_Receive{Receive: &fsmpb.Result{Value: &fsmpb.Result_Receive{Receive: received}}}}
-			lease := c.nodes[0].leaseOf(&fsmpb.ReceiveMessage{VisibilityTimeoutS: new(uint32(30))}, resp, now.Add(-test.asked), now)
-			if lease.Age().Round(time.Second) != test.want {
-				c.t.Errorf("%+v: the age is %s", test, lease.Age())
-			}
 		}
 	})
 }

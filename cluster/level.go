@@ -5,9 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
-	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -142,34 +139,14 @@ func (n *Node) Level() uint32 {
 }
 
 // HasLevel reports whether the cluster has reached a level. The state of a follower lags, so it asks the leader before it
-// says no. That takes at most pollTimeout. Contact then says whether a leader has responded.
+// says no. That takes at most pollTimeout.
 func (n *Node) HasLevel(level uint32) bool {
 	if r := n.replica.Load(); r != nil && n.Level() < level {
-		n.levelUnknown.Store(!n.askForLevel(r))
+		if leader := r.Leader(); leader != "" && leader != n.directory.ID {
+			n.poll(r.Context(), leader) // learns the level
+		}
 	}
 	return n.Level() >= level
-}
-
-// askForLevel updates the level, and reports whether it now comes from a leader.
-func (n *Node) askForLevel(r *replica.Replica) bool {
-	switch leader := r.Leader(); leader {
-	case "":
-		return false
-	case n.directory.ID:
-		return r.Leadership() != nil
-	default:
-		return settlesLevel(n.poll(r.Context(), leader))
-	}
-}
-
-// reportingLevel is the highest level of version 0.4, the first whose leaders report the level.
-const reportingLevel = 3
-
-// settlesLevel reports whether a status, which can be nil, rules out a higher level than this node
-// knows. A leader reports the level only when it has applied the log entries of earlier terms. An
-// older member never does, but it keeps the cluster from rising above its own version.
-func settlesLevel(s *clusterpb.StatusResult) bool {
-	return s != nil && (s.Level > 0 || s.GetMember().GetMaxLevel() < reportingLevel)
 }
 
 // learnLevel records a level that another member has reported. The level of a cluster never falls.
@@ -177,16 +154,4 @@ func (n *Node) learnLevel(level uint32) {
 	for known := n.leaderLevel.Load(); known < level; known = n.leaderLevel.Load() {
 		n.leaderLevel.CompareAndSwap(known, level)
 	}
-}
-
-// withKnownFields returns a receive without the features of its worker that the leader may still reject.
-func (n *Node) withKnownFields(c *fsmpb.Command) *fsmpb.Command {
-	r, level := c.GetReceiveMessage(), n.Level()
-	tries, rollbacks := r.GetTries() && level >= fsm.WorkflowLevel, r.GetRollbacks() && level >= fsm.RollbackLevel
-	if tries == r.GetTries() && rollbacks == r.GetRollbacks() {
-		return c
-	}
-	older := proto.CloneOf(c)
-	older.GetReceiveMessage().Tries, older.GetReceiveMessage().Rollbacks = tries, rollbacks
-	return older
 }

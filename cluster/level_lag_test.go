@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/cluster/logstore"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -34,13 +33,10 @@ func (c *virtualCluster) startAtLevel(dir string, nodes int, level uint32) {
 
 func TestLaggingFollowerKnowsTheLevel(t *testing.T) {
 	t.Parallel()
-	const level = fsm.StandbyLevel // a join asks the leader only below this level
+	const level = fsm.MaxLevel
 	for way, hasRisen := range map[string]func(testing.TB, *testNode) bool{
 		"ClusterNow": func(t testing.TB, n *testNode) bool { return n.ClusterNow(t.Context()).Level == level },
 		"HasLevel":   func(_ testing.TB, n *testNode) bool { return n.HasLevel(level) },
-		"join": func(t testing.TB, n *testNode) bool {
-			return n.admitRemote(t.Context(), nil, nil, &clusterpb.JoinRequest{}).Level == level
-		},
 	} {
 		t.Run(way, func(t *testing.T) {
 			disk, dir := &slowStore{}, t.TempDir()
@@ -109,7 +105,7 @@ func (c *virtualCluster) raiseLevelTo(level uint32) {
 	}
 }
 
-// withStallingDisk runs three nodes at level 3. Node 0 leads, and node 2 has the disk.
+// withStallingDisk runs three nodes at MinLevel. Node 0 leads, and node 2 has the disk.
 func withStallingDisk(t *testing.T, test func(*virtualCluster, *slowStore)) {
 	disk, dir := &slowStore{}, t.TempDir()
 	virtual(t, "wal", 0, func(c *Config) {
@@ -121,7 +117,7 @@ func withStallingDisk(t *testing.T, test func(*virtualCluster, *slowStore)) {
 			}
 		}
 	}, func(c *virtualCluster) {
-		c.startAtLevel(dir, 3, fsm.WorkflowLevel-1)
+		c.startAtLevel(dir, 3, fsm.MinLevel)
 		c.lead(0)
 		time.Sleep(2 * time.Second)
 		test(c, disk)
@@ -129,25 +125,17 @@ func withStallingDisk(t *testing.T, test func(*virtualCluster, *slowStore)) {
 }
 
 // Every idle worker has a long poll that is older than the end of an upgrade.
-func TestLongPollCountsTriesAfterTheLevelHasRisen(t *testing.T) {
+func TestLongPollTellsTheLevelOfItsDelivery(t *testing.T) {
 	t.Parallel()
-	for name, test := range map[string]struct {
-		via    int
-		pushed bool
-	}{
-		"leader":           {via: 0},
-		"follower":         {via: 1, pushed: true},
-		"lagging follower": {via: 2, pushed: true},
-	} {
+	for name, via := range map[string]int{"leader": 0, "follower": 1, "lagging follower": 2} {
 		t.Run(name, func(t *testing.T) {
 			withStallingDisk(t, func(c *virtualCluster, disk *slowStore) {
 				c.createQueueWithLease("q", 30)
 				poll := func() <-chan *fsmpb.ReceiveResult {
 					command, done := receiveCommand("q", 1), make(chan *fsmpb.ReceiveResult, 1)
-					command.GetReceiveMessage().Tries = true
-					command.GetReceiveMessage().Pushed = test.pushed
+					command.GetReceiveMessage().Tries, command.GetReceiveMessage().Rollbacks = true, true
 					go func() {
-						result, err := c.nodes[test.via].Receive(c.t.Context(), command, 20*time.Second)
+						result, err := c.nodes[via].Receive(c.t.Context(), command, 20*time.Second)
 						if err != nil {
 							c.t.Error(err)
 						}
@@ -158,90 +146,18 @@ func TestLongPollCountsTriesAfterTheLevelHasRisen(t *testing.T) {
 				}
 				before := poll()
 				c.send(0, "q", "before")
-				if got := <-before; len(got.GetDeliveries()) != 1 || got.Workflow != nil {
+				if got := <-before; len(got.GetDeliveries()) != 1 || got.Level != 0 || got.Edition != 1 {
 					c.t.Errorf("below the level: %v", got)
 				}
 
 				across := poll()
 				defer disk.hold()(nil)
-				c.raiseLevelTo(fsm.WorkflowLevel)
+				c.raiseLevelTo(fsm.MaxLevel)
 				c.send(0, "q", "after")
-				got := <-across
-				if len(got.GetDeliveries()) != 1 || got.Workflow == nil || got.Deliveries[0].Count != 1 {
-					c.t.Errorf("want the first attempt with counted tries, got %v", got)
+				if got := <-across; len(got.GetDeliveries()) != 1 || got.Level != fsm.MaxLevel || got.Edition != 2 {
+					c.t.Errorf("want the new level and its rules, got %v", got)
 				}
 			})
 		})
-	}
-}
-
-func TestLongPollKnowsRollbacksAfterTheLevelHasRisen(t *testing.T) {
-	t.Parallel()
-	withStallingDisk(t, func(c *virtualCluster, _ *slowStore) {
-		c.createQueueWithLease("q", 30)
-		for _, level := range []uint32{fsm.WorkflowLevel, fsm.RollbackLevel} {
-			command, done := receiveCommand("q", 1), make(chan *fsmpb.ReceiveResult, 1)
-			command.GetReceiveMessage().Tries, command.GetReceiveMessage().Rollbacks = true, true
-			go func() {
-				result, err := c.nodes[1].Receive(c.t.Context(), command, 20*time.Second)
-				if err != nil {
-					c.t.Error(err)
-				}
-				done <- result.GetReceive()
-			}()
-			time.Sleep(1500 * time.Millisecond)
-			c.raiseLevelTo(level)
-			c.send(0, "q", "job")
-			got := <-done
-			isFirstAttempt := len(got.GetDeliveries()) == 1 && got.Deliveries[0].Count == 1
-			if !isFirstAttempt || got.Workflow == nil || got.Rollbacks != (level == fsm.RollbackLevel) {
-				c.t.Errorf("want the first attempt with the features of level %d, got %v", level, got)
-			}
-		}
-	})
-}
-
-func TestNodeWithASilentLeaderDoesNotKnowTheLevel(t *testing.T) {
-	t.Parallel()
-	withStallingDisk(t, func(c *virtualCluster, disk *slowStore) {
-		for i, n := range c.nodes {
-			if n.HasLevel(fsm.WorkflowLevel) || n.Contact().LevelUnknown {
-				c.t.Errorf("node %d should know that the level is lower", i)
-			}
-		}
-		follower := c.nodes[2]
-		defer disk.hold()(nil)
-		c.network.hold(address(0), address(2), true)
-		c.raiseLevelTo(fsm.WorkflowLevel)
-		if follower.HasLevel(fsm.WorkflowLevel) || len(follower.Ready()) > 0 {
-			c.t.Errorf("the follower should have missed the level, and be ready: %v", follower.Ready())
-		}
-		if !follower.Contact().LevelUnknown {
-			c.t.Error("the follower is sure of the old level")
-		}
-		c.network.hold(address(0), address(2), false)
-		if !follower.HasLevel(fsm.WorkflowLevel) || follower.Contact().LevelUnknown {
-			c.t.Error("the follower has not learned the level")
-		}
-	})
-}
-
-func TestOnlySomeStatusesSettleTheLevel(t *testing.T) {
-	status := func(level, highest uint32) *clusterpb.StatusResult {
-		return &clusterpb.StatusResult{LeaderId: "n", Level: level, Member: &fsmpb.Member{Id: "n", MaxLevel: highest}}
-	}
-	for name, test := range map[string]struct {
-		status  *clusterpb.StatusResult
-		settles bool
-	}{
-		"no response":       {nil, false},
-		"just elected":      {status(0, fsm.MaxLevel), false},
-		"0.4, just elected": {status(0, 3), false},
-		"leader":            {status(3, fsm.MaxLevel), true},
-		"leader of 0.3":     {status(0, 2), true},
-	} {
-		if settlesLevel(test.status) != test.settles {
-			t.Errorf("%s: want %t", name, test.settles)
-		}
 	}
 }

@@ -48,7 +48,6 @@ type merger struct {
 	explain   func(*fsm.Error) *fsm.Error
 	prober    *probe.Prober
 	isDistant func() bool
-	level     func() uint32
 
 	mu    sync.Mutex
 	lanes map[lane]*laneParts // only those with a command under way

@@ -3,7 +3,6 @@ package cluster
 import (
 	"slices"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -81,7 +80,7 @@ func (m *merger) mayStart(l lane, own *laneParts) bool {
 		return true
 	case l.patient || own.weight > distantOverlap || own.putOff > 0:
 		return false
-	case m.isDistant() && m.level() >= fsm.AfterLevel:
+	case m.isDistant():
 		return true
 	}
 	mustFollow := func(p part) bool { return own.flightsOf(p.Session) != nil }

@@ -21,7 +21,7 @@ func (n *Node) mergeable(ctx context.Context, c *fsmpb.Command) bool {
 		return false
 	}
 	_, ends := ctx.Deadline()
-	return ends && n.Level() >= fsm.StreamLevel
+	return ends
 }
 
 // proposeSend is Propose for a mergeable command. Its result has no queue ID if it was merged.

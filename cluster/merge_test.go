@@ -80,11 +80,10 @@ func TestMergedSendsKeepTheirOrderWhenTheLeaderFails(t *testing.T) {
 }
 
 func TestPartWithANewFieldGetsItsOwnCommand(t *testing.T) {
-	unique := sendOperation(3)
-	unique.Send.IfExists = fsmpb.IfExists_IGNORE
-	for level, want := range map[uint32][]int{2: {2, 1, 1}, 3: {4}} {
+	slow := &fsmpb.Operation{Number: 3, Change: &fsmpb.VisibilityChange{Step: &fsmpb.Step{Name: "slow", ReplayMs: 1_000}}}
+	for level, want := range map[uint32][]int{fsm.MinLevel: {2, 1, 1}, fsm.MaxLevel: {4}} {
 		m := merger{lanes: map[lane]*laneParts{{}: {}}}
-		for _, o := range []*fsmpb.Operation{sendOperation(1), sendOperation(2), unique, sendOperation(4)} {
+		for _, o := range []*fsmpb.Operation{sendOperation(1), sendOperation(2), slow, sendOperation(4)} {
 			m.lanes[lane{}].waiting = append(m.lanes[lane{}].waiting, part{Part: &fsmpb.Part{Operations: []*fsmpb.Operation{o}}, alone: TooNew(level, o)})
 		}
 		var sizes []int

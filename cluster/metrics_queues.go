@@ -96,7 +96,7 @@ type queueSum struct {
 
 	openBytes, finishedBytes int64
 	demand, heldBack         uint64
-	hasBytes, isStalled      bool
+	isStalled                bool
 	blockedBy                *fsmpb.Blocker
 	pauseEndMs               int64
 	pausedGroups             uint64
@@ -158,7 +158,7 @@ func (c *queueCollector) Collect(out chan<- prometheus.Metric) {
 	if c.match == nil {
 		showQuotas(out, r.FSM().Quotas())
 	}
-	empty := queueSum{hasBytes: r.FSM().Level() >= fsm.QuotaLevel}
+	empty := queueSum{}
 	others, summed, paused := empty, 0, r.FSM().Paused()
 	v := r.FSM().View()
 	defer v.Close()
@@ -210,10 +210,8 @@ func (c *queueCollector) show(out chan<- prometheus.Metric, queue string, s queu
 	if b := s.blockedBy; b != nil {
 		gauge(out, descQueueBlocked, 1, queue, b.Queue, b.Limit, b.Quota)
 	}
-	if s.hasBytes {
-		gauge(out, descQueueBytes, float64(s.openBytes), queue, "open")
-		gauge(out, descQueueBytes, float64(s.finishedBytes), queue, "finished")
-	}
+	gauge(out, descQueueBytes, float64(s.openBytes), queue, "open")
+	gauge(out, descQueueBytes, float64(s.finishedBytes), queue, "finished")
 	if s.hasTopic {
 		out <- prometheus.MustNewConstMetric(descQueuePublished, prometheus.CounterValue, float64(s.published), queue)
 		out <- prometheus.MustNewConstMetric(descQueueUnheard, prometheus.CounterValue, float64(s.unheard), queue)

@@ -53,7 +53,6 @@ type Node struct {
 	caughtUp      atomic.Bool               // this node has reached the leader once since its start
 	lags          atomic.Bool               // its state lacks entries that the leader had one poll earlier
 	leaderLevel   atomic.Uint32             // highest level of the cluster that a leader or a join has reported; see learnLevel
-	levelUnknown  atomic.Bool               // see Contact.LevelUnknown
 	mismatchAt    atomic.Uint64             // last log index with a counted hash mismatch
 	sessions      [fsm.MaxSessionsPerMember]*session
 	merger        merger
@@ -93,10 +92,10 @@ func New(c Config) *Node {
 	n.disk.Store(&diskSpace{})
 	n.draining, n.drain = context.WithCancel(context.Background())
 	n.sessions = n.newSessions()
-	n.prober = probe.New(n.Level)
+	n.prober = probe.New()
 	n.merger = merger{
 		propose: n.proposeMerged, explain: n.explain, prober: n.prober,
-		lanes: map[lane]*laneParts{}, isDistant: n.IsDistant, level: n.Level,
+		lanes: map[lane]*laneParts{}, isDistant: n.IsDistant,
 	}
 	n.backups = backupWriter{
 		config: &n.config, log: n.log,

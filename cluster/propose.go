@@ -66,9 +66,6 @@ func proposeRequest(command []byte) *clusterpb.Request {
 //
 // Receive applies the deletes first. If no message is ready, it then starts a long poll. An error
 // of the long poll is not an error of Receive, because the deletes are committed.
-//
-// The fields Tries and Rollbacks are ignored until the cluster has their level. Only a late last
-// attempt (see lastAttempts) can still come without them after that.
 func (n *Node) Receive(ctx context.Context, c *fsmpb.Command, wait time.Duration) (*fsmpb.Result, error) {
 	if n.diskStage() >= pressure.NoNewJobs && n.growth.Stopped(c.GetReceiveMessage().GetQueue()) {
 		return n.receiveNothing(ctx, c, wait)
@@ -109,8 +106,7 @@ func withDeleted(deleted []*fsmpb.Error, result *fsmpb.Result) *fsmpb.Result {
 func (n *Node) receiveOnce(ctx context.Context, c *fsmpb.Command, wait time.Duration) (result *fsmpb.Result, _ Lease, _ error) {
 	ctx, end := context.WithCancel(ctx) // a separate context identifies this receive on the leader
 	defer end()
-	first := time.Now()
-	until := first.Add(wait)
+	until := time.Now().Add(wait)
 	var lease Lease
 	lane, pause := commandSession, n.pause
 	if wait > 0 {
@@ -137,7 +133,7 @@ func (n *Node) receiveOnce(ctx context.Context, c *fsmpb.Command, wait time.Dura
 		if time.Since(began) > retryPause { // it has waited on a leader
 			failing = time.Time{}
 		}
-		lease = n.leaseOf(c.GetReceiveMessage(), resp, first, began)
+		lease = leaseOf(resp, began)
 		n.learnLevel(resp.GetLevel())
 		return resp.GetReceive(), err
 	}

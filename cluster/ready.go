@@ -99,18 +99,14 @@ type Contact struct {
 
 	// Stateless is true until a node that has joined has its first snapshot or log entry.
 	Stateless bool
-
-	// LevelUnknown is true if the latest HasLevel has reached no leader. The level of the cluster
-	// can then be higher than this node thinks.
-	LevelUnknown bool
 }
 
 // Contact returns the contact of this node with the leader.
 func (n *Node) Contact() Contact {
 	c := Contact{Election: max(readyContact, electionHeartbeats*n.config.Heartbeat)}
-	c.Stateless, c.LevelUnknown = true, true
+	c.Stateless = true
 	if r := n.replica.Load(); r != nil {
-		c.Stateless, c.LevelUnknown = r.FSM().Keys() == nil, n.levelUnknown.Load()
+		c.Stateless = r.FSM().Keys() == nil
 		c.Silence = r.SinceLeader()
 		c.Current = c.Silence < currentContact && r.Leader() != "" && !n.lags.Load()
 	}

@@ -35,25 +35,11 @@ func (n *Node) checkRole(d directory) error {
 	return nil
 }
 
-// checkStandbyLevel asks a member for the level before a standby joins. An older leader would add a standby as a future voter.
-func (n *Node) checkStandbyLevel(ctx context.Context, target string, key *fsmpb.JoinKey) error {
-	resp, err := n.askCluster(ctx, target, key)
-	if err == nil && resp.ClusterId != "" && resp.Level < fsm.StandbyLevel {
-		return errors.New(target + ": " + standbyLevelText)
-	}
-	return err
-}
-
-const standbyLevelText = "a standby needs version 0.4 on all nodes, and its new features must have started; " +
-	"\"fastqueue cluster status\" shows when they do"
-
 // roleError returns why a node cannot join in its role, or "". A node that replaces a member must have its role, because one
 // flag that is forgotten would otherwise move a vote from one site to the other.
 func (n *Node) roleError(r *replica.Replica, m *fsmpb.Member) string {
 	named, _ := splitByName(r.Members(), m.Name)
 	switch {
-	case m.Standby && r.FSM().Level() < fsm.StandbyLevel:
-		return standbyLevelText
 	case m.Standby && slices.ContainsFunc(named, func(old replica.Member) bool { return old.Voter }):
 		return fmt.Sprintf("%q is the name of a voter, which a standby cannot replace; choose another --node-name", m.Name)
 	case !m.Standby && slices.ContainsFunc(named, n.isStandby):

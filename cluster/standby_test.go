@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -15,7 +14,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/fastqueue/fastqueue/cluster/archive"
-	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
@@ -247,33 +245,6 @@ func TestStandbyRejectsWrongRolesAndNames(t *testing.T) {
 			t.Errorf("after the standby has lost its disk, the members are %v", r.Members())
 		}
 	})
-}
-
-func TestStandbyNeedsItsLevel(t *testing.T) {
-	t.Parallel()
-	c := newTestCluster(t, "wal", 0, func(c *Config) { c.Standby, c.LevelDelay = c.NodeName == name(1), time.Hour })
-	c.nodes = []*testNode{{dir: t.TempDir()}, {dir: t.TempDir()}}
-	defer c.stop(0)
-	defer c.stop(1)
-	first := c.open(0)
-	command, err := first.firstCommand(BootstrapOptions{JoinToken: c.token, AdminName: "admin"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	command.Cluster.Level = fsm.StandbyLevel - 1
-	if err := errors.Join(WriteFile(filepath.Join(c.nodes[0].dir, bootstrapFile), encode(command)), first.becomeMember(command.Cluster.Id), first.Start()); err != nil {
-		t.Fatal(err)
-	}
-	c.elect(first)
-	eventually(t, "the cluster", func() bool { return len(first.Ready()) == 0 })
-	n := c.open(1)
-	if err := n.Join(t.Context(), []string{address(0)}, c.token); err == nil || !strings.Contains(err.Error(), standbyLevelText) {
-		t.Errorf("the join: %v", err)
-	}
-	r := first.replica.Load()
-	if resp := first.admit(r.Leadership(), &clusterpb.Admit{Member: n.self()}); resp.GetFailure().GetCause() != standbyLevelText || len(r.Members()) != 1 {
-		t.Errorf("the leader responds with %v, and has the members %v", resp, r.Members())
-	}
 }
 
 func TestRestoreOfStandbyThatNeverCaughtUp(t *testing.T) {

@@ -75,7 +75,7 @@ func (s *StoppedNode) Backup(work, version string, log hclog.Logger) (backup io.
 	defer broken.recover(&err)
 	r, err := replica.OpenReplay(filepath.Join(s.Dir, logDir), filepath.Join(s.Dir, stateDir), s.LogStore, work, s.Before, log, broken.fatal)
 	if err != nil {
-		return nil, fmt.Errorf("read the stopped node in %s: %w", s.Dir, err)
+		return nil, withUpgradeSteps(fmt.Errorf("read the stopped node in %s: %w", s.Dir, err), oldEntriesSteps, s.Dir)
 	}
 	s.Replayed = r.Replayed
 	if s.Standby && r.FSM.Keys() == nil {

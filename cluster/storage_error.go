@@ -39,7 +39,7 @@ func (n *Node) exitAfter(err error) {
 		n.log.Error("stack for a bug report", "version", n.config.Version, "stack", entry.Stack)
 		n.config.Exit(ExitBug, entryAdvice(n.config.DataDir, entry))
 	case fsm.NeedsOtherVersion(err):
-		n.config.Exit(ExitFailed, err.Error())
+		n.config.Exit(ExitFailed, withUpgradeSteps(err, oldLogSteps, n.config.DataDir).Error())
 	default:
 		n.config.Exit(ExitStorage, storageError(n.config.DataDir, err).Error())
 	}

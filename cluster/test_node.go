@@ -108,10 +108,7 @@ func (n *TestNode) skip(l *replica.Leadership, watch *workWatch, limit time.Dura
 		return false
 	}
 	defer n.writing.Unlock()
-	tick := &fsmpb.Tick{}
-	if n.Level() >= fsm.SkipLevel {
-		tick.SkipMs = limit.Milliseconds()
-	}
+	tick := &fsmpb.Tick{SkipMs: limit.Milliseconds()}
 	if l.Record(&fsmpb.Command{Op: &fsmpb.Command_Tick{Tick: tick}}) != nil {
 		return false
 	}

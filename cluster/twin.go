@@ -38,14 +38,14 @@ func copyError(dir, finding string) error {
 // after a flush.
 const addressFile = "cluster-address"
 
-// lookForOriginal runs before the node talks to any member. Members reject a copy too, but only
-// from version 0.7. The copy of a cluster's only node has nobody to harm, so it may run.
+// lookForOriginal runs before the node talks to any member. Members reject a copy too. The copy of
+// a cluster's only node has nobody to harm, so it may run.
 //
 // The node looks only once. After the members have accepted it, it may have confirmed writes that
 // a process at its former address lacks, so that process is the one that must go.
 func (n *Node) lookForOriginal(r *replica.Replica) error {
 	path, current := filepath.Join(n.config.DataDir, addressFile), n.config.AdvertiseCluster
-	recorded, _ := os.ReadFile(path) // older versions do not write it
+	recorded, _ := os.ReadFile(path) // the first start finds none
 	former := string(recorded)
 	for _, m := range r.FSM().Members() {
 		if m.Id == n.directory.ID && former == "" {

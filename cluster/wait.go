@@ -15,7 +15,7 @@ import (
 // wait is Read for a query with a wait time. It continues with the next leader, and ends early if this node is stopping.
 func (n *Node) wait(ctx context.Context, q *fsmpb.Query) (*fsmpb.QueryResult, error) {
 	until := time.Now().Add(time.Duration(q.WaitMs) * time.Millisecond)
-	if peek := q.GetPeekMessages(); peek.GetKey() != "" && !peek.ForKey || q.GetGetSet() != nil && n.Level() >= fsm.SetNameLevel {
+	if peek := q.GetPeekMessages(); peek.GetKey() != "" && !peek.ForKey || q.GetGetSet() != nil {
 		var err error
 		if q, err = n.byID(ctx, q); err != nil {
 			return nil, err

@@ -96,11 +96,8 @@ func (l *workerLister) otherMembers() []replica.Member {
 // askForWorkers returns the workers of another member, or why it cannot.
 func (l *workerLister) askForWorkers(ctx context.Context, id string, query *clusterpb.ListWorkers) (*clusterpb.ListWorkersResult, string) {
 	resp := l.call(ctx, id, &clusterpb.Request{Op: &clusterpb.Request_ListWorkers{ListWorkers: query}})
-	switch {
-	case resp.GetListWorkers() != nil && query.Queue == "" && !resp.GetListWorkers().GetAllQueues():
-		return nil, NodeOlder
-	case resp.GetListWorkers() != nil:
-		return resp.GetListWorkers(), ""
+	if list := resp.GetListWorkers(); list != nil {
+		return list, ""
 	}
 	return nil, whyMissing(resp)
 }

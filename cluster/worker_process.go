@@ -14,7 +14,7 @@ import (
 // Process is a worker process: the sum of its subscriptions on all nodes.
 type Process struct {
 	ID, Name       string
-	Caller         string   // empty: its nodes are older than version 0.5
+	Caller         string
 	Nodes          []string // sorted
 	Slots, Running int64    // shared slots count once
 	SinceMs        int64    // start of its oldest subscription

@@ -19,12 +19,12 @@ func (s *state) adviseFollowUps(sender *message, jobs []*fsmpb.QueuedMessage, se
 		}
 		original := sent[i].Exceptions[0].Duplicate
 		if original == sender.number && isAloneInQueue(jobs, i) {
-			s.advise(WarnOwnKeyDropped, f.Queue)
+			s.warn(WarnOwnKeyDropped, f.Queue)
 		}
 		if t := s.sets.byName[f.Message.GetSet()]; t != nil && original != sender.number {
 			m, exists := s.find(s.queues[f.Queue], original)
 			if exists && m.state != dead && m.set != t.rec.Id {
-				s.advise(WarnDuplicateOutsideSet, t.rec.Name)
+				s.warn(WarnDuplicateOutsideSet, t.rec.Name)
 			}
 		}
 	}
@@ -45,7 +45,7 @@ func isAloneInQueue(jobs []*fsmpb.QueuedMessage, i int) bool {
 // of a deleted set still pass on its name, which is no mistake.
 func (s *state) adviseMissingSet(sender *message, name string) {
 	if name != "" && s.sets.byName[name] == nil && (sender.set == 0 || s.sets.byID[sender.set] != nil) {
-		s.advise(WarnSetMissing, name)
+		s.warn(WarnSetMissing, name)
 	}
 }
 
@@ -64,7 +64,7 @@ func (s *state) adviseNewerJob(q, to *queue, m *message) {
 	open := s.newestWithKey(to, indexEntry{e.text, false}, 0)
 	ended := s.newestWithKey(to, indexEntry{e.text, true}, 0)
 	if newest := max(holder.number, open, ended); newest > m.number {
-		s.advise(WarnNewerJobHasKey, MessageID(newest))
+		s.warn(WarnNewerJobHasKey, MessageID(newest))
 	}
 }
 
@@ -73,6 +73,6 @@ func (s *state) adviseNewerJob(q, to *queue, m *message) {
 func (s *state) adviseOtherJob(q *queue, m *message, named *fsmpb.Receipt) {
 	open := indexEntry{text: keyText(q.rec.Settings, named.Group, named.Key)}
 	if other := s.newestWithKey(q, open, m.number); other != 0 && other != m.waitsFor {
-		s.advise(WarnKeyHasMoreJobs, MessageID(other))
+		s.warn(WarnKeyHasMoreJobs, MessageID(other))
 	}
 }

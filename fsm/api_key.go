@@ -13,7 +13,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
-// API keys are for programs. They belong to nobody, so they outlive the admins who create them (but see deprecated.go).
+// API keys are for programs. They belong to nobody, so they outlive the admins who create them (but see api_key_owner.go).
 // FastQueue stores only the SHA-256 hash of a key. A slow hash is unnecessary because the key has 256
 // random bits.
 
@@ -31,8 +31,7 @@ func hourOf(ms int64) int64 { return ms - ms%time.Hour.Milliseconds() }
 
 func keyHasExpired(k *fsmpb.APIKey, now int64) bool { return k.ExpiresMs != 0 && k.ExpiresMs <= now }
 
-// signedForSQS is the signing key of a principal whose request was signed with the SQS credential of an API key. Nodes of level 1
-// ignore it, so a node sends it without knowing the level.
+// signedForSQS is the signing key of a principal whose request was signed with the SQS credential of an API key.
 const signedForSQS = "sqs"
 
 // SQSPrincipal returns the principal of a request that was signed with the SQS credential of the API key with this hash.

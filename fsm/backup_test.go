@@ -170,7 +170,7 @@ func TestBackupNamesTheLevelOfItsRecords(t *testing.T) {
 	d.fsm, err = Open(t.TempDir(), Options{Fatal: func(err error) { t.Fatal(err) }, Clock: func() time.Time {
 		if raise {
 			raise = false
-			d.apply(&fsmpb.Command{Op: &fsmpb.Command_RaiseLevel{RaiseLevel: &fsmpb.RaiseLevel{Level: 6}}})
+			d.apply(&fsmpb.Command{Op: &fsmpb.Command_RaiseLevel{RaiseLevel: &fsmpb.RaiseLevel{Level: MaxLevel}}})
 		}
 		return restoreTime
 	}})
@@ -179,7 +179,7 @@ func TestBackupNamesTheLevelOfItsRecords(t *testing.T) {
 	}
 	defer d.close()
 	d.apply(&fsmpb.Command{Op: &fsmpb.Command_InitCluster{InitCluster: &fsmpb.InitCluster{
-		Cluster: &fsmpb.Cluster{Level: 5}, Keys: &fsmpb.Keys{SigningKeys: []*fsmpb.SigningKey{{}}}, AdminName: "admin", Member: &fsmpb.Member{Id: "n", MaxLevel: 6},
+		Cluster: &fsmpb.Cluster{Level: MinLevel}, Keys: &fsmpb.Keys{SigningKeys: []*fsmpb.SigningKey{{}}}, AdminName: "admin", Member: &fsmpb.Member{Id: "n", MaxLevel: MaxLevel},
 	}}})
 	d.apply(createQueue("q"), send("q", 100))
 	raise = true
@@ -189,7 +189,7 @@ func TestBackupNamesTheLevelOfItsRecords(t *testing.T) {
 	}
 	defer backup.Close()
 	manifest, err := Unpack(backup, t.TempDir())
-	if err != nil || manifest.Backup.Level != 6 {
-		t.Errorf("got %v, %v, want level 6", manifest.GetBackup(), err)
+	if err != nil || manifest.Backup.Level != MaxLevel {
+		t.Errorf("got %v, %v, want the new level", manifest.GetBackup(), err)
 	}
 }

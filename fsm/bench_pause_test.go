@@ -28,7 +28,6 @@ func BenchmarkPausedGroups(b *testing.B) {
 
 func openPausedGroups(b *testing.B, groups int) *driver {
 	d := openGroups(b, groups, groups)
-	d.apply(raiseLevel(MaxLevel))
 	for range groups / 100 {
 		var returns []*fsmpb.MessageReturn
 		for _, r := range receiptsOf(d.apply(receive("q", 100))[0].GetReceive()) {

@@ -36,8 +36,8 @@ func BenchmarkJobWithQuotas(b *testing.B) {
 	}
 }
 
-// BenchmarkCountOlderMessages measures the log entries that count the bytes after an upgrade. The
-// total leaves out the pauses between them.
+// BenchmarkCountOlderMessages measures the log entries that count the bytes after the restore of an
+// old backup. The total leaves out the pauses between them.
 //
 //	go test ./fsm -run '^$' -bench CountOlder -benchtime 1x -older-messages 10000000
 func BenchmarkCountOlderMessages(b *testing.B) {
@@ -45,7 +45,7 @@ func BenchmarkCountOlderMessages(b *testing.B) {
 	entries := 0
 	for b.Loop() {
 		d := olderState(b, *olderMessages)
-		d.apply(raiseLevel(QuotaLevel))
+		forgetCounts(d.fsm)
 		for ; d.fsm.Quotas().Counting; entries++ {
 			d.now += countPauseMS
 			start := time.Now()
@@ -63,12 +63,12 @@ func BenchmarkCountOlderMessages(b *testing.B) {
 	b.ReportMetric(float64(entries/b.N), "entries")
 }
 
-// olderState returns a state below QuotaLevel with messages in the queue q, after a restart.
+// olderState returns a state with messages in the queue q, after a restart.
 func olderState(b *testing.B, messages int) *driver {
 	d, dir := &driver{tb: b}, b.TempDir()
 	d.open(dir)
 	d.apply(&fsmpb.Command{Op: &fsmpb.Command_InitCluster{InitCluster: &fsmpb.InitCluster{
-		Cluster: &fsmpb.Cluster{Level: QuotaLevel - 1}, Keys: &fsmpb.Keys{SigningKeys: []*fsmpb.SigningKey{{}}},
+		Cluster: &fsmpb.Cluster{Level: MaxLevel}, Keys: &fsmpb.Keys{SigningKeys: []*fsmpb.SigningKey{{}}},
 		AdminName: "admin", Member: modelMember("n"),
 	}}}, createQueue("q"))
 	for ; messages > 0; messages -= 1_000 {

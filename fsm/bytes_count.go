@@ -8,7 +8,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
-// Earlier releases counted no bytes. When the cluster reaches QuotaLevel, a timer reads all jobs in
+// A backup from below bytesLevel has no counts of bytes. After its restore, a timer reads all jobs in
 // the order of their keys, within the budget of each log entry. Commands count only the jobs that it
 // has passed, so each job counts once, however it changes or moves in the meantime.
 

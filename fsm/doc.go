@@ -86,7 +86,7 @@
 //   - Commands: apply.go has a line for each, budget.go limits the work of a log entry, and
 //     entry_error.go names the log entry of a panic. Only timer.go sets and removes timers.
 //     A result can have warnings (warning.go).
-//   - Upgrades: level.go lists the features of each level, and level_wire.go finds that of a command.
+//   - Upgrades: level.go has the levels, level_wire.go finds that of a command, and upgrade.go migrates the state.
 //   - Messages: message_send.go, probe.go, message_receive.go, message.go (extend, delete), message_return.go,
 //     follow_up.go, position.go (keys in the store), time.go (expiry), skip.go (test nodes)
 //     and find.go (search).

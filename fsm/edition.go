@@ -2,9 +2,9 @@ package fsm
 
 import "github.com/fastqueue/fastqueue/fsm/fsmpb"
 
-// The edition of a queue selects its rules. Edition 1 has those of version 0.6, on which programs
-// rely. This file names each rule of edition 2, and no other code looks at the setting. A rule is
-// read at each decision, so a change of the edition revisits nothing.
+// From safeRulesLevel, every queue has edition 2 (upgrade.go). Until the level has risen, members of 0.7 apply
+// the same log, and for them a queue can have edition 1. So both sets of rules stay until MinLevel is safeRulesLevel.
+// This file names each rule of edition 2. A rule is read at each decision, so the raise revisits nothing.
 
 // EditionOf returns the edition of a queue, from 1 on.
 func EditionOf(settings *fsmpb.QueueSettings) uint32 { return max(1, settings.GetEdition()) }
@@ -20,8 +20,14 @@ func (q *queue) hasEdition2() bool { return EditionOf(q.rec.Settings) >= 2 }
 // other failure, the job is dead with its compensations (step_rollback.go).
 func (q *queue) holdsTechnicalFailures() bool { return q.hasEdition2() }
 
-// isolatesEarly reports whether a job runs alone after two expired leases (isolation.go).
-func (q *queue) isolatesEarly() bool { return q.hasEdition2() }
+// isolatesEarly reports whether a delivered job runs alone after two expired leases (isolation.go). Plain consumers
+// cannot run a job alone, and expect it back as soon as its lease expires.
+func (s *state) isolatesEarly(q *queue, m *message) bool {
+	if s.hasLevel(safeRulesLevel) {
+		return m.counted
+	}
+	return q.hasEdition2()
+}
 
 // letsSchedulesRetry reports whether a schedule ends the back-off of the job that blocks it
 // (schedule_retry.go).

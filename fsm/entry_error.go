@@ -25,7 +25,8 @@ func (e *EntryError) Error() string {
 // NeedsOtherVersion reports whether an error means that this version does not understand the cluster's log or state.
 func NeedsOtherVersion(err error) bool {
 	_, level := errors.AsType[*LevelError](err)
-	return level || errors.Is(err, errNewer)
+	_, old := errors.AsType[*OldLevelError](err)
+	return level || old || errors.Is(err, errNewer)
 }
 
 // entryRange is the entries that TryBatch works on. It is zero between two batches.

@@ -232,7 +232,7 @@ func (s *state) addCopies(r *followUpRoom, topic *queue, n *fsmpb.NewMessage) (f
 	if err := s.uncopyable(all, n); err != nil {
 		return err
 	}
-	if r.copied += s.requiredBytes(all, n); r.copied > s.budget.copiesBytes {
+	if r.copied += requiredBytes(all, n); r.copied > s.budget.copiesBytes {
 		return copiesTooLarge(r.copied, s.budget.copiesBytes)
 	}
 	r.hasSubscribers = r.hasSubscribers || len(all) > 0

@@ -60,11 +60,9 @@ func TestKeysOfAnEntryShareRecords(t *testing.T) {
 }
 
 func TestKeysBeyondTheLimitLastTwoMinutes(t *testing.T) {
-	s := newScenarioAt(t, 1)
+	s := newScenario(t)
 	s.run("create-queue q max=100000000\n----\n")
 	s.wantReplays(0, 200, 0)
-	s.wantKeyStorage(1, 200, 200, 0)
-	s.run("raise-level 2\n----\n")
 	s.wantReplays(200, 10_500, 0)
 	s.run("tick 2m\n----\n")
 	s.wantReplays(0, 500, 500)

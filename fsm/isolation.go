@@ -20,7 +20,7 @@ const (
 // isolatedUntil returns when the isolation of a delivered job ends, in ms. It returns 0 unless the
 // two attempts before this one have ended with an expired lease.
 func (s *state) isolatedUntil(q *queue, m *message) int64 {
-	if m.attempts <= 2 || !q.isolatesEarly() {
+	if m.attempts <= 2 || !s.isolatesEarly(q, m) {
 		return 0
 	}
 	failures := s.earlierFailures(q, m)

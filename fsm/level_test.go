@@ -107,13 +107,13 @@ func TestNodesMustSupportTheLevelOfTheirCluster(t *testing.T) {
 	f := openTestFSM(t, fs, 0)
 	f.Apply(&raft.Log{Index: 1, Term: 1, Type: raft.LogCommand, Data: encode(&fsmpb.Entry{NowMs: 1, Commands: [][]byte{encode(&fsmpb.Command{
 		Op: &fsmpb.Command_InitCluster{InitCluster: &fsmpb.InitCluster{
-			Cluster: &fsmpb.Cluster{Id: "c", Level: 7},
-			Member:  &fsmpb.Member{Id: "n1-a", Version: "v7.1", MinLevel: 6, MaxLevel: 7},
+			Cluster: &fsmpb.Cluster{Id: "c", Level: 99},
+			Member:  &fsmpb.Member{Id: "n1-a", Version: "v7.1", MinLevel: 98, MaxLevel: 99},
 		}},
 	})}})})
 	v := f.View()
 	defer v.Close()
-	if err := f.state.checkLevel(v.r); err == nil || !strings.Contains(err.Error(), "level 7") || !strings.Contains(err.Error(), "install version v7.1") {
+	if err := f.state.checkLevel(v.r); err == nil || !strings.Contains(err.Error(), "level 99") || !strings.Contains(err.Error(), "install version v7.1") {
 		t.Errorf("the level is accepted: %v", err)
 	}
 }
@@ -136,21 +136,21 @@ func TestRaiseLevel(t *testing.T) {
 	raise := func(level uint32) string {
 		return apply(&fsmpb.Command{Op: &fsmpb.Command_RaiseLevel{RaiseLevel: &fsmpb.RaiseLevel{Level: level}}})
 	}
-	if raise(1) != CodeInvalid {
+	if raise(MaxLevel) != CodeInvalid {
 		t.Error("a cluster needs no first command")
 	}
 	apply(&fsmpb.Command{Op: &fsmpb.Command_InitCluster{InitCluster: &fsmpb.InitCluster{
-		Cluster: &fsmpb.Cluster{Id: "c"}, Member: &fsmpb.Member{Id: "n1-a", Version: "v7.1", MaxLevel: 7},
+		Cluster: &fsmpb.Cluster{Id: "c", Level: MinLevel}, Member: &fsmpb.Member{Id: "n1-a", Version: "v7.1", MaxLevel: MaxLevel + 1},
 	}}})
-	put(&fsmpb.Member{Id: "n2-a"})
-	if raise(1) != CodeInvalid || f.Level() != 0 {
+	put(&fsmpb.Member{Id: "n2-a", MaxLevel: MinLevel})
+	if raise(MaxLevel) != CodeInvalid || f.Level() != MinLevel {
 		t.Error("the level rises although n2 does not support it")
 	}
-	put(&fsmpb.Member{Id: "n2-a", Version: "v7.1", MaxLevel: 7})
-	if code := raise(1); code != "" || f.Level() != 1 {
+	put(&fsmpb.Member{Id: "n2-a", Version: "v7.1", MaxLevel: MaxLevel + 1})
+	if code := raise(MaxLevel); code != "" || f.Level() != MaxLevel {
 		t.Errorf("the level is %d: %s", f.Level(), code)
 	}
-	if raise(1) != CodeInvalid {
+	if raise(MaxLevel) != CodeInvalid {
 		t.Error("the level rises to the same level")
 	}
 	defer func() {
@@ -158,7 +158,7 @@ func TestRaiseLevel(t *testing.T) {
 			t.Errorf("the replica does not stop: %v", stopped)
 		}
 	}()
-	raise(7) // this version was started after the leader had asked
+	raise(MaxLevel + 1) // this version was started after the leader had asked
 }
 
 func TestStandbysDoNotKeepTheLevelLow(t *testing.T) {

@@ -124,7 +124,7 @@ const (
 	// ResultLifetime is how long the result of a command is stored for retries.
 	ResultLifetime = 10 * time.Minute
 	// MaxIdempotencyKeys is the number of stored results of a user or an API key that last for ResultLifetime. Older ones last
-	// for MinKeyLifetime. Below level 2, they are deleted at once.
+	// for MinKeyLifetime.
 	MaxIdempotencyKeys = 10_000
 	MinKeyLifetime     = 2 * time.Minute
 	// MaxIndexedKeys is the number of idempotency keys of all callers that are found in memory. More keys are found on disk,

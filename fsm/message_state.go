@@ -57,7 +57,7 @@ type message struct {
 	left *group // that it, or the job that it updates, has just left; nil: none. It is not stored
 }
 
-// extras are the parts of a message that only results, progress, sets and the age use. They exist from level 2.
+// extras are the parts of a message that only results, progress, sets and the age use.
 type extras struct {
 	set    uint64 // Set.id of the message's set; 0: none
 	sender uint64 // of a note, which has no content
@@ -65,9 +65,9 @@ type extras struct {
 	keep   uint32 // seconds for which it stays when it is finished, plus 1; 0: as its queue says
 	flags  finishedFlags
 
-	borrowed bool // only a share or a stall has let it pass its quota (see quota_share.go). From level 5
+	borrowed bool // only a share or a stall has let it pass its quota (see quota_share.go)
 
-	readyMS int64 // from when its age counts (see oldest_message.go); 0: from its send. From level 3
+	readyMS int64 // from when its age counts (see oldest_message.go); 0: from its send
 
 	replacement
 	workflow
@@ -120,9 +120,9 @@ const (
 	sourceBit      = 1 << 6 // the name of the source comes before the worker, after its length
 	orderBit       = 1 << 5 // the priority, the group and the unique key come before the source
 	keptBit        = 1 << 4
-	unconfirmedBit = 1 << 3 // from level 2
+	unconfirmedBit = 1 << 3
 
-	stateBits = 1<<3 - 1 // if all are set, the state and the extras come before the priority. From level 2
+	stateBits = 1<<3 - 1 // if all are set, the state and the extras come before the priority
 )
 
 func (m *message) encode() []byte {

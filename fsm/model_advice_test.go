@@ -9,7 +9,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// From level 5, these rules report what keys, sets and stops would lose silently.
+// These rules report what keys, sets and stops would lose silently.
 
 func (m *model) adviseFollowUps(x *modelMessage, jobs []*fsmpb.QueuedMessage, sent []*fsmpb.SendResult) {
 	perQueue := map[string]int{}
@@ -65,9 +65,6 @@ func (m *model) adviseSwallowedStop(x *modelMessage, w *fsmpb.Wait) {
 
 // makeMistakes lets a job swallow its stop, or send a duplicate of itself or of another job.
 func (c *comparison) makeMistakes(t *rapid.T) {
-	if c.model.level < 5 {
-		return
-	}
 	queue := one(t, "queue", sharedQueues)
 	c.say(t, sendWithKey(queue, "j5", byWindow))
 	c.say(t, sendWithKey(queue, "j6", byWindow))

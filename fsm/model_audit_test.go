@@ -45,7 +45,7 @@ func (m *model) command(c *fsmpb.Command) *fsmpb.Result {
 }
 
 func (m *model) record(r *fsmpb.AuditRecord) {
-	anyTarget := r.Error == CodeForbidden || r.Error == CodeLimitReached && m.level >= 4
+	anyTarget := r.Error == CodeForbidden || r.Error == CodeLimitReached
 	for i := range m.trail {
 		old := m.trail[len(m.trail)-1-i]
 		if i == maxAuditRecent || m.now-old.TimeMs >= 60_000 {

@@ -9,7 +9,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// From level 4, a repeated call reuses its records, and revives the children that have some.
+// A repeated call reuses its records, and revives the children that have some.
 
 // itemsOf returns the newest record for each item of a call.
 func (x *modelMessage) itemsOf(call *fsmpb.Step) []*fsmpb.Step {
@@ -62,7 +62,7 @@ func (m *model) planRetry(x *modelMessage, void, record *fsmpb.Step, target stri
 	}
 	in, child := m.locate(record.Child)
 	tie := x.ties[record.Child]
-	m.note("a repeated call meets a child that has failed at level 3", tie == nil && child != nil)
+
 	if tie == nil {
 		if !m.isInOrDiedIn(void.Queue, record.Child) {
 			in, child = nil, nil
@@ -188,7 +188,7 @@ func (m *model) voidCall(x *modelMessage, call *fsmpb.Step) {
 			e.VoidMs, call.VoidMs = m.now, m.now
 		}
 	}
-	if isLate && call.VoidMs == 0 && m.level >= 6 {
+	if isLate && call.VoidMs == 0 {
 		call.RepeatedAfter = uint32(len(x.entries))
 	}
 	m.reviewCommit(x)

@@ -10,9 +10,6 @@ import (
 // right order, between which random ones reach the parent and its children.
 func (c *comparison) retryCalls(t *rapid.T) {
 	s := c.speaker
-	if c.model.level < StepsLevel {
-		return
-	}
 	c.prepareQueues(t)
 	parent, call := c.jobToFollow(t), s.call(t, "all", s.queue(t), draw(t, "children", 2, 4))
 	for range 4 {

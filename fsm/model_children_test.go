@@ -24,7 +24,7 @@ type modelCall struct {
 }
 
 func (c modelCall) record() *fsmpb.Step {
-	return &fsmpb.Step{Kind: callEntry, Name: c.Name, By: c.parent.worker, Queue: c.Queue}
+	return &fsmpb.Step{Kind: callEntry, Name: c.Name, By: c.parent.worker, Queue: c.Queue, ReplayMs: min(c.ReplayMs, dayMS)}
 }
 
 // outcomes returns the entries of the children of a call that count, by their index.
@@ -58,49 +58,27 @@ func (m *model) call(by *modelCaller, q *modelQueue, x *modelMessage, w *fsmpb.W
 	switch {
 	case hasOtherItems:
 		return &fsmpb.Error{Code: invalidStep}
-	case isRetry && m.level >= 4:
+	case isRetry:
 		return m.callAgain(c, known)
 	}
-	return m.appendCall(c, known)
+	return m.appendCall(c)
 }
 
-// appendCall makes a first call, or repeats one at level 3. known is the void record, or nil.
-func (m *model) appendCall(c modelCall, known *fsmpb.Step) *fsmpb.Error {
-	x, e, succeeded := c.parent, c.record(), c.parent.outcomes(c.Name)
-	n := len(c.Children) - len(succeeded)
+// appendCall makes a first call.
+func (m *model) appendCall(c modelCall) *fsmpb.Error {
+	x, e, n := c.parent, c.record(), len(c.Children)
 	if !m.hasRoom(x, 1+n, len(c.Name)+n*(len(c.Name)+512)) {
 		return &fsmpb.Error{Code: invalidStep}
 	}
 	if err := m.cannotCall(c, n); err != nil {
 		return err
 	}
-	bytes := 0
-	for i := range c.Children {
-		if _, old := m.deadChild(c.to, known, i); old != nil && len(old.entries) > 0 {
-			bytes += old.weight()
-		}
-	}
-	if bytes > m.budget.copiesBytes {
-		return &fsmpb.Error{Code: invalidStep}
-	}
-	m.note("a repeated call of level 3 in which some children had succeeded", len(succeeded) > 0)
-	m.moved += bytes
 	for i, item := range c.Children {
-		if done := succeeded[uint32(i)]; done != nil {
-			e.Children = append(e.Children, done.Child)
-			continue
-		}
 		child := m.sendChild(c, uint32(i), item)
-		if in, old := m.deadChild(c.to, known, i); old != nil {
-			m.continueChild(old, child)
-			m.dropChild(in, old)
-		}
 		if c.from.isWorkflow() || c.Stoppable || c.HasTimeout {
 			m.tie(c.from, x, child, &modelTie{bound: c.from.isWorkflow()})
 		}
-		if m.level >= 4 {
-			e.Hashes = append(e.Hashes, itemHash(item)...)
-		}
+		e.Hashes = append(e.Hashes, itemHash(item)...)
 		e.Children = append(e.Children, child.number)
 	}
 	m.addEntry(x, e)
@@ -130,33 +108,6 @@ func (m *model) dropChild(q *modelQueue, old *modelMessage) {
 	m.note("a new child replaces a dead letter", old.source != "")
 	m.note("a new child replaces a member of a set", old.set != "")
 	m.discard(q, old)
-}
-
-// deadChild finds the child of an item if it is dead, or rests in the dead-letter queue. call can be nil.
-func (m *model) deadChild(to *modelQueue, call *fsmpb.Step, i int) (*modelQueue, *modelMessage) {
-	if call.GetKind() != callEntry || call.Queue != m.nameOf(to) {
-		return nil, nil
-	}
-	if x := to.find(call.Children[i]); x != nil && x.place == "dead" && !x.cleanedUp {
-		return to, x
-	}
-	if letters := m.queues[to.settings.DeadLetterQueue]; letters != nil {
-		if x := letters.find(call.Children[i]); x != nil && x.source == call.Queue && !x.cleanedUp {
-			return letters, x
-		}
-	}
-	return nil, nil
-}
-
-// continueChild gives a new child the entries of a dead one, as after a retry. With entries, it also gets the payload.
-func (m *model) continueChild(old, child *modelMessage) {
-	for i, e := range old.entries {
-		child.content, child.began = old.content, old.began
-		if child.entries = append(child.entries, proto.CloneOf(e)); e == old.cause {
-			child.cause = child.entries[i]
-		}
-	}
-	m.voidCause(child)
 }
 
 // cannotCall returns why the target of a call rejects its items, or cannot grow by n jobs.

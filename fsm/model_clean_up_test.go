@@ -8,10 +8,10 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// From level 5, these rules keep or report what the end of a job would lose silently.
+// These rules keep or report what the end of a job would lose silently.
 
 func (m *model) advise(applies bool, code string, names ...string) {
-	if applies && m.level >= 5 {
+	if applies {
 		m.warn(code, names...)
 	}
 }
@@ -60,8 +60,10 @@ func (m *model) discard(q *modelQueue, x *modelMessage) {
 
 // addEndOfWait adds a timeout or a stop, with the other names of its wait if they fit.
 func (m *model) addEndOfWait(x *modelMessage, e *fsmpb.Step) {
-	e.OtherNames = cmp.Or(x.wait, &modelWait{}).others
-	if m.level < 5 || !m.hasRoom(x, 0, recordBytes(e)) {
+	wait := cmp.Or(x.wait, &modelWait{})
+	e.OtherNames, e.ReplayMs = wait.others, wait.replayMS
+	m.note("the end of a wait has its replay time", e.ReplayMs > 0)
+	if !m.hasRoom(x, 0, recordBytes(e)) {
 		e.OtherNames = nil
 	}
 	m.note("the end of a wait has its other names", len(e.OtherNames) > 0)

@@ -44,18 +44,9 @@ func latest[T any](t *rapid.T, what string, of []T) T {
 	return of[len(of)-1-draw(t, what, 0, min(len(of), span)-1)]
 }
 
-// atLevel2 decides whether a command has a field that the leader rejects at level 1.
-func (s *speaker) atLevel2(t *rapid.T, what string) bool {
-	return s.model.level >= 2 && rapid.Bool().Draw(t, what)
-}
-
-// atLevel3 is atLevel2 for the next level. It is true for about one in n commands.
-func (s *speaker) atLevel3(t *rapid.T, what string, n int) bool {
-	return s.model.level >= 3 && draw(t, what, 1, n) == n
-}
-
-func (s *speaker) atLevel4(t *rapid.T, what string, n int) bool {
-	return s.model.level >= 4 && rarely(t, what, n)
+// oneIn is true for about one in n commands.
+func oneIn(t *rapid.T, what string, n int) bool {
+	return draw(t, what, 1, n) == n
 }
 
 // time returns the time of the next entry. It is usually a little later, but can be much later, or
@@ -84,7 +75,7 @@ func (s *speaker) command(t *rapid.T) *fsmpb.Command {
 		return latest(t, "which", s.said)
 	}
 	var c *fsmpb.Command
-	switch draw(t, "about", 0, map[bool]int{false: 21, true: 25}[s.model.level >= ResultsLevel]) {
+	switch draw(t, "about", 0, 25) {
 	case 25:
 		c = s.issuerCommand(t)
 	case 22, 23, 24:
@@ -98,9 +89,6 @@ func (s *speaker) command(t *rapid.T) *fsmpb.Command {
 	case 6, 7, 8:
 		c = s.taskCommand(t, s.queue(t))
 	case 9, 10:
-		if s.model.level < StepsLevel {
-			return s.command(t)
-		}
 		c = s.flowCommand(t, s.queue(t))
 		c.Principal = s.principal(t)
 	default:
@@ -150,7 +138,7 @@ func (s *speaker) memberCommand(t *rapid.T) *fsmpb.Command {
 
 func (s *speaker) queueCommand(t *rapid.T) *fsmpb.Command {
 	queue := s.queue(t)
-	if s.model.level >= StreamLevel && draw(t, "merged", 0, 5) == 5 {
+	if draw(t, "merged", 0, 5) == 5 {
 		return s.merged(t, queue)
 	}
 	c := &fsmpb.Command{Principal: s.principal(t)}
@@ -160,8 +148,8 @@ func (s *speaker) queueCommand(t *rapid.T) *fsmpb.Command {
 	case n < 11:
 		c.Op = &fsmpb.Command_UpdateQueue{UpdateQueue: s.update(t, queue)}
 	case n < 12:
-		c.Op = &fsmpb.Command_DeleteQueue{DeleteQueue: &fsmpb.DeleteQueue{Name: queue, IfEmpty: s.atLevel2(t, "if empty")}}
-		c.GetDeleteQueue().IfUnused = s.model.level >= 3 && rapid.Bool().Draw(t, "if unused")
+		c.Op = &fsmpb.Command_DeleteQueue{DeleteQueue: &fsmpb.DeleteQueue{Name: queue, IfEmpty: rapid.Bool().Draw(t, "if empty")}}
+		c.GetDeleteQueue().IfUnused = rapid.Bool().Draw(t, "if unused")
 	case n < 13:
 		c.Op = &fsmpb.Command_PurgeQueue{PurgeQueue: &fsmpb.PurgeQueue{Name: queue}}
 	case n < 42:
@@ -178,7 +166,7 @@ func (s *speaker) queueCommand(t *rapid.T) *fsmpb.Command {
 		m := &fsmpb.ChangeVisibility{Queue: queue}
 		for _, r := range s.some(t) {
 			m.Changes = append(m.Changes, &fsmpb.VisibilityChange{
-				Receipt: r, VisibilityTimeoutS: uint32(draw(t, "visibility", 0, 60)), Renewal: s.atLevel2(t, "renewal"), Progress: s.progress(t),
+				Receipt: r, VisibilityTimeoutS: uint32(draw(t, "visibility", 0, 60)), Renewal: rapid.Bool().Draw(t, "renewal"), Progress: s.progress(t),
 			})
 		}
 		c.Op = &fsmpb.Command_ChangeVisibility{ChangeVisibility: m}
@@ -245,9 +233,9 @@ func (s *speaker) message(t *rapid.T, queue string, content []byte) *fsmpb.NewMe
 
 func (s *speaker) receive(t *rapid.T, queue string) *fsmpb.ReceiveMessage {
 	c := &fsmpb.ReceiveMessage{Queue: queue, Max: uint32(draw(t, "max", 1, 10)), Worker: one(t, "worker", []string{"", "w1", "w2"})}
-	c.History, c.Tries = s.atLevel3(t, "history", 2), s.atLevel4(t, "tries", 2)
-	c.Rollbacks = c.Tries && s.atLevel5(t, "rollbacks", 2)
-	if c.Pushed = s.atLevel2(t, "pushed"); !c.Pushed {
+	c.History, c.Tries = oneIn(t, "history", 2), rarely(t, "tries", 2)
+	c.Rollbacks = c.Tries && rarely(t, "rollbacks", 2)
+	if c.Pushed = rapid.Bool().Draw(t, "pushed"); !c.Pushed {
 		c.AttemptId = one(t, "attempt ID", []string{"", "r1", ""})
 	}
 	if draw(t, "with visibility", 0, 3) == 0 {
@@ -273,11 +261,11 @@ func (s *speaker) returns(t *rapid.T, queue string) *fsmpb.ReturnMessage {
 		if draw(t, "with delay", 0, 2) == 0 {
 			one.DelayS = proto.Uint32(uint32(draw(t, "delay", 0, 10)))
 		}
-		one.NotBegun = s.atLevel3(t, "not begun", 2)
+		one.NotBegun = oneIn(t, "not begun", 2)
 		s.addRepair(t, one)
 		c.Returns = append(c.Returns, one)
 	}
-	if s.model.level >= 4 && draw(t, "with a key", 0, 3) == 3 {
+	if draw(t, "with a key", 0, 3) == 3 {
 		c.IdempotencyKey = &fsmpb.IdempotencyKey{Key: fmt.Sprint("return ", len(c.Returns)), RequestHash: []byte("return")}
 	}
 	return c
@@ -288,7 +276,7 @@ func (s *speaker) some(t *rapid.T) (receipts []*fsmpb.Receipt) {
 	for range draw(t, "receipts", 1, 3) {
 		if key := s.deduplicationKey(t); key != "" && draw(t, "by key", 0, 2) == 0 {
 			group := one(t, "group of the key", []string{"", "g1"})
-			receipts = append(receipts, &fsmpb.Receipt{Key: key, Group: group, Ended: s.atLevel3(t, "ended", 2)})
+			receipts = append(receipts, &fsmpb.Receipt{Key: key, Group: group, Ended: oneIn(t, "ended", 2)})
 			continue
 		}
 		if len(s.receipts) == 0 || draw(t, "forged", 0, 19) == 0 {
@@ -300,7 +288,7 @@ func (s *speaker) some(t *rapid.T) (receipts []*fsmpb.Receipt) {
 		r := latest(t, "receipt", s.receipts)
 		if draw(t, "by ID", 0, 2) == 0 {
 			r = &fsmpb.Receipt{Number: r.Number + uint64(draw(t, "after", 0, 3))}
-		} else if s.atLevel2(t, "lenient") {
+		} else if rapid.Bool().Draw(t, "lenient") {
 			r = &fsmpb.Receipt{Queue: r.Queue, Number: r.Number, Delivery: r.Delivery, Lenient: true}
 		}
 		receipts = append(receipts, r)
@@ -345,7 +333,7 @@ func (s *speaker) userCommand(t *rapid.T) *fsmpb.Command {
 	case n < 65:
 		hash := hashOf(fmt.Sprint(draw(t, "key", 0, 30)))
 		c.Op = &fsmpb.Command_CreateApiKey{CreateApiKey: &fsmpb.CreateAPIKey{Name: "key", Hash: hash, ExpiresInDays: uint32(draw(t, "days", 0, 2)), Can: s.rights(t)}}
-		c.GetCreateApiKey().NoSqs = s.atLevel2(t, "without SQS")
+		c.GetCreateApiKey().NoSqs = rapid.Bool().Draw(t, "without SQS")
 		if n < 57 { // a key of its own, if the user is no admin
 			c.Principal, c.GetCreateApiKey().Can = s.users[len(s.users)-1], nil
 		}
@@ -353,7 +341,7 @@ func (s *speaker) userCommand(t *rapid.T) *fsmpb.Command {
 	case n < 70:
 		c.Op = &fsmpb.Command_DeleteApiKey{DeleteApiKey: &fsmpb.DeleteAPIKey{Id: uint64(draw(t, "id", 1, 30))}}
 	case n < 75:
-		u := &fsmpb.UpdateAPIKey{Id: uint64(draw(t, "id", 1, 30)), Can: s.rights(t), NoSqs: s.atLevel2(t, "without SQS")}
+		u := &fsmpb.UpdateAPIKey{Id: uint64(draw(t, "id", 1, 30)), Can: s.rights(t), NoSqs: rapid.Bool().Draw(t, "without SQS")}
 		if rapid.Bool().Draw(t, "with days") {
 			u.ExpiresInDays = proto.Uint32(uint32(draw(t, "days", 0, 2)))
 		}

@@ -8,21 +8,21 @@ import (
 
 // continuing sometimes lets the last messages of a send continue a job.
 func (s *speaker) continuing(t *rapid.T, c *fsmpb.SendMessage) *fsmpb.SendMessage {
-	if s.model.level >= 5 && rarely(t, "continues", 4) {
+	if rarely(t, "continues", 4) {
 		from := one(t, "continued queue", teamQueues)
 		for _, n := range c.Messages[draw(t, "plain messages", 0, 1):] {
 			n.Continues = from
-			n.OverflowOwnQueue = s.model.level >= 6 && rarely(t, "overflows", 2)
+			n.OverflowOwnQueue = rarely(t, "overflows", 2)
 		}
 	}
 	return c
 }
 
 func (c *comparison) continueAtQuota(t *rapid.T, queue string) {
-	if c.model.level >= 5 && rarely(t, "continues", 3) {
+	if rarely(t, "continues", 3) {
 		n := c.speaker.message(t, queue, []byte("retry"))
 		n.Continues = one(t, "continued queue", []string{queue, "b"})
-		n.OverflowOwnQueue = c.model.level >= 6 && rarely(t, "overflows", 2)
+		n.OverflowOwnQueue = rarely(t, "overflows", 2)
 		c.say(t, sendAll(queue, n))
 	}
 }
@@ -52,5 +52,5 @@ func (m *model) isTooLongFor(q *modelQueue, n *fsmpb.NewMessage) bool {
 }
 
 func (m *model) quotaSeesContinued(n *fsmpb.NewMessage) bool {
-	return n.Continues != "" && (m.level < 6 || m.queues[n.Continues] != nil)
+	return n.Continues != "" && (m.queues[n.Continues] != nil)
 }

@@ -11,7 +11,7 @@ import (
 
 // withIfExists sets the option of a message as a node does.
 func (s *speaker) withIfExists(m *fsmpb.NewMessage, how fsmpb.IfExists) *fsmpb.NewMessage {
-	m.IfExists, m.NeedsLevel_4 = how, how >= sendOnce && s.model.level >= 4
+	m.IfExists, m.NeedsLevel_4 = how, how >= sendOnce
 	return m
 }
 
@@ -22,8 +22,8 @@ func (s *speaker) stop(t *rapid.T, queue string, x *modelMessage) *fsmpb.Command
 	if signal == nil {
 		signal = c.GetMerged().Parts[0].Operations[0].Signal
 	}
-	signal.Stop, signal.Name, signal.Force = true, "", s.atLevel5(t, "force", 6)
-	signal.BeforeCommit = s.atLevel6(t, "before the commit", 3)
+	signal.Stop, signal.Name, signal.Force = true, "", rarely(t, "force", 6)
+	signal.BeforeCommit = rarely(t, "before the commit", 3)
 	if k := signal.IdempotencyKey; k != nil {
 		k.RequestHash = append(k.RequestHash, " as a stop"...)
 	}
@@ -45,7 +45,7 @@ func (s *speaker) sendsOf(t *rapid.T, queue string, x *modelMessage, least int) 
 	return all
 }
 
-// addWaitOptions adds those of level 4 to a wait or call. A few are invalid.
+// addWaitOptions adds options to a wait or call. A few are invalid.
 func (s *speaker) addWaitOptions(t *rapid.T, x *modelMessage, r *fsmpb.MessageReturn) {
 	w, anyOptions := r.Wait, rarely(t, "options that may not fit", 30)
 	w.Stoppable = (x.counted || anyOptions) && !rarely(t, "unstoppable", 5)
@@ -57,7 +57,7 @@ func (s *speaker) addWaitOptions(t *rapid.T, x *modelMessage, r *fsmpb.MessageRe
 	}
 }
 
-// tour leads one job through the features of level 4 in a random order. Independent random
+// tour leads one job through stops, restarts and tries in a random order. Independent random
 // commands seldom give several of them to a job that has a rare feature already.
 func (c *comparison) tour(t *rapid.T, number uint64) {
 	stages := []func(*rapid.T, string, *modelMessage){
@@ -178,9 +178,6 @@ func (c *comparison) dieWithNotice(t *rapid.T, queue string, x *modelMessage) {
 
 // signalReplacement signals the key of a job that was replaced during its first run.
 func (c *comparison) signalReplacement(t *rapid.T) {
-	if c.model.level < 5 {
-		return
-	}
 	c.say(t, sendWithKey(one(t, "queue", sharedQueues), "j4", fsmpb.IfExists_REPLACE))
 	if queue, r := c.lease(t, c.model.sent); r != nil {
 		c.say(t, sendWithKey(queue, "j4", fsmpb.IfExists_REPLACE))

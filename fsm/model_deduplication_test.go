@@ -78,10 +78,10 @@ func (m *model) freeUnique(q *modelQueue, number uint64) {
 	m.freeKeys(q, func(k *modelKey) bool { return k.number == number && k.untilMS == 0 })
 }
 
-// freeKeys frees some keys. From level 3, they go on naming their jobs. It returns the size of these.
+// freeKeys frees some keys. They go on naming their jobs. It returns the size of these.
 func (m *model) freeKeys(q *modelQueue, these func(*modelKey) bool) (bytes int) {
 	for _, k := range q.keys {
-		if !these(k) || m.level < 3 {
+		if !these(k) {
 			continue
 		}
 		if x := q.job(k.number); x != nil {

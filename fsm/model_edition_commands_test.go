@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"math"
+
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -8,20 +10,33 @@ import (
 
 // These actions lead jobs to the rules of edition 2. They run in both editions, and change between them.
 
-func (s *speaker) atLevel6(t *rapid.T, what string, n int) bool {
-	return s.model.level >= 6 && rarely(t, what, n)
-}
-
 func (s *speaker) bulkStop(t *rapid.T) *fsmpb.SignalMessage {
 	return &fsmpb.SignalMessage{Stop: true, Value: "recall", BeforeCommit: rarely(t, "before the commit", 2)}
 }
 
 func (s *speaker) addTechnicalMark(t *rapid.T, o *fsmpb.Operation) {
 	if step := o.Change.GetStep(); step != nil {
-		step.Technical = s.atLevel6(t, "technical", 2)
+		step.Technical = rarely(t, "technical", 2)
 	}
 	if o.Return.GetDead() {
-		o.Return.Technical = s.atLevel6(t, "technical", 2)
+		o.Return.Technical = rarely(t, "technical", 2)
+	}
+}
+
+// addReplayTime gives steps, tries and waits a replay time, which can be above the limit.
+func (s *speaker) addReplayTime(t *rapid.T, o *fsmpb.Operation) {
+	if s.model.level < 7 || !rarely(t, "slow run", 2) {
+		return
+	}
+	ms := one(t, "replay time", []uint32{3_000, math.MaxUint32})
+	if step := o.Change.GetStep(); step != nil {
+		step.ReplayMs = ms
+	}
+	if try := o.Change.GetTry(); try != nil {
+		try.ReplayMs = ms - 1
+	}
+	if wait := o.Return.GetWait(); wait != nil {
+		wait.ReplayMs = ms - 2
 	}
 }
 
@@ -34,11 +49,8 @@ func (c *comparison) pickEdition(t *rapid.T, queue string) {
 	c.say(t, updateQueue(&fsmpb.UpdateQueue{Name: queue, Edition: &edition}))
 }
 
-// editionQueue begins an action. It returns "" if the cluster has no editions.
+// editionQueue begins an action.
 func (c *comparison) editionQueue(t *rapid.T) string {
-	if c.model.level < 6 {
-		return ""
-	}
 	c.prepareQueues(t)
 	queue := one(t, "queue", sharedQueues)
 	c.say(t, purgeQueue(queue))
@@ -56,9 +68,6 @@ func (s *speaker) order(t *rapid.T, queue string) *fsmpb.NewMessage {
 // resendOrders sends one key again and again, while its jobs are stopped, die and roll back.
 func (c *comparison) resendOrders(t *rapid.T) {
 	queue := c.editionQueue(t)
-	if queue == "" {
-		return
-	}
 	for range 3 {
 		c.say(t, sendAll(queue, c.speaker.order(t, queue)))
 		number := c.model.sent
@@ -137,9 +146,6 @@ func (c *comparison) runCompensations(t *rapid.T) {
 // stopCalls stops a job whose call has a compensation, commits, or cleans up after a failure.
 func (c *comparison) stopCalls(t *rapid.T) {
 	s, queue := c.speaker, c.editionQueue(t)
-	if queue == "" {
-		return
-	}
 	for range 4 {
 		c.say(t, sendAll(queue, s.message(t, queue, []byte("order"))))
 		number, call := c.model.sent, s.call(t, "book", one(t, "to", sharedQueues), draw(t, "children", 1, 2))
@@ -189,9 +195,6 @@ func (c *comparison) startChildren(t *rapid.T, parent uint64, call *fsmpb.Wait) 
 // expireLeases lets the leases of pushed jobs expire again and again.
 func (c *comparison) expireLeases(t *rapid.T) {
 	s, queue := c.speaker, c.editionQueue(t)
-	if queue == "" {
-		return
-	}
 	c.say(t, updateQueue(&fsmpb.UpdateQueue{
 		Name: queue, MaxAttempts: new(one(t, "max_attempts", []uint32{0, 5})), RetentionS: new(uint32),
 	}))
@@ -199,7 +202,7 @@ func (c *comparison) expireLeases(t *rapid.T) {
 	number := c.model.sent
 	for range draw(t, "deliveries", 4, 10) {
 		pushed := receive(queue, 2)
-		pushed.GetReceiveMessage().Pushed = true
+		pushed.GetReceiveMessage().Pushed, pushed.GetReceiveMessage().Tries = true, !rarely(t, "plain consumer", 5)
 		pushed.GetReceiveMessage().VisibilityTimeoutS = new(one(t, "visibility", []uint32{2, 2, 0}))
 		c.say(t, pushed)
 		switch one(t, "worker", []string{"crashes", "is busy", "crashes", "is late", "any", "edition"}) {
@@ -222,9 +225,6 @@ func (c *comparison) expireLeases(t *rapid.T) {
 // blockSchedule runs a schedule while its earlier job fails.
 func (c *comparison) blockSchedule(t *rapid.T) {
 	s, queue := c.speaker, c.editionQueue(t)
-	if queue == "" {
-		return
-	}
 	c.say(t, updateQueue(&fsmpb.UpdateQueue{
 		Name: queue, MaxAttempts: new(uint32), RetryDelayS: new(uint32(2)), MaxRetryDelayS: new(uint32(300)), RetentionS: new(uint32),
 	}))
@@ -257,9 +257,6 @@ func (c *comparison) blockSchedule(t *rapid.T) {
 // failCleanUp lets a child die after its stop. Then its parent ends, and the child is retried.
 func (c *comparison) failCleanUp(t *rapid.T) {
 	s, queue := c.speaker, c.editionQueue(t)
-	if queue == "" {
-		return
-	}
 	c.say(t, sendAll(queue, s.message(t, queue, []byte("trip"))))
 	parent, call := c.model.sent, s.call(t, "book", one(t, "to", sharedQueues), 1)
 	c.work(t, parent, &fsmpb.MessageReturn{Wait: call})

@@ -11,9 +11,16 @@ import (
 
 func (q *modelQueue) isEdition2() bool { return q != nil && q.settings.Edition == 2 }
 
+// giveSafeRules runs after each change of the settings or of the level.
+func (m *model) giveSafeRules(q *modelQueue) {
+	if m.level >= 7 && q.settings.Topic+q.settings.Limiter == 0 {
+		q.settings.Edition = 2
+	}
+}
+
 // isolationEnd returns until when a delivered job runs alone. It returns 0 unless the two attempts
 // before this one have lost their leases.
-func (q *modelQueue) isolationEnd(x *modelMessage) int64 {
+func (m *model) isolationEnd(q *modelQueue, x *modelMessage) int64 {
 	var inARow []*fsmpb.Failure
 	for _, f := range x.failures {
 		switch {
@@ -27,12 +34,16 @@ func (q *modelQueue) isolationEnd(x *modelMessage) int64 {
 	if !q.isEdition2() || len(inARow) < 2 || x.attempts < 3 {
 		return 0
 	}
+	if m.level >= 7 && !x.counted {
+		m.note("a plain consumer is not isolated", true)
+		return 0
+	}
 	last := inARow[len(inARow)-1]
 	return max(last.FailedMs, last.UntilMs) + 60_000 + int64(hashOfAttempt(x.number, last.Delivery)%540_000)
 }
 
 func (m *model) isIsolated(q *modelQueue, x *modelMessage) bool {
-	end := q.isolationEnd(x)
+	end := m.isolationEnd(q, x)
 	m.note("a job runs alone after two expired leases", m.now < end)
 	m.note("a job runs normally after its isolation", end != 0 && m.now >= end)
 	return m.now < end
@@ -41,7 +52,7 @@ func (m *model) isIsolated(q *modelQueue, x *modelMessage) bool {
 // ownDelay returns the delay of a return in ms. A worker without time for a lone job cannot put it
 // off beyond its isolation.
 func (m *model) ownDelay(q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn) int64 {
-	asked, end := int64(r.GetDelayS())*1000, q.isolationEnd(x)
+	asked, end := int64(r.GetDelayS())*1000, m.isolationEnd(q, x)
 	wasAlone := x.receivedMS < end && !q.isLast(x)
 	if r.NotBegun && wasAlone && m.now+asked > end {
 		m.note("a delay ends with the isolation", asked > 0)

@@ -22,7 +22,7 @@ func (c *comparison) failJobs(t *rapid.T) {
 			m := s.withExtras(t, &fsmpb.NewMessage{Content: []byte("fails"), Group: one(t, "group", []string{"g1", "g2"}), Key: s.deduplicationKey(t)})
 			say(&fsmpb.Command{Op: &fsmpb.Command_SendMessage{SendMessage: &fsmpb.SendMessage{Queue: "a", Messages: []*fsmpb.NewMessage{m}}}})
 		case n < 6:
-			receive := &fsmpb.ReceiveMessage{Queue: queue, Max: 3, VisibilityTimeoutS: new(uint32(draw(t, "visibility", 0, 1))), Pushed: s.atLevel2(t, "pushed")}
+			receive := &fsmpb.ReceiveMessage{Queue: queue, Max: 3, VisibilityTimeoutS: new(uint32(draw(t, "visibility", 0, 1))), Pushed: rapid.Bool().Draw(t, "pushed")}
 			say(&fsmpb.Command{Op: &fsmpb.Command_ReceiveMessage{ReceiveMessage: receive}})
 			if len(s.receipts) > 0 && rapid.Bool().Draw(t, "fails") {
 				say(returnJobs(queue, &fsmpb.MessageReturn{Receipt: s.receipts[len(s.receipts)-1], Error: "failed"}))
@@ -32,7 +32,7 @@ func (c *comparison) failJobs(t *rapid.T) {
 		case n < 9:
 			say(&fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: s.withResults(t, &fsmpb.DeleteMessage{Queue: queue, Receipts: s.some(t)})}})
 		default:
-			changes := []*fsmpb.VisibilityChange{{Receipt: s.some(t)[0], VisibilityTimeoutS: uint32(draw(t, "visibility", 0, 1)), Renewal: s.atLevel2(t, "renewal")}}
+			changes := []*fsmpb.VisibilityChange{{Receipt: s.some(t)[0], VisibilityTimeoutS: uint32(draw(t, "visibility", 0, 1)), Renewal: rapid.Bool().Draw(t, "renewal")}}
 			say(&fsmpb.Command{Op: &fsmpb.Command_ChangeVisibility{ChangeVisibility: &fsmpb.ChangeVisibility{Queue: queue, Changes: changes}}})
 		}
 	}

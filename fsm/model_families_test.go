@@ -9,7 +9,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
-// modelTie is what a parent knows, from level 4, of a child that is bound or has failed. It does not
+// modelTie is what a parent knows of a child that is bound or has failed. It does not
 // know where the child is, so the model searches all queues.
 type modelTie struct {
 	record       *fsmpb.Step // of the child's item; nil: there is none yet
@@ -122,7 +122,7 @@ func (m *model) childEnds(q *modelQueue, x *modelMessage, value, reason string) 
 func (m *model) childDies(q *modelQueue, x *modelMessage, reason string, isTechnical bool) {
 	isAwaited := x.isAwaited()
 	m.childEnds(q, x, "", reason)
-	if isAwaited && m.level >= 6 {
+	if isAwaited {
 		m.note("a child dies without a decision", isTechnical)
 		m.reports[len(m.reports)-1].isTechnical = isTechnical
 	}
@@ -158,7 +158,7 @@ func (m *model) tell(q *modelQueue, x *modelMessage, r modelReport) {
 		if x.wait.timedOut {
 			r.reason = "timeout"
 		}
-		if c := r.child; m.level >= 5 && r.ranIn != "" && c.began && !c.has(stopEntry) && !c.isSaga() && !x.isSaga() {
+		if c := r.child; r.ranIn != "" && c.began && !c.has(stopEntry) && !c.isSaga() && !x.isSaga() {
 			x.abandonedIn = x.wait.name
 		}
 	}
@@ -175,12 +175,12 @@ func (m *model) tell(q *modelQueue, x *modelMessage, r modelReport) {
 		x.entries[slices.Index(x.entries, tie.record)] = m.stamped(x, e)
 	}
 	if !fits {
-		e.Technical = e.Technical || e.Error == "" && m.level >= 6
+		e.Technical = e.Technical || e.Error == ""
 		e.Value, e.Error = "", "result_too_large"
 	}
-	m.note("a child of level 3 ends at level 4", m.level >= 4 && x.lastNamed(e.Name).Hashes == nil)
+
 	delete(x.ties, e.Child)
-	if e.Error != "" && m.level >= 4 {
+	if e.Error != "" {
 		tie.record, tie.failedIn, tie.deliveries = e, r.ranIn, x.deliveries
 		tie.began = tie.began || r.child.began && r.ranIn != ""
 		m.tie(q, x, r.child, tie)
@@ -210,11 +210,4 @@ func (m *model) correct(x *modelMessage, r modelReport) {
 	}
 	delete(x.ties, r.child.number)
 	m.reviewCommit(x)
-}
-
-// isInOrDiedIn reports whether a job is in a queue or its dead-letter queue. Level 3 finds no others.
-func (m *model) isInOrDiedIn(name string, number uint64) bool {
-	in, x := m.locate(number)
-	q := m.queues[name]
-	return x != nil && q != nil && (in == q || in == m.queues[q.settings.DeadLetterQueue])
 }

@@ -161,7 +161,7 @@ func (m *model) trimFinished(percent int, spare int64) *fsmpb.Result {
 	var sum int64
 	for _, q := range m.smallestFirst() {
 		sum += m.finishedBytes(q)
-		if spare > 0 && sum <= spare && m.uncounted == nil {
+		if spare > 0 && sum <= spare {
 			m.note("a trim spares a queue", len(q.finished) > 0)
 			continue
 		}

@@ -14,20 +14,12 @@ import (
 // random commands seldom get that far. The level can rise on the way.
 func (c *comparison) runFlows(t *rapid.T) {
 	s := c.speaker
-	if c.model.level < StepsLevel {
-		if !rarely(t, "leave the old level", 2) {
-			return
-		}
-		c.say(t, raiseLevel(StepsLevel))
-	}
 	c.prepareQueues(t)
 	c.say(t, createKey(teammate, "manage a", "send b", "receive t", "send t"))
 	if rarely(t, "dead letters for another team", 2) {
 		unset := updateQueue(&fsmpb.UpdateQueue{Name: "a", DeadLetterQueue: new("")})
 		set := updateQueue(&fsmpb.UpdateQueue{Name: "a", DeadLetterQueue: new("b")})
-		if c.model.level >= 4 {
-			unset.GetUpdateQueue().OnDead = new("")
-		}
+		unset.GetUpdateQueue().OnDead = new("")
 		unset.Principal, set.Principal = teammate, teammate
 		c.add(s.now, []*fsmpb.Command{unset, set})
 	}
@@ -49,7 +41,7 @@ func (c *comparison) runFlows(t *rapid.T) {
 		}
 		q, x = s.relative(t, q, x)
 		c.advanceJob(t, q, x)
-		if !x.toured && s.atLevel4(t, "tour", x.oddsOfTour()) {
+		if !x.toured && rarely(t, "tour", x.oddsOfTour()) {
 			c.tour(t, x.number)
 		}
 	}
@@ -72,7 +64,7 @@ func (c *comparison) advanceJob(t *rapid.T, q *modelQueue, x *modelMessage) {
 	if x.postponed > 0 {
 		odds = 2
 	}
-	if x.place == "leased" && s.atLevel4(t, "no room for children", odds) {
+	if x.place == "leased" && rarely(t, "no room for children", odds) {
 		commands = s.crowdedCall(t, q, x)
 	}
 	for rarely(t, "command that shares the budgets of the entry", 8) {
@@ -128,7 +120,7 @@ func (c *comparison) jobToFollow(t *rapid.T) uint64 {
 		}
 	case "with key":
 		m.Key = one(t, "key", []string{"j1", "j2", "j3"})
-		if s.atLevel4(t, "once", 3) {
+		if rarely(t, "once", 3) {
 			s.withIfExists(m, sendOnce)
 		}
 	case "member":
@@ -178,7 +170,7 @@ func (s *speaker) commandFor(t *rapid.T, q *modelQueue, x *modelMessage) *fsmpb.
 	switch {
 	case rarely(t, "disturbance", 7):
 		return s.disturb(t, q, x)
-	case x.deliveries > 0 && s.atLevel4(t, "stop", 25):
+	case x.deliveries > 0 && rarely(t, "stop", 25):
 		return s.stop(t, queue, x)
 	case s.model.activeTask(q) != nil && rarely(t, "task", 2):
 		return s.taskCommand(t, queue)
@@ -233,8 +225,8 @@ func (s *speaker) receiveFrom(t *rapid.T, q *modelQueue) *fsmpb.Command {
 	c := receive(queue, one(t, "max", []int{10, 10, 1, 3}))
 	r := c.GetReceiveMessage()
 	r.Pushed, r.History = rapid.Bool().Draw(t, "pushed"), rapid.Bool().Draw(t, "history")
-	r.Tries = s.model.level >= 4 && !rarely(t, "old worker", 4)
-	r.Rollbacks = r.Tries && s.model.level >= 5
+	r.Tries = !rarely(t, "old worker", 4)
+	r.Rollbacks = r.Tries
 	r.VisibilityTimeoutS = one(t, "visibility", []*uint32{nil, new(uint32(8))})
 	return c
 }
@@ -251,7 +243,7 @@ func (s *speaker) retry(t *rapid.T, queue string, x *modelMessage) *fsmpb.Comman
 		r = s.returns(t, queue).Returns[0]
 	}
 	r.Receipt = &fsmpb.Receipt{Number: x.number}
-	for names := x.canRedo(); len(names) > 0 && s.atLevel4(t, "redo", 3); {
+	for names := x.canRedo(); len(names) > 0 && rarely(t, "redo", 3); {
 		r.Redo = append(r.Redo, one(t, "name", slices.Concat(names, names, []string{"zz"})))
 	}
 	s.addRetryFields(t, x, r)

@@ -176,7 +176,7 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x, ending *modelMessa
 			if err != nil {
 				return i, err
 			}
-			wakes := m.level >= 5 && receiver != nil && receiver.wait.endsWith(sentSignal(by, f.Message))
+			wakes := receiver != nil && receiver.wait.endsWith(sentSignal(by, f.Message))
 			if !wakes && outgrows(to, newBytes(f.Message)) {
 				full = append(full, i)
 			}
@@ -259,6 +259,6 @@ func (s *speaker) followUps(t *rapid.T, queue string) *fsmpb.DeleteMessage {
 		to := s.queue(t)
 		c.Send = append(c.Send, &fsmpb.QueuedMessage{Queue: to, Message: s.send(t, to).Messages[0]})
 	}
-	c.Overflow = s.atLevel3(t, "overflow", 2)
+	c.Overflow = oneIn(t, "overflow", 2)
 	return s.withResults(t, c)
 }

@@ -161,7 +161,7 @@ func (m *model) bequeath(q *modelQueue, x *modelMessage, last uint64, unread []*
 		}
 	}
 	m.note("unread sends go to an older job", len(passed) > 0 && heir != nil && !getsAll)
-	if heir != nil && m.level >= 5 && heir.source+heir.firstSource != "" {
+	if heir != nil && heir.source+heir.firstSource != "" {
 		heir = nil
 	}
 	if len(passed) > 0 && (heir == nil || m.cannotTake(heir, passed...) != nil) {

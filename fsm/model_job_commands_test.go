@@ -10,10 +10,10 @@ import (
 
 // ifExists draws the option for a message with this key. A few are invalid.
 func (s *speaker) ifExists(t *rapid.T, key string) fsmpb.IfExists {
-	if s.model.level < 3 || key == "" && !s.atLevel3(t, "without a key", 20) {
+	if key == "" && !oneIn(t, "without a key", 20) {
 		return fsmpb.IfExists_BY_WINDOW
 	}
-	if s.atLevel4(t, "once or signal", 3) {
+	if rarely(t, "once or signal", 3) {
 		return one(t, "if exists", []fsmpb.IfExists{sendOnce, sendAsSignal})
 	}
 	return one(t, "if exists", []fsmpb.IfExists{3, 2, 0, 0, 1, 2, 3, 0, 1, 2, 3, 4, 6})
@@ -39,19 +39,10 @@ func sendAll(queue string, messages ...*fsmpb.NewMessage) *fsmpb.Command {
 }
 
 // nameJobs lets jobs with the same few keys outlast their windows, replace each other, die and move.
-// The level can rise to 3 on the way.
 func (c *comparison) nameJobs(t *rapid.T) {
 	s := c.speaker
-	if c.model.level < 2 {
-		return
-	}
 	c.prepareQueues(t)
-	steps := draw(t, "steps", 15, 40)
-	rise := draw(t, "steps before level 3", 5, 2*steps)
-	for i := range steps {
-		if i == rise && c.model.level < 3 {
-			c.say(t, raiseLevel(3))
-		}
+	for range draw(t, "steps", 15, 40) {
 		c.say(t, s.namedJobCommand(t, one(t, "queue", []string{"a", "a", "a", "b"})))
 	}
 	c.check(t)
@@ -71,7 +62,7 @@ func (s *speaker) namedJobCommand(t *rapid.T, queue string) *fsmpb.Command {
 		x := latest(t, "job", all)
 		receipt = one(t, "by", []*fsmpb.Receipt{
 			{Queue: s.model.queues[queue].id, Number: x.number, Delivery: max(1, x.deliveries)}, {Number: x.number},
-			{Key: "j1", Group: x.group, Ended: s.atLevel3(t, "ended", 2)},
+			{Key: "j1", Group: x.group, Ended: oneIn(t, "ended", 2)},
 		})
 	}
 	switch one(t, "step", []string{"send", "receive", "send", "return", "receive", "follow up", "delete", "send", "return", "any"}) {
@@ -88,7 +79,7 @@ func (s *speaker) namedJobCommand(t *rapid.T, queue string) *fsmpb.Command {
 		c.Returns[0].Receipt = receipt
 		return &fsmpb.Command{Op: &fsmpb.Command_ReturnMessage{ReturnMessage: c}}
 	case "follow up":
-		c := &fsmpb.DeleteMessage{Queue: queue, Receipts: []*fsmpb.Receipt{receipt}, Overflow: s.atLevel3(t, "overflow", 2)}
+		c := &fsmpb.DeleteMessage{Queue: queue, Receipts: []*fsmpb.Receipt{receipt}, Overflow: oneIn(t, "overflow", 2)}
 		for range draw(t, "follow-up jobs", 1, 5) {
 			to := one(t, "to", []string{"a", "b"})
 			c.Send = append(c.Send, &fsmpb.QueuedMessage{Queue: to, Message: message(to)})
@@ -104,9 +95,6 @@ func (s *speaker) namedJobCommand(t *rapid.T, queue string) *fsmpb.Command {
 // limitRates lets many groups reach the rates of the queue a while its settings change.
 func (c *comparison) limitRates(t *rapid.T) {
 	s := c.speaker
-	if c.model.level < 3 {
-		return
-	}
 	c.prepareQueues(t)
 	c.say(t, updateQueue(&fsmpb.UpdateQueue{Name: "a", MaxPerPeriodPerGroup: new(uint32(2))}))
 	for range draw(t, "steps", 10, 30) {

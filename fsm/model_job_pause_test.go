@@ -78,9 +78,6 @@ func (q *modelQueue) pausedGroups() (groups, ready uint64) {
 
 // pauseByJobs lets old and new jobs ask for pauses, some of which last into the next actions.
 func (c *comparison) pauseByJobs(t *rapid.T) {
-	if c.model.level < JobPauseLevel {
-		return
-	}
 	c.prepareQueues(t)
 	for range 3 {
 		number := c.jobToFollow(t)

@@ -12,7 +12,7 @@ import (
 
 // ownsKeys reports whether a caller is no admin, but may delete the keys of one user.
 func (m *model) ownsKeys(by *modelCaller) bool {
-	return m.level >= 2 && !isModelAdmin(by.can) && !by.isSubject && (!by.isKey || by.owner != "")
+	return !isModelAdmin(by.can) && !by.isSubject && (!by.isKey || by.owner != "")
 }
 
 func (m *model) createsOwnKey(by *modelCaller, c *fsmpb.CreateAPIKey) bool {

@@ -12,7 +12,7 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 	if q.storesNothing() {
 		return coded(CodeInvalid)
 	}
-	if c.Tries || c.Pushed && m.level >= 3 {
+	if c.Tries || c.Pushed {
 		c = proto.CloneOf(c)
 		c.History = true
 	}
@@ -80,7 +80,7 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 		x.borrowed = x.borrowed || q.stalledAbove != 0
 		m.note("a stalled queue delivers the job that has grown", q.draining == x)
 		x.deliveries++
-		x.cleanedUp, x.counted = x.source != "" && (x.parent != nil || x.began && m.level >= 5), c.Tries
+		x.cleanedUp, x.counted = x.source != "" && (x.parent != nil || x.began), c.Tries
 		x.attempts++
 		x.receivedMS, x.worker, x.unconfirmed, x.delivered = m.now, c.Worker, c.Pushed, len(x.entries)
 		x.withheld = slices.Clone(x.held)
@@ -112,7 +112,7 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 			result.Deliveries[i].Restarts = x.restarts
 		}
 		last := q.isLast(x) && !c.Pushed
-		if to := m.queues[q.settings.DeadLetterQueue]; visibility == 0 && last && m.level >= 2 && q.canMoveTo(to) && !to.isTemporary() {
+		if to := m.queues[q.settings.DeadLetterQueue]; visibility == 0 && last && q.canMoveTo(to) && !to.isTemporary() {
 			result.Deliveries[i].DeadLetterQueue = to.id
 		}
 		m.lease(q, x, visibility, false)
@@ -129,8 +129,11 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 func (m *model) addSettings(q *modelQueue, c *fsmpb.ReceiveMessage, result *fsmpb.ReceiveResult) {
 	if c.History && len(result.Deliveries) > 0 {
 		result.MaxAttempts, result.Rollbacks = new(q.settings.MaxAttempts), c.Rollbacks
-		if c.Rollbacks && m.level >= 6 {
+		if c.Rollbacks {
 			result.Edition = max(1, q.settings.Edition)
+		}
+		if m.level >= 7 {
+			result.Level = m.level
 		}
 		if c.Tries {
 			result.Workflow = new(q.isWorkflow())
@@ -140,7 +143,7 @@ func (m *model) addSettings(q *modelQueue, c *fsmpb.ReceiveMessage, result *fsmp
 
 // keepsOrTells returns the seconds that tell a worker whether anyone reads the result of a job.
 func (m *model) keepsOrTells(q *modelQueue, x *modelMessage) uint32 {
-	if x.isAwaited() || m.level >= 4 && x.parent != nil && x.source == "" {
+	if x.isAwaited() || x.parent != nil && x.source == "" {
 		return max(1, q.keeps(x))
 	}
 	return q.keeps(x)
@@ -183,7 +186,7 @@ func (m *model) leaseExpires(q *modelQueue, x *modelMessage, returned bool) (cod
 		_, code = m.endAttempt(q, x, &fsmpb.MessageReturn{}, true)
 	} else {
 		r := &fsmpb.MessageReturn{Error: "lease_expired", DelayS: new(uint32)}
-		if q.isolationEnd(x) != 0 {
+		if m.isolationEnd(q, x) != 0 {
 			m.note("a third expired lease backs off", !q.isLast(x) && q.settings.RetryDelayS > 0)
 			r.DelayS = nil
 		}

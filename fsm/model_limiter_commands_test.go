@@ -12,7 +12,7 @@ import (
 // sharedLimiters are the limiters that the shared queues join.
 var sharedLimiters = []string{"l", "k"}
 
-// TestLimitersMatchModel repeats one action of the model test, in which few rounds have the level of limiters.
+// TestLimitersMatchModel repeats one action of the model test, which few of its rounds choose.
 func TestLimitersMatchModel(t *testing.T) {
 	fewerChecks(t, 20)
 	checkForModelTime(t, func(t *rapid.T) {
@@ -58,9 +58,6 @@ func tightLimits(t *rapid.T, limiter string) *fsmpb.Command {
 // shareLimits lets the shared queues compete for a tight limiter, while their jobs meet the other features.
 func (c *comparison) shareLimits(t *rapid.T) {
 	s := c.speaker
-	if c.model.level < LimiterLevel {
-		return
-	}
 	c.prepareQueues(t)
 	c.say(t, tightLimits(t, "l"))
 	for _, queue := range sharedQueues {

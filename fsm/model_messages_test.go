@@ -33,9 +33,7 @@ func (m *model) send(by *modelCaller, q *modelQueue, messages []*fsmpb.NewMessag
 			} else if e.Error == nil || parent != nil {
 				e.Error, e.Duplicate = nil, x.number
 				signal := sentSignal(by, n)
-				if m.level >= 5 {
-					signal.Sender = new(by.id)
-				}
+				signal.Sender = new(by.id)
 				m.addSignal(q, x, signal)
 			}
 			result.Exceptions = append(result.Exceptions, e)

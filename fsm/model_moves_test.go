@@ -74,18 +74,16 @@ func (m *model) move(from, to *modelQueue, x *modelMessage, died bool) {
 	}
 	from.jobLeaves(x)
 	m.relativeArrives(to, x)
-	if m.level >= 4 {
-		m.moveRecords(from, m.nameOf(to), x, died)
-	}
+	m.moveRecords(from, m.nameOf(to), x, died)
 	to.remove(to.findFinished(x.number))
 	m.moved += m.moveCost(x)
 	x.source, x.joined, x.diedMS, x.outlived = "", false, 0, false
 	x.name, x.position, x.handled = m.nameIn(to, x), 0, false
 	x.reserves = modelReservation{}
-	if died && to.settings.Fifo != 0 && m.level >= 2 {
+	if died && to.settings.Fifo != 0 {
 		x.diedMS = m.now
 	}
-	if died && m.level >= 3 {
+	if died {
 		x.readyMS = m.now
 	}
 	for name, q := range m.queues {
@@ -150,7 +148,7 @@ func (m *model) returnByID(by *modelCaller, q *modelQueue, x *modelMessage, r *f
 		return nil, code
 	}
 	key := ""
-	if m.level >= 2 && !died && to.settings.DeduplicationWindowS == 0 && (to == q && x.place == "dead" && !stays || to != q && name != q.settings.DeadLetterQueue) {
+	if !died && to.settings.DeduplicationWindowS == 0 && (to == q && x.place == "dead" && !stays || to != q && name != q.settings.DeadLetterQueue) {
 		key = to.inGroup(x.group, x.key)
 	}
 	if holder := to.takenBy(m, key); holder == 0 {
@@ -160,7 +158,7 @@ func (m *model) returnByID(by *modelCaller, q *modelQueue, x *modelMessage, r *f
 	}
 	x.content, x.edited = content, x.edited || r.Body != nil
 	m.note("a job is retried while another one awaits its key", x.place == "dead" && !died && q.successorOf(x) != nil)
-	if m.level >= 4 && x.hasDied() && x.wait == nil && !died {
+	if x.hasDied() && x.wait == nil && !died {
 		m.retry(q, to, x, r)
 		m.adviseNewerJob(q, to, x)
 	}
@@ -181,7 +179,7 @@ func (m *model) restart(q, to *modelQueue, x *modelMessage, r *fsmpb.MessageRetu
 		m.childEnds(q, x, "", "dead")
 		m.notify(q, x, "")
 	}
-	if m.level >= 3 && (x.place == "dead" || x.place == "delayed" || x.source != "" || r.GetDelayS() > 0) {
+	if x.place == "dead" || x.place == "delayed" || x.source != "" || r.GetDelayS() > 0 {
 		x.readyMS = m.now + delay
 	}
 	x.deliveries++ // no receipt is valid any more

@@ -41,9 +41,6 @@ func (q *modelQueue) newest(orEnded bool, among func(*modelMessage) bool) uint64
 
 // nameIn returns the key that finds a job that has moved, or its note, in a queue.
 func (m *model) nameIn(q *modelQueue, x *modelMessage) string {
-	if m.level < 3 {
-		return ""
-	}
 	return q.inGroup(x.group, x.key)
 }
 
@@ -177,7 +174,7 @@ func (m *model) peekByKey(q *modelQueue, group, key string, ended bool) uint64 {
 		case k.text != text:
 		case !isOver && m.follow(q, k.number) != "nothing":
 			return k.number
-		case isOver && m.level >= 3:
+		case isOver:
 			late = q.job(k.number)
 		}
 	}

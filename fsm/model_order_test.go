@@ -14,7 +14,7 @@ import (
 // put changes the place of a message. If no other message counts for its group, the group joins the others as if it had just
 // been served.
 func (m *model) put(q *modelQueue, x *modelMessage, place string, at int64) {
-	if m.level >= 3 && x.place == "delayed" && x.deliveries == 0 {
+	if x.place == "delayed" && x.deliveries == 0 {
 		x.readyMS = x.atMS
 	}
 	q.endGroupWait(x)

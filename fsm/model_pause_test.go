@@ -54,9 +54,6 @@ func (m *model) cleanUp() {
 
 // pause lets time pass and random commands arrive in a paused cluster. It then ends the pause, unless the admin has lost that right.
 func (c *comparison) pause(t *rapid.T) {
-	if c.model.level < StandbyLevel {
-		return
-	}
 	s := c.speaker
 	c.add(s.now, []*fsmpb.Command{pauseCluster(s.principal(t), true)})
 	for range draw(t, "parts of the pause", 1, 2) {

@@ -108,10 +108,10 @@ func (m *model) wantPeek(t *rapid.T, f *FSM) {
 	if draw(t, "old", 0, 3) == 0 {
 		filter.SentBeforeMs = m.now - int64(draw(t, "age", 0, 10_000))
 	}
-	if m.level >= 3 && draw(t, "new", 0, 3) == 0 {
+	if draw(t, "new", 0, 3) == 0 {
 		filter.SentAfterMs = one(t, "as new as", append(slices.Clone(q.messages), &modelMessage{sentMS: m.now})).sentMS
 	}
-	if m.level >= 6 && draw(t, "entered", 0, 2) == 0 {
+	if draw(t, "entered", 0, 2) == 0 {
 		limit := one(t, "side", []*int64{&filter.SinceBeforeMs, &filter.SinceAfterMs})
 		*limit = one(t, "with", append(slices.Clone(q.all()), &modelMessage{sinceMS: m.now})).sinceMS
 	}

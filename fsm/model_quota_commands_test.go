@@ -17,16 +17,7 @@ var teamQueues = []string{"a", "ab", "b", "abc", "at", "a", "t", "c"}
 // with an upgrade, so that older jobs are counted meanwhile. Later actions meet some of the quotas.
 func (c *comparison) reachQuotas(t *rapid.T) {
 	s := c.speaker
-	if c.model.level < TopicsLevel || c.model.level < QuotaLevel && rarely(t, "old level", 3) {
-		return
-	}
 	c.prepareQueues(t)
-	if c.model.level < QuotaLevel {
-		c.say(t, raiseLevel(QuotaLevel))
-	}
-	if c.model.level < drainLevel && rarely(t, "upgrade", 2) {
-		c.say(t, raiseLevel(drainLevel))
-	}
 	c.prepareTeam(t)
 	s.inTeams = true
 	defer func() { s.inTeams = false }()

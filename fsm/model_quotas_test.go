@@ -171,7 +171,7 @@ func (m *model) isBelowShare(q *modelQueue) bool {
 			queues++
 		}
 	}
-	return m.level >= 5 && (m.openBytes(q) == 0 || m.openBytes(q) < m.quotaOf(q).MaxBytes/queues)
+	return (m.openBytes(q) == 0 || m.openBytes(q) < m.quotaOf(q).MaxBytes/queues)
 }
 
 // waitsForDrain reports whether a job must wait for the end of another one in a stalled queue.
@@ -306,7 +306,7 @@ func (m *model) quotaDue(id uint64) (work int) {
 
 // wantQuotas compares the bytes of the queues, and the sums that replicas keep only in memory.
 func (m *model) wantQuotas(t *rapid.T, f *FSM) {
-	want := &fsmpb.QuotaList{Counting: m.uncounted != nil}
+	want := &fsmpb.QuotaList{}
 	for _, prefix := range sortedKeys(m.quotas) {
 		want.Quotas = append(want.Quotas, m.usageOf(m.quotas[prefix]))
 	}
@@ -332,7 +332,7 @@ func (m *model) wantQuotas(t *rapid.T, f *FSM) {
 		}
 		finished += rec.FinishedBytes
 	}
-	if m.level >= 4 && !want.Counting && (f.CanTrim(finished) || !f.CanTrim(finished-1)) {
+	if !want.Counting && (f.CanTrim(finished) || !f.CanTrim(finished-1)) {
 		t.Fatalf("%d bytes of finished jobs are published, the model has %d", f.finishedBytes.Load(), finished)
 	}
 }

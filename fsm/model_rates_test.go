@@ -83,7 +83,7 @@ func (m *model) refund(q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn) {
 }
 
 func (m *model) forgetDelivery(q *modelQueue, x *modelMessage) {
-	i := slices.IndexFunc(q.switches.rate, func(e modelEvent) bool { return e.level >= 2 && e.untilMS >= x.receivedMS+1000 })
+	i := slices.IndexFunc(q.switches.rate, func(e modelEvent) bool { return e.untilMS >= x.receivedMS+1000 })
 	if i >= 0 && m.now < x.receivedMS+1000 {
 		q.switches.rate = slices.Delete(q.switches.rate, i, i+1)
 	}

@@ -69,7 +69,7 @@ func (m *model) staysDeadLetter(q *modelQueue, x *modelMessage, redo []string) b
 // cannotRetryChild returns an error code if only its parent can retry a job.
 func (m *model) cannotRetryChild(x *modelMessage, r *fsmpb.MessageReturn, moves bool) string {
 	continuesChild := x.hasDied() && (x.source == "" || moves)
-	if x.parent == nil || !x.parent.knows || m.level >= 4 && (len(r.Redo) > 0 || !continuesChild) {
+	if x.parent == nil || !x.parent.knows || (len(r.Redo) > 0 || !continuesChild) {
 		return ""
 	}
 	parent, tie := m.tieOf(x)
@@ -140,13 +140,13 @@ func (m *model) bringsSteps(q *modelQueue, x *modelMessage, target string) bool 
 	if !q.hidesSteps {
 		free = append(free, q.settings.DeadLetterQueue)
 	}
-	return m.level >= 4 && x.began && !slices.Contains(free, target)
+	return x.began && !slices.Contains(free, target)
 }
 
 // nameDeadLetterQueue sets dead_letter_queue. The same name again hides nothing that was shown.
 func (m *model) nameDeadLetterQueue(by *modelCaller, q *modelQueue, name string) {
 	if name != q.settings.DeadLetterQueue || q.hidesSteps {
-		q.hidesSteps = m.level >= 4 && name != "" && by.lacks(fsmpb.Verb_RECEIVE, name) != nil
+		q.hidesSteps = name != "" && by.lacks(fsmpb.Verb_RECEIVE, name) != nil
 	}
 	q.settings.DeadLetterQueue = name
 }
@@ -156,7 +156,7 @@ func (m *model) moveRecords(from *modelQueue, to string, x *modelMessage, died b
 	switch first := cmp.Or(x.firstSource, x.source); {
 	case first == to, !died && to != x.source:
 		x.firstSource = ""
-	case died && m.level >= 5:
+	case died:
 		x.firstSource = first
 	}
 	for _, e := range x.entries {
@@ -184,7 +184,7 @@ func (m *model) hideInSource(e *fsmpb.Step, queue string) {
 
 // closedSources lists the sources of a job on which a caller lacks a permission. Both can be nil.
 func (m *model) closedSources(by *modelCaller, verb fsmpb.Verb, x *modelMessage) []string {
-	if m.level < 5 || by == nil || x == nil {
+	if by == nil || x == nil {
 		return nil
 	}
 	return slices.DeleteFunc([]string{x.firstSource, x.source}, func(name string) bool {

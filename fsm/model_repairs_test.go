@@ -92,24 +92,24 @@ func (m *model) rerun(by *modelCaller, q *modelQueue, id *fsmpb.Receipt) *fsmpb.
 }
 
 func (s *speaker) addRepair(t *rapid.T, r *fsmpb.MessageReturn) {
-	if s.atLevel6(t, "edit", 6) {
+	if rarely(t, "edit", 6) {
 		r.Body = new(strings.Repeat("e", one(t, "bytes", []int{1, 40, 5_000})))
 	} else {
-		r.Rerun = s.atLevel6(t, "rerun", 10)
+		r.Rerun = rarely(t, "rerun", 10)
 	}
 }
 
 // repairJobs edits and reruns the jobs that other actions have left behind, in whatever state they are.
 func (c *comparison) repairJobs(t *rapid.T) {
 	for _, x := range c.model.jobs() {
-		if q, _ := c.model.locate(x.number); q != nil && c.model.level >= 6 && c.repairRarely(t, c.model.nameOf(q), x) {
+		if q, _ := c.model.locate(x.number); q != nil && c.repairRarely(t, c.model.nameOf(q), x) {
 			break
 		}
 	}
 	for _, name := range sortedKeys(c.model.queues) {
 		for range 3 {
 			all := c.model.queues[name].all()
-			if c.model.level < 6 || len(all) == 0 {
+			if len(all) == 0 {
 				break
 			}
 			x := latest(t, "job", all)

@@ -80,8 +80,7 @@ func setFlag(t *testing.T, name string, value uint64) {
 	}
 }
 
-// logActions returns the actions that add entries to the log. One whose feature needs a higher level
-// does nothing.
+// logActions returns the actions that add entries to the log.
 func (c *comparison) logActions() map[string]func(*rapid.T) {
 	return map[string]func(*rapid.T){
 		"append":       c.append,

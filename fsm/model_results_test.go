@@ -206,7 +206,7 @@ func (m *model) storedFor(by uint64, q *modelQueue, k *fsmpb.IdempotencyKey) *mo
 	return nil
 }
 
-// storeKey stores the result of an idempotency key or an attempt ID. From level 2, the keys of a caller in one entry share a record and
+// storeKey stores the result of an idempotency key or an attempt ID. The keys of a caller in one entry share a record and
 // so a timer, unless the index is full.
 func (m *model) storeKey(by uint64, r modelResult) {
 	if m.list(by) == nil {
@@ -216,10 +216,7 @@ func (m *model) storeKey(by uint64, r modelResult) {
 	for _, other := range m.lists {
 		indexed += len(slices.DeleteFunc(slices.Concat(other.records...), func(r modelResult) bool { return !r.indexed }))
 	}
-	if m.level < 2 && len(l.records) == m.budget.callerKeys {
-		l.records = l.records[1:]
-	}
-	r.indexed = m.level >= 2 && r.hash != nil && indexed < m.budget.indexedKeys
+	r.indexed = r.hash != nil && indexed < m.budget.indexedKeys
 	if r.indexed && l.shared > 0 && len(l.records[l.shared-1]) < m.budget.recordKeys {
 		l.records[l.shared-1] = append(l.records[l.shared-1], r)
 	} else if m.storeResults(l, []modelResult{r}); r.indexed && m.budget.recordBytes > 1 {

@@ -19,14 +19,14 @@ func (m *model) returnAll(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *fsmpb.Res
 	for _, r := range c.Returns {
 		if p == nil { // no consumer has seen the message
 			r = proto.CloneOf(r)
-			r.NotBegun = m.level >= 3
+			r.NotBegun = true
 		}
 		returned := &fsmpb.ReturnedMessage{Error: &fsmpb.Error{Code: CodeMessageNotFound}}
 		for name, q := range m.queues {
 			if p == nil && q.id == r.Receipt.GetQueue() || p != nil && name == c.Queue {
 				x, isPlain := q.find(r.Receipt.GetNumber()), r.Error == "" && r.GetDelayS() == 0 && !r.Dead && r.Queue == "" && r.Wait == nil
 				isPlain = isPlain && r.Restart == nil && !r.Stopped && r.Pause == nil
-				if _, code := m.received(q, r.Receipt); code == CodeMessageNotLeased && m.level >= 3 && isPlain && (p == nil || x.unconfirmed) {
+				if _, code := m.received(q, r.Receipt); code == CodeMessageNotLeased && isPlain && (p == nil || x.unconfirmed) {
 					m.endAttempt(q, x, r, true) // it has expired on its way
 				}
 				returned = m.returnOne(m.identify(p), q, r)
@@ -57,7 +57,7 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 	first, read, isRunning := m.sent, 0, x != nil && x.receivedMS != 0
 	if x != nil && m.mustRead(x, r, byID) {
 		read = x.weight() - len(x.content)
-		if r.Restart != nil && m.level >= 5 {
+		if r.Restart != nil {
 			read = x.weight()
 		}
 	}

@@ -6,10 +6,6 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-func (s *speaker) atLevel5(t *rapid.T, what string, n int) bool {
-	return s.model.level >= 5 && rarely(t, what, n)
-}
-
 func tryWith(queue string, r *fsmpb.Receipt, name string, o *fsmpb.RollbackOptions) *fsmpb.Command {
 	c := saveStep(queue, r, nil)
 	change := c.GetChangeVisibility().Changes[0]
@@ -55,17 +51,17 @@ func (s *speaker) options(t *rapid.T, commits bool) *fsmpb.RollbackOptions {
 }
 
 func (s *speaker) cancelOptions(t *rapid.T) *fsmpb.Cancel {
-	if !s.atLevel5(t, "options of a cancel", 2) {
+	if !rarely(t, "options of a cancel", 2) {
 		return nil
 	}
 	return &fsmpb.Cancel{Force: rarely(t, "force", 2), KeepSignals: rarely(t, "keep signals", 2)}
 }
 
-// addRollbackFields adds those of level 5 to the work on a job.
+// addRollbackFields adds the options of rollbacks to the work on a job.
 func (s *speaker) addRollbackFields(t *rapid.T, x *modelMessage, o *fsmpb.Operation) {
 	s.addTechnicalMark(t, o)
+	s.addReplayTime(t, o)
 	switch r := o.Return; {
-	case s.model.level < 5:
 	case o.Change.GetTry().GetName() != "" && rarely(t, "try with options", 2):
 		o.Change.Rollback = s.options(t, rarely(t, "commit", 3))
 	case o.Change.GetStep() != nil && x.commits() && rarely(t, "end of the commit", 2):
@@ -80,10 +76,10 @@ func (s *speaker) addRollbackFields(t *rapid.T, x *modelMessage, o *fsmpb.Operat
 	}
 }
 
-// addRetryFields adds those of level 5 to the retry of a job.
+// addRetryFields adds options to the retry of a job.
 func (s *speaker) addRetryFields(t *rapid.T, x *modelMessage, r *fsmpb.MessageReturn) {
-	r.KeepSignals = x.cause != nil && s.atLevel5(t, "keep signals", 2)
-	if call := x.newest(callEntry, ""); call != nil && s.atLevel5(t, "redo a whole call", 5) {
+	r.KeepSignals = x.cause != nil && rarely(t, "keep signals", 2)
+	if call := x.newest(callEntry, ""); call != nil && rarely(t, "redo a whole call", 5) {
 		r.RedoCalls = []string{one(t, "call", []string{call.Name, call.Name, "x"})}
 		r.Redo = append(r.Redo, r.RedoCalls...)
 	}
@@ -92,9 +88,6 @@ func (s *speaker) addRetryFields(t *rapid.T, x *modelMessage, r *fsmpb.MessageRe
 // runSagas leads jobs and children to a rollback or a commit, with trouble before and during the
 // commit.
 func (c *comparison) runSagas(t *rapid.T) {
-	if c.model.level < 5 {
-		return
-	}
 	c.prepareQueues(t)
 	for range 4 {
 		number := c.jobToFollow(t)
@@ -138,7 +131,7 @@ func (c *comparison) save(t *rapid.T, number uint64, step *fsmpb.Step) {
 func (c *comparison) stepInSaga(t *rapid.T, number uint64, commits bool) {
 	step := &fsmpb.Step{Name: one(t, "name", []string{"x", "charge", "y"})}
 	step.Error, step.NoEffect = one(t, "error", []string{"", "refused"}), !rarely(t, "unknown effect", 4)
-	step.Technical = c.speaker.atLevel6(t, "technical", 2)
+	step.Technical = rarely(t, "technical", 2)
 	c.try(t, number, step.Name, commits)
 	if q, _ := c.model.locate(number); q != nil && commits && rarely(t, "stop", 3) {
 		c.say(t, stopByID(c.model.nameOf(q), number))
@@ -186,7 +179,7 @@ func (c *comparison) trouble(t *rapid.T, number uint64) {
 		c.say(t, stopByID(queue, number))
 	case "failure":
 		c.work(t, number, &fsmpb.MessageReturn{
-			Dead: true, Error: "declined\nline 2", RollBack: rarely(t, "uncaught", 2), Technical: s.atLevel6(t, "technical", 2),
+			Dead: true, Error: "declined\nline 2", RollBack: rarely(t, "uncaught", 2), Technical: rarely(t, "technical", 2),
 		})
 	case "stop all":
 		c.stopAllSagas()
@@ -203,7 +196,7 @@ func (c *comparison) trouble(t *rapid.T, number uint64) {
 		}
 	case "task":
 		create := &fsmpb.CreateTask{Queue: queue, Filter: &fsmpb.MessageFilter{}, Cancel: s.cancelOptions(t)}
-		if s.atLevel6(t, "bulk stop", 2) {
+		if rarely(t, "bulk stop", 2) {
 			create.Stop, create.Cancel = s.bulkStop(t), nil
 		}
 		c.say(t, &fsmpb.Command{Op: &fsmpb.Command_CreateTask{CreateTask: create}})
@@ -232,9 +225,6 @@ func (c *comparison) stopAllSagas() {
 
 // chargeAndShip is a stage of a tour. It commits, or else the next stop would end the tour.
 func (c *comparison) chargeAndShip(t *rapid.T, queue string, x *modelMessage) {
-	if c.model.level < 5 {
-		return
-	}
 	if x.source != "" {
 		c.say(t, c.speaker.retry(t, queue, x))
 	}
@@ -245,9 +235,6 @@ func (c *comparison) chargeAndShip(t *rapid.T, queue string, x *modelMessage) {
 
 // loseCleanUp gives up a child with a step and without compensations, and then ends its parent.
 func (c *comparison) loseCleanUp(t *rapid.T) {
-	if c.model.level < 5 {
-		return
-	}
 	c.prepareQueues(t)
 	s, parent := c.speaker, c.jobToFollow(t)
 	c.makeWorkflow(t, parent)

@@ -104,7 +104,7 @@ func (m *model) optionRecords(by *modelCaller, q *modelQueue, x *modelMessage, w
 	}
 	bytes := len(w.Name) + len(w.Children)*(len(w.Name)+512)
 	for _, e := range added {
-		e.Name, e.By = w.Name, x.worker
+		e.Name, e.By, e.ReplayMs = w.Name, x.worker, min(w.ReplayMs, dayMS)
 		bytes += recordBytes(e)
 	}
 	if added != nil && !m.hasRoom(x, len(added)+1+len(w.Children), bytes) {
@@ -159,7 +159,7 @@ func (m *model) saveOptions(q *modelQueue, x *modelMessage, added, entries []*fs
 
 // beginTry stores a try and its options, or nothing.
 func (m *model) beginTry(by *modelCaller, q *modelQueue, x *modelMessage, c *fsmpb.VisibilityChange) *fsmpb.Error {
-	added, err := m.optionRecords(by, q, x, &fsmpb.Wait{Name: c.Try.Name, Rollback: c.Rollback})
+	added, err := m.optionRecords(by, q, x, &fsmpb.Wait{Name: c.Try.Name, Rollback: c.Rollback, ReplayMs: c.Try.ReplayMs})
 	if err != nil {
 		return err
 	}
@@ -188,7 +188,7 @@ func (m *model) stepEnds(x *modelMessage, step *fsmpb.Step) {
 func (m *model) declineCommit(x *modelMessage) {
 	x.commit().VoidMs = m.now
 	q, _ := m.locate(x.number)
-	x.catchesStop = m.level >= 6 && !x.has(compensationEntry) && (x.stop == nil || q.isEdition2())
+	x.catchesStop = !x.has(compensationEntry) && (x.stop == nil || q.isEdition2())
 }
 
 // adviseDroppedCompensation names the newest step or call that may have had an effect although it has
@@ -314,9 +314,7 @@ func (m *model) rollBack(q *modelQueue, x *modelMessage) {
 		to := m.queues[e.Queue]
 		m.note("a compensation goes to a full queue", uint64(len(to.messages)) >= to.settings.MaxLength)
 		n := jobOfCompensation(e)
-		if m.level >= 6 {
-			n.Content = encode(&fsmpb.Content{Body: e.Value, Compensates: m.undone(q, x, e.Name)})
-		}
+		n.Content = encode(&fsmpb.Content{Body: e.Value, Compensates: m.undone(q, x, e.Name)})
 		sent := m.push(*e.Sender, to, n, "", nil, nil)
 		sent.kept, e.Child = true, sent.number
 		if q.isEdition2() && x.key != "" {

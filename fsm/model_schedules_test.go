@@ -124,12 +124,10 @@ func (m *model) fireSchedule(c *fsmpb.FireSchedule) *fsmpb.Result {
 	return result
 }
 
-// duplicateOf returns the message that kept a schedule from sending its own. At level 1, schedules do not show it.
+// duplicateOf returns the message that kept a schedule from sending its own.
 func (m *model) duplicateOf(r *fsmpb.Result) (number uint64) {
 	for _, e := range r.GetSend().GetExceptions() {
-		if m.level >= 2 {
-			number = e.Duplicate
-		}
+		number = e.Duplicate
 	}
 	return number
 }

@@ -14,9 +14,9 @@ const setBody = "all members have ended"
 
 var setNames = []string{"s1", "s1", "s2", "s3"}
 
-// result is small, or so large that it has a record of its own. Below level 2, it is empty.
+// result is small, or so large that it has a record of its own.
 func (s *speaker) result(t *rapid.T) string {
-	if !s.atLevel2(t, "with result") {
+	if !rapid.Bool().Draw(t, "with result") {
 		return ""
 	}
 	return one(t, "result", []string{"42", "yes", strings.Repeat("r", maxContentRead+1)})
@@ -24,7 +24,7 @@ func (s *speaker) result(t *rapid.T) string {
 
 // withResults sometimes gives each receipt of a delete a result.
 func (s *speaker) withResults(t *rapid.T, c *fsmpb.DeleteMessage) *fsmpb.DeleteMessage {
-	if s.atLevel2(t, "with results") {
+	if rapid.Bool().Draw(t, "with results") {
 		for range c.Receipts {
 			c.Results = append(c.Results, s.result(t))
 		}
@@ -33,7 +33,7 @@ func (s *speaker) withResults(t *rapid.T, c *fsmpb.DeleteMessage) *fsmpb.DeleteM
 }
 
 func (s *speaker) progress(t *rapid.T) *string {
-	if !s.atLevel2(t, "with progress") {
+	if !rapid.Bool().Draw(t, "with progress") {
 		return nil
 	}
 	return new(one(t, "progress", []string{"1/2", "2/2", ""}))
@@ -41,9 +41,6 @@ func (s *speaker) progress(t *rapid.T) *string {
 
 // withExtras sometimes keeps a message for its own time, or lets it join a set. Few name a set that does not exist.
 func (s *speaker) withExtras(t *rapid.T, m *fsmpb.NewMessage) *fsmpb.NewMessage {
-	if s.model.level < ResultsLevel {
-		return m
-	}
 	if seconds := one(t, "keep", []int{-1, -1, -1, 0, 1, 5, 600}); seconds >= 0 {
 		m.KeepS = new(uint32(seconds))
 	}
@@ -83,7 +80,7 @@ func (s *speaker) newSet(t *rapid.T, name, queue string) *fsmpb.CreateSet {
 // crowdSets lets a new user who can only send compete with the admin for the last sets.
 func (c *comparison) crowdSets(t *rapid.T) {
 	s := c.speaker
-	if c.model.level < ResultsLevel || c.model.budget.sets == MaxSets {
+	if c.model.budget.sets == MaxSets {
 		return
 	}
 	say := func(p *fsmpb.Principal, command *fsmpb.Command) {
@@ -112,9 +109,6 @@ func (c *comparison) crowdSets(t *rapid.T) {
 // finishJobs replaces the set s1, and lets its members end in every way. Independent random commands seldom end a set.
 func (c *comparison) finishJobs(t *rapid.T) {
 	s := c.speaker
-	if c.model.level < ResultsLevel {
-		return
-	}
 	say := func(command *fsmpb.Command) {
 		command.Principal = s.users[0]
 		s.now += one(t, "pause", []int64{0, 10, 300, 1_000})

@@ -138,7 +138,7 @@ func (m *model) createSet(by *modelCaller, c *fsmpb.CreateSet) *fsmpb.Result {
 	}
 	q, t := m.queues[c.Queue], &modelSet{message: c.Message, Set: &fsmpb.Set{
 		Name: c.Name, Queue: c.Queue, HasMessage: c.Message != nil, Creator: by.id, CreatedBy: by.name, CreatedMs: m.now,
-		OfProducer: m.level >= 5 && by.lacks(fsmpb.Verb_MANAGE, c.Queue) != nil,
+		OfProducer: by.lacks(fsmpb.Verb_MANAGE, c.Queue) != nil,
 	}}
 	switch {
 	case q == nil:
@@ -163,7 +163,7 @@ func (m *model) makeRoomForSet(by *modelCaller) bool {
 		return slices.DeleteFunc(slices.Clone(all), func(t *modelSet) bool { return t.EndedMs == 0 })
 	}
 	isShare := func(n int) bool {
-		return m.level >= 3 && by.lacks(fsmpb.Verb_ADMIN, "") != nil && 4*n >= 3*m.budget.sets
+		return by.lacks(fsmpb.Verb_ADMIN, "") != nil && 4*n >= 3*m.budget.sets
 	}
 	own, ended := slices.DeleteFunc(m.setsByID(), func(t *modelSet) bool { return t.Creator != by.id }), endedOf(m.setsByID())
 	if isShare(len(own)) {
@@ -222,9 +222,9 @@ func (m *model) join(set *modelSet, x *modelMessage) {
 	set.members, set.JoinedMs, set.Error, set.FailingMs = append(set.members, x), m.now, nil, 0
 }
 
-// idOfSet returns the ID of the set that has a name, or 0. Below level 3, only names count.
+// idOfSet returns the ID of the set that has a name, or 0.
 func (m *model) idOfSet(name string) uint64 {
-	if m.level < 3 || m.sets[name] == nil {
+	if m.sets[name] == nil {
 		return 0
 	}
 	return m.sets[name].Id

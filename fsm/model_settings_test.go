@@ -14,39 +14,36 @@ var (
 	sharedTopics = []string{"t", "u"}
 )
 
-// settingValues has the level of each setting, and the values to draw. rapid prefers the first two.
-var settingValues = map[string]struct {
-	level  uint32
-	values []uint64
-}{
-	"max_length":               {1, []uint64{unlimited, 20, unlimited, 1, 2, 4, 10, unlimited}},
-	"visibility_timeout":       {1, []uint64{5, 3, 10, 0, 1, 2, 30}},
-	"max_attempts":             {1, []uint64{2, 1, 0, 3, 5}},
-	"retry_delay":              {1, []uint64{1, 0, 0, 1, 3, 400, 500, 0}},
-	"max_retry_delay":          {1, []uint64{3, 300, 8, 0}},
-	"delay":                    {1, []uint64{0, 0, 0, 1, 2, 6, 0}},
-	"retention":                {1, []uint64{0, 0, 8, 3, 5, 60, 3_600}},
-	"wait_time":                {1, []uint64{0, 20}},
-	"max_message_bytes":        {1, []uint64{0, 0, 0, 0, 20, 1_024, 400_000, MaxMessageBytes}},
-	"paused":                   {1, []uint64{0, 0, 0, 0, 0, 0, 0, 0, 1, 0}},
-	"max_leased":               {1, []uint64{0, 0, 0, 0, 1, 3, 100, MaxLeasesPerQueue}},
-	"max_leased_per_group":     {1, []uint64{0, 0, 2, 1, 3, 0}},
-	"max_per_second":           {1, []uint64{0, 0, 0, 4, 1, 3}},
-	"max_per_period":           {3, []uint64{0, 0, 0, 5, 2, 20}},
-	"max_per_period_per_group": {3, []uint64{0, 0, 2, 1, 4, 0}},
-	"rate_period":              {3, []uint64{2, 1, 2, 1, 5, 60, 86_400, 3}},
-	"deduplication_window":     {1, []uint64{0, 1, 4, 300}},
-	"deduplicate_content":      {1, []uint64{0, 0, 0, 1}},
-	"deduplicate_per_group":    {1, []uint64{0, 1}},
-	"keep_finished":            {2, []uint64{0, 60, 2, 7_200}},
-	"max_finished":             {2, []uint64{0, 3, 1, 0}},
-	"fresh_attempts":           {3, []uint64{0, 1}},
-	"delete_when_idle":         {3, []uint64{0, 0, 0, 0, uint64(MinIdle.Seconds())}},
-	"workflow":                 {4, []uint64{1, 0}},
-	"edition":                  {6, []uint64{2, 1}},
-	"fifo":                     {1, []uint64{0, 1}},
-	"topic":                    {3, []uint64{0, 0, 1}},
-	"limiter":                  {6, []uint64{0, 0, 0, 1}},
+// settingValues has the values to draw. rapid prefers the first two.
+var settingValues = map[string][]uint64{
+	"max_length":               {unlimited, 20, unlimited, 1, 2, 4, 10, unlimited},
+	"visibility_timeout":       {5, 3, 10, 0, 1, 2, 30},
+	"max_attempts":             {2, 1, 0, 3, 5},
+	"retry_delay":              {1, 0, 0, 1, 3, 400, 500, 0},
+	"max_retry_delay":          {3, 300, 8, 0},
+	"delay":                    {0, 0, 0, 1, 2, 6, 0},
+	"retention":                {0, 0, 8, 3, 5, 60, 3_600},
+	"wait_time":                {0, 20},
+	"max_message_bytes":        {0, 0, 0, 0, 20, 1_024, 400_000, MaxMessageBytes},
+	"paused":                   {0, 0, 0, 0, 0, 0, 0, 0, 1, 0},
+	"max_leased":               {0, 0, 0, 0, 1, 3, 100, MaxLeasesPerQueue},
+	"max_leased_per_group":     {0, 0, 2, 1, 3, 0},
+	"max_per_second":           {0, 0, 0, 4, 1, 3},
+	"max_per_period":           {0, 0, 0, 5, 2, 20},
+	"max_per_period_per_group": {0, 0, 2, 1, 4, 0},
+	"rate_period":              {2, 1, 2, 1, 5, 60, 86_400, 3},
+	"deduplication_window":     {0, 1, 4, 300},
+	"deduplicate_content":      {0, 0, 0, 1},
+	"deduplicate_per_group":    {0, 1},
+	"keep_finished":            {0, 60, 2, 7_200},
+	"max_finished":             {0, 3, 1, 0},
+	"fresh_attempts":           {0, 1},
+	"delete_when_idle":         {0, 0, 0, 0, uint64(MinIdle.Seconds())},
+	"workflow":                 {1, 0},
+	"edition":                  {2, 1},
+	"fifo":                     {0, 1},
+	"topic":                    {0, 0, 1},
+	"limiter":                  {0, 0, 0, 1},
 }
 
 // rarely is true for about one in n calls. The sum evens out rapid's preference for small numbers.
@@ -60,23 +57,19 @@ var anyNumber = rapid.Uint64()
 func (s *speaker) settings(t *rapid.T, name string) *fsmpb.QueueSettings {
 	o := &fsmpb.QueueSettings{}
 	for _, setting := range QueueSettings {
-		row, ok := settingValues[setting.Name]
+		values, ok := settingValues[setting.Name]
 		if !ok {
 			t.Fatalf("add the setting %s to settingValues", setting.Name)
 		}
-		if s.model.level >= row.level {
-			setting.Put(o, int64(one(t, setting.Name, row.values)))
-		}
+		setting.Put(o, int64(one(t, setting.Name, values)))
 	}
-	if s.atLevel3(t, "subscriber", 2) {
+	if oneIn(t, "subscriber", 2) {
 		o.Topics = s.topics(t)
 	}
-	if s.model.level >= LimiterLevel {
-		o.LimitedBy = s.limitedBy(t)
-	}
+	o.LimitedBy = s.limitedBy(t)
 	if rarely(t, "settings that may not fit", 12) {
 		o.DeadLetterQueue = s.queue(t)
-		if s.atLevel4(t, "on_dead", 2) {
+		if rarely(t, "on_dead", 2) {
 			o.OnDead, o.DeadLetterQueue = s.queue(t), one(t, "beside it", []string{"", "", "c"})
 		}
 	} else {
@@ -88,15 +81,15 @@ func (s *speaker) settings(t *rapid.T, name string) *fsmpb.QueueSettings {
 		o.DeduplicatePerGroup *= o.Fifo
 		later := map[string][]string{"a": {"b", "c", "b"}, "b": {"c"}}[name]
 		o.DeadLetterQueue = one(t, "dead_letter_queue", append([]string{""}, later...))
-		if s.atLevel4(t, "notices instead", 5) {
+		if rarely(t, "notices instead", 5) {
 			o.OnDead, o.DeadLetterQueue = o.DeadLetterQueue, ""
 		}
 	}
-	isLimiter := o.Limiter != 0 || s.model.level >= LimiterLevel && slices.Contains(sharedLimiters, name)
+	isLimiter := o.Limiter != 0 || slices.Contains(sharedLimiters, name)
 	if isLimiter && !rarely(t, "limiter with the settings of a queue", 20) {
 		return limiterSettingsOf(o)
 	}
-	isTopic := o.Topic != 0 || s.model.level >= TopicsLevel && slices.Contains(sharedTopics, name)
+	isTopic := o.Topic != 0 || slices.Contains(sharedTopics, name)
 	if !isTopic || rarely(t, "topic with the settings of a queue", 20) {
 		return o
 	}
@@ -111,7 +104,7 @@ func (s *speaker) queue(t *rapid.T) string {
 	if s.inTeams {
 		return one(t, "queue", teamQueues)
 	}
-	if s.model.level >= LimiterLevel && rarely(t, "limiter", 25) {
+	if rarely(t, "limiter", 25) {
 		return "l"
 	}
 	return one(t, "queue", []string{"a", "b", "a", "c", "a", "b", "a", "b", "t", "d", "c"})
@@ -128,21 +121,18 @@ func (s *speaker) update(t *rapid.T, name string) *fsmpb.UpdateQueue {
 	o, u := s.settings(t, name), &fsmpb.UpdateQueue{Name: name}
 	n := one(t, "settings for each one that changes", []int{3, 1, 8})
 	for _, setting := range QueueSettings {
-		isKnown := s.model.level >= settingValues[setting.Name].level
-		if !setting.Fixed && isKnown && rarely(t, setting.Name, n) {
+		if !setting.Fixed && rarely(t, setting.Name, n) {
 			setting.Put(u, setting.Of(o))
 		}
 	}
 	if rarely(t, "dead_letter_queue", max(3, n)) {
 		u.DeadLetterQueue = &o.DeadLetterQueue
-		if s.model.level >= 4 {
-			u.OnDead = &o.OnDead
-		}
+		u.OnDead = &o.OnDead
 	}
-	if s.atLevel6(t, "with limited_by", max(2, n)) {
+	if rarely(t, "with limited_by", max(2, n)) {
 		u.LimitedBy = &o.LimitedBy
 	}
-	if s.atLevel3(t, "with topics", 4) {
+	if oneIn(t, "with topics", 4) {
 		u.Topics = &fsmpb.TopicList{Names: o.Topics}
 	}
 	switch tag := one(t, "tag", []string{"team", "env"}); draw(t, "tags", 0, 5) {
@@ -158,12 +148,7 @@ func (s *speaker) update(t *rapid.T, name string) *fsmpb.UpdateQueue {
 // It also purges long queues, in which a job would seldom get a second command.
 func (c *comparison) prepareQueues(t *rapid.T) {
 	s, names := c.speaker, slices.Concat(sharedTopics, sharedQueues)
-	if c.model.level < TopicsLevel {
-		names = names[len(sharedTopics):]
-	}
-	if c.model.level >= LimiterLevel {
-		names = slices.Concat(sharedLimiters, names)
-	}
+	names = slices.Concat(sharedLimiters, names)
 	for _, prefix := range sortedKeys(c.model.quotas) {
 		if rarely(t, "end of a quota", 2) {
 			c.say(t, deleteQuota(prefix))

@@ -14,7 +14,7 @@ func isShared(e *fsmpb.Step) bool { return e.Shared }
 func (m *model) shares(running, next *modelMessage, c *fsmpb.SignalMessage) bool {
 	isUndecided := !running.hasSteps() || slices.ContainsFunc(next.entries, isShared)
 	isAwaited := running.wait.endsWith(&fsmpb.Step{Kind: signalEntry, Name: c.Name})
-	return m.level >= 5 && !c.Stop && running.source == "" && isUndecided && !isAwaited &&
+	return !c.Stop && running.source == "" && isUndecided && !isAwaited &&
 		running.signalWith(c.IdempotencyKey) == nil
 }
 

@@ -8,11 +8,11 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// signalOnce applies the idempotency key of a signal. From level 4, another job can use the key
+// signalOnce applies the idempotency key of a signal. Another job can use the key
 // again. Its result is then stored for the request and for the job.
 func (m *model) signalOnce(by *modelCaller, q *modelQueue, c *fsmpb.SignalMessage) *fsmpb.Result {
 	k, apply := c.IdempotencyKey, func() (*fsmpb.Result, bool) { return m.signal(by, q, c) }
-	if k == nil || m.level < 4 {
+	if k == nil {
 		return m.onceForKey(by.id, q, k, apply)
 	}
 	with := func(suffix string) *fsmpb.IdempotencyKey {
@@ -34,7 +34,7 @@ func (m *model) signalOnce(by *modelCaller, q *modelQueue, c *fsmpb.SignalMessag
 		return m.onceForKey(by.id, q, ofRequest, apply)
 	case x.number == first.result.GetSignalled():
 		return coded(CodeKeyReused)
-	case m.level >= 5 && c.Job.Key != "" && slices.Contains([]uint64{x.replacedBy, x.waitsFor}, first.result.GetSignalled()):
+	case c.Job.Key != "" && slices.Contains([]uint64{x.replacedBy, x.waitsFor}, first.result.GetSignalled()):
 		return coded(CodeKeyReused)
 	}
 	return m.onceForKey(by.id, q, ofRequest, func() (*fsmpb.Result, bool) {
@@ -73,7 +73,7 @@ func (m *model) signal(by *modelCaller, named *modelQueue, c *fsmpb.SignalMessag
 	if c.Job.Key == "" && x.sender != by.id {
 		e.VoidIn = m.closedSources(by, fsmpb.Verb_MANAGE, x)
 	}
-	e.Shared = m.level >= 5 && x.waitsFor != 0 && c.Job.Key != ""
+	e.Shared = x.waitsFor != 0 && c.Job.Key != ""
 	known := x.signalWith(c.IdempotencyKey)
 	reachesMore := slices.ContainsFunc(known.GetVoidIn(), func(in string) bool { return !slices.Contains(e.VoidIn, in) })
 	if known != nil && !reachesMore && known.VoidMs == 0 && (counts(known) || !counts(e)) {
@@ -90,7 +90,7 @@ func (m *model) signal(by *modelCaller, named *modelQueue, c *fsmpb.SignalMessag
 		return coded(CodeQueueFull), false
 	}
 	m.adviseKey(q, x, c.Job)
-	m.advise(m.level >= 6 && e.Shared, WarnKeyHasTwoJobs, MessageID(x.number))
+	m.advise(e.Shared, WarnKeyHasTwoJobs, MessageID(x.number))
 	result.Warnings = m.takeWarnings()
 	m.addSignal(q, x, e)
 	return result, true
@@ -117,9 +117,6 @@ func (w *modelWait) endsWith(e *fsmpb.Step) bool {
 // newSignal returns the record of a signal for a job in q.
 func (m *model) newSignal(by *modelCaller, q *modelQueue, c *fsmpb.SignalMessage) *fsmpb.Step {
 	e, named := &fsmpb.Step{Kind: signalEntry, Name: c.Name, Value: c.Value, By: by.name}, m.queues[c.Queue]
-	if m.level < 4 {
-		return e
-	}
 	for at := named; at != nil && e.ClosedTo == ""; at = m.queues[at.settings.DeadLetterQueue] {
 		if by.lacks(fsmpb.Verb_SEND, at.settings.DeadLetterQueue) != nil {
 			e.ClosedTo = at.settings.DeadLetterQueue
@@ -148,7 +145,7 @@ func (m *model) toSignal(q *modelQueue, c *fsmpb.SignalMessage) (*modelQueue, *m
 		if earlier := q.awaitedWorkflow(x, r); earlier != nil {
 			return q, earlier, ""
 		}
-		if running := q.find(x.waitsFor); running != nil && byKey && (running.hasSteps() || m.level >= 4) {
+		if running := q.find(x.waitsFor); running != nil && byKey {
 			if !m.shares(running, x, c) {
 				x = running
 			}
@@ -166,7 +163,7 @@ func (m *model) deadLetter(q *modelQueue, r *fsmpb.Receipt) (*modelQueue, *model
 	byKey, source := r.Key != "", m.nameOf(q)
 	if letters := m.queues[q.settings.DeadLetterQueue]; letters != nil {
 		x := m.unfinished(letters, r)
-		if (x == nil || x.source != source) && byKey && m.level >= 4 {
+		if (x == nil || x.source != source) && byKey {
 			x = letters.find(letters.newest(true, func(x *modelMessage) bool {
 				return x.name == letters.inGroup(r.Group, r.Key) && x.source == source && !x.isFinished()
 			}))

@@ -137,7 +137,7 @@ func storedState(t *rapid.T, f *FSM) string {
 	t.Helper()
 	r := f.Store().NewReader()
 	defer r.Close()
-	s := stored{t: t, r: r, level: f.Level(), lines: []string{fmt.Sprintf("next id %d", f.state.nextID)}}
+	s := stored{t: t, r: r, lines: []string{fmt.Sprintf("next id %d", f.state.nextID)}}
 	lower, upper := store.State()
 	r.Scan(lower, upper, func(key, value []byte) bool {
 		s.add(key, value)
@@ -150,7 +150,6 @@ func storedState(t *rapid.T, f *FSM) string {
 type stored struct {
 	t     *rapid.T
 	r     *store.Reader
-	level uint32
 	lines []string
 }
 
@@ -275,7 +274,7 @@ func (s *stored) add(key, value []byte) {
 			s.lines = append(s.lines, recordLine(bigEndian(key[1:9]), record.BornMs, r.Number, r.Name, r.RequestHash, decoded(s.t, r.Result, &fsmpb.Result{})))
 			i, ok := s.r.Get(store.ResultOfKey(bigEndian(key[1:9]), r.Name))
 			usedAgain := len(r.RequestHash) == 0 && bigEndian(i) > bigEndian(key[9:]) // an attempt ID
-			if ok && (r.Number != 0 || bigEndian(i) != bigEndian(key[9:]) && !usedAgain) || !ok && r.Number == 0 && s.level < 2 {
+			if ok && (r.Number != 0 || bigEndian(i) != bigEndian(key[9:]) && !usedAgain) {
 				s.t.Fatalf("the name %x of record %x leads to %x", r.Name, key, i)
 			}
 		}

@@ -82,9 +82,7 @@ func (s *speaker) workOn(t *rapid.T, queue string, x *modelMessage, r *fsmpb.Rec
 	if x.isAwaited() && !rarely(t, "any work", 2) {
 		work = [][]string{{"die", "save"}, {"finish"}}[x.parent.index%2] // so that a call fails in part
 	}
-	if s.model.level >= 4 {
-		work = append(work, "try", "restart")
-	}
+	work = append(work, "try", "restart")
 	if x.has(stopEntry) {
 		work = append(work, "stopped")
 	}
@@ -99,7 +97,7 @@ func (s *speaker) workOn(t *rapid.T, queue string, x *modelMessage, r *fsmpb.Rec
 	}
 	unread := rapid.SliceOfN(rapid.Uint32Range(0, 4), 0, 3).Draw(t, "unread signals")
 	wait := &fsmpb.MessageReturn{Receipt: r, Wait: &fsmpb.Wait{Name: s.stepName(t)}}
-	allRead := len(unread) == 0 && s.atLevel4(t, "all read", 2)
+	allRead := len(unread) == 0 && rarely(t, "all read", 2)
 	switch one(t, "work", work) {
 	case "stopped":
 		return &fsmpb.Operation{Return: &fsmpb.MessageReturn{Receipt: r, Stopped: true}}
@@ -127,7 +125,7 @@ func (s *speaker) workOn(t *rapid.T, queue string, x *modelMessage, r *fsmpb.Rec
 	case "save":
 		step := &fsmpb.Step{Name: wait.Wait.Name, Value: s.stepValue(t), Error: one(t, "error", []string{"", "refused"})}
 		change := saveStep("", r, step).GetChangeVisibility().Changes[0]
-		if s.atLevel4(t, "with sends", 3) {
+		if rarely(t, "with sends", 3) {
 			change.Send = s.sendsOf(t, queue, x, 1)
 		}
 		return &fsmpb.Operation{Change: change}
@@ -138,16 +136,14 @@ func (s *speaker) workOn(t *rapid.T, queue string, x *modelMessage, r *fsmpb.Rec
 	default:
 		wait.Wait = s.call(t, wait.Wait.Name, s.queue(t), one(t, "children", []int{2, 1, 2, 3, 4}))
 	}
-	if s.model.level >= 4 {
-		wait.Wait.Progress = s.progress(t)
-		s.addWaitOptions(t, x, wait)
-	}
+	wait.Wait.Progress = s.progress(t)
+	s.addWaitOptions(t, x, wait)
 	return &fsmpb.Operation{Return: wait}
 }
 
 // call returns a call with n items. The fourth has the payload of the first.
 func (s *speaker) call(t *rapid.T, name, queue string, n int) *fsmpb.Wait {
-	w := &fsmpb.Wait{Kind: callEntry, Name: name, Queue: queue, Postpone: s.atLevel4(t, "postpone", 2)}
+	w := &fsmpb.Wait{Kind: callEntry, Name: name, Queue: queue, Postpone: rarely(t, "postpone", 2)}
 	for i := range n {
 		m := s.message(t, queue, encode(&fsmpb.Content{Body: fmt.Sprint("item ", i%3)}))
 		if !rarely(t, "child with any options", 15) {

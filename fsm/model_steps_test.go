@@ -48,16 +48,19 @@ type modelFlow struct {
 }
 
 type modelWait struct {
-	kind    fsmpb.StepKind // SLEEP, SIGNAL or CALL
-	name    string
-	endless bool
-	binds   bool // its children end with the job
-	beganMS int64
+	kind     fsmpb.StepKind // SLEEP, SIGNAL or CALL
+	name     string
+	endless  bool
+	binds    bool // its children end with the job
+	beganMS  int64
+	replayMS uint32
 
 	others              []string // more names of signals
 	deadlineMS          int64    // of a call; 0: none, or it has passed
 	stoppable, timedOut bool
 }
+
+const dayMS = 86_400_000
 
 const (
 	stepEntry, sleepEntry     = fsmpb.StepKind_STEP, fsmpb.StepKind_SLEEP
@@ -108,7 +111,7 @@ func (m *model) hasRoom(x *modelMessage, entries, bytes int) bool {
 }
 
 func (m *model) limitsOf(x *modelMessage) (entries, bytes int) {
-	if x.source != "" && m.level >= 4 {
+	if x.source != "" {
 		return m.budget.steps * 11 / 10, m.budget.stepsBytes * 5 / 4
 	}
 	return m.budget.steps, m.budget.stepsBytes
@@ -116,7 +119,7 @@ func (m *model) limitsOf(x *modelMessage) (entries, bytes int) {
 
 // stamped gives a new record its time, and that of a dead letter also its queue.
 func (m *model) stamped(x *modelMessage, e *fsmpb.Step) *fsmpb.Step {
-	if q, _ := m.locate(x.number); x.source != "" && m.level >= 4 {
+	if q, _ := m.locate(x.number); x.source != "" {
 		e.SavedIn = cmp.Or(e.SavedIn, m.nameOf(q))
 	}
 	if q, _ := m.locate(x.number); e.Kind != signalEntry && e.Kind != stopEntry {
@@ -160,7 +163,7 @@ func (m *model) remainsDue(number uint64) int {
 func (m *model) mustRead(x *modelMessage, r *fsmpb.MessageReturn, byID bool) bool {
 	switch {
 	case byID:
-		return x.cause != nil || m.level >= 4 && x.began && x.hasDied()
+		return x.cause != nil || x.began && x.hasDied()
 	case x.receivedMS == 0:
 		return false
 	case r.Restart != nil:
@@ -211,7 +214,7 @@ func (m *model) save(by *modelCaller, q *modelQueue, x *modelMessage, c *fsmpb.V
 	m.mayStall(q)
 	m.addEntry(x, &fsmpb.Step{
 		Name: step.Name, Value: step.Value, Error: step.Error, By: x.worker, Sent: uint32(len(sent)),
-		Technical: step.Technical && step.Error != "",
+		Technical: step.Technical && step.Error != "", ReplayMs: min(step.ReplayMs, dayMS),
 	})
 	x.dropTries(step.Name)
 	m.stepEnds(x, step)
@@ -223,7 +226,7 @@ func (m *model) save(by *modelCaller, q *modelQueue, x *modelMessage, c *fsmpb.V
 // beginWait ends a run with a wait, or changes nothing.
 func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn) *fsmpb.Error {
 	w, hasDelay := &modelWait{kind: r.Wait.Kind, name: r.Wait.Name, endless: r.DelayS == nil, beganMS: m.now}, r.DelayS != nil
-	w.others, w.stoppable = r.Wait.OtherNames, r.Wait.Stoppable
+	w.others, w.stoppable, w.replayMS = r.Wait.OtherNames, r.Wait.Stoppable, min(r.Wait.ReplayMs, dayMS)
 	if w.kind == callEntry && r.Wait.HasTimeout && r.GetDelayS() > 0 {
 		w.endless, w.deadlineMS, hasDelay = true, m.now+int64(*r.DelayS)*1000, false
 	}
@@ -273,12 +276,12 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 	if q.hasRate() && !q.isWorkflow() {
 		m.warn(WarnRateCountsRuns, w.name)
 	}
-	if r.Wait.Progress != nil || x.postponed > 0 || m.level < 4 {
+	if r.Wait.Progress != nil || x.postponed > 0 {
 		x.output = r.Wait.GetProgress()
 	}
 	m.saveOptions(q, x, options, before, x.tries)
 	m.reviewCommit(x)
-	if w.kind == signalEntry && w.isFor(SentSignal) && m.level >= 5 {
+	if w.kind == signalEntry && w.isFor(SentSignal) {
 		x.readsUpTo(nil)
 	}
 	m.endRun(q, x)

@@ -73,9 +73,7 @@ func (m *model) stopMessage(by *modelCaller, named *modelQueue, c *fsmpb.SignalM
 	m.adviseKey(q, x, c.Job)
 	m.stop(q, x, c.Value, by.name)
 	result := &fsmpb.Result{Value: &fsmpb.Result_Signalled{Signalled: x.number}}
-	if m.level >= 5 {
-		result.Warnings = m.takeWarnings()
-	}
+	result.Warnings = m.takeWarnings()
 	return result, true
 }
 
@@ -91,7 +89,7 @@ func (m *model) adviseStop(x *modelMessage) {
 	m.advise(x.has(stopEntry), WarnAlreadyStopped, x.newest(stopEntry, "").GetName())
 	m.advise(!x.has(stopEntry) && x.commit() != nil, WarnStopAfterCommit, x.commit().GetName())
 	endsCall := x.stop == nil && x.open > 0 && x.wait.stoppable
-	if m.level < 6 || !endsCall || x.commit() != nil || x.has(compensationEntry) {
+	if !endsCall || x.commit() != nil || x.has(compensationEntry) {
 		return
 	}
 	cleansUp := slices.ContainsFunc(x.entries, func(e *fsmpb.Step) bool {

@@ -33,7 +33,7 @@ func (s *speaker) merged(t *rapid.T, queue string) *fsmpb.Command {
 			s.clients[part.Session] = l
 		}
 		part.LowestOpen = l.next - min(l.next, one(t, "open before", []uint64{30, 30, 12, 12, 4, 0}))
-		if part.Session != "" && l.next > 1 && s.atLevel4(t, "follows", 12) {
+		if part.Session != "" && l.next > 1 && rarely(t, "follows", 12) {
 			part.After = []uint64{l.next - 1}
 		}
 		for range draw(t, "operations", 1, 4) {
@@ -88,9 +88,6 @@ func (s *speaker) operation(t *rapid.T, queue string) *fsmpb.Operation {
 // stream lets clients and workers of one user work with the queue a, so that their sessions and leases last.
 func (c *comparison) stream(t *rapid.T) {
 	s := c.speaker
-	if c.model.level < StreamLevel {
-		return
-	}
 	say := func(pauses []int64, command *fsmpb.Command) {
 		command.Principal = s.users[0]
 		s.now += one(t, "pause", pauses)

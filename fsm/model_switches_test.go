@@ -22,22 +22,17 @@ type modelRate []modelEvent
 
 type modelEvent struct {
 	atMS, untilMS int64
-	level         uint32
 }
 
-// counted returns the events with one more. At level 1, it counts until the next second of the clock. At level 2, it counts for a
-// second, and so do the others in the same 20 ms from now on.
+// counted returns the events with one more. It counts for a second, and so do the others in the same 20 ms from now on.
 func (m *model) counted(r modelRate) modelRate {
 	r = slices.DeleteFunc(r, func(e modelEvent) bool { return e.untilMS <= m.now })
-	if m.level < 2 {
-		return append(r, modelEvent{m.now, (m.now/1000 + 1) * 1000, m.level})
-	}
 	for i, e := range r {
-		if e.level >= 2 && e.atMS/20 == m.now/20 {
+		if e.atMS/20 == m.now/20 {
 			r[i].untilMS = m.now + 1000
 		}
 	}
-	return append(r, modelEvent{m.now, m.now + 1000, m.level})
+	return append(r, modelEvent{m.now, m.now + 1000})
 }
 
 // used returns how many events count at a time.
@@ -80,7 +75,7 @@ func (m *model) unsendable(q *modelQueue, n *fsmpb.NewMessage) string {
 
 // room returns how many messages the next receive can get if they are ready and the rates allow it.
 func (m *model) room(q *modelQueue) int {
-	if q.settings.Paused != 0 || q.pause != nil || len(q.fullTargets) > 0 || m.paused || q.stalledAbove != 0 && m.level < 5 {
+	if q.settings.Paused != 0 || q.pause != nil || len(q.fullTargets) > 0 || m.paused {
 		return 0
 	}
 	room := MaxLeasesPerQueue
@@ -119,11 +114,11 @@ func (m *model) countRate(q *modelQueue) {
 	m.awaitRate(q)
 }
 
-// awaitRate plans to look at a queue when its rates allow the next delivery. Without a limit, it forgets those of level 2.
+// awaitRate plans to look at a queue when its rates allow the next delivery. Without a limit, it forgets the events.
 func (m *model) awaitRate(q *modelQueue) {
 	rate, at := int(q.settings.MaxPerSecond), m.now
 	if rate == 0 {
-		q.switches.rate = slices.DeleteFunc(q.switches.rate, func(e modelEvent) bool { return e.level >= 2 })
+		q.switches.rate = nil
 	}
 	for rate > 0 && q.switches.rate.used(at) >= rate {
 		at++
@@ -241,6 +236,7 @@ func (m *model) updateSwitches(q *modelQueue, c *fsmpb.UpdateQueue) {
 		q.reviewFrom = 1
 		m.wakeBy(q, "group rates", m.now)
 	}
+	m.giveSafeRules(q)
 	if changed {
 		m.unplan(q, "retention")
 		if next.RetentionS > 0 && len(q.messages) > 0 {

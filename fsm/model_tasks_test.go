@@ -52,10 +52,10 @@ func (m *model) createTask(by *modelCaller, q *modelQueue, c *fsmpb.CreateTask) 
 	}
 	t := &fsmpb.Task{Id: m.newID(), Create: proto.CloneOf(c), Queue: q.id, CreatedMs: m.now, CreatedBy: by.name, End: m.sent + 1}
 	t.Set = m.idOfSet(c.Filter.GetSet())
-	if target := c.Return.GetQueue(); target != "" && m.level >= 4 {
+	if target := c.Return.GetQueue(); target != "" {
 		t.CannotMoveSteps = by.lacks(fsmpb.Verb_RECEIVE, target).GetError()
 	}
-	if len(c.Return.GetRedo()) > 0 && m.level >= 5 || c.Stop != nil || c.Return.GetRerun() {
+	if len(c.Return.GetRedo()) > 0 || c.Stop != nil || c.Return.GetRerun() {
 		t.Can = by.can
 	}
 	m.tasks = append(m.tasks, t)
@@ -145,7 +145,7 @@ func (m *model) stepTask(c *fsmpb.StepTask) *fsmpb.Result {
 			t.Status, t.Error = fsmpb.TaskStatus_PAUSED, &fsmpb.Error{Code: code}
 			break
 		}
-		if m.level >= 2 && (code == CodeQueueNotFound || code == CodeInvalid) || t.Create.MustMove && code == CodeQueueFull {
+		if (code == CodeQueueNotFound || code == CodeInvalid) || t.Create.MustMove && code == CodeQueueFull {
 			t.Error = &fsmpb.Error{Code: code}
 		} else if code == CodeForbidden {
 			t.Error = t.CannotMoveSteps
@@ -167,7 +167,7 @@ func (m *model) stepTask(c *fsmpb.StepTask) *fsmpb.Result {
 		if all := m.takeWarnings(); len(all) > 0 {
 			t.Warning, t.Warned = cmp.Or(t.Warning, all[0]), t.Warned+1
 		}
-		if t.Done++; m.level < 2 || t.Create.PerSecond > 0 {
+		if t.Done++; t.Create.PerSecond > 0 {
 			m.rates[t.Id] = m.counted(m.rates[t.Id])
 		}
 	}
@@ -304,10 +304,10 @@ func (s *speaker) newTask(t *rapid.T, queue string) *fsmpb.CreateTask {
 	if q := s.model.queues[queue]; q != nil && len(q.finished) > 0 && rapid.Bool().Draw(t, "finished") {
 		c.Filter.State = fsmpb.MessageState(one(t, "as", []int{8, 4, 5, 6})).Enum()
 	}
-	if s.atLevel3(t, "only new ones", 5) {
+	if oneIn(t, "only new ones", 5) {
 		c.Filter.SentAfterMs = s.now - int64(draw(t, "age", 0, 10_000))
 	}
-	if s.model.level >= 6 && rarely(t, "only those that are in their state already", 5) {
+	if rarely(t, "only those that are in their state already", 5) {
 		c.Filter.SinceBeforeMs = s.now - int64(draw(t, "for", 0, 10_000))
 	}
 	if draw(t, "with limits", 0, 2) == 0 {
@@ -315,19 +315,19 @@ func (s *speaker) newTask(t *rapid.T, queue string) *fsmpb.CreateTask {
 	}
 	if draw(t, "delete", 0, 2) > 0 {
 		c.Return = &fsmpb.MessageReturn{Dead: draw(t, "dead", 0, 5) == 0, Queue: one(t, "to", []string{"", "", "a", "b", "t", "c"})}
-		if !c.Return.Dead && s.atLevel4(t, "redo", 5) {
+		if !c.Return.Dead && rarely(t, "redo", 5) {
 			c.Return.Redo = []string{"x"}
 		}
-		c.MustMove = s.atLevel2(t, "must move")
+		c.MustMove = rapid.Bool().Draw(t, "must move")
 		if draw(t, "with delay", 0, 3) == 0 {
 			c.Return.DelayS = proto.Uint32(uint32(draw(t, "delay", 0, 10)))
 		}
 	} else {
 		c.Cancel = s.cancelOptions(t)
 	}
-	if s.atLevel6(t, "rerun", 4) || c.Filter.GetState() > dead && s.atLevel6(t, "rerun finished jobs", 2) {
+	if rarely(t, "rerun", 4) || c.Filter.GetState() > dead && rarely(t, "rerun finished jobs", 2) {
 		c.Return, c.Cancel, c.MustMove = &fsmpb.MessageReturn{Rerun: true}, nil, false
-	} else if s.atLevel6(t, "stop", 4) {
+	} else if rarely(t, "stop", 4) {
 		c.Stop, c.Cancel, c.MustMove = s.bulkStop(t), nil, false
 		if !rarely(t, "stop with a return", 10) {
 			c.Return = nil

@@ -33,9 +33,8 @@ type model struct {
 	issuers   map[string]*fsmpb.Issuer   // by name
 	schedules map[string]*fsmpb.Schedule // by name
 
-	quotas    map[string]*fsmpb.Quota // by prefix
-	reached   map[*modelQueue]bool    // their quota had max_bytes after the last command
-	uncounted []uint64                // queue ID and number of the first job that is not counted; nil: none
+	quotas  map[string]*fsmpb.Quota // by prefix
+	reached map[*modelQueue]bool    // their quota had max_bytes after the last command
 
 	promises map[uint64]modelPromise // by the number of the job
 	sets     map[string]*modelSet    // by name
@@ -192,7 +191,7 @@ func (m *model) entry(now int64, commands []*fsmpb.Command) (results []*fsmpb.Re
 func (m *model) advance(now int64) {
 	isNewTenth := now/100 > m.now/100
 	m.now, m.moved, m.copied, m.ended = max(m.now, now), 0, 0, 0
-	if m.paused && m.level >= 4 && isNewTenth {
+	if m.paused && isNewTenth {
 		m.cleanUp()
 	}
 	var again []store.Due
@@ -218,8 +217,6 @@ func (m *model) advance(now int64) {
 			handled, more = m.finishedDue(m.queueOf(d))
 		case store.DueNotices:
 			handled, more = m.noticesDue(m.queueOf(d))
-		case store.DueCount:
-			handled = m.countDue()
 		case store.DueQuota:
 			handled = m.quotaDue(d.Owner)
 		case store.DueOrphans:
@@ -231,11 +228,10 @@ func (m *model) advance(now int64) {
 		case store.DueSet:
 			m.setDue(d.Owner)
 		case store.DueRate:
-			if delete(m.queueOf(d).timers, "rate"); m.level >= 2 {
-				m.awaitRate(m.queueOf(d))
-				m.lookAtPause(m.queueOf(d))
-				m.lookAtTargets(m.queueOf(d))
-			}
+			delete(m.queueOf(d).timers, "rate")
+			m.awaitRate(m.queueOf(d))
+			m.lookAtPause(m.queueOf(d))
+			m.lookAtTargets(m.queueOf(d))
 		case store.DueGroupRate:
 			handled, more = m.groupRatesDue(m.queueOf(d))
 		case store.DueResult:
@@ -325,6 +321,7 @@ func (m *model) createQueue(by *modelCaller, name string, settings *fsmpb.QueueS
 	}
 	m.queues[name] = &modelQueue{id: m.newID(), createdMS: m.now, changedMS: m.now, settings: proto.CloneOf(settings), timers: map[string]int64{}, served: map[string]uint64{}}
 	q := m.queues[name]
+	m.giveSafeRules(q)
 	q.groupRates, q.topics, q.settings.Topics = map[string]*modelGroupRate{}, &fsmpb.QueueTopics{}, nil
 	q.settings.DeadLetterQueue, q.waits = "", map[string]bool{}
 	m.nameDeadLetterQueue(by, q, settings.DeadLetterQueue)
@@ -383,7 +380,7 @@ func (m *model) updateQueue(by *modelCaller, c *fsmpb.UpdateQueue) *fsmpb.Result
 		q.settings.MaxAttempts = *c.MaxAttempts
 	}
 	if c.RetryDelayS != nil {
-		if longest := q.settings.MaxRetryDelayS; m.level >= 3 && (longest == 300 || longest > 300 && longest == q.settings.RetryDelayS) {
+		if longest := q.settings.MaxRetryDelayS; longest == 300 || longest > 300 && longest == q.settings.RetryDelayS {
 			q.settings.MaxRetryDelayS = max(longest, *c.RetryDelayS)
 		}
 		q.settings.RetryDelayS = *c.RetryDelayS

@@ -14,9 +14,6 @@ import (
 // overdue, and one timer sets another between two turns. Independent random commands seldom get that far.
 func (c *comparison) crowdTimers(t *rapid.T) {
 	s, queues, sets := c.speaker, []string{"a", "a", "b"}, setNames[1:]
-	if c.model.level < ResultsLevel {
-		sets = nil
-	}
 	say := func(commands ...*fsmpb.Command) {
 		for _, command := range commands {
 			command.Principal = s.users[0]

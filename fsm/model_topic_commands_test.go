@@ -23,9 +23,6 @@ var listener = &fsmpb.Principal{ApiKey: hashOf("listener")}
 // publishJobs subscribes the queues, and sends to topics. Entries have several commands, which share a budget.
 func (c *comparison) publishJobs(t *rapid.T) {
 	s := c.speaker
-	if c.model.level < TopicsLevel {
-		return
-	}
 	c.prepareQueues(t)
 	c.say(t, createKey(listener, "manage a", "manage b", "manage c", "receive t", "send t"))
 	for _, name := range sharedQueues {
@@ -91,9 +88,7 @@ func (s *speaker) topicCommand(t *rapid.T) (c *fsmpb.Command) {
 	case step == "subscribe":
 		c = updateQueue(&fsmpb.UpdateQueue{Name: queue, Topics: &fsmpb.TopicList{Names: s.topics(t)}})
 		c.Principal = one(t, "by", []*fsmpb.Principal{nil, listener})
-		if s.model.level >= 4 {
-			c.GetUpdateQueue().NonblockingTopics = one(t, "not blocking", [][]string{nil, {"t"}, {"u"}})
-		}
+		c.GetUpdateQueue().NonblockingTopics = one(t, "not blocking", [][]string{nil, {"t"}, {"u"}})
 	case step == "end":
 		c = one(t, "end", []*fsmpb.Command{
 			updateQueue(&fsmpb.UpdateQueue{Name: topic, RemoveSubscribers: []string{queue, "missing"}}), deleteIdleQueue(q.id),

@@ -74,7 +74,7 @@ func (m *model) cannotSubscribe(by *modelCaller, before []string, next *fsmpb.Qu
 			return coded(CodeQueueNotFound)
 		case !topic.isTopic(), topic.settings.Fifo != next.Fifo:
 			return coded(CodeInvalid)
-		case m.level >= 4 && next.DeleteWhenIdleS == 0 && by.lacks(fsmpb.Verb_MANAGE, name) == nil:
+		case next.DeleteWhenIdleS == 0 && by.lacks(fsmpb.Verb_MANAGE, name) == nil:
 			if len(m.blockers(topic)) >= m.budget.subscribers || len(m.subscribers(topic)) >= 2*m.budget.subscribers {
 				return coded(CodeLimitReached)
 			}
@@ -185,9 +185,6 @@ func (m *model) blockers(topic *modelQueue) []*modelQueue {
 
 // requiredBytes counts the copies that can make a message too long.
 func (m *model) requiredBytes(topic *modelQueue, n *fsmpb.NewMessage) int {
-	if m.level < 4 {
-		return m.copiesBytes(topic, n)
-	}
 	return len(m.blockers(topic)) * max(1_024, len(n.Content))
 }
 

@@ -27,10 +27,11 @@ func (m *model) carryOut(c *fsmpb.Command) *fsmpb.Result {
 		if op.RaiseLevel.Level <= m.level {
 			return coded(CodeInvalid)
 		}
-		if m.level < 4 && op.RaiseLevel.Level >= 4 {
-			m.countFrom(0, 0)
-		}
 		m.level = op.RaiseLevel.Level
+		for _, q := range m.queues {
+			m.note("the level rises for a queue of edition 1 with jobs", !q.isEdition2() && len(q.messages) > 0)
+			m.giveSafeRules(q)
+		}
 		return &fsmpb.Result{}
 	case *fsmpb.Command_PutMember:
 		m.member[op.PutMember.Member.Id] = true

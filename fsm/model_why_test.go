@@ -12,7 +12,7 @@ import (
 // askWhy adds a receive for each queue at the time of the entry before it, for wantTrueReasons.
 func (c *comparison) askWhy(t *rapid.T) {
 	for _, name := range sortedKeys(c.model.queues) {
-		if q := c.model.queues[name]; q.count("ready") > 0 && c.model.level >= 6 {
+		if q := c.model.queues[name]; q.count("ready") > 0 {
 			receive := &fsmpb.ReceiveMessage{Queue: name, Max: one(t, "max", []uint32{1, 1_000}), Tries: true, Rollbacks: true}
 			c.add(c.model.now, []*fsmpb.Command{{Principal: c.speaker.users[0], Op: &fsmpb.Command_ReceiveMessage{ReceiveMessage: receive}}})
 		}
@@ -28,8 +28,7 @@ func (c *comparison) wantTrueReasons(t *rapid.T, f *FSM, next int) {
 	entry := decoded(t, c.logs[next].Data, &fsmpb.Entry{})
 	receive := decoded(t, entry.Commands[0], &fsmpb.Command{}).GetReceiveMessage()
 	isDue := func(d store.Due) bool { return d.At <= entry.NowMs }
-	if receive == nil || entry.NowMs > f.Now() || len(receive.Delete) > 0 || receive.AttemptId != "" || c.want[next][0].Replayed != 0 ||
-		f.Level() < RepairLevel || c.timers[uint64(next)] == nil || slices.ContainsFunc(c.timers[uint64(next)], isDue) {
+	if receive == nil || entry.NowMs > f.Now() || len(receive.Delete) > 0 || receive.AttemptId != "" || c.want[next][0].Replayed != 0 || c.timers[uint64(next)] == nil || slices.ContainsFunc(c.timers[uint64(next)], isDue) {
 		return
 	}
 	var delivered []uint64

@@ -9,7 +9,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// These rules begin with level 4: the setting workflow, warnings, tries, and postponed calls.
+// These are the rules for the setting workflow, warnings, tries, and postponed calls.
 
 func (q *modelQueue) isWorkflow() bool { return q != nil && q.settings.Workflow != 0 || q.isEdition2() }
 
@@ -28,7 +28,6 @@ func (x *modelMessage) rank() int32 {
 // warn adds a warning, or names to the one with this code.
 func (m *model) warn(code string, names ...string) {
 	switch i := slices.IndexFunc(m.warnings, func(w *fsmpb.Warning) bool { return w.Code == code }); {
-	case m.level < 4:
 	case i < 0:
 		m.warnings = append(m.warnings, &fsmpb.Warning{Code: code, Names: names})
 	default:
@@ -68,10 +67,10 @@ func (m *model) advances(q *modelQueue, x *modelMessage) {
 
 // begins notes that a job may have had an effect.
 func (m *model) begins(q *modelQueue, x *modelMessage) {
-	if m.level >= 5 && q.stalledAbove != 0 {
+	if q.stalledAbove != 0 {
 		q.draining = cmp.Or(q.draining, x)
 	}
-	x.began, x.handled = true, m.level >= 4 && x.source != ""
+	x.began, x.handled = true, x.source != ""
 	if _, tie := m.tieOf(x); tie != nil && x.source == "" && (tie.bound || x.parent.knows) {
 		tie.began = true
 	}

@@ -29,24 +29,6 @@ func TestCallersSeeTheQuotasOfTheirQueues(t *testing.T) {
 	}
 }
 
-func TestNothingIsSparedUntilAllJobsAreCounted(t *testing.T) {
-	s := newScenarioAt(t, 3)
-	for _, step := range []struct {
-		commands string
-		canTrim  bool
-	}{
-		{"create-queue q keep_finished=60\nsend q a", false},
-		{"delete q m1", true},
-		{"raise-level 4", true},
-		{"tick 10ms", false},
-	} {
-		s.run(step.commands + "\n----")
-		if got := s.fsm.CanTrim(1_000); got != step.canTrim {
-			t.Errorf("after %q, CanTrim is %t", step.commands, got)
-		}
-	}
-}
-
 func TestQuotaShowsThatItTrims(t *testing.T) {
 	s := newScenario(t)
 	for _, step := range []struct {

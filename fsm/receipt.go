@@ -133,7 +133,7 @@ func ParseMessageID(id string) (number uint64, ok bool) {
 	if err != nil || queue > maxMigratedID || number > maxMigratedSeq {
 		return 0, false
 	}
-	return MigratedNumber(queue, number), true
+	return migratedNumber(queue, number), true
 }
 
 // SentMessage is the result for one message of a send.

@@ -80,24 +80,18 @@ ready=2 leased=0 delayed=0 dead=0
 
 // A slash stands for the NUL in the key that a node gives to the rest of a batch.
 func TestRestOfABatchKeepsItsRejection(t *testing.T) {
-	wantWithTwoCopies(t, strings.ReplaceAll(`start-at-level 3
-create-topic t
+	wantWithTwoCopies(t, strings.ReplaceAll(`create-topic t
 create-queue q topics=t max=1
 send t a
-send t b key=old/1
-raise-level 4
 send t c key=new/1
 purge-queue q
 send t c key=new/1
-send t b key=old/1 probe=true
-send t b key=old/1
+send t b key=other/1 probe=true
+send t b key=other/1
 ----
 ok
 ok
-ok
 m1
-error queue_full.subscriber
-ok
 error queue_full.subscriber
 ok
 error queue_full.subscriber

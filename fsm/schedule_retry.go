@@ -26,6 +26,6 @@ func (s *state) retryBlocker(by *caller, q *queue, sent *fsmpb.SendResult) {
 		return
 	}
 	s.leave(q, &m)
-	s.startAge(&m, s.now)
+	m.readyMS = s.now
 	s.enter(q, &m, ready, 0)
 }

@@ -69,7 +69,7 @@ func TestPurgeLooksOnlyAtTheSetsOfItsQueue(t *testing.T) {
 }
 
 func TestOneCallerCannotTakeAllSets(t *testing.T) {
-	s := newScenarioAt(t, 2)
+	s := newScenario(t)
 	want := func(command, result string) {
 		t.Helper()
 		if got := s.command(command); !strings.Contains(got, result) {
@@ -82,8 +82,6 @@ func TestOneCallerCannotTakeAllSets(t *testing.T) {
 	for _, own := range all.byCreator {
 		own.count = 75_000
 	}
-	want("create-set a2 q as=ada", created)
-	s.run("raise-level 3\ndelete-set a2\n----")
 	want("create-set a2 q as=ada", overShare)
 	want("create-set admin2 q", created)
 	want("create-set b1 q as=bob", created)

@@ -19,7 +19,7 @@ type item struct {
 	outcome  *fsmpb.Step
 }
 
-// itemsOf returns the items of a call in their order. Below WorkflowLevel, each repetition has
+// itemsOf returns the items of a call in their order. In data of 0.4, each repetition has
 // appended entries, of which the newest counts.
 func (s *state) itemsOf(q *queue, m *message, call *fsmpb.Step) []item {
 	items, missing := make([]item, len(call.Children)), len(call.Children)
@@ -68,7 +68,7 @@ type failedItem struct {
 // examine finds the child of a failed item. earlier is the void entry of the call.
 func (s *state) examine(c *call, earlier *fsmpb.Step, one item) failedItem {
 	link, last := s.link(c.parent.number, one.outcome.Child), s.queues[earlier.Queue]
-	if link != nil { // a child that has failed below WorkflowLevel has none
+	if link != nil { // a child that has failed in 0.4 has none
 		last = s.byID[link.Queue]
 	}
 	if one.outcome.Error == redoneChild {

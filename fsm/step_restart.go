@@ -59,7 +59,7 @@ func (s *state) restartJob(by *caller, q *queue, m *message, r *fsmpb.Restart) *
 		m.position = s.nextNumber
 		s.nextNumber++
 	}
-	s.startAge(m, s.now)
+	m.readyMS = s.now
 	s.enter(q, m, ready, 0)
 	return nil
 }

@@ -17,7 +17,7 @@ type saga struct {
 	phase         fsmpb.RollbackState
 	compensations uint16
 	byFailure     bool   // the job has a stop because of an uncaught failure
-	catchesStop   bool   // it holds nothing to undo, so its handler gets a stop. From EditionLevel
+	catchesStop   bool   // it holds nothing to undo, so its handler gets a stop
 	commitName    string // of the step or call, while it commits and afterwards
 }
 

@@ -7,7 +7,7 @@ type workflow struct {
 	began bool // it has saved a step or has waited, so it never expires
 	child childState
 	// cleanedUp is set for a child whose latest delivery was in a dead-letter queue (see step_call_again.go).
-	// From RollbackLevel, it is also set for other jobs that have begun.
+	// It is also set for other jobs that have begun.
 	cleanedUp bool
 
 	resumes bool // its wait has ended, so no rate applies (see workflow.go). Never changes while it is ready
@@ -33,7 +33,7 @@ type workflow struct {
 	cleanUp
 }
 
-// cleanUp is the part of a workflow that decides what its end leaves behind. From RollbackLevel.
+// cleanUp is the part of a workflow that decides what its end leaves behind.
 type cleanUp struct {
 	saga
 	readSignals uint16 // its oldest signals, among which it has read all sends (see if_exists_unread.go)

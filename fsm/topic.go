@@ -84,7 +84,7 @@ func sizeOfCopy(n *fsmpb.NewMessage) int { return max(len(n.Content), minCopyByt
 
 // uncopyable returns an error if the copies of a message are too large, or if a blocking subscriber rejects its own.
 func (s *state) uncopyable(all []subscriber, n *fsmpb.NewMessage) *fsmpb.Error {
-	if size := s.requiredBytes(all, n); size > s.budget.copiesBytes {
+	if size := requiredBytes(all, n); size > s.budget.copiesBytes {
 		return copiesTooLarge(size, s.budget.copiesBytes)
 	}
 	for _, one := range all {

@@ -31,12 +31,14 @@ type fullState struct {
 type records map[string][]byte
 
 func newFullState(t *testing.T) fullState {
-	s := fullState{newScenarioAt(t, 1), records{}}
+	s := fullState{newScenario(t), records{}}
+	s.fsm.state.budget.indexedKeys = 0      // the first key has its position in the store
 	s.fsm.state.budget.expiredBytes = 5_000 // the count of bytes stops after the large result
-	out := s.run(`create-queue q retention=600 deduplication_window=60
+	first := s.run(`create-queue q retention=600 deduplication_window=60
 send q leased key=unhashed group=g
-raise-level 2
-update-queue q keep_finished=60 max_per_second=3
+----`)
+	s.fsm.state.budget.indexedKeys = defaultBudgets.indexedKeys
+	second := s.run(`update-queue q keep_finished=60 max_per_second=3
 create-set s q end
 send q dead done group=g key=hashed
 receive q max=3
@@ -64,7 +66,6 @@ put-issuer company web/send:q
 session n1-1 nonce=a
 send other numbered session=e1 number=1
 merged other s/1 1:send:a
-raise-level 3
 create-queue jobs max_per_period_per_group=1
 send jobs older name=k group=g
 receive jobs
@@ -86,8 +87,9 @@ call flows r7 labels to=purged children=1
 create-queue gone
 send gone long name=long
 repeat 0..33 signal gone name:long tick
-raise-level 4
-tick 10ms
+----`)
+	forgetCounts(s.fsm)
+	third := s.run(`tick 10ms
 quota q bytes=1000
 create-queue bound workflow=1
 send bound waits
@@ -104,8 +106,10 @@ pause-cluster
 delete bound name:parent
 purge-queue purged
 ----`)
-	if _, results, _ := strings.Cut(out, "----"); strings.Contains(results, "error") {
-		t.Fatal(results)
+	for _, out := range []string{first, second, third} {
+		if _, results, _ := strings.Cut(out, "----"); strings.Contains(results, "error") {
+			t.Fatal(results)
+		}
 	}
 	checkState(t, s.fsm)
 	lower, upper := store.State()

@@ -63,7 +63,7 @@ func (r *workloadRun) wantBound() {
 func TestAcceptedWorkEnds(t *testing.T) {
 	var peaks []float64
 	eachWorkload(t, kindsThatEnd, *workloads, func(t *testing.T, w *workload) {
-		r := startWorkload(t, w, MaxLevel)
+		r := startWorkload(t, w)
 		r.wantEnd()
 		r.wantBound()
 		peaks = append(peaks, r.peak)
@@ -78,7 +78,7 @@ func TestAcceptedWorkEndsWithALimiter(t *testing.T) {
 	var runs, tickets, fullTargets, isolations uint64
 	eachWorkload(t, kindsThatEnd, *workloads, func(t *testing.T, w *workload) {
 		w.addLimiter(rand.New(rand.NewPCG(w.seed, 1)))
-		r := startWorkload(t, w, MaxLevel)
+		r := startWorkload(t, w)
 		r.wantEnd()
 		r.wantBound()
 		runs++
@@ -94,16 +94,14 @@ func TestAcceptedWorkEndsWithALimiter(t *testing.T) {
 
 func TestWorkOutsideTheGuaranteeEndsOrShowsWhy(t *testing.T) {
 	eachWorkload(t, kindsThatMayStop, *workloads/5, func(t *testing.T, w *workload) {
-		r := startWorkload(t, w, MaxLevel)
-		if !r.work() && startWorkload(t, w, QuotaLevel).work() {
-			t.Errorf("the work ends only at level %d: %v", QuotaLevel, r.listQueues())
-		}
+		r := startWorkload(t, w)
+		r.work()
 		r.wantReasons()
 		r.wantBound()
 	})
 }
 
-func TestStuckWorkEndsAfterTheUpgrade(t *testing.T) {
+func TestWorkThatFillsItsQuotaEnds(t *testing.T) {
 	slow := &fsmpb.QueueSettings{MaxPerSecond: 1}
 	nap := func(stepBytes int) stageWait { return stageWait{stepBytes: stepBytes, kind: sleepEntry, seconds: 40} }
 	for name, w := range map[string]*workload{
@@ -122,12 +120,7 @@ func TestStuckWorkEndsAfterTheUpgrade(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w.jobs = 80
-			r := startWorkload(t, w, QuotaLevel)
-			if r.work() {
-				t.Fatal("the work has ended before the upgrade")
-			}
-			r.must(raiseLevel(MaxLevel))
-			r.wantEnd()
+			startWorkload(t, w).wantEnd()
 		})
 	}
 }
@@ -151,7 +144,7 @@ func TestRunawaysStopAndShowWhy(t *testing.T) {
 				{name: "a.loop", settings: &fsmpb.QueueSettings{Workflow: uint32(bitIf(stages[0].rollsBack, 1))}},
 				{name: "a.next"}, {name: "a.idle", awayToS: endlessLeaseS},
 				{name: "a.failing", settings: &fsmpb.QueueSettings{DeadLetterQueue: "a.idle"}},
-			}}, MaxLevel)
+			}})
 			r.work()
 			r.wantBound()
 			if !slices.ContainsFunc(r.listQueues(), func(q *fsmpb.QueueInfo) bool { return q.BlockedBy.GetQuota() == "a." }) {

@@ -2,9 +2,8 @@ package fsm
 
 import "github.com/fastqueue/fastqueue/fsm/fsmpb"
 
-// In a queue with the setting workflow, all runs of a job, and its children, are one job. Other
-// queues treat each run as a job, because programs rely on that. Each caller of isWorkflow is one
-// of these differences, which docs/workflow-reference.md lists.
+// All runs of a job, and its children, are one job. Below safeRulesLevel, a queue without the setting
+// workflow treats each run as a job. Each caller of isWorkflow is one of these differences.
 
 func (q *queue) isWorkflow() bool { return q != nil && IsWorkflow(q.rec.Settings) }
 

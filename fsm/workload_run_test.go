@@ -57,7 +57,7 @@ const (
 	runawayQuotas = 30
 )
 
-func startWorkload(t *testing.T, w *workload, level uint32) *workloadRun {
+func startWorkload(t *testing.T, w *workload) *workloadRun {
 	f, err := Open("state", Options{FS: vfs.NewMem(), Fatal: func(err error) { t.Fatal(err) }})
 	if err != nil {
 		t.Fatal(err)
@@ -69,7 +69,7 @@ func startWorkload(t *testing.T, w *workload, level uint32) *workloadRun {
 	}
 	t.Cleanup(r.close)
 	r.must(&fsmpb.Command{Op: &fsmpb.Command_InitCluster{InitCluster: &fsmpb.InitCluster{
-		Cluster: &fsmpb.Cluster{Level: level}, Keys: &fsmpb.Keys{SigningKeys: []*fsmpb.SigningKey{{}}},
+		Cluster: &fsmpb.Cluster{Level: MaxLevel}, Keys: &fsmpb.Keys{SigningKeys: []*fsmpb.SigningKey{{}}},
 		AdminName: "admin", Member: modelMember("n"),
 	}}})
 	if w.limiter != nil {
@@ -80,9 +80,6 @@ func startWorkload(t *testing.T, w *workload, level uint32) *workloadRun {
 		r.create("to-"+q.name, &fsmpb.QueueSettings{Topic: 1, Fifo: settings.Fifo, DeduplicationWindowS: 1})
 		settings.MaxLength = cmp.Or(settings.MaxLength, unlimited)
 		settings.Topics, settings.VisibilityTimeoutS = []string{"to-" + q.name}, endlessLeaseS
-		if r.hasEdition2() && settings.Workflow != 0 {
-			settings.Workflow, settings.Edition = 0, 2
-		}
 		r.create(q.name, settings)
 	}
 	if !w.backlog {
@@ -98,8 +95,6 @@ func startWorkload(t *testing.T, w *workload, level uint32) *workloadRun {
 	r.must(limitBytes("b.", workloadQuota))
 	return r
 }
-
-func (r *workloadRun) hasEdition2() bool { return r.edition2 && r.fsm.Level() >= EditionLevel }
 
 func (r *workloadRun) create(name string, settings *fsmpb.QueueSettings) {
 	c := createQueue(name)
@@ -134,7 +129,7 @@ func (r *workloadRun) message(index int) *fsmpb.NewMessage {
 			n.Priority = int32(r.sent % 3)
 		}
 	}
-	if index == 0 && s.rollsBack && r.hasEdition2() {
+	if index == 0 && s.rollsBack {
 		n.Key, n.IfExists = fmt.Sprint(r.sent), fsmpb.IfExists_IGNORE
 	}
 	return n
@@ -233,21 +228,21 @@ func (r *workloadRun) run(queue string, j *workloadJob) bool {
 	case j.receipt.Number%10 == 0 && !j.hasFailed:
 		j.hasFailed = true
 		back := &fsmpb.MessageReturn{Receipt: j.receipt, Error: "failed", DelayS: new(uint32(5))}
-		if n := j.receipt.Number / 10; n%2 == 0 && r.pauses && r.fsm.Level() >= JobPauseLevel {
+		if n := j.receipt.Number / 10; n%2 == 0 && r.pauses {
 			back.Pause = &fsmpb.PauseRequest{Group: n%4 == 0, Seconds: 12}
 		}
 		r.giveBack(queue, back)
 	case j.waits < len(s.waits):
 		r.wait(queue, j, s.waits[j.waits])
 		return true
-	case s.rollsBack && r.hasEdition2() && j.receipt.Number%3 == 0 && !j.wasHeld:
+	case s.rollsBack && j.receipt.Number%3 == 0 && !j.wasHeld:
 		j.wasHeld = true
 		r.giveBack(queue, &fsmpb.MessageReturn{Receipt: j.receipt, Error: "bug", Dead: true, RollBack: true, Technical: true})
 		r.giveBack(queue, &fsmpb.MessageReturn{Receipt: &fsmpb.Receipt{Number: j.receipt.Number}})
 	case s.rollsBack:
 		r.giveBack(queue, &fsmpb.MessageReturn{Receipt: j.receipt, Error: "failed", Dead: true, RollBack: true})
 		r.ended[j.stage]++
-		if j.stage == 0 && r.hasEdition2() && !r.resent[j.key] {
+		if j.stage == 0 && !r.resent[j.key] {
 			r.resend(queue, j.key)
 		}
 	case s.dies:

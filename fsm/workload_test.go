@@ -21,7 +21,6 @@ type workload struct {
 
 	// Its workflow queues have edition 2, if the cluster has that. Some sagas are then held by a
 	// technical failure first, and the producer sends its rolled back jobs once more.
-	edition2 bool
 
 	limiter    *fsmpb.QueueSettings // nil: none
 	priorities bool
@@ -86,7 +85,7 @@ func drawWorkload(kind string, seed uint64) *workload {
 			runs += n * (1 + len(w.stages[i].waits))
 		}
 		if runs <= 12 {
-			w.seed, w.pauses, w.edition2 = seed, seed%2 == 1, seed%3 != 0
+			w.seed, w.pauses = seed, seed%2 == 1
 			return w
 		}
 	}

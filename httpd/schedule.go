@@ -150,7 +150,7 @@ func (s *Server) createSchedule(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	create := &fsmpb.CreateSchedule{Schedule: schedule, ExtendedCron: cron.IsExtended(schedule.Cron)}
+	create := &fsmpb.CreateSchedule{Schedule: schedule}
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_CreateSchedule{CreateSchedule: create}})
 	if err != nil {
 		return nil, err
@@ -254,7 +254,7 @@ func (s *Server) updateSchedule(ctx context.Context, r *request) (any, error) {
 		if err := in.put(schedule, s.node.Now()); err != nil {
 			return nil, err
 		}
-		update := &fsmpb.UpdateSchedule{Schedule: schedule, ExtendedCron: cron.IsExtended(schedule.Cron)}
+		update := &fsmpb.UpdateSchedule{Schedule: schedule}
 		result, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_UpdateSchedule{UpdateSchedule: update}})
 		if fsm.HasCode(err, fsm.CodeScheduleChanged) {
 			continue

@@ -14,7 +14,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/logstore"
 )
 
-// partSuffix is that of backups that are not complete. Nodes of 0.2 delete all files with ".part-".
+// partSuffix is that of backups that are not complete.
 const partSuffix = ".partial-"
 
 // Directory is an archive in a local directory.

@@ -87,8 +87,8 @@ type StatusResult struct {
 	PlainHttp      bool                   `protobuf:"varint,13,opt,name=plain_http,json=plainHttp,proto3" json:"plain_http,omitempty"`       // this member serves other machines without HTTPS
 	Membership     *Membership            `protobuf:"bytes,14,opt,name=membership,proto3" json:"membership,omitempty"`
 	DiskWriteP99Us int64                  `protobuf:"varint,15,opt,name=disk_write_p99_us,json=diskWriteP99Us,proto3" json:"disk_write_p99_us,omitempty"`
-	Level          uint32                 `protobuf:"varint,16,opt,name=level,proto3" json:"level,omitempty"` // of the cluster. Only leaders from version 0.4 send it
-	// Members from version 0.7 send these. See cluster/handover.go.
+	Level          uint32                 `protobuf:"varint,16,opt,name=level,proto3" json:"level,omitempty"` // of the cluster. Only leaders send it
+	// See cluster/handover.go.
 	DiskWriteMedianUs int64  `protobuf:"varint,17,opt,name=disk_write_median_us,json=diskWriteMedianUs,proto3" json:"disk_write_median_us,omitempty"` // 0: too few recent writes
 	DiskSlow          bool   `protobuf:"varint,18,opt,name=disk_slow,json=diskSlow,proto3" json:"disk_slow,omitempty"`
 	Damaged           bool   `protobuf:"varint,19,opt,name=damaged,proto3" json:"damaged,omitempty"`
@@ -705,7 +705,7 @@ type JoinResponse struct {
 	Proof         []byte                 `protobuf:"bytes,2,opt,name=proof,proto3" json:"proof,omitempty"`                          // HMAC(join key, "member" || TLS exporter || SHA-256 of the message without the proof)
 	ClusterId     string                 `protobuf:"bytes,3,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"` // empty: this node is not in a cluster yet
 	Membership    *Membership            `protobuf:"bytes,4,opt,name=membership,proto3" json:"membership,omitempty"`
-	Level         uint32                 `protobuf:"varint,5,opt,name=level,proto3" json:"level,omitempty"` // of the cluster. Version 0.4 sends it only for a request without a member, and earlier ones never
+	Level         uint32                 `protobuf:"varint,5,opt,name=level,proto3" json:"level,omitempty"` // of the cluster
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -848,7 +848,7 @@ type ListWorkersResult struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Workers       []*Worker              `protobuf:"bytes,1,rep,name=workers,proto3" json:"workers,omitempty"`
 	More          bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
-	AllQueues     bool                   `protobuf:"varint,3,opt,name=all_queues,json=allQueues,proto3" json:"all_queues,omitempty"` // the member knows the list of all queues. One of version 0.3 returns no workers for it
+	AllQueues     bool                   `protobuf:"varint,3,opt,name=all_queues,json=allQueues,proto3" json:"all_queues,omitempty"` // the request was for all queues. A member of 0.7 ignores such a list without it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -916,7 +916,7 @@ type Worker struct {
 	Queue         string                 `protobuf:"bytes,7,opt,name=queue,proto3" json:"queue,omitempty"`
 	Pool          string                 `protobuf:"bytes,8,opt,name=pool,proto3" json:"pool,omitempty"` // names the subscriptions of a process that share slots. Empty: it has its own
 	PoolSlots     int64                  `protobuf:"varint,9,opt,name=pool_slots,json=poolSlots,proto3" json:"pool_slots,omitempty"`
-	Caller        string                 `protobuf:"bytes,10,opt,name=caller,proto3" json:"caller,omitempty"` // name of its user, API key or subject. Members before version 0.5 send none
+	Caller        string                 `protobuf:"bytes,10,opt,name=caller,proto3" json:"caller,omitempty"` // name of its user, API key or subject
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -121,13 +121,6 @@ func checkField(i int, text string) error {
 	return fmt.Errorf("have %s from %s, or a list (1,2), a range (1-5), a step (*/2) or *; it has %s", f.name, f.values, text)
 }
 
-// IsExtended reports whether a valid expression has a name such as @daily, or L for the last day of the month. Nodes of level 1
-// cannot read these, and a leader that cannot read an expression stops its schedule.
-func IsExtended(expression string) bool {
-	given := strings.Fields(expression)
-	return len(given) != len(fields) || strings.ContainsAny(given[2], "Ll")
-}
-
 // listWeekdays replaces each range with a step in a valid field by its days. The library would count Sunday twice, as 7 and as 0.
 func listWeekdays(field string) string {
 	var items []string

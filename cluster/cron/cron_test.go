@@ -79,17 +79,6 @@ func TestErrorsNameWhatWorks(t *testing.T) {
 	}
 }
 
-// TestIsExtended checks that only the expressions that level 1 cannot read need level 2.
-func TestIsExtended(t *testing.T) {
-	for expression, want := range map[string]bool{
-		"@daily": true, "0 0 L * *": true, "0 0 1,l-1 * *": true, "0 0 1 jul *": false, " 0\t0 * * * ": false,
-	} {
-		if got := IsExtended(expression); got != want {
-			t.Errorf("IsExtended(%q) is %t", expression, got)
-		}
-	}
-}
-
 // TestInvalid checks that expressions and zones with mistakes are errors.
 func TestInvalid(t *testing.T) {
 	for _, expression := range []string{

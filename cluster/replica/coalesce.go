@@ -55,8 +55,6 @@ type coalescer struct {
 	follow func(batch []proposal) []proposal
 	// isDistant is optional, too. See mayOverlap.
 	isDistant func() bool
-	// mayCompress reports whether all members can read compressed commands. It is optional, too.
-	mayCompress func() bool
 
 	mu           sync.Mutex
 	queue        []proposal

@@ -411,7 +411,7 @@ func BenchmarkEncodeEntry(b *testing.B) {
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		encodeEntry(1, batch, false)
+		encodeEntry(1, batch)
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*len(batch)), "ns/command")
 }

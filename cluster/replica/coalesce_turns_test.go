@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -50,7 +51,12 @@ func (s *sharedLog) commit() []string {
 	return e.commands
 }
 
-var megabyte = proposal{data: make([]byte, 1<<20)}
+// megabyte is random, so that a log entry has it uncompressed.
+var megabyte = func() proposal {
+	data := make([]byte, 1<<20)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(data)
+	return proposal{data: data}
+}()
 
 func TestSmallCommandWaitsOnlyForEntriesInFlight(t *testing.T) {
 	for name, noise := range map[string]struct {

@@ -25,21 +25,18 @@ var freeEntryBuffers = sync.Pool{New: func() any { return new(entryBuffers) }}
 
 // encode returns the log entry for some commands.
 func (c *coalescer) encode(batch []proposal) []byte {
-	return encodeEntry(c.stamp(), batch, c.mayCompress != nil && c.mayCompress())
+	return encodeEntry(c.stamp(), batch)
 }
 
 // encodeEntry encodes an fsmpb.Entry from commands that are encoded already. Each command is
 // compressed by itself, so that its size reveals nothing about the data of another caller.
-func encodeEntry(nowMS int64, batch []proposal, compress bool) []byte {
+func encodeEntry(nowMS int64, batch []proposal) []byte {
 	buffers := freeEntryBuffers.Get().(*entryBuffers)
 	defer freeEntryBuffers.Put(buffers)
 	b := protowire.AppendTag(buffers.entry[:0], timeField, protowire.VarintType)
 	b = protowire.AppendVarint(b, uint64(nowMS))
 	for _, p := range batch {
-		command := p.data
-		if compress {
-			command = buffers.compressed(command)
-		}
+		command := buffers.compressed(p.data)
 		b = protowire.AppendBytes(protowire.AppendTag(b, commandsField, protowire.BytesType), command)
 	}
 	buffers.entry = b

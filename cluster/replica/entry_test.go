@@ -8,19 +8,22 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/minio/minlz"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-func entryOf(compress bool, commands ...[]byte) *raft.Log {
+func entryOf(commands ...[]byte) *raft.Log {
 	var batch []proposal
 	for _, command := range commands {
 		batch = append(batch, proposal{data: command})
 	}
-	return &raft.Log{Type: raft.LogCommand, Data: encodeEntry(1, batch, compress)}
+	return &raft.Log{Type: raft.LogCommand, Data: encodeEntry(1, batch)}
 }
 
 func TestRequestsCountUncompressedBytes(t *testing.T) {
 	commands := [][]byte{[]byte("small"), bytes.Repeat([]byte("x"), 300<<10), {}}
-	plain, compressed := entryOf(false, commands...), entryOf(true, commands...)
+	uncompressed, _ := (&fsmpb.Entry{NowMs: 1, Commands: commands}).MarshalVT()
+	plain, compressed := &raft.Log{Type: raft.LogCommand, Data: uncompressed}, entryOf(commands...)
 	if len(compressed.Data) > 1_000 || plainBytes(plain) != len(plain.Data) {
 		t.Fatalf("the compressed entry has %d bytes, and the plain one counts %d of %d",
 			len(compressed.Data), plainBytes(plain), len(plain.Data))

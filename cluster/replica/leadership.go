@@ -86,7 +86,7 @@ func (r *Replica) lead(ctx context.Context) (*Leadership, error) {
 	l.writes = newCoalescer(apply, l.clock.stamp, l.applied, commitTimeout, r.config.Metrics)
 	l.polls = newLongPolls(l.readyMessages, l.proposeReceive)
 	l.writes.follow, l.writes.isDistant = l.addReceives, r.IsDistant
-	l.writes.mayCompress = func() bool { return r.fsm.Level() >= fsm.CompressedLogLevel }
+
 	go l.tickWhenDue()
 	go l.fireSchedules()
 	go l.slewClock()
@@ -101,7 +101,7 @@ func (r *Replica) lead(ctx context.Context) (*Leadership, error) {
 func (l *Leadership) firstTick() error {
 	tick := []proposal{{data: encodeCommand(&fsmpb.Command{Op: &fsmpb.Command_Tick{Tick: &fsmpb.Tick{Leader: l.r.id}}})}}
 	for {
-		err := l.wait(l.r.raft.Apply(encodeEntry(l.clock.stamp(), tick, false), enqueueTimeout))
+		err := l.wait(l.r.raft.Apply(encodeEntry(l.clock.stamp(), tick), enqueueTimeout))
 		l.watchTransfer(err)
 		if !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
 			return err

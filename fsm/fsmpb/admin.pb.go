@@ -2316,7 +2316,7 @@ func (x *CancelTask) GetId() uint64 {
 type CreateSchedule struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Schedule      *Schedule              `protobuf:"bytes,1,opt,name=schedule,proto3" json:"schedule,omitempty"`
-	ExtendedCron  bool                   `protobuf:"varint,2,opt,name=extended_cron,json=extendedCron,proto3" json:"extended_cron,omitempty"` // see cron.IsExtended. Only its level has an effect
+	ExtendedCron  bool                   `protobuf:"varint,2,opt,name=extended_cron,json=extendedCron,proto3" json:"extended_cron,omitempty"` // has no effect. Members of 0.7 set it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6679,7 +6679,7 @@ type Task struct {
 	Total           uint64                 `protobuf:"varint,10,opt,name=total,proto3" json:"total,omitempty"`                                             // messages that matched at the first step
 	Done            uint64                 `protobuf:"varint,11,opt,name=done,proto3" json:"done,omitempty"`                                               // messages that were returned or deleted
 	Skipped         uint64                 `protobuf:"varint,12,opt,name=skipped,proto3" json:"skipped,omitempty"`                                         // messages that were deleted or left the state of the filter in the meantime
-	Second          int64                  `protobuf:"varint,13,opt,name=second,proto3" json:"second,omitempty"`                                           // at level 1 instead of recent: the second in which the last messages were done
+	Second          int64                  `protobuf:"varint,13,opt,name=second,proto3" json:"second,omitempty"`                                           // unused, like in_second. Records of 0.2 have both
 	InSecond        uint32                 `protobuf:"varint,14,opt,name=in_second,json=inSecond,proto3" json:"in_second,omitempty"`                       // messages done in it
 	Recent          []*Burst               `protobuf:"bytes,15,rep,name=recent,proto3" json:"recent,omitempty"`                                            // messages done in the last second, if there is a limit
 	Error           *Error                 `protobuf:"bytes,16,opt,name=error,proto3" json:"error,omitempty"`                                              // why the task could not continue. Its status is CANCELLED, or PAUSED for a rerun
@@ -7264,7 +7264,7 @@ type APIKey struct {
 	ExpiresMs  int64                  `protobuf:"varint,8,opt,name=expires_ms,json=expiresMs,proto3" json:"expires_ms,omitempty"`      // 0: never
 	LastUsedMs int64                  `protobuf:"varint,9,opt,name=last_used_ms,json=lastUsedMs,proto3" json:"last_used_ms,omitempty"` // start of the hour; 0: never
 	// User.name of the user whose rights the key has, and with whom it is deleted. created_by is the same name, and can is
-	// empty. Empty: the key belongs to nobody. See fsm/deprecated.go.
+	// empty. Empty: the key belongs to nobody. See fsm/api_key_owner.go.
 	Owner string `protobuf:"bytes,10,opt,name=owner,proto3" json:"owner,omitempty"`
 	// The key has no SQS credential. That follows from the hash, which every backup contains, so a key never gets one later.
 	NoSqs         bool   `protobuf:"varint,11,opt,name=no_sqs,json=noSqs,proto3" json:"no_sqs,omitempty"`

@@ -558,7 +558,7 @@ type NewMessage struct {
 	KeepS            *uint32                `protobuf:"varint,6,opt,name=keep_s,json=keepS,proto3,oneof" json:"keep_s,omitempty"`    // how long the job stays when it is finished. Absent: keep_finished of the queue
 	Set              string                 `protobuf:"bytes,7,opt,name=set,proto3" json:"set,omitempty"`                            // Set.name. Empty: none
 	IfExists         IfExists               `protobuf:"varint,8,opt,name=if_exists,json=ifExists,proto3,enum=fastqueue.fsm.IfExists" json:"if_exists,omitempty"`
-	NeedsLevel_4     bool                   `protobuf:"varint,9,opt,name=needs_level_4,json=needsLevel4,proto3" json:"needs_level_4,omitempty"`                 // because of if_exists, since values of enums have no levels
+	NeedsLevel_4     bool                   `protobuf:"varint,9,opt,name=needs_level_4,json=needsLevel4,proto3" json:"needs_level_4,omitempty"`                 // with ONCE and AS_SIGNAL, which a member of 0.7 rejects without it
 	Omitted          *OmittedContent        `protobuf:"bytes,10,opt,name=omitted,proto3" json:"omitted,omitempty"`                                              // replaces content in a probe. See fsm/probe.go
 	Continues        string                 `protobuf:"bytes,11,opt,name=continues,proto3" json:"continues,omitempty"`                                          // the queue of the job that a direct send continues. See fsm/quota_continue.go
 	OverflowOwnQueue bool                   `protobuf:"varint,12,opt,name=overflow_own_queue,json=overflowOwnQueue,proto3" json:"overflow_own_queue,omitempty"` // in that queue, the message has the room of children
@@ -3483,7 +3483,7 @@ type Queue struct {
 	Grouped     uint64                 `protobuf:"varint,15,opt,name=grouped,proto3" json:"grouped,omitempty"`                              // ready messages of the groups in table 'w'
 	Turns       []uint32               `protobuf:"varint,23,rep,packed,name=turns,proto3" json:"turns,omitempty"`                           // number of these groups with each priority, from the lowest one on. Empty: there are none
 	Recent      []*Burst               `protobuf:"bytes,26,rep,name=recent,proto3" json:"recent,omitempty"`                                 // deliveries of the last second, if max_per_second is set
-	Second      int64                  `protobuf:"varint,16,opt,name=second,proto3" json:"second,omitempty"`                                // at level 1 instead: the second of the last delivery
+	Second      int64                  `protobuf:"varint,16,opt,name=second,proto3" json:"second,omitempty"`                                // unused, like in_second. Records of 0.2 have both
 	InSecond    uint32                 `protobuf:"varint,17,opt,name=in_second,json=inSecond,proto3" json:"in_second,omitempty"`            // deliveries in it
 	RateDueMs   int64                  `protobuf:"varint,22,opt,name=rate_due_ms,json=rateDueMs,proto3" json:"rate_due_ms,omitempty"`       // when the queue can deliver again after it has reached that limit; 0: now
 	ExpireDueMs int64                  `protobuf:"varint,18,opt,name=expire_due_ms,json=expireDueMs,proto3" json:"expire_due_ms,omitempty"` // when the state machine looks for messages at the end of their retention; 0: never

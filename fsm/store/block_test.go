@@ -23,7 +23,6 @@ func putBlock(t testing.TB, s *Store, key []byte, stored slots, all *values) {
 
 func TestSurvivorsLeaveTheirBlock(t *testing.T) {
 	s := openStore(t, vfs.NewMem()).Store
-	s.UseRuns()
 	var all values
 	for slot := range all {
 		all[slot] = make([]byte, 100+slot)

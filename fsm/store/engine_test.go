@@ -1,6 +1,7 @@
 package store
 
 import (
+	"math"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -8,10 +9,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
+// singleRecords keeps a store from packing runs, as with messages that arrive one at a time.
+func singleRecords(o *Options) { o.Sizes.MinPacked = math.MaxInt }
+
 // TestMessagesAreWrittenOnce checks that compactions move files of messages in key order instead of
 // rewriting them, even if other keys change at the same time.
 func TestMessagesAreWrittenOnce(t *testing.T) {
-	f := openStore(t, vfs.NewMem())
+	f := openStore(t, vfs.NewMem(), singleRecords)
 	chance := rand.NewChaCha8([32]byte{5})
 	body := make([]byte, 1<<10)
 	sequence, index := uint64(0), uint64(0)

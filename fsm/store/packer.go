@@ -12,7 +12,6 @@ import (
 type packer struct {
 	from    pebble.Reader // the state below the layer
 	to      *pebble.Batch
-	least   int // new values from which they go into a run
 	deleted *deletions
 	splits  *splits
 	sizes   Sizes
@@ -29,7 +28,7 @@ func (k *packer) pass(l *layer) error {
 	var err error
 	for i := 0; i < len(all) && err == nil; i++ {
 		writes, changesOld := runs.collect(all[i])
-		if series := seriesOf(all[i].key()); series != nil && (changesOld || len(writes) >= k.least) {
+		if series := seriesOf(all[i].key()); series != nil && (changesOld || len(writes) >= k.sizes.MinPacked) {
 			err = runs.passSeries(series, writes)
 		}
 		if err == nil {

@@ -104,7 +104,6 @@ func TestReclaimFreesEveryTable(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f, records := openStore(t, vfs.NewMem()), uint64(minFlushGarbage*5/4/test.size)
-				f.UseRuns()
 				f.storeRandom(records, test.size, test.key)
 				b := f.NewBatch()
 				for number := range records {

@@ -21,7 +21,7 @@ func TestReclaimFreesTheTopLevel(t *testing.T) {
 	for name, remove := range map[string]func(*Batch){"a purge": purge, "single deletions": amongNewOnes} {
 		for _, space := range []Space{{Free: 1 << 40}, {Free: 1 << 20, Low: true}} {
 			synctest.Test(t, func(t *testing.T) {
-				f := openStore(t, vfs.NewMem())
+				f := openStore(t, vfs.NewMem(), singleRecords)
 				f.sendBacklog(1, backlogMessages, backlogBytes)
 				f.sendBacklog(2, 20*backlogMessages, 1) // so that records differ in size
 				b := f.NewBatch()
@@ -83,7 +83,6 @@ func TestReclaimFreesRunsThatWereWrittenAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const total, parts, perQueue = 16_000, 10, 16
 		f, low := openStore(t, vfs.NewMem(), func(o *Options) { o.Sizes.MemTableBytes = 2 << 20 }), Space{Free: 1 << 30, Low: true}
-		f.UseRuns()
 		key := func(n uint64) []byte { return MessageKey(n/perQueue, n) }
 		for part := range uint64(parts) {
 			f.storeRandom(total/parts, 2048, func(n uint64) []byte { return key(part*total/parts + n) })

@@ -19,25 +19,10 @@ func TestDamagedValuesOfRunAllocateLittle(t *testing.T) {
 	}
 }
 
-func TestLayerFrozenBeforeUseRunsHasNoRuns(t *testing.T) {
-	s := openStore(t, vfs.NewMem()).Store
-	change(s, 9, func(b *Batch, n uint64) { b.Add(MessageKey(1, n), nil) })
-	w := &s.gen.buffer
-	w.passing.Lock()
-	p, _ := w.freeze()
-	s.UseRuns()
-	w.failure = w.passOlder(s.gen.db, p)
-	w.passing.Unlock()
-	if runs, _ := physical(t, s, tableRun); runs != 0 {
-		t.Errorf("%d runs at a position before UseRuns", runs)
-	}
-}
-
 // A third of the messages stays, but only the large ones are deleted.
 func TestSmallSurvivorsDoNotKeepLargeValues(t *testing.T) {
 	const messages, large = 300, 7_500
 	s := openStore(t, vfs.NewMem()).Store
-	s.UseRuns()
 	each := func(f func(b *Batch, key []byte, isSmall bool)) {
 		change(s, 10, func(b *Batch, batch uint64) {
 			for n := batch * messages / 10; n < (batch+1)*messages/10; n++ {

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -76,12 +77,13 @@ func TestRunsAndBlocksBehaveLikeMap(t *testing.T) {
 			}
 			return s
 		}
+		if rapid.IntRange(0, 3).Draw(rt, "old") == 0 { // as a release without runs, until the store is opened again
+			sizes.MinPacked = math.MaxInt
+		}
 		s := open()
 		b, index, version := s.NewBatch(), uint64(0), 0
 		defer func() { b.Close(); s.Close() }()
-		if rapid.IntRange(0, 3).Draw(rt, "old") > 0 {
-			s.UseRuns()
-		}
+		sizes.MinPacked = least
 		want, committed := map[string]string{}, map[string]string{}
 		states := map[uint64]map[string]string{}                                            // by index
 		kinds := rapid.SliceOfN(rapid.IntRange(0, len(keyKinds)-1), 1, 4).Draw(rt, "kinds") // few, so that the actions meet
@@ -237,7 +239,6 @@ func TestRunsAndBlocksBehaveLikeMap(t *testing.T) {
 				fs = fs.CrashClone(vfs.CrashCloneCfg{})
 				s.Close()
 				s = open()
-				s.UseRuns()
 				b, index = s.NewBatch(), s.Position().Index
 				want, committed = maps.Clone(states[index]), states[index]
 				compare(t, want, false, b.Scan)
@@ -253,7 +254,6 @@ func TestRunsAndBlocksBehaveLikeMap(t *testing.T) {
 				if err := (&fixture{Store: s, t: outer}).install(from.Position(), stream); err != nil {
 					t.Fatal(err)
 				}
-				s.UseRuns()
 				b = s.NewBatch()
 			},
 			"open again": func(t *rapid.T) {
@@ -262,7 +262,6 @@ func TestRunsAndBlocksBehaveLikeMap(t *testing.T) {
 					t.Fatal(err)
 				}
 				s = open()
-				s.UseRuns()
 				b = s.NewBatch()
 			},
 		})
@@ -316,7 +315,6 @@ func TestManyQueuesFillRunsAndSurvivorsLeaveThem(t *testing.T) {
 	const queues, passes, size = 20, 10, 256
 	const messages = queues * passes * pageKeys
 	s := openStore(t, vfs.NewMem()).Store
-	s.UseRuns()
 	each := func(f func(b *Batch, key []byte, number uint64)) {
 		change(s, 10*passes, func(b *Batch, batch uint64) {
 			for n := batch * messages / passes / 10; n < (batch+1)*messages/passes/10; n++ {
@@ -344,22 +342,8 @@ func TestManyQueuesFillRunsAndSurvivorsLeaveThem(t *testing.T) {
 	}
 }
 
-func TestNoRunsUntilTheyAreAllowed(t *testing.T) {
-	s := openStore(t, vfs.NewMem()).Store
-	change(s, 1, func(b *Batch, _ uint64) {
-		for n := range uint64(1_000) {
-			b.Add(MessageKey(1, n), nil)
-		}
-	})
-	heads, _ := physical(t, s, tableRun)
-	if singles, _ := physical(t, s, tableMessage); heads != 0 || singles != 1_000 {
-		t.Errorf("there are %d runs and %d single records", heads, singles)
-	}
-}
-
 func TestGetFindsMessageWhoseRunIsWrittenAgain(t *testing.T) {
 	s := openStore(t, vfs.NewMem()).Store
-	s.UseRuns()
 	value := make([]byte, 200)
 	change(s, 10, func(b *Batch, n uint64) { b.Add(MessageKey(1, n*100), value) })
 	whileReading(t, s, MessageKey(1, 0), len(value), func() {
@@ -374,7 +358,6 @@ func TestGetFindsMessageWhoseRunIsWrittenAgain(t *testing.T) {
 // While GetEach reads one key, the next one can move from the write buffer to a new run.
 func TestGetEachFindsMessageThatReachesPebbleMeanwhile(t *testing.T) {
 	s := openStore(t, vfs.NewMem()).Store
-	s.UseRuns()
 	change(s, 10, func(b *Batch, n uint64) {
 		if n == 0 {
 			b.Add(MessageKey(1, 0), nil)
@@ -435,7 +418,6 @@ func FuzzRun(f *testing.F) {
 func TestDeletedAndNewRunsOfLongQueueGoToDifferentFiles(t *testing.T) {
 	const some = 2 * minSplitRuns * pageKeys
 	s := openStore(t, vfs.NewMem()).Store
-	s.UseRuns()
 	step := func(deleted, first, added uint64) (files []pebble.SSTableInfo) {
 		change(s, 1, func(b *Batch, _ uint64) {
 			for n := range deleted {

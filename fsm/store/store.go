@@ -151,9 +151,6 @@ func (s *Store) Close() error {
 	return errors.Join(err, s.lock.Close())
 }
 
-// UseRuns lets the store write runs, which 0.6 cannot read. It holds until the next Restore. Call it after the Commit that allows it.
-func (s *Store) UseRuns() { s.current().buffer.least.Store(int32(s.o.Sizes.MinPacked)) }
-
 // Position returns the position of the last Commit or Restore.
 func (s *Store) Position() Position { return *s.position.Load() }
 

@@ -21,7 +21,6 @@ func turnOver(t *testing.T, queues uint64) {
 	const kept, perBatch, body, turnovers = 24_000, 1_200, 256, 8
 	synctest.Test(t, func(t *testing.T) {
 		s := openStore(t, vfs.NewMem(), func(o *Options) { o.Sizes.MemTableBytes, o.CheckAdds = 2<<20, false })
-		s.UseRuns()
 		random := rand.NewChaCha8([32]byte{})
 		keys := func(n uint64) [3][]byte {
 			queue := queues / (n%queues + 1) // the first is the busiest

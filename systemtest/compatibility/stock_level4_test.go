@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -179,7 +178,7 @@ func (s *level4Stock) useQuotas() {
 
 	// After the upgrade, the queue drains by itself. Before, it needs a higher quota.
 	raised := client.QuotaUpdate{MaxBytes: new(int64(1 << 20))}
-	if get(s.api.ClusterNow(ctx))(t).Level == fsm.QuotaLevel {
+	if get(s.api.ClusterNow(ctx))(t).Level == 4 {
 		s.receiveNothing(stalledQueue, "the queue is stalled")
 		s.setQuota("team.", raised)
 	}

@@ -11,7 +11,7 @@ const (
 
 // Growth finds the queues whose deliveries should stop, because their workers fill the disk.
 //
-// A worker of version 0.4 fails its job if a step is rejected, so it is better to give it no job.
+// A step whose result is rejected has had its effect and can run again, so it is better to deliver no job.
 // But other queues must continue, because their deletes free the space. From the stage NoNewJobs on,
 // a node therefore counts the steps, results and errors of each queue. With a reserve of 1 GiB, a
 // queue stops after 8 MiB of them, or after the first rejected one. All counters are reset when free

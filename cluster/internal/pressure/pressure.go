@@ -209,7 +209,7 @@ func (s Stage) Reject(writes []Write) Rejections {
 }
 
 // IsSend reports whether an encoded command has a write that the stage NoSends rejects. The leader
-// asks, because nodes before version 0.6 leave that stage to the leader.
+// asks, too, because another node can learn of the low disks later.
 func IsSend(command []byte) bool {
 	c := &fsmpb.Command{}
 	return c.UnmarshalVT(command) == nil && NoSends.Reject(OfCommand(c)).Any()

@@ -18,9 +18,9 @@ const minSavedBytes = 1 << 10
 // Prober decides which sends of a node begin as probes. It is safe for concurrent use.
 type Prober struct{ recent rejections }
 
-// New returns a Prober. level returns the level of the cluster.
-func New(level func() uint32) *Prober {
-	return &Prober{recent: rejections{level: level, left: map[uint64]int{}}}
+// New returns a Prober.
+func New() *Prober {
+	return &Prober{recent: rejections{left: map[uint64]int{}}}
 }
 
 // ProposeFunc applies a command. It also returns the result if the state machine rejects it.

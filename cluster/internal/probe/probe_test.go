@@ -9,8 +9,6 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-func atLevel(level uint32) *Prober { return New(func() uint32 { return level }) }
-
 // commandsOf returns p for each probe and w for each whole command that a send causes.
 func commandsOf(p *Prober, apiKey, queue string, bytes int, code string) (commands string) {
 	send := &fsmpb.SendMessage{Queue: queue, Messages: []*fsmpb.NewMessage{{Content: make([]byte, bytes)}}}
@@ -31,7 +29,7 @@ func commandsOf(p *Prober, apiKey, queue string, bytes int, code string) (comman
 }
 
 func TestOnlyRejectedCallersProbe(t *testing.T) {
-	current, earlier := atLevel(fsm.ProbeLevel), atLevel(fsm.ProbeLevel-1)
+	p := New()
 	for i, step := range []struct {
 		apiKey, queue string
 		bytes         int
@@ -48,17 +46,14 @@ func TestOnlyRejectedCallersProbe(t *testing.T) {
 		{"ads", "q", 2_000, "", "pw"},
 		{"ads", "q", 2_000, "", "w"},
 	} {
-		if got := commandsOf(current, step.apiKey, step.queue, step.bytes, step.code); got != step.want {
+		if got := commandsOf(p, step.apiKey, step.queue, step.bytes, step.code); got != step.want {
 			t.Errorf("send %d has the commands %q, want %q", i+1, got, step.want)
-		}
-		if got := commandsOf(earlier, step.apiKey, step.queue, step.bytes, step.code); got != "w" {
-			t.Errorf("below the level, send %d has the commands %q", i+1, got)
 		}
 	}
 }
 
 func TestRejectionsHaveALimit(t *testing.T) {
-	r := &atLevel(fsm.ProbeLevel).recent
+	r := &New().recent
 	for i := range maxPairs + 1 {
 		r.rejected(nil, fmt.Sprint(i))
 	}

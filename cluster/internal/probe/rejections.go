@@ -29,8 +29,7 @@ func isLasting(code string) bool {
 
 // rejections remembers which queues have recently rejected which callers.
 type rejections struct {
-	level func() uint32
-	size  atomic.Int32 // len(left), which saves the hash and the lock while nobody is rejected
+	size atomic.Int32 // len(left), which saves the hash and the lock while nobody is rejected
 
 	mu   sync.RWMutex
 	left map[uint64]int // hash of a pair -> accepted sends until the pair is forgotten
@@ -60,9 +59,6 @@ func (r *rejections) has(by *fsmpb.Principal, queue string) bool {
 }
 
 func (r *rejections) rejected(by *fsmpb.Principal, queue string) {
-	if r.level() < fsm.ProbeLevel {
-		return
-	}
 	pair := hashOf(by, queue)
 	r.mu.Lock()
 	defer r.mu.Unlock()

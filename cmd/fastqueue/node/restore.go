@@ -123,7 +123,7 @@ func (r *restore) run(c *cobra.Command, source string, out *cli.Output) error {
 		if !r.check && found.Rehearsal.Crash == nil {
 			fmt.Fprintf(w, "\n%s has this data now. Start the node %s there with \"fastqueue serve\". Other nodes join with empty data directories.\n"+
 				"Keep the nodes of the old cluster off.\n", r.dataDir, r.nodeName)
-			r.printConsequences(w, found, content.Time)
+			r.printConsequences(w, content.Time)
 		}
 	})
 	if err := errors.Join(err, r.verdict(c.ErrOrStderr(), found)); err != nil || r.beforeEntry == 0 {

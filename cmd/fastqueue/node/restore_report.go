@@ -69,16 +69,13 @@ func (f restoredContent) print(w io.Writer) {
 }
 
 // printConsequences says what a cluster lacks that was restored from a standby, and how its pause ends.
-func (r *restore) printConsequences(w io.Writer, f cluster.Restored, last time.Time) {
+func (r *restore) printConsequences(w io.Writer, last time.Time) {
 	if r.stopped != nil && r.stopped.Standby {
 		fmt.Fprintf(w, "The last entry of the standby is from %s, %s ago. Later sends are lost, and jobs that ended later run again.\n",
 			last.Format(timeOfEntry), max(0, time.Since(last)).Round(time.Second))
 	}
 	if r.paused {
 		fmt.Fprintln(w, `All queues, schedules and timers are paused until you run "fastqueue cluster resume".`)
-	}
-	if r.paused && f.Backup.Level < fsm.StandbyLevel {
-		fmt.Fprintln(w, "The pause needs the features of version 0.4, so older versions cannot join this cluster.")
 	}
 }
 

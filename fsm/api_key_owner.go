@@ -5,11 +5,10 @@ import (
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
-	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
-// In release 0.1, each API key belongs to a user. Such keys still work: those of a migrated data directory, and those that
-// users who are no admins create. An owned key has no rights of its own. It can do what its owner can do now, except what only
+// In release 0.1, each API key belongs to a user. Such keys still work, like those that users who are no admins
+// have created up to 0.7. No request creates another one, but a member of 0.7 can still propose that. An owned key has no rights of its own. It can do what its owner can do now, except what only
 // admins can. It is deleted with its owner, so a new user with the same name has no keys.
 
 // maxOwnedKeys is the number of keys that one user can own, including expired ones.
@@ -120,17 +119,5 @@ func (v *View) showRightsOfOwners(keys []*fsmpb.APIKey) {
 		if k.Owner != "" {
 			k.Can = rightsOfOwner(v.User(k.Owner))
 		}
-	}
-}
-
-// countAPIKeys sets how many keys the users of a list have created.
-func (v *View) countAPIKeys(users []*fsmpb.User) {
-	created := map[string]uint32{}
-	lower, upper := store.APIKeys()
-	for _, k := range list(v, lower, upper, func() *fsmpb.APIKey { return &fsmpb.APIKey{} }, -1) {
-		created[k.CreatedBy]++
-	}
-	for _, u := range users {
-		u.ApiKeys = created[u.Name]
 	}
 }
