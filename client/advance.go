@@ -29,5 +29,5 @@ func (c *Client) Advance(ctx context.Context, d time.Duration, o AdvanceOptions)
 		Time time.Time `json:"time"`
 	}
 	err := c.do(ctx, call{method: http.MethodPost, path: "/cluster/advance", in: in, out: &out, wait: timeout})
-	return out.Time, explainUnknownPath(err, "advance its clock")
+	return out.Time, err
 }

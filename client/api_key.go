@@ -6,8 +6,6 @@ import (
 	"net/http"
 	"net/url"
 	"time"
-
-	"github.com/go-json-experiment/json"
 )
 
 // APIKey is a credential for programs. The keys that admins create belong to no user.
@@ -27,7 +25,7 @@ type APIKey struct {
 	// Owner is the user whose rights the key has, and with whom it is deleted. It is empty for most keys.
 	Owner string `json:"owner,omitempty"`
 
-	// Fingerprint identifies the key without revealing it. UpdateAPIKey and older nodes leave it empty.
+	// Fingerprint identifies the key without revealing it. UpdateAPIKey leaves it empty.
 	Fingerprint string `json:"fingerprint,omitempty"`
 
 	// The same key in the form that Amazon SQS clients need. Only for a new key with SQS.
@@ -35,16 +33,9 @@ type APIKey struct {
 	SecretAccessKey string `json:"secret_access_key,omitempty"`
 }
 
-// UnmarshalJSON reads the JSON of the API. Older nodes send no field sqs, and all their keys have it.
-func (k *APIKey) UnmarshalJSON(b []byte) error {
-	type fields APIKey
-	k.SQS = true
-	return json.Unmarshal(b, (*fields)(k))
-}
-
 // APIKeySettings are the settings of a new API key.
 type APIKeySettings struct {
-	Can           []string // nil: the node chooses the rights, so the key may be able to manage all queues
+	Can           []string // the rights, such as "send orders"; required
 	ExpiresInDays int      // 0: never
 
 	// SQS adds a credential for Amazon SQS clients. Its secret follows from what the nodes store, so
@@ -52,23 +43,19 @@ type APIKeySettings struct {
 	SQS bool
 
 	// Key is the key itself: "fqk_" and 32 random bytes in base64url without padding. If it is empty, the
-	// node generates one. Older nodes reject it with CodeInvalid.
+	// node generates one.
 	Key string
 }
 
-// CreateAPIKeyWith creates an API key (admins only). Without SQS, it fails with CodeUpgradeUnfinished
-// or CodeInvalid as long as the cluster is too old for such keys.
+// CreateAPIKeyWith creates an API key (admins only).
 func (c *Client) CreateAPIKeyWith(ctx context.Context, name string, s APIKeySettings) (APIKey, error) {
 	in := struct {
 		Name string   `json:"name"`
 		Can  []string `json:"can,omitzero"`
 		Days int      `json:"expires_in_days,omitzero"`
-		SQS  *bool    `json:"sqs,omitzero"`
+		SQS  bool     `json:"sqs"`
 		Key  string   `json:"key,omitzero"`
-	}{name, s.Can, s.ExpiresInDays, nil, s.Key}
-	if !s.SQS {
-		in.SQS = new(false)
-	}
+	}{name, s.Can, s.ExpiresInDays, s.SQS, s.Key}
 	var k APIKey
 	err := c.do(ctx, call{method: http.MethodPost, path: "/auth/api-keys", in: in, out: &k})
 	return k, err

@@ -289,7 +289,5 @@ func entryError(code, detail string) *Error {
 	case CodeDiskLow:
 		status = http.StatusInsufficientStorage
 	}
-	e := &Error{Status: status, Code: code, Detail: detail, Outcome: NotApplied}
-	explainUnknownField(e)
-	return e
+	return &Error{Status: status, Code: code, Detail: detail, Outcome: NotApplied}
 }

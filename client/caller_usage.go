@@ -22,9 +22,9 @@ type CallerList struct {
 }
 
 // Callers returns the 100 busiest callers of all nodes. A node that is down causes no error. It
-// needs the right admin, and a node of version 0.5.
+// needs the right admin.
 func (c *Client) Callers(ctx context.Context) (CallerList, error) {
 	var list CallerList
 	err := c.do(ctx, call{method: http.MethodGet, path: "/cluster/callers", out: &list, repeatable: true})
-	return list, explainUnknownPath(err, "list callers")
+	return list, err
 }

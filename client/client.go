@@ -74,11 +74,6 @@ type Config struct {
 	// WithoutRollbacks keeps jobs that have used OnRollback or Commit away from Work. Set it if your
 	// workers hand jobs to a program that runs no steps.
 	WithoutRollbacks bool
-
-	// Patience is used if RetryTimeout is 0.
-	//
-	// Deprecated: Use RetryTimeout.
-	Patience time.Duration
 }
 
 // Client talks to a FastQueue cluster. It is safe for concurrent use.
@@ -96,10 +91,8 @@ type Client struct {
 	warnings warningLog
 	features string // of its workers, for featuresHeader
 
-	isReadOnly      bool          // see mustNotWrite
-	level           atomic.Uint32 // the cluster has at least this one
-	knowsNode       atomic.Bool   // a node has responded
-	knowsRealNode   atomic.Bool   // a node has responded with a request ID or a stream, which mocks leave out
+	isReadOnly      bool        // see mustNotWrite
+	knowsNode       atomic.Bool // a node has responded
 	onIgnoredFields func([]string)
 }
 
@@ -133,7 +126,7 @@ func New(c Config) (*Client, error) {
 	cl := &Client{
 		bases:    bases,
 		timeout:  timeout,
-		retryFor: c.retryTimeout(),
+		retryFor: c.RetryTimeout,
 		http:     &http.Client{Transport: transport, CheckRedirect: doNotFollow},
 		lanes:    newLanes(&c),
 		sessions: newSession(&c),
@@ -144,7 +137,7 @@ func New(c Config) (*Client, error) {
 		onIgnoredFields: c.OnIgnoredFields,
 	}
 	if c.WithoutRollbacks {
-		cl.features = countsTries
+		cl.features = featuresWithoutRollbacks
 	}
 	cl.calls = coalescer{send: cl.each, lines: map[operation]*line{}}
 	cl.streams = newStreams(cl, &c)

@@ -32,9 +32,6 @@ type Cluster struct {
 	// StateHashes are the hashes of the node's state, at the latest multiples of 1,000 log entries
 	// and now.
 	StateHashes []StateHash `json:"state_hashes"`
-
-	// Deprecated: Use LeaderLastContactMs.
-	AgeMs int64 `json:"age_ms"`
 }
 
 // StateHash is the hash of the results of all log entries before an index. Nodes with different
@@ -75,23 +72,20 @@ type Member struct {
 	Damaged bool `json:"damaged,omitzero"`
 	// WritesStalled says that it knows a leader, but its writes have failed for ten seconds.
 	WritesStalled bool `json:"writes_stalled,omitzero"`
-
-	// Deprecated: The certificates of the cluster port do not expire, so this is zero.
-	CertificateExpires time.Time `json:"certificate_expires,omitzero"`
 }
 
 // Cluster returns the cluster as one node sees it. It needs no leader, but the data may be old.
 func (c *Client) Cluster(ctx context.Context) (Cluster, error) {
 	var v Cluster
 	err := c.do(ctx, call{method: http.MethodGet, path: "/cluster", out: &v, repeatable: true})
-	return v.withAge(), err
+	return v, err
 }
 
 // ClusterNow returns the cluster with fresh data from all members. It needs a leader.
 func (c *Client) ClusterNow(ctx context.Context) (Cluster, error) {
 	var v Cluster
 	err := c.do(ctx, call{method: http.MethodGet, path: "/cluster?consistency=linearizable", out: &v, repeatable: true})
-	return v.withAge(), err
+	return v, err
 }
 
 // RemoveMember removes a node from the cluster. It fails with status 409 if the cluster would lose
@@ -120,7 +114,7 @@ func (c *Client) ResumeCluster(ctx context.Context) (wasPaused bool, err error) 
 		WasPaused bool `json:"was_paused"`
 	}
 	err = c.do(ctx, call{method: http.MethodPost, path: "/cluster/resume", out: &out, repeatable: true})
-	return out.WasPaused, explainUnknownPath(err, "resume a cluster")
+	return out.WasPaused, err
 }
 
 // JoinToken is a secret with which nodes join the cluster. Several can be valid at the same time.

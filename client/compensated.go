@@ -5,8 +5,7 @@ import (
 	"fmt"
 )
 
-// Compensated is the step or call that a compensation undoes. Reason, Value and Values are empty
-// unless the queue of the job that was rolled back has edition 2.
+// Compensated is the step or call that a compensation undoes.
 type Compensated struct {
 	Queue  string `json:"Queue"`     // the queue of the job that was rolled back
 	JobID  string `json:"MessageId"` // the ID of the job that was rolled back

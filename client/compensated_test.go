@@ -45,17 +45,17 @@ func TestCompensationKnowsWhatItUndoes(t *testing.T) {
 
 	got := map[string]string{}
 	a := clienttest.Run(t.Context(), client.Delivery{MessageID: "trip"}, bookTrip("cancels", "seats"),
-		clienttest.WithChildren("seats", 5, errOutage), inEdition2)
+		clienttest.WithChildren("seats", 5, errOutage))
 	for _, c := range a.Compensates {
 		got[c.Step] = describeCompensation(client.Delivery{Compensates: &c})
 		wantEqual(t, "job and reason without a node", c.JobID+" "+c.Reason, "trip "+reason)
 	}
 	wantEqual(t, "values without a node", fmt.Sprint(got), want)
 
-	onBothProtocols(t, client.QueueSettings{Edition: 2, MaxAttempts: 2}, func(s *stepScene) {
+	onBothProtocols(t, client.QueueSettings{MaxAttempts: 2}, func(s *stepScene) {
 		cancels, seats := s.create(client.QueueSettings{}), s.create(client.QueueSettings{})
 		s.work(seats, client.WorkerOptions{}, client.JSONJob(func(_ context.Context, _ client.Delivery, n int) (int, error) { return n, nil }))
-		s.work(s.queue, client.WorkerOptions{Edition: 2}, bookTrip(cancels, seats))
+		s.work(s.queue, client.WorkerOptions{}, bookTrip(cancels, seats))
 		s.ends(client.Cancelled, "")
 		clear(got)
 		check(s.c.Work(s.Context(), cancels, client.WorkerOptions{UntilEmpty: true}, func(ctx context.Context, d client.Delivery) error {
@@ -69,18 +69,8 @@ func TestCompensationKnowsWhatItUndoes(t *testing.T) {
 	})
 }
 
-func TestCompensationOfEdition1HasNoValueAndNoReason(t *testing.T) {
-	a := clienttest.Run(t.Context(), client.Delivery{MessageID: "trip"}, bookTrip("cancels", "seats"),
-		clienttest.WithChildren("seats", 5, errOutage))
-	wantEqual(t, "compensations", len(a.Compensates), 3)
-	for _, c := range a.Compensates {
-		wantEqual(t, "values", describeCompensation(client.Delivery{Compensates: &c}), "0 false")
-		wantEqual(t, "job and reason", c.JobID+c.Reason, "trip")
-	}
-}
-
 func TestStopBeforeCommit(t *testing.T) {
-	onBothProtocols(t, workflowQueue, func(s *stepScene) {
+	onBothProtocols(t, twoAttempts, func(s *stepScene) {
 		s.chargeAnd(func(ctx context.Context, d client.Delivery) error {
 			if d.Body == "1" {
 				_ = d.Do(ctx, "ship", nothing, client.Commit())

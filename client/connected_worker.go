@@ -15,9 +15,9 @@ type Worker struct {
 	Running int64     `json:"running"` // slots in use
 	Since   time.Time `json:"since"`   // of the subscription, which is new whenever its stream moves
 
-	// Caller names its user or API key. Only admins see it, from version 0.5 on.
+	// Caller names its user or API key. Only admins see it.
 	Caller string `json:"caller,omitempty"`
-	// Release is the end of a Name such as host/4711@v1.2.3. Nodes before version 0.7 do not report it.
+	// Release is the end of a Name such as host/4711@v1.2.3.
 	Release string `json:"release,omitempty"`
 }
 
@@ -59,9 +59,9 @@ type WorkerProcess struct {
 	Since   time.Time      `json:"since"` // of its oldest subscription
 	Queues  []ProcessQueue `json:"queues"`
 
-	// Caller names its user or API key. Only admins see it, from version 0.5 on.
+	// Caller names its user or API key. Only admins see it.
 	Caller string `json:"caller,omitempty"`
-	// Release is the end of a Name such as host/4711@v1.2.3. Nodes before version 0.7 do not report it.
+	// Release is the end of a Name such as host/4711@v1.2.3.
 	Release string `json:"release,omitempty"`
 }
 
@@ -79,7 +79,7 @@ type WorkerProcessList struct {
 }
 
 // WorkerProcesses returns the connected worker processes at all nodes, with the queues that the caller may see. A node
-// that is down causes no error. It needs a node of version 0.4.
+// that is down causes no error.
 func (c *Client) WorkerProcesses(ctx context.Context) (WorkerProcessList, error) {
 	all := WorkerProcessList{Workers: []WorkerProcess{}, MissingNodes: []MissingNode{}}
 	items := func(page *WorkerProcessList) []WorkerProcess {
@@ -88,7 +88,7 @@ func (c *Client) WorkerProcesses(ctx context.Context) (WorkerProcessList, error)
 	}
 	for p, err := range pages(ctx, c, "/workers", nil, items, func(p WorkerProcess) string { return p.ID }) {
 		if err != nil {
-			return WorkerProcessList{}, explainUnknownPath(err, "list worker processes")
+			return WorkerProcessList{}, err
 		}
 		all.Workers = append(all.Workers, p)
 	}

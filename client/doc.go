@@ -16,7 +16,7 @@
 //
 // A request costs far more than a message. So Send, Delete, Return, ChangeVisibility and Work share
 // one WebSocket, which a Client opens when it is used for the second time. While there is none, as with
-// an older cluster or some proxies, concurrent calls for one queue share HTTP requests. Config.Protocol
+// some proxies, concurrent calls for one queue share HTTP requests. Config.Protocol
 // can force either way. A call never waits for a timer. It has its own result, and a call that is
 // invalid or canceled does not affect the others.
 //
@@ -68,6 +68,6 @@
 package client
 
 // For contributors: stream*.go has the stream, and work*.go the worker. ensure.go creates queues
-// and sets that may exist, too_old.go rejects options above the cluster's level, and caller.go
-// makes a retry come from the same caller. Package clienttest runs a job through internal/dryrun.
+// and sets that may exist, and caller.go makes a retry come from the same caller.
+// Package clienttest runs a job through internal/dryrun.
 // sdk/README.md maps the worker's files to those of the other libraries.

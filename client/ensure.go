@@ -11,6 +11,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
 // EnsureQueue creates a queue unless it exists, so a program can call it at each start. For an existing queue, any
@@ -33,11 +35,7 @@ func (c *Client) EnsureQueue(ctx context.Context, name string, s QueueSettings) 
 
 func (c *Client) ensureQueue(ctx context.Context, name string, s QueueSettings) (Queue, error) {
 	s.Topics = slices.Compact(slices.Sorted(slices.Values(s.Topics))) // as the cluster stores them
-	sent, err := json.Marshal(s.withoutNewDefaults(), withZeros)
-	if err != nil {
-		return Queue{}, fmt.Errorf("request: %w", err)
-	}
-	if err := c.requireSettings(ctx, sent); err != nil {
+	if err := retired.CheckEdition(s.Edition); err != nil {
 		return Queue{}, err
 	}
 	q, err := c.Queue(ctx, name)
@@ -56,7 +54,7 @@ func (c *Client) ensureQueue(ctx context.Context, name string, s QueueSettings) 
 	if err := checkLimiter(s, &q); err != nil {
 		return Queue{}, err
 	}
-	q.Edition = max(q.Edition, 1) // A node of version 0.6 reports no edition.
+	s.Edition, s.Workflow = 0, false // every queue has their rules
 	other, err := otherSettings(s, &q)
 	if len(other) > 0 {
 		q.Warning = strings.TrimSpace("The queue exists with other settings: " + strings.Join(other, "; ") + ". " + q.Warning)

@@ -30,7 +30,6 @@ type Error struct {
 	Asked      int           // number of nodes that could not process the request; 0 if one of them has rejected it
 	Unreached  int           // number of nodes without a response
 
-	applied bool // the request has had an effect, but not the whole one
 	ofWait  bool // its text omits the outcome, which could be taken for that of the send
 	foreign bool // the response does not come from a node
 	outage  bool // it is foreign, and counts like no response
@@ -61,7 +60,7 @@ func (e *Error) oneError() string {
 	case e.Status >= http.StatusInternalServerError && !e.foreign:
 		return fmt.Sprintf("%d %s: %s (request %s)", e.Status, e.Code, e.Detail, e.RequestID)
 	}
-	if e.Outcome == Unknown && !e.applied {
+	if e.Outcome == Unknown {
 		return fmt.Sprintf("%d %s: %s (outcome unknown: an earlier attempt may have had an effect; request %s)", e.Status, e.Code, e.Detail, e.RequestID)
 	}
 	return fmt.Sprintf("%d %s: %s", e.Status, e.Code, e.Detail)
@@ -96,7 +95,6 @@ func responseError(status int, header http.Header, b *errorBody) *Error {
 	if e.Detail == "" {
 		e.Detail = http.StatusText(status)
 	}
-	explainUnknownField(e)
 	if seconds, err := time.ParseDuration(header.Get("Retry-After") + "s"); err == nil {
 		e.RetryAfter = seconds
 	}

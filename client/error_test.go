@@ -110,7 +110,7 @@ func TestErrorNamesTheNodeWithoutAResponse(t *testing.T) {
 	}
 }
 
-// Patience goes on when the answer that is returned is not the last one.
+// The retries go on when the answer that is returned is not the last one.
 func TestRetriesContinueWithAFailedNode(t *testing.T) {
 	up := newFakeNode(t, says(503, `{"detail":"no leader","code":"no_leader","outcome":"not_applied"}`))
 	c, err := New(Config{URLs: []string{up.URL, closedAddress(t)}, Token: "token", RetryTimeout: 250 * time.Millisecond})

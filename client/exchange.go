@@ -13,8 +13,6 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json"
-
-	"github.com/fastqueue/fastqueue/internal/since"
 )
 
 // maxResponseBytes limits the size of a response. The largest are lists of all queues.
@@ -293,28 +291,18 @@ func (c *Client) attempt(ctx context.Context, r *call, base string, body []byte)
 	if r.header != nil {
 		*r.header = response.Header
 	}
-	if err := c.reportIgnored(response); err != nil {
-		return response.Close, err
-	}
+	c.reportIgnored(response)
 	return response.Close, c.decode(r, request.URL, response, received.Bytes())
 }
 
-// reportIgnored calls OnIgnoredFields with the fields that a node has ignored. It returns an error if a request has succeeded without
-// a new setting or option, because the caller relies on it.
-func (c *Client) reportIgnored(response *http.Response) error {
-	var fields []string
-	if list := response.Header.Get("Ignored-Fields"); list == "" || json.Unmarshal([]byte(list), &fields) != nil {
-		return nil
+// reportIgnored calls OnIgnoredFields with the fields that a node has ignored.
+func (c *Client) reportIgnored(response *http.Response) {
+	list := response.Header.Get("Ignored-Fields")
+	if list == "" || c.onIgnoredFields == nil {
+		return
 	}
-	// Workers add these fields by themselves, and do without them.
-	fields = slices.DeleteFunc(fields, func(f string) bool { return f == "History" || f == "Overflow" })
-	if c.onIgnoredFields != nil && len(fields) > 0 {
+	var fields []string
+	if json.Unmarshal([]byte(list), &fields) == nil && len(fields) > 0 {
 		c.onIgnoredFields(fields)
 	}
-	isNew := func(f string) bool { return since.Setting[f] > 0 || since.Message[f] > 0 }
-	if i := slices.IndexFunc(fields, isNew); i >= 0 && response.StatusCode < 300 {
-		return &Error{Status: http.StatusConflict, Code: CodeUpgradeUnfinished, Outcome: Unknown, applied: true, RequestID: response.Header.Get("X-Request-Id"),
-			Detail: fmt.Sprintf("the cluster has applied the request without %s, which it does not know yet. Upgrade all nodes", fields[i])}
-	}
-	return nil
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // Find returns the jobs with a key or an ID in all queues that the caller may see, each with Peeked.Queue. It also
-// finds dead and kept jobs. Name them with ByKey or ByID. It needs a cluster of version 0.4, and ends after an error.
+// finds dead and kept jobs. Name them with ByKey or ByID. It ends after an error.
 func (c *Client) Find(ctx context.Context, m Ref) iter.Seq2[Peeked, error] {
 	return func(yield func(Peeked, error) bool) {
 		parameter := map[string]string{keyField: "key", idField: "id"}[m.field]
@@ -28,7 +28,7 @@ func (c *Client) Find(ctx context.Context, m Ref) iter.Seq2[Peeked, error] {
 			}
 			err := c.do(ctx, call{method: http.MethodGet, path: "/jobs?" + query.Encode(), out: &page, repeatable: true})
 			if err != nil {
-				yield(Peeked{}, explainUnknownPath(err, "find a job in all queues"))
+				yield(Peeked{}, err)
 				return
 			}
 			for _, job := range page.Jobs {

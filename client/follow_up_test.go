@@ -34,32 +34,6 @@ func TestFollowUpsAreSentWithTheDelete(t *testing.T) {
 	})
 }
 
-// The delete with Overflow gets what the stream of an older node says, and the others a full queue for a minute.
-func TestJobWaitsForRoomOnAnOlderCluster(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		q, began, deletes := &fakeQueue{}, time.Now(), 0
-		q.fail = func(action string) (int, string) {
-			if action != deleteMessage || time.Since(began) > time.Minute {
-				return 0, ""
-			}
-			if deletes++; deletes == 2 {
-				return 400, `{"code":"invalid","outcome":"not_applied","detail":"Overflow is not a field of this request."}`
-			}
-			return 429, `{"code":"queue_full","outcome":"not_applied"}`
-		}
-		q.add("a")
-		job := func(_ context.Context, d Delivery) error {
-			d.Send("emails", Message{Body: "b"})
-			return nil
-		}
-		o := WorkerOptions{Concurrency: 2, VisibilityTimeout: 10 * time.Second}
-		err := workOn(t, q, o, job, func() { time.Sleep(2 * time.Minute) })
-		if err != nil || !slices.Equal(q.sent, []string{"emails: b"}) || q.messages[0].count != 1 || deletes > 40 {
-			t.Errorf("error %v; sent %q after %d runs and %d deletes", err, q.sent, q.messages[0].count, deletes)
-		}
-	})
-}
-
 // The second queue is full for 150 seconds, then the third one for 30, and then the first one is missing.
 func TestWorkerNamesTheQueueThatRejects(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -19,7 +19,7 @@ type Message struct {
 	// of the queue, and FIFO queues reject it.
 	Delay time.Duration
 	// ReadyAt is the time at which the message is ready, instead of Delay. A time in the past means at once.
-	// Schedules, sets, FIFO queues and nodes that are too old for it reject the message.
+	// Schedules, sets and FIFO queues reject the message.
 	ReadyAt time.Time
 	// Priority is -9 to 9. Messages with a higher one are delivered first, and the others wait as
 	// long as there are any. FIFO queues take only 0.
@@ -33,7 +33,7 @@ type Message struct {
 	// the job has ended (QueueSettings.DeduplicationWindow). Up to 128 bytes of printable UTF-8.
 	Key string
 	// IfExists says what happens if a job with the same Key has not ended. The deduplication window then plays no
-	// part, and the key is free as soon as its job has ended or is dead. It needs a Key and a cluster of version 0.4.
+	// part, and the key is free as soon as its job has ended or is dead. It needs a Key.
 	// IfExistsOnce and IfExistsSignal hold the key for longer.
 	// The message of a set cannot have it. Empty means that the window decides.
 	IfExists IfExists
@@ -59,11 +59,11 @@ const (
 
 	// IfExistsOnce is IfExistsIgnore, but a dead or kept job also counts, and so does the
 	// deduplication window. Cancelled and expired jobs do not, unless they were sent with
-	// IfExistsOnce and stopped. It needs a cluster of version 0.5.
+	// IfExistsOnce and stopped.
 	IfExistsOnce IfExists = "once"
 	// IfExistsSignal gives the body to the open or dead job as its signal MessageSignal, and
 	// Sent.Duplicate is true. If that job is done without reading the signal, a new job gets it.
-	// The message can have MaxStepBytes and no attributes. It needs a cluster of version 0.5.
+	// The message can have MaxStepBytes and no attributes.
 	IfExistsSignal IfExists = "signal"
 )
 
@@ -103,11 +103,7 @@ func (c *Client) send(ctx context.Context, o operation, key string, m Message) (
 	return Sent{r.MessageID, r.Duplicate}, r.Err
 }
 
-// MaxFollowUps is the largest number of messages that a delete can send on every cluster. From version 0.4, the
-// limit is MaxFanOut.
-const MaxFollowUps = 10
-
-// MaxFanOut is the largest number of messages that a delete can send from version 0.4. They can have 1 MiB in all.
+// MaxFanOut is the largest number of messages that a delete can send. They can have 1 MiB in all.
 const MaxFanOut = 500
 
 // FollowUp is a message that is sent when another one is deleted.
@@ -176,7 +172,7 @@ func (c *Client) Cancel(ctx context.Context, queue string, m Ref) error {
 	return c.CancelWith(ctx, queue, m, CancelOptions{})
 }
 
-// CancelOptions need an ID or a key, and a cluster of version 0.6.
+// CancelOptions need an ID or a key.
 type CancelOptions struct {
 	Force       bool // drop held compensations, instead of failing with CodeCompensationsHeld
 	KeepSignals bool // start a new job for the unread messages from IfExistsSignal
@@ -195,11 +191,8 @@ func (c *Client) CancelWith(ctx context.Context, queue string, m Ref, o CancelOp
 	if m == ByReceipt(m.value) {
 		return entryError(CodeInvalid, "Force and KeepSignals have no effect with a receipt handle. Use an ID or a key.")
 	}
-	if err := c.requireRepairs(ctx, o.Force, o.KeepSignals, nil); err != nil {
-		return err
-	}
 	e = e.withFlag("Force", o.Force).withFlag("KeepSignals", o.KeepSignals)
-	return c.warnings.report(ctx, queue, m, c.outsideBatch(ctx, cancel, "", e)).Err
+	return c.warnings.report(ctx, queue, m, c.single(ctx, cancel, "", e)).Err
 }
 
 // deleted sets the outcome of a delete that failed after retries. If the queue does not have the
@@ -247,18 +240,6 @@ func (c *Client) changeLease(ctx context.Context, o operation, receiptHandle str
 
 // single carries out an operation for one message with a request of its own.
 func (c *Client) single(ctx context.Context, o operation, key string, e entry) EntryResult {
-	if e.needsBatch(key) {
-		results, err := c.batch(ctx, o, key, []entry{e})
-		if err != nil {
-			return EntryResult{Err: err}
-		}
-		return results[0]
-	}
-	return c.outsideBatch(ctx, o, key, e)
-}
-
-// outsideBatch is single for an entry whose fields the cluster is known to have.
-func (c *Client) outsideBatch(ctx context.Context, o operation, key string, e entry) EntryResult {
 	var response struct {
 		MessageID string `json:"MessageId"`
 		Duplicate bool   `json:"Duplicate"`

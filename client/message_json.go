@@ -1,25 +1,13 @@
 package client
 
 import (
-	"bytes"
 	"fmt"
 	"strconv"
 	"time"
 
 	"github.com/go-json-experiment/json"
-
-	"github.com/fastqueue/fastqueue/internal/since"
 )
 
-// needsBatch reports whether a message must travel in a batch, where older nodes reject a new field instead of ignoring it. A caller's own
-// key must stand for the same request on the stream, so with a field of level 2, such a send can only report ignored fields afterwards.
-func (e entry) needsBatch(key string) bool {
-	first, _, _ := bytes.Cut(bytes.TrimPrefix(e, []byte(`"`)), []byte(`"`))
-	level := since.Message[string(first)]
-	return string(first) == "ReadyAt" || string(first) == endedField || level > 2 || level == 2 && key == ""
-}
-
-// newSendEntry begins with the newest field, which decides in needsBatch.
 func newSendEntry(m Message) (entry, error) {
 	e, err := newEntry("MessageBody", m.Body)
 	if err != nil {

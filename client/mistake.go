@@ -17,7 +17,7 @@ import (
 var errStrict = errors.New("FASTQUEUE_STRICT is set")
 
 // neverErrors are the warnings that a correct program can get, so strict mode only logs them.
-var neverErrors = []string{"call_items_changed", "call_order", "edition_mismatch", "pause_mixed_groups", "payload_mismatch"}
+var neverErrors = []string{"call_items_changed", "call_order", "pause_mixed_groups"}
 
 // processWarnings has the mistakes that belong to no client.
 var processWarnings warningLog

@@ -23,10 +23,10 @@ type Filter struct {
 	Text        string               `json:"Text,omitzero"`           // part of the body
 	MinAttempts int                  `json:"MinAttempts,omitzero"`    // at least this many attempts
 	SentBefore  time.Time            `json:"SentBefore,omitzero"`     // time of the send, not of the last attempt
-	SentAfter   time.Time            `json:"SentAfter,omitzero"`      // likewise; needs a cluster of version 0.4
+	SentAfter   time.Time            `json:"SentAfter,omitzero"`      // likewise
 	Set         string               `json:"Set,omitzero"`            // name of the set that counts the job
-	WaitName    string               `json:"WaitName,omitzero"`       // name of the wait, signal or call that the job waits for; needs version 0.4
-	SinceBefore time.Time            `json:"SinceBefore,omitzero"`    // time at which it entered its state, as in Peeked.Since; needs version 0.7
+	WaitName    string               `json:"WaitName,omitzero"`       // name of the wait, signal or call that the job waits for
+	SinceBefore time.Time            `json:"SinceBefore,omitzero"`    // time at which it entered its state, as in Peeked.Since
 	SinceAfter  time.Time            `json:"SinceAfter,omitzero"`     // likewise
 }
 
@@ -158,8 +158,7 @@ func (c *Client) PeekOne(ctx context.Context, queue string, m Ref) (Peeked, erro
 	return onlyMessage(messages, err)
 }
 
-// Explain is PeekOne with Peeked.Why. It costs the cluster more, so do not poll with it. It needs a
-// cluster of version 0.7.
+// Explain is PeekOne with Peeked.Why. It costs the cluster more, so do not poll with it.
 func (c *Client) Explain(ctx context.Context, queue string, m Ref) (Peeked, error) {
 	in, err := m.peekRequest()
 	if err != nil {

@@ -9,6 +9,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
 // Queue is a queue with its settings.
@@ -34,8 +36,7 @@ type Blocker struct {
 	Quota string `json:"quota"` // the prefix of the quota, for "max_bytes"
 }
 
-// QueueNeeds counts what needs a queue, including what the caller cannot see. Nodes before
-// version 0.4 report nothing.
+// QueueNeeds counts what needs a queue, including what the caller cannot see.
 type QueueNeeds struct {
 	Queues    int64 `json:"queues"`    // that have it as their dead-letter queue
 	Schedules int64 `json:"schedules"` // including paused ones
@@ -58,7 +59,7 @@ type QueueFilter struct {
 	DeadLetterQueue string // only queues whose dead messages move to this queue
 	Prefix          string // beginning of the names
 	Tag             string // NAME=VALUE, or NAME for any value
-	Temporary       bool   // also queues with DeleteWhenIdle; needs a cluster of version 0.4
+	Temporary       bool   // also queues with DeleteWhenIdle
 }
 
 // withZeros writes negative numbers as 0, because a field with 0 is left out.
@@ -71,14 +72,14 @@ func (c *Client) CreateQueue(ctx context.Context, name string, s QueueSettings) 
 	in := struct {
 		Name string `json:"name"`
 		QueueSettings
-	}{name, s.withoutNewDefaults()}
+	}{name, s}
 	var q Queue
+	if err := retired.CheckEdition(s.Edition); err != nil {
+		return q, err
+	}
 	body, err := json.Marshal(in, withZeros)
 	if err != nil {
 		return q, fmt.Errorf("request: %w", err)
-	}
-	if err := c.requireSettings(ctx, body); err != nil {
-		return q, err
 	}
 	err = c.do(ctx, call{method: http.MethodPost, path: "/queues", body: body, out: &q})
 	return q, err
@@ -108,21 +109,11 @@ func (c *Client) EachQueue(ctx context.Context, f QueueFilter) iter.Seq2[QueueDe
 	if f.Temporary {
 		query.Set("temporary", "true")
 	}
-	all := pages(ctx, c, "/queues", query, func(p *struct {
+	return pages(ctx, c, "/queues", query, func(p *struct {
 		Queues []QueueDetails `json:"queues"`
 	}) []QueueDetails {
 		return p.Queues
 	}, func(q QueueDetails) string { return q.Name })
-	if !f.Temporary {
-		return all
-	}
-	return func(yield func(QueueDetails, error) bool) {
-		if err := c.requireLevel(ctx, jobsLevel, "temporary queues"); err != nil {
-			yield(QueueDetails{}, err)
-			return
-		}
-		all(yield)
-	}
 }
 
 // Queue returns one queue with the state of its messages.
@@ -135,18 +126,20 @@ func (c *Client) Queue(ctx context.Context, name string) (QueueDetails, error) {
 // UpdateQueue changes the settings of a queue.
 func (c *Client) UpdateQueue(ctx context.Context, name string, u QueueUpdate) (Queue, error) {
 	var q Queue
-	if err := c.dropNewDefaults(ctx, &u); err != nil {
+	if err := u.checkRetired(); err != nil {
 		return q, err
 	}
-	body, err := json.Marshal(u)
-	if err != nil {
-		return q, fmt.Errorf("request: %w", err)
-	}
-	if err := c.requireSettings(ctx, body); err != nil {
-		return q, err
-	}
-	err = c.do(ctx, call{method: http.MethodPatch, path: queuePath(name), body: body, out: &q, repeatable: true})
+	err := c.do(ctx, call{method: http.MethodPatch, path: queuePath(name), in: u, out: &q, repeatable: true})
 	return q, err
+}
+
+func (u *QueueUpdate) checkRetired() error {
+	if u.Edition != nil {
+		if err := retired.CheckEdition(*u.Edition); err != nil {
+			return err
+		}
+	}
+	return retired.CheckWorkflow(u.Workflow == nil || *u.Workflow)
 }
 
 // PurgeQueue deletes the messages of a queue in all states.
@@ -163,17 +156,15 @@ func (c *Client) DeleteQueue(ctx context.Context, name string) error {
 }
 
 // DeleteQueueIfEmpty deletes a queue unless it has a message in any state, and then fails with
-// CodeQueueNotEmpty. Finished jobs do not count. It fails with CodeUpgradeUnfinished if a node is too old.
+// CodeQueueNotEmpty. Finished jobs do not count.
 func (c *Client) DeleteQueueIfEmpty(ctx context.Context, name string) error {
-	err := c.do(ctx, call{method: http.MethodDelete, path: queuePath(name) + "/if-empty"})
-	return explainUnknownPath(err, "delete a queue only if it is empty")
+	return c.do(ctx, call{method: http.MethodDelete, path: queuePath(name) + "/if-empty"})
 }
 
 // DeleteQueueIfUnused is DeleteQueueIfEmpty, but also fails with CodeQueueInUse if something will
 // send to the queue. See QueueNeeds.
 func (c *Client) DeleteQueueIfUnused(ctx context.Context, name string) error {
-	err := c.do(ctx, call{method: http.MethodDelete, path: queuePath(name) + "/if-unused"})
-	return explainUnknownPath(err, "delete a queue only if it is unused")
+	return c.do(ctx, call{method: http.MethodDelete, path: queuePath(name) + "/if-unused"})
 }
 
 func queuePath(name string) string { return "/queues/" + url.PathEscape(name) }

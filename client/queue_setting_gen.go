@@ -20,24 +20,24 @@ type QueueDetails struct {
 	MaxLeased            int64             `json:"max_leased"`
 	MaxLeasedPerGroup    int64             `json:"max_leased_per_group"`
 	MaxPerSecond         int64             `json:"max_per_second"`
+	MaxPerPeriod         int64             `json:"max_per_period"`
+	MaxPerPeriodPerGroup int64             `json:"max_per_period_per_group"`
+	RatePeriod           int64             `json:"rate_period"`
 	FIFO                 bool              `json:"fifo"`
 	DeduplicationWindow  int64             `json:"deduplication_window"`
 	DeduplicateContent   bool              `json:"deduplicate_content"`
 	DeduplicatePerGroup  bool              `json:"deduplicate_per_group"`
 	KeepFinished         int64             `json:"keep_finished"`
 	MaxFinished          int64             `json:"max_finished"`
-	Tags                 map[string]string `json:"tags"`
-	SQSAttributes        map[string]string `json:"sqs_attributes"`
-	MaxPerPeriod         int64             `json:"max_per_period"`
-	MaxPerPeriodPerGroup int64             `json:"max_per_period_per_group"`
-	RatePeriod           int64             `json:"rate_period"`
 	FreshAttempts        bool              `json:"fresh_attempts"`
 	Topic                bool              `json:"topic"`
 	Topics               []string          `json:"topics"`
 	DeleteWhenIdle       int64             `json:"delete_when_idle"`
-	Workflow             bool              `json:"workflow"`
+	Tags                 map[string]string `json:"tags"`
+	SQSAttributes        map[string]string `json:"sqs_attributes"`
+	Workflow             bool              `json:"workflow,omitzero"`
 	OnDead               string            `json:"on_dead"`
-	Edition              int64             `json:"edition"`
+	Edition              int64             `json:"edition,omitzero"`
 	Limiter              bool              `json:"limiter"`
 	LimitedBy            string            `json:"limited_by"`
 
@@ -59,20 +59,19 @@ type QueueDetails struct {
 	Created          time.Time `json:"created"`
 	Modified         time.Time `json:"modified"` // last update of the settings
 
-	// Clusters before version 0.5 report none of the following.
 	Bytes         int64 `json:"bytes"`          // of all jobs, as a Quota counts them
 	FinishedBytes int64 `json:"finished_bytes"` // the part of Bytes that finished jobs take
 	Stalled       bool  `json:"stalled"`        // its quota allows only one job at a time
 	HeldBack      int64 `json:"held_back"`      // ready jobs that its quota does not let begin yet
 	Demand        int64 `json:"demand"`         // leased jobs, and ready ones that could start now
 
-	// BlockedBy is nil unless a job waits for room. Nodes before version 0.6 do not report it.
+	// BlockedBy is nil unless a job waits for room.
 	BlockedBy *Blocker `json:"blocked_by,omitzero"`
 
 	Pause        *JobPause `json:"pause,omitzero"`         // nil unless a job has paused the queue
 	PausedGroups int64     `json:"paused_groups,omitzero"` // groups that jobs have paused
 
-	// Clusters before version 0.7 report none of the following. See docs/console-reference.md for the rules.
+	// docs/console-reference.md has the rules for these fields.
 	Hung         int64     `json:"hung,omitzero"`          // leased jobs that have made no progress for long
 	HungSince    time.Time `json:"hung_since,omitzero"`    // the last progress of the job that has hung longest
 	FailingSince time.Time `json:"failing_since,omitzero"` // zero unless retries fail and no job succeeds
@@ -146,11 +145,6 @@ type QueueSettings struct {
 	// longer. The window does not change MaxPerSecond. From 1 to 86,400 seconds (1 day). It needs a
 	// cluster of version 0.4. Default: 60 seconds (1 minute).
 	RatePeriod int64 `json:"rate_period,omitzero"`
-	// Whether dead letters that arrive in this queue begin with their first attempt. Otherwise
-	// their earlier attempts count towards MaxAttempts here. They keep their failures. Set it on
-	// the dead-letter queue, not on the queue in which they die. It needs a cluster of version 0.4.
-	// Default: false.
-	FreshAttempts bool `json:"fresh_attempts,omitzero"`
 	// Whether the messages of each group are delivered in order, one after the other. A failing
 	// message blocks its group until it is dead. Each message needs a group, and cannot have its
 	// own priority, delay or start time. This setting can never change. Default: false.
@@ -174,6 +168,11 @@ type QueueSettings struct {
 	// The number of finished jobs that stay. Above it, the oldest ones are deleted early. From 1 to
 	// 100,000,000. It needs a cluster of version 0.3. Default: 1,000,000.
 	MaxFinished int64 `json:"max_finished,omitzero"`
+	// Whether dead letters that arrive in this queue begin with their first attempt. Otherwise
+	// their earlier attempts count towards MaxAttempts here. They keep their failures. Set it on
+	// the dead-letter queue, not on the queue in which they die. It needs a cluster of version 0.4.
+	// Default: false.
+	FreshAttempts bool `json:"fresh_attempts,omitzero"`
 	// Whether the queue stores nothing, and gives a copy of each message to each queue that has it
 	// in Topics. Only FIFO, MaxMessageBytes, Tags and the settings for deduplication can then
 	// differ from their defaults. This setting can never change. It needs a cluster of version 0.4.
@@ -201,19 +200,14 @@ type QueueSettings struct {
 	// SqsManagedSseEnabled. An update adds or replaces the given attributes, and an empty value
 	// removes one. Default: none.
 	SQSAttributes map[string]string `json:"sqs_attributes,omitempty"`
-	// Whether all runs of a job, and its children, count as one job. For example, rates then count
-	// a job once, children get the group of their parent, and cancelling a job cancels its
-	// children. Set it on each queue whose jobs have steps, waits or children. It needs a cluster
-	// of version 0.5. Default: false.
+	// Workflow has no effect after an upgrade. If it is given, it must be true.
 	Workflow bool `json:"workflow,omitzero"`
 	// The queue that gets a new job for each death, with the payload and the group of the dead job,
 	// and with its ID, queue and error as attributes. The dead job stays, so you can still retry
 	// it. It cannot be combined with DeadLetterQueue. An empty name means none. It needs a cluster
 	// of version 0.5. Default: none.
 	OnDead string `json:"on_dead,omitzero"`
-	// The rules that the queue follows. With edition 2, work resumes by itself after a failure, and
-	// only a decision or a deadline rolls a job back. It includes Workflow. Edition 1 has the rules
-	// of version 0.6. From 1 to 2. It needs a cluster of version 0.7. Default: 1.
+	// Edition has no effect after an upgrade. If it is given, it must be 2.
 	Edition int64 `json:"edition,omitzero"`
 	// Whether the queue stores nothing, and applies its limits to all queues together that name it
 	// in LimitedBy. Only MaxLeased, MaxLeasedPerGroup, MaxPerSecond, MaxPerPeriod,
@@ -272,6 +266,18 @@ type QueueUpdate struct {
 	// The rate limit: the number of messages that all consumers together get in one second. They
 	// can all arrive at the same time. From 0 to 1,000,000. The value 0 means no limit.
 	MaxPerSecond *int64 `json:"max_per_second,omitzero"`
+	// The number of messages that all consumers together get in any stretch of RatePeriod. Retries
+	// and returned messages count, too, and all can arrive at the same time. From 0 to
+	// 1,000,000,000. The value 0 means no limit. It needs a cluster of version 0.4.
+	MaxPerPeriod *int64 `json:"max_per_period,omitzero"`
+	// Like MaxPerPeriod, for each group. A group at its limit blocks no other group. It does not
+	// limit messages without a group. From 0 to 1,000,000,000. The value 0 means no limit. It needs
+	// a cluster of version 0.4.
+	MaxPerPeriodPerGroup *int64 `json:"max_per_period_per_group,omitzero"`
+	// The sliding window of MaxPerPeriod and MaxPerPeriodPerGroup. A delivery can count up to 2 %
+	// longer. The window does not change MaxPerSecond. From 1 to 86,400 seconds (1 day). It needs a
+	// cluster of version 0.4.
+	RatePeriod *int64 `json:"rate_period,omitzero"`
 	// How long a deduplication key is taken after a send, whether or not the job has ended. From 0
 	// to 604,800 seconds (7 days). The value 0 means that the key is taken until the job has ended
 	// (deleted, expired, moved or dead).
@@ -289,29 +295,6 @@ type QueueUpdate struct {
 	// The number of finished jobs that stay. Above it, the oldest ones are deleted early. From 1 to
 	// 100,000,000. It needs a cluster of version 0.3.
 	MaxFinished *int64 `json:"max_finished,omitzero"`
-	// Up to 50 names and values by which operators find the queue, for example the team that owns
-	// it. A name has 1 to 128 bytes without =, and a value up to 256 bytes. An update adds or
-	// replaces the given tags, and keeps the others. QueueFilter selects queues by them.
-	Tags map[string]string `json:"tags,omitempty"`
-	// The names of the tags to remove. Only an update takes it.
-	RemoveTags []string `json:"remove_tags,omitempty"`
-	// Attributes that have an effect only for clients of Amazon SQS. They are Policy,
-	// RedriveAllowPolicy, FifoThroughputLimit, KmsMasterKeyId, KmsDataKeyReusePeriodSeconds and
-	// SqsManagedSseEnabled. An update adds or replaces the given attributes, and an empty value
-	// removes one.
-	SQSAttributes map[string]string `json:"sqs_attributes,omitempty"`
-	// The number of messages that all consumers together get in any stretch of RatePeriod. Retries
-	// and returned messages count, too, and all can arrive at the same time. From 0 to
-	// 1,000,000,000. The value 0 means no limit. It needs a cluster of version 0.4.
-	MaxPerPeriod *int64 `json:"max_per_period,omitzero"`
-	// Like MaxPerPeriod, for each group. A group at its limit blocks no other group. It does not
-	// limit messages without a group. From 0 to 1,000,000,000. The value 0 means no limit. It needs
-	// a cluster of version 0.4.
-	MaxPerPeriodPerGroup *int64 `json:"max_per_period_per_group,omitzero"`
-	// The sliding window of MaxPerPeriod and MaxPerPeriodPerGroup. A delivery can count up to 2 %
-	// longer. The window does not change MaxPerSecond. From 1 to 86,400 seconds (1 day). It needs a
-	// cluster of version 0.4.
-	RatePeriod *int64 `json:"rate_period,omitzero"`
 	// Whether dead letters that arrive in this queue begin with their first attempt. Otherwise
 	// their earlier attempts count towards MaxAttempts here. They keep their failures. Set it on
 	// the dead-letter queue, not on the queue in which they die. It needs a cluster of version 0.4.
@@ -324,6 +307,17 @@ type QueueUpdate struct {
 	// subscriptions. In an update, an empty list that is not nil ends all subscriptions. It needs a
 	// cluster of version 0.4.
 	Topics []string `json:"topics,omitzero"`
+	// Up to 50 names and values by which operators find the queue, for example the team that owns
+	// it. A name has 1 to 128 bytes without =, and a value up to 256 bytes. An update adds or
+	// replaces the given tags, and keeps the others. QueueFilter selects queues by them.
+	Tags map[string]string `json:"tags,omitempty"`
+	// The names of the tags to remove. Only an update takes it.
+	RemoveTags []string `json:"remove_tags,omitempty"`
+	// Attributes that have an effect only for clients of Amazon SQS. They are Policy,
+	// RedriveAllowPolicy, FifoThroughputLimit, KmsMasterKeyId, KmsDataKeyReusePeriodSeconds and
+	// SqsManagedSseEnabled. An update adds or replaces the given attributes, and an empty value
+	// removes one.
+	SQSAttributes map[string]string `json:"sqs_attributes,omitempty"`
 	// The queues whose subscriptions to this topic end. They keep their messages. Only an update
 	// takes it. It needs a cluster of version 0.4.
 	RemoveSubscribers []string `json:"remove_subscribers,omitempty"`
@@ -331,10 +325,7 @@ type QueueUpdate struct {
 	// the topic or the subscription has blocked so far. Only an update takes it. It needs a cluster
 	// of version 0.5.
 	NonblockingTopics []string `json:"nonblocking_topics,omitempty"`
-	// Whether all runs of a job, and its children, count as one job. For example, rates then count
-	// a job once, children get the group of their parent, and cancelling a job cancels its
-	// children. Set it on each queue whose jobs have steps, waits or children. It needs a cluster
-	// of version 0.5.
+	// Workflow has no effect after an upgrade. If it is given, it must be true.
 	Workflow *bool `json:"workflow,omitzero"`
 	// The queue that gets a new job for each death, with the payload and the group of the dead job,
 	// and with its ID, queue and error as attributes. The dead job stays, so you can still retry
@@ -344,9 +335,7 @@ type QueueUpdate struct {
 	// Whether to end the pauses that jobs have asked for, also those of groups. Only an update
 	// takes it. It needs a cluster of version 0.6.
 	LiftPauses *bool `json:"lift_pauses,omitzero"`
-	// The rules that the queue follows. With edition 2, work resumes by itself after a failure, and
-	// only a decision or a deadline rolls a job back. It includes Workflow. Edition 1 has the rules
-	// of version 0.6. From 1 to 2. It needs a cluster of version 0.7.
+	// Edition has no effect after an upgrade. If it is given, it must be 2.
 	Edition *int64 `json:"edition,omitzero"`
 	// The existing limiter whose limits this queue shares with up to 99 others. The queue's own
 	// limits still apply. Joining needs the send permission on the limiter. An empty name means

@@ -39,11 +39,10 @@ type QuotaUpdate struct {
 	Full       *bool  `json:"full,omitzero"`        // true rejects the sends of producers
 }
 
-// Quotas returns the quotas of the queues that the caller may look at. Like SetQuota and
-// DeleteQuota, it fails with CodeUpgradeUnfinished if the cluster is older than version 0.5.
+// Quotas returns the quotas of the queues that the caller may look at.
 func (c *Client) Quotas(ctx context.Context) (list QuotaList, err error) {
 	err = c.do(ctx, call{method: http.MethodGet, path: "/quotas", out: &list, repeatable: true})
-	return list, explainUnknownPath(err, "have quotas")
+	return list, err
 }
 
 // SetQuota creates or changes the quota for a prefix such as "ads." (admins only).
@@ -66,5 +65,5 @@ func (c *Client) writeQuota(ctx context.Context, prefix string, request call) er
 		}
 	}
 	request.path = "/quotas/" + url.PathEscape(prefix)
-	return explainUnknownPath(c.do(ctx, request), "have quotas")
+	return c.do(ctx, request)
 }

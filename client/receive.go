@@ -21,20 +21,19 @@ type Delivery struct {
 	// Topic is the topic from which the message is a copy. It is empty if the message was sent to its queue.
 	Topic string `json:"Topic,omitempty"`
 
-	// Compensates says what the job undoes. It is nil unless the job comes from OnRollback, and
-	// with a cluster before version 0.7.
+	// Compensates says what the job undoes. It is nil unless the job comes from OnRollback.
 	Compensates *Compensated `json:"Compensates,omitempty"`
 
 	// LastAttempt is true if the job is dead when this attempt fails, and Failures has its last 10 failed attempts,
-	// from oldest to newest. A job of Work has both, and Receive needs ReceiveOptions.History. Before version 0.4,
-	// a cluster gives no failures, and LastAttempt only on the stream. After a Step, use IsLastAttempt.
+	// from oldest to newest. A job of Work has both, and Receive needs ReceiveOptions.History.
+	// After a Step, use IsLastAttempt.
 	LastAttempt bool      `json:"LastAttempt,omitzero"`
 	Failures    []Failure `json:"Failures,omitempty"`
 
 	// Steps has the entries of the job, from oldest to newest. In a job of Work, Step, WaitFor and Call read them.
 	Steps []StepEntry `json:"Steps,omitempty"`
-	// MaxAttempts is that of the queue, where 0 means no limit. It is nil if the cluster is too old for steps, and
-	// after a Receive without ReceiveOptions.History.
+	// MaxAttempts is that of the queue, where 0 means no limit. It is nil after a Receive without
+	// ReceiveOptions.History.
 	MaxAttempts *int `json:"-"`
 
 	output *jobOutput // nil: the message is not part of a job of Work
@@ -58,7 +57,7 @@ func (d *Delivery) ReceiveCount() int {
 // IsLastAttempt is LastAttempt, but also knows that a step of this run has given the job all its attempts again.
 func (d *Delivery) IsLastAttempt() bool {
 	f := d.begunFlow()
-	if f == nil || f.maxAttempts == nil {
+	if f == nil {
 		return d.LastAttempt
 	}
 	f.mu.Lock()
@@ -119,7 +118,7 @@ type ReceiveOptions struct {
 	VisibilityTimeout *time.Duration // whole seconds, at most 12 hours; nil means the setting of the queue
 	SystemAttributes  bool           // fill Delivery.SystemAttributes
 	Worker            string         // name of the program that receives the messages, which failures show; at most MaxWorkerBytes
-	History           bool           // fill Delivery.LastAttempt, Failures and MaxAttempts; needs a cluster of version 0.4
+	History           bool           // fill Delivery.LastAttempt, Failures and MaxAttempts
 }
 
 // receiveRequest is the JSON of ReceiveMessage.
@@ -160,11 +159,6 @@ func (c *Client) Receive(ctx context.Context, queue string, o ReceiveOptions) ([
 // request. It deletes them before it waits for messages, and returns the results in the order of
 // the handles. After an error, it is safe to delete them again.
 func (c *Client) DeleteAndReceive(ctx context.Context, queue string, receiptHandles []string, o ReceiveOptions) ([]Delivery, []EntryResult, error) {
-	if o.History {
-		if err := c.requireLevel(ctx, jobsLevel, "History"); err != nil {
-			return nil, nil, err
-		}
-	}
 	var out struct {
 		Messages      []Delivery     `json:"Messages"`
 		DeleteResults []deleteResult `json:"DeleteResults"`
@@ -184,9 +178,7 @@ func (c *Client) receiveJobs(ctx context.Context, queue string, o ReceiveOptions
 	var out struct {
 		Messages    []pushedJob `json:"Messages"`
 		MaxAttempts *int        `json:"MaxAttempts"`
-		Workflow    *bool       `json:"Workflow"`
-		Rollbacks   bool        `json:"Rollbacks"`
-		Edition     int         `json:"Edition"`
+		Level       int         `json:"Level"`
 	}
 	r := o.call(queue, nil, &out)
 	r.features = c.features
@@ -194,8 +186,7 @@ func (c *Client) receiveJobs(ctx context.Context, queue string, o ReceiveOptions
 		return nil, err
 	}
 	for i := range out.Messages {
-		out.Messages[i].MaxAttempts, out.Messages[i].workflow = out.MaxAttempts, out.Workflow
-		out.Messages[i].hasRollbacks, out.Messages[i].queueEdition = out.Rollbacks, out.Edition
+		out.Messages[i].MaxAttempts, out.Messages[i].level = out.MaxAttempts, out.Level
 	}
 	return out.Messages, nil
 }

@@ -17,7 +17,7 @@ const MaxRedo = 100
 // only Delay, Queue, KeepSignals and RedoCalls are allowed.
 //
 // Redo fails with CodeJobNotDead for any other job, and with CodeInvalidStep if the job has nothing
-// to repeat under one of the names. The job then stays as it is. It needs a cluster of version 0.5.
+// to repeat under one of the names. The job then stays as it is.
 func (c *Client) Redo(ctx context.Context, queue string, m Ref, names []string, o ReturnOptions) (State, error) {
 	if m.field != idField && m.field != keyField {
 		return "", errors.New("request: to redo steps of a job, use ByID or ByKey")
@@ -29,10 +29,7 @@ func (c *Client) Redo(ctx context.Context, queue string, m Ref, names []string, 
 	if e, err = e.withRedo(names); err != nil {
 		return "", err
 	}
-	if err := c.checkRedo(ctx, names); err != nil {
-		return "", err
-	}
-	if err := c.requireRepairs(ctx, false, o.KeepSignals, o.RedoCalls); err != nil {
+	if err := checkRedo(names); err != nil {
 		return "", err
 	}
 	returned := c.named(ctx, m, operation{queue, returnMessage, m.repeatable()}, e)
@@ -50,7 +47,7 @@ func (e entry) withRedo(names []string) (entry, error) {
 // RedoAll starts a task that does what Redo does to all jobs that match a filter. The task skips
 // the jobs for which Redo would fail.
 func (c *Client) RedoAll(ctx context.Context, queue string, f Filter, names []string, o TaskOptions) (Task, error) {
-	if err := c.checkRedo(ctx, names); err != nil {
+	if err := checkRedo(names); err != nil {
 		return Task{}, err
 	}
 	request := returnTask(f, o)
@@ -59,9 +56,9 @@ func (c *Client) RedoAll(ctx context.Context, queue string, f Filter, names []st
 }
 
 // checkRedo rejects an empty list, because the request would then be a plain retry.
-func (c *Client) checkRedo(ctx context.Context, names []string) error {
+func checkRedo(names []string) error {
 	if len(names) == 0 || len(names) > MaxRedo {
 		return fmt.Errorf("request: Redo has %d names: give 1 to %d", len(names), MaxRedo)
 	}
-	return c.requireLevel(ctx, workflowLevel, "Redo")
+	return nil
 }

@@ -13,12 +13,12 @@ import (
 //
 // Edit fails with CodeWrongState while the job runs or waits, and for a body that a send would not
 // accept. The job then stays as it is. It needs the permission manage, also on the source of a dead
-// letter, and a cluster of version 0.7.
+// letter.
 func (c *Client) Edit(ctx context.Context, queue string, m Ref, body string, redo []string, o ReturnOptions) (State, error) {
 	if body == "" {
 		return "", errors.New("request: the body is empty")
 	}
-	e, err := c.repairEntry(ctx, "Edit", m, o)
+	e, err := repairEntry("Edit", m, o)
 	if err != nil {
 		return "", err
 	}
@@ -39,9 +39,9 @@ func (c *Client) Edit(ctx context.Context, queue string, m Ref, body string, red
 // handler and all steps run again, even if a send with its key would be a duplicate.
 //
 // Rerun fails with CodeWrongState for a job that has not finished, and with CodeKeyTaken if an open
-// or newer job has its key. It needs the same permissions and version as Edit.
+// or newer job has its key. It needs the same permissions as Edit.
 func (c *Client) Rerun(ctx context.Context, queue string, m Ref) (id string, err error) {
-	if _, err := c.repairEntry(ctx, "Rerun", m, ReturnOptions{}); err != nil {
+	if _, err := repairEntry("Rerun", m, ReturnOptions{}); err != nil {
 		return "", err
 	}
 	name, _ := m.peekRequest()
@@ -61,18 +61,12 @@ func (c *Client) Rerun(ctx context.Context, queue string, m Ref) (id string, err
 // by now. The filter needs the State Done, Cancelled or Expired, and of the options only PerSecond and Max apply. The task
 // skips the jobs for which Rerun would fail. At a full queue, it pauses until UpdateTask resumes it.
 func (c *Client) RerunAll(ctx context.Context, queue string, f Filter, o TaskOptions) (Task, error) {
-	if err := c.requireLevel(ctx, editionLevel, "Rerun"); err != nil {
-		return Task{}, err
-	}
 	return c.startTask(ctx, queue, "rerun", taskRequest{Action: "ReturnMessage", Filter: f, PerSecond: o.PerSecond, Max: o.Max, Rerun: true})
 }
 
-func (c *Client) repairEntry(ctx context.Context, method string, m Ref, o ReturnOptions) (entry, error) {
+func repairEntry(method string, m Ref, o ReturnOptions) (entry, error) {
 	if m.field != idField && m.field != keyField {
 		return nil, errors.New("request: for " + method + ", use ByID or ByKey")
-	}
-	if err := c.requireLevel(ctx, editionLevel, method); err != nil {
-		return nil, err
 	}
 	return returnEntry(m, o)
 }

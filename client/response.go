@@ -26,7 +26,6 @@ func (c *Client) decode(r *call, to *url.URL, response *http.Response, body []by
 		err = errors.New("the field " + r.expect + " is missing")
 	case r.out != nil:
 		err = json.Unmarshal(body, r.out)
-	case len(body) == 0 && c.talksToMock():
 	case response.StatusCode != http.StatusNoContent && !jsontext.Value(body).IsValid():
 		err = errors.New("it is not JSON")
 	}
@@ -35,15 +34,15 @@ func (c *Client) decode(r *call, to *url.URL, response *http.Response, body []by
 		e.Outcome, e.Err = Unknown, err
 		return e
 	}
-	c.noteNode(response.Header.Get("X-Request-Id") != "")
+	c.noteNode()
 	return nil
 }
 
 // failure returns the Error for an unwanted status.
 func (c *Client) failure(to *url.URL, response *http.Response, body []byte) *Error {
 	var b errorBody
-	if json.Unmarshal(body, &b) == nil && (b.isOfAPI() || c.isOfMock(response.StatusCode, body)) {
-		c.noteNode(b.RequestID != "")
+	if json.Unmarshal(body, &b) == nil && b.isOfAPI() {
+		c.noteNode()
 		return responseError(response.StatusCode, response.Header, &b)
 	}
 	e := c.foreignError(response, http.StatusText(response.StatusCode))
@@ -69,10 +68,7 @@ func (b *errorBody) isOfAPI() bool {
 }
 
 // noteNode records that a node has responded, so the addresses are right.
-func (c *Client) noteNode(isReal bool) {
-	if isReal && !c.knowsRealNode.Load() {
-		c.knowsRealNode.Store(true)
-	}
+func (c *Client) noteNode() {
 	if !c.knowsNode.Load() {
 		c.knowsNode.Store(true)
 	}

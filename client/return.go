@@ -40,7 +40,7 @@ func ByReceipt(handle string) Ref { return Ref{field: "ReceiptHandle", value: ha
 func ByID(id string) Ref { return Ref{field: idField, value: id} }
 
 // ByKey names the newest ready, delayed or leased job that has a Key, and any other one as long as the key is taken.
-// Producers can cancel a job with it. Before version 0.4, it finds a job only while the key is taken.
+// Producers can cancel a job with it.
 func ByKey(key string) Ref { return Ref{field: keyField, value: key} }
 
 // The fields of requests that name a message.
@@ -57,7 +57,7 @@ func (m Ref) InGroup(group string) Ref {
 }
 
 // OrEnded lets a key also find its job if that is dead, or kept after its end. To Cancel such a job removes it, and
-// needs the right manage. It needs a cluster of version 0.4, and changes nothing for an ID or a receipt handle.
+// needs the right manage. It changes nothing for an ID or a receipt handle.
 func (m Ref) OrEnded() Ref {
 	m.ended = m.field == keyField
 	return m
@@ -71,10 +71,7 @@ func (m Ref) entry() (entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	if m.ended { // at the start, for needsBatch
-		e = append(entry(`"`+endedField+`":true,`), e...)
-	}
-	return e.withText("MessageGroupId", m.group)
+	return e.withFlag(endedField, m.ended).withText("MessageGroupId", m.group)
 }
 
 // repeatable reports whether a second attempt does no harm. A key may name a newer message by then.
@@ -99,26 +96,26 @@ type ReturnOptions struct {
 	Dead  bool           // the message is dead at once, even if it has attempts left
 	Queue string         // move the message to this queue; empty: it stays, or leaves its dead-letter queue (see Return)
 
-	// Wait lets the job wait, without using an attempt. It needs ByReceipt and a cluster of version 0.4, and no Error,
+	// Wait lets the job wait, without using an attempt. It needs ByReceipt, and no Error,
 	// Dead or Queue. nil means no wait. In a job of Work, use Delivery.Wait, WaitFor and Call.
 	Wait *JobWait
 	// FailedStep names the failed step, timeout or call of which a job dies. A retry of the job then repeats it, unless
-	// a later step has succeeded. It needs ByReceipt, Dead and a cluster of version 0.4. Empty means none.
+	// a later step has succeeded. It needs ByReceipt and Dead. Empty means none.
 	FailedStep string
 	// FailedSignal says that FailedStep names a signal, and is its position in Delivery.Steps, counted from 1. After a
 	// retry, workers skip that signal, whatever steps follow it. 0 means none.
 	FailedSignal int
 	// NotBegun says that the job has not begun, so that its delivery no longer counts for the rates of its queue and
-	// group. It needs ByReceipt and a cluster of version 0.4, and no other option but Delay. Work sets it by itself.
+	// group. It needs ByReceipt, and no other option but Delay. Work sets it by itself.
 	NotBegun bool
 
 	// KeepSignals lets the retry of a dead job keep the signal of which it has died.
 	KeepSignals bool
 	// RedoCalls names calls of a dead job whose children all run again, also the successful ones. The
-	// pointer keeps the options comparable. Both options need an ID or a key, and a cluster of version 0.6.
+	// pointer keeps the options comparable. Both options need an ID or a key.
 	RedoCalls *[]string
 
-	// Pause needs ByReceipt and a cluster of version 0.6. In a job of Work, use PauseQueue.
+	// Pause needs ByReceipt. In a job of Work, use PauseQueue.
 	Pause Pause
 }
 
@@ -138,48 +135,13 @@ const MaxErrorBytes = 4 << 10
 // children has CodeJobWaits, and a dead child whose parent exists has CodeHasParent. A failed step stays failed if a later step
 // has succeeded. The node then gives a warning (see WithWarnings), and Redo repeats the step.
 func (c *Client) Return(ctx context.Context, queue string, m Ref, o ReturnOptions) (State, error) {
-	if o.Wait != nil || o.FailedStep != "" {
-		if err := c.requireLevel(ctx, jobsLevel, "steps"); err != nil {
-			return "", err
-		}
-	}
-	if feature := o.workflowFeature(); feature != "" {
-		if err := c.requireLevel(ctx, workflowLevel, feature); err != nil {
-			return "", err
-		}
-	}
-	if o.NotBegun {
-		if err := c.requireLevel(ctx, jobsLevel, "NotBegun"); err != nil {
-			return "", err
-		}
-	}
-	if o.Pause != (Pause{}) {
-		if o.Pause.Scope != ScopeQueue && o.Pause.Scope != ScopeGroup {
-			return "", fmt.Errorf("request: Pause.Scope is %q: use ScopeQueue or ScopeGroup", o.Pause.Scope)
-		}
-		if err := c.requireLevel(ctx, rollbackLevel, "Pause"); err != nil {
-			return "", err
-		}
-	}
-	if err := c.requireRepairs(ctx, false, o.KeepSignals, o.RedoCalls); err != nil {
-		return "", err
+	if o.Pause != (Pause{}) && o.Pause.Scope != ScopeQueue && o.Pause.Scope != ScopeGroup {
+		return "", fmt.Errorf("request: Pause.Scope is %q: use ScopeQueue or ScopeGroup", o.Pause.Scope)
 	}
 	if o.RedoCalls != nil {
 		m = m.OrEnded() // as in Redo
 	}
 	return c.returnMessage(ctx, queue, m, o)
-}
-
-// workflowFeature names the part of a wait that needs a cluster of version 0.5, or returns "".
-func (o *ReturnOptions) workflowFeature() string {
-	switch {
-	case o.Wait == nil:
-	case len(o.Wait.OtherNames) > 0:
-		return "a wait for several signals"
-	case o.Wait.Kind == KindCall && o.Delay != nil:
-		return "the timeout of a call"
-	}
-	return ""
 }
 
 func (c *Client) returnMessage(ctx context.Context, queue string, m Ref, o ReturnOptions) (State, error) {

@@ -95,8 +95,7 @@ func (c *Client) DeleteSchedule(ctx context.Context, name string) error {
 // CheckScheduleName fails with CodeScheduleExists if a schedule has the name, even one that the
 // caller cannot see. It needs the right manage on at least one queue.
 func (c *Client) CheckScheduleName(ctx context.Context, name string) error {
-	err := c.do(ctx, call{method: http.MethodGet, path: schedulePath(name) + "/available", repeatable: true})
-	return explainUnknownPath(err, "check the name of a schedule")
+	return c.do(ctx, call{method: http.MethodGet, path: schedulePath(name) + "/available", repeatable: true})
 }
 
 func schedulePath(name string) string { return "/schedules/" + url.PathEscape(name) }

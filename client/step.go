@@ -52,12 +52,12 @@ type StepEntry struct {
 	By     string     `json:"By,omitempty"`     // the worker, or the sender of a signal
 
 	// Technical is true if a step or child has failed without a decision to give up, for example
-	// because it has used up its attempts. In edition 2, such a failure rolls nothing back.
+	// because it has used up its attempts. Such a failure rolls nothing back.
 	Technical bool `json:"Technical,omitzero"`
 	// SavedIn is the queue in which the entry was saved. It is empty unless the job has moved.
 	SavedIn string `json:"SavedIn,omitempty"`
 	// Hashes identify the items of a call: the first 8 bytes of the SHA-256 of each body, in hex.
-	// A call from before version 0.5 has none.
+	// A stored call can lack them.
 	Hashes []string `json:"Hashes,omitempty"`
 	// RepeatedAfter is the number of entries that the job had when a call was repeated, or 0. The
 	// call keeps its position, although it is newer than those entries.
@@ -100,7 +100,7 @@ type Parent struct {
 	MessageID string `json:"MessageId"`
 	Index     int    `json:"Index"` // of the child among the items of the call
 
-	// Call is the name of the call, if the parent's queue had the setting Workflow. Redo takes it.
+	// Call is the name of the call, unless the child was stored without it. Redo takes it.
 	Call string `json:"Call,omitempty"`
 }
 
@@ -108,7 +108,7 @@ type Parent struct {
 // it is ready. Otherwise the signal stays until a wait takes it. WaitFor decodes the value, so it must be JSON or empty.
 //
 // Signal fails with CodeMessageNotFound if the job is finished or was not sent yet, and with CodeLimitReached after
-// 1,000 signals or 512 KiB. Retries have the same idempotency key. It needs a cluster of version 0.4.
+// 1,000 signals or 512 KiB. Retries have the same idempotency key.
 func (c *Client) Signal(ctx context.Context, queue string, m Ref, name, value string, options ...SendOption) (string, error) {
 	o, key, err := sendOperation(queue, options)
 	if err != nil {
@@ -122,9 +122,6 @@ func (c *Client) Signal(ctx context.Context, queue string, m Ref, name, value st
 		return "", err
 	}
 	if e, err = e.withText("Value", value); err != nil {
-		return "", err
-	}
-	if err := c.requireLevel(ctx, jobsLevel, "signals"); err != nil {
 		return "", err
 	}
 	return c.tellJob(ctx, "SignalMessage", o, key, e)
@@ -164,11 +161,8 @@ type StepOutcome struct {
 }
 
 // SaveStep is ChangeVisibility, and adds the outcome of a step to the job, which then has all its attempts again. If
-// the job has a step with this name, that one stays. It needs a cluster of version 0.4. In a job of Work, use Step.
+// the job has a step with this name, that one stays. In a job of Work, use Step.
 func (c *Client) SaveStep(ctx context.Context, queue, receiptHandle string, visibility time.Duration, s StepOutcome) error {
-	if err := c.requireLevel(ctx, jobsLevel, "steps"); err != nil {
-		return err
-	}
 	return c.saveStep(ctx, operation{queue, changeVisibility, true}, receiptHandle, visibility, stepOutcome{StepOutcome: s})
 }
 
@@ -225,7 +219,7 @@ func (c *Client) saveTry(ctx context.Context, o operation, receiptHandle string,
 // JobWait is what a returned job waits for.
 type JobWait struct {
 	// Kind is KindSleep, which needs ReturnOptions.Delay, or KindSignal or KindCall, for which that is
-	// the timeout. The timeout of a call needs a cluster of version 0.5.
+	// the timeout.
 	Kind StepKind
 	// Name is that of the entry, or of the signal. It has 1 to MaxStepNameBytes.
 	Name string
@@ -234,8 +228,7 @@ type JobWait struct {
 	// Children are 1 to MaxChildren messages without a Key. The cluster sends all or none. After a retry of the job,
 	// give all of them again: it sends only those that have failed.
 	Children []Message
-	// OtherNames are more signals that end a wait of KindSignal, up to MaxWaitNames with Name. They
-	// need a cluster of version 0.5.
+	// OtherNames are more signals that end a wait of KindSignal, up to MaxWaitNames with Name.
 	OtherNames []string
 }
 

@@ -18,7 +18,7 @@ type StopRequest struct {
 // A job that holds compensations rolls back instead (see OnRollback).
 //
 // ByKey needs the right send, and ByID the right manage. Stop fails with CodeMessageNotFound if the
-// job is finished. Retries have the same idempotency key. It needs a cluster of version 0.5.
+// job is finished. Retries have the same idempotency key.
 func (c *Client) Stop(ctx context.Context, queue string, m Ref, reason string, options ...SendOption) (string, error) {
 	return c.StopWith(ctx, queue, m, StopOptions{Reason: reason}, options...)
 }
@@ -28,27 +28,18 @@ type StopOptions struct {
 	Reason string // at most MaxStopReasonBytes; it can be empty
 
 	// BeforeCommit rejects the stop with CodeStopTooLate if the job's commit has begun or succeeded.
-	// The job then continues as if nobody had stopped it. It needs a cluster of version 0.7.
+	// The job then continues as if nobody had stopped it.
 	BeforeCommit bool
 }
 
 // StopWith is Stop with options.
 func (c *Client) StopWith(ctx context.Context, queue string, m Ref, o StopOptions, options ...SendOption) (string, error) {
-	if o.BeforeCommit {
-		if err := c.requireLevel(ctx, editionLevel, "BeforeCommit"); err != nil {
-			return "", err
-		}
-	}
 	return c.stop(ctx, queue, m, o, false, options)
 }
 
 // StopAll starts a task that stops all jobs that match a filter. With BeforeCommit, the task skips
 // the jobs for which the stop comes too late. Of the TaskOptions, it uses only PerSecond and Max.
-// It needs a cluster of version 0.7.
 func (c *Client) StopAll(ctx context.Context, queue string, f Filter, stop StopOptions, o TaskOptions) (Task, error) {
-	if err := c.requireLevel(ctx, editionLevel, "stops with a filter"); err != nil {
-		return Task{}, err
-	}
 	return c.startTask(ctx, queue, "stop", taskRequest{
 		Action: "StopMessage", Filter: f, PerSecond: o.PerSecond, Max: o.Max,
 		Reason: stop.Reason, BeforeCommit: stop.BeforeCommit,
@@ -57,11 +48,8 @@ func (c *Client) StopAll(ctx context.Context, queue string, f Filter, stop StopO
 
 // ForceStop is Stop, but also rolls back a job that is dead with "commit_unknown". Make sure first
 // that its commit has had no effect. During the commit of any other job, it fails with
-// CodeJobNotDead. It needs the permission manage, and a cluster of version 0.6.
+// CodeJobNotDead. It needs the permission manage.
 func (c *Client) ForceStop(ctx context.Context, queue string, m Ref, reason string, options ...SendOption) (string, error) {
-	if err := c.requireLevel(ctx, rollbackLevel, "Force"); err != nil {
-		return "", err
-	}
 	return c.stop(ctx, queue, m, StopOptions{Reason: reason}, true, options)
 }
 
@@ -75,9 +63,6 @@ func (c *Client) stop(ctx context.Context, queue string, m Ref, stop StopOptions
 		return "", err
 	}
 	if e, err = e.withText("Reason", stop.Reason); err != nil {
-		return "", err
-	}
-	if err := c.requireLevel(ctx, workflowLevel, "stops"); err != nil {
 		return "", err
 	}
 	return c.tellJob(ctx, "StopMessage", o, key, e.withFlag("Force", force).withFlag("BeforeCommit", stop.BeforeCommit))

@@ -34,7 +34,7 @@ const (
 
 	// After a failed attempt to connect, calls use HTTP for this long.
 	afterFailure = time.Second
-	afterRefusal = time.Minute // by an older cluster or a proxy
+	afterRefusal = time.Minute // by a proxy
 )
 
 // streams keeps one WebSocket to the cluster (docs/stream.md), and the session that numbers the writes on it and on later ones.
@@ -243,7 +243,7 @@ func (s *streams) dial(ctx context.Context, node uint32, token string) (*link, *
 		to, _ := url.Parse(s.c.bases[node]) // New has checked it
 		return nil, s.c.failure(to, response, body)
 	}
-	s.c.noteNode(true)
+	s.c.noteNode()
 	ws.SetReadLimit(maxResponseBytes)
 	l := newLink(s, ws, node, id)
 	l.as = &identity{token: token, caller: callerOf(token)}
@@ -252,7 +252,7 @@ func (s *streams) dial(ctx context.Context, node uint32, token string) (*link, *
 		_ = ws.CloseNow()
 		return nil, networkError(err, id)
 	}
-	l.time, l.clock, l.maxLevel = hello.Time, linkClock{asked, hello.Time}, hello.MaxLevel
+	l.time, l.clock = hello.Time, linkClock{asked, hello.Time}
 	if hello.RawBodies {
 		l.raw = &rawframe.Writer[string]{}
 	}

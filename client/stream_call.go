@@ -21,7 +21,7 @@ func (c *Client) oneWithBody(ctx context.Context, o operation, key string, e ent
 	if c.mustNotWrite(ctx) {
 		return EntryResult{Err: errReadOnly}
 	}
-	if c.streams != nil && o.queue != "" && len(e)+len(body) <= maxBatchBytes && (key == "" || !e.needsBatch(key)) {
+	if c.streams != nil && o.queue != "" && len(e)+len(body) <= maxBatchBytes {
 		if result, ok := c.streams.call(ctx, o, key, e, body); ok {
 			return result
 		}

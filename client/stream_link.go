@@ -47,7 +47,6 @@ type link struct {
 	node     uint32 // index of its address
 	id       string // request ID for the log of the node
 	as       *identity
-	maxLevel uint32                   // of the node; 0 before version 0.4
 	raw      *rawframe.Writer[string] // Only the writing goroutine uses it. It is nil if the node takes no binary frames.
 	received bytes.Buffer
 	reader   frameReader
@@ -91,15 +90,12 @@ type request struct {
 // nodeFrame is a frame of a node.
 type nodeFrame struct {
 	Time         int64        `json:"Time"`
-	MaxLevel     uint32       `json:"MaxLevel"`  // only in the first frame
 	RawBodies    bool         `json:"RawBodies"` // only in the first frame
 	Results      []nodeResult `json:"Results"`
 	Subscription uint64       `json:"Subscription"`
 	MaxAttempts  *int         `json:"MaxAttempts"`
-	Workflow     *bool        `json:"Workflow"`
 	SkippedMs    int64        `json:"Skipped"`
-	Rollbacks    bool         `json:"Rollbacks"`
-	Edition      int          `json:"Edition"`
+	Level        int          `json:"Level"`
 	Messages     []pushedJob  `json:"Messages"`
 }
 
@@ -237,8 +233,7 @@ func (l *link) read() {
 		if u != nil {
 			for i := range f.Messages {
 				f.Messages[i].skippedMs = f.SkippedMs
-				f.Messages[i].MaxAttempts, f.Messages[i].workflow = f.MaxAttempts, f.Workflow
-				f.Messages[i].hasRollbacks, f.Messages[i].queueEdition = f.Rollbacks, f.Edition
+				f.Messages[i].MaxAttempts, f.Messages[i].level = f.MaxAttempts, f.Level
 			}
 			u.deliver(u, f.Messages, l.clock.leased(f.Time, u.since))
 		}

@@ -7,9 +7,6 @@ import (
 	"github.com/fastqueue/fastqueue/internal/rawframe"
 )
 
-// Frames point to these values, which saves an allocation. Nothing changes them.
-var workflowOff, workflowOn = false, true
-
 // decodeQuickly parses a frame as nodes write it. It returns false for others, for example with new fields.
 func (f *nodeFrame) decodeQuickly(text []byte) bool {
 	r := quickjson.NewReader(text)
@@ -27,14 +24,11 @@ func (f *nodeFrame) decodeQuickly(text []byte) bool {
 		if f.Subscription = r.Uint(); r.Skip(`,"MaxAttempts":`) {
 			f.MaxAttempts = new(int(r.Uint()))
 		}
-		if r.Skip(`,"Workflow":false`) {
-			f.Workflow = &workflowOff
-		} else if r.Skip(`,"Workflow":true`) {
-			f.Workflow = &workflowOn
-		}
-		f.Rollbacks = r.Skip(`,"Rollbacks":true`)
-		if r.Skip(`,"Edition":`) {
-			f.Edition = int(r.Uint())
+		r.Skip(`,"Workflow":false`)
+		r.Skip(`,"Workflow":true`)
+		r.Skip(`,"Rollbacks":true`)
+		if r.Skip(`,"Level":`) {
+			f.Level = int(r.Uint())
 		}
 		r.Expect(`,"Messages":`)
 		var last []string

@@ -12,7 +12,7 @@ func TestBothDecodersOfFramesAgree(t *testing.T) {
 	const job = `{"MessageId":"1","ReceiptHandle":"h","Body":"{\"a\":\u00e9}","Attributes":{"a":"b"},"SystemAttributes":{"Priority":"0","Set":"s"}`
 	for _, whole := range []string{
 		`{"Time":7}`,
-		`{"Time":7,"Subscription":3,"Workflow":true,"Rollbacks":true,"Edition":2,"Messages":[` + job +
+		`{"Time":7,"Subscription":3,"Workflow":true,"Rollbacks":true,"Level":7,"Messages":[` + job +
 			`,"Compensates":{"Step":"a","Values":[null,"1"]}}]}`,
 		`{"Time":7,"Subscription":3,"Workflow":true,"Rollbacks":true,"Messages":[` + job + `,"Restarts":2}]}`,
 		`{"Time":7,"Subscription":3,"MaxAttempts":0,"Workflow":false,"Messages":[` + job + `}]}`,

@@ -12,7 +12,7 @@ import (
 	"github.com/fastqueue/fastqueue/internal/rawframe"
 )
 
-// From version 0.7, large bodies cross the stream without escaping (see package rawframe).
+// Large bodies cross the stream without escaping (see package rawframe).
 
 var errBodyRange = errors.New("a binary frame of the node lacks a part that it names")
 

@@ -18,12 +18,10 @@ type pushedJob struct {
 
 	Tries     []stepTry `json:"Tries"`
 	Uncounted bool      `json:"Uncounted"` // an attempt has failed in a worker that counts no tries
-	workflow  *bool     // the queue's setting; nil before version 0.5
+	level     int       // of the cluster; 0 while it is too old for steps
 	skippedMs int64     // how far the clock of a test node is ahead
 
-	Restarts     int64 `json:"Restarts"` // only with hasRollbacks
-	hasRollbacks bool  // the cluster has version 0.6
-	queueEdition int   // 0 before version 0.7
+	Restarts int64 `json:"Restarts"` // missing with Config.WithoutRollbacks
 }
 
 // subscription gets the jobs of a queue on one link.

@@ -102,9 +102,6 @@ func (c *Client) DeleteAll(ctx context.Context, queue string, f Filter, o TaskOp
 }
 
 func (c *Client) startTask(ctx context.Context, queue, action string, in taskRequest) (Task, error) {
-	if err := c.requireRepairs(ctx, in.Force, in.KeepSignals, in.RedoCalls); err != nil {
-		return Task{}, err
-	}
 	if in.Filter.State == "" {
 		in.Filter.State = anyState
 	}

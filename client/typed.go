@@ -25,7 +25,7 @@ func JSONJob[In, Out any](job func(ctx context.Context, d Delivery, in In) (Out,
 		var in In
 		err := json.Unmarshal([]byte(d.Body), &in)
 		if err == nil {
-			err = checkSpelling(d, &in, 0)
+			err = checkSpelling(d, &in)
 		}
 		if err != nil {
 			return fatal(fmt.Errorf("invalid payload: %w", err))

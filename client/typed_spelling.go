@@ -3,24 +3,17 @@ package client
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"reflect"
 	"slices"
 	"strings"
 	"sync"
-
-	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 // checkSpelling finds a payload that has "amountCents" for the field "amount_cents", which
-// encoding/json silently leaves at zero. into points to the decoded body. In edition 1, it only warns.
-// e counts only for a delivery that a test has created.
-func checkSpelling(d Delivery, into any, e edition.Edition) error {
-	if d.output != nil {
-		e = d.output.edition
-	}
+// encoding/json silently leaves at zero. into points to the decoded body.
+func checkSpelling(d Delivery, into any) error {
 	t := reflect.TypeOf(into).Elem()
 	var given any
 	if t.Kind() == reflect.Interface || !strings.Contains(d.Body, "{") || json.Unmarshal([]byte(d.Body), &given) != nil {
@@ -30,11 +23,7 @@ func checkSpelling(d Delivery, into any, e edition.Edition) error {
 	if missing == "" {
 		return nil
 	}
-	text := fmt.Sprintf("the payload lacks the field %q, but has %.200q. Use the same name in the sender and in the json tag", missing, twin)
-	if e.RejectsMisspelledFields() {
-		return errors.New(text)
-	}
-	return processWarnings.mistake("payload_mismatch", fmt.Sprintf("%p %s", t, missing), "", text, "type", t, "job", d.MessageID)
+	return fmt.Errorf("the payload lacks the field %q, but has %.200q. Use the same name in the sender and in the json tag", missing, twin)
 }
 
 // misspelledField returns a required field that decoded JSON lacks at any depth, and the unknown

@@ -14,13 +14,6 @@ type User struct {
 	Username string    `json:"username"`
 	Can      []string  `json:"can"` // rights, such as "manage orders-*"
 	Created  time.Time `json:"created,omitzero"`
-
-	// Deprecated: Use Can.
-	Role Role `json:"role"`
-	// APIKeys is the number of API keys that the user has created.
-	//
-	// Deprecated: Use Client.APIKeys.
-	APIKeys int64 `json:"api_keys"`
 }
 
 // Caller is the user, the API key or the subject of a token whose credential a client has.
@@ -104,11 +97,6 @@ func (c *Client) RemoveUser(ctx context.Context, username string) error {
 
 // Users returns all users in the order of their names (admins only). It ends after an error.
 func (c *Client) Users(ctx context.Context) iter.Seq2[User, error] {
-	return c.withRoles(ctx, c.users(ctx))
-}
-
-// users returns the users as the node sends them.
-func (c *Client) users(ctx context.Context) iter.Seq2[User, error] {
 	return pages(ctx, c, "/auth/users", nil, func(p *struct {
 		Users []User `json:"users"`
 	}) []User {

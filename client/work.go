@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fastqueue/fastqueue/client/internal/edition"
+	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
 // The defaults of WorkerOptions.
@@ -31,9 +31,6 @@ var (
 
 // WorkerOptions are the options of Work. The zero value runs one job at a time.
 type WorkerOptions struct {
-	// Edition names the rules that the handlers were written for: 1 or 2. Use 2, and give the
-	// queues the same setting. 0 means 1, which has the rules of version 0.6. See docs/editions.md.
-	Edition int
 	// Concurrency is how many jobs run at a time, each in a goroutine. In WorkQueues, it limits all queues
 	// together. 0 means 1.
 	Concurrency int
@@ -74,15 +71,8 @@ type WorkerOptions struct {
 	// goroutines may call it at the same time. nil means a warning in Config.Logger.
 	OnError func(error)
 
-	// Batch is the largest number of messages in one receive. 0 means MaxBatch.
-	//
-	// Deprecated: Work chooses the number from Concurrency and the duration of the jobs.
-	Batch int
-	// Backoff returns the time until the message of a failed job is ready again. receiveCount is 1
-	// the first time. nil means the retry delay of the queue.
-	//
-	// Deprecated: Set the RetryDelay of the queue, or return RetryAfter from the job.
-	Backoff func(receiveCount int) time.Duration
+	// Edition has no effect. It can be 0 or 2.
+	Edition int
 }
 
 // withDefaults returns the options with their defaults.
@@ -171,7 +161,7 @@ type worker struct {
 // nil. A job uses no attempt if it returns the *exec.ExitError of a child within a second of that, because a stop signal
 // can reach all processes. Work returns an error if the queue does not exist or the credentials are rejected.
 func (c *Client) Work(ctx context.Context, queue string, o WorkerOptions, job func(ctx context.Context, d Delivery) error) error {
-	if err := edition.Edition(o.Edition).Check(); err != nil {
+	if err := retired.CheckEdition(int64(o.Edition)); err != nil {
 		return err
 	}
 	w := c.newWorker(ctx, queue, o.withDefaults(), job, new(sync.Mutex))

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
-	"github.com/fastqueue/fastqueue/client/internal/edition"
-	"github.com/fastqueue/fastqueue/internal/since"
 )
 
 func init() {
@@ -20,18 +18,7 @@ func init() {
 			output.isInBatch = true
 		}
 	}
-	apphook.UseEdition = func(d any, e edition.Edition) {
-		if output := d.(Delivery).output; output != nil && e != 0 && e != output.edition {
-			output.edition = e
-		}
-	}
-	apphook.RequireEditions = func(ctx context.Context, c any) error {
-		return c.(*Client).requireLevel(ctx, editionLevel, "edition")
-	}
-	apphook.RequireLimiters = func(ctx context.Context, c any) error {
-		return c.(*Client).requireLevel(ctx, since.Setting["limiter"], "limiters")
-	}
-	apphook.CheckSpelling = func(d, into any, e edition.Edition) error { return checkSpelling(d.(Delivery), into, e) }
+	apphook.CheckSpelling = func(d, into any) error { return checkSpelling(d.(Delivery), into) }
 	apphook.PausesGroup = func(err error) bool { return longestPauseIn(err, ScopeGroup) != nil }
 	apphook.ShareError = func(err error, jobs int) error {
 		if jobs > 1 && returnAfter(err).Dead {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
 	"github.com/fastqueue/fastqueue/client/internal/batchcall"
-	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 // batcher starts the waiting jobs of a worker in batches. Its callers hold the worker's mutex.
@@ -135,9 +134,7 @@ func (b *batcher) release(j *job) {
 	batch := b.running[j.batch]
 	batch.slots--
 	if batch.slots == 0 {
-		if edition.Edition(b.w.o.Edition).AdaptsBatches() {
-			b.sizes.note(batch.batchOutcome)
-		}
+		b.sizes.note(batch.batchOutcome)
 		delete(b.running, j.batch)
 		go b.w.resume()
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strconv"
 	"sync"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
 	"github.com/fastqueue/fastqueue/client/internal/dryrun"
-	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 func init() {
@@ -39,9 +37,6 @@ func (c *Client) mustNotWrite(ctx context.Context) bool { return c.isReadOnly ||
 // checkedJob is the dryrun.Cluster of a replay, in which no step runs.
 type checkedJob struct{ restarts int64 }
 
-// Edition implements dryrun.Cluster. The job type brings its own.
-func (checkedJob) Edition() edition.Edition { return 0 }
-
 // Restarts implements dryrun.Cluster.
 func (c checkedJob) Restarts() int64 { return c.restarts }
 
@@ -66,7 +61,7 @@ type replayCheck struct {
 
 	countsPresent bool                  // Has is true for the present wait
 	wasAsked      atomic.Bool           // the handler has called Has for that wait
-	change        atomic.Pointer[error] // why a worker of edition 2 would hold the job
+	change        atomic.Pointer[error] // why a worker would hold the job
 
 	// The mutex of the flow guards these fields.
 	halted map[string]bool // by goroutineID
@@ -134,7 +129,7 @@ func replay(ctx context.Context, m Peeked, job func(context.Context, Delivery) e
 }
 
 func (c *replayCheck) run(ctx context.Context, m Peeked, job func(context.Context, Delivery) error) error {
-	attempt := &dryAttempt{cluster: checkedJob{m.Restarts}, isWorkflow: true, check: c}
+	attempt := &dryAttempt{cluster: checkedJob{m.Restarts}, check: c}
 	done := make(chan dryrun.Outcome, 1)
 	go func() { done <- dryRun(ctx, attempt, deliveryOf(m), job) }()
 	var o dryrun.Outcome
@@ -149,13 +144,8 @@ func (c *replayCheck) run(ctx context.Context, m Peeked, job func(context.Contex
 			return err
 		}
 	}
-	switch change := c.change.Load(); {
-	case change == nil:
-	case o.Edition.HoldsChangedCode():
+	if change := c.change.Load(); change != nil {
 		return fmt.Errorf("fails with %w", *change)
-	default:
-		slog.Info("fastqueue: the new code does not fit a job, which edition 2 would hold",
-			"queue", m.Queue, "job", m.MessageID, "reason", *change)
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ func init() {
 func dryRun(ctx context.Context, attempt *dryAttempt, d Delivery, run func(context.Context, Delivery) error) dryrun.Outcome {
 	j, host, progress := &job{}, &dryHost{dryAttempt: attempt}, new([]string)
 	j.Delivery, j.made.history, j.made.host = d, progress, host
-	j.output, host.output, j.made.edition = &j.made, &j.made, attempt.cluster.Edition()
+	j.output = &j.made
 	returned := withoutPanic(run)(j.withLabel(ctx, ""), j.Delivery)
 	j.made.succeeded.Store(returned == nil)
 	host.pause(returned)
@@ -34,7 +34,6 @@ func dryRun(ctx context.Context, attempt *dryAttempt, d Delivery, run func(conte
 	j.made.mu.Lock()
 	defer j.made.mu.Unlock()
 	o := dryrun.Outcome{Progress: *progress, Saved: host.saved, Sent: host.sent, Pause: string(host.paused)}
-	o.Edition = j.made.edition
 	switch {
 	case err == errReplay:
 		o.Again = true
@@ -67,8 +66,7 @@ func dryRun(ctx context.Context, attempt *dryAttempt, d Delivery, run func(conte
 		err = checkFollowUps(followUps)
 	}
 	if o.Err = err; err != nil {
-		isHeld := o.Edition.HoldsTechnicalFailures() && !isDecision(err)
-		o.Return, o.RollsBack = returnAfter(err), rollsBack(err) && !isHeld
+		o.Return, o.RollsBack = returnAfter(err), isDecision(err)
 	} else {
 		o.Result, o.FollowUps = result, followUps
 	}
@@ -115,8 +113,7 @@ var errReplay = RetryAfter(0, nil)
 
 // dryAttempt is what the dry runs of one attempt share.
 type dryAttempt struct {
-	isWorkflow bool
-	check      *replayCheck // as in runFacts
+	check *replayCheck // as in runFacts
 
 	warnings warningLog
 	cluster  dryrun.Cluster // guarded by mu
@@ -129,18 +126,15 @@ type dryAttempt struct {
 // dryHost is a stepHost that saves steps in memory.
 type dryHost struct {
 	*dryAttempt
-	output *jobOutput
-	saved  []StepEntry // guarded by mu
-	sent   []FollowUp  // the jobs that saved steps have sent; guarded by mu
+	saved []StepEntry // guarded by mu
+	sent  []FollowUp  // the jobs that saved steps have sent; guarded by mu
 }
 
 // facts lets the attempt number of the test's delivery count for all steps.
 func (h *dryHost) facts() runFacts {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return runFacts{warnings: &h.warnings, hasTries: true, hasRollbacks: true, tries: h.failed,
-		countsJobAttempts: true, isWorkflow: h.isWorkflow || h.output.edition.ImpliesWorkflow(),
-		marksTechnical: h.output.edition.HoldsTechnicalFailures(), check: h.check}
+	return runFacts{warnings: &h.warnings, tries: h.failed, countsJobAttempts: true, check: h.check}
 }
 
 // saveTry keeps only last failures, because any other failure ends the attempt.

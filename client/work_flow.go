@@ -11,14 +11,12 @@ import (
 	"unicode/utf8"
 )
 
-// errAwaitUpgrade is no failure, because failures would use up the attempts before the level rises.
-var errAwaitUpgrade = RetryAfter(time.Minute, nil)
+// stepsLevel is the level that a cluster needs for the steps, waits and calls of this library.
+const stepsLevel = 7
 
-// awaitUpgrade returns the error that delays a job whose cluster lacks a feature.
-func awaitUpgrade(feature string) error {
-	return fmt.Errorf("the cluster is too old for %s. Upgrade all nodes, and wait until its level has risen: %w",
-		feature, errAwaitUpgrade)
-}
+// errAwaitUpgrade is no failure, because failures would use up the attempts before the level rises.
+var errAwaitUpgrade = fmt.Errorf("the cluster is too old for steps, waits and calls. "+
+	"Finish its upgrade, and wait until it has level %d: %w", stepsLevel, RetryAfter(time.Minute, nil))
 
 // stepHost is the worker or the dry run in which the steps of a job run. Its errors end the run.
 type stepHost interface {
@@ -37,17 +35,14 @@ type stepHost interface {
 
 // runFacts is what the host knows about a run, beyond its Delivery.
 type runFacts struct {
-	skippedMs  int64  // how far the clock of a test node is ahead
-	queue      string // empty in a dry run
-	startedAt  string // where the program has started the worker
-	warnings   *warningLog
-	hasTries   bool // the cluster has version 0.5, with counters of tries and more room
-	isWorkflow bool // the queue's setting
-	tries      []stepTry
+	skippedMs int64  // how far the clock of a test node is ahead
+	queue     string // empty in a dry run
+	startedAt string // where the program has started the worker
+	warnings  *warningLog
+	isTooOld  bool // the cluster lacks stepsLevel
+	tries     []stepTry
 	// countsJobAttempts says that tries may be missing, so the job's attempts count for its steps.
 	countsJobAttempts bool
-	hasRollbacks      bool         // the cluster has version 0.6
-	marksTechnical    bool         // the cluster has version 0.7
 	check             *replayCheck // nil outside App.Check
 }
 
@@ -62,7 +57,7 @@ type flow struct {
 	output      *jobOutput
 	maxEntries  int
 	maxBytes    int
-	maxAttempts *int // nil: the cluster has no steps
+	maxAttempts int // 0: no limit
 	delivered   []StepEntry
 	failures    []Failure
 	pauses      limitPauses
@@ -131,14 +126,17 @@ func (d *Delivery) flowIfAny() *flow {
 
 func newFlow(d *Delivery) *flow {
 	f := &flow{
-		host: d.output.host, maxAttempts: d.MaxAttempts, delivered: d.Steps, failures: d.Failures, attempt: d.ReceiveCount(),
+		host: d.output.host, delivered: d.Steps, failures: d.Failures, attempt: d.ReceiveCount(),
 		named: map[string]*StepEntry{}, waits: map[waitKey][]int{}, children: map[string][]*StepEntry{},
 		names: map[string]bool{}, used: map[string]bool{}, failedWith: map[string]string{},
 		technical: map[string]bool{},
 		runFacts:  d.output.host.facts(), jobID: d.MessageID, output: d.output, outboxes: map[string]*outbox{},
 		maxEntries: MaxSteps, maxBytes: maxStepsBytes, stopIndex: -1, isDeadLetter: d.DiedIn() != "",
 	}
-	if f.hasTries && f.isDeadLetter {
+	if d.MaxAttempts != nil {
+		f.maxAttempts = *d.MaxAttempts
+	}
+	if f.isDeadLetter {
 		f.maxEntries, f.maxBytes = maxDeadLetterSteps, maxDeadLetterStepsBytes
 	}
 	f.left.L = &f.mu
@@ -147,7 +145,7 @@ func newFlow(d *Delivery) *flow {
 		if e.Kind != KindSignal && e.Kind != KindStop {
 			f.entries, f.bytes = f.entries+1, f.bytes+len(e.Name)+len(e.Value)+len(e.Error)
 		}
-		if isOption(*e) && e.Voided == nil && d.output.edition.HoldsChangedCode() {
+		if isOption(*e) && e.Voided == nil {
 			f.names[e.Name] = true // a guard must see each entry that can hold the job
 		}
 		switch {
@@ -176,7 +174,7 @@ func newFlow(d *Delivery) *flow {
 	case f.isDeadLetter:
 	case f.check != nil:
 		f.unreached = newestEntry(d.Steps, f.check.queue)
-	case d.output.edition.HoldsChangedCode():
+	default:
 		f.unreached = newestEntry(d.Steps, f.queue)
 	}
 	return f
@@ -204,6 +202,8 @@ func (f *flow) enter(ctx context.Context, kind StepKind, name string) error {
 	switch known := f.named[name]; {
 	case f.output.isInBatch:
 		return f.end(invalidStep("%s is in a batch handler. Move it to a job type with Handle", describe(kind, name)))
+	case f.isTooOld:
+		return f.end(errAwaitUpgrade)
 	case f.running > 0 && (ctx.Value(insideStep{}) == f || isCalledByStep()):
 		return f.rejectNested(kind, name)
 	case f.ended != nil:
@@ -264,7 +264,7 @@ func (f *flow) endLocking(err error) error {
 
 // isLastAttempt reports whether the queue gives the job no other attempt. The caller holds the mutex.
 func (f *flow) isLastAttempt() bool {
-	return f.maxAttempts != nil && *f.maxAttempts > 0 && f.attempt >= *f.maxAttempts
+	return f.maxAttempts > 0 && f.attempt >= f.maxAttempts
 }
 
 // earlyEnd returns how the run of a job that hangs has ended before, or nil. A step that hangs ends it with the error

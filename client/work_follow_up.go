@@ -32,7 +32,6 @@ type ending struct {
 	followUps   []FollowUp   // or the children of the wait
 	unread      []int        // positions of the signals that no wait has taken
 	overflow    bool         // the follow-up messages may fill a queue to twice its maximum length
-	isTooOld    bool         // the cluster, for overflow
 	full        string       // the queue for which the job waits
 	obstruction string       // what that queue does, for the log
 	status      string       // the progress that says so
@@ -156,7 +155,7 @@ func (w *worker) finishAndSend(j *job, e *ending) {
 func (w *worker) sendWhenRoom(ctx context.Context, j *job, e *ending) error {
 	var err error
 	_ = w.retry(e.request(j), false, func() error {
-		if err = w.deleteAndSend(j, e); lacksRoom(err) || isUnfit(err) {
+		if err = w.deleteTraced(j, e); lacksRoom(err) || isUnfit(err) {
 			return nil // the cluster has decided
 		}
 		return err
@@ -164,19 +163,6 @@ func (w *worker) sendWhenRoom(ctx context.Context, j *job, e *ending) error {
 	e.rejected = time.Now()
 	if lacksRoom(err) || e.awaitsTarget(err) {
 		err = w.awaitRoom(ctx, j, e, err)
-	}
-	return err
-}
-
-// deleteAndSend asks for overflow only after a queue was full, because older clusters do not know it.
-func (w *worker) deleteAndSend(j *job, e *ending) error {
-	err := w.deleteTraced(j, e)
-	if full := err; hasCode(err, CodeQueueFull) && !e.overflow && !e.isTooOld {
-		e.overflow = true
-		if err = w.deleteTraced(j, e); isTooNew(err) {
-			e.overflow, e.isTooOld = false, true
-			return full
-		}
 	}
 	return err
 }
@@ -201,7 +187,7 @@ func (w *worker) awaitRoom(ctx context.Context, j *job, e *ending, full error) e
 		if !sleep(ctx, pause) {
 			return ErrDrained
 		}
-		switch err := w.deleteAndSend(j, e); {
+		switch err := w.deleteTraced(j, e); {
 		case err == nil, e.step == nil && isDeleted(err, doubt):
 			return nil
 		case e.awaitsTarget(err):

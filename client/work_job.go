@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client/internal/batchcall"
-	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 // job is a message that a worker holds. The mutex of the worker guards the fields after made.
@@ -61,7 +60,6 @@ func (w *worker) add(u *subscription, messages []pushedJob, leased time.Time) {
 		j := new(job) // in one slice, a long job would keep the bodies of the others in memory
 		j.pushedJob, j.slot, j.output = messages[i], -1, &j.made
 		j.worker, j.made.host, j.LastAttempt = w, j, j.LastAttempt || j.Confirm
-		j.made.edition = edition.Edition(w.o.Edition)
 		j.arrived, j.leased, j.renewAt, j.polled = now, leased, leased.Add(w.o.VisibilityTimeout/2), u == nil
 		switch {
 		case w.receiving.Err() != nil:
@@ -258,7 +256,6 @@ func (w *worker) notBegun(j *job, isLeased bool) {
 // ended handles the result of a job, unless the worker has given up on it.
 func (w *worker) ended(j *job, err error) {
 	j.made.succeeded.Store(err == nil)
-	j.warnOfOtherEdition()
 	if err != nil {
 		j.pause(err)
 	}
@@ -334,7 +331,7 @@ func (w *worker) failed(j *job, err, cause error) {
 	if cause == ErrTimeLimit && !errors.Is(err, ErrTimeLimit) {
 		err = fmt.Errorf("%w: %w", ErrTimeLimit, err)
 	}
-	o := w.o.withBackoff(returnAfter(err), &j.Delivery)
+	o := returnAfter(err)
 	if o.Error != "" || errors.Is(err, errAwaitUpgrade) {
 		w.o.OnError(fmt.Errorf("job of message %s: %w", j.MessageID, err))
 	}

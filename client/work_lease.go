@@ -173,11 +173,11 @@ func (w *worker) lose(j *job, why error) {
 	}
 }
 
-// renew extends the lease of a job, and stores its progress. An older cluster gets none. With extra, the lease begins that much later.
+// renew extends the lease of a job, and stores its progress. With extra, the lease begins that much later.
 func (w *worker) renew(ctx context.Context, j *job, extra time.Duration) error {
 	asked, o, progress := time.Now(), operation{w.queue, renewLease, true}, j.made.unsent()
 	err := w.c.changeLease(ctx, o, j.ReceiptHandle, w.o.VisibilityTimeout+extra, progress)
-	if progress != nil && (isInvalid(err) || isTooNew(err)) {
+	if progress != nil && isInvalid(err) {
 		err = w.c.changeLease(ctx, o, j.ReceiptHandle, w.o.VisibilityTimeout+extra, nil)
 	}
 	if err == nil {

@@ -30,19 +30,18 @@ func TestStepWithoutJSONIsDone(t *testing.T) {
 		_, err := client.Step(ctx, d, "post", func(context.Context) (chan int, error) { return make(chan int), nil })
 		return err
 	}
-	a := clienttest.Run(t.Context(), client.Delivery{}, untyped, inEdition2)
+	a := clienttest.Run(t.Context(), client.Delivery{}, untyped)
 	wantEqual(t, "outcome", fmt.Sprint(a.Err, effects, log.logged("step_value_changes")), "<nil> 1 1")
 	wantEqual(t, "record", a.Steps[0].Value, `{"$unsaved":"chan int"}`)
 
 	saved := client.Delivery{Steps: a.Steps, Compensates: &client.Compensated{Value: &a.Steps[0].Value}}
-	wantEqual(t, "replay in edition 1", clienttest.Run(t.Context(), saved, untyped).Err, nil)
+	wantEqual(t, "replay", clienttest.Run(t.Context(), saved, untyped).Err, nil)
 	_, ofEncoding := json.Marshal(value)
 	_, _, ofCompensation := client.CompensatedValue[any](saved)
 	for _, err := range []error{ofEncoding, ofCompensation, clienttest.Run(t.Context(), saved, typed).Err} {
 		wantText(t, "read", err, "its value (chan int) was not saved")
 	}
-	wantText(t, "typed", clienttest.Run(t.Context(), client.Delivery{}, typed, inEdition2).Err, "invalid_step")
-	wantText(t, "edition 1", clienttest.Run(t.Context(), client.Delivery{}, untyped).Err, "invalid_step")
+	wantText(t, "typed", clienttest.Run(t.Context(), client.Delivery{}, typed).Err, "invalid_step")
 }
 
 func TestMisspelledFieldIsNotZero(t *testing.T) {
@@ -59,7 +58,6 @@ func TestMisspelledFieldIsNotZero(t *testing.T) {
 		Due      time.Time `json:"due_at"`
 	}
 	job := client.JSONJob(func(context.Context, client.Delivery, order) (int, error) { return 0, nil })
-	log := collectLog(t)
 	for body, missing := range map[string]string{
 		`{"user_id":1}`: "UserID",
 		`{"lines":[{"amount_cents":1},{"amountCents":500}]}`:                       "amount_cents",
@@ -67,28 +65,23 @@ func TestMisspelledFieldIsNotZero(t *testing.T) {
 		`{"userid":1,"user_id":1,"giftNote":"","discountCents":1,"other":{"a":1}}`: "",
 		`{"due_at":"2030-01-01T00:00:00Z","lines":[{"AMOUNT_CENTS":1},{},null]}`:   "",
 	} {
-		t.Setenv("FASTQUEUE_STRICT", "")
 		d, want := client.Delivery{Body: body}, "<nil>"
 		if missing != "" {
 			want = fmt.Sprintf("lacks the field %q", missing)
 		}
-		wantText(t, body, clienttest.Run(t.Context(), d, job, inEdition2).Err, want)
-		wantEqual(t, body+" in edition 1", clienttest.Run(t.Context(), d, job).Err, nil)
-		t.Setenv("FASTQUEUE_STRICT", "1")
-		wantEqual(t, body+" in strict mode", clienttest.Run(t.Context(), d, job).Err, nil)
+		wantText(t, body, clienttest.Run(t.Context(), d, job).Err, want)
 	}
-	wantEqual(t, "warnings of UserID", log.logged("payload_mismatch", "UserID"), 1)
 }
 
 func TestSwallowedRetryFailsTheAttempt(t *testing.T) {
-	settings := client.QueueSettings{Edition: 2, MaxAttempts: 1}
+	settings := client.QueueSettings{MaxAttempts: 1}
 	onBothProtocols(t, settings, func(s *stepScene) {
 		swallow := func(ctx context.Context, _ string, d client.Delivery, next handler) error {
 			_ = next(ctx, d)
 			return nil
 		}
 		snooze := func(context.Context, client.Delivery) error { return client.RetryAfter(time.Hour, nil) }
-		s.work(s.queue, client.WorkerOptions{Edition: 2, Middleware: swallow}, snooze)
+		s.work(s.queue, client.WorkerOptions{Middleware: swallow}, snooze)
 		s.ends(client.Dead, "swallowed_retry")
 		s.Setenv("FASTQUEUE_SILENCE", "swallowed_retry")
 		s.id = s.send(s.queue)

@@ -6,8 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"unicode/utf8"
-
-	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 // jobOutput is what a job of Work has produced so far.
@@ -25,7 +23,6 @@ type jobOutput struct {
 	succeeded  atomic.Bool // the handler has returned nil
 	wantsRetry atomic.Bool // the middleware's latest call of next has returned a RetryAfter
 	isInBatch  bool
-	edition    edition.Edition // the job type's edition, or else the worker's
 }
 
 // write changes the output of a job. method is the name of the caller.
@@ -50,7 +47,7 @@ func (d *Delivery) write(method, otherwise string, change func(*jobOutput)) {
 // is missing for 15 seconds, the job is dead.
 //
 // In the function of a Step, the message is sent with the save of that step instead, by the same rules, and is
-// dropped if the step fails. That needs a cluster of version 0.5. While a step runs, a Send in a goroutine
+// dropped if the step fails. While a step runs, a Send in a goroutine
 // without a step makes the job dead, because a replay might skip it. See SendContext.
 //
 // Send panics for a message of Receive. Give the follow-up messages to Delete instead.

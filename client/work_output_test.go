@@ -76,21 +76,17 @@ func TestProgressIsWrittenOnceASecond(t *testing.T) {
 	})
 }
 
-func TestOlderNodesThatRejectProgressGetRenewals(t *testing.T) {
-	for code, status := range map[string]int{CodeInvalid: http.StatusBadRequest, CodeUpgradeUnfinished: http.StatusConflict} {
-		t.Run(code, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				q := &progressQueue{fakeQueue: numberedQueue(5), reject: func(w http.ResponseWriter, r *http.Request) {
-					time.Sleep(70 * time.Millisecond) // so that renewals with and without progress share requests
-					says(status, `{"code":"`+code+`","outcome":"not_applied"}`)(w, r)
-				}}
-				q.slow = 70 * time.Millisecond
-				if q.work(t, 4*time.Second, reportOften); len(q.progress) == 0 {
-					t.Error("the worker has sent no progress")
-				}
-			})
-		})
-	}
+func TestRejectedProgressCostsNoLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q := &progressQueue{fakeQueue: numberedQueue(5), reject: func(w http.ResponseWriter, r *http.Request) {
+			time.Sleep(70 * time.Millisecond) // so that renewals with and without progress share requests
+			says(http.StatusBadRequest, `{"code":"invalid","outcome":"not_applied"}`)(w, r)
+		}}
+		q.slow = 70 * time.Millisecond
+		if q.work(t, 4*time.Second, reportOften); len(q.progress) == 0 {
+			t.Error("the worker has sent no progress")
+		}
+	})
 }
 
 func TestInvalidProgressIsAnError(t *testing.T) {

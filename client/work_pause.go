@@ -8,7 +8,7 @@ import (
 )
 
 // PauseQueue is RetryAfter, and also stops the queue's deliveries to all workers for that time, from
-// a second to a day. Use it if an API answers 429. A cluster before 0.6 delays only the job.
+// a second to a day. Use it if an API answers 429.
 func PauseQueue(wait time.Duration, err error) error {
 	return &jobError{err: err, wait: max(wait, time.Second), pause: ScopeQueue}
 }
@@ -84,14 +84,9 @@ func (w *worker) requestPause(j *job, p Pause) {
 	what := fmt.Sprintf("pause the %s of message %s", p.Scope, j.MessageID)
 	fields, _ := newEntry("ReceiptHandle", j.ReceiptHandle) // it is ASCII
 	fields = fields.withNumber("VisibilityTimeout", seconds(w.o.VisibilityTimeout)).withPause(p)
-	_ = w.retry(what, false, func() (err error) {
-		if !j.hasRollbacks {
-			err = w.c.requireLevel(w.requests, rollbackLevel, "a pause")
-		}
-		if err == nil {
-			err = w.c.named(j.endContext(), ByReceipt(j.ReceiptHandle), operation{w.queue, renewLease, true}, fields).Err
-		}
-		if !isTooNew(err) && !isInvalid(err) {
+	_ = w.retry(what, false, func() error {
+		err := w.c.named(j.endContext(), ByReceipt(j.ReceiptHandle), operation{w.queue, renewLease, true}, fields).Err
+		if !isInvalid(err) {
 			return err
 		}
 		if w.c.warnings.isFirst(w.queue, "pause") {

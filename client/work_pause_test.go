@@ -129,47 +129,34 @@ func TestPauseOfAReturn(t *testing.T) {
 	})
 }
 
-// The proxy either looks like an older cluster, or fails the first request for a pause.
+// The proxy fails the first request for a pause.
 func TestPauseOnABadDay(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs a node")
 	}
 	address, key := exampleNode()
 	node := httputil.NewSingleHostReverseProxy(checked(url.Parse(address)))
-	for _, c := range []struct {
-		isOld                  bool
-		jobs, requests, errors int
-	}{{true, 2, 0, 1}, {false, 1, 2, 0}} {
-		var requests atomic.Int64
-		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			body := string(checked(io.ReadAll(r.Body)))
-			r.Body = io.NopCloser(strings.NewReader(body))
-			r.Header.Del("FastQueue-Features") // the deliveries then do not show the level
-			switch {
-			case c.isOld && r.URL.Path == "/v1/cluster":
-				w.Header().Set("Content-Type", "application/json")
-				fmt.Fprint(w, `{"level":4}`)
-			case strings.Contains(body, `"Pause"`) && requests.Add(1) == 1:
-				w.WriteHeader(http.StatusBadGateway)
-			default:
-				node.ServeHTTP(w, r)
-			}
-		}))
-		t.Cleanup(proxy.Close)
-		s := &stepScene{T: t, logLines: collectLog(t)}
-		s.c = checked(client.New(client.Config{URLs: []string{proxy.URL}, APIKey: key, Protocol: client.OnlyHTTP}))
-		t.Cleanup(s.c.Close)
-		s.queue = s.create(client.QueueSettings{})
-		for range c.jobs {
-			s.id = s.send(s.queue)
+	var requests atomic.Int64
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body := string(checked(io.ReadAll(r.Body)))
+		r.Body = io.NopCloser(strings.NewReader(body))
+		if strings.Contains(body, `"Pause"`) && requests.Add(1) == 1 {
+			w.WriteHeader(http.StatusBadGateway)
+			return
 		}
-		check(s.c.Work(t.Context(), s.queue, client.WorkerOptions{Limit: c.jobs},
-			func(ctx context.Context, d client.Delivery) error {
-				return d.Do(ctx, "ask", func(context.Context) error { return client.PauseQueue(time.Hour, nil) })
-			}))
-		wantEqual(t, "state", s.job().State, client.Delayed)
-		wantEqual(t, "requests", int(requests.Load()), c.requests)
-		wantEqual(t, "errors", s.logged("too old for a pause"), c.errors)
-		wantEqual(t, "paused", s.isPaused(), !c.isOld)
-	}
+		node.ServeHTTP(w, r)
+	}))
+	t.Cleanup(proxy.Close)
+	s := &stepScene{T: t, logLines: collectLog(t)}
+	s.c = checked(client.New(client.Config{URLs: []string{proxy.URL}, APIKey: key, Protocol: client.OnlyHTTP}))
+	t.Cleanup(s.c.Close)
+	s.queue = s.create(client.QueueSettings{})
+	s.id = s.send(s.queue)
+	check(s.c.Work(t.Context(), s.queue, client.WorkerOptions{Limit: 1},
+		func(ctx context.Context, d client.Delivery) error {
+			return d.Do(ctx, "ask", func(context.Context) error { return client.PauseQueue(time.Hour, nil) })
+		}))
+	wantEqual(t, "state", s.job().State, client.Delayed)
+	wantEqual(t, "requests", int(requests.Load()), 2)
+	wantEqual(t, "paused", s.isPaused(), true)
 }

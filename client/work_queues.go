@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
-	"github.com/fastqueue/fastqueue/client/internal/edition"
+	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
 // Handler is a queue of WorkQueues, and the function for its jobs.
@@ -53,9 +53,6 @@ func (c *Client) WorkQueues(ctx context.Context, o WorkerOptions, handlers ...Ha
 	for i, h := range handlers {
 		own := o
 		own.Concurrency, own.TimeLimit = min(cmp.Or(h.Concurrency, o.Concurrency), o.Concurrency), cmp.Or(h.TimeLimit, o.TimeLimit)
-		if ofType, ok := ctx.Value(apphook.EditionOf(h.Queue)).(edition.Edition); ok {
-			own.Edition = int(ofType)
-		}
 		workers[i] = c.newWorker(ctx, h.Queue, own, h.Job, mu)
 		if b, ok := ctx.Value(apphook.BatchOf(h.Queue)).(apphook.Batch); ok {
 			workers[i].batches = newBatcher(workers[i], b)
@@ -94,7 +91,7 @@ func checkHandlers(o WorkerOptions, handlers []Handler) error {
 			return fmt.Errorf("queue %q has two handlers: give each queue only one", h.Queue)
 		}
 	}
-	return edition.Edition(o.Edition).Check()
+	return retired.CheckEdition(int64(o.Edition))
 }
 
 // around returns a job within the middleware, which can be nil.
@@ -129,8 +126,8 @@ func (m Middleware) around(queue string, job func(context.Context, Delivery) err
 			d.output.wantsRetry.Store(wantsRetry(err, d.LastAttempt))
 			return err
 		})
-		if err == nil && d.output.wantsRetry.Load() {
-			return d.warnOfSwallowedRetry()
+		if err == nil && d.output.wantsRetry.Load() && !isSilenced("swallowed_retry") {
+			return d.failSwallowedRetry()
 		}
 		return err
 	}
@@ -145,21 +142,14 @@ func wantsRetry(err error, isLastAttempt bool) bool {
 	return o.Delay != nil && (o.Error == "" || !isLastAttempt)
 }
 
-func (d *Delivery) warnOfSwallowedRetry() error {
+func (d *Delivery) failSwallowedRetry() error {
 	if f := d.begunFlow(); f != nil {
 		if wait, decided := f.outcome(nil); wait != nil || decided != nil {
 			return nil // middleware cannot change what the steps have decided
 		}
 	}
-	if d.output.edition.FailsSwallowedRetries() && !isSilenced("swallowed_retry") {
-		return errors.New("swallowed_retry: middleware has dropped a RetryAfter, so the job would count as " +
-			"done. Return the error of next, or add swallowed_retry to FASTQUEUE_SILENCE")
-	}
-	facts := d.output.host.facts()
-	const text = "middleware has dropped a RetryAfter, so the job counts as done, and does not " +
-		"run again. Return the error of next"
-	return facts.warnings.mistake("swallowed_retry", facts.queue, facts.startedAt, text,
-		"queue", facts.queue, "job", d.MessageID)
+	return errors.New("swallowed_retry: middleware has dropped a RetryAfter, so the job would count as " +
+		"done. Return the error of next, or add swallowed_retry to FASTQUEUE_SILENCE")
 }
 
 // withoutPanic returns a job that returns a *PanicError instead.

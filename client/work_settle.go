@@ -34,10 +34,7 @@ func (w *worker) deleteSoon(j *job, result string) {
 // finish deletes the message of a job that succeeded, and sends its follow-up messages. With doubt, an earlier delete may have
 // been applied.
 func (w *worker) finish(j *job, result string, followUps []FollowUp, doubt bool) {
-	e := &ending{result: result, followUps: followUps}
-	if len(followUps) > 0 || j.workflow != nil {
-		e.unread = j.unreadSignals()
-	}
+	e := &ending{result: result, followUps: followUps, unread: j.unreadSignals(), overflow: true}
 	if len(followUps) > 0 {
 		w.finishAndSend(j, e)
 		return
@@ -69,9 +66,9 @@ func isDeleted(err error, doubt bool) bool {
 // the worker returns the message for a reason of its own.
 func (w *worker) returnMessage(j *job, o ReturnOptions, cause error) {
 	var more entry
-	if j.hasRollbacks && (o.Error != "" || o.Dead) {
+	if o.Error != "" || o.Dead {
 		more = more.withFlag("RollBack", rollsBack(cause) && j.flowIfAny().hasCompensation())
-		more = more.withFlag("Technical", j.queueEdition != 0 && o.Dead && !isDecision(cause))
+		more = more.withFlag("Technical", o.Dead && !isDecision(cause))
 		if slices.ContainsFunc(j.Steps, func(e StepEntry) bool { return e.Kind == KindSignal && e.Sent > 0 }) {
 			more = more.withUnread(j.unreadSignals())
 		}
@@ -89,9 +86,9 @@ func (w *worker) returnUnused(j *job) {
 	w.settled()
 }
 
-// notBegun returns the options for a job that has not begun. Only a cluster that sends MaxAttempts knows NotBegun.
+// notBegun returns the options for a job that has not begun.
 func (j *job) notBegun(delay *time.Duration) ReturnOptions {
-	return ReturnOptions{Delay: delay, NotBegun: j.MaxAttempts != nil}
+	return ReturnOptions{Delay: delay, NotBegun: true}
 }
 
 // requestReturn can add more fields, each of which begins with a comma.

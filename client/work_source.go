@@ -101,10 +101,8 @@ func (w *worker) subscribe(ctx context.Context, l *link) error {
 		return err
 	}
 	fields = fields.withNumber("Slots", int64(min(w.o.Concurrency, maxSlots))).withNumber("VisibilityTimeout", seconds(w.o.VisibilityTimeout))
-	if l.maxLevel >= jobsLevel { // older nodes reject these fields
-		fields = append(fields, `,"Steps":true,"Patient":true`...)
-	}
-	if w.pool != nil && l.maxLevel >= jobsLevel {
+	fields = append(fields, `,"Steps":true,"Patient":true`...)
+	if w.pool != nil {
 		fields, _ = fields.withText("Pool", w.pool.name) // a number
 		fields = fields.withNumber("PoolSlots", int64(min(w.pool.size, maxSlots)))
 	}
@@ -180,7 +178,7 @@ func (w *worker) ahead() int {
 	if w.pool != nil {
 		n = min(n, w.offer.ahead)
 	}
-	return w.o.batchOf(n)
+	return n
 }
 
 // forgetPace lets a worker that has run out of jobs fetch none ahead, because it may be frozen when the next ones come. The caller
@@ -213,7 +211,7 @@ func (w *worker) poll(ctx context.Context, q *QueueDetails) (more bool, err erro
 	w.mu.Unlock()
 	asked := time.Now()
 	jobs, err := w.c.receiveJobs(ctx, w.queue, ReceiveOptions{
-		Max: w.o.batchOf(most), Wait: wait, VisibilityTimeout: &w.o.VisibilityTimeout, SystemAttributes: true, Worker: w.name,
+		Max: most, Wait: wait, VisibilityTimeout: &w.o.VisibilityTimeout, SystemAttributes: true, Worker: w.name,
 		History: true,
 	})
 	w.add(nil, jobs, asked)

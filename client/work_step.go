@@ -32,7 +32,7 @@ func readStepOptions(options []StepOption) (o stepOptions) {
 // queue. By default, and with 0, only that applies, so in a queue without a limit the step is retried forever.
 //
 // The worker stores each try before it begins, so a crash or a time limit uses one, and the failure of another step
-// does not. Before version 0.5, a cluster counts all failures of the job since its last saved step or wait instead.
+// does not.
 func Attempts(n int) StepOption { return func(o *stepOptions) { o.attempts = n } }
 
 // Step returns the value that the job has saved under a name. Without one, it calls run, and saves the value as JSON on
@@ -46,16 +46,15 @@ func Attempts(n int) StepOption { return func(o *stepOptions) { o.attempts = n }
 // Each step and call of a job needs its own name. Steps can run in several goroutines, but run must not begin a step or
 // a wait. These mistakes make the job dead, as does a value that is not JSON or has more than
 // MaxStepBytes. A last failure is saved and returned only after the other running steps have been saved, so these must
-// not wait for it. If one of them fails the attempt, the next run returns the failure without calling run. Before
-// version 0.5, the step runs again then.
+// not wait for it. If one of them fails the attempt, the next run returns the failure without calling run.
 //
-// In edition 2, a new step begins only after this run has reached the job's newest entry. Otherwise
+// A new step begins only after this run has reached the job's newest entry. Otherwise
 // the code has changed, and the attempt fails with "code_changed". See Has. And if T is any, a step
 // whose value is not JSON is saved as done. Step then returns a placeholder that cannot be used.
 //
 // The messages that run gives to d.Send are sent with the save, exactly once.
 //
-// Step needs a cluster of version 0.4, and panics outside a job of Work or clienttest.Run.
+// Step panics outside a job of Work or clienttest.Run.
 func Step[T any](ctx context.Context, d Delivery, name string, run func(context.Context) (T, error), options ...StepOption) (T, error) {
 	var value, saved T
 	var mistake error // as the failure of the step, it could repeat its effect or cause a rollback
@@ -69,7 +68,7 @@ func Step[T any](ctx context.Context, d Delivery, name string, run func(context.
 		if err == nil {
 			err = json.Unmarshal(text, &saved) // once it is saved, no run could go on
 		}
-		if err != nil && canSkipValue[T](f) {
+		if err != nil && canSkipValue[T]() {
 			mistake = f.warnLocking("step_value_changes", name, "step %q is saved without its value, which "+
 				"cannot pass through JSON: %v. Use d.Do, or return only the data that you need", name, err)
 			return unsavedText(value), nil
@@ -99,7 +98,7 @@ func (d *Delivery) Do(ctx context.Context, name string, run func(context.Context
 // Has reports whether the job has a step, a finished wait, a signal or a call with a name. It keeps a new step away
 // from jobs that are already past its place. Ask for both the new step and the next one:
 // d.Has("discount") || !d.Has("ship"). An early signal counts, so ask for the name of a step if you can.
-// In edition 2, a step with OnRollback or Commit counts as soon as it has begun.
+// A step with OnRollback or Commit counts as soon as it has begun.
 func (d *Delivery) Has(name string) bool {
 	f := d.flow()
 	f.mu.Lock()

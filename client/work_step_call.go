@@ -41,8 +41,8 @@ func onlyChild[T any](values []T, err error) (value T, _ error) {
 // order. If some have failed, it returns the other results, too, and the error joins a *ChildFailedError for each.
 //
 // Every run must give the same messages, so compute them in a step. If their order differs, the results follow it, and
-// the worker warns. If a list changes otherwise, results go by position. The worker then warns of another count or of a
-// body that has shifted, and in a queue with the setting Workflow, such a shift makes the job dead.
+// the worker warns. If a list changes otherwise, results go by position. The worker then warns of another count, and a
+// body that has shifted makes the job dead.
 func CallMany[T any](ctx context.Context, d Delivery, name, queue string, children []Message) ([]T, error) {
 	return CallManyWithin[T](ctx, d, name, queue, children, Forever)
 }
@@ -50,7 +50,7 @@ func CallMany[T any](ctx context.Context, d Delivery, name, queue string, childr
 // CallManyWithin is CallMany with a timeout above 0, which is rounded up to whole seconds. At the
 // timeout, children that run or wait are stopped (see Client.Stop), and the others are cancelled.
 // The call returns when all have ended. A cancelled child has the Reason "timeout", and one that
-// still succeeds has its result. Any timeout but Forever needs a cluster of version 0.5.
+// still succeeds has its result.
 func CallManyWithin[T any](ctx context.Context, d Delivery, name, queue string, children []Message, timeout time.Duration) ([]T, error) {
 	return callMany[T](ctx, d.flow(), name, queue, children, stepOptions{timeout: timeout})
 }
@@ -130,7 +130,7 @@ func (f *flow) call(ctx context.Context, w *JobWait, o stepOptions) ([]*StepEntr
 		return nil, f.end(f.tooManyChildren(w.Name, len(w.Children)))
 	}
 	entries := 1 + len(w.Children) - len(ends)
-	if isKnown && f.hasTries {
+	if isKnown {
 		entries = 0 // the cluster overwrites the void ones
 	}
 	w.Children = slices.Clone(w.Children)

@@ -54,17 +54,15 @@ func TestCallMatchesItems(t *testing.T) {
 
 func TestCallUsesTheHashesOfTheNode(t *testing.T) {
 	for _, tc := range []struct {
-		workflow    bool
 		later, text string
 		state       client.State
 	}{
-		{true, "312", "[3 1 2]", client.Done},
-		{true, "4123", "save the list in a step", client.Dead},
-		{true, "4231", "save the list in a step", client.Dead},
-		{true, "1231", "[1 2 3]", client.Done},
-		{false, "4123", "[1 2 3]", client.Done},
+		{"312", "[3 1 2]", client.Done},
+		{"4123", "save the list in a step", client.Dead},
+		{"4231", "save the list in a step", client.Dead},
+		{"1231", "[1 2 3]", client.Done},
 	} {
-		onBothProtocols(t, client.QueueSettings{Workflow: tc.workflow}, func(s *stepScene) {
+		onBothProtocols(t, client.QueueSettings{}, func(s *stepScene) {
 			children := s.create(client.QueueSettings{})
 			s.work(children, client.WorkerOptions{}, echo)
 			s.work(s.queue, client.WorkerOptions{}, callWith(children, "123", tc.later))

@@ -16,8 +16,6 @@ import (
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
 )
 
-var inEdition2 = clienttest.WithEdition(2)
-
 // entries returns one for each word, such as "step:charge". A "!" makes it void, and a "@" foreign.
 func entries(words string) (all []client.StepEntry) {
 	for word := range strings.FieldsSeq(words) {
@@ -67,13 +65,12 @@ func TestChangedCodeHoldsTheJob(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var ran []string
 			d, paid := client.Delivery{Steps: entries(test.saved)}, clienttest.WithSignal("paid", nil)
-			a := clienttest.Run(t.Context(), d, program(test.code, &ran), inEdition2, paid)
+			a := clienttest.Run(t.Context(), d, program(test.code, &ran), paid)
 			got := fmt.Sprint(ran)
 			if isHeld(a) {
 				got = "held " + got
 			}
 			wantEqual(t, name, got, test.want)
-			wantEqual(t, name+" in edition 1", isHeld(clienttest.Run(t.Context(), d, program(test.code, &ran), paid)), false)
 		})
 	}
 }
@@ -87,7 +84,7 @@ func TestRedoMayLeadElsewhere(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		run := func(job handler, saved []client.StepEntry) clienttest.Attempt {
-			return clienttest.Run(t.Context(), client.Delivery{Steps: saved}, job, inEdition2)
+			return clienttest.Run(t.Context(), client.Delivery{Steps: saved}, job)
 		}
 		saved := entries("call:book child:book step:refund")
 		saved[0].RepeatedAfter, saved[1].Index = 3, new(0)
@@ -118,14 +115,14 @@ func TestChangedCodeCannotBeCaught(t *testing.T) {
 				return client.GiveUp(begin(ctx, d))
 			}
 			d := client.Delivery{Steps: entries("compensation:charge step:charge")}
-			a := clienttest.Run(t.Context(), d, job, inEdition2)
+			a := clienttest.Run(t.Context(), d, job)
 			if !isHeld(a) || !strings.Contains(a.Err.Error(), name) || !strings.Contains(a.Err.Error(), `step "charge"`) {
 				t.Errorf("%s: got %+v", name, a)
 			}
 		})
 	}
 	letter := client.Delivery{Steps: entries("step:charge"), SystemAttributes: map[string]string{"DeadLetterQueueSource": "q"}}
-	wantEqual(t, "dead letter", clienttest.Run(t.Context(), letter, program("tell", new([]string)), inEdition2).Err, nil)
+	wantEqual(t, "dead letter", clienttest.Run(t.Context(), letter, program("tell", new([]string))).Err, nil)
 }
 
 // together runs each handler in a goroutine, a second after the one before.
@@ -187,12 +184,12 @@ func TestPatternsAreNotHeld(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			d := client.Delivery{Steps: entries(test.saved)}
-			wantEqual(t, name, clienttest.Run(t.Context(), d, test.job, append(test.options, inEdition2)...).Err, nil)
+			wantEqual(t, name, clienttest.Run(t.Context(), d, test.job, test.options...).Err, nil)
 		})
 	}
 }
 
-func TestHasSeesABegunStepInEdition2(t *testing.T) {
+func TestHasSeesABegunStep(t *testing.T) {
 	for _, saved := range []string{"compensation:charge", "commit:charge"} {
 		var got []bool
 		job := func(_ context.Context, d client.Delivery) error {
@@ -200,9 +197,8 @@ func TestHasSeesABegunStepInEdition2(t *testing.T) {
 			return errOutage
 		}
 		clienttest.Run(t.Context(), client.Delivery{Steps: entries(saved)}, job)
-		clienttest.Run(t.Context(), client.Delivery{Steps: entries(saved)}, job, inEdition2)
-		clienttest.Run(t.Context(), client.Delivery{Steps: entries(saved + "!")}, job, inEdition2)
-		wantEqual(t, saved, fmt.Sprint(got), "[false true false]")
+		clienttest.Run(t.Context(), client.Delivery{Steps: entries(saved + "!")}, job)
+		wantEqual(t, saved, fmt.Sprint(got), "[true false]")
 	}
 }
 
@@ -217,7 +213,7 @@ func TestPacedBranchGetsTimeWhileItPassesEntries(t *testing.T) {
 				return err
 			}
 			d := client.Delivery{Steps: entries("step:a step:b step:c step:d")}
-			a := clienttest.Run(t.Context(), d, together(paced, program("upload", new([]string))), inEdition2)
+			a := clienttest.Run(t.Context(), d, together(paced, program("upload", new([]string))))
 			wantEqual(t, fmt.Sprint("held with pauses of ", pause), isHeld(a), wantHeld)
 		})
 	}
@@ -227,16 +223,16 @@ func TestWaitDoesNotOvertakeAnEarlierStep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var ran []string
 		job := together(program("ask", &ran), program("mail ?yes", &ran))
-		a := clienttest.Run(t.Context(), client.Delivery{Steps: entries("step:mail")}, job, inEdition2)
+		a := clienttest.Run(t.Context(), client.Delivery{Steps: entries("step:mail")}, job)
 		wantEqual(t, "entry after the saved one", a.Steps[1].Name, "ask")
 	})
 }
 
 func TestHeldJobContinuesAfterARevert(t *testing.T) {
-	onBothProtocols(t, client.QueueSettings{Edition: 2}, func(s *stepScene) {
+	onBothProtocols(t, client.QueueSettings{}, func(s *stepScene) {
 		var ran []string
 		deploy := func(code string) (stop func()) {
-			return s.work(s.queue, client.WorkerOptions{Edition: 2}, program(code, &ran))
+			return s.work(s.queue, client.WorkerOptions{}, program(code, &ran))
 		}
 		stop := deploy("charge try ~cool ship")
 		until(s.T, "the sleep", func() bool { return s.job().Waiting != nil })
@@ -252,7 +248,7 @@ func TestHeldJobContinuesAfterARevert(t *testing.T) {
 		stop = deploy("charge try ~cool ship")
 		s.ends(client.Cancelled, "")
 		stop()
-		wantEqual(s, "steps", fmt.Sprint(ran, s.logged("edition_mismatch")), "[charge refund] 0")
+		wantEqual(s, "steps", fmt.Sprint(ran), "[charge refund]")
 	})
 }
 
@@ -295,13 +291,8 @@ func TestCheckFindsChangedCode(t *testing.T) {
 		"guard before a wait":  {cool, guarded, false},
 		"guard around its own": {cool, untilCool, false},
 	} {
-		log, m := collectLog(t), client.Peeked{Waiting: test.waiting, Steps: entries("step:charge step:pack")}
-		wantEqual(t, name+" in edition 1", apphook.Replay(t.Context(), m, test.job), nil)
-		wantEqual(t, name+" has a note", log.logged("code_changed") == 1, test.isHit)
-		err := apphook.Replay(t.Context(), m, func(ctx context.Context, d client.Delivery) error {
-			apphook.UseEdition(d, 2)
-			return test.job(ctx, d)
-		})
+		m := client.Peeked{Waiting: test.waiting, Steps: entries("step:charge step:pack")}
+		err := apphook.Replay(t.Context(), m, test.job)
 		wantEqual(t, fmt.Sprint(name, " fails with ", err), err != nil, test.isHit)
 	}
 	wantEqual(t, "what has run", fmt.Sprint(ran), "[]")

@@ -91,14 +91,12 @@ func (f *flow) failForGood(s StepOutcome, try *stepRun) *lastFailures {
 		f.running++
 	}
 	f.failing.outcomes = append(f.failing.outcomes, stepOutcome{
-		StepOutcome: s, isTechnical: f.marksTechnical && !try.hasGivenUp,
+		StepOutcome: s, isTechnical: !try.hasGivenUp,
 		hadNoEffect: f.committing == s.Name, // no other failure of a commit is saved
 	})
-	if f.hasTries && try.Error == "" {
+	if try.Error == "" {
 		try.Error = s.Error
-		if f.marksTechnical {
-			try.markTechnical(!try.hasGivenUp)
-		}
+		try.markTechnical(!try.hasGivenUp)
 		f.failing.unstored = append(f.failing.unstored, try.stepTry)
 	}
 	return f.failing

@@ -5,23 +5,19 @@ import (
 	"fmt"
 	"strconv"
 	"time"
-
-	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 // facts implements stepHost.
 func (j *job) facts() runFacts {
 	return runFacts{
 		queue: j.worker.queue, warnings: &j.worker.c.warnings, tries: j.Tries, skippedMs: j.skippedMs,
-		hasTries: j.workflow != nil, marksTechnical: j.queueEdition != 0,
-		isWorkflow:        j.workflow != nil && *j.workflow || edition.Edition(j.queueEdition).ImpliesWorkflow(),
-		countsJobAttempts: j.workflow == nil || j.Uncounted, hasRollbacks: j.hasRollbacks, startedAt: j.worker.startedAt,
+		isTooOld: j.level < stepsLevel, countsJobAttempts: j.Uncounted, startedAt: j.worker.startedAt,
 	}
 }
 
-// restarts implements stepHost. Only a cluster of version 0.5 has restarts that it does not deliver.
+// restarts implements stepHost. With Config.WithoutRollbacks, deliveries lack the number.
 func (j *job) restarts() (int64, error) {
-	if j.hasRollbacks || j.workflow == nil {
+	if j.worker.c.features != featuresWithoutRollbacks {
 		return j.Restarts, nil
 	}
 	w := j.worker

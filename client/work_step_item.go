@@ -36,13 +36,8 @@ func (f *flow) matchItems(call *StepEntry, items []Message) ([]int, error) {
 			return positions, nil
 		}
 		if i := shiftedItem(call.Hashes, hashes); i >= 0 {
-			const mistake = "the items of call %q have changed since an earlier run, " +
-				"and item %d had another position. " + adviceForItems
-			if f.isWorkflow {
-				return nil, f.end(invalidStep(mistake, call.Name, i))
-			}
-			return nil, f.warn("call_items", call.Name, mistake+". With the queue setting workflow, such a job is dead",
-				call.Name, i)
+			return nil, f.end(invalidStep("the items of call %q have changed since an earlier run, "+
+				"and item %d had another position. "+adviceForItems, call.Name, i))
 		}
 		isSaved := func(hash string) bool { return slices.Contains(call.Hashes, hash) }
 		if len(hashes) > 1 && len(hashes) == len(call.Hashes) && !slices.ContainsFunc(hashes, isSaved) {

@@ -15,7 +15,7 @@ const restartName = "restart"
 //
 // Restart ends the run as Wait does, so return its error, which is never nil. In a loop without
 // waits, that can be a *StoppedError. A restart inside a step or in a dead-letter queue makes the
-// job dead. It needs a cluster of version 0.5.
+// job dead.
 func (d *Delivery) Restart(ctx context.Context, body string) error {
 	f := d.flow()
 	f.mu.Lock()
@@ -26,11 +26,8 @@ func (d *Delivery) Restart(ctx context.Context, body string) error {
 	if stop := f.take(KindRestart, restartName); stop != nil {
 		return f.stoppedBy(stop)
 	}
-	switch {
-	case body == "" || !utf8.ValidString(body):
+	if body == "" || !utf8.ValidString(body) {
 		return f.end(invalidStep("the body of a restart must be text in UTF-8, and not empty"))
-	case !f.hasTries:
-		return f.end(awaitUpgrade("a restart"))
 	}
 	if err := f.checkChange(KindRestart, restartName); err != nil {
 		return err
@@ -52,7 +49,7 @@ func JSONRestart(ctx context.Context, d Delivery, value any) error {
 // TurnID names the work of a job between two restarts, so build idempotency keys and the names of
 // sets from it. It lasts across retries. It is the MessageID, with "-N" after the Nth restart.
 //
-// With a cluster of version 0.5, each call needs a request. If that fails, TurnID panics, which
+// With Config.WithoutRollbacks, each call needs a request. If that fails, TurnID panics, which
 // fails the attempt. It also panics for a message of Receive.
 func (d *Delivery) TurnID() string {
 	var host stepHost

@@ -8,11 +8,10 @@ import (
 // OnRollback gives a step or call a compensation: a job that the cluster saves before the first
 // try, and holds back. If the job is stopped before its Commit, or returns GiveUp or an error of
 // IsFailure, the cluster sends all compensations and cancels the job in one write. Any other end
-// before the commit leaves the job dead, with its compensations held. In edition 2, so does the
+// before the commit leaves the job dead, with its compensations held. So does the
 // error of a step or child that has only used up its attempts.
 //
-// The message can have MaxStepBytes, and no Key, IfExists, Set or ReadyAt. OnRollback and Commit need
-// a queue with edition 2 or the setting Workflow, and a cluster of version 0.6.
+// The message can have MaxStepBytes, and no Key, IfExists, Set or ReadyAt.
 func OnRollback(queue string, m Message) StepOption {
 	return func(o *stepOptions) {
 		switch err := checkText("body", m.Body, MaxStepBytes); {
@@ -55,11 +54,8 @@ func (e entry) withRollback(o rollbackOptions) (entry, error) {
 // checkRollback ends the run unless a new step or call can have its options. It returns how many
 // entries they add. The caller holds the mutex.
 func (f *flow) checkRollback(kind StepKind, name string, o rollbackOptions) (entries int, err error) {
-	switch {
-	case o.mistake != nil:
+	if o.mistake != nil {
 		return 0, f.end(invalidStep("OnRollback of %s: %w", describe(kind, name), o.mistake))
-	case o.isSet() && !f.hasRollbacks:
-		return 0, f.end(awaitUpgrade("OnRollback and Commit"))
 	}
 	if o.onRollback != nil && !slices.Contains(f.compensated, name) {
 		entries++

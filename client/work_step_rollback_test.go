@@ -12,7 +12,7 @@ import (
 	"github.com/fastqueue/fastqueue/client"
 )
 
-var workflowQueue = client.QueueSettings{Workflow: true, MaxAttempts: 2}
+var twoAttempts = client.QueueSettings{MaxAttempts: 2}
 
 func failWith(err error) func(context.Context) error {
 	return func(context.Context) error { return err }
@@ -38,7 +38,7 @@ func (s *stepScene) nextQueue(settings client.QueueSettings) {
 }
 
 func TestOrderShipsOrIsRefundedOrHeld(t *testing.T) {
-	onBothProtocols(t, workflowQueue, func(s *stepScene) {
+	onBothProtocols(t, twoAttempts, func(s *stepScene) {
 		carrier := s.create(client.QueueSettings{MaxAttempts: 1})
 		s.work(carrier, client.WorkerOptions{}, client.JSONJob(func(_ context.Context, _ client.Delivery, n int) (int, error) { return n, nil }))
 		ship := func(run func(context.Context) error, o ...client.StepOption) handler {
@@ -91,7 +91,7 @@ func TestOrderShipsOrIsRefundedOrHeld(t *testing.T) {
 			}, client.Cancelled, "rolled back: customer"},
 		} {
 			s.Log(name)
-			s.nextQueue(workflowQueue)
+			s.nextQueue(twoAttempts)
 			refunds := s.chargeAnd(test.rest)
 			s.ends(test.state, "")
 			job := s.job()
@@ -112,7 +112,7 @@ func TestOrderShipsOrIsRefundedOrHeld(t *testing.T) {
 }
 
 func TestCutOffCommitWaitsForARetry(t *testing.T) {
-	onBothProtocols(t, workflowQueue, func(s *stepScene) {
+	onBothProtocols(t, twoAttempts, func(s *stepScene) {
 		var tries atomic.Int32
 		refunds := s.chargeAnd(func(ctx context.Context, d client.Delivery) error {
 			wantEqual(s, "has the commit", d.Has("ship"), false)
@@ -140,7 +140,7 @@ func TestRejectedOptionRunsNoStep(t *testing.T) {
 		}
 		s.work(s.queue, client.WorkerOptions{}, twice)
 		s.ends(client.Dead, "workflow")
-		s.nextQueue(workflowQueue)
+		s.nextQueue(twoAttempts)
 		s.work(s.queue, client.WorkerOptions{}, twice)
 		s.ends(client.Dead, `invalid_step: step "mail"`)
 		wantEqual(s, "runs", runs.Load(), 1)
@@ -156,22 +156,22 @@ func TestTurnIDCountsRestarts(t *testing.T) {
 		d.SetResult(d.TurnID())
 		return nil
 	}
-	onBothProtocols(t, workflowQueue, func(s *stepScene) {
+	onBothProtocols(t, twoAttempts, func(s *stepScene) {
 		stop := s.work(s.queue, client.WorkerOptions{}, job)
 		s.ends(client.Done, s.id+"-2")
 		stop()
 		url, key := exampleNode()
 		s.c = checked(client.New(client.Config{URLs: []string{url}, APIKey: key, WithoutRollbacks: true}))
 		s.Cleanup(s.c.Close)
-		s.nextQueue(workflowQueue)
+		s.nextQueue(twoAttempts)
 		s.work(s.queue, client.WorkerOptions{}, job)
 		s.ends(client.Done, s.id+"-2")
 	})
 }
 
 func TestRepairsKeepConfirmedMessages(t *testing.T) {
-	onBothProtocols(t, workflowQueue, func(s *stepScene) {
-		s.queue = s.create(workflowQueue)
+	onBothProtocols(t, twoAttempts, func(s *stepScene) {
+		s.queue = s.create(twoAttempts)
 		for _, body := range []string{"1", "0.5", "3"} {
 			m := client.Message{Body: body, Key: "cart", IfExists: client.IfExistsSignal}
 			s.id = checked(s.c.Send(s.Context(), s.queue, m)).MessageID

@@ -18,8 +18,6 @@ const (
 // checkRoom ends the run unless the cluster can store more entries. The caller holds the mutex.
 func (f *flow) checkRoom(kind StepKind, name string, entries int) error {
 	switch {
-	case f.maxAttempts == nil:
-		return f.end(awaitUpgrade("steps"))
 	case entries == 0: // a former dead letter can be above the limits
 	case f.entries+entries > f.maxEntries:
 		advice := "Continue a long loop with a restart (Delivery.Restart)"

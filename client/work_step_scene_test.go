@@ -78,9 +78,10 @@ func onBothProtocols(t *testing.T, settings client.QueueSettings, test func(*ste
 	}
 }
 
+// create creates a queue that keeps its jobs, and retries them immediately.
 func (s *stepScene) create(settings client.QueueSettings) string {
 	name := strings.ToLower(rand.Text())
-	settings.KeepFinished = 3600
+	settings.KeepFinished, settings.RetryDelay = 3600, -1
 	checked(s.c.CreateQueue(s.Context(), name, settings))
 	return name
 }
@@ -89,12 +90,11 @@ func (s *stepScene) send(queue string) string {
 	return checked(s.c.Send(s.Context(), queue, client.Message{Body: "1"})).MessageID
 }
 
-// work starts a worker that retries at once. It ends with the test, or when stop returns.
+// work starts a worker. It ends with the test, or when stop returns.
 func (s *stepScene) work(queue string, o client.WorkerOptions, job handler) (stop func()) {
 	ctx, cancel := context.WithCancel(s.Context())
 	o.DrainTime = time.Millisecond
 	o.OnError = func(err error) { s.Logf("%.200v", err) }
-	o.Backoff = func(int) time.Duration { return 0 }
 	var worker sync.WaitGroup
 	worker.Go(func() { check(s.c.Work(ctx, queue, o, job)) })
 	s.Cleanup(worker.Wait)

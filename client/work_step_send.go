@@ -76,9 +76,6 @@ func (f *flow) takeSend(ctx context.Context, m FollowUp) bool {
 	case box == nil:
 		mistake = invalidStep("Send is called while a step runs, and a replay would skip it. " +
 			"Send after the step, in the step's own goroutine, or with SendContext and the step's context")
-	case !f.hasTries:
-		mistake = invalidStep("Send is called while a step runs, and a replay would skip it. "+
-			"Send after the step, because the cluster is too old to send with step %q", box.step)
 	case box.isClosed:
 		mistake = invalidStep("SendContext is called after the function of step %q has ended. "+
 			"Let that function wait for its goroutines", box.step)

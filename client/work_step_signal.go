@@ -29,7 +29,7 @@ func WaitFor[T any](ctx context.Context, d Delivery, name string, timeout time.D
 // WaitAny is WaitFor for 1 to MaxWaitNames names. It returns the name and the value of the oldest
 // signal that this run has not taken, and leaves the others for later waits. A timeout or a stop has
 // the first name, and a later run finds it with the same names in any order.
-// For values of several types, use json.RawMessage. It needs a cluster of version 0.5.
+// For values of several types, use json.RawMessage.
 func WaitAny[T any](ctx context.Context, d Delivery, names []string, timeout time.Duration) (name string, value T, err error) {
 	f := d.flow()
 	var unique []string

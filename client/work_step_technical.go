@@ -6,7 +6,7 @@ import (
 )
 
 // A failure is technical unless a handler has decided to give up, or a deadline has passed. A worker
-// of any edition marks such failures, and the edition of the queue decides whether they roll back.
+// marks such failures, so that the cluster rolls nothing back for them.
 
 // stepOutcome is a StepOutcome with what only a worker knows about a failure.
 type stepOutcome struct {

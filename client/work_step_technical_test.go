@@ -10,10 +10,10 @@ import (
 	"github.com/fastqueue/fastqueue/client"
 )
 
-var edition2Queue = client.QueueSettings{Edition: 2, MaxAttempts: 3}
+var threeAttempts = client.QueueSettings{MaxAttempts: 3}
 
 func TestOnlyADecisionOrDeadlineRollsBack(t *testing.T) {
-	onBothProtocols(t, edition2Queue, func(s *stepScene) {
+	onBothProtocols(t, threeAttempts, func(s *stepScene) {
 		carrier := s.create(client.QueueSettings{MaxAttempts: 1})
 		s.work(carrier, client.WorkerOptions{}, client.JSONJob(func(_ context.Context, _ client.Delivery, givesUp bool) (int, error) {
 			if givesUp {
@@ -81,14 +81,10 @@ func TestOnlyADecisionOrDeadlineRollsBack(t *testing.T) {
 				return err
 			}, client.Cancelled},
 		} {
-			s.nextQueue(edition2Queue)
+			s.nextQueue(threeAttempts)
 			s.chargeAnd(test.rest)
 			job := checked(s.c.Wait(s.Context(), s.queue, client.ByID(s.id), client.WaitOptions{}))
 			wantEqual(s, name, fmt.Sprint(job.State, job.RolledBack()), fmt.Sprint(test.want, test.want == client.Cancelled))
 		}
-
-		s.nextQueue(workflowQueue)
-		s.chargeAnd(outage)
-		s.ends(client.Cancelled, "")
 	})
 }

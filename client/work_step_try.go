@@ -7,11 +7,13 @@ import (
 	"strings"
 )
 
-// featuresHeader with countsTries tells a node that the worker counts the tries of steps.
-const featuresHeader, countsTries = "FastQueue-Features", "tries"
-
-// allFeatures also says that the worker knows OnRollback, Commit and editions.
-const allFeatures = countsTries + ", rollbacks, editions"
+// featuresHeader tells a node that the worker counts the tries of steps, wants the level of the
+// cluster in its deliveries, and knows OnRollback and Commit.
+const (
+	featuresHeader           = "FastQueue-Features"
+	featuresWithoutRollbacks = "tries, level"
+	allFeatures              = featuresWithoutRollbacks + ", rollbacks"
+)
 
 // stepTry is the counter that the cluster keeps for a step until the step is saved.
 type stepTry struct {
@@ -73,7 +75,7 @@ func (f *flow) isLastFailure(s *stepRun) bool {
 // It returns the end of the run if the function must not run after all.
 func (f *flow) countTry(ctx context.Context, s *stepRun) error {
 	// A dry run has no queue, and derives its limit from LastAttempt.
-	if limit := *f.maxAttempts; limit > 0 && s.attempts > limit && f.queue != "" {
+	if limit := f.maxAttempts; limit > 0 && s.attempts > limit && f.queue != "" {
 		err := f.warnLocking("step_attempts", s.Name, "step %q has %d attempts, but max_attempts of the queue "+
 			"allows only %d. Raise max_attempts", s.Name, s.attempts, limit)
 		if err != nil {
@@ -81,7 +83,7 @@ func (f *flow) countTry(ctx context.Context, s *stepRun) error {
 		}
 	}
 	try := stepTry{Name: s.Name}
-	if s.attempts > 0 && f.hasTries {
+	if s.attempts > 0 {
 		s.Count++
 		try = s.stepTry
 	} else if !s.isSet() {

@@ -24,8 +24,8 @@ func (v unsavedValue) Error() string {
 func (v unsavedValue) MarshalJSON() ([]byte, error) { return nil, v }
 
 // canSkipValue reports whether a step whose value has the type T is done even if JSON rejects that value.
-func canSkipValue[T any](f *flow) bool {
-	return reflect.TypeFor[T]() == reflect.TypeFor[any]() && f.output.edition.SavesUnencodableSteps()
+func canSkipValue[T any]() bool {
+	return reflect.TypeFor[T]() == reflect.TypeFor[any]()
 }
 
 // unsavedText returns what a step saves instead of a value.

@@ -142,9 +142,6 @@ func (f *flow) isUnread(i int) bool { return slices.Contains(f.waits[waitKeyOf(&
 
 // beginWait ends the run with a wait that needs a number of entries. The caller holds the mutex.
 func (f *flow) beginWait(ctx context.Context, o ReturnOptions, rollback rollbackOptions, entries int) error {
-	if feature := o.workflowFeature(); feature != "" && !f.hasTries {
-		return f.end(awaitUpgrade(feature))
-	}
 	kind, name := o.Wait.Kind, o.Wait.Name
 	if err := f.checkChange(kind, append([]string{name}, o.Wait.OtherNames...)...); err != nil {
 		return err

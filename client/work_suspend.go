@@ -71,11 +71,8 @@ func (w *worker) requestEnd(j *job, e *ending) error {
 	return w.c.named(j.endContext(), receipt, operation{w.queue, returnMessage, true}, fields).Err
 }
 
-// waitOptions returns the fields of a wait that need a cluster of version 0.5.
+// waitOptions returns the fields of a wait that only a worker sends.
 func (w *worker) waitOptions(j *job, e *ending) (fields entry) {
-	if j.workflow == nil {
-		return nil
-	}
 	// Progress stays during a wait, so the worker's own "waiting for room" must be replaced.
 	if text, isSet := j.made.ownProgress(); isSet || e.full != "" {
 		progress, _ := newEntry("Progress", text) // SetProgress has checked it

@@ -3,8 +3,6 @@ package client
 import (
 	"context"
 	"fmt"
-
-	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 // warn logs a likely mistake of a job, once for each queue, kind of mistake and step. It does not
@@ -75,16 +73,4 @@ func (j *job) saveContext() context.Context {
 		}
 		j.worker.reportWarnings(j.MessageID, warning)
 	})
-}
-
-// warnOfOtherEdition warns if the queue follows other rules than the handler. It is called after
-// the handler, because Job.Run of package app can bring its own edition.
-func (j *job) warnOfOtherEdition() {
-	w := j.worker
-	own, ofQueue := j.made.edition.Number(), edition.Edition(j.queueEdition).Number()
-	if own != ofQueue {
-		text := fmt.Sprintf("the program has edition %d, and its queue has edition %d, so only some "+
-			"of the rules apply. Run sync, or give the worker and the queue the same edition", own, ofQueue)
-		_ = w.c.warnings.mistake("edition_mismatch", w.queue, w.startedAt, text, "queue", w.queue)
-	}
 }

@@ -68,7 +68,7 @@ cases+=(imports:client_test imports:client_module)
 expected[imports:client_test]='client/mistake_test\.go must not import .*/httpd'
 mistake_imports:client_test() { printf 'package client_test\n\nimport _ "github.com/fastqueue/fastqueue/httpd"\n' >client/mistake_test.go; }
 expected[imports:client_module]='since/mistake_test\.go must not import google.golang.org/grpc'
-mistake_imports:client_module() { printf '//go:build system\n\npackage since\n\nimport _ "google.golang.org/grpc"\n' >internal/since/mistake_test.go; }
+mistake_imports:client_module() { printf '//go:build system\n\npackage retired\n\nimport _ "google.golang.org/grpc"\n' >internal/retired/mistake_test.go; }
 mistake_licenses() { sed -i '/echo ISC/d' scripts/licenses.sh; }
 mistake_layout:name() { rm fsm/queue*.go; }
 mistake_layout:package() { for name in one two; do { echo 'package main'; seq --format='// %g' 399; } >"cmd/fastqueue/$name.go"; done; }

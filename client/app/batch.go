@@ -44,7 +44,7 @@ type BatchFunc[In, Out any] func(context.Context, []BatchJob[In]) ([]BatchResult
 
 // HandleBatch is Handle for a function that takes many jobs at once. Options.Concurrency then counts
 // batches, by default 2. Retries run in ever smaller batches, so that a poison job dies alone.
-// In edition 2, they grow again while they succeed, and batches shrink while they are only snoozed.
+// They grow again while they succeed, and batches shrink while they are only snoozed.
 func (j *Job[In, Out]) HandleBatch(b Batch, f BatchFunc[In, Out]) *Job[In, Out] {
 	wait, concurrency := cmp.Or(b.Wait, 500*time.Millisecond), cmp.Or(j.ownConcurrency, 2)
 	require(b.Size >= 1 && b.Size <= 1000, j.name, "Size is %d: use 1 to 1000", b.Size)

@@ -31,7 +31,7 @@ func (s *batchScene) failAll(n int) {
 }
 
 func testBatchAfterOutage(s *batchScene) {
-	o := intOptions{Edition: 2, Concurrency: 1, MaxAttempts: 6}
+	o := intOptions{Concurrency: 1, MaxAttempts: 6}
 	refs := s.define(64, smallBatch, o, func(ctx context.Context, jobs intJobs) (intResults, error) {
 		if slices.ContainsFunc(jobs, func(j app.BatchJob[int]) bool { return j.Payload == 60 }) {
 			return nil, client.RetryAfter(0, errPoison)
@@ -48,7 +48,7 @@ func testBatchAfterOutage(s *batchScene) {
 }
 
 func testBatchAboveALimit(s *batchScene) {
-	s.define(16, smallBatch, intOptions{Edition: 2, Concurrency: 1}, func(ctx context.Context, jobs intJobs) (intResults, error) {
+	s.define(16, smallBatch, intOptions{Concurrency: 1}, func(ctx context.Context, jobs intJobs) (intResults, error) {
 		if len(jobs) > 4 {
 			return nil, client.RetryAfter(0, nil)
 		}

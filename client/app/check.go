@@ -18,7 +18,7 @@ const maxScanned = 10_000
 
 // CheckOptions are the options of Check.
 type CheckOptions struct {
-	Sample int // waiting jobs of each type, and in edition 2 as many other open ones; default: 100
+	Sample int // waiting jobs of each type, and as many other open ones; default: 100
 }
 
 // Check tells you before a deploy whether the handlers still fit the waiting jobs. It replays a
@@ -26,7 +26,7 @@ type CheckOptions struct {
 // the OnRollback and Commit that it has saved, and each queue with waiting jobs that the App no
 // longer declares. Check logs how many jobs with steps it has left out.
 //
-// In edition 2, Check also replays other open jobs up to their newest entries, and the error names
+// Check also replays other open jobs up to their newest entries, and the error names
 // each job that would fail with "code_changed". Of the ready jobs and of the leased ones, it looks
 // only at the first 10,000.
 //
@@ -58,8 +58,7 @@ func (a *App) Check(ctx context.Context, options ...CheckOptions) (checked int, 
 				return checked, errors.Join(append(failures, advise(err))...)
 			}
 			m.Queue = q.name
-			needsReplay := m.Waiting != nil || q.edition.HoldsChangedCode() && apphook.NeedsReplay(m)
-			if err != nil || !needsReplay { // it may have gone on since
+			if err != nil || !apphook.NeedsReplay(m) { // it may have gone on since
 				continue
 			}
 			checked++
@@ -75,13 +74,6 @@ func (a *App) Check(ctx context.Context, options ...CheckOptions) (checked int, 
 
 // selectJobs returns the IDs of the jobs of a queue that Check replays, and logs what it leaves out.
 func (a *App) selectJobs(ctx context.Context, c *client.Client, q *queue, size int) ([]string, error) {
-	if !q.edition.HoldsChangedCode() {
-		found, err := sample(ctx, c, q.name, size, client.Delayed, client.Dead)
-		if left := found.open + found.dead; left > 0 {
-			a.log().Info("fastqueue: retrying and dead jobs with steps were not checked", "queue", q.name, "jobs", left)
-		}
-		return found.waiting, err
-	}
 	found, err := sample(ctx, c, q.name, size, client.Delayed, client.Ready, client.Leased, client.Dead)
 	if found.dead > 0 {
 		a.log().Info("fastqueue: dead jobs with steps were not checked", "queue", q.name, "jobs", found.dead)
@@ -127,12 +119,12 @@ func (q *queue) replay(ctx context.Context, m client.Peeked) error {
 // jobSample has the IDs of the jobs that Check replays.
 type jobSample struct {
 	waiting, others []string
-	open, dead      int // These count the jobs with steps that do not wait.
+	dead            int // the number of dead jobs with steps
 }
 
 // sample returns up to size waiting jobs in some states, and as many other open jobs with steps.
 func sample(ctx context.Context, c *client.Client, queue string, size int, states ...client.State) (jobSample, error) {
-	byWait, byProgress, open, dead := spread{}, spread{}, 0, 0
+	byWait, byProgress, dead := spread{}, spread{}, 0
 	for _, state := range states {
 		scanned, isBacklog := 0, state == client.Ready || state == client.Leased
 		for m, err := range c.Peek(ctx, queue, client.Filter{State: state}) {
@@ -144,7 +136,6 @@ func sample(ctx context.Context, c *client.Client, queue string, size int, state
 			case m.StepCount > 0 && state == client.Dead:
 				dead++
 			case m.StepCount > 0:
-				open++
 				byProgress.add(strconv.Itoa(m.StepCount), m.MessageID, size)
 			}
 			scanned++
@@ -153,7 +144,7 @@ func sample(ctx context.Context, c *client.Client, queue string, size int, state
 			}
 		}
 	}
-	return jobSample{byWait.take(size), byProgress.take(size), open, dead}, nil
+	return jobSample{byWait.take(size), byProgress.take(size), dead}, nil
 }
 
 // spread has the IDs of jobs by the place that they have got to.

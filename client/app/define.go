@@ -10,7 +10,6 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
-	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 const (
@@ -34,7 +33,6 @@ type queue struct {
 	isTopic, isRemote bool
 	isLimiter         bool
 	settings          map[string]any
-	edition           edition.Edition
 	topics            []string
 	schedule          client.ScheduleSettings // without a Cron: none
 	handler           client.Handler
@@ -62,7 +60,7 @@ func Define[In, Out any](a *App, name string, options ...Options[In]) *Job[In, O
 	maps.Copy(tags, o.Tags)
 	tags[appTag] = a.name + "/go"
 	settings := map[string]any{
-		"workflow": true, "max_length": 1_000_000, "keep_finished": 86400, "max_attempts": 20,
+		"max_length": 1_000_000, "keep_finished": 86400, "max_attempts": 20,
 		"max_retry_delay": max(3600, int(o.RetryDelay.Seconds())),
 		"tags":            tags,
 	}
@@ -122,7 +120,6 @@ func declare[In any](a *App, name, kind string, o *Options[In]) sender[In] {
 	require(name != "" && validQueue.MatchString(q.name), name, nameRule)
 	require(a.find(q.name) == nil, name, "it is declared twice: choose another name")
 	q.settings = readOptions(name, kind, o, a.defaults)
-	q.edition = edition.Edition(o.Edition)
 	if o.Debounce > 0 {
 		require(o.IfExists == "", name, `Debounce excludes IfExists, because it means "replace"`)
 		o.IfExists = client.IfExistsReplace

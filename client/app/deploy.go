@@ -11,8 +11,6 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/client/internal/apphook"
-	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 // deployment compares the declarations with a cluster once, for a sender, a worker or Sync.
@@ -26,24 +24,6 @@ type deployment struct {
 
 func (d *deployment) run(ctx context.Context) (err error) {
 	if d.c, err = d.Client(); err != nil {
-		return err
-	}
-	cluster, err := d.c.Cluster(ctx)
-	if err == nil && cluster.Level < 4 { // this node may lag
-		cluster, err = d.c.ClusterNow(ctx)
-	}
-	if err != nil {
-		return err
-	} else if cluster.Level < 4 {
-		return fmt.Errorf("the cluster has level %d, and an App needs 4: install version 0.5 or newer "+
-			"on all nodes, and wait until the level has risen (docs/upgrading.md)", cluster.Level)
-	}
-	if d.isSync && slices.ContainsFunc(d.queues, func(q *queue) bool { return !q.edition.IsDefault() }) {
-		if err := apphook.RequireEditions(ctx, d.c); err != nil {
-			return err
-		}
-	}
-	if err := d.requireLimiters(ctx); err != nil {
 		return err
 	}
 	for _, q := range d.queues {
@@ -108,9 +88,6 @@ func (d *deployment) record(err error, changes ...string) error {
 
 func (d *deployment) create(ctx context.Context, q *queue) (client.QueueDetails, error) {
 	settings := maps.Clone(q.settings)
-	if q.edition.IsDefault() { // older clusters do not know the setting
-		delete(settings, "edition")
-	}
 	for name, value := range settings {
 		if value == 0 {
 			settings[name] = -1 // QueueSettings leaves 0 out
@@ -139,9 +116,7 @@ func (d *deployment) update(ctx context.Context, q *queue, have *client.QueueDet
 	if strings.HasPrefix(have.LimitedBy, d.name+".") {
 		want["limited_by"] = q.limitedBy()
 	}
-	want["edition"] = q.edition.Number()
 	actual := convert[map[string]json.RawMessage](have)
-	actual["edition"] = convert[json.RawMessage](edition.Edition(have.Edition).Number())
 	declaredTags, _ := want["tags"].(map[string]string)
 	actualTags := map[string]string{} // without the tags of operators, which stay
 	for name := range declaredTags {

@@ -45,7 +45,6 @@ func (j *Job[In, Out]) Handle(f func(context.Context, client.Delivery, In) (Out,
 // Run calls the handler, for Client.Work or clienttest.Run. A wrong payload fails only the attempt.
 func (j *Job[In, Out]) Run(ctx context.Context, d client.Delivery) error {
 	require(j.handle != nil, j.name, "it has no handler: call Handle")
-	apphook.UseEdition(d, j.edition)
 	j.checkKey(d)
 	var in In
 	body, attributes := partsOf(&in)
@@ -54,7 +53,7 @@ func (j *Job[In, Out]) Run(ctx context.Context, d client.Delivery) error {
 		*untyped, err = d.Body, nil // the job may have died because its body is not JSON
 	}
 	if err == nil {
-		err = apphook.CheckSpelling(d, body, j.edition)
+		err = apphook.CheckSpelling(d, body)
 	}
 	if err == nil {
 		err = validate(&in)

@@ -58,18 +58,6 @@ func (d *deployment) needsLimiter(limiter string) bool {
 	})
 }
 
-// requireLimiters stops Sync or a worker if the cluster is too old, because jobs would run without
-// their limit.
-func (d *deployment) requireLimiters(ctx context.Context) error {
-	for _, q := range d.queues {
-		isUsed := d.isSync || d.isWorker && d.needs(q.name)
-		if isUsed && (q.isLimiter || q.limitedBy() != "") {
-			return apphook.RequireLimiters(ctx, d.c)
-		}
-	}
-	return nil
-}
-
 // checkBatch warns if the limiter of a batch handler keeps its batches from filling. The waiting
 // jobs would then hold the slots of all members. It skips a foreign limiter that it cannot read.
 func (d *deployment) checkBatch(ctx context.Context, q *queue) error {

@@ -3,10 +3,6 @@ package app_test
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -45,7 +41,7 @@ func TestLimiterWithoutANode(t *testing.T) {
 func testLimiter(s scene) {
 	log := captureLog(s)
 	version := func(limit int, limitedBy app.Limiter) (*app.App, *app.Job[doc, doc]) {
-		a := s.app("limited", app.Defaults{Edition: 2, MaxAttempts: 3, MaxPerSecond: 99})
+		a := s.app("limited", app.Defaults{MaxAttempts: 3, MaxPerSecond: 99})
 		job := app.Define[doc, doc](a, "job", options{LimitedBy: limitedBy}).Handle(echo)
 		app.DefineLimiter(a, "api", app.LimiterOptions{MaxLeased: limit})
 		return a, job
@@ -122,25 +118,4 @@ func testWrongLimiter(s scene) {
 	fails(a, job, "wrong.plain", "limiter")
 	app.DefineLimiter(a, "plain", app.LimiterOptions{})
 	fails(a, job, "wrong.plain", "limiter=false")
-}
-
-func testLimiterInOldCluster(s scene) {
-	proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(s.URL)))
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/v1/cluster" {
-			proxy.ServeHTTP(w, r)
-			return
-		}
-		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprint(w, `{"level":5}`)
-	}))
-	s.Cleanup(node.Close)
-	must(s.Client.CreateQueue(s.ctx, "early.existing", client.QueueSettings{}))
-	a := app.New("early", app.Defaults{LimitedBy: "apis.openai"})
-	s.connect(a, node.URL, s.APIKey)
-	app.Define[doc, doc](a, "existing").Handle(echo)
-	job := app.Define[doc, doc](a, "new").Handle(echo)
-	says(s, errorOf(a.Sync(s.ctx)), "too old for limiters")
-	says(s, s.drain(a, "existing"), "too old for limiters")
-	says(s, errorOf(job.Send(s.ctx, doc{})), "too old for limited_by")
 }

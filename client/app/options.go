@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/client/internal/edition"
+	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
 // Off turns off a limit or a duration of Options, in which 0 means the default.
 const Off = math.MinInt32
 
-// Defaults apply to all job types of an App: Edition, Concurrency, TimeLimit, Logger and the settings of queues.
+// Defaults apply to all job types of an App: Concurrency, TimeLimit, Logger and the settings of queues.
 type Defaults = Options[any]
 
 // Options describe a job type or a topic. Durations are whole seconds.
@@ -28,10 +28,6 @@ type Options[In any] struct {
 	On             []*Topic[In] `for:"job"` // each message of these topics becomes a job
 	OnDead         AnyJob       `for:"job"` // gets a Dead[In] or Dead[any] for each dead job
 	Cron, TimeZone string       `for:"job"` // such as "0 2 * * *", by default in UTC
-
-	// Edition names the rules that the job type was written for: 1 or 2. Give the App edition 2.
-	// The default is 1, which has the rules of version 0.6. See docs/editions.md.
-	Edition int `queue:"edition"`
 
 	Concurrency int           // jobs at a time in each worker; default: 10
 	TimeLimit   time.Duration // of one run; default: none
@@ -68,11 +64,14 @@ type Options[In any] struct {
 	RatePeriod           time.Duration `queue:"rate_period" for:"job default limiter"`
 	DeduplicationWindow  time.Duration `queue:"deduplication_window" for:"job default topic"`
 	FIFO                 bool          `queue:"fifo" for:"job default topic"`
+
+	// Edition has no effect. It can be 0 or 2.
+	Edition int
 }
 
 // readOptions checks o, fills in a job's defaults, and returns the queue's settings for the API.
 func readOptions[In any](name, kind string, o *Options[In], defaults Defaults) map[string]any {
-	err := edition.Edition(o.Edition).Check()
+	err := retired.CheckEdition(int64(o.Edition))
 	require(err == nil, name, "%v", err)
 	settings := map[string]any{}
 	for field, value := range reflect.ValueOf(o).Elem().Fields() {

@@ -47,11 +47,11 @@ func TestWithNode(t *testing.T) {
 		"target": testMissingTarget, "unknown": testUnknownOutcome, "check": testCheck,
 		"compensation": testCompensation, "check of a saga": testCheckOfASaga,
 		"late": testLateHandler, "advice": testAdviceAfterPrune, "missing key": testMissingKey,
-		"edition": testEdition, "edition in an old cluster": testEditionInOldCluster, "check of a retry": testCheckOfARetry,
+		"edition": testEdition, "check of a retry": testCheckOfARetry,
 		"mixed groups": testPauseOfMixedGroups, "replaced batch": testReplacedBatchHandler, "check of a removed step": testCheckOfARemovedStep,
 		"tags": testTagsAndDeadLetters, "retry": testRetryAndAttributes, "signal": testIdempotentSignal,
 		"logger": testLogger, "common limit": testCommonLimit, "batch in a limiter": testBatchInALimiter,
-		"limiter": testLimiter, "wrong limiter": testWrongLimiter, "limiter in an old cluster": testLimiterInOldCluster,
+		"limiter": testLimiter, "wrong limiter": testWrongLimiter,
 	} {
 		t.Run(name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

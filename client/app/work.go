@@ -72,7 +72,6 @@ func (a *App) Work(ctx context.Context, options ...WorkOptions) error {
 				}
 				ctx = context.WithValue(ctx, apphook.BatchOf(q.name), q.batch)
 			}
-			ctx = context.WithValue(ctx, apphook.EditionOf(q.name), q.edition)
 			handler := q.handler
 			if o.Concurrency > 0 && q.batch.Size == 0 {
 				handler.Concurrency = min(handler.Concurrency, o.Concurrency)

@@ -39,7 +39,7 @@ func Start(t testing.TB, queues ...string) *Node {
 // Options are the options of StartWith.
 type Options struct {
 	// Postgres is the URL of your test database. The node then relays the rows of its outbox,
-	// including stops and cancels. It needs version 0.7 of the program fastqueue.
+	// including stops and cancels.
 	Postgres    string
 	OutboxTable string // default: fastqueue_outbox
 }

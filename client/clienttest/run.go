@@ -61,7 +61,6 @@ func Run(ctx context.Context, d client.Delivery, job func(context.Context, clien
 	run := dryrun.NewAttempt(&w)
 	for {
 		o := runOnce(ctx, run, d, job)
-		w.edition = o.Edition
 		returned, _ := o.Return.(client.ReturnOptions)
 		saved, _ := o.Saved.([]client.StepEntry)
 		sent, _ := o.Sent.([]client.FollowUp)

@@ -116,11 +116,7 @@ func (w *world) settle(a *Attempt, rollsBack bool) {
 
 // compensated returns what a cluster tells the compensation of a step or call.
 func (w *world) compensated(name, reason string) client.Compensated {
-	c := client.Compensated{JobID: w.job.MessageID, Step: name}
-	if !w.edition.InformsCompensations() {
-		return c
-	}
-	c.Reason = reason
+	c := client.Compensated{JobID: w.job.MessageID, Step: name, Reason: reason}
 	for _, e := range w.job.Steps {
 		if e.Name != name || e.Voided != nil {
 			continue

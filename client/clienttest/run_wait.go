@@ -9,7 +9,6 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/internal/dryrun"
-	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 // RunOption gives a job of Run what it waits for.
@@ -36,7 +35,7 @@ type signal struct {
 var ErrTimeout = errors.New("timeout")
 
 // WithChildren sets how the children of the named call end, in their order. An error makes a child dead. Any other
-// value becomes its result in JSON, and nil means no result. In edition 2, only the error of client.GiveUp rolls the
+// value becomes its result in JSON, and nil means no result. Only the error of client.GiveUp rolls the
 // parent back, and any other one stands for a child that has used up its attempts.
 func WithChildren(name string, outcomes ...any) RunOption {
 	return func(w *world) { w.children[name] = outcomes }
@@ -52,7 +51,6 @@ type world struct {
 	timeouts    int // and sleeps
 
 	job           *client.Delivery // for the next run
-	edition       edition.Edition
 	restarts      int64
 	stopError     client.StoppedError
 	compensations map[string]client.Message // by the name of their step or call
@@ -118,7 +116,7 @@ func (w *world) endCall(call client.StepEntry, o client.ReturnOptions) ([]client
 			e.Error = ErrTimeout.Error()
 		} else if ok {
 			e.Error = "dead: " + failure.Error()
-			e.Technical = w.edition.HoldsTechnicalFailures() && !dryrun.IsDecision(failure)
+			e.Technical = !dryrun.IsDecision(failure)
 		} else if e.Value, err = encode(call.Name, outcome); err != nil {
 			return nil, err
 		}

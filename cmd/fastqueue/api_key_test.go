@@ -1,14 +1,10 @@
 package main
 
 import (
-	"io"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
-	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 // runKeyCommand returns the standard output and the standard error of an api-key command.
@@ -52,27 +48,4 @@ func TestKeysHaveSQSOnlyIfAsked(t *testing.T) {
 	wantSQS("commands", "yes") // by client.CreateAPIKey
 	runKeyCommand(t, "update", wantSQS("aws", "yes"), "--sqs=false")
 	wantSQS("aws", "no")
-}
-
-func TestKeysAreCreatedDuringAnUpgrade(t *testing.T) {
-	for status, rejection := range map[int]string{
-		400: `{"code":"invalid","request_id":"1","detail":"sqs is not a field of this request. Allowed fields: name, can, expires_in_days."}`,
-		409: `{"code":"upgrade_unfinished","detail":"No.","request_id":"1"}`,
-	} {
-		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			response := `{"id":"7","key":"fqk_new"}`
-			if body, err := io.ReadAll(r.Body); err != nil || strings.Contains(string(body), `"sqs"`) {
-				w.WriteHeader(status)
-				response = rejection
-			}
-			_, _ = io.WriteString(w, response) // the command then fails
-		}))
-		defer node.Close()
-		fixture.WithoutCredentials(t)
-		t.Setenv(cli.VariableName("url"), node.URL)
-		t.Setenv(cli.VariableName("token"), "admin")
-		if out, warning := runKeyCommand(t, "create", "k", "--can", "look *"); out != "fqk_new\n" || !strings.Contains(warning, "update 7 --sqs=false") {
-			t.Errorf("after %d: %q and %q", status, out, warning)
-		}
-	}
 }

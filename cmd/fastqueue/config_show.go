@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -113,7 +112,7 @@ func configured(c *cobra.Command, names []string) (*shownSettings, error) {
 			}
 		}
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
-			if cli.IsSetting(f) && !cli.IsChange(cmd, f) || cli.IsDeprecatedSetting(f.Name) && f.Changed {
+			if cli.IsSetting(f) && !cli.IsChange(cmd, f) && (!f.Hidden || f.Changed) {
 				shown.add(cmd, f)
 			}
 		})
@@ -163,13 +162,4 @@ func (s *shownSettings) differs(name string) bool {
 		}
 	}
 	return n > 1
-}
-
-// MarshalJSON also writes the commands of a setting under their old name.
-func (s shownSetting) MarshalJSON() ([]byte, error) {
-	type fields shownSetting // without this method
-	return json.Marshal(struct {
-		fields
-		Verbs []string `json:"verbs"`
-	}{fields(s), s.Commands})
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/dev"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/job"
@@ -93,5 +94,13 @@ func TestNearest(t *testing.T) {
 		if tc.want == "" && got != "" || !strings.Contains(got, tc.want) {
 			t.Errorf("%s: %q, want %q", tc.word, got, tc.want)
 		}
+	}
+}
+
+func TestAuditIgnoresTheSettingFollow(t *testing.T) {
+	audit := admin.NewAuditCommand()
+	c := cli.Configuration{Lookup: func(name string) (string, bool) { return "true", name == "FASTQUEUE_FOLLOW" }}
+	if err := c.Resolve(audit); err != nil || audit.Flag("follow").Changed {
+		t.Errorf("audit would never end; error %v", err)
 	}
 }

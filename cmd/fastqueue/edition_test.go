@@ -3,23 +3,19 @@ package main
 import (
 	"context"
 	"errors"
-	"io"
-	"net/http"
-	"net/http/httptest"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
-	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 func TestCommandsWithEditions(t *testing.T) {
 	runWithOwnQueues(t, map[string]func(fieldTest){
 		"flag":        fieldTest.editionFlag,
 		"file":        fieldTest.editionInAFile,
+		"warning":     fieldTest.warningOfDroppedCompensations,
 		"too-late":    fieldTest.stopThatIsTooLate,
 		"bulk":        fieldTest.bulkStop,
 		"wrong-bulk":  fieldTest.wrongBulkStops,
@@ -30,11 +26,35 @@ func TestCommandsWithEditions(t *testing.T) {
 }
 
 func (f fieldTest) editionFlag() {
-	f.wantFailure(cli.ExitUsage, "use 1 to 2", "queue", "create", "flag.new", "--edition", "3")
-	f.wantFailure(cli.ExitUsage, "use 1 to 2", "queue", "update", f.name, "--edition", "0")
-	f.out("queue", "update", f.name, "--edition", "2")
-	f.wantSaid([]string{"queue", "show", f.name}, "edition 2, which includes workflow")
-	for _, line := range []string{"queue purge flag", "queue delete flag", "queue delete --prefix flag"} {
+	for _, flag := range []string{"--edition=1", "--workflow=false"} {
+		f.wantFailure(cli.ExitUsage, "Upgrade from 0.7", "queue", "create", "flag.new", flag)
+		f.wantFailure(cli.ExitUsage, "Upgrade from 0.7", "queue", "update", f.name, flag)
+	}
+	f.out("queue", "create", "flag.new", "--edition", "2", "--workflow")
+	f.out("queue", "update", f.name, "--edition", "2", "--workflow")
+	for _, line := range []string{"queue show flag", "queue create --help", "queue update --help", "config show"} {
+		shown := f.out(strings.Fields(line)...)
+		if strings.Contains(shown, "edition") || strings.Contains(shown, "workflow") {
+			f.Errorf("%s shows edition or workflow: %s", line, shown)
+		}
+	}
+}
+
+func (f fieldTest) editionInAFile() {
+	for _, setting := range []string{"edition: 1", "workflow: false"} {
+		f.wantFailure(cli.ExitUsage, "Upgrade from 0.7", f.applying(`queues: [{name: $.a}, {name: $.b, `+setting+`}]`)...)
+	}
+	f.wantFailure(cli.ExitNotFound, "not found", "queue", "show", f.name+".a")
+
+	named := f.applying(`queues: [{name: $.a, edition: 2, workflow: true}]`)
+	f.out(named...)
+	f.out(append(named, "--dry-run")...) // it fails if anything would change
+	f.out(append(f.applying(`queues: [{name: $.a}]`), "--dry-run")...)
+}
+
+func (f fieldTest) warningOfDroppedCompensations() {
+	f.sendKept("paid")
+	for _, line := range []string{"queue purge warning", "queue delete warning", "queue delete --prefix warning"} {
 		_, stderr, err := typed(f.T, "no\n", strings.Fields(line)...)
 		wantError(f.T, err, cli.ExitUsage, "not confirmed")
 		if !strings.Contains(stderr, "compensations") {
@@ -43,22 +63,9 @@ func (f fieldTest) editionFlag() {
 	}
 }
 
-func (f fieldTest) editionInAFile() {
-	f.wantFailure(cli.ExitUsage, "edition", f.applying(`queues: [{name: $.a}, {name: $.b, edition: 3}]`)...)
-	f.wantFailure(cli.ExitUsage, "edition", f.applying(`queues: [{name: $.a}, {name: $.b, topic: true, edition: 2}]`)...)
-	f.wantFailure(cli.ExitNotFound, "not found", "queue", "show", f.name+".a")
-
-	second := f.applying(`queues: [{name: $, deduplication_window: 0, edition: 2}]`)
-	f.wantOutput("edition: 1 -> 2", second...)
-	f.out(append(second, "--dry-run")...)
-	f.wantOutput("name: file deduplication_window: 0 edition: 2", "export")
-	f.wantOutput("edition: 2 -> 1", f.applying(`queues: [{name: $, deduplication_window: 0}]`)...)
-}
-
-// checkouts runs the jobs of a queue with edition 2 up to a wait. Those with the body "shipped" commit first.
+// checkouts runs the jobs of a queue up to a wait. Those with the body "shipped" commit first.
 func (f fieldTest) checkouts() {
 	f.Helper()
-	f.out("queue", "update", f.name, "--edition", "2")
 	f.out("queue", "create", f.name+".refunds")
 	refund := client.OnRollback(f.name+".refunds", client.Message{Body: "refund"})
 	f.runJobs(func(ctx context.Context, d client.Delivery) error {
@@ -173,7 +180,7 @@ func (f fieldTest) heldJob() {
 }
 
 func (f fieldTest) compensatedCall() {
-	f.out("queue", "update", f.name, "--edition", "2", "--max-attempts", "1")
+	f.out("queue", "update", f.name, "--max-attempts", "1")
 	f.out("queue", "create", f.name+".refunds")
 	id := f.sendKept("parent")
 	f.runJobs(func(ctx context.Context, d client.Delivery) error {
@@ -194,47 +201,4 @@ func (f fieldTest) compensatedCall() {
 	f.wantSaid([]string{"peek", f.name, id}, "child book[1]", "down (technical)")
 	f.wantSaid([]string{"peek", f.name + ".refunds", f.onlyRefund()},
 		"undoes book", "saved value of child 0 17", "saved value of child 1 none")
-}
-
-// olderCluster acts as an empty cluster of version 0.6, and returns the bodies of its writes.
-func olderCluster(t *testing.T) (writes func() string) {
-	var lock sync.Mutex
-	var bodies strings.Builder
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method != http.MethodGet {
-			lock.Lock()
-			defer lock.Unlock()
-			_, _ = io.Copy(&bodies, r.Body)
-		}
-		_, _ = io.WriteString(w, `{"level":5,"leader":"n1","can":["admin"],"queues":[]}`)
-	}))
-	t.Cleanup(node.Close)
-	fixture.WithoutCredentials(t)
-	t.Setenv(cli.TokenVariable, "t")
-	t.Setenv(cli.VariableName("url"), node.URL)
-	return func() string {
-		lock.Lock()
-		defer lock.Unlock()
-		return bodies.String()
-	}
-}
-
-func TestEditionsWithAnOlderCluster(t *testing.T) {
-	writes := olderCluster(t)
-	for _, line := range []string{
-		"queue create q --edition 2", "queue update q --edition 2", "stop q 2f --before-commit", "stop q --state any --yes",
-	} {
-		_, _, err := typed(t, "", strings.Fields(line)...)
-		wantError(t, err, cli.ExitConflict, "too old")
-	}
-	_, _, err := typed(t, "queues: [{name: a}, {name: b, edition: 2}, {name: c}]", "apply", "-f", "-")
-	wantError(t, err, cli.ExitConflict, "edition needs an upgrade")
-	if writes() != "" {
-		t.Errorf("the cluster has got %s", writes())
-	}
-
-	_, _, err = typed(t, "queues: [{name: a}, {name: b, edition: 1}]", "apply", "-f", "-")
-	if got := writes(); err != nil || strings.Count(got, `"name"`) != 2 || strings.Contains(got, "edition") {
-		t.Errorf("a file with edition 1 sends %s, %v", got, err)
-	}
 }

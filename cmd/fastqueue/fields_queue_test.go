@@ -29,10 +29,12 @@ func allSettings(update bool) settingValues {
 		n := min(s.Min+100+2*int64(i), s.Max-1)
 		switch {
 		case s.Fixed && update, s.Name == "topic", s.Name == "limiter": // these cannot have the others; see TestTopics and TestLimiters
+		case s.Name == "edition": // it has only one value, like workflow
+			all[s.Name] = s.Max
+		case s.Name == "workflow":
+			all[s.Name] = true
 		case s.Switch:
 			all[s.Name] = !update
-		case s.Name == "edition": // it has only two values, so it changes like a switch
-			all[s.Name] = map[bool]int64{false: s.Max, true: s.Min}[update]
 		case update:
 			all[s.Name] = n + 1
 		default:

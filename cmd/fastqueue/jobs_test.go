@@ -1,7 +1,6 @@
 package main
 
 import (
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
-	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 func TestJobsWithKeys(t *testing.T) {
@@ -145,45 +143,4 @@ func (f fieldTest) workerProcesses() {
 		time.Sleep(10 * time.Millisecond)
 	}
 	f.wantOutput("0 3 "+f.name, "queue", "workers")
-}
-
-func TestNodesOfLevel2NeedAnUpgrade(t *testing.T) {
-	fixture.WithoutCredentials(t)
-	t.Setenv(cli.TokenVariable, "t")
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
-		w.Header().Set("Content-Type", "application/json")
-		w.Header().Set("X-Request-Id", "1")
-		status, code, detail := 404, "not_found", "There is nothing at this path."
-		for _, field := range []string{"IfExists", "Ended", "SentAfter"} {
-			if strings.Contains(string(body), field) {
-				status, code, detail = 400, "invalid", field+" is not a field of this request. Allowed fields: Action."
-			}
-		}
-		ignores := strings.Contains(string(body), `"SendMessage"`) || strings.Contains(string(body), "max_per_period") ||
-			strings.Contains(string(body), `"DeleteMessage"`) && strings.Contains(string(body), "Ended")
-		switch {
-		case ignores:
-			t.Errorf("a node of 0.3 would carry this out: %s", body)
-		case r.URL.Path == "/v1/cluster":
-			_, _ = io.WriteString(w, `{"level":2,"leader":"n1"}`)
-			return
-		}
-		w.WriteHeader(status)
-		_, _ = io.WriteString(w, `{"code":"`+code+`","detail":"`+detail+`","request_id":"1","outcome":"not_applied"}`)
-	}))
-	defer node.Close()
-	for _, line := range []string{
-		"send q x --key k --if-exists replace", "peek q --key k --ended", "wait q --key k --ended", "return q --key k --ended",
-		"delete q --key k --ended", "peek q --sent-after 1h", "delete q --sent-after 1h --yes", "find k", "queue workers",
-		"queue create q --max-per-period 1", "queue update q --max-per-period 1",
-		"queue create q --workflow", "queue update q --workflow", "return q 2f --redo a", "return q --state dead --redo a",
-		"stop q 2f", "stop q --key k", "queue create q --on-dead b", "queue update q --on-dead b",
-		"schedule create s --cron @daily --queue q --body x --key k --if-exists ignore",
-	} {
-		_, _, err := typed(t, "", append(strings.Fields(line), "--url", node.URL)...)
-		if cli.ExitCode(err) != cli.ExitConflict || !strings.Contains(err.Error(), "too old") {
-			t.Errorf("%s: exit code %d, %v", line, cli.ExitCode(err), err)
-		}
-	}
 }

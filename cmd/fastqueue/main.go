@@ -46,7 +46,7 @@ func run(ctx context.Context, args []string) error {
 	root.SetOut(cli.Protected(os.Stdout))
 	root.SetErr(cli.Protected(os.Stderr))
 	cmd, err := root.ExecuteContextC(ctx)
-	return cli.WithOrigins(cmd, admin.WithRightHint(cmd, cli.WithUpgradeHint(cmd, cli.WithAddressHint(ctx, cli.WithOutcomeHint(err)))))
+	return cli.WithOrigins(cmd, admin.WithRightHint(cmd, cli.WithAddressHint(ctx, cli.WithOutcomeHint(err))))
 }
 
 // newRootCommand returns the program with all its commands.

@@ -3,9 +3,6 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"io"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -179,30 +176,6 @@ func TestWrongWaitsAndSets(t *testing.T) {
 	} {
 		_, _, err := typed(t, "", strings.Fields(line)...)
 		wantError(t, err, cli.ExitUsage, says)
-	}
-}
-
-// The responses are those of release 0.2.
-func TestOlderNodesNeedAnUpgrade(t *testing.T) {
-	fixture.WithoutCredentials(t)
-	t.Setenv(cli.APIKeyVariable, "fqk_"+strings.Repeat("A", 43))
-	for line, detail := range map[string]string{
-		"set list":               "",
-		"wait jobs 2f":           "WaitTimeSeconds is not a field of this request.",
-		"send jobs x --keep 1h":  "Entries[0].KeepSeconds is not a field of this request.",
-		"peek jobs --set s":      "Filter.Set is not a field of this request.",
-		"peek jobs --state done": "Filter.State must be ready, delayed, leased, dead or any.",
-	} {
-		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			status, body := http.StatusBadRequest, `{"code":"invalid","request_id":"1","detail":"`+detail+`"}`
-			if !strings.HasPrefix(r.URL.Path, "/v1/queue/") {
-				status, body = http.StatusNotFound, `{"code":"not_found","request_id":"1","detail":"There is nothing at this path."}`
-			}
-			w.WriteHeader(status)
-			_, _ = io.WriteString(w, body)
-		}))
-		wantError(t, run(t.Context(), append(strings.Fields(line), "--url", node.URL)), cli.ExitConflict, "needs an upgrade")
-		node.Close()
 	}
 }
 

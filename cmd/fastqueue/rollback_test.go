@@ -15,7 +15,6 @@ func (f fieldTest) runJobs(handler func(context.Context, client.Delivery) error)
 }
 
 func (f fieldTest) rolledBackJobs() {
-	f.out("queue", "update", f.name, "--workflow")
 	f.out("queue", "create", "refunds")
 	unknown, byID, byTask := f.sendKept("ship"), f.sendKept("wait"), f.sendKept("wait")
 	f.runJobs(func(ctx context.Context, d client.Delivery) error {

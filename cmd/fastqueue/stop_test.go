@@ -100,7 +100,6 @@ func (f fieldTest) sentAsSignal() {
 	f.wantSaid([]string{"schedule", "run", f.name}, id, "as a signal")
 	f.out("schedule", "update", f.name, "--if-exists", "once")
 	f.wantSaid([]string{"schedule", "run", f.name}, id, "Nothing was sent")
-	f.out("queue", "update", f.name, "--edition", "2")
 	f.wantSaid([]string{"schedule", "run", f.name}, id, "it runs again now")
 	f.wantSaid([]string{"peek", f.name, id}, "signal message from a send by commands: 2", "from a send", ": 3")
 }

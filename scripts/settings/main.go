@@ -22,7 +22,6 @@ var templateFiles embed.FS
 // outputs assigns each template its file.
 var outputs = []struct{ template, file string }{
 	{"fsm", "fsm/setting_gen.go"},
-	{"since", "internal/since/setting_gen.go"},
 	{"flags", "cmd/fastqueue/queue/setting_gen.go"},
 	{"console", "httpd/console/queue_setting_gen.go"},
 	{"go", "client/queue_setting_gen.go"},

@@ -41,11 +41,6 @@ func (all settings) MoveAfter(name, previous string) settings {
 	return slices.Insert(rest, slices.Index(rest, all.Named(previous))+1, all.Named(name))
 }
 
-// ByRelease puts the settings of levels 1 and 2 first, as QueueDetails and QueueUpdate do in Go.
-func (all settings) ByRelease() settings {
-	return append(all.where(func(s *setting) bool { return s.Level < 3 }), all.FromLevel(3)...)
-}
-
 // OfLibraries returns the settings of the libraries for Python, TypeScript and Java.
 func (all settings) OfLibraries() settings {
 	return all.Without("remove_tags").MoveAfter("fresh_attempts", "dead_letter_queue")

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"sync"
 	"time"
-
-	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 // Queues is the context key for the []string of queues that the worker of an App runs.
@@ -19,9 +17,6 @@ type SharedSlots struct{}
 
 // BatchOf is the context key for the Batch of a queue.
 type BatchOf string
-
-// EditionOf is the context key for the edition.Edition of a queue's job type.
-type EditionOf string
 
 // Batch tells a worker how to form batches.
 type Batch struct {
@@ -53,16 +48,10 @@ var (
 	BadCompensation func(error) any
 	// ForbidSteps marks a client.Delivery as part of a batch.
 	ForbidSteps func(any)
-	// UseEdition gives a client.Delivery the edition of its job type, unless that has none.
-	UseEdition func(d any, e edition.Edition)
-	// RequireEditions fails if the cluster of a *client.Client is too old for the setting edition.
-	RequireEditions func(ctx context.Context, c any) error
-	// RequireLimiters fails if the cluster of a *client.Client is too old for limiters.
-	RequireLimiters func(ctx context.Context, c any) error
 	// ShareError returns the error for each job of a batch whose function has failed.
 	ShareError func(err error, jobs int) error
-	// CheckSpelling fails or warns if the body of a client.Delivery misspells a field of its payload.
-	CheckSpelling func(d, payload any, ofJobType edition.Edition) error
+	// CheckSpelling fails if the body of a client.Delivery misspells a field of its payload.
+	CheckSpelling func(d, payload any) error
 	// PausesGroup reports whether an error has a client.PauseGroup.
 	PausesGroup func(error) bool
 	// NeedsReplay reports whether a client.Peeked has a wait or an entry that a replay must reach.

@@ -4,8 +4,6 @@ package dryrun
 import (
 	"context"
 	"errors"
-
-	"github.com/fastqueue/fastqueue/client/internal/edition"
 )
 
 // Outcome is what a worker would tell the cluster about an attempt. Its types of package client are any.
@@ -26,8 +24,6 @@ type Outcome struct {
 	Unread    []int  // the positions of the signals that a restart keeps, counted from 1
 	RollsBack bool   // Err is a cause for a rollback
 	Pause     string // the client.PauseScope of the attempt so far
-
-	Edition edition.Edition // that the run has followed
 }
 
 // ErrStopped is the answer of a Cluster whose job is cancelled, whatever the handler does.
@@ -36,8 +32,6 @@ var ErrStopped = errors.New("the job was stopped")
 // Cluster has the decisions that a worker leaves to the nodes. Its calls never overlap, and an error
 // ends the run.
 type Cluster interface {
-	// Edition returns that of the job and its queue, unless the job type has its own.
-	Edition() edition.Edition
 	Restarts() int64
 	// BeginStep is called at least once before the function of a step.
 	BeginStep(name string) error

@@ -56,7 +56,7 @@ With --sqs, the key also works for Amazon SQS clients. The nodes must know that 
 			return checkRights(can)
 		},
 	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
-		k, err := createAPIKey(c, api, args[0], client.APIKeySettings{Can: can, ExpiresInDays: days, SQS: forSQS})
+		k, err := api.CreateAPIKeyWith(c.Context(), args[0], client.APIKeySettings{Can: can, ExpiresInDays: days, SQS: forSQS})
 		if err != nil {
 			return fmt.Errorf("create API key %s: %w", args[0], err)
 		}
@@ -75,21 +75,6 @@ With --sqs, the key also works for Amazon SQS clients. The nodes must know that 
 	c.Flags().BoolVar(&forSQS, "sqs", false, "give the key a credential for Amazon SQS clients, and print it as environment variables")
 	c.Flags().IntVar(&days, "expires-in-days", 0, daysUsage)
 	return c
-}
-
-// createAPIKey also works during an upgrade, while all keys have an SQS credential.
-func createAPIKey(c *cobra.Command, api *client.Client, name string, s client.APIKeySettings) (client.APIKey, error) {
-	k, err := api.CreateAPIKeyWith(c.Context(), name, s)
-	e, ok := errors.AsType[*client.Error](err)
-	if s.SQS || !ok || e.Code != client.CodeUpgradeUnfinished && !strings.HasPrefix(e.Detail, "sqs is not a field") {
-		return k, err
-	}
-	s.SQS = true
-	if k, err = api.CreateAPIKeyWith(c.Context(), name, s); err == nil {
-		c.PrintErrf("Warning: the key has an SQS credential, because the cluster is not upgraded yet. Revoke it after the upgrade: "+
-			"fastqueue auth api-key update %s --sqs=false\n", k.ID)
-	}
-	return k, err
 }
 
 const daysUsage = "days until the key expires, from now on; 0 means never"

@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
@@ -31,11 +30,7 @@ that are open now. API KEY is the ID for "fastqueue auth api-key". Invalid crede
 			return fmt.Errorf("callers: %w", err)
 		}
 		for _, node := range list.MissingNodes {
-			reason := "does not respond"
-			if node.Reason == cluster.NodeOlder {
-				reason = "runs an older version"
-			}
-			c.PrintErrf("The node %s %s, so the list lacks its requests.\n", node.Name, reason)
+			c.PrintErrf("The node %s does not respond, so the list lacks its requests.\n", node.Name)
 		}
 		return out.Print(c.OutOrStdout(), list, func(t *tabwriter.Writer) {
 			fmt.Fprintln(t, "CALLER\tREQUESTS\tRECEIVED\tREJECTED\tPOLLS\tAPI KEY")

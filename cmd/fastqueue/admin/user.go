@@ -33,7 +33,6 @@ func NewAuthCommand() *cobra.Command {
 		newAPIKeyCommand(),
 		newIssuerCommand(),
 	)
-	addDeprecatedAuth(c)
 	return c
 }
 

@@ -27,11 +27,8 @@ type caller struct {
 // load carries out operations until the time of the run is over.
 func (c *caller) load(ctx context.Context) {
 	operate := c.send
-	switch c.b.o.Mode {
-	case ModeLoop:
+	if c.b.o.Mode == ModeLoop {
 		operate = c.loop
-	case ModeBatch:
-		operate = c.sendBatch
 	}
 	for {
 		scheduled, ok := c.b.schedule.next(ctx)

@@ -3,7 +3,6 @@ package bench
 import (
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
@@ -82,7 +81,6 @@ func NewCommand() *cobra.Command {
 	f.DurationVar(&o.Duration, "duration", 10*time.Second, "time to send messages")
 	f.Float64Var(&o.Rate, "rate", 0, "operations per second of all callers; 0 means no limit")
 	f.IntVar(&o.Messages, "messages", 0, "number of messages to send in mode fill")
-	addConnections(cmd)
 	return cmd
 }
 
@@ -111,7 +109,7 @@ func (o *benchOptions) open() (*client.Client, error) {
 		return nil, err
 	}
 	if password := cli.SecretOfVariable(cli.AdminVariable); password != "" && !cli.HasCredential(&config) {
-		return o.OpenAs(cli.AdminName, cli.ForLogin(password, os.Getenv(cli.AdminVariable)))
+		return o.OpenAs(cli.AdminName, password)
 	}
 	return o.Connection.Open()
 }
@@ -119,7 +117,7 @@ func (o *benchOptions) open() (*client.Client, error) {
 // validate returns an error for flags out of range.
 func (o *benchOptions) validate() error {
 	switch {
-	case !slices.Contains([]string{ModeSend, ModeLoop, ModeFill, ModeBatch}, o.Mode):
+	case !slices.Contains([]string{ModeSend, ModeLoop, ModeFill}, o.Mode):
 		return fmt.Errorf("--mode %q: use send, loop or fill", o.Mode)
 	case (o.Mode == ModeFill) != (o.Messages > 0) || o.Messages > QueueLength:
 		return fmt.Errorf("--messages %d: use 1 to %d with --mode fill, and leave it out otherwise", o.Messages, QueueLength)
@@ -127,8 +125,6 @@ func (o *benchOptions) validate() error {
 		return fmt.Errorf("--callers %d: use 1 to %d", o.Callers, maxBenchCallers)
 	case o.Size < MinSize || o.Size > cli.MaxBodyBytes:
 		return fmt.Errorf("--size %d: use %d to %d bytes", o.Size, MinSize, cli.MaxBodyBytes)
-	case o.Mode == ModeBatch && o.Size > cli.MaxBodyBytes/BatchLength:
-		return fmt.Errorf("--size %d: use at most %d bytes with --mode batch", o.Size, cli.MaxBodyBytes/BatchLength)
 	case o.HTTP && o.stream == "always":
 		return errors.New("--http sends requests, and --stream always sends none: leave one of them out")
 	case o.Duration <= 0:
@@ -137,24 +133,4 @@ func (o *benchOptions) validate() error {
 		return fmt.Errorf("--rate %g: use 0 or more", o.Rate)
 	}
 	return nil
-}
-
-// addConnections makes "bench --connections N" mean N callers with a connection each. Mode fill keeps
-// the Go client, because it sent batches.
-func addConnections(c *cobra.Command) {
-	f := c.Flags()
-	f.Int(cli.ConnectionsFlag, 0, "number of connections, each with one request at a time")
-	connections := c.Flag(cli.ConnectionsFlag)
-	connections.Hidden = true
-	cli.RunFirst(c, func(c *cobra.Command, _ []string) error {
-		if ok, err := cli.Prevails(connections, c.Flag("callers")); !ok {
-			return err
-		}
-		if !f.Changed("http") && c.Flag("mode").Value.String() != ModeFill {
-			if err := f.Set("http", "true"); err != nil {
-				return err
-			}
-		}
-		return f.Set("callers", connections.Value.String())
-	})
 }

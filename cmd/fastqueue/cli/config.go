@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
 const (
@@ -120,7 +122,7 @@ func LoadConfiguration(cmd *cobra.Command) (*Configuration, error) {
 func (c *Configuration) Resolve(cmd *cobra.Command) error {
 	var err error
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		if err == nil && (IsSetting(f) || IsDeprecatedSetting(f.Name)) && !f.Changed && !IsChange(cmd, f) {
+		if err == nil && IsSetting(f) && !f.Changed && !IsChange(cmd, f) {
 			err = c.set(f)
 		}
 	})
@@ -186,7 +188,8 @@ func IsSetting(f *pflag.Flag) bool {
 	case "help", "version", ConfigFlag:
 		return false
 	}
-	return !f.Hidden && !IsFlagOnly(f.Name) && f.Annotations[noSettingAnnotation] == nil
+	isOffered := !f.Hidden || retired.IsSetting(f.Name)
+	return isOffered && !IsFlagOnly(f.Name) && f.Annotations[noSettingAnnotation] == nil
 }
 
 // IgnoreSetting makes a flag ignore the setting with its name, which is for another command.

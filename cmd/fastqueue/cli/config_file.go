@@ -115,7 +115,7 @@ func addSetting(settings map[string]fileSetting, path string, entry *ast.Mapping
 	if IsFlagOnly(key) {
 		return fmt.Errorf("%s:%d: %s works only on the command line, as --%s: remove this line", path, line, key, key)
 	}
-	if !slices.Contains(known, key) && !IsDeprecatedSetting(key) {
+	if !slices.Contains(known, key) {
 		return fmt.Errorf("%s:%d: %q is not a setting%s", path, line, key, DidYouMean(key, known))
 	}
 	s := fileSetting{line: line}

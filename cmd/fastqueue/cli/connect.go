@@ -165,11 +165,11 @@ func (c *Connection) apiKey() (key, source string, err error) {
 // none.
 func (c *Connection) password() (password, source string, err error) {
 	if c.PasswordFile != "" {
-		password, content, err := secretAndContent("--password-file", c.PasswordFile)
-		return ForLogin(password, strings.TrimRight(content, "\r\n")), "--password-file " + c.PasswordFile, err
+		password, err = SecretOf("--password-file", c.PasswordFile)
+		return password, "--password-file " + c.PasswordFile, err
 	}
 	password, err = PasswordOfVariable(PasswordVariable)
-	return ForLogin(password, os.Getenv(PasswordVariable)), "$" + PasswordVariable, err
+	return password, "$" + PasswordVariable, err
 }
 
 // noCredential explains how to get credentials.

@@ -10,20 +10,15 @@ import (
 
 // SecretOf reads a secret from a file with one line.
 func SecretOf(flag, path string) (string, error) {
-	secret, _, err := secretAndContent(flag, path)
-	return secret, err
-}
-
-// secretAndContent is SecretOf that also returns the whole file.
-func secretAndContent(flag, path string) (secret, content string, err error) {
 	b, err := os.ReadFile(path)
 	if err != nil {
-		return "", "", Usage(fmt.Errorf("%s: %w", flag, err))
+		return "", Usage(fmt.Errorf("%s: %w", flag, err))
 	}
-	if secret, err = input.Secret(string(b)); err != nil {
-		return "", "", Usage(fmt.Errorf("%s %s: the file %w", flag, path, err))
+	secret, err := input.Secret(string(b))
+	if err != nil {
+		return "", Usage(fmt.Errorf("%s %s: the file %w", flag, path, err))
 	}
-	return secret, string(b), nil
+	return secret, nil
 }
 
 // SecretOfVariable reads a variable as SecretOf reads a file. What no such file may contain stays as
@@ -70,13 +65,4 @@ func PasswordOfVariable(name string) (string, error) {
 		return "", Usage(fmt.Errorf("$%s is %w", name, err))
 	}
 	return password, nil
-}
-
-// ForLogin returns the form in which a command sends a current password. Releases up to 0.2 made a
-// byte-order mark and line ends a part of new passwords, so they stay. Nodes also try it without them.
-func ForLogin(password, saved string) string {
-	if password != "" && strings.Trim(strings.TrimPrefix(saved, input.ByteOrderMark), "\r\n") == password {
-		return saved
-	}
-	return password
 }

@@ -70,7 +70,7 @@ func UnknownVariables(environment []string, settings map[string]bool) []string {
 	var warnings []string
 	for _, entry := range environment {
 		name, _, _ := strings.Cut(entry, "=")
-		if !strings.HasPrefix(name, VariablePrefix) || slices.Contains(known, name) || IsDeprecatedSetting(flagOf(name)) {
+		if !strings.HasPrefix(name, VariablePrefix) || slices.Contains(known, name) {
 			continue
 		}
 		if flag := flagOf(name); IsFlagOnly(flag) {

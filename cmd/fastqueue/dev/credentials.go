@@ -27,7 +27,6 @@ func (d *devCluster) loadCredentials() (err error) {
 	if d.password, err = node.Secret(cli.AdminVariable, filepath.Join(d.dataDir, cli.AdminPasswordFile), password); err != nil {
 		return err
 	}
-	d.password = cli.ForLogin(d.password, os.Getenv(cli.AdminVariable))
 	key := func() string { return remembered("dev-api-key", newKey) }
 	d.key, err = node.Secret(noVariable, filepath.Join(d.dataDir, keyFile), key)
 	return err
@@ -66,7 +65,6 @@ func (d *devCluster) storeKey(ctx context.Context, api *client.Client) error {
 			return err
 		}
 	}
-	// A data directory of release 0.2 takes no key without SQS in its first hour.
 	_, err := api.CreateAPIKeyWith(ctx, keyName, client.APIKeySettings{Can: []string{"manage *"}, Key: d.key, SQS: true})
 	return err
 }

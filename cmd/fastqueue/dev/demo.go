@@ -28,10 +28,7 @@ type demoQueue struct {
 	pages     int           // steps of the progress that its jobs report
 }
 
-const (
-	demoAttempts = 3
-	demoEdition  = 2
-)
+const demoAttempts = 3
 
 var (
 	demoKeep = client.QueueSettings{KeepFinished: 3600, MaxFinished: 10_000}
@@ -66,8 +63,6 @@ type demoShop struct {
 	out    *lineWriter
 	orders atomic.Int64
 	doomed sync.Map // bodies of the jobs that fail until they are dead. A retry after that succeeds
-
-	edition int // create chooses the edition of the queues and workers.
 }
 
 // runDemo runs the shop until ctx ends.
@@ -96,35 +91,16 @@ func (d *devCluster) runDemo(ctx context.Context) error {
 }
 
 // create creates the queues and schedules, unless the data directory has them already.
-// With the data of an older version, the shop has edition 1 until it starts after the level has risen.
 func (s *demoShop) create(ctx context.Context) error {
-	s.edition = demoEdition
-	err := s.createQueues(ctx)
-	if cli.HasCode(err, client.CodeUpgradeUnfinished) {
-		s.edition = 1
-		err = s.createQueues(ctx)
-	}
-	if err != nil {
-		return err
+	for _, q := range demoQueues {
+		q.settings.MaxLength, q.settings.MaxAttempts = 100_000, demoAttempts
+		if _, err := s.api.CreateQueue(ctx, q.name, q.settings); err != nil && !cli.HasCode(err, client.CodeQueueExists) {
+			return err
+		}
 	}
 	for name, settings := range demoSchedules {
 		settings.Message.Body = `{"scope":"all"}`
 		if _, err := s.api.CreateSchedule(ctx, name, settings); err != nil && !cli.HasCode(err, client.CodeScheduleExists) {
-			return err
-		}
-	}
-	return nil
-}
-
-// createQueues creates the missing queues, and gives all queues the edition of the workers.
-func (s *demoShop) createQueues(ctx context.Context) error {
-	for _, q := range demoQueues {
-		q.settings.MaxLength, q.settings.MaxAttempts, q.settings.Edition = 100_000, demoAttempts, int64(s.edition)
-		_, err := s.api.CreateQueue(ctx, q.name, q.settings)
-		if cli.HasCode(err, client.CodeQueueExists) && s.edition > 1 {
-			_, err = s.api.UpdateQueue(ctx, q.name, client.QueueUpdate{Edition: &q.settings.Edition})
-		}
-		if err != nil && !cli.HasCode(err, client.CodeQueueExists) {
 			return err
 		}
 	}
@@ -209,7 +185,7 @@ func (s *demoShop) produceSets(ctx context.Context, q demoQueue) error {
 
 func (s *demoShop) work(ctx context.Context, q demoQueue) error {
 	options := client.WorkerOptions{
-		Edition: s.edition, Concurrency: q.workers, DrainTime: time.Millisecond, OnError: func(error) {},
+		Concurrency: q.workers, DrainTime: time.Millisecond, OnError: func(error) {},
 	}
 	if q.name == demoOrders.name {
 		return s.api.Work(ctx, q.name, options, s.checkOut)

@@ -73,7 +73,7 @@ func (o *deleteOptions) deleteMessages(c *cobra.Command, api *client.Client, arg
 
 func (o *deleteOptions) deleteAll(c *cobra.Command, api *client.Client, queue string) error {
 	if !o.yes {
-		if slices.Contains(cli.FinishedStates, o.state) {
+		if slices.Contains(finishedStates, o.state) {
 			c.PrintErrln("Deleting a finished job frees its key after the deduplication window, so a send with once then runs it again.")
 		}
 		if err := cli.Confirm(c, "delete the selected messages of the queue "+queue, queue); err != nil {

@@ -18,6 +18,9 @@ import (
 	"github.com/fastqueue/fastqueue/internal/input"
 )
 
+// finishedStates are the values of --state that select finished jobs.
+var finishedStates = []string{string(client.Done), string(client.Cancelled), string(client.Expired), string(client.Finished)}
+
 // filterFlags select messages by their state and content.
 type filterFlags struct {
 	filter      client.Filter
@@ -55,7 +58,7 @@ func hasFilter(f *pflag.FlagSet) bool {
 
 func (o *filterFlags) add(f *pflag.FlagSet) {
 	cli.AddChoice(f, &o.state, "state", "any", "state of the messages: delayed, ready, leased, dead or any of these; for jobs that are kept after their end: done, cancelled, expired or finished",
-		slices.Concat([]string{"ready", "delayed", "leased", "dead", "any"}, cli.FinishedStates)...)
+		slices.Concat([]string{"ready", "delayed", "leased", "dead", "any"}, finishedStates)...)
 	f.StringVar(&o.filter.Set, "set", "", "set of which the messages are members")
 	f.StringVar(&o.filter.Group, "group", "", "group of the messages")
 	f.StringVar(&o.filter.Worker, "worker", "", "name of the worker that received the message last")

@@ -208,9 +208,6 @@ func (o *peekOptions) show(c *cobra.Command, api *client.Client, queue string, n
 	messages, results := make([]client.Peeked, len(refs)), make([]client.EntryResult, len(refs))
 	for i, m := range refs {
 		messages[i], results[i].Err = api.Explain(c.Context(), queue, m)
-		if e, ok := errors.AsType[*client.Error](results[i].Err); ok && e.Code == client.CodeUpgradeUnfinished {
-			messages[i], results[i].Err = api.PeekOne(c.Context(), queue, m)
-		}
 	}
 	failed := EntryErrors("peek at "+queue, names, results)
 	messages = slices.DeleteFunc(messages, func(m client.Peeked) bool { return m.MessageID == "" })

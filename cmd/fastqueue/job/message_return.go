@@ -173,7 +173,7 @@ func (o *returnOptions) startTask(ctx context.Context, api *client.Client, queue
 	return api.ReturnAll(ctx, queue, o.filter, options)
 }
 
-// calls returns nil without --redo-call, so that the request works with an older cluster.
+// calls returns nil without --redo-call.
 func (o *returnOptions) calls() *[]string {
 	if len(o.redoCalls) == 0 {
 		return nil

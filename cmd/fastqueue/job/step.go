@@ -82,7 +82,7 @@ func compensatesText(undone *client.Compensated) string {
 		text += Labelled("reason of the rollback", cell(undone.Reason, client.MaxStopReasonBytes))
 	}
 	if undone.Reason == "" && undone.Value == nil && len(undone.Values) == 0 {
-		return text + Labelled("saved value", "unknown: the step has saved none, or its queue has edition 1")
+		return text + Labelled("saved value", "unknown: the rollback has not recorded it")
 	}
 	if len(undone.Values) == 0 {
 		return text + Labelled("saved value", savedText(undone.Value))

@@ -12,7 +12,6 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
-	"github.com/fastqueue/fastqueue/cmd/fastqueue/queue"
 )
 
 // addBulkFlags adds the flags that select many jobs. They ignore variables and the configuration
@@ -38,7 +37,7 @@ func (o *stopOptions) parseFilter(f *pflag.FlagSet) (err error) {
 			"give an ID or --key")
 	case cli.IsTyped(f.Lookup("idempotency-key")):
 		return errors.New("--idempotency-key has no effect with a filter: leave it out")
-	case slices.Contains(cli.FinishedStates, o.filters.state):
+	case slices.Contains(finishedStates, o.filters.state):
 		return fmt.Errorf("--state %s: finished jobs cannot be stopped: use ready, delayed, leased, dead or any",
 			o.filters.state)
 	}
@@ -75,10 +74,7 @@ func (o *stopOptions) stopAll(c *cobra.Command, api *client.Client, name string)
 func printHowToStopMembers(c *cobra.Command, api *client.Client, set string, taskIDs []string) {
 	tasks, _ := cli.Collect(api.Tasks(c.Context(), ""))
 	for _, t := range tasks {
-		if !slices.Contains(taskIDs, t.ID) {
-			continue
-		}
-		if q, err := api.Queue(c.Context(), t.Queue); err == nil && queue.IsWorkflow(&q) {
+		if slices.Contains(taskIDs, t.ID) {
 			c.PrintErrf("Task %s skips members that hold compensations. To roll those back after its end: %s\n",
 				t.ID, commandLine(c, "stop", t.Queue, "--set", set))
 		}

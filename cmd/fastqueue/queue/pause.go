@@ -9,17 +9,9 @@ import (
 
 func hasJobPause(q *client.QueueDetails) bool { return q.Pause != nil || q.PausedGroups > 0 }
 
-// resume ends all pauses of a queue. It sends LiftPauses only if needed, because of older clusters.
+// resume ends all pauses of a queue.
 func resume(ctx context.Context, api *client.Client, name string) error {
-	q, err := api.Queue(ctx, name)
-	if err != nil && cli.ExitCode(err) != cli.ExitDenied { // the update names the missing permission
-		return err
-	}
-	update := client.QueueUpdate{Paused: new(false)}
-	if hasJobPause(&q) {
-		update.LiftPauses = new(true)
-	}
-	_, err = api.UpdateQueue(ctx, name, update)
+	_, err := api.UpdateQueue(ctx, name, client.QueueUpdate{Paused: new(false), LiftPauses: new(true)})
 	return err
 }
 

@@ -141,7 +141,7 @@ func (p *prefixFlags) delete(c *cobra.Command, api *client.Client, isConfirmed b
 	}
 	if !isConfirmed && !p.dryRun {
 		ifEmpty, _ := c.Flags().GetBool("if-empty")
-		if !ifEmpty && slices.ContainsFunc(queues, func(q client.QueueDetails) bool { return IsWorkflow(&q) }) {
+		if !ifEmpty && slices.ContainsFunc(queues, hasJobs) {
 			c.PrintErrln(droppedCompensations)
 		}
 		urls, _ := c.Flags().GetStringSlice("url") // every command for the API has this flag

@@ -388,11 +388,13 @@ func (create CreateFlag) Try(ctx context.Context, api *client.Client, queue stri
 func confirmLoss(c *cobra.Command, api *client.Client, what, name string) error {
 	ctx, cancel := context.WithTimeout(c.Context(), 3*time.Second)
 	defer cancel()
-	if q, err := api.Queue(ctx, name); err == nil && IsWorkflow(&q) { // the deletion itself reports errors
+	if q, err := api.Queue(ctx, name); err == nil && hasJobs(q) { // the deletion itself reports errors
 		c.PrintErrln(droppedCompensations)
 	}
 	return cli.Confirm(c, what, name)
 }
 
-const droppedCompensations = `Warning: the compensations (on_rollback) of jobs in a workflow queue are dropped, and not sent.
+func hasJobs(q client.QueueDetails) bool { return q.MessageCount > 0 }
+
+const droppedCompensations = `Warning: if jobs hold compensations (on_rollback), those are dropped, and not sent.
 To send them, first run "fastqueue stop QUEUE --state any", and wait until the compensations have run.`

@@ -29,9 +29,7 @@ var settingUsages = map[string]string{
 	"fresh_attempts":           "let dead letters that arrive in this queue begin with their first attempt",
 	"topic":                    "store nothing, and give a copy of each message to each queue that subscribes with --topics",
 	"delete_when_idle":         "delete the queue with its messages when it has had no consumer for this long, 10s to MAX; 0 means never, which is the default",
-	"workflow":                 "treat all runs of a job, and its children, as one job; recommended for jobs with steps",
 	"on_dead":                  "queue that gets a notice of each job that dies here; the dead job stays",
-	"edition":                  "rules of the queue, MIN to MAX; 2 is recommended and includes --workflow; DEFAULT in a new queue",
 	"limiter":                  "store nothing, and apply the limits to all queues together that join with --limited-by",
 	"limited_by":               "limiter whose limits this queue shares with others; its own limits still apply",
 }

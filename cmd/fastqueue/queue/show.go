@@ -96,7 +96,7 @@ func DetailTable(q *client.QueueDetails) func(*tabwriter.Writer) {
 		for _, s := range specialSettings(q) {
 			fmt.Fprintf(t, "%s\t%s\n", s[0], s[1])
 		}
-		if q.Bytes > 0 { // older clusters report neither value
+		if q.Bytes > 0 {
 			fmt.Fprintf(t, "bytes\t%s\ndemand\t%d\n", cli.ShownBytes(q.Bytes), q.Demand)
 		}
 	}
@@ -132,8 +132,6 @@ func specialSettings(q *client.QueueDetails) (settings [][2]string) {
 	add("max per period", fmt.Sprintf("%d in %s", q.MaxPerPeriod, period), q.MaxPerPeriod > 0)
 	add("max per period per group", fmt.Sprintf("%d in %s", q.MaxPerPeriodPerGroup, period), q.MaxPerPeriodPerGroup > 0)
 	add("fresh attempts", "for dead letters that arrive here", q.FreshAttempts)
-	add("edition", fmt.Sprint(q.Edition, ", which includes workflow"), q.Edition > 1)
-	add("workflow", "all runs of a job, and its children, are one job", q.Workflow)
 	add("on dead", "a notice goes to "+q.OnDead, q.OnDead != "")
 	number("pending notices", q.PendingNotices, 0)
 	number("dropped notices", q.DroppedNotices, 0)

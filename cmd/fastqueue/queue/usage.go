@@ -14,7 +14,7 @@ import (
 
 // printUsage is "queue list --usage". The plain list keeps its columns, because scripts read them.
 func printUsage(c *cobra.Command, api *client.Client, out *cli.Output, queues []client.QueueDetails) error {
-	quotas, err := api.Quotas(c.Context()) // fails if the cluster is too old to count bytes
+	quotas, err := api.Quotas(c.Context())
 	if err != nil {
 		return fmt.Errorf("--usage: %w", err)
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
@@ -42,7 +41,7 @@ list lacks consumers that receive with HTTP requests. SINCE begins again wheneve
 		} else if err != nil {
 			return fmt.Errorf("workers of %s: %w", args[0], err)
 		}
-		tellMissing(c, list.MissingNodes, "which has no connected workers")
+		tellMissing(c, list.MissingNodes)
 		slices.SortFunc(list.Workers, func(a, b client.Worker) int { return cmp.Or(strings.Compare(a.Name, b.Name), a.Since.Compare(b.Since)) })
 		return out.Print(c.OutOrStdout(), list, func(t *tabwriter.Writer) {
 			fmt.Fprintln(t, "WORKER\tRUNNING\tSLOTS\tNODE\tSINCE"+callerCell(withCallers, "CALLER"))
@@ -70,7 +69,7 @@ func listProcesses(c *cobra.Command, api *client.Client, out *cli.Output, withCa
 	if err != nil {
 		return fmt.Errorf("worker processes: %w", err)
 	}
-	tellMissing(c, list.MissingNodes, "so the list lacks its workers")
+	tellMissing(c, list.MissingNodes)
 	slices.SortFunc(list.Workers, func(a, b client.WorkerProcess) int {
 		return cmp.Or(strings.Compare(a.Name, b.Name), a.Since.Compare(b.Since))
 	})
@@ -87,14 +86,10 @@ func listProcesses(c *cobra.Command, api *client.Client, out *cli.Output, withCa
 	})
 }
 
-// tellMissing names the nodes that a list lacks. ifOlder says what an older version means for it.
-func tellMissing(c *cobra.Command, nodes []client.MissingNode, ifOlder string) {
+// tellMissing names the nodes that a list lacks.
+func tellMissing(c *cobra.Command, nodes []client.MissingNode) {
 	for _, node := range nodes {
-		if node.Reason == cluster.NodeOlder {
-			c.PrintErrf("The node %s runs an older version, %s.\n", node.Name, ifOlder)
-		} else {
-			c.PrintErrf("The node %s does not respond, so the list lacks its workers.\n", node.Name)
-		}
+		c.PrintErrf("The node %s does not respond, so the list lacks its workers.\n", node.Name)
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 
 const (
 	// optionsName is the member of the attributes that has the rest of a job type's send. It is no
-	// valid attribute, so a relay of version 0.5 rejects the row instead of ignoring the options.
+	// valid attribute, so no attribute of a job can have its name.
 	optionsName = "fastqueue.options"
 	keySQL      = `(to_jsonb(attributes) #>> '{` + optionsName + `,MessageDeduplicationId}')`
 	actionSQL   = `(to_jsonb(attributes) #>> '{` + optionsName + `,Action}')`

@@ -254,7 +254,7 @@ func newScheduleRunCommand() *cobra.Command {
 		Use:   "run SCHEDULE",
 		Short: "Send the message of a schedule now",
 		Long: "Send the message of a schedule now and print its ID. The planned times stay as they are.\n" +
-			"In a queue with edition 2, an earlier job with the same key that waits for its retry runs now instead.",
+			"An earlier job with the same key that waits for its retry runs now instead.",
 		Example: "  fastqueue schedule run reports-nightly",
 		Args:    cobra.ExactArgs(1),
 	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
@@ -270,9 +270,7 @@ func newScheduleRunCommand() *cobra.Command {
 			c.PrintErrln("An earlier message has the same key. This is its ID:")
 			return job.PrintID(c, &out, sent)
 		}
-		if q, err := api.Queue(c.Context(), schedule.Queue); err == nil && q.Edition >= 2 {
-			c.PrintErrln("If the last job was in its backoff, it runs again now.")
-		}
+		c.PrintErrln("If the last job was in its backoff, it runs again now.")
 		return job.PrintSent(c, &out, sent, schedule.Message.IfExists)
 	})
 }

@@ -134,7 +134,7 @@ func printTaskNotes(c *cobra.Command, t *client.Task) {
 const skipReasons = `A task skips messages that were deleted or have changed before their turn.
 A return also skips jobs that wait, dead children of another job, and jobs whose key is taken.
 A delete without --force skips jobs that hold compensations. "fastqueue stop" with the same filter rolls them back.
-In edition 2, it also skips compensations that have not finished.
+It also skips compensations that have not finished.
 A stop with --before-commit skips jobs whose commit has begun.
 A rerun skips jobs that have finished since it began, or whose key an open or newer job has.
 A move skips jobs while the other queue is full, or at its quota.

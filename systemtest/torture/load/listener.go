@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/internal/since"
 	"github.com/fastqueue/fastqueue/systemtest/torture/history"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
@@ -37,7 +36,7 @@ func (w *worker) listenBriefly(ctx context.Context) {
 		l.listen(ctx, settings, nil)
 	case 3:
 		update := &client.QueueUpdate{Topics: []string{newsTopic}}
-		if w.Level() >= since.Setting["nonblocking_topics"] && w.random.IntN(2) == 0 {
+		if w.random.IntN(2) == 0 {
 			update.NonblockingTopics = update.Topics
 		}
 		l.listen(ctx, settings, update)

@@ -24,17 +24,14 @@ func TestRunHoldsTechnicalFailures(t *testing.T) {
 		}
 	}
 	for _, test := range []struct {
-		ofType, ofOption int
-		step, child      error
-		isHeld           bool
+		step, child error
+		isHeld      bool
 	}{
-		{0, 1, down, nil, false}, {0, 1, nil, down, false}, {1, 2, down, nil, false},
-		{0, 2, down, nil, true}, {2, 1, down, nil, true}, {2, 1, nil, down, true},
-		{2, 1, refused, nil, false}, {2, 1, nil, refused, false}, {2, 1, nil, clienttest.ErrTimeout, false},
+		{down, nil, true}, {nil, down, true},
+		{refused, nil, false}, {nil, refused, false}, {nil, clienttest.ErrTimeout, false},
 	} {
-		job := app.Define[int, int](app.New("shop", app.Defaults{Edition: test.ofType}), "order").Handle(order(test.step))
-		_, a := clienttest.RunJob(t.Context(), job, 1,
-			clienttest.WithEdition(test.ofOption), clienttest.WithChildren("pack", test.child))
+		job := app.Define[int, int](app.New("shop"), "order").Handle(order(test.step))
+		_, a := clienttest.RunJob(t.Context(), job, 1, clienttest.WithChildren("pack", test.child))
 		want := "false true 0 1"
 		if test.isHeld {
 			want = "true false 1 0"
