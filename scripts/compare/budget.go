@@ -29,7 +29,7 @@ func layers() []layer {
 	const ours = "github.com/fastqueue/fastqueue/"
 	return []layer{
 		{"HTTP and stream", []string{ours + "httpd", "net/http", "github.com/gin-gonic/"}},
-		{"forwarding", []string{ours + "cluster/transport", "google.golang.org/grpc"}},
+		{"forwarding", []string{ours + "cluster/transport"}},
 		{"raft and log", []string{ours + "cluster", "github.com/hashicorp/", "go.etcd.io/bbolt"}},
 		{"applying", []string{ours + "fsm", "github.com/cockroachdb/pebble"}},
 	}

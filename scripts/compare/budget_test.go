@@ -20,12 +20,12 @@ func TestABudgetGoesToTheInnermostLayer(t *testing.T) {
 	const ours = "github.com/fastqueue/fastqueue/"
 	first := &profile.Profile{Sample: []*profile.Sample{
 		sampled(30, "syscall.write", "net/http.(*conn).serve"),
-		sampled(10, "crypto/tls.(*Conn).Write", "google.golang.org/grpc.(*Server).serve", "net/http.(*Server).Serve"),
+		sampled(10, "crypto/tls.(*Conn).Write", ours+"cluster/transport.(*link).serve", "net/http.(*Server).Serve"),
 		sampled(20, "runtime.mallocgc", ours+"fsm.(*state).apply", ours+"cluster.(*replica).Apply", "github.com/hashicorp/raft.(*Raft).runFSM"),
 	}}
 	second := &profile.Profile{Sample: []*profile.Sample{
 		sampled(15, "os.(*File).Sync", "github.com/hashicorp/raft-wal.(*WAL).StoreLogs"),
-		sampled(5, ours+"cluster/transport.(*link).send", "google.golang.org/grpc.x"),
+		sampled(5, ours+"cluster/transport.(*link).send", ours+"cluster.(*Node).forward"),
 		sampled(20, "runtime.gcBgMarkWorker"),
 	}}
 	got := newBudget(100*time.Microsecond, []*profile.Profile{first, second})
