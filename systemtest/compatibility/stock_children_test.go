@@ -2,10 +2,7 @@
 
 package compatibility
 
-import (
-	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/systemtest/torture/history"
-)
+import "github.com/fastqueue/fastqueue/client"
 
 // deadParent is a job of a workflowStock that dies of its second child, which has a saved step.
 type deadParent struct {
@@ -48,13 +45,12 @@ func (s *workflowStock) storeDeadParents() {
 	}
 }
 
-// finishDeadParents retries the parents. An older cluster copies the dead child and appends
-// records. Today's revives the child, and overwrites the newest void records.
+// finishDeadParents retries the parents, which revives their children and overwrites the newest
+// void records. Before level 4, a retry copied the dead child and appended records.
 func (s *workflowStock) finishDeadParents() {
 	const good, retried = "child parts[0]: good", "child parts[1]: retried"
 	const call, voidCall = "call parts:", "void call parts:"
 	const voidChild = "void child parts[1]: error dead: broken"
-	revives := get(s.api.Cluster(s.t.Context()))(s.t).Level >= history.RetryLevel
 	for _, p := range s.deadParents {
 		if p.diesLater { // with a new lease, because a restored cluster rejects the old receipt
 			s.returnJob(p.childQueue, client.ByID(p.child.MessageID), client.ReturnOptions{})
@@ -63,17 +59,14 @@ func (s *workflowStock) finishDeadParents() {
 		}
 		deadID := p.child.MessageID
 		s.retryParent(p)
-		equal(s.t, "the child of "+p.name+" keeps its ID", p.child.MessageID == deadID, revives)
+		equal(s.t, "ID of the retried child of "+p.name, p.child.MessageID, deadID)
 		s.finishChild(p.childQueue, p.child)
 		s.receiveNothing(p.childQueue, "all children of the call have ended")
 		hasAppended := p.diesTwice && !s.c.hasLevel4Data() // in its first retry
-		switch {
-		case revives && !hasAppended:
-			s.finish(p.name, call, good, retried)
-		case revives || !hasAppended:
+		if hasAppended {
 			s.finish(p.name, voidCall, good, voidChild, call, retried)
-		default:
-			s.finish(p.name, voidCall, good, voidChild, voidCall, voidChild, call, retried)
+		} else {
+			s.finish(p.name, call, good, retried)
 		}
 	}
 	s.receiveNothing("child-letters", "the retries have taken all dead letters")

@@ -35,7 +35,6 @@ type runOptions struct {
 	temporary          bool   // --dir is not set
 	flags              []string
 	smallLogs, quiet   bool
-	streams            bool
 }
 
 func newRunCommand() *cobra.Command {
@@ -69,7 +68,6 @@ queues and checks what the clients saw.`,
 	f.DurationVar(&o.interval, "interval", 0, "let all clients start their next requests together at this interval, which leaves CPU time for other rounds (default: no pause)")
 	f.StringArrayVar(&o.flags, "node-flag", nil, "extra flag for all nodes, for example --drain-time=1s")
 	f.BoolVar(&o.smallLogs, "small-logs", true, "compact the Raft log after few entries; the seed chooses how few")
-	f.BoolVar(&o.streams, "streams", true, "use streams as well as HTTP; switch it off for a binary that has none")
 	f.BoolVarP(&o.quiet, "quiet", "q", false, "print only failures")
 	return c
 }
@@ -109,9 +107,7 @@ func (o *runOptions) complete(ctx context.Context) (err error) {
 	if len(o.faults) == 1 && o.faults[0] == mixed {
 		o.faults = nil
 		for _, f := range fault.Available() {
-			if o.streams || !f.Needs().Streams {
-				o.faults = append(o.faults, f.Name())
-			}
+			o.faults = append(o.faults, f.Name())
 		}
 	}
 	faults, err := fault.Named(o.faults)
@@ -119,9 +115,6 @@ func (o *runOptions) complete(ctx context.Context) (err error) {
 		return err
 	}
 	for _, f := range faults {
-		if f.Needs().Streams && !o.streams {
-			return fmt.Errorf("%s needs streams: leave out --streams=false", f.Name())
-		}
 		if missing := f.Needs().Missing(); missing != "" {
 			return fmt.Errorf("this machine cannot inject %s: it needs %s", f.Name(), missing)
 		}
@@ -155,9 +148,7 @@ func (o *runOptions) round(ctx context.Context, out io.Writer, seed uint64, stor
 		Binary: o.binary, Next: o.next, Dir: dir, Seed: seed, LogStore: store, Nodes: o.nodes, Flags: o.nodeFlags(seed), Faults: faults, Injections: o.injections,
 		Load: load.Everything(), Sends: trial.MinAcknowledged, Deletes: trial.MinAcknowledged, RoundTrip: o.roundTrip,
 	}
-	if p.Load.Interval = o.interval; !o.streams {
-		p.Load.Streams, p.Load.Subscribers = false, 0
-	}
+	p.Load.Interval = o.interval
 	if !o.quiet {
 		fmt.Fprintf(out, "seed %d, log store %s, %s\n", seed, store, dir)
 		p.Log = out
@@ -205,9 +196,6 @@ func (o *runOptions) printFailure(out io.Writer, r *trial.Result, dir string) {
 	fmt.Fprintf(out, "repeat: scripts/go.sh run ./systemtest/torture run --seed %d --log-store %s --fault %s --injections %d --nodes %d", r.Seed, r.LogStore, strings.Join(o.faults, ","), o.injections, o.nodes)
 	if !o.smallLogs {
 		fmt.Fprint(out, " --small-logs=false")
-	}
-	if !o.streams {
-		fmt.Fprint(out, " --streams=false")
 	}
 	if o.given != "" {
 		fmt.Fprintf(out, " --binary=%s", o.given)

@@ -30,10 +30,9 @@ type Preparer interface {
 
 // Needs are the requirements of a fault.
 type Needs struct {
-	Root    bool     // also needed for network namespaces
-	FUSE    bool     // /dev/fuse
-	Streams bool     // in the load
-	Build   []string // build tags for the FastQueue binary
+	Root  bool     // also needed for network namespaces
+	FUSE  bool     // /dev/fuse
+	Build []string // build tags for the FastQueue binary
 }
 
 // All returns new values of all faults.

@@ -211,10 +211,8 @@ func (f rollingRestart) restartSome(ctx context.Context, s *Scene, choose func([
 		if code != 0 {
 			return e, fmt.Errorf("%s exited with code %d after SIGTERM", n.Name, code)
 		}
-		if !f.upgrade { // version 0.4 can fail to hand over
-			if err := checkHandover(n, n.Process().Output()[logged:]); err != nil {
-				return e, err
-			}
+		if err := checkHandover(n, n.Process().Output()[logged:]); err != nil {
+			return e, err
 		}
 		ended := time.Now()
 		if err := s.outageFrom(ctx, &e, f.maxOutage, ended, ended); err != nil {

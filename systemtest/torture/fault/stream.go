@@ -31,11 +31,10 @@ type brokenStreams struct {
 
 func streamFaults() []Fault {
 	const late = "writes arrived after their clients had left"
-	needs := Needs{Streams: true}
 	return []Fault{
-		brokenStreams{kind{name: CutStreams, description: "the results and jobs on all streams are lost, and their connections are reset", needs: needs}, swallowResults, "results and jobs lost"},
-		brokenStreams{kind{name: "late-frames", description: "streams break for their clients, and the nodes get the last frames after the repeats", needs: needs}, delayFrames, late},
-		brokenStreams{kind{name: "half-open-streams", description: "streams transfer nothing until their clients give up, and then the nodes get the old frames", needs: needs}, awaitLeaving, late},
+		brokenStreams{kind{name: CutStreams, description: "the results and jobs on all streams are lost, and their connections are reset"}, swallowResults, "results and jobs lost"},
+		brokenStreams{kind{name: "late-frames", description: "streams break for their clients, and the nodes get the last frames after the repeats"}, delayFrames, late},
+		brokenStreams{kind{name: "half-open-streams", description: "streams transfer nothing until their clients give up, and then the nodes get the old frames"}, awaitLeaving, late},
 	}
 }
 

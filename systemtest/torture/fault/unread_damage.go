@@ -112,10 +112,7 @@ func (s *Scene) leaderAtRest(ctx context.Context) (*nodes.Node, error) {
 			return nil, err
 		}
 	}
-	env := n.Env
-	defer func() { n.Env = env }()
-	n.Env = append(slices.Clone(env), "FASTQUEUE_FLUSH_AFTER=0") // 0.6 would reject the flag
-	if err := s.restartWith(ctx, n, "--snapshot-entries=50000"); err != nil {
+	if err := s.restartWith(ctx, n, "--snapshot-entries=50000", "--flush-after=0"); err != nil {
 		return nil, err
 	}
 	return n, s.lead(ctx, n)

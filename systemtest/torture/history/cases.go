@@ -6,10 +6,11 @@ import (
 	"strings"
 )
 
-// RetryLevel is the cluster level of Redo, the setting workflow, revived children, and sagas.
-const RetryLevel = 4
+// StepsLevel is the cluster level from which a worker begins steps. Below it, an upgrade is
+// unfinished and queues can have other rules, so the load sends no job with steps.
+const StepsLevel = 7
 
-// Cases counts the situations in which the guarantees of level 3 and later could have been violated.
+// Cases counts the situations in which the guarantees from I25 on could have been violated.
 // A check without any has proved nothing.
 type Cases struct {
 	Named    int // a key has named a job after its window
@@ -28,13 +29,11 @@ type Cases struct {
 	Abandoned      int // an abandoned queue was deleted
 	Outlived       int // another one was older than the last use of that queue, and has stayed
 
-	Revived           int // a dead child has continued after its saved step
-	RevivedInWorkflow int // the same with the setting workflow
-	RevivedElsewhere  int // one of these children had moved before its death
-	RevivedByRedo     int // one of these children has continued after a Redo
-	HandledChildren   int // a child has begun again after its dead-letter handler
-	RedoneChildren    int // the same with the setting workflow, after a Redo
-	LateSuccesses     int // a worker has finished a dead child
+	Revived          int // a dead child has continued after its saved step
+	RevivedElsewhere int // one of these children had moved before its death
+	RevivedByRedo    int // one of these children has continued after a Redo
+	RedoneChildren   int // a child has begun again after its dead-letter handler and a Redo
+	LateSuccesses    int // a worker has finished a dead child
 
 	Notices         int // a death has sent a notice
 	OnceDuplicates  int // a send with IfExistsOnce has found its job
@@ -76,29 +75,30 @@ type caseCount struct {
 
 // counts returns the cases that can occur at a cluster level.
 func (c Cases) counts(level uint32) []caseCount {
-	all := []caseCount{
+	all := append([]caseCount{
 		{"jobs found after their window (I25)", c.Named},
 		{"jobs replaced during their lease (I26)", c.Replaced},
 		{"groups at their rate (I27)", c.AtRate},
 		{"messages that passed such a group (I27)", c.Passed},
-		{"workers killed in a run (I28)", c.Killed},
-		{"retries after a saved step (I28)", c.Resumed},
-		{"signals that a wait took (I29)", c.Signals},
-		{"waits that timed out (I30)", c.Timeouts},
-		{"parents that woke (I31)", c.Woken},
 		{"subscribers (I32)", c.Subscribers},
 		{"copies that were due (I32)", c.Copies},
 		{"copies of repeated sends (I32)", c.RepeatedCopies},
 		{"abandoned queues that were deleted (I33)", c.Abandoned},
 		{"cases of a temporary queue that outlived one (I33)", c.Outlived},
-		{"revived children (I35)", c.Revived},
-		{"new children after a dead-letter handler (I35)", c.HandledChildren},
-	}
-	if level < RetryLevel {
+		{"follow-up jobs at twice their quota (I39)", c.AtQuota},
+		{"receives from a paused queue (I41)", c.QueuePaused},
+		{"receives that passed a paused group (I41)", c.GroupPaused},
+	}, c.Limiters.counts()...)
+	if level < StepsLevel {
 		return all
 	}
-	all = append(all, []caseCount{
-		{"revived children in workflow queues (I35)", c.RevivedInWorkflow},
+	ofSteps := []caseCount{
+		{"workers killed in a run (I28)", c.Killed},
+		{"retries after a saved step (I28)", c.Resumed},
+		{"signals that a wait took (I29)", c.Signals},
+		{"waits that timed out (I30)", c.Timeouts},
+		{"parents that woke (I31)", c.Woken},
+		{"revived children (I35)", c.Revived},
 		{"children revived after a move (I35)", c.RevivedElsewhere},
 		{"children revived by Redo (I35)", c.RevivedByRedo},
 		{"new children that needed Redo (I35)", c.RedoneChildren},
@@ -118,18 +118,8 @@ func (c Cases) counts(level uint32) []caseCount {
 		{"stopped calls (I38)", c.StoppedCalls},
 		{"stopped restarts (I38)", c.StoppedRestarts},
 		{"replayed stops (I38)", c.ReplayedStops},
-	}...)
-	if level < DrainLevel {
-		return all
 	}
-	all = append(all, caseCount{"follow-up jobs at twice their quota (I39)", c.AtQuota})
-	all = append(all, caseCount{"receives from a paused queue (I41)", c.QueuePaused})
-	all = append(all, caseCount{"receives that passed a paused group (I41)", c.GroupPaused})
-	all = slices.Concat(all, c.StepPurchases.counts("steps"), c.CallPurchases.counts("calls"))
-	if level < LimiterLevel {
-		return all
-	}
-	return append(all, c.Limiters.counts()...)
+	return slices.Concat(all, ofSteps, c.StepPurchases.counts("steps"), c.CallPurchases.counts("calls"))
 }
 
 // Missing returns the names of the cases of a cluster level that have not occurred.
@@ -144,7 +134,7 @@ func (c Cases) Missing(level uint32) (names []string) {
 
 func (c Cases) String() string {
 	var parts []string
-	for _, n := range c.counts(LimiterLevel) {
+	for _, n := range c.counts(StepsLevel) {
 		parts = append(parts, fmt.Sprint(n.count, " ", n.name))
 	}
 	return strings.Join(parts, ", ")

@@ -9,9 +9,7 @@ import (
 
 // Parent describes a job whose children save a step and die, so that it is retried.
 type Parent struct {
-	Workflow bool // its queues have the setting workflow
-	Handled  bool // a dead-letter handler receives its dead children
-	KeepsIDs bool // it began at RetryLevel, where a revived child keeps its ID
+	Handled bool // a dead-letter handler receives its dead children
 }
 
 // ChildStep is what the first step of a child has returned in one run. The value is saved by then.
@@ -77,7 +75,7 @@ func (w workflowCheck) checkChildSteps() {
 		saves := savesOfItem[s.Index]
 		known := slices.IndexFunc(saves, func(o ChildStep) bool { return o.Value == s.Value })
 		if known >= 0 {
-			if id := saves[known].ID; id != s.ID && w.rules.KeepsIDs {
+			if id := saves[known].ID; id != s.ID {
 				w.report(WrongRevival, w.longest(), "has revived %s with the ID %s", id, s.ID)
 			}
 			continue
@@ -89,26 +87,18 @@ func (w workflowCheck) checkChildSteps() {
 			last := saves[len(saves)-1]
 			w.report(ChildRanAgain, w.longest(), "has saved the step of item %d with %s in %s, "+
 				"and with %s in %s", s.Index, last.Value, last.ID, s.Value, s.ID)
-		case w.rules.Workflow:
-			w.cases.RedoneChildren++
 		default:
-			w.cases.HandledChildren++
+			w.cases.RedoneChildren++
 		}
 	}
 }
 
 // mayBeginAgain reports whether an item may save its step once more. A dead-letter handler may have
-// undone the step, so a retry sends a new child. With the setting workflow, only Redo does.
+// undone the step, so Redo sends a new child.
 func (w workflowCheck) mayBeginAgain(s ChildStep, earlier []ChildStep) bool {
 	isSameChild := slices.ContainsFunc(earlier, func(o ChildStep) bool { return o.ID == s.ID })
-	retries, redos := w.retriesBefore(s.At)
-	switch {
-	case isSameChild || !w.rules.Handled:
-		return false
-	case w.rules.Workflow:
-		return redos >= len(earlier)
-	}
-	return retries > 0 // an older cluster can apply a repeated request twice
+	_, redos := w.retriesBefore(s.At)
+	return w.rules.Handled && !isSameChild && redos >= len(earlier)
 }
 
 // checkOverwrites checks how the outcome of a child changes (I31). A success is final, and a
@@ -147,11 +137,7 @@ func (w workflowCheck) countRevivals() {
 			continue
 		}
 		counted[s.Index] = true
-		if w.rules.Workflow {
-			w.cases.RevivedInWorkflow++
-		} else {
-			w.cases.Revived++
-		}
+		w.cases.Revived++
 		if s.Moved {
 			w.cases.RevivedElsewhere++
 		}

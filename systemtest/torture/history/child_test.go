@@ -26,22 +26,19 @@ func TestStepsOfChildren(t *testing.T) {
 	}
 	retry, redo := (*story).retried, (*story).redone
 	laterRedo := func(s *story, _ float64) { s.redone(4) }
-	handled, inWorkflow := Parent{Handled: true}, Parent{Handled: true, Workflow: true}
+	handled := Parent{Handled: true}
 	testStories(t, []storyTest{
-		{"revived", after(Parent{KeepsIDs: true}, retry, "2", "a"), ""},
-		{"copied by an older cluster", after(Parent{}, retry, "3", "a"), ""},
-		{"copied by today's", after(Parent{KeepsIDs: true}, retry, "3", "a"), WrongRevival},
+		{"revived", after(Parent{}, retry, "2", "a"), ""},
+		{"copied", after(Parent{}, retry, "3", "a"), WrongRevival},
 		{"revived without its step", after(Parent{}, retry, "2", "b"), ChildRanAgain},
 		{"replaced", after(Parent{}, retry, "3", "b"), ChildRanAgain},
-		{"replaced by Redo", after(Parent{Workflow: true}, redo, "3", "b"), ChildRanAgain},
-		{"handled and replaced", after(handled, retry, "3", "b"), ""},
-		{"handled and replaced too early", after(handled, laterRedo, "3", "b"), ChildRanAgain},
-		{"handled, and the same child", after(handled, retry, "2", "b"), ChildRanAgain},
-		{"in a workflow without Redo", after(inWorkflow, retry, "3", "b"), ChildRanAgain},
-		{"in a workflow with Redo", after(inWorkflow, redo, "3", "b"), ""},
-		{"in a workflow before Redo", after(inWorkflow, laterRedo, "3", "b"), ChildRanAgain},
+		{"replaced by Redo", after(Parent{}, redo, "3", "b"), ChildRanAgain},
+		{"handled, and the same child", after(handled, redo, "2", "b"), ChildRanAgain},
+		{"handled and replaced without Redo", after(handled, retry, "3", "b"), ChildRanAgain},
+		{"handled and replaced with Redo", after(handled, redo, "3", "b"), ""},
+		{"handled and replaced before Redo", after(handled, laterRedo, "3", "b"), ChildRanAgain},
 		{"twice with one Redo", func(s *story) {
-			after(inWorkflow, redo, "3", "b")(s)
+			after(handled, redo, "3", "b")(s)
 			s.retried(4)
 			s.charged(5, "4", "c")
 		}, ChildRanAgain},
@@ -98,31 +95,26 @@ func TestOverwrittenRecords(t *testing.T) {
 }
 
 func TestCasesOfRetries(t *testing.T) {
-	for isWorkflow, want := range map[bool]Cases{
-		false: {Revived: 1, HandledChildren: 1},
-		true:  {RevivedInWorkflow: 1, RedoneChildren: 1},
-	} {
-		s := newStory()
-		s.h.AddParent("1", Parent{Handled: true, Workflow: isWorkflow})
-		s.charged(1, "2", "a")
-		s.redone(2)
-		if s.h.Findings(); s.h.Cases() != (Cases{}) {
-			t.Errorf("nothing was at stake, but the history has %s", s.h.Cases())
-		}
-		revived := ChildStep{At: s.at(3), ID: "2", Value: "a", Revived: true, Moved: true}
-		s.h.AddChildStep("1", revived)
-		s.h.AddChildStep("1", revived)
-		s.charged(4, "3", "b")
-		s.h.AddLateSuccess("1")
-		want.RevivedElsewhere, want.RevivedByRedo, want.LateSuccesses = 1, 1, 1
-		if s.h.Findings(); s.h.Cases() != want {
-			t.Errorf("%s, want %s", s.h.Cases(), want)
-		}
+	s := newStory()
+	s.h.AddParent("1", Parent{Handled: true})
+	s.charged(1, "2", "a")
+	s.redone(2)
+	if s.h.Findings(); s.h.Cases() != (Cases{}) {
+		t.Errorf("nothing was at stake, but the history has %s", s.h.Cases())
+	}
+	revived := ChildStep{At: s.at(3), ID: "2", Value: "a", Revived: true, Moved: true}
+	s.h.AddChildStep("1", revived)
+	s.h.AddChildStep("1", revived)
+	s.charged(4, "3", "b")
+	s.h.AddLateSuccess("1")
+	want := Cases{Revived: 1, RedoneChildren: 1, RevivedElsewhere: 1, RevivedByRedo: 1, LateSuccesses: 1}
+	if s.h.Findings(); s.h.Cases() != want {
+		t.Errorf("%s, want %s", s.h.Cases(), want)
 	}
 }
 
 func TestOlderClusterNeedsFewerCases(t *testing.T) {
-	older, all := Cases{}.Missing(RetryLevel-1), Cases{}.Missing(RetryLevel)
+	older, all := Cases{}.Missing(StepsLevel-1), Cases{}.Missing(StepsLevel)
 	if len(older) == 0 || len(older) >= len(all) {
 		t.Errorf("an older cluster needs %q, and today's %q", older, all)
 	}

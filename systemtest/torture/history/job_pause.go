@@ -5,9 +5,6 @@ import (
 	"time"
 )
 
-// JobPauseLevel is the cluster level from which a job can pause its queue or group.
-const JobPauseLevel = 5
-
 // JobPause is a confirmed return with a pause, after which the returned job is ready.
 type JobPause struct {
 	Span

@@ -180,8 +180,8 @@ func TestCases(t *testing.T) {
 		want                            Cases
 		missing                         int
 	}{
-		"nothing was at stake": {0.5, 8, 15, 30, Cases{}, 36},
-		"one of each":          {5, 2, 2, 4, Cases{Named: 1, Replaced: 1, AtRate: 1, Passed: 1}, 32},
+		"nothing was at stake": {0.5, 8, 15, 30, Cases{}, 54},
+		"one of each":          {5, 2, 2, 4, Cases{Named: 1, Replaced: 1, AtRate: 1, Passed: 1}, 50},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newStory()
@@ -197,8 +197,8 @@ func TestCases(t *testing.T) {
 			if findings, _ := s.h.Findings(); len(findings) > 0 {
 				t.Errorf("findings %q, want none", findings)
 			}
-			if got := s.h.Cases(); got != test.want || len(got.Missing(RetryLevel)) != test.missing {
-				t.Errorf("%s, missing %q; want %s", got, got.Missing(RetryLevel), test.want)
+			if got := s.h.Cases(); got != test.want || len(got.Missing(StepsLevel)) != test.missing {
+				t.Errorf("%s, missing %q; want %s", got, got.Missing(StepsLevel), test.want)
 			}
 		})
 	}

@@ -10,9 +10,8 @@ type Limits struct {
 	Span
 	Queue     string
 	Paused    bool
-	MaxLeased int  // 0: no limit
-	PerSecond int  // 0: no limit
-	Sliding   bool // PerSecond holds in every second, as from level 2 on. Otherwise only in those of the clock
+	MaxLeased int // 0: no limit
+	PerSecond int // 0: no limit
 
 	PerGroup int // deliveries of each group in Period; 0: no limit
 	Period   time.Duration
@@ -106,10 +105,6 @@ func (c *check) checkRate(l *Limits, during []*Receive) {
 
 // secondsIn returns how often a queue can use up its rate within a time.
 func (l *Limits) secondsIn(d time.Duration) int {
-	if !l.Sliding {
-		// The clock may run up to 10 % fast. The first and the last second can be incomplete, and a new leader can skip to another one.
-		return int(d*11/10/time.Second) + 3
-	}
 	n := 1
 	for minDuration(time.Duration(n)*time.Second) <= d {
 		n++

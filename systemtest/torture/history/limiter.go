@@ -5,9 +5,6 @@ import (
 	"time"
 )
 
-// LimiterLevel is the cluster level of limiters.
-const LimiterLevel = 6
-
 // Limiter is what the workers of a limiter's members have seen. Its limits never change.
 type Limiter struct {
 	Name                string

@@ -161,13 +161,6 @@ func TestFindingsAboutOrderKeysAndTime(t *testing.T) {
 			s.work("q", 2, &Delivery{Body: "b", MessageID: "2"})
 			s.delete(d, 3, 4, OK)
 		}, Limit},
-		{"as many deliveries as allowed", func(s *story) {
-			s.limited(Limits{PerSecond: 1})
-			for i, body := range []string{"a", "b", "c"} {
-				s.send(body, body, OK)
-				s.work("q", 2+float64(i)/10, &Delivery{Body: body, MessageID: body})
-			}
-		}, ""},
 		{"more deliveries than allowed", func(s *story) {
 			s.limited(Limits{PerSecond: 1})
 			for i, body := range []string{"a", "b", "c", "d"} {
@@ -176,14 +169,14 @@ func TestFindingsAboutOrderKeysAndTime(t *testing.T) {
 			}
 		}, Limit},
 		{"a delivery in every second", func(s *story) {
-			s.limited(Limits{PerSecond: 1, Sliding: true})
+			s.limited(Limits{PerSecond: 1})
 			for i, body := range []string{"a", "b", "c"} {
 				s.send(body, body, OK)
 				s.work("q", 2+float64(i)*0.9, &Delivery{Body: body, MessageID: body})
 			}
 		}, ""},
 		{"two deliveries within a second", func(s *story) {
-			s.limited(Limits{PerSecond: 1, Sliding: true})
+			s.limited(Limits{PerSecond: 1})
 			for i, body := range []string{"a", "b"} {
 				s.send(body, body, OK)
 				s.work("q", 2.7+float64(i)*0.6, &Delivery{Body: body, MessageID: body})

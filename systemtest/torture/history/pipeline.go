@@ -2,9 +2,6 @@ package history
 
 import "slices"
 
-// DrainLevel is the cluster level from which a pipeline at its quota must drain.
-const DrainLevel = 5
-
 // Pipeline is the outcome of the jobs that grow on their way through the queues of one quota.
 type Pipeline struct {
 	Accepted   []string        // the jobs whose send was confirmed

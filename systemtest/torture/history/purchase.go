@@ -1,8 +1,5 @@
 package history
 
-// RollbackLevel is the cluster level of OnRollback and Commit.
-const RollbackLevel = 5
-
 // Purchase is what a shop knows about an order at the end. It has no step records, so that the
 // check also finds a bad rule that the cluster follows correctly.
 type Purchase struct {

@@ -34,7 +34,7 @@ func TestPurchasesMustBalance(t *testing.T) {
 }
 
 func TestOlderClustersNeedNoPurchases(t *testing.T) {
-	for level, want := range map[uint32]int{RollbackLevel - 1: 0, RollbackLevel: 12} {
+	for level, want := range map[uint32]int{StepsLevel - 1: 0, StepsLevel: 12} {
 		missing := strings.Join(Cases{}.Missing(level), ", ")
 		if strings.Count(missing, "I40") != want {
 			t.Errorf("level %d demands %s", level, missing)

@@ -1,29 +1,10 @@
 package load
 
 import (
-	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
-
-// awaitStreams waits until the cluster offers streams, if the load uses them.
-func (l *Load) awaitStreams(ctx context.Context) error {
-	if !l.o.Streams {
-		return nil
-	}
-	return nodes.Until(ctx, nodes.Timeout, "the cluster offers streams", func() error {
-		for _, n := range l.nodes {
-			if view, err := n.View(ctx); err != nil || view.Level < 2 {
-				return errors.Join(fmt.Errorf("%s has level %d", n.Name, view.Level), err)
-			}
-		}
-		return nil
-	})
-}
 
 // urls returns the addresses of the nodes, starting with node i. It leaves out a node that a fault
 // adds for a while, because a client that kept its address would fail during the next fault.

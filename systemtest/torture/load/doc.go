@@ -13,14 +13,14 @@
 //	named       do the same, and peek by key, at jobs that outlast the deduplication window; some sends use ignore
 //	replaced    replace and update jobs, while others finish them, fail or let their leases expire
 //	rated-*     send more than the rate of some groups allows, and single messages in other groups
-//	paused-*    let a job pause its queue or group, and keep sending and receiving; needs level 5
+//	paused-*    let a job pause its queue or group, and keep sending and receiving
 //	died-*      let a job die, and die again in a dead-letter queue with fresh attempts
-//	repaired-*  correct the body of a dead job, finish it among others, and rerun them all; needs level 6
+//	repaired-*  correct the body of a dead job, finish it among others, and rerun them all
 //	full-*      send follow-up jobs into a full queue, with and without Overflow
 //	team-*      fill a quota, lower it, and drain the queue with a follow-up job
-//	pipeline.*  pass growing jobs through three stages, which fill twice their quota and must drain; needs level 5
-//	slots.*     share the leases of the limiter slots, one for each account, and send follow-up jobs to a full member; needs level 6
-//	rate.*      share the rate of the limiter rate, and pause it or an account in it; needs level 6
+//	pipeline.*  pass growing jobs through three stages, which fill twice their quota and must drain
+//	slots.*     share the leases of the limiter slots, one for each account, and send follow-up jobs to a full member
+//	rate.*      share the rate of the limiter rate, and pause it or an account in it
 //	limited-*   send and receive while another worker pauses and limits the queue
 //	flooded-*   flood a queue with one group, and check that another group is served and that both keep their limit
 //	purged-*    fill a queue and purge it
@@ -35,10 +35,9 @@
 //	handled     send jobs and run them with client.Work, over connections that sometimes stall
 //	flows       run jobs with steps and get killed; others signal, move (moved-flows), retry (dead-flows) and cancel them
 //	parts       finish, fail, move or cancel the children of these jobs; those in *-parts can also be purged or expire
-//	plain-*     retry orders whose children save a step and die: in place, after a move, as dead letters, or before a late success
-//	workflow-*  do the same with the setting workflow
+//	shop-*      retry orders whose children save a step and die: in place, after a move, as dead letters, or before a late success
 //	sagas       send jobs with once, which send in steps, time out, restart, die or are stopped; saga-* get what they send
-//	purchases   charge with OnRollback and ship with Commit, in steps or calls that fail or are stopped; needs level 5
+//	purchases   charge with OnRollback and ship with Commit, in steps or calls that fail or are stopped
 //	inboxes     send with signal to jobs that read some messages, restart and end, or that die or are cancelled
 //	news        send to this topic: alone, in batches, repeatedly with a key, and as follow-up jobs of drafts
 //	listener-*  subscribe to news, receive, unsubscribe, and empty and delete the queue; some are temporary or often full
@@ -55,9 +54,7 @@
 // Two of five workers use only HTTP, two send their single writes on a stream, and one lets the client choose. Subscribers get
 // pushed jobs from most of the shared queues.
 //
-// The queues named, replaced, rated-*, died-*, full-*, flows, parts and plain-* and the topic are used only when the cluster has level 3.
-// The queues workflow-*, team-*, sagas and inboxes, Redo, and orders with moved or late children need level 4.
-// From level 6, a worker changes the edition of sagas, purchases and some of workflow-* again and again.
+// The queues flows, parts, shop-*, sagas, purchases and inboxes are used only from history.StepsLevel.
 //
 // Several users share the work. Half of the clients retry until an election is over, and the others see every error.
 package load

@@ -23,7 +23,7 @@ func (w *worker) deleteAndSend(ctx context.Context, d *history.Delivery) {
 		record.Jobs = append(record.Jobs, s)
 		followUps = append(followUps, client.FollowUp{Queue: queue, Message: messageOf(s)})
 	}
-	if w.Level() >= JobsLevel && w.random.IntN(2) == 0 {
+	if w.random.IntN(2) == 0 {
 		ctx = withOverflow(ctx)
 	}
 	var err error

@@ -6,7 +6,6 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/systemtest/torture/history"
-	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 const (
@@ -19,10 +18,6 @@ func jobOfGroup(group string) client.Message { return client.Message{Body: group
 
 // pauseByJob lets a job pause a new queue or its group, and asks for jobs until the pause ends (I41).
 func (w *worker) pauseByJob(ctx context.Context) {
-	if !w.hasLevel(ctx, history.JobPauseLevel) {
-		nodes.Pause(ctx, time.Second)
-		return
-	}
 	s := w.newScenario(ctx, "paused-")
 	record := &history.JobPause{Queue: s.name, Length: jobPauseLength}
 	pause := client.Pause{Scope: client.ScopeQueue, For: jobPauseLength}

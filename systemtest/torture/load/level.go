@@ -4,11 +4,9 @@ import (
 	"context"
 	"time"
 
+	"github.com/fastqueue/fastqueue/systemtest/torture/history"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
-
-// JobsLevel is the cluster level of steps, topics, IfExists, Overflow, fresh attempts, group rates, and keys that outlast their window.
-const JobsLevel = 3
 
 // Level returns the highest level that the cluster has reported to a worker, or 0.
 func (l *Load) Level() uint32 { return l.level.Load() }
@@ -23,10 +21,10 @@ func (l *Load) hasLevel(ctx context.Context, level uint32) bool {
 	return l.Level() >= level
 }
 
-// fromJobsLevel returns a step that only waits as long as the cluster is older.
-func (l *Load) fromJobsLevel(step func(context.Context)) func(context.Context) {
+// fromStepsLevel returns a step that only waits as long as the cluster is too old for steps.
+func (l *Load) fromStepsLevel(step func(context.Context)) func(context.Context) {
 	return func(ctx context.Context) {
-		if l.hasLevel(ctx, JobsLevel) {
+		if l.hasLevel(ctx, history.StepsLevel) {
 			step(ctx)
 		} else {
 			nodes.Pause(ctx, time.Second)

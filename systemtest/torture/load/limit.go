@@ -31,7 +31,6 @@ func (w *worker) limit(ctx context.Context) {
 	}
 	// The history must know that this queue has limits, even if the first change has an unknown outcome.
 	w.history.AddLimits(&history.Limits{Queue: name})
-	sliding := w.hasLevel(ctx, 2)
 	done := make(chan struct{})
 	var users sync.WaitGroup
 	for i := range limitedUsers {
@@ -39,7 +38,7 @@ func (w *worker) limit(ctx context.Context) {
 		users.Go(func() { user.useLimited(ctx, name, done) })
 	}
 	for range limitChanges {
-		if ctx.Err() != nil || !w.setLimits(ctx, &history.Limits{Queue: name, Sliding: sliding}) {
+		if ctx.Err() != nil || !w.setLimits(ctx, &history.Limits{Queue: name}) {
 			break
 		}
 	}

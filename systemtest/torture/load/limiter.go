@@ -186,7 +186,7 @@ func (l *limiter) isPauseDue() bool {
 }
 
 func (m *member) step(ctx context.Context) {
-	if !m.hasLevel(ctx, history.LimiterLevel) || !m.limiter.create(ctx, m.worker) {
+	if !m.limiter.create(ctx, m.worker) {
 		nodes.Pause(ctx, time.Second)
 		return
 	}

@@ -140,9 +140,6 @@ func (l *Load) prepare(ctx context.Context) error {
 	if err := l.makeUsers(ctx); err != nil {
 		return err
 	}
-	if err := l.awaitStreams(ctx); err != nil {
-		return err
-	}
 	if err := l.connect(); err != nil {
 		return err
 	}
@@ -226,14 +223,14 @@ func (l *Load) workers() (all []*worker, err error) {
 		{l.o.Backlogs, func(w *worker) func(context.Context) { return (&backlog{worker: w}).step }},
 		{l.o.Handlers, func(w *worker) func(context.Context) { return w.runHandlers }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.deleteWhileNeeded }},
-		{l.o.Named, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.runNamedJobs) }},
-		{l.o.Replacers, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.replaceJob) }},
-		{l.o.Rates, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.exceedRates) }},
-		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.dieTwice) }},
-		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.overfill) }},
+		{l.o.Named, func(w *worker) func(context.Context) { return w.runNamedJobs }},
+		{l.o.Replacers, func(w *worker) func(context.Context) { return w.replaceJob }},
+		{l.o.Rates, func(w *worker) func(context.Context) { return w.exceedRates }},
+		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.dieTwice }},
+		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.overfill }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.repairJobs }},
-		{l.o.Steps, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.runMortalSteps) }},
-		{l.o.Steps, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.newOwner().step) }},
+		{l.o.Steps, func(w *worker) func(context.Context) { return w.fromStepsLevel(w.runMortalSteps) }},
+		{l.o.Steps, func(w *worker) func(context.Context) { return w.fromStepsLevel(w.newOwner().step) }},
 		{l.o.Topics, func(w *worker) func(context.Context) { return w.withTopic(w.publish) }},
 		{l.o.Topics, func(w *worker) func(context.Context) { return w.withTopic(w.listenBriefly) }},
 		{min(l.o.Topics, 1), func(w *worker) func(context.Context) { return w.withTopic(w.listenAlways) }},
@@ -244,8 +241,7 @@ func (l *Load) workers() (all []*worker, err error) {
 	}
 	pipelines := []role{{min(l.o.Scenarios, 1), func(w *worker) func(context.Context) { return w.newPipeline().step }}}
 	pauses := []role{{4 * min(l.o.Scenarios, 1), func(w *worker) func(context.Context) { return w.pauseByJob }}}
-	editions := []role{{min(l.o.Steps, 1), func(w *worker) func(context.Context) { return w.changeEditions }}}
-	for _, r := range slices.Concat(roles, l.shopRoles(false), l.shopRoles(true), l.sagaRoles(), pipelines, l.purchaseRoles(), pauses, editions, l.limiterRoles()) {
+	for _, r := range slices.Concat(roles, l.shopRoles(), l.sagaRoles(), pipelines, l.purchaseRoles(), pauses, l.limiterRoles()) {
 		for range r.n {
 			w := &worker{Load: l, number: len(all), random: rand.New(rand.NewPCG(l.o.Seed, uint64(len(all)+1)))}
 			if err := w.connect(); err != nil {

@@ -17,23 +17,22 @@ type Options struct {
 	// create API keys and revoke them while they are in use. Jobs send and cancel unique jobs. Limits
 	// pause and limit queues that others use.
 	Plain, Mixed, Handoffs, Registers, Crowds, Keys, Jobs, Limits int
-	// Streams lets more than half of the workers use streams. The cluster must have level 2.
+	// Streams lets more than half of the workers use streams.
 	Streams bool
 	// Subscribers is the number of workers that get pushed jobs. They need Streams and Mixed workers.
 	Subscribers int
-	// Results is the number of workers with kept jobs, and Sets that of workers with sets. Without Streams, there are none, because the
-	// cluster may have an older level.
+	// Results is the number of workers with kept jobs, and Sets that of workers with sets. Without Streams, there are none.
 	Results, Sets int
 	// Handlers is the number of workers that run client.Work. Without Streams, there are none.
 	Handlers int
 	// Named is the number of workers that find jobs by their keys, Replacers that of workers that replace jobs, and
-	// Rates that of workers with a rate for each group. They wait until the cluster has level 3.
+	// Rates that of workers with a rate for each group.
 	Named, Replacers, Rates int
-	// Steps is the number of workers that run jobs with steps, and of those that send them. They wait for level 3, too.
+	// Steps is the number of workers that run jobs with steps, and of those that send them. They wait for history.StepsLevel.
 	// With any, a fixed number of other workers send, run and retry orders, sagas, purchases and inboxes.
 	Steps int
 	// Topics is the number of workers that send to a topic, of those whose queues subscribe to it, and of those that
-	// keep a temporary queue. They wait for level 3, too.
+	// keep a temporary queue.
 	Topics int
 	// Backlogs is the number of workers that keep many messages waiting. They need Mixed workers.
 	Backlogs int

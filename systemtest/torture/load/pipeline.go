@@ -37,15 +37,13 @@ func (w *worker) newPipeline() *pipeline {
 }
 
 func (p *pipeline) step(ctx context.Context) {
-	if p.hasLevel(ctx, history.DrainLevel) {
-		p.run(ctx, true)
-	}
+	p.run(ctx, true)
 	nodes.Pause(ctx, time.Second)
 }
 
 // finish drains the pipeline, which can be nil. It first fills one that has never met its quota.
 func (p *pipeline) finish(ctx context.Context) {
-	if p == nil || !p.hasLevel(ctx, history.DrainLevel) {
+	if p == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, drainLimit)

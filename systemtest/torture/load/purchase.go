@@ -86,13 +86,13 @@ func (o *purchaseOwner) step(ctx context.Context) {
 	o.visitAll(ctx)
 }
 
-// createQueues reports whether the cluster has the level of purchases, and now has their queues.
+// createQueues reports whether the cluster has the level of steps, and now has their queues.
 func (o *purchaseOwner) createQueues(ctx context.Context) bool {
-	if !o.hasLevel(ctx, history.RollbackLevel) {
+	if !o.hasLevel(ctx, history.StepsLevel) {
 		return false
 	}
 	settings := client.QueueSettings{
-		MaxAttempts: 1_000, MaxLength: nodes.QueueLength, MaxRetryDelay: 1, Workflow: true,
+		MaxAttempts: 1_000, MaxLength: nodes.QueueLength, MaxRetryDelay: 1,
 	}
 	for _, name := range []string{compensationsQueue, servicesQueue, purchasesQueue} {
 		if !o.confirms(ctx, "create "+name, nil, func(ctx context.Context) error {
@@ -193,7 +193,7 @@ func (o *purchaseOwner) withdraw(ctx context.Context, p *purchase, stop stopFunc
 
 // finish runs all purchases to their end, and records their refunds.
 func (o *purchaseOwner) finish(ctx context.Context) {
-	if o.worker == nil || !o.hasLevel(ctx, history.RollbackLevel) {
+	if o.worker == nil || !o.hasLevel(ctx, history.StepsLevel) {
 		return
 	}
 	end := time.Now().Add(drainLimit)

@@ -80,15 +80,15 @@ func (o *sagaOwner) step(ctx context.Context) {
 	o.visitAll(ctx)
 }
 
-// createQueues reports whether the cluster has the level of sagas, and now has their queues.
+// createQueues reports whether the cluster has the level of steps, and now has their queues.
 func (o *sagaOwner) createQueues(ctx context.Context) bool {
-	if !o.hasLevel(ctx, history.RetryLevel) {
+	if !o.hasLevel(ctx, history.StepsLevel) {
 		return false
 	}
 	for _, name := range []string{outboxQueue, noticesQueue, bookingsQueue, inboxesQueue, sagasQueue} {
 		settings := client.QueueSettings{MaxAttempts: 1_000, MaxLength: nodes.QueueLength, MaxRetryDelay: 1}
 		if name == sagasQueue {
-			settings.Workflow, settings.OnDead = true, noticesQueue
+			settings.OnDead = noticesQueue
 		}
 		if !o.confirms(ctx, "create "+name, nil, func(ctx context.Context) error {
 			_, err := o.allNodes.EnsureQueue(ctx, name, settings)

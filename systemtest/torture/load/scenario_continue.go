@@ -10,13 +10,9 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/torture/history"
 )
 
-// ownQueueLevel is the level of OverflowOwnQueue.
-const ownQueueLevel = 6
-
 // overflowOwnQueue checks that only a send with OverflowOwnQueue passes twice the max_length.
 func (w *worker) overflowOwnQueue(ctx context.Context) {
 	s := &sqsScenario{scenario: w.newScenario(ctx, "own-")}
-	s.needLevel(ownQueueLevel)
 	s.run(client.QueueSettings{MaxLength: 1}, func() {
 		s.continueJob("a", false)
 		s.continueJob("b", false)

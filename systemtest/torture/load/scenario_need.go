@@ -7,13 +7,9 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/torture/history"
 )
 
-// needsLevel is the level of DeleteQueueIfUnused.
-const needsLevel = 3
-
 // deleteWhileNeeded checks that DeleteQueueIfUnused keeps an empty queue exactly as long as something needs it.
 func (w *worker) deleteWhileNeeded(ctx context.Context) {
 	s := w.newScenario(ctx, "needed-")
-	s.needLevel(needsLevel)
 	s.do(createQueue(s.name, client.QueueSettings{}))
 	if s.stopped {
 		return

@@ -8,16 +8,12 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/torture/history"
 )
 
-// quotaLevel is the level of quotas.
-const quotaLevel = 4
-
 // drainTeam checks that a quota rejects the sends of a team, but lets its worker finish the jobs.
 // Each job counts 103 bytes. The rest of the load stands for the other teams.
 func (w *worker) drainTeam(ctx context.Context) {
 	s := w.newScenario(ctx, "team-")
 	prefix := s.name + "."
 	s.name = prefix + "jobs"
-	s.needLevel(quotaLevel)
 	s.usage(prefix)
 	s.withQueue(client.QueueSettings{}, func() {
 		defer s.always(removeQuota(prefix))

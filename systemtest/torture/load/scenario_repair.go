@@ -8,16 +8,11 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/systemtest/torture/history"
-	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 // repairJobs corrects a dead job, finishes it among others, and checks that a task reruns each of
 // them once, whichever leaders carry it out.
 func (w *worker) repairJobs(ctx context.Context) {
-	if !w.hasLevel(ctx, editionLevel) {
-		nodes.Pause(ctx, time.Second)
-		return
-	}
 	s := w.newScenario(ctx, "repaired-")
 	s.withQueue(client.QueueSettings{MaxAttempts: 1, KeepFinished: 3_600}, func() {
 		s.do(s.send(client.Message{Body: "wrong", Key: "k"}))

@@ -14,23 +14,6 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
-// setScenarioLevel is the level that the scenarios of this file need. Below it, follow-up jobs find their set by its name, and the
-// cluster can have nodes of 0.3, which crowdTimers would crash.
-const setScenarioLevel = 3
-
-// needLevel stops the scenario if the cluster has a lower level.
-func (s *scenario) needLevel(level int) {
-	var view client.Cluster
-	s.do(func(ctx context.Context, api *client.Client) (err error) {
-		view, err = api.Cluster(ctx)
-		return err
-	})
-	if !s.stopped && int(view.Level) < level {
-		s.stopped = true
-		nodes.Pause(s.ctx, 2*time.Second)
-	}
-}
-
 // together returns a step that sends requests at the same time, so that they often share a log entry.
 func together(calls ...call) call {
 	return func(ctx context.Context, api *client.Client) error {
@@ -65,7 +48,6 @@ func (s *scenario) setCalls(name string, m client.Message) (create, seal, remove
 func (w *worker) reuseSetName(ctx context.Context) {
 	s := w.newScenario(ctx, "reused-")
 	create, seal, remove := s.setCalls(s.name, client.Message{Body: "end"})
-	s.needLevel(setScenarioLevel)
 	s.withQueue(client.QueueSettings{}, func() {
 		defer s.always(remove)
 		s.do(create)
@@ -121,7 +103,6 @@ func (w *worker) crowdTimers(ctx context.Context) {
 	reminders := slices.Repeat([]client.Message{{Body: "reminder", Delay: time.Second}}, crowdedBatch)
 	reminders[0].Delay = 5 * time.Second // the queue needs another timer before that of the sets' messages
 	starts = slices.Insert(starts, crowdedSets/2, s.send(reminders...))
-	s.needLevel(setScenarioLevel)
 	s.withQueue(client.QueueSettings{}, func() {
 		defer s.always(together(removes...))
 		s.do(together(creates...))

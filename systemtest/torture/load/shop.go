@@ -33,17 +33,11 @@ const (
 
 // shop is a set of queues for orders and their items.
 type shop struct {
-	workflow bool // the setting of all its queues
 	created  atomic.Bool
 	refunded atomic.Bool // its dead-letter handler has received an item
 }
 
-func (s *shop) queue(name string) string {
-	if s.workflow {
-		return "workflow-" + name
-	}
-	return "plain-" + name
-}
+func (s *shop) queue(name string) string { return "shop-" + name }
 
 // withShop returns a step that only waits until the queues of a shop exist.
 func withShop(s *shop, step func(context.Context)) func(context.Context) {
@@ -62,8 +56,8 @@ func whenSet(flag *atomic.Bool, step func(context.Context)) func(context.Context
 }
 
 // shopRoles returns the workers of a new shop.
-func (l *Load) shopRoles(workflow bool) []role {
-	s, owners := &shop{workflow: workflow}, min(l.o.Steps, 1)
+func (l *Load) shopRoles() []role {
+	s, owners := &shop{}, min(l.o.Steps, 1)
 	return []role{
 		{owners, func(w *worker) func(context.Context) {
 			o := &shopOwner{owner: owner{worker: w}, shop: s}
@@ -91,10 +85,7 @@ func (o *shopOwner) step(ctx context.Context) {
 		nodes.Pause(ctx, time.Second)
 		return
 	}
-	queues := []string{itemsQueue, parkedItemsQueue, handledItemsQueue}
-	if o.hasLevel(ctx, history.RetryLevel) { // older clusters repeat the steps of these items
-		queues = append(queues, movedItemsQueue, lateItemsQueue)
-	}
+	queues := []string{itemsQueue, parkedItemsQueue, handledItemsQueue, movedItemsQueue, lateItemsQueue}
 	for _, queue := range queues {
 		isOpen := slices.ContainsFunc(o.open, func(f *flow) bool { return f.childQueue == queue })
 		if !isOpen && ctx.Err() == nil {
@@ -105,9 +96,9 @@ func (o *shopOwner) step(ctx context.Context) {
 	o.retryDeadOrders(ctx)
 }
 
-// createQueues reports whether the cluster has the level of the shop, and now has its queues.
+// createQueues reports whether the cluster has the level of steps, and now has its queues.
 func (o *shopOwner) createQueues(ctx context.Context) bool {
-	if !o.hasLevel(ctx, JobsLevel) || o.shop.workflow && !o.hasLevel(ctx, history.RetryLevel) {
+	if !o.hasLevel(ctx, history.StepsLevel) {
 		return false
 	}
 	for _, name := range []string{
@@ -115,7 +106,7 @@ func (o *shopOwner) createQueues(ctx context.Context) bool {
 		itemsQueue, parkedItemsQueue, handledItemsQueue, movedItemsQueue, lateItemsQueue,
 	} {
 		settings := client.QueueSettings{
-			Workflow: o.shop.workflow, MaxAttempts: 1_000, MaxLength: nodes.QueueLength,
+			MaxAttempts: 1_000, MaxLength: nodes.QueueLength,
 			MaxRetryDelay: int64(maxRetryDelay.Seconds()),
 		}
 		switch name {
@@ -144,8 +135,7 @@ func (o *shopOwner) sendOrder(ctx context.Context, childQueue string) {
 	f := &flow{
 		queue: queue, queues: []string{queue, o.shop.queue(parkedQueue)}, childQueue: childQueue,
 	}
-	hasRedo := o.Level() >= history.RetryLevel
-	apologizes := hasRedo && o.sent%3 == 0
+	apologizes := o.sent%3 == 0
 	body := fmt.Sprintf("%s %s %d %t", o.secret, childQueue, 1+o.random.IntN(maxChildren), apologizes)
 	_, err := o.request(ctx, func(ctx context.Context) error {
 		sent, err := o.api.Send(ctx, queue, client.Message{Body: body, Keep: queueKeep})
@@ -155,9 +145,7 @@ func (o *shopOwner) sendOrder(ctx context.Context, childQueue string) {
 	if outcome, _ := o.outcomeOf("send an order", err, nil); outcome == history.OK {
 		o.sent++
 		o.open = append(o.open, f)
-		o.history.AddParent(f.id, history.Parent{
-			Workflow: o.shop.workflow, Handled: childQueue == handledItemsQueue, KeepsIDs: hasRedo,
-		})
+		o.history.AddParent(f.id, history.Parent{Handled: childQueue == handledItemsQueue})
 	}
 }
 

@@ -167,7 +167,7 @@ func (l *Load) finishTenants(ctx context.Context) {
 	defer stop()
 	for _, t := range l.tenants {
 		switch {
-		case t.life == nil: // the cluster had an older level
+		case t.life == nil: // it has no queue yet
 		case t.leaves:
 			leaving.Go(func() { t.awaitDeletion(ctx) })
 		default:

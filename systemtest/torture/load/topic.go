@@ -20,9 +20,9 @@ const (
 	topicPause = 400 * time.Millisecond // maximum time between two requests of a publisher or listener
 )
 
-// withTopic returns a step that waits for level 3, and creates the topic first.
+// withTopic returns a step that creates the topic first.
 func (w *worker) withTopic(step func(context.Context)) func(context.Context) {
-	return w.fromJobsLevel(func(ctx context.Context) {
+	return func(ctx context.Context) {
 		w.topicCreated.Do(func() {
 			w.insist("create a topic", ensureQueue(newsTopic, client.QueueSettings{
 				Topic: true, DeduplicationWindow: int64(fifoKeyWindow.Seconds()),
@@ -30,7 +30,7 @@ func (w *worker) withTopic(step func(context.Context)) func(context.Context) {
 			w.insist("create queue", ensureQueue(draftsQueue, leasing()))
 		})
 		step(ctx)
-	})
+	}
 }
 
 // leasing returns the settings of a queue that is never full, and whose messages come back soon.

@@ -91,23 +91,13 @@ func (r *round) checkExitCodes() {
 	}
 }
 
-// checkCases makes a round inconclusive if a check of level 3 or later had nothing to look at.
+// checkCases makes a round inconclusive if a check from I25 on had nothing to look at.
 func (r *round) checkCases() {
 	if r.Load.Named+r.Load.Replacers+r.Load.Rates+r.Load.Steps+r.Load.Topics == 0 {
 		return
 	}
-	if level := r.load.Level(); level > 0 && level < load.JobsLevel {
-		r.logf("I25 to I33 and I35 to I43 were not checked, because the cluster has level %d", level)
-		return
-	}
-	if r.load.Level() == load.JobsLevel {
-		r.logf("I36 to I43 were not checked, because the cluster has level %d", load.JobsLevel)
-	}
-	if r.load.Level() == history.RetryLevel {
-		r.logf("I39 to I43 were not checked, because the cluster has level %d", history.RetryLevel)
-	}
-	if r.load.Level() == history.DrainLevel {
-		r.logf("I42 and I43 were not checked, because the cluster has level %d", history.DrainLevel)
+	if level := r.load.Level(); level < history.StepsLevel {
+		r.logf("I28 to I31, I35 to I38 and I40 were not checked, because no step runs at level %d", level)
 	}
 	cases := r.load.History().Cases()
 	r.logf("checked %s", cases)
