@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -64,46 +65,32 @@ func TestSystemApplyFinishesAfterAKilledLeader(t *testing.T) {
 	}
 }
 
-// TestSystemApplyAtLevel1 uses a node of the last release, and then today's program before the level has risen.
-func TestSystemApplyAtLevel1(t *testing.T) {
+// TestSystemApplyDuringAnUpgrade uses a node of the latest release, and then today's program before
+// the level has risen. Helm runs apply at that time, and its files need not name the edition.
+func TestSystemApplyDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
-	c := harness.StartClusterOf(t, release.Program(t, release.Level1), 1)
+	c := harness.StartClusterOf(t, release.Program(t, release.Latest), 1)
 	a := applierOf(c)
-	const file = "queues: [{name: a}, {name: b}]\nschedules: [{name: s, queue: a, cron: 0 2 * * *, message: {MessageBody: m}}]"
-	a.apply(file, "", "create queue a\ncreate queue b\ncreate schedule s")
-	a.OK("send", "b", "hello")
-	a.OK("auth", "api-key", "create", "ci", "--can", "backup", "--sqs")
-	check := func() {
+	a.apply("queues: [{name: a, edition: 2, workflow: true}]", "", "create queue a")
+	changes := func(attempts int64) {
 		t.Helper()
-		before := a.OK("export")
-		a.apply(before, "--prune", "", "Nothing to change")
-		a.with("API_KEY_CI="+firstKey).rejects(before, harness.ExitConflict, "needs an upgrade")
-		a.rejects("queues: [{name: a, keep_finished: 1h}]", harness.ExitConflict, "needs an upgrade")
-		a.Refused(harness.ExitConflict, "needs an upgrade", "apply", "--prune", "-f", a.File("none.yaml", "{queues: [], schedules: []}"))
-		a.Refused(harness.ExitConflict, "upgrade_unfinished", "queue", "delete", "b", "--if-empty")
-		if after := a.OK("export"); after != before {
-			t.Errorf("rejected commands have left\n%s", after)
+		a.apply(a.OK("export"), "--prune", "", "Nothing to change")
+		a.OK("apply", "-f", a.File("a.yaml", fmt.Sprintf("queues: [{name: a, max_attempts: %d}]", attempts)))
+		var q struct {
+			MaxAttempts int64 `json:"max_attempts"`
+			Edition     int64
+			Workflow    bool
+		}
+		must(t, json.Unmarshal([]byte(a.OK("queue", "show", "a", "-o", "json")), &q))
+		if q.MaxAttempts != attempts || q.Edition != 2 || !q.Workflow {
+			t.Errorf("the queue has %+v, want %d attempts and its former rules", q, attempts)
 		}
 	}
-	check()
-	if _, err := a.api.CreateAPIKeyWith(t.Context(), "given", client.APIKeySettings{Can: []string{"backup"}, SQS: true, Key: firstKey}); err == nil || !strings.Contains(err.Error(), "is not a field") {
-		t.Errorf("a given key at the old node: %v", err)
-	}
+	changes(3)
 	n := c.Members[0]
 	n.MustKill()
 	n.Binary = harness.Program(t)
 	n.MustStart()
 	n.MustWaitReady()
-	check()
-}
-
-// TestSystemApplyAtLevel2 uses a node that does not know who needs a queue.
-func TestSystemApplyAtLevel2(t *testing.T) {
-	t.Parallel()
-	a := applierOf(harness.StartClusterOf(t, release.Program(t, release.Level2), 1))
-	a.addTeams()
-	team := a.withRights("manage a.*")
-	team.apply("{queues: [{name: a.jobs}, {name: a.failed, dead_letter_queue: a.archive}], schedules: []}", "--prune",
-		"delete schedule old\ndelete queue a.old", "a set that has not ended", "--prune may miss")
-	a.says(team.Run(takenScheduleName, "apply", "-f", "-"), []string{"apply cannot check", "1 of 2 changes were made. Correct the cause"})
+	changes(4)
 }

@@ -77,9 +77,6 @@ func TestSystemDevDemoHasFailedJobs(t *testing.T) {
 		}
 		return nil
 	})
-	if q, err := api.Queue(t.Context(), "orders.checkout"); err != nil || q.Edition != 2 {
-		t.Errorf("the orders have the edition %d, %v", q.Edition, err)
-	}
 	harness.Eventually(t, "a charged order that waits for its approval", func() error {
 		for job, err := range api.Peek(t.Context(), "orders.checkout", client.Filter{State: client.Delayed, WaitName: "approval"}) {
 			if err != nil || job.StepCount == 1 {

@@ -104,8 +104,8 @@ func stopNodes(c *harness.Cluster) {
 	}
 }
 
-// TestSystemBackupsInS3 lets four clusters share a prefix: one of 0.2, one that encrypts, an empty one and a restored one. The
-// shortest schedule is a minute, so the test takes several.
+// TestSystemBackupsInS3 lets four clusters share a prefix: one of the latest release, one that encrypts, an empty one and a restored
+// one. The shortest schedule is a minute, so the test takes several.
 func TestSystemBackupsInS3(t *testing.T) {
 	t.Parallel()
 	const location, messages = "s3://backups/of/fastqueue", 130 // more than the 16 MiB of one part of an upload
@@ -135,7 +135,7 @@ func TestSystemBackupsInS3(t *testing.T) {
 	}
 	want := map[string][]int{} // ready messages in each backup, by cluster
 
-	old := start(release.Program(t, release.Level1), 1)
+	old := start(release.Program(t, release.Latest), 1)
 	old.MustCreateQueue("jobs", time.Minute)
 	sendRandom(old, 1)
 	want[id(old)] = []int{1}

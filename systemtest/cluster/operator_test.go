@@ -57,7 +57,7 @@ func TestOperatorHabits(t *testing.T) {
 			}
 		}
 	})
-	t.Run("a return ignores Idempotency-Key, as in 0.4", func(t *testing.T) {
+	t.Run("a return ignores Idempotency-Key", func(t *testing.T) {
 		for range 2 {
 			_, err := api.Receive(ctx, "orders", client.ReceiveOptions{})
 			must(t, err)
@@ -73,7 +73,7 @@ func TestOperatorHabits(t *testing.T) {
 			}
 		}
 	})
-	t.Run("a backup keeps the target of a link, as in 0.4", func(t *testing.T) {
+	t.Run("a backup keeps the target of a link", func(t *testing.T) {
 		link, target := filepath.Join(t.TempDir(), "latest"), filepath.Join(t.TempDir(), "monday.fqb")
 		must(t, os.WriteFile(target, []byte("monday"), 0o600))
 		must(t, os.Symlink(target, link))

@@ -4,12 +4,10 @@ package contract
 
 import (
 	"fmt"
-	"regexp"
 	"testing"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/systemtest/release"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -87,14 +85,6 @@ func TestSystemWorkerPauseOutlivesLeader(t *testing.T) {
 	}
 }
 
-func TestSystemWorkerOnNodeWithoutPauses(t *testing.T) {
-	t.Parallel()
-	runChecksOn(t, startClusterOf(t, release.Program(t, release.Level4), 1),
-		check{name: "a pause only delays its job", run: pauseOnlyDelays, applies: ofLibrary},
-		check{name: "batches work", run: eachJobHasItsOwnEnd, applies: withBatches},
-	)
-}
-
 func pauseEndsByItself(s *scene) {
 	const slots = 2
 	api := s.limitedAPI(warmUpJobs, 2)
@@ -170,29 +160,6 @@ func pauseComesFromAnyFailure(s *scene) {
 		s.isUnused(name + "-next")
 		s.liftPauses()
 		s.ends(name+"-next", 0)
-	}
-}
-
-func pauseOnlyDelays(s *scene) {
-	api := s.limitedAPI(0, hourSeconds)
-	s.createForSteps(2)
-	s.sendInGroup("limited",
-		"snoozed "+api.ask("queue", "snooze"),
-		"failed "+api.ask("queue", "fail"),
-		flow("step", step("ask", api.ask("queue", "fail"))),
-		"next ok")
-	w := s.start(options{})
-	s.ends("next", 0)
-	within(s.T, nodes.Timeout, "the others are delayed", func() bool { return s.details().Delayed == 3 })
-	for name, failures := range map[string]int{"snoozed": 0, "failed": 1, "step": 1} {
-		if m := s.message(name); len(m.Failures) != failures || m.Until.Sub(m.Since).Minutes() < 59 {
-			s.Errorf("job %s waits until %s, after the failures %+v", name, m.Until, m.Failures)
-		}
-	}
-	complaint := regexp.MustCompile(`(?i)not pause.*upgrade`)
-	within(s.T, nodes.Timeout, "the worker says why", func() bool { return complaint.MatchString(w.Output()) })
-	if n := len(complaint.FindAllString(w.Output(), -1)); n != 1 {
-		s.Errorf("the worker has logged the error %d times", n)
 	}
 }
 

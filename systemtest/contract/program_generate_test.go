@@ -86,7 +86,7 @@ func (in *instruction) restartsAfter(name string) bool {
 }
 
 // programQueues are the names of the queues of all programs. The outbox has no worker.
-type programQueues struct{ plain, workflow, outbox string }
+type programQueues struct{ first, second, outbox string }
 
 type generator struct {
 	*rand.Rand
@@ -115,7 +115,7 @@ func (g *generator) oneIn(n int) bool { return g.IntN(n) == 0 }
 
 func (g *generator) pick(words ...string) string { return words[g.IntN(len(words))] }
 
-func (g *generator) queue() string { return g.pick(g.queues.plain, g.queues.workflow) }
+func (g *generator) queue() string { return g.pick(g.queues.first, g.queues.second) }
 
 func (g *generator) add(op string, at place) *instruction {
 	in := &instruction{Op: op, Name: fmt.Sprint(op, len(g.byName)), place: at}

@@ -50,8 +50,6 @@ const (
 	failureBesideSteps situation = "last failure in a parallel branch"
 	waitBesideSteps    situation = "wait in a parallel branch"
 	lateSignal         situation = "signal for a waiting job"
-	inPlainQueue       situation = "program without the setting workflow"
-	inWorkflowQueue    situation = "program with the setting workflow"
 
 	sentInStep        situation = "send in a saved step"
 	sendDropped       situation = "send in a failed step"
@@ -79,7 +77,7 @@ var requiredSituations = map[int][]situation{
 	killPeriod: {
 		"step", "wait", "signal", "send", "if", "loop", "try", "parallel", "call", workerKilled,
 		exactJob, excusedJob, stepRetried, childRevived, childReplaced, itemsReordered, compensated,
-		failureBesideSteps, waitBesideSteps, lateSignal, inPlainQueue, inWorkflowQueue,
+		failureBesideSteps, waitBesideSteps, lateSignal,
 		"restart", "stopped wait", "stopped signal", "stopped call", sentInStep, sendDropped,
 		onceWhileOpen, onceAfterDone, messageRead, messageCarried, messageUnread, choice, lateStop,
 		stopCaught, stopUncaught, stopPassedOver, childStopped, stepTimedOut, valueAfterTimeout,
@@ -123,11 +121,10 @@ func (b *programBatch) run(seed uint64, count int) {
 	b.create(settings)
 	outbox := b.another(settings)
 	outbox.addDoneJob(finishedKey)
-	settings.Workflow = true
-	workflow := b.another(settings)
-	b.allow("send", b.scene, workflow, outbox)
-	b.allow("receive", workflow)
-	b.queues = programQueues{plain: b.queue, workflow: workflow.queue, outbox: outbox.queue}
+	second := b.another(settings)
+	b.allow("send", b.scene, second, outbox)
+	b.allow("receive", second)
+	b.queues = programQueues{first: b.queue, second: second.queue, outbox: outbox.queue}
 
 	b.service.socket, b.service.kills = built(b.queue+".sock"), make(chan chan struct{})
 	l, err := net.Listen("unix", b.service.socket)
@@ -154,7 +151,7 @@ func (b *programBatch) run(seed uint64, count int) {
 		})
 	}
 	go func() { running.Wait(); cancel(nil) }()
-	b.keepWorker(ctx, options{slots: 32, visibility: 4, more: []*scene{workflow}})
+	b.keepWorker(ctx, options{slots: 32, visibility: 4, more: []*scene{second}})
 }
 
 // addDoneJob leaves a kept job whose key makes only a send with IfExistsOnce a duplicate.
@@ -196,11 +193,6 @@ func (b *programBatch) execute(ctx context.Context, p *program) {
 	e.ctx, e.abort = context.WithCancelCause(ctx)
 	defer e.abort(nil)
 	b.service.executions.Store(fmt.Sprint(p.seed), e)
-	if p.root.Queue == b.queues.workflow {
-		b.saw(inWorkflowQueue)
-	} else {
-		b.saw(inPlainQueue)
-	}
 	var followUps []string
 	err := e.operate(b.service.socket)
 	if err == nil {

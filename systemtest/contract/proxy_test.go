@@ -21,10 +21,9 @@ type proxy struct {
 	noUpgrade bool   // remove the header Upgrade
 	stop      func() // closes the port and all connections
 
-	silent     atomic.Bool // drop all bytes
-	hidesSteps atomic.Bool // deliveries of a queue with one attempt look like those of version 0.3
-	streams    atomic.Int64
-	receives   atomic.Int64 // requests
+	silent   atomic.Bool // drop all bytes
+	streams  atomic.Int64
+	receives atomic.Int64 // requests
 
 	connections atomic.Int64
 	silentUpTo  atomic.Int64 // drop the bytes of the first so many connections
@@ -88,10 +87,6 @@ func (p *proxy) copy(to, from net.Conn, number int64, fromNode bool) {
 		b := buffer[:n]
 		if fromNode {
 			time.Sleep(time.Duration(p.pause.Load()))
-			if p.hidesSteps.Load() { // a frame keeps its length
-				b = bytes.ReplaceAll(b, []byte(`,"MaxAttempts":1`), []byte(`                `))
-				b = bytes.ReplaceAll(b, []byte(`,"Workflow":false`), []byte(`                 `))
-			}
 		} else if !isUsed && n > 0 && b[0] == textFrame {
 			isUsed = true
 			p.usedStreams.Add(1)

@@ -20,7 +20,7 @@ func TestSystemWorkerStepsCalls(t *testing.T) {
 	runLibraryChecks(t,
 		check{name: "the items change", run: itemsChange},
 		check{name: "the items have another order", run: orderChanges},
-		check{name: "a shifted item in a workflow queue", run: shiftedItemIsInvalid},
+		check{name: "a shifted item", run: shiftedItemIsInvalid},
 		check{name: "a repeated call needs no records", run: repeatedCallNeedsNoRecords},
 		check{name: "a parent without room frees its slot", run: parentIsPostponed},
 	)
@@ -28,8 +28,8 @@ func TestSystemWorkerStepsCalls(t *testing.T) {
 
 // changeItems runs jobs that call children with the results 1, 2 and a failure, and replay that
 // call with other items. The calls have the names of their jobs.
-func (s *scene) changeItems(isWorkflow bool, later map[string][]string) *nodes.Process {
-	s.create(client.QueueSettings{KeepFinished: 3600, Workflow: isWorkflow})
+func (s *scene) changeItems(later map[string][]string) *nodes.Process {
+	s.create(client.QueueSettings{KeepFinished: 3600})
 	children := s.childQueue()
 	for job, items := range later {
 		first := children.callMany(job, "a result 1", "b result 2", "c fail boom").with("errors", true)
@@ -47,27 +47,25 @@ func (s *scene) changeItems(isWorkflow bool, later map[string][]string) *nodes.P
 }
 
 func itemsChange(s *scene) {
-	w := s.changeItems(false, map[string][]string{
+	w := s.changeItems(map[string][]string{
 		"rotated": {"c fail boom", "a result 1", "b result 2"},
 		"stamped": {"a result 1", "b2 ok", "c2 ok"},
-		"shifted": {"new ok", "a result 1", "b result 2"},
 		"emptied": {},
 	})
 	s.ends("rotated", 0)
 	s.shows("got rotated rotated", "[1,2,failed] | [failed,1,2]")
-	for _, job := range []string{"stamped", "shifted", "emptied"} {
+	for _, job := range []string{"stamped", "emptied"} {
 		s.ends(job, 0)
 		s.counts("got "+job+" "+job+" [1,2,failed]", 2)
 	}
-	s.warns(w, "shifted", "shifted", listAdvice)
 	s.warns(w, "emptied", "emptied", listAdvice)
-	s.logsLines(w, 2, listAdvice)
+	s.logsLines(w, 1, listAdvice)
 	s.warns(w, "rotated", "rotated", orderAdvice)
 }
 
 // The calls have different names, as those that are named after an order or a page.
 func orderChanges(s *scene) {
-	w := s.changeItems(true, map[string][]string{
+	w := s.changeItems(map[string][]string{
 		"same":     {"a result 1", "b result 2", "c fail boom"},
 		"turned-1": {"c fail boom", "a result 1", "b result 2"},
 		"turned-2": {"b result 2", "a result 1", "c fail boom"},
@@ -80,7 +78,7 @@ func orderChanges(s *scene) {
 }
 
 func shiftedItemIsInvalid(s *scene) {
-	w := s.changeItems(true, map[string][]string{
+	w := s.changeItems(map[string][]string{
 		"shifted": {"new ok", "a result 1", "b result 2"},
 		"longer":  {"a result 1", "b result 2", "c fail boom", "new ok"},
 	})

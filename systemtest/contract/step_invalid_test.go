@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
@@ -22,7 +21,6 @@ func TestSystemWorkerStepsInvalid(t *testing.T) {
 		check{name: "3 values and names", run: badValueRunsOnce},
 		check{name: "3 no free entry", run: fullJobRunsNoStep},
 		check{name: "3 a dead letter has more entries", run: deadLetterHasMoreRoom},
-		check{name: "3 an old cluster", run: oldClusterRunsNoStep},
 		check{name: "9 mistakes", run: mistakeRunsOnce},
 		check{name: "children", run: badCallRunsOnce},
 		check{name: "a child in its parent's FIFO group", run: childNeedsAnotherGroup},
@@ -180,31 +178,6 @@ func fullJobRunsNoStep(s *scene) {
 	s.isInvalid("job", "extra")
 	s.isInvalid("job", "1001") // the sum
 	s.shows("run job", "fits false")
-}
-
-func oldClusterRunsNoStep(s *scene) {
-	s.create(client.QueueSettings{MaxAttempts: 1}) // the job must outlast the upgrade
-	s.allow("send", s)
-	s.proxy.hidesSteps.Store(true)
-	jobs := map[string]any{
-		"step": step("a"), "wait": waitFor("a"), "call": s.call("a", "c ok"),
-		"choice": waitAny("a", "b"), "restart": "restart next ok",
-	}
-	for name, o := range jobs {
-		s.send(flow(name, swallow(o)))
-	}
-	s.logs(s.start(options{}), "too old for steps")
-	for name := range jobs {
-		within(s.T, nodes.Timeout, "job "+name+" is returned", func() bool {
-			state := s.message(name).State
-			return state == client.Delayed || state == client.Dead
-		})
-		if m := s.message(name); m.State != client.Delayed || time.Until(*m.Until) < 30*time.Second || m.Attempts > 0 || len(m.Failures) > 0 {
-			s.Errorf("job %s is %s after %+v", name, m.State, m.Failures)
-		}
-		s.hasEntries(name, "")
-	}
-	s.counts("run", 0)
 }
 
 func hasCode(err error, code string) bool {

@@ -20,7 +20,7 @@ func TestSystemWorkerStepsRollback(t *testing.T) {
 // createForRollbacks creates the scene's queue, and returns a queue for compensations.
 func (s *scene) createForRollbacks() *scene {
 	s.Helper()
-	s.create(client.QueueSettings{Workflow: true, MaxAttempts: 3, RetryDelay: -1, KeepFinished: 3600})
+	s.create(client.QueueSettings{MaxAttempts: 3, RetryDelay: -1, KeepFinished: 3600})
 	return s.childQueue()
 }
 

@@ -25,18 +25,14 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
-const (
-	proxiedClients = 4
-	// streamReturnTime is the pause of a client after an older cluster has rejected its stream, plus one long poll.
-	streamReturnTime = time.Minute + client.DefaultWait
-)
+const proxiedClients = 4
 
-// TestSystemProxyCarriesAnUpgrade follows the same clients and running jobs from level 1 to streams, through a second
-// rolling restart, and through the death of the leader. Both sides of HAProxy use HTTPS.
+// TestSystemProxyCarriesAnUpgrade follows the same clients and running jobs through an upgrade from the latest release,
+// through a second rolling restart, and through the death of the leader. Both sides of HAProxy use HTTPS.
 func TestSystemProxyCarriesAnUpgrade(t *testing.T) {
 	t.Parallel()
 	certificate, withKey := fixture.Certificate(t)
-	c := harness.StartClusterOf(t, release.Program(t, release.Level1), 3, "--metrics-open", "--tls-cert", certificate, "--tls-key", withKey)
+	c := harness.StartClusterOf(t, release.Program(t, release.Latest), 3, "--metrics-open", "--tls-cert", certificate, "--tls-key", withKey)
 	today, secure := harness.Program(t), fixture.FreeAddress(t)
 	p := harness.StartProxy(t, [3]string{c.Members[0].HTTP, c.Members[1].HTTP, c.Members[2].HTTP},
 		"# With TLS: bind :9443 ssl crt /etc/haproxy/fastqueue.pem", "bind "+secure+" ssl crt "+withKey,
@@ -57,8 +53,8 @@ func TestSystemProxyCarriesAnUpgrade(t *testing.T) {
 			s.goOn()
 		}
 	}
-	onStreams := func(limit time.Duration) {
-		harness.EventuallyWithin(t, limit, "all clients use streams", func() error {
+	onStreams := func() {
+		harness.Eventually(t, "all clients use streams", func() error {
 			if streams, subscriptions := sumOfMetric(c, "fastqueue_streams"), sumOfMetric(c, "fastqueue_subscriptions"); streams != proxiedClients || subscriptions != 2*proxiedClients {
 				return fmt.Errorf("%d streams and %d subscriptions", streams, subscriptions)
 			}
@@ -72,18 +68,14 @@ func TestSystemProxyCarriesAnUpgrade(t *testing.T) {
 	for _, n := range c.Members {
 		n.Binary, n.Flags = today, append(slices.Clone(n.Flags), "--level-delay=1s")
 	}
-	restart(c.Members[0])
-	older := []client.MissingNode{{Name: "n1", Reason: "older"}, {Name: "n2", Reason: "older"}}
-	if list, err := c.Members[0].API().Workers(t.Context(), "long"); err != nil || !slices.Equal(list.MissingNodes, older) {
-		t.Errorf("the workers of a mixed cluster: %+v, %v", list, err)
-	}
-	restart(c.Members[1:]...)
-	onStreams(streamReturnTime + harness.Patience)
+	onStreams()
 	restart(c.Members...)
-	onStreams(harness.Patience)
+	onStreams()
+	restart(c.Members...)
+	onStreams()
 	c.MustWaitLeader().MustKill()
 	s.goOn()
-	onStreams(harness.Patience)
+	onStreams()
 	time.Sleep(shopLease) // a lease that is no longer renewed expires
 	s.finish()
 }

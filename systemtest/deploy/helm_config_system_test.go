@@ -30,7 +30,7 @@ func TestSystemKubernetesConfigArrivesUnchanged(t *testing.T) {
 	}
 
 	// A release keeps what it has, also if the list grows.
-	accepts(release.Source(t, release.Level2)+"/deploy/helm/fastqueue", "--values", file("config: {queues: [{name: a, tags: {tier: 1}}]}"))
+	accepts(release.Source(t, release.Latest)+"/deploy/helm/fastqueue", "--values", file("config: {queues: [{name: a, tags: {tier: 1}}]}"))
 	accepts(chart, "--reuse-values")
 	accepts(chart, "--values", file(`config: {queues: [{name: b, fifo: yes, delay: 5, tags: {pii: "no"}}, {name: a, tags: {tier: 1}}],
   issuers: [{rules: [{claims: {email_verified: true}}]}]}`))

@@ -202,7 +202,7 @@ func TestSystemKubernetesChart(t *testing.T) {
 
 	// Helm takes over what the file of a release has created.
 	k.Kubectl("create", "namespace", "old")
-	k.Kubectl("apply", "--namespace=old", "--filename", release.Source(t, release.Level1)+"/deploy/kubernetes.yaml")
+	k.Kubectl("apply", "--namespace=old", "--filename", release.Source(t, release.Latest)+"/deploy/kubernetes.yaml")
 	k.Kubectl("apply", "--namespace=old", "--filename=../../deploy/kubernetes.yaml")
 	k.Helm("install", "fastqueue", chart, "--namespace=old", "--take-ownership", "--force-conflicts",
 		"--set=existingSecret=fastqueue,tls.existingSecret=fastqueue-tls,image.tag=v2")

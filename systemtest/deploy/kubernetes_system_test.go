@@ -20,7 +20,7 @@ import (
 func TestSystemKubernetesUpdateKeepsTheQuorum(t *testing.T) {
 	t.Parallel()
 	k := startKubernetes(t)
-	k.Kubectl("apply", "--filename", release.Source(t, release.Level1)+"/deploy/kubernetes.yaml")
+	k.Kubectl("apply", "--filename", release.Source(t, release.Latest)+"/deploy/kubernetes.yaml")
 	k.Kubectl("apply", "--filename", "../../deploy/kubernetes.yaml") // also changes what a release has created
 	k.Kubectl("delete", "statefulset/fastqueue")
 	k.Kubectl("delete", "pods", "--all")

@@ -9,9 +9,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/client/app"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
-	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
 // TestSystemGoGuide follows docs/go.md from an empty directory to passing tests and a deploy.
@@ -79,23 +77,5 @@ func TestSystemGoGuide(t *testing.T) {
 	stop(t, worker)
 	if got := worker.Output(); !strings.Contains(got, "127.0.0.1:") {
 		t.Errorf("the worker does not name the missing node: %s", got)
-	}
-}
-
-func TestSystemGoAppRejectsOldCluster(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, release.Program(t, release.Level3), 1)
-	a := app.New("shop")
-	a.Use(c.admin)
-	paid := app.DefineTopic[int](a, "paid")
-	_, sendErr := app.Define[int, int](a, "job").Send(t.Context(), 1)
-	_, syncErr := a.Sync(t.Context())
-	for _, err := range []error{sendErr, syncErr, paid.Send(t.Context(), 1)} {
-		if err == nil || !strings.Contains(err.Error(), "install version 0.5") {
-			t.Errorf("got %v, want advice to upgrade", err)
-		}
-	}
-	if queues, err := c.admin.Queues(t.Context()); err != nil || len(queues) > 0 {
-		t.Errorf("got the queues %v and error %v, want none", queues, err)
 	}
 }

@@ -111,7 +111,7 @@ func TestSystemPackagesHaveVersionAndLicense(t *testing.T) {
 func TestSystemPackagesHaveTypes(t *testing.T) {
 	t.Parallel()
 	app := application(t)
-	run(t, app, "venv/bin/mypy", "--strict", "typed.py", "web.py", "traced.py", "old_cluster.py")
+	run(t, app, "venv/bin/mypy", "--strict", "typed.py", "web.py", "traced.py")
 	project := tarballProject(t)
 	run(t, project, "cp", app+"/typed.mts", ".")
 	checkTypeScript(t, project, "typed.mts")

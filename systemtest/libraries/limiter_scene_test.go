@@ -125,10 +125,10 @@ func (s *limiterScene) startPython(module, variable string) {
 	s.start(s.t, s.dir, "env", "API_URL="+s.apiURL, variable, python, "-B", "-m", "fastqueue", "work", module+":app")
 }
 
-// addReleasedMember starts a worker of 0.6, whose API key has no permission on the limiter.
+// addReleasedMember starts a worker of the latest release, whose API key has no permission on the limiter.
 func (s *limiterScene) addReleasedMember() {
 	s.useKey(s.t, "released", "manage released.*")
-	s.startPython("limiter_released", "PYTHONPATH="+release.Source(s.t, release.Level5)+"/sdk/python/src")
+	s.startPython("limiter_released", "PYTHONPATH="+release.Source(s.t, release.Latest)+"/sdk/python/src")
 	s.awaitQueue(releasedMember)
 	s.update(releasedMember, client.QueueUpdate{LimitedBy: new(sharedLimiter)})
 }

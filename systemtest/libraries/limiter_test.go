@@ -14,7 +14,7 @@ import (
 	"github.com/fastqueue/fastqueue/client"
 )
 
-// TestSystemLimiterHoldsForAllMembers has four job types, one of them with a worker of 0.6.
+// TestSystemLimiterHoldsForAllMembers has four job types, one of them with a worker of the latest release.
 func TestSystemLimiterHoldsForAllMembers(t *testing.T) {
 	t.Parallel()
 	const rate, slots = 20, 4

@@ -38,7 +38,6 @@ type badDay struct {
 	services *services
 	url      string
 	versions shopVersions
-	editions editions
 	workers  [2]*nodes.Process
 	random   *rand.Rand
 
@@ -46,18 +45,15 @@ type badDay struct {
 	rejected  atomic.Int64
 }
 
-func startBadDay(t *testing.T, versions shopVersions, e editions) *badDay {
-	d := &badDay{t: t, versions: versions, editions: e, random: rand.New(rand.NewPCG(1, 1))}
+func startBadDay(t *testing.T, versions shopVersions) *badDay {
+	d := &badDay{t: t, versions: versions, random: rand.New(rand.NewPCG(1, 1))}
 	d.cluster = startCluster(t, harness.Program(t), 3, checkoutQueue, refundQueue, fulfilQueue)
 	for queue, attempts := range map[string]int64{checkoutQueue: 3, refundQueue: 0, fulfilQueue: 3} {
 		_, err := d.admin.UpdateQueue(t.Context(), queue, client.QueueUpdate{
-			Workflow: new(true), MaxAttempts: &attempts, VisibilityTimeout: new(int64(4)),
+			MaxAttempts: &attempts, VisibilityTimeout: new(int64(4)),
 			RetryDelay: new(int64(1)), MaxRetryDelay: new(int64(1)),
 		})
 		must(t, err)
-	}
-	if e.first > 1 {
-		must(t, d.setEdition(e.first))
 	}
 	key, err := d.admin.CreateAPIKey(t.Context(), "shop", []string{"manage shop.*"}, 0)
 	must(t, err)
@@ -77,9 +73,6 @@ func (d *badDay) startWorker(i int, p shopProgram) {
 // run places orders, and causes faults until the last customer has left. It returns when all jobs
 // are finished or dead.
 func (d *badDay) run(orders int) {
-	if d.editions.first != d.editions.second {
-		defer d.keepChangingEdition()()
-	}
 	var next atomic.Int64
 	var customers sync.WaitGroup
 	d.t.Cleanup(customers.Wait)
@@ -94,7 +87,7 @@ func (d *badDay) run(orders int) {
 	}
 	faults := []func(){d.killWorker, d.reachQuota, d.deploy, d.killNode, d.retryDead, d.killWorker}
 	faults = slices.Repeat(faults, max(1, orders/500))
-	if d.editions.second > 1 {
+	if d.versions.renamed.line != nil {
 		faults = append(faults, d.renameAndRevert)
 	}
 	for i, fault := range faults {

@@ -27,9 +27,6 @@ type shopLanguage struct {
 	// waitLine is a pattern for the beginning of the wait's line. A deploy puts newStep before it,
 	// or guard with newStep in the place of %s.
 	waitLine, newStep, guard string
-
-	// editionOption follows the name in the call of newApp. Spring has a property instead.
-	newApp, editionOption string
 }
 
 var pythonShop = shopLanguage{
@@ -38,7 +35,6 @@ var pythonShop = shopLanguage{
 	waitLine: `job.wait_for`,
 	newStep:  "job.step('new', str)\n    ",
 	guard:    "if job.has('new') or not job.has('approval'): %s",
-	newApp:   "App", editionOption: ", edition=%d",
 	compile: func(*testing.T, string) []string {
 		return []string{repository + "/sdk/python/.venv/bin/python", "-m", "fastqueue", "work", "checkout:app"}
 	},
@@ -50,7 +46,6 @@ var typeScriptShop = shopLanguage{
 	waitLine: `await job.waitFor`,
 	newStep:  "await job.step('new', () => 1);\n",
 	guard:    "if (job.has('new') || !job.has('approval')) %s",
-	newApp:   "new App", editionOption: ", { edition: %d }",
 	compile: func(t *testing.T, dir string) []string {
 		library := repository + "/sdk/typescript"
 		must(t, os.Mkdir(dir+"/node_modules", 0o755))
@@ -67,7 +62,6 @@ var goShop = shopLanguage{
 	waitLine: `if _, err := client.WaitFor`,
 	newStep:  `if err := d.Do(ctx, "new", func(context.Context) error { return nil }); err != nil { return nil, err }` + "\n",
 	guard:    `if d.Has("new") || !d.Has("approval") { %s }` + "\n",
-	newApp:   "app.New", editionOption: ", app.Defaults{Edition: %d}",
 	compile: func(t *testing.T, dir string) []string {
 		build := []string{"go", "build", "-ldflags=-s -w", "-o", dir + "/worker"}
 		run(t, repository, append(build, sourcesIn(t, dir, "*.go")...)...)
@@ -101,28 +95,17 @@ var renameCharge = codeEdit{`"charge"`, `"pay"`}
 type shopVersions struct {
 	first   shopProgram
 	second  shopProgram // has another step
-	renamed shopProgram // is the second one after renameCharge; not in edition 1
+	renamed shopProgram // is the second one after renameCharge
 }
 
 // fromGuide builds the guide's checkout with a shorter timeout, and its later versions.
-func (l shopLanguage) fromGuide(t *testing.T, e editions) (v shopVersions) {
-	build := func(code string, edition int) shopProgram {
-		p := l.build(t, l.inEdition(t, code, edition))
-		if l.newApp == "" && edition > 1 {
-			return p.with(fmt.Sprint("FASTQUEUE_EDITION=", edition))
-		}
-		return p
-	}
+func (l shopLanguage) fromGuide(t *testing.T) (v shopVersions) {
 	code := edited(t, codeIn(fixture.RepositoryFile(t, "docs/rollback.md"), l.block)[0], l.timeout)
-	v.first = build(code, e.first)
-	if e.second == 1 {
-		v.second = build(edited(t, code, codeEdit{l.waitLine, l.newStep + "$0"}), 1)
-		return v
-	}
-	// Without the guard, edition 2 would hold the jobs that are past the new step.
+	v.first = l.build(t, code)
+	// Without the guard, the worker would hold the jobs that are past the new step.
 	code = edited(t, code, codeEdit{l.waitLine, fmt.Sprintf(l.guard, l.newStep) + "$0"})
-	v.second = build(code, e.second)
-	v.renamed = build(edited(t, code, renameCharge), e.second)
+	v.second = l.build(t, code)
+	v.renamed = l.build(t, edited(t, code, renameCharge))
 	return v
 }
 

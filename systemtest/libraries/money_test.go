@@ -16,44 +16,29 @@ var moneyOrders = flag.Int("orders", 1000, "orders of each test of the money")
 
 func TestSystemMoneyInPython(t *testing.T) {
 	t.Parallel()
-	requireBalance(t, pythonShop, changingEdition)
+	requireBalance(t, pythonShop)
 }
 
 func TestSystemMoneyInTypeScript(t *testing.T) {
 	t.Parallel()
-	requireBalance(t, typeScriptShop, changingEdition)
+	requireBalance(t, typeScriptShop)
 }
 
 func TestSystemMoneyInGo(t *testing.T) {
 	t.Parallel()
-	requireBalance(t, goShop, changingEdition, onlyEdition1, onlyEdition2)
+	requireBalance(t, goShop)
 }
 
 func TestSystemMoneyInJava(t *testing.T) {
 	t.Parallel()
-	requireBalance(t, javaShop, changingEdition)
+	requireBalance(t, javaShop)
 }
 
-// requireBalance runs a bad day for each of the editions, unless the flag names one.
-func requireBalance(t *testing.T, l shopLanguage, days ...editions) {
-	if *editionFlag != 0 {
-		days = []editions{{*editionFlag, *editionFlag}}
-	}
-	for _, e := range days {
-		t.Run(e.String(), func(t *testing.T) {
-			t.Parallel()
-			startBadDay(t, l.fromGuide(t, e), e).requireBalance()
-		})
-	}
-}
-
-func (d *badDay) requireBalance() {
-	t := d.t
+func requireBalance(t *testing.T, l shopLanguage) {
+	d := startBadDay(t, l.fromGuide(t))
 	d.run(*moneyOrders)
 	evening := d.audit()
-	if d.editions == onlyEdition2 {
-		d.requireMuteChargesHeld()
-	}
+	d.requireMuteChargesHeld()
 	lost := d.services.repair()
 	d.settleDead()
 	morning := d.audit()
@@ -76,7 +61,7 @@ func TestSystemMoneyIsLostByPythonExceptBlocks(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := pythonShop.build(t, fmt.Sprintf("from except_blocks import app, %s\napp.job(%[1]s, name='checkout')\n", name))
 			p.line = append([]string{"env", "-u", "FASTQUEUE_STRICT"}, p.line...) // wrong on purpose
-			d := startBadDay(t, shopVersions{first: p, second: p}, onlyEdition1)
+			d := startBadDay(t, shopVersions{first: p, second: p})
 			d.run(300)
 			if found := d.audit(); found.vanished == 0 {
 				t.Errorf("no refund is lost: %+v", found)

@@ -3,7 +3,6 @@
 package libraries
 
 import (
-	"cmp"
 	"os"
 	"testing"
 
@@ -54,11 +53,11 @@ var goRecovery = recoveryLanguage{
 	eitherName: `map[bool]string{true: "pay", false: "charge"}[d.Has("pay")]`,
 }
 
-// worker builds the worker in edition 2 or that of the flag, after more edits of the checkout.
+// worker builds the worker, after more edits of the checkout.
 func (l recoveryLanguage) worker(t *testing.T, deploy ...codeEdit) shopProgram {
 	fromGuide := func(page string, edits ...codeEdit) string {
 		code := codeIn(fixture.RepositoryFile(t, page), l.block)[0]
-		return edited(t, l.inEdition(t, code, cmp.Or(*editionFlag, 2)), edits...)
+		return edited(t, code, edits...)
 	}
 	main, err := os.ReadFile("testdata/recovery/" + l.main)
 	must(t, err)

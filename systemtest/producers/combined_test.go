@@ -21,7 +21,6 @@ import (
 
 // A filter gets the body of each send. It can delay the request, and returns the status of its own
 // page, or 0 to pass on the node's response. A request with 502 or 404 reaches the node first.
-// With 409, the gateway responds like a cluster whose level has no sets yet.
 type filter func(r *http.Request, body string) (status int)
 
 // startBehind starts the driver behind a gateway that reads requests, as a firewall does.
@@ -44,9 +43,6 @@ func (s *scene) startBehind(decide filter) {
 		switch status {
 		case 0:
 			node.ServeHTTP(w, r)
-		case http.StatusConflict:
-			const tooOld = `{"code":"upgrade_unfinished","outcome":"not_applied","request_id":"1"}`
-			http.Error(w, tooOld, status)
 		case http.StatusBadGateway, http.StatusNotFound:
 			node.ServeHTTP(httptest.NewRecorder(), r)
 			fallthrough
@@ -120,20 +116,6 @@ func rejectedBatchGoesAlone(status int) func(*scene) {
 		})
 		s.storesBurst(append(others, odd)...)
 	}
-}
-
-func rejectedBatchGoesAloneWithoutSets(s *scene) {
-	s.retryTimeout = time.Second
-	others, odd := s.sendBurst(func(_ *http.Request, body string) int {
-		if isProbe(body) {
-			return http.StatusConflict
-		}
-		if messagesIn(body) > 1 {
-			return http.StatusForbidden
-		}
-		return 0
-	})
-	s.storesBurst(append(others, odd)...)
 }
 
 // The node rejects the probe like every send, so each caller must get the node's error.

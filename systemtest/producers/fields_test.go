@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
@@ -108,10 +107,6 @@ func inUTC(value any) any {
 func startRecorder(t *testing.T) (url string, received chan fields) {
 	received = make(chan fields, 1)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/v1/cluster" {
-			fmt.Fprintf(w, `{"level": %d}`, fsm.MaxLevel)
-			return
-		}
 		if r.Method == http.MethodGet { // create looks for the dead-letter queue
 			fmt.Fprintf(w, `{"name": %q}`, path.Base(r.URL.Path))
 			return

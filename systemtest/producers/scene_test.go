@@ -36,7 +36,6 @@ func TestSystemProducerContract(t *testing.T) {
 	run("line in an outage", lineFailsTogether)
 	run("batch gets 403", rejectedBatchGoesAlone(403))
 	run("batch gets a redirect", rejectedBatchGoesAlone(302))
-	run("batch gets 403 without sets", rejectedBatchGoesAloneWithoutSets)
 	run("batch gets 403 without a queue", rejectedBatchGetsErrorOfNode(true))
 	run("batch gets 403 without permission", rejectedBatchGetsErrorOfNode(false))
 	run("batch action is banned", bannedBatchGoesAlone)

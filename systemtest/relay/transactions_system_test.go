@@ -37,7 +37,7 @@ func TestSystemRelayTransactions(t *testing.T) {
 	for language, program := range transactionPrograms {
 		t.Run(language, func(t *testing.T) {
 			o := startOutbox(t, 3)
-			o.queue("shop.review", client.QueueSettings{KeepFinished: 3_600, Edition: 2})
+			o.queue("shop.review", client.QueueSettings{KeepFinished: 3_600})
 			ended := make(chan error, 1)
 			go func() { ended <- program(t, o.URL()) }()
 			o.Await("SELECT count(*) > 20 FROM fastqueue_outbox", "true")

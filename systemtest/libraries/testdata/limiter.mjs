@@ -7,7 +7,7 @@ async function request(path, body) {
   return response.text();
 }
 
-const app = new App("typescript", { edition: 2 });
+const app = new App("typescript");
 app.job("third", { limitedBy: "python.api", visibilityTimeout: 10 }, async (job) => {
   const path = `/accounts/${job.group}`;
   if (job.group) await request(path, `${await request(path)} ${job.data}`);

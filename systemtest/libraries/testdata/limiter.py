@@ -7,7 +7,7 @@ from fastqueue import App
 
 from limiter_handler import handle
 
-app = App("python", edition=2)
+app = App("python")
 api = app.limiter("api", **json.loads(os.environ["LIMITS"]))
 app.job(handle, name="first", limited_by=api)
 app.job(handle, name="second", limited_by=api)

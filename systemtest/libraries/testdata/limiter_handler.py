@@ -1,4 +1,4 @@
-"""The handler of all Python job types in limiter_test.go. It also runs with the library of 0.6."""
+"""The handler of all Python job types in limiter_test.go. It also runs with the released library."""
 
 import os
 from urllib.error import HTTPError

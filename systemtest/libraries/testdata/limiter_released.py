@@ -1,9 +1,12 @@
-"""A program of version 0.6 for limiter_test.go. An operator makes its queue a member."""
+"""A program of the latest release for limiter_test.go. An operator makes its queue a member."""
 
+import os
+
+import fastqueue
 from fastqueue import App
 
 from limiter_handler import handle
 
-assert not hasattr(App, "limiter"), "this is not the released library"
-app = App("released")
+assert fastqueue.__file__.startswith(os.environ["PYTHONPATH"]), "this is not the released library"
+app = App("released", edition=2)
 app.job(handle, name="fourth")

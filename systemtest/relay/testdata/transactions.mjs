@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { App } from "fastqueue";
 import pg from "pg";
 
-const review = new App("shop", { edition: 2 }).remote("review", { key: (n) => `k${n}`, ifExists: "once" });
+const review = new App("shop").remote("review", { key: (n) => `k${n}`, ifExists: "once" });
 const db = new pg.Client({ connectionString: process.env.DATABASE_URL });
 await db.connect();
 

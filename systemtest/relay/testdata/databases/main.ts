@@ -9,7 +9,7 @@ import { pool, pools, transactions } from "./libraries.js";
 const table = "jobs.outbox";
 const warnings: string[] = [];
 const client = new Client({ apiKey: "unused", logger: { warn: (text) => void warnings.push(text) } });
-const app = new App("shop", { edition: 2, client });
+const app = new App("shop", { client });
 const review = app.define<string, unknown>("review", { key: String, ifExists: "once" });
 const text = `"é" 'it' $1 \\ ?`;
 

@@ -4,65 +4,14 @@ package libraries
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
-
-// editions are those of the first and the second version of a checkout. If they differ, the queues
-// change back and forth all day, so that each program meets both editions of the cluster.
-type editions struct{ first, second int }
-
-var (
-	onlyEdition1    = editions{1, 1}
-	onlyEdition2    = editions{2, 2}
-	changingEdition = editions{1, 2}
-)
-
-func (e editions) String() string {
-	if e.first != e.second {
-		return "changing edition"
-	}
-	return fmt.Sprint("edition ", e.first)
-}
-
-func (d *badDay) setEdition(edition int) error {
-	update := client.QueueUpdate{Edition: new(int64(edition))}
-	for _, queue := range []string{checkoutQueue, refundQueue} {
-		if _, err := d.admin.UpdateQueue(d.t.Context(), queue, update); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// keepChangingEdition changes the edition of the queues several times in the life of each order.
-func (d *badDay) keepChangingEdition() (end func()) {
-	ended := make(chan struct{})
-	var changer sync.WaitGroup
-	changer.Go(func() {
-		for edition := 2; ; edition = 3 - edition {
-			if err := d.setEdition(edition); err != nil {
-				d.t.Errorf("changing to edition %d: %v", edition, err)
-			}
-			select {
-			case <-ended:
-				return
-			case <-time.After(700 * time.Millisecond):
-			}
-		}
-	})
-	return func() {
-		close(ended)
-		changer.Wait()
-	}
-}
 
 // renameAndRevert runs only the version with a renamed step, until that has held a job. Then both
 // workers get the second version, which can replay the jobs of the first one, too.
