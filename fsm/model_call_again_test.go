@@ -62,13 +62,6 @@ func (m *model) planRetry(x *modelMessage, void, record *fsmpb.Step, target stri
 	}
 	in, child := m.locate(record.Child)
 	tie := x.ties[record.Child]
-
-	if tie == nil {
-		if !m.isInOrDiedIn(void.Queue, record.Child) {
-			in, child = nil, nil
-		}
-		tie = &modelTie{began: child != nil && child.began}
-	}
 	home := cmp.Or(tie.failedIn, void.Queue)
 	r := modelRetry{record: record, action: "leave", child: child, in: in, home: m.queues[home]}
 	isHome := child != nil && in == r.home && child.source == ""

@@ -211,3 +211,10 @@ func (m *model) correct(x *modelMessage, r modelReport) {
 	delete(x.ties, r.child.number)
 	m.reviewCommit(x)
 }
+
+// isInOrDiedIn reports whether a job is in a queue or its dead-letter queue.
+func (m *model) isInOrDiedIn(name string, number uint64) bool {
+	in, x := m.locate(number)
+	q := m.queues[name]
+	return x != nil && q != nil && (in == q || in == m.queues[q.settings.DeadLetterQueue])
+}

@@ -94,7 +94,7 @@ func (s *speaker) crowdedCall(t *rapid.T, q *modelQueue, x *modelMessage) []*fsm
 		Wait:    s.call(t, s.stepName(t), to, 2),
 	}
 	r.Wait.Postpone = true
-	length := one(t, "max_length", settingValues["max_length"].values)
+	length := one(t, "max_length", settingValues["max_length"])
 	return []*fsmpb.Command{
 		updateQueue(&fsmpb.UpdateQueue{Name: to, MaxLength: new(uint64(1))}),
 		sendAll(to, &fsmpb.NewMessage{Content: []byte("in the way"), Group: "g4"}),

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -20,13 +19,13 @@ import (
 
 var record = flag.Bool("record", false, "write the recorded log of a release with a new level")
 
-// TestRecordedLog applies the logs of releases and compares the state hashes. A replica with another hash would stop during an
+// TestRecordedLog applies the log of the last release and compares the state hashes. A replica with another hash would stop during an
 // upgrade. A log is never recorded again. A release with a new level adds its own: go test ./fsm -run TestRecordedLog -record
 func TestRecordedLog(t *testing.T) {
 	if *record {
 		recordLog(t)
 	}
-	logs, err := filepath.Glob("testdata/recorded*.log*")
+	logs, err := filepath.Glob("testdata/recorded-level-*.log.gz")
 	if err != nil || len(logs) == 0 {
 		t.Fatalf("no recorded logs: %v", err)
 	}
@@ -36,40 +35,50 @@ func TestRecordedLog(t *testing.T) {
 }
 
 // replayRecorded reads a file with the entries of the scenarios, each after the state hash that follows it. An empty line starts
-// a new log.
+// a new log. One that begins below MinLevel must be refused at its first entry.
 func replayRecorded(t *testing.T, recordedLog string) {
 	file, err := os.Open(recordedLog)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer file.Close()
-	var text io.Reader = file
-	if filepath.Ext(recordedLog) == ".gz" {
-		if text, err = gzip.NewReader(file); err != nil {
-			t.Fatal(err)
-		}
+	text, err := gzip.NewReader(file)
+	if err != nil {
+		t.Fatal(err)
 	}
 	var f *FSM
+	var applied []*FSM
 	lines := bufio.NewScanner(text)
 	lines.Buffer(nil, 16<<20)
 	for index, line := uint64(1), 1; lines.Scan(); index, line = index+1, line+1 {
 		want, encoded, ok := strings.Cut(lines.Text(), " ")
 		if !ok {
 			f, index = openTestFSM(t, vfs.NewMem(), 0), 0
-			defer checkState(t, f)
+		}
+		if !ok || f == nil {
 			continue
 		}
 		entry, err := base64.StdEncoding.DecodeString(encoded)
 		if err != nil {
 			t.Fatal(err)
 		}
-		f.Apply(&raft.Log{Index: index, Term: 1, Type: raft.LogCommand, Data: entry})
-		if got := fmt.Sprintf("%016x", f.NewestHash().Hash); got != want {
-			t.Fatalf("%s:%d: the state hash is %s, want %s", recordedLog, line, got, want)
+		_, err = f.TryBatch([]*raft.Log{{Index: index, Term: 1, Type: raft.LogCommand, Data: entry}})
+		if old, ok := errors.AsType[*OldLevelError](err); ok && index == 1 && old.Level < MinLevel {
+			f = nil
+			continue
+		}
+		if got := fmt.Sprintf("%016x", f.NewestHash().Hash); err != nil || got != want {
+			t.Fatalf("%s:%d: the state hash is %s, want %s: %v", recordedLog, line, got, want, err)
+		}
+		if index == 1 {
+			applied = append(applied, f)
 		}
 	}
-	if lines.Err() != nil || f == nil {
+	if lines.Err() != nil || len(applied) == 0 {
 		t.Fatalf("read %s: %v", recordedLog, lines.Err())
+	}
+	for _, f := range applied {
+		checkState(t, f)
 	}
 }
 

@@ -18,13 +18,14 @@ func (s *scenario) stepCommand(verb string, args []string, a arguments) string {
 	}
 	name, value := args[2], a.options["value"]
 	value += strings.Repeat(".", max(0, int(s.number(a, "bytes", 0))-len(value)))
+	replayMS := uint32(s.number(a, "replay-ms", 0))
 	switch verb {
 	case "save":
 		step := &fsmpb.Step{Name: name, Value: value, Error: a.options["error"], NoEffect: a.options["no-effect"] == "true"}
-		step.Technical = a.options["technical"] == "true"
+		step.Technical, step.ReplayMs = a.options["technical"] == "true", replayMS
 		return s.save(queue, &fsmpb.VisibilityChange{Receipt: job, VisibilityTimeoutS: 30, Renewal: true, Step: step, Send: s.sendsOf(a), Pause: s.pauseOf(a)})
 	case "try":
-		try := &fsmpb.Try{Name: name, Count: uint32(s.number(a, "count", 1)), Error: a.options["error"]}
+		try := &fsmpb.Try{Name: name, Count: uint32(s.number(a, "count", 1)), Error: a.options["error"], ReplayMs: replayMS}
 		return s.save(queue, &fsmpb.VisibilityChange{Receipt: job, VisibilityTimeoutS: 30, Renewal: true, Try: try, Rollback: s.rollbackOf(a)})
 	case "stop":
 		stop := &fsmpb.SignalMessage{Queue: queue, Job: job, Value: name, Stop: true}
@@ -43,7 +44,7 @@ func (s *scenario) stepCommand(verb string, args []string, a arguments) string {
 	case "signal":
 		return s.signal(&fsmpb.SignalMessage{Queue: queue, Job: job, Name: name, Value: value}, a.options["key"])
 	}
-	w := &fsmpb.Wait{Kind: waitKinds[verb], Name: name, Queue: a.options["to"], Rollback: s.rollbackOf(a)}
+	w := &fsmpb.Wait{Kind: waitKinds[verb], Name: name, Queue: a.options["to"], Rollback: s.rollbackOf(a), ReplayMs: replayMS}
 	if progress, ok := a.options["progress"]; ok {
 		w.Progress = &progress
 	}
@@ -128,6 +129,9 @@ func (s *scenario) stepLine(e *fsmpb.Step) string {
 	}
 	if e.BeganMs != 0 {
 		line += fmt.Sprintf(" after %s", s.until(e.AtMs)-s.until(e.BeganMs))
+	}
+	if e.ReplayMs != 0 {
+		line += fmt.Sprint(" replay-ms=", e.ReplayMs)
 	}
 	if e.Technical {
 		line += " technical"
