@@ -74,6 +74,9 @@ func (in *newAPIKey) check() (days int64, err error) {
 	if name == "" || len(name) > fsm.MaxAPIKeyNameBytes || name != strings.TrimSpace(name) || strings.ContainsFunc(name, decode.IsUnseen) {
 		return 0, apierror.Invalid("name", "be 1 to %d bytes without control or format characters and without spaces at its ends", fsm.MaxAPIKeyNameBytes)
 	}
+	if in.Can == nil {
+		return 0, apierror.Invalid("can", `be given: an array with the rights of the key, such as ["send orders"] or ["manage *"]`)
+	}
 	if err := checkKeyRights(in.Can); err != nil {
 		return 0, err
 	}
@@ -101,11 +104,6 @@ func (s *Server) createAPIKey(ctx context.Context, r *request) (any, error) {
 	days, err := in.check()
 	if err != nil {
 		return nil, err
-	}
-	if in.Can == nil {
-		if in.Can, err = impliedKeyRights(ctx, r); err != nil {
-			return nil, err
-		}
 	}
 	text, hash, hint, err := in.secret(ctx, r)
 	if err != nil {
@@ -182,11 +180,7 @@ type apiKeyList struct {
 
 // listAPIKeys lists all keys, or with ?created_by those that a user has created.
 func (s *Server) listAPIKeys(ctx context.Context, r *request) (any, error) {
-	p, at, read, err := s.list(r, "created_by", "username")
-	if err != nil {
-		return nil, err
-	}
-	creator, err := creatorIn(p)
+	p, at, read, err := s.list(r, "created_by")
 	if err != nil {
 		return nil, err
 	}
@@ -196,13 +190,10 @@ func (s *Server) listAPIKeys(ctx context.Context, r *request) (any, error) {
 	keys, next, err := collect(ctx, at, func(ctx context.Context, after string, limit uint32) ([]*fsmpb.APIKey, bool, error) {
 		id, _ := parseID(after)
 		result, err := read(ctx, &fsmpb.Query{
-			Op: &fsmpb.Query_ListApiKeys{ListApiKeys: &fsmpb.ListAPIKeys{After: id, Limit: limit, CreatedBy: creator}},
+			Op: &fsmpb.Query_ListApiKeys{ListApiKeys: &fsmpb.ListAPIKeys{After: id, Limit: limit, CreatedBy: p.Get("created_by")}},
 		})
 		return result.GetApiKeys().GetApiKeys(), result.GetApiKeys().GetMore(), err
 	}, func(k *fsmpb.APIKey) string { return idOf(k.GetId()) })
-	if err == nil && len(keys) == 0 && p.Get("username") != "" {
-		_, err = findUser(ctx, read, creator)
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -219,7 +210,7 @@ func (s *Server) deleteAPIKey(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := checkKeyOf(ctx, r, id); err != nil {
+	if _, err := r.parameters(); err != nil {
 		return nil, err
 	}
 	_, err = r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_DeleteApiKey{DeleteApiKey: &fsmpb.DeleteAPIKey{Id: id}}})

@@ -27,14 +27,14 @@ func (s *Server) viewCluster(ctx context.Context, r *request) (any, error) {
 		if err := r.caller.Verify(ctx, nil); err != nil {
 			return nil, err
 		}
-		return viewOfCluster(s.node.ClusterNow(ctx)), nil
+		return s.node.ClusterNow(ctx), nil
 	case "":
 		s.node.HasLevel(fsm.MaxLevel) // asks the leader, because the level in the view of a follower can be outdated
 	case stale:
 	default:
 		return nil, apierror.Invalid("consistency", "be %s, which asks all nodes anew, or %s (the default)", linearizable, stale)
 	}
-	return viewOfCluster(s.node.Cluster()), nil
+	return s.node.Cluster(), nil
 }
 
 // operateTime limits requests that change the members or the leader. They may have to wait for an

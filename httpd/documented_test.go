@@ -111,7 +111,7 @@ func TestClusterViewWorksWithoutALeader(t *testing.T) {
 	a.expect("GET", "/v1/cluster", "", 200, `{"cluster_id":"c1","node":"n1","leader":"n2","term":3,"leader_last_contact_ms":12,"summary":"Well.","level":0,"members":[`+
 		`{"name":"n1","id":"n1-abc","voter":true,"leader":false,"http":"h:1","cluster":"h:2","lag":4,"version":"v","last_contact_ms":-1,`+
 		`"up":true,"ready":true,"lag_seconds":0.5,"applied_index":7,"disk_free":9,"disk_low":false,"clock_difference_ms":-3,"draining":false,"plain_http":false,"started":null,"disk_write_p99_ms":0}],`+
-		`"state_hashes":[{"index":8,"hash":"00000000000000ab"}],"age_ms":12}`)
+		`"state_hashes":[{"index":8,"hash":"00000000000000ab"}]}`)
 	if len(a.node.queries) != 0 {
 		t.Errorf("%d reads of the leader", len(a.node.queries))
 	}

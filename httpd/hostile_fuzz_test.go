@@ -85,7 +85,7 @@ func (h *hostileAPI) renew(t *testing.T) {
 	h.use(remoteNode{h.server.node.(*stateNode)})
 	h.must("POST", "/v1/queues", `{"name":"q","max_length":20,"visibility_timeout":1}`)
 	h.must("POST", "/v1/queue/q", testSend)
-	h.must("POST", "/v1/auth/api-keys", `{"name":"k"}`)
+	h.must("POST", "/v1/auth/api-keys", `{"can":["manage *"],"name":"k"}`)
 	h.must("POST", "/v1/sets", `{"name":"q","queue":"q","message":{"MessageBody":"x"}}`)
 }
 
@@ -253,7 +253,7 @@ func FuzzTarget(f *testing.F) {
 		"/v1/queues?limit=1&after=%ff", "/v1/queues?limit=0", "/v1/queues?limit=99999999999999999999", "/v1/queues?limit=1&limit=2", "/v1/queues?after=%",
 		"/v1/queues?consistency=stale&consistency=", "/v1/queues?;", "/v1/queues?prefix=%00", "/v1/queues?prefix=..", "/v1/queues?tag=%ff", "/v1/queues?tag===", "/v1/queues?details=true&tag=a%3Db&prefix=q",
 		"/v1/queues/q/groups?after=%0a&limit=1", "/v1/queues/%2e/groups", "/v1/queues?a=%zz", "/v1/queues/q?consistency=linearizable", "/v1/queues/%71",
-		"/v1/auth/api-keys?username=%00&limit=1000", "/v1/auth/api-keys/18446744073709551616", "/v1/auth/api-keys/-1", "/v1/auth/users?limit=1", "/v1/auth/users/a%0ab",
+		"/v1/auth/api-keys?created_by=%00&limit=1000", "/v1/auth/api-keys/18446744073709551616", "/v1/auth/api-keys/-1", "/v1/auth/users?limit=1", "/v1/auth/users/a%0ab",
 		"/v1/sets?limit=1&after=%ff", "/v1/sets/q?wait=256", "/v1/sets/q?wait=1&consistency=stale", "/v1/sets/q?cancel=true", "/v1/sets/%22/seal", "/v1/sets/q/seal",
 		"/v1/cluster/members/%2e%2e", "/v1/cluster/join-tokens/%0d%0aX:1", "/v1/cluster", "/metrics?queue=*", "/metrics?queue=[", "/metrics?queue=" + strings.Repeat("*", 200) + "b",
 		"/metrics?queue=a&queue=%ff", "//v1//queues", "/v1/../v1/queues", "/V1/QUEUES", "/v1/queues/", "http://other/v1/queues", "*", "/livez?x=1", "/openapi.json", "/docs", "/readyz",

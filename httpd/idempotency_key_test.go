@@ -125,7 +125,7 @@ func TestIdempotencyKeysBelongToTheirSender(t *testing.T) {
 func TestIdempotencyKeysExpire(t *testing.T) {
 	a := newStateAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
-	a.token = a.must("POST", "/v1/auth/api-keys", `{"name":"lasting"}`).text("key")
+	a.token = a.must("POST", "/v1/auth/api-keys", `{"can":["manage *"],"name":"lasting"}`).text("key")
 	first := a.keyed("q", testSend, "k")
 	a.node.advance(fsm.ResultLifetime - time.Second)
 	a.expectReplay(first, a.keyed("q", testSend, "k"))

@@ -152,7 +152,7 @@ func TestSubjectIsInTheAuditTrailAndOwnsNoKeys(t *testing.T) {
 	admin := a.token
 	a.token = issuer.token(a.node.Now(), nil)
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
-	if got := a.do("POST", "/v1/auth/api-keys", `{"name":"outlives the rule"}`); got.status != 403 {
+	if got := a.do("POST", "/v1/auth/api-keys", `{"can":["manage *"],"name":"outlives the rule"}`); got.status != 403 {
 		t.Errorf("a subject that creates its own key gets %d %s", got.status, got.body)
 	}
 	if me := a.must("GET", "/v1/auth/me", ""); me.text("username") != "company:ada" || me.text("issuer") != "company" {

@@ -103,7 +103,9 @@ func (s *Server) deleteMessage(ctx context.Context, r *request) (any, error) {
 	if err := r.decode(&in); err != nil {
 		return nil, err
 	}
-	preferHandle(&in)
+	if in.Handle != "" { // the original API has no MessageId here, so a program may send it along
+		in.MessageID = ""
+	}
 	if err := in.CheckResult("", in.MessageName); err != nil {
 		return nil, err
 	}

@@ -55,7 +55,7 @@ func (s *Server) showMetrics(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, fmt.Errorf("gather metrics: %w", err)
 	}
-	return encodeMetrics(withOldNames(families), acceptsGzip(r.http.Header))
+	return encodeMetrics(families, acceptsGzip(r.http.Header))
 }
 
 // mayReadMetrics returns an error unless the request comes from this machine or its caller may look at

@@ -50,7 +50,7 @@ const (
 
 func TestWhoMayReadMetrics(t *testing.T) {
 	a := newStateAPI(t)
-	key := a.must("POST", "/v1/auth/api-keys", `{"name":"prometheus"}`).text("key")
+	key := a.must("POST", "/v1/auth/api-keys", `{"can":["manage *"],"name":"prometheus"}`).text("key")
 	a.node.err = &fsm.Error{Code: cluster.CodeNoLeader} // the leader must not be needed
 	deleted := a.tokenFor(&fsmpb.User{Id: 77, Name: "gone", Version: 1})
 	for _, test := range []struct {

@@ -222,7 +222,7 @@ func (s oneSecret) Use(secret string) bool { return string(s) == secret }
 func TestMetricsOfAPIKeysAndLocalSecrets(t *testing.T) {
 	a := newStateAPI(t)
 	a.server.auth = auth.New(auth.Config{LocalSecret: oneSecret("s3cret")}, a.server.node.(testNode))
-	key := a.must("POST", "/v1/auth/api-keys", `{"name":"k"}`).text("key")
+	key := a.must("POST", "/v1/auth/api-keys", `{"can":["manage *"],"name":"k"}`).text("key")
 	a.moved("auth_", map[string]float64{attempts(auth.ByAPIKey, "ok"): 1, attempts(auth.ByAPIKey, "failed"): 2}, func() {
 		a.moved("tokens_", map[string]float64{rejectedToken("api_key"): 2}, func() {
 			for _, text := range []string{key, "fqk_short", "fqk_" + strings.Repeat("A", 43)} {

@@ -416,9 +416,6 @@ paths:
       description: |
         API keys are for programs. They stay valid when the user who created them is deleted. Only this response contains
         the key itself, so save it. A cluster can have 10,000 API keys.
-
-        Deprecated: without `can`, other users than admins can create keys that they own, once the cluster has level 2.
-        They can list and delete these keys. A user can own 100 keys, and all users together 10,000.
       security: [{bearer: []}]
       requestBody:
         required: true
@@ -463,7 +460,6 @@ paths:
           in: query
           description: List only the API keys that this user has created.
           schema: {type: string, maxLength: 128}
-        - $ref: '#/components/parameters/UserOfKey'
       responses:
         '200':
           description: The API keys, sorted by ID. The keys themselves are not included.
@@ -529,9 +525,10 @@ paths:
       tags: [API keys]
       summary: Delete an API key (admins only)
       description: All nodes reject the key at once.
-      parameters: [{$ref: '#/components/parameters/APIKeyInPath'}, {$ref: '#/components/parameters/UserOfKey'}]
+      parameters: [{$ref: '#/components/parameters/APIKeyInPath'}]
       responses:
         '204': {$ref: '#/components/responses/Done'}
+        '400': {$ref: '#/components/responses/InvalidRequest'}
         '401': {$ref: '#/components/responses/Unauthenticated'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/APIKeyNotFound'}
@@ -2310,12 +2307,6 @@ components:
       description: The username.
       schema: {type: string, maxLength: 128}
       example: ada
-    UserOfKey:
-      name: username
-      in: query
-      deprecated: true
-      description: Only an API key that this user has created. Only admins can name another user.
-      schema: {type: string, maxLength: 128}
     QuotaInPath:
       name: prefix
       in: path
@@ -2580,27 +2571,18 @@ components:
         username: {type: string}
         can: {$ref: '#/components/schemas/Rights'}
         created: {type: string, format: date-time, nullable: true, description: '`null` if it is not known.'}
-        role: {$ref: '#/components/schemas/Role'}
-        api_keys: {type: integer, deprecated: true, description: The number of API keys that the user has created.}
-    Role:
-      type: string
-      enum: [admin, user]
-      deprecated: true
-      description: Whether the user has the right `admin`. A new role replaces the rights with `admin` or `manage *`.
     UserChange:
       type: object
       additionalProperties: false
-      oneOf: [{required: [can]}, {required: [role]}]
+      required: [can]
       properties:
         can: {$ref: '#/components/schemas/Rights'}
-        role: {$ref: '#/components/schemas/Role'}
     UserRights:
       type: object
       required: [username, can]
       properties:
         username: {type: string}
         can: {$ref: '#/components/schemas/Rights'}
-        role: {$ref: '#/components/schemas/Role'}
     Caller:
       type: object
       required: [can]
@@ -2699,7 +2681,7 @@ components:
     NewAPIKey:
       type: object
       additionalProperties: false
-      required: [name]
+      required: [name, can]
       properties:
         name:
           type: string
@@ -2721,9 +2703,7 @@ components:
             Whether the key has a credential for Amazon SQS clients. Send `false` unless you need one, because disks and backups
             of the cluster contain its secret.
     KeyRights:
-      description: |
-        Like the rights of a user, but at least one and not `admin`. Deprecated: a key that an admin creates without
-        `can` has `manage *`.
+      description: Like the rights of a user, but at least one and not `admin`.
       type: array
       minItems: 1
       maxItems: 50
@@ -2733,7 +2713,7 @@ components:
       deprecated: true
       description: |
         The user who owns the key. The key has the current rights of this user, with `manage *` in place of `admin`, and
-        is deleted with the user. Its `can` cannot be changed.
+        is deleted with the user. Its `can` cannot be changed. New keys have no owner.
     ExpiresInDays:
       type: integer
       minimum: 0
@@ -3834,7 +3814,7 @@ components:
     DeleteMessage:
       type: object
       required: [Action]
-      description: 'Deprecated: `MessageId` can be given with `ReceiptHandle`, and then has no effect.'
+      description: 'With `ReceiptHandle`, `MessageId` has no effect.'
       oneOf:
         - anyOf: [{required: [ReceiptHandle]}, {required: [MessageId]}]
         - required: [MessageDeduplicationId]
@@ -4732,7 +4712,6 @@ components:
         leader: {type: string, description: 'The current leader, or an empty string if the node knows none.'}
         term: {type: integer, format: int64, description: The Raft term. It grows with each election.}
         leader_last_contact_ms: {type: integer, format: int64, description: Milliseconds since the last contact with the leader.}
-        age_ms: {type: integer, format: int64, deprecated: true, description: The same as `leader_last_contact_ms`.}
         summary: {type: string, description: The health of the cluster in one or two sentences.}
         level: {type: integer, description: 'Rises after an upgrade of all nodes, when new features start.'}
         foreign_peers:

@@ -141,9 +141,8 @@ func edgesOf(t *testing.T, s *openapi3.Schema, example string) []edge {
 		}
 		for _, value := range edgeValues(ref.Value) {
 			add(field, true, func(f map[string]any) {
-				if f[field] = value; field == "role" { // it takes the place of can
-					delete(f, "can")
-				} else if field == "FailedSignal" { // its description asks for these
+				f[field] = value
+				if field == "FailedSignal" { // its description asks for these
 					f["FailedStep"], f["Dead"] = "approval", true
 				}
 			})

@@ -36,7 +36,7 @@ var responseTypes = map[string]any{
 	"UserRights": rightsOf{}, "Caller": callerView{}, "CreatedAPIKey": createdAPIKey{}, "APIKeys": apiKeyList{}, "APIKey": apiKeyView{}, "Queues": queueList{},
 	"Queue": queueView{}, "QueueDetails": detailsType(), "SentMessage": wire.SentMessage{}, "ReceivedMessages": wire.ReceivedMessages{},
 	"Message": wire.ReceivedMessage{}, "DeleteResult": wire.DeleteOutcome{}, "BatchResult": wire.BatchResponse{}, "BatchSuccess": wire.BatchSuccess{},
-	"BatchFailure": wire.BatchFailure{}, "Cluster": clusterView{}, "Member": cluster.MemberView{}, "StateHash": cluster.StateHash{},
+	"BatchFailure": wire.BatchFailure{}, "Cluster": cluster.View{}, "Member": cluster.MemberView{}, "StateHash": cluster.StateHash{},
 	"Leader": currentLeader{}, "ResumedCluster": resumedCluster{}, "AdvancedClock": advancedClock{}, "CreatedJoinToken": createdJoinToken{}, "JoinTokens": joinTokenList{}, "JoinToken": joinTokenView{},
 	"AuditRecords": auditList{}, "AuditRecord": auditView{}, "Liveness": liveness{}, "Readiness": readiness{}, "ReturnedMessage": wire.ReturnedMessage{},
 	"Schedules": scheduleList{}, "Schedule": scheduleView{}, "DeletedMessage": deletedMessage{}, "Sets": setList{}, "Set": setView{},

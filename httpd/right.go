@@ -53,7 +53,7 @@ func (l rights) MarshalJSONTo(e *jsontext.Encoder) error {
 // admin, all queues can be used, so that the requests of the original API work.
 func (s *Server) defaultRights(r *request) rights {
 	if s.registration.isOpenTo(r) {
-		return allQueues()
+		return rights{{Verb: fsmpb.Verb_MANAGE, Pattern: fsm.AnyQueue}}
 	}
 	return nil
 }

@@ -2,10 +2,12 @@ package httpd
 
 import (
 	"encoding/binary"
+	"fmt"
 	"strings"
 	"testing"
 	"unicode/utf16"
 
+	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
@@ -115,4 +117,16 @@ func TestFormsOfANumber(t *testing.T) {
 	a.wantIn("POST", "/v1/queue/q", `{"Action":"SendMessage","MessageBody":"x","DelaySeconds":"45"}`, 400, "DelaySeconds must be a number, not a string")
 	a.wantIn("PATCH", "/v1/queues/q", `{"retention":"3600"}`, 400, "retention must be a number, not a string")
 	a.wantIn("PATCH", "/v1/queues/q", `{"paused":"true"}`, 400, "paused must be true or false, not a string")
+}
+
+func TestDeleteWithAHandleIgnoresTheID(t *testing.T) {
+	a := newStateAPI(t)
+	a.must("POST", "/v1/queues", `{"name":"q"}`)
+	a.must("POST", "/v1/queue/q", testSend)
+	h := handle(t, a.must("POST", "/v1/queue/q", `{"Action":"ReceiveMessage"}`))
+	second := a.must("POST", "/v1/queue/q", testSend).text("MessageId")
+	both := fmt.Sprintf(`{"Action":"DeleteMessage","ReceiptHandle":%q,"MessageId":%q}`, h, second)
+	a.must("POST", "/v1/queue/q", both)
+	a.expectError(a.do("POST", "/v1/queue/q", both), 404, fsm.CodeMessageNotFound)
+	a.must("POST", "/v1/queue/q", fmt.Sprintf(`{"Action":"DeleteMessage","MessageId":%q}`, second))
 }

@@ -17,13 +17,13 @@ import (
 // createKey creates an API key for the current caller and returns its ID and text.
 func (a *api) createKey(name string) (id, key string) {
 	a.t.Helper()
-	r := a.must("POST", "/v1/auth/api-keys", `{"name":"`+name+`"}`)
+	r := a.must("POST", "/v1/auth/api-keys", `{"can":["manage *"],"name":"`+name+`"}`)
 	return r.text("id"), r.text("key")
 }
 
 func TestAPIKeyIsShownOnce(t *testing.T) {
 	a := newStateAPI(t)
-	r := a.must("POST", "/v1/auth/api-keys", `{"name":"ci é","expires_in_days":30}`)
+	r := a.must("POST", "/v1/auth/api-keys", `{"can":["manage *"],"name":"ci é","expires_in_days":30}`)
 	id, key := r.text("id"), r.text("key")
 	entry := fmt.Sprintf(`"id":%q,"name":"ci é","can":["manage *"],"hint":%q,"created":"2027-01-15T08:00:00Z","created_by":"admin","expires":"2027-02-14T08:00:00Z","last_used":`, id, key[:8])
 	hash := sha256.Sum256([]byte(key))
@@ -53,7 +53,7 @@ func TestAPIKeyRequestsAreChecked(t *testing.T) {
 	const days = "expires_in_days must be a whole number from 0 to 36500."
 	for body, want := range map[string]string{
 		`{}`: name, `{"name":""}`: name, `{"name":" a"}`: name, `{"name":"a\u0000"}`: name, `{"name":"` + strings.Repeat("é", 65) + `"}`: name,
-		`{"name":"a","expires_in_days":-1}`: days, `{"name":"a","expires_in_days":36501}`: days, `{"name":"a","expires_in_days":"one"}`: days,
+		`{"name":"a","can":["backup"],"expires_in_days":-1}`: days, `{"name":"a","can":["backup"],"expires_in_days":36501}`: days, `{"name":"a","can":["backup"],"expires_in_days":"one"}`: days,
 		`{"name":"a","expires_in":1}`: "Allowed fields: name, can, expires_in_days",
 	} {
 		if r := a.expectError(a.do("POST", "/v1/auth/api-keys", body), 400, fsm.CodeInvalid); !strings.Contains(r.text("detail"), want) {
@@ -214,7 +214,7 @@ func TestLaggingNodesAskTheLeader(t *testing.T) {
 func TestAdminsCanGiveTheAPIKey(t *testing.T) {
 	a := newStateAPI(t)
 	const key = "fqk_Zm9vYmFyYmF6cXV4Zm9vYmFyYmF6cXV4Zm9vYmFyYmE"
-	request := func(key string) string { return fmt.Sprintf(`{"name":"ci","key":%q}`, key) }
+	request := func(key string) string { return fmt.Sprintf(`{"name":"ci","can":["manage *"],"key":%q}`, key) }
 	a.as(a.keyWith("manage *"), func() { a.expectError(a.do("POST", "/v1/auth/api-keys", request(key)), 403, fsm.CodeForbidden) })
 	if got := a.must("POST", "/v1/auth/api-keys", request(key)).text("key"); got != key {
 		t.Errorf("the key is %s", got)

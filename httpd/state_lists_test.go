@@ -48,7 +48,7 @@ func TestPages(t *testing.T) {
 	a := newStateAPI(t)
 	for _, name := range []string{"b", "d", "a", "e", "c"} {
 		a.must("POST", "/v1/queues", `{"name":"`+name+`"}`)
-		a.must("POST", "/v1/auth/api-keys", `{"name":"`+name+`"}`)
+		a.must("POST", "/v1/auth/api-keys", `{"can":["manage *"],"name":"`+name+`"}`)
 		a.user("u+ &" + name)
 		a.must("POST", "/v1/cluster/join-tokens", "")
 	}

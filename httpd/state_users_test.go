@@ -34,9 +34,9 @@ func TestUsersAreListedAndGetRights(t *testing.T) {
 	a := newStateAPI(t)
 	a.user("ada+x/y")
 	bob := a.user("bob", "look *", "manage orders-*")
-	const list = `{"users":[{"username":"ada+x/y","can":["manage *"],"created":"2027-01-15T08:00:00Z","role":"user","api_keys":0},` +
-		`{"username":"admin","can":["admin"],"created":"2027-01-15T08:00:00Z","role":"admin","api_keys":0},` +
-		`{"username":"bob","can":["look *","manage orders-*"],"created":"2027-01-15T08:00:00Z","role":"user","api_keys":0}]}`
+	const list = `{"users":[{"username":"ada+x/y","can":["manage *"],"created":"2027-01-15T08:00:00Z"},` +
+		`{"username":"admin","can":["admin"],"created":"2027-01-15T08:00:00Z"},` +
+		`{"username":"bob","can":["look *","manage orders-*"],"created":"2027-01-15T08:00:00Z"}]}`
 	a.expect("GET", "/v1/auth/users", "", 200, list)
 
 	for _, path := range []string{"/v1/auth/users/ada+x%2Fy", "/v1/auth/users/ada%2Bx%2Fy"} {
@@ -54,7 +54,7 @@ func TestUsersAreListedAndGetRights(t *testing.T) {
 	}
 	for body, want := range map[string]string{
 		`{}`: "can must be given", `{"can":null}`: "can must be given", `{"can":["root"]}`: "can must be an array of rights",
-		`{"can":["send"]}`: "can must be an array of rights", `{"can":[],"role":"admin"}`: "role must not be given with can", `{"can":[],"name":"x"}`: "Allowed fields: can",
+		`{"can":["send"]}`: "can must be an array of rights", `{"can":[],"role":"admin"}`: "role is not a field", `{"can":[],"name":"x"}`: "Allowed fields: can",
 	} {
 		if r := a.expectError(a.do("PATCH", "/v1/auth/users/bob", body), 400, fsm.CodeInvalid); !strings.Contains(r.text("detail"), want) {
 			t.Errorf("%s: %s", body, r.body)

@@ -147,20 +147,20 @@ func noError(t *testing.T, err error) {
 // hinderedNode is a real node with faults that a test turns on.
 type hinderedNode struct {
 	*cluster.Node
-	starting, stopping, broken atomic.Bool
-	upgrading                  atomic.Bool  // its leader rejects each part with a field of the newest level
-	ahead                      atomic.Int64 // of its clock
-	election                   atomic.Int64 // how long one can take
-	silence                    atomic.Int64 // of its leader; unless it is 0, reads wait
-	stall                      atomic.Int64 // after the next receive
-	most                       atomic.Int64 // messages that the latest receive has asked for
-	slow                       sync.RWMutex // while it is locked, writes get no results and reads wait
-	merged, polls, reads       atomic.Int64 // operations, receives and reads at the leader so far
-	patient                    atomic.Int64 // operations that nobody has waited for
-	overdue                    atomic.Int64 // reads that have lasted for the longest wait
-	distant, stateless         atomic.Bool
-	open, asked                atomic.Int64 // receives in progress, and the messages that they ask for
-	onePoll                    atomic.Bool  // its leader rejects the next long poll that overlaps another
+	stopping, broken     atomic.Bool
+	upgrading            atomic.Bool  // its leader rejects each part with a field of the newest level
+	ahead                atomic.Int64 // of its clock
+	election             atomic.Int64 // how long one can take
+	silence              atomic.Int64 // of its leader; unless it is 0, reads wait
+	stall                atomic.Int64 // after the next receive
+	most                 atomic.Int64 // messages that the latest receive has asked for
+	slow                 sync.RWMutex // while it is locked, writes get no results and reads wait
+	merged, polls, reads atomic.Int64 // operations, receives and reads at the leader so far
+	patient              atomic.Int64 // operations that nobody has waited for
+	overdue              atomic.Int64 // reads that have lasted for the longest wait
+	distant, stateless   atomic.Bool
+	open, asked          atomic.Int64 // receives in progress, and the messages that they ask for
+	onePoll              atomic.Bool  // its leader rejects the next long poll that overlaps another
 
 	holdJobs atomic.Pointer[chan struct{}] // the next receive returns only when this is closed
 }
@@ -169,21 +169,11 @@ func (n *hinderedNode) IsDistant() bool { return n.distant.Load() }
 
 func (n *hinderedNode) Draining() bool { return n.stopping.Load() }
 
-func (n *hinderedNode) Ready() []string {
-	if n.starting.Load() {
-		return []string{"it is catching up"}
-	}
-	return nil
-}
-
 func (n *hinderedNode) Now() time.Time { return n.Node.Now().Add(time.Duration(n.ahead.Load())) }
 
 func (n *hinderedNode) Contact() cluster.Contact {
 	if n.stateless.Load() {
 		return cluster.Contact{Stateless: true}
-	}
-	if n.starting.Load() {
-		return cluster.Contact{}
 	}
 	if silence := time.Duration(n.silence.Load()); silence > 0 {
 		return cluster.Contact{Silence: silence, Election: time.Duration(n.election.Load())}

@@ -104,9 +104,6 @@ type userView struct {
 	Username string          `json:"username"`
 	Can      rights          `json:"can"`
 	Created  *wire.Timestamp `json:"created"` // null: unknown
-
-	Role    string `json:"role"` // see deprecated.go
-	APIKeys uint32 `json:"api_keys"`
 }
 
 func (s *Server) listUsers(ctx context.Context, r *request) (any, error) {
@@ -125,24 +122,20 @@ func (s *Server) listUsers(ctx context.Context, r *request) (any, error) {
 	}
 	out := userList{Users: make([]userView, 0, len(users))}
 	for _, u := range users {
-		out.Users = append(out.Users, userView{
-			Username: u.GetName(), Can: u.GetCan(), Created: wire.TimestampOrNull(u.GetCreatedMs()), Role: roleOf(u.GetCan()), APIKeys: u.GetApiKeys(),
-		})
+		out.Users = append(out.Users, userView{Username: u.GetName(), Can: u.GetCan(), Created: wire.TimestampOrNull(u.GetCreatedMs())})
 	}
 	return pageOf(r, p, out, next), nil
 }
 
 // userChange is the JSON of PATCH /v1/auth/users/{name}.
 type userChange struct {
-	Can  rights  `json:"can"`
-	Role *string `json:"role"` // see deprecated.go
+	Can rights `json:"can"`
 }
 
 // rightsOf is the response to it.
 type rightsOf struct {
 	Username string `json:"username"`
 	Can      rights `json:"can"`
-	Role     string `json:"role,omitempty"` // if the request has one
 }
 
 // setRights replaces the rights of a user.
@@ -150,9 +143,6 @@ func (s *Server) setRights(ctx context.Context, r *request) (any, error) {
 	var in userChange
 	if err := decode.Strict(r.body, &in); err != nil {
 		return nil, err
-	}
-	if in.Role != nil {
-		return setRole(ctx, r, in)
 	}
 	if in.Can == nil {
 		return nil, apierror.Invalid("can", "be given: an array with all rights of the user")
