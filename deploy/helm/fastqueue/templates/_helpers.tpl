@@ -13,9 +13,9 @@ app.kubernetes.io/name: fastqueue
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
-{{/* Empty, unless the release is a standby. "standby" is missing after "helm upgrade --reuse-values" from a chart without it. */}}
+{{/* Empty, unless the release is a standby. */}}
 {{- define "fastqueue.isStandby" -}}
-{{ if (.Values.standby).of }}true{{ end }}
+{{ if .Values.standby.of }}true{{ end }}
 {{- end }}
 
 {{- define "fastqueue.replicas" -}}
@@ -91,11 +91,10 @@ resources:
   limits: {memory: 512Mi}
 {{- end }}
 
-{{/* "jobs" is missing after "helm upgrade --reuse-values" from a chart without it. */}}
 {{- define "fastqueue.jobMetadata" -}}
 metadata:
-  labels: {{ (.Values.jobs).podLabels | default dict | toJson }}
-  annotations: {{ (.Values.jobs).podAnnotations | default dict | toJson }}
+  labels: {{ .Values.jobs.podLabels | default dict | toJson }}
+  annotations: {{ .Values.jobs.podAnnotations | default dict | toJson }}
 {{- end }}
 
 {{/*
@@ -103,7 +102,7 @@ An ordinary sidecar would keep the Job that waits for the nodes running forever.
 into a mesh with strict mutual TLS. Kubernetes has those from 1.29, so before that the Job asks for no sidecar.
 */}}
 {{- define "fastqueue.waitMetadata" -}}
-{{- if or (.Values.jobs).podLabels (.Values.jobs).podAnnotations }}
+{{- if or .Values.jobs.podLabels .Values.jobs.podAnnotations }}
 {{- include "fastqueue.jobMetadata" . }}
 {{- else if semverCompare ">=1.29.0-0" .Capabilities.KubeVersion.Version -}}
 metadata:

@@ -6,7 +6,7 @@
 Helm takes a StatefulSet with OnDelete for ready at once, so a Job waits for the nodes. By default it does so only with new Secrets
 of the chart: other ones may come later, or have an old password or other host names.
 */}}
-{{- $waits := (.Values.jobs).waitForNodes }}
+{{- $waits := .Values.jobs.waitForNodes }}
 {{- if not (kindIs "bool" $waits) }}
 {{- $own := or .Values.existingSecret .Values.tls.existingSecret .Values.tls.certManager.issuerRef (lookup "v1" "Secret" .Release.Namespace $name) }}
 {{- $waits = and $authority (not $own) }}

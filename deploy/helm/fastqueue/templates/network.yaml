@@ -1,7 +1,6 @@
 {{- $name := include "fastqueue.name" . -}}
 {{- $standby := include "fastqueue.isStandby" . -}}
-{{- /* "helm upgrade --reuse-values" from version 0.5 has no controller. */ -}}
-{{- $controller := and .Values.ingress.enabled (not $standby) (.Values.ingress.controller | default "nginx") | toString -}}
+{{- $controller := and .Values.ingress.enabled (not $standby) .Values.ingress.controller | toString -}}
 {{- $traefikWithTLS := and (eq $controller "traefik") .Values.tls.enabled -}}
 {{- $serviceAnnotations := dict -}}
 {{- if $traefikWithTLS -}}

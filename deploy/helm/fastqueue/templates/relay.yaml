@@ -1,5 +1,4 @@
-{{- /* "helm upgrade --reuse-values" from version 0.6 has only the values of the relay that the command sets. */}}
-{{- $relay := .Values.relay | default dict }}
+{{- $relay := .Values.relay }}
 {{- if and $relay.existingSecret (not (include "fastqueue.isStandby" .)) }}
 {{- $name := include "fastqueue.name" . }}
 {{- $authority := and .Values.tls.enabled .Values.tls.caKey }}
@@ -10,7 +9,7 @@ metadata:
   labels:
     {{- include "fastqueue.labels" . | nindent 4 }}
 spec:
-  replicas: {{ hasKey $relay "replicas" | ternary $relay.replicas 2 }}
+  replicas: {{ $relay.replicas }}
   # The label of the nodes would make their Service send requests to these pods.
   selector:
     matchLabels: {app: {{ $name }}-relay}
@@ -27,7 +26,7 @@ spec:
           args:
             - relay
             - {{ print "--url=" (.Values.apply.url | default (printf "%s://%s:9080" (include "fastqueue.scheme" .) $name)) | quote }}
-            - {{ print "--table=" ($relay.table | default "fastqueue_outbox") | quote }}
+            - {{ print "--table=" $relay.table | quote }}
             - --metrics-addr=:9090
             {{- if $relay.allowCancel }}
             - --allow-cancel

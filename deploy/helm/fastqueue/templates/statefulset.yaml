@@ -19,7 +19,7 @@ spec:
   selector:
     matchLabels: {{ $selector }}
 ---
-{{- /* serviceName, podManagementPolicy, selector and volumeClaimTemplates are immutable, so they stay as in 0.2. */}}
+{{- /* serviceName, podManagementPolicy, selector and volumeClaimTemplates are immutable, so no release may change them. */}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
