@@ -14,14 +14,10 @@ func bulkStop(b *browser) {
 	_, err := b.api.CreateQueue(b.Context(), "holidays", client.QueueSettings{KeepFinished: 3_600})
 	b.must(err)
 	b.queue("cancellations", 0)
-	b.open("/queue/settings?name=holidays")
-	b.fill("edition", "2")
-	b.click("Save")
-	b.sees("1 setting of holidays changed")
 
 	b.send("holidays", 3, client.Message{Body: "Lisbon"})
 	var id string
-	options := client.WorkerOptions{Edition: 2, Concurrency: 1, UntilEmpty: true, OnError: func(error) {}}
+	options := client.WorkerOptions{Concurrency: 1, UntilEmpty: true, OnError: func(error) {}}
 	b.must(b.api.Work(b.Context(), "holidays", options, func(ctx context.Context, d client.Delivery) error {
 		id = d.MessageID
 		undo := client.OnRollback("cancellations", client.Message{Body: "hotel"})

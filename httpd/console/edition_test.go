@@ -18,7 +18,7 @@ import (
 func confirmInQueue(t *testing.T, form string) (a *action, sent string) {
 	t.Helper()
 	p := pageOfJob(checkout("DEAD HELD"), fsmpb.Verb_MANAGE)
-	p.Queues[0].Settings.Edition, p.Queues[0].Dead = 2, 120
+	p.Queues[0].Dead = 120
 	p.Node, p.ctx, p.response = fakeNode{}, t.Context(), &Response{Header: http.Header{}}
 	p.Form, _ = url.ParseQuery("queue=q&confirmed=yes&do=" + form)
 	requests := 0
@@ -59,7 +59,7 @@ func TestStopOfAFilter(t *testing.T) {
 	}
 }
 
-func TestPurgeInEdition2WarnsOfCompensations(t *testing.T) {
+func TestPurgeWarnsOfCompensations(t *testing.T) {
 	a, _ := confirmInQueue(t, "purge")
 	wantTexts(t, a.Text, "compensations")
 }

@@ -112,7 +112,7 @@ func (c change) ofFilter(a *action, q *queue) error {
 	if !a.in.Has("asked") { // a condition on the time must not select more while the dialog is open
 		a.in.Set("asked", fmt.Sprint(a.page.Now.Unix()))
 	}
-	if !a.in.Has("opened") { // "asked" stays in seconds, because a node of 0.6 can get the form
+	if !a.in.Has("opened") { // "asked" stays in seconds, because a node of the previous release can get the form
 		a.in.Set("opened", fmt.Sprint(a.page.Now.UnixMilli()))
 	}
 	f, err := filterOf(conditions, time.Unix(int64(whole(a.in.Get("asked"))), 0).In(a.page.Now.Location()))

@@ -3,8 +3,6 @@ package console
 import (
 	"fmt"
 	"net/http"
-
-	"github.com/fastqueue/fastqueue/fsm"
 )
 
 func createQueue(a *action) error {
@@ -55,17 +53,14 @@ func (a *action) destroys() (queue, messages string, err error) {
 			return "", "", err
 		}
 		a.in.Set("count", fmt.Sprint(q.Length()))
-		a.in.Set("workflow", fmt.Sprint(fsm.IsWorkflow(q.Settings)))
 	}
 	n := whole(a.in.Get("count"))
 	if n >= confirmFrom {
 		a.Confirm = fmt.Sprint(n)
 	}
 	a.Text, a.Danger = "This deletes the messages in all states, also finished jobs, and those that arrive until you confirm. Nobody can bring them back.", true
-	if a.in.Get("workflow") == "true" {
-		a.Text += " The compensations (on_rollback) of these jobs are dropped, and not sent. To send them, " +
-			"first select the jobs in the list, choose Stop, and wait until their compensations have run."
-	}
+	a.Text += " If jobs hold compensations (on_rollback), these are dropped, and not sent. To send them, " +
+		"first select the jobs in the list, choose Stop, and wait until their compensations have run."
 	return a.in.Get("queue"), count(n, "message"), nil
 }
 

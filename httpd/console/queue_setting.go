@@ -126,10 +126,6 @@ func (q *queue) effect(s setting) string {
 		return "The limits of " + s.Was + " no longer apply to this queue."
 	case s.Name == "retention" && n > 0:
 		return "Messages older than " + span(time.Duration(n)*time.Second) + " are deleted at once, and nobody can bring them back."
-	case s.Name == "edition" && value == 1 && q.Settings.GetWorkflow() == 0:
-		return "Edition 1 does not include Workflow. Turn that on, too, if jobs have steps."
-	case s.Name == "edition":
-		return "The rules also apply to the jobs that are here, from their next decision on."
 	case s.Name == "fresh_attempts":
 		return "Dead letters that are here already keep their attempts."
 	case s.Name == "on_dead" && s.Value != "":

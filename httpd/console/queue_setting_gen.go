@@ -91,12 +91,4 @@ var settingRows = []setting{
 		Name: "on_dead", Label: "Notices of deaths",
 		Help: "This queue gets a new job for each death, and the dead job stays. Empty: none.",
 	},
-	{
-		Section: "Workflows", Name: "edition", Label: "Edition",
-		Help: "2 is recommended: work recovers by itself, and no bug rolls a job back. It includes Workflow.",
-	},
-	{
-		Name: "workflow", Label: "Workflow",
-		Help: "All runs of a job, and its children, count as one job. Recommended for jobs with steps.",
-	},
 }

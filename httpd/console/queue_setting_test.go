@@ -10,12 +10,14 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// The form lacks some settings: a queue is paused with a button, two belong to FIFO queues, and the others never change.
+// The form lacks some settings: a queue is paused with a button, two belong to FIFO queues, two are retired, and the others never change.
 func TestEverySettingHasARow(t *testing.T) {
-	switches := []string{"paused", "fifo", "deduplicate_content", "deduplicate_per_group", "topic", "delete_when_idle", "limiter"}
+	switches := []string{"paused", "fifo", "deduplicate_content", "deduplicate_per_group", "topic", "delete_when_idle", "limiter",
+		"edition", "workflow"}
 	for _, s := range fsm.QueueSettings {
-		if !slices.Contains(switches, s.Name) && !slices.ContainsFunc(settingRows, func(row setting) bool { return row.Name == s.Name }) {
-			t.Errorf("settingRows lacks %s", s.Name)
+		hasRow := slices.ContainsFunc(settingRows, func(row setting) bool { return row.Name == s.Name })
+		if hasRow == slices.Contains(switches, s.Name) {
+			t.Errorf("%s has a row: %t", s.Name, hasRow)
 		}
 	}
 }

@@ -118,7 +118,7 @@ func cancelJob(a *action) error {
 	isCall := func(e *fsmpb.Step) bool { return e.Kind == fsmpb.StepKind_CALL }
 	if fsm.IsWorkflow(m.Queue.Settings) && slices.ContainsFunc(m.Steps, isCall) {
 		a.Text += " Its children are stopped if they run or have steps, and otherwise cancelled, " +
-			"unless it called them before its queue had the setting workflow or edition 2."
+			"unless it called them before the upgrade of the cluster was finished."
 	} else if open := m.Waiting.GetOpen(); open > 0 {
 		a.Text += " " + plural(open, "open child goes", "open children go") + " on."
 	}
@@ -154,7 +154,7 @@ func (c *change) askToKeepSignals(a *action, drop, keep string) {
 
 // adaptRetry adds to a retry or redo what only jobs with steps need.
 func (c *change) adaptRetry(a *action, q *queue) {
-	mayHaveSignals := fsm.IsWorkflow(q.Settings)
+	mayHaveSignals := true
 	if a.in.Has("only") {
 		m, _ := q.message(a.in.Get("id")) // the retry itself reports a missing job
 		mayHaveSignals = m != nil && m.CanRedo() && slices.ContainsFunc(m.Steps, isSignal)

@@ -4,15 +4,11 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// CanStop reports whether the job has steps or may be in its first one, and a stop has an effect.
-func (m *message) CanStop() bool {
-	isWorkflow := m.HasSteps() || fsm.IsWorkflow(m.Queue.Settings)
-	return isWorkflow && m.takesStop() && !m.IsFinished()
-}
+// CanStop reports whether a stop has an effect. A job without steps may be in its first one.
+func (m *message) CanStop() bool { return m.takesStop() && !m.IsFinished() }
 
 // takesStop is true for the first stop, and for one that repeats a blocked rollback.
 func (m *message) takesStop() bool {

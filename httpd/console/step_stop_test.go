@@ -9,18 +9,16 @@ import (
 
 func TestWhatOffersStop(t *testing.T) {
 	for name, c := range map[string]struct {
-		job      *fsmpb.PeekedMessage
-		workflow uint32
-		want     bool
+		job  *fsmpb.PeekedMessage
+		want bool
 	}{
-		"with steps": {&fsmpb.PeekedMessage{StepCount: 1}, 0, true},
-		"restarted":  {&fsmpb.PeekedMessage{Restarts: 1}, 0, true},
-		"first step": {&fsmpb.PeekedMessage{}, 1, true},
-		"plain job":  {&fsmpb.PeekedMessage{}, 0, false},
-		"stopped":    {&fsmpb.PeekedMessage{Stop: &fsmpb.Stop{}}, 1, false},
-		"done":       {&fsmpb.PeekedMessage{State: fsmpb.MessageState_DONE}, 1, false},
+		"with steps": {&fsmpb.PeekedMessage{StepCount: 1}, true},
+		"restarted":  {&fsmpb.PeekedMessage{Restarts: 1}, true},
+		"first step": {&fsmpb.PeekedMessage{}, true},
+		"stopped":    {&fsmpb.PeekedMessage{Stop: &fsmpb.Stop{}}, false},
+		"done":       {&fsmpb.PeekedMessage{State: fsmpb.MessageState_DONE}, false},
 	} {
-		info := &fsmpb.QueueInfo{Settings: &fsmpb.QueueSettings{Workflow: c.workflow}}
+		info := &fsmpb.QueueInfo{Settings: &fsmpb.QueueSettings{}}
 		m := &message{PeekedMessage: c.job, Queue: &queue{page: fakePage(nil), QueueInfo: info}}
 		if m.CanStop() != c.want {
 			t.Errorf("%s: want %t", name, c.want)

@@ -111,7 +111,7 @@ func TestThePageOfARun(t *testing.T) {
 		has, lacks string // texts or HTML, with bars between them
 	}{
 		{waits(kindSignal, 3_600_000), fsmpb.Verb_MANAGE,
-			"Waits for approval until 01:00:00 UTC. Message|Send signal Time out now Cancel|q=waits-for%3Aapproval", "Retry|Restarted|disabled"},
+			"Waits for approval until 01:00:00 UTC. Message|Send signal Time out now Stop Cancel|q=waits-for%3Aapproval", "Retry|Restarted|disabled"},
 		{waits(kindSignal, 0), fsmpb.Verb_SEND, `Waits for approval. Message|value="signal?id=2f&amp;queue=q" >`, "until"},
 		{waits(kindSleep, 9_000), fsmpb.Verb_MANAGE, "Continue now", "Time out now"},
 		{&fsmpb.PeekedMessage{State: stateDelayed, SinceMs: 7, Steps: call, Waiting: &fsmpb.Waiting{Kind: kindCall, Children: 2, Open: 1}}, fsmpb.Verb_MANAGE,

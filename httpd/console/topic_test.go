@@ -24,7 +24,7 @@ func TestSubscribingKeepsOtherTopicsAndNamesItsKind(t *testing.T) {
 		if err := subscribe(a); err != nil {
 			t.Fatal(err)
 		}
-		got, want := fmt.Sprint(a.Fields[0].Options, a.calls[0].body), "[{own own} {read read}] map[topics:[old "+topic+"]]"
+		got, want := fmt.Sprint(a.Fields[0].Options, a.calls[0].body), "[{own own} {read read}] map[nonblocking_topics:[old] topics:[old "+topic+"]]"
 		if got != want || !strings.Contains(a.Text, kind) {
 			t.Errorf("got %s, want %s: %s", got, want, a.Text)
 		}
