@@ -49,6 +49,8 @@ func (r *request) parameters(known ...string) (parameters, error) {
 	}
 	for _, name := range sortedNames(values) { // sorted, so that the error is always the same
 		switch {
+		case len(known) == 0:
+			return parameters{}, apierror.Invalid(strconv.Quote(decode.Clip(name)), "not be given, because this request has no parameters")
 		case !slices.Contains(known, name):
 			return parameters{}, &fsm.Error{Code: fsm.CodeInvalid, Detail: strconv.Quote(decode.Clip(name)) + " is not a parameter of this request; it has " + strings.Join(known, ", ") + "."}
 		case len(values[name]) > 1:
