@@ -63,7 +63,6 @@ const (
 	CodeTooManySteps       = "invalid_step.too_many"
 	CodeStepsTooLarge      = "invalid_step.too_large"
 	CodeOtherItems         = "invalid_step.items" // after a retry, a call has another number of them
-	CodeRetryTooLarge      = "invalid_step.retry" // the dead children of a call have saved too much
 	CodeChildInOwnGroup    = "invalid_step.group" // it would wait for its parent
 	CodeChildrenNeverFit   = "invalid_step.children"
 	CodeOwnQueueFull       = "invalid_step.own_queue"

@@ -4,18 +4,54 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fastqueue/fastqueue/fsm"
 )
 
 const technicalDeath = `"Dead":true,"RollBack":true,"Technical":true,"Error":"down","FailedStep":"pack"`
 
-// newCheckoutIn returns a checkout whose queue has an edition. Edition 2 needs no setting workflow.
+// newCheckoutIn returns a checkout whose queue has an edition. Edition 1 exists only during an upgrade.
 func newCheckoutIn(t *testing.T, edition int) *checkout {
 	t.Helper()
-	c := newCheckout(t)
-	c.must("PATCH", "/v1/queues/q", fmt.Sprintf(`{"edition":%d,"workflow":%t}`, edition, edition == 1))
-	return c
+	if edition == 2 {
+		return newCheckout(t)
+	}
+	a := newUpgradingAPI(t)
+	a.must("PATCH", "/v1/queues/q", `{"workflow":true}`)
+	return startCheckout(a)
+}
+
+// Programs of the previous release send these settings, and compare what they read.
+func TestEveryQueueHasEdition2AfterTheUpgrade(t *testing.T) {
+	a := newStateAPIAt(t, Config{}, fsm.MinLevel)
+	a.must("POST", "/v1/queues", `{"name":"old"}`)
+	a.shows(a.do("GET", "/v1/queues/old", ""), `{"edition":1,"workflow":false}`)
+	a.raiseLevel()
+	a.shows(a.do("GET", "/v1/queues/old", ""), `{"edition":2}`)
+	for _, r := range []reply{
+		a.must("PATCH", "/v1/queues/old", `{"edition":1,"workflow":true}`),
+		a.must("POST", "/v1/queues", `{"name":"new","edition":1,"workflow":true}`),
+	} {
+		if ignored := r.header.Get(ignoredHeader); ignored != "" {
+			t.Errorf("the response names %s as unknown", ignored)
+		}
+		a.shows(a.do("GET", "/v1/queues/"+r.text("name"), ""), `{"edition":2,"workflow":true}`)
+	}
+}
+
+func TestRulesThatAnUnfinishedUpgradeLacksSaySo(t *testing.T) {
+	const advice = "inish the upgrade of the cluster"
+	c := startCheckout(newUpgradingAPI(t))
+	c.rejectsWith(c.try(chargeTry), 400, "invalid_step", advice)
+	c.shows(c.saveStep(c.receipt, `"Name":"first"`), `{}`)
+	c.rejectsWith(c.action("q", "SendMessage", "%s", unique("2", "replace")), 409, fsm.CodeKeyTaken, advice)
+
+	c.must("POST", "/v1/queues", `{"name":"brief","retention":60}`)
+	_, receipt := c.startJob("brief", "")
+	c.node.advance(time.Minute)
+	late := c.action("brief", "ChangeMessageVisibility", `"ReceiptHandle":%q,"VisibilityTimeout":9,"Step":{"Name":"a"}`, receipt)
+	c.rejectsWith(late, 404, fsm.CodeMessageNotFound, advice)
 }
 
 func TestDeliveryShowsTheEdition(t *testing.T) {
@@ -190,7 +226,6 @@ func TestBulkStopIsATask(t *testing.T) {
 
 func (r *rig) technicalFailure() {
 	p, receipt, refunds := r.beginChargeWith(editionFeatures)
-	r.must("PATCH", "/v1/queues/"+r.queue, `{"edition":2}`)
 	p.send(renewalFrame, 4, receipt, `"Step":{"Name":"pack","Error":"down","Technical":true}`)
 	p.expect(4, "")
 	p.send(returnFrame, 5, receipt, technicalDeath)
@@ -205,7 +240,7 @@ func (r *rig) technicalFailure() {
 	p.expect(7, "")
 	p.send(`{"Subscribe":[{"Number":8,"QueueName":%q,"VisibilityTimeout":600,"Credit":1,"Steps":true}]}`, refunds)
 	frame, _ := p.nextJob()
-	for _, fields := range []string{`"Edition":1`, `"Compensates":{"Queue":"` + r.queue, `"Step":"charge","Reason":"late"}`} {
+	for _, fields := range []string{`"Edition":2`, `"Compensates":{"Queue":"` + r.queue, `"Step":"charge","Reason":"late"}`} {
 		if !strings.Contains(frame, fields) {
 			r.t.Errorf("the delivery lacks %s: %s", fields, frame)
 		}

@@ -30,6 +30,7 @@ func TestNewJobWaitsForTheLeaseThatItReplaces(t *testing.T) {
 	a.showsJob(a.peekJob("q", second), `"State":"leased","ReplacedBy":"`+third+`"`)
 	a.showsJob(a.peekJob("q", third), `"State":"delayed","WaitsFor":"`+second+`"`)
 	a.shows(a.action("q", "ReturnMessage", `"ReceiptHandle":%q,"Error":"e"`, h), `{"State":"cancelled"}`)
+	a.pass(0)
 	a.showsJob(a.action("q", "PeekMessage", `"MessageDeduplicationId":"k"`), `"State":"ready","Body":"4"`)
 	a.expectStored("q", 1)
 }

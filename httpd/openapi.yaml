@@ -363,7 +363,7 @@ paths:
       description: |
         Clients then send a token of the issuer as `Authorization: Bearer`. Changed rights apply at once. If you change `url`,
         `audience` or the claims of a rule, their streams and console logins end. A cluster can have 16
-        issuers, from level 2.
+        issuers.
 
         A node fetches the signing keys again when no key fits a token or its copy is
         older than five minutes, but at most every five seconds. Until then, a token whose key may be newer
@@ -602,10 +602,6 @@ paths:
               example: {queues: [{name: jobs, message_count: 0, max_length: 1000, visibility_timeout: 30}]}
         '400': {$ref: '#/components/responses/InvalidRequest'}
         '401': {$ref: '#/components/responses/Unauthenticated'}
-        '409':
-          description: |
-            - `upgrade_unfinished`: Some nodes are too old for `temporary`.
-          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
 
   /v1/queues/{name}:
@@ -656,9 +652,7 @@ paths:
                 delete_when_idle: 0
                 tags: {"team": "payments"}
                 sqs_attributes: {}
-                workflow: false
                 on_dead: ""
-                edition: 1
                 limiter: false
                 limited_by: ""
                 # openapi_example: end
@@ -745,7 +739,6 @@ paths:
           description: |
             - `queue_not_empty`: The queue has messages, and stays.
             - `queue_in_use`: The queue is a topic with permanent subscribers or a limiter with members, and stays.
-            - `upgrade_unfinished`: Some nodes are too old for this request. The queue stays.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -768,7 +761,6 @@ paths:
           description: |
             - `queue_not_empty`: The queue has messages, and stays.
             - `queue_in_use`: Another queue, a schedule, a set or a task sends to the queue, or it has permanent subscribers or members. It stays.
-            - `upgrade_unfinished`: Some nodes are too old for this request. The queue stays.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
 
@@ -915,10 +907,6 @@ paths:
                     Failures: []
         '400': {$ref: '#/components/responses/InvalidRequest'}
         '401': {$ref: '#/components/responses/Unauthenticated'}
-        '409':
-          description: |
-            - `upgrade_unfinished`: The search starts one hour after the last node was upgraded.
-          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
 
   /v1/stream:
@@ -938,9 +926,9 @@ paths:
         - name: FastQueue-Features
           in: header
           description: |
-            With `tries`, a worker says that it counts the tries of steps. Its deliveries then have `Workflow` and `Tries`.
+            With `tries`, a worker says that it counts the tries of steps. Its deliveries then have `Tries`.
             With `tries, rollbacks`, it can also use `OnRollback` and `Commit`, and gets the jobs that have used them.
-            With `tries, rollbacks, editions`, its deliveries also have `Edition`. With `tries, level`, they have `Level`.
+            With `tries, level`, its deliveries also have `Level`.
             With `raw-bodies`, both sides can send binary frames, in which bodies are not escaped.
           schema: {type: string}
       responses:
@@ -950,7 +938,6 @@ paths:
         '401': {$ref: '#/components/responses/Unauthenticated'}
         '409':
           description: |
-            - `upgrade_unfinished`: The stream starts one hour after the last node was upgraded.
             - `out_of_order`: Only of a send on the stream. A later one to the same FIFO group is already stored.
             - `session_expired`: Only of a write on the stream. Its first attempt was more than ten minutes ago.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
@@ -1004,7 +991,7 @@ paths:
       operationId: listQuotas
       tags: [Quotas]
       summary: List the quotas with their usage
-      description: The list has the quotas of the names that you may look at. Quotas need level 4.
+      description: The list has the quotas of the names that you may look at.
       parameters: [{$ref: '#/components/parameters/Consistency'}]
       responses:
         '200':
@@ -1055,7 +1042,6 @@ paths:
         '409':
           description: |
             - `limit_reached`: The cluster has too many quotas.
-            - `upgrade_unfinished`: Quotas start one hour after the last node was upgraded.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
     delete:
@@ -1329,7 +1315,6 @@ paths:
         '409':
           description: |
             - `schedule_exists`: There is already a schedule with this name.
-            - `upgrade_unfinished`: Some nodes are too old for this request.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
 
@@ -1414,7 +1399,6 @@ paths:
             - `set_exists`: There is already a set with this name. It may have ended.
             - `limit_reached`: The cluster has 100,000 sets that have not ended, or a caller who is no admin has three quarters of that.
               Or the quota of the queue is at its `max_objects`.
-            - `upgrade_unfinished`: Sets start one hour after the last node was upgraded.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         '507': {$ref: '#/components/responses/DiskLow'}
         default: {$ref: '#/components/responses/Error'}
@@ -1465,7 +1449,6 @@ paths:
         '409':
           description: |
             - `limit_reached`: The cluster has 100,000 waits for jobs and sets.
-            - `upgrade_unfinished`: Sets start one hour after the last node was upgraded.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
     delete:
@@ -1492,7 +1475,6 @@ paths:
           description: |
             - `task_running`: A queue with open members has a task that has not ended. The set stays.
             - `limit_reached`: The cluster has too many tasks that have not ended. The set stays.
-            - `upgrade_unfinished`: Sets start one hour after the last node was upgraded.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
 
@@ -1517,7 +1499,6 @@ paths:
         '409':
           description: |
             - `set_expired`: The set got neither a member nor its seal for a day.
-            - `upgrade_unfinished`: Sets start one hour after the last node was upgraded.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
 
@@ -1563,13 +1544,13 @@ paths:
         - name: FastQueue-Features
           in: header
           description: |
-            With `tries`, a worker says that it counts the tries of steps. Its deliveries then have `Workflow` and `Tries`.
+            With `tries`, a worker says that it counts the tries of steps. Its deliveries then have `Tries`.
             With `tries, rollbacks`, it can also use `OnRollback` and `Commit`, and gets the jobs that have used them.
-            With `tries, rollbacks, editions`, its deliveries also have `Edition`. With `tries, level`, they have `Level`.
+            With `tries, level`, its deliveries also have `Level`.
           schema: {type: string}
         - name: Return-Idempotency-Key
           in: header
-          description: From level 4, makes it safe to repeat a return by ID or deduplication key. Use a new key for each request.
+          description: Makes it safe to repeat a return by ID or deduplication key. Use a new key for each request.
           schema: {type: string}
       requestBody:
         required: true
@@ -1840,7 +1821,7 @@ paths:
                 term: 2
                 leader_last_contact_ms: 0
                 summary: Healthy. 1 of 1 voter up. You can lose 0 nodes.
-                level: 6
+                level: 7
                 members:
                   - name: node-1
                     id: node-1-5f3a...
@@ -2000,7 +1981,7 @@ paths:
       description: |
         Lists up to 100 users, API keys and subjects with their last minute, added up over all nodes. The busiest comes first.
         A request, an open poll and 1,000 received bytes weigh the same. SQS requests count, but requests
-        without a credential, such as health checks, do not. Nodes before 0.5 are `older` for this list.
+        without a credential, such as health checks, do not.
       responses:
         '200':
           description: The callers.
@@ -2814,12 +2795,10 @@ components:
               `manage` on the topic and the queue is permanent, a new or existing subscription
               becomes blocking: a send to the topic fails while the queue is full. Otherwise the
               queue misses that message. An update replaces the whole list, and responses have it
-              sorted. It needs a cluster of version 0.4. The default is none.
+              sorted. The default is none.
           tags: {$ref: '#/components/schemas/Tags'}
           sqs_attributes: {$ref: '#/components/schemas/SQSAttributes'}
-          workflow: {$ref: '#/components/schemas/Workflow'}
           on_dead: {$ref: '#/components/schemas/OnDead'}
-          edition: {$ref: '#/components/schemas/Edition'}
           limited_by: {$ref: '#/components/schemas/LimitedBy'}
         fifo:
           type: boolean
@@ -2833,8 +2812,8 @@ components:
           description: >-
             Whether the queue stores nothing, and gives a copy of each message to each queue that
             has it in `topics`. Only `fifo`, `max_message_bytes`, `tags` and the settings for
-            deduplication can then differ from their defaults. This setting can never change. It
-            needs a cluster of version 0.4. The default is false.
+            deduplication can then differ from their defaults. This setting can never change. The
+            default is false.
         delete_when_idle:
           type: integer
           minimum: 0
@@ -2842,16 +2821,14 @@ components:
           description: >-
             Makes the queue temporary: it is deleted with its messages when it has had no consumer
             for this long. From 10 to 604,800 seconds (7 days). The value 0 means that the queue is
-            permanent. This setting can never change. It needs a cluster of version 0.4. The default
-            is 0.
+            permanent. This setting can never change. The default is 0.
         limiter:
           type: boolean
           description: >-
             Whether the queue stores nothing, and applies its limits to all queues together that
             name it in `limited_by`. Only `max_leased`, `max_leased_per_group`, `max_per_second`,
             `max_per_period`, `max_per_period_per_group`, `rate_period`, `paused` and `tags` can
-            then differ from their defaults. This setting can never change. It needs a cluster of
-            version 0.7. The default is false.
+            then differ from their defaults. This setting can never change. The default is false.
     QueueChange:
       type: object
       properties:
@@ -2868,20 +2845,19 @@ components:
           items: {type: string}
           description: >-
             The queues whose subscriptions to this topic end. They keep their messages. Only an
-            update takes it. It needs a cluster of version 0.4.
+            update takes it.
         nonblocking_topics:
           type: array
           maxItems: 1000
           items: {type: string}
           description: >-
             Those of `topics` whose messages the queue misses while it is full, even if the caller
-            manages the topic or the subscription has blocked so far. Only an update takes it. It
-            needs a cluster of version 0.5.
+            manages the topic or the subscription has blocked so far. Only an update takes it.
         lift_pauses:
           type: boolean
           description: >-
             Whether to end the pauses that jobs have asked for, also those of groups. Only an update
-            takes it. It needs a cluster of version 0.6.
+            takes it.
         fifo:
           type: boolean
           description: An error, because only a new queue can have this setting.
@@ -3005,8 +2981,7 @@ components:
       description: >-
         The number of messages that all consumers together get in any stretch of `rate_period`.
         Retries and returned messages count, too, and all can arrive at the same time. From 0 to
-        1,000,000,000. The value 0 means no limit. It needs a cluster of version 0.4. The default is
-        0.
+        1,000,000,000. The value 0 means no limit. The default is 0.
     MaxPerPeriodPerGroup:
       type: integer
       minimum: 0
@@ -3014,8 +2989,7 @@ components:
       description: >-
         Like `max_per_period`, for each group. A group at its limit blocks no other group. It does
         not limit messages without a group. The group is the `MessageGroupId`. From 0 to
-        1,000,000,000. The value 0 means no limit. It needs a cluster of version 0.4. The default is
-        0.
+        1,000,000,000. The value 0 means no limit. The default is 0.
     RatePeriod:
       type: integer
       minimum: 1
@@ -3023,7 +2997,7 @@ components:
       description: >-
         The sliding window of `max_per_period` and `max_per_period_per_group`. A delivery can count
         up to 2 % longer. The window does not change `max_per_second`. From 1 to 86,400 seconds (1
-        day). It needs a cluster of version 0.4. The default is 60 seconds (1 minute).
+        day). The default is 60 seconds (1 minute).
     DeduplicationWindow:
       type: integer
       minimum: 0
@@ -3049,22 +3023,20 @@ components:
       description: >-
         How long a job stays with its result when it is done, cancelled or expired. A job can
         override this with `KeepSeconds`. From 0 to 2,592,000 seconds (30 days). The value 0 means
-        that the job is deleted immediately and has no result. It needs a cluster of version 0.3.
-        The default is 0.
+        that the job is deleted immediately and has no result. The default is 0.
     MaxFinished:
       type: integer
       minimum: 1
       maximum: 100000000
       description: >-
         The number of finished jobs that stay. Above it, the oldest ones are deleted early. From 1
-        to 100,000,000. It needs a cluster of version 0.3. The default is 1,000,000.
+        to 100,000,000. The default is 1,000,000.
     FreshAttempts:
       type: boolean
       description: >-
         Whether dead letters that arrive in this queue begin with their first attempt. Otherwise
         their earlier attempts count towards `max_attempts` here. They keep their failures. Set it
-        on the dead-letter queue, not on the queue in which they die. It needs a cluster of version
-        0.4. The default is false.
+        on the dead-letter queue, not on the queue in which they die. The default is false.
     Tags:
       type: object
       maxProperties: 50
@@ -3082,36 +3054,21 @@ components:
         `RedriveAllowPolicy`, `FifoThroughputLimit`, `KmsMasterKeyId`,
         `KmsDataKeyReusePeriodSeconds` and `SqsManagedSseEnabled`. An update adds or replaces the
         given attributes, and an empty value removes one. The default is none.
-    Workflow:
-      type: boolean
-      description: >-
-        Whether all runs of a job, and its children, count as one job. For example, rates then count
-        a job once, children get the group of their parent, and cancelling a job cancels its
-        children. Set it on each queue whose jobs have steps, waits or children. It needs a cluster
-        of version 0.5. The default is false.
     OnDead:
       type: string
       pattern: '^([A-Za-z0-9_-][A-Za-z0-9._-]{0,79})?$'
       description: >-
         The queue that gets a new job for each death, with the payload and the group of the dead
         job, and with its ID, queue and error as attributes. The dead job stays, so you can still
-        retry it. It cannot be combined with `dead_letter_queue`. An empty name means none. It needs
-        a cluster of version 0.5. The default is none.
-    Edition:
-      type: integer
-      minimum: 1
-      maximum: 2
-      description: >-
-        The rules that the queue follows. With edition 2, work resumes by itself after a failure,
-        and only a decision or a deadline rolls a job back. It includes `workflow`. Edition 1 has
-        the rules of version 0.6. From 1 to 2. It needs a cluster of version 0.7. The default is 1.
+        retry it. It cannot be combined with `dead_letter_queue`. An empty name means none. The
+        default is none.
     LimitedBy:
       type: string
       pattern: '^([A-Za-z0-9_-][A-Za-z0-9._-]{0,79})?$'
       description: >-
         The existing limiter whose limits this queue shares with up to 99 others. The queue's own
         limits still apply. Joining needs the `send` permission on the limiter. An empty name means
-        none. It needs a cluster of version 0.7. The default is none.
+        none. The default is none.
         # openapi_requests: end
     History:
       type: object
@@ -3184,7 +3141,7 @@ components:
         running: {type: integer, description: 'Slots in use. For shared slots, the number can be two seconds old.'}
         since: {type: string, format: date-time, description: The start of its oldest subscription.}
         queues: {type: array, items: {$ref: '#/components/schemas/WorkerQueue'}}
-        caller: {type: string, description: 'The name of its user, API key or subject. Only for admins, and missing for nodes before 0.5.'}
+        caller: {type: string, description: 'The name of its user, API key or subject. Only for admins.'}
         release: {type: string, description: 'The release in `name`, such as `v1.2.3` in `host/4711@v1.2.3`. It is missing if there is none.'}
     WorkerQueue:
       type: object
@@ -3209,7 +3166,7 @@ components:
         slots: {type: integer, description: Jobs that it can run at a time.}
         running: {type: integer, description: Slots in use.}
         since: {type: string, format: date-time, description: 'The start of the subscription, which is new whenever its stream moves.'}
-        caller: {type: string, description: 'The name of its user, API key or subject. Only for admins, and missing for nodes before 0.5.'}
+        caller: {type: string, description: 'The name of its user, API key or subject. Only for admins.'}
         release: {type: string, description: 'The release in `name`, such as `v1.2.3` in `host/4711@v1.2.3`. It is missing if there is none.'}
     Callers:
       type: object
@@ -3261,9 +3218,9 @@ components:
          max_leased_per_group, max_per_second, max_per_period, max_per_period_per_group,
          rate_period, fifo, deduplication_window, deduplicate_content, deduplicate_per_group,
          keep_finished, max_finished, fresh_attempts, topic, topics, delete_when_idle, tags,
-         sqs_attributes, workflow, on_dead, edition, limiter, limited_by,
+         sqs_attributes, on_dead, limiter, limited_by,
          ready, leased, delayed, dead, finished, waiting, oldest_message_age, created, modified,
-         stalled, held_back, demand]
+         bytes, finished_bytes, stalled, held_back, demand]
       properties:
         name: {type: string}
         message_count: {type: integer, description: The number of messages in all states.}
@@ -3348,19 +3305,19 @@ components:
           description: >-
             The number of messages that all consumers together get in any stretch of `rate_period`.
             Retries and returned messages count, too, and all can arrive at the same time. From 0 to
-            1,000,000,000. The value 0 means no limit. It needs a cluster of version 0.4.
+            1,000,000,000. The value 0 means no limit.
         max_per_period_per_group:
           type: integer
           description: >-
             Like `max_per_period`, for each group. A group at its limit blocks no other group. It
             does not limit messages without a group. The group is the `MessageGroupId`. From 0 to
-            1,000,000,000. The value 0 means no limit. It needs a cluster of version 0.4.
+            1,000,000,000. The value 0 means no limit.
         rate_period:
           type: integer
           description: >-
             The sliding window of `max_per_period` and `max_per_period_per_group`. A delivery can
             count up to 2 % longer. The window does not change `max_per_second`. From 1 to 86,400
-            seconds (1 day). It needs a cluster of version 0.4.
+            seconds (1 day).
         fifo:
           type: boolean
           description: >-
@@ -3388,27 +3345,24 @@ components:
           description: >-
             How long a job stays with its result when it is done, cancelled or expired. A job can
             override this with `KeepSeconds`. From 0 to 2,592,000 seconds (30 days). The value 0
-            means that the job is deleted immediately and has no result. It needs a cluster of
-            version 0.3.
+            means that the job is deleted immediately and has no result.
         max_finished:
           type: integer
           description: >-
             The number of finished jobs that stay. Above it, the oldest ones are deleted early. From
-            1 to 100,000,000. It needs a cluster of version 0.3.
+            1 to 100,000,000.
         fresh_attempts:
           type: boolean
           description: >-
             Whether dead letters that arrive in this queue begin with their first attempt. Otherwise
             their earlier attempts count towards `max_attempts` here. They keep their failures. Set
-            it on the dead-letter queue, not on the queue in which they die. It needs a cluster of
-            version 0.4.
+            it on the dead-letter queue, not on the queue in which they die.
         topic:
           type: boolean
           description: >-
             Whether the queue stores nothing, and gives a copy of each message to each queue that
             has it in `topics`. Only `fifo`, `max_message_bytes`, `tags` and the settings for
-            deduplication can then differ from their defaults. This setting can never change. It
-            needs a cluster of version 0.4.
+            deduplication can then differ from their defaults. This setting can never change.
         topics:
           type: array
           items: {type: string}
@@ -3417,50 +3371,35 @@ components:
             subscription needs the `receive` permission on its topic. If the caller also has
             `manage` on the topic and the queue is permanent, a new or existing subscription becomes
             blocking: a send to the topic fails while the queue is full. Otherwise the queue misses
-            that message. An update replaces the whole list, and responses have it sorted. It needs
-            a cluster of version 0.4.
+            that message. An update replaces the whole list, and responses have it sorted.
         delete_when_idle:
           type: integer
           description: >-
             Makes the queue temporary: it is deleted with its messages when it has had no consumer
             for this long. From 10 to 604,800 seconds (7 days). The value 0 means that the queue is
-            permanent. This setting can never change. It needs a cluster of version 0.4.
+            permanent. This setting can never change.
         tags: {$ref: '#/components/schemas/Tags'}
         sqs_attributes: {$ref: '#/components/schemas/SQSAttributes'}
-        workflow:
-          type: boolean
-          description: >-
-            Whether all runs of a job, and its children, count as one job. For example, rates then
-            count a job once, children get the group of their parent, and cancelling a job cancels
-            its children. Set it on each queue whose jobs have steps, waits or children. It needs a
-            cluster of version 0.5.
         on_dead:
           type: string
           description: >-
             The queue that gets a new job for each death, with the payload and the group of the dead
             job, and with its ID, queue and error as attributes. The dead job stays, so you can
             still retry it. It cannot be combined with `dead_letter_queue`. An empty name means
-            none. It needs a cluster of version 0.5.
-        edition:
-          type: integer
-          description: >-
-            The rules that the queue follows. With edition 2, work resumes by itself after a
-            failure, and only a decision or a deadline rolls a job back. It includes `workflow`.
-            Edition 1 has the rules of version 0.6. From 1 to 2. It needs a cluster of version 0.7.
+            none.
         limiter:
           type: boolean
           description: >-
             Whether the queue stores nothing, and applies its limits to all queues together that
             name it in `limited_by`. Only `max_leased`, `max_leased_per_group`, `max_per_second`,
             `max_per_period`, `max_per_period_per_group`, `rate_period`, `paused` and `tags` can
-            then differ from their defaults. This setting can never change. It needs a cluster of
-            version 0.7.
+            then differ from their defaults. This setting can never change.
         limited_by:
           type: string
           description: >-
             The existing limiter whose limits this queue shares with up to 99 others. The queue's
             own limits still apply. Joining needs the `send` permission on the limiter. An empty
-            name means none. It needs a cluster of version 0.7.
+            name means none.
       # openapi_details: end
         ready: {type: integer, description: Messages that consumers can receive now.}
         leased: {type: integer, description: Messages that a consumer has received but not deleted.}
@@ -3476,9 +3415,9 @@ components:
             the message or changes its delay.
         created: {type: string, format: date-time}
         modified: {type: string, format: date-time, description: When the settings were last updated.}
-        bytes: {type: integer, format: int64, description: 'The size of all jobs, as a quota counts it. It is missing below level 4.'}
+        bytes: {type: integer, format: int64, description: 'The size of all jobs, as a quota counts it.'}
         finished_bytes: {type: integer, format: int64, description: The part of `bytes` that finished jobs take.}
-        stalled: {type: boolean, description: 'The queue runs one job at a time to its end (none below level 5), because its jobs keep growing at three times its quota.'}
+        stalled: {type: boolean, description: 'The queue runs one job at a time to its end, because its jobs keep growing at three times its quota.'}
         held_back: {type: integer, format: int64, description: 'Ready jobs that cannot begin yet, because other jobs wait at 1.5 times the quota.'}
         demand: {type: integer, description: 'The leased jobs, and the ready ones that pauses and limits allow to start. Autoscale workers on it.'}
         pause: {$ref: '#/components/schemas/JobPause'}
@@ -3487,19 +3426,19 @@ components:
           type: integer
           description: |
             The leased jobs that have neither reported progress nor saved a step for five minutes, and for three times
-            the average run time of the queue. It is missing if there are none, in a stale read, and below level 6.
+            the average run time of the queue. It is missing if there are none, and in a stale read.
         hung_since: {type: string, format: date-time, description: The start or last progress of the job that has hung longest. It comes with `hung`.}
         failing_since:
           type: string
           format: date-time
           description: |
             Since when retries have failed and no job has succeeded. That needs three failed retries, and an open job
-            that has had one. It is missing otherwise, in a stale read, and below level 6.
+            that has had one. It is missing otherwise, and in a stale read.
         blocked_by:
           type: object
           description: |
-            The limit for which a job of this queue waits. It is missing if no job waits for room, and below
-            level 5. It disappears when that job continues, or two minutes after its last try.
+            The limit for which a job of this queue waits. It is missing if no job waits for room.
+            It disappears when that job continues, or two minutes after its last try.
           required: [queue, limit, quota]
           properties:
             queue: {type: string, description: The queue that has no room.}
@@ -3617,12 +3556,12 @@ components:
       maxLength: 80
       description: |
         The queue whose job this message continues, on which you need the right `receive`. The message passes `full`, can fill
-        the quota of that queue to five times its `max_bytes`, and another quota or a `max_length` twice. It needs level 5.
+        the quota of that queue to five times its `max_bytes`, and another quota or a `max_length` twice.
     OverflowOwnQueue:
       type: boolean
       description: |
         With `true`, the message can fill the queue in `Continues` to 1,000 times its `max_length`. It has no effect in
-        other queues, or on quotas. It needs level 6.
+        other queues, or on quotas.
     ReadyAt:
       type: string
       format: date-time
@@ -3754,23 +3693,16 @@ components:
         MaxAttempts:
           type: integer
           description: |
-            Only with `History` and messages: `max_attempts` of the queue. If it is present, the cluster can save steps.
+            Only with `History` and messages: `max_attempts` of the queue.
         DeleteResults:
           type: array
           description: One result for each of the `DeleteReceiptHandles`, in the same order.
           items: {$ref: '#/components/schemas/DeleteResult'}
         warning: {$ref: '#/components/schemas/Warning'}
-        Workflow:
-          type: boolean
-          description: 'Only with `FastQueue-Features: tries` and messages: whether the queue has `workflow` or edition 2. If it is present, the cluster has level 4.'
         Rollbacks:
           type: boolean
           enum: [true]
-          description: 'Only with `FastQueue-Features: tries, rollbacks` and messages. If it is present, the cluster has level 5.'
-        Edition:
-          type: integer
-          minimum: 1
-          description: 'Only with `FastQueue-Features: tries, rollbacks, editions` and messages: the `edition` of the queue. If it is present, the cluster has level 6.'
+          description: 'Only with `FastQueue-Features: tries, rollbacks` and messages.'
         Level:
           type: integer
           minimum: 7
@@ -3845,7 +3777,7 @@ components:
           type: boolean
           description: |
             The sends that the cancelled job has got as signals and not read start a successor. It cannot be combined with `Send`,
-            and has no effect with `ReceiptHandle`. Below level 5, a delete ignores this field and `Force`.
+            and has no effect with `ReceiptHandle`.
         UnreadSignals:
           type: array
           maxItems: 1000
@@ -3998,7 +3930,7 @@ components:
       enum: [ready, delayed, leased, dead, cancelled, expired]
       description: |
         `dead` means that the message gets no more attempts, and `cancelled` that it was stopped, rolled back or replaced.
-        After a repeated move, the message can also be `leased`. With `workflow`, it is `expired` if its retention ended during its lease.
+        After a repeated move, the message can also be `leased`. It is `expired` if its retention ended during its lease.
 
     SendMessageBatch:
       type: object
@@ -4133,7 +4065,7 @@ components:
             For one message: `end`, which is the default, or `key` to wait until a message has the `MessageDeduplicationId`.
         MaxNumberOfMessages: {type: integer, minimum: 1, maximum: 1000, default: 100}
         After: {type: string, description: The `Next` of the previous response.}
-        Explain: {type: boolean, description: 'For one message, without a wait: adds `Why` if it is ready or delayed. Requires version 0.7.'}
+        Explain: {type: boolean, description: 'For one message, without a wait: adds `Why` if it is ready or delayed.'}
     MessageFilter:
       type: object
       additionalProperties: false
@@ -4166,8 +4098,8 @@ components:
             The set that the job has joined. If no set has the name, the members of deleted sets with that
             name match.
         WaitName: {type: string, minLength: 1, description: 'The name of the sleep, signal or call for which the job waits.'}
-        SinceBefore: {type: string, format: date-time, description: 'The message has entered its state before this time, as `Since` shows. Needs level 6.'}
-        SinceAfter: {type: string, format: date-time, description: The message has entered its state at this time or later. Needs level 6.}
+        SinceBefore: {type: string, format: date-time, description: 'The message has entered its state before this time, as `Since` shows.'}
+        SinceAfter: {type: string, format: date-time, description: The message has entered its state at this time or later.}
     StartedTask:
       type: object
       required: [TaskId]
@@ -4364,7 +4296,7 @@ components:
         Queue: {type: string}
         MessageId: {type: string}
         Index: {type: integer, description: 'The position of the child among the items, from 0.'}
-        Call: {type: string, description: 'The name of the call, if the queue of the parent had the setting `workflow` or edition 2.'}
+        Call: {type: string, description: 'The name of the call, if the child ends with its parent.'}
     StepName:
       type: string
       minLength: 1
@@ -4380,7 +4312,7 @@ components:
       oneOf: [{required: [MessageId]}, {required: [MessageDeduplicationId]}, {required: [Filter]}]
       description: |
         Needs `send` with a key, and `manage` with an ID, unless you have sent that job with a key.
-        `Idempotency-Key` makes it safe to repeat the stop of one job. A `Filter` needs `manage` and level 6, and cannot select
+        `Idempotency-Key` makes it safe to repeat the stop of one job. A `Filter` needs `manage`, and cannot select
         finished jobs.
       properties:
         Action: {type: string, enum: [StopMessage]}
@@ -4393,7 +4325,7 @@ components:
           type: boolean
           description: |
             If the commit of the job has begun or succeeded, nothing changes, and the request fails with `stop_too_late`. A task
-            skips such a job. It needs level 6.
+            skips such a job.
         Filter: {$ref: '#/components/schemas/MessageFilter'}
         PerSecond: {$ref: '#/components/schemas/TaskRate'}
         MaxNumberOfMessages: {$ref: '#/components/schemas/TaskMaximum'}
@@ -4462,14 +4394,14 @@ components:
       description: |
         Replaces the body of the job that `MessageId` or `MessageDeduplicationId` names. The job keeps its ID, key, attributes and
         steps. The body must not be empty, and must pass the limits of a send. The job must neither run nor wait, and a dead letter also needs the
-        permission `manage` on its source. Requires version 0.7.
+        permission `manage` on its source.
     Rerun:
       type: boolean
       description: |
         Makes a new job of a finished one, with its body, attributes, group, key, priority and sender, but without steps, a parent
         or a set. No other option is allowed. The limits of a send apply, but deduplication does not. Instead, the request fails with
         `key_taken` if an open or newer job has the key. With `Filter`, whose `State` must be `done`, `cancelled` or `expired`, a task reruns the jobs
-        that have finished before it began. It skips those that fail, and pauses if the queue or its quota is full. Requires version 0.7.
+        that have finished before it began. It skips those that fail, and pauses if the queue or its quota is full.
     Why:
       type: object
       description: Why a ready or delayed job waits. Only with `Explain`.
@@ -4494,7 +4426,7 @@ components:
     RedoCalls:
       type: array
       maxItems: 100
-      description: Like `Redo`, but the successful children of these calls run again, too. Both lists share the limit. It needs level 5.
+      description: Like `Redo`, but the successful children of these calls run again, too. Both lists share the limit.
       items: {$ref: '#/components/schemas/StepName'}
 
     RetryKeepsSignals:
@@ -4516,8 +4448,8 @@ components:
     Commit:
       type: boolean
       description: |
-        From this try or call on, the job cannot roll back, and its success drops the compensations. It needs the queue setting
-        `workflow` or edition 2, and the header `FastQueue-Features: tries, rollbacks`.
+        From this try or call on, the job cannot roll back, and its success drops the compensations. It needs
+        the header `FastQueue-Features: tries, rollbacks`.
 
     FailureRollsBack:
       type: boolean
@@ -4526,15 +4458,15 @@ components:
     TechnicalDeath:
       type: boolean
       description: |
-        Neither a decision nor a deadline has caused the failure. In a queue with edition 2, the job then dies and keeps its
-        compensations, even with `RollBack`. Only with `ReceiptHandle` and `Dead`. It needs level 6.
+        Neither a decision nor a deadline has caused the failure. The job then dies and keeps its
+        compensations, even with `RollBack`. Only with `ReceiptHandle` and `Dead`.
 
     Compensated:
       type: object
       required: [Queue, MessageId, Step, Reason]
       description: |
-        What a compensation undoes. Only for a job that a rollback has sent at level 6 or later. Unless the queue of the job
-        that has rolled back had edition 2, `Reason` is empty, and `Value` and `Values` are absent.
+        What a compensation undoes. Only for a job that a rollback has sent. If that was before the upgrade of the cluster
+        was finished, `Reason` can be empty, and `Value` and `Values` can be absent.
       properties:
         Queue: {type: string, description: The queue of the job that has rolled back.}
         MessageId: {type: string, description: The ID of the job that has rolled back.}
@@ -4622,8 +4554,7 @@ components:
       additionalProperties: false
       description: |
         Only with `ReceiptHandle`: if the operation succeeds, the queue or the job's group delivers nothing for a time.
-        The latest end wins. It needs level 5. Below that, the whole request fails with `upgrade_unfinished`,
-        or with `invalid` on nodes before 0.6, so repeat it without `Pause`.
+        The latest end wins.
       required: [Scope, Seconds]
       properties:
         Scope: {type: string, enum: [queue, group]}
@@ -4636,7 +4567,7 @@ components:
       type: boolean
       description: |
         Only with `ReceiptHandle`, and without `Error`, `Dead`, `Queue` and `Wait`: the consumer has not begun the job, so this
-        delivery no longer counts for the rates of its queue and group. It needs level 3.
+        delivery no longer counts for the rates of its queue and group.
     FailedStep:
       type: string
       description: |

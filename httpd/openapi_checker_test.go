@@ -33,6 +33,7 @@ var apiChecker = sync.OnceValues(func() (*checker, error) {
 	if err != nil {
 		return nil, fmt.Errorf("openapi.yaml: %w", err)
 	}
+	addHiddenFields(doc.Components.Schemas)
 	for _, item := range doc.Paths.Map() {
 		for _, op := range item.Operations() {
 			op.Parameters = append(op.Parameters, item.Parameters...)
@@ -45,6 +46,20 @@ var apiChecker = sync.OnceValues(func() (*checker, error) {
 	}
 	return &checker{doc}, nil
 })
+
+// addHiddenFields adds the fields that the API has only for programs of the previous release. The
+// document leaves them out.
+func addHiddenFields(schemas openapi3.Schemas) {
+	edition := openapi3.NewIntegerSchema().WithMin(1).WithMax(2)
+	workflow := openapi3.NewBoolSchema()
+	for _, s := range []*openapi3.Schema{edition, workflow} {
+		s.Deprecated, s.Description = true, "Only for the previous release."
+	}
+	for _, name := range []string{"NewQueue", "QueueChange", "QueueDetails"} {
+		schemas[name].Value.WithProperty("edition", edition).WithProperty("workflow", workflow)
+	}
+	schemas["ReceivedMessages"].Value.WithProperty("Edition", edition).WithProperty("Workflow", workflow)
+}
 
 // rejectUnknownFields changes the schema of a response, so that a field that is not documented is
 // an error. Clients have to accept new fields, so the document itself does not say so.

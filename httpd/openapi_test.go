@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -39,6 +40,14 @@ func TestDocumentIsServed(t *testing.T) {
 	first, second := a.must("GET", "/openapi.json", ""), a.must("GET", "/openapi.json", "")
 	if first.text("openapi") != "3.0.3" || first.body != second.body {
 		t.Errorf("the response is %.200s", first.body)
+	}
+}
+
+func TestDocumentNamesNoRetiredSettingOrVersion(t *testing.T) {
+	text := newAPI(t).must("GET", "/openapi.json", "").body
+	retired := regexp.MustCompile("(?i)edition|[\"`]workflow[\"`]|level [0-9]|(version|before) 0\\.[0-9]")
+	if found := retired.FindAllString(text, -1); found != nil {
+		t.Errorf("the document has %q", found)
 	}
 }
 
@@ -200,7 +209,7 @@ func TestParametersAreThoseOfTheHandlers(t *testing.T) {
 	c := documentOf(t)
 	for _, rt := range routes() {
 		op, _, _ := c.find(rt.method, metrics.PatternOf(rt.path))
-		if op == nil || rt.path == "/metrics" || op.OperationID == "deleteAPIKey" { // which ignore other parameters
+		if op == nil || rt.path == "/metrics" { // which ignores other parameters
 			continue
 		}
 		var documented []string

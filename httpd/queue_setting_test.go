@@ -20,7 +20,7 @@ func TestSettingsAreStored(t *testing.T) {
 		`"max_message_bytes":1048576,"paused":false,"max_leased":1,"max_leased_per_group":0,"max_per_second":0,` +
 		`"max_per_period":0,"max_per_period_per_group":0,"rate_period":60,"fifo":true,` +
 		`"deduplication_window":0,"deduplicate_content":false,"deduplicate_per_group":false,"keep_finished":0,"max_finished":1000000,` +
-		`"fresh_attempts":false,"topic":false,"delete_when_idle":0,"workflow":false,"edition":1,"limiter":false,"on_dead":"","limited_by":"","tags":{"b":"2","c":"3"},"sqs_attributes":{}`
+		`"fresh_attempts":false,"topic":false,"delete_when_idle":0,"workflow":false,"edition":2,"limiter":false,"on_dead":"","limited_by":"","tags":{"b":"2","c":"3"},"sqs_attributes":{}`
 	a := newStateAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q",`+first+`}`)
 	if r := a.must("GET", "/v1/queues/q", ""); !strings.Contains(r.body, first) {

@@ -73,7 +73,7 @@ func TestInvalidReplayTimeChangesNothing(t *testing.T) {
 }
 
 func TestReplayTimesWaitForTheEndOfAnUpgrade(t *testing.T) {
-	c := startCheckout(newUpgradingAPI(t))
+	c := newCheckoutIn(t, 1)
 	for _, r := range c.withReplayTime("1000") {
 		c.expectError(r, 409, fsm.CodeUpgradeUnfinished)
 	}

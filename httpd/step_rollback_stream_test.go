@@ -27,7 +27,6 @@ func (r *rig) beginCharge() (p *peer, receipt, refunds string) {
 func (r *rig) beginChargeWith(features string) (p *peer, receipt, refunds string) {
 	refunds = r.queue + "-refunds"
 	r.must("POST", "/v1/queues", fmt.Sprintf(`{"name":%q}`, refunds))
-	r.must("PATCH", "/v1/queues/"+r.queue, `{"workflow":true}`)
 	r.shows(r.action(r.queue, "SendMessage", `"MessageBody":"x","MessageDeduplicationId":"k"`), `{}`)
 	header := http.Header{"Authorization": {"Bearer " + r.token}, "Fastqueue-Features": {features}}
 	p = r.dialWith("http", rand.Text(), &websocket.DialOptions{HTTPHeader: header})

@@ -32,7 +32,7 @@ func newCheckout(t *testing.T) *checkout {
 
 func startCheckout(a *api) *checkout {
 	a.t.Helper()
-	a.must("PATCH", "/v1/queues/q", `{"workflow":true,"keep_finished":600}`)
+	a.must("PATCH", "/v1/queues/q", `{"keep_finished":600}`)
 	a.must("POST", "/v1/queues", `{"name":"refunds"}`)
 	c := &checkout{api: a, id: a.sendUnique("x", "ignore"), features: editionFeatures}
 	c.receive()
@@ -248,8 +248,6 @@ func TestInvalidRollbackOptionsChangeNothing(t *testing.T) {
 	rejects(`"Queue":"none","MessageBody":"x"`, 404, "queue_not_found", "queue none of on_rollback")
 	rejects(`"Queue":"events","MessageBody":"x"`, 400, "invalid_step", "cannot name events")
 	c.as(c.user("worker", "receive q"), func() { rejects(valid, 403, "forbidden", "send refunds") })
-	c.must("PATCH", "/v1/queues/q", `{"workflow":false}`)
-	rejects(valid, 400, "invalid_step", "queue update q --workflow")
 
 	withoutHeader := c.action("q", "ChangeMessageVisibility",
 		`"ReceiptHandle":%q,"VisibilityTimeout":9,"Try":{%s}`, c.receipt, shipTry)

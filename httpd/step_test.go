@@ -197,7 +197,6 @@ func TestSignals(t *testing.T) {
 		a.expectError(a.keyed("q", strings.Replace(signal, part, `"other"`, 1), "i"), 409, fsm.CodeKeyReused)
 	}
 	a.showsJob(a.peekJob("q", id), `"StepCount":1`)
-	a.rejectsWith(a.action("q", "SendMessage", "%s", unique("2", "replace")), 409, fsm.CodeKeyTaken, "has steps or signals")
 	for _, job := range []string{`"MessageId":"ff"`, `"MessageDeduplicationId":"other"`} {
 		a.rejectsWith(a.action("q", "SignalMessage", `%s,"Name":"n"`, job), 404, fsm.CodeMessageNotFound, "The signal was not stored")
 	}

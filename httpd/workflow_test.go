@@ -20,7 +20,7 @@ func (a *api) receiveCounting() reply {
 }
 
 func TestTriesOfSteps(t *testing.T) {
-	a := newQueueAPI(t, `,"retry_delay":0,"workflow":true`)
+	a := newQueueAPI(t, `,"retry_delay":0`)
 	_, h := a.startJob("q", "")
 	fail := func() { a.shows(a.action("q", "ReturnMessage", `"ReceiptHandle":%q,"Error":"e"`, h), `{}`) }
 	try := func(fields string) reply {
@@ -71,11 +71,11 @@ func TestCallHasHashesOfItsBodies(t *testing.T) {
 	a.showsJob(a.peekJob("q", id), `"Progress":"half","Steps":[{"Hashes":["ba7816bf8f01cfea"]}]`)
 }
 
-func TestStepOfAnExpiredJobNamesTheSetting(t *testing.T) {
+func TestRetentionSparesARunningJob(t *testing.T) {
 	a := newQueueAPI(t, `,"retention":60,"visibility_timeout":600`)
 	_, h := a.startJob("q", "")
 	a.pass(time.Minute)
-	a.rejectsWith(a.saveStep(h, `"Name":"charge"`), 404, "message_not_found", "setting workflow")
+	a.shows(a.saveStep(h, `"Name":"charge"`), `{}`)
 }
 
 func TestEveryWarningIsDocumented(t *testing.T) {

@@ -39,7 +39,7 @@ func (t *table) Meaning(language string, s *setting) string {
 	text += map[string]string{
 		"create": " This setting can never change.", "update": " Only an update takes it.",
 	}[s.Only]
-	if s.Level > 1 {
+	if s.Level > 1 && language != "api" {
 		text += " It needs a cluster of version " + t.Versions[s.Level] + "."
 	}
 	return t.translate(language, text)

@@ -145,7 +145,6 @@ var Explanations = map[string]explanation{
 	fsm.CodeLastAdmin:          {http.StatusConflict, "This is the last admin. Give another user the right admin first."},
 	fsm.CodeTooManyUsers:       {http.StatusConflict, "The cluster has {count} users, and the limit is {limit}. Delete a user first."},
 	fsm.CodeTooManyAPIKeys:     {http.StatusConflict, "The cluster has {count} API keys, and the limit is {limit}. Delete a key first."},
-	fsm.CodeTooManyOwnKeys:     {http.StatusConflict, "You have {count} API keys, and the limit is {limit}. Delete a key first."},
 	fsm.CodeTooManyJoinTokens:  {http.StatusConflict, "The cluster has {count} join tokens, and the limit is {limit}. Revoke a token first."},
 	fsm.CodeTooManyQueues:      {http.StatusConflict, "The cluster has {count} queues, and the limit is {limit}. Delete a queue first."},
 	fsm.CodeTooManyTopics:      {http.StatusConflict, "The queue would subscribe to {count} topics, and the limit is {limit}."},
@@ -183,8 +182,6 @@ var Explanations = map[string]explanation{
 		"Store large values elsewhere, and save their addresses."},
 	fsm.CodeOtherItems: {http.StatusBadRequest, "The call has {count} items, but had {limit} before the retry. " +
 		"Compute the items in a step, so that each run has the same ones. A list of another length needs a new job."},
-	fsm.CodeRetryTooLarge: {http.StatusBadRequest, "The dead children of the call have {count} bytes with their steps, and a retry " +
-		"can continue {limit}. Delete some of them, which then begin again, or delete this job and retry the children."},
 	fsm.CodeChildInOwnGroup: {http.StatusBadRequest, "The child is in the FIFO group of its parent, so each would wait for the other. " +
 		"Use another group or queue."},
 	fsm.CodeChildrenNeverFit: {http.StatusBadRequest, "The queue {name} can never take these {count} children, because it holds at most {limit} jobs, " +
@@ -200,14 +197,14 @@ var Explanations = map[string]explanation{
 	fsm.CodeSignalsTooLarge: {http.StatusConflict, "The signals of the job would have {count} bytes, and the limit is {limit}. " +
 		"Store large values elsewhere, and send their addresses."},
 	fsm.CodeKeyHasSteps: {http.StatusConflict, "The job {name} has this MessageDeduplicationId, and cannot be replaced, because it has steps or signals. " +
-		"Send it a signal, cancel it, or wait until it is done. With the queue setting workflow, the new job waits for it instead."},
+		"Send it a signal, cancel it, or wait until it is done. Finish the upgrade of the cluster, so that the new job waits for it."},
 	fsm.CodeJobWaits: {http.StatusConflict, "The job waits for a time or a signal, and a task does not end a wait. Return the job by its ID or key."},
 	fsm.CodeHasChildren: {http.StatusConflict, "The job waits for {count} of its children, so it cannot be returned or moved. " +
 		"Wait for them, or cancel them or the job."},
 	fsm.CodeHasParent: {http.StatusConflict, "The job is a child, and its parent {name} already knows that it has failed. " +
 		"Retry the parent, which sends its failed children again."},
 	fsm.CodeMayHaveExpired: {http.StatusNotFound, "Message not found. It was already deleted, or it belongs to another queue. " +
-		"Or its retention has ended while it ran, which the queue setting workflow prevents."},
+		"Or its retention has ended while it ran. To prevent that, finish the upgrade of the cluster."},
 	CodeNoJobToWaitFor: {http.StatusNotFound, "Message not found. It was already deleted, or it belongs to another queue. " +
 		"The job may have run: a result is deleted after its keep time, or earlier because of max_finished, a quota or low disk space."},
 	CodeNoJobToStop: {http.StatusNotFound, "Nothing was stopped, because the queue has no unfinished job with this ID or key. " +
@@ -233,8 +230,8 @@ var Explanations = map[string]explanation{
 	fsm.CodeNoCallToRedo: {http.StatusBadRequest, `The job has no call "{name}". Nothing was changed. Peek at the job to see its calls.`},
 	fsm.CodeRedoOfOptions: {http.StatusBadRequest, `"{name}" has on_rollback or commit, so it cannot repeat what has succeeded. ` +
 		"Nothing was changed. Retry the job without that name."},
-	fsm.CodeNeedsWorkflow: {http.StatusBadRequest, "on_rollback and commit need the queue setting workflow. " +
-		`Run "fastqueue queue update {name} --workflow", and retry the job.`},
+	fsm.CodeNeedsWorkflow: {http.StatusBadRequest, "The queue {name} cannot use on_rollback and commit yet. " +
+		"Finish the upgrade of the cluster, and retry the job."},
 	fsm.CodeAfterCommit: {http.StatusBadRequest, `The commit "{name}" has begun, so no further step or call can have on_rollback or commit. ` +
 		"Move this one before the commit, or remove the option. " +
 		"A renamed commit needs its old name, and a loop needs a restart after each commit."},

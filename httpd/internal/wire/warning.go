@@ -27,19 +27,19 @@ var WarningTexts = map[string]string{
 	fsm.WarnFailureStays: "The retry does not run {names} again, because the job continued after that failure. " +
 		"If the job dies of it, retry with --redo {first}.",
 	fsm.WarnRateCountsRuns: "After the wait {names}, the job counts for the rate of its queue again, and can stall halfway. " +
-		"With the queue setting workflow, a rate counts a job once.",
+		"Finish the upgrade of the cluster, so that a rate counts a job once.",
 	fsm.WarnLimiterNeedsGroup: "The job has no group, so it has run without a limit: the limiter {names} limits only groups. " +
 		"Send the job with a group, or give the limiter max_leased or a rate for all jobs.",
 	fsm.WarnGroupNotInherited: "The jobs for {names} have no group, so the limits for each group do not apply to them. " +
-		"Give them a group, or turn on the setting workflow in the sender's queue.",
-	fsm.WarnChildrenContinue: "The children of the call {names} continue without their parent. " +
-		"With the setting workflow in the parent's queue, a cancel also ends the children.",
+		"Finish the upgrade of the cluster, so that they get the group of their sender.",
+	fsm.WarnChildrenContinue: "The children of the call {names} continue without their parent, " +
+		"because the call began before the upgrade of the cluster was finished. To end them, cancel them, too.",
 	fsm.WarnChildBeginsAgain: "A child of the call {names} begins again and repeats its saved steps, because it is gone " +
-		"or a dead-letter worker has received it. With the queue setting workflow, that needs --redo.",
-	fsm.WarnParentFinished: "The job is a child whose parent has finished, and may have compensated for its failure. " +
-		"With the setting workflow in {names}, such a child does not run again by accident.",
+		"or a dead-letter worker has received it. Finish the upgrade of the cluster, so that this needs --redo.",
+	fsm.WarnParentFinished: "The job is a child whose parent in {names} has finished, and may have compensated for its failure. " +
+		"It runs again, because its call began before the upgrade of the cluster was finished.",
 	fsm.WarnDeadLetterReturned: "The dead letter returns to {names}, although its dead-letter handler has saved steps, " +
-		"which may have undone its work. With the setting workflow there, a retry repeats that handler instead.",
+		"which may have undone its work. Finish the upgrade of the cluster, so that a retry repeats that handler instead.",
 
 	fsm.WarnJobStopped: "The job is stopped, and rolls back at the end of this run.",
 	fsm.WarnNotCommitted: "The job is dead instead of done, because its handler has ended before a commit. It keeps its compensations, " +
