@@ -62,6 +62,9 @@ type StepEntry struct {
 	// RepeatedAfter is the number of entries that the job had when a call was repeated, or 0. The
 	// call keeps its position, although it is newer than those entries.
 	RepeatedAfter int `json:"RepeatedAfter,omitzero"`
+	// ReplayMs is how long the handler had run when it asked for the step, wait or call. It is 0
+	// below a second. A replay gets twice that time to reach the entry.
+	ReplayMs int64 `json:"ReplayMs,omitzero"`
 	// Sent counts the messages that a step has sent. It is 1 for a signal from IfExistsSignal.
 	Sent int `json:"Sent,omitzero"`
 	// Ends is what a stop has ended: KindSleep, KindSignal, KindCall or KindRestart.
@@ -180,7 +183,8 @@ func (c *Client) saveStep(ctx context.Context, o operation, receiptHandle string
 		return err
 	}
 	e, _ = e.withText("Error", strings.ToValidUTF8(s.Error, "\uFFFD")) // it is UTF-8
-	e = append(e.withFlag("NoEffect", s.hadNoEffect).withFlag("Technical", s.isTechnical), '}')
+	e = e.withFlag("NoEffect", s.hadNoEffect).withFlag("Technical", s.isTechnical)
+	e = append(e.withReplayMs(s.replayMs), '}')
 	if len(sends) == 0 {
 		return c.named(ctx, ByReceipt(receiptHandle), o, e).Err
 	}
@@ -207,6 +211,9 @@ func (c *Client) saveTry(ctx context.Context, o operation, receiptHandle string,
 	}
 	if try, err = try.withRollback(options); err != nil {
 		return err
+	}
+	if options.isSet() {
+		try = try.withReplayMs(t.replayMs)
 	}
 	e = append(e.withNumber("VisibilityTimeout", seconds(visibility)), `,"Try":{`...)
 	e = append(append(e, try...), '}')

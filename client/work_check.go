@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -41,7 +43,7 @@ type checkedJob struct{ restarts int64 }
 func (c checkedJob) Restarts() int64 { return c.restarts }
 
 // SaveOptions implements dryrun.Cluster.
-func (checkedJob) SaveOptions(string, bool, any, bool) error { return nil }
+func (checkedJob) SaveOptions(string, bool, any, bool, int64) error { return nil }
 
 // BeginStep implements dryrun.Cluster.
 func (checkedJob) BeginStep(string) error { return nil }
@@ -50,6 +52,7 @@ func (checkedJob) BeginStep(string) error { return nil }
 // never have run.
 var errChecked = errors.New("the check has reached the newest entry")
 
+// replayTimeout limits a replay, beyond the time that the job's newest entry allows.
 const replayTimeout = 30 * time.Second
 
 // replayCheck follows the branches of a replay. A wait or an unsaved step halts only its own
@@ -57,6 +60,7 @@ const replayTimeout = 30 * time.Second
 type replayCheck struct {
 	present *Waiting // nil: the job does not wait, and the replay ends at its newest entry
 	queue   string
+	handler string   // the goroutineID of the handler
 	reached sync.Map // the rollbackOptions of each step and call, by name
 
 	countsPresent bool                  // Has is true for the present wait
@@ -104,6 +108,22 @@ func (c *replayCheck) reachNewest() bool {
 	return true
 }
 
+// mayCatchUp reports whether another branch may still reach the newest entry. A check replays its
+// jobs in turn, so it does not wait for a handler that has only one goroutine.
+func (c *replayCheck) mayCatchUp() bool {
+	branch := goroutineID()
+	if c.halted[branch] {
+		return false
+	}
+	if branch != c.handler {
+		return true
+	}
+	stacks := make([]byte, 1<<20)
+	n := runtime.Stack(stacks, true)
+	// The stack of a goroutine ends with "created by FUNCTION in goroutine ID".
+	return n == len(stacks) || strings.Contains(string(stacks[:n]), " in goroutine "+branch+"\n")
+}
+
 // hasPresent answers Has for the name of the present wait. c can be nil.
 func (c *replayCheck) hasPresent(name string) bool {
 	if c == nil || c.present == nil || c.present.Name != name {
@@ -131,12 +151,16 @@ func replay(ctx context.Context, m Peeked, job func(context.Context, Delivery) e
 func (c *replayCheck) run(ctx context.Context, m Peeked, job func(context.Context, Delivery) error) error {
 	attempt := &dryAttempt{cluster: checkedJob{m.Restarts}, check: c}
 	done := make(chan dryrun.Outcome, 1)
-	go func() { done <- dryRun(ctx, attempt, deliveryOf(m), job) }()
+	go func() {
+		c.handler = goroutineID()
+		done <- dryRun(ctx, attempt, deliveryOf(m), job)
+	}()
+	timeout := replayTimeout + min(newestEntry(m.Steps, m.Queue).replayAllowance(), maxCatchUpTime)
 	var o dryrun.Outcome
 	select {
 	case o = <-done:
-	case <-time.After(replayTimeout):
-		return fmt.Errorf("%w for %s", apphook.ErrHangs, replayTimeout)
+	case <-time.After(timeout):
+		return fmt.Errorf("%w for %s", apphook.ErrHangs, timeout)
 	}
 	if c.present != nil {
 		// The entry of a present call is the newest one, and the replay has reached it.

@@ -47,7 +47,7 @@ func TestCheckComparesRecords(t *testing.T) {
 	}{
 		{branches(wait, same, code("unsaved")), "<nil>", 0},
 		{branches(code("unsaved"), code("~other"), same, wait), "<nil>", 0},
-		{branches(same, code("~cool")), "<nil>", 1},
+		{branches(same, code("~cool")), "code_changed", 1},
 		{wait, `does not reach "charge"`, 0},
 		{branches(charge(`{"a":1}`), wait), `the payload {"a":1}`, 0},
 		{branches(charge(`{"a":1,"b":2,"new":""}`), wait), "<nil>", 0},
@@ -55,7 +55,8 @@ func TestCheckComparesRecords(t *testing.T) {
 		{branches(same, careless), `step "new" is not saved`, 0},
 	} {
 		log := collectLog(t)
-		got := fmt.Sprint(apphook.Replay(t.Context(), m, test.job))
+		var got string
+		synctest.Test(t, func(t *testing.T) { got = fmt.Sprint(apphook.Replay(t.Context(), m, test.job)) })
 		wantEqual(t, got+" has "+test.want, strings.Contains(got, test.want), true)
 		wantEqual(t, "notes", log.logged("would run again", "pack"), test.notes)
 	}

@@ -22,7 +22,7 @@ func init() {
 
 // dryRun runs a job without a worker, up to its first new step or wait.
 func dryRun(ctx context.Context, attempt *dryAttempt, d Delivery, run func(context.Context, Delivery) error) dryrun.Outcome {
-	j, host, progress := &job{}, &dryHost{dryAttempt: attempt}, new([]string)
+	j, host, progress := &job{}, &dryHost{dryAttempt: attempt, began: time.Now(), ctx: ctx}, new([]string)
 	j.Delivery, j.made.history, j.made.host = d, progress, host
 	j.output = &j.made
 	returned := withoutPanic(run)(j.withLabel(ctx, ""), j.Delivery)
@@ -52,11 +52,11 @@ func dryRun(ctx context.Context, attempt *dryAttempt, d Delivery, run func(conte
 		}
 	case wait != nil:
 		if err = checkWait(wait.Wait); err == nil && wait.rollback.isSet() {
-			err = attempt.cluster.SaveOptions(wait.Wait.Name, true, wait.rollback.onRollback, wait.rollback.commit)
+			err = attempt.cluster.SaveOptions(wait.Wait.Name, true, wait.rollback.onRollback, wait.rollback.commit, wait.replayMs)
 		}
 		if err == nil {
 			o.Again, o.Return, o.Hashes = true, wait.ReturnOptions, hashItems(wait.Wait.Children)
-			o.Stoppable = wait.isStoppable
+			o.Stoppable, o.ReplayMs = wait.isStoppable, wait.replayMs
 			return o
 		}
 	case err != nil:
@@ -119,13 +119,15 @@ type dryAttempt struct {
 	cluster  dryrun.Cluster // guarded by mu
 
 	mu     sync.Mutex
-	failed []stepTry
+	tries  []stepTry
 	paused PauseScope // the widest one
 }
 
 // dryHost is a stepHost that saves steps in memory.
 type dryHost struct {
 	*dryAttempt
+	began time.Time
+	ctx   context.Context
 	saved []StepEntry // guarded by mu
 	sent  []FollowUp  // the jobs that saved steps have sent; guarded by mu
 }
@@ -134,20 +136,31 @@ type dryHost struct {
 func (h *dryHost) facts() runFacts {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return runFacts{warnings: &h.warnings, tries: h.failed, countsJobAttempts: true, check: h.check}
+	return runFacts{
+		began: h.began, runCtx: h.ctx, warnings: &h.warnings, tries: h.tries, countsJobAttempts: true, check: h.check,
+	}
 }
 
-// saveTry keeps only last failures, because any other failure ends the attempt.
+// saveTry keeps last failures, and which steps have begun. It keeps no other counts, because any
+// other failure ends the attempt.
 func (h *dryHost) saveTry(t stepTry, o rollbackOptions) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if o.isSet() {
-		return h.cluster.SaveOptions(t.Name, false, o.onRollback, o.commit)
+		return h.cluster.SaveOptions(t.Name, false, o.onRollback, o.commit, t.replayMs)
 	}
+	h.forgetTry(t.Name)
 	if t.Error != "" {
-		h.failed = append(h.failed, t)
+		h.tries = append(h.tries, t)
+	} else if t.Count > 0 {
+		h.tries = append(h.tries, stepTry{Name: t.Name})
 	}
 	return nil
+}
+
+// forgetTry copies the tries, because a flow reads them. The caller holds the mutex.
+func (h *dryHost) forgetTry(name string) {
+	h.tries = slices.DeleteFunc(slices.Clone(h.tries), func(t stepTry) bool { return t.Name == name })
 }
 
 func (h *dryHost) pause(err error) {
@@ -181,9 +194,9 @@ func (h *dryHost) saveStep(s stepOutcome, sends []FollowUp) error {
 	defer h.mu.Unlock()
 	h.saved = append(h.saved, StepEntry{
 		Kind: KindStep, Name: s.Name, Time: time.Now(), Value: s.Value, Error: s.Error, Sent: len(sends),
-		Technical: s.isTechnical,
+		Technical: s.isTechnical, ReplayMs: s.replayMs,
 	})
 	h.sent = append(h.sent, sends...)
-	h.failed = slices.DeleteFunc(slices.Clone(h.failed), func(t stepTry) bool { return t.Name == s.Name })
+	h.forgetTry(s.Name)
 	return errReplay
 }

@@ -35,9 +35,11 @@ type stepHost interface {
 
 // runFacts is what the host knows about a run, beyond its Delivery.
 type runFacts struct {
-	skippedMs int64  // how far the clock of a test node is ahead
-	queue     string // empty in a dry run
-	startedAt string // where the program has started the worker
+	began     time.Time       // of this run
+	runCtx    context.Context // of this run, whichever context the handler gives to a step
+	skippedMs int64           // how far the clock of a test node is ahead
+	queue     string          // empty in a dry run
+	startedAt string          // where the program has started the worker
 	warnings  *warningLog
 	isTooOld  bool // the cluster lacks stepsLevel
 	tries     []stepTry
@@ -77,7 +79,8 @@ type flow struct {
 	running    int               // steps. Those that wait to save their last failures count as one
 	unfinished []string          // the names of the steps that have no outcome yet
 	unreached  *StepEntry        // the newest entry, while nothing new may begin; otherwise nil
-	passed     int               // entries that the run has asked for
+	lastPassed time.Time         // when the run last asked for an entry
+	firstHeld  error             // the "code_changed" of the first new step, wait or call that came too early
 	early      int               // goroutines in awaitCatchUp
 	left       sync.Cond         // running or early has fallen, or unreached has changed
 	failing    *lastFailures     // nil: no step waits to save its last failure
@@ -233,6 +236,7 @@ func (f *flow) rejectNested(kind StepKind, name string) error {
 // end ends the run with an error. The first one holds, unless a later one makes the job dead or uses the attempt that
 // the first one does not. A wait gives way to any error, because a step beside it is not done. The caller holds the mutex.
 func (f *flow) end(err error) error {
+	defer f.left.Broadcast() // a hold ends with the run
 	switch {
 	case err == errJobStopped || f.isRollbackDue: // the job is cancelled, whatever else happens
 		f.isRollbackDue = true
@@ -304,8 +308,8 @@ func (f *flow) outcome(err error) (*suspension, error) {
 	if f.check != nil {
 		f.ended = cmp.Or(f.check.ended, f.ended)
 	}
-	if err == nil && f.ended == nil {
-		f.checkReturn()
+	if f.ended == nil {
+		f.checkReturn(err)
 	}
 	if f.ended != nil {
 		return f.ended.wait, f.ended.err

@@ -28,7 +28,7 @@ var positionOfFollowUp = regexp.MustCompile(`^(?:Nothing was changed, because )?
 type ending struct {
 	result      string
 	wait        *suspension  // nil: the job or the step has succeeded
-	step        *StepOutcome // nil: the run has ended
+	step        *stepOutcome // nil: the run has ended
 	followUps   []FollowUp   // or the children of the wait
 	unread      []int        // positions of the signals that no wait has taken
 	overflow    bool         // the follow-up messages may fill a queue to twice its maximum length

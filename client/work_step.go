@@ -48,9 +48,12 @@ func Attempts(n int) StepOption { return func(o *stepOptions) { o.attempts = n }
 // MaxStepBytes. A last failure is saved and returned only after the other running steps have been saved, so these must
 // not wait for it. If one of them fails the attempt, the next run returns the failure without calling run.
 //
-// A new step begins only after this run has reached the job's newest entry. Otherwise
-// the code has changed, and the attempt fails with "code_changed". See Has. And if T is any, a step
-// whose value is not JSON is saved as done. Step then returns a placeholder that cannot be used.
+// A new step begins only after this run has reached the job's newest entry. It waits for other
+// goroutines to get there, until ctx ends. If none does, the code has changed, and the attempt fails
+// with "code_changed". See Has. A loop must keep its order, so sort the keys of a map first.
+//
+// If T is any, a step whose value is not JSON is saved as done. Step then returns a placeholder that
+// cannot be used.
 //
 // The messages that run gives to d.Send are sent with the save, exactly once.
 //
@@ -112,12 +115,12 @@ type unsavable struct{ error }
 // step returns the saved text of a step, and runs it first if there is none.
 func (f *flow) step(ctx context.Context, name string, options []StepOption, run func(context.Context) (string, error)) (string, error) {
 	var saved StepOutcome
-	o := readStepOptions(options)
+	o, replayMs := readStepOptions(options), f.replayMs()
 	known, err := f.beginStep(ctx, name, o.rollbackOptions)
 	if known != nil {
 		saved.Value, saved.Error = known.Value, known.Error
 	} else if err == nil {
-		saved, err = f.runStep(ctx, name, o, run)
+		saved, err = f.runStep(ctx, f.newStepRun(name, o, replayMs), run)
 	}
 	switch {
 	case err != nil:
@@ -139,7 +142,7 @@ func (f *flow) beginStep(ctx context.Context, name string, o rollbackOptions) (*
 	if e := f.named[name]; e != nil && e.Voided == nil {
 		return e, f.warnIfForeign(e)
 	}
-	if err := f.checkChange(KindStep, name); err != nil {
+	if err := f.checkChange(ctx, KindStep, name); err != nil {
 		return nil, err
 	}
 	if f.check != nil {
@@ -165,10 +168,20 @@ func (f *flow) beginStep(ctx context.Context, name string, o rollbackOptions) (*
 	return nil, nil
 }
 
+// newStepRun continues the counter that earlier runs have left for a step.
+func (f *flow) newStepRun(name string, o stepOptions, replayMs int64) *stepRun {
+	try := &stepRun{stepTry: stepTry{Name: name}, stepOptions: o}
+	if i := slices.IndexFunc(f.tries, func(t stepTry) bool { return t.Name == name }); i >= 0 {
+		try.stepTry = f.tries[i]
+	}
+	try.replayMs = replayMs
+	return try
+}
+
 // runStep returns the saved outcome of a step that has begun.
-func (f *flow) runStep(ctx context.Context, name string, o stepOptions, run func(context.Context) (string, error)) (StepOutcome, error) {
-	s := StepOutcome{Name: name}
-	failures, err := f.attemptStep(ctx, &s, o, run)
+func (f *flow) runStep(ctx context.Context, try *stepRun, run func(context.Context) (string, error)) (StepOutcome, error) {
+	s := StepOutcome{Name: try.Name}
+	failures, err := f.attemptStep(ctx, &s, try, run)
 	if failures != nil {
 		err = failures.save()
 	}
@@ -176,12 +189,8 @@ func (f *flow) runStep(ctx context.Context, name string, o stepOptions, run func
 }
 
 // attemptStep calls the function of a step, and fills its outcome. It saves a value, but only hands in a last failure.
-func (f *flow) attemptStep(ctx context.Context, s *StepOutcome, o stepOptions, run func(context.Context) (string, error)) (*lastFailures, error) {
+func (f *flow) attemptStep(ctx context.Context, s *StepOutcome, try *stepRun, run func(context.Context) (string, error)) (*lastFailures, error) {
 	defer f.leaveStep(s.Name)
-	try := &stepRun{stepTry: stepTry{Name: s.Name}, stepOptions: o}
-	if i := slices.IndexFunc(f.tries, func(t stepTry) bool { return t.Name == s.Name }); i >= 0 {
-		try.stepTry = f.tries[i]
-	}
 	if s.Error = f.earlierFailure(try); s.Error != "" {
 		if try.Error == "" && f.isCommit(s.Name) { // the counter of a commit stores only a GiveUp
 			return nil, f.commitUnknown(s.Name, s.Error)
@@ -199,7 +208,7 @@ func (f *flow) attemptStep(ctx context.Context, s *StepOutcome, o stepOptions, r
 	})
 	endSpan(err)
 	if err == nil {
-		return nil, f.save(stepOutcome{StepOutcome: *s}, sends)
+		return nil, f.save(stepOutcome{StepOutcome: *s, replayMs: try.replayMs}, sends)
 	}
 	if bad, ok := errors.AsType[unsavable](err); ok {
 		return nil, f.endLocking(invalidStep("the value of step %q cannot pass through JSON: %v", s.Name, bad))

@@ -41,11 +41,12 @@ func TestCallMatchesItems(t *testing.T) {
 	}{
 		"aba": {"[1 2 3]", 0}, "baa": {"[2 1 3]", 0}, "aab": {"[1 3 2]", 0},
 		"xyz": {"[1 2 3]", 0}, "axa": {"[1 2 3]", 0},
-		"xab": {"[1 2 3]", 1}, "abb": {"[1 2 3]", 1}, "abax": {"[1 2 3]", 1}, "": {"[1 2 3]", 1},
+		"xab": {"", 0}, "abb": {"", 0}, "abax": {"[1 2 3]", 1}, "": {"[1 2 3]", 1},
 	} {
 		lines := collectLog(t)
 		a := clienttest.Run(t.Context(), client.Delivery{}, callWith("q", "aba", later), clienttest.WithChildren("bill", 1, 2, 3))
 		wantEqual(t, "results of "+later, a.Result, want.result)
+		wantEqual(t, "dead with "+later, a.Dead, want.result == "")
 		wantEqual(t, "warnings for "+later, lines.logged("save the list in a step"), want.warnings)
 	}
 	a := clienttest.Run(t.Context(), client.Delivery{}, callWith("q", "ab", "ba"), clienttest.WithChildren("bill", errOutage, 2))

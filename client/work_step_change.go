@@ -2,6 +2,7 @@ package client
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -10,10 +11,40 @@ import (
 // A job finds its entries by name, so after a deploy, a renamed step would run a second time. But
 // unchanged code always passes the job's newest entry before it gets to anything new. So a step,
 // wait, call or restart that comes earlier shows that the code has changed, and fails the attempt.
+//
+// Another goroutine may only be slow, so the new thing is first held, and the run gets time to catch
+// up. Each entry says how long the handler took to ask for it. If the newest one took 3 seconds, the
+// run has until 2 + 2 * 3 seconds after its start. That time can be missing or too short, so the run
+// also gets 2 seconds per attempt after each entry that it passes.
 
-// catchUpTime is how long something new waits for other goroutines to reach the newest entry.
-// It waits again if they have passed another entry meanwhile.
-const catchUpTime = 2 * time.Second
+const (
+	catchUpTime    = 2 * time.Second
+	maxCatchUpTime = time.Minute // after an entry, and in all in a check
+	minReplayTime  = time.Second // catchUpTime covers shorter ones, so they are not stored
+)
+
+// replayMs returns the StepEntry.ReplayMs of what the handler asks for now.
+func (f *flow) replayMs() int64 {
+	if elapsed := time.Since(f.began); elapsed >= minReplayTime {
+		return elapsed.Milliseconds()
+	}
+	return 0
+}
+
+func (e entry) withReplayMs(ms int64) entry {
+	if ms == 0 {
+		return e
+	}
+	return e.withNumber("ReplayMs", ms)
+}
+
+// replayAllowance returns how much longer than catchUpTime a replay may need to reach e, which can be nil.
+func (e *StepEntry) replayAllowance() time.Duration {
+	if e == nil {
+		return 0
+	}
+	return 2 * time.Duration(e.ReplayMs) * time.Millisecond
+}
 
 // newestEntry returns the entry that a replay in a queue must reach, or nil. A signal can come
 // early, a sleep can be removed without harm, and a call stands for its children.
@@ -45,7 +76,7 @@ func (f *flow) reachName(kind StepKind, name string) error {
 		return f.reach(f.unreached)
 	case kind == KindStep, kind == KindCall:
 		if f.named[name] != nil {
-			f.passed++
+			f.lastPassed = time.Now()
 		}
 		if e := f.unreached; e != nil && isOption(*e) && e.Name == name {
 			return f.reach(e)
@@ -93,18 +124,27 @@ func (f *flow) hasBegun(kind StepKind, names []string) bool {
 	return slices.ContainsFunc(f.delivered, isEntry) || slices.ContainsFunc(f.tries, isTry)
 }
 
-// checkChange ends the run if something new would begin before the newest entry. The caller holds
-// the mutex, which checkChange unlocks while it waits for other goroutines.
-func (f *flow) checkChange(kind StepKind, names ...string) error {
+// checkChange holds something new until the run has reached the newest entry, and ends the run if
+// it does not. If ctx ends first, only this call fails, because other goroutines may still get there.
+// The caller holds the mutex, which checkChange unlocks while it waits.
+func (f *flow) checkChange(ctx context.Context, kind StepKind, names ...string) error {
 	if f.unreached == nil || f.hasBegun(kind, names) {
 		return nil
 	}
-	event := describe(kind, names[0]) + " would begin"
-	if f.check == nil {
-		f.awaitCatchUp()
+	changed := f.codeChanged(describe(kind, names[0]) + " would begin")
+	f.firstHeld = cmp.Or(f.firstHeld, changed)
+	if f.check != nil {
+		f.holdChangedCode(changed)
 	}
-	if f.ended == nil && f.unreached != nil {
-		f.holdChangedCode(event)
+	if f.check == nil || f.check.mayCatchUp() {
+		f.awaitCatchUp(ctx)
+	}
+	switch {
+	case f.ended != nil, f.unreached == nil, f.check != nil && ctx.Err() == nil:
+	case ctx.Err() != nil:
+		return fmt.Errorf("%w (%w)", changed, ctx.Err())
+	default:
+		f.holdChangedCode(changed)
 	}
 	if f.ended != nil {
 		return f.ended
@@ -112,47 +152,72 @@ func (f *flow) checkChange(kind StepKind, names ...string) error {
 	return nil
 }
 
-func (f *flow) awaitCatchUp() {
+// awaitCatchUp returns when the run has reached the newest entry, has ended or has had its time, or
+// when ctx ends. The caller holds the mutex.
+func (f *flow) awaitCatchUp(ctx context.Context) {
+	wake := func() {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.left.Broadcast()
+	}
+	defer context.AfterFunc(ctx, wake)()
+	defer context.AfterFunc(f.runCtx, wake)()
+	asked := time.Now()
 	f.early++
-	for passed := -1; passed != f.passed; {
-		passed = f.passed
-		f.awaitCatchUpOnce()
+	for f.unreached != nil && f.ended == nil && ctx.Err() == nil && f.runCtx.Err() == nil {
+		remaining := time.Until(f.catchUpDeadline(asked))
+		if remaining <= 0 {
+			break
+		}
+		timer := time.AfterFunc(remaining, wake)
+		f.left.Wait()
+		timer.Stop()
 	}
 	f.early--
 	f.left.Broadcast()
 }
 
-func (f *flow) awaitCatchUpOnce() {
-	isOver := false
-	defer time.AfterFunc(catchUpTime, func() {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		isOver = true
-		f.left.Broadcast()
-	}).Stop()
-	for f.unreached != nil && f.ended == nil && !isOver {
-		f.left.Wait()
+// catchUpDeadline returns when the hold ends for something that the handler has asked for at a time.
+func (f *flow) catchUpDeadline(asked time.Time) time.Time {
+	byRecord := catchUpTime + f.unreached.replayAllowance()
+	lastProgress := max(asked.Sub(f.began), f.lastPassed.Sub(f.began))
+	byProgress := lastProgress + min(catchUpTime*time.Duration(max(f.attempt, 1)), maxCatchUpTime)
+	limit := max(byRecord, byProgress)
+	if f.check != nil {
+		limit = min(limit, maxCatchUpTime)
+	}
+	return f.began.Add(limit)
+}
+
+// checkReturn ends the run of a handler that has returned err before the newest entry, if it would
+// succeed without its stop, or succeed or give up without what was held. The caller holds the mutex.
+func (f *flow) checkReturn(err error) {
+	if f.unreached == nil {
+		return
+	}
+	_, isFailure := failedEntry(err)
+	isFinal := err == nil || isFailure || returnAfter(err).Dead
+	switch {
+	case f.firstHeld != nil && isFinal:
+		f.holdChangedCode(f.firstHeld)
+	case err == nil && f.unreached.Kind == KindStop:
+		f.holdChangedCode(f.codeChanged("the handler has returned"))
 	}
 }
 
-// checkReturn ends the run of a handler that succeeds although it has skipped its stop. The caller
-// holds the mutex.
-func (f *flow) checkReturn() {
-	if f.unreached != nil && f.unreached.Kind == KindStop {
-		f.holdChangedCode("the handler has returned")
-	}
+func (f *flow) codeChanged(event string) error {
+	return fmt.Errorf("code_changed: %s, but this run has not reached the job's newest record, its %s %q. "+
+		"Restore the old name, or leave a stub under d.Has (job.has). Guard a new step so that older "+
+		"jobs skip it. For a loop, sort the items, or save the items and the condition in a step",
+		event, f.unreached.Kind, f.unreached.Name)
 }
 
 // holdChangedCode fails the attempt. A check only notes the error, because its other branches may
 // still reach the entry. The caller holds the mutex.
-func (f *flow) holdChangedCode(event string) {
-	err := fmt.Errorf("code_changed: %s, but this run has not reached the job's newest record, its %s %q. "+
-		"Restore the old name, or leave a stub under d.Has (job.has). Guard a new step so that older "+
-		"jobs skip it, and save the order and the condition of a loop in a step",
-		event, f.unreached.Kind, f.unreached.Name)
+func (f *flow) holdChangedCode(changed error) {
 	if f.check != nil {
-		f.check.change.CompareAndSwap(nil, &err)
+		f.check.change.CompareAndSwap(nil, &changed)
 	} else {
-		_ = f.end(err)
+		_ = f.end(changed)
 	}
 }

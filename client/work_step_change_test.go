@@ -292,7 +292,8 @@ func TestCheckFindsChangedCode(t *testing.T) {
 		"guard around its own": {cool, untilCool, false},
 	} {
 		m := client.Peeked{Waiting: test.waiting, Steps: entries("step:charge step:pack")}
-		err := apphook.Replay(t.Context(), m, test.job)
+		var err error
+		synctest.Test(t, func(t *testing.T) { err = apphook.Replay(t.Context(), m, test.job) })
 		wantEqual(t, fmt.Sprint(name, " fails with ", err), err != nil, test.isHit)
 	}
 	wantEqual(t, "what has run", fmt.Sprint(ran), "[]")

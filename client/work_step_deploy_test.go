@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -51,13 +52,13 @@ func TestStopOutlastsADeploy(t *testing.T) {
 		steps               entries
 		code, want, warning string
 	}{
-		"removed":        {stopped, "charge try ~pack ship", "[ship] false", `begins, but the job has not read its stop at "a"`},
+		"removed":        {stopped, "charge try ~pack ship", "held [] false", ""},
 		"reordered":      {stopped, "charge try ?b,a ship", "[refund] true", ""},
 		"added name":     {stopped, "charge try ?c,b,a ship", "[refund] true", ""},
-		"replaced name":  {stopped, "charge ?c,b ship", "[] false", "has not read its stop"},
-		"inserted":       {stopped, "charge try ~new pack ?a,b ship", "[pack refund] true", "has not read its stop"},
-		"inserted early": {stopped, "?c,b,a charge try ?a,b ship", "[] false", "has not read its stop"},
-		"no wait left":   {stopped, "charge ship", "[ship] false", "has not read its stop"},
+		"replaced name":  {stopped, "charge ?c,b ship", "held [] false", ""},
+		"inserted":       {stopped, "charge try ~new pack ?a,b ship", "held [] false", ""},
+		"inserted early": {stopped, "?c,b,a charge try ?a,b ship", "held [] false", ""},
+		"no wait left":   {stopped, "charge ship", "held [] false", ""},
 		"early signal": {
 			entries{charge, {Kind: client.KindSignal, Name: "c"}, stop},
 			"charge ?c,b,a try ?a,b ship", "[refund] true", "",
@@ -67,12 +68,20 @@ func TestStopOutlastsADeploy(t *testing.T) {
 			"charge try ?c,b,a ship", "[] true", "",
 		},
 		"reordered timeout": {entries{timeout, {Kind: client.KindSignal, Name: "b"}}, "try ?b,a ship", "[refund] false", ""},
-		"unread timeout":    {entries{timeout}, "ship", "[ship] false", "has not read its timeout"},
+		"unread timeout":    {entries{timeout}, "ship", "held [] false", ""},
+		"older timeout":     {entries{timeout, charge}, "charge ship", "[ship] false", "has not read its timeout"},
+		"older stop":        {entries{stop, charge}, "charge ~pack", "[] false", `begins, but the job has not read its stop at "a"`},
 	} {
 		log := collectLog(t)
 		var ran []string
-		a := clienttest.Run(t.Context(), client.Delivery{Steps: test.steps}, program(test.code, &ran))
-		wantEqual(t, name, fmt.Sprint(ran, a.Stopped), test.want)
+		synctest.Test(t, func(t *testing.T) {
+			a := clienttest.Run(t.Context(), client.Delivery{Steps: test.steps}, program(test.code, &ran))
+			got := fmt.Sprint(ran, a.Stopped)
+			if isHeld(a) {
+				got = "held " + got
+			}
+			wantEqual(t, name, got, test.want)
+		})
 		wantEqual(t, name+" warns", log.logged(test.warning) > 0, test.warning != "")
 	}
 	letter := client.Delivery{Steps: entries{stop}, SystemAttributes: map[string]string{"DeadLetterQueueSource": "q"}}

@@ -25,6 +25,9 @@ func (f *flow) judgeError(ctx context.Context, s *stepRun, err error) (string, e
 		f.warnLocking("step_cancelled", s.Name, "the handler has cancelled step %q, which may have had its "+
 			"effect and can run again. Let running steps end", s.Name)
 	}
+	if ctx.Err() != nil && interrupted == nil {
+		f.recordCancelled(s)
+	}
 	switch {
 	case ended != nil && interrupted == nil:
 		f.takeBackTry(s) // the failure or wait of another goroutine must not use it
@@ -91,7 +94,7 @@ func (f *flow) failForGood(s StepOutcome, try *stepRun) *lastFailures {
 		f.running++
 	}
 	f.failing.outcomes = append(f.failing.outcomes, stepOutcome{
-		StepOutcome: s, isTechnical: !try.hasGivenUp,
+		StepOutcome: s, isTechnical: !try.hasGivenUp, replayMs: try.replayMs,
 		hadNoEffect: f.committing == s.Name, // no other failure of a commit is saved
 	})
 	if try.Error == "" {

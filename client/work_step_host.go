@@ -12,6 +12,7 @@ func (j *job) facts() runFacts {
 	return runFacts{
 		queue: j.worker.queue, warnings: &j.worker.c.warnings, tries: j.Tries, skippedMs: j.skippedMs,
 		isTooOld: j.level < stepsLevel, countsJobAttempts: j.Uncounted, startedAt: j.worker.startedAt,
+		began: j.began, runCtx: j.ctx,
 	}
 }
 
@@ -54,7 +55,7 @@ func (j *job) interruption(err error) error {
 // saveStep implements stepHost. It also saves after the context of the job has ended, because the work is done.
 func (j *job) saveStep(s stepOutcome, sends []FollowUp) error {
 	if len(sends) > 0 {
-		return j.saveAndSend(&ending{step: &s.StepOutcome, followUps: sends, overflow: true})
+		return j.saveAndSend(&ending{step: &s, followUps: sends, overflow: true})
 	}
 	w := j.worker
 	return j.store("save", s.Name, func(o operation) error {
@@ -104,7 +105,8 @@ func (j *job) hold() bool {
 // saveTry implements stepHost.
 func (j *job) saveTry(t stepTry, options rollbackOptions) error {
 	if options.isSet() {
-		return j.saveAndSend(&ending{step: &StepOutcome{Name: t.Name}, try: &t, rollback: options, overflow: true})
+		step := &stepOutcome{StepOutcome: StepOutcome{Name: t.Name}}
+		return j.saveAndSend(&ending{step: step, try: &t, rollback: options, overflow: true})
 	}
 	w := j.worker
 	return j.store("count the try of", t.Name, func(o operation) error {

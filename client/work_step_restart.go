@@ -29,7 +29,7 @@ func (d *Delivery) Restart(ctx context.Context, body string) error {
 	if body == "" || !utf8.ValidString(body) {
 		return f.end(invalidStep("the body of a restart must be text in UTF-8, and not empty"))
 	}
-	if err := f.checkChange(KindRestart, restartName); err != nil {
+	if err := f.checkChange(ctx, KindRestart, restartName); err != nil {
 		return err
 	}
 	f.ended = &runEnded{wait: newSuspension(KindRestart, restartName)}

@@ -115,7 +115,7 @@ func TestCutOffCommitWaitsForARetry(t *testing.T) {
 	onBothProtocols(t, twoAttempts, func(s *stepScene) {
 		var tries atomic.Int32
 		refunds := s.chargeAnd(func(ctx context.Context, d client.Delivery) error {
-			wantEqual(s, "has the commit", d.Has("ship"), false)
+			wantEqual(s, "has the commit", d.Has("ship"), tries.Load() > 0)
 			return d.Do(ctx, "ship", func(context.Context) error {
 				if tries.Add(1) > 1 {
 					return nil
@@ -139,15 +139,12 @@ func TestRejectedOptionRunsNoStep(t *testing.T) {
 			return errors.Join(d.Do(ctx, "ship", run, client.Commit()), d.Do(ctx, "mail", run, client.Commit()))
 		}
 		s.work(s.queue, client.WorkerOptions{}, twice)
-		s.ends(client.Dead, "workflow")
-		s.nextQueue(twoAttempts)
-		s.work(s.queue, client.WorkerOptions{}, twice)
 		s.ends(client.Dead, `invalid_step: step "mail"`)
 		wantEqual(s, "runs", runs.Load(), 1)
 	})
 }
 
-// Without the feature "rollbacks", a node delivers jobs as version 0.5 does.
+// Without the feature "rollbacks", deliveries lack the number of restarts.
 func TestTurnIDCountsRestarts(t *testing.T) {
 	job := func(ctx context.Context, d client.Delivery) error {
 		if len(d.Body) < 3 {

@@ -73,7 +73,7 @@ func TestStopSkipsAWaitWithoutStop(t *testing.T) {
 }
 
 func TestStopWaitsForRunningSteps(t *testing.T) {
-	d := client.Delivery{Steps: []client.StepEntry{{Kind: client.KindStop, Name: "x", Ends: client.KindSleep}}}
+	d := client.Delivery{Steps: entries("step:charge! stop:x")} // a retry has voided the step, so it is not new
 	a := clienttest.Run(t.Context(), d, func(ctx context.Context, d client.Delivery) error {
 		inBackground(ctx, d, "charge", func(context.Context) error { time.Sleep(20 * time.Millisecond); return nil })
 		err := nap(ctx, d)

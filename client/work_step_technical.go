@@ -8,11 +8,12 @@ import (
 // A failure is technical unless a handler has decided to give up, or a deadline has passed. A worker
 // marks such failures, so that the cluster rolls nothing back for them.
 
-// stepOutcome is a StepOutcome with what only a worker knows about a failure.
+// stepOutcome is a StepOutcome with what only a worker knows.
 type stepOutcome struct {
 	StepOutcome
 	isTechnical bool
-	hadNoEffect bool // it is the GiveUp of a commit
+	hadNoEffect bool  // it is the GiveUp of a commit
+	replayMs    int64 // see StepEntry.ReplayMs
 }
 
 // isDecision reports whether a decision or a deadline has made err the end of its job.

@@ -20,6 +20,8 @@ type stepTry struct {
 	Name  string `json:"Name"`
 	Count int    `json:"Count"`
 	Error string `json:"Error"` // the step's last failure, which could not be saved yet
+
+	replayMs int64 // for the entries of OnRollback and Commit
 }
 
 // stepRun is a step without an entry, in one run of its job.
@@ -82,7 +84,7 @@ func (f *flow) countTry(ctx context.Context, s *stepRun) error {
 			return err
 		}
 	}
-	try := stepTry{Name: s.Name}
+	try := stepTry{Name: s.Name, replayMs: s.replayMs}
 	if s.attempts > 0 {
 		s.Count++
 		try = s.stepTry
@@ -108,6 +110,16 @@ func (f *flow) takeBackTry(s *stepRun) {
 	if s.isCounted {
 		s.Count--
 		// OnError has the error, and a snooze must not fail by it.
+		_ = f.host.saveTry(s.stepTry, rollbackOptions{})
+	}
+}
+
+// recordCancelled stores that a step has begun, unless its try or its options say so. The handler may
+// have gone on without the step, and a replay must not take the step for changed code.
+func (f *flow) recordCancelled(s *stepRun) {
+	if s.attempts <= 0 && !s.isSet() && s.Count == 0 {
+		s.Count = 1 // the cluster drops a counter of 0
+		// OnError has the error. Without the record, a replay holds the step until it is cancelled again.
 		_ = f.host.saveTry(s.stepTry, rollbackOptions{})
 	}
 }

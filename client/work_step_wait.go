@@ -70,7 +70,7 @@ func (f *flow) wait(ctx context.Context, kind StepKind, names []string, delay *t
 		oldest = min(oldest, f.stopIndex)
 	}
 	if e := f.takeAt(oldest); e != nil {
-		f.passed++
+		f.lastPassed = time.Now()
 		if e.Kind == KindStop {
 			return nil, f.stoppedBy(e)
 		}
@@ -142,8 +142,8 @@ func (f *flow) isUnread(i int) bool { return slices.Contains(f.waits[waitKeyOf(&
 
 // beginWait ends the run with a wait that needs a number of entries. The caller holds the mutex.
 func (f *flow) beginWait(ctx context.Context, o ReturnOptions, rollback rollbackOptions, entries int) error {
-	kind, name := o.Wait.Kind, o.Wait.Name
-	if err := f.checkChange(kind, append([]string{name}, o.Wait.OtherNames...)...); err != nil {
+	kind, name, replayMs := o.Wait.Kind, o.Wait.Name, f.replayMs()
+	if err := f.checkChange(ctx, kind, append([]string{name}, o.Wait.OtherNames...)...); err != nil {
 		return err
 	}
 	more, err := f.checkRollback(kind, name, rollback)
@@ -164,7 +164,9 @@ func (f *flow) beginWait(ctx context.Context, o ReturnOptions, rollback rollback
 	if f.ended != nil { // by strict mode
 		return f.ended
 	}
-	end := &runEnded{wait: &suspension{ReturnOptions: o, rollback: rollback, isStoppable: ctx.Value(withoutStopKey{}) == nil}}
+	end := &runEnded{wait: &suspension{
+		ReturnOptions: o, rollback: rollback, replayMs: replayMs, isStoppable: ctx.Value(withoutStopKey{}) == nil,
+	}}
 	if f.check != nil {
 		return f.check.halt(end)
 	}

@@ -10,6 +10,7 @@ type suspension struct {
 	isStoppable bool
 	body        string          // the new one, for a restart
 	rollback    rollbackOptions // of a call
+	replayMs    int64           // see StepEntry.ReplayMs
 }
 
 func newSuspension(kind StepKind, name string) *suspension {
@@ -39,8 +40,7 @@ func (w *worker) requestEnd(j *job, e *ending) error {
 		return w.c.saveTry(j.saveContext(), o, j.ReceiptHandle, w.o.VisibilityTimeout, *e.try, e.rollback)
 	case e.step != nil:
 		o := operation{w.queue, renewLease, true}
-		s := stepOutcome{StepOutcome: *e.step}
-		return w.c.saveStep(j.saveContext(), o, j.ReceiptHandle, w.o.VisibilityTimeout, s, e.followUps...)
+		return w.c.saveStep(j.saveContext(), o, j.ReceiptHandle, w.o.VisibilityTimeout, *e.step, e.followUps...)
 	case e.wait.is(KindRestart):
 		return w.requestRestart(j, e)
 	case e.wait.is(KindStop):
@@ -85,7 +85,7 @@ func (w *worker) waitOptions(j *job, e *ending) (fields entry) {
 	if e.wait.Wait.Kind == KindCall && !w.o.UntilEmpty && w.o.Limit == 0 {
 		fields = append(fields, `,"Postpone":true`...)
 	}
-	return fields
+	return fields.withReplayMs(e.wait.replayMs)
 }
 
 // requestRestart sends a restart. It cannot carry a progress, and the stored one stays. So the

@@ -38,8 +38,8 @@ func testSync(s scene) {
 	s.sync(old, false, "create queue s.paid", "create queue s.report", "create queue s.mail",
 		"create queue s.bill", "create schedule s.bill")
 	q := s.queue("s.mail")
-	equal(s, fmt.Sprint(q.Workflow, q.MaxLength, q.KeepFinished, q.MaxAttempts, q.MaxRetryDelay, q.Tags),
-		"true 1000000 86400 20 3600 map[fastqueue.app:s/go]")
+	equal(s, fmt.Sprint(q.MaxLength, q.KeepFinished, q.MaxAttempts, q.MaxRetryDelay, q.Tags),
+		"1000000 86400 20 3600 map[fastqueue.app:s/go]")
 	byHand := client.QueueUpdate{Paused: new(true), Tags: map[string]string{"team": "a"}}
 	must(s.Client.UpdateQueue(s.ctx, "s.mail", byHand))
 

@@ -54,7 +54,7 @@ func (w *world) rollbackState() (s rollbackState) {
 }
 
 // SaveOptions implements dryrun.Cluster.
-func (w *world) SaveOptions(name string, isCall bool, onRollback any, commit bool) error {
+func (w *world) SaveOptions(name string, isCall bool, onRollback any, commit bool, replayMs int64) error {
 	s := w.rollbackState()
 	isSaved := s.commit == name || slices.ContainsFunc(w.job.Steps, func(e client.StepEntry) bool {
 		return e.Kind == client.KindCompensation && e.Name == name
@@ -70,10 +70,13 @@ func (w *world) SaveOptions(name string, isCall bool, onRollback any, commit boo
 		w.compensations[name] = c.Message
 		w.job.Steps = append(w.job.Steps, client.StepEntry{
 			Kind: client.KindCompensation, Name: name, Time: time.Now(), Queue: c.Queue, Value: c.Message.Body,
+			ReplayMs: replayMs,
 		})
 	}
 	if commit && s.commit == "" {
-		w.job.Steps = append(w.job.Steps, client.StepEntry{Kind: client.KindCommit, Name: name, Time: time.Now()})
+		w.job.Steps = append(w.job.Steps, client.StepEntry{
+			Kind: client.KindCommit, Name: name, Time: time.Now(), ReplayMs: replayMs,
+		})
 	}
 	return nil
 }

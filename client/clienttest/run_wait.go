@@ -58,7 +58,7 @@ type world struct {
 
 // endWait returns the entries that a cluster would add by the end of a wait.
 func (w *world) endWait(o client.ReturnOptions, run dryrun.Outcome) ([]client.StepEntry, error) {
-	e := client.StepEntry{Kind: o.Wait.Kind, Name: o.Wait.Name, Time: time.Now()}
+	e := client.StepEntry{Kind: o.Wait.Kind, Name: o.Wait.Name, Time: time.Now(), ReplayMs: run.ReplayMs}
 	names := append([]string{e.Name}, o.Wait.OtherNames...)
 	next := slices.IndexFunc(w.signals, func(s signal) bool { return slices.Contains(names, s.name) })
 	switch {
@@ -66,7 +66,7 @@ func (w *world) endWait(o client.ReturnOptions, run dryrun.Outcome) ([]client.St
 		return nil, dryrun.ErrStopped
 	case w.stop.reach(names...) && run.Stoppable:
 		e = w.recordStop(e.Kind, e.Name)
-		e.OtherNames = append(e.OtherNames, names[1:]...)
+		e.OtherNames, e.ReplayMs = append(e.OtherNames, names[1:]...), run.ReplayMs
 		return []client.StepEntry{e}, nil
 	case e.Kind == client.KindCall:
 		e.Hashes = run.Hashes

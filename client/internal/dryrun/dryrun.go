@@ -19,6 +19,7 @@ type Outcome struct {
 
 	Sent      any    // []client.FollowUp, from the saved steps
 	Stoppable bool   // a stop can end the wait
+	ReplayMs  int64  // for the entry of the wait
 	Stopped   bool   // the job has returned its stop, which is in Err
 	Restart   string // the new body; empty: the run has not ended with a restart
 	Unread    []int  // the positions of the signals that a restart keeps, counted from 1
@@ -36,7 +37,7 @@ type Cluster interface {
 	// BeginStep is called at least once before the function of a step.
 	BeginStep(name string) error
 	// SaveOptions takes the options of a try or call. onRollback is a *client.FollowUp.
-	SaveOptions(name string, isCall bool, onRollback any, commit bool) error
+	SaveOptions(name string, isCall bool, onRollback any, commit bool, replayMs int64) error
 }
 
 // Run takes a client.Delivery and the function for its job.
