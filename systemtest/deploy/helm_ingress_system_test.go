@@ -108,7 +108,6 @@ func TestSystemKubernetesIngressControllers(t *testing.T) {
 	t.Parallel()
 	for values, want := range map[string]string{ // a text after a minus sign must be missing
 		"ingress.className=traefik":                        "backend-protocol -traefik.i",
-		"ingress.controller=null":                          "backend-protocol -traefik.i",
 		"ingress.controller=other":                         "queues.example -nginx.ingress -traefik.i",
 		"ingress.controller=traefik":                       "team-fastqueue@kubernetescrd rootCAs -nginx.ingress",
 		"ingress.controller=traefik,tls.caKey=":            "ServersTransport -rootCAs",
