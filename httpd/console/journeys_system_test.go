@@ -138,7 +138,7 @@ var journeys = []struct {
 		b.has("orders", 1, 0)
 	}},
 	{"delete a selection with the keyboard", func(b *browser) {
-		b.press("x", "\t", "\t", "\t", "\t", "\r")
+		b.press("x", "\t", "\t", "\t", "\t", "\t", "\r")
 		b.sees("Delete 1 message from orders?")
 		b.press("\t", "\r")
 		b.has("orders", 0, 0)
