@@ -25,13 +25,7 @@ const maxBatchEntries = 1000;
 /** @internal Sends any number of messages in their order. It throws only if the first request fails as a whole. */
 export async function sendEntries<Out>(source: JobSource, entries: Entry[]): Promise<(JobHandle<Out> | FastQueueError)[]> {
   const jobs: (JobHandle<Out> | FastQueueError)[] = [];
-  if (entries.some(needsLevel4) && entries.length > 1) {
-    // Older nodes would store the other messages.
-    await source.http.requireLevel(4, 'ifExists "once" and "signal"');
-  }
   for (const batch of batchesOf(entries)) {
-    const isFirstOfSeveral = jobs.length === 0 && batch.length < entries.length;
-    if (isFirstOfSeveral && entries.some((entry) => entry.IfExists)) await source.http.requireLevel(3, "ifExists");
     try {
       jobs.push(...jobsOf<Out>(source, batch, await requestSend(source.http, source.path, batch)));
     } catch (error) {
@@ -42,10 +36,6 @@ export async function sendEntries<Out>(source: JobSource, entries: Entry[]): Pro
     }
   }
   return jobs;
-}
-
-function needsLevel4({ IfExists }: Entry): boolean {
-  return IfExists === "once" || IfExists === "signal";
 }
 
 function* batchesOf(entries: Entry[]): Generator<Entry[]> {

@@ -1,4 +1,4 @@
-/** The step or call that a compensation undoes. The reason and the values are missing unless `queue` has edition 2. */
+/** The step or call that a compensation undoes. */
 export interface Compensated {
   /** The queue of the job that has rolled back. */
   readonly queue: string;

@@ -99,7 +99,7 @@ const advice: Record<string, string> = {
   token_expired: "Put a token that changes into the file of FASTQUEUE_API_KEY_FILE or the option apiKeyFile, and replace it in time.",
   queue_not_found: "Create it with queue.create() or `fastqueue queue create`.",
   queue_full: "Send again later, or raise max_length of the queue.",
-  upgrade_unfinished: "Upgrade all nodes, and wait until the level of the cluster has risen. Workers need level 2, and steps level 3.",
+  upgrade_unfinished: "Upgrade all nodes, and wait until the level of the cluster has risen.",
   set_exists: "In a handler that can be retried, use createSet with existOk.",
   websocket_required: "Workers need a WebSocket, so let the proxy forward the header Upgrade.",
 };
@@ -122,24 +122,9 @@ export function invalid(detail: string, code = "invalid"): InvalidError {
   return new InvalidError({ code, detail });
 }
 
-export function tooOld(feature: string): UpgradeError {
-  return new UpgradeError({ code: "upgrade_unfinished", detail: `The cluster is too old for ${feature}.` });
-}
-
-/** Returns a better text if the nodes do not know the newer values of ifExists. */
-export function lacksIfExists({ detail }: Failure): string | undefined {
-  if (!detail.includes("IfExists must be ignore, replace or update")) return undefined;
-  return 'The cluster is too old for ifExists "once" and "signal".';
-}
-
 export function toError(failure: Failure): FastQueueError {
   const { code, status = 0 } = failure;
   if (code === "upgrade_unfinished") return new UpgradeError(failure);
-  // The library sends only fields that the current nodes know.
-  const field = status === 400 && /(\w+) is not a field of this request/.exec(failure.detail)?.[1];
-  if (field) return new UpgradeError({ ...failure, code: "upgrade_unfinished", detail: `The nodes are too old for ${field}.` });
-  const detail = status === 400 && lacksIfExists(failure);
-  if (detail) return new UpgradeError({ ...failure, code: "upgrade_unfinished", detail });
   if (code === "queue_full") return new QueueFullError(failure);
   if (isWrongAddress(failure)) return new InvalidError(failure);
   if (isTemporary(failure)) return new UnavailableError(failure);

@@ -1,7 +1,7 @@
 import { type Action, cancelAction, signalAction, stopAction } from "./actions.js";
 import { checkIdempotencyKey, checkOptions, checkStepName, checkSwitch } from "./check.js";
 import { type Compensated, compensatedOf, type WireCompensated } from "./compensated.js";
-import { FastQueueError, hasCode, invalid, JobFailedError, UpgradeError } from "./errors.js";
+import { hasCode, invalid, JobFailedError } from "./errors.js";
 import { mistake } from "./mistakes.js";
 import type { Http } from "./net/http.js";
 import { OutboxHandle } from "./outbox-handle.js";
@@ -200,8 +200,8 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
       mistake(this.#source.warn, "ignored_argument", "cancel ignores its argument, because it has other keys than force and keepSignals.");
     }
     if (this.#source.intercept?.(cancelAction)) return true;
-    const Force = await this.#level5Switch("force", options?.force);
-    const KeepSignals = await this.#level5Switch("keepSignals", options?.keepSignals);
+    const Force = flagOf("force", options?.force);
+    const KeepSignals = flagOf("keepSignals", options?.keepSignals);
     return this.#byIdOrKey((name) => this.#delete(name, { Force, KeepSignals }));
   }
 
@@ -222,11 +222,8 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
     checkOptions(options, ["redo", "redoCalls", "keepSignals"]);
     const Redo = checkRedo("redo", options.redo);
     const RedoCalls = checkRedo("redoCalls", options.redoCalls);
-    const KeepSignals = await this.#level5Switch("keepSignals", options.keepSignals);
+    const KeepSignals = flagOf("keepSignals", options.keepSignals);
     const { http, path } = this.#source;
-    if (RedoCalls) await http.requireLevel(5, "redoCalls");
-    else if (Redo) await http.requireLevel(4, "redo");
-    else if ("Ended" in this.#name && this.#name.Ended) await http.requireLevel(3, "ended");
     const body = { Action: "ReturnMessage", ...checked(this.#name), Redo, RedoCalls, KeepSignals };
     const once = { hasIdempotencyKey: true, keyHeader: "Return-Idempotency-Key" } as const;
     this.#logWarnings(await http.call({ method: "POST", path, body, expect: "State", ...once }));
@@ -248,7 +245,7 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
     const signal = signalAction(name, value, this.#source.warn);
     checkOptions(options, ["idempotencyKey"]);
     if (this.#source.intercept?.(signal)) return;
-    await this.#tell({ Action: "SignalMessage", Name: signal.Name, Value: signal.body || undefined }, options, 3, "signals");
+    await this.#tell({ Action: "SignalMessage", Name: signal.Name, Value: signal.body || undefined }, options);
   }
 
   /**
@@ -272,10 +269,9 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
     const stop = stopAction(reason, options.beforeCommit);
     if (this.#source.intercept?.(stop)) return true;
     const { BeforeCommit } = stop;
-    if (BeforeCommit) await this.#source.http.requireLevel(6, "beforeCommit");
-    const Force = await this.#level5Switch("force", options.force);
+    const Force = flagOf("force", options.force);
     try {
-      await this.#tell({ Action: "StopMessage", Reason: reason || undefined, Force, BeforeCommit }, options, 4, "stop");
+      await this.#tell({ Action: "StopMessage", Reason: reason || undefined, Force, BeforeCommit }, options);
       return true;
     } catch (error) {
       if (hasCode(error, "message_not_found")) return false;
@@ -294,30 +290,16 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
     return new OutboxHandle(outbox, this.#name.MessageDeduplicationId, this.#name.MessageGroupId);
   }
 
-  /** Older nodes would ignore the field. */
-  async #level5Switch(option: string, value: boolean | undefined): Promise<true | undefined> {
-    if (!checkSwitch(option, value)) return undefined;
-    await this.#source.http.requireLevel(5, option);
-    return true;
-  }
-
   /** Sends a signal or a stop. */
-  async #tell(fields: object, options: { idempotencyKey?: string | undefined }, level: number, feature: string): Promise<void> {
+  async #tell(fields: object, options: { idempotencyKey?: string | undefined }): Promise<void> {
     const { idempotencyKey } = options;
     if (idempotencyKey !== undefined) checkIdempotencyKey(idempotencyKey);
     const { http, path } = this.#source;
-    try {
-      const response = await this.#byIdOrKey<object>((job) => {
-        const body = { ...fields, ...checked(job), Ended: undefined }; // both find a dead job by themselves
-        return http.call({ method: "POST", path, body, expect: "MessageId", hasIdempotencyKey: true, idempotencyKey });
-      });
-      this.#logWarnings(response);
-    } catch (error) {
-      if (!(error instanceof FastQueueError) || error.status !== 400 || error.outcome === "unknown") throw error;
-      // Older nodes only say that the action is not valid.
-      const old = await http.requireLevel(level, feature).catch((found) => found);
-      throw old instanceof UpgradeError ? old : error;
-    }
+    const response = await this.#byIdOrKey<object>((job) => {
+      const body = { ...fields, ...checked(job), Ended: undefined }; // both find a dead job by themselves
+      return http.call({ method: "POST", path, body, expect: "MessageId", hasIdempotencyKey: true, idempotencyKey });
+    });
+    this.#logWarnings(response);
   }
 
   /** The right send can be enough for the key where it is not for the ID. */
@@ -335,7 +317,6 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
 
   async #delete(name: JobName, fields: object): Promise<boolean> {
     const { http, path } = this.#source;
-    if ("Ended" in name && name.Ended) await http.requireLevel(3, "ended");
     const body = { Action: "DeleteMessage", ...checked(name), ...fields };
     return http.delete({ method: "POST", path, body }, "message_not_found", (response) => this.#logWarnings(response));
   }
@@ -351,6 +332,11 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
     const call = { method: "POST", path, body, expect: "Messages", isRead: true, wait, deadline, signal } as const;
     return (await http.call<{ Messages: [Peeked] }>(call)).Messages[0];
   }
+}
+
+/** A request leaves out a switch that is off. */
+function flagOf(option: string, value: boolean | undefined): true | undefined {
+  return checkSwitch(option, value) || undefined;
 }
 
 function checkRedo(option: string, names: readonly string[] = []): string[] | undefined {

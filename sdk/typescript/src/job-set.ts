@@ -20,9 +20,7 @@ export interface SetStatus extends SetCounts {
 }
 
 interface Shown extends SetStatus {
-  /** Nodes of 0.3 show none. */
-  id?: string;
-  created: string;
+  id: string;
   sealed: boolean;
   hasMessage: boolean;
 }
@@ -146,8 +144,7 @@ export class JobSet {
   async #look(wait: number, deadline: number, signal?: AbortSignal): Promise<Shown> {
     const path = this.#path + (wait ? `?wait=${wait}` : "");
     const set = camelCase<Shown>(await this.#http.call({ method: "GET", path, expect: "status", isRead: true, wait, deadline, signal }));
-    const own = this.#own ?? set;
-    if (own.id && set.id ? own.id === set.id : own.created === set.created) return set;
+    if (!this.#own || this.#own.id === set.id) return set;
     throw toError({ code: "set_not_found", status: 404, detail: `Set ${this.name} was deleted, and a newer set has its name.` });
   }
 }

@@ -6,8 +6,13 @@ import type { SetCounts } from "./set-members.js";
 import type { SignalOptions, Steps } from "./steps/step.js";
 
 /** One attempt of a job, as its handler gets it. */
-export interface Job<In = unknown> extends Steps {
+export interface Job<In = unknown, Sent = In> extends Steps {
   readonly id: string;
+  /**
+   * Names this piece of work, for idempotency keys and sets. It lasts across retries, and changes at
+   * a restart. Before the first restart, it equals `id`.
+   */
+  readonly turnId: string;
   readonly queue: string;
   readonly data: In;
   /** Binary values of other producers are in base64. */
@@ -16,13 +21,13 @@ export interface Job<In = unknown> extends Steps {
   readonly attempt: number;
   /** Whether a failure makes the job dead. It is never true in a queue without maxAttempts. */
   readonly lastAttempt: boolean;
-  /** The latest failed attempts, oldest first, also those in the queue in which it died. Empty below cluster level 3. */
+  /** The latest failed attempts, oldest first, also those in the queue in which it died. */
   readonly failures: readonly JobFailure[];
   /** The queue in which the job died, if it has moved to this dead-letter queue. */
   readonly diedIn: string | undefined;
   /** The topic from which the job is a copy. */
   readonly topic: string | undefined;
-  /** What the job undoes, if a rollback has sent it. It needs a cluster of version 0.7. */
+  /** What the job undoes, if a rollback has sent it. */
   readonly compensates?: Compensated | undefined;
   readonly group: string | undefined;
   readonly key: string | undefined;
@@ -47,10 +52,7 @@ export interface Job<In = unknown> extends Steps {
    * A queue that is given by name uses the option text of this job's queue.
    */
   send<Data>(queue: string | Target<Data>, data: NoInfer<Data>, options?: SendOptions): void;
-}
 
-/** Every handler gets these methods. Job lacks them, so that your own fakes of Job need not have them. */
-export interface WorkflowJob<In = unknown, Sent = In> extends Job<In> {
   /**
    * Like `waitFor` for the oldest signal with one of 1 to 16 names. Other signals stay.
    * SignalTimeoutError and StoppedError have the first name.
@@ -61,17 +63,14 @@ export interface WorkflowJob<In = unknown, Sent = In> extends Job<In> {
    * Ends this run like a wait, sends its follow-up jobs, and begins the job again with a new payload
    * and no steps. The ID, the key and unread signals stay. Write `return job.restart(data)`.
    */
-  restart(data: Sent): Promise<never>;
+  // With a type parameter, a job fits `Job<In>` even if its schema converts Sent to another type.
+  restart<Data extends Sent>(data: Data): Promise<never>;
 }
 
-/** What every handler gets. It is a subtype for the same reason as WorkflowJob. */
-export interface DurableJob<In = unknown, Sent = In> extends WorkflowJob<In, Sent> {
-  /**
-   * Names this piece of work, for idempotency keys and sets. It lasts across retries, and changes at
-   * a restart. Before the first restart, it equals `id`.
-   */
-  readonly turnId: string;
-}
+/** Another name of Job. */
+export type DurableJob<In = unknown, Sent = In> = Job<In, Sent>;
+/** Another name of Job. */
+export type WorkflowJob<In = unknown, Sent = In> = Job<In, Sent>;
 
 /** A failed attempt. */
 export interface JobFailure {

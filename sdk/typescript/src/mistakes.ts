@@ -30,7 +30,7 @@ export type Report = (code: string, text: string, options?: MistakeOptions) => v
 export const isStrict = (): boolean => /^(1|true)$/i.test(process.env.FASTQUEUE_STRICT ?? "");
 
 /** A correct program can get these warnings, so they are no errors in strict mode. */
-const mayBeHarmless = ["call_order", "call_iterator", "call_items_changed", "edition_mismatch", "not_executed", "pause_mixed_groups"];
+const mayBeHarmless = ["call_order", "call_iterator", "call_items_changed", "not_executed", "pause_mixed_groups"];
 
 /** Logs a mistake with its code and place, or throws it in strict mode. */
 export function mistake(warn: Warn, code: string, text: string, options: MistakeOptions = {}): void {

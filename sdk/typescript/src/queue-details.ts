@@ -1,4 +1,4 @@
-import type { NewerSetting, QueueSettings } from "./queue-settings.js";
+import type { QueueSettings } from "./queue-settings.js";
 
 /** A queue that gets the jobs of a topic. */
 export interface Subscriber {
@@ -9,20 +9,20 @@ export interface Subscriber {
   temporary: boolean;
 }
 
-/** The settings of a queue, and its jobs by state. Older nodes, such as those of 0.3, lack the optional settings. */
-export interface QueueDetails extends Required<Omit<QueueSettings, NewerSetting>>, Pick<QueueSettings, NewerSetting> {
+/** The settings of a queue, and its jobs by state. */
+export interface QueueDetails extends Required<QueueSettings> {
   name: string;
   /** All jobs that are not finished. */
   messageCount: number;
   ready: number;
   leased: number;
   delayed: number;
-  /** The delayed jobs that wait for a time, a signal or children. Nodes of version 0.3 do not report it. */
+  /** The delayed jobs that wait for a time, a signal or children. */
   waiting?: number;
   dead: number;
   finished: number;
   oldestMessageAge: number;
-  /** The size of all jobs, as a quota counts it. Nodes before version 0.5 lack it, and the next three fields. */
+  /** The size of all jobs, as a quota counts it. */
   bytes?: number;
   /** The part of bytes that finished jobs take. */
   finishedBytes?: number;
@@ -32,7 +32,7 @@ export interface QueueDetails extends Required<Omit<QueueSettings, NewerSetting>
   heldBack?: number;
   /** The leased jobs, and the ready ones that could start now. */
   demand?: number;
-  /** A job waits for room in that queue. The limit is "max_length", "signals", or "max_bytes" of the quota. Since version 0.6. */
+  /** A job waits for room in that queue. The limit is "max_length", "signals", or "max_bytes" of the quota. */
   blockedBy?: { queue: string; limit: string; quota: string };
   /** This job has paused the queue with RetryAfter, until a time in RFC 3339. */
   pause?: { until: string; job: string };

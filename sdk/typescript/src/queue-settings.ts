@@ -169,25 +169,12 @@ export interface QueueSettings {
    */
   sqsAttributes?: Record<string, string>;
   /**
-   * Whether all runs of a job, and its children, count as one job. For example, rates then count a
-   * job once, children get the group of their parent, and cancelling a job cancels its children.
-   * Set it on each queue whose jobs have steps, waits or children. It needs a cluster of version
-   * 0.5. Default: false.
-   */
-  workflow?: boolean;
-  /**
    * The queue that gets a new job for each death, with the payload and the group of the dead job,
    * and with its ID, queue and error as attributes. The dead job stays, so you can still retry it.
    * It cannot be combined with `deadLetterQueue`. An empty name means none. It needs a cluster of
    * version 0.5. Default: none.
    */
   onDead?: string;
-  /**
-   * The rules that the queue follows. With edition 2, work resumes by itself after a failure, and
-   * only a decision or a deadline rolls a job back. It includes `workflow`. Edition 1 has the rules
-   * of version 0.6. From 1 to 2. It needs a cluster of version 0.7. Default: 1.
-   */
-  edition?: number;
   /**
    * Whether the queue stores nothing, and applies its limits to all queues together that name it in
    * `limitedBy`. Only `maxLeased`, `maxLeasedPerGroup`, `maxPerSecond`, `maxPerPeriod`,
@@ -203,8 +190,16 @@ export interface QueueSettings {
   limitedBy?: string;
 }
 
+/** Options that programs may still name. */
+export interface RetiredSettings {
+  /** It has no effect, so remove it. Default: none. @deprecated */
+  workflow?: boolean | undefined;
+  /** It has no effect, so remove it. Default: none. @deprecated */
+  edition?: number | undefined;
+}
+
 /** What `create` and `update` take. Other queues can be queue objects or their names. */
-export interface GivenSettings extends Omit<QueueSettings, "deadLetterQueue" | "topics"> {
+export interface GivenSettings extends Omit<QueueSettings, "deadLetterQueue" | "topics">, RetiredSettings {
   /**
    * The queue to which jobs move when they die. They are ready there, so its workers run them. If
    * that queue is full or missing, or the name is empty, they stay dead in their own queue.
@@ -248,21 +243,6 @@ export interface QueueUpdate extends Omit<GivenSettings, FixedSetting> {
   liftPauses?: boolean;
 }
 
-// biome-ignore format: one name on each line
-export type NewerSetting =
-  | "freshAttempts"
-  | "maxPerPeriod"
-  | "maxPerPeriodPerGroup"
-  | "ratePeriod"
-  | "topic"
-  | "topics"
-  | "deleteWhenIdle"
-  | "workflow"
-  | "onDead"
-  | "edition"
-  | "limiter"
-  | "limitedBy";
-
 /** @internal Nodes ignore unknown settings of a new queue, so the client checks the names. */
 export const settingNames = [
   "maxLength",
@@ -294,31 +274,10 @@ export const settingNames = [
   "deleteWhenIdle",
   "tags",
   "sqsAttributes",
-  "workflow",
   "onDead",
-  "edition",
   "limiter",
   "limitedBy",
 ];
 
 /** @internal The names that `update` accepts. */
 export const updateNames = [...settingNames, "removeSubscribers", "nonblockingTopics", "liftPauses"];
-
-/** @internal A cluster below the level of a setting ignores that setting. */
-export const settingLevels = {
-  maxPerPeriod: 3,
-  maxPerPeriodPerGroup: 3,
-  ratePeriod: 3,
-  freshAttempts: 3,
-  topic: 3,
-  topics: 3,
-  deleteWhenIdle: 3,
-  removeSubscribers: 3,
-  nonblockingTopics: 4,
-  workflow: 4,
-  onDead: 4,
-  liftPauses: 5,
-  edition: 6,
-  limiter: 6,
-  limitedBy: 6,
-};

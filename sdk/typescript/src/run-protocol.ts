@@ -5,6 +5,9 @@ import type { Failure } from "./errors.js";
 import type { Entry } from "./message.js";
 import type { WireEntry } from "./steps/step-entry.js";
 
+/** The level of the cluster that steps, waits and calls need. */
+export const clusterLevel = 7;
+
 /** A job as a node pushes it. */
 export interface Pushed {
   MessageId: string;
@@ -18,16 +21,12 @@ export interface Pushed {
   Alone?: boolean;
   Failures?: { Error?: string; Worker?: string; Received: string; Failed: string }[];
   Steps?: WireEntry[];
-  /** Of its frame. It is 0 without a limit, and undefined if the cluster has no steps. */
+  /** Of its frame. It is 0 without a limit. */
   MaxAttempts?: number;
-  /** The setting of the queue, from its frame. It is undefined below level 4. */
-  Workflow?: boolean;
   /** The milliseconds by which the clock of a test node is ahead. */
   Skipped?: number;
-  /** From its frame. It is undefined below level 5, where Restarts is unknown. */
-  Rollbacks?: boolean;
-  /** The setting of the queue, from its frame. It is undefined below level 6, which rejects the field Technical. */
-  Edition?: number;
+  /** Of its frame. It is undefined if the cluster is too old for steps. */
+  Level?: number;
   Restarts?: number;
   Tries?: Try[];
   /** One of its attempts has failed in a worker that did not count tries. */
@@ -98,8 +97,8 @@ export interface ReturnFields {
   FailedStep?: string;
   /** The position of a signal among the entries, from 1. A retry voids it. */
   FailedSignal?: number;
-  /** The delivery then counts for no rate. The stream's thread drops it if the cluster is too old. */
-  NotBegun?: true | undefined;
+  /** The delivery then counts for no rate. */
+  NotBegun?: true;
   Wait?: Wait;
   Restart?: Restart;
   /** The handler has not caught a stop, so the job is cancelled. */

@@ -1,7 +1,7 @@
 // Finds jobs in several queues: by a key or an ID, or as the members of a set.
 
 import { checkKey, checkOptions } from "./check.js";
-import { hasCode, tooOld } from "./errors.js";
+import { hasCode } from "./errors.js";
 import { type JobStatus, type Peeked, statusOf } from "./job-handle.js";
 import { type Http, pathOf } from "./net/http.js";
 import type { Codec } from "./values/codec.js";
@@ -57,7 +57,7 @@ async function findPage(http: Http, query: URLSearchParams): Promise<{ jobs: (Pe
     return await http.call({ method: "GET", path: `/jobs?${query}`, expect: "jobs", isRead: true });
   } catch (error) {
     if (hasCode(error, "invalid") && query.has("id")) return { jobs: [] }; // this UUID can be no ID
-    throw hasCode(error, "not_found") ? tooOld("find") : error;
+    throw error;
   }
 }
 

@@ -1,6 +1,5 @@
 import { checkNumber, checkOptions } from "./check.js";
 import { runningWorkers } from "./engine/work.js";
-import { hasCode, invalid } from "./errors.js";
 import { Http } from "./net/http.js";
 import { readSettings } from "./settings.js";
 
@@ -28,8 +27,6 @@ export function testClock(url: string, apiKey: string): TestClock {
       try {
         const { time } = await http.call<{ time: string }>({ method: "POST", path: "/cluster/advance", body, wait });
         return new Date(time);
-      } catch (error) {
-        throw hasCode(error, "not_found") ? invalid("advance needs version 0.6 or newer of the program fastqueue.") : error;
       } finally {
         http.close();
       }

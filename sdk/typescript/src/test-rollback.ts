@@ -46,14 +46,14 @@ export class FakeRollback {
   }
 
   /** Returns the compensations as a rollback of this job sends them. */
-  send(job: Pick<WireCompensated, "Queue" | "MessageId" | "Reason">, informsCompensations: boolean): TestSend[] {
+  send(job: Pick<WireCompensated, "Queue" | "MessageId" | "Reason">): TestSend[] {
     return Array.from(this.held, ([Step, sent]) => {
       const records = this.#entries.filter(({ Name }) => Name === Step);
       const outcomes = records.filter(({ Kind }) => Kind === "step" || Kind === "child");
       const texts = outcomes.map(({ Value = "", Error: failure }) => (failure ? null : Value));
       const Value = texts.length === 1 ? (texts[0] ?? undefined) : undefined;
       const Values = records.some(({ Kind }) => Kind === "call") ? texts : undefined;
-      const wire = informsCompensations ? { ...job, Step, Value, Values } : { ...job, Step, Reason: "" };
+      const wire = { ...job, Step, Value, Values };
       return Object.defineProperty(sent, "compensates", { value: compensatedOf(wire, decodeOrKeep) });
     });
   }

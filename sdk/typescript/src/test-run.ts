@@ -1,18 +1,19 @@
 import { AsyncResource } from "node:async_hooks";
 import { onAbort } from "./abort.js";
 import type { AppJob } from "./app/declared.js";
-import { checkNumber, checkOptions } from "./check.js";
+import { checkNumber, checkOptions, withoutRetired } from "./check.js";
 import type { Compensated, WireCompensated } from "./compensated.js";
-import { checkEdition, editionOf, impliesWorkflow } from "./edition.js";
 import { Attempt, type Channel, type Task } from "./engine/attempt.js";
 import { BatchCall } from "./engine/batch-call.js";
 import type { Ending, Pushed } from "./engine/protocol.js";
 import { invalid } from "./errors.js";
-import type { DurableJob, Job } from "./job.js";
+import type { Job } from "./job.js";
 import { toEntry } from "./message.js";
 import { type Middleware, wrap } from "./middleware.js";
 import { functionOf } from "./module.js";
 import type { Queue } from "./queue.js";
+import type { RetiredSettings } from "./queue-settings.js";
+import { clusterLevel } from "./run-protocol.js";
 import { invalidStep } from "./steps/run-end.js";
 import { entriesOf, type StepEntry } from "./steps/step-entry.js";
 import type { TestSend } from "./test-send.js";
@@ -22,11 +23,9 @@ import { fatal } from "./verdict.js";
 import { type Warn, warnOnce } from "./warnings.js";
 
 /** Describes the job that `run` gives to the handler. */
-export interface TestRunOptions<In = unknown, Out = unknown, Sent = In, Returned = Out> {
+export interface TestRunOptions<In = unknown, Out = unknown, Sent = In, Returned = Out> extends Pick<RetiredSettings, "edition"> {
   /** Gives its name, its schemas and its option text. It gets no request. Default: a queue "test" with JSON. */
   queue?: Queue<In, Out, Sent, Returned> | undefined;
-  /** The edition of the worker and of the queue. Default: that of the job type, or 1. */
-  edition?: number | undefined;
   /** Wraps the handler, as in a worker. Default: none. */
   middleware?: Middleware | undefined;
   /** Aborts `job.signal`, like a cancel. Default: none. */
@@ -101,7 +100,6 @@ export interface TestRun<Out = unknown> {
 const optionNames = [
   "id",
   "queue",
-  "edition",
   "middleware",
   "signal",
   "attempt",
@@ -130,7 +128,7 @@ export function run<In, Out, Sent>(
  * happens several times. A step that throws ends the attempt.
  */
 export function run<In, Returned, Out = Awaited<Returned>, Sent = In>(
-  handler: (job: DurableJob<In, NoInfer<Sent>>) => Returned | PromiseLike<Returned>,
+  handler: (job: Job<In, NoInfer<Sent>>) => Returned | PromiseLike<Returned>,
   data: NoInfer<Sent>,
   options?: TestRunOptions<In, Out, Sent, Returned>,
 ): Promise<TestRun<Out>>;
@@ -157,9 +155,7 @@ async function runJob(first: unknown, data: unknown, given: TestRunOptions, join
   const handler = declared ? await functionOf(declared.requireHandler()) : first;
   if (typeof handler !== "function")
     throw invalid("The first argument of run must be the function that runs a job. It can also be a job from app.job.");
-  checkOptions(given, [...optionNames, "signals", "children", "stop", "stopBefore", "maxRestarts"]);
-  checkEdition(given);
-  const edition = given.edition ?? editionOf(declared?.options ?? {});
+  checkOptions(withoutRetired(given), [...optionNames, "signals", "children", "stop", "stopBefore", "maxRestarts"]);
   const options: TestRunOptions = (declared?.optionsFor(data, { ifExists: "ignore", ...given }) as TestRunOptions) ?? given;
   const plain = { queue: "test", payload: new Codec("payload", false), result: new Codec("result", false) };
   const { queue, payload, result } = (declared ?? options.queue)?.parts ?? plain;
@@ -168,11 +164,10 @@ async function runJob(first: unknown, data: unknown, given: TestRunOptions, join
   const wrapped = join ?? wrap(handler as (job: Job) => unknown, declared?.batch ? undefined : options.middleware);
   const app = declared && { ...declared.parts.app, hasParent: async () => false };
   const origin = declared?.origin ?? new Error();
-  const task = { queue, edition, payload, result, app, origin, handler: wrapped, context: new AsyncResource("fastqueue.work") };
-  const Workflow = Boolean(declared?.settings.workflow) || impliesWorkflow({ edition });
-  const world = new World({ ...options, edition, allowsRollback: !options.diedIn && (Workflow || !declared) });
+  const task = { queue, payload, result, app, origin, handler: wrapped, context: new AsyncResource("fastqueue.work") };
+  const world = new World(options);
   const warn = warnOnce(options.queue?.parts.connection?.logger, queue);
-  const message = { ...messageOf(MessageBody, options), Workflow, Edition: edition };
+  const message = messageOf(MessageBody, options);
   const attempt = () => replay(task, message, world, warn, options.signal);
   const { ending, error, progress } = await (declared?.owner.lifespan.during(attempt) ?? attempt());
   const { followUps, restarts, sent: children } = world;
@@ -210,10 +205,9 @@ function failureOf(
   const { held, canRollBack, isCommitting } = world.rollback;
   const fields = ending?.action === "ReturnMessage" ? ending.fields : undefined;
   const stop = fields?.Stopped || world.mustRollBack ? { stopped: true as const } : undefined;
-  const isHeld = fields?.Technical && world.holdsTechnicalFailures;
-  if (canRollBack && (stop || (fields?.RollBack && !isHeld))) {
+  if (canRollBack && (stop || (fields?.RollBack && !fields.Technical))) {
     const [Reason = ""] = stop ? [world.stopReason] : (fields?.Error ?? "").split("\n", 1);
-    return { state: "dead", ...stop, rolledBack: true, compensations: world.rollback.send({ ...job, Reason }, world.informsCompensations) };
+    return { state: "dead", ...stop, rolledBack: true, compensations: world.rollback.send({ ...job, Reason }) };
   }
   if (stop) return { state: "dead", ...stop };
   const kept = held.size > 0 && { heldCompensations: [...held.values()] };
@@ -276,7 +270,7 @@ function messageOf(Body: string, options: Omit<TestRunOptions, "queue">): Pushed
     Compensates: options.compensates && toWire(options.compensates),
     Confirm: options.lastAttempt,
     MaxAttempts: options.lastAttempt ? 1 : 0,
-    Rollbacks: true,
+    Level: clusterLevel,
     InTest: true,
     Uncounted: attempt > 1,
     Failures: failures.map((text) => ({ Error: text, Worker: "test", Received: now.toISOString(), Failed: now.toISOString() })),

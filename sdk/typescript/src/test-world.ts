@@ -1,5 +1,4 @@
 import { checkNumber, checkOptions, checkStepName } from "./check.js";
-import { type HasEdition, holdsTechnicalFailures, informsCompensations } from "./edition.js";
 import type { Restart, ReturnFields, RollbackFields, StepWrite, Try, Unsaved, Wait } from "./engine/protocol.js";
 import { invalid } from "./errors.js";
 import { type FollowUp, type Outgoing, origin } from "./outgoing.js";
@@ -13,14 +12,13 @@ import { isUsersGiveUp } from "./verdict.js";
 
 type Lists = Record<string, readonly unknown[]>;
 
-interface Script extends HasEdition {
+interface Script {
   signals?: Lists;
   children?: Lists;
   stop?: { at: string; reason?: string };
   maxRestarts?: number;
   stopBefore?: string;
-  /** The job is no dead letter, and its queue has the setting workflow. */
-  allowsRollback: boolean;
+  diedIn?: string;
 }
 
 /** Stands in for the cluster, the clock, the producers and the other workers in testing.run. */
@@ -32,8 +30,6 @@ export class World {
   restarts = 0;
   pause: "queue" | "group" | undefined;
   rollback = new FakeRollback(this.entries);
-  readonly holdsTechnicalFailures: boolean;
-  readonly informsCompensations: boolean;
   readonly stopReason: string;
   readonly #allowsRollback: boolean;
   readonly #stopBefore: string | undefined;
@@ -45,7 +41,7 @@ export class World {
   readonly #signals: Map<string, unknown[]>;
   readonly #children: Map<string, unknown[]>;
 
-  constructor({ signals = {}, children = {}, stop, stopBefore, allowsRollback, edition, maxRestarts = 100 }: Script) {
+  constructor({ signals = {}, children = {}, stop, stopBefore, diedIn, maxRestarts = 100 }: Script) {
     if (stop !== undefined) {
       checkOptions(stop, ["at", "reason"]);
       checkStepName(stop.at);
@@ -54,9 +50,7 @@ export class World {
     this.#stop = stopBefore === undefined ? stop : { at: checkStepName(stopBefore) };
     this.stopReason = stop?.reason ?? "";
     this.#stopBefore = stopBefore;
-    this.holdsTechnicalFailures = holdsTechnicalFailures({ edition });
-    this.informsCompensations = informsCompensations({ edition });
-    this.#allowsRollback = allowsRollback;
+    this.#allowsRollback = !diedIn;
     this.#maxRestarts = checkNumber("maxRestarts", maxRestarts, 0, Infinity);
     this.#signals = copyLists("signals", signals);
     this.#children = copyLists("children", children);
@@ -89,7 +83,7 @@ export class World {
   /** Stores the options of a try or call, or returns how they end the job. */
   #mark(name: string, fields: RollbackFields): ReturnFields | undefined {
     if (!fields.OnRollback && !fields.Commit) return undefined;
-    const rule = "onRollback and commit need the setting workflow, and do not work in a dead letter.";
+    const rule = "onRollback and commit do not work in a dead letter.";
     const obstacle = this.#allowsRollback ? this.rollback.obstacle(name, fields) : rule;
     if (obstacle) return { Error: `invalid_step: "${name}": ${obstacle}`, Dead: true };
     if (this.#stopPendingSince !== undefined && !this.rollback.isCommitting) return { Stopped: true };

@@ -63,10 +63,7 @@ export function verdictOf(thrown: unknown): GiveUp | RetryAfter | undefined {
   }
 }
 
-/** Unlike instanceof, this knows the classes of other copies of the package. Those of version 0.3 have only their fields. */
+/** Unlike instanceof, this knows the classes of other copies of the package. */
 function kindOf(thrown: unknown): unknown {
-  const error = Object(thrown);
-  if (verdictKey in error) return error[verdictKey];
-  const hasFields = Object.hasOwn(error, "reason") && (error.name === "GiveUp" || typeof error.seconds === "number");
-  return hasFields ? error.name : undefined;
+  return Object(thrown)[verdictKey];
 }

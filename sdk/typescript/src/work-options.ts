@@ -1,10 +1,10 @@
 import { checkSignal } from "./abort.js";
 import { checkNumber, longestTimer } from "./check.js";
-import { checkEdition, type HasEdition } from "./edition.js";
 import type { Plan } from "./engine/protocol.js";
 import { invalid } from "./errors.js";
 import type { Middleware } from "./middleware.js";
 import { isModule, type Module, moduleUrl } from "./module.js";
+import type { RetiredSettings } from "./queue-settings.js";
 import type { Logger } from "./settings.js";
 
 /** How the jobs of one queue run. Times are seconds. */
@@ -72,11 +72,9 @@ export interface RunOptions {
 }
 
 /** The options of `queue.work`. */
-export interface WorkOptions extends HandlerOptions, RunOptions, Pick<WorkerOptions, "edition"> {}
+export interface WorkOptions extends HandlerOptions, RunOptions, Pick<RetiredSettings, "edition"> {}
 
-export interface WorkerOptions extends RunOptions {
-  /** The rules for which the handlers are written, 1 or 2. Give their queues the same setting. Default: 1. */
-  edition?: number | undefined;
+export interface WorkerOptions extends RunOptions, Pick<RetiredSettings, "edition"> {
   /** How many jobs of all queues together run at a time. Default: none, so each queue has only its own limit. */
   concurrency?: number | undefined;
   /**
@@ -103,7 +101,6 @@ export const runOptionNames = ["drainTime", "signal", "handleSignals", "logger",
 export function checkWorkerOptions(options: WorkerOptions): void {
   const { concurrency, order, drainTime = 30, signal, middleware } = options;
   checkSignal(signal);
-  checkEdition(options);
   checkNumber("drainTime", drainTime, 0, Infinity);
   for (const name of ["handleSignals", "untilEmpty"] as const) {
     if (options[name] !== undefined && typeof options[name] !== "boolean") throw invalid(`${name} must be true or false.`);
@@ -116,7 +113,7 @@ export function checkWorkerOptions(options: WorkerOptions): void {
 }
 
 /** @internal */
-export function planOf(queue: string, handler: unknown, options: HandlerOptions & HasEdition, worker: WorkerOptions): Plan {
+export function planOf(queue: string, handler: unknown, options: HandlerOptions, worker: WorkerOptions): Plan {
   const { visibilityTimeout = 30, timeLimit = Infinity, processes, jobsPerProcess, importTimeout } = options;
   const { concurrency = processes ?? worker.concurrency ?? 1, keepSlot = false } = options;
   if (typeof keepSlot !== "boolean") throw invalid("keepSlot must be true or false.");
@@ -136,7 +133,6 @@ export function planOf(queue: string, handler: unknown, options: HandlerOptions 
   }
   return {
     queue,
-    edition: options.edition ?? worker.edition,
     concurrency: Math.floor(Math.min(checkNumber("concurrency", concurrency, 1, 100_000), worker.concurrency ?? Infinity)),
     leaseMs: 1000 * Math.ceil(checkNumber("visibilityTimeout", visibilityTimeout, 2, 43_200)),
     timeLimitMs: timeLimit === Infinity ? Infinity : 1000 * checkNumber("timeLimit", timeLimit, 0.001, longestTimer),

@@ -1,7 +1,7 @@
-import { checkOptions } from "./check.js";
+import { checkOptions, withoutRetired } from "./check.js";
 import { type Assignment, assign, work } from "./engine/work.js";
 import { invalid } from "./errors.js";
-import type { DurableJob } from "./job.js";
+import type { Job } from "./job.js";
 import { mistake } from "./mistakes.js";
 import type { Module } from "./module.js";
 import type { Queue } from "./queue.js";
@@ -15,7 +15,7 @@ export class Worker {
   #isRunning = false;
 
   constructor(options: WorkerOptions = {}) {
-    checkOptions(options, ["concurrency", "order", "edition", ...runOptionNames]);
+    checkOptions(withoutRetired(options), ["concurrency", "order", ...runOptionNames]);
     checkWorkerOptions(options);
     this.#options = { ...options };
   }
@@ -23,7 +23,7 @@ export class Worker {
   /** Adds a queue before `run`. The handler is a function, or a module for child processes that exports one as default. */
   add<In, Out, Sent, Returned>(
     queue: Queue<In, Out, Sent, Returned>,
-    handler: ((job: DurableJob<NoInfer<In>, NoInfer<Sent>>) => NoInfer<Returned> | PromiseLike<NoInfer<Returned>>) | Module,
+    handler: ((job: Job<NoInfer<In>, NoInfer<Sent>>) => NoInfer<Returned> | PromiseLike<NoInfer<Returned>>) | Module,
     options: HandlerOptions = {},
   ): this {
     if (this.#isRunning) throw invalid("The worker is running. Add all queues before run.");

@@ -111,22 +111,16 @@ test("a recorded direct call still reaches the App's own client", async ({ expec
   expect((await job.status()).state).toBe("cancelled");
 });
 
-test.for([
-  [1, "cancelled"],
-  [2, "ready"],
-])(
-  "under another test runner, a recorded cancel of edition %i leaves the job at FASTQUEUE_URL %s",
-  async ([edition, state], { expect }) => {
-    const remind = newApp().job("remind", { key: String, ifExists: "once" }, () => {});
-    const job = await remind.send(1);
-    const program = `
+test("under another test runner, a recorded cancel leaves the job at FASTQUEUE_URL alone", async ({ expect }) => {
+  const remind = newApp().job("remind", { key: String, ifExists: "once" }, () => {});
+  const job = await remind.send(1);
+  const program = `
     import { App } from "${new URL("../dist/index.js", import.meta.url)}";
     import { recording } from "${new URL("../dist/testing.js", import.meta.url)}";
-    const remind = new App("a", { edition: ${edition} }).remote("${remind.name}", { key: String, ifExists: "once" });
+    const remind = new App("a").remote("${remind.name}", { key: String, ifExists: "once" });
     const { actions } = await recording(() => remind.job(1).cancel());
     console.log(actions.length);`;
-    const env = { FASTQUEUE_URL: inject("node").url, FASTQUEUE_API_KEY: inject("node").apiKey };
-    const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "--eval", program], { env });
-    expect([stdout, (await job.status()).state]).toEqual(["1\n", state]);
-  },
-);
+  const env = { FASTQUEUE_URL: inject("node").url, FASTQUEUE_API_KEY: inject("node").apiKey };
+  const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "--eval", program], { env });
+  expect([stdout, (await job.status()).state]).toEqual(["1\n", "ready"]);
+});

@@ -1,7 +1,6 @@
 // How an App sets up its cluster, and how its worker starts and stops.
 
 import { execFileSync } from "node:child_process";
-import { createServer as createHttpServer } from "node:http";
 import { createServer } from "node:net";
 import { devNull } from "node:os";
 import { test } from "vitest";
@@ -11,7 +10,7 @@ import { client, forward, listen, newQueue, request, until } from "./helpers.mjs
 test("workers list differences, and only sync changes them", async (t) => {
   const { name, ...old } = shop();
   await Promise.all([old.app.sync(), shop(name).app.sync()]);
-  const defaults = { workflow: true, maxLength: 1e6, keepFinished: 86400, maxAttempts: 20, maxRetryDelay: 3600 };
+  const defaults = { maxLength: 1e6, keepFinished: 86400, maxAttempts: 20, maxRetryDelay: 3600 };
   t.expect(await old.order.queue.details()).toMatchObject({ ...defaults, deduplicationWindow: 86400 });
   const app = newApp(name);
   const { queue } = app.job("mail", { maxAttempts: 3, on: [app.topic("new")] }, nothing);
@@ -93,16 +92,6 @@ test("small API keys work after export and apply", async (t) => {
   worker.app.log = "";
   await working(t, worker.app);
   t.expect(worker.app.log).toMatch(/^fastqueue: working on .*\n$/);
-});
-
-test("a cluster below level 4 gets no write", async (t) => {
-  const paths = new Set();
-  const server = createHttpServer(({ url }, response) => paths.add(url) && response.end('{"level":3}'));
-  const { app, paid } = shop("old", { url: await listen(t, server) });
-  for (const act of [() => app.work(), () => app.sync(), () => paid.send()]) {
-    await t.expect(act()).rejects.toThrow("has level 3. Upgrade all nodes");
-  }
-  t.expect([...paths]).toEqual(["/v1/cluster"]);
 });
 
 test("a worker waits for a node, and its health port says when it takes jobs", async (t) => {

@@ -66,3 +66,12 @@ export function shop(name, clientOptions) {
   const order = app.job("order", { key: String, ifExists: "once" }, nothing);
   return { app, name: app.name, report, paid, mail, order };
 }
+
+/** Like newApp, with options for the App. `drain` runs its jobs until none is ready. */
+export function appWith(options = {}, name = randomUUID(), clientOptions = {}) {
+  const logger = { warn: (text) => (app.log += `${text}\n`) };
+  const app = new App(name, { client: newClient({ logger, ...clientOptions }), ...options });
+  return Object.assign(app, { log: "", drain: (only) => app.work({ untilEmpty: true, only }) });
+}
+
+export const fail = (error) => () => Promise.reject(error);

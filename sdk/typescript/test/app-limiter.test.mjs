@@ -2,14 +2,13 @@
 
 import { randomUUID } from "node:crypto";
 import { test } from "vitest";
-import { App, ConflictError, UpgradeError } from "../dist/index.js";
+import { App, ConflictError } from "../dist/index.js";
 import { recording, run } from "../dist/testing.js";
-import { nodeWithKeys, nothing } from "./app-helpers.mjs";
-import { appWith, olderCluster } from "./edition-helpers.mjs";
+import { appWith, nodeWithKeys, nothing } from "./app-helpers.mjs";
 import { client, newClient } from "./helpers.mjs";
 
 function declare(name, maxLeased, limitedBy, clientOptions) {
-  const app = appWith({ edition: 2, maxAttempts: 3, maxPerSecond: 99 }, name, clientOptions);
+  const app = appWith({ maxAttempts: 3, maxPerSecond: 99 }, name, clientOptions);
   return { app, job: app.job("job", { limitedBy }, () => 7), api: app.limiter("api", { maxLeased }) };
 }
 
@@ -75,16 +74,6 @@ test("joining needs a permission on the limiter, and working needs none", async 
   await declare("a", 2, "a.api", await keyWith("receive a.job")).app.drain();
 });
 
-test("an older cluster is an error, also for an existing queue", async (t) => {
-  const { url, writes } = await olderCluster(t);
-  const app = appWith({ limitedBy: "apis.openai" }, undefined, { url });
-  const job = app.job("job", nothing);
-  await expectAllToFail(t, { app, job }, "too old for the limiter apis.openai");
-  await client.queue(job.name).create();
-  await t.expect(app.drain()).rejects.toThrow(UpgradeError);
-  t.expect(writes.join()).not.toContain("limited_by");
-});
-
 test("sync warns when a job type leaves a paused limiter", async ({ expect }) => {
   const name = randomUUID();
   const { app, api } = declare(name, 2, `${name}.api`);
@@ -108,7 +97,7 @@ test.for([
   [{ maxPerSecond: 24 }, {}, 2],
   [{ maxPerSecond: 24 }, { wait: 1 }, 0],
 ])("a limiter with %j and a batch with %j cause %i warnings", async ([limits, batch, count], { expect }) => {
-  const app = appWith({});
+  const app = appWith();
   const foreign = await client.queue(randomUUID()).create({ limiter: true, ...limits });
   app.batch("one", { size: 20, limitedBy: app.limiter("api", limits), ...batch }, nothing);
   app.batch("two", { size: 20, limitedBy: foreign.name, ...batch }, nothing);

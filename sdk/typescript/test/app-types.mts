@@ -1,6 +1,6 @@
 // guide.test.mjs compiles this file. It never runs.
 
-import { App, type Dead, deadOf, GiveUp, type Job, type JobHandle, type StoppedError } from "fastqueue";
+import { App, type Dead, type DurableJob, deadOf, GiveUp, type Job, type JobHandle, type StoppedError, type WorkflowJob } from "fastqueue";
 import { recording, run, runBatch } from "fastqueue/testing";
 import { z } from "zod";
 
@@ -17,6 +17,15 @@ const remote = app.remote<string, number>("remote");
 const module = app.job<string, number>("module", "/module.js");
 const typed = app.job("typed", { payload: z.number(), result: Doc }, (job) => ({ id: job.data, at: "" }));
 app.job("plain", { on: [app.topic<string>("texts")] }, (job) => job.data.trim());
+app.job("annotated", { payload: z.string().transform(Number) }, (job: Job<number>) => job.data.toFixed());
+app.job("loop", async (job: Job<string>) => {
+  job satisfies DurableJob<string> & WorkflowJob<string>;
+  await job.waitAny([job.turnId], 1);
+  // @ts-expect-error: a restart takes a payload
+  await job.restart(1);
+  return job.restart(job.data);
+});
+new App("b", { edition: 2 }).job("retired", { edition: 2, workflow: true }, () => {});
 
 await bare.send();
 (await (await mail.send(doc)).result()) satisfies number;
@@ -66,8 +75,8 @@ app.job("saga", async (job) => {
   // @ts-expect-error
   await job.callMany("h", remote, [], { onRollback: [size.queue, 1] });
 });
-declare const fakeStop: Omit<StoppedError, "results">;
-fakeStop satisfies StoppedError;
+declare const stop: StoppedError;
+stop.results satisfies unknown[];
 declare const running: JobHandle;
 running.cancel.bind(running) satisfies (event: { type: string }) => unknown;
 

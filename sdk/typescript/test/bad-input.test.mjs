@@ -137,16 +137,6 @@ test("a node that never responds", async (t) => {
 test("a cluster whose level is too low, and a proxy without WebSockets", async (t) => {
   const url = await mock(t, 409, { code: "upgrade_unfinished", detail: "The upgrade is unfinished.", outcome: "not_applied" });
   await bothFail(t, withoutRetry({ url }), UpgradeError, /Upgrade all nodes/);
-  const detail = "Entries[0].KeepSeconds is not a field of this request.";
-  const unknownField = await failure(
-    withoutRetry({ url: await mock(t, 400, { code: "invalid", detail, request_id: "1" }) }).send(1, { keep: 1 }),
-  );
-  t.expect(unknownField).toMatchObject({ name: "UpgradeError", message: t.expect.stringMatching(/KeepSeconds.*Upgrade all nodes/) });
-  const older = await failure(
-    work(withoutRetry({ url: await mock(t, 404, { code: "not_found", detail: "Not found.", request_id: "1" }) })),
-  );
-  t.expect(older).toBeInstanceOf(UpgradeError);
-  t.expect(older.message).toMatch("Upgrade all nodes");
   t.expect((await failure(work(withoutRetry({ url: await mock(t, 426, "") })))).message).toMatch("WebSocket");
 });
 

@@ -1,13 +1,12 @@
 import { test } from "vitest";
 import { RetryAfter } from "../dist/index.js";
-import { working } from "./app-helpers.mjs";
-import { appWith } from "./edition-helpers.mjs";
+import { appWith, working } from "./app-helpers.mjs";
 import { until } from "./helpers.mjs";
 
 const inGroups = (count, groups) => Array.from({ length: count }, (_, data) => ({ data, group: groups[data % groups.length] }));
 
 test("with byGroup, each batch has one group, and a paused group holds up no other", async (t) => {
-  const [app, calls] = [appWith({}), []];
+  const [app, calls] = [appWith(), []];
   const type = app.batch("b", { size: 5, wait: 0.1, byGroup: true }, (jobs) => {
     calls.push(jobs.map((job) => job.group));
     if (jobs[0].group === "a") throw new RetryAfter(600, { pause: "group" });
@@ -21,7 +20,7 @@ test("with byGroup, each batch has one group, and a paused group holds up no oth
 });
 
 test("many small groups neither wait for jobs that cannot arrive, nor lease more jobs", async (t) => {
-  const app = appWith({});
+  const app = appWith();
   const leased = [];
   const type = app.batch("b", { size: 3, wait: 60, concurrency: 1, byGroup: true }, async () => {
     leased.push((await type.queue.details()).leased);
@@ -33,7 +32,7 @@ test("many small groups neither wait for jobs that cannot arrive, nor lease more
 });
 
 test("a pause for a batch with several groups gets a warning", async (t) => {
-  const app = appWith({});
+  const app = appWith();
   const type = app.batch("b", { size: 2, wait: 60 }, () => new RetryAfter(600, { pause: "group" }));
   await type.sendMany(inGroups(2, ["a", "b"]));
   await working(t, app, {}, "[pause_mixed_groups");

@@ -3,16 +3,15 @@
 import { test } from "vitest";
 import { BatchSizes } from "../dist/engine/batch-sizes.js";
 import { RetryAfter } from "../dist/index.js";
-import { working } from "./app-helpers.mjs";
-import { appWith } from "./edition-helpers.mjs";
+import { appWith, working } from "./app-helpers.mjs";
 import { until } from "./helpers.mjs";
 
 const attempt = (number, Confirm) => ({ Confirm, SystemAttributes: { ApproximateReceiveCount: String(number) } });
 const returned = (fields) => ({ action: "ReturnMessage", fields });
 
 /** Works on the numbers from 0 until the queue has these counts, and returns the jobs of each call. */
-async function callsUntil(t, counts, { edition = 2, count, ...options }, handler) {
-  const [app, calls] = [appWith({ edition, retryDelay: 0 }), []];
+async function callsUntil(t, counts, { count, ...options }, handler) {
+  const [app, calls] = [appWith({ retryDelay: 0 }), []];
   const type = app.batch("b", { wait: 0.05, ...options }, (jobs) => calls.push(jobs) && handler(jobs));
   await type.sendMany(Array.from({ length: count }, (_, data) => ({ data })));
   await working(t, app);
@@ -23,11 +22,11 @@ async function callsUntil(t, counts, { edition = 2, count, ...options }, handler
   return calls;
 }
 
-test.for([1, 2])("after an outage, batches grow again only in edition 2: %i", async (edition, t) => {
+test("after an outage, batches grow again", async (t) => {
   const handler = (jobs) => jobs.map((job) => (job.attempt < 2 ? new Error("down") : 1));
-  const calls = await callsUntil(t, { finished: 80 }, { edition, count: 80, size: 7 }, handler);
+  const calls = await callsUntil(t, { finished: 80 }, { count: 80, size: 7 }, handler);
   const sizes = calls.filter((jobs) => jobs.every((job) => job.attempt === 2)).map((jobs) => jobs.length);
-  t.expect(Math.max(...sizes) > 1).toBe(edition === 2);
+  t.expect(Math.max(...sizes)).toBeGreaterThan(1);
 });
 
 test("a poison job still dies alone", async (t) => {

@@ -4,8 +4,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { test, vi } from "vitest";
 import { GiveUp, isFailure, RetryAfter, SignalTimeoutError } from "../dist/index.js";
 import { run, timedOut } from "../dist/testing.js";
-import { nothing } from "./app-helpers.mjs";
-import { appWith, deliverTo, fail } from "./edition-helpers.mjs";
+import { appWith, fail, nothing } from "./app-helpers.mjs";
+import { deliver } from "./deliver.mjs";
 
 const record = (Kind, Name, more) => ({ Kind, Name, Time: "2027-01-01T00:00:00Z", ...more });
 const charged = record("step", "charge");
@@ -26,10 +26,9 @@ test.for([
   ["a step behind a removed stop", pay, [stopped], 'the stop "pause"'],
   ["a return that skips a stop", nothing, [stopped], "The handler returns"],
 ])("%s fails only the attempt", async ([, handler, Steps, text], { expect }) => {
-  const { Error: error, ...others } = await deliverTo(2, handler, { Steps });
+  const { Error: error, ...others } = await deliver(handler, { Steps });
   expect(error).toMatch(new RegExp(`^code_changed: .*${text}`));
   expect(others).toEqual({ writes: [], log: "" });
-  expect((await deliverTo(1, handler, { Steps })).Error ?? "").not.toContain("code_changed");
 });
 
 test.for([
@@ -41,34 +40,33 @@ test.for([
   ["only a compensation of the step", { Steps: [record("compensation", "pay")] }],
   ["a compensation of the step", { Steps: [record("compensation", "pay"), charged] }],
 ])("with %s, steps begin", async ([, fields], { expect }) => {
-  const { writes } = await deliverTo(2, (job) => pay(job).then(() => job.step("ship", nothing)), fields);
+  const { writes } = await deliver((job) => pay(job).then(() => job.step("ship", nothing)), fields);
   expect(writes.map(({ Step }) => Step.Name)).toEqual(["pay", "ship"]);
 });
 
 test("an early return, and a wait whose timeout is void, are allowed", async ({ expect }) => {
-  expect(await deliverTo(2, nothing, { Steps: [charged] })).toEqual({ writes: [], log: "" });
+  expect(await deliver(nothing, { Steps: [charged] })).toEqual({ writes: [], log: "" });
   const Steps = [record("timeout", "w", { Voided }), charged];
-  expect((await deliverTo(2, (job) => job.waitFor("w", 1), { Steps })).Wait.Name).toBe("w");
+  expect((await deliver((job) => job.waitFor("w", 1), { Steps })).Wait.Name).toBe("w");
 });
 
 test("a redone wait may lead elsewhere, until a later record is saved", async ({ expect }) => {
   const review = (job) => job.waitFor("w", 1).then(() => pay(job));
   const redone = [record("timeout", "w", { Voided }), record("signal", "w")];
   const earlier = { ...charged, Time: Voided };
-  expect((await deliverTo(2, review, { Steps: [...redone, earlier] })).writes).toHaveLength(1);
-  expect((await deliverTo(2, review, { Steps: [...redone, charged] })).Error).toContain("code_changed");
+  expect((await deliver(review, { Steps: [...redone, earlier] })).writes).toHaveLength(1);
+  expect((await deliver(review, { Steps: [...redone, charged] })).Error).toContain("code_changed");
 });
 
 test("a new step waits for a slow branch, and a later wait does not overtake it", async ({ expect }) => {
   const slow = (job) => sleep(50).then(() => Promise.all([job.step("charge", nothing), job.waitFor("answer", 9)]));
-  const { writes, Wait } = await deliverTo(2, (job) => Promise.all([pay(job), slow(job)]), { Steps: [charged] });
+  const { writes, Wait } = await deliver((job) => Promise.all([pay(job), slow(job)]), { Steps: [charged] });
   expect([writes[0].Step.Name, Wait.Name]).toEqual(["pay", "answer"]);
 });
 
-test.for(["compensation", "commit"])("in edition 2, job.has sees a step that has only saved its %s", async (Kind, { expect }) => {
+test.for(["compensation", "commit"])("job.has sees a step that has only saved its %s", async (Kind, { expect }) => {
   const rename = (job) => job.step(job.has("charge") ? "charge" : "pay", nothing);
-  const firstStep = async (edition) => (await deliverTo(edition, rename, { Steps: [record(Kind, "charge")] })).writes[0].Step.Name;
-  expect([await firstStep(1), await firstStep(2)]).toEqual(["pay", "charge"]);
+  expect((await deliver(rename, { Steps: [record(Kind, "charge")] })).writes[0].Step.Name).toBe("charge");
 });
 
 test("a paced branch gets time while it passes records", async ({ expect }) => {
@@ -77,7 +75,7 @@ test("a paced branch gets time while it passes records", async ({ expect }) => {
     for (const page of pages) await sleep(300).then(() => job.step(page, nothing));
   };
   const Steps = pages.map((page) => record("step", page));
-  const { writes } = await deliverTo(2, (job) => Promise.all([pay(job), paced(job)]), { Steps });
+  const { writes } = await deliver((job) => Promise.all([pay(job), paced(job)]), { Steps });
   expect(writes.map(({ Step }) => Step.Name)).toEqual(["pay"]);
 });
 
@@ -122,20 +120,20 @@ const patterns = {
 
 test.for(Object.keys(patterns))("the pattern %s is never held", async (name, { expect }) => {
   const world = { signals: { approve: [timedOut, "ada"] }, children: { tell: [1] }, stop: { at: "stop here" } };
-  expect(await run(patterns[name], 0, { edition: 2, ...world })).toMatchObject({ state: "done", error: undefined });
+  expect(await run(patterns[name], 0, world)).toMatchObject({ state: "done", error: undefined });
 });
 
 /** Returns a function that declares a version of one job type. */
-function versions(options) {
-  const { name } = appWith({});
+function versions() {
+  const { name } = appWith();
   return (handler) => {
-    const app = appWith({ maxAttempts: 1, ...options }, name);
+    const app = appWith({ maxAttempts: 1 }, name);
     return Object.assign(app, { order: app.job("order", handler) });
   };
 }
 
 test("a job with an early signal is held by a renamed step, and finishes after the revert", async ({ expect }) => {
-  const version = versions({ edition: 2 });
+  const version = versions();
   const effects = [];
   const code = (name) => async (job) => {
     await job.step(name, () => effects.push(name), { onRollback: [job.queue, 1] });
@@ -156,7 +154,7 @@ test("a job with an early signal is held by a renamed step, and finishes after t
 });
 
 test("a job goes on after a call is redone behind its clean-up", async ({ expect }) => {
-  const app = appWith({ edition: 2, maxAttempts: 1 });
+  const app = appWith({ maxAttempts: 1 });
   let isDown = true;
   const ship = app.job("ship", () => (isDown ? new GiveUp() : 1));
   const order = app.job("order", async (job) => {
@@ -171,8 +169,8 @@ test("a job goes on after a call is redone behind its clean-up", async ({ expect
   expect(await job.status()).toMatchObject({ state: "done" });
 });
 
-test.for([1, 2])("check replays a retrying job only in edition 2, and runs nothing new: %i", async (edition, { expect }) => {
-  const version = versions({ edition });
+test("check replays a retrying job, and runs nothing new", async ({ expect }) => {
+  const version = versions();
   let [heads, tails] = [0, 0];
   const code = (name) => async (job) => {
     heads++;
@@ -183,20 +181,16 @@ test.for([1, 2])("check replays a retrying job only in edition 2, and runs nothi
   const old = version(code("charge"));
   await old.order.send();
   await old.drain();
-  const unchecked = edition === 1 ? "\nRetrying or dead jobs with steps, not checked: 1." : "";
-  expect(await old.check()).toBe(`Waiting jobs checked: 0, failed: 0.${unchecked}`);
-  const renamed = version(code("pay")).check();
-  if (edition === 1) expect(await renamed).toBe(`Waiting jobs checked: 0, failed: 0.${unchecked}`);
-  else await expect(renamed).rejects.toThrow('would fail with code_changed: step "pay" is new');
-  expect([heads > 1, tails]).toEqual([edition === 2, 1]);
+  expect(await old.check()).toBe("Waiting jobs checked: 0, failed: 0.");
+  await expect(version(code("pay")).check()).rejects.toThrow('would fail with code_changed: step "pay" is new');
+  expect([heads > 1, tails]).toEqual([true, 1]);
 });
 
 test.for([
-  [1, "job", 0],
-  [2, "batch", 0],
-  [2, "job", 1],
-])("check does not page through a backlog without steps: edition %i, %s", async ([edition, kind, pages], { expect }) => {
-  const app = appWith({ edition });
+  ["batch", 0],
+  ["job", 1],
+])("check does not page through a backlog without steps: %s", async ([kind, pages], { expect }) => {
+  const app = appWith();
   const mail = app[kind]("mail", kind === "batch" ? { size: 2 } : {}, nothing);
   await mail.sendMany(Array.from({ length: 2001 }, (_, data) => ({ data })));
   const call = vi.spyOn(mail.queue.parts.connection.http, "call");
@@ -204,8 +198,8 @@ test.for([
   expect(call.mock.calls.filter(([{ body }]) => body?.Filter?.State === "ready")).toHaveLength(pages);
 });
 
-test.for([1, 2])("check accepts the guards with job.has in edition %i", async (edition, { expect }) => {
-  const version = versions({ edition });
+test("check accepts the guards with job.has", async ({ expect }) => {
+  const version = versions();
   const approve = (job) => job.waitFor("approval", Infinity);
   const old = version((job) => pay(job).then(() => approve(job)));
   await old.order.send();
@@ -217,7 +211,5 @@ test.for([1, 2])("check accepts the guards with job.has in edition %i", async (e
   };
   const skipsEndedWait = (job) => pay(job).then(() => job.has("approval") || approve(job));
   for (const code of [added, skipsEndedWait]) expect(await version(code).check()).toBe("Waiting jobs checked: 1, failed: 0.");
-  const removed = version(approve).check();
-  if (edition === 1) expect(await removed).toContain("failed: 0.");
-  else await expect(removed).rejects.toThrow("code_changed");
+  await expect(version(approve).check()).rejects.toThrow("code_changed");
 });

@@ -3,8 +3,7 @@
 import { test } from "vitest";
 import { GiveUp } from "../dist/index.js";
 import { run } from "../dist/testing.js";
-import { nothing } from "./app-helpers.mjs";
-import { appWith, fail } from "./edition-helpers.mjs";
+import { appWith, fail, nothing } from "./app-helpers.mjs";
 import { request } from "./helpers.mjs";
 
 const trip = (undo, child) => async (job) => {
@@ -25,7 +24,7 @@ const byStep = (all) => Object.fromEntries(all.map(({ step, ...others }) => [ste
 const expectedOf = (job) => Object.fromEntries(Object.entries(expected).map(([step, saved]) => [step, { ...job, reason, ...saved }]));
 
 test("a batch, a peek and a test run get the same values", async ({ expect }) => {
-  const app = appWith({ edition: 2 });
+  const app = appWith();
   const seen = [];
   const undo = app.batch("undo", { size: 4 }, (jobs) => void seen.push(...jobs));
   const seat = app.job("seat", (job) => (job.data === 1 ? "1A" : new GiveUp()));
@@ -45,7 +44,7 @@ test("a batch, a peek and a test run get the same values", async ({ expect }) =>
 });
 
 test("a child process gets the reason of a stop, and another job gets nothing", async ({ expect }) => {
-  const app = appWith({ edition: 2 });
+  const app = appWith();
   const undo = app.job("undo", new URL("./modules/compensation.mjs", import.meta.url));
   const order = app.job("order", async (job) => {
     await job.step("a", () => 5, { onRollback: [undo, 1] });
@@ -59,12 +58,4 @@ test("a child process gets the reason of a stop, and another job gets nothing", 
   const { Messages } = await request("POST", `/queue/${undo.name}`, { Action: "PeekMessage", Filter: { State: "done" } });
   const { MessageId } = Messages.find((one) => one.MessageId !== plain.id);
   expect(await undo.queue.job(MessageId).result()).toMatchObject({ step: "a", value: 5, reason: "customer" });
-});
-
-test("in edition 1, a test run tells no value and no reason", async ({ expect }) => {
-  const app = appWith({});
-  const order = app.job("order", trip(app.job("undo", nothing), app.job("seat", nothing)));
-  const { compensations } = await run(order, null, { id: "7", children: { seats: ["1A", new GiveUp()] } });
-  const bare = Object.keys(expected).map((step) => ({ queue: order.name, jobId: "7", step, reason: "", hasValue: false }));
-  expect(compensations.map((job) => job.compensates)).toEqual(bare);
 });

@@ -8,7 +8,6 @@ import { run, timedOut } from "../dist/testing.js";
 import { deliver } from "./deliver.mjs";
 import { failure, until } from "./helpers.mjs";
 
-const oldCluster = { Workflow: undefined };
 const signal = (Name, Value) => ({ Kind: "signal", Name, Value });
 const stop = (Ends, Name) => ({ Kind: "stop", Ends, Name, Value: "why" });
 const payloads = (jobs) => jobs.map((job) => job.data ?? job.MessageBody);
@@ -38,17 +37,6 @@ test("a wait with unsent follow-up jobs is logged", async ({ expect }) => {
     return job.waitFor("answer", 1);
   });
   expect(log).toMatch(/follow-up.*job.send inside a step/);
-});
-
-test("an old cluster gets no new field", async ({ expect }) => {
-  const handlers = [(job) => job.waitAny(["a", "b"], 1), (job) => job.restart(1), (job) => job.call("c", "q", 1, { timeout: 1 })];
-  for (const handler of handlers) {
-    expect(await deliver(handler, oldCluster)).toEqual({ DelaySeconds: 60, writes: [], log: expect.stringContaining("too old") });
-  }
-  const sent = await deliver((job) => job.step("s", () => job.send("q", 1)), oldCluster);
-  expect(sent).toMatchObject({ Dead: true, writes: [], Error: expect.stringMatching(/^invalid_step: .*too old/) });
-  const { Wait } = await deliver((job) => job.wait("nap", 1), oldCluster);
-  expect(Wait).toEqual({ Kind: "sleep", Name: "nap" });
 });
 
 test.for([
@@ -118,7 +106,7 @@ test.for([new Error("late"), new RetryAfter(1)])(
       ]);
       return [reason.split(":")[0], isOtherTold, job.signal.aborted];
     };
-    expect((await deliver(handler, oldCluster)).Result).toBe('["timeout",false,false]');
+    expect((await deliver(handler)).Result).toBe('["timeout",false,false]');
   },
 );
 
@@ -152,7 +140,8 @@ test("a test run chooses a signal, stops a call, and lets a child time out", asy
   const ship = (job) => job.call("ship", "q", 1, job.data);
   const stopped = await run(ship, {}, { stop: { at: "ship", reason: "why" } });
   expect(stopped).toMatchObject({ state: "dead", stopped: true, steps: [], children: [], error: { reason: "why" } });
-  expect(stopped.error).toBeInstanceOf(StepFailedError);
+  expect(stopped.error).not.toBeInstanceOf(StepFailedError);
+  expect(isFailure(stopped.error)).toBe(true);
   const children = { ship: [timedOut] };
   expect((await run(ship, { timeout: 1 }, { children })).error.reason).toBe("timeout");
   await expect(run(ship, {}, { children })).rejects.toThrow("has no timeout");

@@ -1,13 +1,11 @@
 // Sends in steps, waitAny, stops, timeouts and restarts with a node.
 
 import { randomUUID } from "node:crypto";
-import { createServer } from "node:http";
-import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { test } from "vitest";
 import { z } from "zod";
-import { GiveUp, UpgradeError, Worker } from "../dist/index.js";
-import { client, failure, listen, newClient, newQueue, startWorker, until } from "./helpers.mjs";
+import { GiveUp, Worker } from "../dist/index.js";
+import { client, failure, newQueue, startWorker, until } from "./helpers.mjs";
 import handler from "./modules/control.mjs";
 
 const module = new URL("./modules/control.mjs", import.meta.url);
@@ -186,21 +184,4 @@ test("once finds a dead job, whose notice waits for its queue", async (t) => {
   await failure(job.result());
   t.expect(await send()).toMatchObject({ id: job.id, duplicate: true });
   t.expect((await queue.details()).pendingNotices).toBe(1);
-});
-
-test("older nodes are reported, and get no part of a batch", async (t) => {
-  const actions = [];
-  const server = createServer(async (request, response) => {
-    if (request.method === "GET") return response.end('{"level":3}');
-    const { Action } = await json(request);
-    actions.push(Action);
-    const detail = Action === "StopMessage" ? "Action is not valid." : "IfExists must be ignore, replace or update.";
-    response.writeHead(400).end(JSON.stringify({ code: "invalid", detail, outcome: "not_applied" }));
-  });
-  const queue = newClient({ url: await listen(t, server) }).queue("q");
-  const once = { key: "k", ifExists: "once" };
-  await t.expect(queue.job({ key: "k" }).stop()).rejects.toThrow(UpgradeError);
-  await t.expect(queue.send(0, once)).rejects.toThrow(UpgradeError);
-  await t.expect(queue.sendMany([{ data: 0 }, { data: 1, ...once }])).rejects.toThrow(UpgradeError);
-  t.expect(actions).toEqual(["StopMessage", "SendMessageBatch"]);
 });

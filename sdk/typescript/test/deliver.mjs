@@ -7,7 +7,7 @@ export async function deliver(handler, { attributes, ...fields } = {}, isStoppin
   const [writes, logs] = [[], []];
   const task = { ...new Client().queue("q").parts, handler, context: new AsyncResource("test") };
   const SystemAttributes = { ApproximateReceiveCount: "1", KeepSeconds: "1", ...attributes };
-  const message = { MessageId: "m", Body: "0", MaxAttempts: 9, Workflow: false, SystemAttributes, ...fields };
+  const message = { MessageId: "m", Body: "0", MaxAttempts: 9, Level: 7, SystemAttributes, ...fields };
   const ending = await new Attempt(task, structuredClone(message), (call) => {
     if (call.type === "save") writes.push(call.fields);
     if (call.type === "log") logs.push(call.text);

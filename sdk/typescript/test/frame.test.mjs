@@ -10,22 +10,10 @@ test("bodies that look like jobs add no receipt", (t) => {
   t.expect(parseFrame(text)).toEqual(frameOf(...bodies.map((_, n) => receipt(n))));
 });
 
-test("a frame for steps is skimmed, too", (t) => {
+test("a frame with the fields for steps is skimmed, too", (t) => {
+  const head = { Time: 1798000000009, Subscription: 3, MaxAttempts: 5, Workflow: true, Rollbacks: true, Edition: 2, Level: 7 };
   const Messages = [{ ...receipt(1), Steps: [{ Kind: "child", MessageId: "id-2" }] }];
-  const text = JSON.stringify({ Time: 1798000000009, Subscription: 3, MaxAttempts: 5, Messages });
-  t.expect(parseFrame(text)).toEqual({ ...frameOf(receipt(1)), MaxAttempts: 5 });
-});
-
-test.for([true, false])("a frame with Workflow %s is skimmed, too", (Workflow, t) => {
-  const head = { Time: 1798000000009, Subscription: 3, MaxAttempts: 5, Workflow };
-  const text = JSON.stringify({ ...head, Messages: [{ ...receipt(1), Body: "1" }] });
-  t.expect(parseFrame(text)).toEqual({ ...head, Messages: [receipt(1)] });
-});
-
-test("a frame with Rollbacks is skimmed, too", (t) => {
-  const head = { Time: 1798000000009, Subscription: 3, MaxAttempts: 5, Workflow: true, Rollbacks: true };
-  const text = JSON.stringify({ ...head, Messages: [{ ...receipt(1), Body: "1" }] });
-  t.expect(parseFrame(text).Messages).toEqual([receipt(1)]);
+  t.expect(parseFrame(JSON.stringify({ ...head, Messages }))).toEqual(frameOf(receipt(1)));
 });
 
 test("unusual frames are parsed whole", (t) => {

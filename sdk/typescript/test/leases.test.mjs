@@ -71,16 +71,15 @@ test.sequential("a rejected delete is logged, and holds up no stop", (t) => {
   t.expect(leases.unsettled).toBe(0);
 });
 
-test.sequential("a cluster without Overflow gets the same delete again, until the follow-up job fits", (t) => {
+test.sequential("a delete is repeated with Overflow until the follow-up job fits", (t) => {
   const { leases, writes, notices, pass } = hold(t, State.begun);
   const full = { code: "queue_full", status: 409, detail: "Full." };
   leases.end(1, { action: "DeleteMessage", fields: { Send: [{ Queue: "next" }] } }, true);
   writes[0].done(full);
-  writes[1].done({ code: "invalid", status: 400, detail: "Overflow is not a field of this request." });
-  writes[2].done(full);
-  t.expect(writes.map((write) => write.Overflow)).toEqual([undefined, true, undefined]);
+  writes[1].done(full);
   pass(200);
-  writes[3].done(undefined);
+  writes[2].done(undefined);
+  t.expect(writes.map((write) => write.Overflow)).toEqual([undefined, true, true]);
   t.expect([notices, leases.inUse, leases.parked, leases.unsettled]).toEqual([["parked", "release"], 0, 0, 0]);
 });
 

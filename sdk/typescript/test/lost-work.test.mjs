@@ -5,8 +5,8 @@ import { afterEach, beforeEach, test as concurrent, vi } from "vitest";
 import { z } from "zod";
 import { RetryAfter } from "../dist/index.js";
 import { run } from "../dist/testing.js";
-import { nothing } from "./app-helpers.mjs";
-import { appWith, deliverTo, fail } from "./edition-helpers.mjs";
+import { appWith, fail, nothing } from "./app-helpers.mjs";
+import { deliver } from "./deliver.mjs";
 import { client } from "./helpers.mjs";
 
 const test = concurrent.sequential;
@@ -19,19 +19,20 @@ circular.self = circular;
 test.for([
   ["a BigInt", [{ rows: 1n }]],
   ["a circle", circular],
+  ["a Map", new Map([[1, 2]])],
+  ["a Set", { seen: new Set() }],
   ["a Response", new Response()],
   ["a function", nothing],
-])("a step that returns %s is saved in edition 2, but its value cannot be read", async ([, value], { expect }) => {
+])("a step that returns %s is saved, but its value cannot be read", async ([, value], { expect }) => {
   const ignore = async (job) => void (await job.step("a", () => value));
-  expect(await deliverTo(1, ignore)).toMatchObject({ Dead: true, writes: [] });
-  const { writes, log, Error: error } = await deliverTo(2, ignore);
+  const { writes, log, Error: error } = await deliver(ignore);
   expect([error, JSON.parse(writes[0].Step.Value)]).toEqual([undefined, { $unsaved: expect.any(String) }]);
   expect(log).toContain("[step_value_changes");
 
   const Steps = [{ Kind: "step", ...writes[0].Step }];
   for (const use of [(saved) => saved.rows, (saved) => ({ ...saved }), String]) {
     const read = async (job) => use(await job.step("a", () => value));
-    for (const ending of [await deliverTo(2, read), await deliverTo(2, read, { Steps }), await deliverTo(1, read, { Steps })]) {
+    for (const ending of [await deliver(read), await deliver(read, { Steps })]) {
       expect(ending).toMatchObject({ Dead: true, Technical: true, Error: expect.stringContaining('step "a" was not saved') });
     }
   }
@@ -42,7 +43,7 @@ test.for([
   ["too many bytes", "x".repeat(300_000)],
   ["a promise that was not awaited", [Promise.resolve()]],
 ])("a value with %s still makes the job dead", async ([, value, options], { expect }) => {
-  expect(await deliverTo(2, (job) => job.step("a", () => value, options))).toMatchObject({ Dead: true, writes: [] });
+  expect(await deliver((job) => job.step("a", () => value, options))).toMatchObject({ Dead: true, writes: [] });
 });
 
 test("a value that only resembles the marker is readable", async ({ expect }) => {
@@ -50,12 +51,11 @@ test("a value that only resembles the marker is readable", async ({ expect }) =>
   expect((await run((job) => job.step("a", () => value), 1)).result).toEqual(value);
 });
 
-test("a swallowed RetryAfter fails the attempt in edition 2, unless it is silenced", async ({ expect }) => {
-  const runIn = (edition) => run(fail(new RetryAfter(9)), 1, { edition, middleware: (_, next) => next().catch(nothing) });
-  expect((await runIn(1)).state).toBe("done");
-  expect(await runIn(2)).toMatchObject({ state: "retry", error: { code: "swallowed_retry" } });
+test("a swallowed RetryAfter fails the attempt, unless it is silenced", async ({ expect }) => {
+  const swallow = () => run(fail(new RetryAfter(9)), 1, { middleware: (_, next) => next().catch(nothing) });
+  expect(await swallow()).toMatchObject({ state: "retry", error: { code: "swallowed_retry" } });
   vi.stubEnv("FASTQUEUE_SILENCE", "swallowed_retry");
-  expect((await runIn(2)).state).toBe("done");
+  expect((await swallow()).state).toBe("done");
 });
 
 class Observable {
@@ -67,7 +67,7 @@ class Observable {
 test.for([new Observable(), { execute: nothing }])("work that nobody has started gets a warning: %#", async (value, { expect }) => {
   vi.stubEnv("FASTQUEUE_STRICT", "1"); // the work may have been started, so this is no error
   for (const handler of [() => value, async (job) => void (await job.step("a", () => value))]) {
-    const { log, Error: error } = await deliverTo(1, handler);
+    const { log, Error: error } = await deliver(handler);
     expect([log, error]).toEqual([expect.stringContaining("[not_executed"), undefined]);
   }
 });
@@ -75,7 +75,7 @@ test.for([new Observable(), { execute: nothing }])("work that nobody has started
 test("that check runs no code of the value", async ({ expect }) => {
   const get = vi.fn(() => nothing);
   const values = [{ execute: true }, Object.defineProperty({}, "subscribe", { get }), new Proxy({}, { getOwnPropertyDescriptor: get })];
-  for (const value of values) expect((await deliverTo(1, () => value)).log).toBe("");
+  for (const value of values) expect((await deliver(() => value)).log).toBe("");
   expect(get).not.toHaveBeenCalled();
 });
 

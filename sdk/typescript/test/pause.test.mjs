@@ -22,7 +22,7 @@ test.for([
   ["a step's last try", (job) => job.step("a", fail, { attempts: 1 }).catch(() => {}), "done"],
   ["a step after its timeout", (job) => job.step("a", () => failWhenTold(job), { timeout: 0.01 }), "delayed"],
   ["a job after its time limit", failWhenTold, "delayed", {}, { timeLimit: 0.01 }],
-  ["a handler in middleware", fail, "done", {}, { middleware: (_, next) => next().catch(() => {}) }],
+  ["a handler in middleware", fail, "delayed", {}, { middleware: (_, next) => next().catch(() => {}) }],
   ["a child process", new URL("modules/pause.mjs", import.meta.url), "delayed"],
 ])("%s pauses the queue", async ([, handler, state, settings, options], t) => {
   const queue = await newQueue(settings);
@@ -77,7 +77,7 @@ test("until the answer, no affected job begins that is prefetched, confirmed or 
 });
 
 test.for([
-  [{ status: 400, code: "invalid", detail: "Pause is not a field of this request." }, "too old for Pause"],
+  [{ status: 400, code: "invalid", detail: "Pause.Seconds is too large." }, "Pause.Seconds is too large"],
   [{ status: 409, code: "receipt_superseded", detail: "" }, "receipt_superseded"],
 ])("a return waits for its pause, and follows a rejection unchanged: %j", async ([failure, text], { expect }) => {
   const [writes, logs] = [[], []];

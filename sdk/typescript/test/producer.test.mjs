@@ -3,6 +3,7 @@ import { createServer } from "node:net";
 import { json } from "node:stream/consumers";
 import { test } from "vitest";
 import { BatchError, ConflictError, InvalidError, JobHandle, NotFoundError, QueueFullError, WaitTimeoutError } from "../dist/index.js";
+import { settingNames } from "../dist/queue-settings.js";
 import { client, failure, forward, listen, newClient, newQueue, node, request, startWorker } from "./helpers.mjs";
 
 const peek = async (queue, job) =>
@@ -171,4 +172,9 @@ test("a set counts its members", async ({ expect }) => {
   expect(await client.set(set.name).wait()).toMatchObject({ status: "ended", total: 1, cancelled: 1 });
   await set.delete({ cancel: true });
   expect(await failure(set.status())).toBeInstanceOf(NotFoundError);
+});
+
+test("the details of a queue have every setting", async ({ expect }) => {
+  const details = await (await newQueue()).details();
+  expect(settingNames.filter((name) => details[name] == null)).toEqual([]);
 });

@@ -13,11 +13,10 @@ const refund = app.remote("refund", { payload: z.string(), key: String, ifExists
 const undo = { onRollback: [refund, "key"] };
 const commit = { commit: true };
 const refunds = [{ queue: "shop.refund", data: "key", group: "bank" }];
-const level5 = { Workflow: true, Rollbacks: true };
 const held = { Kind: "compensation", Name: "charge", Queue: "shop.refund" };
 
 test.for(Object.entries(cases))("a test run with %s", async ([name, [outcome]], { expect }) => {
-  const ran = await run(checkout, name, { children: { good: [1], bad: [new Error("no")] } });
+  const ran = await run(checkout, name, { children: { good: [1], bad: [new GiveUp("no")] } });
   expect(ran.rolledBack ? "refunded" : (ran.error?.message.split(":")[0] ?? ran.state)).toBe(outcome);
   expect(ran.compensations?.length).toBe(outcome === "refunded" ? 1 : undefined);
   if (outcome.includes("commit")) expect(ran).toMatchObject({ state: "dead", heldCompensations: [{ queue: "refund" }] });
@@ -59,13 +58,6 @@ test.for([
   }
 });
 
-test("an old cluster delays the job before any effect", async ({ expect }) => {
-  for (const handler of [(job) => job.step("s", nothing, undo), (job) => job.call("c", "q", 1, commit), (job) => job.turnId]) {
-    expect(await deliver(handler)).toEqual({ DelaySeconds: 60, writes: [], log: expect.stringContaining("too old") });
-  }
-  expect((await deliver((job) => job.turnId, { Workflow: undefined })).Result).toBe('"m"');
-});
-
 test("a commit does not overtake a concurrent compensation", async ({ expect }) => {
   const { state } = await run((job) => Promise.all([job.step("a", nothing, undo), job.step("b", nothing, commit)]), 0);
   expect(state).toBe("done");
@@ -74,19 +66,19 @@ test("a commit does not overtake a concurrent compensation", async ({ expect }) 
 test("a commit that a crash has cut off is unknown, but a stored GiveUp has no effect", async ({ expect }) => {
   const ship = (job) => job.step("ship", nothing, { attempts: 1, commit: true });
   const after = (fields) =>
-    deliver(ship, { ...level5, Steps: [held, { Kind: "commit", Name: "ship" }], Tries: [{ Name: "ship", Count: 1, ...fields }] });
-  expect(await after({})).toEqual({ Dead: true, Error: expect.stringContaining("attempts_used"), writes: [], log: "" });
+    deliver(ship, { Steps: [held, { Kind: "commit", Name: "ship" }], Tries: [{ Name: "ship", Count: 1, ...fields }] });
+  expect(await after({})).toEqual({ Dead: true, Technical: true, Error: expect.stringContaining("attempts_used"), writes: [], log: "" });
   expect(await after({ Error: "no" })).toMatchObject({ RollBack: true, writes: [{ Step: { NoEffect: true } }] });
 });
 
 test("GiveUp before the first step rolls back, but an unreadable payload does not", async ({ expect }) => {
-  const message = { ...level5, Steps: [held] };
+  const message = { Steps: [held] };
   expect((await deliver(() => new GiveUp(), message)).RollBack).toBe(true);
   for (const Body of ["{", '{"n":12345678901234567890}']) {
     const { Dead, RollBack } = await deliver((job) => job.data.n, { ...message, Body });
     expect([Dead, RollBack]).toEqual([true, undefined]);
   }
-  expect((await deliver((job) => job.has("charge"), message)).Result).toBe("false");
+  expect((await deliver((job) => job.has("charge"), message)).Result).toBe("true");
 });
 
 test("each turn has its own turnId and commit", async ({ expect }) => {

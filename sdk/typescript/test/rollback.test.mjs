@@ -3,7 +3,7 @@
 import { test } from "vitest";
 import { z } from "zod";
 import { ConflictError, GiveUp, isFailure } from "../dist/index.js";
-import { newApp, nothing, working } from "./app-helpers.mjs";
+import { appWith, newApp, nothing, working } from "./app-helpers.mjs";
 import { failure, until } from "./helpers.mjs";
 import checkout, { cases } from "./modules/checkouts.mjs";
 
@@ -93,7 +93,6 @@ test("rejected options keep a step or call from beginning", async (t) => {
   const news = app.topic("news");
   const step = (options) => (job) => job.step("s", () => tries++, options);
   const jobs = [
-    [app.job("a", { workflow: false }, step({ commit: true })), /invalid_step: .*workflow/],
     [app.job("b", step({ onRollback: [news, 1] })), /invalid_step: .*topic/],
     [app.job("c", { maxAttempts: 1 }, (job) => job.call("c", child, 1, { onRollback: ["absent", 1] })), /absent is missing/],
   ];
@@ -168,4 +167,18 @@ test("cancel works as a callback, whose argument cannot force it", async ({ expe
   const handle = await order.send();
   await app.work({ only: [order], untilEmpty: true });
   await expect(handle.cancel(event)).rejects.toThrow(ConflictError);
+});
+
+test("a stop with beforeCommit changes nothing if it is too late", async (t) => {
+  const app = appWith();
+  const order = app.job("order", async (job) => {
+    await job.step("ship", nothing, { commit: job.data });
+    await job.wait("payout", 600);
+  });
+  const [open, committed] = await order.sendMany([{ data: false }, { data: true }]);
+  await app.drain();
+  const error = await failure(committed.stop("late", { beforeCommit: true }));
+  t.expect([error instanceof ConflictError, error.code]).toEqual([true, "stop_too_late"]);
+  t.expect((await committed.status()).stop).toBeUndefined();
+  t.expect(await open.stop("", { beforeCommit: true })).toBe(true);
 });

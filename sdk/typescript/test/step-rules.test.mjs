@@ -7,12 +7,11 @@ import { GiveUp, RetryAfter } from "../dist/index.js";
 import { run } from "../dist/testing.js";
 import { deliver } from "./deliver.mjs";
 
-const oldCluster = { Workflow: undefined };
 const fail = () => Promise.reject("jam");
 const snooze = () => Promise.reject(new RetryAfter(5));
 const pay = (work, attempts) => (job) => job.step("pay", work, { attempts });
 const tried = (Count, reason) => ({ Try: { Name: "pay", Count, Error: reason } });
-const failed = (reason) => ({ Step: { Name: "pay", Error: reason } });
+const failed = (reason) => ({ Step: { Name: "pay", Error: reason, Technical: true } });
 const saved = (Name) => ({ Kind: "step", Name, Value: `"${Name}"` });
 const manySteps = (length) => Array.from({ length }, (_, i) => saved(`s${i}`));
 const itemsOf = (letters) => [...letters].map((data) => ({ data }));
@@ -33,10 +32,9 @@ test("only a step with attempts is counted, and uncounted attempts of the job st
   expect(await writesOf(2)).toEqual([tried(1)]);
   expect(await writesOf(2, { Tries: [tried(1).Try] })).toEqual([tried(2), failed("jam")]);
   expect(await writesOf(2, { Tries: [tried(2).Try] })).toEqual([failed(expect.stringMatching(/^attempts_used: /))]);
-  expect(await writesOf(undefined, { Tries: [tried(0, "held").Try] })).toEqual([failed("held")]);
+  expect(await writesOf(undefined, { Tries: [tried(0, "held").Try] })).toEqual([{ Step: { Name: "pay", Error: "held" } }]);
   expect(await writesOf(2, { Uncounted: true })).toEqual([tried(1), failed("jam")]);
-  expect(await writesOf(2, oldCluster)).toEqual([failed("jam")]);
-  expect(await writesOf(2, { ...oldCluster, Failures: [{ Error: "process_died: x" }] })).toEqual([failed("process_died: x")]);
+  expect(await writesOf(2, { Uncounted: true, Failures: [{ Error: "process_died: x" }] })).toEqual([failed("process_died: x")]);
 });
 
 test("a try is taken back after a snooze, a stop before its start, and the failure of a step that it awaits", async ({ expect }) => {
@@ -61,7 +59,6 @@ test("a wait lets running steps end, and yields to a failure, a snooze or a stop
   const givesUp = beside(() => Promise.reject(new GiveUp(`run ${++runs}`)));
   expect((await run(givesUp, 0)).error.reason).toBe("run 1");
   expect(await deliver(givesUp)).toMatchObject({ Wait, writes: [tried(0, "run 2")] });
-  expect(await deliver(givesUp, oldCluster)).toMatchObject({ Wait, writes: [] });
 });
 
 test("saved steps return in the order of their entries", async ({ expect }) => {
@@ -85,11 +82,10 @@ test("items get their own results, and a changed list is reported", async ({ exp
     ["abab", '"012"', advice],
     ["", '"012"', advice],
   ]) {
-    expect(await deliver(call(letters), { Steps, Workflow: true }), String(letters)).toMatchObject({ Result, log });
+    expect(await deliver(call(letters), { Steps }), String(letters)).toMatchObject({ Result, log });
   }
-  expect(await deliver(call("xab"), { Steps })).toMatchObject({ Result: '"012"', log: advice });
   for (const entries of [Steps, called("a"), called("aba", { Voided: "now" })]) {
-    expect(await deliver(call("xab"), { Steps: entries, Workflow: true })).toMatchObject({ Dead: true, Error: advice });
+    expect(await deliver(call("xab"), { Steps: entries })).toMatchObject({ Dead: true, Error: advice });
   }
   expect(await deliver(call("b"), { Steps: called("ab", { Hashes: undefined }) })).toMatchObject({ Result: '"01"', log: advice });
 });
@@ -100,14 +96,12 @@ test("a test run matches items, too, and a failure has its present index", async
   expect(error.index).toBe(1);
 });
 
-test("a repeated call and a dead letter have room from level 4", async ({ expect }) => {
+test("a repeated call and a dead letter have room", async ({ expect }) => {
   const Steps = [...manySteps(997), ...called("ab", { Voided: "now" })];
   expect((await deliver(call("ab"), { Steps })).Wait?.Name).toBe("c");
-  expect((await deliver(call("ab"), { Steps, ...oldCluster })).Error).toMatch(/1003 entries.*several items into one child/);
   const letter = { Steps, attributes: { DeadLetterQueueSource: "orders" } };
   const refund = (job) => job.step("refund", () => 1);
   expect((await deliver(refund, letter)).Result).toBe("1");
-  expect((await deliver(refund, { ...letter, ...oldCluster })).Error).toContain("the limit is 1000");
   expect((await deliver(refund, { ...letter, Steps: manySteps(1100) })).Error).toContain("the limit is 1100");
 });
 
@@ -119,16 +113,14 @@ test("the error for a limit has a remedy that works", async ({ expect }) => {
   expect((await deliver(call("a"), { Steps })).Error).toMatch(/result_too_large.* 18 bytes.*1 MiB.*addresses/);
 });
 
-test("an old cluster gets neither the progress of a wait nor unread signals", async ({ expect }) => {
+test("a wait carries the progress, and a delete the unread signals", async ({ expect }) => {
   const waits = (job) => {
     job.progress("€".repeat(400));
     return job.wait("nap", 1);
   };
   expect((await deliver(waits)).Wait.Progress).toBe("€".repeat(341));
-  expect((await deliver(waits, oldCluster)).Wait).toEqual({ Kind: "sleep", Name: "nap" });
   const Steps = [{ Kind: "signal", Name: "vote" }];
   expect((await deliver(() => {}, { Steps })).UnreadSignals).toEqual([1]);
-  expect((await deliver(() => {}, { Steps, ...oldCluster })).UnreadSignals).toBeUndefined();
 });
 
 test("likely mistakes get a warning with the name of the step", async ({ expect }) => {

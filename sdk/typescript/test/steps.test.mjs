@@ -141,13 +141,10 @@ test("a schema converts a value in every run, and bad input makes the job dead",
   const typed = client.queue("typed", { payload: z.number() });
   for (const [mistake, text] of [
     [(job) => job.step("x", () => "text", { result: z.number() }), "does not match its schema"],
-    [(job) => job.step("x", () => new Map([[1, 2]])), "a Map or Set"],
     [(job) => job.step("x", Promise.resolve(1)), "needs a function"],
     [(job) => job.step("x", () => 1, { attempt: 3 }), "no option attempt"],
     [(job) => job.wait("x", "1h"), "The delay must be a Date or a number of seconds"],
     [(job) => job.waitFor("x"), "The timeout must be Infinity or a number of seconds up to 315360000, but is undefined"],
-    [(job) => job.step("x", () => ({ seen: new Set() })), "a Map or Set"],
-    [(job) => job.step("x", () => new Response("paid")), "a Response"],
     [(job) => job.waitFor("x", 1, { result: z.number() }), "does not match its schema"],
     [(job) => job.call("x", typed, "text"), "does not match its schema"],
     [(job) => job.call("x", "q", 1, { key: "k" }), "no key"],

@@ -35,27 +35,36 @@ const yes = { Kind: "signal", Name: "yes" };
 const atOld = stop("sleep", "old");
 
 test.for([
-  ["a removed wait", order(pack), [atOld], "pack", /stopped at "old".*app.check.*onRollback/],
-  ["a removed call", order((job) => job.call("new", "q", 1)), [call, stop("call", "old")], "new", /may miss/],
-  ["a wait before the try block", order(old, pack), [atOld], "pack", /onRollback/],
-  ["a call before the try block", order(old, (job) => job.call("new", "q", 1)), [atOld], "new", /onRollback/],
-  ["an inserted wait with its own catch", order(old, (job) => pack(job).catch(caught)), [atOld], "pack", /may miss/],
-  ["an inserted wait that is over", order(old, pack), [atOld, { Kind: "sleep", Name: "pack" }], "refund cancelled", /^$/],
-  ["an added name", order(wider), [atYes], "refund cancelled", /^$/],
-  ["an added name after a timeout", order(wider), [timeout("yes")], "new", /^$/],
-  ["a replaced name", order(wider), [stop("signal", "no", "yes")], "new", /may miss/],
-  ["a wider wait in another branch", order((job) => Promise.all([wider(job), approval(job)])), [atYes], "new", /^$/],
-  ["swapped names", order((job) => job.waitAny(["b", "a"], 1)), [timeout("a", "b")], "refund end", /^$/],
-  ["a signal after the stop", order(wider), [atYes, yes], "refund cancelled", /^$/],
-  ["a signal before the stop", order(approval, wider), [yes, atYes], "refund cancelled", /^$/],
-  ["a signal for an inserted wait", order(old, approval), [atOld, yes], "refund cancelled", /^$/],
-  ["an unreached step", order(wider), [{ Kind: "step", Name: "later" }, atYes], "new", /may miss/],
-  ["a running step", order((job) => Promise.all([job.step("s", nothing), wider(job)])), [atYes], "s new", /may miss/],
-  ["an unstoppable wait", order((job) => wider(job, { stoppable: false })), [atYes], "new", /may miss/],
-  ["no wait", order(nothing), [atOld], "ship end", /without reading its stop/],
-  ["no wait for its timeout", order(nothing), [timeout("a")], "ship end", /without reading its timeout/],
-])("a job meets new code with %s", async ([, handler, records, expected, log], { expect }) => {
+  ["a removed wait", order(pack), [atOld], "held"],
+  ["a removed call", order((job) => job.call("new", "q", 1)), [call, stop("call", "old")], "held"],
+  ["a wait before the try block", order(old, pack), [atOld], "held"],
+  ["a call before the try block", order(old, (job) => job.call("new", "q", 1)), [atOld], "held"],
+  ["an inserted wait with its own catch", order(old, (job) => pack(job).catch(caught)), [atOld], "held"],
+  ["an inserted wait that is over", order(old, pack), [atOld, { Kind: "sleep", Name: "pack" }], "refund cancelled"],
+  ["an added name", order(wider), [atYes], "refund cancelled"],
+  ["an added name after a timeout", order(wider), [timeout("yes")], "held"],
+  ["a replaced name", order(wider), [stop("signal", "no", "yes")], "held"],
+  ["a wider wait in another branch", order((job) => Promise.all([wider(job), approval(job)])), [atYes], "new"],
+  ["swapped names", order((job) => job.waitAny(["b", "a"], 1)), [timeout("a", "b")], "refund end"],
+  ["a signal after the stop", order(wider), [atYes, yes], "refund cancelled"],
+  ["a signal before the stop", order(approval, wider), [yes, atYes], "refund cancelled"],
+  ["a signal for an inserted wait", order(old, approval), [atOld, yes], "refund cancelled"],
+  ["an unreached step", order(wider), [{ Kind: "step", Name: "later" }, atYes], "held"],
+  ["a running step", order((job) => Promise.all([job.step("s", nothing), wider(job)])), [atYes], "s refund cancelled"],
+  ["an unstoppable wait", order((job) => wider(job, { stoppable: false })), [atYes], "held"],
+  ["no wait", order(nothing), [atOld], "held"],
+  ["no wait for its timeout", order(nothing), [timeout("a")], "held"],
+])("a job meets new code with %s", async ([, handler, records, expected], { expect }) => {
   const ending = await deliver(handler, { Steps: [charged, ...records] });
+  expect([ending.Error?.startsWith("code_changed") ? "held" : summary(ending), ending.log]).toEqual([expected, ""]);
+});
+
+test.for([
+  [order(pack), atOld, "pack", /stopped at "old".*app.check.*onRollback/],
+  [order(nothing), atOld, "ship end", /without reading its stop/],
+  [order(nothing), timeout("a"), "ship end", /without reading its timeout/],
+])("an unread outcome before the newest record gets a warning: $3", async ([handler, outcome, expected, log], { expect }) => {
+  const ending = await deliver(handler, { Steps: [outcome, charged] });
   expect(summary(ending)).toBe(expected);
   expect(ending.log).toMatch(log);
 });

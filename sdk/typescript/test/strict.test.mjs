@@ -69,9 +69,10 @@ test("a mistake inside a step uses none of its tries, and one in its value does 
   expect(ending).toMatchObject({ Error: expect.stringMatching(/^value_changes/), writes: [{ Step: { Name: "s" } }] });
 });
 
-test("an unread stop fails an attempt that finishes or restarts", async ({ expect }) => {
+test("an unread outcome fails an attempt that finishes or restarts", async ({ expect }) => {
   for (const handler of [nothing, (job) => job.restart(1)]) {
-    expect((await deliver(handler, { Steps: [{ Kind: "stop", Name: "gone" }] })).Error).toMatch(/^unread_outcome/);
+    const Steps = [{ Kind: "stop", Name: "gone" }, { Kind: "step", Name: "later" }];
+    expect((await deliver((job) => job.step("later", nothing).then(() => handler(job)), { Steps })).Error).toMatch(/^unread_outcome/);
   }
 });
 

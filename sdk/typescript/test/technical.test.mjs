@@ -4,9 +4,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { test } from "vitest";
 import { GiveUp, isFailure, StoppedError } from "../dist/index.js";
 import { run, timedOut } from "../dist/testing.js";
-import { nothing } from "./app-helpers.mjs";
+import { appWith, fail, nothing } from "./app-helpers.mjs";
 import { deliver } from "./deliver.mjs";
-import { appWith, fail } from "./edition-helpers.mjs";
 
 const outage = new Error("503");
 const usedUp = (job) => job.step("b", fail(outage), { attempts: 1 });
@@ -29,27 +28,24 @@ test.for([
   ["a child without attempts left", call, false, [1, outage]],
   ["a second child that gives up", call, true, [outage, new GiveUp()]],
   ["a call's timeout", call, true, [outage, timedOut]],
-])("after %s, edition 2 rolls back: $2", async ([, rest, rollsBack, results = []], { expect }) => {
+])("after %s, the job rolls back: $2", async ([, rest, rollsBack, results = []], { expect }) => {
   const handler = async (job) => {
     await job.step("a", nothing, { onRollback: ["undo", 1] });
     await rest(job);
   };
-  const [old, now] = await Promise.all([1, 2].map((edition) => run(handler, 1, { edition, children: { c: results } })));
-  expect(old.rolledBack).toBe(true);
+  const now = await run(handler, 1, { children: { c: results } });
   expect(now.state).toBe("dead");
   expect(now[rollsBack ? "compensations" : "heldCompensations"]).toHaveLength(1);
 });
 
-test("only a cluster with editions gets the mark", async ({ expect }) => {
-  const level5 = { Workflow: true, Rollbacks: true };
-  expect(JSON.stringify(await deliver(usedUp, level5))).not.toContain("Technical");
-  const marked = await deliver(usedUp, { ...level5, Edition: 1 });
+test("a technical failure is marked for the cluster", async ({ expect }) => {
+  const marked = await deliver(usedUp);
   expect([marked.Technical, marked.writes.at(-1).Step.Technical]).toEqual([true, true]);
-  expect(await deliver(nothing, { ...level5, Edition: 1, Body: "{" })).toMatchObject({ Dead: true, Technical: true });
+  expect(await deliver(nothing, { Body: "{" })).toMatchObject({ Dead: true, Technical: true });
 });
 
 test("a cluster holds the order after a technical failure of a step or child", async ({ expect }) => {
-  const app = appWith({ edition: 2, maxAttempts: 1 });
+  const app = appWith({ maxAttempts: 1 });
   const failures = {
     outage: fail(outage),
     giveUp: fail(new GiveUp()),

@@ -26,7 +26,6 @@ for (const [name, error, state, attempts, reason] of [
   ["GiveUp in a group", () => group(real, new RetryAfter(1), new GiveUp("no")), "dead", 1, /^no$/],
   ["GiveUp as a cause", () => wrap(new GiveUp("no")), "dead", 1, /^no$/],
   ["GiveUp of another copy", () => new Declined("no"), "dead", 1, /^no$/],
-  ["GiveUp of version 0.3", () => named("GiveUp", { reason: "no" }), "dead", 1, /^no$/],
   ["another error with that name", () => named("GiveUp"), "done", 2, /^GiveUp: text/],
   ["RetryAfter of another copy", () => new copy.RetryAfter(600), "delayed", 0, /^$/],
   ["the longest RetryAfter", () => group(new RetryAfter(0), wrap(new RetryAfter(600))), "delayed", 0, /^$/],

@@ -81,12 +81,6 @@ test.for([
   if (untilEmpty) await until(async () => (await parent.status()).progress);
   await obstacle.cancel();
   t.expect((await waiting(parent)).progress).toBeUndefined();
-
-  await newClient({ logger: { warn: (line) => logs.push(line) } })
-    .queue(parents.name)
-    .job(parent.id)
-    .cancel();
-  t.expect(logs.join()).toContain("children_continue");
 });
 
 test("a retry warns of a failure that stays, and redo repeats the step despite a lost response", async (t) => {

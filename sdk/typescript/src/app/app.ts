@@ -1,7 +1,8 @@
+import { withoutRetired } from "../check.js";
 import type { Client } from "../client.js";
 import { BatchCall, type BatchHandler } from "../engine/batch-call.js";
 import { invalid, UnavailableError } from "../errors.js";
-import type { DurableJob, Job } from "../job.js";
+import type { Job } from "../job.js";
 import { SharedLifespan } from "../lifespan.js";
 import { mistake, placeOf } from "../mistakes.js";
 import { isModule, type Module } from "../module.js";
@@ -32,7 +33,7 @@ import { noNodeAdvice, workApp } from "./work.js";
 
 // biome-ignore lint/suspicious/noConfusingVoidType: void lets send() omit its argument
 type None = null | void;
-type Handler<In, Sent, Returned> = ((job: DurableJob<In, NoInfer<Sent>>) => Returned | PromiseLike<Returned>) | Module;
+type Handler<In, Sent, Returned> = ((job: Job<In, NoInfer<Sent>>) => Returned | PromiseLike<Returned>) | Module;
 type Results<Returned> = None | readonly (Returned | Error)[];
 type Fulfilled<T> = T extends PromiseFulfilledResult<infer Value> ? Value : Exclude<T, PromiseRejectedResult>;
 type HandlerOfBatch<In, Returned> = (jobs: Job<In>[]) => Results<Returned> | PromiseLike<Results<Returned>>;
@@ -49,14 +50,13 @@ export class App {
 
   constructor(name: string, options: AppOptions = {}) {
     this.name = checkQueueName(name);
-    const { client, lifespan, ...defaults } = checked("App", options, optionNames.app);
+    const { client, lifespan, ...defaults } = checked("App", withoutRetired(options), optionNames.app);
     this.#client = client;
     this.#defaults = defaults;
     this.#owner = {
       lifespan: new SharedLifespan(lifespan),
       warn: (text, once) => this.#warner()(text, once),
       client: () => this.client,
-      edition: defaults.edition,
       hasOwnClient: client !== undefined,
       countDeclarations: () => this.#declarationCount,
       createMissing: async (target) => {
@@ -124,7 +124,10 @@ export class App {
   ): AppJob<In, Saved<Exclude<Fulfilled<Awaited<Returned>>, Error>>, Sent>;
   batch(name: string, given: BatchOptions, handler: BatchHandler): unknown {
     const queue = this.#queueName(name);
-    const all = { concurrency: 2, ...checked(queue, given, ["size", "byGroup", ...optionNames.job], ["wait", "middleware"]) };
+    const all = {
+      concurrency: 2,
+      ...checked(queue, withoutRetired(given), ["size", "byGroup", ...optionNames.job], ["wait", "middleware"]),
+    };
     if (typeof handler !== "function" || "processes" in all) throw invalid(`${queue}: a batch needs a function, without processes.`);
     const plan = batchPlanOf(queue, { ...this.#defaults, ...all }, this.#warner());
     const { size: _size, wait: _wait, byGroup: _byGroup, middleware, ...options } = all;
@@ -139,7 +142,7 @@ export class App {
   }
 
   #jobOptions(queue: string, given: JobOptions, handler: unknown): JobOptions {
-    const options = withDefaults(checked(queue, given, optionNames.job), this.#defaults, handler);
+    const options = withDefaults(checked(queue, withoutRetired(given), optionNames.job), this.#defaults, handler);
     const schemas = new Set(options.on?.flatMap((topic) => (typeof topic === "string" ? [] : [topic.schema])));
     if (options.on?.some((one) => one instanceof AppJob)) throw invalid(`${queue}: on takes topics, not jobs. Use app.topic.`);
     if (!options.payload && schemas.size > 1) throw invalid(`${queue}: its topics have different schemas. Give it the option payload.`);
@@ -197,7 +200,7 @@ export class App {
     } = {},
   ): Promise<string[]> {
     const { prune } = checked("app.sync", options, ["prune"]);
-    return new Deployment(this.#declarations(), "sync").run(this.#all, { prune, requiresEdition: true }).catch((error) => {
+    return new Deployment(this.#declarations(), "sync").run(this.#all, { prune }).catch((error) => {
       if (error instanceof UnavailableError) error.message += ` ${noNodeAdvice}`;
       throw error;
     });
@@ -205,7 +208,7 @@ export class App {
 
   /**
    * Replays a sample of waiting jobs against this code, and returns a summary. It throws unless each
-   * job reaches its present wait, and in edition 2 also if a sampled open job would fail with code_changed.
+   * job reaches its present wait, and also if a sampled open job would fail with code_changed.
    * No step runs and the cluster gets no write, but code outside steps does run.
    */
   async check(options: AppCheckOptions = {}): Promise<string> {

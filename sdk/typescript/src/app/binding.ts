@@ -1,7 +1,6 @@
 // Chooses the client of an App, so that a test cannot reach a real cluster by accident.
 
 import { Client } from "../client.js";
-import { type HasEdition, recordingGuardsUrl } from "../edition.js";
 import { invalid } from "../errors.js";
 import { mistake } from "../mistakes.js";
 import { warnConsole } from "../warnings.js";
@@ -49,8 +48,8 @@ export function isUnderTestRunner(): boolean {
 }
 
 /** @internal Reports whether a recorded signal, stop or cancel also goes to the client from defaultClient. */
-export function recordingUsesUrl(program: HasEdition): boolean {
-  return !isCertainTest() && (!recordingGuardsUrl(program) || testUrls.has(process.env.FASTQUEUE_URL));
+export function recordingUsesUrl(): boolean {
+  return !isCertainTest() && testUrls.has(process.env.FASTQUEUE_URL);
 }
 
 /** @internal */
@@ -59,7 +58,7 @@ export function defaultClient(): Client {
   if (isCertainTest()) {
     throw invalid(`In a test, an App ignores FASTQUEUE_URL, which could be a real cluster. ${advice}`);
   }
-  // Programs of 0.5 use the variable under other runners, so those get only a warning.
+  // Other runners are only guessed, so they get a warning.
   if (isUnderTestRunner() && !testUrls.has(process.env.FASTQUEUE_URL)) {
     mistake(warnConsole, "real_cluster_in_test", `This test uses FASTQUEUE_URL, which could be a real cluster. ${advice}`);
   }

@@ -2,7 +2,6 @@
 
 import { inspect } from "node:util";
 import { checkOptions } from "../check.js";
-import { checkEdition } from "../edition.js";
 import { invalid } from "../errors.js";
 import { isModule, moduleUrl } from "../module.js";
 import type { Schema } from "../values/schema.js";
@@ -11,7 +10,7 @@ import type { JobOptions } from "./options.js";
 const isText = (value: unknown) => typeof value === "string" && value !== "";
 const isNamed = (value: unknown) => isText(value) || isText(Object(value).name);
 const isTexts = (value: unknown) => typeof value === "object" && Object.values(value ?? [0]).every((one) => typeof one === "string");
-const switches = "fifo workflow freshAttempts deduplicateContent deduplicatePerGroup keepSlot byGroup reload prune";
+const switches = "fifo freshAttempts deduplicateContent deduplicatePerGroup keepSlot byGroup reload prune";
 const kinds: [options: string, expected: string, fits: (value: unknown) => boolean][] = [
   [switches, "true or false", (value) => typeof value === "boolean"],
   ["key group", "a function of the payload", (value) => typeof value === "function"],
@@ -37,7 +36,6 @@ const count = ["", "a whole number from 0", (value: unknown) => Number.isInteger
 export function checked<T extends object>(owner: string, options: T, known: string[], others: string[] = []): T {
   const all = [...known, ...others];
   if (typeof options !== "object" || options === null) checkOptions(options, all);
-  if (known.includes("edition")) checkEdition(options, owner);
   const given = Object.entries(options).filter(([name, value]) => {
     if (!all.includes(name)) throw invalid(`${owner} has no option ${name}. ${suggest(name, all)}`);
     const [, expected, fits] = kinds.find(([names]) => names.split(" ").includes(name)) ?? count;

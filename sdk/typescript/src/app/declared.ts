@@ -1,5 +1,4 @@
 import type { Client } from "../client.js";
-import type { HasEdition } from "../edition.js";
 import type { BatchHandler } from "../engine/batch-call.js";
 import type { BatchPlan } from "../engine/protocol.js";
 import type { QueueParts } from "../engine/work.js";
@@ -26,7 +25,7 @@ import { type OutboxOptions, rowOf } from "./outbox.js";
 import { record, recordings } from "./recording.js";
 
 /** @internal What a declaration needs of its App. */
-export interface Owner extends HasEdition {
+export interface Owner {
   lifespan: SharedLifespan;
   warn: Warn;
   client(): Client;

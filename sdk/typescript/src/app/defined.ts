@@ -1,15 +1,15 @@
 import { invalid } from "../errors.js";
-import type { DurableJob } from "../job.js";
+import type { Job } from "../job.js";
 import { mistake } from "../mistakes.js";
 import { isUnderTestRunner } from "./binding.js";
 import { AppJob } from "./declared.js";
 
 /** A job type from `app.define`, which gets its handler later. */
 export class DefinedJob<In = unknown, Out = unknown, Sent = In, Returned = Out> extends AppJob<In, Out, Sent> {
-  #current: ((job: DurableJob<In, Sent>) => unknown) | undefined;
+  #current: ((job: Job<In, Sent>) => unknown) | undefined;
 
   /** Attaches the handler, which a worker needs before it starts. A test can replace the handler. */
-  handle(handler: (job: DurableJob<In, Sent>) => Returned | PromiseLike<Returned>): this {
+  handle(handler: (job: Job<In, Sent>) => Returned | PromiseLike<Returned>): this {
     if (typeof handler !== "function") throw invalid(`${this.name}: handle takes a function. Give a module to app.job instead.`);
     const mayReplace = isUnderTestRunner() || ["test", "development"].includes(process.env.NODE_ENV ?? "");
     if (this.#current && this.#current !== handler && !mayReplace) {
@@ -17,7 +17,7 @@ export class DefinedJob<In = unknown, Out = unknown, Sent = In, Returned = Out> 
     }
     this.#current = handler;
     // A running worker keeps this function, and so follows a replacement.
-    this.handler ??= (job: DurableJob<In, Sent>) => this.#current?.call(undefined, job);
+    this.handler ??= (job: Job<In, Sent>) => this.#current?.call(undefined, job);
     return this;
   }
 }

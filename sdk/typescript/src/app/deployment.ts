@@ -1,9 +1,8 @@
 import type { Client } from "../client.js";
-import { editionLevel, editionOf, needsSetting } from "../edition.js";
-import { FastQueueError, hasCode, invalid, tooOld, UnavailableError } from "../errors.js";
+import { FastQueueError, hasCode, invalid, UnavailableError } from "../errors.js";
 import { camelCase, type Http, pathOf } from "../net/http.js";
 import type { QueueDetails } from "../queue-details.js";
-import { type QueueSettings, settingLevels } from "../queue-settings.js";
+import type { QueueSettings } from "../queue-settings.js";
 import { differences } from "../queue-setup.js";
 import type { Logger } from "../settings.js";
 import { checkLimiterOfBatch } from "./batches.js";
@@ -32,7 +31,6 @@ export class Deployment {
   readonly #http: Http;
   readonly #warn: (text: string) => void;
   #schedules: Schedule[] = [];
-  #hasEditions = false;
 
   constructor(declared: Declarations, mode: Mode, logger?: Logger) {
     const { connection } = declared.client.queue(declared.app).parts;
@@ -43,23 +41,7 @@ export class Deployment {
   }
 
   /** Returns a line for each change. Trouble is an error only for the `needed` queues, their limiters, and subscribers. */
-  async run(needed: Declared[], { prune = false, skipSchedules = false, requiresEdition = false } = {}): Promise<string[]> {
-    const level = await this.#read<number>("/cluster", "level");
-    if (level < 4) {
-      const advice = "Upgrade all nodes to 0.5 or newer. `fastqueue cluster status` then says when the level rises.";
-      const message = `App needs cluster level 4, but the cluster has level ${level}. ${advice}`;
-      throw Object.assign(tooOld("App"), { message });
-    }
-    // An older cluster would run the jobs without their limit.
-    const limited = needed.find(({ settings }) => settings.limiter || settings.limitedBy);
-    if (limited && level < settingLevels.limiter) throw tooOld(`the limiter ${limited.settings.limitedBy ?? limited.name}`);
-    this.#hasEditions = level >= editionLevel;
-    const tooNew = this.#hasEditions ? undefined : needed.find((one) => needsSetting(one.settings));
-    if (tooNew && this.#mode !== "send") {
-      const error = tooOld(`edition ${tooNew.settings.edition} of ${tooNew.name}`);
-      if (requiresEdition) throw error;
-      this.#warn(`the queues keep edition 1: ${error.message}`);
-    }
+  async run(needed: Declared[], { prune = false, skipSchedules = false } = {}): Promise<string[]> {
     if (this.#mode !== "send") this.#schedules = await this.#read("/schedules", "schedules");
     // The jobs of a worker can publish to any topic of the App.
     const targets = (this.#mode === "send" ? needed : this.#declared.all).map((one) => one.name);
@@ -114,10 +96,8 @@ export class Deployment {
       if (!actual && this.#mode !== "send") this.#warn(missingRemote(one.name));
       return;
     }
-    // Edition 1 is the default, and older clusters would reject the setting.
-    const { edition: _edition, ...others } = one.settings;
     if (actual) await this.#compare(one, actual);
-    else await this.#change(`created queue ${one.name}`, one.queue.create(needsSetting(one.settings) ? one.settings : others));
+    else await this.#change(`created queue ${one.name}`, one.queue.create(one.settings));
     return actual;
   }
 
@@ -127,7 +107,6 @@ export class Deployment {
     if (fixed) throw invalid(`${fixed}, and this setting can never change. Choose another name, or delete the queue.`);
     if (actual.onDead?.startsWith(`${this.#declared.app}.`)) wanted.onDead ??= "";
     if (actual.limitedBy?.startsWith(`${this.#declared.app}.`)) wanted.limitedBy ??= "";
-    wanted.edition = this.#hasEditions && !topic && !limiter ? editionOf(settings) : undefined;
     await this.#reconcile(`queue ${name}`, wanted, actual, (changed) => queue.update(changed));
     if (this.#mode === "work" && wanted.limitedBy && wanted.limitedBy !== actual.limitedBy) {
       this.#warn(`until you run app.sync(), the jobs of ${name} run without the limits of ${wanted.limitedBy}.`);

@@ -1,6 +1,5 @@
 import { recordAction } from "../actions.js";
 import { checkKey } from "../check.js";
-import type { HasEdition } from "../edition.js";
 import { hasCode } from "../errors.js";
 import { type CancelOptions, cancelOptionsOf, JobHandle, type JobSource } from "../job-handle.js";
 import { pathOf } from "../net/http.js";
@@ -21,14 +20,13 @@ export interface KeyHandle<Out = unknown> extends JobHandle<Out, undefined> {
 interface JobType {
   name: string;
   result: Codec;
-  options: HasEdition;
-  owner: HasEdition & { warn: Warn; hasOwnClient: boolean };
+  owner: { warn: Warn; hasOwnClient: boolean };
   /** Reading it needs a client. */
   queue: Pick<Queue, "job" | "parts">;
 }
 
-function hasNode({ options, owner }: JobType): boolean {
-  return Boolean(boundClient()) || owner.hasOwnClient || recordingUsesUrl({ edition: options.edition ?? owner.edition });
+function hasNode({ owner }: JobType): boolean {
+  return Boolean(boundClient()) || owner.hasOwnClient || recordingUsesUrl();
 }
 
 /** @internal Returns a handle that needs a client only for a request, so not for the outbox or in a recording. */

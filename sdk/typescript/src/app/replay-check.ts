@@ -1,7 +1,6 @@
 // app.check: replays open jobs against the code of this process.
 
 import { AsyncResource } from "node:async_hooks";
-import { holdsChangedCode, impliesWorkflow } from "../edition.js";
 import type { Task } from "../engine/attempt.js";
 import { FastQueueError, hasCode, invalid } from "../errors.js";
 import type { Peeked } from "../job-handle.js";
@@ -9,7 +8,7 @@ import { type Middleware, wrap } from "../middleware.js";
 import { functionOf } from "../module.js";
 import { dryRun } from "../net/dry-run.js";
 import { type Http, pathOf } from "../net/http.js";
-import type { Pushed } from "../run-protocol.js";
+import { clusterLevel, type Pushed } from "../run-protocol.js";
 import { peekAll } from "../search.js";
 import { checked } from "./checks.js";
 import { type Declarations, Deployment } from "./deployment.js";
@@ -44,29 +43,26 @@ export async function checkApp(declared: Declarations, options: AppCheckOptions)
   const notes = new Set<string>();
   for (const job of declared.all.filter(({ kind }) => kind === "job")) {
     const handler = wrap(await functionOf<Task["handler"]>(job.requireHandler()), await functionOf<Middleware | undefined>(middleware));
-    const task = { ...job.parts, edition: job.options.edition, handler, context: dryRun(() => new AsyncResource("fastqueue.check")) };
+    const task = { ...job.parts, handler, context: dryRun(() => new AsyncResource("fastqueue.check")) };
     const { http } = job.queue.parts.connection;
     const waiting = (await sampleOf(http, job.name, sample).catch(ignoreMissing)) ?? [];
-    // A job that does not wait may be running, so its code outside steps would run twice. A batch has no steps.
-    const takesOthers = holdsChangedCode(task) && !job.batch;
-    const search = takesOthers ? listOthers(http, job.name, sample, waiting.length > 0) : countOthers(http, job.name);
-    const others = (await search.catch(ignoreMissing)) ?? { ids: [], unchecked: 0 };
+    // A batch has no steps.
+    const search = job.batch ? undefined : listOthers(http, job.name, sample, waiting.length > 0);
+    const others = (await search?.catch(ignoreMissing)) ?? { ids: [], unchecked: 0 };
     unchecked += others.unchecked;
     for (const MessageId of new Set([...waiting, ...others.ids])) {
       const body = { Action: "PeekMessage", MessageId };
       const call = { method: "POST", path: pathOf("queue", job.name), body, expect: "Messages", isRead: true } as const;
       const peeked = (await http.call<{ Messages: Peeked[] }>(call).catch(ignoreMissing))?.Messages[0];
       if (!peeked || !openStates.includes(peeked.State)) continue; // it has ended since the list was read
-      if (!peeked.Waiting && !takesOthers) continue; // it has gone on meanwhile
-      const delivery = () => ({ ...deliveryOf(peeked), Workflow: job.settings.workflow || impliesWorkflow(job.settings) });
+      const delivery = () => deliveryOf(peeked);
       if (peeked.Waiting) count++;
       const found: Findings = peeked.Waiting
         ? await checkWaiting(task, delivery, peeked.Waiting)
         : { changedCode: await findChangedCode(task, delivery()) };
       const label = `${job.name}: job ${MessageId}`;
       if (found.problem) problems.push(`${label} ${found.problem}`);
-      else if (found.changedCode && holdsChangedCode(task)) problems.push(`${label} would fail with code_changed: ${found.changedCode}`);
-      else if (found.changedCode) notes.add(`Note: ${job.name}: ${found.changedCode}`);
+      else if (found.changedCode) problems.push(`${label} would fail with code_changed: ${found.changedCode}`);
       for (const name of found.unreached ?? []) {
         notes.add(`Note: ${job.name}: the code does not reach the saved "${name}". If you have renamed it, it runs again.`);
       }
@@ -136,19 +132,6 @@ async function listOthers(http: Http, queue: string, size: number, hasWaits: boo
   return { ids: jobs.slice(0, size).map((job) => job.MessageId), unchecked: dead + Math.max(0, jobs.length - size) };
 }
 
-/** Counts the delayed and dead jobs that have steps, but no wait to compare. */
-async function countOthers(http: Http, queue: string): Promise<Others> {
-  let unchecked = 0;
-  for (const State of ["delayed", "dead"]) {
-    let listed = 0;
-    for await (const { StepCount, Waiting } of peekAll(http, queue, { State })) {
-      if (StepCount && !Waiting) unchecked++;
-      if (++listed >= maxListed) break;
-    }
-  }
-  return { ids: [], unchecked };
-}
-
 function deliveryOf(job: Peeked): Pushed {
   const { MessageGroupId, MessageDeduplicationId, DeadLetterQueueSource, Waiting } = job;
   // With a void record, the handler makes its open call again, and the items are compared.
@@ -156,7 +139,7 @@ function deliveryOf(job: Peeked): Pushed {
   const Steps = job.Steps?.map((entry) => (entry === openCall ? { ...entry, Voided: entry.Time } : { ...entry }));
   const labels = { MessageGroupId, MessageDeduplicationId, DeadLetterQueueSource, Set: job.Set };
   const SystemAttributes = { ...labels, ApproximateReceiveCount: "1", SentTimestamp: String(Date.parse(job.Sent ?? "")) };
-  return { ...job, Steps, SystemAttributes, ReceiptHandle: "", MaxAttempts: 0, Rollbacks: true };
+  return { ...job, Steps, SystemAttributes, ReceiptHandle: "", MaxAttempts: 0, Level: clusterLevel };
 }
 
 function ignoreMissing(error: unknown): undefined {

@@ -2,7 +2,6 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { clearTimeout, nextTurn, setTimeout } from "../clock.js";
-import { holdsChangedCode } from "../edition.js";
 import { Attempt, type Task } from "../engine/attempt.js";
 import { toOutgoing } from "../outgoing.js";
 import type { Pushed, Wait } from "../run-protocol.js";
@@ -16,9 +15,6 @@ import { untyped } from "../values/json.js";
 const replayMs = 30_000;
 /** Once a branch is parked, how long the others may stay silent before the job fails or gets a note. */
 const quietMs = { failure: 1000, note: 100 };
-
-/** Without the rule, changed code gets only a note. */
-const quietMsOfChange = (task: Task): number => (holdsChangedCode(task) ? quietMs.failure : quietMs.note);
 
 /** Returns why a job that is at no wait would fail with code_changed. The replay ends at the newest record, because no run has gone further. */
 export async function findChangedCode(task: Task, message: Pushed): Promise<string | undefined> {
@@ -38,7 +34,7 @@ export async function findChangedCode(task: Task, message: Pushed): Promise<stri
     },
     changed: () => {},
     expects: () => false,
-    park: () => finishIn(isReached ? 0 : quietMsOfChange(task)),
+    park: () => finishIn(isReached ? 0 : quietMs.failure),
     replay: (entry) => {
       isReached ||= entry === newest;
       return isReached ? finishIn(0) : undefined;
@@ -117,7 +113,7 @@ export class Replay implements Observer {
         if (!this.#isAtWait && !this.#instead) return;
         clearTimeout(timer);
         if (!this.#isAtWait || this.#lost) timer = setTimeout(resolve, quietMs.failure);
-        else if (attempt.flow?.changedCode) timer = setTimeout(resolve, quietMsOfChange(task));
+        else if (attempt.flow?.changedCode) timer = setTimeout(resolve, quietMs.failure);
         else if (this.unreached("step", "call").length > 0) timer = setTimeout(resolve, quietMs.note);
         else resolve(nextTurn());
       };

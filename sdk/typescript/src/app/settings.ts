@@ -37,7 +37,6 @@ export function settingsOf(app: string, { kind, options }: Declared): QueueSetti
   if (kind === "topic") return { topic: true, ...given };
   if (kind === "limiter") return { limiter: true, ...given };
   return withNames({
-    workflow: true,
     maxLength: 1_000_000,
     keepFinished: day,
     maxAttempts: 20,

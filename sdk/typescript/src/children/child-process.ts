@@ -10,6 +10,7 @@ import { type Channel, final, type Running, stoppedEnding } from "../engine/atte
 import { type Call, type Cause, type Cell, type Ending, lendProcess, notBegun, type Pushed, takeBackProcess } from "../engine/protocol.js";
 import { flagsOfChild } from "../engine/start-thread.js";
 import { invalid } from "../errors.js";
+import { GiveUp } from "../job.js";
 import { reasonOf } from "../reason.js";
 import type { Codec } from "../values/codec.js";
 import { verdictOf } from "../verdict.js";
@@ -20,6 +21,7 @@ import {
   type LastWords,
   lastWordsFd,
   lifelineFd,
+  type PortableError,
   retireMs,
   type Setup,
   type ToChild,
@@ -315,10 +317,11 @@ function describeExit(code: number | null, signal: string | null, uncaught: stri
 }
 
 /** Returns what the child must throw, so that the attempt ends as it would with this error. */
-function portable(error: unknown): unknown {
+function portable(error: unknown): PortableError {
   const verdict = verdictOf(final(error));
   if (!verdict) return reasonOf(error);
-  return { ...verdict, reason: verdict.reason && reasonOf(verdict.reason) };
+  if (verdict instanceof GiveUp) return { name: "GiveUp", reason: reasonOf(verdict.reason) };
+  return { name: "RetryAfter", seconds: verdict.seconds, reason: verdict.reason && reasonOf(verdict.reason) };
 }
 
 /** A copy of an instance would silently lack its methods. */

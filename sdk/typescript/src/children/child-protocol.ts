@@ -28,7 +28,6 @@ export interface Setup {
 
 export interface QueueSetup {
   queue: string;
-  edition: number | undefined;
   module: string;
   isText: boolean;
   hasPayloadSchema: boolean;
@@ -45,7 +44,10 @@ export interface LastWords {
 export type ToChild =
   | { fastqueue: "run"; number: number; queue: number; message: Pushed }
   | { fastqueue: "tell"; cause: Cause }
-  | { fastqueue: "response"; id: number; value?: unknown; thrown?: unknown };
+  | { fastqueue: "response"; id: number; value?: unknown; thrown?: PortableError };
+
+/** The reason of an ordinary error, or the fields of a GiveUp or RetryAfter, whose class cannot reach a child process. */
+export type PortableError = string | { name: "GiveUp"; reason: string } | { name: "RetryAfter"; seconds: number; reason?: string };
 
 /** Loaders and the handler can send other messages. */
 export type FromChild =

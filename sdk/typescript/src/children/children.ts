@@ -56,10 +56,9 @@ export class Children implements ChildOwner {
     this.#maxJobs = Math.min(...plans.map((plan) => plan.maxJobs));
     this.#importMs = Math.max(...plans.map((plan) => plan.importMs));
     this.#setup = {
-      queues: queues.map(({ plan: { queue, edition, module }, payload, result, app }) => {
+      queues: queues.map(({ plan: { queue, module }, payload, result, app }) => {
         return {
           queue,
-          edition,
           module,
           isText: payload.isText,
           hasPayloadSchema: payload.hasSchema,

@@ -1,8 +1,7 @@
 import { AsyncResource } from "node:async_hooks";
 import { type Compensated, compensatedOf } from "../compensated.js";
-import { editionOf, failsSwallowedRetry, type HasEdition, holdsChangedCode } from "../edition.js";
 import { FastQueueError, InvalidError, invalid } from "../errors.js";
-import { type DurableJob, GiveUp, type Job, type JobFailure, RetryAfter } from "../job.js";
+import { GiveUp, type Job, type JobFailure, RetryAfter } from "../job.js";
 import { withLogFields } from "../log-fields.js";
 import type { SendOptions } from "../message.js";
 import { checkSignalSend, MistakeError, type MistakeOptions, mistake, type Origin } from "../mistakes.js";
@@ -31,7 +30,7 @@ const explanations: Record<Cause, string> = {
 };
 
 /** What a worker does with the jobs of a queue. */
-export interface Task extends HasEdition {
+export interface Task {
   queue: string;
   payload: Pick<Codec, "decode" | "encode" | "withoutSchema">;
   result: Pick<Codec, "encode" | "hasSchema">;
@@ -59,7 +58,7 @@ type Return = Ending & { action: "ReturnMessage" };
 const copyContext = () => new AsyncResource("fastqueue.job");
 
 /** Runs a handler once, and decides what happens to the message. Most fields are computed on demand, because most jobs read few. */
-export class Attempt implements DurableJob {
+export class Attempt implements Job {
   readonly id: string;
   readonly queue: string;
   data: unknown;
@@ -100,9 +99,7 @@ export class Attempt implements DurableJob {
   }
 
   get turnId(): string {
-    const { Workflow, Rollbacks, Restarts } = this.#message;
-    // At level 4, a job can restart, but its delivery does not say so.
-    if (Workflow !== undefined && !Rollbacks) this.#steps().requireLevel5("job.turnId");
+    const { Restarts } = this.#message;
     return Restarts ? `${this.id}-${Restarts}` : this.id;
   }
 
@@ -191,11 +188,11 @@ export class Attempt implements DurableJob {
     return this.#steps().waitFor as Job["waitFor"];
   }
 
-  get waitAny(): DurableJob["waitAny"] {
-    return this.#steps().waitAny as DurableJob["waitAny"];
+  get waitAny(): Job["waitAny"] {
+    return this.#steps().waitAny as Job["waitAny"];
   }
 
-  get restart(): DurableJob["restart"] {
+  get restart(): Job["restart"] {
     return this.#steps().restart;
   }
 
@@ -222,18 +219,11 @@ export class Attempt implements DurableJob {
     return this.#flow;
   }
 
-  get #guardsCode(): boolean {
-    return holdsChangedCode(this.#task) || this.#task.observer !== undefined;
-  }
-
   #steps(): Flow {
     this.#flow ??= new Flow({
       job: this,
-      edition: this.#task.edition,
       isInBatch: Boolean(this.#task.app?.batchHandler),
       observer: this.#task.observer,
-      guardsCode: this.#guardsCode,
-      holdsChangedCode: holdsChangedCode(this.#task),
       message: this.#message,
       payload: this.#task.payload,
       trace: this.#trace,
@@ -254,7 +244,7 @@ export class Attempt implements DurableJob {
   }
 
   #addFollowUp(queue: string | { name: string }, data: unknown, options: SendOptions = {}): void {
-    const step = this.#flow?.sendingStep();
+    const step = this.#flow?.currentStep;
     if (!step && this.#hasReturned) throw invalid("job.send works only until the handler returns. Await the code that calls it.");
     const followUps = step?.followUps ?? this.#followUps ?? [];
     let target: Destination;
@@ -305,9 +295,8 @@ export class Attempt implements DurableJob {
     const verdict = verdictOf(thrown);
     if (!(verdict instanceof RetryAfter) || (verdict.reason && this.lastAttempt)) return;
     if (await this.#flow?.outcome()) return; // the retry of a step holds
-    const isError = failsSwallowedRetry(this.#task);
-    const problem = `middleware has caught its RetryAfter, so ${isError ? "the attempt fails" : "it counts as done, and does not run again"}`;
-    this.#warn("swallowed_retry", `${problem}. Throw the error again.`, { once: this.queue, isError });
+    const text = "middleware has caught its RetryAfter, so the attempt fails. Throw the error again.";
+    this.#warn("swallowed_retry", text, { once: this.queue, isError: true });
   }
 
   warnOfMixedGroups(): void {
@@ -327,7 +316,6 @@ export class Attempt implements DurableJob {
     let hasBegun = false;
     try {
       trace = this.#trace = Trace.ofJob(this);
-      this.#compareEditions();
       try {
         const data = payload.decode(app ? bodyOf(this.#message) : this.#message.Body);
         this.data = data instanceof Promise ? await data : data;
@@ -335,7 +323,7 @@ export class Attempt implements DurableJob {
         throw app ? retriable(error) : final(error);
       }
       hasBegun = true;
-      if (this.#message.Steps?.length && this.#guardsCode) this.#steps(); // the handler may have lost all its steps
+      if (this.#message.Steps?.length) this.#steps(); // the handler may have lost all its steps
       const value = await (trace ? trace.run(() => handler(this)) : handler(this));
       if (value instanceof GiveUp || value instanceof RetryAfter) throw value; // returned instead of thrown
       this.#hasReturned = true;
@@ -344,8 +332,7 @@ export class Attempt implements DurableJob {
       const lazy = describeLazy(value);
       if (lazy) this.#warn("not_executed", lazy, { once: this.queue });
       const hasResult = (value !== undefined || this.#task.result.hasSchema) && this.#message.SystemAttributes.KeepSeconds !== undefined;
-      const { Steps, Workflow } = this.#message;
-      const unread = Steps && (this.#followUps || Workflow !== undefined) ? unreadSignals(Steps) : undefined;
+      const unread = this.#message.Steps && unreadSignals(this.#message.Steps);
       if (!hasResult && !this.#followUps && !unread?.UnreadSignals) return undefined;
       const Result = hasResult ? await this.#encodeResult(value) : undefined;
       const Send = await this.#encodeFollowUps();
@@ -380,7 +367,7 @@ export class Attempt implements DurableJob {
     const { Error: reason = reasonOf(thrown) } = this.#return({ error: thrown }).fields;
     const death = { Error: reason, Dead: true, FailedStep: flow.siblings.firstFailure(failed) };
     const isDecision = hasGivenUp || failures.some((failure) => !isStop(failure) && flow.isDecided(failure));
-    const mark = technicalMark(this.#message, isDecision);
+    const mark = technicalMark(isDecision);
     return { action: "ReturnMessage", fields: { ...death, ...mark, ...this.#rollBack(), ...this.#unreadSends() } };
   }
 
@@ -394,21 +381,13 @@ export class Attempt implements DurableJob {
 
   /** Lets a delete of the dead job report or keep the sends that the job has not read. */
   #unreadSends(): ReturnFields {
-    const { Rollbacks, Steps } = this.#message;
-    return Rollbacks && Steps?.some(isSend) ? unreadSignals(Steps) : {};
+    const { Steps } = this.#message;
+    return Steps?.some(isSend) ? unreadSignals(Steps) : {};
   }
 
   #warn(code: string, text: string, options?: MistakeOptions): void {
     const log = (text: string, once?: string) => void this.#channel({ type: "log", text, once });
     mistake(log, code, `job ${this.id}: ${text}`, { once: "", scope: this.#task.context, origin: this.#task.origin, ...options });
-  }
-
-  #compareEditions(): void {
-    const [ofProgram, ofQueue] = [editionOf(this.#task), this.#message.Edition ?? 1];
-    if (ofProgram === ofQueue) return;
-    const problem = `Its queue has edition ${ofQueue}, but this worker has edition ${ofProgram}, so only some rules of each apply.`;
-    const advice = "Give both the same edition, with the option edition and app.sync() or queue.update().";
-    this.#warn("edition_mismatch", `${problem} ${advice}`, { once: this.queue });
   }
 
   #warnOfUnread(fail?: MistakeOptions["fail"]): void {
@@ -439,13 +418,13 @@ export class Attempt implements DurableJob {
     if ("fields" in end) return this.#withProgress(end.fields);
     const fields = { ...this.#returnFields(verdictOf(end.error) ?? end.error), ...end.blame };
     if (fields.Error) Object.assign(fields, this.#unreadSends());
-    if (fields.Dead) Object.assign(fields, technicalMark(this.#message, end.isDecision));
+    if (fields.Dead) Object.assign(fields, technicalMark(end.isDecision));
     return fields.Error && end.step ? { ...fields, Error: reasonOf(`${end.step}: ${fields.Error}`) } : fields;
   }
 
   /** A wait carries the latest progress, because no renewal may have sent it yet. */
   #withProgress(fields: ReturnFields): ReturnFields {
-    if (!fields.Wait || this.#progress === undefined || this.#message.Workflow === undefined) return fields;
+    if (!fields.Wait || this.#progress === undefined) return fields;
     return { ...fields, Wait: { ...fields.Wait, Progress: cutProgress(this.#progress) } };
   }
 

@@ -1,5 +1,4 @@
 import { clearTimeout, nextTurn, performance, setTimeout } from "../clock.js";
-import { adaptsBatches } from "../edition.js";
 import { BatchSizes } from "./batch-sizes.js";
 import type { Offer, Runner } from "./dispatcher.js";
 import { type BatchPlan, type Command, changeState, type Ending, State, stateOf, withdraw } from "./protocol.js";
@@ -99,9 +98,7 @@ export class Batcher {
     const messages = offers.map(({ message }) => message);
     const now = () => performance.now() + (messages[0]?.Skipped ?? 0);
     const began = now();
-    this.owner.begin(offers, (endings) => {
-      if (adaptsBatches(this.runner.plan)) this.#sizes.note(messages, endings, began, now());
-    });
+    this.owner.begin(offers, (endings) => this.#sizes.note(messages, endings, began, now()));
   }
 
   /** Other workers get the jobs beyond the next batch of each line. */

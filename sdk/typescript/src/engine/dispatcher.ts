@@ -185,16 +185,14 @@ export class Dispatcher {
     const beginBy = fromWall(leased) + runner.plan.leaseMs / 2;
     runner.waiting = runner.waiting.slice(runner.next);
     runner.next = 0;
-    const { Messages, MaxAttempts, Workflow, Rollbacks, Edition, Skipped }: Partial<Pushed> & { Messages: Pushed[] } = JSON.parse(frame);
+    const { Messages, MaxAttempts, Level, Skipped }: Partial<Pushed> & { Messages: Pushed[] } = JSON.parse(frame);
     const arrived = performance.now();
     if (runner.batcher) runner.batcher.arrived += Messages.length;
     runner.batcher?.wake();
     Messages.forEach((message, index) => {
       message.Body = bodies?.[index] ?? message.Body;
       message.MaxAttempts = MaxAttempts;
-      message.Workflow = Workflow;
-      message.Rollbacks = Rollbacks;
-      message.Edition = Edition;
+      message.Level = Level;
       if (Skipped) message.Skipped = Skipped;
       const id = firstId + index;
       const offer = { id, runner, message, states, index, arrived, beginBy, isActive: false, attempt: undefined, timer: undefined };

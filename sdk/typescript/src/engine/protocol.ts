@@ -80,7 +80,6 @@ export const leaseLost: Failure = { code: "lease_lost", detail: "The job was can
 /** One queue of a worker. Times are milliseconds. */
 export interface Plan {
   queue: string;
-  edition?: number | undefined;
   concurrency: number;
   leaseMs: number;
   timeLimitMs: number;

@@ -1,7 +1,7 @@
 import { AsyncResource } from "node:async_hooks";
 import type { Worker } from "node:worker_threads";
 import { onAbort } from "../abort.js";
-import { checkOptions } from "../check.js";
+import { checkOptions, withoutRetired } from "../check.js";
 import { Children, rejectInChild } from "../children/children.js";
 import { FastQueueError, invalid, toError } from "../errors.js";
 import { type Middleware, wrap } from "../middleware.js";
@@ -75,7 +75,7 @@ export function assign(parts: QueueParts, handler: unknown, options: HandlerOpti
 
 /** @internal */
 export async function workOn(parts: QueueParts, handler: unknown, options: WorkOptions): Promise<void> {
-  checkOptions(options, [...handlerOptionNames, ...runOptionNames, "edition"]);
+  checkOptions(withoutRetired(options), [...handlerOptionNames, ...runOptionNames]);
   const worker = { ...options, concurrency: undefined };
   checkWorkerOptions(worker);
   return work([assign(parts, handler, options, worker)], worker);
@@ -163,7 +163,7 @@ class Run {
     const { queue, connection, payload, result, app, origin, plan } = assignment;
     const handler = wrap(assignment.handler as Task["handler"], middleware);
     const context = new AsyncResource("fastqueue.work");
-    const task = { queue, edition: plan.edition, payload, result, app, origin, handler, context };
+    const task = { queue, payload, result, app, origin, handler, context };
     const runner = new Runner(++workers, task, plan, shared);
     const { logger = connection.logger } = this.#options;
     const warn = warnOnce(logger, queue);

@@ -3,7 +3,7 @@ import http from "node:http";
 import https from "node:https";
 import { onAbort } from "../abort.js";
 import { clearTimeout, performance, setTimeout, sleep } from "../clock.js";
-import { type Failure, hasCode, isTemporary, isWrongAddress, nameQueue, toError, tooOld, UnavailableError } from "../errors.js";
+import { type Failure, hasCode, isTemporary, isWrongAddress, nameQueue, toError, UnavailableError } from "../errors.js";
 import { Credential, type Settings } from "../settings.js";
 import { isSameCaller } from "./caller.js";
 import { dryResponse, isDryRun } from "./dry-run.js";
@@ -58,8 +58,6 @@ export class Http {
   #node = 0;
   /** When a node has last responded, or 0. */
   #heard = 0;
-  /** A node has responded with a request ID, which mocks leave out. */
-  #knowsRealNode = false;
   /** When a node has last processed a call of the lane. */
   #moved = 0;
 
@@ -217,12 +215,6 @@ export class Http {
     }
   }
 
-  /** For requests whose new fields an older cluster would ignore, or would reject too late. */
-  async requireLevel(needed: number, feature: string): Promise<void> {
-    const { level } = await this.call<{ level: number }>({ method: "GET", path: "/cluster", expect: "level", isRead: true });
-    if (level < needed) throw tooOld(feature);
-  }
-
   close(): void {
     for (const agent of this.#agents.values()) {
       for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy();
@@ -268,11 +260,8 @@ export class Http {
           clearTimeout(timer);
           const status = response.statusCode ?? 0;
           const isSuccess = status < 300 && (call.expect ? value && call.expect in value : value || status === 204);
-          const failure = isSuccess
-            ? undefined
-            : responseFailure(url, response, value, this.#knowsRealNode || this.#settings.urls.length > 1);
+          const failure = isSuccess ? undefined : responseFailure(url, response, value);
           this.hearsNode = Boolean(failure ? failure.requestId : response.headers["x-request-id"]);
-          this.#knowsRealNode ||= this.hearsNode;
           resolve(failure ? { failure } : { value: value ?? {} });
         }, fail);
       });

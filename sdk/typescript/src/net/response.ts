@@ -2,7 +2,6 @@
 
 import type { IncomingMessage } from "node:http";
 import { type Failure, meansTooLarge, type Outcome } from "../errors.js";
-import { isOfMock } from "./mock-error.js";
 
 /** An error as a node writes it. */
 export interface WireError {
@@ -40,19 +39,11 @@ export function readObject(response: IncomingMessage): Promise<object | undefine
   });
 }
 
-export function responseFailure(
-  url: string,
-  response: IncomingMessage,
-  body: Partial<WireError> | undefined,
-  mayBeGateway: boolean,
-): Failure {
+export function responseFailure(url: string, response: IncomingMessage, body: Partial<WireError> | undefined): Failure {
   const status = response.statusCode ?? 0;
   const retry_after = Number(response.headers["retry-after"]) || 0;
   if (isOfApi(body)) return wireFailure({ ...body, detail: String(body.detail ?? ""), status, retry_after });
   const outcome = status >= 300 && status < 500 ? "not_applied" : "unknown";
-  if (body?.code && isOfMock(status, body, mayBeGateway)) {
-    return wireFailure({ code: body.code, detail: String(body.detail ?? ""), status, outcome, retry_after });
-  }
   if (status >= 500 || status === 408 || status === 429) {
     return { code: "unavailable", status, outcome, retryAfter: retry_after, detail: `The proxy at ${url} has reached no node.` };
   }

@@ -11,7 +11,7 @@ export interface SendResponse {
   isOnlyFirst?: boolean;
 }
 
-/** A single message is a batch, too, because older nodes reject unknown fields only in a batch. */
+/** A single message is a batch, too, so that all sends have one kind of response. */
 export async function requestSend(http: Http, path: string, entries: Entry[], isShared = false): Promise<SendResponse> {
   const body = { Action: "SendMessageBatch", Entries: entries.map((entry, i) => ({ Id: String(i), ...entry })) };
   let hasDoubt = false;

@@ -5,7 +5,7 @@ import type { Names } from "./wait-arguments.js";
 
 /** Signals and stops count for neither limit. */
 const usualLimits = { entries: 1000, bytes: 1 << 20 };
-/** From level 4, a job that has died at a limit has room for the steps that clean up. */
+/** A job that has died at a limit has room for the steps that clean up. */
 const deadLetterLimits = { entries: 1100, bytes: 1280 << 10 };
 const maxValueBytes = 256 << 10;
 
@@ -48,10 +48,8 @@ export class Entries {
   #count = 0;
   #bytes = 0;
 
-  /** With `namesBegunSteps`, `names` also has the steps that have only saved an option, so that a guard sees what can hold the job. */
-  constructor({ Steps: entries = [], Workflow, SystemAttributes }: Pushed, namesBegunSteps = false) {
-    const hasMoreRoom = Workflow !== undefined && SystemAttributes.DeadLetterQueueSource;
-    this.#limits = hasMoreRoom ? deadLetterLimits : usualLimits;
+  constructor({ Steps: entries = [], SystemAttributes }: Pushed) {
+    this.#limits = SystemAttributes.DeadLetterQueueSource ? deadLetterLimits : usualLimits;
     this.#all = entries;
     this.hasStop = entries.some(({ Kind }) => Kind === "stop");
     for (const entry of entries.toReversed()) {
@@ -61,7 +59,7 @@ export class Entries {
         this.#bytes += sizeOf(entry);
       }
       if (Kind === "compensation" || Kind === "commit") {
-        if (namesBegunSteps && !Voided) this.names.add(Name);
+        if (!Voided) this.names.add(Name); // so that job.has sees all that can hold the job
         continue;
       }
       if (!Voided && Kind !== "child" && entry.Ends !== "restart") this.names.add(Name);

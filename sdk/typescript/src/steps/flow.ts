@@ -2,11 +2,11 @@
 
 import { checkNumber, checkOptions, checkStepName, checkSwitch, longestTimer } from "../check.js";
 import { nextTurn } from "../clock.js";
-import { FastQueueError, InvalidError, invalid, tooOld } from "../errors.js";
+import { FastQueueError, InvalidError, invalid } from "../errors.js";
 import { type Message, toEntry } from "../message.js";
 import { MistakeError, type MistakeOptions, type Origin, type Report } from "../mistakes.js";
 import { collectFollowUps, type Destination, destinationOf, type FollowUp, fitTogether, toOutgoing } from "../outgoing.js";
-import type { Restart, ReturnFields, StepOutcome, Wait } from "../run-protocol.js";
+import { clusterLevel, type Restart, type ReturnFields, type StepOutcome, type Wait } from "../run-protocol.js";
 import { Codec } from "../values/codec.js";
 import type { Schema } from "../values/schema.js";
 import { Watched } from "../watched.js";
@@ -45,9 +45,6 @@ export interface Observer {
 export interface Host extends StepHost {
   observer: Observer | undefined;
   isInBatch: boolean;
-  guardsCode: boolean;
-  /** The rule of the edition. A check guards the code without it, too. */
-  holdsChangedCode: boolean;
   origin: Origin | undefined;
   report: Report;
   payload: Pick<Codec, "encode" | "withoutSchema">;
@@ -76,7 +73,7 @@ export class Flow {
   readonly #entries: Entries;
   readonly #order: ReplayOrder;
   readonly #runner: StepRunner;
-  readonly #guard: CodeGuard | undefined;
+  readonly #guard: CodeGuard;
   /** With an observer, the first event that the guard would have held. */
   #earlyEvent: string | undefined;
   /** The steps that run, and a call or restart that is being encoded. */
@@ -93,10 +90,10 @@ export class Flow {
   constructor(host: Host) {
     this.#host = host;
     this.#failLater = { origin: host.origin, fail: (error) => (this.#mistake ??= { error }) };
-    this.#entries = new Entries(host.message, host.holdsChangedCode);
+    this.#entries = new Entries(host.message);
     this.rollback = new Rollback(this.#entries, host.message.Steps);
     this.#order = new ReplayOrder(host.message.Steps);
-    this.#guard = host.guardsCode ? new CodeGuard(host.message, host.job.queue) : undefined;
+    this.#guard = new CodeGuard(host.message, host.job.queue);
     this.#runner = new StepRunner(host, this.#entries, this.siblings, {
       rollback: this.rollback,
       end: () => this.#end,
@@ -116,7 +113,7 @@ export class Flow {
 
   /** With an observer, why a real run would fail with code_changed, as far as the replay has come. */
   get changedCode(): string | undefined {
-    return this.#earlyEvent && this.#guard?.explain(this.#earlyEvent);
+    return this.#earlyEvent && this.#guard.explain(this.#earlyEvent);
   }
 
   readonly has = (name: string): boolean => this.#entries.names.has(name) || Boolean(this.#host.observer?.expects(name));
@@ -161,16 +158,13 @@ export class Flow {
 
   readonly waitAny = (names: readonly string[], timeout: number, options: SignalOptions = {}): Promise<unknown> =>
     this.#enter("wait", (Array.isArray(names) && names[0]) || "waitAny", () => {
-      const unique = checkNames(names);
-      this.#requireLevel4("job.waitAny");
-      return this.#waitForSignal(unique, timeout, options, (value, name) => ({ name, value }));
+      return this.#waitForSignal(checkNames(names), timeout, options, (value, name) => ({ name, value }));
     });
 
   readonly restart = (data: unknown): Promise<never> =>
     this.#enter("restart", "restart", () => {
       const stop = this.#entries.takeStop("restart", "restart");
       if (stop) return this.#throwStop("restart", stop);
-      this.#requireLevel4("job.restart");
       return this.#beginNew("restart", ["restart"], () => this.#track("restart", "restart", this.#beginRestart(data)));
     });
 
@@ -187,14 +181,6 @@ export class Flow {
       const { returnErrors = false, ...others } = options ?? {};
       return this.#call(name, queue, children, others, returnErrors);
     });
-
-  /** Returns the step with whose save a job.send of the caller goes, if it is inside one. */
-  sendingStep(): RunningStep | undefined {
-    if (this.#hasLevel4 || !this.#spoil()) return this.currentStep;
-    const rule = "job.send is inside a step, where a replay would skip it. Move it out.";
-    const why = "The cluster is too old to send jobs with a step.";
-    throw this.#finish({ error: invalidStep(`${rule} ${why}`) });
-  }
 
   /** Waits for the running steps, and returns the end that holds whatever the handler has done. */
   async outcome(): Promise<End | undefined> {
@@ -217,7 +203,7 @@ export class Flow {
     const [label] = this.#unawaited.values();
     if (label) this.#finish(notAwaited(label));
     if (this.#mistake) this.#finish(this.#mistake);
-    if (!this.#end && this.#guard?.awaitsStop) this.#holdIfChanged("The handler returns");
+    if (!this.#end && this.#guard.awaitsStop) this.#holdIfChanged("The handler returns");
     return this.#end;
   }
 
@@ -226,26 +212,21 @@ export class Flow {
     return code === "signal_timeout" || !this.#technical.has(step);
   }
 
-  requireLevel5(feature: string): void {
-    if (!this.#host.message.Rollbacks) throw this.#awaitUpgrade(feature);
-  }
-
   #runStep(step: RunningStep, run: () => unknown, attempts: number, codec: Codec): Promise<StepOutcome> {
     if (this.#host.observer) return this.#host.observer.park(step.name);
-    if (step.marks) this.requireLevel5("onRollback and commit");
-    this.#reserve(step.name, 1);
+    this.#entries.reserve(step.name, 1);
     this.begun++;
     this.siblings.run(step);
     const work = this.#track("step", step.name, this.#runner.run(step, run, attempts, codec));
     return work.finally(() => {
       this.siblings.end(step);
-      if (this.hasSaved) this.#guard?.lift();
+      if (this.hasSaved) this.#guard.lift();
     });
   }
 
   /** Begins what has no record, once the guard allows that. */
   #beginNew<T>(noun: Noun, names: Names, begin: () => Promise<T>): Promise<T> {
-    if (!this.#guard?.mustWait(noun, names)) return begin();
+    if (!this.#guard.mustWait(noun, names)) return begin();
     const event = `${labelOf(noun, names[0])} is new`;
     if (this.#host.observer) {
       this.#holdIfChanged(event);
@@ -260,7 +241,7 @@ export class Flow {
   }
 
   #holdIfChanged(event: string): void {
-    const detail = this.#guard?.explain(event);
+    const detail = this.#guard.explain(event);
     if (this.#host.observer) this.#earlyEvent ??= event;
     else if (detail) this.#finish({ error: new FastQueueError({ code: "code_changed", detail }) });
   }
@@ -283,8 +264,9 @@ export class Flow {
         if (this.#host.isInBatch) throw invalid(noStepsInBatch);
         if (this.#spoil()) throw invalid("It is inside a step, where a replay would skip it. Move it out of the step.");
         if (this.#end || this.#host.job.hasReturned) throw new RunEnded();
+        if (!this.#host.message.Level) throw this.#awaitUpgrade();
         checkStepName(name);
-        this.#guard?.enter(noun, name);
+        this.#guard.enter(noun, name);
         return await body();
       } catch (error) {
         throw this.#leave(noun, name, error);
@@ -316,7 +298,7 @@ export class Flow {
       const advice = "If it should run in this queue, too, give it another name.";
       this.#warn("foreign_step", noun, entry.Name, `It takes the record that was saved in queue ${entry.SavedIn}. ${advice}`);
     }
-    this.#guard?.reach(entry);
+    this.#guard.reach(entry);
     const parked = this.#host.observer?.replay?.(entry);
     if (parked) return parked;
     return noun === "step" || !this.#order.isIdle ? this.#order.turnOf(entry) : undefined;
@@ -347,7 +329,7 @@ export class Flow {
   /** Returns what the handler gets for an error. Bad input makes the job dead, because each run would repeat it. */
   #leave(noun: Noun, name: string, error: unknown, blame: ReturnFields = {}): unknown {
     if (error instanceof RunEnded) return error;
-    if ([StepFailedError, SignalTimeoutError, ChildFailedError].some((type) => error instanceof type)) {
+    if ([StepFailedError, SignalTimeoutError, ChildFailedError, StoppedError].some((type) => error instanceof type)) {
       this.sendsAtFailure ??= this.#host.followUps()?.length ?? 0;
       return error;
     }
@@ -380,22 +362,10 @@ export class Flow {
     return true;
   }
 
-  #reserve(name: string, count: number, advice?: string): void {
-    if (this.#host.message.MaxAttempts === undefined) throw this.#awaitUpgrade("steps");
-    this.#entries.reserve(name, count, advice);
-  }
-
-  get #hasLevel4(): boolean {
-    return this.#host.message.Workflow !== undefined;
-  }
-
-  #requireLevel4(feature: string): void {
-    if (!this.#hasLevel4) throw this.#awaitUpgrade(feature);
-  }
-
-  #awaitUpgrade(feature: string): RunEnded {
-    const text = `job ${this.#host.job.id} is delayed for a minute: ${tooOld(feature).message}`;
-    this.#host.channel({ type: "log", text });
+  #awaitUpgrade(): RunEnded {
+    const advice = "Finish the upgrade of the cluster: upgrade all nodes, and wait until `fastqueue cluster status` shows that level.";
+    const text = `jobs with steps, waits or calls are delayed for a minute, because they need cluster level ${clusterLevel}. ${advice}`;
+    this.#host.channel({ type: "log", text, once: text });
     return this.#finish(awaitUpgrade);
   }
 
@@ -465,7 +435,7 @@ export class Flow {
       const Wait = this.#newWait(Kind, name, isStoppable);
       if (others.length > 0) Wait.OtherNames = others;
       if (this.#host.observer) return this.#host.observer.park(Wait);
-      this.#reserve(name, DelaySeconds === undefined ? 0 : 1);
+      this.#entries.reserve(name, DelaySeconds === undefined ? 0 : 1);
       throw this.#finish({ fields: { Wait, DelaySeconds } });
     });
   }
@@ -482,7 +452,7 @@ export class Flow {
       const advice = "To send them before this wait, call job.send inside a step.";
       this.#warn("unsent_follow_ups", noun, Name, `${rule} ${advice}`);
     }
-    return isStoppable && this.#hasLevel4 ? { Kind, Name, Stoppable: true } : { Kind, Name };
+    return isStoppable ? { Kind, Name, Stoppable: true } : { Kind, Name };
   }
 
   async #call(
@@ -523,15 +493,12 @@ export class Flow {
         if (commit) await this.#beginNew("call", [name], save);
         return [];
       }
-      if (marks) this.requireLevel5("onRollback and commit");
       if (target.options?.ifExists === "once") {
         const text = `${target.name} is declared with ifExists "once", but a child has no key, so each call runs it again.`;
         this.#warn("once_in_child", "call", name, text, { once: target.name });
       }
-      if (seconds) this.#requireLevel4("the timeout of a call");
-      const reusesEntries = voided && this.#hasLevel4;
       return this.#beginNew("call", [name], () => {
-        this.#reserve(name, reusesEntries ? 0 : 1 + messages.length - ends.length, fewerChildren);
+        this.#entries.reserve(name, voided ? 0 : 1 + messages.length - ends.length, fewerChildren);
         const wait = { ...this.#newWait("call", name, isStoppable), Queue: target.name };
         return this.#host.observer?.park(wait) ?? this.#track("call", name, this.#beginCall(wait, seconds, target, messages, marks));
       });
@@ -554,9 +521,8 @@ export class Flow {
     // A correct program can get this warning, so it comes once for a queue, whatever its calls are named.
     if (risk) this.#warn(risk, "call", call.Name, risks[risk], { once: risk });
     if (!change) return order;
-    if (isShifted && this.#host.message.Workflow) throw invalid(change);
-    const setting = isShifted ? " With the queue setting workflow, such a job is dead instead." : "";
-    this.#warn("call_items", "call", call.Name, `${change} The results go by position.${setting}`);
+    if (isShifted) throw invalid(change);
+    this.#warn("call_items", "call", call.Name, `${change} The results go by position.`);
     return undefined;
   }
 

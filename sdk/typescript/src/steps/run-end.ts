@@ -1,5 +1,5 @@
 import { GiveUp, RetryAfter } from "../job.js";
-import type { Pushed, ReturnFields } from "../run-protocol.js";
+import type { ReturnFields } from "../run-protocol.js";
 import { fatal, verdictOf } from "../verdict.js";
 
 /** Why a run cannot go on: an error that takes the place of the handler's, or a return that is no failure. */
@@ -31,9 +31,9 @@ export const awaitUpgrade: End = { fields: { DelaySeconds: 60 } };
 
 export const noStepsInBatch = "A batch handler cannot use steps, waits, calls or restarts. Use app.job.";
 
-/** Returns the mark of a final failure that neither a decision nor a deadline has caused. Older clusters reject it. */
-export function technicalMark({ Edition }: Pushed, isDecision = false): { Technical?: true } {
-  return Edition === undefined || isDecision ? {} : { Technical: true };
+/** Returns the mark of a final failure that neither a decision nor a deadline has caused. */
+export function technicalMark(isDecision = false): { Technical?: true } {
+  return isDecision ? {} : { Technical: true };
 }
 
 export function notAwaited(label: string): End {

@@ -1,4 +1,4 @@
-import { type Failure, FastQueueError } from "../errors.js";
+import { FastQueueError } from "../errors.js";
 import { findErrors } from "../reason.js";
 
 /** A step has failed its last attempt. Every later run gets this error, too, so the step's own error is not kept. */
@@ -10,10 +10,8 @@ export class StepFailedError extends FastQueueError {
     readonly step: string,
     /** The text of the step's error. */
     readonly reason: string,
-    /** For subclasses. */
-    failure: Failure = { code: "step_failed", detail: `Step "${step}" has failed: ${reason}` },
   ) {
-    super(failure);
+    super({ code: "step_failed", detail: `Step "${step}" has failed: ${reason}` });
   }
 }
 
@@ -50,21 +48,18 @@ export class ChildFailedError extends FastQueueError {
 }
 
 /** `handle.stop` has ended a wait, call or restart. If this error leaves the handler, the job is cancelled. */
-export class StoppedError extends StepFailedError {
+export class StoppedError extends FastQueueError {
   override name = "StoppedError";
-  /** For each item of a stopped call, its result or its ChildFailedError. The library always sets it, to [] if no children were sent. */
-  readonly results?: unknown[];
 
   constructor(
     /** The name of the wait or call, or "restart". */
-    override readonly step: string,
+    readonly step: string,
     /** The argument of `stop`, or "". */
-    override readonly reason: string,
-    results: unknown[] = [],
+    readonly reason: string,
+    /** For each item of a stopped call, its result or its ChildFailedError. It is empty if no children were sent. */
+    readonly results: unknown[] = [],
   ) {
-    const detail = `The job was stopped at "${step}"${reason ? `: ${reason}` : "."}`;
-    super(step, reason, { code: "job_stopped", detail });
-    this.results = results;
+    super({ code: "job_stopped", detail: `The job was stopped at "${step}"${reason ? `: ${reason}` : "."}` });
   }
 }
 
@@ -85,10 +80,10 @@ const failureCodes: unknown[] = ["step_failed", "signal_timeout", "child_failed"
 /**
  * Reports whether a step, wait or call has failed for good. The job can then go on, for example to undo earlier steps.
  * If such an error leaves the handler, the job is dead at once, and a retry repeats what has failed.
- * It is also true for StoppedError, a subclass of StepFailedError that cancels the job instead.
+ * It is also true for StoppedError, which cancels the job instead.
  * So use it only for clean-up. A fallback or a reminder must test for its own error, or it swallows the stop.
  */
-export function isFailure(error: unknown): error is StepFailedError | SignalTimeoutError | ChildFailedError {
+export function isFailure(error: unknown): error is StepFailedError | SignalTimeoutError | ChildFailedError | StoppedError {
   const { code, step } = Object(error); // unlike instanceof, this knows other copies of the package
   return failureCodes.includes(code) && typeof step === "string";
 }

@@ -1,6 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { types } from "node:util";
-import { type HasEdition, savesUnencodableSteps } from "../edition.js";
 import { type FastQueueError, toError } from "../errors.js";
 import { GiveUp, type Job } from "../job.js";
 import { MistakeError, type MistakeOptions } from "../mistakes.js";
@@ -21,7 +20,7 @@ import { Tries } from "./tries.js";
 import { markerOf, unencodableReason } from "./unsaved-value.js";
 
 /** What a step needs of its attempt. */
-export interface StepHost extends HasEdition {
+export interface StepHost {
   job: Job & { readonly hasReturned: boolean; sendPauses(thrown: unknown): void };
   message: Pushed;
   trace: Trace | undefined;
@@ -98,7 +97,7 @@ export class StepRunner {
     const isUnexpected = "error" in result && !verdictOf(result.error);
     if ("error" in result) {
       outcome.Error = await this.#failStep(step, tries, result.error, isUnexpected);
-      Object.assign(outcome, technicalMark(this.#host.message, isUsersGiveUp(result.error) || tries.holdsDecision));
+      Object.assign(outcome, technicalMark(isUsersGiveUp(result.error) || tries.holdsDecision));
       if (this.#owner.rollback.commit === name) outcome.NoEffect = true;
     } else {
       const lazy = describeLazy(result.value);
@@ -128,7 +127,7 @@ export class StepRunner {
       return await codec.encode(value, this.#owner.failLater);
     } catch (error) {
       const reason = unencodableReason(error);
-      if (!reason || codec.hasSchema || !savesUnencodableSteps(this.#host)) throw error;
+      if (!reason || codec.hasSchema) throw error;
       const text = `It is saved as done, but reading its value fails (${reason}). Return nothing, or only what the job needs.`;
       this.#owner.warn("step_value_changes", name, text, this.#owner.failLater);
       return markerOf(reason);

@@ -16,7 +16,7 @@ export type Saved<T> = 0 extends 1 & T
         ? { [Key in keyof T]: Saved<T[Key]> }
         : T;
 
-/** The options of steps and calls that make a job commit or roll back. They need the queue setting workflow. */
+/** The options of steps and calls that make a job commit or roll back. */
 export interface RollbackOptions<Undo = unknown> {
   /**
    * A declared job or a queue, and a payload of up to 256 KiB. The cluster saves this compensation before the
@@ -89,7 +89,7 @@ export interface ChildQueue<Data, Out> {
 }
 
 /**
- * The durable steps of a job, which need a cluster of version 0.4. After a failure or a wait, the handler runs again
+ * The durable steps of a job. After a failure or a wait, the handler runs again
  * from its first line, so effects, the time and random values belong in steps.
  *
  * A wait, and a step that fails its attempt, leave the handler with RunEnded. No later step runs then.
@@ -149,7 +149,7 @@ export interface Steps {
   /**
    * Reports whether the job has a step, a finished wait, a signal or a call with the name. It keeps a new step away from
    * jobs that are already past its place. An early signal counts, so ask for the name of a step if you can.
-   * In edition 2, a step with `onRollback` or `commit` counts as soon as it has begun.
+   * A step with `onRollback` or `commit` counts as soon as it has begun.
    */
   has(name: string): boolean;
 }

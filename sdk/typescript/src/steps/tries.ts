@@ -15,29 +15,25 @@ export class Tries {
   readonly #limit: number;
   readonly #job: Job;
   readonly #write: Write;
-  readonly #hasCounters: boolean;
   readonly #usesJobAttempts: boolean;
-  readonly #marksFailures: boolean;
   #count: number;
   #failure: string | undefined;
 
   constructor(name: string, limit: number, run: { job: Job; message: Pushed }, write: Write) {
-    const { Workflow, Edition, Uncounted = false, Tries: counters } = run.message;
+    const { Uncounted = false, Tries: counters } = run.message;
     const counter = counters?.find(({ Name }) => Name === name);
     this.#name = name;
     this.#limit = limit;
     this.#job = run.job;
     this.#write = write;
-    this.#hasCounters = Workflow !== undefined;
-    this.#usesJobAttempts = !this.#hasCounters || Uncounted;
-    this.#marksFailures = Edition !== undefined;
+    this.#usesJobAttempts = Uncounted;
     this.#count = counter?.Count ?? 0;
     this.#failure = counter?.Error;
   }
 
   /** Only a step with the option attempts pays for a counter. */
   get areCounted(): boolean {
-    return this.#hasCounters && this.#limit < Infinity;
+    return this.#limit < Infinity;
   }
 
   /** Whether a failure of the try that has begun is the step's last one. */
@@ -84,8 +80,8 @@ export class Tries {
    * field Technical, but its count is no longer needed. So the count 0 says that the step has given up.
    */
   async hold(reason: string, isUnexpected: boolean, isDecision: boolean): Promise<void> {
-    if (!this.#hasCounters || this.#failure) return;
-    if (this.#marksFailures) this.#count = isDecision ? 0 : Math.max(this.#count, 1);
+    if (this.#failure) return;
+    this.#count = isDecision ? 0 : Math.max(this.#count, 1);
     await this.#write({ Try: { Name: this.#name, Count: this.#count, Error: reason } }, isUnexpected);
     this.#failure = reason;
   }

@@ -8,12 +8,14 @@ import { Attempt, type Task } from "../../engine/attempt.js";
 import { Progress } from "../../engine/progress.js";
 import type { Call } from "../../engine/protocol.js";
 import { startThread } from "../../engine/start-thread.js";
+import { RetryAfter } from "../../job.js";
 import { openLifespan } from "../../lifespan.js";
 import { type Middleware, wrap } from "../../middleware.js";
 import { importFunction } from "../../module.js";
 import type { Queue } from "../../queue.js";
 import { Trace } from "../../trace.js";
 import { Codec } from "../../values/codec.js";
+import { fatal } from "../../verdict.js";
 import { warnOnce } from "../../warnings.js";
 import {
   childKey,
@@ -21,6 +23,7 @@ import {
   type FromChild,
   type LastWords,
   lastWordsFd,
+  type PortableError,
   type QueueSetup,
   retireMs,
   type Setup,
@@ -89,6 +92,11 @@ function ask(call: Call, post: (message: FromChild) => void = send): Promise<unk
   });
 }
 
+function errorOf(thrown: PortableError): unknown {
+  if (typeof thrown === "string") return thrown;
+  return thrown.name === "GiveUp" ? fatal(thrown.reason) : new RetryAfter(thrown.seconds, thrown.reason);
+}
+
 /** Schemas cannot pass between processes, so the worker applies them. */
 function codecsOfWorker(setup: QueueSetup): Pick<Task, "payload" | "result" | "isCheckedByWorker"> {
   const warn = warnOnce(console, setup.queue);
@@ -116,7 +124,7 @@ async function load(one: QueueSetup): Promise<Task> {
   const handler = withOrigin(wrap(module.default, middleware?.default));
   const app = one.isOfApp ? { hasParent: (id: string) => ask({ type: "hasParent", id }) as Promise<boolean> } : undefined;
   const context = new AsyncResource("fastqueue.work");
-  return { queue: one.queue, edition: one.edition, payload, result, app, isCheckedByWorker, handler, origin: `${one.module}:1`, context };
+  return { queue: one.queue, payload, result, app, isCheckedByWorker, handler, origin: `${one.module}:1`, context };
 }
 
 async function start(): Promise<Task[]> {
@@ -161,7 +169,7 @@ function handle(tasks: Task[], message: ToChild): void {
   } else {
     const call = calls.get(message.id);
     calls.delete(message.id);
-    if ("thrown" in message) call?.reject(message.thrown);
+    if (message.thrown !== undefined) call?.reject(errorOf(message.thrown));
     else call?.resolve(message.value);
   }
 }

@@ -163,10 +163,10 @@ export class Consumer implements Member, Subscriber, Sharer {
     const { link } = this.#stream;
     if (this.#subscription || this.#stop || !link?.isUsable || performance.now() < this.#subscribeAt) return;
     const { queue, concurrency, leaseMs } = this.#plan;
-    const sharing = link.maxLevel >= 3 ? this.#pool?.sharing : undefined;
+    const sharing = this.#pool?.sharing;
     const slots = { Slots: this.#plan.batch?.slots ?? concurrency, Pool: sharing && String(sharing.id), PoolSlots: sharing?.slots };
     const fields = { QueueName: queue, Worker: workerName(), ...slots, VisibilityTimeout: leaseMs / 1000 };
-    this.#subscription = link.subscribe(link.maxLevel >= 3 ? { ...fields, Steps: true, Patient: true } : fields, this);
+    this.#subscription = link.subscribe({ ...fields, Steps: true, Patient: true }, this);
     this.#notify({ type: "subscribed", worker: this.#id });
     this.#pool?.changed();
   }
@@ -193,17 +193,7 @@ export class Consumer implements Member, Subscriber, Sharer {
     return Math.min(bySlots, Math.max(this.#endedNow, this.#endedBefore), maxAhead);
   }
 
-  deliver(
-    messages: Receipt[],
-    { frame, bodies }: FrameText,
-    leased: number,
-    hasLevel3: boolean,
-    hasLevel4: boolean,
-    hasLevel6: boolean,
-  ): void {
-    this.#leases.knowsNotBegun = hasLevel3;
-    this.#leases.hasLevel4 = hasLevel4;
-    this.#leases.hasLevel6 = hasLevel6;
+  deliver(messages: Receipt[], { frame, bodies }: FrameText, leased: number): void {
     const states = new Int32Array(new SharedArrayBuffer((this.#plan.children ? 8 : 4) * messages.length));
     const firstId = nextJobId;
     nextJobId += messages.length;

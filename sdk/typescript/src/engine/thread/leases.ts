@@ -87,8 +87,6 @@ export interface Lease extends Cell {
   lostAt?: number;
   /** The end that its steps have decided, which holds even if the handler hangs. */
   decided?: Ending;
-  /** The cluster has rejected the field Overflow. */
-  lacksOverflow?: boolean;
   /** From then on, a missing target of its follow-up jobs makes the job dead. */
   targetDeadline?: number;
   /** The job has finished, and its last write is repeated until its follow-up jobs or children fit. */
@@ -108,11 +106,7 @@ export class Leases {
   unsettled = 0;
   /** Finished jobs that wait for a full queue. They count as in use. */
   parked = 0;
-  /** The cluster accepts that field in a return. */
-  knowsNotBegun = false;
   #lastError: string | undefined;
-  hasLevel4 = false;
-  hasLevel6 = false;
   readonly #plan: Plan;
   readonly #writes: Writes;
   readonly #owner: Owner;
@@ -420,7 +414,7 @@ export class Leases {
   }
 
   #checkParked(job: Lease, { ending, retryAt }: NonNullable<Lease["full"]>, now: number): void {
-    if (now >= retryAt || this.#giveUpAt < Infinity) this.end(job.id, withOverflow(ending, true), true);
+    if (now >= retryAt || this.#giveUpAt < Infinity) this.end(job.id, withOverflow(ending), true);
     else this.#renewIfDue(job, now);
   }
 
@@ -480,9 +474,7 @@ export class Leases {
     };
     if (ending.action === "ReturnMessage") {
       if (job.isLost) return void queueMicrotask(finish);
-      if (ending.fields.NotBegun && !this.knowsNotBegun) ending = { ...ending, fields: { ...ending.fields, NotBegun: undefined } };
-      if (ending.fields.Wait && this.hasLevel4)
-        ending = { ...ending, fields: { ...ending.fields, Wait: this.#waitOf(job, ending.fields.Wait) } };
+      if (ending.fields.Wait) ending = { ...ending, fields: { ...ending.fields, Wait: this.#waitOf(job, ending.fields.Wait) } };
       const error = ending.fields.Error;
       const isRepeat = this.#plan.batch && error === this.#lastError; // a batch logs its stack once
       if (error) this.#owner.log(`job ${job.messageId} has failed: ${isRepeat ? error.split("\n", 1)[0] : error}`);
@@ -503,7 +495,7 @@ export class Leases {
     });
   }
 
-  /** Adds the fields of level 4 that depend on the worker. */
+  /** Adds the fields that depend on the worker. */
   #waitOf(job: Lease, given: Wait): Wait {
     const wait = { ...given };
     // A worker that runs until empty would exit before a postponed job is ready again.
@@ -516,17 +508,13 @@ export class Leases {
   #afterRejection(job: Lease, ending: Ending, failure: Failure, canWait: boolean): Ending | undefined {
     const isDelete = ending.action === "DeleteMessage";
     const Overflow = isDelete && ending.fields.Overflow;
-    if (Overflow && (failure.code === "upgrade_unfinished" || failure.detail.includes("Overflow is not a field"))) {
-      job.lacksOverflow = true;
-      return withOverflow(ending, false);
-    }
     job.targetDeadline ??= performance.now() + lateTargetMs;
     if (!maySucceedLater(ending, failure, job.targetDeadline)) {
       const fields = rejectionOf(ending, failure, this.#plan);
-      if (fields.Dead && this.hasLevel6) fields.Technical = true;
+      if (fields.Dead) fields.Technical = true;
       return { action: "ReturnMessage", fields };
     }
-    if (isDelete && ending.fields.Send && !Overflow && !job.lacksOverflow) return withOverflow(ending, true);
+    if (isDelete && ending.fields.Send && !Overflow) return withOverflow(ending);
     if (canWait && !job.isLost && this.#giveUpAt === Infinity) return undefined;
     const { queue } = obstacleOf(ending, failure);
     const cause = lacksRoom(failure) ? "still has no room" : "does not accept its follow-up jobs";

@@ -1,6 +1,6 @@
 // What the cluster's error means for a write of a job.
 
-import { describe, type Failure, isTemporary, lacksIfExists } from "../../errors.js";
+import { describe, type Failure, isTemporary } from "../../errors.js";
 import { reasonOf } from "../../reason.js";
 import type { Ending, Plan, Rejection, StepWrite, Try } from "../protocol.js";
 
@@ -101,11 +101,7 @@ export function rejectionOf(write: Write, failure: Failure, plan: Plan): Rejecti
 /** Returns the error of a job whose follow-up jobs, wait or restart can never be accepted. */
 function deathReason(write: Write, failure: Failure): string {
   const { Wait, Restart } = write.action === "ReturnMessage" ? write.fields : {};
-  let { queue, detail } = obstacleOf(write, failure);
-  if (detail.includes("Send must be an array of at most 10 ")) {
-    detail = "The cluster is too old for more than 10 follow-up jobs.";
-  }
-  detail = lacksIfExists(failure) ?? detail;
+  const { queue, detail } = obstacleOf(write, failure);
   let what = `follow_up_rejected: A follow-up job for ${queue}`;
   const step = markedTryOf(write);
   if (step) what = `invalid_step: step "${step.Name}" with ${step.OnRollback ? `onRollback for ${queue}` : "commit"}`;
@@ -145,7 +141,7 @@ export function nextBackoff(last: Backoff | undefined, write: Write, failure: Fa
 }
 
 /** Children may overflow their queue without asking. */
-export function withOverflow(ending: Ending, isAsked: boolean): Ending {
+export function withOverflow(ending: Ending): Ending {
   if (ending.action === "ReturnMessage" || hasOnlyResult(ending)) return ending;
-  return { action: "DeleteMessage", fields: { ...ending.fields, Overflow: isAsked || undefined } };
+  return { action: "DeleteMessage", fields: { ...ending.fields, Overflow: true } };
 }

@@ -7,18 +7,16 @@ import { networkFailure, notFastQueue, readObject, responseFailure } from "../re
 export interface Opened {
   socket: WebSocket;
   time: number;
-  /** The highest cluster level that the node knows, or 0 for one of version 0.3. */
-  maxLevel: number;
   wire: { readonly bytesRead: number };
 }
 
 export type Dialed = Opened | { failure: Failure };
 
-export function dial(url: string, session: string, authorization: string, settings: Settings, hasConnected: boolean): Promise<Dialed> {
+export function dial(url: string, session: string, authorization: string, settings: Settings): Promise<Dialed> {
   return new Promise((resolve) => {
     const socket = new WebSocket(`${url.replace(/^http/, "ws")}/v1/stream?session=${session}`, "fastqueue.v1", {
       ...settings.tls,
-      headers: { Authorization: authorization, "FastQueue-Features": "tries, rollbacks, editions, raw-bodies" },
+      headers: { Authorization: authorization, "FastQueue-Features": "tries, rollbacks, editions, level, raw-bodies" },
       perMessageDeflate: false,
     });
     const fail = (failure: Failure) => {
@@ -31,10 +29,7 @@ export function dial(url: string, session: string, authorization: string, settin
     const timer = setTimeout(() => onError(new Error("the timeout is over")), settings.timeoutMs);
     socket.on("error", onError).on("close", onClose);
     socket.on("unexpected-response", (_, response) => {
-      readObject(response).then(
-        (body) => fail(explain(responseFailure(url, response, body, hasConnected || settings.urls.length > 1))),
-        onError,
-      );
+      readObject(response).then((body) => fail(explain(responseFailure(url, response, body))), onError);
     });
     let wire: Opened["wire"];
     socket.once("upgrade", (response) => {
@@ -45,13 +40,11 @@ export function dial(url: string, session: string, authorization: string, settin
       if (!time) return fail(notFastQueue(url));
       clearTimeout(timer);
       socket.pause();
-      resolve({ socket, time, wire, maxLevel: Number(/"MaxLevel": ?(\d+)/.exec(String(data))?.[1] ?? 0) });
+      resolve({ socket, time, wire });
     });
   });
 }
 
 function explain(failure: Failure): Failure {
-  if (failure.status === 426) return { ...failure, code: "websocket_required" };
-  if (failure.code !== "not_found" && failure.code !== "upgrade_unfinished") return failure;
-  return { ...failure, code: "upgrade_unfinished", detail: `The address offers no stream for workers. ${failure.detail}` };
+  return failure.status === 426 ? { ...failure, code: "websocket_required" } : failure;
 }

@@ -18,7 +18,6 @@ export class Dialer {
   readonly #session = randomUUID();
   /** The one after that of the latest connection. */
   #node = 0;
-  #hasConnected = false;
 
   constructor(readonly settings: Settings) {}
 
@@ -42,11 +41,10 @@ export class Dialer {
         clearTimeout(timer);
         if (stepMs() && begun < urls.length + extraAttempts) timer = setTimeout(() => stepMs() && attempt().catch(reject), stepMs());
         const asked = new Moment();
-        const dialed = await dial(url, this.#session, authorization, this.settings, this.#hasConnected);
+        const dialed = await dial(url, this.#session, authorization, this.settings);
         if ("socket" in dialed) {
           if (isOver) return dialed.socket.terminate();
           this.#node = node + 1;
-          this.#hasConnected = true;
           return finish({ ...dialed, url, authorization, asked });
         }
         if (isOver) return;

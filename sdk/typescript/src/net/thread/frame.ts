@@ -17,17 +17,10 @@ export interface Frame {
   Time: number;
   Results?: { Number: number; Error?: WireError; Lost?: number[]; Warnings?: WireWarning[] }[];
   Subscription?: number;
-  /** It is there from level 3. */
-  MaxAttempts?: number | undefined;
-  /** It is there from level 4. */
-  Workflow?: boolean | undefined;
-  /** It is there from level 6. */
-  Edition?: number | undefined;
   Messages?: Receipt[];
 }
 
-const head =
-  /^\{"Time":(\d+),"Subscription":(\d+),(?:"MaxAttempts":(\d+),)?(?:"Workflow":(true|false),)?(?:"Rollbacks":true,)?(?:"Edition":(\d+),)?"Messages":\[\{"MessageId":/;
+const head = /^\{"Time":(\d+),"Subscription":(\d+),(?:"\w+":\w+,)*"Messages":\[\{"MessageId":/;
 /** No body can contain this, because its quotes are escaped. An attribute with one of these names matches only the second part. */
 const receipt = /[[,]\{"MessageId":"([^"\\]+)","ReceiptHandle":"([^"\\]+)"(?:,"BodyRange":\[(\d+),(\d+)\])?|"(?:ReceiptHandle|BodyRange)"/g;
 /** A part of a text keeps the whole text in memory while its job runs. */
@@ -72,8 +65,5 @@ function skimJobs(text: string): Frame | undefined {
     if (found[3]) message.BodyRange = [Number(found[3]), Number(found[4])];
     Messages.push(message);
   }
-  const MaxAttempts = start[3] ? Number(start[3]) : undefined;
-  const Workflow = start[4] ? start[4] === "true" : undefined;
-  const Edition = start[5] ? Number(start[5]) : undefined;
-  return { Time: Number(start[1]), Subscription: Number(start[2]), MaxAttempts, Workflow, Edition, Messages };
+  return { Time: Number(start[1]), Subscription: Number(start[2]), Messages };
 }

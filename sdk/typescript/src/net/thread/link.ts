@@ -18,7 +18,7 @@ export interface Subscriber {
   /** Returns the free slots, and how many more jobs can begin soon. */
   demand(): [free: number, ahead: number];
   /** leased is the earliest start of their leases, by performance.now(). */
-  deliver(messages: Receipt[], text: FrameText, leased: number, hasLevel3: boolean, hasLevel4: boolean, hasLevel6: boolean): void;
+  deliver(messages: Receipt[], text: FrameText, leased: number): void;
   /** The failure is undefined after Unsubscribe, and if the link has ended. */
   unsubscribed(failure: Failure | undefined): void;
 }
@@ -36,7 +36,6 @@ type Heard = (lost: number[], failure: Failure | undefined) => void;
 /** One connection. Its subscriptions and heartbeats end with it. */
 export class Link {
   readonly ended: Promise<Failure>;
-  readonly maxLevel: number;
   readonly #url: string;
   readonly #socket: WebSocket;
   readonly #writes: Writes;
@@ -53,8 +52,7 @@ export class Link {
   /** Why the link takes no more operations. It closes when the earlier ones have results. */
   #leaving: Failure | undefined;
 
-  constructor({ url, socket, wire, asked, time, maxLevel }: Connection, writes: Writes, timeoutMs: number) {
-    this.maxLevel = maxLevel;
+  constructor({ url, socket, wire, asked, time }: Connection, writes: Writes, timeoutMs: number) {
     this.#url = url;
     this.#socket = socket;
     this.#wire = wire;
@@ -177,15 +175,7 @@ export class Link {
     if (subscription && frame.Messages) {
       subscription.got += frame.Messages.length;
       const leased = this.#clock.leased(frame.Time, subscription.since);
-      const { MaxAttempts, Workflow, Edition } = frame;
-      subscription.subscriber.deliver(
-        frame.Messages,
-        text,
-        leased,
-        MaxAttempts !== undefined,
-        Workflow !== undefined,
-        Edition !== undefined,
-      );
+      subscription.subscriber.deliver(frame.Messages, text, leased);
     }
     for (const result of frame.Results ?? []) {
       const failure = result.Error && wireFailure(result.Error);
