@@ -35,8 +35,13 @@ export interface Pushed {
   InTest?: true;
 }
 
+export interface ReplayTime {
+  /** How long the run had lasted when its handler asked for the step, wait or call. See steps/code-guard.ts. */
+  ReplayMs?: number;
+}
+
 /** The value or the last failure of a step. */
-export interface StepOutcome {
+export interface StepOutcome extends ReplayTime {
   Name: string;
   Value?: string;
   Error?: string;
@@ -53,7 +58,7 @@ export interface RollbackFields {
 }
 
 /** How often an unsaved step has begun, and a last failure that could not be saved yet. */
-export interface Try extends RollbackFields {
+export interface Try extends RollbackFields, ReplayTime {
   Name: string;
   Count?: number;
   Error?: string;
@@ -116,7 +121,7 @@ export interface Restart {
   UnreadSignals?: number[];
 }
 
-export interface Wait extends RollbackFields {
+export interface Wait extends RollbackFields, ReplayTime {
   Kind: "sleep" | "signal" | "call";
   Name: string;
   OtherNames?: string[];

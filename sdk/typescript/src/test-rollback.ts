@@ -1,6 +1,6 @@
 import { compensatedOf, type WireCompensated } from "./compensated.js";
 import { type FollowUp, origin } from "./outgoing.js";
-import type { RollbackFields, StepOutcome } from "./run-protocol.js";
+import type { ReplayTime, RollbackFields, StepOutcome } from "./run-protocol.js";
 import { decodeOrKeep } from "./steps/call-results.js";
 import type { WireEntry } from "./steps/step-entry.js";
 import { describeSent, type TestSend } from "./test-send.js";
@@ -33,14 +33,14 @@ export class FakeRollback {
     return `The job commits at "${this.#commit.Name}", so nothing later can have onRollback or commit.`;
   }
 
-  begin(Name: string, { OnRollback, Commit }: RollbackFields): void {
+  begin(Name: string, { OnRollback, Commit, ReplayMs }: RollbackFields & ReplayTime): void {
     const Time = new Date().toISOString();
     if (OnRollback && !this.held.has(Name)) {
       this.held.set(Name, describeSent(OnRollback as FollowUp));
-      this.#entries.push({ Kind: "compensation", Name, Time, Queue: OnRollback.Queue, Value: OnRollback.MessageBody });
+      this.#entries.push({ Kind: "compensation", Name, Time, ReplayMs, Queue: OnRollback.Queue, Value: OnRollback.MessageBody });
     }
     if (Commit && !this.#commit) {
-      this.#commit = { Kind: "commit", Name, Time };
+      this.#commit = { Kind: "commit", Name, Time, ReplayMs };
       this.#entries.push(this.#commit);
     }
   }

@@ -98,7 +98,7 @@ export class World {
   /** Returns false if the stop takes the place of the restart. A pending stop lets one restart pass. */
   restart({ Send }: Restart): boolean {
     const hasPassedOne = this.restarts > (this.#stopPendingSince ?? Infinity);
-    if (this.#recordStop("restart", "restart", hasPassedOne || this.#stop?.at === "restart")) return false;
+    if (this.#recordStop("restart", { Name: "restart" }, hasPassedOne || this.#stop?.at === "restart")) return false;
     if (++this.restarts > this.#maxRestarts) {
       const advice = "End its loop, give the option stop, or raise maxRestarts.";
       throw invalid(`The job restarts more than ${this.#maxRestarts} times. ${advice}`);
@@ -111,12 +111,13 @@ export class World {
   }
 
   /** Reports whether the stop ends what the job has reached. */
-  #recordStop(Ends: WireEntry["Ends"], Name: string, isStoppable: boolean, otherNames: string[] = []): boolean {
+  #recordStop(Ends: WireEntry["Ends"], place: Pick<Wait, "Name" | "OtherNames" | "ReplayMs">, isStoppable: boolean): boolean {
     if (!this.#stop) return false;
+    const { Name, OtherNames = [], ReplayMs } = place;
     const { at, reason } = this.#stop;
-    if (at === Name || otherNames.includes(at)) this.#stopPendingSince ??= this.restarts;
+    if (at === Name || OtherNames.includes(at)) this.#stopPendingSince ??= this.restarts;
     if (this.#stopPendingSince === undefined || !isStoppable) return false;
-    this.entries.push({ Kind: "stop", Name, Time: new Date().toISOString(), Ends, Value: reason, OtherNames: otherNames });
+    this.entries.push({ Kind: "stop", Name, Time: new Date().toISOString(), Ends, Value: reason, OtherNames, ReplayMs });
     this.#stop = undefined;
     return true;
   }
@@ -124,13 +125,19 @@ export class World {
   /** Adds the entries that a cluster would add by the end of a wait, if the return has one. Returns how the wait ends the job. */
   async endWait({ Wait, DelaySeconds = 0 }: ReturnFields): Promise<ReturnFields | undefined> {
     if (!Wait) return;
-    const entry = { Kind: Wait.Kind, Name: Wait.Name, OtherNames: Wait.OtherNames, Time: new Date().toISOString() };
+    const entry = {
+      Kind: Wait.Kind,
+      Name: Wait.Name,
+      OtherNames: Wait.OtherNames,
+      ReplayMs: Wait.ReplayMs,
+      Time: new Date().toISOString(),
+    };
     const signal = Wait.Kind === "signal" ? this.#takeSignal(Wait) : undefined;
     if (signal && signal.value !== timedOut) {
       this.entries.push({ ...entry, Name: signal.name, Value: await new Codec("value", false).encode(signal.value) });
       return;
     }
-    const isStopped = !signal && this.#recordStop(Wait.Kind, Wait.Name, Wait.Stoppable === true, Wait.OtherNames);
+    const isStopped = !signal && this.#recordStop(Wait.Kind, Wait, Wait.Stoppable === true);
     const end = this.mustRollBack ? { Stopped: true as const } : this.#mark(Wait.Name, Wait);
     if (end || isStopped) return end;
     if (Wait.Kind === "call") {

@@ -71,7 +71,10 @@ test("a mistake inside a step uses none of its tries, and one in its value does 
 
 test("an unread outcome fails an attempt that finishes or restarts", async ({ expect }) => {
   for (const handler of [nothing, (job) => job.restart(1)]) {
-    const Steps = [{ Kind: "stop", Name: "gone" }, { Kind: "step", Name: "later" }];
+    const Steps = [
+      { Kind: "stop", Name: "gone" },
+      { Kind: "step", Name: "later" },
+    ];
     expect((await deliver((job) => job.step("later", nothing).then(() => handler(job)), { Steps })).Error).toMatch(/^unread_outcome/);
   }
 });

@@ -1,7 +1,7 @@
 // Replays one job for app.check.
 
 import { isDeepStrictEqual } from "node:util";
-import { clearTimeout, nextTurn, setTimeout } from "../clock.js";
+import { clearTimeout, nextTurn, performance, setTimeout } from "../clock.js";
 import { Attempt, type Task } from "../engine/attempt.js";
 import { toOutgoing } from "../outgoing.js";
 import type { Pushed, Wait } from "../run-protocol.js";
@@ -15,16 +15,50 @@ import { untyped } from "../values/json.js";
 const replayMs = 30_000;
 /** Once a branch is parked, how long the others may stay silent before the job fails or gets a note. */
 const quietMs = { failure: 1000, note: 100 };
+/** How long a replay may last while it waits for a slow branch. */
+const maxHoldMs = 60_000;
+
+/** Ends a replay that has become silent, but not while a worker would still wait for its other branches. */
+class ReplayTimer {
+  readonly ended: Promise<void>;
+  readonly #remainingHoldMs: () => number;
+  readonly #deadline = performance.now() + maxHoldMs;
+  #timer: NodeJS.Timeout | undefined;
+  #resolve: (() => void) | undefined;
+
+  constructor(remainingHoldMs: () => number) {
+    this.#remainingHoldMs = remainingHoldMs;
+    this.ended = new Promise((resolve) => {
+      this.#resolve = resolve;
+    });
+    this.endIn(replayMs);
+  }
+
+  /** Replaces the time that was set before. */
+  endIn(ms: number): void {
+    clearTimeout(this.#timer);
+    if (!this.#resolve) return;
+    this.#timer = setTimeout(() => {
+      const holdMs = Math.min(this.#remainingHoldMs(), this.#deadline - performance.now());
+      if (holdMs > 0) this.endIn(Math.min(holdMs, quietMs.failure));
+      else this.end();
+    }, ms);
+  }
+
+  readonly end = (): void => {
+    clearTimeout(this.#timer);
+    this.#resolve?.();
+    this.#resolve = undefined;
+  };
+}
 
 /** Returns why a job that is at no wait would fail with code_changed. The replay ends at the newest record, because no run has gone further. */
 export async function findChangedCode(task: Task, message: Pushed): Promise<string | undefined> {
   const newest = newestRecord(message, task.queue);
   if (!newest) return undefined;
-  let timer: NodeJS.Timeout | undefined;
-  let finish = (): void => {};
+  const timer: ReplayTimer = new ReplayTimer(() => attempt.flow?.remainingHoldMs ?? 0);
   const finishIn = (ms: number): Promise<never> => {
-    clearTimeout(timer);
-    timer = setTimeout(finish, ms);
+    timer.endIn(ms);
     return new Promise(() => {});
   };
   let isReached = false;
@@ -41,12 +75,8 @@ export async function findChangedCode(task: Task, message: Pushed): Promise<stri
     },
   };
   const attempt = new Attempt({ ...task, observer }, message, () => {});
-  await new Promise<void>((resolve) => {
-    finish = resolve;
-    void finishIn(replayMs);
-    void attempt.run().then(finish);
-  });
-  clearTimeout(timer);
+  void attempt.run().then(timer.end);
+  await timer.ended;
   return attempt.flow?.changedCode;
 }
 
@@ -106,21 +136,15 @@ export class Replay implements Observer {
   /** Returns why the job fails the check, if it does. */
   async run(task: Task): Promise<string | undefined> {
     const attempt = new Attempt({ ...task, observer: this }, this.#message, () => {});
-    let timer: NodeJS.Timeout | undefined;
-    await new Promise<void>((resolve) => {
-      timer = setTimeout(resolve, replayMs);
-      this.#onProgress = () => {
-        if (!this.#isAtWait && !this.#instead) return;
-        clearTimeout(timer);
-        if (!this.#isAtWait || this.#lost) timer = setTimeout(resolve, quietMs.failure);
-        else if (attempt.flow?.changedCode) timer = setTimeout(resolve, quietMs.failure);
-        else if (this.unreached("step", "call").length > 0) timer = setTimeout(resolve, quietMs.note);
-        else resolve(nextTurn());
-      };
-      void this.#runHandler(attempt).then(resolve);
-    });
-    this.#onProgress = () => {};
-    clearTimeout(timer);
+    const timer = new ReplayTimer(() => attempt.flow?.remainingHoldMs ?? 0);
+    this.#onProgress = () => {
+      if (!this.#isAtWait && !this.#instead) return;
+      if (!this.#isAtWait || this.#lost || attempt.flow?.changedCode) timer.endIn(quietMs.failure);
+      else if (this.unreached("step", "call").length > 0) timer.endIn(quietMs.note);
+      else void nextTurn().then(timer.end);
+    };
+    void this.#runHandler(attempt).then(timer.end);
+    await timer.ended;
     this.changedCode = attempt.flow?.changedCode;
     if (this.#problem) return this.#problem;
     if (this.#isAtWait) return this.#lost ?? this.#changedPayload();

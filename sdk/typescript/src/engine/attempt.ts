@@ -1,4 +1,5 @@
 import { AsyncResource } from "node:async_hooks";
+import { performance } from "../clock.js";
 import { type Compensated, compensatedOf } from "../compensated.js";
 import { FastQueueError, InvalidError, invalid } from "../errors.js";
 import { GiveUp, type Job, type JobFailure, RetryAfter } from "../job.js";
@@ -76,6 +77,7 @@ export class Attempt implements Job {
   #flow: Flow | undefined;
   #hasReturned = false;
   #hasThrown = false;
+  #runBegan = 0;
   #sentPauses: Set<RetryAfter> | undefined;
   #progress: string | undefined;
 
@@ -223,6 +225,7 @@ export class Attempt implements Job {
     this.#flow ??= new Flow({
       job: this,
       isInBatch: Boolean(this.#task.app?.batchHandler),
+      runBegan: this.#runBegan,
       observer: this.#task.observer,
       message: this.#message,
       payload: this.#task.payload,
@@ -279,6 +282,7 @@ export class Attempt implements Job {
   tell(cause: Cause): void {
     this.#told ??= new FastQueueError({ code: cause, detail: explanations[cause] });
     this.#context.runInAsyncScope(() => this.#controller?.abort(this.#told));
+    this.#flow?.endHold();
   }
 
   /** Sends each pause in an error once, whatever then becomes of the error. */
@@ -294,6 +298,7 @@ export class Attempt implements Job {
   async checkSwallowed(thrown: unknown): Promise<void> {
     const verdict = verdictOf(thrown);
     if (!(verdict instanceof RetryAfter) || (verdict.reason && this.lastAttempt)) return;
+    this.#flow?.endHoldWith(thrown);
     if (await this.#flow?.outcome()) return; // the retry of a step holds
     const text = "middleware has caught its RetryAfter, so the attempt fails. Throw the error again.";
     this.#warn("swallowed_retry", text, { once: this.queue, isError: true });
@@ -323,6 +328,7 @@ export class Attempt implements Job {
         throw app ? retriable(error) : final(error);
       }
       hasBegun = true;
+      this.#runBegan = performance.now();
       if (this.#message.Steps?.length) this.#steps(); // the handler may have lost all its steps
       const value = await (trace ? trace.run(() => handler(this)) : handler(this));
       if (value instanceof GiveUp || value instanceof RetryAfter) throw value; // returned instead of thrown
@@ -345,6 +351,7 @@ export class Attempt implements Job {
       this.#hasThrown = true;
       this.#hasReturned = true;
       if (!this.#flow) return this.#fail(thrown, hasGivenUp);
+      this.#flow.endHoldWith(thrown);
       const ending = await this.#endSteps(this.#flow, thrown, hasGivenUp);
       this.#warnOfDroppedSends(ending.fields);
       return ending;

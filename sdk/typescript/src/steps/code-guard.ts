@@ -1,12 +1,22 @@
 // A replay that begins something new before it has reached the job's newest record follows other code
 // than the earlier runs. For example, it would run a renamed "charge" again.
+//
+// But another branch of unchanged code may still be on its way to that record, and nothing shows whether
+// a handler has branches. So the guard holds what is new, and fails the run only at the later of two times:
+//
+// - Each record says how long its run had lasted when the handler asked for it. The replay gets twice
+//   that time and two seconds, so a branch that paused for 3 seconds has until second 8 of the run.
+// - After each record that it passes, the replay gets two seconds for each attempt, up to a minute.
+//   This covers records without a time, and a branch that has become slower.
 
-import { clearTimeout, setTimeout } from "../clock.js";
+import { clearTimeout, performance, setTimeout } from "../clock.js";
 import type { Pushed } from "../run-protocol.js";
 import type { WireEntry } from "./step-entry.js";
 
-/** How long something new waits for the other branches of a replay to pass another record. Nothing shows whether a handler has any. */
 const catchUpMs = 2000;
+const maxQuietMs = 60_000;
+/** catchUpMs covers shorter times, so the records of most jobs need none. */
+const minReplayMs = 1000;
 
 /** These records are saved before their step begins, so its effect may have happened. */
 const optionKinds: WireEntry["Kind"][] = ["compensation", "commit"];
@@ -16,7 +26,7 @@ const waitKinds: WireEntry["Kind"][] = ["sleep", "signal", "timeout", "stop"];
 
 const remedies =
   "Restore the old name, or leave a stub under job.has. " +
-  "Guard a new step so that older jobs skip it, and save the order and the condition of a loop in a step.";
+  "Guard a new step so that older jobs skip it. For a loop, sort the items, or save them and its condition in a step.";
 
 /** Returns the record that a replay must reach. Those of a dead letter were meant for another handler. */
 export function newestRecord({ Steps = [], SystemAttributes }: Pushed, queue: string): WireEntry | undefined {
@@ -40,14 +50,40 @@ export class CodeGuard {
   readonly #message: Pushed;
   /** Undefined once the guard is lifted. */
   #record: WireEntry | undefined;
+  readonly #runBegan: number;
+  /** How long the replay may pass no record. */
+  readonly #quietMs: number;
+  /** When the hold began, or when the replay last passed a record after that. */
+  #quietSince: number | undefined;
   #caughtUp: Promise<void> | undefined;
   #wake: (() => void) | undefined;
   #waiting = 0;
-  #hasAdvanced = false;
 
-  constructor(message: Pushed, queue: string) {
+  /** runBegan is the time at which the handler was called, by performance.now(). */
+  constructor(message: Pushed, job: { queue: string; attempt: number }, runBegan: number) {
     this.#message = message;
-    this.#record = newestRecord(message, queue);
+    this.#record = newestRecord(message, job.queue);
+    this.#runBegan = runBegan;
+    this.#quietMs = Math.min(catchUpMs * job.attempt, maxQuietMs);
+  }
+
+  /** Returns the field ReplayMs for a step, wait or call that the handler asks for now. */
+  replayMs(): number | undefined {
+    const ms = Math.floor(performance.now() - this.#runBegan);
+    return ms >= minReplayMs ? ms : undefined;
+  }
+
+  /** How long the other branches still have to reach the newest record. It is 0 if nothing is held. */
+  get remainingMs(): number {
+    if (!this.#record || this.#quietSince === undefined) return 0;
+    const byRecord = this.#runBegan + catchUpMs + 2 * (this.#record.ReplayMs ?? 0);
+    const byProgress = this.#quietSince + this.#quietMs;
+    return Math.max(0, Math.max(byRecord, byProgress) - performance.now());
+  }
+
+  /** Something new waits in `inTurn` for the newest record. */
+  get isHolding(): boolean {
+    return this.#record !== undefined && this.#waiting > 0;
   }
 
   /** The newest record is a stop that the run has not reached, so a success would ignore that stop. */
@@ -65,12 +101,21 @@ export class CodeGuard {
   }
 
   reach(entry: WireEntry): void {
-    this.#hasAdvanced = true;
+    if (this.#quietSince !== undefined) this.#quietSince = performance.now();
     if (entry === this.#record) this.lift();
   }
 
   lift(): void {
     this.#record = undefined;
+    this.#wake?.();
+  }
+
+  beginHold(): void {
+    this.#quietSince ??= performance.now();
+  }
+
+  /** Ends the time of the other branches early, without lifting the guard. */
+  endHold(): void {
     this.#wake?.();
   }
 
@@ -84,12 +129,11 @@ export class CodeGuard {
     return records.every(({ Kind }) => waitKinds.includes(Kind)) && !Tries.some(({ Name }) => names.includes(Name));
   }
 
-  /** Calls `next` when the guard is lifted or the time is over. The order stays, because a wait must not overtake a step. */
+  /** Calls `next` when the guard is lifted or the hold is over. The order stays, because a wait must not overtake a step. */
   inTurn<T>(next: () => Promise<T>): Promise<T> {
     this.#caughtUp ??= new Promise((resolve) => {
       const wait = () => {
-        this.#hasAdvanced = false;
-        const timer = setTimeout(() => (this.#hasAdvanced ? wait() : resolve()), catchUpMs);
+        const timer = setTimeout(() => (this.remainingMs > 0 ? wait() : resolve()), this.remainingMs);
         this.#wake = () => resolve(clearTimeout(timer));
       };
       wait();

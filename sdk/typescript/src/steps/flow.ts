@@ -20,7 +20,7 @@ import { awaitUpgrade, type End, invalidStep, isWait, noStepsInBatch, notAwaited
 import { Siblings } from "./siblings.js";
 import type { CallManyOptions, CallOptions, SignalOptions, StepOptions, StopOptions } from "./step.js";
 import type { WireEntry } from "./step-entry.js";
-import { ChildFailedError, RunEnded, SignalTimeoutError, StepFailedError, StoppedError } from "./step-errors.js";
+import { ChildFailedError, failuresIn, RunEnded, SignalTimeoutError, StepFailedError, StoppedError } from "./step-errors.js";
 import { type RunningStep, type StepHost, StepRunner } from "./step-runner.js";
 import { unsavedValue } from "./unsaved-value.js";
 import { callSeconds, checkNames, type Names, sleepSeconds, timeoutSeconds } from "./wait-arguments.js";
@@ -45,6 +45,8 @@ export interface Observer {
 export interface Host extends StepHost {
   observer: Observer | undefined;
   isInBatch: boolean;
+  /** When the handler was called, by performance.now(). */
+  runBegan: number;
   origin: Origin | undefined;
   report: Report;
   payload: Pick<Codec, "encode" | "withoutSchema">;
@@ -93,7 +95,7 @@ export class Flow {
     this.#entries = new Entries(host.message);
     this.rollback = new Rollback(this.#entries, host.message.Steps);
     this.#order = new ReplayOrder(host.message.Steps);
-    this.#guard = new CodeGuard(host.message, host.job.queue);
+    this.#guard = new CodeGuard(host.message, host.job, host.runBegan);
     this.#runner = new StepRunner(host, this.#entries, this.siblings, {
       rollback: this.rollback,
       end: () => this.#end,
@@ -116,6 +118,11 @@ export class Flow {
     return this.#earlyEvent && this.#guard.explain(this.#earlyEvent);
   }
 
+  /** With an observer, how long a real run would still wait for its other branches before it fails with code_changed. */
+  get remainingHoldMs(): number {
+    return this.#guard.remainingMs;
+  }
+
   readonly has = (name: string): boolean => this.#entries.names.has(name) || Boolean(this.#host.observer?.expects(name));
 
   readonly step = (name: string, run: () => unknown, options: StepOptions & { result?: Schema } = {}): Promise<unknown> =>
@@ -136,7 +143,8 @@ export class Flow {
         if (turn) await turn;
         saved = entry;
       } else {
-        saved = await this.#beginNew("step", [name], () => this.#runStep(this.#runner.newStep(name, seconds, marks), run, attempts, codec));
+        const step = this.#runner.newStep(name, seconds, marks, this.#guard.replayMs());
+        saved = await this.#beginNew("step", [name], () => this.#runStep(step, run, attempts, codec));
       }
       if (!saved.Error) return unsavedValue(name, saved.Value) ?? decode(codec, saved);
       if (saved.Technical) this.#technical.add(name);
@@ -182,6 +190,21 @@ export class Flow {
       return this.#call(name, queue, children, others, returnErrors);
     });
 
+  /** The handler has ended or is told to, so what is held fails now instead of waiting for other branches. */
+  endHold(): void {
+    this.#guard.endHold();
+  }
+
+  /**
+   * Like `endHold`, for an error of the handler. If the error only causes a retry, it has cut the other branches short and
+   * says nothing about the code, so it stays the outcome. An error that would end the job yields to code_changed.
+   */
+  endHoldWith(error: unknown): void {
+    const endsJob = severityOf({ error }) === Severity.dead || failuresIn(error).length > 0;
+    if (this.#guard.isHolding && !this.#end && !endsJob) this.#finish({ error });
+    this.endHold();
+  }
+
   /** Waits for the running steps, and returns the end that holds whatever the handler has done. */
   async outcome(): Promise<End | undefined> {
     while (this.#busy.size > 0) await Promise.allSettled(this.#busy);
@@ -192,6 +215,7 @@ export class Flow {
   /** Like `outcome`, for a handler that has returned without an error, and so must have awaited everything. */
   async close(): Promise<End | undefined> {
     this.isClosing = true;
+    this.endHold();
     for (const name of this.#end ? [] : this.siblings.names()) {
       this.#warn("not_awaited", "step", name, `It still runs, but the handler has returned. ${awaitAll}`, this.#failLater);
     }
@@ -228,6 +252,7 @@ export class Flow {
   #beginNew<T>(noun: Noun, names: Names, begin: () => Promise<T>): Promise<T> {
     if (!this.#guard.mustWait(noun, names)) return begin();
     const event = `${labelOf(noun, names[0])} is new`;
+    this.#guard.beginHold();
     if (this.#host.observer) {
       this.#holdIfChanged(event);
       return begin();
@@ -237,6 +262,7 @@ export class Flow {
       if (this.#end) throw new RunEnded();
       return begin();
     });
+    if (this.#end || this.#host.told()) this.endHold();
     return this.#track(noun, names[0], work);
   }
 
@@ -344,6 +370,7 @@ export class Flow {
   #finish(end: End): RunEnded {
     if (!this.#end || severityOf(end) > severityOf(this.#end)) {
       this.#end = end;
+      this.endHold();
       this.#announceEnd();
     }
     return new RunEnded();
@@ -431,8 +458,9 @@ export class Flow {
     const isStoppable = checkSwitch("stoppable", options.stoppable ?? true);
     const entry = this.#entries.takeWait(Kind, names);
     if (entry) return entry;
+    const replayMs = this.#guard.replayMs();
     return this.#beginNew("wait", names, () => {
-      const Wait = this.#newWait(Kind, name, isStoppable);
+      const Wait = this.#newWait(Kind, name, isStoppable, replayMs);
       if (others.length > 0) Wait.OtherNames = others;
       if (this.#host.observer) return this.#host.observer.park(Wait);
       this.#entries.reserve(name, DelaySeconds === undefined ? 0 : 1);
@@ -440,7 +468,7 @@ export class Flow {
     });
   }
 
-  #newWait(Kind: Wait["Kind"], Name: string, isStoppable: boolean): Wait {
+  #newWait(Kind: Wait["Kind"], Name: string, isStoppable: boolean, replayMs: number | undefined): Wait {
     const noun = Kind === "call" ? "call" : "wait";
     const stop = this.#unreadStop;
     if (stop) {
@@ -452,7 +480,10 @@ export class Flow {
       const advice = "To send them before this wait, call job.send inside a step.";
       this.#warn("unsent_follow_ups", noun, Name, `${rule} ${advice}`);
     }
-    return isStoppable ? { Kind, Name, Stoppable: true } : { Kind, Name };
+    const wait: Wait = { Kind, Name };
+    if (isStoppable) wait.Stoppable = true;
+    if (replayMs) wait.ReplayMs = replayMs;
+    return wait;
   }
 
   async #call(
@@ -483,13 +514,15 @@ export class Flow {
     }
     if (!entry) {
       const messages = checkChildren(children, options, this.#entries.free);
+      const replayMs = this.#guard.replayMs();
       const voided = made;
       if (voided) this.#match(voided, messages, target);
       if (voided && messages.length === 0) {
         throw invalid("It has no items, but had some before the retry. Compute the items in a step.");
       }
       if (messages.length === 0) {
-        const save = () => this.#runStep(this.#runner.newStep(name, Infinity, marks), () => {}, Infinity, new Codec("value", false));
+        const step = this.#runner.newStep(name, Infinity, marks, replayMs);
+        const save = () => this.#runStep(step, () => {}, Infinity, new Codec("value", false));
         if (commit) await this.#beginNew("call", [name], save);
         return [];
       }
@@ -499,7 +532,7 @@ export class Flow {
       }
       return this.#beginNew("call", [name], () => {
         this.#entries.reserve(name, voided ? 0 : 1 + messages.length - ends.length, fewerChildren);
-        const wait = { ...this.#newWait("call", name, isStoppable), Queue: target.name };
+        const wait = { ...this.#newWait("call", name, isStoppable, replayMs), Queue: target.name };
         return this.#host.observer?.park(wait) ?? this.#track("call", name, this.#beginCall(wait, seconds, target, messages, marks));
       });
     }
@@ -535,6 +568,7 @@ export class Flow {
     marks?: Marks,
   ): Promise<never> {
     this.#end = { fields: { Wait, DelaySeconds } };
+    this.endHold();
     const encoded = await Promise.all(messages.map(({ data, ...options }) => toOutgoing(target, data, options, true)));
     if (marks) Object.assign(Wait, await this.rollback.encode(Wait.Name, marks, this.#host.trace));
     Wait.Children = fitTogether("children", encoded, this.#host.trace);

@@ -53,6 +53,7 @@ export interface WireEntry {
   Ends?: "sleep" | "signal" | "call" | "restart";
   Sent?: number;
   Technical?: true;
+  ReplayMs?: number;
 }
 
 /** @internal Leaves out the newer kinds, because programs rely on the list of kinds being complete. */

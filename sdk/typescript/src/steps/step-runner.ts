@@ -44,6 +44,7 @@ export interface RunningStep {
   readonly name: string;
   readonly timeoutSeconds: number;
   readonly marks: Marks | undefined;
+  readonly replayMs: number | undefined;
   readonly followUps: Promise<FollowUp>[];
   timeout?: StepTimeout;
   hasReturned: boolean;
@@ -75,8 +76,8 @@ export class StepRunner {
     return step?.runner === this && !step.hasReturned ? step : undefined;
   }
 
-  newStep(name: string, timeoutSeconds: number, marks: Marks | undefined): RunningStep {
-    return { runner: this, name, timeoutSeconds, marks, followUps: [], hasReturned: false, isSpoiled: false };
+  newStep(name: string, timeoutSeconds: number, marks: Marks | undefined, replayMs: number | undefined): RunningStep {
+    return { runner: this, name, timeoutSeconds, marks, replayMs, followUps: [], hasReturned: false, isSpoiled: false };
   }
 
   async run(step: RunningStep, run: () => unknown, attempts: number, codec: Codec): Promise<StepOutcome> {
@@ -93,6 +94,7 @@ export class StepRunner {
     const result = earlier ? { error: fatal(earlier) } : await this.#callStep(name, run, step);
     if (step.isSpoiled) throw new RunEnded();
     const outcome: StepOutcome = { Name: name };
+    if (step.replayMs) outcome.ReplayMs = step.replayMs;
     const write: StepWrite = { Step: outcome };
     const isUnexpected = "error" in result && !verdictOf(result.error);
     if ("error" in result) {
@@ -153,10 +155,10 @@ export class StepRunner {
   }
 
   /** A stop or the time limit can come during the write. */
-  async #beginTry({ name, marks }: RunningStep, tries: Tries): Promise<void> {
+  async #beginTry({ name, marks, replayMs }: RunningStep, tries: Tries): Promise<void> {
     const { rollback } = this.#owner;
     const fields = marks && (await rollback.encode(name, marks, this.#host.trace));
-    await tries.begin(fields);
+    await tries.begin(fields && replayMs ? { ...fields, ReplayMs: replayMs } : fields);
     if (fields) rollback.noteSaved(name, fields);
     const obstacle = this.#obstacle(await this.#host.channel({ type: "isStopping", step: name }));
     if (!obstacle) return;

@@ -1,5 +1,5 @@
 import type { Job } from "../job.js";
-import type { Pushed, RollbackFields, StepWrite } from "../run-protocol.js";
+import type { Pushed, ReplayTime, RollbackFields, StepWrite } from "../run-protocol.js";
 
 /** The reasons of attempts in which a step could not save its failure. */
 const cutOff = /time limit|^lease_expired|^process_died/;
@@ -65,7 +65,7 @@ export class Tries {
     return `attempts_used: The step has used ${this.#count} of ${this.#limit} attempts, and the last one has left no result.`;
   }
 
-  begin(fields: RollbackFields | undefined): Promise<void> {
+  begin(fields: (RollbackFields & ReplayTime) | undefined): Promise<void> {
     return this.#write({ Try: { Name: this.#name, Count: this.areCounted ? ++this.#count : undefined, ...fields } });
   }
 

@@ -6,7 +6,7 @@ import { text } from "node:stream/consumers";
 import { ChildFailedError, GiveUp, isFailure, StoppedError } from "../../dist/index.js";
 
 /**
- * @typedef {import("../../dist/index.js").WorkflowJob<string>} Job
+ * @typedef {import("../../dist/index.js").Job<string>} Job
  * @typedef {{ job: Job, name: string, socket: string, earlierRuns: number }} Run
  * @typedef {Record<string, any>} Instruction
  */
