@@ -92,9 +92,9 @@ build_missing_binaries() {
     new_binary=$built/fastqueue
     build_once "$new_binary" "$here/../.." ./cmd/fastqueue
   fi
-  [[ $("$old_binary" version) == *" $previous_version."* ]] ||
+  [[ $("$old_binary" version) == "fastqueue v$previous_version."* ]] ||
     fail "$old_binary is not FastQueue $previous_version: correct --old-binary"
-  [[ $("$new_binary" version) == *" $("$here/../version.sh")"* ]] ||
+  [[ $("$new_binary" version) == "fastqueue v$("$here/../version.sh") "* ]] ||
     fail "$new_binary is not FastQueue $("$here/../version.sh"): correct --new-binary"
 }
 
@@ -159,7 +159,7 @@ swap_files() {
   local name file
   [[ -e $work/new/node.json ]] || fail "$work has lost the new files: restore $dir from a copy"
   if [[ -d $work/old ]]; then
-    for name in log state members.json founding local-secret history cluster-address http-address; do
+    for name in log state members.json founding is-copy local-secret history cluster-address http-address; do
       move "$dir/$name" "$work/old/$name"
     done
     move "$work/old" "$kept"
@@ -171,7 +171,7 @@ swap_files() {
 }
 
 migrate_by_restore() {
-  work=$dir/unfinished-restore kept=$dir/old-data built=
+  work=$dir/unfinished-upgrade kept=$dir/old-data built=
   trap 'rm -rf "$built"' EXIT
   exec 9<"$dir"
   if command -v flock >/dev/null; then # macOS has none
@@ -215,7 +215,7 @@ done
 if grep -q '"incarnation"' "$dir/node.json" || [[ -d $dir/unfinished-migration ]]; then
   [[ $paused == false ]] || usage_error "--paused needs a directory of 0.2 or later"
   migrate_from_first_version "$dir" ${first_version_arguments[@]+"${first_version_arguments[@]}"}
-elif [[ -d $dir/old-$first_commit && ! -d $dir/unfinished-restore ]]; then
+elif [[ -d $dir/old-$first_commit && ! -d $dir/unfinished-upgrade ]]; then
   fail "$dir is already migrated from 0.1: start the node with \"fastqueue serve\". If the node refuses, move $dir/old-$first_commit away, and migrate again"
 elif ((${#first_version_arguments[@]} > 0)); then
   usage_error "${first_version_arguments[0]} needs a directory of 0.1"

@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/fastqueue/fastqueue/systemtest/harness"
@@ -24,17 +23,10 @@ const (
 	repository = "../.."
 	dataDir    = "/var/lib/fastqueue" // in the guide
 	script     = "scripts/migrate/run.sh"
+	serve      = "fastqueue serve --data-dir " + dataDir + " $FLAGS"
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }
-
-// build builds the migration.
-var build = sync.OnceValue(func() error {
-	if out, err := exec.Command(filepath.Join(repository, script), "--help").CombinedOutput(); err != nil {
-		return fmt.Errorf("%w: %s", err, out)
-	}
-	return nil
-})
 
 var must = harness.Must
 
@@ -47,7 +39,6 @@ type cluster struct {
 
 func startOld(t *testing.T, size int, logStore string) *cluster {
 	program := release.Program(t, release.Schema2)
-	must(t, build())
 	all := harness.NewNodes(t, program, size, "--log-store", logStore, "--disk-reserve", "10MiB")
 	c := &cluster{Cluster: all, t: t}
 	first := c.Nodes[0]
@@ -77,9 +68,9 @@ func (c *cluster) runOld(n *nodes.Node, dir string, args ...string) {
 	must(c.t, n.StartCommand(exec.Command(c.Binary, append(append(args, "--data-dir", dir), flagsOf(n)...)...)))
 }
 
-// guide returns the only command of the migration in docs/upgrading-older.md that matches a pattern.
+// guide returns the only command of the migration in docs/upgrading.md that matches a pattern.
 func (c *cluster) guide(pattern string) string {
-	_, text, _ := strings.Cut(c.read(repository, "docs/upgrading-older.md"), "## Migrate from")
+	_, text, _ := strings.Cut(c.read(repository, "docs/upgrading.md"), "## Migrate a data directory")
 	found := regexp.MustCompile(`(?m)^ *(`+pattern+`)$`).FindAllStringSubmatch(text, -1)
 	if len(found) != 1 {
 		c.t.Fatalf("the guide has %d commands like %s", len(found), pattern)
@@ -139,7 +130,7 @@ func (c *cluster) migration(positions ...string) string {
 	return regexp.MustCompile(`( n\d-\S+)+`).ReplaceAllString(c.guide(script+` \S+ n1-.*`), " "+strings.Join(positions, " "))
 }
 
-// migrate runs steps 2 and 3 of the guide, and returns the migrated node.
+// migrate runs the commands of the guide on all nodes, and returns the migrated node.
 func (c *cluster) migrate() (migrated *nodes.Node) {
 	var positions []string
 	for _, n := range c.Nodes {
@@ -166,17 +157,17 @@ func (c *cluster) migrate() (migrated *nodes.Node) {
 }
 
 func (c *cluster) serve(n *nodes.Node) {
-	must(c.t, n.StartCommand(c.command(n, "exec "+c.guide("fastqueue serve .*"))))
+	must(c.t, n.StartCommand(c.command(n, "exec "+serve)))
 	must(c.t, n.WaitReady(c.t.Context()))
 }
 
-// restart runs steps 4 to 6 of the guide.
+// restart starts the migrated node, and lets the others join it with empty directories.
 func (c *cluster) restart(migrated *nodes.Node) {
 	c.serve(migrated)
 	must(c.t, os.WriteFile(filepath.Join(c.Dir, "join-token"), []byte(c.token), 0o600))
 	for _, n := range c.Others(migrated) {
-		c.run(n, c.guide("mkdir .*"), 0, "")
-		join := c.command(n, "exec "+strings.Replace(c.guide("fastqueue join .*"), "n2:9081", migrated.Peer, 1))
+		must(c.t, os.Rename(n.DataDir, n.DataDir+".old"))
+		join := c.command(n, "exec fastqueue join "+migrated.Peer+" --token-file join-token --data-dir "+dataDir+" $FLAGS")
 		join.Dir = c.Dir
 		must(c.t, n.StartCommand(join))
 	}
@@ -184,5 +175,5 @@ func (c *cluster) restart(migrated *nodes.Node) {
 		must(c.t, errors.Join(n.Process().WaitOutput(c.t.Context(), "joined"), n.WaitReady(c.t.Context())))
 	}
 	login := fmt.Sprintf("XDG_CONFIG_HOME=%s FASTQUEUE_URL=%s FASTQUEUE_USERNAME=admin FASTQUEUE_PASSWORD=%s ", c.Dir, migrated.URL(), c.password)
-	c.run(migrated, login+c.guide("fastqueue cluster status .*"), 0, "3 of 3 voters up")
+	c.run(migrated, login+"fastqueue cluster status --wait", 0, "3 of 3 voters up")
 }

@@ -29,7 +29,7 @@ func migrateKilledCluster(t *testing.T, logStore string) {
 	c := startOld(t, 3, logStore)
 	d := fill(c, c.Nodes[1])
 	must(t, c.Close())
-	c.rejects(c.Nodes[0], c.guide("fastqueue serve .*"), 1, script+" "+c.Nodes[0].DataDir)
+	c.rejects(c.Nodes[0], serve, 1, script+" "+c.Nodes[0].DataDir)
 	migrated := c.migrate()
 	c.restart(migrated)
 
@@ -96,7 +96,7 @@ func TestSystemSingleNodeIsMigratedAfterCleanStop(t *testing.T) {
 		return err
 	}))
 	equal(t, "files", []string{c.read(link, "join-token"), c.read(link, "admin-password"), c.read(link, "notes")}, []string{c.token, c.password, "of the operator"})
-	c.rejects(n, migration, 1, "needs no migration")
+	c.rejects(n, migration, 1, "is already migrated")
 	c.serve(n)
 	d.check(t, n)
 
@@ -133,18 +133,18 @@ func TestSystemMistakesChangeNothing(t *testing.T) {
 	c.rejects(n, script+" "+dataDir, 1, "cannot read the old data")
 }
 
-// TestSystemKilledMigrationCanBeRepeated kills the migration later and later. The renames at its end are too fast for that,
-// and have a test in scripts/migrate.
+// TestSystemKilledMigrationCanBeRepeated kills the migration later and later. The renames at its end are too fast for that.
 func TestSystemKilledMigrationCanBeRepeated(t *testing.T) {
 	t.Parallel()
 	c := startOld(t, 1, "wal")
 	n := c.Nodes[0]
 	d := fill(c, n)
 	must(t, c.Close())
+	c.position(n) // builds the migration, so that no kill leaves a compiler behind
 	before := c.files(n.DataDir)
 	leftWork := false
-	for pause := time.Millisecond; ; pause += pause / 4 {
-		p, err := nodes.StartProcess("migrate", c.command(n, "exec scripts/migrate/bin/migrate "+dataDir), filepath.Join(c.Dir, "migrate.log"), nil)
+	for pause := time.Millisecond; ; pause += pause / 8 {
+		p, err := nodes.StartProcess("migrate", c.command(n, "exec "+script+" "+dataDir), filepath.Join(c.Dir, "migrate.log"), nil)
 		must(t, err)
 		nodes.Pause(t.Context(), pause)
 		must(t, p.Kill())
