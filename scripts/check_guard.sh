@@ -6,10 +6,8 @@
 #
 #   Test: PACKAGE PATTERN    the tests that must fail, as for "go test -run"
 #   Reports: TEXT            what their output must contain
-#   History: no              optional: they must work without Git's history
 set -euo pipefail
 cd "$(dirname "$0")/.."
-unset CHECK_RELEASE
 
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
@@ -26,7 +24,6 @@ for name; do
   read -r package pattern < <(sed -n 's/^Test: //p' "$patch")
   report=$(sed -n 's/^Reports: //p' "$patch")
   git apply "$patch"
-  if grep --quiet '^History: no' "$patch"; then mv .git "$scratch"; fi
   if ! scripts/go.sh test -tags system -vet=off -count 1 -run "$pattern" "$package" &>"$scratch/log" &&
     grep --text --fixed-strings --max-count 1 -- "${report:?}" "$scratch/log"; then
     echo "==> $patch: found"
@@ -35,7 +32,6 @@ for name; do
     echo "==> $patch: NOT FOUND"
     status=1
   fi
-  [[ -e .git ]] || mv "$scratch/.git" .
   git apply --reverse "$patch"
 done
 exit "$status"

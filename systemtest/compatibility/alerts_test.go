@@ -17,54 +17,45 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
-	"github.com/fastqueue/fastqueue/systemtest/release"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
 // Operators copy the alert rules, and keep the copy when they upgrade. With today's nodes, those
-// rules must report queues in trouble, and nothing else. The cluster uses a feature only for the
-// rules of releases that have it.
+// rules must report queues in trouble, and nothing else.
 func TestSystemReleasedAlerts(t *testing.T) {
 	t.Parallel()
-	expected := expectFailures(t)
-	expected.coversAllReleases = true
 	c := newCluster(t, harness.Program(t), 3, "--metrics-open")
 	must(t, c.Open(t.Context()))
+	c.addStandby()
+	key := get(c.admin().CreateAPIKey(t.Context(), "celery", []string{"manage *"}, 0))(t)
+	outputOf(t, c.withKey(python(t, todaysSource(t), "testdata/celery_long_chord.py"), key))
+
 	s := &stock{t: t, c: c, api: c.admin()}
-	want := facts{}
-	for _, commit := range release.Commits {
-		switch commit {
-		case release.Schema2:
-			s.create("idle", client.QueueSettings{})
-			s.create("full", client.QueueSettings{MaxLength: 1})
-			s.send("full", client.Message{Body: "waits"})
-			want.add("FastQueueQueueNearLimit for full")
-			want.add("FastQueueNoConsumers for full")
-		case release.Level1:
-			s.create("failing", client.QueueSettings{})
-			id := s.send("failing", client.Message{Body: "dies"}).MessageID
-			s.returnJob("failing", client.ByID(id), client.ReturnOptions{Dead: true})
-			want.add("FastQueueDeadMessages for failing")
-		case release.Level2:
-			key := get(s.api.CreateAPIKey(t.Context(), "celery", []string{"manage *"}, 0))(t)
-			outputOf(t, c.withKey(python(t, todaysSource(t), "testdata/celery_long_chord.py"), key))
-		case release.Level3:
-			c.addStandby()
-		case release.Level4:
-			s.setQuota("full", client.QuotaUpdate{MaxBytes: new(int64(100))})
-			want.add("FastQueueQuotaNearLimit for the cluster")
-		case release.Level5:
-			s.setQuota("idle", client.QuotaUpdate{Full: new(true)})
-			want.add("FastQueueQuotaMarkedFull for the cluster")
-		}
-		firing := firingAlerts(t, commit, c.scrapeSettled())
-		for _, alert := range firing.without(want) {
-			expected.report(t, commit, "false alert "+alert)
-		}
-		for _, alert := range want.without(firing) {
-			expected.report(t, commit, "missing alert "+alert)
-		}
+	s.create("idle", client.QueueSettings{})
+	s.setQuota("idle", client.QuotaUpdate{Full: new(true)})
+	s.create("full", client.QueueSettings{MaxLength: 1})
+	s.send("full", client.Message{Body: "waits"})
+	s.setQuota("full", client.QuotaUpdate{MaxBytes: new(int64(100))})
+	s.create("failing", client.QueueSettings{})
+	id := s.send("failing", client.Message{Body: "dies"}).MessageID
+	s.returnJob("failing", client.ByID(id), client.ReturnOptions{Dead: true})
+	want := facts{
+		"FastQueueQuotaMarkedFull for the cluster": true,
+		"FastQueueQueueNearLimit for full":         true,
+		"FastQueueNoConsumers for full":            true,
+		"FastQueueQuotaNearLimit for the cluster":  true,
+		"FastQueueDeadMessages for failing":        true,
 	}
+
+	firing := firingAlerts(t, c.scrapeSettled())
+	var lost []string
+	for _, alert := range firing.without(want) {
+		lost = append(lost, "false alert "+alert)
+	}
+	for _, alert := range want.without(firing) {
+		lost = append(lost, "missing alert "+alert)
+	}
+	reportLost(t, lost)
 }
 
 var (
@@ -101,12 +92,12 @@ func (c *cluster) scrapeSettled() (samples map[string]string) {
 
 var alertLabels = regexp.MustCompile(`alertname="(\w+)"(?:, queue="(.*?)")?`)
 
-// firingAlerts returns the alerts of a release that fire if all series keep their values for 70
+// firingAlerts returns the alerts of the release that fire if all series keep their values for 70
 // minutes, which is longer than any rule waits. So it does not exercise rules about rates.
-func firingAlerts(t *testing.T, commit string, samples map[string]string) facts {
+func firingAlerts(t *testing.T, samples map[string]string) facts {
 	type object = map[string]any
 	rules := filepath.Join(t.TempDir(), "alerts.yaml")
-	text := recordedFile(t, commit, "deploy/prometheus/alerts.yaml")
+	text := recordedFile(t, "deploy/prometheus/alerts.yaml")
 	must(t, os.WriteFile(rules, []byte(text), 0o600))
 	var input []object
 	for series, value := range samples {

@@ -5,8 +5,6 @@ package compatibility
 import (
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"testing"
@@ -17,31 +15,24 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
-// apiExceptions are the parts of a release's HTTP API that cannot return.
-var apiExceptions = map[string][]string{
-	release.Schema2: {"GET /v1/cluster, response 200 .members[].certificate_expires"}, // nodes have no cluster certificates
-}
-
 // The tests of httpd compare each version's OpenAPI document and table of errors with its handlers.
 func TestSystemQuickRoutesFieldsAndErrors(t *testing.T) {
 	t.Parallel()
 	today := describeAPI(t, openAPIOf(t, harness.Program(t)), errorCodes(t, todaysSource(t)))
-	releasesFrom(release.Schema2).each(t, func(t *testing.T, commit string) {
-		document := recording(t, commit, "openapi.json", func() []byte {
-			return openAPIOf(t, release.Program(t, commit))
-		})
-		codes := recorded(t, commit, "errors", func() facts {
-			return errorCodes(t, release.Source(t, commit))
-		})
-		released := describeAPI(t, document, codes)
-		lost := released.facts.requireSome(t, 300).without(today.facts)
-		for _, field := range today.required.without(released.required) {
-			if released.facts[today.parents[field]] {
-				lost = append(lost, field+" was not required")
-			}
-		}
-		reportLost(t, lost, apiExceptions[commit])
+	document := recording(t, release.Latest, "openapi.json", func() []byte {
+		return openAPIOf(t, release.Program(t, release.Latest))
 	})
+	codes := recorded(t, "errors", func() facts {
+		return errorCodes(t, releasedSource(t))
+	})
+	released := describeAPI(t, document, codes)
+	lost := released.facts.requireSome(t, 300).without(today.facts)
+	for _, field := range today.required.without(released.required) {
+		if released.facts[today.parents[field]] {
+			lost = append(lost, field+" was not required")
+		}
+	}
+	reportLost(t, lost)
 }
 
 // api describes the HTTP API of a version.
@@ -77,11 +68,7 @@ func describeAPI(t *testing.T, openAPI []byte, errorCodes facts) *api {
 
 func errorCodes(t *testing.T, source string) facts {
 	codes := facts{}
-	page := "docs/errors.md"
-	if _, err := os.Stat(filepath.Join(source, page)); err != nil {
-		page = "docs/api.md" // up to 0.3
-	}
-	for _, row := range errorRow.FindAllStringSubmatch(readFile(t, source, page), -1) {
+	for _, row := range errorRow.FindAllStringSubmatch(readFile(t, source, "docs/errors.md"), -1) {
 		codes.add("error code %s has status %s", row[2], row[1])
 	}
 	return codes.requireSome(t, 30)

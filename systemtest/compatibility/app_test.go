@@ -4,7 +4,6 @@ package compatibility
 
 import (
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -30,58 +29,42 @@ func TestSystemAppsTakeTurnsInTypeScript(t *testing.T) {
 	alternateApps(t, "typescript")
 }
 
-// alternateApps deploys the same App with the library of a release and with today's, as in an
-// upgrade and in a rollback. The node is upgraded while a workflow of each App waits.
+// alternateApps deploys the same App with the library of the release and with today's, as in an
+// upgrade and in a rollback. The node is upgraded while a workflow of the release waits.
 func alternateApps(t *testing.T, language string) {
-	commit := fullReleaseFrom(t, release.Level4)
-	released := appCommand(t, language, release.Source(t, commit))
-	today := appCommand(t, language, todaysSource(t))
-	c := startReleased(t, commit, 1)
+	released := testProgram(t, language, releasedSource(t), "shop")
+	today := testProgram(t, language, todaysSource(t), "shop")
+	c := startNode(t, release.Program(t, release.Latest))
 	key := get(c.admin().CreateAPIKey(t.Context(), "apps", []string{"manage *"}, 0))(t)
 	released, today = c.withKey(released, key), c.withKey(today, key)
-	apps := []*sharedApp{
-		{t: t, api: c.admin(), name: "upgrade", first: released, second: today},
-		{t: t, api: c.admin(), name: "rollback", first: today, second: released},
-	}
-	for _, app := range apps {
-		app.beginOrders()
-	}
+	upgrade := &sharedApp{t: t, api: c.admin(), name: "upgrade", first: released, second: today}
+	rollback := &sharedApp{t: t, api: c.admin(), name: "rollback", first: today, second: released}
+
+	upgrade.beginOrders()
 	c.stop(c.Nodes...)
 	c.shortenLevelDelay()
 	c.start(harness.Program(t), c.Nodes...)
 	c.waitLevel(fsm.MaxLevel)
-	for _, app := range apps {
+	rollback.beginOrders()
+	for _, app := range []*sharedApp{upgrade, rollback} {
 		app.finishOrders()
 		app.pruneAndRestore()
 	}
 }
 
-// appCommand prepares testdata/shop.* with the library in source. The arguments of the program are
-// the name of its App and one of these words:
+// sharedApp is an App that two versions of a library run in turn. The arguments of testdata/shop.*
+// are the name of the App and one of these words:
 //
 //	sync   sync, and print the changes
 //	prune  the same with pruning, and without the job types "mail" and "report"
 //	send   send the orders "lamp" and "broken", and print their IDs
 //	work   work until no job is ready. Each effect of a handler prints a line
-func appCommand(t *testing.T, language, source string) *exec.Cmd {
-	switch language {
-	case "python":
-		return python(t, source, "testdata/shop.py")
-	case "typescript":
-		library := filepath.Join(typeScriptPackage(t, source), "dist/index.js")
-		return command(t, "node", "testdata/shop.mjs", library)
-	}
-	program := filepath.Join(t.TempDir(), "shop")
-	output(t, source, "go", "run", "-exec", "cp -f", get(filepath.Abs("testdata/shop.go"))(t), program)
-	return command(t, program)
-}
-
-// sharedApp is an App that two versions of a library run in turn.
 type sharedApp struct {
 	t             *testing.T
 	api           *client.Client
 	name          string
 	first, second *exec.Cmd
+	ids           []string // of the orders
 	effects       []string // of all workers
 }
 
@@ -95,16 +78,20 @@ func (a *sharedApp) run(program *exec.Cmd, action string) []string {
 
 func (a *sharedApp) beginOrders() {
 	equal(a.t, a.name+": the first sync reports changes", len(a.run(a.first, "sync")) > 0, true)
-	equal(a.t, a.name+": changes of the other version", a.run(a.second, "sync"), nil)
-	ids := a.run(a.second, "send")
-	equal(a.t, a.name+": number of orders", len(ids), 2)
-	equal(a.t, a.name+": IDs of repeated orders", a.run(a.first, "send"), ids)
+	a.ids = a.run(a.first, "send")
+	equal(a.t, a.name+": number of orders", len(a.ids), 2)
 	a.effects = a.run(a.first, "work")
 	equal(a.t, a.name+": the order has begun", slices.Contains(a.effects, "charge lamp\n"), true)
 }
 
 func (a *sharedApp) finishOrders() {
 	t, queue, order := a.t, a.name+".checkout", client.ByKey("lamp")
+	// After a rollback, the library of 0.7 stores workflow once. Edition 2 already includes it.
+	changes := slices.DeleteFunc(a.run(a.second, "sync"), func(change string) bool {
+		return a.name == "rollback" && strings.HasSuffix(change, ": workflow false -> true\n")
+	})
+	equal(t, a.name+": changes of the other version", strings.Join(changes, ""), "")
+	equal(t, a.name+": ID of a repeated order", a.run(a.second, "send")[0], a.ids[0])
 	get(a.api.Signal(t.Context(), queue, order, "approval", `"ada"`))(t)
 	a.effects = append(a.effects, a.run(a.second, "work")...)
 	slices.Sort(a.effects)

@@ -12,16 +12,13 @@ import (
 	"testing"
 
 	"github.com/goccy/go-yaml"
-
-	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
-// Today's chart must accept the values that a released chart accepts, and give them the same meaning.
+// Today's chart must accept the values that the released chart accepts, and give them the same meaning.
 func TestSystemKubernetesReleasedValues(t *testing.T) {
 	t.Parallel()
-	expected := expectFailures(t)
-	commit := fullReleaseFrom(t, release.Level2)
-	releasedChart := filepath.Join(release.Source(t, commit), chart)
+	var lost []string
+	releasedChart := filepath.Join(releasedSource(t), chart)
 	todaysChart := filepath.Join(todaysSource(t), chart)
 	compare := func(name, values, newChart string) {
 		released, err := renderChart(t, releasedChart, values)
@@ -30,14 +27,14 @@ func TestSystemKubernetesReleasedValues(t *testing.T) {
 		}
 		today, err := renderChart(t, newChart, values)
 		if err != nil {
-			expected.report(t, commit, fmt.Sprintf("%s: rejected: %v", name, err))
+			lost = append(lost, fmt.Sprintf("%s: rejected: %v", name, err))
 			return
 		}
 		for _, fact := range released.requireSome(t, 20).without(today) {
-			expected.report(t, commit, fmt.Sprintf("lost %s (%s)", fact, name))
+			lost = append(lost, fmt.Sprintf("%s (%s)", fact, name))
 		}
 	}
-	all := releasedValues(t, commit)
+	all := releasedValues(t)
 	for name, values := range all {
 		compare(name, values, todaysChart)
 	}
@@ -48,20 +45,17 @@ func TestSystemKubernetesReleasedValues(t *testing.T) {
 	output(t, "", "cp", filepath.Join(releasedChart, "values.yaml"), reusing)
 	compare("reused defaults", "", reusing)
 	compare("reused helm_values.yaml", all["helm_values.yaml"], reusing)
+	reportLost(t, lost)
 }
 
 var yamlBlock = regexp.MustCompile("(?s)```yaml\n(.*?)```")
 
-// releasedValues returns values files for the chart of a release, by name.
-func releasedValues(t *testing.T, commit string) map[string]string {
-	source := release.Source(t, commit)
-	tested := "systemtest/testdata/helm_values.yaml"
-	if releasedSince(commit, release.Level4) {
-		tested = "systemtest/deploy/testdata/helm_values.yaml"
-	}
+// releasedValues returns values files for the chart of the release, by name.
+func releasedValues(t *testing.T) map[string]string {
+	source := releasedSource(t)
 	all := map[string]string{
 		"values.yaml":      readFile(t, source, chart, "values.yaml"),
-		"helm_values.yaml": readFile(t, source, tested),
+		"helm_values.yaml": readFile(t, source, "systemtest/deploy/testdata/helm_values.yaml"),
 	}
 	blocks := yamlBlock.FindAllStringSubmatch(readFile(t, source, "docs/kubernetes.md"), -1)
 	if len(blocks) == 0 {
@@ -71,7 +65,7 @@ func releasedValues(t *testing.T, commit string) map[string]string {
 		all[fmt.Sprintf("example %d of the guide", i+1)] = block[1]
 	}
 	var more map[string]string
-	must(t, yaml.Unmarshal([]byte(readFile(t, "testdata/values", commit+".yaml")), &more))
+	must(t, yaml.Unmarshal([]byte(readFile(t, "testdata/helm_values.yaml")), &more))
 	maps.Copy(all, more)
 	return all
 }

@@ -39,16 +39,17 @@ func newCluster(t *testing.T, program string, size int, flags ...string) *cluste
 	return &cluster{Cluster: c, t: t}
 }
 
-// startNode starts a cluster of one node with flags that every release knows.
+// startNode starts a cluster of one node.
 func startNode(t *testing.T, program string) *cluster {
 	t.Helper()
 	c := newCluster(t, program, 1)
-	n := c.Nodes[0]
-	cmd := command(t, program, append([]string{"serve", "--data-dir", n.DataDir, "--http-addr", n.HTTP, "--cluster-addr", n.Peer}, n.Flags...)...)
-	cmd.Env = append(cmd.Env, nodes.Environment()...)
-	must(t, n.StartCommand(cmd))
-	must(t, n.WaitReady(t.Context()))
+	must(t, c.Open(t.Context()))
 	return c
+}
+
+// releasedSince reports whether a commit is the release first or a later one.
+func releasedSince(commit, first string) bool {
+	return slices.Index(release.Commits, commit) >= slices.Index(release.Commits, first)
 }
 
 // hasLevel2Data reports whether the cluster has had results, sets, issuers and streams from its start.

@@ -3,6 +3,7 @@
 package compatibility
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -16,50 +17,36 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
-// settingExceptions are the settings of a release that now work only on the command line.
-var settingExceptions = map[string][]string{
-	release.Schema2: {"setting yes,", "setting delete,", "setting exec,"}, // they confirm, delete or run something
-}
-
-// choices are the values that the flags of a release accept. Its help names them only in sentences.
-var choices = map[string][]string{
-	release.Schema2: {
-		"bench --mode=send --mode=batch --mode=loop --mode=fill",
-		"serve --log-store=wal --log-store=bolt --log-format=text --log-format=json --registration=open --registration=closed",
-		"serve --log-level=trace --log-level=debug --log-level=info --log-level=warn --log-level=error",
-		"queue list --output=table --output=json",
-	},
-	release.Level1: {"peek --state=delayed --state=ready --state=leased --state=dead --state=any"},
-	release.Level2: {
-		"peek --state=done --state=cancelled --state=expired --state=finished",
-		"bench --stream=auto --stream=always --stream=never",
-		"dev --log-level=trace --log-level=debug --log-level=info --log-level=warn --log-level=error",
-		"relay --log-format=text --log-format=json",
-		"restore --log-store=wal --log-store=bolt",
-	},
-	release.Level3: {"send --if-exists=ignore --if-exists=replace --if-exists=update"},
-	release.Level4: {"send --if-exists=once --if-exists=signal"},
+// choices are the values that the flags of the release accept. Its help names them only in sentences.
+var choices = []string{
+	"serve --log-store=wal --log-store=bolt --log-format=text --log-format=json --registration=open --registration=closed",
+	"serve --log-level=trace --log-level=debug --log-level=info --log-level=warn --log-level=error",
+	"dev --log-level=trace --log-level=debug --log-level=info --log-level=warn --log-level=error",
+	"restore --log-store=wal --log-store=bolt",
+	"relay --log-format=text --log-format=json",
+	"bench --mode=send --mode=loop --mode=fill --stream=auto --stream=always --stream=never",
+	"queue list --output=table --output=json",
+	"peek --state=delayed --state=ready --state=leased --state=dead --state=any",
+	"peek --state=done --state=cancelled --state=expired --state=finished",
+	"send --if-exists=ignore --if-exists=replace --if-exists=update --if-exists=once --if-exists=signal",
 }
 
 // Nothing here runs a command: each command line has --help.
 func TestSystemQuickCommandsAndFlags(t *testing.T) {
 	t.Parallel()
 	today := newCLI(t, harness.Program(t))
-	releasesFrom(release.Schema2).each(t, func(t *testing.T, commit string) {
-		today.t = t
-		released := releasedCLI(t, commit)
-		lost := released.lostIn(today, nil)
-		if len(released.pages) < 30 {
-			t.Fatalf("found only %d commands", len(released.pages))
+	released := releasedCLI(t)
+	lost := released.lostIn(today, nil)
+	if len(released.pages) < 30 {
+		t.Fatalf("found only %d commands", len(released.pages))
+	}
+	for _, line := range choices {
+		args := append(strings.Fields(line), "--help")
+		if out, err := command(t, today.program, args...).CombinedOutput(); err != nil {
+			lost = append(lost, fmt.Sprintf("fastqueue %s: %s", line, out))
 		}
-		for _, line := range choices[commit] {
-			args := append(strings.Fields(line), "--help")
-			if out, err := command(t, today.program, args...).CombinedOutput(); err != nil {
-				lost = append(lost, fmt.Sprintf("fastqueue %s: %s", line, out))
-			}
-		}
-		reportLost(t, lost, nil)
-	})
+	}
+	reportLost(t, lost)
 }
 
 // cli asks a program for its commands.
@@ -75,15 +62,15 @@ func newCLI(t *testing.T, program string) *cli {
 	return &cli{t, program, map[string]helpPage{}, map[string]string{}}
 }
 
-// releasedCLI answers from the recorded help of a release.
-func releasedCLI(t *testing.T, commit string) *cli {
+// releasedCLI answers from the recorded help of the release.
+func releasedCLI(t *testing.T) *cli {
 	released := newCLI(t, "")
-	released.texts = recorded(t, commit, "help", func() map[string]string {
-		c := newCLI(t, release.Program(t, commit))
-		for _, line := range choices[commit] {
+	released.texts = recorded(t, "help", func() map[string]string {
+		c := newCLI(t, release.Program(t, release.Latest))
+		for _, line := range choices {
 			output(t, "", c.program, append(strings.Fields(line), "--help")...)
 		}
-		reportLost(t, c.lostIn(c, nil), nil) // visits each command
+		equal(t, "lost commands", c.lostIn(c, nil), nil) // visits each command
 		return c.texts
 	})
 	return released
@@ -186,32 +173,34 @@ func (c *cli) lostIn(other *cli, path []string) (lost []string) {
 	return lost
 }
 
+// hiddenSettings has a value for each setting that has no default, and that today's program accepts
+// without listing it.
+var hiddenSettings = map[string]string{"edition": "2", "workflow": "true"}
+
 // A setting is a key of the configuration file, and a variable.
 func TestSystemQuickSettings(t *testing.T) {
 	t.Parallel()
 	today := harness.Program(t)
 	listed, topics := settingsOf(t, today), helpTopics(t, today)
-	releasesFrom(release.Schema2).each(t, func(t *testing.T, commit string) {
-		lost := recorded(t, commit, "help-topics", func() facts {
-			return helpTopics(t, release.Program(t, commit))
-		}).without(topics)
-		for name, value := range releasedSettings(t, commit) {
-			if _, ok := listed[name]; ok {
-				continue
-			}
-			file := filepath.Join(t.TempDir(), "config.yaml")
-			must(t, os.WriteFile(file, fmt.Appendf(nil, "%s: %q\n", name, value), 0o600))
-			if out, err := command(t, today, "config", "show", "--config", file).CombinedOutput(); err != nil {
-				lost = append(lost, fmt.Sprintf("setting %s, %s", name, out))
-			}
+	lost := recorded(t, "help-topics", func() facts {
+		return helpTopics(t, release.Program(t, release.Latest))
+	}).without(topics)
+	for name, value := range releasedSettings(t) {
+		if _, ok := listed[name]; ok {
+			continue
 		}
-		reportLost(t, lost, settingExceptions[commit])
-	})
+		file := filepath.Join(t.TempDir(), "config.yaml")
+		must(t, os.WriteFile(file, fmt.Appendf(nil, "%s: %q\n", name, cmp.Or(value, hiddenSettings[name])), 0o600))
+		if out, err := command(t, today, "config", "show", "--config", file).CombinedOutput(); err != nil {
+			lost = append(lost, fmt.Sprintf("setting %s, %s", name, out))
+		}
+	}
+	reportLost(t, lost)
 }
 
-func releasedSettings(t *testing.T, commit string) map[string]string {
-	return recorded(t, commit, "settings", func() map[string]string {
-		return settingsOf(t, release.Program(t, commit))
+func releasedSettings(t *testing.T) map[string]string {
+	return recorded(t, "settings", func() map[string]string {
+		return settingsOf(t, release.Program(t, release.Latest))
 	})
 }
 

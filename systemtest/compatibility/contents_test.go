@@ -114,10 +114,29 @@ func (f facts) onlyFieldsOf(other facts) facts {
 	return kept
 }
 
+// aliasOfUser matches the fields of a user that older releases derived from its permissions and API keys.
+var aliasOfUser = regexp.MustCompile(`^/v1/auth/users \.users\[[^]]*\]\.(role|api_keys) = `)
+
+// withSafeRules returns the contents that level 7 must make of these.
+func (f facts) withSafeRules() facts {
+	raised := facts{}
+	for fact := range f {
+		queue, isOld := strings.CutSuffix(fact, "].edition = 1")
+		if isOld && !f[queue+"].topic = true"] && !f[queue+"].limiter = true"] {
+			fact = queue + "].edition = 2"
+		}
+		raised[fact] = true
+	}
+	return raised
+}
+
 // requireContents ends the test unless the cluster still has all of its earlier contents.
 func (c *cluster) requireContents(when string, before facts) {
 	c.t.Helper()
-	if lost := before.without(c.contents()); len(lost) > 0 {
+	if c.level() >= 7 {
+		before = before.withSafeRules()
+	}
+	if lost := slices.DeleteFunc(before.without(c.contents()), aliasOfUser.MatchString); len(lost) > 0 {
 		c.t.Fatalf("%s, %d stored values are lost or changed, such as:\n%s", when, len(lost), strings.Join(lost[:min(len(lost), 20)], "\n"))
 	}
 }

@@ -13,24 +13,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/fastqueue/fastqueue/systemtest/harness"
-	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
 // tree is the root of the working tree.
 const tree = "../.."
 
-func TestMain(m *testing.M) {
-	var err error
-	if fullRelease, err = chooseRelease(os.Getenv(releaseVariable), time.Now()); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(2)
-	}
-	fmt.Println("the full comparison is with release", release.Versions[fullRelease])
-	harness.Main(m)
-}
+func TestMain(m *testing.M) { harness.Main(m) }
 
 // listTree opens all directories. "go test" then reuses no result after a change that only the programs of a test would read.
 var listTree = sync.OnceValue(func() error {
@@ -47,16 +37,6 @@ func todaysSource(t *testing.T) string {
 	t.Helper()
 	must(t, listTree())
 	return get(filepath.Abs(tree))(t)
-}
-
-// eachLogStore runs a parallel subtest for each log store.
-func eachLogStore(t *testing.T, test func(t *testing.T, logStore string)) {
-	for _, logStore := range []string{"wal", "bolt"} {
-		t.Run(logStore, func(t *testing.T) {
-			t.Parallel()
-			test(t, logStore)
-		})
-	}
 }
 
 // facts is a set of statements about a version, such as "GET /v1/queues exists".
@@ -76,24 +56,6 @@ func (f facts) requireSome(t *testing.T, least int) facts {
 		t.Fatalf("found %d facts, want at least %d: %q", len(f), least, f.without(nil))
 	}
 	return f
-}
-
-// reportLost fails for each lost fact that begins with no exception, and for each exception that is not needed.
-func reportLost(t *testing.T, lost, exceptions []string) {
-	t.Helper()
-	needed := map[string]bool{}
-	for _, fact := range lost {
-		if i := slices.IndexFunc(exceptions, func(e string) bool { return strings.HasPrefix(fact, e) }); i >= 0 {
-			needed[exceptions[i]] = true
-		} else {
-			t.Errorf("incompatible with the release: %s", fact)
-		}
-	}
-	for _, e := range exceptions {
-		if !needed[e] {
-			t.Errorf("remove the exception %q, which is no longer needed", e)
-		}
-	}
 }
 
 // command prepares a program that sees none of the user's settings for FastQueue.

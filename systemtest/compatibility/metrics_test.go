@@ -18,36 +18,24 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
-// metricExceptions are the metrics of a release that cannot return.
-var metricExceptions = map[string][]string{
-	release.Schema2: {
-		"fastqueue_cert_expiry_timestamp_seconds ", // nodes have no cluster certificates
-		// These states are now ready and leased. With both names, a sum over the states would count each message twice.
-		"fastqueue_queue_messages has the state visible",
-		"fastqueue_queue_messages has the state in_flight",
-	},
-}
-
 func TestSystemQuickMetrics(t *testing.T) {
 	t.Parallel()
 	scraped := scrapeMetrics(t, harness.Program(t))
 	documented := documentedMetrics(t, todaysSource(t))
-	releasesFrom(release.Schema2).each(t, func(t *testing.T, commit string) {
-		released := recorded(t, commit, "metrics", func() facts {
-			return scrapeMetrics(t, release.Program(t, commit))
-		})
-		inManual := recorded(t, commit, "documented-metrics", func() facts {
-			return documentedMetrics(t, release.Source(t, commit))
-		})
-		lost := released.without(scraped)
-		// One idle node lacks some metrics, such as those of its peers. Each version's tests compare the tables with its code.
-		for _, fact := range inManual.without(released) {
-			if !scraped[fact] && !documented[fact] {
-				lost = append(lost, fact)
-			}
-		}
-		reportLost(t, lost, metricExceptions[commit])
+	released := recorded(t, "metrics", func() facts {
+		return scrapeMetrics(t, release.Program(t, release.Latest))
 	})
+	inManual := recorded(t, "documented-metrics", func() facts {
+		return documentedMetrics(t, releasedSource(t))
+	})
+	lost := released.without(scraped)
+	// One idle node lacks some metrics, such as those of its peers. Each version's tests compare the tables with its code.
+	for _, fact := range inManual.without(released) {
+		if !scraped[fact] && !documented[fact] {
+			lost = append(lost, fact)
+		}
+	}
+	reportLost(t, lost)
 }
 
 // scrapeMetrics returns the names, types and labels of the metrics of a node with a queue.

@@ -24,8 +24,8 @@ import (
 // Numbers are on disks and in the requests between nodes, so their meaning is permanent.
 func TestSystemQuickProtobufNumbers(t *testing.T) {
 	t.Parallel()
-	released, today := compileProtobuf(t, release.Source(t, release.Latest)), compileProtobuf(t, todaysSource(t))
-	reportLost(t, released.facts().requireSome(t, 400).without(today.facts()), nil)
+	released, today := compileProtobuf(t, releasedSource(t)), compileProtobuf(t, todaysSource(t))
+	reportLost(t, released.facts().requireSome(t, 400).without(today.facts()))
 	for name, m := range today.messages {
 		for field := range each(m.Fields()) {
 			if old := released.messages[name]; old != nil && old.ReservedRanges().Has(field.Number()) {
@@ -38,11 +38,11 @@ func TestSystemQuickProtobufNumbers(t *testing.T) {
 // Nodes of the release stop at what they do not know. The option "level" tells the leader when it may use a field.
 func TestSystemQuickProtobufLevels(t *testing.T) {
 	t.Parallel()
-	level := releasedLevel(t, release.Latest)
-	if oldest := releasedLevel(t, release.Level1); fsm.MinLevel > oldest {
-		t.Errorf("MinLevel in fsm/level.go is %d, but clusters of %s have level %d", fsm.MinLevel, release.Level1, oldest)
+	level := releasedLevel(t)
+	if fsm.MinLevel > level {
+		t.Errorf("fsm.MinLevel is %d, but clusters of the release have level %d", fsm.MinLevel, level)
 	}
-	released, today := compileProtobuf(t, release.Source(t, release.Latest)), compileProtobuf(t, todaysSource(t))
+	released, today := compileProtobuf(t, releasedSource(t)), compileProtobuf(t, todaysSource(t))
 	guarded := today.reachedAbove(level)
 	for name, m := range today.messages {
 		old := released.messages[name]
@@ -54,11 +54,14 @@ func TestSystemQuickProtobufLevels(t *testing.T) {
 			if isNew && (levelOf(field) != level+1 || levelOf(field) > fsm.MaxLevel) {
 				t.Errorf("%s is newer than %s, so it needs the option level = %d, and fsm.MaxLevel must reach it", field.FullName(), release.Latest, level+1)
 			}
+			if !isNew && levelOf(field) > level {
+				t.Errorf("the release uses %s, so its level must not exceed %d", field.FullName(), level)
+			}
 		}
 	}
 	for name, e := range today.enums {
 		for value := range each(e.Values()) {
-			if old := released.enums[name]; old != nil && inStateMachine(e) && old.Values().ByNumber(value.Number()) == nil && !leaderKnowsLevel(t, value, level+1) {
+			if old := released.enums[name]; old != nil && inStateMachine(e) && old.Values().ByNumber(value.Number()) == nil {
 				t.Errorf("%s is a new value of %s, and the leader knows only the levels of fields: add a field with the option level = %d instead",
 					value.Name(), name, level+1)
 			}
@@ -66,29 +69,12 @@ func TestSystemQuickProtobufLevels(t *testing.T) {
 	}
 }
 
-// leaderKnowsLevel reports whether the leader accepts a value of an enum only from a level on.
-func leaderKnowsLevel(t *testing.T, value protoreflect.EnumValueDescriptor, level uint32) bool {
+// releasedLevel returns the level of the clusters of the release.
+func releasedLevel(t *testing.T) uint32 {
 	t.Helper()
-	n := value.Number()
-	task := &fsmpb.CreateTask{Filter: &fsmpb.MessageFilter{State: new(fsmpb.MessageState(n))}}
-	send := &fsmpb.SendMessage{Messages: []*fsmpb.NewMessage{{IfExists: fsmpb.IfExists(n)}}}
-	wait := &fsmpb.ReturnMessage{Returns: []*fsmpb.MessageReturn{{Wait: &fsmpb.Wait{Kind: fsmpb.StepKind(n)}}}}
-	carrier := map[protoreflect.Name]*fsmpb.Command{
-		"MessageState": {Op: &fsmpb.Command_CreateTask{CreateTask: task}},
-		"IfExists":     {Op: &fsmpb.Command_SendMessage{SendMessage: send}},
-		"StepKind":     {Op: &fsmpb.Command_ReturnMessage{ReturnMessage: wait}},
-	}[value.Parent().Name()]
-	command, err := proto.Marshal(carrier)
-	must(t, err)
-	return carrier != nil && !fsm.Known(command, level-1) && fsm.Known(command, level)
-}
-
-// releasedLevel returns the level of the clusters of a release.
-func releasedLevel(t *testing.T, commit string) uint32 {
-	t.Helper()
-	found := regexp.MustCompile(`MaxLevel = (\d+)`).FindStringSubmatch(readFile(t, release.Source(t, commit), "fsm/level.go"))
+	found := regexp.MustCompile(`MaxLevel = (\d+)`).FindStringSubmatch(readFile(t, releasedSource(t), "fsm/level.go"))
 	if found == nil {
-		t.Fatalf("fsm/level.go of %s has no MaxLevel", commit)
+		t.Fatal("fsm/level.go of the release has no MaxLevel")
 	}
 	level, err := strconv.ParseUint(found[1], 10, 32)
 	must(t, err)
@@ -99,7 +85,6 @@ func releasedLevel(t *testing.T, commit string) uint32 {
 type schema struct {
 	messages map[protoreflect.FullName]protoreflect.MessageDescriptor
 	enums    map[protoreflect.FullName]protoreflect.EnumDescriptor
-	methods  []protoreflect.MethodDescriptor
 }
 
 func compileProtobuf(t *testing.T, source string) *schema {
@@ -125,11 +110,6 @@ func compileProtobuf(t *testing.T, source string) *schema {
 			continue
 		}
 		s.add(file.Messages(), file.Enums())
-		for service := range each(file.Services()) {
-			for method := range each(service.Methods()) {
-				s.methods = append(s.methods, method)
-			}
-		}
 	}
 	return s
 }
@@ -157,16 +137,13 @@ func (s *schema) facts() facts {
 			if oneof := field.ContainingOneof(); oneof != nil {
 				kind += " in oneof " + string(oneof.Name())
 			}
-			f.add("field %s = %d (%s %s, level %d)", field.FullName(), field.Number(), field.Cardinality(), kind, levelOf(field))
+			f.add("field %s = %d (%s %s)", field.FullName(), field.Number(), field.Cardinality(), kind)
 		}
 	}
 	for name, e := range s.enums {
 		for value := range each(e.Values()) {
 			f.add("value %s.%s = %d", name, value.Name(), value.Number())
 		}
-	}
-	for _, m := range s.methods {
-		f.add("method %s(%s) %s, streams %t and %t", m.FullName(), m.Input().FullName(), m.Output().FullName(), m.IsStreamingClient(), m.IsStreamingServer())
 	}
 	return f
 }

@@ -37,56 +37,38 @@ type recordedData struct {
 	// Handles has the result of stock.handles for the stocks "flushed" and "logged".
 	Handles map[string]json.RawMessage
 
-	dir string
+	commit, logStore string
+	dir              string // has the files of the archive
 }
 
-func TestSystemRecordedDirectories(t *testing.T) {
-	t.Parallel()
-	eachRecording(t, func(t *testing.T, c *cluster, data recordedData, _ string) {
-		c.Nodes[0].DataDir = filepath.Join(data.dir, recordedNode)
-		must(t, c.Open(t.Context()))
-		c.requireContents("after the upgrade", data.Contents)
-		c.waitLevel(data.Level)
-		c.recordedStock("logged", data.Handles["logged"]).use()
-		c.raiseLevel(c.Binary, (*cluster).kill)
-		c.recordedStock("flushed", data.Handles["flushed"]).use()
-	})
+func unpackData(t *testing.T, commit, logStore string) *recordedData {
+	data := &recordedData{commit: commit, logStore: logStore, dir: t.TempDir()}
+	unpack := command(t, "tar", "-x", "-C", data.dir)
+	unpack.Stdin = bytes.NewReader(recording(t, commit, logStore+".tar", func() []byte {
+		return recordData(t, commit, logStore)
+	}))
+	outputOf(t, unpack)
+	must(t, json.Unmarshal([]byte(readFile(t, data.dir, recordedExpected)), data))
+	data.Contents.requireSome(t, 1000)
+	return data
 }
 
-func TestSystemRecordedBackups(t *testing.T) {
-	t.Parallel()
-	eachRecording(t, func(t *testing.T, c *cluster, data recordedData, logStore string) {
-		c.restore(filepath.Join(data.dir, recordedBackup), logStore, data.Contents)
-		c.recordedStock("flushed", data.Handles["flushed"]).useRestored()
-	})
+// newNode prepares a node with the recorded directory, and with the program of a source.
+func (data *recordedData) newNode(t *testing.T, source string) *cluster {
+	c := newNodeAt(t, source, data.Ended, "--log-store="+data.logStore)
+	c.origin, c.Nodes[0].DataDir = data.commit, filepath.Join(data.dir, recordedNode)
+	return c
 }
 
-// eachRecording unpacks the data of each release and log store, and prepares a node of today.
-func eachRecording(t *testing.T, test func(*testing.T, *cluster, recordedData, string)) {
-	releasesFrom(release.Level1).eachInParallel(t, func(t *testing.T, commit string) {
-		eachLogStore(t, func(t *testing.T, logStore string) {
-			data := recordedData{dir: t.TempDir()}
-			unpack := command(t, "tar", "-x", "-C", data.dir)
-			unpack.Stdin = bytes.NewReader(recording(t, commit, logStore+".tar", func() []byte {
-				return recordData(t, commit, logStore)
-			}))
-			outputOf(t, unpack)
-			must(t, json.Unmarshal([]byte(readFile(t, data.dir, recordedExpected)), &data))
-			data.Contents.requireSome(t, 1000)
-			c := newNodeAt(t, todaysSource(t), data.Ended, "--log-store="+logStore)
-			c.origin = commit
-			test(t, c, data, logStore)
-		})
+func programWithClock(t *testing.T, source string) string {
+	return builtFrom(t, source, "program-with-clock", func(path string) {
+		buildGo(t, source, path, "-tags", "faultclock", "./cmd/fastqueue")
 	})
 }
 
 // newNodeAt prepares a cluster of one node whose clock shows another time.
 func newNodeAt(t *testing.T, source string, now time.Time, flags ...string) *cluster {
-	program := builtFrom(t, source, "program-with-clock", func(path string) {
-		output(t, source, filepath.Join(todaysSource(t), "scripts/go.sh"),
-			"run", "-tags", "faultclock", "-exec", "cp -f", "./cmd/fastqueue", path)
-	})
-	c := newCluster(t, program, 1, flags...)
+	c := newCluster(t, programWithClock(t, source), 1, flags...)
 	c.clockOffset = time.Until(now)
 	file := filepath.Join(t.TempDir(), "clock")
 	must(t, clock.Write(file, clock.Setting{Offset: c.clockOffset, Speed: 1}))
@@ -101,9 +83,13 @@ func recordData(t *testing.T, commit, logStore string) []byte {
 		"--log-store="+logStore, "--segment-bytes=256KiB")
 	c.origin, c.Nodes[0].DataDir = commit, filepath.Join(dir, recordedNode)
 	must(t, c.Open(t.Context()))
-	flushed, logged := c.storeOnDiskAndInLog()
+	flushed := c.newStock("flushed")
+	c.stop(c.Nodes...) // writes the state to disk
+	c.start(c.Binary, c.Nodes...)
+	flushed.level2.thinBlocks()
+	logged := c.newStock("logged") // after a kill, only the Raft log has it
 	data := recordedData{
-		Level: releasedLevel(t, commit), Contents: c.contents(),
+		Level: c.level(), Contents: c.contents(),
 		Handles: map[string]json.RawMessage{
 			"flushed": get(json.Marshal(flushed.handles()))(t),
 			"logged":  get(json.Marshal(logged.handles()))(t),
@@ -115,7 +101,9 @@ func recordData(t *testing.T, commit, logStore string) []byte {
 	c.Nodes[0].DataDir = filepath.Join(t.TempDir(), "copy")
 	output(t, dir, "cp", "-pR", recordedNode, c.Nodes[0].DataDir)
 	c.start(c.Binary, c.Nodes...)
-	c.backUp(filepath.Join(dir, recordedBackup))
+	backup := get(os.Create(filepath.Join(dir, recordedBackup)))(t)
+	must(t, c.admin().Backup(t.Context(), backup, false))
+	must(t, backup.Close())
 	c.kill(c.Nodes...)
 
 	data.Ended = c.now()

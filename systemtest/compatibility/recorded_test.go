@@ -49,18 +49,18 @@ func writeIfMissing(t *testing.T, path string, ask func() []byte) {
 	must(t, os.WriteFile(path, packed.Bytes(), 0o644))
 }
 
-// recorded is recording for a value that is stored as JSON.
-func recorded[T any](t *testing.T, commit, name string, ask func() T) (value T) {
+// recorded is recording for a value of the latest release that is stored as JSON.
+func recorded[T any](t *testing.T, name string, ask func() T) (value T) {
 	t.Helper()
 	encode := func() []byte { return get(json.MarshalIndent(ask(), "", " "))(t) }
-	must(t, json.Unmarshal(recording(t, commit, name+".json", encode), &value))
+	must(t, json.Unmarshal(recording(t, release.Latest, name+".json", encode), &value))
 	return value
 }
 
-// recordedFile returns the text that a file of the repository had in a release.
-func recordedFile(t *testing.T, commit, path string) string {
+// recordedFile returns the text that a file of the repository had in the latest release.
+func recordedFile(t *testing.T, path string) string {
 	t.Helper()
-	return string(recording(t, commit, filepath.Base(path), func() []byte {
-		return []byte(readFile(t, release.Source(t, commit), path))
+	return string(recording(t, release.Latest, filepath.Base(path), func() []byte {
+		return []byte(readFile(t, releasedSource(t), path))
 	}))
 }

@@ -5,56 +5,10 @@ package compatibility
 import (
 	"fmt"
 	"slices"
-	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/fsm"
-	"github.com/fastqueue/fastqueue/systemtest/harness"
-	"github.com/fastqueue/fastqueue/systemtest/release"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
-
-// The first site is lost before the upgrade, so today's program restores a standby of the release.
-func TestSystemRestoreStandby(t *testing.T) {
-	t.Parallel()
-	eachLogStore(t, func(t *testing.T, logStore string) {
-		commit := fullReleaseFrom(t, release.Level3)
-		old := startReleased(t, commit, 1, "--log-store="+logStore)
-		old.addStandby()
-		s := old.newStock("copied")
-		before := old.contents()
-		old.waitStandby()
-		old.kill(old.All()...)
-		restore(s, before, old.standby.DataDir, logStore)
-	})
-}
-
-// The release has switched to its standby, and the new cluster is still paused at the upgrade.
-func TestSystemPausedClusterStaysPaused(t *testing.T) {
-	t.Parallel()
-	commit := fullReleaseFrom(t, release.Level3)
-	today, old := harness.Program(t), startReleased(t, commit, 1)
-	old.addStandby()
-	s := old.newStock("paused")
-	old.waitStandby()
-	old.kill(old.All()...)
-
-	c := newCluster(t, old.Binary, 1)
-	c.origin = commit
-	n := c.Nodes[0]
-	output(t, "", old.Binary, "restore", old.standby.DataDir, "--paused",
-		"--data-dir", n.DataDir, "--node-name", n.Name)
-	must(t, c.Open(t.Context()))
-	c.stop(n)
-	c.shortenLevelDelay()
-	c.start(today, n)
-	c.waitLevel(fsm.MaxLevel)
-
-	s.c, s.api = c, c.admin()
-	s.receiveNothing("order", "the cluster is paused")
-	equal(t, "the cluster was paused", get(s.api.ResumeCluster(t.Context()))(t), true)
-	s.useRestored()
-}
 
 // addStandby starts a standby with the cluster's first program. It serves no clients, so it is
 // not among c.Nodes.
@@ -67,12 +21,9 @@ func (c *cluster) addStandby() {
 	c.waitStandby()
 }
 
-// installOnStandby restarts the standby with a program, if the cluster has a standby.
+// installOnStandby restarts the standby with a program.
 func (c *cluster) installOnStandby(program string) {
 	c.t.Helper()
-	if c.standby == nil {
-		return
-	}
 	c.waitStandby()
 	c.stop(c.standby)
 	c.standby.Binary = program

@@ -176,12 +176,6 @@ func (s *level4Stock) useQuotas() {
 	_, err := s.api.CreateQueue(ctx, s.n("closed.more"), client.QueueSettings{})
 	equal(t, "queue beyond max_objects", codeOf(err), client.CodeLimitReached)
 
-	// After the upgrade, the queue drains by itself. Before, it needs a higher quota.
-	raised := client.QuotaUpdate{MaxBytes: new(int64(1 << 20))}
-	if get(s.api.ClusterNow(ctx))(t).Level == 4 {
-		s.receiveNothing(stalledQueue, "the queue is stalled")
-		s.setQuota("team.", raised)
-	}
 	finishBehind := func() {
 		must(t, s.api.Delete(ctx, s.n(stalledQueue), s.receive(stalledQueue, "behind")[0].ReceiptHandle))
 	}
@@ -198,5 +192,6 @@ func (s *level4Stock) useQuotas() {
 	if s.c.hasLevel5Data() {
 		finishBehind()
 	}
+	raised := client.QuotaUpdate{MaxBytes: new(int64(1 << 20))}
 	equal(t, "bytes of a quota without jobs", s.setQuota("team.", raised).Bytes, 0)
 }

@@ -119,13 +119,3 @@ func (s *stock) useJobs() {
 	q := get(s.api.Queue(ctx, s.n("tasks")))(s.t)
 	equal(s.t, "ready and dead messages after the task", []int64{q.Ready, q.Dead}, []int64{0, s.taskMessages})
 }
-
-// join adds a node with the join token of the stock.
-func (s *stock) join(program string) {
-	s.t.Helper()
-	n := get(s.c.Add(s.c.Nodes[0].Flags...))(s.t)
-	n.Env = []string{"FASTQUEUE_JOIN_TOKEN=" + s.joinToken.Token}
-	must(s.t, s.c.ConnectTo(n))
-	s.c.start(program, n)
-	must(s.t, s.c.WaitVoters(s.t.Context(), len(s.c.Nodes)))
-}

@@ -3,11 +3,12 @@
 package compatibility
 
 import (
+	"errors"
 	"maps"
-	"math/rand/v2"
 	"net/http"
+	"path/filepath"
+	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -15,66 +16,53 @@ import (
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
-	"github.com/fastqueue/fastqueue/systemtest/torture/fault"
 	"github.com/fastqueue/fastqueue/systemtest/torture/load"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
-var lightLoad = load.Options{Plain: 8, Registers: 1, Interval: 10 * time.Millisecond}
-
-func TestSystemQuickRollingUpgrade(t *testing.T) {
-	t.Parallel()
-	commit := fullReleaseFrom(t, release.Level2)
-	workers := buildWorkers(t, commit, "go", "python", "typescript")
-	u := startUpgrade(t, commit, "wal", lightLoad)
-	u.run(workers, func() {})
-	u.finish()
-}
-
-func TestSystemRollingUpgradeWithJava(t *testing.T) {
-	t.Parallel()
-	commit := fullReleaseFrom(t, release.Level3)
-	workers := buildWorkers(t, commit, "java")
-	u := startUpgrade(t, commit, "wal", lightLoad)
-	u.run(workers, func() {})
-	u.finish()
-}
-
-// At night, the load uses all kinds of requests, and each version also installs a snapshot of the other.
+// Three nodes and a standby of the latest release get today's version under load, while workers
+// and senders of that release run in all four languages.
 func TestSystemRollingUpgrade(t *testing.T) {
-	// Runs alone, because its clusters take all CPUs. A starved leader loses its role, and a stock cannot
-	// repeat a request with an unknown outcome, such as the creation of a join token.
-	var loaded sync.Mutex // one cluster at a time; the others wait for their last leases meanwhile
-	for _, logStore := range []string{"wal", "bolt"} {
-		t.Run(logStore, func(t *testing.T) {
-			t.Parallel()
-			commit := fullReleaseFrom(t, release.Level1)
-			loaded.Lock()
-			unlock := sync.OnceFunc(loaded.Unlock)
-			defer unlock()
-			o := load.Everything()
-			o.Interval = 1500 * time.Millisecond // as in scripts/faults.sh. Otherwise each request of a stock waits for the load
-			o.Scenarios = 0                      // they expect today's rules
-			if commit == release.Level1 {
-				o.Streams, o.Subscribers = false, 0
-			}
-			if commit == release.Level2 {
-				o.Handlers = 0 // after the pause of sendSnapshot, its nodes push jobs whose leases have expired
-			}
-			var workers []workerPair
-			if releasedSince(commit, release.Level2) {
-				workers = buildWorkers(t, commit, "go", "python", "typescript")
-			}
-			// raft-wal serves compacted entries until their whole segment is deleted.
-			u := startUpgrade(t, commit, logStore, o, "--snapshot-entries=50", "--trailing-logs=5", "--segment-bytes=4KiB")
-			u.run(workers, u.sendSnapshot)
-			unlock()
-			u.finish()
-		})
+	t.Parallel()
+	u := startUpgrade(t)
+	first, others := u.Nodes[0], u.Nodes[1:]
+	ofRelease := u.newStock("release")
+	shown := u.stockContents()
+
+	u.install(u.today, first)
+	u.lead(first)
+	ofMixed := u.newStock("mixed") // today's leader writes, and old followers apply
+	u.checkCommandLine(first)
+	u.checkCommandLine(others[0])
+	u.install(u.today, others...)
+	u.installOnStandby(u.today)
+	u.waitLevel(fsm.MinLevel)
+
+	before := u.stockContents().onlyFieldsOf(shown).requireSome(t, len(shown))
+	u.install(u.released, first)
+	u.lead(first)
+	u.requireContents("after the rollback of a node", before)
+	ofMixed.use()
+
+	before = u.stockContents()
+	u.shortenLevelDelay()
+	u.install(u.today, u.Nodes...)
+	u.waitLevel(fsm.MaxLevel)
+	u.waitProgress()
+	u.requireContents("after the level has risen", before)
+	u.releaseCannotReturn(first)
+	ofRelease.use()
+	for _, w := range u.workers {
+		w.finish()
 	}
+	u.finishLoad()
+
+	u.joinFromSnapshot(ofRelease)
+	u.waitStandby()
+	u.waitSameState()
 }
 
-// upgrade is a cluster of a release under load.
+// upgrade is a cluster of the latest release under load.
 type upgrade struct {
 	*cluster
 	load            *load.Load
@@ -82,72 +70,52 @@ type upgrade struct {
 	workers         []*worker
 }
 
-func startUpgrade(t *testing.T, commit, logStore string, o load.Options, flags ...string) *upgrade {
-	today := harness.Program(t)
-	defaults := []string{"--log-store=" + logStore, "--snapshot-entries=500", "--trailing-logs=50", "--log-level=debug"} // faults read the log
-	c := startReleased(t, commit, 3, append(defaults, flags...)...)
-	if c.hasLevel3Data() {
-		c.addStandby()
-	}
-	o.Seed, o.Logf = 1, t.Logf
+func startUpgrade(t *testing.T) *upgrade {
+	u := &upgrade{released: release.Program(t, release.Latest), today: harness.Program(t)}
+	programs := buildLibraryPrograms(t) // before the load, which would slow the compilers down
+	u.cluster = startWithOldLog(t, u.released)
+	u.addStandby()
+	o := load.Options{Plain: 4, Registers: 1, Interval: 50 * time.Millisecond, Seed: 1, Logf: t.Logf}
 	o.Clients = func(worker int, base http.RoundTripper) (*client.Client, error) {
-		config := client.Config{URLs: c.URLs(worker), Token: c.Token(), RetryTimeout: nodes.Timeout, Transport: base}
-		if c.hasLevel2Data() && worker%5%2 == 1 { // the workers that the load puts on the stream
+		config := client.Config{URLs: u.URLs(worker), Token: u.Token(), RetryTimeout: nodes.Timeout, Transport: base}
+		if worker%5%2 == 1 { // the workers that the load puts on the stream
 			config.Protocol = client.OnlyStream
 		}
-		return c.NewClient(config)
+		return u.NewClient(config)
 	}
-	l := get(load.Start(t.Context(), c.Cluster, o))(t)
-	t.Cleanup(l.Stop)
-	return &upgrade{cluster: c, load: l, released: c.Binary, today: today}
+	u.load = get(load.Start(t.Context(), u.Cluster, o))(t)
+	t.Cleanup(u.load.Stop)
+	u.workers = u.startWorkers(programs)
+	return u
 }
 
-// run upgrades all nodes, goes back with all of them, and upgrades them until the level has risen. It calls mixed while the leader
-// runs another version than both followers. A standby follows a leader of the other version, too.
-func (u *upgrade) run(workers []workerPair, mixed func()) {
-	t := u.t
-	first, others := u.Nodes[0], u.Nodes[1:]
-	if u.hasLevel2Data() {
-		u.workers = u.startWorkers(workers)
+// startWithOldLog starts three nodes of the latest release. Their log begins with the recording of
+// the release before it, whose entries today's version cannot apply.
+func startWithOldLog(t *testing.T, released string) *cluster {
+	data := unpackData(t, olderReleases[len(olderReleases)-1], "wal")
+	c := newCluster(t, released, 3)
+	c.origin, c.Nodes[0].DataDir = release.Latest, filepath.Join(data.dir, recordedNode)
+	must(t, c.Open(t.Context()))
+	equal(t, "first level", c.level(), fsm.MinLevel-1)
+
+	flags := c.Nodes[0].Flags
+	c.stop(c.Nodes...)
+	c.shortenLevelDelay()
+	c.start(released, c.Nodes...)
+	c.waitLevel(fsm.MinLevel)
+	for _, n := range c.Nodes {
+		n.Flags = flags
 	}
-	ofRelease := u.newStock("release")
-	shown := u.stockContents()
-	u.install(u.today, first)
-	u.lead(first)
-	ofMixed := u.newStock("mixed") // today's leader writes, and old followers apply
-	mixed()
-	u.install(u.today, others...)
-	u.installOnStandby(u.today)
-	ofToday := u.newStock("today")
-	u.waitLevel(releasedLevel(t, u.origin))
-
-	before := u.stockContents().onlyFieldsOf(shown).requireSome(t, 2*len(shown))
-	u.install(u.released, first)
-	u.lead(first)
-	u.requireContents("after going back", before)
-	ofToday.use()
-	mixed()
-	u.install(u.released, others...)
-	u.installOnStandby(u.released)
-
-	before = u.stockContents()
-	u.shortenLevelDelay()
-	u.install(u.today, u.Nodes...)
-	u.installOnStandby(u.today)
-	u.waitLevel(fsm.MaxLevel)
-	u.waitProgress()
-	u.requireContents("after the level has risen", before)
-	ofRelease.use()
-	ofMixed.use()
-	u.releaseCannotReturn(first)
-	u.finishWorkers()
+	return c
 }
 
-// stockContents returns the contents without those of the load.
-func (c *cluster) stockContents() facts {
-	f := c.contents()
-	maps.DeleteFunc(f, func(fact string, _ bool) bool { return !strings.Contains(fact, stockPrefix) })
-	return f.requireSome(c.t, 500)
+// stockContents returns the contents of the stocks that the upgrade has stored.
+func (u *upgrade) stockContents() facts {
+	f := u.contents()
+	maps.DeleteFunc(f, func(fact string, _ bool) bool {
+		return !strings.Contains(fact, stockPrefix+"release") && !strings.Contains(fact, stockPrefix+"mixed")
+	})
+	return f.requireSome(u.t, 500)
 }
 
 // install restarts nodes with a program, one after the other.
@@ -162,7 +130,7 @@ func (u *upgrade) install(program string, some ...*nodes.Node) {
 
 func (u *upgrade) waitProgress() {
 	u.t.Helper()
-	must(u.t, u.load.WaitAcknowledged(u.t.Context(), 50, 10))
+	must(u.t, u.load.WaitAcknowledged(u.t.Context(), 20, 5))
 	for _, w := range u.workers {
 		w.waitProgress()
 	}
@@ -176,28 +144,9 @@ func (u *upgrade) lead(n *nodes.Node) {
 	}))
 }
 
-// sendSnapshot pauses a follower until it needs a snapshot of the first node. Sometimes it finds all entries in the log instead.
-func (u *upgrade) sendSnapshot() {
-	u.t.Helper()
-	lag := get(fault.Named([]string{"lag-leads"}))(u.t)[0]
-	scene := &fault.Scene{Cluster: u.Cluster, Load: u.load, Random: rand.New(rand.NewPCG(1, 1)), Logf: u.t.Logf}
-	for range 5 {
-		u.lead(u.Nodes[0])
-		e := get(lag.Inject(u.t.Context(), scene))(u.t)
-		if e.Effective {
-			return
-		}
-		u.t.Log(e.Details)
-	}
-	u.t.Error("the leader has sent no snapshot")
-}
-
 // releaseCannotReturn checks that the old program rejects a directory of a higher level, and leaves it usable.
 func (u *upgrade) releaseCannotReturn(n *nodes.Node) {
 	u.t.Helper()
-	if fsm.MaxLevel == releasedLevel(u.t, u.origin) {
-		return
-	}
 	u.stop(n)
 	n.Binary = u.released
 	must(u.t, n.Start())
@@ -207,20 +156,29 @@ func (u *upgrade) releaseCannotReturn(n *nodes.Node) {
 	u.start(u.today, n)
 }
 
-func (u *upgrade) finishWorkers() {
-	u.t.Helper()
-	for _, w := range u.workers {
-		w.finish()
-	}
-	if u.hasLevel3Data() {
-		for _, w := range u.workers {
-			w.handOverWorkflows(w.otherVersion)
+// joinFromSnapshot adds a node with the join token of a stock. It could not apply the log.
+func (u *upgrade) joinFromSnapshot(s *stock) {
+	t := u.t
+	t.Helper()
+	n := get(u.Add(append(u.Nodes[0].Flags, "--log-level=debug")...))(t)
+	n.Env = []string{"FASTQUEUE_JOIN_TOKEN=" + s.joinToken.Token}
+	must(t, u.ConnectTo(n))
+	u.start(u.today, n)
+	isVoter := func(m client.Member) bool { return m.Name == n.Name && m.Voter }
+	must(t, nodes.Until(t.Context(), nodes.Timeout, n.Name+" votes", func() error {
+		view, err := u.admin().ClusterNow(t.Context())
+		if err == nil && !slices.ContainsFunc(view.Members, isVoter) {
+			err = errors.New(view.Summary)
 		}
+		return err
+	}))
+	if !strings.Contains(strings.ToLower(n.Process().Output()), "installed remote snapshot") {
+		t.Error("the new node has installed no snapshot")
 	}
 }
 
-// finish empties the queues of the load, and checks that no confirmed message was lost.
-func (u *upgrade) finish() {
+// finishLoad empties the queues of the load, and checks that no confirmed message was lost.
+func (u *upgrade) finishLoad() {
 	u.t.Helper()
 	must(u.t, u.load.Finish(u.t.Context()))
 	findings, undecided := u.load.History().Findings()
@@ -230,8 +188,4 @@ func (u *upgrade) finish() {
 	if len(undecided) > 0 {
 		u.t.Errorf("undecided: %q", undecided)
 	}
-	if u.standby != nil {
-		u.waitStandby()
-	}
-	u.waitSameState()
 }

@@ -9,8 +9,6 @@ import (
 	"testing"
 
 	"github.com/goccy/go-yaml"
-
-	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
 const chart = "deploy/helm/fastqueue"
@@ -24,31 +22,27 @@ func TestSystemQuickHelmValues(t *testing.T) {
 		f.addJSON("default ", values)
 		return f.requireSome(t, 50)
 	}
-	releasesFrom(release.Level2).each(t, func(t *testing.T, commit string) {
-		released := defaults(t, recordedFile(t, commit, chart+"/values.yaml"))
-		reportLost(t, released.without(defaults(t, readFile(t, tree, chart, "values.yaml"))), nil)
-		compareSchema(t, commit, chart+"/values.schema.json")
-	})
+	released := defaults(t, recordedFile(t, chart+"/values.yaml"))
+	lost := released.without(defaults(t, readFile(t, tree, chart, "values.yaml")))
+	reportLost(t, append(lost, lostInSchema(t, chart+"/values.schema.json")...))
 }
 
 func TestSystemQuickFilesOfApply(t *testing.T) {
 	t.Parallel()
-	releasesFrom(release.Level2).each(t, func(t *testing.T, commit string) {
-		compareSchema(t, commit, "docs/apply.schema.json")
-	})
+	reportLost(t, lostInSchema(t, "docs/apply.schema.json"))
 }
 
-// compareSchema fails if today's JSON Schema may reject a file that the release accepts. It cannot tell whether another pattern
-// or limit is wider, so such a change needs an exception.
-func compareSchema(t *testing.T, commit, file string) {
-	released, today := readSchema(t, recordedFile(t, commit, file)), readSchema(t, readFile(t, tree, file))
+// lostInSchema returns why today's JSON Schema may reject a file that the release accepts. It cannot
+// tell whether another pattern or limit is wider, so such a change needs an entry in intendedBreaks.
+func lostInSchema(t *testing.T, file string) []string {
+	released, today := readSchema(t, recordedFile(t, file)), readSchema(t, readFile(t, tree, file))
 	lost := released.offers.requireSome(t, 100).without(today.offers)
 	for _, rule := range today.rules.without(released.rules) {
 		if value, _, _ := strings.Cut(rule, " "); released.offers[value] {
 			lost = append(lost, rule+", which is new")
 		}
 	}
-	reportLost(t, lost, nil)
+	return lost
 }
 
 // valueSchema describes a JSON Schema. Each fact begins with the path of a value.

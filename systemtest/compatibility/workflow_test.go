@@ -11,8 +11,8 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
-// Each worker begins workflows before a rolling upgrade. Afterwards, the worker with the other
-// version of the same library finishes them.
+// Each worker of the release begins workflows before a rolling upgrade. After the level has risen,
+// it finishes half of them, and a worker with today's library finishes the others.
 
 // workflowWaits has the operation of systemtest/contract at which each kind of workflow waits.
 var workflowWaits = map[client.StepKind]string{
@@ -21,28 +21,33 @@ var workflowWaits = map[client.StepKind]string{
 	client.KindCall:   `{"op": "call_many", "name": "pause", "queue": "CHILDREN", "items": ["1"]}`,
 }
 
+type workflow struct {
+	name         string
+	kind         client.StepKind
+	ref          client.Ref
+	isHandedOver bool // to today's library
+}
+
 // childQueue has no worker, so that the children stay until the test ends them.
 func (w *worker) childQueue() string { return w.queue + "-children" }
 
-func (w *worker) workflowName(kind client.StepKind) string {
-	return fmt.Sprintf("flow-%s-%s", w.queue, kind)
-}
-
-// beginWorkflows lets the worker run a workflow of each kind up to its wait.
+// beginWorkflows lets the worker run two workflows of each kind up to their wait.
 func (w *worker) beginWorkflows() {
 	t, ctx := w.t, w.t.Context()
 	get(w.api.CreateQueue(ctx, w.childQueue(), client.QueueSettings{}))(t)
-	w.workflows = map[client.StepKind]client.Ref{}
 	for kind, wait := range workflowWaits {
-		body := w.workflowName(kind) + ` flow [{"op": "step", "name": "before", "value": [1, "a"]}, ` +
-			strings.Replace(wait, "CHILDREN", w.childQueue(), 1) + `, {"op": "step", "name": "after"}]`
-		sent := get(w.api.Send(ctx, w.queue, client.Message{Body: body}))(t)
-		w.workflows[kind] = client.ByID(sent.MessageID)
+		for _, isHandedOver := range []bool{false, true} {
+			name := fmt.Sprintf("flow-%s-%s-%t", w.queue, kind, isHandedOver)
+			body := name + ` flow [{"op": "step", "name": "before", "value": [1, "a"]}, ` +
+				strings.Replace(wait, "CHILDREN", w.childQueue(), 1) + `, {"op": "step", "name": "after"}]`
+			sent := get(w.api.Send(ctx, w.queue, client.Message{Body: body}))(t)
+			w.workflows = append(w.workflows, workflow{name, kind, client.ByID(sent.MessageID), isHandedOver})
+		}
 	}
-	for kind, ref := range w.workflows {
-		must(t, nodes.Until(ctx, nodes.Timeout, w.workflowName(kind)+" waits", func() error {
-			job, err := w.api.PeekOne(ctx, w.queue, ref)
-			if err == nil && (job.Waiting == nil || job.Waiting.Kind != kind) {
+	for _, flow := range w.workflows {
+		must(t, nodes.Until(ctx, nodes.Timeout, flow.name+" waits", func() error {
+			job, err := w.api.PeekOne(ctx, w.queue, flow.ref)
+			if err == nil && (job.Waiting == nil || job.Waiting.Kind != flow.kind) {
 				err = fmt.Errorf("it is %s after the failures %v", job.State, job.Failures)
 			}
 			return err
@@ -50,42 +55,59 @@ func (w *worker) beginWorkflows() {
 	}
 }
 
-// handOverWorkflows ends the waits, and moves the workflows to the queue of another worker.
-func (w *worker) handOverWorkflows(next *worker) {
+// finishWorkflows ends the waits, and moves half of the workflows to a worker of today.
+func (w *worker) finishWorkflows() {
 	t := w.t
 	ctx, cancel := context.WithTimeout(t.Context(), nodes.Timeout)
 	defer cancel()
+	todaysQueue := w.queue + "-today"
+	today := w.work(todaysQueue, w.programs.todaysWorker)
 	get(w.api.UpdateQueue(ctx, w.queue, client.QueueUpdate{Paused: new(true)}))(t)
-	get(w.api.Return(ctx, w.queue, w.workflows[client.KindSleep], client.ReturnOptions{}))(t)
-	get(w.api.Signal(ctx, w.queue, w.workflows[client.KindSignal], "pause", "7"))(t)
-	for _, child := range get(w.api.Receive(ctx, w.childQueue(), client.ReceiveOptions{}))(t) {
+	for _, child := range get(w.api.Receive(ctx, w.childQueue(), client.ReceiveOptions{Max: 2}))(t) {
 		must(t, w.api.DeleteWithResult(ctx, w.childQueue(), child.ReceiptHandle, "8"))
 	}
-	for kind, ref := range w.workflows {
-		get(w.api.Return(ctx, w.queue, ref, client.ReturnOptions{Queue: next.queue}))(t)
-		job := get(w.api.Wait(ctx, next.queue, ref, client.WaitOptions{}))(t)
-		must(t, job.Err())
-		w.checkWorkflowOutput(kind, next)
+	for _, flow := range w.workflows {
+		switch flow.kind {
+		case client.KindSleep:
+			get(w.api.Return(ctx, w.queue, flow.ref, client.ReturnOptions{}))(t)
+		case client.KindSignal:
+			get(w.api.Signal(ctx, w.queue, flow.ref, "pause", "7"))(t)
+		}
+		if flow.isHandedOver {
+			get(w.api.Return(ctx, w.queue, flow.ref, client.ReturnOptions{Queue: todaysQueue}))(t)
+		}
 	}
 	get(w.api.UpdateQueue(ctx, w.queue, client.QueueUpdate{Paused: new(false)}))(t)
+	for _, flow := range w.workflows {
+		queue, finisher := w.queue, w.process
+		if flow.isHandedOver {
+			queue, finisher = todaysQueue, today
+		}
+		job := get(w.api.Wait(ctx, queue, flow.ref, client.WaitOptions{}))(t)
+		must(t, job.Err())
+		for _, step := range []string{"before", "after"} {
+			line := "run " + flow.name + " " + step
+			equal(t, "lines "+line, w.count(line)+today.count(line), 1)
+		}
+		flow.checkValues(finisher)
+	}
 }
 
-// checkWorkflowOutput checks that each step has run once, and that next has got the saved values.
-func (w *worker) checkWorkflowOutput(kind client.StepKind, next *worker) {
-	prints := func(by *worker, times int, verb, rest string) {
-		line := verb + " " + w.workflowName(kind) + " " + rest
-		count := strings.Count(readFile(w.t, by.dir, "log"), line)
-		equal(w.t, fmt.Sprintf("lines %q of %s", line, by.queue), count, times)
+// checkValues checks that the last run of a workflow has got the saved values.
+func (flow workflow) checkValues(finisher *process) {
+	prints := func(rest string, times int) {
+		line := "got " + flow.name + " " + rest
+		equal(finisher.t, "lines "+line, finisher.count(line), times)
 	}
-	prints(w, 1, "run", "before")
-	prints(w, 0, "run", "after")
-	prints(next, 0, "run", "before")
-	prints(next, 1, "run", "after")
-	prints(next, 1, "got", `before [1,"a"]`)
-	switch kind {
+	runs := 2
+	if flow.isHandedOver {
+		runs = 1
+	}
+	prints(`before [1,"a"]`, runs)
+	switch flow.kind {
 	case client.KindSignal:
-		prints(next, 1, "got", "pause 7")
+		prints("pause 7", 1)
 	case client.KindCall:
-		prints(next, 1, "got", "pause [8]")
+		prints("pause [8]", 1)
 	}
 }

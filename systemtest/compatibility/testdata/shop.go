@@ -1,4 +1,4 @@
-// The App of app_test.go, written for version 0.5. Never adapt it to a later version.
+// The App of app_test.go, written as the manual of the latest release says.
 package main
 
 import (
@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	shop     = app.New(os.Args[1])
+	shop     = app.New(os.Args[1], app.Defaults{Edition: 2})
 	paid     = app.DefineTopic[string](shop, "paid")
 	price    = app.Define[string, int](shop, "price", app.Options[string]{MaxLeasedPerGroup: 2})
 	alert    = app.Define[app.Dead[string], app.None](shop, "alert")

@@ -1,11 +1,11 @@
-// The App of app_test.go, written for version 0.5. Never adapt it to a later version.
+// The App of app_test.go, written as the manual of the latest release says.
 
 import assert from "node:assert/strict";
 
 const [library, name, action] = process.argv.slice(2);
 const { App, GiveUp } = await import(library);
 
-const app = new App(name);
+const app = new App(name, { edition: 2 });
 const paid = app.topic("paid");
 
 const price = app.job("price", { maxLeasedPerGroup: 2 }, (job) => {

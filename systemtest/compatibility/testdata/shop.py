@@ -1,4 +1,4 @@
-"""The App of app_test.go, written for version 0.5. Never adapt it to a later version."""
+"""The App of app_test.go, written as the manual of the latest release says."""
 
 import os
 import signal
@@ -7,7 +7,7 @@ import sys
 from fastqueue import App, Dead, GiveUp, Job
 
 name, action = sys.argv[1:]
-app = App(name)
+app = App(name, edition=2)
 paid = app.topic("paid", str)
 
 

@@ -1,0 +1,132 @@
+//go:build system
+
+package compatibility
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// intendedBreak is a way in which a program of the latest release no longer works.
+type intendedBreak struct {
+	// changelog has words of its line in CHANGELOG.md, which gives the upgrade step.
+	changelog string
+	// findings has the beginnings of what the comparisons report, by the name of their test. It is
+	// empty for a break that no comparison sees.
+	findings map[string][]string
+}
+
+// The tests that have findings.
+const (
+	apiTest     = "TestSystemQuickRoutesFieldsAndErrors"
+	metricsTest = "TestSystemQuickMetrics"
+	helmTest    = "TestSystemQuickHelmValues"
+)
+
+// intendedBreaks is the only list of exceptions. Each release empties it.
+var intendedBreaks = []intendedBreak{
+	{changelog: "Only a cluster of 0.7 upgrades directly"},
+	{changelog: "runs no step, wait or call until the cluster has level 7"},
+	{changelog: "Programs without `edition=2` get the rules"},
+	{
+		// The API keeps these fields, which the rolling upgrade uses. Only OpenAPI hides them.
+		changelog: "Edition 1 no longer exists",
+		findings: map[string][]string{apiTest: {
+			"GET /v1/queues, response 200 .queues[].edition",
+			"GET /v1/queues, response 200 .queues[].workflow",
+			"GET /v1/queues/{}, response 200 .edition",
+			"GET /v1/queues/{}, response 200 .workflow",
+			"PATCH /v1/queues/{}, request .edition",
+			"PATCH /v1/queues/{}, request .workflow",
+			"POST /v1/queues, request .edition",
+			"POST /v1/queues, request .workflow",
+			"POST /v1/queue/{}, response 200 .Edition",
+			"POST /v1/queue/{}, response 200 .Workflow",
+		}},
+	},
+	{changelog: "a stop is no longer a subclass of a failed step"},
+	{changelog: "TypeScript's `Job` has `turnId`"},
+	{changelog: "Java and Spring always have the safe defaults"},
+	{changelog: "Java loses `FastQueue.edition()`"},
+	{changelog: "Celery's `global_keyprefix` applies"},
+	{changelog: "no longer guess whether an error comes from a mock"},
+	{changelog: "Go's deprecated names are gone"},
+	{
+		changelog: "A new API key needs `can`",
+		findings:  map[string][]string{apiTest: {"POST /v1/auth/api-keys, request .can was not required"}},
+	},
+	{
+		changelog: "The API's aliases from 0.1 are gone",
+		findings: map[string][]string{apiTest: {
+			"DELETE /v1/auth/api-keys/{}, query parameter username",
+			"GET /v1/auth/api-keys, query parameter username",
+			"GET /v1/auth/users, response 200 .users[].api_keys",
+			"GET /v1/auth/users, response 200 .users[].role",
+			"GET /v1/cluster, response 200 .age_ms",
+			"PATCH /v1/auth/users/{}, request .can was not required",
+			"PATCH /v1/auth/users/{}, request .role",
+			"PATCH /v1/auth/users/{}, response 200 .role",
+		}},
+	},
+	{changelog: "rejects `\"limiter\": false`"},
+	{
+		changelog: "Six metrics lose their names from 0.1",
+		findings: map[string][]string{metricsTest: {
+			"fastqueue_disk_limit_bytes ",
+			"fastqueue_node_up ",
+			"fastqueue_queue_limit_messages ",
+			"fastqueue_queue_waiters ",
+			"fastqueue_repeated_commands_remembered_total ",
+			"fastqueue_repeated_commands_total ",
+		}},
+	},
+	{changelog: "The hidden commands and flags from 0.1 are gone"},
+	{
+		changelog: "`helm upgrade --reuse-values` fails",
+		findings: map[string][]string{helmTest: {
+			"$ has the rule required jobs,",
+			"$ has the rule required relay,",
+			"$ has the rule required standby,",
+			"$.ingress has the rule required controller,",
+			"$.relay has the rule required replicas,",
+			"$.relay has the rule required table,",
+		}},
+	},
+}
+
+func TestSystemQuickBreaksAreInTheChangelog(t *testing.T) {
+	t.Parallel()
+	_, newest, _ := strings.Cut(readFile(t, tree, "CHANGELOG.md"), "\n## ")
+	newest, _, _ = strings.Cut(newest, "\n## ")
+	newest = strings.Join(strings.Fields(newest), " ")
+	for _, b := range intendedBreaks {
+		if b.changelog == "" || !strings.Contains(newest, b.changelog) {
+			t.Errorf("the newest section of CHANGELOG.md lacks the break %q", b.changelog)
+		}
+	}
+}
+
+// reportLost takes all findings of a test. It fails for each one that is no intended break, and for
+// each intended one that is missing.
+func reportLost(t *testing.T, lost []string) {
+	t.Helper()
+	var intended []string
+	for _, b := range intendedBreaks {
+		intended = append(intended, b.findings[t.Name()]...)
+	}
+	found := map[string]bool{}
+	for _, fact := range lost {
+		i := slices.IndexFunc(intended, func(start string) bool { return strings.HasPrefix(fact, start) })
+		if i < 0 {
+			t.Errorf("incompatible with the release: %s", fact)
+		} else {
+			found[intended[i]] = true
+		}
+	}
+	for _, start := range intended {
+		if !found[start] {
+			t.Errorf("remove %q from intendedBreaks, because nothing is lost", start)
+		}
+	}
+}
