@@ -5,7 +5,6 @@
 #   scripts/check.sh slow               the slow steps; some need root
 #   scripts/check.sh all                both
 #   scripts/check.sh nightly            both in full size, and the nightly steps
-#   scripts/check.sh rotation           all compatibility tests for each older release
 #   scripts/check.sh changed [COMMIT]   the steps that the changes since a commit need
 #   scripts/check.sh vet race           only these two steps
 #   scripts/check.sh contract:java      one step, for one library
@@ -43,14 +42,14 @@ quick_steps=("${static_steps[@]}" test system race java python typescript)
 slow_steps=(alone java_heap race_slow contract compatibility system_slow libraries java_slow deploy
   kubernetes sdk release spring console site relay django frameworks manual seeded_bugs model)
 # These run only at night or by name: airflow installs some 150 packages, fuzzing has no seed,
-# macos compiles everything again, soak takes 45 minutes, and the last two repeat the
-# compatibility tests.
-nightly_steps=(airflow fuzz macos soak older_release seeded_breaks)
+# macos compiles everything again, soak takes 45 minutes, and seeded_breaks builds a program
+# for each of its patches.
+nightly_steps=(airflow fuzz macos soak seeded_breaks)
 
 # These steps keep all CPUs busy, and their nodes have real timeouts. So they run first and in turn,
 # and only the static steps run at the same time, with a low priority. soak is here because it
 # compares latencies.
-exclusive_steps=(alone java_heap test soak older_release)
+exclusive_steps=(alone java_heap test soak)
 
 # These come next, in turn, because they leave room only for a waiting step.
 heavy_steps=(race race_slow contract)
@@ -66,13 +65,9 @@ usage_error() {
 check_step() {
   local name=${1%%:*} argument=${1#*:}
   [[ $(type -t "step_$name") == function ]] ||
-    usage_error "unknown step \"$1\"; use slow, all, nightly, rotation, changed or some of: ${quick_steps[*]} ${slow_steps[*]} ${nightly_steps[*]}"
+    usage_error "unknown step \"$1\"; use slow, all, nightly, changed or some of: ${quick_steps[*]} ${slow_steps[*]} ${nightly_steps[*]}"
   case $1 in
-    fuzz:?* | older_release:rotation) ;;
-    older_release:*)
-      [[ " $(older_releases) " == *" $argument "* ]] ||
-        usage_error "$1: the older releases are $(older_releases)"
-      ;;
+    fuzz:?*) ;;
     system:* | contract:* | compatibility:* | libraries:*)
       [[ " ${libraries[*]} " == *" $argument "* ]] ||
         usage_error "$1: the libraries are go, python, typescript and java"
@@ -82,11 +77,10 @@ check_step() {
 }
 
 # Prints steps in the order of the lists. "contract" includes "contract:java", so that is left out.
-# "older_release" stands for only one release, so named releases replace it.
 in_order() {
   local name
   for name in "${slow_steps[@]}" "${quick_steps[@]}" "${nightly_steps[@]}" documents links; do
-    if [[ " $* " == *" $name "* && ($name != older_release || $* != *older_release:*) ]]; then
+    if [[ " $* " == *" $name "* ]]; then
       echo "$name"
     else
       printf '%s\n' "$@" | sed -n "/^$name:/p" | sort -u
@@ -95,7 +89,7 @@ in_order() {
 }
 
 main() {
-  local action=run_steps wanted=() steps=() word versions version
+  local action=run_steps wanted=() steps=() word
   if [[ ${1:-} == --list ]]; then
     action='echo'
     shift
@@ -116,10 +110,6 @@ main() {
       nightly)
         steps+=("${quick_steps[@]}" "${slow_steps[@]}" "${nightly_steps[@]}")
         export CHECK_FULL=1
-        ;;
-      rotation)
-        versions=$(older_releases)
-        for version in $versions; do steps+=("older_release:$version"); done
         ;;
       *) check_step "$word" && steps+=("$word") ;;
     esac

@@ -8,7 +8,7 @@ copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 
 # Each case is a step and, after a colon, one of its rules. The value is a pattern for the step's error message.
-cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs imports:wire imports:command licenses layout:name layout:package layout:long layout:raft layout:error determinism generated generated:setting test test:module model race python:lint python:types python:test typescript:lint typescript:types typescript:test java:format java:lint java:test system system:hidden system:level system:client system:flag system:python system:typescript system:helm kubernetes relay seeded_bugs fuzz)
+cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs imports:wire imports:command licenses layout:name layout:package layout:long layout:raft layout:error determinism generated generated:setting test test:module model race python:lint python:types python:test typescript:lint typescript:types typescript:test java:format java:lint java:test system system:hidden system:level system:flag system:helm kubernetes relay seeded_bugs fuzz)
 declare -A expected=(
   [gofmt]='client/mistake\.go'
   [shellcheck]='mistake\.sh'
@@ -44,10 +44,7 @@ declare -A expected=(
   [system]='FAIL: TestSystemQuickMistake'
   [system:hidden]='TestSystemQuickMistake did not run'
   [system:level]='Result\.mistake is newer than'
-  [system:client]='MaxFollowUps: value changed'
   [system:flag]='flag --metrics-open of fastqueue serve'
-  [system:python]='JobHandle\.cancel: Public object was removed'
-  [system:typescript]='NodeOptions\.timeout: '
   [system:helm]='replicas can be 7'
   [kubernetes]='kubernetes\.yaml is out of date'
   [relay]='the row has become 2 jobs'
@@ -67,8 +64,8 @@ mistake_imports:command() { printf 'package worker\n\nimport _ "github.com/fastq
 cases+=(imports:client_test imports:client_module)
 expected[imports:client_test]='client/mistake_test\.go must not import .*/httpd'
 mistake_imports:client_test() { printf 'package client_test\n\nimport _ "github.com/fastqueue/fastqueue/httpd"\n' >client/mistake_test.go; }
-expected[imports:client_module]='since/mistake_test\.go must not import google.golang.org/grpc'
-mistake_imports:client_module() { printf '//go:build system\n\npackage retired\n\nimport _ "google.golang.org/grpc"\n' >internal/retired/mistake_test.go; }
+expected[imports:client_module]='rawframe/mistake_test\.go must not import google.golang.org/protobuf'
+mistake_imports:client_module() { printf '//go:build system\n\npackage rawframe\n\nimport _ "google.golang.org/protobuf/proto"\n' >internal/rawframe/mistake_test.go; }
 mistake_licenses() { sed -i '/echo ISC/d' scripts/licenses.sh; }
 mistake_layout:name() { rm fsm/queue*.go; }
 mistake_layout:package() { for name in one two; do { echo 'package main'; seq --format='// %g' 399; } >"cmd/fastqueue/$name.go"; done; }
@@ -153,21 +150,9 @@ mistake_system:level() {
   only_system_test TestSystemQuickProtobufLevels
   sed -i 's/^message Result {/&\n  string mistake = 9;/' fsm/fsmpb/command.proto
 }
-mistake_system:client() {
-  only_system_test TestSystemQuickClientNames
-  sed -i 's/MaxFollowUps = 10/MaxFollowUps = 11/' client/message.go
-}
 mistake_system:flag() {
   only_system_test TestSystemQuickCommandsAndFlags
   sed -i 's/"metrics-open"/"metrics-public"/' cmd/fastqueue/node/flags.go
-}
-mistake_system:python() {
-  only_system_test TestSystemQuickPythonNames
-  sed -i 's/def cancel(/def abort(/' sdk/python/src/fastqueue/_client.py
-}
-mistake_system:typescript() {
-  only_system_test TestSystemQuickTypeScriptNames
-  sed -i 's|^  timeout?:|  /** @internal */\n&|' sdk/typescript/src/testing.ts
 }
 mistake_system:helm() {
   only_system_test TestSystemQuickHelmValues
@@ -177,7 +162,7 @@ mistake_system:helm() {
 cases+=(system:steps)
 expected[system:steps]='final step records of .*step charge: paid twice'
 mistake_system:steps() {
-  only_system_test TestSystemQuickDirectoryAfterKill
+  only_system_test TestSystemQuickDirectoryOfLatestRelease
   sed -i 's/fnv.New32a()/fnv.New32()/' fsm/step.go
 }
 mistake_kubernetes() {
@@ -192,43 +177,29 @@ mistake_relay() {
 only_guard_test() {
   sed -i "/^func $1(/!s/^func TestSystem/func leftOut/" systemtest/compatibility/*_test.go
 }
-# These four change a behaviour but no name, so only the released tests show them.
+# These four rename something that the manual of the release uses. The library still compiles.
 cases+=(compatibility:go compatibility:python compatibility:typescript compatibility:java)
-expected[compatibility:go]='incompatible with .*TestEnsureQueueFailsIfMessagesWouldBeLost'
+rename_to_mistake() { git grep -lw "$1" -- "${@:2}" | xargs sed -i "s/\b$1\b/Mistake/g"; }
+expected[compatibility:go]='undefined: app\.Define'
 mistake_compatibility:go() {
-  only_guard_test TestSystemReleasedGoTests
-  sed -i '/cannot become a topic/s/CodeQueueExists/CodeQueueFull/' client/ensure.go
+  only_guard_test TestSystemManualInGo
+  rename_to_mistake Define '*.go'
 }
-# Deleting a missing schedule fails, instead of returning false.
-break_unschedule() { git grep -l '"schedule_not_found"' "$1" | xargs sed -i 's/"schedule_not_found"/"mistake"/'; }
-expected[compatibility:python]='incompatible with .*test_producer\.py: test_.*schedule'
+expected[compatibility:python]="cannot import name 'App'"
 mistake_compatibility:python() {
-  only_guard_test TestSystemReleasedPythonTests
-  break_unschedule sdk/python/src
+  only_guard_test TestSystemManualInPython
+  rename_to_mistake App sdk/python/src
 }
-expected[compatibility:typescript]='incompatible with .*producer\.test\.mjs: .*schedule'
+expected[compatibility:typescript]="has no exported member.* 'App'"
 mistake_compatibility:typescript() {
-  only_guard_test TestSystemReleasedTypeScriptTests
-  break_unschedule sdk/typescript/src
+  only_guard_test TestSystemManualInTypeScript
+  rename_to_mistake App sdk/typescript/{src,test}
 }
-expected[compatibility:java]='incompatible with .*ProducerTest\.java: .*[sS]chedule'
+expected[compatibility:java]='symbol: +class FastQueueListener'
 mistake_compatibility:java() {
-  only_guard_test TestSystemReleasedJavaClientTests
-  break_unschedule sdk/java/client/src/main
-}
-# The libraries still compile, but a user's own Tracer does not.
-cases+=(compatibility:java_interface)
-expected[compatibility:java_interface]='Tracer\.mistake: METHOD_ADDED_TO_INTERFACE'
-mistake_compatibility:java_interface() {
-  only_guard_test TestSystemJavaNames
-  git grep -lE '(interface|implements) Tracer \{' sdk/java | xargs sed -i \
-    's/interface Tracer {/& void mistake();/; s/implements Tracer {/& public void mistake() {}/'
-}
-cases+=(compatibility:go_module)
-expected[compatibility:go_module]='auth\.NewHasher: changed'
-mistake_compatibility:go_module() {
-  only_guard_test TestSystemNamesOfTheGoModule
-  sed -i 's/^func NewHasher()/func NewHasher(...int)/' auth/*.go
+  only_guard_test TestSystemManualInJava
+  rename_to_mistake FastQueueListener 'sdk/java/*.java'
+  find sdk/java -name FastQueueListener.java -execdir mv {} Mistake.java ';'
 }
 cases+=(seeds links macos)
 expected[seeds]='fsm/store must import internal/fixedseed'

@@ -32,7 +32,7 @@ steps_of_path() {
     systemtest/bench/* | systemtest/scale/*) ;; # the static steps compile these benchmarks
     systemtest/cli/* | systemtest/migration/*) echo test system system_slow ;;
     systemtest/cluster/*) echo test system alone system_slow ;;
-    systemtest/compatibility/*) echo system alone compatibility kubernetes python typescript ;;
+    systemtest/compatibility/*) echo system compatibility kubernetes python typescript ;;
     systemtest/contract/* | systemtest/producers/*) echo system contract ;;
     systemtest/deploy/*) echo deploy kubernetes release spring ;;
     systemtest/libraries/*) echo documents system libraries python typescript ;;
@@ -59,7 +59,7 @@ steps_of_path() {
     scripts/seeded_breaks/* | scripts/check_guard.sh) echo seeded_breaks ;;
     scripts/compare/*) echo test python typescript ;;
     scripts/release_server.py) echo python libraries release ;;
-    scripts/migrate/*) echo compatibility ;;
+    scripts/migrate/*) echo system system_slow compatibility ;;
     *) echo all ;;
   esac
 }

@@ -147,17 +147,6 @@ func TestRandomTestsHaveFullSizeAtNight(t *testing.T) {
 	}
 }
 
-func TestRotationTakesEachOlderRelease(t *testing.T) {
-	r := newRepository(t)
-	r.ok("mkdir -p systemtest/compatibility/testdata/recorded/0.{1,9,10}")
-	r.replaceSteps(printedSystemTests + `go() { :; }`)
-	r.prints("check --list nightly", " older_release seeded_breaks")
-	r.prints("check --list nightly rotation", "soak older_release:0.1 older_release:0.9 seeded_breaks")
-	r.prints("check older_release", "release=rotation . ^$ systemtest/compatibility")
-	r.prints("check rotation", "release=0.1 ", "release=0.9 ", "2 steps passed")
-	r.fails("check older_release:0.10", "the older releases are 0.1 0.9\n")
-}
-
 func TestSeededBreaksMustApply(t *testing.T) {
 	r := newRepository(t)
 	r.replaceSteps(`go() { :; }`)
@@ -332,6 +321,6 @@ func TestOnlyStepsWithReleasesFetchTheHistory(t *testing.T) {
 
 // printedSystemTests lets the steps install nothing, and print which tests they would run.
 const printedSystemTests = `
-	for name in need need_{libraries,postgresql,kubernetes,traefik}; do eval "$name() { :; }"; done
-	system_tests() { echo "release=${CHECK_RELEASE:-} $* ${test_flags[*]};"; }
+	for name in need need_libraries; do eval "$name() { :; }"; done
+	system_tests() { echo "$* ${test_flags[*]};"; }
 `

@@ -77,7 +77,7 @@ other_libraries() {
 # The argument of the next four steps is a library. It leaves out the tests of the other ones.
 
 # Real clusters with a killed leader, a drain, a restore, an upgrade and a migration, and the
-# comparison with the releases.
+# comparison with the latest release.
 step_system() {
   local folders=()
   locked need_history
@@ -102,17 +102,12 @@ worker_contract() {
   system_tests . "$own_step_names" systemtest/contract
 }
 
-need_for_compatibility() {
-  locked need_history
-  locked need openssl promtool:prometheus
-  locked need_postgresql
-  need_libraries
-}
-
-# The data, the upgrades and the tests of the latest release, and the cheap checks of older ones.
+# The data of every release, the programs of the latest one, and a rolling upgrade from it.
 step_compatibility() {
   local run=.
-  need_for_compatibility
+  locked need_history
+  locked need promtool:prometheus
+  need_libraries
   [[ -z $1 ]] || run=$(library_words "$1")
   system_tests "$run" "$own_step_names" systemtest/compatibility
 }
@@ -170,29 +165,10 @@ step_alone() {
   system_tests "$alone_tests" "$named_step_tests"
 }
 
-# Prints the versions of all releases but the latest one.
-older_releases() {
-  (cd systemtest/compatibility/testdata/recorded && printf '%s\n' [0-9]*/) |
-    tr -d / | sort -V | sed '$d' | paste -sd ' ' -
-}
-
-# Gives an older release all tests that otherwise only the latest one gets. The argument is its
-# version. By default, the date chooses the release.
-step_older_release() {
-  need_for_compatibility
-  locked need_protoc
-  locked need haproxy
-  locked need_kubernetes
-  locked need_traefik
-  export CHECK_RELEASE=${1:-rotation}
-  test_flags=(-timeout 3h)
-  system_tests . '^$' systemtest/compatibility
-}
-
 # The compatibility tests must find each break in scripts/seeded_breaks.
 step_seeded_breaks() {
-  need_for_compatibility
-  locked need_protoc
+  locked need_history
+  locked need_python
   scripts/check_guard.sh
 }
 
