@@ -122,7 +122,8 @@ func (c *cluster) files(dir string) map[string]string {
 }
 
 func (c *cluster) position(n *nodes.Node) string {
-	return c.run(n, c.guide(script+" --position .*"), 0, n.Name+"-")
+	printed := c.run(n, c.guide(script+" --position .*"), 0, n.Name+"-")
+	return printed[strings.LastIndex(printed, "\n")+1:] // the first run also says what it builds
 }
 
 // migration returns the command of the guide with other positions.
