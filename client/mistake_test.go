@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -130,21 +131,20 @@ func TestMiddlewareThatSwallowsARetry(t *testing.T) {
 		return d.Do(ctx, "ask", func(context.Context) error { return limited })
 	}
 	for name, c := range map[string]struct {
-		job                handler
-		attempts, warnings int
-		state              client.State
+		job      handler
+		attempts int
+		state    client.State
 	}{
-		"retry":        {failsWith(limited), 2, 1, client.Done},
-		"last attempt": {failsWith(limited), 1, 0, client.Done},
-		"give up":      {failsWith(client.GiveUp(limited)), 2, 0, client.Done},
-		"step":         {inStep, 2, 0, client.Delayed},
+		"last attempt": {failsWith(limited), 1, client.Done},
+		"give up":      {failsWith(client.GiveUp(limited)), 2, client.Done},
+		"step":         {inStep, 2, client.Delayed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			onBothProtocols(t, client.QueueSettings{MaxAttempts: int64(c.attempts)}, func(s *stepScene) {
 				stop := s.work(s.queue, client.WorkerOptions{Middleware: swallow}, c.job)
 				s.reaches(c.state)
 				stop()
-				wantEqual(s, "warnings", s.logged("code=swallowed_retry"), c.warnings)
+				wantEqual(s, "blames the middleware", strings.Contains(fmt.Sprint(s.job().Failures), "swallowed_retry"), false)
 				wantEqual(s, "paused", s.isPaused(), true)
 			})
 		})

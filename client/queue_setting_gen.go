@@ -200,14 +200,14 @@ type QueueSettings struct {
 	// SqsManagedSseEnabled. An update adds or replaces the given attributes, and an empty value
 	// removes one. Default: none.
 	SQSAttributes map[string]string `json:"sqs_attributes,omitempty"`
-	// Workflow has no effect after an upgrade. If it is given, it must be true.
+	// Workflow has no effect after an upgrade. If it is given, it must be true. Default: not given.
 	Workflow bool `json:"workflow,omitzero"`
 	// The queue that gets a new job for each death, with the payload and the group of the dead job,
 	// and with its ID, queue and error as attributes. The dead job stays, so you can still retry
 	// it. It cannot be combined with DeadLetterQueue. An empty name means none. It needs a cluster
 	// of version 0.5. Default: none.
 	OnDead string `json:"on_dead,omitzero"`
-	// Edition has no effect after an upgrade. If it is given, it must be 2.
+	// Edition has no effect after an upgrade. If it is given, it must be 2. Default: not given.
 	Edition int64 `json:"edition,omitzero"`
 	// Whether the queue stores nothing, and applies its limits to all queues together that name it
 	// in LimitedBy. Only MaxLeased, MaxLeasedPerGroup, MaxPerSecond, MaxPerPeriod,

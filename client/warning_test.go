@@ -15,7 +15,7 @@ func TestWarningsReachTheCallerOrTheLog(t *testing.T) {
 	log.SetOutput(&logged)
 	for job, response := range map[Ref]string{
 		ByID("2f"):            `{` + warnings + `}`,
-		ByKey("2f").OrEnded(): `{"Successful":[{"Id":"0",` + warnings + `}]}`,
+		ByKey("2f").OrEnded(): `{` + warnings + `}`,
 	} {
 		logged.Reset()
 		c := newTestClient(t, newFakeNode(t, says(200, response)).URL)

@@ -25,10 +25,7 @@ func TestEachIgnoredFieldHasOneWarning(t *testing.T) {
 // TestStatusHasAllFieldsOfTheAPI compares the fields of the two types: what the client does not
 // know would be missing in -o json.
 func TestStatusHasAllFieldsOfTheAPI(t *testing.T) {
-	sent, err := json.Marshal(struct {
-		cluster.View
-		AgeMs int64 `json:"age_ms"` // the API adds this deprecated field
-	}{View: cluster.View{ClusterID: "c", Summary: "Healthy.", Members: []cluster.MemberView{{Name: "n"}, {Name: "m"}}}})
+	sent, err := json.Marshal(cluster.View{ClusterID: "c", Summary: "Healthy.", Members: []cluster.MemberView{{Name: "n"}, {Name: "m"}}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/internal/retired"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
@@ -28,8 +29,8 @@ func TestQueueSettingsHaveOneName(t *testing.T) {
 		if !hasFlag && name != "paused" { // "queue pause" sets it
 			t.Errorf("setting %s: queue create and queue update need the flag --%s", name, flag)
 		}
-		if !strings.Contains(documentation, "`"+name+"`") {
-			t.Errorf("setting %s: docs/api.md does not describe it", name)
+		if isDescribed := strings.Contains(documentation, "`"+name+"`"); isDescribed == retired.IsSetting(name) {
+			t.Errorf("setting %s: docs/api.md must describe it unless it is retired", name)
 		}
 	}
 }
