@@ -47,11 +47,14 @@ var intendedBreaks = []intendedBreak{
 	},
 	{changelog: "a stop is no longer a subclass of a failed step"},
 	{changelog: "TypeScript's `Job` has `turnId`"},
+	{changelog: "no longer declare `edition` and `workflow`"},
 	{changelog: "Java and Spring always have the safe defaults"},
 	{changelog: "Java loses `FastQueue.edition()`"},
 	{changelog: "Celery's `global_keyprefix` applies"},
 	{changelog: "no longer guess whether an error comes from a mock"},
 	{changelog: "Go's deprecated names are gone"},
+	{changelog: "Go loses `clienttest.WithEdition`"},
+	{changelog: "In Go's `clienttest.Run`, a call whose items have shifted"},
 	{
 		changelog: "A new API key needs `can`",
 		findings:  map[string][]string{apiTest: {"POST /v1/auth/api-keys, request .can was not required"}},
@@ -82,6 +85,8 @@ var intendedBreaks = []intendedBreak{
 		}},
 	},
 	{changelog: "The hidden commands and flags from 0.1 are gone"},
+	{changelog: "`config show -o json` no longer has `verbs`"},
+	{changelog: "only without its byte-order mark and line end"},
 	{
 		changelog: "`helm upgrade --reuse-values` fails",
 		findings: map[string][]string{helmTest: {

@@ -15,9 +15,9 @@ var (
 	sourceFile = regexp.MustCompile(`\.(py|ts|go|java)$`)
 
 	// A code is the first string in a call that reports a mistake. TypeScript also returns codes
-	// in the field "risk".
+	// in the field "risk". A mistake that always fails the attempt asks whether it is silenced.
 	reportedCode = regexp.MustCompile(
-		`\b(?:(?:[mM]istake|warn|warnLocking|report)\([^";]{0,80}|risk: )"([a-z]+(?:_[a-z]+)+)"`)
+		`\b(?:(?:[mM]istake|warn|warnLocking|report|isSilenced|_is_silenced)\([^";]{0,80}|risk: )"([a-z]+(?:_[a-z]+)+)"`)
 )
 
 // The table in docs/warnings.md must have exactly the codes of each library.
