@@ -62,7 +62,7 @@ func redoSteps(b *browser) {
 func redoChildren(b *browser) {
 	b.queue("lost-tickets", 0)
 	for name, settings := range map[string]client.QueueSettings{
-		"trips": {Workflow: true}, "tickets": {DeadLetterQueue: "lost-tickets"},
+		"trips": {}, "tickets": {DeadLetterQueue: "lost-tickets"},
 	} {
 		_, err := b.api.CreateQueue(b.Context(), name, settings)
 		b.must(err)
@@ -91,7 +91,9 @@ func redoChildren(b *browser) {
 	b.sees("waits for 1 of 1 child: booking")
 	b.open("/queue/message?name=tours&id=" + job.MessageID)
 	b.sees("Progress booking")
-	b.click("Cancel", "Cancel the job")
-	b.sees("Warning.", "workflow")
-	b.click("Close")
+	b.has("tickets", 2, 0)
+	b.click("Cancel")
+	b.sees("Its children are stopped")
+	b.click("Cancel the job")
+	b.has("tickets", 1, 0)
 }

@@ -12,7 +12,7 @@ func customerAndLogs(b *browser) {
 	const trace = "4bf92f3577b34da6a3ce929d0e0e4736"
 	b.queue("crm.bill", 0)
 	b.queue("crm.mail", 0)
-	_, err := b.api.UpdateQueue(b.Context(), "crm.bill", client.QueueUpdate{Workflow: new(true), Tags: map[string]string{
+	_, err := b.api.UpdateQueue(b.Context(), "crm.bill", client.QueueUpdate{Tags: map[string]string{
 		"fastqueue.link.logs": b.address + "/?trace={trace_id}&group={group}",
 		"fastqueue.link.wiki": "wiki/billing",
 	}})
@@ -43,7 +43,7 @@ func customerAndLogs(b *browser) {
 	b.click("Tea & Co")
 	b.sees("The search is incomplete: 53 jobs")
 	b.click("crm.mail may have more", "More", "Purge")
-	b.until("!$('#action').innerText.includes('compensations')")
+	b.sees("are dropped, and not sent")
 	for _, button := range []string{"Purge", "Delete crm.bill"} {
 		b.open("/queue?name=crm.bill")
 		b.click("More", button)

@@ -11,7 +11,7 @@ import (
 )
 
 func rollbacks(b *browser) {
-	_, err := b.api.CreateQueue(b.Context(), "checkouts", client.QueueSettings{Workflow: true})
+	_, err := b.api.CreateQueue(b.Context(), "checkouts", client.QueueSettings{})
 	b.must(err)
 	b.queue("repayments", 0)
 	carrier := errors.New("the carrier does not answer")
