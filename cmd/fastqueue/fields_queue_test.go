@@ -12,6 +12,7 @@ import (
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/queue"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
 // settingValues are settings of a queue by their names in the API.
@@ -170,7 +171,8 @@ func (f fieldTest) queueShow() {
 	for name := range allSettings(false) {
 		others := allSettings(false)
 		delete(others, name)
-		if name != "sqs_attributes" && shown(others) == shown(allSettings(false)) {
+		isHidden := name == "sqs_attributes" || retired.IsSetting(name)
+		if !isHidden && shown(others) == shown(allSettings(false)) {
 			f.Errorf("queue show does not show %s", name)
 		}
 	}

@@ -92,7 +92,7 @@ func (f fieldTest) appliedLimiter() {
 	const limiters = "{name: $.x, limiter: true, max_per_second: 5}, {name: $.y, limiter: true}]"
 	f.wantSaid(f.applying("queues: [{name: $, limited_by: $.x}, "+limiters), "applied.x", "applied.y", "applied")
 	f.wantOutput("- name: applied limited_by: applied.x - name: applied.x max_per_second: 5 limiter: true", "export")
-	f.wantFailure(cli.ExitUsage, "is a limiter: add limiter: true", f.applying("queues: [{name: $.x}]")...)
+	f.wantFailure(cli.ExitUsage, "exists with limiter: true, which cannot change", f.applying("queues: [{name: $.x}]")...)
 
 	f.wantSaid(f.applying("queues: [{name: $, limited_by: $.y}]", "--prune"),
 		"applied.y is not in the file, but stays, because it is the limiter of applied")

@@ -17,7 +17,6 @@ func TestRedoAndWarnings(t *testing.T) {
 		"wrong-redo": fieldTest.wrongRedo,
 		"redo-task":  fieldTest.redoTask,
 		"retry":      fieldTest.warningsOfRetries,
-		"cancel":     fieldTest.warningOfCancel,
 		"moved":      fieldTest.movedWaitingJob,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -116,14 +115,6 @@ func (f fieldTest) warningsOfRetries() {
 	f.out("return", f.name, "--state", "dead")
 	f.awaitTasks()
 	f.wantNotes([]string{"has warnings for 1 of its messages", "pack"}, "task", "list", f.name)
-}
-
-func (f fieldTest) warningOfCancel() {
-	id := f.sendKept("x")
-	f.letWait(f.receiptOfNextJob(), &client.JobWait{
-		Kind: client.KindCall, Name: "pack", Queue: f.name, Children: []client.Message{{Body: "child"}},
-	})
-	f.wantNotes([]string{"Warning for " + id + ": ", "workflow"}, "delete", f.name, id)
 }
 
 func (f fieldTest) movedWaitingJob() {

@@ -78,7 +78,7 @@ func (f fieldTest) droppedCompensations() {
 		}
 	}
 	wantWarning(false)
-	f.out("queue", "update", f.name, "--workflow")
+	f.sendKept("x") // any job can hold compensations
 	wantWarning(true)
 	for state, want := range map[string]bool{"finished": true, "ready": false} {
 		if _, asked, _ := typed(f.T, "no\n", "delete", f.name, "--state", state); strings.Contains(asked, "frees its key") != want {

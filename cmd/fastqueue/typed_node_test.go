@@ -193,13 +193,6 @@ func TestPasswordsAsSaved(t *testing.T) {
 		}
 	}
 	f.command("", "queue", "list", "--username", "ada", "--password-file", fixture.WriteConfig(t, fixture.FromPowerShell(password+"\n")))
-
-	// Releases up to 0.2 made the mark and the end of the line a part of the password.
-	f.check(f.api.Register(t.Context(), "cy", password+"\n"))
-	t.Setenv(cli.PasswordVariable, password+"\n")
-	f.command("", "queue", "list", "--username", "cy")
-	f.check(f.api.Register(t.Context(), "dee", "\ufeff"+password))
-	f.command("", "queue", "list", "--username", "dee", "--password-file", fixture.WriteConfig(t, fixture.FromNotepad(password+"\n")))
 }
 
 func (f fieldTest) longRetryDelay() {
