@@ -70,7 +70,7 @@ def test_plain_worker_keeps_pooled_connections_unless_threads_would_starve(proje
 
 
 def test_wired_by_hand(site, check_shop):
-    """The project uses only what version 0.5 had."""
+    """The project does not use App.discover."""
     site.write("mysite/jobs.py", addition("django_by_hand.py"))
     site.append(SETTINGS, 'DATABASES["default"]["CONN_HEALTH_CHECKS"] = False')
     site.replace("probes/jobs.py", "import app", "import app, async_connections")

@@ -154,18 +154,6 @@ def test_worker_waits_beyond_five_quotas(start):
     assert not team.queue.details().get("blocked_by")
 
 
-@pytest.mark.skipif("OLD_PROGRAM" not in os.environ, reason="needs the program of version 0.5")
-def test_worker_waits_in_an_older_cluster(start):
-    team = start(os.environ["OLD_PROGRAM"])
-    check = team.send_every_kind()
-    team.quota(full=True)
-    team.start_worker()
-    team.await_log("waits for room")
-    team.quota(full=False)
-    check()
-    eventually(lambda: team.client.queue("ads.celery.bus._bindings").details()["message_count"])
-
-
 def test_waiting_dead_letters_do_not_stop_other_tasks_and_outlast_a_shutdown(start):
     team = start(result_backend=None)
     for b in ["x", 1] * 10:
@@ -265,16 +253,6 @@ def test_only_slot_makes_the_room_for_which_its_task_waits(start, pool, acks_lat
     assert parts.get(PATIENCE) == list(range(10))
     eventually(lambda: (successes(team), team.queue.details()["message_count"]) == (11, 0))
     assert not team.queue.details()["dead"]
-
-
-@pytest.mark.skipif("OLD_PROGRAM" not in os.environ, reason="needs the program of version 0.5")
-def test_retry_frees_the_only_slot_in_an_older_cluster(start):
-    team = start(os.environ["OLD_PROGRAM"], task_acks_late=True)
-    results = [team.tasks["flaky"].delay(), *(team.tasks["add"].delay(1, 1) for _ in range(4))]
-    team.queue.update(max_length=5, max_attempts=1)
-    team.start_worker(*ONE_SLOT)
-    assert [result.get(PATIENCE) for result in results] == [2] * 5
-    assert "returns to its queue" in team._log.read_text()
 
 
 @pytest.mark.parametrize("stall_seconds", ["20", "0"])
@@ -382,21 +360,6 @@ def test_two_stalled_workers_make_room(start, monkeypatch, max_bytes, shared_sta
     assert [parts.get(PATIENCE) for parts in groups] == [list(range(10))] * 2
 
 
-@pytest.mark.skipif("OLD_PROGRAM" not in os.environ, reason="needs the program of version 0.5")
-def test_retry_in_an_older_cluster_waits_while_another_worker_is_slow(start, tmp_path):
-    team = start(os.environ["OLD_PROGRAM"], task_acks_late=True)
-    start_busy_worker(team, tmp_path / "go")
-    result = team.tasks["flaky"].apply_async(queue="parts")
-    team.tasks["add"].apply_async((1, 1), queue="parts")
-    team.client.queue("ads.parts").update(max_length=2)
-    team.start_worker("--queues", "parts", *ONE_SLOT)
-    team.await_log("waits for room")
-    time.sleep(13)  # longer than a stall and the time alone
-    (tmp_path / "go").touch()
-    assert result.get(PATIENCE) == 2
-    assert "returns to its queue" not in team._log.read_text()
-
-
 def test_main_process_overflows_because_it_blocks_all_slots(start):
     team = start(task_acks_late=True)
     result = team.tasks["crash"].delay()
@@ -406,21 +369,6 @@ def test_main_process_overflows_because_it_blocks_all_slots(start):
     team.start_worker(*ONE_SLOT)
     assert result.get(PATIENCE) is None
     assert "waits for room" in team._log.read_text()
-
-
-@pytest.mark.skipif("OLD_PROGRAM" not in os.environ, reason="needs the program of version 0.5")
-def test_retry_in_an_older_cluster_waits_while_another_slot_is_slow(start, tmp_path):
-    team = start(os.environ["OLD_PROGRAM"], task_acks_late=True)
-    result = team.tasks["flaky"].delay()
-    for _ in range(4):
-        team.tasks["wait_for_file"].delay(path=str(tmp_path / "go"))
-    team.queue.update(max_length=5)
-    team.start_worker(*TWO_SLOTS)
-    team.await_log("waits for room")
-    time.sleep(8)  # longer than a stall
-    (tmp_path / "go").touch()
-    assert result.get(PATIENCE) == 2
-    assert "returns to its queue" not in team._log.read_text()
 
 
 def fill_parts(team):

@@ -31,7 +31,8 @@ CHANGES = {
     "payload": (CHARGE + WAIT, CHARGE.replace("1", "2") + WAIT, "payload 1, but the code has 2"),
     "key_order": (CHARGE.replace("1", "dict(a=1, b=2)") + WAIT, CHARGE.replace("1", "dict(b=2, a=1)") + WAIT, ""),
     "default": (CHARGE.replace("refund, 1", '"shop.undo", {}') + WAIT, CHARGE.replace("refund, 1", "undo, Undo()") + WAIT, ""),
-    "removed": (STEP + WAIT, WAIT, 'passes, but the replay does not reach the saved "a"'),
+    "removed": (STEP + WAIT, WAIT, "would be held with code_changed"),
+    "removed_earlier": (STEP + CHARGE + WAIT, CHARGE + WAIT, 'passes, but the replay does not reach the saved "a"'),
     "slow_branch": ("return overtaken(job)",) * 2 + ("",),
     "dead": (STEP + 'job.step("", effect)',) * 2 + ("",),
     "rare": ('job.wait(f"w{job.data}", 1000 + job.data * 1000)', 'job.wait("w0", 1)', 'waits for the sleep "w1"'),
@@ -88,11 +89,11 @@ def test_check_finds_the_breaking_changes(fastqueue_client, tmp_path):
     before = [one.status() for one in handles]
 
     same, changed = check(0), check(1)
-    summary = "Checked 25 of 29 waiting jobs: 0 failed.\nNot checked: at least 1 jobs with steps that are retrying or dead.\n"
+    summary = "Checked 26 of 30 waiting jobs: 0 failed.\nNot checked: at least 1 jobs with steps that are retrying or dead.\n"
     assert (same.returncode, same.stdout, same.stderr) == (0, summary, "")
     assert (changed.returncode, changed.stderr) == (1, "") and "EFFECT" not in changed.stdout
     lines = dict(line.split(": ", 1) for line in changed.stdout.splitlines())
-    assert "no function handles" in lines["shop.v0"] and "13 failed" in changed.stdout
+    assert "no function handles" in lines["shop.v0"] and "14 failed" in changed.stdout
     for name, (_, _, problem) in CHANGES.items():
         assert problem in lines[f"shop.{name}"] if problem else f"shop.{name}" not in lines
     assert [one.status() for one in handles] == before

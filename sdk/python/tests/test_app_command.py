@@ -104,7 +104,7 @@ def test_worker_without_a_node(monkeypatch, no_node, port):
 
 
 def test_worker_keeps_trying_and_is_ready_until_it_drains(fastqueue_client, port, lossy, monkeypatch):
-    monkeypatch.setenv("FASTQUEUE_URL", lossy(b'"level"')[0])
+    monkeypatch.setenv("FASTQUEUE_URL", lossy(b'"queue_not_found"')[0])
     with work("--health-port", port) as worker:
         await_log("keeps trying")
         await_log("Working on a.slow")

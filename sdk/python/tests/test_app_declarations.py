@@ -106,7 +106,6 @@ def test_defaults():
     (queue,) = app.export()["queues"]
     assert queue == {
         "name": "docs.handle",
-        "workflow": True,
         "max_length": 5,
         "keep_finished": 86400,
         "max_attempts": 20,
@@ -188,15 +187,14 @@ def test_hints_of_other_parameters_are_not_read():
     assert testing.run(with_session, Doc("a"), key="k").result == "ak"
 
 
-@pytest.mark.parametrize("workflow", [True, False])
-def test_run_follows_the_workflow_setting(workflow):
+def test_run_rejects_shifted_items():
     lists = [["b", "a"]]
 
-    @App("a").job(workflow=workflow)
+    @App("a").job
     def shifting(job):
         job.call_many("c", "child", lists.pop() if lists else ["a", "x"])
 
-    assert ("shifted" in str(testing.run(shifting, None, children={"c": [1, 1]}).error)) == workflow
+    assert "shifted" in str(testing.run(shifting, None, children={"c": [1, 1]}).error)
 
 
 class Page(pydantic.BaseModel, extra="forbid"):

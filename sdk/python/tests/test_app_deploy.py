@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from fastqueue import App, AuthError, Client, ConflictError, Dead, InvalidError, Job, NotFoundError, UpgradeError
+from fastqueue import App, AuthError, Client, ConflictError, Dead, InvalidError, Job, NotFoundError
 
 pytestmark = pytest.mark.usefixtures("fastqueue_client")
 
@@ -117,21 +117,6 @@ def test_conflicts_are_explained(fastqueue_client):
         app.job(nothing, **options)
         with pytest.raises((ConflictError, InvalidError), match=text):
             app.sync()
-
-
-def test_cluster_below_level_4(monkeypatch, as_admin):
-    app, topic, mail = declare()
-    exchange = app._api()._blocking.exchange
-
-    def as_level_3(request):
-        response = exchange(request)
-        return response._replace(body=b'{"level":3}') if request.path == "/v1/cluster" else response
-
-    monkeypatch.setattr(app._api()._blocking, "exchange", as_level_3)
-    for request in mail.send, topic.send, app.sync:
-        with pytest.raises(UpgradeError, match=r"level 4.*Upgrade all nodes"):
-            request()
-    assert as_admin("GET", "/v1/queues")["queues"] == []
 
 
 def test_pause_of_an_operator_stays(as_admin, warnings):

@@ -83,10 +83,10 @@ print(sent.of(mail))
     assert python("-c", program).stdout == "[False]\n"
 
 
-def test_without_discover_only_broken_connections_are_replaced():
+def test_broken_connections_are_replaced_without_discover():
     program = """
 import django, fastqueue, settings
-settings.DATABASES["default"]["CONN_MAX_AGE"] = 1e-9
+settings.DATABASES["default"]["CONN_MAX_AGE"] = None
 django.setup()
 from django.db import connection
 fastqueue._databases._django._TRUSTED_SECONDS = 0  # SQLite has no socket

@@ -4,8 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from fastqueue import App, AuthError, Client, ConflictError, InvalidError, NotFoundError, UpgradeError, testing
-from fastqueue._net._calls import Api
+from fastqueue import App, AuthError, Client, ConflictError, InvalidError, NotFoundError, testing
 
 
 def echo(job):
@@ -13,7 +12,7 @@ def echo(job):
 
 
 def declare(limit=2, api_key=None, **options):
-    app = App("a", client=Client(api_key=api_key), edition=2, max_attempts=3, max_per_second=99)
+    app = App("a", client=Client(api_key=api_key), max_attempts=3, max_per_second=99)
     job = app.job(echo, **options)
     return app, job, app.limiter("api", max_leased=limit)
 
@@ -88,21 +87,6 @@ def test_existing_queue_cannot_become_a_limiter(fastqueue_client):
     for request in app.sync, lambda: app.work(until_empty=True), lambda: plain.create(limiter=True):
         with pytest.raises(ConflictError, match="limiter"):
             request()
-
-
-def test_old_cluster_is_an_error(fastqueue_client, monkeypatch):
-    def request(api, method, path, *arguments, **options):
-        response = yield from real(api, method, path, *arguments, **options)
-        return response | {"level": 5} if path == "/v1/cluster" else response
-
-    real = Api.request
-    monkeypatch.setattr(Api, "request", request)
-    app = App("a", limited_by="apis.openai")
-    job = app.job(echo)
-    assert_all_fail(app, job, UpgradeError, "too old for limiters")
-    job.queue.create()
-    with pytest.raises(UpgradeError, match="too old for limiters"):
-        app.work(until_empty=True)
 
 
 def test_plain_create(fastqueue_client, warnings):

@@ -196,21 +196,17 @@ def test_send_warns_only_between_a_write_and_its_commit(engine, fastqueue_client
     assert len(warnings("send_in_transaction")) == (level != "AUTOCOMMIT")
 
 
-@pytest.mark.parametrize("edition", [1, 2])
 @pytest.mark.usefixtures("listeners")
-def test_strict_mode_fails_a_cancel_after_a_write_only_in_edition_2(engine, fastqueue_client, warnings, monkeypatch, edition):
-    remind = App("mail", edition=edition).job(lambda job: None, name="remind", key=str, if_exists="once")
+def test_strict_mode_fails_a_cancel_after_a_write(engine, fastqueue_client, monkeypatch):
+    remind = App("mail").job(lambda job: None, name="remind", key=str, if_exists="once")
     remind.send(1)
     monkeypatch.delenv("PYTEST_FASTQUEUE")
     monkeypatch.setenv("FASTQUEUE_STRICT", "1")
     with Session(engine) as session:
         session.add(Order())
         session.flush()
-        if edition == 1:
-            assert remind.job(1).cancel() and warnings("send_in_transaction")
-        else:
-            with pytest.raises(InvalidError, match="send_in_transaction"):
-                remind.job(1).cancel()
+        with pytest.raises(InvalidError, match="send_in_transaction"):
+            remind.job(1).cancel()
 
 
 @pytest.mark.usefixtures("listeners")

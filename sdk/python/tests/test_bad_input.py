@@ -129,10 +129,9 @@ def test_other_program(serve, use, response):
         use(Client(serve(responding(response)), api_key="key", retry_timeout=PATIENCE).queue("jobs"))
 
 
-@pytest.mark.parametrize(("status", "code"), [(404, "not_found"), (409, "upgrade_unfinished")])
-def test_cluster_below_level_2(serve, status, code):
-    url = serve(responding(http(status, json.dumps({"code": code, "detail": "No.", "request_id": "1"}))))
-    with pytest.raises(UpgradeError, match="level 2"):
+def test_unfinished_upgrade_has_its_own_error(serve):
+    url = serve(responding(http(409, json.dumps({"code": "upgrade_unfinished", "detail": "No.", "request_id": "1"}))))
+    with pytest.raises(UpgradeError):
         Client(url, api_key="key").queue("jobs").work(print)
 
 
@@ -163,13 +162,6 @@ def test_certificates(tmp_path, monkeypatch):
 def test_missing_program():
     with pytest.raises(InvalidError, match="PATH"):
         Node("fastqueue-missing")
-
-
-def test_node_that_cannot_keep_jobs(serve):
-    detail = "Entries[0].KeepSeconds is not a field of this request."
-    url = serve(responding(http(400, json.dumps({"code": "invalid", "detail": detail, "request_id": "1"}))))
-    with pytest.raises(UpgradeError, match="Upgrade all nodes"):
-        Client(url, api_key="key").queue("jobs").send(1, keep=60)
 
 
 @pytest.mark.parametrize("page", [http(502, ""), b"HTTP/1.0 503 No\r\n\r\n<html>", b"HTTP/1.1 503\r\n\r\n"])

@@ -54,20 +54,19 @@ def backlog(process, monkeypatch):
     return lambda **options: Backlog(process, **options)
 
 
-@pytest.mark.parametrize(("edition", "size"), [(1, 1), (2, 100)])
-def test_batches_are_full_soon_after_an_outage(backlog, edition, size):
-    sizes = backlog(edition=edition).run(30, attempt=5)
-    assert sizes[:4] == [1] * 4 and sizes[-1] == size
+def test_batches_are_full_soon_after_an_outage(backlog):
+    sizes = backlog().run(30, attempt=5)
+    assert sizes[:4] == [1] * 4 and sizes[-1] == 100
 
 
 def test_failure_makes_retries_small_again(backlog):
-    jobs = backlog(edition=2)
+    jobs = backlog()
     jobs.run(30, attempt=5)
     assert jobs.run(3, lambda jobs: OSError(), attempt=5) == [100, 1, 1]
 
 
 def test_hang_makes_retries_small_again(backlog, process):
-    jobs = backlog(edition=2)
+    jobs = backlog()
     jobs.run(30, attempt=5)
     jobs.deliver(100, attempt=5)
     jobs.slots.take(is_woken=False)
@@ -78,19 +77,18 @@ def test_hang_makes_retries_small_again(backlog, process):
 
 
 def test_last_attempt_stays_alone(backlog):
-    assert set(backlog(edition=2).run(12, attempt=5, Confirm=True)) == {1}
+    assert set(backlog().run(12, attempt=5, Confirm=True)) == {1}
 
 
-@pytest.mark.parametrize(("edition", "sizes"), [(1, [100] * 15), (2, [100] * 5 + [50] * 5 + [25] * 4 + [50])])
-def test_batch_above_a_token_limit_shrinks(backlog, process, edition, sizes):
-    jobs = backlog(edition=edition)
-    for size in sizes:
+def test_batch_above_a_token_limit_shrinks(backlog, process):
+    jobs = backlog()
+    for size in [100] * 5 + [50] * 5 + [25] * 4 + [50]:
         assert jobs.run(1, lambda jobs: len(jobs) > 30 and RetryAfter(2)) == [size]
         process.now += 2
 
 
 def test_limit_of_requests_keeps_batches_full(backlog, process):
-    jobs = backlog(edition=2)
+    jobs = backlog()
     for _ in range(6):
         assert jobs.run(1) + jobs.run(11, lambda jobs: RetryAfter(2)) == [100] * 12
         process.now += 2

@@ -12,7 +12,7 @@ from conftest import eventually
 from test_celery import node  # noqa: F401
 from test_celery_chords import Chord
 
-from fastqueue.celery._chord_log import ENDED, HEADER, Tally
+from fastqueue.celery._chord_log import HEADER, Tally
 
 # ruff: noqa: F811
 
@@ -39,7 +39,7 @@ def test_check_sends_the_callback_that_the_last_task_may_not_send(node, key_with
         one.end(0)
     assert (one.result.state, one.sent()) == ("PENDING", [])
     events = one.app.backend._log("chord").events()
-    assert Tally().count(events).closer == HEADER  # so a check of version 0.4 ends it, too
+    assert Tally().count(events).closer == HEADER
     assert (one.unlock(), one.sent(), one.stored()) == (None, [[0]], 0)
 
 
@@ -95,13 +95,6 @@ def test_check_ends_the_chord_of_a_killed_worker(node, moment):
     assert one.unlock()  # the worker could still be alive
     run_all_checks(one)
     assert (one.sent(), one.stored()) == ([[0]], 0)
-
-
-def test_check_leaves_the_chord_to_a_worker_without_heartbeats(node):
-    one = Chord(node, 1)
-    one.app.backend._log("chord").append(ENDED, ["task0", "SUCCESS", "t0"], "task0")  # as in version 0.4
-    run_all_checks(one)
-    assert one.sent() == []
 
 
 def test_check_does_not_fail_a_chord_that_its_last_task_has_just_ended(node, key_with, monkeypatch):

@@ -18,15 +18,14 @@ from kombu import Message
 from kombu.exceptions import OperationalError
 from test_celery import action, app, dead_letters, node, worker  # noqa: F401
 
-from fastqueue._errors import too_old
-from fastqueue.celery import _cluster, _envelope
+from fastqueue.celery import _envelope
 from fastqueue.celery._chord_log import Tally
 
 # ruff: noqa: F811
 
 
 class Chord:
-    """A chord whose tasks no worker runs. An old worker is one of version 0.3; systemtest/compatibility has real ones."""
+    """A chord whose tasks no worker runs. An old worker stands for any that stores results without counting."""
 
     def __init__(self, node, size, is_taken_over=True, callback=None, **settings):
         self.node, self.prefix = node, uuid.uuid4().hex
@@ -207,21 +206,6 @@ def test_task_of_a_long_chord_reads_few_events(node, monkeypatch):
         one.end(index)
     assert len(counted) < 120 * 4
     assert (one.sent(), one.stored()) == ([list(range(120))], 0)
-
-
-def test_long_chord_on_a_cluster_without_if_exists(node, monkeypatch):
-    store = _cluster.store
-
-    def store_in_old_cluster(queue, entry, settings):
-        if "IfExists" in entry:
-            raise too_old("if_exists")
-        return store(queue, entry, settings)
-
-    monkeypatch.setattr(_cluster, "store", store_in_old_cluster)
-    one = Chord(node, 40, is_taken_over=False)
-    for index in range(40):
-        one.end(index)
-    assert (one.unlock(), one.sent(), one.stored()) == (None, [list(range(40))], 0)
 
 
 def test_chord_fails_like_other_sends_in_an_outage(node, no_node):

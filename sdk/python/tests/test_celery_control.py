@@ -4,10 +4,7 @@ import contextlib
 import gc
 import json
 import os
-import re
 import signal
-import socket
-import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -205,32 +202,16 @@ def test_same_rights_cause_no_attempt_that_would_fill_the_audit_trail(node):
     assert not changes
 
 
-@pytest.fixture
-def upgraded(serve, node):
-    """Returns the URL of a proxy that reports level 2 until the event is set, and that event."""
-    risen = threading.Event()
-
-    def copy(source: socket.socket, target: socket.socket) -> None:
-        with contextlib.suppress(OSError):
-            while data := source.recv(1 << 16):
-                target.sendall(data if risen.is_set() else re.sub(rb'"level":\d', b'"level":2', data))
-            target.shutdown(socket.SHUT_RDWR)
-
-    def forward(client: socket.socket) -> None:
-        with socket.create_connection(("127.0.0.1", int(node.url.rpartition(":")[2]))) as upstream:
-            threading.Thread(target=copy, args=(client, upstream), daemon=True).start()
-            copy(upstream, client)
-
-    return serve(forward), risen
-
-
-def test_worker_takes_commands_when_the_level_has_risen(node, upgraded, tmp_path):
-    (url, risen), log = upgraded, tmp_path / "log"
-    with make("level") as app, worker(node, "level", "-c", "1", "-n", "one@test", "-f", str(log), FASTQUEUE_URL=url):
+def test_worker_takes_commands_when_it_gets_the_right(node, as_admin, tmp_path):
+    key, log = (
+        as_admin("POST", "/v1/auth/api-keys", {"name": "late", "can": ["manage late.celery", "manage late.celery.results"]}),
+        tmp_path / "log",
+    )
+    with make("late") as app, worker(node, "late", "-c", "1", "-n", "one@test", "-f", str(log), FASTQUEUE_API_KEY=key["key"]):
         assert app.tasks["add"].delay(1, 2).get(PATIENCE) == 3
-        assert "too old for topics" in log.read_text()
+        assert "manage late.celery.bus" in log.read_text()
         app.control.revoke("missed")
-        risen.set()
+        as_admin("PATCH", f"/v1/auth/api-keys/{key['id']}", {"can": ["manage *"]})
         eventually(lambda: app.control.ping(["one@test"]))
         app.control.revoke("heard", reply=True, limit=1, timeout=PATIENCE)
         for id in "missed", "heard":
@@ -238,41 +219,27 @@ def test_worker_takes_commands_when_the_level_has_risen(node, upgraded, tmp_path
                 app.tasks["add"].apply_async((1, 2), task_id=id).get(PATIENCE)
 
 
-def test_worker_names_a_missing_right_when_the_level_has_risen(node, upgraded, key_with, tmp_path):
-    (url, risen), log = upgraded, tmp_path / "log"
-    key = key_with("manage late.celery", "manage late.celery.results")
-    with make("late") as app, worker(node, "late", "-P", "solo", "-f", str(log), FASTQUEUE_URL=url, FASTQUEUE_API_KEY=key):
-        assert app.tasks["add"].delay(1, 2).get(PATIENCE) == 3
-        risen.set()
-        eventually(lambda: re.search(r"gets no commands.*manage late.celery.bus", log.read_text()))
-        assert app.tasks["add"].delay(2, 2).get(PATIENCE) == 4
-
-
-def test_listener_gets_events_when_the_level_has_risen(node, upgraded):
-    (url, risen), seen = upgraded, []
-    app = make("early", broker_url=url.replace("http", "fastqueue") + "/early")
+def test_listener_gets_events_when_it_gets_the_right(node, as_admin):
+    key, seen = as_admin("POST", "/v1/auth/api-keys", {"name": "early", "can": ["manage early.celery"]}), []
+    app = make("early", broker_transport_options={"api_key": key["key"]})
     with app, app.connection() as connection, worker(node, "early", "-P", "solo", "-E"):
         receiver = app.events.Receiver(connection, handlers={"*": seen.append})
-        receiver.on_consume_ready = lambda *_, **__: risen.set()
+        receiver.on_consume_ready = lambda *_, **__: as_admin("PATCH", f"/v1/auth/api-keys/{key['id']}", {"can": ["manage *"]})
         receiver.on_iteration = lambda: setattr(receiver, "should_stop", bool(seen))
         receiver.capture(timeout=PATIENCE)
     assert seen
 
 
-@pytest.fixture(params=["right", "level"])
-def late(request, upgraded, as_admin):
+@pytest.fixture
+def late(node, as_admin):
     """Returns a prefix, a connection that cannot use topics yet, and a function that changes that."""
-    (url, risen), prefix = upgraded, uuid()[:8]
-    can = ["manage *"] if request.param == "level" else [f"manage {prefix}.own*"]
-    key = as_admin("POST", "/v1/auth/api-keys", {"name": "late", "can": can})
-    if request.param == "right":
-        risen.set()
+    prefix = uuid()[:8]
+    key = as_admin("POST", "/v1/auth/api-keys", {"name": "late", "can": [f"manage {prefix}.own*"]})
 
     def allow():
         as_admin("PATCH", f"/v1/auth/api-keys/{key['id']}", {"can": ["manage *"]})
-        risen.set()
 
-    with Connection(url.replace("http://", f"fastqueue://:{key['key']}@") + f"/{prefix}") as connection:
+    with Connection(node.url.replace("http://", f"fastqueue://:{key['key']}@") + f"/{prefix}") as connection:
         yield prefix, connection, allow
 
 

@@ -63,4 +63,4 @@ def test_acknowledgements_are_deferred_only_if_no_task_waits_for_one(
     def one() -> None: ...
 
     with closing(PrefetchSlots(Mock(), "celery", PREFETCH, 3600, math.inf, Mock(), lambda: False)) as slots:
-        assert ('"Patient":true' in slots.level_3_fields) == is_deferred
+        assert ('"Patient":true' in slots.subscription) == is_deferred

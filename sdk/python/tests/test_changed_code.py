@@ -1,4 +1,4 @@
-"""In edition 2, nothing new begins until a replay has reached the job's newest record."""
+"""Nothing new begins until a replay has reached the job's newest record."""
 
 import asyncio
 import json
@@ -16,7 +16,6 @@ from test_step_tries import FakeWorker
 
 from fastqueue import App, GiveUp, Job, RetryAfter, SignalTimeout, StepFailed, Stopped, testing
 from fastqueue._app import _check
-from fastqueue._edition import Edition
 from fastqueue._engine._handler import Handling
 from fastqueue._engine._runners import waiting_in
 from fastqueue._steps import _change_guard
@@ -27,11 +26,11 @@ CHARGE, STOP = record("step", "charge"), record("stop", "cool off", Ends="sleep"
 HELD = record("compensation", "charge")
 
 
-def replay(handler, *records, edition=2, middleware=(), **fields):
-    delivery = {"Workflow": True, "Rollbacks": True, "Edition": edition, "Steps": list(records), **fields}
+def replay(handler, *records, middleware=(), **fields):
+    delivery = {"Level": 7, "Steps": list(records), **fields}
     job = Job("jobs", {"MessageId": "1", "Body": "1", "SystemAttributes": {}, **delivery})
     job._host = worker = FakeWorker()
-    outcome = Handling(handler, middleware, Codec("payload"), Codec("result"), Edition(edition)).run(job, waiting_in(None))
+    outcome = Handling(handler, middleware, Codec("payload"), Codec("result")).run(job, waiting_in(None))
     return json.loads("{" + outcome.fields[1:] + "}"), worker.events
 
 
@@ -78,7 +77,6 @@ def test_nothing_new_begins(handler, has_branches, impatient, monkeypatch):
     monkeypatch.setattr(_change_guard, "_may_have_branches", lambda: has_branches)
     fields, events = replay(handler, HELD, CHARGE, record("sleep", "nap"), Confirm=True)
     assert is_held(fields, events) and 'the step "charge"' in fields["Error"] and "job.has" in fields["Error"]
-    assert not is_held(*replay(handler, HELD, CHARGE, edition=1))
 
 
 def test_sequential_handler_does_not_wait():
@@ -111,7 +109,6 @@ def test_only_a_stop_forbids_an_early_return(impatient):
     assert is_held(*replay(str, CHARGE, STOP))
     assert is_held(*replay(lambda job: (job.step("charge", str), job.step("ship", str)), CHARGE, STOP))
     assert is_held(*replay(lambda job: job.step("ship", str), record("timeout", "approval")))
-    assert replay(str, CHARGE, STOP, edition=1) == ({}, [])
 
 
 def test_redone_wait_may_lead_elsewhere(impatient):
@@ -167,7 +164,7 @@ def test_slow_branch_catches_up(branches, new, monkeypatch):
         returns.append(job)
 
     returns, handler = [], branches(NEW[new], lambda job: job.step("charge", str))
-    assert replay(handler, CHARGE, middleware=(middleware,)) == replay(NEW[new], CHARGE, edition=1) and returns
+    assert replay(handler, CHARGE, middleware=(middleware,)) == replay(NEW[new]) and returns
     monkeypatch.setattr(_change_guard, "_CATCH_UP_SECONDS", 0.1)
     assert is_held(*replay(branches(NEW[new], str), CHARGE))
 
@@ -188,7 +185,6 @@ def test_guards_see_a_step_that_has_begun_with_an_option(kind):
         job.step("charge" if job.has("charge") else "pay", str)
 
     assert replay(handle, record(kind, "charge"))[1] == ["Step charge"]
-    assert replay(handle, record(kind, "charge"), edition=1)[1] == ["Step discount", "Step pay"]
 
 
 @pytest.mark.parametrize("kind", ["step", "sleep"])
@@ -283,12 +279,12 @@ PATTERNS = [polling, reminders, collects, pages, cleans_up, parallel]
 @pytest.mark.parametrize("pattern", PATTERNS)
 def test_patterns_of_the_guides_without_a_node(pattern):
     given = {"signals": [("early", 1), ("early", 2)], "children": {"store": [1], "undo": [1]}, "stop_at": "payment"}
-    run = testing.run(pattern, 0, edition=2, **given)
+    run = testing.run(pattern, 0, **given)
     assert (run.result, run.error) == (2, None)
 
 
 def test_patterns_of_the_guides_with_a_node(fastqueue_client, fastqueue_node):
-    app = App("shop", edition=2, max_attempts=1)
+    app = App("shop", max_attempts=1)
     app.job(repr, name="store")
     handles = {pattern: app.job(pattern).send(0) for pattern in PATTERNS}
     for _ in range(2):
@@ -311,7 +307,7 @@ def test_held_job_goes_on_after_a_revert(fastqueue_client, fastqueue_node, impat
         async def order_async(job):
             order(job)
 
-        app = App("shop", edition=2)
+        app = App("shop")
         refund = app.job(lambda job: effects.append("refund"), name="refund")
         handle = app.job(order_async if is_async else order, name="order").send(1, key="17", if_exists="once")
         with testing.working(app):
@@ -342,11 +338,10 @@ CHANGED = OLD | {
 }
 
 
-@pytest.mark.parametrize("edition", [1, 2])
-def test_check_applies_the_rule_to_open_jobs(fastqueue_client, tmp_path, edition):
+def test_check_applies_the_rule_to_open_jobs(fastqueue_client, tmp_path):
     def source(handlers):
         jobs = "".join(f"@app.job\ndef {name}(job): {body}\n" for name, body in handlers.items())
-        return f"from fastqueue import App\napp = App('shop', edition={edition})\n{jobs}"
+        return f"from fastqueue import App\napp = App('shop')\n{jobs}"
 
     fastqueue_client.queue("idle").create()
     exec(source(OLD), old := {"snooze": lambda: throw(RetryAfter(999))})
@@ -356,19 +351,15 @@ def test_check_applies_the_rule_to_open_jobs(fastqueue_client, tmp_path, edition
     (tmp_path / "jobs.py").write_text(source(CHANGED))
     done = subprocess.run([sys.executable, "-m", "fastqueue", "check", "jobs:app"], cwd=tmp_path, capture_output=True, text=True)
     lines = dict(line.split(": ", 1) for line in done.stdout.splitlines() if line.startswith("shop."))
-    assert (done.returncode, done.stderr) == (edition - 1, "") and "EFFECT" not in done.stdout
-    assert all(("passes, but" in line) == (edition == 1) for line in lines.values())
-    if edition == 1:
-        assert set(lines) == {"shop.removed"} and "other open jobs" not in done.stdout
-        assert "Not checked: at least 2 jobs" in done.stdout
-    else:
-        assert set(lines) == {"shop.renamed", "shop.removed"} and 'code_changed: step "pay"' in lines["shop.renamed"]
-        assert "Checked 2 other open jobs with steps: 1 failed." in done.stdout
+    assert (done.returncode, done.stderr) == (1, "") and "EFFECT" not in done.stdout
+    assert not any("passes, but" in line for line in lines.values())
+    assert set(lines) == {"shop.renamed", "shop.removed"} and 'code_changed: step "pay"' in lines["shop.renamed"]
+    assert "Checked 2 other open jobs with steps: 1 failed." in done.stdout
 
 
-@pytest.mark.parametrize(("edition", "is_batch", "pages"), [(1, False, 0), (2, True, 0), (2, False, 1)])
-def test_check_does_not_page_through_a_backlog_without_steps(fastqueue_client, monkeypatch, edition, is_batch, pages):
-    app, peeks, peek = App("shop", edition=edition), [], _check._peek
+@pytest.mark.parametrize(("is_batch", "pages"), [(True, 0), (False, 1)])
+def test_check_does_not_page_through_a_backlog_without_steps(fastqueue_client, monkeypatch, is_batch, pages):
+    app, peeks, peek = App("shop"), [], _check._peek
     mail = (app.batch(size=2, name="mail") if is_batch else app.job(name="mail"))(lambda job: None)
     mail.send_many(range(2001))
     monkeypatch.setattr(_check, "_peek", lambda job, **fields: peeks.append(fields) or peek(job, **fields))

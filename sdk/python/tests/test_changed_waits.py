@@ -21,7 +21,12 @@ TIMEOUT_OF_TWO = record("timeout", "no", OtherNames=["yes"])
 
 def replay(handler, *records, **fields):
     worker = FakeWorker()
-    return worker.run(handler, Steps=list(records), Workflow=True, Rollbacks=True, **fields), worker.events
+    return worker.run(handler, Steps=list(records), **fields), worker.events
+
+
+def is_held_at(end, fields, events):
+    error = fields.get("Error", "")
+    return not events and error.startswith("code_changed: ") and f'the {end["Kind"]} "{end["Name"]}"' in error
 
 
 def order(wait, before=lambda job: None):
@@ -44,8 +49,14 @@ def approval(job, **options):
 
 @pytest.mark.parametrize("wait", [approval, lambda job: job.wait("pack", 1), lambda job: job.call("pack", "q", 1)])
 @pytest.mark.parametrize("records", [[STOP], [record("call", "old"), record("stop", "old", Ends="call")]])
-def test_removed_wait_is_reported(wait, records, warnings):
-    fields, events = replay(order(wait), CHARGE, *records)
+def test_removed_wait_holds_the_job(wait, records):
+    assert is_held_at(records[-1], *replay(order(wait), CHARGE, *records))
+
+
+@pytest.mark.parametrize("wait", [approval, lambda job: job.wait("pack", 1), lambda job: job.call("pack", "q", 1)])
+@pytest.mark.parametrize("records", [[STOP], [record("call", "old"), record("stop", "old", Ends="call")]])
+def test_removed_wait_before_the_newest_record_is_reported(wait, records, warnings):
+    fields, events = replay(order(wait), *records, CHARGE)
     assert "Wait" in fields and not events
     assert warnings(f'its stop at "{records[-1]["Name"]}"') and warnings("on_rollback")
 
@@ -62,10 +73,10 @@ def test_wait_with_an_added_name_gets_the_stop(later):
 def test_stop_stays_at_its_place(warnings):
     assert "Wait" in replay(order(widened), CHARGE, STOP_OF_TWO, SystemAttributes={"DeadLetterQueueSource": "q"})[0]
     assert not warnings()
-    assert "Wait" in replay(order(lambda job: widened(job, stoppable=False)), CHARGE, STOP_OF_TWO)[0]
-    assert "Wait" in replay(order(widened), CHARGE, record("step", "reserve"), STOP_OF_TWO)[0]
-    assert "Wait" in replay(order(widened), CHARGE, TIMEOUT_OF_TWO)[0]
-    assert "Wait" in replay(order(lambda job: job.wait_any(["maybe", "no"], 1)), CHARGE, STOP_OF_TWO)[0]
+    assert is_held_at(STOP_OF_TWO, *replay(order(lambda job: widened(job, stoppable=False)), CHARGE, STOP_OF_TWO))
+    assert is_held_at(STOP_OF_TWO, *replay(order(widened), CHARGE, record("step", "reserve"), STOP_OF_TWO))
+    assert is_held_at(TIMEOUT_OF_TWO, *replay(order(widened), CHARGE, TIMEOUT_OF_TWO))
+    assert is_held_at(STOP_OF_TWO, *replay(order(lambda job: job.wait_any(["maybe", "no"], 1)), CHARGE, STOP_OF_TWO))
     handler = order(lambda job: job.wait_any(["no", "yes"], 1), before=widened)
     assert replay(handler, CHARGE, SIGNAL, STOP_OF_TWO)[1] == ["Step refund"]
 
@@ -75,7 +86,7 @@ def test_stop_stays_at_its_place(warnings):
 )
 def test_inserted_wait_does_not_skip_the_refund(wait, stop):
     handler = order(wait, before=approval)
-    assert replay(handler, CHARGE, stop)[0]["Wait"]["Name"] == "yes"
+    assert is_held_at(stop, *replay(handler, CHARGE, stop))
     assert replay(handler, CHARGE, stop, SIGNAL) == ({"Stopped": True}, ["Step refund"])
 
 
@@ -88,7 +99,7 @@ def test_order_of_names_does_not_matter():
 
 @pytest.mark.parametrize("end", [STOP, TIMEOUT_OF_TWO])
 def test_unread_end_is_reported(end, warnings):
-    assert replay(lambda job: None, end)[0] == {} and warnings(f"no wait has read its {end['Kind']}")
+    assert replay(lambda job: None, end, CHARGE)[0] == {} and warnings(f"no wait has read its {end['Kind']}")
 
 
 @pytest.mark.parametrize("end", [STOP_OF_TWO, TIMEOUT_OF_TWO])

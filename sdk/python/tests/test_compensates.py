@@ -47,7 +47,7 @@ def undo_all(jobs):
 
 @pytest.mark.parametrize("kind", ["thread", "process", "batch"])
 def test_with_a_node(fastqueue_client, kind):
-    app = App("shop", edition=2)
+    app = App("shop")
     app.job(book)
     undoing = app.batch(name="undo", size=5, wait=0)(undo_all) if kind == "batch" else app.job(undo)
     handle, plain = app.job(trip).send(1), undoing.send(1)
@@ -62,12 +62,7 @@ def test_with_a_node(fastqueue_client, kind):
 
 
 def test_without_a_node():
-    run = testing.run(App("shop", edition=2).job(trip), 1, id="7", children={"flight": ["FLIGHT"], "extras": ["BUS", GiveUp("sold out")]})
+    run = testing.run(App("shop").job(trip), 1, id="7", children={"flight": ["FLIGHT"], "extras": ["BUS", GiveUp("sold out")]})
     assert [one.compensates for one in run.compensations] == wanted("7")
     for one in [*wanted("7"), None]:
         assert testing.run(undo, None, compensates=one).result == repr(one)
-
-
-def test_edition_1_tells_no_value_and_no_reason() -> None:
-    run = testing.run(trip, 1, id="7", children={"flight": ["FLIGHT"], "extras": ["BUS", GiveUp("sold out")]})
-    assert [one.compensates for one in run.compensations] == [Compensates(queue="test", job_id="7", step=one.step) for one in wanted("7")]

@@ -6,7 +6,7 @@ from conftest import PATIENCE, eventually
 from test_worker import reason_of
 
 from fastqueue import Client, GiveUp, Job, RetryAfter, Worker
-from fastqueue._engine._follow_ups import WaitingDelete, after_rejection, explained
+from fastqueue._engine._follow_ups import WaitingDelete
 from fastqueue._errors import from_fields
 from fastqueue._outcome import Outcome
 from fastqueue.testing import working
@@ -93,35 +93,19 @@ def test_job_is_dead_after_one_run_if_its_follow_ups_cannot_be_sent(fastqueue_cl
     assert [job.status().attempts for job in jobs] == [1, 1, 1] and "missing" in reason_of(jobs[0])
 
 
-@pytest.mark.parametrize("code", ["invalid", "upgrade_unfinished"])
-def test_old_cluster_gets_the_delete_without_overflow(code):
+def test_delete_that_waits_for_room_asks_for_overflow():
     send, done = Mock(), Mock()
     waiting = WaitingDelete(Job("jobs", {"MessageId": "1"}), Outcome("DeleteMessage", ',"Send":[]', "full"), 30, send, done)
     waiting.repeat()
-    send.call_args.args[2](from_fields(400, {"code": code, "detail": "Overflow is not a field of this request."}))
     send.call_args.args[2](from_fields(429, {"code": "queue_full"}))
     waiting.check(1e12)
     send.call_args.args[2](None)
     assert [list(json.loads("{" + call.args[1][1:] + "}")) for call in send.call_args_list] == [
         ["Send", "Overflow"],
-        ["Send"],
         ["VisibilityTimeout", "Progress"],
-        ["Send"],
+        ["Send", "Overflow"],
     ]
     done.assert_called_once_with(None)
-
-
-@pytest.mark.parametrize(
-    ("detail", "feature"),
-    [
-        ("Send[0].IfExists is not a field of this request. Allowed fields: Queue.", "if_exists"),
-        ("Send must be an array of at most 10 elements.", "more than 10 follow-up jobs"),
-    ],
-)
-def test_job_is_dead_if_the_cluster_is_too_old_for_its_follow_ups(detail, feature):
-    error = explained(from_fields(400, {"code": "invalid", "detail": detail}))
-    fields = json.loads("{" + after_rejection(Outcome("DeleteMessage", "", "mails"), error).fields[1:] + "}")
-    assert fields["Dead"] and f"too old for {feature}." in str(fields)
 
 
 def test_invalid_follow_up_job_does_not_repeat_the_handler(fastqueue_client: Client) -> None:

@@ -1,4 +1,4 @@
-"""In edition 2, the library does not lose work that it can see."""
+"""The library does not lose work that it can see."""
 
 import subprocess
 import sys
@@ -20,16 +20,15 @@ def test_step_with_an_unusable_value_is_done(value, warnings):
         return job.step("mail", int)
 
     effects = []
-    run = testing.run(handle, 1, edition=2)
+    run = testing.run(handle, 1)
     assert (run.result, effects, run.steps[0].value) == (0, [1], {"$unsaved": type(value).__name__})
-    assert warnings("is not saved") and "invalid_step" in str(testing.run(handle, 1).error)
+    assert warnings("is not saved")
 
 
 @pytest.mark.parametrize("read", [str, bool, len, list, lambda value: value.id, lambda value: value[0], lambda value: value == 1])
-@pytest.mark.parametrize("edition", [1, 2])
-def test_reading_that_value_fails(read, edition):
+def test_reading_that_value_fails(read):
     saved = record("step", "credit", Value='{"$unsaved": "Response"}')
-    fields, _ = replay(lambda job: read(job.step("credit", pytest.fail)), saved, edition=edition)
+    fields, _ = replay(lambda job: read(job.step("credit", pytest.fail)), saved)
     assert 'Step "credit" is done, but its value was not saved' in fields["Error"] and "Dead" not in fields
 
 
@@ -41,7 +40,7 @@ def test_first_run_and_compensation_cannot_read_it_either():
         raise GiveUp("no")
 
     assert replay(handle)[0]["RollBack"]
-    compensates = testing.run(handle, 1, edition=2).compensations[0].compensates
+    compensates = testing.run(handle, 1).compensations[0].compensates
     assert "not saved" in str(testing.run(lambda job: job.compensates.value["id"], 1, compensates=compensates).error)
 
 
@@ -51,7 +50,7 @@ def test_first_run_and_compensation_cannot_read_it_either():
     ids=["typed", "too large", "not run"],
 )
 def test_other_values_still_make_the_job_dead(function, options):
-    assert "invalid_step" in str(testing.run(lambda job: job.step("a", function, **options), 1, edition=2).error)
+    assert "invalid_step" in str(testing.run(lambda job: job.step("a", function, **options), 1).error)
 
 
 @dataclass
@@ -61,11 +60,11 @@ class Payment:
 
 @pytest.mark.parametrize("body", ['{"amount_cents": 1998.9999999999998}', '{"amountCents": 500}'])
 def test_payload_that_would_change_fails_before_the_handler(body):
-    @App("a", edition=2).job
+    @App("a").job
     def pay(job: Job[Payment]):
         pytest.fail("it has run")
 
-    job = Job("a.pay", {"MessageId": "1", "Body": body, "SystemAttributes": {}, "Edition": 2})
+    job = Job("a.pay", {"MessageId": "1", "Body": body, "SystemAttributes": {}})
     assert '"invalid_payload: payload.amount_cents' in pay._handling(()).run(job, None).fields
 
 
@@ -82,12 +81,12 @@ def test_swallowed_retry_fails_the_attempt(is_async, monkeypatch):
     async def handle_async(job):
         handle(job)
 
-    def error_in(edition):
-        return testing.run(handle_async if is_async else handle, 1, middleware=[careless], edition=edition).error
+    def error():
+        return testing.run(handle_async if is_async else handle, 1, middleware=[careless]).error
 
-    assert str(error_in(2)).startswith("swallowed_retry: ") and error_in(1) is None
+    assert str(error()).startswith("swallowed_retry: ")
     monkeypatch.setenv("FASTQUEUE_SILENCE", "swallowed_retry")
-    assert error_in(2) is None
+    assert error() is None
 
 
 DJANGO = """
@@ -96,7 +95,7 @@ from django.conf import settings
 settings.configure(DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": "db", "CONN_MAX_AGE": MAX_AGE}})
 django.setup()
 from django.db import connection, transaction
-app = fastqueue.App("shop", edition=2, max_attempts=1)
+app = fastqueue.App("shop", max_attempts=1)
 def run(sql):
     return connection.cursor().execute(sql)
 """

@@ -123,7 +123,7 @@ def test_recorded_action_still_reaches_a_bound_node(fastqueue_client):
 def test_strict_mode_rejects_an_action_after_a_flush(engine, fastqueue_client, monkeypatch):
     monkeypatch.setattr("fastqueue._databases._sessions._is_watching", False)
     monkeypatch.setenv("FASTQUEUE_STRICT", "1")
-    job_type = App("shop", edition=2).remote("review")  # a declaration adds the listeners
+    job_type = App("shop").remote("review")  # a declaration adds the listeners
     job_type.queue.create()
     monkeypatch.delenv("PYTEST_FASTQUEUE")
     with Session(engine) as session:

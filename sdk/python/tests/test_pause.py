@@ -97,7 +97,7 @@ def test_invalid_scope(scope):
         RetryAfter(1, pause=scope)
 
 
-@pytest.mark.parametrize("code", [None, "invalid", "upgrade_unfinished", GONE.code])
+@pytest.mark.parametrize("code", [None, "invalid", GONE.code])
 def test_affected_jobs_return_after_the_answer(process, caplog, code):  # noqa: F811
     def deliver(*ids):
         messages = [{"MessageId": id, "ReceiptHandle": id, "SystemAttributes": {"MessageGroupId": id[0]}} for id in ids]
@@ -115,7 +115,7 @@ def test_affected_jobs_return_after_the_answer(process, caplog, code):  # noqa: 
         write.done(code and from_fields(400, {"code": code, "detail": "No.", "outcome": "not_applied"}))
     returns = {one.fields["ReceiptHandle"]: one.fields.get("DelaySeconds") or one.fields["NotBegun"] for one in process.writes[2:]}
     assert returns == {"a1": 10, "a2": 10, "a3": True, "a4": True}
-    assert caplog.text.count("too old") == (code in ("invalid", "upgrade_unfinished"))
+    assert caplog.text.count("The pause of job") == (2 if code else 0)
     deliver("a5")
     assert slots.take(False).job.id == "a5"
 

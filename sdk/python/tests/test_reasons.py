@@ -67,7 +67,7 @@ def test_reason_of_endless_errors_is_short():
 @pytest.mark.parametrize(
     ("error", "same"),
     [
-        (group(RetryAfter(5), OSError(), group(GiveUp("gone"))), GiveUp("gone")),
+        (group(GiveUp("gone"), group(GiveUp("gone"))), GiveUp("gone")),
         (caused(RuntimeError(), GiveUp("gone")), GiveUp("gone")),
         (caused(RuntimeError(), RetryAfter(5)), RetryAfter(5)),
         (caused(RetryAfter(5), GiveUp("gone")), RetryAfter(5)),
@@ -77,6 +77,11 @@ def test_reason_of_endless_errors_is_short():
 )
 def test_wrapped_decision_counts(error, same):
     assert outcome(error) == outcome(same)
+
+
+def test_give_up_wins_over_other_errors_but_is_no_decision():
+    error = group(RetryAfter(5), OSError(), group(GiveUp("gone")))
+    assert outcome(error) == outcome(GiveUp("gone")) + ',"Technical":true'
 
 
 def test_handled_or_foreign_give_up_does_not_count():

@@ -99,12 +99,13 @@ def test_handle_logs_the_warnings_of_a_stop_and_a_signal(queue, warnings):
             job.wait_for("answer", None)
         job.wait_for("reminder", None)
 
-    queue.update(workflow=True)
     handle = queue.send("old", key="doc", if_exists="replace")
     for _ in range(2):
         queue.work(review, until_empty=True)
         handle.stop()
     assert len(warnings("already_stopped")) == 1
-    queue.send("new", key="doc", if_exists="replace")
-    queue.job(key="doc").signal("reminder")
+    for text in "old", "new":
+        queue.send(text, key="letter", if_exists="replace")
+        queue.work(review, until_empty=True)
+    queue.job(key="letter").signal("reminder")
     assert warnings("key_has_two_jobs")

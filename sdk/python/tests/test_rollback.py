@@ -60,8 +60,9 @@ PROGRAMS = {
     "second carrier": (second_carrier, "dropped", ""),
     "failure after the commit": (lambda job: (ship(job), throw(GiveUp("late"))), "dropped", "late"),
     "second commit": (lambda job: (ship(job), job.step("again", str, commit=True)), "dropped", "invalid_step"),
-    "failed step": (lambda job: job.step("pack", throw, OSError("no box")), "sent", "no box"),
-    "failed child": (lambda job: job.call("bad", "parts", 0), "sent", "zero"),
+    "step gives up": (lambda job: job.step("pack", throw, GiveUp("no box")), "sent", "no box"),
+    "failed step": (lambda job: job.step("pack", throw, OSError("no box")), "held", "no box"),
+    "failed child": (lambda job: job.call("bad", "parts", 0), "held", "zero"),
     "timeout": (lambda job: job.wait_for("approval", 0), "sent", "approval"),
     "give up": (lambda job: throw(GiveUp("fraud")), "sent", "fraud"),
     "commit gives up": (lambda job: ship(job, partial(throw, GiveUp("no street"))), "sent", "no street"),
@@ -184,7 +185,7 @@ def test_warning_is_logged_for_each_job(code, warnings):
 
 @pytest.fixture
 def orders(fastqueue_client):
-    return fastqueue_client.queue("orders").create(workflow=True, keep_finished=600, max_attempts=1)
+    return fastqueue_client.queue("orders").create(keep_finished=600, max_attempts=1)
 
 
 @pytest.fixture
@@ -280,13 +281,11 @@ def test_declared_compensation_of_a_call(fastqueue_client):
     assert seen == [(7, None, "bank", one.job_id) for one in handle.status().steps if one.kind == "compensation"]
 
 
-@pytest.mark.parametrize(("target", "workflow", "error"), [("missing", True, "queue_not_found: the comp"), ("refunds", False, "workflow")])
-def test_rejected_step_does_not_run(orders, refunded, target, workflow, error, monkeypatch):
+def test_rejected_step_does_not_run(orders, refunded, monkeypatch):
     monkeypatch.setattr("fastqueue._engine._follow_ups._LATE_TARGET_TIME", 0)
-    orders.update(workflow=workflow)
     done = []
-    with working(orders, lambda job: job.step("charge", done.append, 1, on_rollback=(target, 1))):
-        assert error in ended(orders.send(1)).reason and not done
+    with working(orders, lambda job: job.step("charge", done.append, 1, on_rollback=("missing", 1))):
+        assert "queue_not_found: the comp" in ended(orders.send(1)).reason and not done
 
 
 def test_turn_id_changes_only_at_a_restart(orders):

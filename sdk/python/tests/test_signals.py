@@ -27,9 +27,10 @@ def test_wait_any_takes_the_oldest_signal(queue):
 
 def test_wait_any_leaves_the_timeout_of_another_name():
     def handle(job):
-        if not job.has("no"):
+        if not job.has("remind"):
             with suppress(SignalTimeout):
                 job.wait_for("no", 1)
+        job.step("remind", str)
         return job.wait_any(["yes", "no"], 1)
 
     assert testing.run(handle, 1, signals={"yes": 1}).result == ["yes", 1]

@@ -35,7 +35,7 @@ class FakeWorker:
 
     def run(self, handler, attempt=1, **fields):
         system = {"ApproximateReceiveCount": str(attempt)}
-        job = Job("jobs", {"MessageId": "1", "Body": "1", "SystemAttributes": system, **fields})
+        job = Job("jobs", {"MessageId": "1", "Body": "1", "SystemAttributes": system, "Level": 7, **fields})
         job._host = self
         outcome = Handling(handler, (), Codec("payload"), Codec("result")).run(job, waiting_in(None))
         return json.loads("{" + outcome.fields[1:] + "}")
@@ -46,18 +46,17 @@ AFTER_CRASH = {"attempt": 3, "Failures": [{"Error": "lease_expired", "Received":
 
 
 def tried(count, **more):
-    return {"Workflow": False, "Tries": [{"Name": "pay", "Count": count, **more}]}
+    return {"Tries": [{"Name": "pay", "Count": count, **more}]}
 
 
 @pytest.mark.parametrize("method", ["step", "step_async"])
 @pytest.mark.parametrize(
     ("attempts", "delivery", "error", "events"),
     [
-        (None, {"Workflow": False}, None, ["run", "Step pay"]),
-        (2, {"Workflow": False}, None, ["Try 1", "run", "Step pay"]),
-        (2, {"Workflow": False, "attempt": 5}, OSError(), ["Try 1", "run"]),
-        (2, {"Workflow": False, "attempt": 5, "Uncounted": True}, OSError(), ["Try 1", "run", "Step pay failed"]),
-        (2, {"attempt": 2}, OSError(), ["run", "Step pay failed"]),
+        (None, {}, None, ["run", "Step pay"]),
+        (2, {}, None, ["Try 1", "run", "Step pay"]),
+        (2, {"attempt": 5}, OSError(), ["Try 1", "run"]),
+        (2, {"attempt": 5, "Uncounted": True}, OSError(), ["Try 1", "run", "Step pay failed"]),
         (2, tried(1), OSError(), ["Try 2", "run", "Step pay failed"]),
         (2, tried(1), RetryAfter(1), ["Try 2", "run", "Try 1"]),
         (2, tried(1) | AFTER_CRASH, None, ["Try 2", "run", "Step pay"]),
@@ -80,7 +79,7 @@ def test_writes_of_a_step(method, attempts, delivery, error, events):
 @pytest.mark.parametrize("method", ["step", "step_async"])
 def test_step_does_not_run_without_its_counter(method):
     worker = FakeWorker(lambda done: done(Refusal("failed", "no leader")))
-    end = worker.run(lambda job: getattr(job, method)("pay", worker.events.append, "run", attempts=1), Workflow=False)
+    end = worker.run(lambda job: getattr(job, method)("pay", worker.events.append, "run", attempts=1))
     assert worker.events == ["Try 1", "Try 0"] and "no leader" in end["Error"]
 
 
@@ -96,29 +95,27 @@ def test_try_that_is_cancelled_before_it_begins_is_taken_back():
 
     unconfirmed = []
     worker = FakeWorker(unconfirmed.append)
-    worker.run(handle, Workflow=False)
+    worker.run(handle)
     assert worker.events == ["Try 1", "confirmed", "Try 0"]
 
 
-def test_old_cluster_gets_no_new_fields():
+def test_fields_of_a_call_and_of_unread_signals():
     def call(job):
         job.progress("calling")
         job.call("label", "labels", 1)
 
-    old, new = FakeWorker().run(call)["Wait"], FakeWorker().run(call, Workflow=False)["Wait"]
-    assert new.keys() - old.keys() == {"Progress", "Postpone", "Stoppable"}
+    assert FakeWorker().run(call)["Wait"].keys() - {"Kind", "Name", "Queue", "Children"} == {"Progress", "Postpone", "Stoppable"}
     signals = [{"Kind": "signal", "Name": "late"}]
-    assert FakeWorker().run(str, Steps=signals) == {}
-    assert FakeWorker().run(str, Steps=signals, Workflow=False) == {"UnreadSignals": [1]}
+    assert FakeWorker().run(str, Steps=signals) == {"UnreadSignals": [1]}
 
 
-def test_dead_letter_has_more_room_from_level_4():
+def test_dead_letter_has_more_room():
     def refund(job):
         job.step("refund", str)
 
     full = {"Steps": [{"Kind": "sleep", "Name": "nap"}] * 1000, "SystemAttributes": {"DeadLetterQueueSource": "orders"}}
-    assert "the limit is 1000" in FakeWorker().run(refund, **full)["Error"]
-    assert FakeWorker().run(refund, **full, Workflow=False) == {}
+    assert "the limit is 1000" in FakeWorker().run(refund, Steps=full["Steps"])["Error"]
+    assert FakeWorker().run(refund, **full) == {}
 
 
 @pytest.mark.parametrize("waits", [False, True])

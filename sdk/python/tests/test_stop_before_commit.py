@@ -11,7 +11,6 @@ def test_stop_that_comes_too_late_changes_nothing(connect, queue):
         job.wait("delivery", 999)
 
     connect().queue("refunds").create()
-    queue.update(workflow=True)
     early, late = connect().queue(queue.name).send_many(["packed", "shipped"])
     queue.work(order, until_empty=True)
     with pytest.raises(ConflictError) as caught:

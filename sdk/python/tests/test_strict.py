@@ -62,7 +62,7 @@ def test_error_uses_all_attempts_and_rolls_nothing_back(fastqueue_client, monkey
 
     monkeypatch.setenv("FASTQUEUE_STRICT", "1")
     cart.queue.create()
-    queue, attempts = fastqueue_client.queue("orders").create(workflow=True, max_attempts=2, retry_delay=0), []
+    queue, attempts = fastqueue_client.queue("orders").create(max_attempts=2, retry_delay=0), []
     job = queue.send(1)
     queue.work(handle, until_empty=True)
     assert (job.status().state, job.status().rollback, attempts) == ("dead", "held", [1, 2])
@@ -120,7 +120,7 @@ def test_job_that_is_declared_too_late(fastqueue_client, warnings):
 
 @pytest.mark.parametrize("is_async", [False, True])
 @pytest.mark.parametrize(
-    ("error", "is_last", "warns"),
+    ("error", "is_last", "fails"),
     [
         (RetryAfter(9, pause="queue"), True, True),
         (RetryAfter(9, "busy", pause="queue"), False, True),
@@ -129,7 +129,7 @@ def test_job_that_is_declared_too_late(fastqueue_client, warnings):
         (ValueError(), False, False),
     ],
 )
-def test_middleware_that_swallows_a_retry(warnings, is_async, error, is_last, warns):
+def test_middleware_that_swallows_a_retry(is_async, error, is_last, fails):
     def handle(job):
         raise error
 
@@ -138,8 +138,8 @@ def test_middleware_that_swallows_a_retry(warnings, is_async, error, is_last, wa
 
     swallow = [lambda job: suppress(Exception)]
     run = testing.run(handle_async if is_async else handle, 1, middleware=swallow, last_attempt=is_last)
-    assert (run.error, run.pause) == (None, "queue" if isinstance(error, RetryAfter) else None)
-    assert len(warnings("swallowed_retry")) == warns
+    assert run.pause == ("queue" if isinstance(error, RetryAfter) else None)
+    assert str(run.error).startswith("swallowed_retry: ") if fails else run.error is None
 
 
 @pytest.mark.parametrize("is_branch", [False, True])

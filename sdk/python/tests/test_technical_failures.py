@@ -1,4 +1,4 @@
-"""In edition 2, only a decision or a deadline rolls a job back. A test run must agree with a node."""
+"""Only a decision or a deadline rolls a job back. A test run must agree with a node."""
 
 import asyncio
 import json
@@ -33,7 +33,7 @@ def swallow_a_decision(job):
 
 CHILDREN = {"bug": KeyError("token"), "refusal": GiveUp("sold out")}
 
-# What the job does after its charge, and whether edition 2 rolls it back. Edition 1 always does.
+# What the job does after its charge, and whether it rolls back.
 FAILURES = {
     "used_up": (lambda job: fail(job, KeyError("token")), False),
     "step_timeout": (lambda job: job.step("hotel", job.sleep, 60, attempts=1, timeout=0.01), False),
@@ -52,36 +52,31 @@ def trip(job):
     job.step("confirm", str, commit=True)
 
 
-def rolled_back_in(edition):
-    return {name for name, (_, is_decision) in FAILURES.items() if is_decision or edition == 1}
+ROLLED_BACK = {name for name, (_, is_decision) in FAILURES.items() if is_decision}
 
 
-@pytest.mark.parametrize("edition", [1, 2])
-def test_with_a_node(fastqueue_client, fastqueue_node, edition):
-    app, refunded = App("shop", edition=edition), set()
+def test_with_a_node(fastqueue_client, fastqueue_node):
+    app, refunded = App("shop"), set()
     app.job(lambda job: refunded.add(job.data), name="refund")
     app.job(lambda job: throw(CHILDREN[job.data]), name="book", max_attempts=1)
     handles = app.job(trip).send_many(list(FAILURES))
     with testing.working(app):
         fastqueue_node.advance(5)
-    assert refunded == rolled_back_in(edition)
+    assert refunded == ROLLED_BACK
     assert [one.status().state for one in handles] == ["cancelled" if name in refunded else "dead" for name in FAILURES]
 
 
-@pytest.mark.parametrize("edition", [1, 2])
-def test_without_a_node(edition):
-    job_type = App("shop", edition=edition).job(trip)
+def test_without_a_node():
+    job_type = App("shop").job(trip)
     for name in FAILURES:
         children = list(CHILDREN.values())[: 1 if name == "child_bug" else 2]
         run = testing.run(job_type, name, children={"book": children})
-        assert run.error and run.rolled_back == (name in rolled_back_in(edition)) and len(run.compensations) == 1, name
+        assert run.error and run.rolled_back == (name in ROLLED_BACK) and len(run.compensations) == 1, name
 
 
-def test_only_a_newer_cluster_gets_the_mark():
+def test_death_without_a_decision_gets_the_mark():
     for handler, delivery in [(lambda job: job.step("", str), {}), (str, {"Body": "{"}), (lambda job: fail(job, OSError()), {})]:
-        fields = {"Workflow": True, "Rollbacks": True, **delivery}
-        assert "Technical" not in FakeWorker().run(handler, **fields)
-        assert FakeWorker().run(handler, Edition=1, **fields)["Technical"]
+        assert FakeWorker().run(handler, **delivery)["Technical"]
 
 
 class RecordingWorker(FakeWorker):
@@ -100,10 +95,10 @@ def test_failure_that_waits_for_the_next_run_keeps_its_kind(error, attempts):
 
         await asyncio.gather(job.step_async("car", car if is_first else str), job.step_async("hotel", throw, error, attempts=attempts))
 
-    is_first, level_6, first = True, {"Workflow": True, "Rollbacks": True, "Edition": 1}, RecordingWorker()
-    assert first.run(handle, Confirm=True, **level_6) == {"DelaySeconds": 1}
+    is_first, first = True, RecordingWorker()
+    assert first.run(handle, Confirm=True) == {"DelaySeconds": 1}
     is_first, held = False, [one["Try"] for one in first.events if "Error" in one.get("Try", ())]
-    fields = FakeWorker().run(handle, Tries=held, **level_6)
+    fields = FakeWorker().run(handle, Tries=held)
     assert fields["FailedStep"] == "hotel" and ("Technical" in fields) != isinstance(error, GiveUp)
 
 
@@ -116,4 +111,4 @@ def test_stop_after_a_declined_commit_reaches_a_job_without_compensations():
         except Stopped:
             return "revoked"
 
-    assert testing.run(subscription, 1, stop_at="dunning", edition=2).result == "revoked"
+    assert testing.run(subscription, 1, stop_at="dunning").result == "revoked"

@@ -27,7 +27,6 @@ def give_up(*_):
         (["a", "x", "y"], [1, "failed 1", 3], False),
         ([object()] * 3, [1, "failed 1", 3], False),
         (None, [1, "failed 1", 3], False),
-        (["x", "a", "b"], [1, "failed 1", 3], True),
         ([], [1, "failed 1", 3], True),
     ],
 )
@@ -79,7 +78,7 @@ def test_reordered_items_keep_their_results_through_a_retry(queue, children):
 
 @pytest.mark.parametrize(("first", "later", "is_dead"), [("ab", "xa", True), ("a", "xa", True), ("a", "ax", False), ("a", "aa", False)])
 def test_shifted_item_makes_a_workflow_dead(queue, children, first, later, is_dead):
-    job = queue.update(workflow=True).send(1)
+    job = queue.send(1)
     work_off(queue, lambda job: job.call_many("all", children, list(later if job.has("all") else first)), children, str)
     status = job.status()
     assert status.state == ("dead" if is_dead else "done")
@@ -172,11 +171,12 @@ def test_redo_repeats_a_step_that_a_retry_leaves(connect, queue, warnings):
     assert job.result(PATIENCE) == 0
 
 
-def test_cancel_logs_that_children_continue(queue, children, warnings):
+def test_cancel_ends_the_children(queue, children, warnings):
     jobs = queue.send_many([1, 2])
     queue.work(lambda job: job.call("one", children, 1), until_empty=True)
     assert all(job.cancel() for job in jobs)
-    assert len(warnings("children_continue")) == 1
+    eventually(lambda: children.details()["ready"] == 0)
+    assert not warnings()
 
 
 def test_filters_find_the_error_of_a_step_in_a_child(as_admin, queue, children):
@@ -209,7 +209,7 @@ def test_guarded_step_does_not_run_after_an_old_worker_has_passed_it(queue, chil
         raise RetryAfter(3600)
 
     old, new = with_guarded_step(children, ran, discount)
-    job = queue.update(workflow=True).send(1)
+    job = queue.send(1)
     queue.work(new, until_empty=True)
     job.retry()
     queue.work(old, until_empty=True)
@@ -220,7 +220,7 @@ def test_guarded_step_does_not_run_after_an_old_worker_has_passed_it(queue, chil
 def test_guard_keeps_no_failure_from_being_retried(queue, children):
     ran = []
     old, new = with_guarded_step(children, ran, lambda: ran.append("discount"))
-    job = queue.update(workflow=True).send(1)
+    job = queue.send(1)
     queue.work(old, until_empty=True)
     work_off(queue, new, children, give_up)
     assert (job.status().state, ran) == ("dead", [])

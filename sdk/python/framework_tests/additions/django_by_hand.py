@@ -1,4 +1,4 @@
-"""The wiring that a correct Django project needed with version 0.5."""
+"""A Django project that wires its worker by hand."""
 
 import functools
 import importlib

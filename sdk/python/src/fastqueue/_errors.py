@@ -1,7 +1,6 @@
 """The errors of calls, and how responses become errors."""
 
 import json
-import re
 from collections.abc import Mapping
 from typing import Any, Literal
 
@@ -66,7 +65,7 @@ class UnavailableError(FastQueueError):
 
 
 class UpgradeError(FastQueueError):
-    """The cluster is too old for this feature, or its upgrade is unfinished."""
+    """The upgrade of the cluster is unfinished."""
 
 
 class BatchError(FastQueueError):
@@ -94,19 +93,6 @@ class WaitTimeoutError(FastQueueError, TimeoutError):
 
 def invalid(detail: str, code: str = "invalid") -> InvalidError:
     return InvalidError(detail, code=code)
-
-
-def too_old(feature: str, status: int = 0, outcome: Outcome = "not_applied") -> UpgradeError:
-    detail = f"The cluster is too old for {feature}. Upgrade all nodes, and wait until its level has risen (docs/upgrading.md)."
-    return UpgradeError(detail, code="upgrade_unfinished", status=status, outcome=outcome)
-
-
-def explain_unknown_field(error: FastQueueError) -> FastQueueError:
-    """The library sends only fields that today's nodes know, so a node that rejects one is older."""
-    if error.code == "invalid" and "must be ignore, replace or update" in error.detail:
-        return too_old('if_exists "once" and "signal"', error.status, error.outcome)
-    found = error.code == "invalid" and re.search(r'(\w+)"?(?: of follow-up job \d+)? is not a field of this request', error.detail)
-    return too_old(found[1], error.status, error.outcome) if found else error
 
 
 TOO_LARGE = (413, 431)  # a node also sends the second one without JSON

@@ -12,10 +12,9 @@ from typing import Any, Generic, Literal, NoReturn, TypeVar, TypeVarTuple, Unpac
 
 from . import _clock as time
 from . import _tracing
-from ._edition import DEFAULT_EDITION
 from ._endings import ChildFailed, JobCancelled, fatal
 from ._engine._run_clock import RunClock
-from ._errors import InvalidError, invalid, too_old
+from ._errors import InvalidError, invalid
 from ._message import Message, SendOptions, entry, seconds
 from ._operations import QueueCalls, Timeout, checked_name
 from ._outcome import Outcome
@@ -59,7 +58,6 @@ class Job(Generic[In]):
         "_batch",
         "_cause",
         "_decided",
-        "_edition",
         "_flow",
         "_handler",
         "_has_returned",
@@ -90,7 +88,6 @@ class Job(Generic[In]):
     def __init__(self, queue: str, message: dict[str, Any]) -> None:
         self.queue = queue
         self._message = message
-        self._edition = DEFAULT_EDITION  # of the program, and not of the queue
         self._pid = os.getpid()
         self._handler: object = None  # while it runs
         self._has_returned = False  # with success, so its follow-up jobs are on their way
@@ -120,10 +117,6 @@ class Job(Generic[In]):
     @property
     def turn_id(self) -> str:
         """Names this piece of work, as for an idempotency key. It is `id` until `restart` changes it, and outlasts retries."""
-        if "Workflow" in self._message and "Rollbacks" not in self._message and not self._batch:  # level 4 hides its restarts
-            if self._steps().current_step():  # a delay would repeat the step every minute
-                raise too_old("job.turn_id")
-            self._steps().await_upgrade("job.turn_id")
         restarts = self._message.get("Restarts")
         return f"{self.id}-{restarts}" if restarts else self.id
 
@@ -149,7 +142,7 @@ class Job(Generic[In]):
 
     @property
     def failures(self) -> list[Failure]:
-        """The latest failed attempts, with the newest one last. It is empty until the cluster has level 3."""
+        """The latest failed attempts, with the newest one last."""
         given = self._message.get("Failures") or ()
         return [Failure(one["Error"], one["Worker"], datetime.fromisoformat(one["Failed"])) for one in given]
 
@@ -166,7 +159,7 @@ class Job(Generic[In]):
 
     @property
     def compensates(self) -> Compensates | None:
-        """What the job undoes, if a rollback has sent it. A cluster before version 0.7 does not tell."""
+        """What the job undoes, if a rollback has sent it."""
         return Compensates._of(self._message)
 
     @property
@@ -243,9 +236,7 @@ class Job(Generic[In]):
         if self._has_returned:
             raise invalid("job.send works only until the handler returns. Wait for the thread or task that calls it.")
         step = self._flow.current_step() if self._flow else None
-        if step:
-            step.check_can_send()
-        elif self._flow:
+        if self._flow and not step:
             self._flow.check_send_outside()
         try:
             if isinstance(queue, str):
@@ -483,7 +474,7 @@ class Job(Generic[In]):
 
         It keeps a new step away from jobs that are already past its place. Ask for both the new step
         and the next one: if job.has("discount") or not job.has("ship").
-        In edition 2, a step with on_rollback or commit counts as soon as it has begun.
+        A step with on_rollback or commit counts as soon as it has begun.
         """
         return name in self._steps().names
 

@@ -5,14 +5,11 @@ from collections.abc import Callable, MutableMapping
 from contextvars import ContextVar
 from typing import Any, Protocol
 
-from ._edition import Edition
-
 
 class RunningJob(Protocol):
     """What logs and warnings need of a Job, whose module imports them."""
 
     queue: str
-    _edition: Edition
     _flow: Any
     _handler: object
     _is_test: bool

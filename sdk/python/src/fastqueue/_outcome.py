@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ._awaiting import explain_surplus_await
 from ._databases import _django
-from ._edition import Edition
 from ._endings import DRAINED, LEASE_LOST, TIME_LIMIT, GiveUp, RetryAfter, fatal
 from ._endings import Failed as Failed
 from ._errors import InvalidError
@@ -45,9 +44,9 @@ UNUSED = Outcome("ReturnMessage")  # the attempt does not count
 STOPPED = Outcome("ReturnMessage", ',"Stopped":true')
 
 
-def not_begun(job: "Job[Any]", fields: str = "") -> Outcome:
-    """The delivery then counts for no rate either. Only a cluster that sends MaxAttempts knows that field."""
-    return Outcome(UNUSED.action, fields if job._host.max_attempts is None else f'{fields},"NotBegun":true')
+def not_begun(fields: str = "") -> Outcome:
+    """The delivery then counts for no rate either."""
+    return Outcome(UNUSED.action, f'{fields},"NotBegun":true')
 
 
 def as_fields(fields: dict[str, Any]) -> str:
@@ -62,9 +61,9 @@ def failure(reason: str, **fields: Any) -> Outcome:
     return Outcome("ReturnMessage", as_fields({"Error": shortened(reason), **fields}))
 
 
-def technical(job: "Job[Any]", outcome: Outcome) -> Outcome:
-    """Tells the cluster that no decision or deadline makes the job dead. Older clusters reject that field."""
-    if "Edition" in job._message and '"Dead":true' in outcome.fields:
+def technical(outcome: Outcome) -> Outcome:
+    """Tells the cluster that no decision or deadline makes the job dead."""
+    if '"Dead":true' in outcome.fields:
         return outcome._replace(fields=outcome.fields + ',"Technical":true')
     return outcome
 
@@ -79,7 +78,7 @@ def is_technical(flow: "Flow | None", error: BaseException) -> bool:
 def closing_fields(job: "Job[Any]") -> dict[str, Any]:
     """Returns the follow-up jobs and the unread signals, for a delete or a restart."""
     fields: dict[str, Any] = {"Send": job._sends.jobs} if job._sends and job._sends.jobs else {}
-    if "Steps" in job._message and (fields or "Workflow" in job._message):
+    if "Steps" in job._message:
         flow = job._steps()
         if (unread := flow.unread_signals()) or flow.has_sent_signals:
             fields["UnreadSignals"] = unread
@@ -89,7 +88,7 @@ def closing_fields(job: "Job[Any]") -> dict[str, Any]:
 def with_unread_signals(job: "Job[Any]", outcome: Outcome) -> Outcome:
     """A failure tells the cluster which sends the job has not read, so that a successor can get them."""
     flow = job._flow
-    if flow and flow.has_level_5 and flow.has_sent_signals and outcome.fields.startswith(',"Error":'):
+    if flow and flow.has_sent_signals and outcome.fields.startswith(',"Error":'):
         return outcome._replace(fields=outcome.fields + as_fields({"UnreadSignals": flow.unread_signals()}))
     return outcome
 
@@ -140,10 +139,10 @@ def after_error(job: "Job[Any]", error: BaseException) -> Outcome | None:
     _django.prepare_retry(error)
     if job._cause == LEASE_LOST:
         return None
-    flow = job._steps() if "Rollbacks" in job._message and "Steps" in job._message else job._flow
+    flow = job._steps() if "Steps" in job._message else job._flow
     outcome = _failed_outcome(job, flow, error)
     if is_technical(flow, error):
-        outcome = technical(job, outcome)
+        outcome = technical(outcome)
     is_dead = '"Dead":true' in outcome.fields or (job.last_attempt and outcome.fields.startswith(',"Error":'))
     if flow and job._sends and job._sends.jobs and (is_dead or outcome is STOPPED):
         problem = "the follow-up jobs of job.send are dropped, because the job was stopped or has failed"
@@ -154,8 +153,7 @@ def after_error(job: "Job[Any]", error: BaseException) -> Outcome | None:
 def _failed_outcome(job: "Job[Any]", flow: "Flow | None", error: BaseException) -> Outcome:
     fate, death = "is dead", {"Dead": True}
     if flow and flow.asks_for_rollback(error):
-        is_held = Edition(job._message.get("Edition", 1)).holds_technical_failures and is_technical(flow, error)
-        fate, death["RollBack"] = fate if flow.rollback.commit or is_held else "rolls back", True
+        fate, death["RollBack"] = fate if flow.rollback.commit or is_technical(flow, error) else "rolls back", True
     if flow and (name := flow.uncaught(error)):
         log.error(f"Job %s in %s {fate}, because it has not caught the failure of %s", job.id, job.queue, name, exc_info=error)
         return failure(describe(error), **death, FailedStep=name)
@@ -180,6 +178,6 @@ def _failed_outcome(job: "Job[Any]", flow: "Flow | None", error: BaseException) 
         return failure(str(error))
     log.error("Job %s in %s has failed in attempt %d", job.id, job.queue, job.attempt, exc_info=error)
     if job._cause == TIME_LIMIT:
-        name = "time_limit: " if job._link else ""  # in a thread, filters rely on the beginning that 0.3 had
+        name = "time_limit: " if job._link else ""  # the reason for a thread has no code
         return failure(f"{name}{TIME_LIMIT}: {describe(error)}")
     return failure(describe(error))._replace(is_unexpected=True)

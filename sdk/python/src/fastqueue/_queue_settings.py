@@ -8,25 +8,6 @@ from typing import TypedDict
 
 from ._message import Named
 
-# A cluster below the level of a setting ignores that setting.
-SETTING_LEVELS = {
-    "max_per_period": 3,
-    "max_per_period_per_group": 3,
-    "rate_period": 3,
-    "fresh_attempts": 3,
-    "topic": 3,
-    "topics": 3,
-    "delete_when_idle": 3,
-    "remove_subscribers": 3,
-    "nonblocking_topics": 4,
-    "workflow": 4,
-    "on_dead": 4,
-    "lift_pauses": 5,
-    "edition": 6,
-    "limiter": 6,
-    "limited_by": 6,
-}
-
 
 class QueueSettings(TypedDict, total=False):
     """The settings of a queue. Times are whole seconds, and a timedelta is rounded up.
@@ -142,19 +123,14 @@ class QueueSettings(TypedDict, total=False):
     and `SqsManagedSseEnabled`. An update adds or replaces the given attributes, and an empty value
     removes one. Default: none."""
     workflow: bool
-    """Whether all runs of a job, and its children, count as one job. For example, rates then count
-    a job once, children get the group of their parent, and cancelling a job cancels its children.
-    Set it on each queue whose jobs have steps, waits or children. It needs a cluster of version
-    0.5. Default: False."""
+    """Has no effect, and must be True. Default: True."""
     on_dead: str | Named
     """The queue that gets a new job for each death, with the payload and the group of the dead job,
     and with its ID, queue and error as attributes. The dead job stays, so you can still retry it.
     It cannot be combined with `dead_letter_queue`. An empty name means none. It needs a cluster of
     version 0.5. Default: none."""
     edition: int
-    """The rules that the queue follows. With edition 2, work resumes by itself after a failure, and
-    only a decision or a deadline rolls a job back. It includes `workflow`. Edition 1 has the rules
-    of version 0.6. From 1 to 2. It needs a cluster of version 0.7. Default: 1."""
+    """Has no effect, and must be 2. Default: 2."""
     limiter: bool
     """Whether the queue stores nothing, and applies its limits to all queues together that name it
     in `limited_by`. Only `max_leased`, `max_leased_per_group`, `max_per_second`, `max_per_period`,

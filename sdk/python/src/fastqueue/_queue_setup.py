@@ -9,13 +9,15 @@ from typing import Any, get_args
 from ._errors import ConflictError, invalid
 from ._message import seconds
 from ._queue_settings import QueueSettings
+from ._retired_options import RETIRED_OPTIONS, check_retired
 from ._settings import check_names
 
 
 def api_fields(settings: QueueSettings, known: type = QueueSettings) -> dict[str, object]:
     """Returns the settings as the API takes them. The node checks their ranges."""
     check_names(settings, known)
-    fields = dict(settings)
+    check_retired(settings)
+    fields = {name: value for name, value in settings.items() if name not in RETIRED_OPTIONS}
     for name, value in settings.items():
         if isinstance(value, timedelta) and timedelta in get_args(known.__annotations__[name]):
             fields[name] = math.ceil(seconds(name, value))

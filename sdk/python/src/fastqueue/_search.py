@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Generic
 from urllib.parse import urlencode
 
-from ._errors import FastQueueError, InvalidError, invalid, too_old
+from ._errors import FastQueueError, InvalidError, invalid
 from ._net._calls import Api, Call
 from ._operations import Out, QueueCalls
 from ._sets import SetCalls
@@ -53,8 +53,6 @@ def find(api: Api, key: str, group: str | None) -> Call[list[FoundJob[Any]]]:
             try:
                 page = yield from api.request("GET", "/v1/jobs?" + urlencode(query), effect="none", expect="jobs")
             except FastQueueError as error:
-                if error.code == "not_found":
-                    raise too_old("find") from None
                 if error.code == "invalid" and "id" in query:  # this UUID can be no ID
                     break
                 raise

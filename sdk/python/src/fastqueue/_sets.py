@@ -69,11 +69,9 @@ class SetCalls:
 
     def _look(self, query: str = "", **limits: Any) -> Call[Mapping[str, Any]]:
         shown: dict[str, Any] = yield from self._api.request("GET", self._path + query, effect="none", expect="name", **limits)
-        if own := self._own:
-            mark = "id" if "id" in own and "id" in shown else "created"  # nodes of 0.3 show no ID
-            if own[mark] != shown[mark]:
-                detail = f"Set {self.name} was deleted, and a newer set has its name."
-                raise NotFoundError(detail, code="set_not_found", status=404)
+        if self._own and self._own["id"] != shown["id"]:
+            detail = f"Set {self.name} was deleted, and a newer set has its name."
+            raise NotFoundError(detail, code="set_not_found", status=404)
         return shown
 
     def _change(self, method: str, suffix: str) -> Call[Any]:

@@ -123,7 +123,6 @@ class Compensates:
     `has_value` is False if no success was saved. The step may still have had its effect.
     `value` is the plain JSON that the step has saved, or the result of the only child of a call, or else None.
     `values` is None for a step. For a call, it has the result of each child, and None for a failed one.
-    The reason and the values are missing unless `queue` has edition 2.
     """
 
     queue: str = ""

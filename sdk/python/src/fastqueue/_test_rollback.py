@@ -48,7 +48,7 @@ class FakeRollback:
         if name in self._begun or not (compensation or "Commit" in fields):
             return None
         if not is_allowed:
-            return Refusal("invalid", "on_rollback and commit need the setting workflow, and a job that is no dead letter")
+            return Refusal("invalid", "on_rollback and commit need a job that is no dead letter")
         if self._commit:
             return Refusal("invalid", f'on_rollback and commit cannot follow the commit "{self._commit["Name"]}"')
         if is_stopped:

@@ -11,10 +11,9 @@ from uuid import UUID
 from . import _clock as time
 from ._awaiting import explain_surplus_await
 from ._databases import _django, _django_tests
-from ._edition import DEFAULT_EDITION, Edition, checked_edition
 from ._endings import fatal
 from ._engine._batch import Batch, BatchHandling
-from ._engine._handler import Handler, Handling, Middleware, TypedHandler, Wait, checked_middleware, declared_edition, handling_for
+from ._engine._handler import Handler, Handling, Middleware, TypedHandler, Wait, checked_middleware, handling_for
 from ._engine._runners import _await, waiting_in
 from ._errors import invalid
 from ._job import Job
@@ -23,9 +22,10 @@ from ._message import SendOptions, entry
 from ._operations import In, Out, QueueCalls
 from ._outcome import is_technical
 from ._reason import decision_of, describe
+from ._retired_options import check_retired
 from ._settings import check_names
 from ._status import Compensates, StepEntry
-from ._steps._flow import invalid_step
+from ._steps._flow import REQUIRED_LEVEL, invalid_step
 from ._steps._rollback import RollbackOptions, payloads_of
 from ._steps._step_run import Step, watch_transactions
 from ._test_rollback import as_delivered, saved_values
@@ -44,7 +44,7 @@ class RunOptions(TypedDict, total=False):
     middleware: Sequence[Middleware]
     """As for a worker. Default: none."""
     edition: int
-    """The edition of the worker and of the queue. Default: that of an App's job, or else 1."""
+    """Has no effect, and must be 2. Default: 2."""
     id: str
     """The value of `job.id`, and so the base of `job.turn_id`. Default: the same ID in every run."""
     failures: Sequence[str]
@@ -155,13 +155,7 @@ class _TestJob(Job[Any]):
             self.run.follow_ups += [sent for step, sent in self.step_sends if step.has_succeeded]
 
 
-def _edition_of(handler: object, options: RunOptions) -> Edition:
-    if "edition" in options:
-        return checked_edition(options["edition"])
-    return declared_edition(handler, options.get("queue")) or DEFAULT_EDITION
-
-
-def _message(body: str, options: RunOptions, edition: Edition) -> dict[str, Any]:
+def _message(body: str, options: RunOptions) -> dict[str, Any]:
     errors = options.get("failures", ())
     if isinstance(errors, str) or not all(isinstance(one, str) for one in errors):
         raise invalid(f"failures must be a list of texts, but is {errors!r}.")
@@ -177,8 +171,7 @@ def _message(body: str, options: RunOptions, edition: Edition) -> dict[str, Any]
     return {
         "MessageId": options.get("id", "00000000-0000-0000-0000-000000000001"),
         "Body": body,
-        "Rollbacks": True,
-        "Edition": edition.number,
+        "Level": REQUIRED_LEVEL,
         "Uncounted": bool(errors) or "attempt" in options,
         "Topic": options.get("topic"),
         "Compensates": (compensates := options.get("compensates")) and as_delivered(compensates),
@@ -199,8 +192,8 @@ def _with_declared(queue: QueueCalls[Any, Any], data: object, options: RunOption
 
 def _run_batch(declared: Any, payloads: Sequence[object], options: RunOptions, wait: Wait) -> list[Run]:
     check_names(options, RunOptions)
-    edition = _edition_of(declared, options)
-    handling = declared._handling(tuple(options.get("middleware", ())), edition) if isinstance(declared, TypedHandler) else None
+    check_retired(options)
+    handling = declared._handling(tuple(options.get("middleware", ()))) if isinstance(declared, TypedHandler) else None
     if not isinstance(handling, BatchHandling) or not isinstance(payloads, list | tuple | range):
         raise invalid("run_batch takes a job from @app.batch, and a list of payloads.")
     count("The number of payloads", len(payloads), handling.size)
@@ -208,7 +201,7 @@ def _run_batch(declared: Any, payloads: Sequence[object], options: RunOptions, w
     for number, data in enumerate(payloads, 1):
         own = _with_declared(declared, data, {"id": str(UUID(int=number)), **options})
         host = Rehearsal(0, (), {}, None, None, "", allows_rollbacks=False)
-        jobs.append(_TestJob(declared.name, _message(declared._payloads.encode(data), own, edition), Run(), host))
+        jobs.append(_TestJob(declared.name, _message(declared._payloads.encode(data), own), Run(), host))
     for job, outcome in zip(jobs, handling.outcomes(batch := Batch(jobs), wait), strict=True):
         if isinstance(error := batch.results[job], BaseException):
             job.run.error = error
@@ -220,16 +213,15 @@ def _run_batch(declared: Any, payloads: Sequence[object], options: RunOptions, w
 
 def _run(handler: Handler[In, Out], data: object, options: RunOptions, wait: Wait) -> Run:
     check_names(options, RunOptions)
+    check_retired(options)
     watch_transactions()
     queue = options.get("queue") or (handler if isinstance(handler, QueueCalls) else None)
     options = _with_declared(queue, data, options) if queue else options
     payloads, results = (queue._payloads, queue._results) if queue else (Codec("payload"), Codec("result"))
-    edition = _edition_of(handler, options)
-    handling = handling_for(handler, checked_middleware(options.get("middleware", ())), payloads, results, edition)
+    handling = handling_for(handler, checked_middleware(options.get("middleware", ())), payloads, results)
     if isinstance(handling, BatchHandling):
         return _run_batch(handler, [data], options, wait)[0]
-    message, run = _message(payloads.encode(data), options, edition), Run()
-    message["Workflow"] = bool(queue and queue._is_workflow) or edition.implies_workflow
+    message, run = _message(payloads.encode(data), options), Run()
     host = Rehearsal(
         int(options.get("last_attempt", False)),
         options.get("signals", ()),
@@ -237,7 +229,7 @@ def _run(handler: Handler[In, Out], data: object, options: RunOptions, wait: Wai
         options.get("stop_at"),
         options.get("stop_before"),
         options.get("stop_reason", ""),
-        allows_rollbacks=not options.get("died_in") and (message["Workflow"] or not (queue and queue._is_of_app)),
+        allows_rollbacks=not options.get("died_in"),
     )
     max_restarts = count("max_restarts", options.get("max_restarts", 100))
     reached: dict[str, RollbackOptions] = {}
@@ -269,14 +261,12 @@ def _run(handler: Handler[In, Out], data: object, options: RunOptions, wait: Wai
     run.steps = [StepEntry._of(one) for one in host.entries]
     for name, held in host.rollback.held.items():
         target, _ = reached[name].on_rollback or (None, None)
-        compensates = _compensates(name, job, host, edition) if run.rolled_back else None
+        compensates = _compensates(name, job, host) if run.rolled_back else None
         run.compensations.append(FollowUp(held["Queue"], payloads_of(target).decode(held["MessageBody"]), {}, compensates))
     return run
 
 
-def _compensates(name: str, job: _TestJob, host: Rehearsal, edition: Edition) -> Compensates | None:
-    if not edition.informs_compensations:
-        return Compensates(queue=job.queue, job_id=job.id, step=name)
+def _compensates(name: str, job: _TestJob, host: Rehearsal) -> Compensates | None:
     error = job.run.error
     cause = decision.reason if error and (decision := decision_of(error)) else error
     reason = host.stop.reason if host.stop else describe(cause).partition("\n")[0]
@@ -288,8 +278,8 @@ def _end_with(error: Exception, job: _TestJob, host: Rehearsal) -> None:
     run, flow, decision = job.run, job._steps(), decision_of(error)
     run.error = error
     job._request_pauses(error)
-    is_held = job._edition.holds_technical_failures and is_technical(flow, error)
-    run.rolled_back = host.must_roll_back() or (host.rollback.is_possible() and flow.asks_for_rollback(error) and not is_held)
+    has_decided = flow.asks_for_rollback(error) and not is_technical(flow, error)
+    run.rolled_back = host.must_roll_back() or (host.rollback.is_possible() and has_decided)
     is_last_failure = job.last_attempt and (not decision or decision.is_failure)
     is_dead = is_last_failure or flow.uncaught(error) or (decision and decision.delay is None)
     if is_dead and host.rollback.is_committing:

@@ -41,7 +41,7 @@ class Rehearsal:
         stop_reason: str,
         allows_rollbacks: bool,
     ) -> None:
-        self.max_attempts: int | None = max_attempts
+        self.max_attempts = max_attempts
         self.until_empty = False
         self.entries: list[Entry] = []
         self.tries: dict[str, Entry] = {}

@@ -24,19 +24,17 @@ class Mistake(InvalidError):
     """A warning in strict mode. It fails an attempt, but never makes a job give up or roll back."""
 
 
-def mistake(
-    code: str, text: str, topic: Hashable = None, *, at: object = None, can_raise: bool = True, only_warns: bool = False
-) -> Mistake | None:
+def mistake(code: str, text: str, topic: Hashable = None, *, at: object = None, can_raise: bool = True) -> Mistake | None:
     """Warns once for each code, place and topic. `at` is a function or a place, instead of the caller.
 
-    Strict mode raises the error, except with `only_warns`. Where nothing can raise, it logs the error and returns it.
+    Strict mode raises the error. Where nothing can raise, it logs the error and returns it.
     """
     if _is_silenced(code):
         return None
     job = current_job.get()
     place = _place_of(at or _caller() or (job and job._handler))
     warning = f"{text} [{code} at {place}]", (code, place, text if topic is None else topic)
-    if is_strict(code) and code not in _MAY_BE_HARMLESS and not only_warns:
+    if is_strict(code) and code not in _MAY_BE_HARMLESS:
         error = Mistake(warning[0], code=code)
         if not can_raise:
             log.error("%s", error)

@@ -51,8 +51,7 @@ class WorkOptions(TypedDict, total=False):
     """Whether SIGTERM and Ctrl-C stop the worker. With False for any of its queues, the application must stop it.
     Default: True."""
     edition: int
-    """The rules that the handler is written for, 1 or 2. Choose 2 in a new program, and give its queue the same setting,
-    as an App does. Default: that of the job type or the Worker, or else 1."""
+    """Has no effect, and must be 2. Default: 2."""
 
 
 class WorkerOptions(TypedDict, total=False):
@@ -76,7 +75,7 @@ class WorkerOptions(TypedDict, total=False):
     """Whether the worker ends when none of its queues has a ready or leased job.
     It does not wait for paused queues or delayed jobs, such as retries. Default: False."""
     edition: int
-    """The rules that the handlers are written for. WorkOptions explains it. Default: 1."""
+    """Has no effect, and must be 2. Default: 2."""
 
 
 def count(name: str, value: Any, most: int = 100_000) -> int:

@@ -14,13 +14,12 @@ from . import _clock as time
 from ._children import _program
 from ._children._pool import Pool
 from ._databases import _django
-from ._edition import checked_edition
 from ._engine._batch import BatchHandling
 from ._engine._batch_slots import BatchSlots
 from ._engine._event_loop import run_worker
 from ._engine._gevent import GreenletRunner, current_hub, start_real_thread
 from ._engine._handler import Handler as Handler
-from ._engine._handler import checked_middleware, declared_edition, handling_for
+from ._engine._handler import checked_middleware, handling_for
 from ._engine._lifespans import Lifespans
 from ._engine._runners import TaskRunner, ThreadRunner, waiting_in
 from ._engine._shape import annotated_record
@@ -33,6 +32,7 @@ from ._message import seconds
 from ._net._calls import log, restore_log
 from ._net._stream import MAX_SUBSCRIBERS, Stream
 from ._operations import In, Out, QueueCalls
+from ._retired_options import check_retired
 from ._settings import Settings, check_names
 from ._steps._step_run import watch_transactions
 from ._temporary_queues import check_consumer
@@ -73,6 +73,7 @@ class Worker:
 
     def __init__(self, **options: Unpack[WorkerOptions]) -> None:
         check_names(options, WorkerOptions)
+        check_retired(options)
         self._pool = pool_of(options)
         shared = self._pool.size if self._pool else options.get("concurrency")
         self._shared = None if shared is None else count("concurrency", shared)
@@ -83,7 +84,6 @@ class Worker:
         self._takes_turns = order == "turns"
         self._middleware = checked_middleware(options.get("middleware", ()))
         self._until_empty = switch("until_empty", options.get("until_empty", False))
-        self._edition = checked_edition(options.get("edition", 1))
         self._assignments: list[Assignment] = []
         self._handlers: dict[object, object] = {}  # by the name of the queue and the addresses of its cluster
         self._stopped = math.inf  # when
@@ -102,11 +102,11 @@ class Worker:
         By default, one of its jobs runs at a time. If the worker has concurrency or processes, it can use all of those.
         """
         check_names(options, WorkOptions)
+        check_retired(options)
         if not isinstance(queue, QueueCalls) or self._has_run:
             raise invalid("Add queues from client.queue(name), before the worker runs.")
         middleware = self._middleware + checked_middleware(options.get("middleware", ()))
-        edition = checked_edition(options["edition"]) if "edition" in options else declared_edition(handler, queue)
-        handling = handling_for(handler, middleware, queue._payloads, queue._results, edition or self._edition)
+        handling = handling_for(handler, middleware, queue._payloads, queue._results)
         if (own_pool := pool_of(options)) and self._pool:
             raise invalid("The queues of this worker share its processes. Limit one of them with concurrency.")
         concurrency = own_pool.size if own_pool else count("concurrency", options.get("concurrency", self._shared or 1))

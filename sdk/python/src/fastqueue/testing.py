@@ -104,7 +104,7 @@ class Node:
         password, log = self.admin_password, self._folder / "log"
         env = {name: value for name, value in os.environ.items() if not name.startswith("FASTQUEUE_")}
         if not any(str(flag).startswith(("--peers", "--standby", "--cluster-addr")) for flag in self._flags):
-            env["FASTQUEUE_TEST_CLOCK"] = "true"  # older programs would reject the flag
+            env["FASTQUEUE_TEST_CLOCK"] = "true"
         flags = ["--data-dir", str(self._folder / "data"), "--http-addr", address, "--cluster-addr", _free_address()]
         with log.open("w") as output:
             self._process = subprocess.Popen(
@@ -148,12 +148,7 @@ class Node:
         names = [queue.name for queue in queues if queue._api.settings.addresses[0].url == self.url]
         fields = {"seconds": skip, "timeout_seconds": wait, "workers": names}
         self._has_advanced |= skip > 0
-        try:
-            response = self._call(self.api_key, "POST", "/v1/cluster/advance", fields, wait)
-        except FastQueueError as error:
-            if error.code == "not_found":
-                raise invalid("advance needs version 0.6 or newer of the program fastqueue.") from None
-            raise
+        response = self._call(self.api_key, "POST", "/v1/cluster/advance", fields, wait)
         return datetime.fromisoformat(response["time"])
 
     def reset(self) -> None:
@@ -168,10 +163,8 @@ class Node:
             while items := self._call(self.api_key, "GET", f"/v1/{kind}")[kind]:
                 for item in items:
                     self._call(self.api_key, "DELETE", f"/v1/{kind}/{item['name']}")
-        has_topics = self._call(self.api_key, "GET", "/v1/cluster")["level"] >= 3
-        path = "/v1/queues?details=true&temporary=true" if has_topics else "/v1/queues"
         with self.client() as client:
-            while items := self._call(self.api_key, "GET", path)["queues"]:
+            while items := self._call(self.api_key, "GET", "/v1/queues?details=true&temporary=true")["queues"]:
                 for item in sorted(items, key=lambda queue: any(map(queue.get, ("topic", "limiter")))):  # subscribers and members first
                     client.queue(item["name"]).delete()
 

@@ -14,7 +14,6 @@ from typing import Any, ClassVar, Protocol, Unpack, overload
 from .._async_client import AsyncClient
 from .._client import Client
 from .._databases import _django
-from .._edition import Edition
 from .._engine._shape import can_be_middleware
 from .._errors import InvalidError, invalid
 from .._job import Job
@@ -125,7 +124,6 @@ class App:
         job = JobType[Any, Any](self, name, given, partial(hinted_types, name, function, bool(batch)))
         update_wrapper(job, function, updated=())
         job._function = function
-        job._edition = Edition(given["edition"]) if "edition" in given else None
         job._asks_for_unset_fields = asks_for_unset_fields(function)
         try:
             _check_hints(job)
@@ -134,9 +132,6 @@ class App:
             if not isinstance(error.__context__, NameError | AttributeError):  # the class may be defined later
                 raise
         job._settings = settings = _options.DEFAULTS | queue_fields(given | {"topics": given.get("on", ())})
-        job._is_workflow = settings["workflow"]
-        if job._edition and job._edition.needs_setting:
-            settings["edition"] = job._edition.number
         settings["tags"] |= {TAG: f"{self.name}/python"}
         settings.setdefault("max_retry_delay", max(3600, settings.get("retry_delay", 0)))
         if given.get("if_exists") == "once":
@@ -190,7 +185,7 @@ class App:
         """Includes the module `jobs` of each installed Django app, and sets Django up if necessary.
 
         That happens only when a worker, a command or a publish needs all jobs, so any module can call this.
-        All workers of this process then follow CONN_MAX_AGE, and return pooled connections after each job.
+        All workers of this process then return pooled connections after each job.
         """
         self._discovers = _django.recycles = True
 

@@ -108,14 +108,12 @@ def _passes(job: JobType[Any, Any], queue: dict[str, Any], peeked: dict[str, Any
         problem, missed, code_changed = replay(handling, queue, peeked, wait)
     finally:
         timer.cancel()
-    if code_changed and handling.edition.holds_changed_code:
+    if code_changed:
         problem = problem or f"would be held with {code_changed}"
     if problem:
         print(f"{subject} {problem}.")
     elif names := ", ".join(f'"{name}"' for name in missed):
         print(f"{subject} passes, but the replay does not reach the saved {names}. A renamed step would run again.")
-    elif code_changed:
-        print(f"{subject} passes, but edition 2 would hold it with {code_changed}.")
     return not problem
 
 
@@ -140,9 +138,7 @@ def _check_jobs(app: App, size: int, wait: Wait) -> bool:
         for peeked in _sample(job, size) if queue.get("waiting") else ():
             checked += 1
             failed += not _passes(job, queue, peeked, wait)
-        # A job that does not wait may be running, so its code outside steps would run twice. A batch has no steps.
-        takes_others = job._edition and job._edition.holds_changed_code and "batch" not in job._given
-        sample = _sample_of_others(job, queue, size) if takes_others else []
+        sample = [] if "batch" in job._given else _sample_of_others(job, queue, size)
         others += [(job, queue, peeked) for peeked in sample]
         unchecked += _count_unchecked(job, queue, sample)
     for left in app._api().run(Setup(app, app._api()).undeclared()):

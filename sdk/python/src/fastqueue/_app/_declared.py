@@ -10,7 +10,6 @@ from .._client import JobHandle, Queue
 from .._databases._on_commit import database_of, send_on_commit
 from .._databases._outbox import TABLE, insert_async, send_to_outbox
 from .._databases._sessions import check_flushed, watch_sessions
-from .._edition import DEFAULT_EDITION, Edition
 from .._engine._batch import BatchHandling
 from .._engine._handler import Handling, Middleware, TypedHandler
 from .._errors import FastQueueError, NotFoundError, invalid, missing_remote
@@ -45,9 +44,6 @@ class _PlainQueue(Queue[In, Out]):
 
     def __getattr__(self, name: str) -> Any:
         return object.__getattribute__(self._declared if name in ("_api", "_payloads", "_results") else self, name)
-
-    def _edition_of_caller(self) -> Edition:
-        return self._declared._edition_of_caller()
 
 
 class Declared(QueueCalls[In, Out]):
@@ -103,13 +99,10 @@ class Declared(QueueCalls[In, Out]):
             options["attributes"] = {**(given.get("attributes") or {}), **notice}
         return options  # type: ignore[no-any-return]
 
-    def _edition_of_caller(self) -> Edition:
-        return self._edition or Edition(self._app._defaults.get("edition", 1))
-
-    def _check_transactions(self, action: str | None = None, only_warns: bool = False) -> None:
-        super()._check_transactions(action, only_warns)
+    def _check_transactions(self, action: str | None = None) -> None:
+        super()._check_transactions(action)
         if self._recording is None:
-            check_flushed(self.name, action, only_warns)
+            check_flushed(self.name, action)
 
     def _send_batch(self, entries: list[dict[str, Any]], before: int | None = None) -> Call[list[Sent | FastQueueError]]:
         if isinstance(self, Topic) and self._prepared_for != (state := (type(self._app)._test_binding, len(self._app._declared))):
@@ -198,10 +191,9 @@ class JobType(Declared[In, Out], TypedHandler):
             raise invalid(f"{self.name} is a remote job, so its handler is in another program.")
         return self._function
 
-    def _handling(self, outer: tuple[Middleware, ...], edition: Edition | None = None) -> Handling:
-        edition = edition or self._edition or DEFAULT_EDITION
+    def _handling(self, outer: tuple[Middleware, ...]) -> Handling:
         if "batch" not in self._given:
-            return AppHandling(self, outer, edition)
+            return AppHandling(self, outer)
         if self._given["middleware"] or (outer and not self._given["skips_middleware"]):
             raise invalid(f"{self.name}: middleware wraps one job, and not a batch. Turn it off with @app.batch(middleware=[]).")
-        return BatchHandling(AppHandling(self, (), edition), *self._given["batch"])
+        return BatchHandling(AppHandling(self, ()), *self._given["batch"])

@@ -6,18 +6,18 @@ from types import UnionType
 from typing import Any, Literal, TypedDict, Union, get_args, get_origin
 from uuid import UUID
 
-from .._edition import checked_edition
 from .._errors import invalid
 from .._message import IfExists, Named, seconds
 from .._operations import Timeout
 from .._queue_settings import QueueSettings
 from .._queue_setup import api_fields
+from .._retired_options import check_retired
 from .._warnings import mistake
 from .._work_options import WorkOptions, check_batch, count, pool_of, switch
 
 Key = str | int | UUID
 
-DEFAULTS: dict[str, Any] = {"workflow": True, "max_length": 1_000_000, "keep_finished": 86_400, "max_attempts": 20}
+DEFAULTS: dict[str, Any] = {"max_length": 1_000_000, "keep_finished": 86_400, "max_attempts": 20}
 NEEDS_IF_EXISTS = (
     'With "once", a key runs once within a day. With "ignore", a send does nothing while a job with its key is open. '
     'With "replace", the newer job replaces that job.'
@@ -83,11 +83,10 @@ def _fits(value: Any, hint: Any) -> bool:
 
 
 def check_types(owner: str, options: Mapping[str, Any], known: Collection[str]) -> None:
+    check_retired(options)
     for name, value in options.items():
         if name not in known:
             raise invalid(f'{owner} has no option "{name}". {suggestion(name, known)}')
-        if name == "edition":
-            checked_edition(value)
         if name != "on_dead" and not _fits(value, hint := _HINTS[name]):
             plain = {"key": "a function of the payload", "group": "a function of the payload", "on": "a list of topics"}
             wanted = plain.get(name) or (hint.__name__ if isinstance(hint, type) else str(hint))

@@ -11,7 +11,7 @@ from importlib.util import cache_from_source, find_spec
 from pathlib import Path
 from typing import Any
 
-from .._errors import AuthError, UpgradeError, invalid
+from .._errors import AuthError, invalid
 from .._forks import flush_output
 from .._net._calls import Api, Call, log
 from ._setup import Setup
@@ -27,7 +27,7 @@ class ReloadedWorker(AppWorker):
 
     def _set_up(self, api: Api) -> Call[None]:
         if all(re.fullmatch(r"localhost|::1|127(\.\d+){3}", one.host) for one in api.settings.addresses):
-            with suppress(AuthError, UpgradeError):  # a worker that cannot sync may still be able to work
+            with suppress(AuthError):  # a worker that cannot sync may still be able to work
                 return (yield from Setup(self._app, api).sync(prune=False))
         log.info("--reload syncs only with a node on this machine, and with the permission manage.")
         return (yield from super()._set_up(api))

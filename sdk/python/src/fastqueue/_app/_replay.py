@@ -7,13 +7,12 @@ from datetime import datetime
 from typing import Any, NamedTuple
 
 from .._awaiting import finished
-from .._edition import Edition
 from .._engine._handler import Handling, Wait
 from .._errors import InvalidError
 from .._job import Job
 from .._outcome import RESTART, UNUSED, Outcome
 from .._steps._change_guard import ChangeGuard
-from .._steps._flow import End, Entry, Flow
+from .._steps._flow import REQUIRED_LEVEL, End, Entry, Flow
 from .._steps._rollback import compensation, payloads_of
 from .._steps._step_host import Refusal, Saved
 from .._steps._stops import names_of
@@ -30,7 +29,7 @@ class Findings(NamedTuple):
     missed: list[str]
     """The saved steps and calls that the replay of a waiting job has not reached."""
     code_changed: str | None
-    """The error with which a worker of edition 2 would hold the job."""
+    """The error with which a worker would hold the job."""
 
 
 class _ChangeObserver(ChangeGuard):
@@ -115,8 +114,7 @@ def _delivery(peeked: dict[str, Any], queue: dict[str, Any]) -> dict[str, Any]:
     steps = [one | {"Voided": one["Time"]} if (one["Kind"], one["Name"]) == present else one for one in peeked.get("Steps", ())]
     system = {name: peeked.get(name) for name in _SYSTEM_ATTRIBUTES}
     system["SentTimestamp"] = round(datetime.fromisoformat(peeked["Sent"]).timestamp() * 1000)
-    is_workflow = bool(queue.get("workflow")) or Edition(queue.get("edition", 1)).implies_workflow
-    return peeked | {"Steps": steps, "SystemAttributes": system, "Workflow": is_workflow, "Rollbacks": True}
+    return peeked | {"Steps": steps, "SystemAttributes": system, "Level": REQUIRED_LEVEL}
 
 
 def _describe_wait(wait: Entry) -> str:
@@ -170,7 +168,7 @@ def replay(handling: Handling, queue: dict[str, Any], peeked: dict[str, Any], wa
 def _replay(handling: Handling, queue: dict[str, Any], peeked: dict[str, Any], wait: Wait, has_present_wait: bool) -> Findings:
     job = Job[Any](queue["name"], _delivery(peeked, queue))
     job._host = job._flow = flow = _Replay(job, queue.get("max_attempts") or 0)
-    flow.changes = _ChangeObserver(flow, is_on=True)
+    flow.changes = _ChangeObserver(flow)
     if "Waiting" not in peeked and not flow.changes.record:
         return Findings(None, [], None)
     if has_present_wait:

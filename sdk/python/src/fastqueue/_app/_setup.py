@@ -5,10 +5,8 @@ from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlencode
 
-from .._edition import EDITION_LEVEL
-from .._errors import ConflictError, FastQueueError, UpgradeError, is_temporary, missing_remote
+from .._errors import ConflictError, FastQueueError, is_temporary, missing_remote
 from .._net._calls import Api, Call, log
-from .._operations import require_level
 from .._queue_setup import differences
 from .._warnings import warn_once
 from ._limiter import warn_of_batch
@@ -20,7 +18,6 @@ if TYPE_CHECKING:
 Fields = dict[str, Any]
 
 TAG = "fastqueue.app"
-_LIMITER_LEVEL = 6
 # These tags of a queue record what sync has done, so that only another sync undoes it.
 _ENDED, _PAUSED = "fastqueue.ended.", "fastqueue.paused"
 _CRON_MESSAGE = {"MessageBody": "null", "MessageDeduplicationId": "cron", "IfExists": "ignore"}
@@ -41,7 +38,6 @@ class Setup:
 
     def for_send(self, *names: str) -> Call[None]:
         """A failure counts only if it concerns the named queues or their subscribers."""
-        yield from require_level(self._api, 4, "App, which needs level 4 (version 0.5)")
         for one in self._app._own():
             is_needed = not {one.name, *one._settings.get("topics", ())}.isdisjoint(names)
             if (actual := (yield from self._read("queue", one.name))) is not None:
@@ -50,16 +46,8 @@ class Setup:
                 warn_once(f"The API key may not read {one.name}, so it cannot check that subscription. Run sync before you publish.")
 
     def for_worker(self, running: Collection[str], prune: bool = False) -> Call[None]:
-        yield from require_level(self._api, 4, "App, which needs level 4 (version 0.5)")
         needed = [one for one in self._app._own() if one.name in running]
-        yield from self._require_limiters(*needed)
         limiters = {one._settings.get("limited_by") for one in needed}
-        try:
-            yield from self._require_editions(*self._app._own())
-        except UpgradeError as error:
-            if self._may_change:
-                raise
-            log.warning("%s The worker goes on with the queues that exist.", error.detail)
         for one in self._app._own():
             if (actual := (yield from self._read("queue", one.name, one.name in running))) is not None:
                 is_subscriber = any(topic in self._app._declared for topic in one._settings.get("topics", ()))
@@ -89,16 +77,6 @@ class Setup:
         self._app._check()
         self._may_change = True
         return self.for_worker(self._app._declared, prune)
-
-    def _require_editions(self, *declared: "Declared[Any, Any]") -> Call[None]:
-        """An older node would ignore the setting."""
-        if any("edition" in one._settings for one in declared):
-            yield from require_level(self._api, EDITION_LEVEL, "edition 2, which needs version 0.7")
-
-    def _require_limiters(self, *declared: "Declared[Any, Any]") -> Call[None]:
-        """An older node would ignore the settings, and jobs would run without their limit."""
-        if any(one._settings.get("limiter") or one._settings.get("limited_by") for one in declared):
-            yield from require_level(self._api, _LIMITER_LEVEL, "limiters, which need version 0.7")
 
     def _explained(self, name: str, is_needed: bool, call: Call[Any]) -> Call[None]:
         try:
@@ -155,8 +133,6 @@ class Setup:
 
     def _add_queue(self, one: "Declared[Any, Any]", actual: Fields) -> Call[Fields]:
         if not actual:
-            yield from self._require_editions(one)
-            yield from self._require_limiters(one)
             actual = yield from self._create("queue", one.name, one._settings)
         for field in "topic", "fifo", "limiter":
             if (has := actual.get(field, False)) != one._settings.get(field, False):
@@ -170,7 +146,7 @@ class Setup:
     def _match(self, one: "Declared[Any, Any]", actual: Fields, is_running: bool) -> Call[None]:
         actual = yield from self._add_queue(one, actual)
         cleared = {field: "" for field in ("on_dead", "limited_by") if actual.get(field, "").startswith(f"{self._app.name}.")}
-        yield from self._change("queue", actual, {"edition": 1} | cleared | one._settings)
+        yield from self._change("queue", actual, cleared | one._settings)
         yield from self._remove_tags(actual, [_ENDED + topic for topic in actual["topics"]])
         if "cron" not in one._given:
             yield from self._pause_schedule(one.name)

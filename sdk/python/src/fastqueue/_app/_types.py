@@ -9,7 +9,6 @@ from functools import partial
 from types import SimpleNamespace, UnionType
 from typing import TYPE_CHECKING, Any, Generic, Never, NoReturn, Union, get_args, get_origin, get_type_hints
 
-from .._edition import Edition
 from .._endings import fatal
 from .._engine._handler import Handling, Middleware, checked_middleware
 from .._errors import InvalidError, invalid
@@ -115,11 +114,11 @@ class _UntypedResults(Codec):
 
 
 class AppHandling(Handling):
-    def __init__(self, declared: "JobType[Any, Any]", outer: tuple[Middleware, ...], edition: Edition) -> None:
+    def __init__(self, declared: "JobType[Any, Any]", outer: tuple[Middleware, ...]) -> None:
         results = declared._results if declared._results.has_type else _UntypedResults(declared)
         middleware = outer + checked_middleware(declared._given["middleware"])
-        super().__init__(declared._handler(), middleware, declared._payloads, results, edition)
-        self._arguments = (declared, outer, edition)
+        super().__init__(declared._handler(), middleware, declared._payloads, results)
+        self._arguments = (declared, outer)
         self.lifespan = declared._app._lifespan
         # The other modes suit child jobs and compensations, which look like sends without a key.
         self._expects_key = declared._given.get("if_exists") == "once"

@@ -103,7 +103,7 @@ class _Child:
     """It is the StepHost of its jobs."""
 
     def __init__(self, jobs: int, reports: int, tells: int) -> None:
-        self.max_attempts: int | None = None
+        self.max_attempts = 0
         self.until_empty = False
         self._jobs, self._reports, self._tells = Receiver(jobs), Sender(reports), tells
         self._pid = os.getpid()

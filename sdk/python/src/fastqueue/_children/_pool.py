@@ -153,7 +153,7 @@ class Pool:
         job = lease.job
         with gate.lock:
             if not self._idle or job._cause:  # a job that runs alone needs no free slot
-                return None if job._cause == LEASE_LOST else not_begun(job)
+                return None if job._cause == LEASE_LOST else not_begun()
             process = self._idle.pop()
             job._interrupt, lease.kill = lambda: process.tell(job._cause or ""), process.kill
         outcome: Outcome | None = None
@@ -178,7 +178,7 @@ class Pool:
             self._replace(process)
         if not has_begun:
             log.warning("An idle child process %s", end)
-            return not_begun(job)
+            return not_begun()
         return outcome if has_returned else _after_death(lease, end)
 
     def _replace(self, process: Process) -> None:

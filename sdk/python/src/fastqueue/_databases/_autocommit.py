@@ -1,23 +1,17 @@
 """Keeps a job that leaves Django's autocommit off from losing its own writes, and those of later jobs."""
 
 from collections.abc import Iterator
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import contextmanager
 from typing import Any
 
 from .._endings import Failed
 from .._log_context import RunningJob
 from . import _django
 
-_UNGUARDED = nullcontext()
 _ROLLED_BACK = (
     "autocommit_off: the job has left autocommit off and a transaction open, which was rolled back. "
     "Use transaction.atomic, or commit and restore autocommit in a finally block"
 )
-
-
-def restoring_autocommit(job: RunningJob) -> AbstractContextManager[None]:
-    """Surrounds a plain handler, and a plain step, which must not be saved without its writes."""
-    return _restoring(job) if job._edition.restores_autocommit else _UNGUARDED
 
 
 def _without_autocommit() -> list[Any]:
@@ -39,7 +33,8 @@ def _restore(off_before: list[Any]) -> bool:
 
 
 @contextmanager
-def _restoring(job: RunningJob) -> Iterator[None]:
+def restoring_autocommit(job: RunningJob) -> Iterator[None]:
+    """Surrounds a plain handler, and a plain step, which must not be saved without its writes."""
     off_before = _without_autocommit()
     try:
         yield

@@ -12,7 +12,7 @@ from importlib import import_module
 from typing import Any, TypeVar
 from weakref import WeakKeyDictionary
 
-from .._log_context import RunningJob, current_job
+from .._log_context import current_job
 from .._net._calls import log
 from .._warnings import mistake, warn_once
 
@@ -22,7 +22,7 @@ _TRUSTED_SECONDS = 1  # for which a connection without a sign of trouble needs n
 
 has_set_up = False  # by this library, and not by the program
 has_pool = False
-recycles = False  # healthy connections. A program without App.discover may rely on their session state
+recycles = False  # pooled connections after each job. A program without App.discover may rely on their session state
 _exhausted_pools: set[str] = set()  # by the alias of their database
 app_modules: dict[str, object] = {}  # for each module that declares jobs, the module of their App
 _by_thread = WeakKeyDictionary[threading.Thread, list[Any]]()  # Django's own lookup is slow
@@ -107,7 +107,7 @@ class _HealthCheck:
         if job and job not in self._jobs:
             self._jobs = [job, *(one for one in self._jobs if one._handler)]
             is_open = connection.connection and connection.connection is self.established
-            if is_open and not connection.in_atomic_block and self._must_close(job):
+            if is_open and not connection.in_atomic_block and self._must_close():
                 with suppress(Exception):
                     connection.close()
             if self._had_autocommit and is_open and not job._is_test and _has_manual_transaction(connection):
@@ -120,9 +120,9 @@ class _HealthCheck:
     def has_served_job(self) -> bool:
         return bool(self._jobs)
 
-    def _must_close(self, job: RunningJob) -> bool:
+    def _must_close(self) -> bool:
         connection, now = self._connection, time.monotonic()
-        has_age = (recycles or job._edition.follows_conn_max_age) and connection.settings_dict["CONN_MAX_AGE"] and connection.close_at
+        has_age = connection.settings_dict["CONN_MAX_AGE"] and connection.close_at
         if has_age and now >= connection.close_at and len(self._jobs) == 1:
             return True
         is_due = connection.autocommit and now > self._checked + _TRUSTED_SECONDS

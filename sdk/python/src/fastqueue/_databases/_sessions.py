@@ -53,7 +53,7 @@ def _connections(transaction: Any) -> set[Any]:
     return {one[0] for one in list(getattr(transaction, "_connections", {}).values())}
 
 
-def check_flushed(queue: str, action: str | None, only_warns: bool) -> None:
+def check_flushed(queue: str, action: str | None) -> None:
     """The fixtures of tests often flush and never commit, so a bound test node turns this off."""
     transaction = (latest := _flushed.get()) and latest()
     if not (transaction and transaction.is_active) or "PYTEST_FASTQUEUE" in os.environ:
@@ -61,7 +61,7 @@ def check_flushed(queue: str, action: str | None, only_warns: bool) -> None:
     if all(getattr(one, "_is_autocommit_isolation", lambda: True)() for one in _connections(transaction)):
         return
     if action:
-        warn_of_action(queue, action, "session", only_warns)
+        warn_of_action(queue, action, "session")
     else:
         problem = "a job is sent while a session has uncommitted writes, so it can run before the commit, or after a rollback"
         advice = "Use send_on_commit or send_to_outbox with using=session."

@@ -22,21 +22,21 @@ def atomic(*, of_test: bool = False) -> list[Any]:
     return opened and [one for one in opened if any(block._from_testcase == of_test for block in one.atomic_blocks)]
 
 
-def warn_of_action(queue: str, action: str, using: str, only_warns: bool) -> None:
+def warn_of_action(queue: str, action: str, using: str) -> None:
     """The action is "signal", "stop" or "cancel"."""
     problem = f"a {action} inside a transaction takes effect before the commit, and stays after a rollback"
     advice = f"Use via_outbox(using={using}).{action} of a handle with a key."
-    mistake("send_in_transaction", f"Queue {queue}: {problem}. {advice}", only_warns=only_warns)
+    mistake("send_in_transaction", f"Queue {queue}: {problem}. {advice}")
 
 
-def check_send(queue: str, action: str | None = None, only_warns: bool = False) -> None:
+def check_send(queue: str, action: str | None = None) -> None:
     """A commit hook is correct, even if the transaction of another database is still open."""
     if "django.db" not in sys.modules or not atomic():
         return
     if any(frame.f_code.co_name in _COMMIT_HOOKS for frame, _ in traceback.walk_stack(sys._getframe())):
         return
     if action:
-        warn_of_action(queue, action, f'"{atomic()[0].alias}"', only_warns)
+        warn_of_action(queue, action, f'"{atomic()[0].alias}"')
     else:
         problem = "a job is sent inside a transaction, so it can run before the commit, or after a rollback"
         advice = f'Use send_on_commit or send_to_outbox of a job type, or transaction.on_commit, with using="{atomic()[0].alias}".'

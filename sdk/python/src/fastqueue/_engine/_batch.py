@@ -23,8 +23,6 @@ class Batch(Job[list[Job[Any]]]):
         id = f"{jobs[0].id}+{len(jobs) - 1}".removesuffix("+0")
         system = {"ApproximateReceiveCount": jobs[0].attempt}
         super().__init__(jobs[0].queue, {"MessageId": id, "SystemAttributes": system})
-        if "Edition" in jobs[0]._message:
-            self._message["Edition"] = jobs[0]._message["Edition"]
         self.data = list(jobs)  # loses those with an unreadable payload
         self.results: dict[Job[Any], object] = dict.fromkeys(jobs)  # values and errors
         for job in jobs:
@@ -49,7 +47,7 @@ class Batch(Job[list[Job[Any]]]):
 
 class BatchHandling(Handling):
     def __init__(self, single: Handling, size: int, wait_seconds: float, by_group: bool) -> None:
-        super().__init__(single._handler, (), single._payloads, single.results, single.edition)
+        super().__init__(single._handler, (), single._payloads, single.results)
         self._single, self.lifespan = single, single.lifespan
         self.size, self.wait_seconds, self.by_group = size, wait_seconds, by_group
 

@@ -135,11 +135,10 @@ class BatchSlots(Slots):
 
     def run(self, wait: Wait, first: Lease) -> Outcome | None:
         own, *outcomes = self._handling.outcomes(cast(Batch, first.job._batch), wait)
-        if self._handling.edition.adapts_batches:
-            skipped = first.job._message.get("Skipped", 0) / 1000  # by the clock of a test node
-            began, ended = first.began + skipped, time.monotonic() + skipped
-            with gate.lock:
-                self._sizes.note([own, *outcomes], first.job.attempt > 1, began, ended)
+        skipped = first.job._message.get("Skipped", 0) / 1000  # by the clock of a test node
+        began, ended = first.began + skipped, time.monotonic() + skipped
+        with gate.lock:
+            self._sizes.note([own, *outcomes], first.job.attempt > 1, began, ended)
         for lease, outcome in zip(self._others.pop(first), outcomes, strict=True):
             self.finish(lease, outcome, takes_next=True)
         return own

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from typing import Any
 
 from .. import _clock as time
-from .._errors import FastQueueError, explain_unknown_field, missing_remote, too_old
+from .._errors import FastQueueError, missing_remote
 from .._job import Job
 from .._net._calls import log
 from .._outcome import RESTART, Outcome, as_fields, failure
@@ -31,13 +31,6 @@ def lacks_target(delete: Outcome, error: FastQueueError) -> bool:
     """Reports whether follow-up jobs lack a queue, set or permission, which may still come."""
     is_missing = error.code in ("queue_not_found", "set_not_found", "forbidden")
     return is_missing and error.outcome == "not_applied" and bool(delete.follow_ups) and not delete.begins_wait
-
-
-def explained(error: FastQueueError) -> FastQueueError:
-    """Names the cause if a node of 0.3 has rejected follow-up jobs."""
-    if error.code == "invalid" and "Send must be an array of at most 10 " in error.detail:
-        return too_old("more than 10 follow-up jobs", error.status)
-    return explain_unknown_field(error)
 
 
 def obstacle(delete: Outcome, error: FastQueueError) -> tuple[str, str]:
@@ -127,10 +120,7 @@ class WaitingDelete:
             self.repeat()
 
     def _deleted(self, error: FastQueueError | None) -> None:
-        if error and self._overflow and (error.code == "upgrade_unfinished" or _is_about_overflow(error)):
-            self._overflow = ""
-            self.repeat()
-        elif error and needs_room(error):
+        if error and needs_room(error):
             self._wait(error)
         elif error and lacks_target(self._delete, error) and time.monotonic() < self._target_deadline:
             self._wait(error)
@@ -140,7 +130,7 @@ class WaitingDelete:
 
     def _wait(self, error: FastQueueError) -> None:
         now = time.monotonic()
-        if self._delete.begins_wait and not self._progress and "Workflow" in self._job._message:
+        if self._delete.begins_wait and not self._progress:
             self._delete = _with_progress(self._delete)
         if self._delete.wait == RESTART:
             self._renew_at = now
@@ -168,8 +158,3 @@ def _with_progress(wait: Outcome) -> Outcome:
     fields = json.loads("{" + wait.fields[1:] + "}")
     fields["Wait"].setdefault("Progress", "")
     return wait._replace(fields=as_fields(fields))
-
-
-def _is_about_overflow(error: FastQueueError) -> bool:
-    """Nodes of 0.3 do not know the field."""
-    return error.code == "invalid" and "Overflow" in error.detail and "is not a field" in error.detail

@@ -10,17 +10,16 @@ from .. import _tracing
 from .._awaiting import check_sends, dropped_sends, finished
 from .._databases import _django
 from .._databases._autocommit import restoring_autocommit
-from .._edition import DEFAULT_EDITION, Edition
 from .._endings import fatal
 from .._errors import InvalidError, invalid
 from .._forks import EndsForks
 from .._job import Job
 from .._log_context import current_job
-from .._operations import In, Out, QueueCalls
+from .._operations import In, Out
 from .._outcome import Failed, Outcome, after_error, after_return
 from .._reason import decision_of
 from .._values._codec import Codec
-from .._warnings import _is_silenced, mistake, warn
+from .._warnings import _is_silenced
 from ._shape import can_be_middleware, takes_a_job
 
 Handler: TypeAlias = Callable[[Job[In]], Out] | Callable[[Job[In]], Awaitable[Out]]
@@ -55,21 +54,13 @@ def cancel_when_told(job: Job[Any], task: asyncio.Task[Any]) -> None:
 class Handling:
     lifespan: Callable[[], Any] | None = None  # of its App
 
-    def __init__(
-        self,
-        handler: Callable[[Job[Any]], Any],
-        middleware: tuple[Middleware, ...],
-        payloads: Codec,
-        results: Codec,
-        edition: Edition = DEFAULT_EDITION,
-    ) -> None:
+    def __init__(self, handler: Callable[[Job[Any]], Any], middleware: tuple[Middleware, ...], payloads: Codec, results: Codec) -> None:
         if not takes_a_job(handler) or inspect.isgeneratorfunction(handler) or inspect.isasyncgenfunction(handler):
             raise invalid("The handler must be a function that takes a job, without yield.")
         self.is_async = inspect.iscoroutinefunction(handler) or inspect.iscoroutinefunction(type(handler).__call__)
         if not self.is_async and any(inspect.isasyncgenfunction(inspect.unwrap(one)) for one in middleware):
             raise invalid(_ASYNC_MIDDLEWARE)
         self.results = results
-        self.edition = edition
         self.start = self._await_inside_middleware if middleware and self.is_async else handler
         """Calls the handler. For an async one, that includes the middleware."""
         self._handler = handler
@@ -79,14 +70,10 @@ class Handling:
 
     def __reduce__(self) -> tuple[Any, ...]:
         codecs = [(*codec._path, codec.is_text, codec.queue) for codec in (self._payloads, self.results)]
-        return _restore, (self._handler, self._middleware, codecs, self.edition)
+        return _restore, (self._handler, self._middleware, codecs)
 
     def _prepare(self, job: Job[Any]) -> None:
-        job._payloads, job._edition = self._payloads, self.edition
-        if (of_queue := job._message.get("Edition", 1)) != self.edition.number:
-            problem = f"Queue {job.queue} has edition {of_queue}, but this worker has edition {self.edition.number}"
-            advice = "Unless a deploy is under way, give both the same edition, as with sync. Edition 2 needs a cluster of version 0.7"
-            warn("edition_mismatch", f"{problem}. {advice}.", job, self._handler)
+        job._payloads = self._payloads
 
     def decode(self, job: Job[Any]) -> Job[Any]:
         self._prepare(job)
@@ -113,7 +100,6 @@ class Handling:
         """Raises the error of the job. If its steps have ended the run, they decide, whatever the handler has done."""
         before = dropped_sends.set([])
         try:
-            job._edition = self.edition
             with restoring_autocommit(job):
                 value = self.call(job, wait)
             check_sends()
@@ -156,7 +142,7 @@ class Handling:
                 value = None
             return _for_middleware(job, value)
         if wants_retry:
-            _warn_of_swallowed_retry(job)
+            _fail_swallowed_retry()
         return None  # middleware has suppressed an error
 
     async def _await_inside_middleware(self, job: Job[Any]) -> Any:
@@ -181,28 +167,21 @@ class Handling:
                 value = None
             return _for_middleware(job, value)
         if wants_retry:
-            _warn_of_swallowed_retry(job)
+            _fail_swallowed_retry()
         return None
 
 
 class TypedHandler:
     """A handler with types and middleware of its own, which the jobs of an App are."""
 
-    def _handling(self, outer: tuple[Middleware, ...], edition: Edition | None = None) -> Handling:
+    def _handling(self, outer: tuple[Middleware, ...]) -> Handling:
         raise NotImplementedError
 
 
-def handling_for(
-    handler: Callable[[Job[Any]], Any], middleware: tuple[Middleware, ...], payloads: Codec, results: Codec, edition: Edition
-) -> Handling:
+def handling_for(handler: Callable[[Job[Any]], Any], middleware: tuple[Middleware, ...], payloads: Codec, results: Codec) -> Handling:
     if isinstance(handler, TypedHandler):
-        return handler._handling(middleware, edition)
-    return Handling(handler, middleware, payloads, results, edition)
-
-
-def declared_edition(handler: object, queue: object) -> Edition | None:
-    """Either of them can be the job of an App."""
-    return next((one._edition for one in (handler, queue) if isinstance(one, QueueCalls) and one._edition), None)
+        return handler._handling(middleware)
+    return Handling(handler, middleware, payloads, results)
 
 
 def _wants_retry(job: Job[Any], error: BaseException) -> bool:
@@ -213,12 +192,9 @@ def _wants_retry(job: Job[Any], error: BaseException) -> bool:
     return not (decision.is_failure and job.last_attempt)
 
 
-def _warn_of_swallowed_retry(job: Job[Any]) -> None:
-    if job._edition.fails_swallowed_retries and not _is_silenced("swallowed_retry"):
+def _fail_swallowed_retry() -> None:
+    if not _is_silenced("swallowed_retry"):
         raise Failed("swallowed_retry: middleware has caught the job's RetryAfter, so the job has not done its work. Raise the error again")
-    problem = "middleware has caught its RetryAfter, so it counts as done, and does not run again"
-    text = f"Job {job.id} in {job.queue}: {problem}. Raise the error again."
-    mistake("swallowed_retry", text, job.queue, at=job._handler)
 
 
 def _for_middleware(job: Job[Any], value: Any) -> Any:
@@ -230,6 +206,6 @@ def _for_middleware(job: Job[Any], value: Any) -> Any:
     return value
 
 
-def _restore(handler: Any, middleware: tuple[Middleware, ...], codecs: list[tuple[str, object, bool, str]], edition: Edition) -> Handling:
+def _restore(handler: Any, middleware: tuple[Middleware, ...], codecs: list[tuple[str, object, bool, str]]) -> Handling:
     payloads, results = (Codec(what, kind, is_text=is_text, queue=queue) for what, kind, is_text, queue in codecs)
-    return Handling(handler, middleware, payloads, results, edition)
+    return Handling(handler, middleware, payloads, results)

@@ -42,7 +42,7 @@ class LastingSlots(Slots):
             if len(self._ended_late) > _MAX_ENDED_LATE:
                 del self._ended_late[next(iter(self._ended_late))]
 
-    def deliver(self, messages: list[dict[str, Any]], leased: float, max_attempts: int | None = None) -> bool:
+    def deliver(self, messages: list[dict[str, Any]], leased: float, max_attempts: int = 0) -> bool:
         with gate.lock:
             new = [message for message in messages if not self._joins_earlier_run(message, leased)]
             self.held += len(messages) - len(new)

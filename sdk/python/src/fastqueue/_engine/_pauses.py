@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from .. import _clock as time
-from .._errors import FastQueueError, too_old
+from .._errors import FastQueueError
 from .._job import Job
 from .._net._calls import log
 
@@ -23,7 +23,6 @@ class Pauses:
     def __init__(self) -> None:
         self.open: Counter[object] = Counter()
         self.deferred: dict[object, list[Callable[[], None]]] = defaultdict(list)
-        self._has_reported_old_cluster = False
         self._logged = -math.inf
 
     def affecting(self, job: Job[Any]) -> list[object]:
@@ -45,8 +44,4 @@ class Pauses:
 
     def report(self, job: Job[Any], error: FastQueueError) -> None:
         """Logs a rejection, so call it without the lock."""
-        if error.code not in ("invalid", "upgrade_unfinished"):
-            log.warning("The pause of job %s in %s has failed: %s", job.id, job.queue, error)
-        elif not self._has_reported_old_cluster:
-            self._has_reported_old_cluster = True
-            log.error("Queue %s is not paused. %s", job.queue, too_old("RetryAfter with pause").detail)
+        log.warning("The pause of job %s in %s has failed: %s", job.id, job.queue, error)

@@ -39,7 +39,7 @@ class Saves:
         pause: Callable[[Job[Any], str, int], None],
     ) -> None:
         self.pause = pause
-        self.max_attempts: int | None = None  # as in the latest delivery
+        self.max_attempts = 0  # as in the latest delivery
         self.until_empty = False
         self.is_of_app = False
         self._send = send

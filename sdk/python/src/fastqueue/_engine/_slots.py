@@ -19,7 +19,6 @@ from ._follow_ups import (
     GONE,
     WaitingDelete,
     after_rejection,
-    explained,
     lacks_target,
     needs_room,
     rejection,
@@ -108,7 +107,7 @@ class Slots:
         self._name = f'"QueueName":"{queue}"'
         slots = concurrency * self._jobs_per_slot
         self.subscription = f'{self._name},"Worker":{json.dumps(worker)},"Slots":{slots},"VisibilityTimeout":{visibility}'
-        self.level_3_fields = (share.fields if share else "") + (',"Patient":true' if self._is_patient else "")
+        self.subscription += (share.fields if share else "") + (',"Patient":true' if self._is_patient else "")
         with gate.lock:
             gate.members.append(self)
             if share:
@@ -132,7 +131,7 @@ class Slots:
     def load(self) -> tuple[int, int, int]:
         return len(self._running), max(min(len(self._waiting), self._own_free()), 0), max(self._begun, self._begun_before)
 
-    def deliver(self, messages: list[dict[str, Any]], leased: float, max_attempts: int | None = None) -> bool:
+    def deliver(self, messages: list[dict[str, Any]], leased: float, max_attempts: int = 0) -> bool:
         self.saves.max_attempts = max_attempts
         now, renew_at = time.monotonic(), leased + self._visibility / 2
         leases = [Lease(Job(self.queue, message), now, leased, renew_at) for message in messages]
@@ -166,7 +165,7 @@ class Slots:
                 return
             if is_new:
                 explain("It waits in the queue while this process has other jobs")
-            self._settle(lease, not_begun(lease.job, f',"DelaySeconds":{delay}'))
+            self._settle(lease, not_begun(f',"DelaySeconds":{delay}'))
 
         is_new = gate.budget.note(lease.job.id, now)
         if (wait := gate.close_for(lease, now)) and gate.running:
@@ -310,7 +309,6 @@ class Slots:
             return
         is_rejected = error and (outcome.follow_ups or outcome.wait) and error.outcome == "not_applied" and error.code not in GONE
         if error and is_rejected:
-            error = explained(error)
             what = f"cannot begin {outcome.wait}: {error}" if outcome.wait else f"has failed: {rejection(outcome, error)}"
             if self.saves.is_of_app and (missing := undeployed(outcome, error)):
                 what = f"has failed: {missing}"
@@ -322,7 +320,7 @@ class Slots:
                 del self._deleting[lease]
                 self.resume()
             if error and is_rejected:
-                failed = technical(lease.job, after_rejection(outcome, error, self.saves.is_of_app))
+                failed = technical(after_rejection(outcome, error, self.saves.is_of_app))
                 self._settle(lease, with_unread_signals(lease.job, failed))
                 return
             self.held -= 1
@@ -387,7 +385,7 @@ class Slots:
     def _return_waiting(self, before: float) -> None:
         while self._waiting and self._waiting[0].since < before:
             lease = self._waiting.popleft()
-            self._settle(lease, not_begun(lease.job))
+            self._settle(lease, not_begun())
 
     def _check(self, lease: Lease, now: float) -> bool:
         """Returns False if the lease has just expired."""
@@ -401,7 +399,7 @@ class Slots:
                 job._is_abandoned = True
                 self.runner.abandon()
             self._note(job, f"has not returned, and loses its slot: {job._cause}", is_failure=job._cause == TIME_LIMIT)
-            hung = job._decided or technical(job, failure(f"{TIME_LIMIT}, and has not returned", Dead=job._is_final))
+            hung = job._decided or technical(failure(f"{TIME_LIMIT}, and has not returned", Dead=job._is_final))
             self._settle(lease, {TIME_LIMIT: hung, DRAINED: job._decided or UNUSED}.get(job._cause or ""))
         else:
             if lease.kill and now > lease.give_up_at:
@@ -434,7 +432,7 @@ class Slots:
     def _return_unbegun(self, lease: Lease) -> None:
         if lease in self._confirmed:
             self._confirmed.remove(lease)
-        self._settle(lease, not_begun(lease.job))
+        self._settle(lease, not_begun())
 
     def _end(self, lease: Lease, cause: str, give_up_at: float) -> None:
         lease.give_up_at = min(lease.give_up_at, give_up_at, time.monotonic() + _KILL_TIME if lease.kill else math.inf)
@@ -459,7 +457,7 @@ class Slots:
                 if not lease.began:
                     self._note_confirmed(lease)
             elif not lease.began:
-                self._settle(lease, None if _is_gone(error) else not_begun(lease.job))
+                self._settle(lease, None if _is_gone(error) else not_begun())
             elif _is_gone(error):
                 self._lose(lease)
             else:

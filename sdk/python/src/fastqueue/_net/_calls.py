@@ -21,7 +21,6 @@ from .._errors import (
     FastQueueError,
     UnavailableError,
     as_outage,
-    explain_unknown_field,
     from_response,
     invalid,
     is_temporary,
@@ -213,7 +212,7 @@ class Api:
                     self._heard = time.monotonic()
                     return {**decoded, IN_DOUBT: True} if doubt else decoded
                 else:
-                    error = explain_unknown_field(from_response(address.url, response.status, response.body, response.retry_after))
+                    error = from_response(address.url, response.status, response.body, response.retry_after)
                     if path.startswith(("/v1/queue/", "/v1/queues/")):
                         name_queue(error, path.split("/")[3])
                 is_of_address = error.code in ("bad_response", "certificate") and error.status not in TOO_LARGE

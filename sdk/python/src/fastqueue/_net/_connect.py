@@ -7,7 +7,7 @@ from websockets.asyncio.client import connect
 from websockets.exceptions import ConnectionClosed, InvalidMessage, InvalidStatus, WebSocketException
 from websockets.typing import Subprotocol
 
-from .._errors import FastQueueError, InvalidError, UpgradeError, from_fields, from_response
+from .._errors import FastQueueError, InvalidError, from_fields, from_response
 from .._settings import Address, Settings
 from ._frames import RAW_BODIES
 from ._socket import Connection, open_socket
@@ -63,9 +63,6 @@ async def open_stream(settings: Settings, address: Address, session: str, author
     except (OSError, WebSocketException) as cause:
         raise address.failure(cause, was_sent=False) from None
     error.outcome = "not_applied"
-    if error.code in ("not_found", "upgrade_unfinished"):
-        advice = "Workers need a cluster of level 2, so finish the upgrade of the nodes (docs/upgrading.md), or check FASTQUEUE_URL."
-        raise UpgradeError(f"{error.detail} {advice}", code="upgrade_unfinished", status=error.status)
     if error.status == 426:
         raise InvalidError(f"Workers need WebSockets. Let the proxy at {address.url} pass the header Upgrade.", code=error.code, status=426)
     raise error

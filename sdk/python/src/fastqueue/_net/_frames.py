@@ -4,7 +4,7 @@ import json
 from typing import Any, cast
 
 RAW_BODIES = "raw-bodies"
-"""The feature with which a node sends large bodies without JSON escaping. Older nodes ignore it."""
+"""The feature with which a node sends large bodies without JSON escaping."""
 
 _LENGTH_BYTES = 4
 

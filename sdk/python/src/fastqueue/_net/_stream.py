@@ -40,17 +40,12 @@ class Subscriber(Protocol):
     wants_jobs: bool
     subscription: str
     """The JSON of the fields of Subscribe, without the credit."""
-    level_3_fields: str
-    """More fields, which older nodes reject."""
 
     def room(self) -> tuple[int, int]:
         """Returns for how many more jobs there are slots, which can be negative, and how many may come ahead."""
 
-    def deliver(self, messages: list[dict[str, Any]], leased: float, max_attempts: int | None = None) -> bool:
-        """Takes jobs whose leases have begun at a time of time.monotonic. Returns False if they are too old to begin.
-
-        max_attempts is None unless the cluster has steps. From level 4, each message has "Workflow".
-        """
+    def deliver(self, messages: list[dict[str, Any]], leased: float, max_attempts: int = 0) -> bool:
+        """Takes jobs whose leases have begun at a time of time.monotonic. Returns False if they are too old to begin."""
 
     def fail(self, error: FastQueueError) -> None: ...
 
@@ -89,7 +84,6 @@ class _Link:
         self.socket = dialed.socket
         self.address = dialed.address
         self.time = dialed.time
-        self.has_level_3 = dialed.max_level >= 3
         self.heard = time.monotonic()  # or when the node began to owe a result
         self.sent: set[int] = set()  # numbers of the writes without a result
         self.repeats: deque[int] = deque()
@@ -130,7 +124,7 @@ class Stream:
         self.subscribers: list[Subscriber] = []
         self.has_connected = False
         self._settings = settings
-        self._dialer = Dialer(settings, "tries, rollbacks, editions" if runs_steps else "tries")
+        self._dialer = Dialer(settings, "tries, rollbacks, editions, level" if runs_steps else "tries")
         self._step = math.inf
         self._slack = (0.0, 0.0)  # a longer limit for silence, and until when it applies
         self._authorization = ""  # of the latest connection
@@ -322,8 +316,7 @@ class Stream:
             if own is None:
                 if id(subscriber) in link.rejected:
                     continue
-                own, action, fields = _Subscription(subscriber, self._number()), "Subscribe", "," + subscriber.subscription
-                fields += subscriber.level_3_fields + ',"Steps":true' if link.has_level_3 else ""
+                own, action, fields = _Subscription(subscriber, self._number()), "Subscribe", f',{subscriber.subscription},"Steps":true'
                 link.subscriptions[own.number] = own
             free, ahead = subscriber.room()
             if fields or own.credit != (own.brought + free, ahead):
@@ -334,20 +327,14 @@ class Stream:
         link.hear(frame)
         if subscription := link.subscriptions.get(frame.get("Subscription", 0)):
             subscription.brought += len(frame["Messages"])
-            if (workflow := frame.get("Workflow")) is not None:
+            if level := frame.get("Level"):
                 for message in frame["Messages"]:
-                    message["Workflow"] = workflow
-            if frame.get("Rollbacks"):
-                for message in frame["Messages"]:
-                    message["Rollbacks"] = True
-            if edition := frame.get("Edition"):
-                for message in frame["Messages"]:
-                    message["Edition"] = edition
+                    message["Level"] = level
             if skipped := frame.get("Skipped"):  # by the clock of a test node
                 for message in frame["Messages"]:
                     message["Skipped"] = skipped
             leased = link.clock.leased(link.time, subscription.since)
-            if not subscription.subscriber.deliver(frame["Messages"], leased, frame.get("MaxAttempts")):
+            if not subscription.subscriber.deliver(frame["Messages"], leased, frame.get("MaxAttempts", 0)):
                 subscription.is_stale = True
                 self.wake()
         for result in frame.get("Results", ()):

@@ -65,11 +65,8 @@ def match_hashes(flow: Flow, call: Entry, count: int, hashes: Sequence[str], *, 
         return [positions[one].popleft() for one in recorded]
     count_before = len(call.get("Children", ()))
     if _has_shifted(recorded, hashes):
-        problem = f'the items of call "{name}" have changed and shifted since an earlier run'
-        if flow.job._message.get("Workflow"):
-            flow.reject(f"{problem}. {_ADVICE}")
-        flow.warn("call_items", name, f"{problem}. {_ADVICE}. With the queue setting workflow, such a job is dead")
-    elif count_before and count != count_before:
+        flow.reject(f'the items of call "{name}" have changed and shifted since an earlier run. {_ADVICE}')
+    if count_before and count != count_before:
         problem = f'call "{name}" has {count} items, but had {count_before} in an earlier run'
         flow.warn("call_items", name, f"{problem}. {_ADVICE}")
     elif is_iterator and hashes and hashes != recorded:

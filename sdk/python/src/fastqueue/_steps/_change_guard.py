@@ -78,9 +78,9 @@ def _may_have_branches() -> bool:
 class ChangeGuard:
     """The lock of the flow guards it."""
 
-    def __init__(self, flow: GuardedRun, is_on: bool) -> None:
+    def __init__(self, flow: GuardedRun) -> None:
         job = flow.job
-        records = job._message.get("Steps", ()) if is_on and not job.died_in else ()
+        records = () if job.died_in else job._message.get("Steps", ())
         self.record = _newest(records, job.queue)
         """The newest record, until the replay has reached it."""
         self.held: set[object] = set()

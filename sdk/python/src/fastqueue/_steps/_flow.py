@@ -12,7 +12,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from .._endings import ChildFailed, GiveUp, JobCancelled, RunEnded, SignalTimeout, StepFailed, Stopped, fatal
-from .._errors import InvalidError, too_old
+from .._errors import InvalidError
 from .._log_context import current_job
 from .._net._calls import log
 from .._outcome import RESTART, STOPPED, Outcome, failure, technical, with_unread_signals
@@ -32,12 +32,16 @@ if TYPE_CHECKING:
 Entry = dict[str, Any]  # as in a delivery
 End = Outcome | BaseException  # a return that uses no attempt, or what takes the place of the handler's error
 
+REQUIRED_LEVEL = 7
+"""The level that the cluster must have for steps, waits and calls."""
+
 FEWER_CHILDREN = "Put several items into one child, let children make calls in turn, or use a set. A loop can also use job.restart"
 
 _MAX_ENTRIES = 1000
 _MAX_DEAD_LETTER_ENTRIES = 1100
 _MAX_NAME_BYTES = 128
 _NO_CALL = Codec("payload"), Codec("result")
+_OLD_CLUSTER = "the cluster is too old for steps, waits and calls. Finish the upgrade of the cluster (docs/upgrading.md)."
 _AWAIT_UPGRADE = Outcome("ReturnMessage", ',"DelaySeconds":60')  # failures would use up the attempts before the level rises
 
 inside: ContextVar["Step | None"] = ContextVar("fastqueue_step", default=None)
@@ -79,12 +83,9 @@ def _severity(end: End) -> int:
 class Flow:
     """The first step, wait or call of a run creates it. The lock guards it, because steps can run in several threads."""
 
-    def __init__(self, job: "Job[Any]", max_attempts: int | None) -> None:
+    def __init__(self, job: "Job[Any]", max_attempts: int) -> None:
         self.job = job
         self.max_attempts = max_attempts
-        self.has_level_4 = "Workflow" in job._message
-        self.has_level_5 = "Rollbacks" in job._message
-        self.has_level_6 = "Edition" in job._message
         self.rollback = Rollback()
         self.tries: dict[str, Entry] = {one["Name"]: one for one in job._message.get("Tries", ())}
         self.lock = threading.RLock()
@@ -110,7 +111,7 @@ class Flow:
         self.codecs = _NO_CALL  # of the children with which the run has ended, for tests of handlers
         self._used: set[str] = set()  # by the steps and calls of this run
         self.order = ReplayOrder(self._used)
-        self.changes = ChangeGuard(self, job._edition.holds_changed_code)
+        self.changes = ChangeGuard(self)
         self._on_step_end: list[Callable[[], object]] = []
         self._misfit: tuple[End, dict[str, Any]] | None = None  # the end for a bad signal, and the fields that name it
         self._turn: object = None  # the failing step that saves now
@@ -133,8 +134,7 @@ class Flow:
         self.note_failure(entry)
         if kind in ("compensation", "commit"):
             self.rollback.note(name, kind == "compensation", kind == "commit")
-            if self.job._edition.holds_changed_code:  # a guard must see each record that can hold the job
-                self.names.add(name)
+            self.names.add(name)  # job.has must see each record that can hold the job
             return
         if kind == "child":
             self.children[name].append(entry)
@@ -192,6 +192,7 @@ class Flow:
             self.check_outside(f"{noun} {name!r}")
         if self.ended or self._is_closed or self.job._has_returned:
             self.check_open(noun, name)
+        self.check_level()
         if not (isinstance(name, str) and 0 < len(text := name.encode(errors="ignore")) <= _MAX_NAME_BYTES and text.decode() == name):
             self.reject(f"the name of a {noun} must be a str of 1 to {_MAX_NAME_BYTES} bytes, but is {name!r:.200}")
         self.changes.enter(noun, name)
@@ -263,15 +264,15 @@ class Flow:
 
     @property
     def max_entries(self) -> int:
-        return _MAX_DEAD_LETTER_ENTRIES if self.has_level_4 and self.job.died_in else _MAX_ENTRIES
+        return _MAX_DEAD_LETTER_ENTRIES if self.job.died_in else _MAX_ENTRIES
 
-    def await_upgrade(self, feature: str) -> NoReturn:
-        log.warning("Job %s in %s is delayed for a minute. %s", self.job.id, self.job.queue, too_old(feature).detail)
-        self.leave(_AWAIT_UPGRADE)
+    def check_level(self) -> None:
+        """Gives the job back if the cluster's rules for steps are not those on which this library relies."""
+        if self.job._message.get("Level", 0) < REQUIRED_LEVEL:
+            log.warning("Job %s in %s is delayed for a minute, because %s", self.job.id, self.job.queue, _OLD_CLUSTER)
+            self.leave(_AWAIT_UPGRADE)
 
     def check_room(self, noun: str, name: str, entries: int) -> None:
-        if self.max_attempts is None:
-            self.await_upgrade("steps")
         if (count := self.count + entries) > _MAX_ENTRIES and entries and count > self.max_entries:
             advice = FEWER_CHILDREN if noun == "call" and entries > 2 else "Continue a long loop with job.restart"
             self.reject(f'with {noun} "{name}", the job would have {count} entries, and the limit is {self.max_entries}. {advice}')
@@ -332,7 +333,7 @@ class Flow:
             job._decided = end
         elif isinstance(end, GiveUp):
             death = failure(describe(end.reason), Dead=True, **self.voided_by_retry(end))
-            job._decided = with_unread_signals(job, technical(job, death))
+            job._decided = with_unread_signals(job, technical(death))
         else:
             job._decided = None
         if job._link:

@@ -47,8 +47,6 @@ def rollback_fields(flow: "Flow", noun: str, name: str) -> dict[str, Any]:
             fields["OnRollback"] = compensation(on_rollback)
         except InvalidError as error:
             flow.reject(f'on_rollback of {noun} "{name}" is not valid: {error}')
-    if fields and not flow.has_level_5:
-        flow.await_upgrade("on_rollback and commit")
     return fields
 
 

@@ -26,8 +26,8 @@ Saved = Callable[[Refusal | None], None]
 class StepHost(Protocol):
     """What runs a job: a worker, its child process, or a test."""
 
-    max_attempts: int | None
-    """Of the queue, with 0 for no limit. None: the cluster has no steps."""
+    max_attempts: int
+    """Of the queue, with 0 for no limit."""
     until_empty: bool
     """The worker does not wait for delayed jobs, so the node must not postpone its calls."""
 

@@ -17,7 +17,7 @@ from .._databases._autocommit import restoring_autocommit
 from .._databases._sessions import can_add_listeners
 from .._databases._transactions import atomic, watch_sqlalchemy
 from .._endings import LEASE_LOST, GiveUp, JobCancelled, RunEnded, StepFailed, fatal
-from .._errors import InvalidError, too_old
+from .._errors import InvalidError
 from .._forks import EndsForks
 from .._message import timeout_seconds
 from .._net._calls import log
@@ -118,7 +118,7 @@ class Step:
         self._has_begun = self._has_value = self._is_logged = False
         self._sends: Sends | None = None
         self._tries = TryCounter(flow, name, attempts, try_fields) if attempts or try_fields or name in flow.tries else None
-        if attempts and 0 < (limit := flow.max_attempts or 0) < attempts and not flow.job._is_test:
+        if attempts and 0 < (limit := flow.max_attempts) < attempts and not flow.job._is_test:
             problem = f'step "{name}" has attempts={attempts}, but the queue allows only {limit}'
             flow.warn("step_attempts", name, f"{problem}. Raise max_attempts of the queue")
         self.uncommitted: dict[object, Callable[[], object]] = {}  # a test for each session that it uses
@@ -132,13 +132,6 @@ class Step:
     def _warn_of_transaction(self) -> Mistake | None:
         problem = f'step "{self._name}" is inside a transaction, so a wait or a failure can roll back its rows while it stays saved'
         return self._flow.warn("step_in_transaction", "", f"{problem}. Begin and commit the transaction inside the step")
-
-    def check_can_send(self) -> None:
-        """An old cluster makes the job dead, because a delay would repeat the step every minute."""
-        flow = self._flow
-        if not flow.has_level_4 and self in flow.running:
-            flow.is_spoiled = True
-            flow.reject(f"job.send is inside a step, where a replay would skip it. {too_old('sends inside steps').detail}")
 
     def add_send(self, fields: dict[str, Any]) -> bool:
         """Returns False if the job comes too late for the save, from a task that the function has left behind."""
@@ -302,13 +295,13 @@ class Step:
         elif is_committing or rollback.options[self._name].commit:
             return fatal(f'step "{self._name}" has failed: {reason}')
         self._entry["Error"] = shortened(reason)
-        if is_technical and self._flow.has_level_6:
+        if is_technical:
             self._entry["Technical"] = True
         return None
 
     def _hold(self, failure: BaseException, done: Done) -> None:
         self._tries = self._tries or TryCounter(self._flow, self._name, None, {})
-        if self._flow.has_level_4 and not self._tries.error:
+        if not self._tries.error:
             self._log(failure)  # a later run has only its text
         self._tries.hold(self._entry["Error"], not decision_of(failure), "Technical" in self._entry, done)
 
@@ -429,7 +422,7 @@ class Step:
         try:
             utf8_size(text := self._codec.encode(value), "value")
         except Exception as error:
-            if self._codec.has_type or isinstance(value, _UNFINISHED) or not self._flow.job._edition.saves_steps_without_value:
+            if self._codec.has_type or isinstance(value, _UNFINISHED):
                 raise
             return unsaved_text(value), f"the value is not saved, so reading it fails: {error}".removesuffix(".")
         return text, None

@@ -16,7 +16,7 @@ Done = Callable[[], object]
 
 
 class TryCounter:
-    """The counter of one step in one run. Below level 4, it writes nothing.
+    """The counter of one step in one run.
 
     Writes can overtake each other, so each one must be done before the next one begins.
     """
@@ -28,8 +28,7 @@ class TryCounter:
         self._options = options  # OnRollback and Commit, which are written before each try
         self._name = name
         self._attempts = attempts
-        self._is_stored = flow.has_level_4
-        self._uses_job_attempt = not flow.has_level_4 or flow.job._message.get("Uncounted", False)
+        self._uses_job_attempt = flow.job._message.get("Uncounted", False)
         self._count: int = stored.get("Count", 0)
         self._is_raised = False
         self._write: Future[Refusal | None] | None = None
@@ -55,7 +54,7 @@ class TryCounter:
         return None
 
     def must_count(self) -> bool:
-        return self._is_stored and bool(self._attempts or self._options)
+        return bool(self._attempts or self._options)
 
     def is_last(self) -> bool:
         """Reports whether the try that has just failed was the last of the step's attempts."""
@@ -83,9 +82,8 @@ class TryCounter:
 
         A counter has no field for the kind of its failure. Its count no longer matters, so 0 stands for a decision.
         """
-        if self._is_stored and not self.error:
-            if self._flow.has_level_6:
-                self._count = max(self._count, 1) if is_technical else 0
+        if not self.error:
+            self._count = max(self._count, 1) if is_technical else 0
             self._store(done, error, is_unexpected)
         else:
             done()

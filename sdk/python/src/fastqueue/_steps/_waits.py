@@ -41,9 +41,9 @@ def _begin(
 ) -> NoReturn:
     wait = fields["Wait"]
     name = wait["Name"]
-    if flow.has_level_4 and stoppable:
+    if stoppable:
         wait["Stoppable"] = True
-    if flow.has_level_4 and flow.job._progress is not None:
+    if flow.job._progress is not None:
         wait["Progress"] = flow.job._progress
     if method := awaited_method():
         problem = f'job.{method} takes no await, so the job will fail after {noun} "{name}"'
@@ -123,8 +123,6 @@ def checked_names(flow: Flow, names: Iterable[str]) -> list[str]:
     unique = list(dict.fromkeys(given))
     if not 0 < len(unique) <= _MAX_NAMES:
         flow.reject(f"job.wait_any takes 1 to {_MAX_NAMES} names, but got {len(unique)}")
-    if not flow.has_level_4:
-        flow.await_upgrade("job.wait_any")
     return unique
 
 
@@ -132,8 +130,7 @@ def restart(flow: Flow, data: object) -> NoReturn:
     with flow.lock:
         flow.check_outside("job.restart")
         flow.check_open("the call of", "job.restart")
-        if not flow.has_level_4:
-            flow.await_upgrade("job.restart")
+        flow.check_level()
         if not (stop := _take(flow, "restart", "restart")):
             try:
                 fields = entry(flow.job._payloads.encode(data), {}) | closing_fields(flow.job)
@@ -187,12 +184,10 @@ def call(
         if is_repeated:
             flow.reject(f'call "{name}" has no items, but had some before the retry. Compute the items in a step')
         return []
-    if deadline and not flow.has_level_4:
-        flow.await_upgrade("the timeout of a call")
     wait: dict[str, Any] = {"Kind": "call", "Name": name, "Queue": to, "Children": children, **rollback_fields(flow, "call", name)}
-    if flow.has_level_4 and not flow.job._host.until_empty:
+    if not flow.job._host.until_empty:
         wait["Postpone"] = True
-    entries = 0 if is_repeated and flow.has_level_4 else 1 + len(children) - len(flow.children[name])
+    entries = 0 if is_repeated else 1 + len(children) - len(flow.children[name])
     _begin(flow, "call", {"Wait": wait, **deadline}, entries, stoppable, (payloads, results))
 
 
@@ -219,7 +214,7 @@ def _results(flow: Flow, name: str, positions: list[int] | None, codec: Codec, i
 def _explain_size(flow: Flow) -> str:
     records = [one for one in flow.job._message["Steps"] if one["Kind"] != "signal"]
     total = sum(len(one.get(field, "").encode()) for one in records for field in ("Name", "Value", "Error"))
-    limit = "1.25 MiB" if flow.has_level_4 and flow.job.died_in else "1 MiB"
+    limit = "1.25 MiB" if flow.job.died_in else "1 MiB"
     problem = f"The step records of this job have {total} bytes without that result, and the limit is {limit}"
     return f". {problem}. Store the results elsewhere, and return their addresses"
 

@@ -30,7 +30,6 @@ from ._backend import Backend
 from ._chords import count_chords
 from ._cluster import SCHEMES, become_worker
 from ._dead_tasks import watch_dead_tasks
-from ._key_prefix import watch_old_queues
 from ._loader import Loader
 from ._prefetch import PrefetchSlots
 from ._request import watch
@@ -45,7 +44,6 @@ signals.worker_init.connect(become_worker)
 signals.beat_init.connect(become_worker)
 signals.task_received.connect(watch)
 signals.worker_ready.connect(watch_dead_tasks)
-signals.worker_ready.connect(watch_old_queues)
 signals.worker_init.connect(note_worker_limits)
 signals.worker_init.connect(PrefetchSlots.note_worker)
 signals.task_prerun.connect(note_start)

@@ -1,4 +1,4 @@
-"""Waits for what a listener needs: level 3 and a right. Both can come after a worker has started."""
+"""Waits for the right that a listener needs, which can come after a worker has started."""
 
 import asyncio
 import math
@@ -16,26 +16,13 @@ Rights = list[str]
 _LOOK_SECONDS = 5
 
 
-def has_topics(api: Api, deadline: float) -> Call[bool]:
-    cluster = yield from api.request("GET", "/v1/cluster", effect="none", expect="level", deadline=deadline)
-    return bool(cluster["level"] >= 3)
-
-
 def rights(api: Api, deadline: float = math.inf) -> Call[Rights]:
     caller = yield from api.request("GET", "/v1/auth/me", effect="none", deadline=deadline)
     return sorted(caller.get("can") or [])
 
 
-def _usable_rights(api: Api) -> Call[Rights]:
-    """Returns the rights of this process, or none while the cluster has no topics."""
-    deadline = time.monotonic() + api.settings.timeout
-    if not (yield from has_topics(api, deadline)):
-        return []
-    return (yield from rights(api, deadline))
-
-
 def await_change(settings: Settings, tried: Rights, is_wanted: Callable[[], bool], then: Callable[[Rights], None]) -> None:
-    """Calls `then` when the cluster has topics and the rights differ from those in `tried`.
+    """Calls `then` when the rights differ from those in `tried`.
 
     It only reads, because each forbidden attempt to create a queue adds a record to the audit trail.
     It returns at once, and another thread calls both functions.
@@ -50,8 +37,9 @@ def await_change(settings: Settings, tried: Rights, is_wanted: Callable[[], bool
                 if not is_wanted():
                     return
                 with suppress(FastQueueError):
-                    if (rights := await api.run_async(_usable_rights(api))) != tried:
-                        then(rights)
+                    deadline = time.monotonic() + settings.timeout
+                    if (present := await api.run_async(rights(api, deadline))) != tried:
+                        then(present)
                         return
         finally:
             await api.close_async()

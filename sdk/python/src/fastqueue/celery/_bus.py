@@ -17,9 +17,9 @@ from celery.events.event import EVENT_EXCHANGE_NAME
 
 from .. import _clock as time
 from .._client import Queue
-from .._errors import FastQueueError, NotFoundError, UpgradeError, is_temporary, too_old
+from .._errors import FastQueueError, NotFoundError, is_temporary
 from .._net._calls import Api, Call, log
-from . import _access, _cluster, _room
+from . import _cluster, _room
 from ._postponed import Postponed
 
 Kind = Literal["commands", "replies", "events", "results", "tasks"]
@@ -50,7 +50,7 @@ def note_contact() -> None:
 
 
 def warn_once(text: str) -> None:
-    """A process has one warning for all that its key or its cluster does not allow."""
+    """A process has one warning for all that its key does not allow."""
     global _has_warned
     if not _has_warned:
         _has_warned = True
@@ -101,7 +101,6 @@ class Bus:
         self.postponed = Postponed(cluster.api, wake_loop)
         self.privates: dict[str, Private] = {}  # by their names in kombu
         self._cluster = cluster
-        self._has_topics = False
         self._looked = -math.inf
         self._is_heard = False
         self._outage: tuple[float, float] | None = None  # when the first and the latest event have failed
@@ -159,22 +158,17 @@ class Bus:
         self.postponed.do_or_add(queue.name, lambda: self.attempt(add), exchange)
 
     def attempt(self, action: Callable[[], object]) -> str:
-        """Does something that needs level 3 and rights. Returns why it cannot be done, or ""."""
+        """Does something that needs rights. Returns why it cannot be done, or ""."""
         try:
-            if not self._has_topics:
-                api = self._cluster.api
-                if not api.run(_access.has_topics(api, _cluster.connect_deadline())):  # older nodes would ignore the settings
-                    raise too_old("topics")
-                self._has_topics = True
             action()
         except FastQueueError as error:
-            if not isinstance(error, UpgradeError) and error.code != "forbidden":
+            if error.code != "forbidden":
                 raise
-            return self._explain(error)
+            return self._explain()
         return ""
 
-    def _explain(self, error: FastQueueError) -> str:
-        advice = error.detail if isinstance(error, UpgradeError) else f'The API key needs the right "manage {self.queue("").name}*".'
+    def _explain(self) -> str:
+        advice = f'The API key needs the right "manage {self.queue("").name}*".'
         text = f"Celery's remote control, events, Broadcast queues and rpc:// do not work. {advice}"
         warn_once(f"{text} Tasks work as usual, and exchanges route by the task_queues of each producer.")
         return text
@@ -238,7 +232,7 @@ class Bus:
                 api.run(api.request("POST", f"/v1/queue/{topic.name}", fields, effect="keyed", deadline=deadline))
         except FastQueueError as error:
             if error.code == "forbidden":
-                self._explain(error)
+                self._explain()
             elif error.code != "queue_not_found":
                 log.info("An event was not sent: %s", error)
             if is_temporary(error):

@@ -44,7 +44,7 @@ class Channel(RoutingChannel):
         self._order = Order(self._options.get("queue_order_strategy", "round_robin"), connection.wake)
         self._subscribed: dict[str, tuple[Consumer, Callback, bool]] = {}  # by tag, with no_ack
         self._listeners: dict[str, tuple[Listener, Callback, Private]] = {}  # by tag
-        self._postponed: set[str] = set()  # the tags of consumers that wait for the level of the cluster, a right or room
+        self._postponed: set[str] = set()  # the tags of consumers that wait for a right or for room
         self._stopped: list[Consumer] = []
         self._broadcasts: dict[str, Private] = {}  # by tag. Their tasks can run after a cancel
         self._held: dict[str, TaskMessage] = {}  # by delivery tag

@@ -16,7 +16,7 @@ from celery import states
 from kombu.utils.functional import LRUCache
 
 from .._client import Queue
-from .._errors import NotFoundError, UpgradeError
+from .._errors import NotFoundError
 from .._message import entry
 from .._operations import Sent
 from .._queue_settings import QueueSettings
@@ -90,11 +90,7 @@ class ChordLog:
             event["value"] = value
         if_exists = "replace" if kind == CHECKPOINT else None  # one that replaces a newer one is still correct
         body = json.dumps(event, separators=(",", ":"))
-        try:
-            return self._send(event["name"], body, group=self._group, if_exists=if_exists)
-        except UpgradeError:  # a cluster of 0.3 cannot replace. A reader that finds no checkpoint counts from the start
-            self.delete([{"kind": CHECKPOINT, "name": CHECKPOINT}])
-            return self._send(event["name"], body, group=self._group)
+        return self._send(event["name"], body, group=self._group, if_exists=if_exists)
 
     def end_task(self, task_id: object, state: str, result: str, is_long: bool) -> list[Event] | None:
         """Returns all events if this task has closed the chord. is_long saves a request if the chord has a checkpoint."""
@@ -116,7 +112,7 @@ class ChordLog:
         """Lets a success replace a failure, as in the result backend.
 
         Checkpoints have counted the first event, so it stays. The second one raises the size too,
-        which cancels its count. Readers use the later value, also those of version 0.4.
+        which cancels its count. Readers use the later value.
         """
         task_id, state, _ = value
         if not (stored := self._read(name_of(ENDED, task_id))):
@@ -132,7 +128,7 @@ class ChordLog:
         """Moves the header to the end in one step. Returns False if the chord has ended.
 
         The header is then the event that closes the chord. So the next check ends the chord,
-        and no task does, also in workers of version 0.4.
+        and no task does.
         """
         if not (body := self._read(HEADER)):
             return False

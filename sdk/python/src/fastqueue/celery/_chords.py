@@ -1,7 +1,7 @@
 """The chords of the result backend.
 
-A chord begins with Celery's task chord_unlock, and only the worker that holds this task decides how it ends. One that cannot count,
-such as one of version 0.3, polls the stored results. Any other takes the chord over: it stores the header in the chord's log, and then
+A chord begins with Celery's task chord_unlock, and only the worker that holds this task decides how it ends. One that cannot count
+polls the stored results. Any other takes the chord over: it stores the header in the chord's log, and then
 the task that ends last sends the callback. It also turns chord_unlock into a rare check for tasks that have ended without counting.
 The check names a result that never exists, so a worker that cannot count only passes it on.
 It also ends a chord whose last task could not send the callback, or was killed.
@@ -168,8 +168,6 @@ class ChordBackend(WaitingBackend):
                 log.warning(f"{problem} {advice}", group_id, size - ended, size)
             if tally.closer:
                 closer = next(event for event in events if event["name"] == tally.closer)
-                if not closer.get("beats"):  # a worker of 0.4, whose send a second one would duplicate
-                    return
                 last = events[-1]["number"]
                 seen = [number for number in options.get("seen", ()) if number == last] + [last]
                 if len(seen) > _SILENT_CHECKS:

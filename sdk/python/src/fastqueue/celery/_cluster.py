@@ -14,7 +14,7 @@ from .._net._calls import Api, log
 from .._operations import Sent
 from .._queue_settings import QueueSettings
 from .._settings import ClientOptions, Settings
-from . import _envelope, _key_prefix
+from . import _envelope
 
 SCHEMES = {"fastqueue": "http", "fastqueues": "https"}
 
@@ -109,8 +109,6 @@ class Cluster:
             if prefix := parts.path.strip("/"):
                 self._prefix = prefix + "."
         self._url_prefix = self._prefix
-        self._chosen: dict[str, str] = {}  # the names with or without global_keyprefix
-        self._next_look: dict[str, float] = {}  # for old names whose new queue another process may still create
         self._prefix += str(options.get("global_keyprefix") or "")
         self._api = Api(Settings(addresses, cast(ClientOptions, own)))
         if any(urlsplit(url.strip()).scheme == "fastqueues" for url in urls):
@@ -128,48 +126,22 @@ class Cluster:
         return _LONGEST_NAME - len(_escaped(self._prefix))
 
     def queue(self, name: str) -> Queue[str, str]:
-        """Returns a queue for tasks or results, which version 0.3 named without global_keyprefix."""
-        if self._prefix == self._url_prefix:
-            return self.prefixed_queue(name)
-        if name not in self._chosen:
-            self._chosen[name] = self._choose(name).name
-        elif time.monotonic() > self._next_look.get(name, math.inf):
-            self._follow_new_queue(name)
-        return self._named(self._chosen[name])
-
-    def _follow_new_queue(self, name: str) -> None:
-        """A worker with the right manage creates the queue with the prefix, and producers must then use it."""
-        self._next_look[name] = time.monotonic() + 1
-        try:
-            self.prefixed_queue(name).details()
-            self._chosen[name] = self._choose(name).name
-        except FastQueueError as error:
-            if error.code != "forbidden":
-                return
-        self._next_look.pop(name, None)
-
-    def _choose(self, name: str) -> Queue[str, str]:
-        old = self._named(self._url_prefix + name)
-        if len(self._prefix + name) > _LONGEST_NAME:
-            _warn_once("global_keyprefix is ignored for %s, whose name would be too long.", old.name)
-            return old
-        chosen = _key_prefix.choose(old, self.prefixed_queue(name), _warn_once)
-        if chosen is old:
-            self._next_look[name] = time.monotonic() + 1
-        return chosen
+        """Returns a queue for tasks or results."""
+        if self._prefix != self._url_prefix and len(self._prefix + name) > _LONGEST_NAME:
+            queue = self._named(self._url_prefix + name)
+            _warn_once("global_keyprefix is ignored for %s, whose name would be too long.", queue.name)
+            return queue
+        return self.prefixed_queue(name)
 
     def prefixed_queue(self, name: str) -> Queue[str, str]:
         return self._named(self._prefix + name)
-
-    def check_old_queue(self, name: str) -> None:
-        _key_prefix.warn_of_messages(self._named(self._url_prefix + name), self.queue(name), _warn_once)
 
     def _named(self, name: str) -> Queue[str, str]:
         """Celery allows any name, such as "mail:high"."""
         return Queue(self.api, _escaped(name) if name.isascii() else self._beyond_ascii(name), None, None, text=True)
 
     def _beyond_ascii(self, name: str) -> str:
-        """Version 0.3 wrote only "-" for such characters. A queue that it has created keeps its name."""
+        """An existing queue with only "-" for such characters keeps its name, because it can hold tasks."""
         if name not in self._names:
             old = _NOT_ALLOWED.sub("-", name)
             try:

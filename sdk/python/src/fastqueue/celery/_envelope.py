@@ -48,7 +48,7 @@ def read(text: str) -> dict[str, Any]:
         if "base64" in fields:
             fields.pop("body", None)
     elif "delivery_tag" in properties:  # the format of kombu
-        is_base64 = properties.get("body_encoding") == "base64" and _BASE64.fullmatch(fields["body"])  # 0.5 can keep a foreign property
+        is_base64 = properties.get("body_encoding") == "base64" and _BASE64.fullmatch(fields["body"])  # the property can be foreign
         fields = wrap(fields | {"body": base64.b64decode(fields["body"]) if is_base64 else fields["body"]})
     properties.pop("body_encoding", None)
     return fields
@@ -77,7 +77,7 @@ def to_entry(
 
 
 def after_rejection(rejected: dict[str, Any], error: InvalidError, has_tried_group: bool) -> dict[str, Any] | None:
-    """Returns another entry for the same task, if the settings of its queue or an old cluster may accept that one."""
+    """Returns another entry for the same task, if the cluster and the settings of its queue may accept that one."""
     try:
         envelope = read(rejected["MessageBody"])
     except Exception:  # a result or the like
@@ -114,7 +114,7 @@ def _text_within(envelope: Mapping[str, Any], room_bytes: int, longest_copy: int
 
 
 def _texts(envelope: dict[str, Any], longest_copy: int) -> Iterator[str]:
-    """Yields ever shorter texts. Workers of 0.5 read a binary body only from "base64", and those with sqs:// only from "body"."""
+    """Yields ever shorter texts. Our workers read a binary body only from "base64", and those with sqs:// only from "body"."""
 
     def dumps(more: dict[str, Any], body_encoding: str | None) -> str:
         properties = {name: value for name, value in envelope["properties"].items() if name != "body_encoding"}

@@ -54,8 +54,6 @@ def take_unread(queue: Queue[str, str]) -> dict[str, Any] | None:
 class Listener:
     """A subscriber with a stream and a thread of its own. A message is deleted when Celery takes it."""
 
-    level_3_fields = ""
-
     def __init__(self, queue: Queue[str, str], create: Callable[[Api], Call[None]], wake_loop: Wake) -> None:
         self._name = f'"QueueName":"{queue.name}"'
         worker = json.dumps(worker_name())
@@ -103,7 +101,7 @@ class Listener:
     def room(self) -> tuple[int, int]:
         return _BUFFER - len(self._messages), 0
 
-    def deliver(self, messages: list[dict[str, Any]], leased: float, max_attempts: int | None = None) -> bool:
+    def deliver(self, messages: list[dict[str, Any]], leased: float, max_attempts: int = 0) -> bool:
         self._messages.update((message["MessageId"], message) for message in messages)
         if self._stopped < math.inf:
             self._return_all()

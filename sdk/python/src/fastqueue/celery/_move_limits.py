@@ -7,13 +7,12 @@ meanwhile. So it begins too, but stops before it takes the last tenth of a quota
 import math
 from bisect import bisect_right
 from collections.abc import Callable, Iterator
-from contextlib import suppress
 from dataclasses import dataclass
 from itertools import accumulate
 from typing import Any, TypeVar
 
 from .._client import Queue
-from .._errors import FastQueueError, NotFoundError, QueueFullError, UpgradeError
+from .._errors import FastQueueError, NotFoundError, QueueFullError
 from . import _room
 from ._move_report import Report
 
@@ -101,7 +100,5 @@ class Limits:
 
 
 def _read_quota(queue: Queue[str, str]) -> _Limit:
-    quota: dict[str, Any] = {}
-    with suppress(NotFoundError, UpgradeError):  # an older cluster has no quotas
-        quota = _room.quota_of(queue)
+    quota = _room.quota_of(queue)
     return _Limit(f'the quota "{quota.get("prefix", "")}"', "bytes", quota.get("max_bytes") or math.inf, quota.get("open_bytes", 0))

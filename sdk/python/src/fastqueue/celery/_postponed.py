@@ -1,4 +1,4 @@
-"""Repeats the declarations that a cluster has refused, when its level or the rights have changed, or a limit may have room."""
+"""Repeats the declarations that a cluster has refused, when the rights have changed, or a limit may have room."""
 
 import math
 from collections.abc import Callable, Hashable

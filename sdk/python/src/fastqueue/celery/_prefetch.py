@@ -46,7 +46,7 @@ class PrefetchSlots(LastingSlots):
         free, ahead = super().own_room()
         return free, ahead if len(self._waiting) <= ahead // 2 else 0
 
-    def deliver(self, messages: list[dict[str, Any]], leased: float, max_attempts: int | None = None) -> bool:
+    def deliver(self, messages: list[dict[str, Any]], leased: float, max_attempts: int = 0) -> bool:
         for message in messages:
             is_task = _cluster.is_worker() and "task" in message.get("Attributes", ())
             if is_task and "Alone" not in message and message.pop("Confirm", None):
@@ -57,7 +57,7 @@ class PrefetchSlots(LastingSlots):
         if not (lease.began and _UNCONFIRMED in lease.job._message and lease.leased < math.inf):
             return super()._check(lease, now)
         if now > lease.renew_at:
-            self._settle(lease, not_begun(lease.job))
+            self._settle(lease, not_begun())
         return True
 
     def has_lost(self, lease: Lease) -> bool:
@@ -72,7 +72,7 @@ class PrefetchSlots(LastingSlots):
             is_lost = lease.is_over or self.has_lost(lease)
             if is_lost:
                 if not lease.is_over:
-                    self._settle(lease, None if lease.leased == math.inf else not_begun(lease.job))
+                    self._settle(lease, None if lease.leased == math.inf else not_begun())
             elif (ended := self._ended_late.pop(lease.job.id, None)) and now < ended[1]:
                 is_lost = True
                 self._settle(lease, ended[0])
@@ -110,7 +110,7 @@ class PrefetchSlots(LastingSlots):
                 lease.leased, lease.renew_at = asked, asked + self._visibility / 2
                 self.note_run(lease)
             elif not lease.is_over:
-                self._settle(lease, None if error and _is_gone(error) else not_begun(lease.job))
+                self._settle(lease, None if error and _is_gone(error) else not_begun())
         claim.set_result(may_begin)
 
     def close(self) -> None:

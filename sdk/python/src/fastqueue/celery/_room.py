@@ -2,7 +2,7 @@
 
 Celery has usually deleted a task's message before it sends the retry, the next task or the result.
 If a limit rejects such a send, the worker repeats it with the option Continues, which has more room.
-Beyond that room, and in a cluster without the option, the worker waits.
+Beyond that room, the worker waits.
 
 The task waits in its slot, so that its writes, hooks and signals keep their order. If all slots
 have waited for STALL_SECONDS, the worker cannot make room. Only then does the send overflow a queue
@@ -29,7 +29,7 @@ from celery.exceptions import SoftTimeLimitExceeded
 
 from .. import _clock as time
 from .._client import Queue
-from .._errors import AuthError, FastQueueError, NotFoundError, UpgradeError
+from .._errors import AuthError, FastQueueError, NotFoundError
 from .._net._calls import log
 from . import _cluster, _requeue, _stall
 
@@ -115,8 +115,6 @@ def _send_continuing(send: Send[T], *queues: str) -> T:
     for queue in dict.fromkeys(filter(None, queues)):
         try:
             return send({"Continues": queue})
-        except UpgradeError:
-            break
         except FastQueueError as error:
             if error.code != "forbidden":
                 raise
@@ -183,7 +181,7 @@ def _send_or_overflow(send: Send[T], target: Queue[str, str], task_queue: str, w
     except FastQueueError as error:
         is_served = name in _task_properties().get(_SERVED_PROPERTY, [task_queue])
         if lacks_room(error) and is_served:
-            with suppress(AuthError, NotFoundError, UpgradeError):  # the task then keeps waiting
+            with suppress(AuthError, NotFoundError):  # the task then keeps waiting
                 if _should_overflow(target, wait):
                     result = send({"Continues": name, "OverflowOwnQueue": True})
                     _overflows_until[name] = time.monotonic() + _LONGEST_PAUSE
@@ -227,7 +225,7 @@ def send_or_wait(
         if lacks_room(error) and _is_sent_by_beat():
             if not is_shared_limit(error):  # programs use max_length to keep planned runs from piling up
                 raise
-            with suppress(AuthError, NotFoundError, UpgradeError):  # beat then logs the first error
+            with suppress(AuthError, NotFoundError):  # beat then logs the first error
                 if _allows_overflow(quota_of(target)):
                     return _send_continuing(send, target.name)
             raise

@@ -90,7 +90,7 @@ class InTestTransaction(TestCase):
         assert json.loads(first[5]) == {"fastqueue.options": {"MessageDeduplicationId": "7", "Action": "stop"}}
 
     def test_each_direct_action_is_reported(self):
-        app = App("mail", edition=2)
+        app = App("mail")
         remote, own = app.remote("receipt", key=str, if_exists="once"), app.job(lambda job: None, name="own", key=str, if_exists="once")
         blocking = [(handle, lambda method: method) for handle in (remote.job(1), own.job(1), own.queue.job(key="1"))]
         for handle, call in *blocking, (remote.job_async(1), async_to_sync):
@@ -99,12 +99,6 @@ class InTestTransaction(TestCase):
                 with testing.recording() as sent, transaction.atomic(), self.assertRaisesRegex(InvalidError, advice):
                     call(getattr(handle, action))(*arguments)
                 assert sent.actions == []
-
-    def test_direct_action_only_warns_in_edition_1(self):
-        for action, arguments in ACTIONS.items():
-            with testing.recording() as sent, transaction.atomic(), self.assertLogs("fastqueue", "WARNING") as logged:
-                getattr(receipt.job(1), action)(*arguments)
-            assert len(sent.actions) == 1 and "[send_in_transaction" in logged.output[0]
 
     def test_recording_sees_the_actions_that_would_be_committed(self):
         with testing.recording() as sent:
@@ -135,16 +129,15 @@ class WithCommits(TransactionTestCase):
         with testing.working(create_order):
             assert create_order.send(1).result(60) == Order.objects.get().pk
 
-    def test_transaction_that_outlasts_its_job_is_reported(self):
+    def test_transaction_that_outlasts_its_job_is_rolled_back(self):
         def write(job):
-            if job.data == "commit":
-                transaction.set_autocommit(False)
+            transaction.set_autocommit(False)
             Order.objects.create()
             getattr(transaction, job.data, int)()
 
         job = App("a").job(write, concurrency=1, max_attempts=1)
         with testing.working(job):
-            for end in "commit", "rollback", "nothing":
+            for end in "commit", "rollback":
                 job.send(end).result(60)
             with self.assertRaisesRegex(JobFailedError, "autocommit_off"):
                 job.send("nothing").result(60)
