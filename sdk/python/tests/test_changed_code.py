@@ -80,10 +80,11 @@ def test_nothing_new_begins(handler, has_branches, impatient, monkeypatch):
 
 
 def test_sequential_handler_does_not_wait():
+    """Only an async step waits, because its handler can cancel it."""
     program = """
 import test_changed_code as test
 test._change_guard._CATCH_UP_SECONDS = 9999
-assert all(test.is_held(*test.replay(handler, test.CHARGE)) for handler in test.NEW.values())
+assert all(test.is_held(*test.replay(handler, test.CHARGE)) for name, handler in test.NEW.items() if name != "async step")
 """
     subprocess.run([sys.executable, "-c", program], cwd=__file__.rpartition("/")[0], check=True, capture_output=True, timeout=PATIENCE)
 
@@ -196,7 +197,7 @@ def test_paced_branch_gets_time_while_it_passes_records(kind, monkeypatch):
             job.step(page, str) if kind == "step" else job.wait(page, 1)
         job.step("charge", str)
 
-    now = [0.0]
+    now = [time.monotonic()]
     monkeypatch.setattr(_change_guard, "time", SimpleNamespace(monotonic=lambda: now[0], sleep=time.sleep))
     _, events = replay(in_threads(NEW["step"], paced), *(record(kind, page) for page in "abcd"), CHARGE)
     assert events == ["Try 1", "Step pay"]

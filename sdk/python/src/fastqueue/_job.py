@@ -56,6 +56,7 @@ class Job(Generic[In]):
 
     __slots__ = (
         "_batch",
+        "_began",
         "_cause",
         "_decided",
         "_flow",
@@ -81,6 +82,7 @@ class Job(Generic[In]):
     )
 
     data: In
+    _began: float  # the start of this run, by time.monotonic
     _payloads: Codec  # of its queue; the runner sets both
     _host: StepHost
     _is_test = False

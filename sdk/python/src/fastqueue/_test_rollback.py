@@ -19,6 +19,11 @@ def saved_values(name: str, records: Sequence[Entry]) -> dict[str, Any]:
     return fields | ({"Value": texts[0]} if len(texts) == 1 and texts[0] is not None else {})
 
 
+def replay_time(fields: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns what a record takes over from its try, wait or call."""
+    return {"ReplayMs": fields["ReplayMs"]} if "ReplayMs" in fields else {}
+
+
 def as_delivered(given: Compensates) -> dict[str, Any]:
     encode = Codec("value").encode
     fields: dict[str, Any] = {"Queue": given.queue, "MessageId": given.job_id, "Step": given.step, "Reason": given.reason}
@@ -56,9 +61,9 @@ class FakeRollback:
         self._begun.add(name)
         if compensation:
             self.held[name] = compensation
-            self._add("compensation", Name=name, Queue=compensation["Queue"], Value=compensation["MessageBody"])
+            self._add("compensation", Name=name, Queue=compensation["Queue"], Value=compensation["MessageBody"], **replay_time(fields))
         if "Commit" in fields:
-            self._commit, self.is_committing = self._add("commit", Name=name), True
+            self._commit, self.is_committing = self._add("commit", Name=name, **replay_time(fields)), True
         return None
 
     def end(self, name: str, has_effect: bool) -> None:

@@ -13,7 +13,7 @@ from ._reason import user_gives_up
 from ._steps._call_items import item_hash
 from ._steps._flow import Entry, invalid_step
 from ._steps._step_host import SAVED_BUT_STOPPED, Refusal, Saved
-from ._test_rollback import FakeRollback
+from ._test_rollback import FakeRollback, replay_time
 from ._values._codec import Codec
 
 Signals = Mapping[str, Any] | Iterable[tuple[str, Any]]
@@ -87,7 +87,9 @@ class Rehearsal:
             if refusal := self._begin(fields["Try"]):
                 done(refusal)
                 return
-            self._new_tries[fields["Try"]["Name"]] = fields["Try"]
+            name = fields["Try"]["Name"]
+            tries = self.tries if name in job._steps().cancelled else self._new_tries
+            tries[name] = fields["Try"]
         else:
             self._add("step", **fields["Step"], Sent=len(fields.get("Send", ())))
             self.rollback.end(fields["Step"]["Name"], "NoEffect" not in fields["Step"])
@@ -98,6 +100,7 @@ class Rehearsal:
     def end_run(self, *, counts_tries: bool) -> None:
         """A replay that only a test makes must use no try, like a graceful stop."""
         self.tries |= {name: one for name, one in self._new_tries.items() if counts_tries or "Error" in one}
+        self.tries = {name: one for name, one in self.tries.items() if one.get("Count") or "Error" in one}  # as in the cluster
         self._new_tries = {}
 
     def stops(self, kind: str, names: Sequence[str], is_stoppable: bool, wait: Mapping[str, Any] | None = None) -> bool:
@@ -112,7 +115,7 @@ class Rehearsal:
         if not (self._is_stop_pending and is_stoppable):
             return False
         self._stop_at, self._is_stop_pending = None, False
-        self._add("stop", Name=names[0], Ends=kind, Value=self._stop_reason)
+        self._add("stop", Name=names[0], Ends=kind, Value=self._stop_reason, **replay_time(wait or {}))
         return True
 
     def restart(self, unread_signals: Sequence[int]) -> bool:
@@ -131,7 +134,7 @@ class Rehearsal:
             self._add("sleep", Name=name)
         elif wait["Kind"] == "call":
             hashes = [item_hash(one["MessageBody"]) for one in wait["Children"]]
-            self._end_call(name, wait["Queue"], hashes, has_timeout, results)
+            self._end_call(wait, hashes, has_timeout, results)
             for end in self.entries[-len(hashes) :] if "Commit" in wait else ():
                 if "Error" in end:
                     raise fatal(str(ChildFailed(name, end["Index"], end["MessageId"], end["Error"])))
@@ -141,18 +144,19 @@ class Rehearsal:
             if signal[1] is not TIMED_OUT:
                 self._add("signal", Name=signal[0], Value=signal[1] or "")
             elif has_timeout:
-                self._add("timeout", Name=name)
+                self._add("timeout", Name=name, **replay_time(wait))
             else:
                 raise invalid(f'The wait "{name}" has no timeout, so its signal cannot be TIMED_OUT.')
         else:
-            self._add("timeout", Name=name)
+            self._add("timeout", Name=name, **replay_time(wait))
 
-    def _end_call(self, name: str, queue: str, hashes: list[str], has_timeout: bool, results: Codec) -> None:
+    def _end_call(self, call: Mapping[str, Any], hashes: list[str], has_timeout: bool, results: Codec) -> None:
+        name = call["Name"]
         ends, count = self._children.get(name), len(hashes)
         if not isinstance(ends, list | tuple) or len(ends) != count:
             raise invalid(f'The call "{name}" has {count} children. Give a result or an exception for each: children={{"{name}": [...]}}.')
         ids = [f"00000000-0000-0000-0001-{len(self.entries) + i:012}" for i in range(count)]
-        self._add("call", Name=name, Queue=queue, Children=ids, Hashes=hashes)
+        self._add("call", Name=name, Queue=call["Queue"], Children=ids, Hashes=hashes, **replay_time(call))
         for i, end in enumerate(ends):
             if end is TIMED_OUT:
                 if not has_timeout:

@@ -17,7 +17,7 @@ from .._net._calls import Api, Call, log
 from .._threads import to_thread
 from ._app import App
 from ._declared import JobType
-from ._replay import replay
+from ._replay import MAX_HOLD_SECONDS, replay
 from ._setup import Setup
 
 _MAX_PAGES = 100  # of 1,000 delayed jobs, for each queue
@@ -94,16 +94,23 @@ def _count_unchecked(job: JobType[Any, Any], queue: dict[str, Any], others: list
     return sum(1 for page in pages for one in page if one.get("StepCount") and "Waiting" not in one and one["MessageId"] not in checked)
 
 
-def _exit_after_hang(subject: str) -> None:
+def _time_limit(peeked: dict[str, Any]) -> int:
+    """A job can need two replays, and each of them waits for a slow branch."""
+    slowest_ms: int = max((one.get("ReplayMs", 0) for one in peeked.get("Steps", ())), default=0)
+    return _MAX_REPLAY_SECONDS + 2 * min(2 * slowest_ms // 1000, MAX_HOLD_SECONDS)
+
+
+def _exit_after_hang(subject: str, seconds: int) -> None:
     """Nothing else can end a handler that blocks its thread or the event loop."""
-    problem = f"has not ended its replay within {_MAX_REPLAY_SECONDS} s, so the check ends here"
+    problem = f"has not ended its replay within {seconds} s, so the check ends here"
     print(f"{subject} {problem}. Move slow work into steps.", flush=True)
     os._exit(1)
 
 
 def _passes(job: JobType[Any, Any], queue: dict[str, Any], peeked: dict[str, Any], wait: Wait) -> bool:
     subject, handling = f"{job.name}: job {peeked['MessageId']}", job._handling(())
-    (timer := threading.Timer(_MAX_REPLAY_SECONDS, _exit_after_hang, [subject])).start()
+    seconds = _time_limit(peeked)
+    (timer := threading.Timer(seconds, _exit_after_hang, [subject, seconds])).start()
     try:
         problem, missed, code_changed = replay(handling, queue, peeked, wait)
     finally:

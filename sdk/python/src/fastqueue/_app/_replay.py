@@ -2,7 +2,7 @@
 
 import asyncio
 import json
-from collections.abc import Awaitable, Iterator
+from collections.abc import Awaitable
 from datetime import datetime
 from typing import Any, NamedTuple
 
@@ -18,7 +18,9 @@ from .._steps._step_host import Refusal, Saved
 from .._steps._stops import names_of
 from .._values._codec import Codec
 
-_BRANCH_POLLS, _POLL_SECONDS = 200, 0.01
+MAX_HOLD_SECONDS = 60
+"""For how long a replay waits for a slow branch at most."""
+
 _NEW_NAME = "Keep the old code for the waiting jobs, and declare the new code under another job name"
 _SYSTEM_ATTRIBUTES = ("DeadLetterQueueSource", "MessageDeduplicationId", "MessageGroupId", "Set")
 
@@ -33,19 +35,26 @@ class Findings(NamedTuple):
 
 
 class _ChangeObserver(ChangeGuard):
-    """Notes what is early, and holds nothing."""
+    """Notes what is early, and ends no run. It holds only async steps, which the handler can cancel."""
 
     def is_early(self, noun: str, name: str) -> bool:
         super().is_early(noun, name)
         return False
 
-    def _judge(self) -> None:
+    def must_hold(self, name: str, is_async: bool, has_attempts: bool) -> bool:
+        super().is_early("step", name)
+        return is_async and self.record is not None and name not in self._known
+
+    def judge(self) -> None:
         pass
 
-    def _polls(self) -> Iterator[float]:
-        return iter(())
+    def _deadline(self, waiting_since: float) -> float:
+        return min(super()._deadline(waiting_since), float(self._flow.job._began) + MAX_HOLD_SECONDS)
 
     def catch_up(self) -> None:
+        pass
+
+    async def catch_up_async(self) -> None:
         pass
 
     def release(self) -> None:
@@ -64,9 +73,11 @@ class _Replay(Flow):
     reached_waits: tuple[str, ...] = ()
 
     def is_stopping(self, job: Job[Any]) -> bool:
+        """A held step asks again when its hold ends."""
         with self.lock:
-            self.new_step = self.new_step or next(iter(self.running))._name
-        return True
+            if steps := self.changes.without_held(self.running):
+                self.new_step = self.new_step or steps[0]._name
+        return bool(steps)
 
     def end(self, end: End) -> None:
         """A wait or an unsaved step ends only its branch, so that the others reach their records."""
@@ -87,11 +98,11 @@ class _Replay(Flow):
         try:
             return await finished(await handler)
         finally:
-            for _ in range(_BRANCH_POLLS):
+            for pause in self.changes.pauses():
                 is_complete = self.reached_waits and not self.missed("step", "call", "compensation", "commit")
                 if is_complete or self.ended is UNUSED or asyncio.all_tasks() <= earlier:
                     break
-                await asyncio.sleep(_POLL_SECONDS)
+                await asyncio.sleep(pause)
 
     def pause(self, job: Job[Any], scope: str, seconds: int) -> None:
         pass

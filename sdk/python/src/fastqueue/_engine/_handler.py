@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, AsyncExitStack, ExitStack, suppress
 from typing import Any, TypeAlias
 
+from .. import _clock as time
 from .. import _tracing
 from .._awaiting import check_sends, dropped_sends, finished
 from .._databases import _django
@@ -74,6 +75,7 @@ class Handling:
 
     def _prepare(self, job: Job[Any]) -> None:
         job._payloads = self._payloads
+        job._began = time.monotonic()
 
     def decode(self, job: Job[Any]) -> Job[Any]:
         self._prepare(job)

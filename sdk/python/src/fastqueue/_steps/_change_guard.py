@@ -3,27 +3,34 @@
 A handler that saved "charge" and now asks for "pay" would charge twice. But another branch may simply not have
 reached the record yet, so a new step waits while the replay advances. A wait cannot block, so it leaves its branch, and ends the
 run only when the record is reached.
+
+Unchanged code can be slow, so each record has ReplayMs: how long its run had lasted when the handler asked for it. If a branch
+slept 3 seconds and then saved the newest record, a replay has 2 + 2 * 3 = 8 seconds to get there.
 """
 
 import asyncio
+import math
 import sys
 import threading
 from collections.abc import Iterable, Iterator
 from datetime import datetime
-from typing import Any, NoReturn, Protocol
+from typing import Any, NoReturn, Protocol, TypeVar
 
 from .. import _clock as time
-from .._endings import Failed, JobCancelled, RunEnded
+from .._endings import TIME_LIMIT, Failed, JobCancelled, RunEnded
 
 Entry = dict[str, Any]  # a step record, as in a delivery
+T = TypeVar("T")
 
 _OPTIONS = ("compensation", "commit")  # saved before their step begins, so its effect may have happened
 _WORK = ("step", "call", *_OPTIONS)
 _CATCH_UP_SECONDS = 2
-_POLL_SECONDS = 0.005
+_MAX_SECONDS_PER_RECORD = 60
+_MIN_REPLAY_MS = 1000  # _CATCH_UP_SECONDS covers a shorter time
+_MIN_POLL_SECONDS, _MAX_POLL_SECONDS = 0.005, 0.25
 _REMEDIES = (
     "Restore the old name, or leave a stub under job.has. "
-    "Guard a new step so that older jobs skip it, and save the order and the condition of a loop in a step"
+    "Guard a new step so that older jobs skip it. In a loop, sort the items, or save them and the condition in a step"
 )
 
 
@@ -90,10 +97,16 @@ class ChangeGuard:
         self._redone = {one["Name"] for one in records if "Voided" in one and _moment(one, "Voided") >= saved}
         self._known = {one["Name"] for one in records if one["Kind"] in _WORK}
         self._flow = flow
-        self._passed = 0  # how many records the replay has asked for
+        self._replay_seconds: float = (self.record or {}).get("ReplayMs", 0) / 1000
+        self._last_passed = -math.inf  # when the replay has last asked for a record
         self._first_new = ""
         self._deferred: object = None  # the outcome of the first early wait
         self._deferred_in: object = None  # the branch
+
+    def replay_fields(self) -> dict[str, int]:
+        """Returns what to add to the step, try, wait or call for which the handler asks now."""
+        elapsed_ms = round((time.monotonic() - self._flow.job._began) * 1000)
+        return {"ReplayMs": elapsed_ms} if elapsed_ms >= _MIN_REPLAY_MS else {}
 
     def enter(self, noun: str, name: str) -> None:
         """Learns that the handler asks for a step, wait or call."""
@@ -101,14 +114,15 @@ class ChangeGuard:
             return
         if self._deferred_in and self._deferred_in is _current_branch():  # it has caught RunEnded
             self._flow.leave()
-        self._passed += name in self._known
+        if name in self._known:
+            self._last_passed = time.monotonic()
         is_record = noun in _WORK and self.record["Kind"] in (noun, *_OPTIONS) and self.record["Name"] == name
         if is_record or name in self._redone:
             self.release()
 
     def take(self, end: Entry) -> None:
         """Learns that a wait, call or restart has found its end."""
-        self._passed += 1
+        self._last_passed = time.monotonic()
         if end is self.record:
             self.release()
 
@@ -125,6 +139,17 @@ class ChangeGuard:
         self._first_new = self._first_new or ("job.restart is new" if noun == "restart" else f'{noun} "{name}" is new')
         return True
 
+    def must_hold(self, name: str, is_async: bool, has_attempts: bool) -> bool:
+        """Reports whether a step without a record must wait for the replay.
+
+        A step without attempts has a counter if the handler has cancelled it. Such a step is not new, but it waits, too: the
+        handler will probably cancel it again, and go on to a saved fallback. If not, the step begins when the time is over.
+        """
+        counter = self._flow.tries.get(name)
+        if self.record and is_async and not has_attempts and counter and "Error" not in counter:
+            return True
+        return self.is_early("step", name)
+
     def problem(self) -> str | None:
         if not (self.record and self._first_new):
             return None
@@ -135,32 +160,44 @@ class ChangeGuard:
         """A handler may return early, unless the job would then ignore its stop."""
         if self.record and self.record["Kind"] == "stop":
             self._first_new = self._first_new or "the handler has returned"
-            self._judge()
+            self.judge()
 
     def defer(self, end: object) -> NoReturn:
         """Leaves the branch of an early wait, call or restart."""
         if not self._deferred:
             self._deferred, self._deferred_in = end, _current_branch()
         if not _may_have_branches():
-            self._judge()
+            self.judge()
         raise RunEnded("this run of the job has ended") from None
 
-    def _judge(self) -> None:
-        flow = self._flow
+    def judge(self) -> None:
+        """Ends the run if anything was early, and the replay has still not reached the record."""
+        flow, cause = self._flow, self._flow.job._cause
         with flow.lock:
             if not flow.ended and (problem := self.problem()):
-                flow.end(JobCancelled(flow.job._cause) if flow.job._cause else Failed(problem))
+                flow.end(Failed(problem) if cause in (None, TIME_LIMIT) else JobCancelled(cause))
 
-    def _polls(self) -> Iterator[float]:
-        """Yields pauses while another branch may still reach the record, and then ends the run unless one has."""
-        flow, passed, deadline = self._flow, -1, 0.0
-        while self.problem() and not (flow.ended or flow.job._cause) and _may_have_branches():
-            if passed != self._passed:
-                passed, deadline = self._passed, time.monotonic() + _CATCH_UP_SECONDS
-            elif time.monotonic() >= deadline:
+    def _deadline(self, waiting_since: float) -> float:
+        """Each attempt has more time, for a record without ReplayMs, and for code that has become slower."""
+        job = self._flow.job
+        to_newest_record = _CATCH_UP_SECONDS + 2 * self._replay_seconds
+        to_next_record = min(_CATCH_UP_SECONDS * int(job.attempt), _MAX_SECONDS_PER_RECORD)
+        return max(float(job._began) + to_newest_record, max(waiting_since, self._last_passed) + to_next_record)
+
+    def pauses(self) -> Iterator[float]:
+        """Yields pauses, which grow, until the replay's time is over."""
+        since = time.monotonic()
+        while (now := time.monotonic()) < self._deadline(since):
+            yield min(_MIN_POLL_SECONDS + (now - since) / 100, _MAX_POLL_SECONDS)
+
+    def _polls(self, can_be_cancelled: bool = False) -> Iterator[float]:
+        """Yields pauses while the handler may still reach the record, and then ends the run unless it has."""
+        flow = self._flow
+        for pause in self.pauses():
+            if not self.record or flow.ended or flow.job._cause or not (can_be_cancelled or _may_have_branches()):
                 break
-            yield _POLL_SECONDS
-        self._judge()
+            yield pause
+        self.judge()
 
     def catch_up(self) -> None:
         """If anything was early, this gives the other branches time."""
@@ -170,7 +207,7 @@ class ChangeGuard:
             for pause in self._polls():
                 time.sleep(pause)
         elif task is self._flow.job._task:
-            self._judge()
+            self.judge()
         else:  # the branch blocks the event loop, so the others cannot show that the code is unchanged
             with self._flow.lock:
                 self.release()
@@ -179,7 +216,12 @@ class ChangeGuard:
         for pause in self._polls() if self.problem() else ():
             await asyncio.sleep(pause)
 
-    def without_held(self, steps: Iterable[object]) -> list[object]:
+    async def hold_async(self) -> None:
+        """Holds an async step. Even without another branch, the handler can cancel the step, and then reach the record."""
+        for pause in self._polls(can_be_cancelled=True):
+            await asyncio.sleep(pause)
+
+    def without_held(self, steps: Iterable[T]) -> list[T]:
         """A branch on its way to the record must not wait for the steps that wait for it."""
         is_catching_up = self.record and not self._flow.ended
         return [step for step in steps if not (is_catching_up and step in self.held)]

@@ -103,6 +103,7 @@ class Flow:
         self.running: dict[Step, asyncio.Task[Any] | None] = {}  # steps, until their saves have results
         self.resuming: dict[Step, asyncio.AbstractEventLoop] = {}  # async steps, from their saves until their branches go on
         self.failing: set[object] = set()  # the running steps that have failed for good, and have only to save that
+        self.cancelled: set[str] = set()  # the steps whose cancellation this run records
         self.coroutines: list[tuple[str, Coroutine[Any, Any, Any]]] = []  # of step_async, with the names
         self.tasks: dict[asyncio.Task[Any], str] = {}  # the latest async step of each task
         self.has_saved = False
@@ -252,7 +253,7 @@ class Flow:
     def _warn_of_leftovers(self) -> None:
         own = asyncio.current_task() if asyncio._get_running_loop() else None
         with self.lock:
-            left = {step._name: "step" for step in self.running}
+            left = {step._name: "step" for step in self.running if step._name not in self.cancelled}
             tasks, self.tasks = self.tasks, {}
         for task, name in list(tasks.items()):
             if task is not own and not task.done() and not task.cancelling():

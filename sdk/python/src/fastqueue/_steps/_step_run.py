@@ -109,11 +109,14 @@ class Step:
                 self.timeout = None if timeout is None else StepTimeout(flow.job, name, timeout_seconds(timeout))
             except InvalidError as error:
                 flow.reject(f'step "{name}" cannot begin: {error}')
-            try_fields = rollback_fields(flow, "step", name)
+            replay_fields = flow.changes.replay_fields()
+            self._entry |= replay_fields
+            if try_fields := rollback_fields(flow, "step", name):
+                try_fields |= replay_fields  # for the records of the options
             flow.check_room("step", name, 1)
             flow.running[self] = task
             flow.count += 1
-            if flow.changes.is_early("step", name):
+            if flow.changes.must_hold(name, is_async=task is not None, has_attempts=bool(attempts)):
                 flow.changes.held.add(self)
         self._has_begun = self._has_value = self._is_logged = False
         self._sends: Sends | None = None
@@ -159,7 +162,10 @@ class Step:
 
     def _after_catch_up(self) -> End | None:
         """Returns why a step that has waited for the other branches must not begin."""
-        return self._flow.ended if self._flow.changes.record else self._obstacle()
+        flow = self._flow
+        with flow.lock:
+            flow.changes.held.discard(self)
+        return flow.ended if flow.changes.record and flow.ended else self._obstacle()
 
     def run(self, arguments: tuple[Any, ...]) -> Any:
         flow = self._flow
@@ -206,7 +212,7 @@ class Step:
             try:
                 end, failure = None, None
                 if self in flow.changes.held:
-                    await flow.changes.catch_up_async()
+                    await flow.changes.hold_async()
                     end = self._after_catch_up()
                 if end is None and self._tries:
                     end, failure = self._earlier_failure(self._tries)
@@ -263,9 +269,12 @@ class Step:
     def _cancelled(self, error: asyncio.CancelledError) -> None:
         """Unless the job must end, the handler has cancelled the step, and decides how to go on."""
         flow, name = self._flow, self._name
+        is_held = self in flow.changes.held
         if flow.job.cancelled:
+            if is_held:
+                flow.changes.judge()
             flow.end(error)
-        else:
+        elif not is_held:
             advice = "Put a timeout inside its function, or give the step the option timeout"
             if flow.ended:
                 advice = "A TaskGroup does that when another branch waits or fails, so use asyncio.gather"
@@ -276,6 +285,10 @@ class Step:
             flow.running[self] = None  # its task goes on without it
             counts = self._has_begun and flow.job.cancelled  # the failure of a sibling must not use a try
             self._tries.after_write(remove if counts else partial(self._tries.take_back, remove))
+        elif self._has_begun and not flow.ended:
+            flow.running[self] = None
+            flow.cancelled.add(name)
+            TryCounter(flow, name, None, {}).record_cancel(remove)
         else:
             remove()
 

@@ -25,7 +25,7 @@ class TryCounter:
         stored = flow.tries.get(name, {})
         self._flow = flow
         self._job = flow.job
-        self._options = options  # OnRollback and Commit, which are written before each try
+        self._options = options  # OnRollback and Commit with their ReplayMs, which are written before each try
         self._name = name
         self._attempts = attempts
         self._uses_job_attempt = flow.job._message.get("Uncounted", False)
@@ -75,6 +75,11 @@ class TryCounter:
             return
         self._count -= 1
         self._is_raised = False
+        self._store(done)
+
+    def record_cancel(self, done: Done) -> None:
+        """Stores a try that the handler has cancelled, so that a later run does not take the step for a new one."""
+        self._count = 1
         self._store(done)
 
     def hold(self, error: str, is_unexpected: bool, is_technical: bool, done: Done) -> None:

@@ -41,6 +41,7 @@ def _begin(
 ) -> NoReturn:
     wait = fields["Wait"]
     name = wait["Name"]
+    wait |= flow.changes.replay_fields()
     if stoppable:
         wait["Stoppable"] = True
     if flow.job._progress is not None:
