@@ -85,7 +85,7 @@ func (a *sharedApp) beginOrders() {
 	equal(a.t, a.name+": the order has begun", slices.Contains(a.effects, "charge lamp\n"), true)
 }
 
-var storesWorkflow = regexp.MustCompile(`: (workflow false -> true|set workflow to true)\n$`)
+var storesWorkflow = regexp.MustCompile(`(workflow:? false -> true|set workflow to true)\n$`)
 
 func (a *sharedApp) finishOrders() {
 	t, queue, order := a.t, a.name+".checkout", client.ByKey("lamp")

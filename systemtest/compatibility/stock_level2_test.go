@@ -169,7 +169,7 @@ func (s *level2Stock) useSets() {
 	equal(s.t, "messages of other sets", get(s.api.Queue(ctx, s.n("summaries")))(s.t).Ready, 0)
 }
 
-// storeAccess leaves an issuer, a key without SQS, and a key that a user owns.
+// storeAccess leaves an issuer and a key without SQS. The recordings up to 0.7 also have a key that a user owns.
 func (s *level2Stock) storeAccess() {
 	ctx := s.t.Context()
 	issuer := client.IssuerSettings{
@@ -179,7 +179,6 @@ func (s *level2Stock) storeAccess() {
 	issuer.URL, s.issuerToken = fixture.StartIssuer(s.t)
 	get(s.api.SetIssuer(ctx, s.n("issuer"), issuer))(s.t)
 	get(s.api.CreateAPIKeyWith(ctx, s.n("no-sqs"), client.APIKeySettings{Can: []string{"look *"}}))(s.t)
-	get(s.c.connect(client.Config{Token: s.login.Access}).CreateAPIKey(ctx, s.n("owned"), nil, 0))(s.t)
 }
 
 // celery runs a step of celery_results.py with the library in source.
