@@ -41,6 +41,6 @@ class Services {
   }
 
   public static void main(String[] args) {
-    SpringApplication.run(Services.class, "--fastqueue.app-defaults=true");
+    SpringApplication.run(Services.class);
   }
 }

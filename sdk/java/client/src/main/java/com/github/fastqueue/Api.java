@@ -117,13 +117,6 @@ final class Api {
     }
   }
 
-  /** For requests whose new fields an older cluster would ignore, or would reject too late. */
-  void requireLevel(int level, String feature) {
-    if (call(Request.get("/v1/cluster", "level")).number("level") < level) {
-      throw Errors.tooOld(feature);
-    }
-  }
-
   boolean delete(String path, String missing) {
     return deleted(
         () -> call(new Request("DELETE", path, null, Request.Effect.REPEATABLE, null)), missing);

@@ -22,7 +22,6 @@ final class BatchSizes {
   private static final int MAX_DOUBLINGS = 10; // from 1 to the largest size of 1,000
 
   private final int full;
-  private final Edition edition;
   private int doublings; // of retry batches
   private int halvings; // of all batches
   private int retrySuccesses;
@@ -30,9 +29,8 @@ final class BatchSizes {
   private int snoozes;
   private double snoozeEnds = Clock.LONG_AGO;
 
-  BatchSizes(int full, Edition edition) {
+  BatchSizes(int full) {
     this.full = full;
-    this.edition = edition;
   }
 
   /** Returns the size of the largest batch that a job may join. */
@@ -52,7 +50,7 @@ final class BatchSizes {
   /** Learns how a batch has ended. The ending of a job that has lost its lease is null. */
   void record(List<Lease> batch, Collection<Ending> all, double now) {
     List<Ending> endings = all.stream().filter(Objects::nonNull).toList();
-    if (!edition.adaptsBatchSizes() || endings.isEmpty()) {
+    if (endings.isEmpty()) {
       return;
     }
     if (endings.stream().anyMatch(Ending::isDone)) {

@@ -19,7 +19,7 @@ final class Batches {
   Batches(BatchHandling<?> handling, Slots slots) {
     this.handling = handling;
     this.slots = slots;
-    this.sizes = new BatchSizes(handling.size(), slots.options.edition);
+    this.sizes = new BatchSizes(handling.size());
   }
 
   void add(Lease lease) {
@@ -91,7 +91,7 @@ final class Batches {
       boolean isNext = places.merge(kindOf(lease), 1, Integer::sum) <= sizes.of(lease);
       boolean isSurplus = (--keep < 0 || !isNext) && now - lease.since > Slots.LONGEST_AHEAD;
       if (isSurplus || now > lease.renewAt) {
-        slots.settle(lease, slots.notBegun());
+        slots.settle(lease, Ending.NOT_BEGUN);
       } else if (!lease.isLast && isAging(lease, now)) { // a renewal would use a last attempt
         slots.renew(lease);
       }

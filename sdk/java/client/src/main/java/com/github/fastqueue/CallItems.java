@@ -58,11 +58,10 @@ final class CallItems {
     if (positions.isEmpty() && hasShifted(recorded, present)) {
       String problem =
           "the items of call \"" + name + "\" have changed, and some have other positions" + ADVICE;
-      if (flow.job.rules == StepRules.WORKFLOW && !isStopped) {
+      if (!isStopped) {
         throw flow.reject(problem);
       }
-      String risk = isStopped ? "" : ". With the queue setting workflow, such a job is dead";
-      StepWarnings.changedItems(flow.job, name, problem + risk);
+      StepWarnings.changedItems(flow.job, name, problem);
     } else if (!positions.isEmpty() && !present.equals(recorded)) {
       StepWarnings.changedOrder(flow.job, name);
     } else if (count != recordedCount) {

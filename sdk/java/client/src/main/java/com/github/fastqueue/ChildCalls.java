@@ -59,12 +59,8 @@ final class ChildCalls {
             return List.of();
           }
           flow.guard.checkWork("call", name);
-          if (options.timeout != null) {
-            flow.requireLevel4("the timeout of a call");
-          }
           options.rollback.prepare(flow, "call", name);
-          boolean reusesEntries = recorded != null && flow.job.rules.hasLevel4();
-          if (!reusesEntries) {
+          if (recorded == null) { // a repeated call reuses its entries
             int records = 1 + flow.rollback.missing(name, options.rollback);
             flow.checkRoom("call", name, records + children.size() - flow.children(name).size());
           }
@@ -79,7 +75,7 @@ final class ChildCalls {
     var wait =
         new LinkedHashMap<String, Object>(Map.of("Kind", "call", "Name", name, "Queue", queue));
     wait.put("Children", children.stream().map(Outgoing::fields).toList());
-    if (flow.job.rules.hasLevel4() && flow.job.host.canPostpone()) {
+    if (flow.job.host.canPostpone()) {
       wait.put("Postpone", true);
     }
     options.rollback.addTo(wait);

@@ -17,8 +17,6 @@ public final class ClientOptions {
   Duration retryTimeout;
   Codec codec;
   Tracer tracer;
-  boolean appDefaults;
-  Edition edition = Edition.ONE;
   Runnable beforeSend;
   Runnable beforeStopOrCancel;
   Consumer<Runnable> aroundCreate;
@@ -105,19 +103,23 @@ public final class ClientOptions {
     return this;
   }
 
-  /** Gives new queues the settings of App, and retries invalid payloads and missing queues. */
+  /**
+   * Accepts only true, and has no effect.
+   *
+   * @hidden
+   */
   public ClientOptions appDefaults(boolean isOn) {
-    this.appDefaults = isOn;
+    RetiredOptions.checkSwitch("appDefaults", isOn);
     return this;
   }
 
   /**
-   * The rules for which the program is written: 1 or 2. Edition 2 includes {@link #appDefaults},
-   * and applies to the queues that this client creates and to their workers. Creating such a queue
-   * needs a cluster of version 0.7. Default: 1.
+   * Accepts only 2, and has no effect.
+   *
+   * @hidden
    */
   public ClientOptions edition(int edition) {
-    this.edition = Edition.of(edition);
+    RetiredOptions.checkEdition(edition);
     return this;
   }
 

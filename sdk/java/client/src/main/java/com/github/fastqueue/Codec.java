@@ -17,8 +17,8 @@ public interface Codec {
   Object decode(String json, Type type) throws Exception;
 
   /**
-   * Decodes the payload of a job, and reports each loss, such as a fraction that was cut off. In
-   * edition 2, such a payload is invalid. By default, this is {@link #decode}.
+   * Decodes the payload of a job, and reports each loss, such as a fraction that was cut off. Such
+   * a payload is invalid. By default, this is {@link #decode}.
    *
    * @param losses takes the rest of a sentence, such as "1.5 is not a whole number"
    */

@@ -4,10 +4,7 @@ import java.lang.reflect.Type;
 import java.util.List;
 import java.util.Optional;
 
-/**
- * What a {@linkplain StepOptions#onRollback compensation} undoes. The reason and the values are
- * empty unless the queue of the job that has rolled back has edition 2.
- */
+/** What a {@linkplain StepOptions#onRollback compensation} undoes. */
 public final class Compensates {
   private final Fields fields;
   private final Codec codec;

@@ -79,7 +79,7 @@ public final class DeployCheck implements AutoCloseable {
       report.accept(queue.name() + ": the cluster has no such queue yet.");
       return true;
     }
-    var sample = new JobSample(queue, size, assignment.options().edition.holdsChangedCode());
+    var sample = new JobSample(queue, size);
     int checked = 0;
     int failed = 0;
     for (String id : sample.ids()) {

@@ -25,6 +25,9 @@ record Ending(
   /** The attempt does not count. */
   static final Ending UNUSED = returned(Map.of());
 
+  /** The delivery counts neither as an attempt nor for a rate. */
+  static final Ending NOT_BEGUN = returned(Map.of("NotBegun", true));
+
   static final Ending STOPPED = returned(Map.of("Stopped", true));
 
   static Ending returned(Map<String, Object> fields) {
@@ -40,8 +43,8 @@ record Ending(
   }
 
   /** Makes a job dead, although neither a decision nor a deadline is the cause. */
-  static Ending technicalDeath(Job job, String reason) {
-    return dead(reason).with(job.delivery.hasLevel6() ? Map.of("Technical", true) : Map.of());
+  static Ending technicalDeath(String reason) {
+    return dead(reason).with(Map.of("Technical", true));
   }
 
   /** Throws GiveUp for a result that cannot be stored, because another attempt would fail, too. */
@@ -52,8 +55,7 @@ record Ending(
     }
     List<Outgoing> followUps = job.followUps.list();
     boolean hasResult = value != null && job.system("KeepSeconds").isPresent();
-    boolean reportsSignals =
-        job.message.has("Steps") && (job.rules.hasLevel4() || !followUps.isEmpty());
+    boolean reportsSignals = job.message.has("Steps");
     List<Integer> unread = reportsSignals ? job.flow().waits.unreadSignals() : List.of();
     boolean needsUnread = !unread.isEmpty() || (reportsSignals && hasSentSignals(job));
     if (followUps.isEmpty() && !hasResult && !needsUnread) {
@@ -89,9 +91,9 @@ record Ending(
     Throwable decision = Reason.decision(error);
     // Without a flow, only the checks of the payload give this reason. A newer worker may read it.
     boolean isMisfit = flow == null && Reason.describe(error).startsWith("invalid_payload:");
-    if (decision instanceof GiveUp && !(isMisfit && job.settings.appDefaults)) {
+    if (decision instanceof GiveUp && !isMisfit) {
       Log.error(job + " is dead: " + Reason.describe(error));
-      return technicalDeath(job, Reason.describe(error))
+      return technicalDeath(Reason.describe(error))
           .with(flow == null ? Map.of() : flow.voidedByRetry(error));
     }
     if (JobCancelled.DRAINED.equals(cause)) {
@@ -129,17 +131,13 @@ record Ending(
     return GiveUp.isFromUser(error) || !job.flow().uncaughtFailure(error).isTechnical;
   }
 
-  /** Reports whether the queue keeps the compensations after a {@link #isHandlersFailure}. */
-  static boolean isHeld(Job job, Throwable error) {
-    return job.delivery.holdsTechnicalFailures() && !isDecided(job, error);
-  }
-
   private static Ending afterHandlersFailure(Job job, Throwable error) {
     StepWarnings.droppedFollowUps(job);
     boolean rollsBack = job.flow().rollback.canRollBack();
-    String fate = job + (rollsBack && !isHeld(job, error) ? " rolls back" : " is dead");
+    boolean isDecided = isDecided(job, error);
+    String fate = job + (rollsBack && isDecided ? " rolls back" : " is dead");
     String reason = Reason.describe(error);
-    Ending death = isDecided(job, error) ? dead(reason) : technicalDeath(job, reason);
+    Ending death = isDecided ? dead(reason) : technicalDeath(reason);
     Ending ending = death.with(rollsBack ? Map.of("RollBack", true) : Map.of());
     String uncaught = job.flow().uncaught(error);
     if (uncaught == null) {
@@ -180,7 +178,7 @@ record Ending(
 
   /** Lets a wait replace the stored progress with that of this run. Other endings stay the same. */
   Ending withProgress(Job job) {
-    if (!job.rules.hasLevel4() || !(fields.get("Wait") instanceof Map<?, ?> given)) {
+    if (!(fields.get("Wait") instanceof Map<?, ?> given)) {
       return this;
     }
     var wait = new LinkedHashMap<Object, Object>(given);
@@ -190,8 +188,7 @@ record Ending(
 
   /** Tells the cluster which sends a failed job has not read, so that a delete can keep them. */
   Ending withUnreadSignals(Job job) {
-    boolean isNeeded =
-        fields.containsKey("Error") && job.delivery.hasLevel5() && hasSentSignals(job);
+    boolean isNeeded = fields.containsKey("Error") && hasSentSignals(job);
     return isNeeded ? with(Map.of("UnreadSignals", job.flow().waits.unreadSignals())) : this;
   }
 

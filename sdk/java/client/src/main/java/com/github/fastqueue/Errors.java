@@ -11,18 +11,12 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLHandshakeException;
 
 /** Turns responses into exceptions. */
 final class Errors {
-  static final String NEWER_IF_EXISTS = "ifExists ONCE and SIGNAL";
-
   private static final double LONGEST_PROXY_PAUSE = 5; // a maintenance page can ask for hours
-  private static final Pattern UNKNOWN_FIELD =
-      Pattern.compile("(\\w+)\"? is not a field of this request");
   private static final Map<String, String> ADVICE =
       Map.of(
           "unauthenticated",
@@ -43,13 +37,6 @@ final class Errors {
     return new FastQueueException.Unavailable("no_response", detail);
   }
 
-  static FastQueueException tooOld(String feature) {
-    return new FastQueueException.Upgrade(
-        "The cluster is too old for "
-            + feature
-            + ". Upgrade all nodes, and wait until its level has risen.");
-  }
-
   /** Also sets the interrupt status of the thread again. */
   static FastQueueException interrupted(InterruptedException cause) {
     Thread.currentThread().interrupt();
@@ -66,9 +53,6 @@ final class Errors {
   }
 
   static FastQueueException of(int status, String code, String given) {
-    if (given.contains("IfExists must be ignore, replace or update")) {
-      return tooOld(NEWER_IF_EXISTS).withStatus(status);
-    }
     // For these, an API key is not what is missing, or the node's text has the advice.
     boolean isExplained =
         (code.equals("unauthenticated") && given.contains("issuer"))
@@ -95,13 +79,7 @@ final class Errors {
 
   /** Returns the error for the fields of an error of the API. */
   static FastQueueException of(int status, Fields fields) {
-    String detail = fields.text("detail");
-    Matcher unknown = UNKNOWN_FIELD.matcher(detail);
-    // The library sends only fields that today's nodes know, so a node that rejects one is older.
-    FastQueueException error =
-        fields.text("code").equals("invalid") && unknown.find()
-            ? tooOld(unknown.group(1)).withStatus(status)
-            : of(status, fields.text("code"), detail);
+    FastQueueException error = of(status, fields.text("code"), fields.text("detail"));
     error.requestId = fields.text("request_id");
     error.retryAfter = (double) fields.number("retry_after");
     return error.inDoubt(fields.text("outcome").equals("unknown"));

@@ -75,16 +75,6 @@ public final class FastQueue {
     return new JobQueue<>(this, name, Format.text("payload"), Format.text("result"));
   }
 
-  /** Reports whether this client has {@link ClientOptions#appDefaults}. */
-  public boolean hasAppDefaults() {
-    return settings.appDefaults;
-  }
-
-  /** Returns the {@link ClientOptions#edition} of this client. */
-  public int edition() {
-    return settings.edition.number;
-  }
-
   /** Names whichever set has this name, without a request. */
   public JobSet set(String name) {
     return new JobSet(this, name);

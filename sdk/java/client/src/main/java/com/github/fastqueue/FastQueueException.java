@@ -123,7 +123,7 @@ public class FastQueueException extends RuntimeException {
     }
   }
 
-  /** The cluster is too old for this feature, or its upgrade is unfinished. */
+  /** The request needs a cluster whose upgrade is finished. */
   public static final class Upgrade extends FastQueueException {
     Upgrade(String detail) {
       super("upgrade_unfinished", detail);

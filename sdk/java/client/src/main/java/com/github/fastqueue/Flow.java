@@ -126,10 +126,10 @@ final class Flow {
       case "child" -> children.computeIfAbsent(name, key -> new ArrayList<>()).add(entry);
       case "compensation" -> rollback.compensated.add(name);
       case "commit" -> rollback.commit = name;
-      default -> names.add(name);
+      default -> {}
     }
-    if (!kind.equals("child") && job.edition.holdsChangedCode()) {
-      names.add(name); // a guard must see each record that can hold the job
+    if (!kind.equals("child")) {
+      names.add(name); // job.has must see each record that can hold the job
     }
   }
 
@@ -149,7 +149,8 @@ final class Flow {
     boolean isRestart = noun.equals("restart");
     String what = label(noun, name);
     if (currentStep() != null) {
-      throw spoil(
+      isSpoiled = true;
+      throw reject(
           what + " is inside a step, where a replay would skip it. Move it out of the step");
     }
     checkOpen(noun, name);
@@ -157,6 +158,9 @@ final class Flow {
     stepEnded.signalAll(); // another thread may wait for the replay to get here
     if (job.isInBatch) {
       throw reject(what + " cannot be used in a batch. Move it to a follow-up job");
+    }
+    if (!job.delivery.allowsSteps()) {
+      throw awaitUpgrade();
     }
     checkName(what, name);
     try {
@@ -268,34 +272,20 @@ final class Flow {
       }
       return job.followUps;
     }
-    if (!job.rules.hasLevel4()) { // after a delay, the step would run again and again
-      throw spoil("job.send is inside a step. " + Errors.tooOld("that").detail);
-    }
     return step.sends;
   }
 
-  private Error spoil(String reason) {
-    isSpoiled = true;
-    return reject(reason);
-  }
-
-  void requireLevel4(String feature) {
-    if (!job.rules.hasLevel4()) {
-      throw awaitUpgrade(feature);
-    }
-  }
-
   /** Failures would use up the attempts before the level rises. */
-  Error awaitUpgrade(String feature) {
-    Log.warn(job + " is delayed for a minute. " + Errors.tooOld(feature).detail);
+  private Error awaitUpgrade() {
+    Log.warn(
+        job
+            + " is delayed for a minute, because the cluster is too old for its steps."
+            + " Finish the upgrade of the cluster, and wait until its level has risen.");
     return leave(new End(Ending.returned(Map.of("DelaySeconds", 60)), null));
   }
 
   /** Needs the lock, like the next three methods. */
   void checkRoom(String noun, String name, int more) {
-    if (maxAttempts == Host.NO_STEPS) {
-      throw awaitUpgrade("steps");
-    }
     if (!hasRoom(more)) {
       throw reject(StepLimits.tooManyEntries(job, noun, name, count + more));
     }
@@ -334,7 +324,7 @@ final class Flow {
       boolean isDropped = kind.equals("signal") && misfit == null && !wasFurther();
       String problem = kind + " \"" + entry.text("Name") + "\" cannot be read. " + e.getMessage();
       String advice = "\nA retry drops this signal, unless it has keepSignals (--keep-signals).";
-      End end = End.invalid(isDropped && job.delivery.hasLevel5() ? problem + advice : problem);
+      End end = End.invalid(isDropped ? problem + advice : problem);
       if (isDropped) {
         misfitFields =
             Map.of("FailedStep", entry.text("Name"), "FailedSignal", entries.indexOf(entry) + 1);
@@ -448,8 +438,7 @@ final class Flow {
   Ending decided() {
     End end = ended;
     if (end != null && end.error() instanceof GiveUp) {
-      return Ending.technicalDeath(job, Reason.describe(end.error()))
-          .with(voidedByRetry(end.error()));
+      return Ending.technicalDeath(Reason.describe(end.error())).with(voidedByRetry(end.error()));
     }
     boolean hasHungStep = end != null && end.isWait() && hasRunningStep;
     return hasHungStep ? null : endingOf(end);

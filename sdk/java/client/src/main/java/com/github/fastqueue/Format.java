@@ -10,7 +10,6 @@ import java.util.Arrays;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.Callable;
-import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
@@ -109,8 +108,13 @@ record Format<T>(String what, Type type, Codec codec) {
     return decode(text, () -> codec.decode(text, type));
   }
 
-  T decodePayload(String text, Consumer<String> losses) {
-    return decode(text, () -> codec.decodePayload(text, type, losses));
+  /** Unlike {@link #decode(String)}, this rejects a text that the codec reads with a loss. */
+  T decodePayload(String text) {
+    return decode(text, () -> codec.decodePayload(text, type, Format::rejectLoss));
+  }
+
+  private static void rejectLoss(String loss) {
+    throw new IllegalArgumentException(loss);
   }
 
   @SuppressWarnings("unchecked")

@@ -56,8 +56,9 @@ final class Handling<I, O> {
       return job.usedFlow().ending();
     }
     StepWarnings.checkLateReturn(job, "the handler", job.cancellation.cause());
-    if (job.wantsRetry) {
-      StepWarnings.swallowedRetry(job);
+    if (job.wantsRetry && !Mistakes.isSilenced("swallowed_retry")) {
+      throw new IllegalStateException(
+          "swallowed_retry: middleware has caught the job's RetryAfter. Throw the error again.");
     }
     if (Unfinished.hasOpenWork(value)) {
       String text =
@@ -70,17 +71,10 @@ final class Handling<I, O> {
 
   static <I> I payload(JobQueue<I, ?> queue, Job job) {
     try {
-      return queue.payloads.decodePayload(job.message.text("Body"), loss -> handleLoss(job, loss));
+      return queue.payloads.decodePayload(job.message.text("Body"));
     } catch (FastQueueException e) {
       throw new GiveUp("invalid_payload: " + e.getMessage()).fromLibrary();
     }
-  }
-
-  private static void handleLoss(Job job, String loss) {
-    if (job.edition.rejectsLossyPayloads()) {
-      throw new IllegalArgumentException(loss);
-    }
-    StepWarnings.payloadMismatch(job, loss);
   }
 
   private Object call(Job job, I data, int depth) throws Exception {

@@ -6,10 +6,7 @@ import java.util.concurrent.Callable;
 
 /** What runs a job: a worker, or a test. */
 interface Host {
-  /** Stands for the maximum of attempts in a cluster without steps. */
-  int NO_STEPS = -1;
-
-  /** Returns the setting of the queue, with 0 for no limit, or NO_STEPS. */
+  /** Returns the setting of the queue, with 0 for no limit. */
   int maxAttempts();
 
   boolean isStopping(Job job);

@@ -54,8 +54,6 @@ public final class Job {
   final Fields message;
   final Host host;
   final Delivery delivery;
-  final StepRules rules;
-  final Edition edition; // of the program, which can differ from that of the queue
   final Settings settings;
   final Format<?> payloads;
   String origin = ""; // where its handler was registered, for warnings
@@ -72,31 +70,19 @@ public final class Job {
   volatile boolean mustRollBack;
 
   private final JobQueue<?, ?> queue;
-  private volatile Long peekedRestarts;
   private final Object lock =
       new Object(); // for the fields below, because steps can run in threads
   private boolean isClosed;
   private boolean hasReturned;
   private volatile Flow flow;
 
-  /** Creates a job for a test without a node. */
-  Job(JobQueue<?, ?> queue, Fields message, Host host, StepRules rules) {
-    this(queue, message, host, new Delivery(rules, rules.hasLevel4(), 0));
-  }
-
   Job(JobQueue<?, ?> queue, Fields message, Host host, Delivery delivery) {
-    this(queue, message, host, delivery, queue.client.settings.edition);
-  }
-
-  Job(JobQueue<?, ?> queue, Fields message, Host host, Delivery delivery, Edition edition) {
-    this.edition = edition;
     this.queue = queue;
     this.settings = queue.client.settings;
     this.payloads = queue.payloads;
     this.message = message;
     this.host = host;
     this.delivery = delivery;
-    this.rules = delivery.rules();
   }
 
   /** Returns the ID of the job, which is the same in every attempt. */
@@ -106,16 +92,10 @@ public final class Job {
 
   /**
    * Returns an ID for idempotency keys, which lasts across retries and changes at each {@link
-   * #restart}. Before the first restart, it equals {@link #id}. With nodes of 0.5, it makes a
-   * request.
+   * #restart}. Before the first restart, it equals {@link #id}.
    */
   public String turnId() {
-    if (rules.hasLevel4() && !delivery.hasLevel5() && peekedRestarts == null) {
-      long peeked = queue.job(id()).restarts();
-      check(); // without the lease, the count could be that of a later turn
-      peekedRestarts = peeked;
-    }
-    long restarts = peekedRestarts == null ? message.number("Restarts") : peekedRestarts;
+    long restarts = message.number("Restarts");
     return restarts == 0 ? id() : id() + "-" + restarts;
   }
 
@@ -170,7 +150,7 @@ public final class Job {
     return system("DeadLetterQueueSource");
   }
 
-  /** Returns what the job undoes, if it is a compensation from a cluster of version 0.7. */
+  /** Returns what the job undoes, if it is a compensation. */
   public Optional<Compensates> compensates() {
     return Compensates.of(message, settings.codec);
   }
@@ -249,7 +229,8 @@ public final class Job {
    * transaction around this call drops it.
    *
    * <p>If its queue is full, the worker waits for room, and does not run the handler again. If the
-   * queue rejects it, or is still missing or forbidden after 15 seconds, this job is dead.
+   * queue rejects it, or is still forbidden after 15 seconds, this job is dead. If the queue is
+   * still missing then, the attempt fails.
    *
    * <p>In the thread of a step, the job is instead sent with the save of that step, exactly once. A
    * step that fails sends nothing.
@@ -434,7 +415,8 @@ public final class Job {
   /**
    * Sends a child job, and returns its result or throws {@link ChildFailed}. Until then, it waits
    * like {@link #wait(String, Duration)}. <b>A call has no timeout by default,</b> so give the
-   * child's queue {@code maxAttempts}. A missing queue or right makes this job dead.
+   * child's queue {@code maxAttempts}. A missing queue fails the attempt, and a missing permission
+   * makes this job dead.
    */
   public <I, O> O call(String name, JobQueue<I, O> to, I data) {
     return call(name, to, data, o -> {});
@@ -505,8 +487,8 @@ public final class Job {
 
   /**
    * Reports whether the job has a step, a finished wait, a call or a signal with a name. It keeps a
-   * new step away from jobs that are already past its place. In edition 2, a step with onRollback
-   * or commit counts as soon as it has begun.
+   * new step away from jobs that are already past its place. A step with onRollback or commit
+   * counts as soon as it has begun.
    */
   public boolean has(String name) {
     return flow().has(name);

@@ -140,9 +140,6 @@ public final class JobHandle<O> {
         sendSignal(fields, true, idempotencyKey);
       }
     } catch (FastQueueException e) {
-      if (e.is("invalid") || e.is("upgrade_unfinished")) {
-        api.requireLevel(3, "signals");
-      }
       throw e.is("message_not_found")
           ? e.advise("A signal needs a job that was sent, and has not finished.")
           : e;
@@ -158,14 +155,11 @@ public final class JobHandle<O> {
     return cancelWith(o -> {});
   }
 
-  /** Like {@link #cancel}, with options, which need a cluster of version 0.6. */
+  /** Like {@link #cancel}, with options. */
   public boolean cancelWith(Consumer<CancelOptions> given) {
     api.settings.beforeStopOrCancel.run();
     var options = new CancelOptions();
     given.accept(options);
-    if (!options.fields.isEmpty()) {
-      api.requireLevel(5, "force and keepSignals");
-    }
     return Api.deleted(() -> sendCancel(options), "message_not_found");
   }
 
@@ -176,28 +170,20 @@ public final class JobHandle<O> {
    *
    * @param reason has up to 256 bytes, and can be null
    * @return false if the job has already finished
-   * @throws FastQueueException.Upgrade if the cluster is older than version 0.5
    */
   public boolean stop(String reason) {
     api.settings.beforeStopOrCancel.run();
-    try {
-      return Api.deleted(
-          () -> byIdOrKey("stop", byKey -> sendStop(reason, byKey, Map.of())), "message_not_found");
-    } catch (FastQueueException e) {
-      boolean isTooOld = e.is("upgrade_unfinished") || e.detail.startsWith("Action must be");
-      throw isTooOld ? Errors.tooOld("stop") : e;
-    }
+    return Api.deleted(
+        () -> byIdOrKey("stop", byKey -> sendStop(reason, byKey, Map.of())), "message_not_found");
   }
 
   /**
    * Like {@link #stop}, but it changes nothing if the job's commit has begun or succeeded.
    *
    * @throws FastQueueException.Conflict with the code "stop_too_late" in that case
-   * @throws FastQueueException.Upgrade if the cluster is older than version 0.7
    */
   public boolean stopBeforeCommit(String reason) {
     api.settings.beforeStopOrCancel.run();
-    api.requireLevel(6, "stopBeforeCommit");
     Map<String, Object> options = Map.of("BeforeCommit", true);
     return Api.deleted(
         () -> byIdOrKey("stop", byKey -> sendStop(reason, byKey, options)), "message_not_found");
@@ -211,7 +197,6 @@ public final class JobHandle<O> {
    */
   public boolean forceStop(String reason) {
     api.settings.beforeStopOrCancel.run();
-    api.requireLevel(5, "forceStop");
     return Api.deleted(() -> sendStop(reason, false, Map.of("Force", true)), "message_not_found");
   }
 
@@ -224,7 +209,6 @@ public final class JobHandle<O> {
    *     has followed them
    * @throws FastQueueException.Conflict with {@code redo}, unless the job is dead or an idle dead
    *     letter
-   * @throws FastQueueException.Upgrade with {@code redo}, if the cluster is older than version 0.5
    */
   public void retry(String... redo) {
     retryWith(o -> o.redo(redo));
@@ -237,24 +221,12 @@ public final class JobHandle<O> {
     Map<String, Object> fields = naming(false);
     fields.put("Action", "ReturnMessage");
     fields.putAll(options.fields);
-    if (fields.containsKey("RedoCalls") || fields.containsKey("KeepSignals")) {
-      api.requireLevel(5, "redoCalls and keepSignals");
-    }
-    try {
-      logWarnings(
-          api.call(new Request("POST", queue.path(), fields, Request.Effect.ONCE, "State")));
-    } catch (FastQueueException e) {
-      throw fields.containsKey("Redo") && e.is("upgrade_unfinished") ? Errors.tooOld("redo") : e;
-    }
+    logWarnings(api.call(new Request("POST", queue.path(), fields, Request.Effect.ONCE, "State")));
   }
 
   @Override
   public String toString() {
     return "job " + (id.isEmpty() ? key : id) + " in " + queue.name();
-  }
-
-  long restarts() {
-    return sendPeek(false, 0, Clock.NEVER).number("Restarts");
   }
 
   private void sendSignal(Map<String, Object> signal, boolean byKey, String idempotencyKey) {
@@ -278,9 +250,8 @@ public final class JobHandle<O> {
   }
 
   private void sendCancel(CancelOptions options) {
-    if (ended) { // an older cluster rejects the field in a peek, but ignores it in a delete
-      String named = namedByKey();
-      sendDelete(Request.Effect.ONCE, id.isEmpty() || id.equals(named), options);
+    if (ended) {
+      sendDelete(Request.Effect.ONCE, id.isEmpty() || id.equals(namedByKey()), options);
       return;
     }
     byIdOrKey(

@@ -32,8 +32,8 @@ public final class JobQueue<I, O> {
   }
 
   /**
-   * Creates the queue unless it exists. It then holds 10,000 jobs, retries them forever, and keeps
-   * no results, unless the client has {@link ClientOptions#appDefaults}.
+   * Creates the queue unless it exists. It then holds a million jobs, gives each 20 attempts with
+   * up to an hour between them, and keeps results for a day.
    */
   public JobQueue<I, O> create() {
     return create(s -> {});

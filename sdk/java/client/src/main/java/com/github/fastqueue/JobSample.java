@@ -15,18 +15,15 @@ final class JobSample {
 
   private final JobQueue<?, ?> queue;
   private final int size;
-  private final boolean takesOthers;
 
   // Both hold IDs by the place that the jobs have got to.
   private final Map<String, List<String>> waiting = new LinkedHashMap<>();
   private final Map<String, List<String>> others = new LinkedHashMap<>();
   private int begun;
 
-  /** With {@code takesOthers}, it also has open jobs that have steps and do not wait. */
-  JobSample(JobQueue<?, ?> queue, int size, boolean takesOthers) {
+  JobSample(JobQueue<?, ?> queue, int size) {
     this.queue = queue;
     this.size = size;
-    this.takesOthers = takesOthers;
     scan("delayed", MAX_DELAYED_PAGES);
     scan("leased", MAX_OTHER_PAGES);
     scan("ready", MAX_OTHER_PAGES);
@@ -47,8 +44,7 @@ final class JobSample {
   Optional<Fields> read(String id) {
     try {
       return Optional.of(peek(Map.of("MessageId", id)).list("Messages").get(0))
-          .filter(job -> !JobStatus.of(job).hasEnded())
-          .filter(job -> takesOthers || job.has("Waiting"));
+          .filter(job -> !JobStatus.of(job).hasEnded());
     } catch (FastQueueException.NotFound e) {
       return Optional.empty();
     }
@@ -80,7 +76,7 @@ final class JobSample {
     Map<String, List<String>> places = wait.isPresent() ? waiting : others;
     String place = wait.orElse(job.text("StepCount"));
     List<String> ids = places.computeIfAbsent(place, unused -> new ArrayList<>());
-    if (ids.size() < size && (wait.isPresent() || takesOthers)) {
+    if (ids.size() < size) {
       ids.add(job.text("MessageId"));
     }
   }

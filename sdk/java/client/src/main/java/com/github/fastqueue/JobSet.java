@@ -166,12 +166,9 @@ public final class JobSet {
 
   private Fields look(Request request) {
     Fields shown = client.api.call(request);
-    if (own != null) {
-      String mark = own.has("id") && shown.has("id") ? "id" : "created"; // nodes of 0.3 show no ID
-      if (!own.text(mark).equals(shown.text(mark))) {
-        throw Errors.of(
-            404, "set_not_found", "Set " + name + " was deleted, and a newer set has its name.");
-      }
+    if (own != null && !own.text("id").equals(shown.text("id"))) {
+      throw Errors.of(
+          404, "set_not_found", "Set " + name + " was deleted, and a newer set has its name.");
     }
     return shown;
   }

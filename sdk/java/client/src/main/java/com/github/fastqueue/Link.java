@@ -64,8 +64,6 @@ final class Link {
 
   private final Writes writes;
   private final List<Slots> subscribers;
-
-  private final boolean hasLevel3;
   private final Deque<Long> repeats;
   private final Deque<Heartbeat> heartbeats = new ArrayDeque<>();
   private final Map<Long, Consumer<Fields>> beating = new HashMap<>();
@@ -76,13 +74,10 @@ final class Link {
   private LinkClock clock; // null until the first result; no subscription begins before that
 
   Link(Socket socket, Writes writes, List<Slots> subscribers) {
-    Fields first = socket.opened.join();
     this.socket = socket;
     this.writes = writes;
     this.subscribers = subscribers;
-    time = first.number("Time");
-
-    hasLevel3 = first.number("MaxLevel") >= 3;
+    time = socket.opened.join().number("Time");
     repeats = new ArrayDeque<>(writes.open.keySet());
     // A new JVM can need seconds to connect, by which all leases would seem to be older.
     LinkClock.Moment asked = LinkClock.Moment.now();
@@ -179,7 +174,7 @@ final class Link {
       frame.add(
           own.credit == null ? "Subscribe" : "SetCredit",
           own.number,
-          own.credit == null ? fields + slots.subscription(hasLevel3) : fields);
+          own.credit == null ? fields + slots.subscription() : fields);
       own.credit = credit;
     }
   }
@@ -191,7 +186,7 @@ final class Link {
     if (subscription != null) {
       List<Fields> messages = frame.list("Messages");
       subscription.brought += messages.size();
-      int maxAttempts = frame.has("MaxAttempts") ? frame.count("MaxAttempts") : Host.NO_STEPS;
+      int maxAttempts = frame.count("MaxAttempts");
       subscription.isStale |=
           !subscription.slots.deliver(
               messages, clock.leased(time, subscription.since), maxAttempts, Delivery.of(frame));

@@ -19,23 +19,13 @@ public final class Mistakes {
 
   /** A correct program can get these, so they are only warnings in strict mode, too. */
   private static final Set<String> NEVER_ERRORS =
-      Set.of(
-          "call_order",
-          "call_items_changed",
-          "edition_mismatch",
-          "pause_mixed_groups",
-          "payload_mismatch");
+      Set.of("call_order", "call_items_changed", "pause_mixed_groups");
 
   private final Map<String, Set<String>> keysByCode = new ConcurrentHashMap<>();
 
   /** Warns once for each key, or for each calling line if that is null. Strict mode throws. */
   public void report(String code, String key, String text) {
     report(code, key, text, "", Mistakes::rethrow);
-  }
-
-  /** Like {@link #report(String, String, String)}, but it only warns in strict mode, too. */
-  public void warn(String code, String key, String text) {
-    warn(code, key, text, "");
   }
 
   private void warn(String code, String key, String text, String origin) {

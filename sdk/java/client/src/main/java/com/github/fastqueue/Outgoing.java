@@ -75,10 +75,6 @@ final class Outgoing {
     return option("MessageDeduplicationId") != null && !"signal".equals(option("IfExists"));
   }
 
-  boolean needsLevel4() {
-    return "once".equals(option("IfExists")) || "signal".equals(option("IfExists"));
-  }
-
   boolean sharesKeyWith(Outgoing other) {
     Object key = option("MessageDeduplicationId");
     return key != null && key.equals(other.option("MessageDeduplicationId"));

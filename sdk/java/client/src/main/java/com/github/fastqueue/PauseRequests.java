@@ -72,8 +72,7 @@ final class PauseRequests {
       slots.resume();
     }
     if (error != null && job.settings.mistakes.isNew("pause " + error.code, job.queue())) {
-      FastQueueException why = job.delivery.hasLevel5() ? error : Errors.tooOld("that");
-      Log.error(job + " cannot pause its " + scope + ". " + why.getMessage());
+      Log.error(job + " cannot pause its " + scope + ". " + error.getMessage());
     }
   }
 }

@@ -12,25 +12,6 @@ import java.util.TreeSet;
  * The settings of a queue. Times are rounded up to whole seconds, and the node checks the ranges.
  */
 public final class QueueSettings {
-  /** A cluster below the level of a setting ignores that setting. */
-  static final List<Map.Entry<String, Integer>> LEVELS =
-      List.of(
-          Map.entry("max_per_period", 3),
-          Map.entry("max_per_period_per_group", 3),
-          Map.entry("rate_period", 3),
-          Map.entry("fresh_attempts", 3),
-          Map.entry("topic", 3),
-          Map.entry("topics", 3),
-          Map.entry("delete_when_idle", 3),
-          Map.entry("remove_subscribers", 3),
-          Map.entry("nonblocking_topics", 4),
-          Map.entry("workflow", 4),
-          Map.entry("on_dead", 4),
-          Map.entry("lift_pauses", 5),
-          Map.entry("edition", 6),
-          Map.entry("limiter", 6),
-          Map.entry("limited_by", 6));
-
   final Map<String, Object> fields = new LinkedHashMap<>();
 
   QueueSettings() {}
@@ -314,16 +295,6 @@ public final class QueueSettings {
   }
 
   /**
-   * Whether all runs of a job, and its children, count as one job. For example, rates then count a
-   * job once, children get the group of their parent, and cancelling a job cancels its children.
-   * Set it on each queue whose jobs have steps, waits or children. It needs a cluster of version
-   * 0.5. Default: false.
-   */
-  public QueueSettings workflow(boolean isOn) {
-    return put("workflow", isOn);
-  }
-
-  /**
    * The queue that gets a new job for each death, with the payload and the group of the dead job,
    * and with its ID, queue and error as attributes. The dead job stays, so you can still retry it.
    * It cannot be combined with {@link #deadLetterQueue}. An empty name means none. It needs a
@@ -339,15 +310,6 @@ public final class QueueSettings {
    */
   public QueueSettings liftPauses(boolean isOn) {
     return put("lift_pauses", isOn);
-  }
-
-  /**
-   * The rules that the queue follows. With edition 2, work resumes by itself after a failure, and
-   * only a decision or a deadline rolls a job back. It includes {@link #workflow}. Edition 1 has
-   * the rules of version 0.6. From 1 to 2. It needs a cluster of version 0.7. Default: 1.
-   */
-  public QueueSettings edition(int limit) {
-    return put("edition", limit);
   }
 
   /**
@@ -368,6 +330,26 @@ public final class QueueSettings {
    */
   public QueueSettings limitedBy(String name) {
     return put("limited_by", name);
+  }
+
+  /**
+   * Accepts only 2, and has no effect.
+   *
+   * @hidden
+   */
+  public QueueSettings edition(int edition) {
+    RetiredOptions.checkEdition(edition);
+    return this;
+  }
+
+  /**
+   * Accepts only true, and has no effect.
+   *
+   * @hidden
+   */
+  public QueueSettings workflow(boolean isOn) {
+    RetiredOptions.checkSwitch("workflow", isOn);
+    return this;
   }
 
   private QueueSettings put(String name, Object value) {

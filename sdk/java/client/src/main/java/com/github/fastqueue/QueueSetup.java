@@ -48,9 +48,7 @@ final class QueueSetup {
     try {
       configure("POST", "/v1/queues", named);
     } catch (FastQueueException e) {
-      if (e instanceof FastQueueException.Upgrade && named.containsKey("edition") && exists()) {
-        Log.warn("Queue " + name + " stays as it is. " + e.getMessage());
-      } else if (!e.is("queue_exists") && !e.is("forbidden")) {
+      if (!e.is("queue_exists") && !e.is("forbidden")) {
         throw e;
       }
       if (!expected.isEmpty() || e.is("forbidden")) {
@@ -73,30 +71,14 @@ final class QueueSetup {
 
   private Map<String, Object> withDefaults() {
     var all = new LinkedHashMap<>(fields);
-    if (Fields.of(fields).flag("limiter")) {
-      return all;
-    }
-    if (api.settings.appDefaults && !Fields.of(fields).flag("topic") && !isTemporary()) {
-      all.putIfAbsent("workflow", true);
+    Fields given = Fields.of(fields);
+    if (!given.flag("limiter") && !given.flag("topic") && !isTemporary()) {
       all.putIfAbsent("max_length", 1_000_000);
       all.putIfAbsent("keep_finished", 86_400);
       all.putIfAbsent("max_attempts", 20);
-      all.putIfAbsent("max_retry_delay", Math.max(3600, Fields.of(fields).number("retry_delay")));
-    }
-    if (api.settings.edition.includesAppDefaults() && !Fields.of(fields).flag("topic")) {
-      all.putIfAbsent("edition", api.settings.edition.number);
-      all.remove("edition", Edition.ONE.number); // the default, which older clusters would reject
+      all.putIfAbsent("max_retry_delay", Math.max(3600, given.number("retry_delay")));
     }
     return all;
-  }
-
-  private boolean exists() {
-    try {
-      details(api, name);
-      return true;
-    } catch (FastQueueException.NotFound e) {
-      return false;
-    }
   }
 
   boolean isTemporary() {
@@ -109,13 +91,6 @@ final class QueueSetup {
   }
 
   private void configure(String method, String path, Map<String, Object> body) {
-    int checkedLevel = 0;
-    for (var setting : QueueSettings.LEVELS) {
-      if (setting.getValue() > checkedLevel && body.containsKey(setting.getKey())) {
-        api.requireLevel(setting.getValue(), setting.getKey());
-        checkedLevel = setting.getValue();
-      }
-    }
     api.call(Request.write(method, path, body))
         .optional("warning")
         .ifPresent(warning -> Log.warn("Queue " + name + ": " + warning));

@@ -186,7 +186,7 @@ final class Rehearsal implements Host {
     if (commit != null && !isCommitted && Reason.decision(error) instanceof GiveUp) {
       return result(null, new GiveUp("commit_unknown: " + Reason.describe(error)), List.of());
     }
-    boolean failureRollsBack = Ending.isHandlersFailure(job, error) && !Ending.isHeld(job, error);
+    boolean failureRollsBack = Ending.isHandlersFailure(job, error) && Ending.isDecided(job, error);
     if (canRollBack() && (stop != null || failureRollsBack)) {
       sent.addAll(held.values());
       add("rollback", "", Map.of("Error", stop != null ? stopReason : Reason.describe(error)));

@@ -7,7 +7,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** Explains why the cluster has rejected the follow-up jobs, the children or the wait of a run. */
-record Rejection(Job job, Ending ending, FastQueueException error) {
+record Rejection(Ending ending, FastQueueException error) {
   /** Nodes give the position of a follow-up job instead of its queue. */
   private static final Pattern POSITION =
       Pattern.compile(
@@ -49,10 +49,7 @@ record Rejection(Job job, Ending ending, FastQueueException error) {
     if (ending.sends().isEmpty()) {
       return new Obstacle("the cluster", error.detail);
     }
-    boolean isOldLimit = error.detail.contains("Send must be an array of at most 10 ");
-    return new Obstacle(
-        String.join(" or ", new LinkedHashSet<>(ending.sends())),
-        isOldLimit ? Errors.tooOld("more than 10 follow-up jobs").detail : error.detail);
+    return new Obstacle(String.join(" or ", new LinkedHashSet<>(ending.sends())), error.detail);
   }
 
   String reason() {
@@ -73,11 +70,11 @@ record Rejection(Job job, Ending ending, FastQueueException error) {
 
   /** The job is dead if another run would end in the same way. */
   Ending instead() {
-    return isFinal() ? Ending.technicalDeath(job, reason()) : Ending.failure(reason());
+    return isFinal() ? Ending.technicalDeath(reason()) : Ending.failure(reason());
   }
 
   boolean isFinal() {
-    boolean awaitsDeploy = job.settings.appDefaults && error.is("queue_not_found");
+    boolean awaitsDeploy = error.is("queue_not_found");
     return !awaitsDeploy && Set.of(400, 403, 404, 409, 413).contains(error.status);
   }
 }

@@ -216,16 +216,6 @@ final class Replay implements Host {
     Map<String, Object> message = new HashMap<>(peeked.toMap());
     message.put("Steps", records);
     message.put("SystemAttributes", system);
-    Map<String, Object> frame =
-        Map.of(
-            "Workflow",
-            queue.flag("workflow"),
-            "Rollbacks",
-            true,
-            "Edition",
-            queue.count("edition"));
-    Delivery delivery = Delivery.of(Fields.of(frame));
-    return new Job(
-        assignment.queue(), Fields.of(message), this, delivery, assignment.options().edition);
+    return new Job(assignment.queue(), Fields.of(message), this, Delivery.SIMULATED);
   }
 }

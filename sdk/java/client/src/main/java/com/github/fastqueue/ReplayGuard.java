@@ -44,8 +44,7 @@ final class ReplayGuard {
   ReplayGuard(Flow flow, Job job, List<Fields> entries) {
     this.flow = flow;
     this.entries = entries;
-    boolean isOn = job.edition.holdsChangedCode() && job.diedIn().isEmpty();
-    this.newest = isOn ? newestLandmark(entries, job.queue()) : null;
+    this.newest = job.diedIn().isEmpty() ? newestLandmark(entries, job.queue()) : null;
   }
 
   /**

@@ -19,9 +19,6 @@ final class RollbackOptions {
 
   /** Checks the options before a step or call has any effect. Needs the lock of the flow. */
   void prepare(Flow flow, String noun, String name) {
-    if (isUsed() && !flow.job.delivery.hasLevel5()) {
-      throw flow.awaitUpgrade("onRollback and commit");
-    }
     if (onRollback == null) {
       return;
     }

@@ -13,7 +13,7 @@ final class Saves implements Host {
   private static final double DISK_PAUSE = 1;
 
   /** As in the latest delivery. */
-  volatile int maxAttempts = NO_STEPS;
+  volatile int maxAttempts;
 
   private final Shift shift;
   private final Receipts receipts;
@@ -123,7 +123,7 @@ final class Saves implements Host {
     var save = new Ending("RenewLease", fields, FollowUps.queues(sends), false, null);
     String what = "step \"" + step.get("Name") + "\"";
     FastQueueException error = request(job, fields);
-    if (error != null && new Rejection(job, save, error).canPass()) {
+    if (error != null && new Rejection(save, error).canPass()) {
       job.pauses.begin();
       slots.lendSharedSlot(job);
       try {
@@ -141,7 +141,7 @@ final class Saves implements Host {
         || Receipts.isJobGone(error)) {
       return outcome(job, step, error);
     }
-    var rejection = new Rejection(job, save, error);
+    var rejection = new Rejection(save, error);
     if (rejection.canPass() && job.cancellation.cause() != null) {
       return Flow.End.of(new JobCancelled(job.cancellation.cause()));
     }

@@ -99,12 +99,7 @@ final class Search {
   private static void find(Api api, String query, Map<String, FoundJob<Object>> jobs) {
     String after = "";
     do {
-      Fields page;
-      try {
-        page = api.call(Request.get("/v1/jobs?" + query + after, "jobs"));
-      } catch (FastQueueException e) {
-        throw e.is("not_found") ? Errors.tooOld("find") : e;
-      }
+      Fields page = api.call(Request.get("/v1/jobs?" + query + after, "jobs"));
       for (Fields job : page.list("jobs")) {
         jobs.put(
             job.text("Queue") + " " + job.text("MessageId"),

@@ -5,10 +5,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 
-/**
- * One request with messages. A single one is a batch, too, because old nodes reject unknown fields
- * only there.
- */
+/** One request with messages. A single one is a batch, too. */
 final class SendRequest {
   /**
    * What a node has done with one message.

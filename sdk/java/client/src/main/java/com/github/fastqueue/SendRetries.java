@@ -34,7 +34,7 @@ final class SendRetries {
 
   /** Plans the next try after a rejected one. Returns false if the rejection stands. */
   boolean plan(FastQueueException error, double triedAt) {
-    var rejection = new Rejection(job, operation, error);
+    var rejection = new Rejection(operation, error);
     if (Rejection.needsRoom(error)) {
       String jobs = operation.hasFollowUps() ? "follow-up jobs" : "children";
       String stored = operation.sends().isEmpty() ? "result" : jobs;

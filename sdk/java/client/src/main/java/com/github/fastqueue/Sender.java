@@ -65,9 +65,6 @@ final class Sender<O> {
         break;
       }
     }
-    if (start == 0) {
-      checkLevel(messages, end < messages.size());
-    }
     try {
       send(messages.subList(start, end), start);
     } catch (FastQueueException e) {
@@ -75,16 +72,6 @@ final class Sender<O> {
         throw e;
       }
       IntStream.range(start, end).forEach(i -> failed.put(i, e));
-    }
-  }
-
-  /** An older cluster must not store some of the messages, and reject the others. */
-  private void checkLevel(List<Outgoing> messages, boolean hasSeveralBatches) {
-    long newer = messages.stream().filter(Outgoing::needsLevel4).count();
-    if (newer > 0 && newer < messages.size()) {
-      client.api.requireLevel(4, Errors.NEWER_IF_EXISTS);
-    } else if (hasSeveralBatches && messages.stream().anyMatch(m -> m.option("IfExists") != null)) {
-      client.api.requireLevel(3, "ifExists");
     }
   }
 

@@ -22,8 +22,6 @@ final class Settings {
   final Tracing tracing;
   final Transport transport = new Transport(this::newHttpClient);
   final Mistakes mistakes = new Mistakes();
-  final boolean appDefaults;
-  final Edition edition;
   final Runnable beforeSend;
   final Runnable beforeStopOrCancel;
   final Consumer<Runnable> aroundCreate;
@@ -49,8 +47,6 @@ final class Settings {
                 file(null, env.get("FASTQUEUE_API_KEY_FILE")));
     codec = Objects.requireNonNullElseGet(options.codec, Codec::standard);
     tracing = new Tracing(options.tracer);
-    edition = options.edition;
-    appDefaults = options.appDefaults || edition.includesAppDefaults();
     beforeSend = Objects.requireNonNullElse(options.beforeSend, () -> {});
     beforeStopOrCancel = Objects.requireNonNullElse(options.beforeStopOrCancel, () -> {});
     aroundCreate = Objects.requireNonNullElse(options.aroundCreate, Runnable::run);

@@ -90,7 +90,7 @@ final class Slots {
                 options.threadFactory, () -> Threads.factory(queue.name(), true)));
   }
 
-  String subscription(boolean hasLevel3) {
+  String subscription() {
     String fields =
         receipts.queue
             + Json.more(
@@ -102,9 +102,7 @@ final class Slots {
                     "VisibilityTimeout",
                     options.visibility));
     // No slot waits for the result of a plain delete, so the node may hold it.
-    return hasLevel3
-        ? fields + ",\"Steps\":true,\"Patient\":true" + (share == null ? "" : share.fields)
-        : fields;
+    return fields + ",\"Steps\":true,\"Patient\":true" + (share == null ? "" : share.fields);
   }
 
   /** Nothing confirms a subscription, so a heartbeat asks for the right. */
@@ -201,12 +199,11 @@ final class Slots {
   /** Takes jobs whose leases have begun at a time. Returns false if they are too old to begin. */
   boolean deliver(List<Fields> messages, double leased, int maxAttempts, Delivery delivery) {
     saves.maxAttempts = maxAttempts;
-    StepWarnings.checkEdition(queue, options.edition, delivery);
     double now = Clock.now();
     double renewAt = leased + options.visibility / 2.0;
     List<Lease> leases =
         messages.stream()
-            .map(message -> new Job(queue, message, saves, delivery, options.edition))
+            .map(message -> new Job(queue, message, saves, delivery))
             .map(job -> new Lease(job, now, leased, renewAt))
             .toList();
     synchronized (GATE) {
@@ -262,7 +259,7 @@ final class Slots {
           if (isNew) {
             note(lease, why + "It waits in the queue while this process has other jobs");
           }
-          settle(lease, notBegun().with(Map.of("DelaySeconds", delay)));
+          settle(lease, Ending.NOT_BEGUN.with(Map.of("DelaySeconds", delay)));
         });
   }
 
@@ -327,7 +324,7 @@ final class Slots {
         }
       }
       if (now > lease.renewAt) { // the process was suspended
-        settle(lease, notBegun());
+        settle(lease, Ending.NOT_BEGUN);
         continue;
       }
       lease.began = now;
@@ -430,7 +427,7 @@ final class Slots {
   }
 
   private void settled(Lease lease, Ending ending, FastQueueException error) {
-    if (error != null && new Rejection(lease.job, ending, error).canPass()) {
+    if (error != null && new Rejection(ending, error).canPass()) {
       var delete =
           new WaitingDelete(lease.job, ending, receipts, last -> conclude(lease, ending, last));
       synchronized (GATE) {
@@ -449,7 +446,7 @@ final class Slots {
         && (!ending.sends().isEmpty() || ending.waitName() != null)
         && !error.isInDoubt()
         && !Receipts.isJobGone(error)) {
-      var rejection = new Rejection(lease.job, ending, error);
+      var rejection = new Rejection(ending, error);
       Log.error(lease.job + " has failed: " + rejection.reason());
       instead = rejection.instead();
     } else if (error != null
@@ -475,13 +472,6 @@ final class Slots {
         resume();
       }
     }
-  }
-
-  /** The delivery then counts for no rate either. Only a cluster with steps knows that field. */
-  Ending notBegun() {
-    return saves.maxAttempts == Host.NO_STEPS
-        ? Ending.UNUSED
-        : Ending.returned(Map.of("NotBegun", true));
   }
 
   private void note(Lease lease, String text) {
@@ -555,7 +545,7 @@ final class Slots {
 
   private void returnWaiting(double before) {
     while (!waiting.isEmpty() && waiting.element().since < before) {
-      settle(waiting.element(), notBegun());
+      settle(waiting.element(), Ending.NOT_BEGUN);
     }
   }
 
@@ -565,7 +555,7 @@ final class Slots {
       boolean isTooOld = batches != null && now > lease.renewAt;
       if (isTooOld || now - lease.since > (canBegin ? LONGEST_AHEAD : options.visibility / 2.0)) {
         isStalled |= canBegin && isStarting;
-        settle(lease, notBegun());
+        settle(lease, Ending.NOT_BEGUN);
       }
     } else if (now > lease.giveUpAt) {
       abandon(lease);
@@ -643,7 +633,7 @@ final class Slots {
     } else {
       note(lease, "has no new lease: " + error.getMessage());
       if (!lease.hasBegun()) {
-        settle(lease, Receipts.isGone(error) ? null : notBegun());
+        settle(lease, Receipts.isGone(error) ? null : Ending.NOT_BEGUN);
       } else if (Receipts.isGone(error)) {
         lose(lease, "it was cancelled or another worker has it");
       } else {
@@ -694,7 +684,7 @@ final class Slots {
     for (Lease lease : Stream.concat(waiting.stream(), running.stream()).toList()) {
       // One return can make the gate postpone others.
       if (!lease.hasBegun() && !lease.isOver && isAffected.test(lease)) {
-        settle(lease, notBegun());
+        settle(lease, Ending.NOT_BEGUN);
       }
     }
   }

@@ -82,7 +82,7 @@ final class Socket implements WebSocket.Listener {
           http.newWebSocketBuilder()
               .subprotocols("fastqueue.v1")
               .header("Authorization", authorization)
-              .header("FastQueue-Features", "tries, rollbacks, editions, raw-bodies")
+              .header("FastQueue-Features", "tries, rollbacks, editions, level, raw-bodies")
               .connectTimeout(Duration.ofNanos(Clock.nanos(settings.timeout)))
               .buildAsync(address, this);
     } catch (RejectedExecutionException e) {
@@ -188,12 +188,6 @@ final class Socket implements WebSocket.Listener {
     for (Throwable one : Reason.chain(cause)) {
       if (one instanceof WebSocketHandshakeException handshake) {
         FastQueueException error = Errors.ofResponse(url, handshake.getResponse()).inDoubt(false);
-        if (error.is("not_found") || error.is("upgrade_unfinished")) {
-          return new FastQueueException.Upgrade(
-                  error.detail
-                      + " Workers need a cluster of level 2, so finish the upgrade of the nodes, or check FASTQUEUE_URL.")
-              .withStatus(error.status);
-        }
         if (error.status == 426) {
           return new FastQueueException.Invalid(
                   error.code,

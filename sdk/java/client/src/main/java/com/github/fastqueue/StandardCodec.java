@@ -56,7 +56,7 @@ final class StandardCodec implements Codec {
       throw new IllegalArgumentException(
           "it would arrive changed. " + ADVICE + " The change is at " + path.get() + ".");
     }
-    // Programs for 0.4 can rely on a change of the same length being sent, such as a last digit.
+    // A change of the same length, such as a last digit, is only reported.
     CheckedCodec.reportChange(mistakes, type, path.get(), ADVICE);
   }
 

@@ -270,7 +270,7 @@ final class Step<T> {
       text = format.encode(value);
     } catch (FastQueueException e) {
       Mistakes.rethrow(e);
-      if (format.type() != Object.class || !job.edition.savesStepWithoutValue()) {
+      if (format.type() != Object.class) {
         throw e;
       }
       StepWarnings.unsavedValue(job, name, e.getMessage());
@@ -328,7 +328,7 @@ final class Step<T> {
   }
 
   private Flow.End saveFailure(Throwable error, boolean isTechnical) {
-    if (isTechnical && job.delivery.hasLevel6()) {
+    if (isTechnical) {
       fields.put("Technical", true);
     }
     String reason = Reason.shortened(Reason.describe(error));
@@ -339,14 +339,9 @@ final class Step<T> {
     }
     boolean mayBeFromStop = Reason.decision(error) == null;
     boolean mustWait = !flow.tryTurn(this);
-    boolean keepsFailure = mustWait && job.rules.hasLevel4();
-    Flow.End end = mustWait && !keepsFailure ? awaitTurn(mayBeFromStop) : null;
-    if (end != null) {
-      return end;
-    }
     Log.error(job + ": step " + name + " has failed its last attempt", error);
-    end =
-        keepsFailure
+    Flow.End end =
+        mustWait
             ? keepAndSave(reason, mayBeFromStop)
             : job.host.save(job, fields, List.of(), mayBeFromStop);
     return Flow.End.STOPPED.equals(end) ? withoutTry(end) : end;
@@ -358,7 +353,7 @@ final class Step<T> {
     if (!hasHadNoEffect(error)) {
       return Flow.End.of(new GiveUp(reason).fromLibrary());
     }
-    Flow.End end = awaitTurn(false);
+    Flow.End end = awaitTurn();
     if (end != null) {
       return withoutTry(end); // a try without an effect is safe to repeat
     }
@@ -384,17 +379,14 @@ final class Step<T> {
   private Flow.End keepAndSave(String reason, boolean mayBeFromStop) {
     Flow.End end = tries.keepFailure(reason, fields.containsKey("Technical"), mayBeFromStop);
     if (end == null) {
-      end = awaitTurn(false);
+      end = awaitTurn();
     }
     return end == null ? job.host.save(job, fields, List.of(), false) : end;
   }
 
   /** Waits for the other steps. Returns null if this step can then save its failure. */
-  private Flow.End awaitTurn(boolean mayBeFromStop) {
-    // After a wait, the worker cannot tell whether its stop has caused the error.
-    if (flow.awaitTurn(this) && mayBeFromStop && job.host.isStopping(job)) {
-      return Flow.End.STOPPED;
-    }
+  private Flow.End awaitTurn() {
+    flow.awaitTurn(this);
     return flow.hasFirmEnd() ? flow.ended() : null;
   }
 }

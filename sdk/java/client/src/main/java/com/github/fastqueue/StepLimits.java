@@ -36,6 +36,6 @@ final class StepLimits {
   }
 
   private static boolean hasExtraRoom(Job job) {
-    return job.rules.hasLevel4() && job.diedIn().isPresent();
+    return job.diedIn().isPresent();
   }
 }

@@ -33,7 +33,7 @@ public final class StepOptions {
   /**
    * Saves a compensation before the first try: a job that the cluster sends if this job rolls back.
    * A stop causes that, and so does an uncaught {@link FlowFailure} or {@link GiveUp}. <b>The job
-   * must reach a {@link #commit} before it returns,</b> and its queue needs the setting workflow.
+   * must reach a {@link #commit} before it returns.</b>
    */
   public <I> StepOptions onRollback(JobQueue<I, ?> to, I data) {
     return onRollback(to, data, o -> {});

@@ -14,17 +14,6 @@ final class StepWarnings {
 
   private StepWarnings() {}
 
-  static void checkEdition(JobQueue<?, ?> queue, Edition program, Delivery delivery) {
-    int actual = Math.max(delivery.edition(), 1);
-    if (actual != program.number) {
-      String text =
-          "The %s has edition %s, but its worker has edition %s. Unless a deploy is under way,"
-              + " change the worker, or run \"fastqueue queue update %s --edition %s\".";
-      String filled = text.formatted(queue, actual, program.number, queue.name(), program.number);
-      queue.client.settings.mistakes.report("edition_mismatch", queue.name(), filled);
-    }
-  }
-
   static void tooManyAttempts(Job job, String name, int attempts, int maxAttempts) {
     String text =
         "step \"%s\" has %s attempts, but the queue's max_attempts ends it after %s."
@@ -127,21 +116,6 @@ final class StepWarnings {
   static void unsavedValue(Job job, String name, String why) {
     String text = "step \"%s\" is saved without its value, so reading that value fails. %s";
     warn(job, "step_value_changes", name, text.formatted(name, why), e -> failRun(job, e));
-  }
-
-  static void payloadMismatch(Job job, String loss) {
-    warn(job, "payload_mismatch", "", "its payload arrives changed, because " + loss);
-  }
-
-  static void swallowedRetry(Job job) {
-    if (job.edition.failsSwallowedRetry() && !Mistakes.isSilenced("swallowed_retry")) {
-      throw new IllegalStateException(
-          "swallowed_retry: middleware has caught the job's RetryAfter. Throw the error again.");
-    }
-    String text =
-        "middleware has caught its RetryAfter, so it counts as done, and does not run again."
-            + " Throw the error again";
-    warn(job, "swallowed_retry", "", text);
   }
 
   /** A late success can be real, so this names each job, and is no error in strict mode. */

@@ -59,7 +59,7 @@ public final class TestNode implements AutoCloseable {
     builder.environment().put("FASTQUEUE_ADMIN_PASSWORD", password);
     builder.environment().put("FASTQUEUE_CONFIG", ProcessBuilder.Redirect.DISCARD.file().getPath());
     if (flags.stream().noneMatch(flag -> flag.matches("--?(peers|standby|cluster-addr)(=.*)?"))) {
-      builder.environment().put("FASTQUEUE_TEST_CLOCK", "true"); // 0.5 would reject the flag
+      builder.environment().put("FASTQUEUE_TEST_CLOCK", "true");
     }
     try {
       process = builder.start();
@@ -156,15 +156,8 @@ public final class TestNode implements AutoCloseable {
             "workers",
             workedQueues());
     var request = new Request("POST", "/v1/cluster/advance", body, Request.Effect.ONCE, "time");
-    try {
-      Fields response = api(apiKey).call(request.waiting(limit, Clock.NEVER).withoutRetry());
-      return response.time("time").orElseThrow();
-    } catch (FastQueueException.NotFound e) {
-      throw e.is("not_found")
-          ? new FastQueueException.Upgrade(
-              "advance needs version 0.6 or newer of the program fastqueue.")
-          : e;
-    }
+    Fields response = api(apiKey).call(request.waiting(limit, Clock.NEVER).withoutRetry());
+    return response.time("time").orElseThrow();
   }
 
   /** Deletes all schedules, sets and queues. That ends their workers. */

@@ -91,12 +91,10 @@ public final class TestRun<I, O> {
   private String stopReason;
   private boolean stopsAtStep;
   private int maxRestarts = 100;
-  private Edition edition;
 
   private TestRun(JobQueue<I, O> queue, Handler<I, O> handler) {
     this.queue = queue;
     this.handler = handler;
-    this.edition = queue.client.settings.edition;
   }
 
   /** Prepares a run. The queue gives its name and its types, and gets no request. */
@@ -110,9 +108,13 @@ public final class TestRun<I, O> {
     return this;
   }
 
-  /** Sets the edition of the handler and its queue. Default: {@link ClientOptions#edition}. */
+  /**
+   * Accepts only 2, and has no effect.
+   *
+   * @hidden
+   */
   public TestRun<I, O> edition(int edition) {
-    this.edition = Edition.of(edition);
+    RetiredOptions.checkEdition(edition);
     return this;
   }
 
@@ -274,7 +276,7 @@ public final class TestRun<I, O> {
   }
 
   private Job job(Fields message, Rehearsal host) {
-    return new Job(queue, message, host, Delivery.forTest(edition), edition);
+    return new Job(queue, message, host, Delivery.SIMULATED);
   }
 
   private Fields message(Outgoing sent, int attempt, int restarts, Rehearsal host) {

@@ -50,7 +50,7 @@ final class Tries {
   }
 
   boolean needsCounter() {
-    return attempts > 0 && job.rules.hasLevel4();
+    return attempts > 0;
   }
 
   Flow.End begin(RollbackOptions options) {
@@ -94,10 +94,7 @@ final class Tries {
     if (keptFailure != null) {
       return null;
     }
-    int kept = count;
-    if (job.delivery.hasLevel6()) {
-      kept = isTechnical ? Math.max(count, 1) : 0;
-    }
+    int kept = isTechnical ? Math.max(count, 1) : 0;
     var counter = Map.<String, Object>of("Name", name, "Count", kept, "Error", error);
     Flow.End end = job.host.saveTry(job, counter, isUnexpected);
     if (end == null) {
@@ -112,7 +109,7 @@ final class Tries {
 
   /** Reports whether nobody has counted some tries. A saved step resets the job's attempts. */
   private boolean usesJobAttempts() {
-    return !job.rules.hasLevel4() || job.message.flag("Uncounted");
+    return job.message.flag("Uncounted");
   }
 
   private Optional<String> cutOff() {

@@ -15,7 +15,6 @@ final class WaitingDelete {
   private final Ending ending;
   private final Receipts receipts;
   private final Consumer<FastQueueException> done;
-  private boolean overflows;
   private double renewAt = Clock.NEVER;
   private String progress = "";
   private double triedAt;
@@ -27,7 +26,6 @@ final class WaitingDelete {
     this.done = done;
     String reached = ending.waitName() == null ? "finished" : "reached " + ending.waitName();
     this.retries = new SendRetries(job, ending, reached);
-    this.overflows = ending.waitName() == null && !ending.sends().isEmpty();
   }
 
   void repeat() {
@@ -39,6 +37,7 @@ final class WaitingDelete {
     }
     // The text "waits for room" would otherwise stay while the children run.
     Ending next = progress.isEmpty() ? ending : ending.withProgress(job);
+    boolean overflows = ending.waitName() == null && !ending.sends().isEmpty();
     receipts.settle(job, overflows ? next.with(Map.of("Overflow", true)) : next, this::deleted);
   }
 
@@ -65,10 +64,7 @@ final class WaitingDelete {
   }
 
   private void deleted(FastQueueException error) {
-    if (error != null && overflows && error.is("upgrade_unfinished")) { // the field needs level 3
-      overflows = false;
-      repeat();
-    } else if (error != null && retries.plan(error, triedAt)) {
+    if (error != null && retries.plan(error, triedAt)) {
       isPaused = true;
       if (!progress.equals(retries.progress)) {
         progress = retries.progress;

@@ -43,7 +43,6 @@ final class Waits {
                     "waitAny needs 1 to " + MAX_NAMES + " names, but has " + names.size());
               }
               names.forEach(name -> flow.checkName("each signal of waitAny", name));
-              flow.requireLevel4("waitAny");
               return await(flow, "signal", names, timeout, options);
             });
     return new Job.Signal<>(end.text("Name"), value(flow, end, format));
@@ -56,7 +55,6 @@ final class Waits {
           flow.enter("restart", "restart");
           take(flow, "restart", List.of("restart"), List::of);
           flow.guard.checkNew("restart", "restart");
-          flow.requireLevel4("job.restart");
           var restart = new LinkedHashMap<String, Object>();
           restart.put("MessageBody", payload(flow, data));
           restart.put("UnreadSignals", flow.waits.unreadSignals());
@@ -97,7 +95,7 @@ final class Waits {
   static Error begin(Flow flow, Map<String, Object> wait, Duration delay, boolean isStoppable) {
     List<String> sends = wait.get("Queue") instanceof String queue ? List.of(queue) : List.of();
     String what = (sends.isEmpty() ? "wait" : "call") + " \"" + wait.get("Name") + "\"";
-    if (isStoppable && flow.job.rules.hasLevel4()) {
+    if (isStoppable) {
       wait.put("Stoppable", true);
     }
     var fields = new LinkedHashMap<String, Object>(Map.of("Wait", wait));

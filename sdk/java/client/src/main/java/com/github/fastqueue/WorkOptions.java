@@ -16,7 +16,6 @@ public final class WorkOptions {
   boolean untilEmpty;
   boolean keepSlot;
   boolean byGroup;
-  Edition edition;
   ThreadFactory threadFactory;
   Runnable beforeStep = () -> {};
   Middleware aroundStep = (job, next) -> next.call();
@@ -90,11 +89,12 @@ public final class WorkOptions {
   }
 
   /**
-   * The rules for which the handler is written: 1 or 2. Give its queue the same edition. Default:
-   * {@link ClientOptions#edition}.
+   * Accepts only 2, and has no effect.
+   *
+   * @hidden
    */
   public WorkOptions edition(int edition) {
-    this.edition = Edition.of(edition);
+    RetiredOptions.checkEdition(edition);
     return this;
   }
 

@@ -119,7 +119,6 @@ public final class Worker implements AutoCloseable {
       }
     }
     var given = new WorkOptions();
-    given.edition = queue.client.settings.edition;
     options.accept(given);
     untilEmpty |= given.untilEmpty;
     return given;

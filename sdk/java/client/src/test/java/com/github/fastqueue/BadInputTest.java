@@ -1,7 +1,6 @@
 package com.github.fastqueue;
 
 import static com.github.fastqueue.Support.assertFails;
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -11,18 +10,14 @@ import com.github.fastqueue.FastQueueException.Invalid;
 import com.github.fastqueue.FastQueueException.NotFound;
 import com.github.fastqueue.FastQueueException.Outcome;
 import com.github.fastqueue.FastQueueException.Unavailable;
-import com.github.fastqueue.FastQueueException.Upgrade;
 import com.github.fastqueue.JobStatus.State;
-import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
 import java.net.InetAddress;
-import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.ZoneOffset;
 import java.util.List;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -136,33 +131,6 @@ class BadInputTest {
           Outcome.UNKNOWN,
           assertFails(Unavailable.class, () -> jobs.send("a"), "No response").outcome());
       assertFails(Unavailable.class, () -> new Worker().add(jobs, ECHO).start(), "No response");
-    }
-  }
-
-  @Test
-  void olderClusterGetsNoSettingThatItWouldIgnore() throws IOException {
-    var requests = new CopyOnWriteArrayList<String>();
-    var server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
-    server.createContext(
-        "/",
-        exchange -> {
-          requests.add(exchange.getRequestMethod() + " " + exchange.getRequestURI());
-          exchange.sendResponseHeaders(200, 0);
-          exchange.getResponseBody().write("{\"level\":2}".getBytes(UTF_8));
-          exchange.close();
-        });
-    server.start();
-    try {
-      var client =
-          FastQueue.create(
-              o -> o.url("http://127.0.0.1:" + server.getAddress().getPort()).apiKey("key"));
-      assertFails(
-          Upgrade.class,
-          () -> client.textQueue("jobs").create(s -> s.maxPerPeriod(5)),
-          "max_per_period");
-      assertEquals(List.of("GET /v1/cluster"), requests);
-    } finally {
-      server.stop(0);
     }
   }
 

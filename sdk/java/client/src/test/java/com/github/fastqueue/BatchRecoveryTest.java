@@ -18,7 +18,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** Batches with a real node: after an outage, under a limit, and with groups. */
-class BatchRecoveryTest extends EditionFixture {
+class BatchRecoveryTest extends WorkflowFixture {
   private static final Duration SHORT = Duration.ofMillis(20);
 
   private final List<List<String>> calls = new CopyOnWriteArrayList<>();

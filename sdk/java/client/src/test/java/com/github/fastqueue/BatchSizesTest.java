@@ -4,7 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.util.List;
 import java.util.Map;
-import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** How the sizes of batches follow their outcomes, in simulated time. */
@@ -15,12 +14,12 @@ class BatchSizesTest {
   private final JobQueue<String, String> queue = FastQueue.create().textQueue("jobs");
   private final Lease fresh = lease(1, false);
   private final Lease retry = lease(8, false);
-  private BatchSizes sizes = new BatchSizes(1000, Edition.TWO);
+  private final BatchSizes sizes = new BatchSizes(1000);
 
   private Lease lease(int attempt, boolean isLast) {
     var system = Map.of("ApproximateReceiveCount", attempt);
     var message = Fields.of(Map.of("SystemAttributes", system, isLast ? "Confirm" : "-", true));
-    return new Lease(new Job(queue, message, null, StepRules.STANDARD), 0, 0, 0);
+    return new Lease(new Job(queue, message, null, Delivery.SIMULATED), 0, 0, 0);
   }
 
   private void end(int times, Lease lease, Ending ending, double now) {
@@ -61,13 +60,5 @@ class BatchSizesTest {
       end(50, fresh, SNOOZE, 60 * minute + 1);
       assertEquals(1000, sizes.of(fresh));
     }
-  }
-
-  @Test
-  void editionOneKeepsItsSizes() {
-    sizes = new BatchSizes(1000, Edition.ONE);
-    end(8, retry, Ending.DELETE, 0);
-    IntStream.range(0, 5).forEach(minute -> end(1, fresh, SNOOZE, 60 * minute));
-    assertEquals(List.of(1000, 1), List.of(sizes.of(fresh), sizes.of(retry)));
   }
 }

@@ -15,8 +15,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
-/** In edition 2, nothing new begins until the replay has reached the job's newest record. */
-class ChangedCodeTest extends EditionFixture {
+/** Nothing new begins until the replay has reached the job's newest record. */
+class ChangedCodeTest extends WorkflowFixture {
   private volatile Handler<String, String> code;
 
   private void step(Job job, String name) {
@@ -80,22 +80,21 @@ class ChangedCodeTest extends EditionFixture {
             job -> job.call("new", mails, "a"),
             job -> job.restart("b"));
     additions.stream()
-        .map(added -> CompletableFuture.supplyAsync(() -> deploy(2, added), this::inThread))
+        .map(added -> CompletableFuture.supplyAsync(() -> deploy(added), this::inThread))
         .toList()
         .forEach(run -> assertContains(run.join().error().orElseThrow().getMessage(), " is new"));
   }
 
   @Test
-  void editionOneEarlyReturnsAndEmptyCallsAreNotHeld() {
-    assertEquals("done", deploy(1, job -> step(job, "new")).result());
-    assertEquals("done", deploy(2, job -> job.callMany("new", mails, List.of())).result());
+  void earlyReturnsAndEmptyCallsAreNotHeld() {
+    assertEquals("done", deploy(job -> job.callMany("new", mails, List.of())).result());
     Handler<String, String> shortened =
         (data, job) -> job.has("old") ? "early" : job.step("old", String.class, () -> "old");
     assertEquals(Optional.empty(), TestRun.of(jobs, shortened).run("a").error());
   }
 
   /** Adds code before the step "old" as soon as a job has saved that step. */
-  private TestRun.Result<String> deploy(int edition, Consumer<Job> added) {
+  private TestRun.Result<String> deploy(Consumer<Job> added) {
     Handler<String, String> handler =
         (data, job) -> {
           if (job.has("old")) {
@@ -105,7 +104,7 @@ class ChangedCodeTest extends EditionFixture {
           job.wait("end", DAY);
           return "done";
         };
-    return TestRun.of(jobs, handler).edition(edition).run("a");
+    return TestRun.of(jobs, handler).run("a");
   }
 
   private void inThread(Runnable task) {

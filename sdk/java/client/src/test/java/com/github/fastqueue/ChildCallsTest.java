@@ -82,8 +82,7 @@ class ChildCallsTest {
   }
 
   @Test
-  void shiftedItemIsDeadInAWorkflowQueue() {
-    jobs.update(s -> s.workflow(true));
+  void shiftedItemMakesTheJobDead() {
     var children = echo();
     worker
         .add(

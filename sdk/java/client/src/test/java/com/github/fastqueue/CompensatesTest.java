@@ -17,7 +17,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.Test;
 
 /** A compensation knows what it undoes, and a stop can tell that it comes too late. */
-class CompensatesTest extends EditionFixture {
+class CompensatesTest extends WorkflowFixture {
   @Test
   void compensationGetsTheValueOfItsStepOrCall() throws InterruptedException {
     var children = client.textQueue("children").create();

@@ -13,7 +13,7 @@ import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
 /** The old code begins a job, and the check judges new code. */
-class DeployCheckTest extends EditionFixture {
+class DeployCheckTest extends WorkflowFixture {
   private final List<String> report = new ArrayList<>();
 
   private Handler<String, String> order(String step, Consumer<StepOptions> options, String wait) {

@@ -83,7 +83,6 @@ class MistakesTest extends WorkflowFixture {
   @Test
   void mistakeInTheLastTryOfAStepCausesNoRollback() {
     System.setProperty("fastqueue.strict", "1");
-    jobs.update(s -> s.workflow(true));
     var sent =
         run(
             (text, job) -> {

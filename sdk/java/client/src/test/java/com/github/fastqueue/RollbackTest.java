@@ -24,8 +24,7 @@ class RollbackTest extends WorkflowFixture {
   private volatile Consumer<Job> afterCharge;
 
   @BeforeEach
-  void useWorkflows() {
-    jobs.update(s -> s.workflow(true));
+  void startWorker() {
     worker.add(jobs, this::checkout).start();
   }
 
@@ -309,9 +308,6 @@ class RollbackTest extends WorkflowFixture {
   @Test
   @Tag("slow")
   void stepDoesNotRunWithoutItsCompensation() {
-    jobs.update(s -> s.workflow(false));
-    assertContains(deathOf(order(this::ship)), "invalid_step", "workflow");
-    jobs.update(s -> s.workflow(true));
     mails.delete();
     assertContains(deathOf(order(this::ship)), "queue_not_found", "onRollback", "mails");
     assertEquals(List.of(), events);
@@ -339,7 +335,7 @@ class RollbackTest extends WorkflowFixture {
   @Tag("slow")
   void endOfTheParentRefundsARetryingChild(FastQueue client) throws Exception {
     afterCharge = job -> job.step("pack", throwing(new RetryAfter(DAY, "down")));
-    var trips = client.textQueue("trips").create(s -> s.workflow(true));
+    var trips = client.textQueue("trips").create();
     var trip = trips.send("a", Support::keep);
     Support.drain(trips, (text, job) -> job.call("book", jobs, text, Support::keep));
     var order = jobs.job(trip.status().steps().get(0).children().get(0));

@@ -139,14 +139,12 @@ class StepTriesTest {
   }
 
   @Test
-  void onlyAStepWithAttemptsInANewClusterWritesACounter() {
-    for (StepRules rules : StepRules.values()) {
-      for (int attempts : List.of(0, 2)) {
-        var host = new Rehearsal(0, Codec.standard(), List.of(), Map.of());
-        var job = new Job(jobs, Fields.of(Map.of()), host, rules);
-        int written = job.step("pay", Integer.class, () -> host.tries().size(), attempts);
-        assertEquals(attempts > 0 && rules != StepRules.OLD_CLUSTER ? 1 : 0, written);
-      }
+  void onlyAStepWithAttemptsWritesACounter() {
+    for (int attempts : List.of(0, 2)) {
+      var host = new Rehearsal(0, Codec.standard(), List.of(), Map.of());
+      var job = new Job(jobs, Fields.of(Map.of()), host, Delivery.SIMULATED);
+      int written = job.step("pay", Integer.class, () -> host.tries().size(), attempts);
+      assertEquals(attempts > 0 ? 1 : 0, written);
     }
   }
 

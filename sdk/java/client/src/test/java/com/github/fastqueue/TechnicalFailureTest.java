@@ -9,8 +9,8 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** In edition 2, only a decision or a deadline rolls a job back. */
-class TechnicalFailureTest extends EditionFixture {
+/** Only a decision or a deadline rolls a job back. */
+class TechnicalFailureTest extends WorkflowFixture {
   private final Exception bug = new IllegalStateException("bug");
   private final Exception decision = new GiveUp("sold_out");
 
@@ -59,8 +59,6 @@ class TechnicalFailureTest extends EditionFixture {
     for (String how : List.of("decision", "deadline", "handled", "crash,refuse")) {
       assertTrue(endOf(jobs.send(how, Support::keep)).rolledBack(), how);
     }
-    jobs.update(s -> s.edition(1).workflow(true));
-    assertTrue(endOf(jobs.send("bug", Support::keep)).rolledBack());
   }
 
   @Test
@@ -71,7 +69,6 @@ class TechnicalFailureTest extends EditionFixture {
     assertTrue(run.children("book", List.of(bug, decision)).run("a,b").rolledBack());
     List.of("decision", "deadline", "handled")
         .forEach(how -> assertTrue(run.run(how).rolledBack(), how));
-    assertTrue(run.edition(1).run("bug").rolledBack());
   }
 
   @Test

@@ -1,7 +1,6 @@
 package com.github.fastqueue;
 
 import static com.github.fastqueue.Support.assertContains;
-import static com.github.fastqueue.Support.assertFails;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.time.Duration;
@@ -28,41 +27,21 @@ class WorkflowChecksTest extends WorkflowFixture {
   }
 
   @Test
-  void oldClusterGetsNothingNew() throws Exception {
-    var delay = Map.of("DelaySeconds", 60);
-    assertEquals(delay, inOldCluster(job -> job.waitAny(List.of("a", "b"), String.class, DAY)));
-    assertEquals(delay, inOldCluster(job -> job.restart("b")));
-    assertEquals(
-        delay, inOldCluster(job -> job.callMany("a", mails, List.of("a"), c -> c.timeout(DAY))));
-    assertEquals(3, warnings.with("too old").size());
-    assertEquals(
-        Map.of("Kind", "sleep", "Name", "a"), inOldCluster(job -> job.wait("a", DAY)).get("Wait"));
-    assertFails(
-        GiveUp.class,
-        () -> inOldCluster(job -> job.step("a", () -> job.send(mails, "a"))),
-        "invalid_step: job.send is inside a step",
-        "too old");
-  }
-
-  @Test
-  void rollbackOptionsAwaitTheUpgrade() throws Exception {
-    var delay = Map.of("DelaySeconds", 60);
-    assertEquals(delay, inOldCluster(job -> step(job, "a", o -> o.onRollback(mails, "a"))));
-    assertEquals(
-        delay, inOldCluster(job -> job.callMany("a", mails, List.of("a"), c -> c.commit())));
+  void deliveryWithoutALevelBeginsNothing() throws Exception {
+    List<Consumer<Job>> beginnings =
+        List.of(
+            job -> step(job, "a", o -> {}),
+            job -> step(job, "a", o -> o.onRollback(mails, "a")),
+            job -> job.wait("a", DAY),
+            job -> job.waitAny(List.of("a", "b"), String.class, DAY),
+            job -> job.call("a", mails, "a"),
+            job -> job.restart("b"));
+    for (Consumer<Job> beginning : beginnings) {
+      assertEquals(Ending.returned(Map.of("DelaySeconds", 60)), inOldCluster(beginning));
+    }
     assertEquals(List.of(), events);
-  }
-
-  @Test
-  void turnIdPeeksIfTheDeliveryLacksTheRestarts() throws Exception {
-    var sent =
-        run(
-            (text, job) ->
-                text.equals("a") ? job.restart("b") : job.waitFor("end", String.class, DAY));
-    untilWaiting(sent, "end");
-    var level4 = new Delivery(StepRules.STANDARD, false, 0);
-    var job = new Job(jobs, Fields.of(Map.of("MessageId", sent.id())), null, level4);
-    assertEquals(sent.id() + "-1", job.turnId());
+    assertEquals(beginnings.size(), warnings.with("Finish the upgrade of the cluster").size());
+    assertEquals(Ending.DELETE, inOldCluster(job -> {}));
   }
 
   private void assertInvalid(String text, Consumer<Job> work) {
@@ -70,12 +49,11 @@ class WorkflowChecksTest extends WorkflowFixture {
     assertContains(result.error().orElseThrow().getMessage(), "invalid_step:", text);
   }
 
-  private Map<String, Object> inOldCluster(Consumer<Job> work) throws Exception {
+  private Ending inOldCluster(Consumer<Job> work) throws Exception {
     var host = new Rehearsal(0, Codec.standard(), List.of(), Map.of());
     var handling =
         new Handling<>(jobs, Handler.of((data, job) -> work.accept(job)), List.of(), List.of());
-    return handling
-        .attempt(new Job(jobs, Fields.of(Map.of()), host, StepRules.OLD_CLUSTER))
-        .fields();
+    var frame = Fields.of(Map.of("Workflow", true, "Rollbacks", true, "Edition", 2));
+    return handling.attempt(new Job(jobs, Fields.of(Map.of()), host, Delivery.of(frame)));
   }
 }

@@ -20,11 +20,13 @@ abstract class WorkflowFixture {
   final Warnings warnings = new Warnings();
   final AtomicInteger runs = new AtomicInteger();
   final List<String> events = new CopyOnWriteArrayList<>();
+  FastQueue client;
   JobQueue<String, String> jobs;
   JobQueue<String, String> mails;
 
   @BeforeEach
   void createQueues(FastQueue client) {
+    this.client = client;
     jobs = client.textQueue("jobs").create(s -> s.maxAttempts(3).retryDelay(Duration.ZERO));
     mails = client.textQueue("mails").create();
   }
@@ -33,6 +35,8 @@ abstract class WorkflowFixture {
   void stop() {
     worker.close();
     warnings.close();
+    System.clearProperty("fastqueue.strict");
+    System.clearProperty("fastqueue.silence");
   }
 
   JobHandle<String> run(Handler<String, String> handler) {

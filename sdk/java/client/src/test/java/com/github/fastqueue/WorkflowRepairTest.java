@@ -156,7 +156,6 @@ class WorkflowRepairTest extends WorkflowFixture {
 
   @Test
   void signalForAReplacedJobIsLogged() throws Exception {
-    jobs.update(s -> s.workflow(true));
     worker.add(jobs, (text, job) -> job.waitFor("approval", String.class, DAY)).start();
     untilWaiting(jobs.send("old", o -> o.key("doc").ifExists(IfExists.REPLACE)), "approval");
     jobs.send("new", o -> o.key("doc").ifExists(IfExists.REPLACE));

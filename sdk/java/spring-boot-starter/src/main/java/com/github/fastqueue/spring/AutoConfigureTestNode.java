@@ -12,9 +12,9 @@ import org.springframework.context.annotation.Import;
 /**
  * Gives the context of a {@code @SpringBootTest} a real {@link TestNode}, as a bean.
  *
- * <p>The client then ignores the address and the credential of the application, and the start
- * creates the queue of each listener. Each context has its own node, so the listeners of a cached
- * one take no jobs from other tests. To pass flags to the node, declare the bean yourself instead.
+ * <p>The client then ignores the address and the credential of the application. Each context has
+ * its own node, so the listeners of a cached one take no jobs from other tests. To pass flags to
+ * the node, declare the bean yourself instead.
  */
 @Documented
 @Inherited

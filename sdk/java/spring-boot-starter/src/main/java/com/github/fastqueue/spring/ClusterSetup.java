@@ -14,7 +14,6 @@ import java.util.function.BooleanSupplier;
 final class ClusterSetup implements AutoCloseable {
   private static final System.Logger LOG = System.getLogger("fastqueue");
 
-  private final EditionRules rules;
   private final BooleanSupplier hasStarted;
   private final ThreadLocal<Boolean> isInTask = ThreadLocal.withInitial(() -> false);
 
@@ -22,14 +21,13 @@ final class ClusterSetup implements AutoCloseable {
   private final List<Runnable> pending = new ArrayList<>();
   private Thread thread; // runs while tasks are pending
 
-  ClusterSetup(EditionRules rules, BooleanSupplier hasStarted) {
-    this.rules = rules;
+  ClusterSetup(BooleanSupplier hasStarted) {
     this.hasStarted = hasStarted;
   }
 
   /** Runs a task now, or later if the cluster is down. */
   void run(Runnable task) {
-    if (!rules.startsWithoutCluster() || isInTask.get() || hasStarted.getAsBoolean()) {
+    if (isInTask.get() || hasStarted.getAsBoolean()) {
       task.run();
     } else if (isPending() || !attempt(task)) {
       postpone(task);
@@ -43,7 +41,7 @@ final class ClusterSetup implements AutoCloseable {
   /** Reports whether the application starts despite an error. */
   boolean tolerates(RuntimeException error) {
     Throwable cause = error instanceof ListenerException ? error.getCause() : error;
-    return rules.startsWithoutCluster() && cause instanceof FastQueueException.Unavailable;
+    return cause instanceof FastQueueException.Unavailable;
   }
 
   @Override

@@ -62,9 +62,8 @@ public final class FastQueueAutoConfiguration {
   FastQueueAutoConfiguration() {}
 
   @Bean
-  ClusterSetup fastQueueClusterSetup(
-      FastQueueProperties properties, ConfigurableApplicationContext context) {
-    return new ClusterSetup(new EditionRules(properties.edition()), context::isRunning);
+  ClusterSetup fastQueueClusterSetup(ConfigurableApplicationContext context) {
+    return new ClusterSetup(context::isRunning);
   }
 
   @Bean
@@ -79,13 +78,11 @@ public final class FastQueueAutoConfiguration {
     TestNode node = testNodes.getIfAvailable();
     return FastQueue.create(
         o -> {
-          o.codec(codec).tracer(tracer).appDefaults(properties.appDefaults());
-          o.edition(properties.edition()).aroundCreate(setup::run);
+          o.codec(codec).tracer(tracer).aroundCreate(setup::run);
           if (Listener.HAS_TRANSACTIONS) {
             var mistakes = new Mistakes();
-            boolean rejectsStops = new EditionRules(properties.edition()).rejectsEarlyStops();
-            o.beforeSend(() -> Transactions.checkSend(mistakes, true));
-            o.beforeStopOrCancel(() -> Transactions.checkSend(mistakes, rejectsStops));
+            o.beforeSend(() -> Transactions.checkSend(mistakes));
+            o.beforeStopOrCancel(() -> Transactions.checkSend(mistakes));
           }
           o.timeout(properties.timeout()).retryTimeout(properties.retryTimeout());
           if (node != null) {
@@ -132,14 +129,6 @@ public final class FastQueueAutoConfiguration {
       ClusterSetup setup,
       Environment environment,
       ConfigurableApplicationContext context) {
-    if (properties.edition() != 1 && properties.edition() != client.edition()) {
-      String text = "fastqueue.edition needs edition(%s) in your own FastQueue bean.";
-      throw new ListenerException(text.formatted(properties.edition()), null);
-    }
-    if (properties.appDefaults() && !client.hasAppDefaults()) {
-      throw new ListenerException(
-          "fastqueue.app-defaults needs appDefaults(true) in your own FastQueue bean.", null);
-    }
     ConfigurableListableBeanFactory beans = context.getBeanFactory();
     ThreadFactory threads = threads(environment, beans.getBeanClassLoader());
     return new Listeners(
@@ -159,10 +148,8 @@ public final class FastQueueAutoConfiguration {
                 o.threadFactory(threads).drainTime(properties.listeners().drainTime());
                 o.visibilityTimeout(properties.listeners().visibilityTimeout());
               };
-          boolean isTest = beans.getBeanNamesForType(TestNode.class, false, false).length > 0;
           return ListenerSearch.find(
-              beans,
-              new Listener.Shared(client, codec, beans, queues, isTest, middleware, options));
+              beans, new Listener.Shared(client, codec, beans, queues, middleware, options));
         });
   }
 

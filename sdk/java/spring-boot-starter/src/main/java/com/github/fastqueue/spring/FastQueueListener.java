@@ -11,7 +11,8 @@ import java.lang.annotation.Target;
  *
  * <p>The method can have a parameter for the payload and one of the type {@link
  * com.github.fastqueue.Job}, in any order. Returning finishes the job, and the value is its result.
- * An exception fails the attempt. Without fastqueue.app-defaults, an invalid payload is final.
+ * An exception fails the attempt. The start of the application creates a missing queue, which needs
+ * the manage permission.
  *
  * <p><b>A job can run twice,</b> so write it so that this does no harm. The texts of this
  * annotation can have placeholders, such as {@code "${resize.concurrency:8}"}.
@@ -71,18 +72,18 @@ public @interface FastQueueListener {
   String timeLimit() default "";
 
   /**
-   * Whether the start creates a missing queue with the default settings, which needs the right
-   * {@code manage}. The property {@code fastqueue.app-defaults} does that for all listeners.
+   * Has no effect, because each listener creates its queue if that is missing.
    *
-   * @return true to create the queue
+   * @return any value
+   * @hidden
    */
   boolean create() default false;
 
   /**
-   * The rules for which this listener is written, and the edition of a queue that it creates.
-   * Default: the property {@code fastqueue.edition}.
+   * Accepts only 2, and has no effect.
    *
-   * @return 1 or 2
+   * @return 2
+   * @hidden
    */
   String edition() default "";
 

@@ -4,7 +4,6 @@ import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import org.springframework.boot.context.properties.ConfigurationProperties;
-import org.springframework.boot.context.properties.bind.ConstructorBinding;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 import org.springframework.boot.convert.DurationUnit;
 
@@ -19,8 +18,8 @@ import org.springframework.boot.convert.DurationUnit;
  * @param ssl Settings for HTTPS.
  * @param listeners Settings for all listeners.
  * @param outbox Settings for sends in a transaction.
- * @param appDefaults Whether queues and listeners get the safe settings and retry rules of App.
- * @param edition Rules for which the application is written: 1 or 2, which includes app-defaults.
+ * @param appDefaults Accepts only true, and has no effect.
+ * @param edition Accepts only 2, and has no effect.
  * @param check Settings for the check before a deploy.
  */
 @ConfigurationProperties(prefix = "fastqueue", ignoreUnknownFields = false)
@@ -33,50 +32,14 @@ public record FastQueueProperties(
     @DefaultValue Ssl ssl,
     @DefaultValue Listeners listeners,
     @DefaultValue Outbox outbox,
-    boolean appDefaults,
-    @DefaultValue("1") int edition,
+    @DefaultValue("true") boolean appDefaults,
+    @DefaultValue("2") int edition,
     @DefaultValue Check check) {
 
-  /** Takes all properties. */
-  @ConstructorBinding
-  public FastQueueProperties {}
-
-  /** Chooses edition 1. */
-  public FastQueueProperties(
-      List<String> url,
-      String apiKey,
-      String apiKeyFile,
-      Duration timeout,
-      Duration retryTimeout,
-      Ssl ssl,
-      Listeners listeners,
-      Outbox outbox,
-      boolean appDefaults) {
-    this(
-        url,
-        apiKey,
-        apiKeyFile,
-        timeout,
-        retryTimeout,
-        ssl,
-        listeners,
-        outbox,
-        appDefaults,
-        1,
-        new Check(false, 100));
-  }
-
-  /** Leaves appDefaults off. */
-  public FastQueueProperties(
-      List<String> url,
-      String apiKey,
-      String apiKeyFile,
-      Duration timeout,
-      Duration retryTimeout,
-      Ssl ssl,
-      Listeners listeners,
-      Outbox outbox) {
-    this(url, apiKey, apiKeyFile, timeout, retryTimeout, ssl, listeners, outbox, false);
+  /** Checks the properties that have only one value. */
+  public FastQueueProperties {
+    RetiredOptions.checkAppDefaults(appDefaults);
+    RetiredOptions.checkEdition(edition);
   }
 
   /** Leaves out the API key. */

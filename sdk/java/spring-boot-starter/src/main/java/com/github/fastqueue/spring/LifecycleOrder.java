@@ -1,9 +1,6 @@
 package com.github.fastqueue.spring;
 
-import java.lang.System.Logger.Level;
-import java.util.Arrays;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
 import org.springframework.beans.factory.BeanFactoryUtils;
@@ -11,7 +8,6 @@ import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.Lifecycle;
-import org.springframework.context.LifecycleProcessor;
 import org.springframework.context.SmartLifecycle;
 import org.springframework.context.event.ApplicationEventMulticaster;
 import org.springframework.context.event.ContextClosedEvent;
@@ -28,8 +24,6 @@ import org.springframework.scheduling.concurrent.ExecutorConfigurationSupport;
  * jobs to finish.
  */
 final class LifecycleOrder {
-  private static final System.Logger LOG = System.getLogger("fastqueue");
-
   private final ConfigurableApplicationContext context;
   private final ConfigurableListableBeanFactory beans;
   private final String listenersName;
@@ -37,7 +31,6 @@ final class LifecycleOrder {
       new LinkedHashMap<>();
   private ContextClosedEvent closed;
   private boolean hasJobs;
-  private boolean hasStartedBefore;
 
   LifecycleOrder(ConfigurableApplicationContext context, String listenersName) {
     this.context = context;
@@ -66,31 +59,6 @@ final class LifecycleOrder {
     dependOn(SmartLifecycle.class, name -> true);
     takeOverEvent(ExecutorConfigurationSupport.class);
     takeOverEvent(SimpleAsyncTaskExecutor.class);
-    if (!hasStartedBefore) {
-      hasStartedBefore = true;
-      warnOfStoppedBeans();
-    }
-  }
-
-  /** The starter of 0.4 started plain Lifecycle beans, so an application may rely on that. */
-  private void warnOfStoppedBeans() {
-    List<String> names =
-        Arrays.stream(beans.getBeanNamesForType(Lifecycle.class, false, false))
-            .map(BeanFactoryUtils::transformedBeanName)
-            .filter(name -> isPlainAndStopped(beans.getSingleton(name)))
-            .toList();
-    if (!names.isEmpty()) {
-      String text =
-          "The listeners have started, but these plain Lifecycle beans have not: %s."
-              + " Use SmartLifecycle for a bean that must start with the application.";
-      LOG.log(Level.WARNING, text.formatted(String.join(", ", names)));
-    }
-  }
-
-  private static boolean isPlainAndStopped(Object bean) {
-    return bean instanceof Lifecycle plain
-        && !(bean instanceof SmartLifecycle || bean instanceof LifecycleProcessor)
-        && !plain.isRunning();
   }
 
   synchronized void drained() {

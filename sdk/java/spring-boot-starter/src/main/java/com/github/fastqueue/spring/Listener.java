@@ -40,7 +40,6 @@ final class Listener {
       Codec codec,
       ConfigurableBeanFactory beans,
       List<JobQueue<?, ?>> queues,
-      boolean createsQueues,
       List<Middleware> middleware,
       Consumer<WorkOptions> options) {}
 
@@ -58,7 +57,6 @@ final class Listener {
   private final JobQueue<Object, Object> queue;
   private final boolean isBatch;
   private final int concurrency;
-  private final int edition;
   private final Duration timeLimit;
   private final String scheduleName;
   private final Runnable writeSchedule;
@@ -87,8 +85,7 @@ final class Listener {
     queue = annotation.text() ? textQueue() : jsonQueue();
     concurrency =
         parseCount("concurrency", resolveOr(annotation.concurrency(), isBatch ? "2" : "1"));
-    String defaultEdition = String.valueOf(shared.client().edition());
-    edition = parseCount("edition", resolveOr(annotation.edition(), defaultEdition));
+    RetiredOptions.checkEdition(parseCount("edition", resolveOr(annotation.edition(), "2")));
     timeLimit = parseDuration("timeLimit", resolve(annotation.timeLimit()));
     newWorker(); // checks the ranges of the options
     var schedule = AnnotatedElementUtils.findMergedAnnotation(annotated, FastQueueSchedule.class);
@@ -109,13 +106,11 @@ final class Listener {
     return scheduleName;
   }
 
-  /** Creates the queue and writes the schedule, if the annotations ask for that. */
+  /** Creates the queue if it is missing, and writes the schedule. */
   void prepare() {
     try {
       restoreQueue();
-      if (annotation.create() || shared.createsQueues() || shared.client().hasAppDefaults()) {
-        queue.create(edition == shared.client().edition() ? s -> {} : s -> s.edition(edition));
-      }
+      queue.create();
       writeSchedule.run();
     } catch (FastQueueException e) {
       throw cannotStart(e);
@@ -149,9 +144,7 @@ final class Listener {
   /** Explains why the cluster does not let this listener start. */
   ListenerException cannotStart(Throwable cause) {
     String advice = "";
-    if (cause instanceof FastQueueException.NotFound) {
-      advice = "\nRun \"fastqueue queue create " + queue() + "\", or set create = true.";
-    } else if (cause instanceof FastQueueException.Auth) {
+    if (cause instanceof FastQueueException.Auth) {
       advice =
           "\nCheck fastqueue.api-key. A listener needs the right \"receive "
               + queue()
@@ -171,7 +164,7 @@ final class Listener {
   }
 
   private void configure(WorkOptions options) {
-    options.concurrency(concurrency).timeLimit(timeLimit).edition(edition);
+    options.concurrency(concurrency).timeLimit(timeLimit);
     if (annotation.byGroup()) {
       options.byGroup();
     }

@@ -63,7 +63,7 @@ final class Transactions {
   }
 
   /** Only the stack tells a test's own transaction, and callbacks after a commit, from the rest. */
-  static void checkSend(Mistakes mistakes, boolean failsInStrictMode) {
+  static void checkSend(Mistakes mistakes) {
     if (!TransactionSynchronizationManager.isActualTransactionActive()
         || TransactionSynchronizationManager.isCurrentTransactionReadOnly()) {
       return;
@@ -75,11 +75,7 @@ final class Transactions {
           "A send, signal, stop or cancel does not wait for the open transaction, and a rollback"
               + " does not undo it. Use send or job(queue, key) of FastQueueOutbox, job.send in a"
               + " listener, or make the call after the commit.";
-      if (failsInStrictMode) {
-        mistakes.report("send_in_transaction", null, text);
-      } else {
-        mistakes.warn("send_in_transaction", null, text);
-      }
+      mistakes.report("send_in_transaction", null, text);
     }
   }
 

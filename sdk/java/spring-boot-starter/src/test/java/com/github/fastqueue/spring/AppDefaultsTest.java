@@ -8,13 +8,12 @@ import com.github.fastqueue.JobHandle;
 import com.github.fastqueue.JobQueue;
 import java.time.Duration;
 import java.util.List;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.context.annotation.Bean;
 
-/** The settings and retry rules of fastqueue.app-defaults. */
+/** The settings and retry rules that listeners get by default. */
 class AppDefaultsTest extends Fixture {
   static class Caller {
     @FastQueueListener(queue = "${q}", concurrency = "3")
@@ -37,24 +36,11 @@ class AppDefaultsTest extends Fixture {
     }
   }
 
-  static class OwnClient {
-    @Bean
-    FastQueue client() {
-      return NODE.client();
-    }
-  }
-
-  @BeforeEach
-  void turnOn() {
-    set("fastqueue.app-defaults=true");
-  }
-
   @Test
   void listenerCreatesItsQueueAndARestartUndoesNoDeploy() {
     queue.delete();
     start(Caller.class).close();
     assertThat(queue.details())
-        .containsEntry("workflow", true)
         .containsEntry("max_length", 1_000_000L)
         .containsEntry("keep_finished", 86_400L)
         .containsEntry("max_attempts", 20L)
@@ -75,14 +61,8 @@ class AppDefaultsTest extends Fixture {
       assertThat(warnings.with("other settings")).isEmpty();
     }
     assertThat(queue.details())
-        .containsEntry("workflow", true)
         .containsEntry("max_attempts", 0L)
         .containsEntry("max_retry_delay", 7200L);
-  }
-
-  @Test
-  void ownClientCannotIgnoreTheProperty() {
-    assertThat(startFails(OwnClient.class, Caller.class)).contains("appDefaults(true)");
   }
 
   @Test
@@ -103,7 +83,7 @@ class AppDefaultsTest extends Fixture {
   }
 
   private void startWithLateRetries() {
-    queue.update(s -> s.workflow(true).maxAttempts(2).retryDelay(Duration.ofMinutes(5)));
+    queue.update(s -> s.maxAttempts(2).retryDelay(Duration.ofMinutes(5)));
     start(Caller.class);
   }
 

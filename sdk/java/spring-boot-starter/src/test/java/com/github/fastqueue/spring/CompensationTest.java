@@ -23,7 +23,6 @@ class CompensationTest extends Fixture {
 
   @Test
   void onlyTheListenerRollsBack() {
-    queue.update(s -> s.workflow(true));
     JobHandle<String> valid = queue.send("1");
     JobHandle<String> invalid = queue.send("null");
     queue.work(this::charge, o -> o.untilEmpty());

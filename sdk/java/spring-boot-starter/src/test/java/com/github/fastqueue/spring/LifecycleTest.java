@@ -55,27 +55,6 @@ class LifecycleTest extends Fixture {
     assertThat(context.getBean(Manual.class).isRunning()).isFalse();
   }
 
-  static class SelfStarting extends LeaderOnly {
-    SelfStarting() {
-      start();
-    }
-  }
-
-  @Test
-  void plainBeansThatStayStoppedAreLoggedOnce() {
-    try (var warnings = new Warnings()) {
-      start(SelfStarting.class, PayloadTest.Photos.class).close();
-      assertThat(warnings.with("Lifecycle")).isEmpty();
-      var context = start(LeaderOnly.class, Manual.class, PayloadTest.Photos.class);
-      context.getBean(Listeners.class).stop();
-      context.getBean(Listeners.class).start();
-      assertThat(warnings.with("Lifecycle"))
-          .singleElement()
-          .asString()
-          .contains(": " + context.getBeanNamesForType(LeaderOnly.class)[0] + ". Use");
-    }
-  }
-
   static class Poller {
     final Semaphore began = new Semaphore(0);
     final Semaphore closing = new Semaphore(0);

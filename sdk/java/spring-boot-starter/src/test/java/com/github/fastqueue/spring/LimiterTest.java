@@ -8,7 +8,6 @@ import com.github.fastqueue.FastQueueException;
 import com.github.fastqueue.JobQueue;
 import com.github.fastqueue.TestNode;
 import org.awaitility.Awaitility;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Value;
@@ -46,11 +45,6 @@ class LimiterTest extends Fixture {
     JobQueue<String, String> member(FastQueue client, @Value("${q}") String name) {
       return client.textQueue(name).create(s -> s.limitedBy(name + "-api"));
     }
-  }
-
-  @BeforeEach
-  void chooseEdition() {
-    set("fastqueue.edition=2");
   }
 
   @Test

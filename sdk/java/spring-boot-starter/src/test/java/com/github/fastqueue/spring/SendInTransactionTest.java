@@ -75,16 +75,7 @@ class SendInTransactionTest extends Fixture {
   }
 
   @Test
-  void earlyStopOrCancelOnlyWarnsInEdition1() {
-    try (var warnings = new Warnings()) {
-      stopsAndCancels().forEach(service::write);
-      assertThat(warnings.with("[send_in_transaction")).isNotEmpty();
-    }
-  }
-
-  @Test
-  void earlyStopOrCancelFailsInEdition2() {
-    set("fastqueue.edition=2");
+  void earlyStopOrCancelFailsInStrictMode() {
     startStrictly();
     for (Runnable call : stopsAndCancels()) {
       assertThatThrownBy(() -> service.write(call)).hasMessageContaining("[send_in_transaction");

@@ -4,85 +4,47 @@ import static com.github.fastqueue.Support.PATIENCE;
 import static com.github.fastqueue.Support.assertContains;
 import static com.github.fastqueue.Support.assertFails;
 import static com.github.fastqueue.Support.deathOf;
-import static com.github.fastqueue.Support.drain;
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import com.github.fastqueue.FastQueueException.Invalid;
-import com.sun.net.httpserver.HttpServer;
-import java.io.IOException;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
+import com.github.fastqueue.FastQueueException.NotFound;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.function.IntConsumer;
 import org.junit.jupiter.api.Test;
 
-/** The option edition, and the smaller rules that depend on it. */
-class EditionTest extends EditionFixture {
+/** The defaults of queues, and the smaller rules that keep results right. */
+class SafeRulesTest extends WorkflowFixture {
   @Test
-  void unknownEditionIsRejected() {
-    assertFails(Invalid.class, () -> FastQueue.create(o -> o.edition(3)), "edition", "1 to 2");
-    assertFails(Invalid.class, () -> worker.add(jobs, (d, job) -> d, o -> o.edition(0)), "edition");
-    assertFails(Invalid.class, () -> TestRun.of(jobs, (d, job) -> d).edition(3), "edition");
+  void retiredOptionsHaveOneValue() {
+    List<IntConsumer> editions =
+        List.of(
+            edition -> FastQueue.create(o -> o.edition(edition)),
+            edition -> new Worker().add(jobs, (data, job) -> data, o -> o.edition(edition)),
+            edition -> TestRun.of(jobs, (data, job) -> data).edition(edition),
+            edition -> client.textQueue("new").create(s -> s.edition(edition)));
+    String step = "no longer exists: remove the option, and see \"Upgrade from 0.7\"";
+    for (IntConsumer option : editions) {
+      assertFails(Invalid.class, () -> option.accept(1), "edition 1 " + step);
+      assertFails(Invalid.class, () -> option.accept(3), "edition 3 does not exist");
+    }
+    assertFails(Invalid.class, () -> FastQueue.create(o -> o.appDefaults(false)), step);
+    assertFails(Invalid.class, () -> jobs.update(s -> s.workflow(false)), step);
+    assertFails(NotFound.class, () -> client.textQueue("new").details());
+
+    editions.forEach(option -> option.accept(2));
+    FastQueue.create(o -> o.appDefaults(true));
+    assertEquals(20L, mails.update(s -> s.workflow(true).edition(2)).details().get("max_attempts"));
   }
 
   @Test
-  void newQueuesGetTheEditionAndTheSafeDefaults(FastQueue plain) {
+  void newQueuesGetTheSafeDefaultsUnlessTheyAreTemporary() {
     var details = client.textQueue("new").create().details();
-    assertEquals(List.of(2L, 20L), List.of(details.get("edition"), details.get("max_attempts")));
+    assertEquals(20L, details.get("max_attempts"));
+    assertEquals(86_400L, details.get("keep_finished"));
     var temporary = client.textQueue("temporary").create(s -> s.deleteWhenIdle(DAY));
-    assertEquals(2L, temporary.details().get("edition"));
-    assertEquals(1L, client.textQueue("own").create(s -> s.edition(1)).details().get("edition"));
-    assertEquals(1L, plain.textQueue("plain").create().details().get("edition"));
-  }
-
-  @Test
-  void mismatchWarnsOnceAlsoInStrictMode(FastQueue plain) {
-    System.setProperty("fastqueue.strict", "1");
-    jobs.send("a");
-    drain(jobs, (data, job) -> data);
-    assertEquals(List.of(), warnings.with("edition_mismatch"));
-    for (int i = 0; i < 2; i++) {
-      var sent = jobs.send("a", Support::keep);
-      drain(plain.textQueue("jobs"), (data, job) -> data);
-      assertEquals("a", sent.result(PATIENCE));
-    }
-    assertEquals(1, warnings.with("has edition 2, but its worker has edition 1").size());
-    jobs.send("a");
-    jobs.work((data, job) -> data, o -> o.edition(1).untilEmpty());
-    assertEquals(2, warnings.with("edition_mismatch").size());
-  }
-
-  @Test
-  void oldClusterGetsNoWriteAndKeepsItsQueues() throws IOException {
-    var server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
-    var responses = Map.of("/v1/cluster", "{'level':5}", "/v1/queues/old", "{'name':'old'}");
-    server.createContext(
-        "/",
-        exchange -> {
-          events.add(exchange.getRequestMethod());
-          String found = responses.get(exchange.getRequestURI().getPath());
-          String body =
-              found == null ? "{'code':'queue_not_found','outcome':'not_applied'}" : found;
-          exchange.sendResponseHeaders(found == null ? 404 : 200, 0);
-          exchange.getResponseBody().write(body.replace('\'', '"').getBytes(UTF_8));
-          exchange.close();
-        });
-    server.start();
-    try {
-      String url = "http://127.0.0.1:" + server.getAddress().getPort();
-      var old = FastQueue.create(o -> o.url(url).apiKey("key").edition(2));
-      var tooOld = FastQueueException.Upgrade.class;
-      assertFails(tooOld, () -> old.textQueue("new").create(), "too old for edition");
-      var existing = old.textQueue("old").create();
-      assertEquals(1, warnings.with("too old for edition").size());
-      assertFails(tooOld, () -> existing.job("id").stopBeforeCommit(null), "stopBeforeCommit");
-      assertEquals(Set.of("GET"), Set.copyOf(events));
-    } finally {
-      server.stop(0);
-    }
+    assertEquals(0L, temporary.details().getOrDefault("max_attempts", 0L));
   }
 
   @Test
@@ -99,14 +61,12 @@ class EditionTest extends EditionFixture {
     var reader = jobs.send("read", Support::keep);
     assertContains(deathOf(reader), "invalid_step: The value of step \"credit\" was not saved");
     assertEquals(Map.of("$unsaved", "java.lang.Object"), reader.status().steps().get(0).value());
-    var old = TestRun.of(jobs, handler).edition(1).run("a");
-    assertContains(old.error().orElseThrow().getMessage(), "cannot be saved");
   }
 
   @Test
   void unsavedValueFitsNoTypeAndTypedValuesStayInvalid() {
     var marker = TestRun.of(jobs, (d, job) -> job.step("a", Object.class, this::marker).toString());
-    assertContains(marker.edition(1).run("a").error().orElseThrow().getMessage(), "(Response)");
+    assertContains(marker.run("a").error().orElseThrow().getMessage(), "(Response)");
     var map = new TypeRef<Map<String, String>>() {};
     var typed = TestRun.of(jobs, (data, job) -> job.step("a", map, this::marker).toString());
     assertContains(typed.run("a").error().orElseThrow().getMessage(), "was not saved");
@@ -130,9 +90,8 @@ class EditionTest extends EditionFixture {
         };
     var run = TestRun.of(jobs, snoozes).middleware(swallows);
     assertContains(run.run("a").error().orElseThrow().getMessage(), "swallowed_retry: ");
-    assertEquals("swallowed", run.edition(1).run("a").result());
     System.setProperty("fastqueue.silence", "swallowed_retry");
-    assertEquals("swallowed", run.edition(2).run("a").result());
+    assertEquals("swallowed", run.run("a").result());
   }
 
   @Test

@@ -11,14 +11,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.context.annotation.Bean;
 
-/** What fastqueue.edition=2 changes. */
-class EditionTest extends Fixture {
+/** Lossy payloads, a start without a cluster, and the options that have one value. */
+class SafeRulesTest extends Fixture {
   record Payment(long amountCents, Optional<String> giftNote, List<Line> lines) {}
 
   @SuppressWarnings("ArrayRecordComponent") // Jackson reads arrays in its own way
@@ -31,8 +30,8 @@ class EditionTest extends Fixture {
     }
   }
 
-  static class Older {
-    @FastQueueListener(queue = "${q}-older", edition = "${older:1}")
+  static class WithEdition {
+    @FastQueueListener(queue = "${q}-other", edition = "${edition:2}")
     long pay(Payment payment) {
       return payment.amountCents();
     }
@@ -65,33 +64,29 @@ class EditionTest extends Fixture {
     }
   }
 
-  @BeforeEach
-  void turnOn() {
-    set("fastqueue.edition=2");
-  }
-
   @Test
-  void queuesGetTheEditionOfTheirListener() {
+  void retiredOptionsAndAnOwnClientChangeNothing() {
     queue.delete();
-    try (var warnings = new Warnings()) {
-      start(Current.class, Older.class);
-      var older = NODE.client().textQueue(name + "-older");
-      assertThat(queue.details()).containsEntry("edition", 2L).containsEntry("max_attempts", 20L);
-      assertThat(older.details()).containsEntry("edition", 1L).containsEntry("max_attempts", 20L);
-      assertThat(run("{\"amountCents\": 5}")).isEqualTo("5");
-      assertThat(older.send("{\"amountCents\": 1998.99}").result(PATIENCE)).isEqualTo("1998");
-      assertThat(warnings.with("1998.99 is not a whole number [payload_mismatch")).hasSize(1);
-      assertThat(warnings.with("edition")).isEmpty();
+    set("fastqueue.edition=2", "fastqueue.app-defaults=true");
+    start(OwnClient.class, Current.class, WithEdition.class);
+    var other = NODE.client().textQueue(name + "-other");
+    for (var created : List.of(queue, other)) {
+      assertThat(created.details()).containsEntry("max_attempts", 20L);
+      assertThat(created.send("{\"amountCents\": 5}").result(PATIENCE)).isEqualTo("5");
     }
   }
 
   @Test
-  void badEditionsStopTheStart() {
-    assertThat(startFails(OwnClient.class, Current.class)).contains("edition(2)");
-    set("older=3");
-    assertThat(startFails(Older.class)).contains("edition must be from 1 to 2");
+  void otherValuesOfRetiredOptionsStopTheStart() {
+    String step = " no longer exists: remove the option, and see \"Upgrade from 0.7\"";
+    set("edition=1");
+    assertThat(startFails(WithEdition.class)).contains("edition 1" + step);
+    set("fastqueue.edition=1");
+    assertThat(startFails()).contains("edition 1" + step);
     set("fastqueue.edition=3");
-    assertThat(startFails()).contains("edition must be from 1 to 2");
+    assertThat(startFails()).contains("edition 3 does not exist");
+    set("fastqueue.edition=2", "fastqueue.app-defaults=false");
+    assertThat(startFails()).contains("fastqueue.app-defaults=false" + step);
   }
 
   @Test
@@ -147,7 +142,7 @@ class EditionTest extends Fixture {
       assertThat(context.getBean(Listeners.class).troubles()).containsKey(name);
       gateway.open();
       eventually(() -> assertThat(context.getBean(Listeners.class).troubles()).isEmpty());
-      assertThat(queue.details()).containsEntry("edition", 2L).containsEntry("max_attempts", 5L);
+      assertThat(queue.details()).containsEntry("max_attempts", 5L);
       assertThat(run("{\"amountCents\": 5}")).isEqualTo("5");
       eventually(() -> assertThat(context.getBean(ClusterSetup.class).isPending()).isFalse());
       assertThat(queue.unschedule(name + "-nightly")).isTrue();
