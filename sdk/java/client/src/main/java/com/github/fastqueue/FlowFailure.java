@@ -2,7 +2,7 @@ package com.github.fastqueue;
 
 /**
  * A step, wait or call has failed for good. Catch it to undo earlier steps, or the job is dead.
- * Every later run gets it, too.
+ * Every later run gets it, too. A stop is no failure, and throws {@link Stopped}.
  */
 public abstract sealed class FlowFailure extends RuntimeException
     permits StepFailed, SignalTimeout, ChildFailed {

@@ -1,15 +1,11 @@
 package com.github.fastqueue;
 
-/** A step has failed its last attempt. A catch for it also gets {@link Stopped}. */
-public sealed class StepFailed extends FlowFailure permits Stopped {
+/** A step has failed its last attempt. */
+public final class StepFailed extends FlowFailure {
   private final String reason;
 
   StepFailed(String name, String reason) {
-    this(name, reason, "step \"" + name + "\" has failed: " + reason);
-  }
-
-  StepFailed(String name, String reason, String message) {
-    super(name, message);
+    super(name, "step \"" + name + "\" has failed: " + reason);
     this.reason = reason;
   }
 

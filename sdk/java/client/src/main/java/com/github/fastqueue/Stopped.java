@@ -7,24 +7,29 @@ import java.util.List;
  * handler, the job is cancelled. A job that holds {@linkplain StepOptions#onRollback compensations}
  * rolls back instead of getting it.
  *
- * <p>Steps never throw it. It extends {@link StepFailed} so that a switch over the three kinds of
- * {@link FlowFailure} stays exhaustive. Catch it first to tell them apart.
+ * <p>Steps never throw it. It is no {@link FlowFailure}, so a handler that continues after failures
+ * still stops. To clean up after both, catch {@code FlowFailure | Stopped}.
  */
-public final class Stopped extends StepFailed {
+public final class Stopped extends RuntimeException {
+  private final String name;
+  private final String reason;
   private final transient List<ChildResult<?>> results;
 
   Stopped(String name, String reason, List<ChildResult<?>> results) {
-    super(
-        name,
-        reason,
-        "the job was stopped at \"" + name + "\"" + (reason.isEmpty() ? "" : ": " + reason));
+    super("the job was stopped at \"" + name + "\"" + (reason.isEmpty() ? "" : ": " + reason));
+    this.name = name;
+    this.reason = reason;
     this.results = results;
   }
 
+  /** Returns the name of the wait or call that the stop has ended. */
+  public String name() {
+    return name;
+  }
+
   /** Returns the reason of the stop, which is empty if none was given. */
-  @Override
   public String reason() {
-    return super.reason();
+    return reason;
   }
 
   /**

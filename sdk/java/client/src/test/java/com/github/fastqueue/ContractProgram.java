@@ -128,7 +128,7 @@ final class ContractProgram {
     return Duration.ofMillis(Math.round(1000 * op.value("seconds").getAsDouble()));
   }
 
-  private static int causeOf(FlowFailure failure) {
+  private static int causeOf(RuntimeException failure) {
     if (failure instanceof Stopped stopped) {
       return 2 + stopped.reason().length();
     }
@@ -190,7 +190,7 @@ final class ContractProgram {
   private int compensating(Fields op, String suffix, int state) throws Exception {
     try {
       return block(op.list("do"), suffix, state);
-    } catch (FlowFailure e) {
+    } catch (FlowFailure | Stopped e) {
       return block(op.list("else"), suffix, mix(state, causeOf(e)));
     }
   }
@@ -208,7 +208,8 @@ final class ContractProgram {
       try {
         next = mix(next, task.get());
       } catch (ExecutionException e) {
-        if (thrown == null || !(e.getCause() instanceof FlowFailure)) {
+        boolean isOutcome = e.getCause() instanceof FlowFailure || e.getCause() instanceof Stopped;
+        if (thrown == null || !isOutcome) {
           thrown = e.getCause();
         }
       }

@@ -117,6 +117,30 @@ class StopAndRestartTest extends WorkflowFixture {
   }
 
   @Test
+  void loopThatContinuesAfterFailuresStillStops() throws InterruptedException {
+    Handler<String, String> reminds =
+        (text, job) -> {
+          for (String name : List.of("first", "second")) {
+            try {
+              job.waitFor(name, String.class, DAY);
+            } catch (FlowFailure e) {
+              events.add("continues after " + name);
+            }
+          }
+          return "done";
+        };
+    var sent = run(reminds);
+    untilWaiting(sent, "first");
+    sent.stop("unsubscribed");
+    assertEquals(JobStatus.State.CANCELLED, endOf(sent).state());
+
+    var tested = TestRun.of(jobs, reminds).stop("first", "unsubscribed").run("a");
+    var stop = (Stopped) tested.error().orElseThrow();
+    assertEquals("first unsubscribed", stop.name() + " " + stop.reason());
+    assertEquals(List.of(), events);
+  }
+
+  @Test
   void failureBesideARestartReachesTheNextRun() {
     Job.Action decline =
         () -> {
