@@ -58,22 +58,22 @@ final class ChildCalls {
             }
             return List.of();
           }
+          var wait = new LinkedHashMap<String, Object>(flow.guard.replayTime());
+          wait.putAll(Map.of("Kind", "call", "Name", name, "Queue", to.name()));
           flow.guard.checkWork("call", name);
           options.rollback.prepare(flow, "call", name);
           if (recorded == null) { // a repeated call reuses its entries
             int records = 1 + flow.rollback.missing(name, options.rollback);
             flow.checkRoom("call", name, records + children.size() - flow.children(name).size());
           }
-          throw begin(flow, name, to.name(), children, options);
+          throw begin(flow, wait, children, options);
         });
   }
 
   private static Error begin(
-      Flow flow, String name, String queue, List<Outgoing> children, ChildCallOptions options) {
+      Flow flow, Map<String, Object> wait, List<Outgoing> children, ChildCallOptions options) {
     flow.called = children;
     flow.callOptions = options.rollback;
-    var wait =
-        new LinkedHashMap<String, Object>(Map.of("Kind", "call", "Name", name, "Queue", queue));
     wait.put("Children", children.stream().map(Outgoing::fields).toList());
     if (flow.job.host.canPostpone()) {
       wait.put("Postpone", true);

@@ -8,6 +8,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
@@ -200,7 +203,7 @@ final class Flow {
 
   /** Leaves the handler if nothing can begin any more. Needs the lock, like the next two. */
   void checkOpen(String noun, String name) {
-    if (ended != null || isClosed) {
+    if (!isOpen()) {
       if (ended == null && hasReturned) {
         StepWarnings.tooLate(job, label(noun, name));
       } else if (ended != null && ended.isWait() && !noun.equals("step")) {
@@ -215,14 +218,36 @@ final class Flow {
     return used.contains(name);
   }
 
-  /** Lets other threads have the lock until something is true, or the run is over. */
-  void awaitUntil(BooleanSupplier isDone) {
-    while (!isDone.getAsBoolean() && ended == null && !isClosed) {
-      stepEnded.awaitUninterruptibly();
+  /** Reports whether steps can still begin. Needs the lock. */
+  boolean isOpen() {
+    return ended == null && !isClosed;
+  }
+
+  /**
+   * Lets other threads have the lock until something is true, or for a time. Returns false if the
+   * thread is interrupted, and keeps that status.
+   */
+  boolean awaitUntil(BooleanSupplier isDone, long millis) {
+    // Unlike a wait with a timeout, an untimed one lets a ForkJoin pool add a thread.
+    var isLate = new AtomicBoolean();
+    CompletableFuture.delayedExecutor(millis, TimeUnit.MILLISECONDS, Runnable::run)
+        .execute(
+            () -> {
+              isLate.set(true);
+              wakeWaiters();
+            });
+    try {
+      while (!isDone.getAsBoolean() && !isLate.get()) {
+        stepEnded.await();
+      }
+      return true;
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return false;
     }
   }
 
-  void wakeWaiters() {
+  private void wakeWaiters() {
     locked(
         () -> {
           stepEnded.signalAll();

@@ -39,12 +39,16 @@ final class Handling<I, O> {
   Ending attempt(Job job) throws Exception {
     Object value = null;
     job.origin = origin;
+    job.beganAt = Clock.now();
     job.cancellation.enter();
     try {
       value = call(job, payload(queue, job), 0);
     } catch (Throwable error) {
       job.host.pauseFor(Map.of(job, error));
       if (!job.close(false)) {
+        if (job.usedFlow() != null) {
+          job.usedFlow().guard.checkFailure(error);
+        }
         throw error;
       }
     } finally {

@@ -75,7 +75,9 @@ final class Rehearsal implements Host {
   @Override
   public synchronized Flow.End saveOptions(
       Job job, Map<String, Object> counter, RollbackOptions options) {
+    int known = entries.size();
     Flow.End refusal = hold(job, (String) counter.get("Name"), options);
+    copyReplayTime(Fields.of(counter), known);
     return refusal == null ? saveTry(job, counter, false) : refusal;
   }
 
@@ -124,6 +126,7 @@ final class Rehearsal implements Host {
     String kind = wait.text("Kind");
     String name = wait.text("Name");
     List<String> names = WaitRecords.names(wait);
+    int known = entries.size();
     if (!stopsAtStep && stopAt != null && names.contains(stopAt)) {
       receiveStop();
     }
@@ -143,6 +146,7 @@ final class Rehearsal implements Host {
     } else {
       endSignalWait(names);
     }
+    copyReplayTime(wait, known);
   }
 
   /** Throws what keeps the job from being done, or from a restart. */
@@ -230,6 +234,13 @@ final class Rehearsal implements Host {
       add("commit", name, Map.of());
     }
     return null;
+  }
+
+  /** Gives the entries from a position on the time of the request that has caused them. */
+  private void copyReplayTime(Fields request, int from) {
+    for (Map<String, Object> entry : entries.subList(from, entries.size())) {
+      entry.put("ReplayMs", request.number("ReplayMs"));
+    }
   }
 
   private boolean canRollBack() {

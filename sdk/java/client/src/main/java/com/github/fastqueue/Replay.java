@@ -14,7 +14,7 @@ import java.util.stream.Collectors;
 
 /** Runs a handler over the records of an open job, and lets no step begin. */
 final class Replay implements Host {
-  private static final int MAX_SECONDS = 30;
+  private static final int MAX_SECONDS = 60;
   private static final String KEEP_OLD_CODE =
       "Keep the old path for such jobs with job.has, or give the new code another queue.";
 
@@ -101,7 +101,8 @@ final class Replay implements Host {
   }
 
   private Optional<String> runInTime(boolean hasPresentWait) throws TimeoutException {
-    var task = new FutureTask<>(() -> Optional.ofNullable(run(job(hasPresentWait))));
+    Job job = job(hasPresentWait);
+    var task = new FutureTask<>(() -> Optional.ofNullable(run(job)));
     Threads.start("job-check", task);
     try {
       return task.get(MAX_SECONDS, TimeUnit.SECONDS);
@@ -110,8 +111,10 @@ final class Replay implements Host {
     } catch (InterruptedException e) {
       throw Errors.interrupted(e);
     } catch (TimeoutException e) {
-      throw new TimeoutException(
-          "has not ended its replay within " + MAX_SECONDS + " s. Move slow work into steps.");
+      String advice =
+          job.flow().guard.problem().map(Throwable::getMessage).orElse("Move slow work into steps.");
+      job.cancellation.tell(JobCancelled.TIME_LIMIT); // ends the holds of other threads
+      throw new TimeoutException("has not ended its replay within " + MAX_SECONDS + " s. " + advice);
     } finally {
       task.cancel(true);
     }

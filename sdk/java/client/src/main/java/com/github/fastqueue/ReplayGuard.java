@@ -2,10 +2,10 @@ package com.github.fastqueue;
 
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.CancellationException;
 
 /**
  * Holds a job whose handler no longer matches its records.
@@ -13,6 +13,10 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * <p>After a deploy has renamed "charge" to "pay", a replay would take the step for new, and charge
  * again. But unchanged code passes the job's newest record before it gets to anything new. So if
  * something new comes first, the attempt fails, and the job continues once the code is corrected.
+ *
+ * <p>Another thread may still be on its way to that record, so something new is first held. If the
+ * handler once needed 3 seconds to get to the record, the hold lasts until second 2 + 2 * 3 of the
+ * run. It also lasts while the replay advances, with pauses of up to 2 seconds for each attempt.
  */
 final class ReplayGuard {
   /** Fails the attempt. Its message is the whole reason. */
@@ -26,23 +30,29 @@ final class ReplayGuard {
 
   private static final String REMEDIES =
       "Restore the old name, or leave a stub under job.has. Guard a new step so that older jobs"
-          + " skip it, and save the order and the condition of a loop in a step.";
+          + " skip it. In a loop, sort the items, and save the condition in a step.";
 
   /** Sleeps and signals prove no place in the code, and children belong to a call. */
   private static final Set<String> LANDMARKS =
       Set.of("step", "call", "compensation", "commit", "timeout", "stop");
 
   static final Set<String> WORK = Set.of("step", "call", "compensation", "commit");
-  private static final long CATCH_UP_SECONDS = 2;
+  private static final double CATCH_UP_SECONDS = 2;
+  private static final double MAX_CATCH_UP_SECONDS = 60;
+  private static final long MIN_REPLAY_MILLIS = 1000;
+  private static final long POLL_MILLIS = 100;
 
   private final Flow flow;
+  private final Job job;
   private final List<Fields> entries;
   private final Fields newest; // null if there is nothing to reach
   private boolean hasEnteredRedone;
-  private int passed; // steps, waits and calls with a record that the handler has asked for
+  private double advancedAt; // when the replay has last passed a record, or begun a hold
+  private String firstHeld; // the label of the first new thing that came early, or null
 
   ReplayGuard(Flow flow, Job job, List<Fields> entries) {
     this.flow = flow;
+    this.job = job;
     this.entries = entries;
     this.newest = job.diedIn().isEmpty() ? newestLandmark(entries, job.queue()) : null;
   }
@@ -54,11 +64,19 @@ final class ReplayGuard {
   void enter(String name) {
     if (isBehind()) {
       hasEnteredRedone = isRedone(name);
-      passed += entries.stream().anyMatch(one -> one.text("Name").equals(name)) ? 1 : 0;
+      if (entries.stream().anyMatch(one -> one.text("Name").equals(name))) {
+        advancedAt = Clock.now();
+      }
     }
     if (newest != null && (!isBehind() || newest.text("Name").equals(name))) {
-      flow.job.host.reachedNewest(flow.job);
+      job.host.reachedNewest(job);
     }
+  }
+
+  /** Returns the fields that tell a replay how long this run has needed to get here. */
+  Map<String, Object> replayTime() {
+    long millis = (long) (1000 * (Clock.now() - job.beganAt));
+    return millis < MIN_REPLAY_MILLIS ? Map.of() : Map.of("ReplayMs", millis);
   }
 
   /** Reports whether the job has a record that a replay must reach. */
@@ -74,40 +92,72 @@ final class ReplayGuard {
   }
 
   /**
-   * Ends the run if something new comes too early. Another thread may still be on its way to the
-   * newest record, so this first waits while the replay advances. Needs the lock.
+   * Holds something new until the replay has reached the newest record, and ends the run if that
+   * takes too long. Needs the lock.
+   *
+   * @throws CancellationException if the handler interrupts the held thread
    */
   void checkNew(String noun, String name) {
     if (!isBehind()) {
       return;
     }
-    for (int seen = -1; seen != passed; ) {
-      seen = passed;
-      awaitCatchUp();
+    String label = Flow.label(noun, name);
+    if (firstHeld == null) {
+      firstHeld = label;
+    }
+    advancedAt = Clock.now();
+    while (isBehind() && flow.isOpen() && !mustEnd() && Clock.now() < deadline()) {
+      boolean isInterrupted = !flow.awaitUntil(() -> !isBehind(), POLL_MILLIS);
+      if (isInterrupted && !mustEnd()) {
+        throw new CancellationException(label + " was interrupted before it began");
+      }
     }
     flow.checkOpen(noun, name);
     if (isBehind()) {
-      throw flow.leave(Flow.End.of(new CodeChanged(Flow.label(noun, name) + " is new", newest)));
+      throw flow.leave(Flow.End.of(new CodeChanged(firstHeld + " is new", newest)));
     }
   }
 
-  private void awaitCatchUp() {
-    // Unlike a wait with a timeout, an untimed one lets a ForkJoin pool add a thread.
-    var isLate = new AtomicBoolean();
-    CompletableFuture.delayedExecutor(CATCH_UP_SECONDS, TimeUnit.SECONDS, Runnable::run)
-        .execute(
-            () -> {
-              isLate.set(true);
-              flow.wakeWaiters();
-            });
-    flow.awaitUntil(() -> isLate.get() || !isBehind());
+  /** Returns the error for something new that the replay has not justified yet. */
+  Optional<CodeChanged> problem() {
+    boolean isHeld = flow.locked(() -> firstHeld != null && isBehind());
+    return isHeld ? Optional.of(new CodeChanged(firstHeld + " is new", newest)) : Optional.empty();
   }
 
-  /** Throws if the handler has returned without the stop, as if nobody had stopped the job. */
+  /**
+   * Throws if the handler has returned without a held step, or without the stop, as if nobody had
+   * stopped the job.
+   */
   void checkReturn() {
+    Optional<CodeChanged> problem = problem();
+    if (problem.isPresent()) {
+      throw problem.get();
+    }
     if (flow.locked(this::isBehind) && newest.text("Kind").equals("stop")) {
       throw new CodeChanged("the handler has returned", newest);
     }
+  }
+
+  /**
+   * Throws if the handler has failed without a held step. Otherwise, a timeout around a renamed step
+   * could roll the job back. A RetryAfter only leads to another run, so it stands.
+   */
+  void checkFailure(Throwable error) {
+    Optional<CodeChanged> problem = problem();
+    if (problem.isPresent() && !(Reason.decision(error) instanceof RetryAfter)) {
+      problem.get().addSuppressed(error);
+      throw problem.get();
+    }
+  }
+
+  private boolean mustEnd() {
+    return job.cancellation.cause() != null;
+  }
+
+  private double deadline() {
+    double expectedAt = job.beganAt + CATCH_UP_SECONDS + 2 * newest.number("ReplayMs") / 1000.0;
+    double patience = Math.min(CATCH_UP_SECONDS * job.attempt(), MAX_CATCH_UP_SECONDS);
+    return Math.max(expectedAt, advancedAt + patience);
   }
 
   private boolean isBehind() {

@@ -24,6 +24,7 @@ final class Step<T> {
   private final RollbackOptions rollback;
   private final StepTimer timer;
   private final Tries tries;
+  private final Map<String, Object> replayTime;
   private final Map<String, Object> fields = new LinkedHashMap<>();
   private Throwable lastFailure;
 
@@ -40,6 +41,7 @@ final class Step<T> {
     this.rollback = flow.rollback.declare(name, options.rollback);
     this.timer = new StepTimer(job, name);
     this.tries = flow.tries(name, attempts);
+    this.replayTime = flow.guard.replayTime();
   }
 
   /**
@@ -160,6 +162,7 @@ final class Step<T> {
       return end;
     }
     fields.put("Name", name);
+    fields.putAll(replayTime);
     String earlier = tries.earlierFailure();
     if (earlier != null) {
       return saveFailure(new GiveUp(earlier).fromLibrary(), !tries.hasKeptDecision());
@@ -191,7 +194,7 @@ final class Step<T> {
 
   /** Returns null if the try is counted, and can still begin after that write. */
   private Flow.End countTry() {
-    Flow.End end = tries.begin(rollback);
+    Flow.End end = tries.begin(rollback, replayTime);
     if (end == null) {
       flow.rollback.add(name, rollback);
       end = interruption();

@@ -1,5 +1,6 @@
 package com.github.fastqueue;
 
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -53,15 +54,15 @@ final class Tries {
     return attempts > 0;
   }
 
-  Flow.End begin(RollbackOptions options) {
+  Flow.End begin(RollbackOptions options, Map<String, Object> replayTime) {
+    var counter = new LinkedHashMap<String, Object>(replayTime);
+    counter.put("Name", name);
     if (!needsCounter()) {
-      return job.host.saveOptions(job, Map.of("Name", name), options);
+      return job.host.saveOptions(job, counter, options);
     }
     count++;
-    Flow.End end =
-        options.isUsed()
-            ? job.host.saveOptions(job, Map.of("Name", name, "Count", count), options)
-            : writeCount();
+    counter.put("Count", count);
+    Flow.End end = options.isUsed() ? job.host.saveOptions(job, counter, options) : writeCount();
     canTakeBack = end == null;
     return end;
   }

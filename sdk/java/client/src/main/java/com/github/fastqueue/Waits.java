@@ -135,12 +135,14 @@ final class Waits {
       return end;
     }
     String name = names.get(0);
+    Map<String, Object> replayTime = flow.guard.replayTime();
     flow.guard.checkNew("wait", name);
     if (delay == null && kind.equals("sleep")) {
       throw flow.reject("wait \"" + name + "\" needs a delay");
     }
     flow.checkRoom("wait", name, delay == null ? 0 : 1);
     var wait = new LinkedHashMap<String, Object>(Map.of("Kind", kind, "Name", name));
+    wait.putAll(replayTime);
     if (names.size() > 1) {
       wait.put("OtherNames", names.subList(1, names.size()));
     }
