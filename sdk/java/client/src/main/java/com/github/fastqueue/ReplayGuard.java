@@ -94,28 +94,35 @@ final class ReplayGuard {
   /**
    * Holds something new until the replay has reached the newest record, and ends the run if that
    * takes too long. Needs the lock.
-   *
-   * @throws CancellationException if the handler interrupts the held thread
    */
   void checkNew(String noun, String name) {
     if (!isBehind()) {
       return;
     }
-    String label = Flow.label(noun, name);
     if (firstHeld == null) {
-      firstHeld = label;
+      firstHeld = Flow.label(noun, name);
     }
+    hold(noun, name);
+    if (isBehind()) {
+      throw flow.leave(Flow.End.of(new CodeChanged(firstHeld + " is new", newest)));
+    }
+  }
+
+  /**
+   * Waits until the replay has reached the newest record, or has had enough time. Needs the lock.
+   *
+   * @throws CancellationException if the handler interrupts the held thread
+   */
+  void hold(String noun, String name) {
     advancedAt = Clock.now();
     while (isBehind() && flow.isOpen() && !mustEnd() && Clock.now() < deadline()) {
       boolean isInterrupted = !flow.awaitUntil(() -> !isBehind(), POLL_MILLIS);
       if (isInterrupted && !mustEnd()) {
-        throw new CancellationException(label + " was interrupted before it began");
+        throw new CancellationException(
+            Flow.label(noun, name) + " was interrupted before it began");
       }
     }
     flow.checkOpen(noun, name);
-    if (isBehind()) {
-      throw flow.leave(Flow.End.of(new CodeChanged(firstHeld + " is new", newest)));
-    }
   }
 
   /** Returns the error for something new that the replay has not justified yet. */
@@ -139,8 +146,8 @@ final class ReplayGuard {
   }
 
   /**
-   * Throws if the handler has failed without a held step. Otherwise, a timeout around a renamed step
-   * could roll the job back. A RetryAfter only leads to another run, so it stands.
+   * Throws if the handler has failed without a held step. Otherwise, a timeout around a renamed
+   * step could roll the job back. A RetryAfter only leads to another run, so it stands.
    */
   void checkFailure(Throwable error) {
     Optional<CodeChanged> problem = problem();

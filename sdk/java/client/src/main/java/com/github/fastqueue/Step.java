@@ -139,6 +139,9 @@ final class Step<T> {
   private Fields enter() {
     Fields saved = flow.enter("step", name);
     if (saved == null) {
+      if (tries.wasCancelled()) { // the handler will probably go on to its saved fallback again
+        flow.guard.hold("step", name);
+      }
       flow.guard.checkWork("step", name);
       if (attempts < 0) {
         throw flow.reject(
@@ -323,7 +326,11 @@ final class Step<T> {
       return withoutTry(flow.ended());
     }
     boolean isLast = job.lastAttempt() || (attempts > 0 && job.attempt() >= attempts);
-    return isLast ? saveFailure(error) : withoutTry(Flow.End.of(error));
+    if (isLast) {
+      return saveFailure(error);
+    }
+    Flow.End end = withoutTry(Flow.End.of(error));
+    return Objects.requireNonNullElse(tries.recordCancel(), end);
   }
 
   private Flow.End saveFailure(Throwable error) {

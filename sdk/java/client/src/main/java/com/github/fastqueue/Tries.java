@@ -77,6 +77,22 @@ final class Tries {
     return writeCount();
   }
 
+  /**
+   * Keeps a later run from taking a cancelled step for a new one. A step with attempts gets no such
+   * counter, because the cancel would use a try.
+   */
+  Flow.End recordCancel() {
+    if (needsCounter()) {
+      return null;
+    }
+    count = 1;
+    return writeCount();
+  }
+
+  boolean wasCancelled() {
+    return !needsCounter() && count > 0 && keptFailure == null;
+  }
+
   boolean isLast() {
     int used = usesJobAttempts() ? Math.max(count, job.attempt()) : count;
     return job.lastAttempt() || (attempts > 0 && used >= attempts);

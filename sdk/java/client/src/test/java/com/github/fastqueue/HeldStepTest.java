@@ -89,6 +89,38 @@ class HeldStepTest extends WorkflowFixture {
     assertEquals(List.of("live", "fallback"), events);
   }
 
+  @Test
+  void cancelledStepIsNotNewWhenNobodyCancelsItAgain() {
+    var hasBegun = new CountDownLatch(1);
+    var hasFallback = new CountDownLatch(1);
+    Job.Action hangs =
+        () -> {
+          hasBegun.countDown();
+          try {
+            Thread.sleep(DAY.toMillis());
+          } finally {
+            hasFallback.await();
+          }
+        };
+    var sent =
+        run(
+            (data, job) -> {
+              if (job.has("fallback")) {
+                step(job, "live");
+                return "live";
+              }
+              Future<?> live = branch(() -> job.step("live", hangs));
+              hasBegun.await();
+              live.cancel(true);
+              step(job, "fallback");
+              hasFallback.countDown();
+              return "fallback";
+            });
+    assertEquals("live", sent.result(PATIENCE));
+    assertEquals(List.of("fallback", "live"), events);
+    assertFalse(sent.status().errors().toString().contains("code_changed"));
+  }
+
   /** The first run leaves the step "flaky" unsaved, so the replay gets to it before "slow". */
   private String slowBranch(String data, Job job) throws Exception {
     boolean isReplay = job.has("slow");
