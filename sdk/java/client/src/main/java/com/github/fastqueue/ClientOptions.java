@@ -103,21 +103,13 @@ public final class ClientOptions {
     return this;
   }
 
-  /**
-   * Accepts only true, and has no effect.
-   *
-   * @hidden
-   */
+  /** Accepts only true, and has no effect. */
   public ClientOptions appDefaults(boolean isOn) {
     RetiredOptions.checkSwitch("appDefaults", isOn);
     return this;
   }
 
-  /**
-   * Accepts only 2, and has no effect.
-   *
-   * @hidden
-   */
+  /** Accepts only 2, and has no effect. */
   public ClientOptions edition(int edition) {
     RetiredOptions.checkEdition(edition);
     return this;

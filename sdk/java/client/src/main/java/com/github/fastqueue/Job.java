@@ -68,6 +68,7 @@ public final class Job {
 
   /** The response to a write has said that a rollback waits for the end of this run. */
   volatile boolean mustRollBack;
+
   volatile double beganAt; // when this run's handler was called
 
   private final JobQueue<?, ?> queue;

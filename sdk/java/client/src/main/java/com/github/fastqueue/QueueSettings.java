@@ -332,21 +332,13 @@ public final class QueueSettings {
     return put("limited_by", name);
   }
 
-  /**
-   * Accepts only 2, and has no effect.
-   *
-   * @hidden
-   */
+  /** Accepts only 2, and has no effect. */
   public QueueSettings edition(int edition) {
     RetiredOptions.checkEdition(edition);
     return this;
   }
 
-  /**
-   * Accepts only true, and has no effect.
-   *
-   * @hidden
-   */
+  /** Accepts only true, and has no effect. */
   public QueueSettings workflow(boolean isOn) {
     RetiredOptions.checkSwitch("workflow", isOn);
     return this;

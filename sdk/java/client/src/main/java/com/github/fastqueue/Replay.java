@@ -112,9 +112,14 @@ final class Replay implements Host {
       throw Errors.interrupted(e);
     } catch (TimeoutException e) {
       String advice =
-          job.flow().guard.problem().map(Throwable::getMessage).orElse("Move slow work into steps.");
+          job.flow()
+              .guard
+              .problem()
+              .map(Throwable::getMessage)
+              .orElse("Move slow work into steps.");
       job.cancellation.tell(JobCancelled.TIME_LIMIT); // ends the holds of other threads
-      throw new TimeoutException("has not ended its replay within " + MAX_SECONDS + " s. " + advice);
+      throw new TimeoutException(
+          "has not ended its replay within " + MAX_SECONDS + " s. " + advice);
     } finally {
       task.cancel(true);
     }

@@ -108,11 +108,7 @@ public final class TestRun<I, O> {
     return this;
   }
 
-  /**
-   * Accepts only 2, and has no effect.
-   *
-   * @hidden
-   */
+  /** Accepts only 2, and has no effect. */
   public TestRun<I, O> edition(int edition) {
     RetiredOptions.checkEdition(edition);
     return this;

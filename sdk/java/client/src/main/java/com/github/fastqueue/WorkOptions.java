@@ -88,11 +88,7 @@ public final class WorkOptions {
     return this;
   }
 
-  /**
-   * Accepts only 2, and has no effect.
-   *
-   * @hidden
-   */
+  /** Accepts only 2, and has no effect. */
   public WorkOptions edition(int edition) {
     RetiredOptions.checkEdition(edition);
     return this;

@@ -52,7 +52,7 @@ class ChangedCodeTest extends WorkflowFixture {
     sent.signal("packed", "");
     String reason = deathOf(sent);
     assertTrue(reason.startsWith("code_changed: step \"pay\" is new"), reason);
-    assertContains(reason, "step \"charge\"", "job.has", "condition of a loop");
+    assertContains(reason, "step \"charge\"", "job.has", "sort the items");
     code = (data, job) -> order(job, job.has("charge") ? "charge" : "pay");
     sent.retry();
     assertEquals("shipped", sent.result(PATIENCE));

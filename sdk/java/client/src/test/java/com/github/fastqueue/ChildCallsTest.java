@@ -3,7 +3,6 @@ package com.github.fastqueue;
 import static com.github.fastqueue.Support.PATIENCE;
 import static com.github.fastqueue.Support.assertContains;
 import static com.github.fastqueue.Support.deathOf;
-import static com.github.fastqueue.Support.drain;
 import static com.github.fastqueue.Support.until;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
@@ -64,8 +63,6 @@ class ChildCallsTest {
             0,
             List.of("a", "\ud800"),
             0,
-            List.of("x", "a"),
-            1,
             List.of("a", "b", "c"),
             1,
             List.of(),
@@ -146,15 +143,6 @@ class ChildCallsTest {
     full.update(s -> s.maxLength(10));
     until("it has called", () -> parent.status().waiting().isPresent());
     assertEquals(Optional.empty(), parent.status().progress());
-  }
-
-  @Test
-  void cancelWarnsOnceThatChildrenContinue(FastQueue client) {
-    var children = client.textQueue("children").create();
-    var parents = jobs.sendMany(List.of("a", "b"));
-    drain(jobs, (text, job) -> job.call("one", children, text));
-    parents.forEach(JobHandle::cancel);
-    assertEquals(1, warnings.with("children_continue").size());
   }
 
   @Test

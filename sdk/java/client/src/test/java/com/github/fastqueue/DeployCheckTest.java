@@ -38,7 +38,7 @@ class DeployCheckTest extends WorkflowFixture {
     assertEquals(List.of("jobs: checked 1 of 1 jobs that have begun, and 0 failed."), report);
     assertEquals(List.of("charge"), events);
     assertEquals(List.of(), takeMails());
-    assertEquals(0L, mails.details().getOrDefault("max_attempts", 0L));
+    assertEquals(20L, mails.details().get("max_attempts"));
     assertTrue(waiting.status().waiting().isPresent());
   }
 

@@ -47,7 +47,7 @@ class LateQueueTest {
   @Test
   @Tag("slow")
   void jobIsDeadAfterTheWait(TestNode node, FastQueue client) {
-    var missing = client.textQueue("jobs").create().send("a", Support::keep);
+    var missing = client.textQueue("jobs").create(s -> s.maxAttempts(1)).send("a", Support::keep);
     var forbidden = client.textQueue("limited").create().send("a", Support::keep);
     String key = node.createApiKey("receive limited");
     forward(client, "jobs");

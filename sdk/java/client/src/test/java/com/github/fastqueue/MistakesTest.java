@@ -96,7 +96,7 @@ class MistakesTest extends WorkflowFixture {
   }
 
   @Test
-  void swallowedRetryWarnsAndStillPauses() {
+  void swallowedRetryFailsTheAttemptAndStillPauses() {
     Middleware swallow =
         (job, next) -> {
           try {
@@ -111,10 +111,9 @@ class MistakesTest extends WorkflowFixture {
         };
     worker.add(jobs, handler, o -> o.middleware(swallow)).start();
     assertEquals("caught", jobs.send("obsolete", Support::keep).result(Support.PATIENCE));
-    assertEquals(List.of(), warnings.with("swallowed_retry"));
+    jobs.update(s -> s.maxAttempts(1));
     var busy = jobs.send("busy", Support::keep);
-    assertEquals("caught", busy.result(Support.PATIENCE));
-    assertEquals(1, warnings.with("swallowed_retry").size());
+    Support.assertContains(Support.deathOf(busy), "swallowed_retry: ");
     assertEquals(busy.id(), Fields.of(jobs.details()).part("pause").orElseThrow().text("job"));
   }
 

@@ -233,7 +233,7 @@ class PayloadTest {
             "$.item",
             ORDER.replace("SMALL", "HUGE"),
             "Size has no constant HUGE");
-    var raw = client.textQueue("orders").create();
+    var raw = client.textQueue("orders").create(s -> s.maxAttempts(1));
     var misfits = new HashMap<String, JobHandle<String>>();
     reasons.keySet().forEach(body -> misfits.put(body, raw.send(body, Support::keep)));
     raw.send(ORDER.replace("{", "{\"unknown\":[1],"));
@@ -259,7 +259,10 @@ class PayloadTest {
     assertEquals(List.of(hints), got);
 
     var named =
-        client.textQueue("named").create().send("{\"type\":\"" + trap + "\"}", Support::keep);
+        client
+            .textQueue("named")
+            .create(s -> s.maxAttempts(1))
+            .send("{\"type\":\"" + trap + "\"}", Support::keep);
     drain(client.queue("named", Named.class), (payload, job) -> payload.type().getName());
     assertContains(deathOf(named), "invalid_payload:");
     assertEquals(0, SPRUNG.get());

@@ -44,7 +44,7 @@ class ProducerTest {
 
   @Test
   void onlyUpdateChangesAQueue() {
-    assertEquals(0L, jobs.create(s -> s.maxAttempts(3)).details().get("max_attempts"));
+    assertEquals(20L, jobs.create(s -> s.maxAttempts(3)).details().get("max_attempts"));
     assertEquals(3L, jobs.update(s -> s.maxAttempts(3)).details().get("max_attempts"));
     assertTrue(jobs.delete());
     assertFalse(jobs.delete());
@@ -83,6 +83,7 @@ class ProducerTest {
 
   @Test
   void waitEndsWithItsTimeout() {
+    jobs.update(s -> s.keepFinished(Duration.ZERO));
     var job = jobs.send("a", Support::keep);
     assertFails(
         WaitTimeout.class, () -> job.result(Duration.ofMillis(50)), "Check that a worker runs");
@@ -178,6 +179,7 @@ class ProducerTest {
 
   @Test
   void shortWaitSaysThatAJobIsNotKept() {
+    jobs.update(s -> s.keepFinished(Duration.ZERO));
     assertFails(WaitTimeout.class, () -> jobs.send("a").result(Duration.ofMillis(50)), "not kept");
   }
 

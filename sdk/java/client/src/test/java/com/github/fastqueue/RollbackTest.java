@@ -308,6 +308,7 @@ class RollbackTest extends WorkflowFixture {
   @Test
   @Tag("slow")
   void stepDoesNotRunWithoutItsCompensation() {
+    jobs.update(s -> s.maxAttempts(1));
     mails.delete();
     assertContains(deathOf(order(this::ship)), "queue_not_found", "onRollback", "mails");
     assertEquals(List.of(), events);

@@ -75,7 +75,9 @@ class StepTriesTest {
     var sent =
         run(
             (text, job) -> {
-              job.step("note " + job.failures().size(), () -> {});
+              for (int note = 0; note <= job.failures().size(); note++) {
+                job.step("note " + note, () -> {});
+              }
               job.step(
                   "pay",
                   () -> {

@@ -1,6 +1,7 @@
 package com.github.fastqueue;
 
-import static com.github.fastqueue.Support.PATIENCE;
+import static com.github.fastqueue.Support.assertContains;
+import static com.github.fastqueue.Support.deathOf;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.time.Duration;
@@ -29,10 +30,6 @@ class StopAfterDeployTest extends WorkflowFixture {
     return order;
   }
 
-  private void oldWait(Job job) {
-    job.wait("old", DAY);
-  }
-
   private Consumer<Job> refunding(Consumer<Job> wait) {
     return job -> {
       try {
@@ -51,35 +48,8 @@ class StopAfterDeployTest extends WorkflowFixture {
   }
 
   @Test
-  void removedWaitIsLoggedAtTheNextCall() throws Exception {
-    untilWaiting(
-        deployAndStop(this::oldWait, refunding(job -> job.call("new", mails, "a"))), "new");
-    assertEquals(List.of("charge"), events);
-    assertEquals(1, warnings.with("has not read its stop at \"old\"").size());
-  }
-
-  @Test
-  void waitBeforeTheTryBlockDoesNotSkipTheRefund() throws Exception {
-    Consumer<Job> inserted = job -> job.wait("new", Duration.ZERO);
-    assertRefunded(deployAndStop(this::oldWait, inserted.andThen(refunding(this::oldWait))));
-    assertEquals(1, warnings.with("has not read its stop").size());
-  }
-
-  @Test
-  void insertedWaitWithItsOwnCleanUpLeavesTheStop() throws Exception {
-    Consumer<Job> inserted =
-        job -> {
-          try {
-            job.wait("new", Duration.ZERO);
-          } finally {
-            job.step("audit", () -> {});
-          }
-        };
-    assertRefunded(deployAndStop(this::oldWait, inserted.andThen(refunding(this::oldWait))));
-  }
-
-  @Test
-  void stopStaysWhileTheReplayCanReachIt() throws Exception {
+  void insertedWaitHoldsTheJobAndLeavesItsStop() throws Exception {
+    jobs.update(s -> s.maxAttempts(1));
     Consumer<Job> old =
         refunding(
             job -> {
@@ -88,8 +58,10 @@ class StopAfterDeployTest extends WorkflowFixture {
             });
     Consumer<Job> inserted = job -> job.waitAny(List.of("new", "old"), String.class, DAY);
     var order = deployAndStop(old, inserted.andThen(old));
-    untilWaiting(order, "new");
-    order.signal("new", "");
+    assertContains(deathOf(order), "code_changed: wait \"new\" is new", "stop \"old\"");
+    assertEquals(List.of("charge"), events);
+    code = old;
+    order.retry();
     assertRefunded(order);
   }
 
@@ -100,12 +72,6 @@ class StopAfterDeployTest extends WorkflowFixture {
             job -> job.waitFor("old", String.class, DAY),
             job -> job.waitAny(List.of("new", "old"), String.class, DAY));
     assertEquals(JobStatus.State.CANCELLED, endOf(order).state());
-  }
-
-  @Test
-  void unreadStopIsLogged() throws Exception {
-    assertEquals("a", deployAndStop(this::oldWait, job -> {}).result(PATIENCE));
-    assertEquals(1, warnings.with("has not read its stop").size());
   }
 
   @Test
@@ -123,15 +89,6 @@ class StopAfterDeployTest extends WorkflowFixture {
                 throw e;
               }
             });
-    assertRefunded(order);
-  }
-
-  @Test
-  void insertedWaitStillGetsItsSignal() throws Exception {
-    Consumer<Job> inserted = job -> job.waitFor("new", String.class, DAY);
-    var order = deployAndStop(this::oldWait, inserted.andThen(refunding(this::oldWait)));
-    untilWaiting(order, "new");
-    order.signal("new", "");
     assertRefunded(order);
   }
 }

@@ -59,26 +59,31 @@ class StopAndRestartTest extends WorkflowFixture {
   }
 
   @Test
-  void stopWaitsForRunningSteps() {
+  void stopWaitsForRunningSteps() throws InterruptedException {
     Handler<String, String> handler =
         (text, job) -> {
           Thread own = Thread.currentThread();
-          if (job.has("nap")) {
+          boolean isRetry = !job.failures().isEmpty();
+          if (isRetry) {
             BackgroundSteps.start(
                 job,
                 "pay",
-                0,
+                2,
                 () -> until("the handler waits", () -> own.getState() == Thread.State.WAITING));
           }
           try {
             job.wait("nap", DAY);
           } catch (Stopped e) {
-            events.add("paid " + job.has("pay"));
+            if (!isRetry) { // with a counted try, the step is not new in the retry
+              job.step("pay", throwing(new IllegalStateException("busy")), 2);
+            }
           }
-          return text;
+          return "paid " + job.has("pay");
         };
-    TestRun.of(jobs, handler).stopAt("nap", null).run("a");
-    assertEquals("paid true", events.get(0));
+    var sent = run(handler);
+    untilWaiting(sent, "nap");
+    sent.stop(null);
+    assertEquals("paid true", sent.result(PATIENCE));
   }
 
   @Test
@@ -134,7 +139,7 @@ class StopAndRestartTest extends WorkflowFixture {
     sent.stop("unsubscribed");
     assertEquals(JobStatus.State.CANCELLED, endOf(sent).state());
 
-    var tested = TestRun.of(jobs, reminds).stop("first", "unsubscribed").run("a");
+    var tested = TestRun.of(jobs, reminds).stopAt("first", "unsubscribed").run("a");
     var stop = (Stopped) tested.error().orElseThrow();
     assertEquals("first unsubscribed", stop.name() + " " + stop.reason());
     assertEquals(List.of(), events);

@@ -78,7 +78,7 @@ class WorkerTest {
 
   @Test
   void futureInAContainerOrFromMiddlewareGetsAWarning(FastQueue client) {
-    var jobs = client.queue("jobs", String.class).create();
+    var jobs = client.queue("jobs", String.class).create(s -> s.keepFinished(Duration.ZERO));
     var open = new CompletableFuture<String>();
     try (var warnings = new Warnings()) {
       var finished = List.of(CompletableFuture.completedFuture("a"));

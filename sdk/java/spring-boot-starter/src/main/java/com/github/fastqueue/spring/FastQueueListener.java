@@ -75,7 +75,6 @@ public @interface FastQueueListener {
    * Has no effect, because each listener creates its queue if that is missing.
    *
    * @return any value
-   * @hidden
    */
   boolean create() default false;
 
@@ -83,7 +82,6 @@ public @interface FastQueueListener {
    * Accepts only 2, and has no effect.
    *
    * @return 2
-   * @hidden
    */
   String edition() default "";
 

@@ -65,7 +65,7 @@ class ListenerCheckTest extends Fixture {
 
     assertThat(check("--step=charge", 0)).contains("checked 1 of 1").doesNotContain("EFFECT");
     assertThat(check("--step=pay", 1))
-        .contains(waiting.id(), "unsaved step \"pay\"")
+        .contains(waiting.id(), "code_changed: step \"pay\" is new")
         .doesNotContain("EFFECT");
     assertThat(ready.status().state()).isEqualTo(JobStatus.State.READY);
     assertThat(queue.details()).containsEntry("max_attempts", 1L);

@@ -7,6 +7,7 @@ import com.github.fastqueue.DeployCheck;
 import com.github.fastqueue.FastQueue;
 import com.github.fastqueue.Job;
 import com.github.fastqueue.JobQueue;
+import com.github.fastqueue.JobStatus;
 import com.github.fastqueue.JobStatus.State;
 import com.github.fastqueue.SendOptions;
 import com.github.fastqueue.SendOptions.IfExists;
@@ -170,8 +171,10 @@ class OutboxActionsTest extends Fixture {
     assertThat(errors()).isEmpty();
     assertThat(idle.details()).containsEntry("message_count", 1L);
     assertThat(client.find("k")).singleElement().matches(job -> job.data().equals("new"));
-    assertThat(client.find("g", "ada")).isEmpty();
-    assertThat(client.find("g", "bob")).hasSize(1);
+    assertThat(client.find("g", "ada"))
+        .singleElement()
+        .matches(job -> job.status().state() == JobStatus.State.CANCELLED);
+    assertThat(client.find("g", "bob")).singleElement().matches(job -> !job.status().hasEnded());
   }
 
   @ParameterizedTest

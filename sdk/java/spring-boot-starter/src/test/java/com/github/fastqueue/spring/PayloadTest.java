@@ -85,8 +85,7 @@ class PayloadTest extends Fixture {
   }
 
   @Test
-  void payloadThatDoesNotFitIsDeadAtOnce() {
-    queue.update(s -> s.maxAttempts(5));
+  void payloadThatDoesNotFitFailsItsAttempt() {
     start(Photos.class);
     Map.of(
             "{\"path\":\"a\",\"width\":\"wide\"}", "wide",

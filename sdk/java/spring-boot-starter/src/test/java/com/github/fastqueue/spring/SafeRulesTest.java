@@ -72,7 +72,8 @@ class SafeRulesTest extends Fixture {
     var other = NODE.client().textQueue(name + "-other");
     for (var created : List.of(queue, other)) {
       assertThat(created.details()).containsEntry("max_attempts", 20L);
-      assertThat(created.send("{\"amountCents\": 5}").result(PATIENCE)).isEqualTo("5");
+      assertThat(created.send("{\"amountCents\": 5, \"lines\": []}").result(PATIENCE))
+          .isEqualTo("5");
     }
   }
 

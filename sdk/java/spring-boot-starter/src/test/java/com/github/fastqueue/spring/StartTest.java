@@ -211,23 +211,17 @@ class StartTest extends Fixture {
   }
 
   @Test
-  void missingQueueLeavesNoWorkerBehind() {
-    set("q=missing-" + name, "created=new-" + name);
+  void listenerOfATopicFailsAndLeavesNoWorkerBehind() {
+    NODE.client().textQueue("topic-" + name).create(s -> s.topic(true));
+    set("q=topic-" + name, "created=new-" + name);
     assertThat(startFails(Creator.class, Good.class))
-        .contains("Good.twice cannot start", "fastqueue queue create missing-" + name);
+        .contains("Good.twice cannot start", "is a topic");
     assertThat(NODE.client().textQueue("new-" + name).details())
         .containsEntry("name", "new-" + name);
     eventually(
         () ->
             assertThat(Thread.getAllStackTraces().keySet())
                 .noneMatch(t -> t.getName().equals("fastqueue-listener-new-" + name)));
-  }
-
-  @Test
-  void topicIsNoQueue() {
-    NODE.client().textQueue("topic-" + name).create(s -> s.topic(true));
-    set("q=topic-" + name);
-    assertThat(startFails(Good.class)).contains("Good.twice cannot start", "is a topic");
   }
 
   @Test
@@ -243,10 +237,11 @@ class StartTest extends Fixture {
   }
 
   @Test
-  void noNodeStopsListenersButNotSenders() throws Exception {
+  void noNodeStopsNeitherListenersNorSenders() throws Exception {
     String url = "http://127.0.0.1:" + freePort();
     set("fastqueue.url=" + url, "fastqueue.retry-timeout=100ms");
-    assertThat(startFails(Good.class)).contains("Good.twice cannot start", "Check fastqueue.url");
+    var listeners = start(Good.class).getBean(Listeners.class);
+    eventually(() -> assertThat(listeners.troubles()).containsKey(name));
     set("fastqueue.listeners.enabled=false");
     var numbers = start(Good.class).getBean(FastQueue.class).queue(name, int.class);
     assertThatThrownBy(() -> numbers.send(1)).isInstanceOf(FastQueueException.Unavailable.class);
@@ -271,7 +266,9 @@ class StartTest extends Fixture {
       String json = new String(file.readAllBytes(), StandardCharsets.UTF_8);
       List<Map<String, Object>> all = JsonPath.read(json, "$.properties");
       String guide = Files.readString(Path.of(System.getProperty("fastqueue.guide")));
+      var retired = List.of("fastqueue.app-defaults", "fastqueue.edition");
       assertThat(all)
+          .filteredOn(property -> !retired.contains((String) property.get("name")))
           .hasSizeGreaterThan(9)
           .allSatisfy(
               property -> {
