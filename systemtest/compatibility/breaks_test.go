@@ -53,9 +53,6 @@ var intendedBreaks = []intendedBreak{
 	{changelog: "Celery's `global_keyprefix` applies"},
 	{changelog: "no longer guess whether an error comes from a mock"},
 	{changelog: "Go's deprecated names are gone"},
-	{changelog: "no longer declare `edition` and `workflow`"},
-	{changelog: "Go loses `clienttest.WithEdition`"},
-	{changelog: "a call whose items have shifted makes the job dead"},
 	{changelog: "Go loses `clienttest.WithEdition`"},
 	{changelog: "In Go's `clienttest.Run`, a call whose items have shifted"},
 	{
@@ -88,8 +85,6 @@ var intendedBreaks = []intendedBreak{
 		}},
 	},
 	{changelog: "The hidden commands and flags from 0.1 are gone"},
-	{changelog: "`config show -o json` no longer has `verbs`"},
-	{changelog: "only without its byte-order mark"},
 	{changelog: "`config show -o json` no longer has `verbs`"},
 	{changelog: "only without its byte-order mark and line end"},
 	{
