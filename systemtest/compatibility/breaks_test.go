@@ -20,6 +20,7 @@ type intendedBreak struct {
 // The tests that have findings.
 const (
 	apiTest     = "TestSystemQuickRoutesFieldsAndErrors"
+	applyTest   = "TestSystemQuickFilesOfApply"
 	metricsTest = "TestSystemQuickMetrics"
 	helmTest    = "TestSystemQuickHelmValues"
 )
@@ -28,7 +29,13 @@ const (
 var intendedBreaks = []intendedBreak{
 	{changelog: "Only a cluster of 0.7 upgrades directly"},
 	{changelog: "runs no step, wait or call until the cluster has level 7"},
-	{changelog: "Programs without `edition=2` get the rules"},
+	{
+		changelog: "Programs without `edition=2` get the rules",
+		findings: map[string][]string{applyTest: {
+			"$.queues.*.edition has the default 1",
+			"$.queues.*.workflow has the default false",
+		}},
+	},
 	{
 		// The API keeps these fields, which the rolling upgrade uses. Only OpenAPI hides them.
 		changelog: "Edition 1 no longer exists",

@@ -79,7 +79,7 @@ func (s *valueSchema) add(at string, schema any) {
 
 func (s *valueSchema) addKeyword(at, keyword string, value any) {
 	switch keyword {
-	case "$schema", "title", "description", "definitions":
+	case "$schema", "title", "description", "doNotSuggest", "definitions":
 	case "$ref":
 		s.add(at, s.definitions[path.Base(value.(string))])
 	case "properties", "patternProperties":
