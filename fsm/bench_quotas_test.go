@@ -46,6 +46,7 @@ func BenchmarkCountOlderMessages(b *testing.B) {
 	for b.Loop() {
 		d := olderState(b, *olderMessages)
 		forgetCounts(d.fsm)
+		d.index++
 		for ; d.fsm.Quotas().Counting; entries++ {
 			d.now += countPauseMS
 			start := time.Now()

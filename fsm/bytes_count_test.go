@@ -1,8 +1,12 @@
 package fsm
 
-import "testing"
+import (
+	"testing"
 
-// forgetCounts leaves the state as the restore of a backup without counts of bytes does.
+	"github.com/hashicorp/raft"
+)
+
+// forgetCounts leaves the state as the restore of a backup without counts of bytes does. That takes one log index.
 func forgetCounts(f *FSM) {
 	s := f.state
 	s.batch = f.store.NewBatch()
@@ -11,7 +15,14 @@ func forgetCounts(f *FSM) {
 	}
 	s.cluster.Level = bytesLevel - 1
 	s.raise(MaxLevel)
-	f.commit(f.store.Position())
+	position := f.store.Position()
+	position.Index++
+	f.commit(position)
+}
+
+func (s *scenario) forgetCounts() {
+	forgetCounts(s.fsm)
+	s.logs = append(s.logs, &raft.Log{Index: s.fsm.Applied(), Term: 1, Type: raft.LogNoop})
 }
 
 func TestJobsOfAnOldBackupAreCountedOnce(t *testing.T) {
@@ -23,7 +34,7 @@ send q2 a b bytes=98
 receive q1 max=5
 delete q1 r1 r2 r3 r4 r5 result=a,b,c,d,e bytes=262144
 ----`)
-	forgetCounts(s.fsm)
+	s.forgetCounts()
 	const want = `# One log entry reads about 1 MiB of contents and results.
 quota q
 quotas
@@ -71,7 +82,7 @@ q has 600+0 of 0 bytes, 2 of 0 objects
 func TestNothingIsSparedUntilAllJobsAreCounted(t *testing.T) {
 	s := newScenario(t)
 	s.run("create-queue q keep_finished=60\nsend q a\ndelete q m1\n----")
-	if forgetCounts(s.fsm); !s.fsm.CanTrim(1_000) {
+	if s.forgetCounts(); !s.fsm.CanTrim(1_000) {
 		t.Error("a job of unknown size is spared")
 	}
 	if s.run("tick 10ms\n----"); s.fsm.CanTrim(1_000) {

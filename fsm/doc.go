@@ -51,7 +51,7 @@
 // wait for that (wait.go). A set counts its members on every way out, and sends a message after the last one (set.go).
 //
 // A job can have durable steps (step.go). It then waits as a delayed message (step_wait.go), for a time, a signal (step_signal.go)
-// or child jobs (step_call.go, step_child.go). The setting workflow makes all its runs and children one job (workflow.go).
+// or child jobs (step_call.go, step_child.go). All its runs and children are one job (workflow.go).
 //
 // A topic stores nothing, and gives a copy of each message to its subscribers (topic.go, topic_subscriber.go). The leader has a
 // temporary queue deleted when it has had no consumer for a while (queue_temporary.go).
@@ -104,7 +104,7 @@
 //     step_move.go takes records to another queue. source_right.go checks writes to dead letters.
 //     step_stop.go has stops and the timeouts of calls, and step_restart.go begins a job again.
 //     step_signal_shared.go lets a job and its replacement share the signals for their key.
-//   - Editions: edition.go names the rules of edition 2, and the files that have them.
+//   - Level 6: edition.go names the rules that a queue can lack until the level rises.
 //   - Rollbacks: step_saga.go has their states, step_commit.go saves compensations and commits, and
 //     step_rollback.go sends the compensations. step_advice.go warns handlers that clean up themselves.
 //     advice.go has such warnings for keys and sets.
@@ -163,8 +163,8 @@
 //     operations from many clients (merged.go).
 //   - A "probe" is a send without the contents of its messages. A node proposes one if it expects
 //     a rejection, so that the log does not carry contents that nobody stores (probe.go).
-//   - A job "resumes" when it is delivered after a wait. In a queue with the setting workflow, rate
-//     limits do not count that delivery as a new job (workflow.go).
+//   - A job "resumes" when it is delivered after a wait. Rate limits do not count that delivery as a
+//     new job (workflow.go).
 //   - "Room" is free capacity: for more jobs in a queue (room.go) or a quota, or for more
 //     deliveries under a limiter (limiter.go).
 //   - A "run" in the store packs up to 64 successive records into one or two records of Pebble

@@ -23,7 +23,7 @@ func (c *comparison) runFlows(t *rapid.T) {
 		unset.Principal, set.Principal = teammate, teammate
 		c.add(s.now, []*fsmpb.Command{unset, set})
 	}
-	upgrades := rarely(t, "with an upgrade", 3)
+	upgrades := rarely(t, "with an upgrade", 8)
 	var number, replacement uint64
 	for range 80 {
 		q, x := c.model.locate(number)

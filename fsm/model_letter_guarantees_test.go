@@ -154,7 +154,7 @@ func foreignSignalRound(t *rapid.T) {
 		t.Fatalf("after a signal %s by a key with %q, refunds gets {%v}", moment, rights, d)
 	}
 	w.mustReturn("a death", "refunds", &fsmpb.MessageReturn{Receipt: id, Dead: true})
-	w.mustReturn("a retry", "refunds", &fsmpb.MessageReturn{Receipt: id})
+	w.mustReturn("a retry", "refunds", &fsmpb.MessageReturn{Receipt: id, Queue: "orders"})
 	if _, d = w.take("orders"); !isApproved(d) {
 		t.Fatalf("after a signal %s and a retry, orders gets {%v}", moment, d)
 	}

@@ -31,6 +31,7 @@ type sagaOrder struct {
 	turn           uint32
 	owed           []string // the bodies of its compensations
 	tried, shipped bool     // its commit
+	triedStep      bool     // its commit is the step ship
 	excuse         string   // why an earlier try of its commit had no effect
 	ended          bool
 }
@@ -118,7 +119,7 @@ func (w *sagaWitness) balance() {
 			}
 		}
 		if job.GetRestarts() > o.turn {
-			o.turn, o.tried, o.shipped = job.Restarts, false, false
+			o.turn, o.tried, o.triedStep, o.shipped = job.Restarts, false, false, false
 		}
 	}
 }
@@ -128,7 +129,7 @@ func (w *sagaWitness) bookRefund(body string) {
 		if !slices.Contains(o.owed, body) {
 			continue
 		}
-		if job := w.look("q", o.number); o.tried || job.GetState() != cancelled {
+		if job := w.look("q", o.number); o.tried && !w.isWithdrawn(o, job) || job.GetState() != cancelled {
 			w.t.Fatalf("the refund %s is sent, although the order may ship: {%v}", body, job)
 		}
 		o.owed = without(o.owed, []string{body})
@@ -136,6 +137,17 @@ func (w *sagaWitness) bookRefund(body string) {
 		return
 	}
 	w.t.Fatalf("the refund %s is sent twice, after a shipment, or without a charge", body)
+}
+
+// isWithdrawn reports whether an order was stopped during the call deliver, and no child of that call has run or still can.
+func (w *sagaWitness) isWithdrawn(o *sagaOrder, job *fsmpb.PeekedMessage) bool {
+	mayShip := func(child uint64) bool {
+		left := w.look("q", child)
+		return w.orders[child] != nil || left != nil && left.State != cancelled
+	}
+	return job.GetStop() != nil && !o.triedStep && !slices.ContainsFunc(job.Steps, func(e *fsmpb.Step) bool {
+		return e.Name == "deliver" && slices.ContainsFunc(e.Children, mayShip)
+	})
 }
 
 func (w *sagaWitness) beginRuns() {
@@ -183,6 +195,7 @@ func (w *sagaWitness) begin(o *sagaOrder, name string) {
 	}
 	if began && !o.shipped {
 		o.owed, o.tried = append(without(o.owed, []string{body}), body), o.tried || options.Commit
+		o.triedStep = o.triedStep || name == "ship"
 	}
 }
 
@@ -198,13 +211,13 @@ func (w *sagaWitness) endShipping(o *sagaOrder) {
 	if w.isSaved(o, "ship") || !w.confirms(tryWith("q", o.receipt, "ship", &fsmpb.RollbackOptions{Commit: true})) {
 		return
 	}
-	o.tried = true
+	o.tried, o.triedStep = true, true
 	step := one(w.t, "outcome", []*fsmpb.Step{{}, {Error: "refused", NoEffect: true}, {Error: "timeout"}})
 	step.Name = "ship"
 	switch {
 	case !w.confirms(saveStep("q", o.receipt, step)):
 	case step.NoEffect:
-		o.tried, o.excuse = false, " after giving up"
+		o.tried, o.triedStep, o.excuse = false, false, " after giving up"
 	case step.Error == "":
 		w.ships(o)
 	}
@@ -235,7 +248,7 @@ func (w *sagaWitness) work(o *sagaOrder) {
 
 func (w *sagaWitness) force(o *sagaOrder) {
 	if w.applyAs(witnessAdmin, forceStop("q", o.number)).Error == nil && o.tried && !o.shipped {
-		o.tried, o.excuse = false, " after force"
+		o.tried, o.triedStep, o.excuse = false, false, " after force"
 	}
 }
 

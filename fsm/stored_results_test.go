@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"fmt"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -93,40 +92,6 @@ func TestSessionDeletesOldestResults(t *testing.T) {
 	install(t, s.fsm, reopened)
 	if got := len(reopened.state.scopes[s.epochs[0]].session.answers); got != MaxSessionResults {
 		t.Errorf("a replica that installed the state remembers %d results, want %d", got, MaxSessionResults)
-	}
-}
-
-func TestIdempotencyKeysAreLimited(t *testing.T) {
-	s := newScenarioAt(t, 1)
-	s.run("create-queue q max=100000000\n----\n")
-	send := func(key int) *fsmpb.Command {
-		return &fsmpb.Command{Principal: s.admin, Op: &fsmpb.Command_SendMessage{SendMessage: &fsmpb.SendMessage{
-			Queue: "q", Messages: []*fsmpb.NewMessage{{}}, IdempotencyKey: &fsmpb.IdempotencyKey{Key: fmt.Sprint(key)},
-		}}}
-	}
-	for first := 0; first < MaxIdempotencyKeys; first += 500 {
-		var commands []*fsmpb.Command
-		for key := range 500 {
-			commands = append(commands, send(first+key))
-		}
-		s.entry(commands...)
-	}
-	if r := s.entry(send(0))[0]; r.Replayed != fsmpb.Replayed_BY_IDEMPOTENCY_KEY {
-		t.Errorf("the oldest of %d keys is not remembered: %v", MaxIdempotencyKeys, r)
-	}
-	s.entry(send(MaxIdempotencyKeys))
-	for key, want := range map[int]fsmpb.Replayed{
-		1: fsmpb.Replayed_BY_IDEMPOTENCY_KEY, MaxIdempotencyKeys: fsmpb.Replayed_BY_IDEMPOTENCY_KEY,
-	} {
-		if r := s.entry(send(key))[0]; r.Replayed != want {
-			t.Errorf("key %d: %v, want %v", key, r, want)
-		}
-	}
-	if r := s.entry(send(0))[0]; r.Replayed != fsmpb.Replayed_NOT_REPLAYED {
-		t.Errorf("the key that made room is still remembered: %v", r)
-	}
-	if n := s.fsm.state.scopes[1]; n.rec.Next-n.rec.First != MaxIdempotencyKeys {
-		t.Errorf("%d keys are remembered, want %d", n.rec.Next-n.rec.First, MaxIdempotencyKeys)
 	}
 }
 

@@ -88,7 +88,7 @@ create-queue gone
 send gone long name=long
 repeat 0..33 signal gone name:long tick
 ----`)
-	forgetCounts(s.fsm)
+	s.forgetCounts()
 	third := s.run(`tick 10ms
 quota q bytes=1000
 create-queue bound workflow=1

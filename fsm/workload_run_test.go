@@ -182,6 +182,7 @@ func (r *workloadRun) take(i int) {
 	}
 	c := receive(q.name, free)
 	c.GetReceiveMessage().Pushed, c.GetReceiveMessage().Rollbacks = true, r.stages[0].rollsBack
+	c.GetReceiveMessage().Tries = true
 	result := r.must(c).GetReceive()
 	for n, receipt := range receiptsOf(result) {
 		j := r.begun[receipt.Number]
@@ -205,7 +206,7 @@ func (r *workloadRun) holdCompensations(queue string, j *workloadJob, s stage) b
 	for ; j.compensations < len(s.sends); j.compensations++ {
 		index := s.sends[j.compensations]
 		job := &fsmpb.QueuedMessage{Queue: r.queues[r.stages[index].queue].name, Message: r.message(index)}
-		job.Message.Key = ""
+		job.Message.Key, job.Message.IfExists = "", byWindow
 		if !r.fits(queue, &fsmpb.Operation{Change: &fsmpb.VisibilityChange{
 			Receipt: j.receipt, Renewal: true, Try: &fsmpb.Try{Name: fmt.Sprint("charge", j.compensations)},
 			Rollback: &fsmpb.RollbackOptions{OnRollback: job},

@@ -19,9 +19,6 @@ type workload struct {
 	backlog bool // the jobs were there before the quota
 	pauses  bool // some failed attempts pause their queue or group
 
-	// Its workflow queues have edition 2, if the cluster has that. Some sagas are then held by a
-	// technical failure first, and the producer sends its rolled back jobs once more.
-
 	limiter    *fsmpb.QueueSettings // nil: none
 	priorities bool
 	crashes    bool // the first leases of some jobs expire

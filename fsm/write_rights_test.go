@@ -42,6 +42,7 @@ const (
 const (
 	signalsKey     = " name=k if-exists=as_signal;"
 	stepsAtHome    = "return dead m1; steps pay m1"
+	stepsSentHome  = "return dead m1 to=pay; steps pay m1"
 	chainGoesHome  = "return last m1; return dead m1 to=pay;"
 	waitsAtHome    = "receive pay tries=true; sleep pay r2 nap delay=1h stoppable=true; steps pay m1"
 	countsFromDead = "by=tenant saved-in=dead\n"
@@ -190,13 +191,13 @@ var writes = []write{
 	{"source: bulk redo", "manage:dead manage:pay",
 		jobDied + "!task return dead redo=charge; step t1; steps pay m1", chargesAgain},
 	{"source: save", "receive:dead receive:pay",
-		letterRuns + "!save dead r2 check;" + stepsAtHome, "check saved-in=dead\n"},
+		letterRuns + "!save dead r2 check;" + stepsSentHome, "check saved-in=dead\n"},
 	{"source: sleep", "receive:dead receive:pay",
-		letterRuns + "!sleep dead r2 nap delay=1s; tick 1s;" + stepsAtHome, "after 1s\n"},
+		letterRuns + "!sleep dead r2 nap delay=1s; tick 1s;" + stepsSentHome, "after 1s\n"},
 	{"source: wait that ends there", "receive:dead receive:pay", letterRuns +
 		"!wait-for dead r2 veto delay=1s; return dead m1 to=pay; tick 1s; steps pay m1", "after 1s\n"},
 	{"source: result of a child", "receive:dead send:other receive:pay", letterRuns +
-		"!call dead r2 check to=other children=1; delete other m2;" + stepsAtHome, "cancelled saved-in=dead\n"},
+		"!call dead r2 check to=other children=1; delete other m2;" + stepsSentHome, "cancelled saved-in=dead\n"},
 	{"source: blame a signal", "receive:dead receive:pay", "update-queue dead dead-letters=;" + letterRuns +
 		"signal pay m1 veto; !return dead r2 dead=yes failed-step=veto failed-signal=2;" + stepsAtHome, "void"},
 	{"source: signal before a move through a third queue", "send:dead send:pay", jobDied +
