@@ -135,15 +135,15 @@ type QueueSettings struct {
 	MaxPerSecond int64 `json:"max_per_second,omitzero"`
 	// The number of messages that all consumers together get in any stretch of RatePeriod. Retries
 	// and returned messages count, too, and all can arrive at the same time. From 0 to
-	// 1,000,000,000. The value 0 means no limit. It needs a cluster of version 0.4. Default: 0.
+	// 1,000,000,000. The value 0 means no limit. Default: 0.
 	MaxPerPeriod int64 `json:"max_per_period,omitzero"`
 	// Like MaxPerPeriod, for each group. A group at its limit blocks no other group. It does not
-	// limit messages without a group. From 0 to 1,000,000,000. The value 0 means no limit. It needs
-	// a cluster of version 0.4. Default: 0.
+	// limit messages without a group. From 0 to 1,000,000,000. The value 0 means no limit.
+	// Default: 0.
 	MaxPerPeriodPerGroup int64 `json:"max_per_period_per_group,omitzero"`
 	// The sliding window of MaxPerPeriod and MaxPerPeriodPerGroup. A delivery can count up to 2 %
-	// longer. The window does not change MaxPerSecond. From 1 to 86,400 seconds (1 day). It needs a
-	// cluster of version 0.4. Default: 60 seconds (1 minute).
+	// longer. The window does not change MaxPerSecond. From 1 to 86,400 seconds (1 day).
+	// Default: 60 seconds (1 minute).
 	RatePeriod int64 `json:"rate_period,omitzero"`
 	// Whether the messages of each group are delivered in order, one after the other. A failing
 	// message blocks its group until it is dead. Each message needs a group, and cannot have its
@@ -162,33 +162,30 @@ type QueueSettings struct {
 	DeduplicatePerGroup bool `json:"deduplicate_per_group,omitzero"`
 	// How long a job stays with its result when it is done, cancelled or expired. A job can
 	// override this with Keep. Wait works only for jobs that stay. From 0 to 2,592,000 seconds (30
-	// days). The value 0 means that the job is deleted immediately and has no result. It needs a
-	// cluster of version 0.3. Default: 0.
+	// days). The value 0 means that the job is deleted immediately and has no result. Default: 0.
 	KeepFinished int64 `json:"keep_finished,omitzero"`
 	// The number of finished jobs that stay. Above it, the oldest ones are deleted early. From 1 to
-	// 100,000,000. It needs a cluster of version 0.3. Default: 1,000,000.
+	// 100,000,000. Default: 1,000,000.
 	MaxFinished int64 `json:"max_finished,omitzero"`
 	// Whether dead letters that arrive in this queue begin with their first attempt. Otherwise
 	// their earlier attempts count towards MaxAttempts here. They keep their failures. Set it on
-	// the dead-letter queue, not on the queue in which they die. It needs a cluster of version 0.4.
-	// Default: false.
+	// the dead-letter queue, not on the queue in which they die. Default: false.
 	FreshAttempts bool `json:"fresh_attempts,omitzero"`
 	// Whether the queue stores nothing, and gives a copy of each message to each queue that has it
 	// in Topics. Only FIFO, MaxMessageBytes, Tags and the settings for deduplication can then
-	// differ from their defaults. This setting can never change. It needs a cluster of version 0.4.
-	// Default: false.
+	// differ from their defaults. This setting can never change. Default: false.
 	Topic bool `json:"topic,omitzero"`
 	// Up to 100 existing topics, of whose later messages the queue gets copies. A new subscription
 	// needs the receive permission on its topic. If the caller also has manage on the topic and the
 	// queue is permanent, a new or existing subscription becomes blocking: a send to the topic
 	// fails while the queue is full. Otherwise the queue misses that message. An update replaces
 	// the whole list, and responses have it sorted. QueueDetails.BlocksTopics names the blocking
-	// subscriptions. In an update, an empty list that is not nil ends all subscriptions. It needs a
-	// cluster of version 0.4. Default: none.
+	// subscriptions. In an update, an empty list that is not nil ends all subscriptions.
+	// Default: none.
 	Topics []string `json:"topics,omitempty"`
 	// Makes the queue temporary: it is deleted with its messages when it has had no consumer for
 	// this long. From 10 to 604,800 seconds (7 days). The value 0 means that the queue is
-	// permanent. This setting can never change. It needs a cluster of version 0.4. Default: 0.
+	// permanent. This setting can never change. Default: 0.
 	DeleteWhenIdle int64 `json:"delete_when_idle,omitzero"`
 	// Up to 50 names and values by which operators find the queue, for example the team that owns
 	// it. A name has 1 to 128 bytes without =, and a value up to 256 bytes. An update adds or
@@ -204,19 +201,18 @@ type QueueSettings struct {
 	Workflow bool `json:"workflow,omitzero"`
 	// The queue that gets a new job for each death, with the payload and the group of the dead job,
 	// and with its ID, queue and error as attributes. The dead job stays, so you can still retry
-	// it. It cannot be combined with DeadLetterQueue. An empty name means none. It needs a cluster
-	// of version 0.5. Default: none.
+	// it. It cannot be combined with DeadLetterQueue. An empty name means none. Default: none.
 	OnDead string `json:"on_dead,omitzero"`
 	// Edition has no effect after an upgrade. If it is given, it must be 2. Default: not given.
 	Edition int64 `json:"edition,omitzero"`
 	// Whether the queue stores nothing, and applies its limits to all queues together that name it
 	// in LimitedBy. Only MaxLeased, MaxLeasedPerGroup, MaxPerSecond, MaxPerPeriod,
 	// MaxPerPeriodPerGroup, RatePeriod, Paused and Tags can then differ from their defaults. This
-	// setting can never change. It needs a cluster of version 0.7. Default: false.
+	// setting can never change. Default: false.
 	Limiter bool `json:"limiter,omitzero"`
 	// The existing limiter whose limits this queue shares with up to 99 others. The queue's own
 	// limits still apply. Joining needs the send permission on the limiter. An empty name means
-	// none. It needs a cluster of version 0.7. Default: none.
+	// none. Default: none.
 	LimitedBy string `json:"limited_by,omitzero"`
 }
 
@@ -268,15 +264,13 @@ type QueueUpdate struct {
 	MaxPerSecond *int64 `json:"max_per_second,omitzero"`
 	// The number of messages that all consumers together get in any stretch of RatePeriod. Retries
 	// and returned messages count, too, and all can arrive at the same time. From 0 to
-	// 1,000,000,000. The value 0 means no limit. It needs a cluster of version 0.4.
+	// 1,000,000,000. The value 0 means no limit.
 	MaxPerPeriod *int64 `json:"max_per_period,omitzero"`
 	// Like MaxPerPeriod, for each group. A group at its limit blocks no other group. It does not
-	// limit messages without a group. From 0 to 1,000,000,000. The value 0 means no limit. It needs
-	// a cluster of version 0.4.
+	// limit messages without a group. From 0 to 1,000,000,000. The value 0 means no limit.
 	MaxPerPeriodPerGroup *int64 `json:"max_per_period_per_group,omitzero"`
 	// The sliding window of MaxPerPeriod and MaxPerPeriodPerGroup. A delivery can count up to 2 %
-	// longer. The window does not change MaxPerSecond. From 1 to 86,400 seconds (1 day). It needs a
-	// cluster of version 0.4.
+	// longer. The window does not change MaxPerSecond. From 1 to 86,400 seconds (1 day).
 	RatePeriod *int64 `json:"rate_period,omitzero"`
 	// How long a deduplication key is taken after a send, whether or not the job has ended. From 0
 	// to 604,800 seconds (7 days). The value 0 means that the key is taken until the job has ended
@@ -289,23 +283,21 @@ type QueueUpdate struct {
 	DeduplicatePerGroup *bool `json:"deduplicate_per_group,omitzero"`
 	// How long a job stays with its result when it is done, cancelled or expired. A job can
 	// override this with Keep. Wait works only for jobs that stay. From 0 to 2,592,000 seconds (30
-	// days). The value 0 means that the job is deleted immediately and has no result. It needs a
-	// cluster of version 0.3.
+	// days). The value 0 means that the job is deleted immediately and has no result.
 	KeepFinished *int64 `json:"keep_finished,omitzero"`
 	// The number of finished jobs that stay. Above it, the oldest ones are deleted early. From 1 to
-	// 100,000,000. It needs a cluster of version 0.3.
+	// 100,000,000.
 	MaxFinished *int64 `json:"max_finished,omitzero"`
 	// Whether dead letters that arrive in this queue begin with their first attempt. Otherwise
 	// their earlier attempts count towards MaxAttempts here. They keep their failures. Set it on
-	// the dead-letter queue, not on the queue in which they die. It needs a cluster of version 0.4.
+	// the dead-letter queue, not on the queue in which they die.
 	FreshAttempts *bool `json:"fresh_attempts,omitzero"`
 	// Up to 100 existing topics, of whose later messages the queue gets copies. A new subscription
 	// needs the receive permission on its topic. If the caller also has manage on the topic and the
 	// queue is permanent, a new or existing subscription becomes blocking: a send to the topic
 	// fails while the queue is full. Otherwise the queue misses that message. An update replaces
 	// the whole list, and responses have it sorted. QueueDetails.BlocksTopics names the blocking
-	// subscriptions. In an update, an empty list that is not nil ends all subscriptions. It needs a
-	// cluster of version 0.4.
+	// subscriptions. In an update, an empty list that is not nil ends all subscriptions.
 	Topics []string `json:"topics,omitzero"`
 	// Up to 50 names and values by which operators find the queue, for example the team that owns
 	// it. A name has 1 to 128 bytes without =, and a value up to 256 bytes. An update adds or
@@ -319,26 +311,24 @@ type QueueUpdate struct {
 	// removes one.
 	SQSAttributes map[string]string `json:"sqs_attributes,omitempty"`
 	// The queues whose subscriptions to this topic end. They keep their messages. Only an update
-	// takes it. It needs a cluster of version 0.4.
+	// takes it.
 	RemoveSubscribers []string `json:"remove_subscribers,omitempty"`
 	// Those of Topics whose messages the queue misses while it is full, even if the caller manages
-	// the topic or the subscription has blocked so far. Only an update takes it. It needs a cluster
-	// of version 0.5.
+	// the topic or the subscription has blocked so far. Only an update takes it.
 	NonblockingTopics []string `json:"nonblocking_topics,omitempty"`
 	// Workflow has no effect after an upgrade. If it is given, it must be true.
 	Workflow *bool `json:"workflow,omitzero"`
 	// The queue that gets a new job for each death, with the payload and the group of the dead job,
 	// and with its ID, queue and error as attributes. The dead job stays, so you can still retry
-	// it. It cannot be combined with DeadLetterQueue. An empty name means none. It needs a cluster
-	// of version 0.5.
+	// it. It cannot be combined with DeadLetterQueue. An empty name means none.
 	OnDead *string `json:"on_dead,omitzero"`
 	// Whether to end the pauses that jobs have asked for, also those of groups. Only an update
-	// takes it. It needs a cluster of version 0.6.
+	// takes it.
 	LiftPauses *bool `json:"lift_pauses,omitzero"`
 	// Edition has no effect after an upgrade. If it is given, it must be 2.
 	Edition *int64 `json:"edition,omitzero"`
 	// The existing limiter whose limits this queue shares with up to 99 others. The queue's own
 	// limits still apply. Joining needs the send permission on the limiter. An empty name means
-	// none. It needs a cluster of version 0.7.
+	// none.
 	LimitedBy *string `json:"limited_by,omitzero"`
 }

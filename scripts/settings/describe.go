@@ -39,9 +39,6 @@ func (t *table) Meaning(language string, s *setting) string {
 	text += map[string]string{
 		"create": " This setting can never change.", "update": " Only an update takes it.",
 	}[s.Only]
-	if s.Level > 1 && language != "api" {
-		text += " It needs a cluster of version " + t.Versions[s.Level] + "."
-	}
 	return t.translate(language, text)
 }
 

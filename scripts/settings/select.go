@@ -32,10 +32,6 @@ func (all settings) Shown() settings {
 	return all.where(func(s *setting) bool { return !s.Retired })
 }
 
-func (all settings) FromLevel(level int) settings {
-	return all.where(func(s *setting) bool { return s.Level >= level })
-}
-
 func (all settings) Without(names ...string) settings {
 	return all.where(func(s *setting) bool { return !slices.Contains(names, s.Name) })
 }

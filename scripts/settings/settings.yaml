@@ -1,8 +1,6 @@
 # The settings of a queue. After a change, run scripts/generate.sh. table.go explains the keys.
 # Add a new setting at the end, because responses and Go structs keep the order of this list.
 
-versions: {2: "0.3", 3: "0.4", 4: "0.5", 5: "0.6", 6: "0.7"}
-
 sections:
   - title: Attempts
     names: [visibility_timeout, max_attempts, retry_delay, max_retry_delay]
@@ -12,7 +10,6 @@ sections:
   - {title: Time, names: [delay, retention, wait_time, deduplication_window]}
   - {title: Finished jobs, names: [keep_finished, max_finished]}
   - {title: Dead letters, names: [dead_letter_queue, fresh_attempts, on_dead]}
-  - {title: Workflows, names: [edition, workflow]}
 
 settings:
   - name: max_length
@@ -162,7 +159,7 @@ settings:
     hint: 0 means no limit.
 
   - name: max_per_period
-    value: {type: number, max: 1_000_000_000, level: 3}
+    value: {type: number, max: 1_000_000_000}
     doc: The number of messages that all consumers together get in any stretch of `rate_period`.
       Retries and returned messages count, too, and all can arrive at the same time.
     zero: no limit
@@ -172,7 +169,7 @@ settings:
     hint: Of the whole queue. 0 means no limit.
 
   - name: max_per_period_per_group
-    value: {type: number, max: 1_000_000_000, level: 3}
+    value: {type: number, max: 1_000_000_000}
     doc: Like `max_per_period`, for each group. A group at its limit blocks no other group. It does
       not limit messages without a group.
     zero: no limit
@@ -184,7 +181,7 @@ settings:
     hint: A group at its rate holds up no other one. 0 means no limit.
 
   - name: rate_period
-    value: {type: seconds, min: 1, max: 86_400, default: 60, level: 3}
+    value: {type: seconds, min: 1, max: 86_400, default: 60, implied: true}
     doc: The sliding window of `max_per_period` and `max_per_period_per_group`. A delivery can count
       up to 2 % longer. The window does not change `max_per_second`.
     flag: period of --max-per-period and --max-per-period-per-group, MIN to MAX; DEFAULT in a new
@@ -232,7 +229,7 @@ settings:
     flag: give each group its own keys; only with --fifo
 
   - name: keep_finished
-    value: {type: seconds, max: 2_592_000, level: 2}
+    value: {type: seconds, max: 2_592_000}
     doc: How long a job stays with its result when it is done, cancelled or expired.
     zero: that the job is deleted immediately and has no result
     notes:
@@ -246,7 +243,7 @@ settings:
     hint: How long a job stays with its result. 0 deletes it at once.
 
   - name: max_finished
-    value: {type: number, min: 1, max: 100_000_000, default: 1_000_000, level: 2, long: true}
+    value: {type: number, min: 1, max: 100_000_000, default: 1_000_000, implied: true, long: true}
     doc: The number of finished jobs that stay. Above it, the oldest ones are deleted early.
     flag: finished jobs that the queue keeps, MIN to MAX; above that, the oldest ones are deleted;
       DEFAULT in a new queue
@@ -255,7 +252,7 @@ settings:
     hint: Above this number, the oldest ones are deleted.
 
   - name: fresh_attempts
-    value: {type: switch, level: 3}
+    value: {type: switch}
     doc: Whether dead letters that arrive in this queue begin with their first attempt. Otherwise
       their earlier attempts count towards `max_attempts` here. They keep their failures. Set it on
       the dead-letter queue, not on the queue in which they die.
@@ -264,7 +261,7 @@ settings:
     hint: Dead letters that arrive here from other queues begin with their first attempt.
 
   - name: topic
-    value: {type: switch, level: 3, only: create}
+    value: {type: switch, only: create}
     doc: Whether the queue stores nothing, and gives a copy of each message to each queue that has
       it in `topics`. Only `fifo`, `max_message_bytes`, `tags` and the settings for deduplication
       can then differ from their defaults.
@@ -272,7 +269,7 @@ settings:
     flag: store nothing, and give a copy of each message to each queue that subscribes with --topics
 
   - name: topics
-    value: {type: queues, level: 3}
+    value: {type: queues}
     doc: "Up to 100 existing topics, of whose later messages the queue gets copies. A new
       subscription needs the `receive` permission on its topic. If the caller also has `manage` on
       the topic and the queue is permanent, a new or existing subscription becomes blocking: a send
@@ -283,7 +280,7 @@ settings:
         that is not nil ends all subscriptions.
 
   - name: delete_when_idle
-    value: {type: seconds, least: 10, max: 604_800, level: 3, only: create}
+    value: {type: seconds, least: 10, max: 604_800, only: create}
     doc: "Makes the queue temporary: it is deleted with its messages when it has had no consumer for
       this long."
     zero: that the queue is permanent
@@ -314,25 +311,21 @@ settings:
     guide: sqs.md
 
   - name: remove_subscribers
-    value: {type: queues, level: 3, only: update}
+    value: {type: queues, only: update}
     doc: The queues whose subscriptions to this topic end. They keep their messages.
 
   - name: nonblocking_topics
-    value: {type: queues, level: 4, only: update}
+    value: {type: queues, only: update}
     doc: Those of `topics` whose messages the queue misses while it is full, even if the caller
       manages the topic or the subscription has blocked so far.
 
   - name: workflow
-    value: {type: switch, level: 4, retired: true}
-    doc: Whether all runs of a job, and its children, count as one job. For example, rates then
-      count a job once, children get the group of their parent, and cancelling a job cancels its
-      children. Set it on each queue whose jobs have steps, waits or children.
-    flag: treat all runs of a job, and its children, as one job; recommended for jobs with steps
-    label: Workflow
-    hint: All runs of a job, and its children, count as one job. Recommended for jobs with steps.
+    value: {type: switch, retired: true}
+    doc: Has no effect, because every queue has these rules. Programs of 0.7 name it.
+    flag: has no effect
 
   - name: on_dead
-    value: {type: queue, level: 4}
+    value: {type: queue}
     doc: The queue that gets a new job for each death, with the payload and the group of the dead job,
       and with its ID, queue and error as attributes. The dead job stays, so you can still retry it.
       It cannot be combined with `dead_letter_queue`. An empty name means none.
@@ -342,22 +335,16 @@ settings:
     hint: "This queue gets a new job for each death, and the dead job stays. Empty: none."
 
   - name: lift_pauses
-    value: {type: switch, level: 5, only: update}
+    value: {type: switch, only: update}
     doc: Whether to end the pauses that jobs have asked for, also those of groups.
 
   - name: edition
-    value: {type: number, min: 1, max: 2, default: 1, level: 6, retired: true}
-    doc: The rules that the queue follows. With edition 2, work resumes by itself after a failure,
-      and only a decision or a deadline rolls a job back. It includes `workflow`. Edition 1 has the
-      rules of version 0.6.
-    flag: rules of the queue, MIN to MAX; 2 is recommended and includes --workflow; DEFAULT in a new
-      queue
-    guide: editions.md
-    label: Edition
-    hint: "2 is recommended: work recovers by itself, and no bug rolls a job back. It includes Workflow."
+    value: {type: number, min: 1, max: 2, default: 1, implied: true, retired: true}
+    doc: Has no effect, because every queue has the rules of edition 2. Programs of 0.7 name it.
+    flag: has no effect
 
   - name: limiter
-    value: {type: switch, level: 6, only: create}
+    value: {type: switch, only: create}
     doc: Whether the queue stores nothing, and applies its limits to all queues together that name it
       in `limited_by`. Only `max_leased`, `max_leased_per_group`, `max_per_second`, `max_per_period`,
       `max_per_period_per_group`, `rate_period`, `paused` and `tags` can then differ from their
@@ -366,7 +353,7 @@ settings:
     flag: store nothing, and apply the limits to all queues together that join with --limited-by
 
   - name: limited_by
-    value: {type: queue, level: 6}
+    value: {type: queue}
     doc: The existing limiter whose limits this queue shares with up to 99 others. The queue's own
       limits still apply. Joining needs the `send` permission on the limiter. An empty name means
       none.

@@ -17,8 +17,7 @@ var tableText []byte
 
 // table is the content of settings.yaml, and the data of each template.
 type table struct {
-	Versions map[int]string // the release that introduced each cluster level
-	Sections []struct {     // the layout of the form in the console
+	Sections []struct { // the layout of the form in the console
 		Title string
 		Names []string
 	}
@@ -30,7 +29,7 @@ type setting struct {
 	Value `yaml:"value"`
 
 	// Doc is the description for the libraries, OpenAPI and the reference. Write the names of
-	// other settings in backquotes. The generator adds the range, the default and the version.
+	// other settings in backquotes. The generator adds the range and the default.
 	Doc     string
 	Zero    string            // completes the sentence "0 means ..."
 	Notes   map[string]string // more sentences, for the languages that the key lists
@@ -47,7 +46,7 @@ type Value struct {
 	Type              string // a key of types
 	Min, Max, Default int64
 	Least             int64  // documents the smallest value besides 0, which handlers check
-	Level             int    // the cluster level that the setting needs
+	Implied           bool   // queues from before the setting store its default as 0, so that can never change
 	Only              string // "create" or "update", if only that request takes the setting
 	Long              bool   // Java takes a long instead of an int
 	Retired           bool   // programs may still name the setting, but nothing shows it
@@ -55,10 +54,6 @@ type Value struct {
 
 func (v Value) IsNumber() bool     { return types[v.Type]["api"] == "integer" }
 func (v Value) IsCollection() bool { return !v.IsNumber() && v.Type != "switch" && v.Type != "queue" }
-
-// IsImplied reports whether the default is stored as 0, as in queues that are older than the
-// setting. Such a default can never change.
-func (v Value) IsImplied() bool { return v.Level > 1 && v.Default != 0 }
 
 func parseTable(text []byte) (*table, error) {
 	var t table
@@ -88,10 +83,8 @@ func (t *table) check(s *setting) error {
 		return errors.New("give it a max, and a default from min to max")
 	case s.Max > math.MaxInt32 && !s.Long:
 		return errors.New("the max does not fit into Java's int, so set long")
-	case s.IsImplied() && s.Min == 0:
+	case s.Implied && s.Min == 0:
 		return errors.New("a stored 0 means the default, so min must be at least 1")
-	case s.Level > 1 && t.Versions[s.Level] == "":
-		return fmt.Errorf("add level %d to versions", s.Level)
 	case !slices.Contains([]string{"", "create", "update"}, s.Only):
 		return errors.New("only must be create or update")
 	}

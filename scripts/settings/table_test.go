@@ -35,14 +35,13 @@ func TestSettingsAgreeWithSharedLimits(t *testing.T) {
 
 func TestWrongSettingsAreRejected(t *testing.T) {
 	for value, want := range map[string]string{
-		"type: float":                                "one of the types",
-		"type: number, maximum: 5":                   "unknown field",
-		"type: bytes, max: 5":                        "ends in _bytes",
-		"type: number, max: 5, default: 6":           "from min to max",
-		"type: number, max: 5_000_000_000":           "set long",
-		"type: number, max: 5, default: 1, level: 4": "min must be at least 1",
-		"type: switch, level: 9":                     "add level 9",
-		"type: switch, only: new":                    "create or update",
+		"type: float":                                     "one of the types",
+		"type: number, maximum: 5":                        "unknown field",
+		"type: bytes, max: 5":                             "ends in _bytes",
+		"type: number, max: 5, default: 6":                "from min to max",
+		"type: number, max: 5_000_000_000":                "set long",
+		"type: number, max: 5, default: 1, implied: true": "min must be at least 1",
+		"type: switch, only: new":                         "create or update",
 	} {
 		_, err := parseTable([]byte("settings: [{name: a, doc: A., value: {" + value + "}}]"))
 		if err == nil || !strings.Contains(err.Error(), want) {

@@ -37,8 +37,7 @@ export interface QueueSettings {
   /**
    * Whether dead letters that arrive in this queue begin with their first attempt. Otherwise their
    * earlier attempts count towards `maxAttempts` here. They keep their failures. Set it on the
-   * dead-letter queue, not on the queue in which they die. It needs a cluster of version 0.4.
-   * Default: false.
+   * dead-letter queue, not on the queue in which they die. Default: false.
    */
   freshAttempts?: boolean;
   /**
@@ -85,19 +84,18 @@ export interface QueueSettings {
   /**
    * The number of jobs that all workers together get in any stretch of `ratePeriod`. Retries and
    * returned jobs count, too, and all can arrive at the same time. From 0 to 1,000,000,000. The
-   * value 0 means no limit. It needs a cluster of version 0.4. Default: 0.
+   * value 0 means no limit. Default: 0.
    */
   maxPerPeriod?: number;
   /**
    * Like `maxPerPeriod`, for each group. A group at its limit blocks no other group. It does not
-   * limit jobs without a group. From 0 to 1,000,000,000. The value 0 means no limit. It needs a
-   * cluster of version 0.4. Default: 0.
+   * limit jobs without a group. From 0 to 1,000,000,000. The value 0 means no limit. Default: 0.
    */
   maxPerPeriodPerGroup?: number;
   /**
    * The sliding window of `maxPerPeriod` and `maxPerPeriodPerGroup`. A delivery can count up to 2 %
-   * longer. The window does not change `maxPerSecond`. From 1 to 86,400 seconds (1 day). It needs a
-   * cluster of version 0.4. Default: 60 seconds (1 minute).
+   * longer. The window does not change `maxPerSecond`. From 1 to 86,400 seconds (1 day).
+   * Default: 60 seconds (1 minute).
    */
   ratePeriod?: number;
   /**
@@ -125,19 +123,18 @@ export interface QueueSettings {
   /**
    * How long a job stays with its result when it is done, cancelled or expired. A job can override
    * this with the option `keep`. From 0 to 2,592,000 seconds (30 days). The value 0 means that the
-   * job is deleted immediately and has no result. It needs a cluster of version 0.3. Default: 0.
+   * job is deleted immediately and has no result. Default: 0.
    */
   keepFinished?: number;
   /**
    * The number of finished jobs that stay. Above it, the oldest ones are deleted early. From 1 to
-   * 100,000,000. It needs a cluster of version 0.3. Default: 1,000,000.
+   * 100,000,000. Default: 1,000,000.
    */
   maxFinished?: number;
   /**
    * Whether the queue stores nothing, and gives a copy of each job to each queue that has it in
    * `topics`. Only `fifo`, `maxMessageBytes`, `tags` and the settings for deduplication can then
-   * differ from their defaults. This setting can never change. It needs a cluster of version 0.4.
-   * Default: false.
+   * differ from their defaults. This setting can never change. Default: false.
    */
   topic?: boolean;
   /**
@@ -145,14 +142,13 @@ export interface QueueSettings {
    * the `receive` permission on its topic. If the caller also has `manage` on the topic and the
    * queue is permanent, a new or existing subscription becomes blocking: a send to the topic fails
    * while the queue is full. Otherwise the queue misses that job. An update replaces the whole
-   * list, and responses have it sorted. It needs a cluster of version 0.4. Default: none.
+   * list, and responses have it sorted. Default: none.
    */
   topics?: string[];
   /**
    * Makes the queue temporary: it is deleted with its jobs when it has had no consumer for this
    * long. `work` then fails with NotFoundError. From 10 to 604,800 seconds (7 days). The value 0
-   * means that the queue is permanent. This setting can never change. It needs a cluster of version
-   * 0.4. Default: 0.
+   * means that the queue is permanent. This setting can never change. Default: 0.
    */
   deleteWhenIdle?: number;
   /**
@@ -171,21 +167,20 @@ export interface QueueSettings {
   /**
    * The queue that gets a new job for each death, with the payload and the group of the dead job,
    * and with its ID, queue and error as attributes. The dead job stays, so you can still retry it.
-   * It cannot be combined with `deadLetterQueue`. An empty name means none. It needs a cluster of
-   * version 0.5. Default: none.
+   * It cannot be combined with `deadLetterQueue`. An empty name means none. Default: none.
    */
   onDead?: string;
   /**
    * Whether the queue stores nothing, and applies its limits to all queues together that name it in
    * `limitedBy`. Only `maxLeased`, `maxLeasedPerGroup`, `maxPerSecond`, `maxPerPeriod`,
    * `maxPerPeriodPerGroup`, `ratePeriod`, `paused` and `tags` can then differ from their defaults.
-   * This setting can never change. It needs a cluster of version 0.7. Default: false.
+   * This setting can never change. Default: false.
    */
   limiter?: boolean;
   /**
    * The existing limiter whose limits this queue shares with up to 99 others. The queue's own
    * limits still apply. Joining needs the `send` permission on the limiter. An empty name means
-   * none. It needs a cluster of version 0.7. Default: none.
+   * none. Default: none.
    */
   limitedBy?: string;
 }
@@ -211,7 +206,7 @@ export interface GivenSettings extends Omit<QueueSettings, "deadLetterQueue" | "
    * the `receive` permission on its topic. If the caller also has `manage` on the topic and the
    * queue is permanent, a new or existing subscription becomes blocking: a send to the topic fails
    * while the queue is full. Otherwise the queue misses that job. An update replaces the whole
-   * list, and responses have it sorted. It needs a cluster of version 0.4. Default: none.
+   * list, and responses have it sorted. Default: none.
    */
   topics?: readonly (string | { name: string })[];
 }
@@ -227,18 +222,17 @@ type FixedSetting =
 export interface QueueUpdate extends Omit<GivenSettings, FixedSetting> {
   /**
    * The queues whose subscriptions to this topic end. They keep their jobs. Only an update takes
-   * it. It needs a cluster of version 0.4. Default: none.
+   * it. Default: none.
    */
   removeSubscribers?: readonly (string | { name: string })[];
   /**
    * Those of `topics` whose jobs the queue misses while it is full, even if the caller manages the
-   * topic or the subscription has blocked so far. Only an update takes it. It needs a cluster of
-   * version 0.5. Default: none.
+   * topic or the subscription has blocked so far. Only an update takes it. Default: none.
    */
   nonblockingTopics?: readonly (string | { name: string })[];
   /**
    * Whether to end the pauses that jobs have asked for, also those of groups. Only an update takes
-   * it. It needs a cluster of version 0.6. Default: false.
+   * it. Default: false.
    */
   liftPauses?: boolean;
 }

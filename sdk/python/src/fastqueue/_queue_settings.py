@@ -36,8 +36,7 @@ class QueueSettings(TypedDict, total=False):
     fresh_attempts: bool
     """Whether dead letters that arrive in this queue begin with their first attempt. Otherwise
     their earlier attempts count towards `max_attempts` here. They keep their failures. Set it on
-    the dead-letter queue, not on the queue in which they die. It needs a cluster of version 0.4.
-    Default: False."""
+    the dead-letter queue, not on the queue in which they die. Default: False."""
     delay: int | timedelta
     """The time until a new job without its own delay is ready. It must be shorter than `retention`.
     From 0 to 900 seconds (15 minutes). Default: 0."""
@@ -66,15 +65,15 @@ class QueueSettings(TypedDict, total=False):
     max_per_period: int
     """The number of jobs that all workers together get in any stretch of `rate_period`. Retries and
     returned jobs count, too, and all can arrive at the same time. From 0 to 1,000,000,000. The
-    value 0 means no limit. It needs a cluster of version 0.4. Default: 0."""
+    value 0 means no limit. Default: 0."""
     max_per_period_per_group: int
     """Like `max_per_period`, for each group. A group at its limit blocks no other group. It does
-    not limit jobs without a group. From 0 to 1,000,000,000. The value 0 means no limit. It needs a
-    cluster of version 0.4. Default: 0."""
+    not limit jobs without a group. From 0 to 1,000,000,000. The value 0 means no limit.
+    Default: 0."""
     rate_period: int | timedelta
     """The sliding window of `max_per_period` and `max_per_period_per_group`. A delivery can count
     up to 2 % longer. The window does not change `max_per_second`. From 1 to 86,400 seconds (1 day).
-    It needs a cluster of version 0.4. Default: 60 seconds (1 minute)."""
+    Default: 60 seconds (1 minute)."""
     fifo: bool
     """Whether the jobs of each group are delivered in order, one after the other. A failing job
     blocks its group until it is dead. Each job needs a group, and cannot have its own priority,
@@ -92,27 +91,24 @@ class QueueSettings(TypedDict, total=False):
     keep_finished: int | timedelta
     """How long a job stays with its result when it is done, cancelled or expired. A job can
     override this with the option `keep`. From 0 to 2,592,000 seconds (30 days). The value 0 means
-    that the job is deleted immediately and has no result. It needs a cluster of version 0.3.
-    Default: 0."""
+    that the job is deleted immediately and has no result. Default: 0."""
     max_finished: int
     """The number of finished jobs that stay. Above it, the oldest ones are deleted early. From 1 to
-    100,000,000. It needs a cluster of version 0.3. Default: 1,000,000."""
+    100,000,000. Default: 1,000,000."""
     topic: bool
     """Whether the queue stores nothing, and gives a copy of each job to each queue that has it in
     `topics`. Only `fifo`, `max_message_bytes`, `tags` and the settings for deduplication can then
-    differ from their defaults. This setting can never change. It needs a cluster of version 0.4.
-    Default: False."""
+    differ from their defaults. This setting can never change. Default: False."""
     topics: Sequence[str | Named]
     """Up to 100 existing topics, of whose later jobs the queue gets copies. A new subscription
     needs the `receive` permission on its topic. If the caller also has `manage` on the topic and
     the queue is permanent, a new or existing subscription becomes blocking: a send to the topic
     fails while the queue is full. Otherwise the queue misses that job. An update replaces the whole
-    list, and responses have it sorted. It needs a cluster of version 0.4. Default: none."""
+    list, and responses have it sorted. Default: none."""
     delete_when_idle: int | timedelta
     """Makes the queue temporary: it is deleted with its jobs when it has had no consumer for this
     long. `work` then fails with NotFoundError. From 10 to 604,800 seconds (7 days). The value 0
-    means that the queue is permanent. This setting can never change. It needs a cluster of version
-    0.4. Default: 0."""
+    means that the queue is permanent. This setting can never change. Default: 0."""
     tags: dict[str, str]
     """Up to 50 names and values by which operators find the queue, for example the team that owns
     it. A name has 1 to 128 bytes without `=`, and a value up to 256 bytes. An update adds or
@@ -127,19 +123,18 @@ class QueueSettings(TypedDict, total=False):
     on_dead: str | Named
     """The queue that gets a new job for each death, with the payload and the group of the dead job,
     and with its ID, queue and error as attributes. The dead job stays, so you can still retry it.
-    It cannot be combined with `dead_letter_queue`. An empty name means none. It needs a cluster of
-    version 0.5. Default: none."""
+    It cannot be combined with `dead_letter_queue`. An empty name means none. Default: none."""
     edition: int
     """Has no effect, and must be 2. Default: 2."""
     limiter: bool
     """Whether the queue stores nothing, and applies its limits to all queues together that name it
     in `limited_by`. Only `max_leased`, `max_leased_per_group`, `max_per_second`, `max_per_period`,
     `max_per_period_per_group`, `rate_period`, `paused` and `tags` can then differ from their
-    defaults. This setting can never change. It needs a cluster of version 0.7. Default: False."""
+    defaults. This setting can never change. Default: False."""
     limited_by: str | Named
     """The existing limiter whose limits this queue shares with up to 99 others. The queue's own
     limits still apply. Joining needs the `send` permission on the limiter. An empty name means
-    none. It needs a cluster of version 0.7. Default: none."""
+    none. Default: none."""
 
 
 class QueueUpdate(QueueSettings, total=False):
@@ -147,11 +142,10 @@ class QueueUpdate(QueueSettings, total=False):
 
     remove_subscribers: Sequence[str | Named]
     """The queues whose subscriptions to this topic end. They keep their jobs. Only an update takes
-    it. It needs a cluster of version 0.4. Default: none."""
+    it. Default: none."""
     nonblocking_topics: Sequence[str | Named]
     """Those of `topics` whose jobs the queue misses while it is full, even if the caller manages
-    the topic or the subscription has blocked so far. Only an update takes it. It needs a cluster of
-    version 0.5. Default: none."""
+    the topic or the subscription has blocked so far. Only an update takes it. Default: none."""
     lift_pauses: bool
     """Whether to end the pauses that jobs have asked for, also those of groups. Only an update
-    takes it. It needs a cluster of version 0.6. Default: False."""
+    takes it. Default: False."""

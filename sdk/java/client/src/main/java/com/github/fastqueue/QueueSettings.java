@@ -73,8 +73,7 @@ public final class QueueSettings {
   /**
    * Whether dead letters that arrive in this queue begin with their first attempt. Otherwise their
    * earlier attempts count towards {@link #maxAttempts} here. They keep their failures. Set it on
-   * the dead-letter queue, not on the queue in which they die. It needs a cluster of version 0.4.
-   * Default: false.
+   * the dead-letter queue, not on the queue in which they die. Default: false.
    */
   public QueueSettings freshAttempts(boolean isOn) {
     return put("fresh_attempts", isOn);
@@ -151,7 +150,7 @@ public final class QueueSettings {
   /**
    * The number of jobs that all workers together get in any stretch of {@link #ratePeriod}. Retries
    * and returned jobs count, too, and all can arrive at the same time. From 0 to 1,000,000,000. The
-   * value 0 means no limit. It needs a cluster of version 0.4. Default: 0.
+   * value 0 means no limit. Default: 0.
    */
   public QueueSettings maxPerPeriod(int limit) {
     return put("max_per_period", limit);
@@ -159,8 +158,8 @@ public final class QueueSettings {
 
   /**
    * Like {@link #maxPerPeriod}, for each group. A group at its limit blocks no other group. It does
-   * not limit jobs without a group. From 0 to 1,000,000,000. The value 0 means no limit. It needs a
-   * cluster of version 0.4. Default: 0.
+   * not limit jobs without a group. From 0 to 1,000,000,000. The value 0 means no limit. Default:
+   * 0.
    */
   public QueueSettings maxPerPeriodPerGroup(int limit) {
     return put("max_per_period_per_group", limit);
@@ -169,7 +168,7 @@ public final class QueueSettings {
   /**
    * The sliding window of {@link #maxPerPeriod} and {@link #maxPerPeriodPerGroup}. A delivery can
    * count up to 2 % longer. The window does not change {@link #maxPerSecond}. From 1 to 86,400
-   * seconds (1 day). It needs a cluster of version 0.4. Default: 60 seconds (1 minute).
+   * seconds (1 day). Default: 60 seconds (1 minute).
    */
   public QueueSettings ratePeriod(Duration time) {
     var seconds = Checks.wholeSeconds("ratePeriod", time);
@@ -211,8 +210,7 @@ public final class QueueSettings {
   /**
    * How long a job stays with its result when it is done, cancelled or expired. A job can override
    * this with {@link SendOptions#keep}. From 0 to 2,592,000 seconds (30 days). The value 0 means
-   * that the job is deleted immediately and has no result. It needs a cluster of version 0.3.
-   * Default: 0.
+   * that the job is deleted immediately and has no result. Default: 0.
    */
   public QueueSettings keepFinished(Duration time) {
     var seconds = Checks.wholeSeconds("keepFinished", time);
@@ -221,7 +219,7 @@ public final class QueueSettings {
 
   /**
    * The number of finished jobs that stay. Above it, the oldest ones are deleted early. From 1 to
-   * 100,000,000. It needs a cluster of version 0.3. Default: 1,000,000.
+   * 100,000,000. Default: 1,000,000.
    */
   public QueueSettings maxFinished(long limit) {
     return put("max_finished", limit);
@@ -230,8 +228,8 @@ public final class QueueSettings {
   /**
    * Whether the queue stores nothing, and gives a copy of each job to each queue that has it in
    * {@link #topics}. Only {@link #fifo}, {@link #maxMessageBytes}, {@link #tags} and the settings
-   * for deduplication can then differ from their defaults. This setting can never change. It needs
-   * a cluster of version 0.4. Default: false.
+   * for deduplication can then differ from their defaults. This setting can never change. Default:
+   * false.
    */
   public QueueSettings topic(boolean isOn) {
     return put("topic", isOn);
@@ -242,7 +240,7 @@ public final class QueueSettings {
    * the {@code receive} permission on its topic. If the caller also has {@code manage} on the topic
    * and the queue is permanent, a new or existing subscription becomes blocking: a send to the
    * topic fails while the queue is full. Otherwise the queue misses that job. An update replaces
-   * the whole list, and responses have it sorted. It needs a cluster of version 0.4. Default: none.
+   * the whole list, and responses have it sorted. Default: none.
    */
   public QueueSettings topics(String... names) {
     return put("topics", List.copyOf(new TreeSet<>(List.of(names))));
@@ -251,7 +249,7 @@ public final class QueueSettings {
   /**
    * Makes the queue temporary: it is deleted with its jobs when it has had no consumer for this
    * long. From 10 to 604,800 seconds (7 days). The value 0 means that the queue is permanent. This
-   * setting can never change. It needs a cluster of version 0.4. Default: 0.
+   * setting can never change. Default: 0.
    */
   public QueueSettings deleteWhenIdle(Duration time) {
     var seconds = Checks.wholeSeconds("deleteWhenIdle", time);
@@ -279,7 +277,7 @@ public final class QueueSettings {
 
   /**
    * The queues whose subscriptions to this topic end. They keep their jobs. Only an update takes
-   * it. It needs a cluster of version 0.4. Default: none.
+   * it. Default: none.
    */
   public QueueSettings removeSubscribers(String... names) {
     return put("remove_subscribers", List.copyOf(new TreeSet<>(List.of(names))));
@@ -287,8 +285,8 @@ public final class QueueSettings {
 
   /**
    * Those of {@link #topics} whose jobs the queue misses while it is full, even if the caller
-   * manages the topic or the subscription has blocked so far. Only an update takes it. It needs a
-   * cluster of version 0.5. Default: none.
+   * manages the topic or the subscription has blocked so far. Only an update takes it. Default:
+   * none.
    */
   public QueueSettings nonblockingTopics(String... names) {
     return put("nonblocking_topics", List.copyOf(new TreeSet<>(List.of(names))));
@@ -297,8 +295,7 @@ public final class QueueSettings {
   /**
    * The queue that gets a new job for each death, with the payload and the group of the dead job,
    * and with its ID, queue and error as attributes. The dead job stays, so you can still retry it.
-   * It cannot be combined with {@link #deadLetterQueue}. An empty name means none. It needs a
-   * cluster of version 0.5. Default: none.
+   * It cannot be combined with {@link #deadLetterQueue}. An empty name means none. Default: none.
    */
   public QueueSettings onDead(String name) {
     return put("on_dead", name);
@@ -306,7 +303,7 @@ public final class QueueSettings {
 
   /**
    * Whether to end the pauses that jobs have asked for, also those of groups. Only an update takes
-   * it. It needs a cluster of version 0.6. Default: false.
+   * it. Default: false.
    */
   public QueueSettings liftPauses(boolean isOn) {
     return put("lift_pauses", isOn);
@@ -316,8 +313,8 @@ public final class QueueSettings {
    * Whether the queue stores nothing, and applies its limits to all queues together that name it in
    * {@link #limitedBy}. Only {@link #maxLeased}, {@link #maxLeasedPerGroup}, {@link #maxPerSecond},
    * {@link #maxPerPeriod}, {@link #maxPerPeriodPerGroup}, {@link #ratePeriod}, {@link #paused} and
-   * {@link #tags} can then differ from their defaults. This setting can never change. It needs a
-   * cluster of version 0.7. Default: false.
+   * {@link #tags} can then differ from their defaults. This setting can never change. Default:
+   * false.
    */
   public QueueSettings limiter(boolean isOn) {
     return put("limiter", isOn);
@@ -326,7 +323,7 @@ public final class QueueSettings {
   /**
    * The existing limiter whose limits this queue shares with up to 99 others. The queue's own
    * limits still apply. Joining needs the {@code send} permission on the limiter. An empty name
-   * means none. It needs a cluster of version 0.7. Default: none.
+   * means none. Default: none.
    */
   public QueueSettings limitedBy(String name) {
     return put("limited_by", name);
