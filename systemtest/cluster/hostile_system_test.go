@@ -25,7 +25,7 @@ func TestSystemAllNodesRejectADeletedUser(t *testing.T) {
 		call(t, c.Members[0], 200, "", "POST", "/v1/auth/register", account)
 		tokens := call(t, c.Members[1], 200, "", "POST", "/v1/auth/login", account)
 		access, refresh := tokens["access_token"].(string), tokens["refresh_token"].(string)
-		created := call(t, c.Members[2], 201, c.Token(), "POST", "/v1/auth/api-keys", `{"name":"worker"}`)
+		created := call(t, c.Members[2], 201, c.Token(), "POST", "/v1/auth/api-keys", `{"name":"worker","can":["manage *"]}`)
 		key, keyID := created["key"].(string), created["id"].(string)
 		for _, n := range c.Members {
 			for _, credential := range []string{access, key} {
