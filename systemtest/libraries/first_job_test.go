@@ -33,11 +33,19 @@ func startWithoutCluster(t *testing.T, dir string, line ...string) *nodes.Proces
 	return none.start(t, dir, append([]string{"env", "-u", "FASTQUEUE_URL", "-u", "FASTQUEUE_API_KEY", "-u", "PYTHONUNBUFFERED"}, line...)...)
 }
 
-// startDev starts "fastqueue dev" for a user with this home directory.
+// startDev starts "fastqueue dev" with one node, for a user with this home directory.
 func startDev(t *testing.T, port int, home string) *devCluster {
 	t.Helper()
-	p := startWithoutCluster(t, home, "HOME="+home, "XDG_CONFIG_HOME="+home, "TMPDIR="+t.TempDir(),
-		harness.Program(t), "dev", "--nodes", "1", "--port", strconv.Itoa(port), "--disk-reserve", "64MiB")
+	return startDevWith(t, port, home, "--nodes", "1")
+}
+
+func startDevWith(t *testing.T, port int, home string, flags ...string) *devCluster {
+	t.Helper()
+	line := []string{
+		"HOME=" + home, "XDG_CONFIG_HOME=" + home, "TMPDIR=" + t.TempDir(),
+		harness.Program(t), "dev", "--port", strconv.Itoa(port), "--disk-reserve", "64MiB",
+	}
+	p := startWithoutCluster(t, home, append(line, flags...)...)
 	must(t, p.WaitOutput(t.Context(), "receive jobs"))
 	t.Cleanup(func() { // before its directory is removed
 		if !p.Exited() {

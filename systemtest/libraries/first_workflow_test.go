@@ -3,6 +3,7 @@
 package libraries
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
 // firstShop has the steps of the README's workflow.
@@ -67,6 +69,46 @@ withdrawn.stop("withdrawn")
 // TestSystemFirstWorkflow runs the README's workflow with the wheel and with the Git URL.
 func TestSystemFirstWorkflow(t *testing.T) {
 	t.Parallel()
+	for _, dir := range []string{wheelProject(t), gitProject(t)} {
+		runFirstWorkflow(t, startDev(t, fixture.FreeDevPort(t), t.TempDir()), dir)
+	}
+}
+
+// TestSystemReadmeNeedsNoOptionInPython runs the README's first job and workflow with only an address
+// and an API key, on both clusters that the README starts.
+func TestSystemReadmeNeedsNoOptionInPython(t *testing.T) {
+	t.Parallel()
+	firstJob := codeIn(readmeSection(t, "Your first job"), "python")[0]
+	for _, code := range []string{firstJob, codeIn(readmeSection(t, "A workflow"), "python")[0]} {
+		if !regexp.MustCompile(`(?m)^app = App\("\w+"\)$`).MatchString(code) {
+			t.Fatalf("a program of README.md has no App without options:\n%s", code)
+		}
+	}
+	dir := t.TempDir()
+	pipInstall(t, dir, released(t, wheelName))
+	must(t, os.WriteFile(filepath.Join(dir, "first.py"), []byte(firstJob), 0o644))
+	runBoth := func(t *testing.T, c *devCluster) {
+		c.export += "\nunset FASTQUEUE_STRICT"
+		if got := finish(t, c.paste(t, dir, "python first.py")); withoutStartLog(got) != "Hello, Ada!" {
+			t.Errorf("the first job printed %q", got)
+		}
+		runFirstWorkflow(t, c, dir)
+	}
+	t.Run("dev", func(t *testing.T) {
+		runBoth(t, startDevWith(t, fixture.FreeDevPort(t), t.TempDir()))
+	})
+	t.Run("three nodes", func(t *testing.T) {
+		c := startCluster(t, harness.Program(t), 3)
+		key, err := c.admin.CreateAPIKey(t.Context(), "reader", []string{"manage *"}, 0)
+		must(t, err)
+		export := fmt.Sprintf("export FASTQUEUE_URL=%s FASTQUEUE_API_KEY=%s", c.URLs(0)[0], key.Key)
+		runBoth(t, &devCluster{export: export})
+	})
+}
+
+// runFirstWorkflow ships one order in a project, and withdraws another one.
+func runFirstWorkflow(t *testing.T, c *devCluster, dir string) {
+	t.Helper()
 	section := readmeSection(t, "A workflow")
 	const work = "python -m fastqueue work jobs:app"
 	if !strings.Contains(section, "`"+work+"`") {
@@ -75,18 +117,15 @@ func TestSystemFirstWorkflow(t *testing.T) {
 	files := map[string]string{
 		"jobs.py": codeIn(section, "python")[0], "shop.py": firstShop, "customer.py": firstCustomer,
 	}
-	for _, dir := range []string{wheelProject(t), gitProject(t)} {
-		for name, text := range files {
-			must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
-		}
-		dev := startDev(t, fixture.FreeDevPort(t), t.TempDir())
-		worker := dev.paste(t, dir, "exec "+work)
-		finish(t, dev.paste(t, dir, "python customer.py"))
-		must(t, worker.WaitOutput(t.Context(), "step: refund"))
-		stop(t, worker)
-		steps := regexp.MustCompile(`step: .*`).FindAllString(worker.Output(), -1)
-		if strings.Join(steps, ", ") != "step: charge 17, step: ship 17, step: charge 18, step: refund 18" {
-			t.Errorf("the workflow in %s printed %q", dir, steps)
-		}
+	for name, text := range files {
+		must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
+	}
+	worker := c.paste(t, dir, "exec "+work)
+	finish(t, c.paste(t, dir, "python customer.py"))
+	must(t, worker.WaitOutput(t.Context(), "step: refund"))
+	stop(t, worker)
+	steps := regexp.MustCompile(`step: .*`).FindAllString(worker.Output(), -1)
+	if strings.Join(steps, ", ") != "step: charge 17, step: ship 17, step: charge 18, step: refund 18" {
+		t.Errorf("the workflow in %s printed %q", dir, steps)
 	}
 }
