@@ -96,6 +96,8 @@
 //	           KIND is step, timeout or child
 //	swallow    run "do", and ignore every error
 //	start      run "do" in the background, ignore its errors, and go on after 300 ms
+//	race       run "do" in the background for "seconds". If it has not ended by then, cancel it without waiting for
+//	           its end, and run "else". A language that cannot cancel it lets it run
 //	together   run the operations "do" concurrently; only for a kind with sharesLoop
 //	if         run "do" if "file" exists, and otherwise "else"
 //

@@ -34,7 +34,7 @@ func TestSystemWorkerSteps(t *testing.T) {
 		check{name: "9 a signal that does not fit", run: retrySkipsUnfitSignal},
 		check{name: "10 stop", run: stopBetweenSteps},
 		check{name: "10 time limit", run: timeLimitIsForEachRun},
-		check{name: "11 changed code", run: codeChangesDuringWait},
+		check{name: "11 a change that reaches the newest record", run: codeChangesDuringWait},
 		check{name: "a cancelled job saves nothing", run: cancelledInStep},
 	)
 }
@@ -246,7 +246,7 @@ func timeLimitIsForEachRun(s *scene) {
 
 func codeChangesDuringWait(s *scene) {
 	s.createForSteps(1)
-	s.send(flow("job", s.released(step("new"), step("second"), step("first"), has("first"), has("last")).
+	s.send(flow("job", s.released(step("second"), step("first"), step("new"), has("first"), has("last")).
 		orElse(step("first").with("value", 1), step("removed"), step("second").with("value", 2)), waitFor("go"), step("last")))
 	s.start(options{})
 	s.waits("job", "go")

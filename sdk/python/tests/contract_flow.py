@@ -113,6 +113,19 @@ class Flow:
             threading.Thread(target=at_once, args=(self.op_swallow(op),), daemon=True).start()
             time.sleep(0.3)
 
+    async def op_race(self, op: dict[str, Any]) -> None:
+        if self.is_async:
+            try:
+                return await asyncio.wait_for(self.run(op["do"]), op["seconds"])
+            except TimeoutError:
+                return await self.run(op["else"])
+        branch = threading.Thread(target=at_once, args=(self.op_swallow(op),), daemon=True)
+        branch.start()
+        branch.join(op["seconds"])
+        if branch.is_alive():
+            await self.run(op["else"])
+        return None
+
     async def op_together(self, op: dict[str, Any]) -> None:
         await asyncio.gather(*(self.run([one]) for one in op["do"]))
 

@@ -91,6 +91,8 @@ func (f flow) one(ctx context.Context, o operation) error {
 	case "start":
 		go func() { _ = f.run(ctx, o.Do) }()
 		time.Sleep(300 * time.Millisecond)
+	case "race":
+		return f.race(ctx, o)
 	case "if":
 		if exists(o.File) {
 			return f.run(ctx, o.Do)
@@ -166,6 +168,21 @@ func (f flow) callMany(ctx context.Context, o operation) error {
 	}
 	fmt.Println("got", f.name, o.Name, "["+strings.Join(words, ",")+"]")
 	return nil
+}
+
+func (f flow) race(ctx context.Context, o operation) error {
+	branch, cancel := context.WithTimeout(ctx, time.Duration(*o.Seconds)*time.Second)
+	defer cancel()
+	ended := make(chan error, 1)
+	go func() { ended <- f.run(branch, o.Do) }()
+	select {
+	case err := <-ended:
+		if branch.Err() == nil {
+			return err
+		}
+	case <-branch.Done():
+	}
+	return f.run(ctx, o.Else)
 }
 
 func (f flow) try(ctx context.Context, o operation) error {

@@ -143,6 +143,10 @@ const others = {
     others.swallow(job, name, op);
     return sleep(300);
   },
+  async race(job, name, op) {
+    const isLate = await Promise.race([others.swallow(job, name, op), sleep(1000 * op.seconds, true)]);
+    if (isLate) await runAll(job, name, op.else);
+  },
   together: (job, name, op) => Promise.all(op.do.map((one) => runAll(job, name, [one]))),
   if: (job, name, op) => runAll(job, name, existsSync(op.file) ? op.do : op.else),
 };

@@ -274,6 +274,7 @@ final class ContractWorker {
         Threads.start("background", () -> swallow(op));
         Thread.sleep(300);
       }
+      case "race" -> race(op, time);
       case "if" -> run(op.value(Files.exists(Path.of(op.text("file"))) ? "do" : "else"));
       default -> throw new IllegalArgumentException(op.text("op"));
     }
@@ -325,6 +326,17 @@ final class ContractWorker {
       results = job.callMany(op.text("name"), queue, items);
     }
     return results.stream().map(result -> result.isEmpty() ? "null" : result).toList();
+  }
+
+  private void race(Fields op, Duration limit) throws Exception {
+    var branch = new Thread(() -> swallow(op), "race");
+    branch.setDaemon(true);
+    branch.start();
+    branch.join(limit.toMillis());
+    if (branch.isAlive()) {
+      branch.interrupt();
+      run(op.value("else"));
+    }
   }
 
   private void swallow(Fields op) {

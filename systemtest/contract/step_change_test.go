@@ -1,0 +1,141 @@
+//go:build system
+
+package contract
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/systemtest/release"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
+)
+
+// TestSystemWorkerStepsChangedCode checks rule 11. Its pauses of 3 seconds are longer than the 2
+// seconds for which a worker holds a new step if the newest record has no ReplayMs.
+func TestSystemWorkerStepsChangedCode(t *testing.T) {
+	t.Parallel()
+	runLibraryChecks(t,
+		check{name: "a slow branch is not held", run: slowBranchCatchesUp},
+		check{name: "a cancelled step is not held", run: cancelledStepKeepsItsFallback},
+		check{name: "a renamed step is held", run: renamedStepIsHeld},
+		check{name: "a loop in another order is held", run: reorderedLoopIsHeld},
+	)
+}
+
+func TestSystemWorkerStepsDuringAnUpgrade(t *testing.T) {
+	t.Parallel()
+	runChecksOn(t, startClusterOf(t, release.Program(t, release.Latest), 1),
+		check{name: "steps wait for the level", run: stepsWaitForTheLevel, applies: ofLibrary},
+	)
+}
+
+// The first run ends without a record of "mail", so the replay asks for that step long before the
+// other branch has reached its record.
+func slowBranchCatchesUp(s *scene) {
+	s.createForSteps(1)
+	mail := step("mail", s.released().orElse(s.untilReleased(), "snooze"))
+	s.send(flow("job", background("sleep 3", step("slow")), mail))
+	s.start(options{})
+	s.prints(nodes.Timeout, "got job slow")
+	s.release()
+	s.ends("job", 0)
+	s.shows("run job", "mail true | slow true | mail true")
+	s.hasEntries("job", "step:slow step:mail")
+}
+
+// In the first run, "live" ends without a record after its fallback has been saved. So each replay
+// asks for it again, and cancels it while it is held.
+func cancelledStepKeepsItsFallback(s *scene) {
+	s.createForSteps(1)
+	tooSlow := []any{s.hang() + " 6", "snooze"}
+	if s.name == "asyncio" { // only there can a handler go on after a step has ended with its cancellation
+		tooSlow = []any{"sleep 600"}
+	}
+	live := step("live", s.released().orElse(tooSlow...))
+	s.send(flow("job", race(3, live).orElse(step("fallback").with("value", 7)), wait("replay", 0)))
+	s.start(options{})
+	s.prints(nodes.Timeout, "got job fallback")
+	s.release()
+	s.ends("job", 0)
+	s.counts("run job fallback", 1)
+	if runs := len(s.events("got job fallback 7")); runs < 2 {
+		s.Errorf("%d runs have got the fallback, want a replay, too", runs)
+	}
+}
+
+func renamedStepIsHeld(s *scene) {
+	s.createForSteps(1)
+	refunds := s.childQueue()
+	charge := step("charge").with("queue", refunds.queue)
+	renamed := s.released(charge.with("name", "pay")).orElse(charge)
+	jobs := map[string][]any{
+		"alone":  {renamed, waitFor("go")},
+		"beside": {background("sleep 600"), renamed, waitFor("go")}, // a living branch does not hide the change
+	}
+	for job, all := range jobs {
+		s.send(flow(job, all...))
+	}
+	s.start(options{slots: 2})
+	for job := range jobs {
+		s.waits(job, "go")
+	}
+	s.release()
+	for job := range jobs {
+		s.signal(job, "go", "")
+		s.dies(nodes.Timeout, job, "code_changed")
+	}
+
+	must(s.T, os.Remove(filepath.Join(s.dir, "released"))) // reverts the deploy
+	for job := range jobs {
+		s.retry(job)
+		s.ends(job, 1)
+		s.shows("run "+job, "charge true")
+	}
+	if n := refunds.details().MessageCount; n > 0 {
+		s.Errorf("the held jobs have sent %d refunds", n)
+	}
+}
+
+func reorderedLoopIsHeld(s *scene) {
+	s.createForSteps(1)
+	a, b, pause := step("item-a"), step("item-b"), waitFor("go")
+	s.send(flow("job", s.released(b, pause, a).orElse(a, pause, b)))
+	s.start(options{})
+	s.waits("job", "go")
+	s.release()
+	s.signal("job", "go", "")
+	s.dies(nodes.Timeout, "job", "code_changed")
+	s.dies(nodes.Timeout, "job", "sort")
+	s.shows("run job", "item-a true")
+}
+
+func stepsWaitForTheLevel(s *scene) {
+	s.createForSteps(1) // the jobs must outlast the upgrade
+	s.allow("send", s)
+	jobs := map[string]op{
+		"step": step("a"), "wait": waitFor("a"), "call": s.call("a", "c ok"), "choice": waitAny("a", "b"),
+	}
+	for job, o := range jobs {
+		s.send(flow(job, swallow(o)))
+	}
+	s.send("plain ok")
+	w := s.start(options{})
+	s.ends("plain", 0)
+	s.logs(w, "upgrade")
+	for job := range jobs {
+		var m client.Peeked
+		within(s.T, nodes.Timeout, "job "+job+" is returned", func() bool {
+			m = s.message(job)
+			return m.State != client.Ready && m.State != client.Leased
+		})
+		isPutOff := m.State == client.Delayed && m.Waiting == nil && m.Until.Sub(m.Since) > 55*time.Second
+		if !isPutOff || m.Attempts > 0 || len(m.Failures) > 0 {
+			s.Errorf("job %s is %+v, want a delay of a minute without an attempt", job, m)
+		}
+		s.hasEntries(job, "")
+	}
+	s.counts("run", 0)
+}
