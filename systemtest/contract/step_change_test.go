@@ -72,8 +72,8 @@ func renamedStepIsHeld(s *scene) {
 	charge := step("charge").with("queue", refunds.queue)
 	renamed := s.released(charge.with("name", "pay")).orElse(charge)
 	jobs := map[string][]any{
-		"alone":  {renamed, waitFor("go")},
-		"beside": {background("sleep 600"), renamed, waitFor("go")}, // a living branch does not hide the change
+		"alone":  {renamed, waitFor("go"), ship()},
+		"beside": {background("sleep 600"), renamed, waitFor("go"), ship()}, // a living branch hides no change
 	}
 	for job, all := range jobs {
 		s.send(flow(job, all...))
@@ -92,7 +92,7 @@ func renamedStepIsHeld(s *scene) {
 	for job := range jobs {
 		s.retry(job)
 		s.ends(job, 1)
-		s.shows("run "+job, "charge true")
+		s.shows("run "+job, "charge true | ship true")
 	}
 	if n := refunds.details().MessageCount; n > 0 {
 		s.Errorf("the held jobs have sent %d refunds", n)

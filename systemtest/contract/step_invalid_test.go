@@ -19,6 +19,7 @@ func TestSystemWorkerStepsInvalid(t *testing.T) {
 	t.Parallel()
 	runLibraryChecks(t,
 		check{name: "3 values and names", run: badValueRunsOnce},
+		check{name: "3 a value without a type that is not JSON", run: unsavableValueIsLeftOut},
 		check{name: "3 no free entry", run: fullJobRunsNoStep},
 		check{name: "3 a dead letter has more entries", run: deadLetterHasMoreRoom},
 		check{name: "9 mistakes", run: mistakeRunsOnce},
@@ -71,11 +72,21 @@ func badValueRunsOnce(s *scene) {
 	s.makes(
 		mistake{job: "large", ops: []any{step("photo").with("size", client.MaxStepBytes)}, named: "photo", runs: 1},
 		mistake{job: "sum", ops: five, named: "part4", runs: 5, entries: "step:part0 step:part1 step:part2 step:part3"},
-		mistake{job: "json", ops: []any{step("socket").with("special", "not-json")}, named: "socket", runs: 1},
 		mistake{job: "empty", ops: []any{step("")}},
 		mistake{job: "long", ops: []any{step(long)}},
 		mistake{job: "long-wait", ops: []any{waitFor(long)}},
 	)
+}
+
+func unsavableValueIsLeftOut(s *scene) {
+	s.createForSteps(1)
+	s.send(flow("job", step("socket").with("special", "not-json"), wait("replay", 0)))
+	s.start(options{})
+	s.ends("job", 0)
+	s.counts("run job socket", 1)
+	if saved := s.message("job").Steps[0].Value; !strings.Contains(saved, `"$unsaved"`) {
+		s.Errorf("the step has saved %s, want a placeholder", saved)
+	}
 }
 
 func mistakeRunsOnce(s *scene) {

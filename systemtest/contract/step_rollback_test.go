@@ -68,7 +68,7 @@ func onlyOwnFailuresRollBack(s *scene) {
 	s.start(options{})
 	ownFailures := map[string]any{
 		"gives-up":  "give-up no stock",
-		"step":      step("pack", "fail boom").with("attempts", 1),
+		"step":      step("pack", "give-up no box"),
 		"timeout":   waitFor("approval").with("seconds", 0),
 		"no-effect": ship("give-up wrong address"),
 	}
@@ -76,6 +76,10 @@ func onlyOwnFailuresRollBack(s *scene) {
 		s.send(flow(job, refunds.charge(), failure))
 		s.rollsBack(job)
 	}
+
+	s.send(flow("outage", refunds.charge(), step("pack", "fail boom").with("attempts", 1)))
+	s.dies(nodes.Timeout, "outage", "boom")
+	s.holdsCompensation("outage")
 
 	s.send(flow("mistake", refunds.charge(), step("twice"), step("twice"), ship()))
 	s.dies(nodes.Timeout, "mistake", "twice")
