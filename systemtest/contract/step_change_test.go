@@ -46,13 +46,16 @@ func slowBranchCatchesUp(s *scene) {
 	s.hasEntries("job", "step:slow step:mail")
 }
 
-// In the first run, "live" ends without a record after its fallback has been saved. So each replay
-// asks for it again, and cancels it while it is held.
+// In the first run, the handler gives up on "live", which saves no value, and saves a fallback. Each
+// replay asks for "live" again before it reaches the fallback.
 func cancelledStepKeepsItsFallback(s *scene) {
 	s.createForSteps(1)
-	tooSlow := []any{s.hang() + " 6", "snooze"}
-	if s.name == "asyncio" { // only there can a handler go on after a step has ended with its cancellation
+	tooSlow := []any{"block 6", "snooze"}
+	switch s.name {
+	case "asyncio": // the cancellation ends the step
 		tooSlow = []any{"sleep 600"}
+	case "typescript", "typescript-processes": // the other branch needs the event loop
+		tooSlow = []any{"hang 6", "snooze"}
 	}
 	live := step("live", s.released().orElse(tooSlow...))
 	s.send(flow("job", race(3, live).orElse(step("fallback").with("value", 7)), wait("replay", 0)))
