@@ -107,10 +107,26 @@ func rejectedFollowUpRunsOnce(s *scene) {
 	s.allow("send", missing)
 	s.send(missing.sending("missing", 1), forbidden.sending("forbidden", 1), small.sending("never-fits", 3))
 	s.start(options{slots: 3})
-	for name, target := range map[string]*scene{"missing": missing, "forbidden": forbidden, "never-fits": small} {
+	rejecting := map[string]*scene{"forbidden": forbidden, "never-fits": small}
+	if s.awaitsQueues {
+		s.isRetriedWithout(missing, "missing")
+	} else {
+		rejecting["missing"] = missing
+	}
+	for name, target := range rejecting {
 		s.dies(nodes.Timeout, name, "follow-up")
 		s.dies(nodes.Timeout, name, target.queue)
 		s.ranOnce(name)
+	}
+}
+
+// isRetriedWithout waits until a job has failed twice, and checks that it has named a missing queue.
+func (s *scene) isRetriedWithout(missing *scene, job string) {
+	s.Helper()
+	within(s.T, nodes.Timeout, "job "+job+" is retried", func() bool { return len(s.message(job).Failures) > 1 })
+	reason := s.message(job).Failures[0].Error
+	if !strings.HasPrefix(reason, "queue_not_found:") || !strings.Contains(reason, missing.queue) {
+		s.Errorf("job %s has failed with %q, want queue_not_found for %s", job, reason, missing.queue)
 	}
 }
 

@@ -34,6 +34,7 @@ type kind struct {
 	needsStream  bool   // it does not fall back to HTTP
 	sharesLoop   bool   // all jobs run in one event loop, so one that blocks holds up the others
 	posts        bool   // its jobs run in a web application, which can report no progress
+	awaitsQueues bool   // like an App, it retries a job whose target queue is missing
 	isSlow       bool   // the quick checks leave it out
 }
 
@@ -51,7 +52,8 @@ var kinds = []kind{
 	{name: "typescript", command: typescript(), panicked: "contract-jobs.mjs", isLibrary: true, needsStream: true, sharesLoop: true},
 	{name: "typescript-processes", command: typescript("--processes"), panicked: "contract-jobs.mjs", isLibrary: true, needsStream: true,
 		hasChildren: true, isSlow: true},
-	{name: "java", command: java, panicked: "ContractWorker.java:", isLibrary: true, needsStream: true, isSlow: true},
+	{name: "java", command: java, panicked: "ContractWorker.java:", isLibrary: true, needsStream: true,
+		awaitsQueues: true, isSlow: true},
 }
 
 func python(style string) func(t testing.TB) []string {

@@ -106,12 +106,21 @@ func badCallRunsOnce(s *scene) {
 	small, forbidden, missing := s.fullTarget(), s.another(client.QueueSettings{}), s.another(client.QueueSettings{})
 	must(s.T, s.admin.DeleteQueue(s.Context(), missing.queue))
 	s.allow("send", missing, s)
+	s.send(flow("missing", swallow(try(missing.call("labels", "c ok"))), step("later")))
 	s.makes(
-		mistake{job: "missing", ops: []any{missing.call("labels", "c ok")}, named: "labels"},
 		mistake{job: "forbidden", ops: []any{forbidden.call("labels", "c ok")}, named: "labels"},
 		mistake{job: "never-fits", ops: []any{small.callMany("labels", short("c", 3)...)}, named: "labels"},
 		mistake{job: "too-many", ops: []any{s.callMany("labels", short("c", client.MaxChildren+1)...)}, named: "labels"},
 	)
+	if s.awaitsQueues {
+		s.isRetriedWithout(missing, "missing")
+	} else {
+		s.isInvalid("missing", "labels")
+		s.counts("begin missing", 1)
+	}
+	s.counts("run missing", 0)
+	s.counts("caught missing", 0)
+	s.hasEntries("missing", "")
 }
 
 func childNeedsAnotherGroup(s *scene) {
