@@ -140,7 +140,7 @@ func (f flow) step(ctx context.Context, o operation) error {
 	}, options...)
 	if text, isText := value.(string); o.Size > 0 {
 		value = len(text)
-	} else if o.Special == "lossy" {
+	} else if o.Special != "" {
 		value = isText
 	}
 	return f.got(o, value, err)
