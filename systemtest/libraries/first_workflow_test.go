@@ -99,9 +99,7 @@ func TestSystemReadmeNeedsNoOptionInPython(t *testing.T) {
 	})
 	t.Run("three nodes", func(t *testing.T) {
 		c := startCluster(t, harness.Program(t), 3)
-		key, err := c.admin.CreateAPIKey(t.Context(), "reader", []string{"manage *"}, 0)
-		must(t, err)
-		export := fmt.Sprintf("export FASTQUEUE_URL=%s FASTQUEUE_API_KEY=%s", c.URLs(0)[0], key.Key)
+		export := fmt.Sprintf("export FASTQUEUE_URL=%s FASTQUEUE_API_KEY=%s", c.URLs(0)[0], c.key)
 		runBoth(t, &devCluster{export: export})
 	})
 }

@@ -58,7 +58,7 @@ func run(t *testing.T, dir string, line ...string) string {
 type cluster struct {
 	*nodes.Cluster
 	admin *client.Client
-	key   string // can only send and receive
+	key   string // can only send to and receive from the queues of startCluster, if it has any
 }
 
 func startCluster(t *testing.T, binary string, size int, queues ...string) *cluster {
@@ -68,6 +68,9 @@ func startCluster(t *testing.T, binary string, size int, queues ...string) *clus
 	for _, queue := range queues {
 		rights = append(rights, "send "+queue, "receive "+queue)
 		must(t, c.CreateQueue(t.Context(), queue, client.QueueSettings{}))
+	}
+	if len(queues) == 0 {
+		rights = []string{"manage *"}
 	}
 	admin := harness.AdminClient(t, c)
 	key, err := admin.CreateAPIKey(t.Context(), "application", rights, 0)
