@@ -18,7 +18,7 @@ type pushedJob struct {
 
 	Tries     []stepTry `json:"Tries"`
 	Uncounted bool      `json:"Uncounted"` // an attempt has failed in a worker that counts no tries
-	level     int       // of the cluster; 0 while it is too old for steps
+	level     int       // the level of the cluster, or 0 while that is too old for steps
 	skippedMs int64     // how far the clock of a test node is ahead
 
 	Restarts int64 `json:"Restarts"` // missing with Config.WithoutRollbacks

@@ -35,8 +35,8 @@ type stepHost interface {
 
 // runFacts is what the host knows about a run, beyond its Delivery.
 type runFacts struct {
-	began     time.Time       // of this run
-	runCtx    context.Context // of this run, whichever context the handler gives to a step
+	began     time.Time       // when this run began
+	runCtx    context.Context // ends with this run, whichever context the handler gives to a step
 	skippedMs int64           // how far the clock of a test node is ahead
 	queue     string          // empty in a dry run
 	startedAt string          // where the program has started the worker

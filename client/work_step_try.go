@@ -21,7 +21,7 @@ type stepTry struct {
 	Count int    `json:"Count"`
 	Error string `json:"Error"` // the step's last failure, which could not be saved yet
 
-	replayMs int64 // for the entries of OnRollback and Commit
+	replayMs int64 // the replay time that the entries of OnRollback and Commit store
 }
 
 // stepRun is a step without an entry, in one run of its job.

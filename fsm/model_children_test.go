@@ -27,17 +27,6 @@ func (c modelCall) record() *fsmpb.Step {
 	return &fsmpb.Step{Kind: callEntry, Name: c.Name, By: c.parent.worker, Queue: c.Queue, ReplayMs: min(c.ReplayMs, dayMS)}
 }
 
-// outcomes returns the entries of the children of a call that count, by their index.
-func (x *modelMessage) outcomes(name string) map[uint32]*fsmpb.Step {
-	all := map[uint32]*fsmpb.Step{}
-	for _, e := range x.entries {
-		if e.Kind == childEntry && e.Name == name && e.VoidMs == 0 {
-			all[e.Index] = e
-		}
-	}
-	return all
-}
-
 // call sends the children that have not succeeded before, or none.
 func (m *model) call(by *modelCaller, q *modelQueue, x *modelMessage, w *fsmpb.Wait) *fsmpb.Error {
 	m.note("a call without permission", by.lacks(fsmpb.Verb_SEND, w.Queue) != nil)

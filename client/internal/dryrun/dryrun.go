@@ -19,7 +19,7 @@ type Outcome struct {
 
 	Sent      any    // []client.FollowUp, from the saved steps
 	Stoppable bool   // a stop can end the wait
-	ReplayMs  int64  // for the entry of the wait
+	ReplayMs  int64  // how long the run had lasted when it asked for the wait
 	Stopped   bool   // the job has returned its stop, which is in Err
 	Restart   string // the new body; empty: the run has not ended with a restart
 	Unread    []int  // the positions of the signals that a restart keeps, counted from 1
