@@ -120,10 +120,10 @@ func rejectedFollowUpRunsOnce(s *scene) {
 	}
 }
 
-// isRetriedWithout waits until a job has failed twice, and checks that it has named a missing queue.
+// isRetriedWithout waits until a job runs again, and checks that its failure has named a missing queue.
 func (s *scene) isRetriedWithout(missing *scene, job string) {
 	s.Helper()
-	within(s.T, nodes.Timeout, "job "+job+" is retried", func() bool { return len(s.message(job).Failures) > 1 })
+	within(s.T, nodes.Timeout, "job "+job+" is retried", func() bool { return len(s.events("begin "+job)) > 1 })
 	reason := s.message(job).Failures[0].Error
 	if !strings.HasPrefix(reason, "queue_not_found:") || !strings.Contains(reason, missing.queue) {
 		s.Errorf("job %s has failed with %q, want queue_not_found for %s", job, reason, missing.queue)
