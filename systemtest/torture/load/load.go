@@ -210,7 +210,6 @@ func (l *Load) workers() (all []*worker, err error) {
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.fillAndPurge }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.deleteWhileSending }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.endLogin }},
-		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.endOwnedKey }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.endIssuer }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.useSQS }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.finishSlowJob }},
