@@ -223,7 +223,8 @@ func poisonInBatch(s *scene, action string) {
 	s.dies(nodes.Timeout, "poison", "poison")
 	s.leaves(1)
 	sizes := s.batchSizes("poison")
-	for i, most := range []int{100, 25, 6, 1}[:min(len(sizes), 4)] {
+	// The third batch has 6 jobs, or 12 if four retry batches have succeeded before it.
+	for i, most := range []int{100, 25, 12, 1}[:min(len(sizes), 4)] {
 		if sizes[i] > most || sizes[0] == 1 {
 			s.Fatalf("the poison job was in batches of %v", sizes)
 		}
