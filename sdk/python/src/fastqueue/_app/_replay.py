@@ -42,7 +42,8 @@ class _ChangeObserver(ChangeGuard):
         return False
 
     def must_hold(self, name: str, is_async: bool, has_attempts: bool) -> bool:
-        super().is_early("step", name)
+        if super().is_early("step", name) and not is_async:
+            self._note_blocking(name)
         return is_async and self.record is not None and name not in self._known
 
     def judge(self) -> None:

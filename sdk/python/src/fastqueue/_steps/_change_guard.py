@@ -100,6 +100,7 @@ class ChangeGuard:
         self._replay_seconds: float = (self.record or {}).get("ReplayMs", 0) / 1000
         self._last_passed = -math.inf  # when the replay has last asked for a record
         self._first_new = ""
+        self._blocked: str | None = None  # the problem of an early step that blocks its event loop
         self._deferred: object = None  # the outcome of the first early wait
         self._deferred_in: object = None  # the branch
 
@@ -148,11 +149,20 @@ class ChangeGuard:
         counter = self._flow.tries.get(name)
         if self.record and is_async and not has_attempts and counter and "Error" not in counter:
             return True
-        return self.is_early("step", name)
+        is_early = self.is_early("step", name)
+        if is_early and not is_async:
+            self._note_blocking(name)
+        return is_early
+
+    def _note_blocking(self, name: str) -> None:
+        """While a step blocks the event loop, the other tasks cannot show that the code is unchanged."""
+        if _current_task() and not self._blocked:
+            advice = f'If the code is unchanged, use await job.step_async(...) for step "{name}", so that other tasks can catch up'
+            self._blocked = f"{self.problem()}. {advice}"
 
     def problem(self) -> str | None:
-        if not (self.record and self._first_new):
-            return None
+        if self._blocked or not (self.record and self._first_new):
+            return self._blocked
         record = f'{self.record["Kind"]} "{self.record["Name"]}"'
         return f"code_changed: {self._first_new}, but the replay has not reached the job's newest record, the {record}. {_REMEDIES}"
 
@@ -203,14 +213,11 @@ class ChangeGuard:
         """If anything was early, this gives the other branches time."""
         if not self.problem():
             return
-        if not (task := _current_task()):
+        if _current_task():
+            self.judge()
+        else:
             for pause in self._polls():
                 time.sleep(pause)
-        elif task is self._flow.job._task:
-            self.judge()
-        else:  # the branch blocks the event loop, so the others cannot show that the code is unchanged
-            with self._flow.lock:
-                self.release()
 
     async def catch_up_async(self) -> None:
         for pause in self._polls() if self.problem() else ():

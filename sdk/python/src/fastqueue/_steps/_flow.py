@@ -111,7 +111,7 @@ class Flow:
         self.ended: End | None = None
         self.codecs = _NO_CALL  # of the children with which the run has ended, for tests of handlers
         self._used: set[str] = set()  # by the steps and calls of this run
-        self.order = ReplayOrder(self._used)
+        self.order = ReplayOrder()
         self.changes = ChangeGuard(self)
         self._on_step_end: list[Callable[[], object]] = []
         self._misfit: tuple[End, dict[str, Any]] | None = None  # the end for a bad signal, and the fields that name it
@@ -142,7 +142,7 @@ class Flow:
             return
         self.names.add(name)
         if kind == "step":
-            self.order.names.append(name)
+            self.order.add(name)
         elif kind in ("sleep", "signal", "timeout"):
             self.waits["sleep" if kind == "sleep" else "signal", name].append((position, entry))
         elif kind == "stop":
@@ -363,6 +363,7 @@ class Flow:
     def note_save(self, name: str, is_failure: bool) -> None:
         self.has_saved = True
         self.changes.release()
+        self.order.add(name)
         self.names.add(name)
         self._first_failure = (self._first_failure or name) if is_failure else None
         self._retry_from[name] = self._first_failure or name

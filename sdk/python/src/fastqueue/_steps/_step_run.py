@@ -206,8 +206,7 @@ class Step:
     async def run_async(self, arguments: tuple[Any, ...]) -> Any:
         flow = self._flow
         if self._is_saved:
-            if not flow.order.is_next(self._name):
-                await flow.order.wait_for_turn(self._name)
+            await flow.order.wait_for_turn(self._name)
         else:
             try:
                 end, failure = None, None
@@ -237,6 +236,8 @@ class Step:
             flow.resuming[self] = asyncio.get_running_loop()
             try:
                 await saved.wait()
+                if self._is_saved:  # as in a replay, also if one response confirms several saves
+                    await flow.order.wait_for_turn(self._name)
             except asyncio.CancelledError:
                 if not flow.job.cancelled:  # the handler goes on, and must find the step saved
                     await saved.wait()
