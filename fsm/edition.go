@@ -29,6 +29,15 @@ func (s *state) isolatesEarly(q *queue, m *message) bool {
 	return q.hasEdition2()
 }
 
+// outlastsRetention reports whether a leased job expires only when its lease ends, because it may still save a step
+// (retention.go). Plain consumers expect the message to be gone, so that the next one of its group is delivered.
+func (s *state) outlastsRetention(q *queue, m *message) bool {
+	if s.hasLevel(safeRulesLevel) {
+		return m.counted
+	}
+	return q.isWorkflow()
+}
+
 // letsSchedulesRetry reports whether a schedule ends the back-off of the job that blocks it
 // (schedule_retry.go).
 func (q *queue) letsSchedulesRetry() bool { return q.hasEdition2() }

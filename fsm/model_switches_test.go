@@ -189,7 +189,7 @@ func (m *model) outlive(q *modelQueue, x *modelMessage) {
 	case q.isWorkflow() && x.waitsFor != 0, x.awaitsKey():
 		m.note("a job outlasts its retention while it awaits its key", x.awaitsKey())
 		x.kept = true
-	case q.isWorkflow() && x.place == "leased":
+	case q.isWorkflow() && x.place == "leased" && (m.level < 7 || x.counted):
 		x.overdue = true
 	default:
 		m.note("a replacement expires while it waits", x.waitsFor != 0)
