@@ -37,6 +37,9 @@ func (n *Node) admit(l *replica.Leadership, op *clusterpb.Admit) *clusterpb.Resp
 	if !slices.ContainsFunc(n.currentJoinKeys(), func(k *fsmpb.JoinKey) bool { return k.Id == op.JoinKey }) {
 		return failed(errRefused("the join token has expired or was revoked; create one with: fastqueue cluster join-token create")) // the sender did not know it yet
 	}
+	if n.mayHaveOldEntries() && !n.replica.Load().ShortenLogNow(secondEntry) { // reclaimSpace may not have done so yet
+		return failed(replica.NotLeader("the leader has no snapshot for a new member yet"))
+	}
 	if m.Standby {
 		if err := n.removeFormerStandby(configuration, m); err != nil {
 			return failed(err)

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -54,7 +53,10 @@ func TestDirectoryOfAnOldLevelIsRefusedUnchanged(t *testing.T) {
 		}
 		_, err = stopped.Backup(t.TempDir(), "test", hclog.NewNullLogger())
 		wantSteps(t, fmt.Sprint(err), dir, "fastqueue restore DIR --data-dir NEW")
-		if !maps.Equal(before, contentOfFiles(t, dir)) {
+		after := contentOfFiles(t, dir)
+		// The recording lacks the empty lock files, which each real directory has.
+		maps.DeleteFunc(after, func(path, content string) bool { return filepath.Base(path) == "LOCK" && content == "" })
+		if !maps.Equal(before, after) {
 			t.Error("the directory has changed")
 		}
 	})
@@ -90,11 +92,11 @@ func TestNewMemberStartsFromASnapshot(t *testing.T) {
 	t.Parallel()
 	for _, logStore := range []string{"bolt", "wal"} {
 		dir := t.TempDir()
-		virtual(t, logStore, 1, nil, func(c *virtualCluster) {
+		virtual(t, logStore, 0, nil, func(c *virtualCluster) {
+			c.startAtLevel(dir, 1, fsm.MinLevel)
 			c.createQueue(0, "q")
 			c.send(0, "q", "job")
-			time.Sleep(2 * reclaimPause)
-			c.nodes = append(c.nodes, &testNode{dir: dir})
+			c.nodes = append(c.nodes, &testNode{dir: filepath.Join(dir, name(1))})
 			c.start(1)
 			if installed := c.nodes[1].FSM().Store().Installed(); installed.Index == 0 {
 				c.t.Errorf("%s: the new member has replayed the log from its first entry", logStore)

@@ -41,8 +41,18 @@ func (r *Replica) ShortenLog(keepFrom uint64) {
 	}
 }
 
+// ShortenLogNow is ShortenLog that waits for the snapshot. It reports success.
+func (r *Replica) ShortenLogNow(keepFrom uint64) bool {
+	if first, err := r.logs.FirstIndex(); err == nil && first >= keepFrom {
+		return true
+	}
+	return r.snapshot(keepFrom)
+}
+
 // snapshot keeps the usual entries, except those before keepFrom.
 func (r *Replica) snapshot(keepFrom uint64) bool {
+	r.snapshotting <- struct{}{}
+	defer func() { <-r.snapshotting }()
 	began := time.Now()
 	limits := r.raft.ReloadableConfig()
 	limits.TrailingLogs = r.trailingLogs(keepFrom)

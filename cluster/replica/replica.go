@@ -92,12 +92,15 @@ type Replica struct {
 	skippedMS  atomic.Int64                 // see Skipped
 	lag        atomic.Uint64                // entries to keep, see KeepLog
 	keepFrom   atomic.Uint64                // request of ShortenLog; 0: none
-	lagged     time.Time                    // when a member last lagged; only KeepLog uses it
-	changed    *broadcast                   // signals a change of the leader or of this node's leadership
-	ctx        context.Context
-	stop       context.CancelFunc
-	done       chan struct{} // closed when watchLeadership returns
-	started    time.Time
+
+	// snapshotting is full during a snapshot, because Raft has only one setting for how much of the log stays.
+	snapshotting chan struct{}
+	lagged       time.Time  // when a member last lagged; only KeepLog uses it
+	changed      *broadcast // signals a change of the leader or of this node's leadership
+	ctx          context.Context
+	stop         context.CancelFunc
+	done         chan struct{} // closed when watchLeadership returns
+	started      time.Time
 
 	writesStalled atomic.Bool
 	replayCost    replayCost
@@ -110,6 +113,7 @@ func Open(c Config, bootstrap bool) (*Replica, error) {
 	r := &Replica{
 		config: c, id: c.ID, log: c.Logger.Named("cluster"), port: c.Port,
 		notify: make(chan bool, 16), changed: newBroadcast(), done: make(chan struct{}), started: time.Now(),
+		snapshotting: make(chan struct{}, 1),
 	}
 	r.ctx, r.stop = context.WithCancel(context.Background())
 	state, _ := os.ReadDir(c.StateDir) // a state is created after its log
