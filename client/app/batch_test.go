@@ -180,7 +180,10 @@ func testPoisonInBatch(s *batchScene) {
 			sizes[j.ReceiveCount()] = max(sizes[j.ReceiveCount()], len(jobs))
 		}
 	}
-	equal(s, sizes, [4]int{0, 100, 25, 1})
+	// Four small retry batches that succeed before that of the poison job double its size.
+	if sizes[1] != 100 || sizes[2] < 25 || sizes[2] > 50 || sizes[3] != 1 {
+		s.Errorf("the largest batches of the attempts have %v jobs", sizes[1:])
+	}
 	equal(s, s.queue(s.job.Queue()).MessageCount, 1)
 	equal(s, must(refs[7].Status(s.ctx)).State, client.Dead)
 }

@@ -52,7 +52,8 @@ def test_only_the_poison_job_dies(app):
     sizes, sent = [], insert.send_many(range(300))
     app.work(until_empty=True)
     assert "poison" in error_of(sent[7]) and insert.queue.details()["dead"] == 1
-    assert sizes[-1] == 1 and all(size <= most for size, most in zip(sizes, [100, 25, 6, 1], strict=False))
+    # Four successful retry batches in a row double the size.
+    assert sizes[-1] == 1 and all(size <= most for size, most in zip(sizes, [100, 50, 12, 1], strict=False))
 
 
 def test_each_job_has_its_own_outcome(fastqueue_client, queue):

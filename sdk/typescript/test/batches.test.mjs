@@ -37,7 +37,8 @@ test("only the poison job among 300 dies", async (t) => {
   t.expect(await handles[7].status()).toMatchObject({ state: "dead", reason: "poison" });
   for (const jobs of calls) {
     t.expect(new Set(jobs.map((job) => job.attempt)).size).toBe(1);
-    t.expect(jobs.length).toBeLessThanOrEqual([100, 25, 1][jobs[0].attempt - 1]);
+    // Four successful retry batches in a row double the size.
+    t.expect(jobs.length).toBeLessThanOrEqual([100, 50, 1][jobs[0].attempt - 1]);
   }
 });
 
