@@ -140,7 +140,9 @@ func (f *flow) checkChange(ctx context.Context, kind StepKind, names ...string) 
 		f.awaitCatchUp(ctx)
 	}
 	switch {
-	case f.ended != nil, f.unreached == nil, f.check != nil && ctx.Err() == nil:
+	case f.ended == nil && f.unreached == nil:
+		return ctx.Err() // the handler can cancel this call and reach the entry before this goroutine wakes up
+	case f.ended != nil, f.check != nil && ctx.Err() == nil:
 	case ctx.Err() != nil:
 		return fmt.Errorf("%w (%w)", changed, ctx.Err())
 	default:
@@ -207,8 +209,9 @@ func (f *flow) checkReturn(err error) {
 
 func (f *flow) codeChanged(event string) error {
 	return fmt.Errorf("code_changed: %s, but this run has not reached the job's newest record, its %s %q. "+
-		"Restore the old name, or leave a stub under d.Has (job.has). Guard a new step so that older "+
-		"jobs skip it. For a loop, sort the items, or save the items and the condition in a step",
+		"A renamed step must keep its old name where d.Has (job.has) finds that name. Leave a stub only for a step that you "+
+		"have removed. Guard a new step so that older jobs skip it. For a loop, sort the items, or save the items and the "+
+		"condition in a step. Take a lock inside a step, and not around it",
 		event, f.unreached.Kind, f.unreached.Name)
 }
 

@@ -244,3 +244,25 @@ func TestStepsWaitForTheLevel(t *testing.T) {
 		wantEqual(t, code, fmt.Sprint(job.State, job.Waiting, job.Attempts, len(job.Steps), ran), "delayed<nil> 0 0 []")
 	}
 }
+
+func TestCancelledStepStaysCancelledWhenTheHoldEndsAtOnce(t *testing.T) {
+	for range 50 { // the held goroutine usually wakes up after the fallback
+		synctest.Test(t, func(t *testing.T) {
+			hasRun := false
+			job := func(ctx context.Context, d client.Delivery) error {
+				held, cancel := context.WithCancel(ctx)
+				ended := make(chan error)
+				go func() {
+					ended <- d.Do(held, "live", func(context.Context) error { hasRun = true; return nil })
+				}()
+				synctest.Wait()
+				cancel()
+				err := steps("fallback")(ctx, d)
+				wantEqual(t, "is cancelled", errors.Is(<-ended, context.Canceled), true)
+				return err
+			}
+			a := clienttest.Run(t.Context(), client.Delivery{Steps: entries("step:fallback")}, job)
+			wantEqual(t, "error, and the step has run", fmt.Sprint(a.Err, hasRun), "<nil> false")
+		})
+	}
+}

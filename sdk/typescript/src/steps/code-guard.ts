@@ -25,8 +25,9 @@ const countedKinds: WireEntry["Kind"][] = ["step", "call", "timeout", "stop", ..
 const waitKinds: WireEntry["Kind"][] = ["sleep", "signal", "timeout", "stop"];
 
 const remedies =
-  "Restore the old name, or leave a stub under job.has. " +
-  "Guard a new step so that older jobs skip it. For a loop, sort the items, or save them and its condition in a step.";
+  "A renamed step must keep its old name where job.has finds that name. Leave a stub only for a step that you have removed. " +
+  "Guard a new step so that older jobs skip it. For a loop, sort the items, or save them and its condition in a step. " +
+  "Take a lock inside a step, and not around it.";
 
 /** Returns the record that a replay must reach. Those of a dead letter were meant for another handler. */
 export function newestRecord({ Steps = [], SystemAttributes }: Pushed, queue: string): WireEntry | undefined {

@@ -29,8 +29,9 @@ _MAX_SECONDS_PER_RECORD = 60
 _MIN_REPLAY_MS = 1000  # _CATCH_UP_SECONDS covers a shorter time
 _MIN_POLL_SECONDS, _MAX_POLL_SECONDS = 0.005, 0.25
 _REMEDIES = (
-    "Restore the old name, or leave a stub under job.has. "
-    "Guard a new step so that older jobs skip it. In a loop, sort the items, or save them and the condition in a step"
+    "A renamed step must keep its old name where job.has finds that name. Leave a stub only for a step that you have removed. "
+    "Guard a new step so that older jobs skip it. In a loop, sort the items, or save them and the condition in a step. "
+    "Take a lock inside a step, and not around it"
 )
 
 

@@ -29,8 +29,10 @@ final class ReplayGuard {
   }
 
   private static final String REMEDIES =
-      "Restore the old name, or leave a stub under job.has. Guard a new step so that older jobs"
-          + " skip it. In a loop, sort the items, and save the condition in a step.";
+      "A renamed step must keep its old name where job.has finds that name. Leave a stub only for"
+          + " a step that you have removed. Guard a new step so that older jobs skip it. In a loop,"
+          + " sort the items, and save the condition in a step. Take a lock inside a step, and not"
+          + " around it.";
 
   /** Sleeps and signals prove no place in the code, and children belong to a call. */
   private static final Set<String> LANDMARKS =
@@ -116,8 +118,9 @@ final class ReplayGuard {
   void hold(String noun, String name) {
     advancedAt = Clock.now();
     while (isBehind() && flow.isOpen() && !mustEnd() && Clock.now() < deadline()) {
-      boolean isInterrupted = !flow.awaitUntil(() -> !isBehind(), POLL_MILLIS);
-      if (isInterrupted && !mustEnd()) {
+      flow.awaitUntil(() -> !isBehind(), POLL_MILLIS);
+      // The handler can interrupt this thread and reach the record before the thread wakes up.
+      if (Thread.currentThread().isInterrupted() && !mustEnd()) {
         throw new CancellationException(
             Flow.label(noun, name) + " was interrupted before it began");
       }
