@@ -10,6 +10,7 @@ import (
 )
 
 func TestReport(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "records.jsonl")
 	kill := func(unavailable float64, effective bool) trial.Injection {
 		return trial.Injection{Fault: "kill-leader", Effective: effective, Outage: unavailable}

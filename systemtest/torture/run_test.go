@@ -10,6 +10,7 @@ import (
 )
 
 func TestFailedCleanupKeepsTheVerdict(t *testing.T) {
+	t.Parallel()
 	for verdict, violations := range map[string][]string{"passed in": nil, "I1 lost": {"I1 lost"}} {
 		o, out := runOptions{record: filepath.Join(t.TempDir(), "run.jsonl")}, &strings.Builder{}
 		if err := o.conclude(out, &trial.Result{Violations: violations, Cleanup: "device busy"}, t.TempDir()); err != nil {
