@@ -17,11 +17,10 @@ func (w *worker) deleteAndSend(ctx context.Context, d *history.Delivery) {
 	record := &history.Delete{Of: d, Key: w.key}
 	var followUps []client.FollowUp
 	for range 1 + w.random.IntN(maxFollowUps) {
-		queue, _ := w.chooseQueue()
-		s := w.newSend(queue, 0)
+		s := w.newFollowUp(d.Of.Queue)
 		s.Job = "" // the client would not learn that it is a duplicate
 		record.Jobs = append(record.Jobs, s)
-		followUps = append(followUps, client.FollowUp{Queue: queue, Message: messageOf(s)})
+		followUps = append(followUps, client.FollowUp{Queue: s.Queue, Message: messageOf(s)})
 	}
 	if w.random.IntN(2) == 0 {
 		ctx = withOverflow(ctx)
@@ -36,6 +35,18 @@ func (w *worker) deleteAndSend(ctx context.Context, d *history.Delivery) {
 		w.history.AddSend(s)
 	}
 	w.history.AddDelete(record)
+}
+
+// newFollowUp names a group if the sender may have one. The job would otherwise inherit it, and the checks of the
+// order would not know that.
+func (w *worker) newFollowUp(from string) *history.Send {
+	queue, _ := w.chooseQueue()
+	if from != fairQueue && from != fifoQueue && from != backlogQueue || queue == fifoQueue {
+		return w.newSend(queue, 0)
+	}
+	s := w.newSend(fairQueue, 0)
+	s.Group = w.group()
+	return s
 }
 
 // overflowing is the context key of deletes with the field Overflow.
