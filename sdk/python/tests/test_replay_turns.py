@@ -102,3 +102,38 @@ def test_sequence_needs_one_turn_of_the_loop_for_each_saved_step():
 
     turns, names = [], [f"page {number}" for number in range(1000)]
     assert replay(handle, *steps(*names)) == ({}, []) and len(turns) <= len(names)
+
+
+@pytest.mark.parametrize("is_saved", [True, False])
+def test_timeout_does_not_replace_the_value_of_a_saved_step(is_saved):
+    async def handle(job):
+        async def pay(name):
+            async with asyncio.timeout(None) as timeouts[name]:
+                await job.step_async(name, str)
+            paid.append(name)
+            await asyncio.sleep(0.01)  # no cancel is left over
+
+        async def pay_first():
+            await job.step_async("a", str)
+            timeouts["b"].reschedule(0)  # b waits for its turn
+
+        await asyncio.gather(pay_first(), pay("b"))
+
+    timeouts, paid = {}, []
+    assert (replay(handle, *(steps("a", "b") if is_saved else ()))[0], paid) == ({}, ["b"])
+
+
+def test_cancelled_branch_ends_after_its_saved_step():
+    async def handle(job):
+        async def lose():
+            await job.step_async("b", str)
+            await asyncio.sleep(60)
+
+        loser = asyncio.create_task(lose())
+        await job.step_async("a", str)
+        loser.cancel()
+        await asyncio.wait([loser], timeout=5)
+        cancelled.append(loser.cancelled())
+
+    cancelled = []
+    assert (replay(handle, *steps("a", "b"))[0], cancelled) == ({}, [True])

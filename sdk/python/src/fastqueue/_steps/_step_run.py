@@ -61,6 +61,13 @@ def _uses_no_attempt(end: End) -> bool:
     return end is UNUSED
 
 
+def _repeat_cancel(task: asyncio.Task[Any]) -> None:
+    """asyncio.timeout takes its cancel back at the end of its block."""
+    if task.cancelling():
+        task.uncancel()
+        task.cancel()
+
+
 class Step:
     """It counts as running from its creation until its end, unless the job has its entry.
 
@@ -203,10 +210,20 @@ class Step:
             flow.wait_for_steps()
         return self._value()
 
+    async def _return_in_turn(self) -> None:
+        """The step is saved, so a timeout around it must not replace its value. A cancel that still applies comes afterwards."""
+        try:
+            await self._flow.order.wait_for_turn(self._name)
+        except asyncio.CancelledError:
+            task = asyncio.current_task()
+            if self._flow.job.cancelled or task is None:
+                raise
+            task.get_loop().call_soon(_repeat_cancel, task)
+
     async def run_async(self, arguments: tuple[Any, ...]) -> Any:
         flow = self._flow
         if self._is_saved:
-            await flow.order.wait_for_turn(self._name)
+            await self._return_in_turn()
         else:
             try:
                 end, failure = None, None
@@ -237,7 +254,7 @@ class Step:
             try:
                 await saved.wait()
                 if self._is_saved:  # as in a replay, also if one response confirms several saves
-                    await flow.order.wait_for_turn(self._name)
+                    await self._return_in_turn()
             except asyncio.CancelledError:
                 if not flow.job.cancelled:  # the handler goes on, and must find the step saved
                     await saved.wait()
