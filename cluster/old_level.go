@@ -41,4 +41,4 @@ const secondEntry = 2
 
 // mayHaveOldEntries reports whether the log can still begin below fsm.MinLevel. Each member shortens its log before the
 // level rises, and a new cluster has no such entries.
-func (n *Node) mayHaveOldEntries() bool { return n.Level() == fsm.MinLevel }
+func (n *Node) mayHaveOldEntries() bool { return n.FSM().Level() == fsm.MinLevel }
