@@ -71,11 +71,14 @@ func TestCallHasHashesOfItsBodies(t *testing.T) {
 	a.showsJob(a.peekJob("q", id), `"Progress":"half","Steps":[{"Hashes":["ba7816bf8f01cfea"]}]`)
 }
 
-func TestRetentionSparesARunningJob(t *testing.T) {
+func TestRetentionSparesOnlyTheRunningJobOfAWorker(t *testing.T) {
 	a := newQueueAPI(t, `,"retention":60,"visibility_timeout":600`)
-	_, h := a.startJob("q", "")
+	_, plain := a.startJob("q", "")
+	a.shows(a.action("q", "SendMessage", `"MessageBody":"x"`), `{"status":"sent"}`)
+	h := handle(t, a.receiveCounting())
 	a.pass(time.Minute)
 	a.shows(a.saveStep(h, `"Name":"charge"`), `{}`)
+	a.rejectsWith(a.saveStep(plain, `"Name":"charge"`), 404, "message_not_found", "Message not found")
 }
 
 func TestEveryWarningIsDocumented(t *testing.T) {

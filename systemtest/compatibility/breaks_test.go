@@ -59,6 +59,8 @@ var intendedBreaks = []intendedBreak{
 	{changelog: "Java loses `FastQueue.edition()`"},
 	{changelog: "Celery's `global_keyprefix` applies"},
 	{changelog: "no longer guess whether an error comes from a mock"},
+	{changelog: "The retention ends the lease of a plain HTTP consumer"},
+	{changelog: "a blocking `job.step` in one of several asyncio tasks"},
 	{changelog: "Go's deprecated names are gone"},
 	{changelog: "Go loses `clienttest.WithEdition`"},
 	{changelog: "In Go's `clienttest.Run`, a call whose items have shifted"},
