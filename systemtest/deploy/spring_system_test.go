@@ -164,10 +164,6 @@ func runSpringGuide(t *testing.T, maven, pom, database string) {
 	sources := append(codeOf(t, "docs/spring.md", "java"), readersTests,
 		"// src/main/java/shop/UploadTwice.java\n"+uploadTwice)
 	dir := mavenProject(t, pom, sources...)
-	resources := filepath.Join(dir, "src/main/resources")
-	properties := codeOf(t, "docs/spring.md", "properties")[0]
-	must(t, os.MkdirAll(resources, 0o755))
-	must(t, os.WriteFile(filepath.Join(resources, "application.properties"), []byte(properties), 0o644))
 	shop := in(dir)
 	out := shop.run("mvn --batch-mode package spring-boot:repackage")
 	if !strings.Contains(out, "Tests run: 7, Failures: 0, Errors: 0, Skipped: 0\n") {
