@@ -793,6 +793,7 @@ func (x *RegisterUser) GetCan() []*Right {
 type Login struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	User          *Principal             `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	Browser       bool                   `protobuf:"varint,2,opt,name=browser,proto3" json:"browser,omitempty"` // the login is for the console
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -832,6 +833,13 @@ func (x *Login) GetUser() *Principal {
 		return x.User
 	}
 	return nil
+}
+
+func (x *Login) GetBrowser() bool {
+	if x != nil {
+		return x.Browser
+	}
+	return false
 }
 
 // RefreshToken uses a refresh token.
@@ -5251,9 +5259,10 @@ type Schedule struct {
 	CreatedBy string                 `protobuf:"bytes,11,opt,name=created_by,json=createdBy,proto3" json:"created_by,omitempty"`
 	Version   uint64                 `protobuf:"varint,12,opt,name=version,proto3" json:"version,omitempty"` // number of updates
 	// The last message was not sent, because the message with this number had taken its key. 0: it was no duplicate.
-	DuplicateOf   uint64 `protobuf:"varint,13,opt,name=duplicate_of,json=duplicateOf,proto3" json:"duplicate_of,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	DuplicateOf    uint64 `protobuf:"varint,13,opt,name=duplicate_of,json=duplicateOf,proto3" json:"duplicate_of,omitempty"`
+	SelfRegistered bool   `protobuf:"varint,14,opt,name=self_registered,json=selfRegistered,proto3" json:"self_registered,omitempty"` // copied from its queue, which it can outlive
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Schedule) Reset() {
@@ -5375,6 +5384,13 @@ func (x *Schedule) GetDuplicateOf() uint64 {
 		return x.DuplicateOf
 	}
 	return 0
+}
+
+func (x *Schedule) GetSelfRegistered() bool {
+	if x != nil {
+		return x.SelfRegistered
+	}
+	return false
 }
 
 type AuditList struct {
@@ -6688,6 +6704,7 @@ type Task struct {
 	Warning         *Warning               `protobuf:"bytes,19,opt,name=warning,proto3" json:"warning,omitempty"`                                          // the first one
 	Warned          uint64                 `protobuf:"varint,20,opt,name=warned,proto3" json:"warned,omitempty"`                                           // messages with a warning
 	Can             []*Right               `protobuf:"bytes,21,rep,name=can,proto3" json:"can,omitempty"`                                                  // of its creator, if it has a redo, a rerun or a stop
+	SelfRegistered  bool                   `protobuf:"varint,22,opt,name=self_registered,json=selfRegistered,proto3" json:"self_registered,omitempty"`     // copied from its queue, which it can outlive
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -6867,6 +6884,13 @@ func (x *Task) GetCan() []*Right {
 		return x.Can
 	}
 	return nil
+}
+
+func (x *Task) GetSelfRegistered() bool {
+	if x != nil {
+		return x.SelfRegistered
+	}
+	return false
 }
 
 // Cluster is shared by all members.
@@ -7708,6 +7732,7 @@ type TokenFamily struct {
 	User          uint64                 `protobuf:"varint,5,opt,name=user,proto3" json:"user,omitempty"`                            // this field and the following ones are only in results
 	UserVersion   uint64                 `protobuf:"varint,6,opt,name=user_version,json=userVersion,proto3" json:"user_version,omitempty"`
 	UserName      string                 `protobuf:"bytes,7,opt,name=user_name,json=userName,proto3" json:"user_name,omitempty"`
+	Browser       bool                   `protobuf:"varint,8,opt,name=browser,proto3" json:"browser,omitempty"` // as in Login
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7791,6 +7816,13 @@ func (x *TokenFamily) GetUserName() string {
 	return ""
 }
 
+func (x *TokenFamily) GetBrowser() bool {
+	if x != nil {
+		return x.Browser
+	}
+	return false
+}
+
 // Rotation is one use of a refresh token, which created this generation.
 type Rotation struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7859,6 +7891,8 @@ type AuditRecord struct {
 	Address       string                 `protobuf:"bytes,10,opt,name=address,proto3" json:"address,omitempty"`                      // of the client, in the first request
 	RequestId     string                 `protobuf:"bytes,11,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"` // of the first request
 	Count         uint32                 `protobuf:"varint,12,opt,name=count,proto3" json:"count,omitempty"`                         // requests within a minute that differ only in their messages
+	Jobs          []uint64               `protobuf:"varint,13,rep,packed,name=jobs,proto3" json:"jobs,omitempty"`                    // the first jobs that the requests have named and changed
+	Changes       []string               `protobuf:"bytes,14,rep,name=changes,proto3" json:"changes,omitempty"`                      // the settings of an update_queue, such as "max_length=100"
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7975,6 +8009,20 @@ func (x *AuditRecord) GetCount() uint32 {
 		return x.Count
 	}
 	return 0
+}
+
+func (x *AuditRecord) GetJobs() []uint64 {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+func (x *AuditRecord) GetChanges() []string {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
 }
 
 // Quota limits the queues whose names begin with a prefix. See fsm/quota.go.
@@ -8376,7 +8424,7 @@ var File_fsm_fsmpb_admin_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x15fsm/fsmpb/admin.proto\x12\x13fastqueue.fsm.admin\x1a\x17fsm/fsmpb/message.proto\x1a\x14fsm/fsmpb/step.proto\x1a\x13fsm/fsmpb/set.proto\"U\n" +
+	"\x15fsm/fsmpb/admin.proto\x12\x13fastqueue.fsm.admin\x1a\x15fsm/fsmpb/level.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x14fsm/fsmpb/step.proto\x1a\x13fsm/fsmpb/set.proto\"U\n" +
 	"\x0fRegisterSession\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\rR\x05index\x12\x14\n" +
@@ -8425,9 +8473,10 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rpassword_hash\x18\x02 \x01(\tR\fpasswordHash\x12\x19\n" +
 	"\bby_admin\x18\x03 \x01(\bR\abyAdmin\x12&\n" +
-	"\x03can\x18\x04 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\"5\n" +
+	"\x03can\x18\x04 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\"U\n" +
 	"\x05Login\x12,\n" +
-	"\x04user\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\x04user\"Z\n" +
+	"\x04user\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\x04user\x12\x1e\n" +
+	"\abrowser\x18\x02 \x01(\bB\x04\x88\xb5\x18\aR\abrowser\"Z\n" +
 	"\fRefreshToken\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\x04R\x04user\x12\x16\n" +
 	"\x06family\x18\x02 \x01(\x04R\x06family\x12\x1e\n" +
@@ -8798,7 +8847,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05pause\x18\x06 \x01(\v2\x17.fastqueue.fsm.JobPauseR\x05pause\"_\n" +
 	"\fScheduleList\x12;\n" +
 	"\tschedules\x18\x01 \x03(\v2\x1d.fastqueue.fsm.admin.ScheduleR\tschedules\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\xf5\x02\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xa4\x03\n" +
 	"\bSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n" +
@@ -8815,7 +8864,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"created_by\x18\v \x01(\tR\tcreatedBy\x12\x18\n" +
 	"\aversion\x18\f \x01(\x04R\aversion\x12!\n" +
-	"\fduplicate_of\x18\r \x01(\x04R\vduplicateOf\"[\n" +
+	"\fduplicate_of\x18\r \x01(\x04R\vduplicateOf\x12-\n" +
+	"\x0fself_registered\x18\x0e \x01(\bB\x04\x88\xb5\x18\aR\x0eselfRegistered\"[\n" +
 	"\tAuditList\x12:\n" +
 	"\arecords\x18\x01 \x03(\v2 .fastqueue.fsm.admin.AuditRecordR\arecords\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\"\xb6\x01\n" +
@@ -8947,7 +8997,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x04sets\x18\x03 \x01(\rR\x04sets\x12\x14\n" +
 	"\x05tasks\x18\x04 \x01(\rR\x05tasks\x12 \n" +
 	"\vsubscribers\x18\x05 \x01(\rR\vsubscribers\x12\x18\n" +
-	"\amembers\x18\x06 \x01(\rR\amembers\"\xbe\x05\n" +
+	"\amembers\x18\x06 \x01(\rR\amembers\"\xed\x05\n" +
 	"\x04Task\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x127\n" +
 	"\x06status\x18\x02 \x01(\x0e2\x1f.fastqueue.fsm.admin.TaskStatusR\x06status\x127\n" +
@@ -8972,7 +9022,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x11cannot_move_steps\x18\x12 \x01(\v2\x14.fastqueue.fsm.ErrorR\x0fcannotMoveSteps\x120\n" +
 	"\awarning\x18\x13 \x01(\v2\x16.fastqueue.fsm.WarningR\awarning\x12\x16\n" +
 	"\x06warned\x18\x14 \x01(\x04R\x06warned\x12&\n" +
-	"\x03can\x18\x15 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\"G\n" +
+	"\x03can\x18\x15 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\x12-\n" +
+	"\x0fself_registered\x18\x16 \x01(\bB\x04\x88\xb5\x18\aR\x0eselfRegistered\"G\n" +
 	"\aCluster\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\rR\x05level\x12\x16\n" +
@@ -9052,7 +9103,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\vListIssuers\"C\n" +
 	"\n" +
 	"IssuerList\x125\n" +
-	"\aissuers\x18\x01 \x03(\v2\x1b.fastqueue.fsm.admin.IssuerR\aissuers\"\xe7\x01\n" +
+	"\aissuers\x18\x01 \x03(\v2\x1b.fastqueue.fsm.admin.IssuerR\aissuers\"\x87\x02\n" +
 	"\vTokenFamily\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1e\n" +
 	"\n" +
@@ -9063,13 +9114,14 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x06recent\x18\x04 \x03(\v2\x1d.fastqueue.fsm.admin.RotationR\x06recent\x12\x12\n" +
 	"\x04user\x18\x05 \x01(\x04R\x04user\x12!\n" +
 	"\fuser_version\x18\x06 \x01(\x04R\vuserVersion\x12\x1b\n" +
-	"\tuser_name\x18\a \x01(\tR\buserName\"I\n" +
+	"\tuser_name\x18\a \x01(\tR\buserName\x12\x1e\n" +
+	"\abrowser\x18\b \x01(\bB\x04\x88\xb5\x18\aR\abrowser\"I\n" +
 	"\bRotation\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
 	"generation\x12\x1d\n" +
 	"\n" +
-	"rotated_ms\x18\x02 \x01(\x03R\trotatedMs\"\xab\x02\n" +
+	"rotated_ms\x18\x02 \x01(\x03R\trotatedMs\"\xe5\x02\n" +
 	"\vAuditRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x12\x0e\n" +
@@ -9084,7 +9136,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	" \x01(\tR\aaddress\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\v \x01(\tR\trequestId\x12\x14\n" +
-	"\x05count\x18\f \x01(\rR\x05count\"\xb2\x01\n" +
+	"\x05count\x18\f \x01(\rR\x05count\x12\x18\n" +
+	"\x04jobs\x18\r \x03(\x04B\x04\x88\xb5\x18\aR\x04jobs\x12\x1e\n" +
+	"\achanges\x18\x0e \x03(\tB\x04\x88\xb5\x18\aR\achanges\"\xb2\x01\n" +
 	"\x05Quota\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x1b\n" +
@@ -9421,6 +9475,7 @@ func file_fsm_fsmpb_admin_proto_init() {
 	if File_fsm_fsmpb_admin_proto != nil {
 		return
 	}
+	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_message_proto_init()
 	file_fsm_fsmpb_step_proto_init()
 	file_fsm_fsmpb_set_proto_init()

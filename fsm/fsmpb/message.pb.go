@@ -3502,20 +3502,21 @@ type Queue struct {
 	HidesSteps  bool                   `protobuf:"varint,34,opt,name=hides_steps,json=hidesSteps,proto3" json:"hides_steps,omitempty"`      // whoever has set dead_letter_queue could not receive there
 	Notices     *Notices               `protobuf:"bytes,35,opt,name=notices,proto3" json:"notices,omitempty"`                               // absent: no notice has ever had to wait
 	// See fsm/bytes.go.
-	OpenBytes     int64     `protobuf:"varint,36,opt,name=open_bytes,json=openBytes,proto3" json:"open_bytes,omitempty"`
-	FinishedBytes int64     `protobuf:"varint,37,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
-	StalledAbove  int64     `protobuf:"varint,38,opt,name=stalled_above,json=stalledAbove,proto3" json:"stalled_above,omitempty"`     // open_bytes at which it delivers again; 0: it delivers
-	HoldsFrom     uint64    `protobuf:"varint,39,opt,name=holds_from,json=holdsFrom,proto3" json:"holds_from,omitempty"`              // new jobs are held back while so many wait; 0: no hold
-	Draining      uint64    `protobuf:"varint,40,opt,name=draining,proto3" json:"draining,omitempty"`                                 // the job that a stalled queue takes to its end; 0: none yet
-	Pause         *JobPause `protobuf:"bytes,41,opt,name=pause,proto3" json:"pause,omitempty"`                                        // absent: none
-	PausedReady   uint64    `protobuf:"varint,42,opt,name=paused_ready,json=pausedReady,proto3" json:"paused_ready,omitempty"`        // ready messages of paused groups
-	Limiter       *Limiter  `protobuf:"bytes,43,opt,name=limiter,proto3" json:"limiter,omitempty"`                                    // absent: the queue is no limiter
-	WaitingGroups uint64    `protobuf:"varint,44,opt,name=waiting_groups,json=waitingGroups,proto3" json:"waiting_groups,omitempty"`  // groups with Group.waits
-	FullTargets   []uint64  `protobuf:"varint,45,rep,packed,name=full_targets,json=fullTargets,proto3" json:"full_targets,omitempty"` // IDs of queues, sorted. See fsm/limiter_target.go
-	WaitingReady  uint64    `protobuf:"varint,46,opt,name=waiting_ready,json=waitingReady,proto3" json:"waiting_ready,omitempty"`     // ready messages of the groups with Group.waits
-	ServedMs      int64     `protobuf:"varint,47,opt,name=served_ms,json=servedMs,proto3" json:"served_ms,omitempty"`                 // when it last delivered a job as a member of a limiter
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	OpenBytes      int64     `protobuf:"varint,36,opt,name=open_bytes,json=openBytes,proto3" json:"open_bytes,omitempty"`
+	FinishedBytes  int64     `protobuf:"varint,37,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
+	StalledAbove   int64     `protobuf:"varint,38,opt,name=stalled_above,json=stalledAbove,proto3" json:"stalled_above,omitempty"`       // open_bytes at which it delivers again; 0: it delivers
+	HoldsFrom      uint64    `protobuf:"varint,39,opt,name=holds_from,json=holdsFrom,proto3" json:"holds_from,omitempty"`                // new jobs are held back while so many wait; 0: no hold
+	Draining       uint64    `protobuf:"varint,40,opt,name=draining,proto3" json:"draining,omitempty"`                                   // the job that a stalled queue takes to its end; 0: none yet
+	Pause          *JobPause `protobuf:"bytes,41,opt,name=pause,proto3" json:"pause,omitempty"`                                          // absent: none
+	PausedReady    uint64    `protobuf:"varint,42,opt,name=paused_ready,json=pausedReady,proto3" json:"paused_ready,omitempty"`          // ready messages of paused groups
+	Limiter        *Limiter  `protobuf:"bytes,43,opt,name=limiter,proto3" json:"limiter,omitempty"`                                      // absent: the queue is no limiter
+	WaitingGroups  uint64    `protobuf:"varint,44,opt,name=waiting_groups,json=waitingGroups,proto3" json:"waiting_groups,omitempty"`    // groups with Group.waits
+	FullTargets    []uint64  `protobuf:"varint,45,rep,packed,name=full_targets,json=fullTargets,proto3" json:"full_targets,omitempty"`   // IDs of queues, sorted. See fsm/limiter_target.go
+	WaitingReady   uint64    `protobuf:"varint,46,opt,name=waiting_ready,json=waitingReady,proto3" json:"waiting_ready,omitempty"`       // ready messages of the groups with Group.waits
+	ServedMs       int64     `protobuf:"varint,47,opt,name=served_ms,json=servedMs,proto3" json:"served_ms,omitempty"`                   // when it last delivered a job as a member of a limiter
+	SelfRegistered bool      `protobuf:"varint,48,opt,name=self_registered,json=selfRegistered,proto3" json:"self_registered,omitempty"` // a self-registered user has created it. See fsm/self_registered.go
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Queue) Reset() {
@@ -3868,6 +3869,13 @@ func (x *Queue) GetServedMs() int64 {
 		return x.ServedMs
 	}
 	return 0
+}
+
+func (x *Queue) GetSelfRegistered() bool {
+	if x != nil {
+		return x.SelfRegistered
+	}
+	return false
 }
 
 // Limiter is the part of a queue record that only limiters have. See fsm/limiter.go.
@@ -5558,7 +5566,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"limited_by\x18\" \x01(\tR\tlimitedBy\"/\n" +
 	"\x03Tag\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xd1\f\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\x80\r\n" +
 	"\x05Queue\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x128\n" +
@@ -5616,7 +5624,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x0ewaiting_groups\x18, \x01(\x04R\rwaitingGroups\x12!\n" +
 	"\ffull_targets\x18- \x03(\x04R\vfullTargets\x12#\n" +
 	"\rwaiting_ready\x18. \x01(\x04R\fwaitingReady\x12\x1b\n" +
-	"\tserved_ms\x18/ \x01(\x03R\bservedMs\"b\n" +
+	"\tserved_ms\x18/ \x01(\x03R\bservedMs\x12-\n" +
+	"\x0fself_registered\x180 \x01(\bB\x04\x88\xb5\x18\aR\x0eselfRegistered\"b\n" +
 	"\aLimiter\x12)\n" +
 	"\x04line\x18\x01 \x03(\v2\x15.fastqueue.fsm.TicketR\x04line\x12\x16\n" +
 	"\x06leased\x18\x02 \x01(\x04R\x06leased\x12\x14\n" +

@@ -3186,6 +3186,18 @@ func (m *Queue) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.SelfRegistered {
+		i--
+		if m.SelfRegistered {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x3
+		i--
+		dAtA[i] = 0x80
+	}
 	if m.ServedMs != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ServedMs))
 		i--
@@ -6210,6 +6222,9 @@ func (m *Queue) SizeVT() (n int) {
 	}
 	if m.ServedMs != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.ServedMs))
+	}
+	if m.SelfRegistered {
+		n += 3
 	}
 	n += len(m.unknownFields)
 	return n
@@ -16221,6 +16236,26 @@ func (m *Queue) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 48:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field SelfRegistered", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.SelfRegistered = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -347,23 +347,24 @@ type Set struct {
 	CreatedBy  string                 `protobuf:"bytes,6,opt,name=created_by,json=createdBy,proto3" json:"created_by,omitempty"`
 	OfProducer bool                   `protobuf:"varint,22,opt,name=of_producer,json=ofProducer,proto3" json:"of_producer,omitempty"` // its creator could not manage its queue
 	// The members that have not ended are open.
-	Total         uint64         `protobuf:"varint,7,opt,name=total,proto3" json:"total,omitempty"`
-	Done          uint64         `protobuf:"varint,8,opt,name=done,proto3" json:"done,omitempty"`
-	Dead          uint64         `protobuf:"varint,9,opt,name=dead,proto3" json:"dead,omitempty"`
-	Cancelled     uint64         `protobuf:"varint,10,opt,name=cancelled,proto3" json:"cancelled,omitempty"`
-	Expired       uint64         `protobuf:"varint,11,opt,name=expired,proto3" json:"expired,omitempty"`
-	Open          []*OpenMembers `protobuf:"bytes,12,rep,name=open,proto3" json:"open,omitempty"` // by queue ID
-	CreatedMs     int64          `protobuf:"varint,13,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
-	JoinedMs      int64          `protobuf:"varint,14,opt,name=joined_ms,json=joinedMs,proto3" json:"joined_ms,omitempty"`    // when it got its last member; 0: never
-	SealedMs      int64          `protobuf:"varint,15,opt,name=sealed_ms,json=sealedMs,proto3" json:"sealed_ms,omitempty"`    // 0: not sealed
-	FailingMs     int64          `protobuf:"varint,16,opt,name=failing_ms,json=failingMs,proto3" json:"failing_ms,omitempty"` // since when it cannot send its message; 0: see error
-	EndedMs       int64          `protobuf:"varint,17,opt,name=ended_ms,json=endedMs,proto3" json:"ended_ms,omitempty"`       // 0: not ended. A set that has ended without a seal has expired
-	DueMs         int64          `protobuf:"varint,18,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`             // when the state machine looks at it; 0: after its last member
-	Error         *Error         `protobuf:"bytes,19,opt,name=error,proto3" json:"error,omitempty"`                           // why it could not send its message
-	Message       uint64         `protobuf:"varint,20,opt,name=message,proto3" json:"message,omitempty"`                      // number of the message that it has sent
-	Tasks         []uint64       `protobuf:"varint,21,rep,packed,name=tasks,proto3" json:"tasks,omitempty"`                   // only in the result of DeleteSet
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Total          uint64         `protobuf:"varint,7,opt,name=total,proto3" json:"total,omitempty"`
+	Done           uint64         `protobuf:"varint,8,opt,name=done,proto3" json:"done,omitempty"`
+	Dead           uint64         `protobuf:"varint,9,opt,name=dead,proto3" json:"dead,omitempty"`
+	Cancelled      uint64         `protobuf:"varint,10,opt,name=cancelled,proto3" json:"cancelled,omitempty"`
+	Expired        uint64         `protobuf:"varint,11,opt,name=expired,proto3" json:"expired,omitempty"`
+	Open           []*OpenMembers `protobuf:"bytes,12,rep,name=open,proto3" json:"open,omitempty"` // by queue ID
+	CreatedMs      int64          `protobuf:"varint,13,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
+	JoinedMs       int64          `protobuf:"varint,14,opt,name=joined_ms,json=joinedMs,proto3" json:"joined_ms,omitempty"`                   // when it got its last member; 0: never
+	SealedMs       int64          `protobuf:"varint,15,opt,name=sealed_ms,json=sealedMs,proto3" json:"sealed_ms,omitempty"`                   // 0: not sealed
+	FailingMs      int64          `protobuf:"varint,16,opt,name=failing_ms,json=failingMs,proto3" json:"failing_ms,omitempty"`                // since when it cannot send its message; 0: see error
+	EndedMs        int64          `protobuf:"varint,17,opt,name=ended_ms,json=endedMs,proto3" json:"ended_ms,omitempty"`                      // 0: not ended. A set that has ended without a seal has expired
+	DueMs          int64          `protobuf:"varint,18,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`                            // when the state machine looks at it; 0: after its last member
+	Error          *Error         `protobuf:"bytes,19,opt,name=error,proto3" json:"error,omitempty"`                                          // why it could not send its message
+	Message        uint64         `protobuf:"varint,20,opt,name=message,proto3" json:"message,omitempty"`                                     // number of the message that it has sent
+	Tasks          []uint64       `protobuf:"varint,21,rep,packed,name=tasks,proto3" json:"tasks,omitempty"`                                  // only in the result of DeleteSet
+	SelfRegistered bool           `protobuf:"varint,23,opt,name=self_registered,json=selfRegistered,proto3" json:"self_registered,omitempty"` // copied from its queue, which it can outlive
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Set) Reset() {
@@ -550,6 +551,13 @@ func (x *Set) GetTasks() []uint64 {
 	return nil
 }
 
+func (x *Set) GetSelfRegistered() bool {
+	if x != nil {
+		return x.SelfRegistered
+	}
+	return false
+}
+
 // OpenMembers is the number of open members that a set has in one queue. It is not 0.
 type OpenMembers struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -607,7 +615,7 @@ var File_fsm_fsmpb_set_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_set_proto_rawDesc = "" +
 	"\n" +
-	"\x13fsm/fsmpb/set.proto\x12\x13fastqueue.fsm.admin\x1a\x17fsm/fsmpb/message.proto\"j\n" +
+	"\x13fsm/fsmpb/set.proto\x12\x13fastqueue.fsm.admin\x1a\x15fsm/fsmpb/level.proto\x1a\x17fsm/fsmpb/message.proto\"j\n" +
 	"\tCreateSet\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x123\n" +
@@ -625,7 +633,7 @@ const file_fsm_fsmpb_set_proto_rawDesc = "" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\"K\n" +
 	"\aSetList\x12,\n" +
 	"\x04sets\x18\x01 \x03(\v2\x18.fastqueue.fsm.admin.SetR\x04sets\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\xec\x04\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\x9b\x05\n" +
 	"\x03Set\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -654,7 +662,8 @@ const file_fsm_fsmpb_set_proto_rawDesc = "" +
 	"\x06due_ms\x18\x12 \x01(\x03R\x05dueMs\x12*\n" +
 	"\x05error\x18\x13 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x12\x18\n" +
 	"\amessage\x18\x14 \x01(\x04R\amessage\x12\x14\n" +
-	"\x05tasks\x18\x15 \x03(\x04R\x05tasks\"9\n" +
+	"\x05tasks\x18\x15 \x03(\x04R\x05tasks\x12-\n" +
+	"\x0fself_registered\x18\x17 \x01(\bB\x04\x88\xb5\x18\aR\x0eselfRegistered\"9\n" +
 	"\vOpenMembers\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\x04R\x05queue\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05countB*Z(github.com/fastqueue/fastqueue/fsm/fsmpbb\x06proto3"
@@ -701,6 +710,7 @@ func file_fsm_fsmpb_set_proto_init() {
 	if File_fsm_fsmpb_set_proto != nil {
 		return
 	}
+	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_message_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
