@@ -1456,6 +1456,7 @@ type Wait struct {
 	HasTimeout    bool                   `protobuf:"varint,9,opt,name=has_timeout,json=hasTimeout,proto3" json:"has_timeout,omitempty"` // a call has the delay of its return as a deadline
 	Rollback      *RollbackOptions       `protobuf:"bytes,10,opt,name=rollback,proto3" json:"rollback,omitempty"`                       // of a call
 	ReplayMs      uint32                 `protobuf:"varint,11,opt,name=replay_ms,json=replayMs,proto3" json:"replay_ms,omitempty"`      // as in Step
+	Parallel      bool                   `protobuf:"varint,12,opt,name=parallel,proto3" json:"parallel,omitempty"`                      // of a call, as in Step
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1565,6 +1566,13 @@ func (x *Wait) GetReplayMs() uint32 {
 		return x.ReplayMs
 	}
 	return 0
+}
+
+func (x *Wait) GetParallel() bool {
+	if x != nil {
+		return x.Parallel
+	}
+	return false
 }
 
 // RollbackOptions are those of a step or a call. See fsm/step_commit.go.
@@ -5366,7 +5374,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x05rerun\x18\x14 \x01(\bR\x05rerunB\n" +
 	"\n" +
 	"\b_delay_sB\a\n" +
-	"\x05_body\"\x9d\x03\n" +
+	"\x05_body\"\xbf\x03\n" +
 	"\x04Wait\x12+\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x17.fastqueue.fsm.StepKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -5381,7 +5389,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"hasTimeout\x12:\n" +
 	"\brollback\x18\n" +
 	" \x01(\v2\x1e.fastqueue.fsm.RollbackOptionsR\brollback\x12!\n" +
-	"\treplay_ms\x18\v \x01(\rB\x04\x88\xb5\x18\aR\breplayMsB\v\n" +
+	"\treplay_ms\x18\v \x01(\rB\x04\x88\xb5\x18\aR\breplayMs\x12 \n" +
+	"\bparallel\x18\f \x01(\bB\x04\x88\xb5\x18\aR\bparallelB\v\n" +
 	"\t_progress\"h\n" +
 	"\x0fRollbackOptions\x12=\n" +
 	"\von_rollback\x18\x01 \x01(\v2\x1c.fastqueue.fsm.QueuedMessageR\n" +

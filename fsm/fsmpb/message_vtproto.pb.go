@@ -1280,6 +1280,16 @@ func (m *Wait) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Parallel {
+		i--
+		if m.Parallel {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x60
+	}
 	if m.ReplayMs != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ReplayMs))
 		i--
@@ -5329,6 +5339,9 @@ func (m *Wait) SizeVT() (n int) {
 	}
 	if m.ReplayMs != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.ReplayMs))
+	}
+	if m.Parallel {
+		n += 2
 	}
 	n += len(m.unknownFields)
 	return n
@@ -10391,6 +10404,26 @@ func (m *Wait) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 12:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Parallel", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Parallel = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -186,7 +186,10 @@ type Step struct {
 	Technical  bool     `protobuf:"varint,30,opt,name=technical,proto3" json:"technical,omitempty"`                    // of a failed step or child: nobody has decided to give up
 	// How long the run had lasted when its handler asked for this step, call or wait. A replay needs
 	// no longer to get there, so a worker waits accordingly before it concludes that the code has changed.
-	ReplayMs      uint32 `protobuf:"varint,31,opt,name=replay_ms,json=replayMs,proto3" json:"replay_ms,omitempty"`
+	ReplayMs uint32 `protobuf:"varint,31,opt,name=replay_ms,json=replayMs,proto3" json:"replay_ms,omitempty"`
+	// The handler has asked for this step or call beside another step, wait or call, so no later entry
+	// proves that a replay has passed this one.
+	Parallel      bool `protobuf:"varint,32,opt,name=parallel,proto3" json:"parallel,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -436,6 +439,13 @@ func (x *Step) GetReplayMs() uint32 {
 		return x.ReplayMs
 	}
 	return 0
+}
+
+func (x *Step) GetParallel() bool {
+	if x != nil {
+		return x.Parallel
+	}
+	return false
 }
 
 // Parent is the job that waits for a child.
@@ -1140,7 +1150,7 @@ var File_fsm_fsmpb_step_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"\n" +
-	"\x14fsm/fsmpb/step.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\"\xdd\x06\n" +
+	"\x14fsm/fsmpb/step.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\"\xff\x06\n" +
 	"\x04Step\x12+\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x17.fastqueue.fsm.StepKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -1175,7 +1185,8 @@ const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"\x03job\x18\x1c \x01(\fR\x03job\x12\x1b\n" +
 	"\tno_effect\x18\x1d \x01(\bR\bnoEffect\x12\x1c\n" +
 	"\ttechnical\x18\x1e \x01(\bR\ttechnical\x12!\n" +
-	"\treplay_ms\x18\x1f \x01(\rB\x04\x88\xb5\x18\aR\breplayMsB\r\n" +
+	"\treplay_ms\x18\x1f \x01(\rB\x04\x88\xb5\x18\aR\breplayMs\x12 \n" +
+	"\bparallel\x18  \x01(\bB\x04\x88\xb5\x18\aR\bparallelB\r\n" +
 	"\v_late_valueB\t\n" +
 	"\a_sender\"`\n" +
 	"\x06Parent\x12\x14\n" +

@@ -48,6 +48,18 @@ func (m *Step) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Parallel {
+		i--
+		if m.Parallel {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0x80
+	}
 	if m.ReplayMs != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ReplayMs))
 		i--
@@ -1025,6 +1037,9 @@ func (m *Step) SizeVT() (n int) {
 	}
 	if m.ReplayMs != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.ReplayMs))
+	}
+	if m.Parallel {
+		n += 3
 	}
 	n += len(m.unknownFields)
 	return n
@@ -2145,6 +2160,26 @@ func (m *Step) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 32:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Parallel", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Parallel = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
