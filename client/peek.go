@@ -21,6 +21,7 @@ type Filter struct {
 	Error       string               `json:"Error,omitzero"`          // beginning of the newest error; peeks and retries also match its outermost exception
 	Attributes  map[string]Attribute `json:"Attributes,omitempty"`    // the message can have others, too
 	Text        string               `json:"Text,omitzero"`           // part of the body
+	MoreTexts   []string             `json:"MoreTexts,omitempty"`     // with Text, further parts that the body must also have
 	MinAttempts int                  `json:"MinAttempts,omitzero"`    // at least this many attempts
 	SentBefore  time.Time            `json:"SentBefore,omitzero"`     // time of the send, not of the last attempt
 	SentAfter   time.Time            `json:"SentAfter,omitzero"`      // likewise

@@ -219,7 +219,7 @@ func (p *page) matches(m *fsmpb.Message) bool {
 	if f.GetSet() != "" && f.GetSet() != m.Set || p.set != 0 && p.set != m.SetId || f.GetOpenIn() != 0 && f.GetOpenIn() != m.SetId {
 		return false
 	}
-	if f.GetText() == "" && len(f.GetAttributes()) == 0 {
+	if !readsContent(f) {
 		return true
 	}
 	content := &fsmpb.Content{}
@@ -231,7 +231,12 @@ func (p *page) matches(m *fsmpb.Message) bool {
 			return false
 		}
 	}
-	return strings.Contains(content.Body, f.GetText())
+	isMissing := func(text string) bool { return !strings.Contains(content.Body, text) }
+	return !isMissing(f.GetText()) && !slices.ContainsFunc(f.GetMoreTexts(), isMissing)
+}
+
+func readsContent(f *fsmpb.MessageFilter) bool {
+	return f.GetText() != "" || len(f.GetMoreTexts()) > 0 || len(f.GetAttributes()) > 0
 }
 
 // hasValue reports whether an attribute has the name and the value of another one, and its data type

@@ -87,6 +87,9 @@ func (s *scenario) filter(a arguments) *fsmpb.MessageFilter {
 		Worker: a.options["worker"], Error: a.options["error"], Text: a.options["text"], Group: a.options["group"], MinAttempts: uint32(s.number(a, "attempts", 0)),
 		Set: a.options["set"], WaitName: a.options["waits"],
 	}
+	if text, ok := a.options["and"]; ok {
+		f.MoreTexts = []string{text}
+	}
 	if state, ok := a.options["state"]; ok {
 		f.State = fsmpb.MessageState(fsmpb.MessageState_value[strings.ToUpper(state)]).Enum()
 	}

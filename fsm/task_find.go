@@ -64,7 +64,7 @@ func (p *page) selects(number uint64) bool {
 			return false
 		}
 	}
-	if f.Text == "" && len(f.Attributes) == 0 && f.SentBeforeMs == 0 && f.SentAfterMs == 0 && f.Set == "" && f.OpenIn == 0 {
+	if !readsContent(f) && f.SentBeforeMs == 0 && f.SentAfterMs == 0 && f.Set == "" && f.OpenIn == 0 {
 		return true
 	}
 	content := p.v.Message(p.queue.Id, number)

@@ -4100,6 +4100,7 @@ components:
         WaitName: {type: string, minLength: 1, description: 'The name of the sleep, signal or call for which the job waits.'}
         SinceBefore: {type: string, format: date-time, description: 'The message has entered its state before this time, as `Since` shows.'}
         SinceAfter: {type: string, format: date-time, description: The message has entered its state at this time or later.}
+        MoreTexts: {type: array, items: {type: string, minLength: 1}, description: 'With `Text`, further parts that the body must also have.'}
     StartedTask:
       type: object
       required: [TaskId]

@@ -83,6 +83,7 @@ type filterView struct {
 	WaitName    string          `json:"WaitName,omitempty"`
 	SinceBefore *wire.Timestamp `json:"SinceBefore,omitempty"`
 	SinceAfter  *wire.Timestamp `json:"SinceAfter,omitempty"`
+	MoreTexts   []string        `json:"MoreTexts,omitempty"`
 }
 
 func viewOfTask(t *fsmpb.Task) taskView {
@@ -98,7 +99,7 @@ func viewOfTask(t *fsmpb.Task) taskView {
 	filter := filterView{
 		State: wire.AnyState, Group: f.GetGroup(), Worker: f.GetWorker(), Error: f.GetError(), Attributes: f.GetAttributes(), Text: f.GetText(),
 		MinAttempts: f.GetMinAttempts(), SentBefore: wire.TimestampOrNull(f.GetSentBeforeMs()), Set: f.GetSet(),
-		SentAfter: wire.TimestampOrNull(f.GetSentAfterMs()), WaitName: f.GetWaitName(),
+		SentAfter: wire.TimestampOrNull(f.GetSentAfterMs()), WaitName: f.GetWaitName(), MoreTexts: f.GetMoreTexts(),
 		SinceBefore: wire.TimestampOrNull(f.GetSinceBeforeMs()), SinceAfter: wire.TimestampOrNull(f.GetSinceAfterMs()),
 	}
 	if f != nil && f.State != nil {

@@ -50,8 +50,12 @@ func (f fieldTest) replacedJobs() {
 	}
 	f.wantFailure(cli.ExitUsage, "--since-after is not earlier", "peek", f.name, "--since-after", "1h", "--since-before", "2h")
 	f.wantSaid([]string{"peek", f.name, "--text", "acme", "--state", "dead", "--text", "news", "--state", "ready"},
-		`--state "dead" has no effect`, `--text "acme" has no effect`)
-	if _, said, _ := typed(f.T, "", "peek", f.name, "--text", "a", "--text", "a"); strings.Contains(said, "no effect") {
+		`--state "dead" has no effect`)
+	f.wantOutput("waits for job "+second, "peek", f.name, "--text", "3", "--text", "3")
+	if got := f.out("peek", f.name, "--text", "acme", "--text", "3"); got != "" {
+		f.Errorf("these lack one of two texts: %s", got)
+	}
+	if _, said, _ := typed(f.T, "", "peek", f.name, "--group", "a", "--group", "a"); strings.Contains(said, "no effect") {
 		f.Errorf("the same value twice gives %q", said)
 	}
 }

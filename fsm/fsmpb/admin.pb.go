@@ -4241,8 +4241,9 @@ type MessageFilter struct {
 	SentAfterMs  int64                  `protobuf:"varint,11,opt,name=sent_after_ms,json=sentAfterMs,proto3" json:"sent_after_ms,omitempty"` // includes this time
 	WaitName     string                 `protobuf:"bytes,12,opt,name=wait_name,json=waitName,proto3" json:"wait_name,omitempty"`             // of the time, the signal or the call for which the job waits
 	// These limit PeekedMessage.since_ms, as the times of the send do.
-	SinceBeforeMs int64 `protobuf:"varint,13,opt,name=since_before_ms,json=sinceBeforeMs,proto3" json:"since_before_ms,omitempty"`
-	SinceAfterMs  int64 `protobuf:"varint,14,opt,name=since_after_ms,json=sinceAfterMs,proto3" json:"since_after_ms,omitempty"`
+	SinceBeforeMs int64    `protobuf:"varint,13,opt,name=since_before_ms,json=sinceBeforeMs,proto3" json:"since_before_ms,omitempty"`
+	SinceAfterMs  int64    `protobuf:"varint,14,opt,name=since_after_ms,json=sinceAfterMs,proto3" json:"since_after_ms,omitempty"`
+	MoreTexts     []string `protobuf:"bytes,20,rep,name=more_texts,json=moreTexts,proto3" json:"more_texts,omitempty"` // further parts of the body
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4373,6 +4374,13 @@ func (x *MessageFilter) GetSinceAfterMs() int64 {
 		return x.SinceAfterMs
 	}
 	return 0
+}
+
+func (x *MessageFilter) GetMoreTexts() []string {
+	if x != nil {
+		return x.MoreTexts
+	}
+	return nil
 }
 
 // PeekPosition is the position of a message in the order in which queries return them.
@@ -8770,7 +8778,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05after\x18\x04 \x01(\tR\x05after\"W\n" +
 	"\tFoundJobs\x126\n" +
 	"\x04jobs\x18\x01 \x03(\v2\".fastqueue.fsm.admin.PeekedMessageR\x04jobs\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xe6\x03\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\x8b\x04\n" +
 	"\rMessageFilter\x126\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateH\x00R\x05state\x88\x01\x01\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\tR\x06worker\x12\x14\n" +
@@ -8788,7 +8796,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\rsent_after_ms\x18\v \x01(\x03R\vsentAfterMs\x12\x1b\n" +
 	"\twait_name\x18\f \x01(\tR\bwaitName\x12&\n" +
 	"\x0fsince_before_ms\x18\r \x01(\x03R\rsinceBeforeMs\x12$\n" +
-	"\x0esince_after_ms\x18\x0e \x01(\x03R\fsinceAfterMsB\b\n" +
+	"\x0esince_after_ms\x18\x0e \x01(\x03R\fsinceAfterMs\x12#\n" +
+	"\n" +
+	"more_texts\x18\x14 \x03(\tB\x04\x88\xb5\x18\aR\tmoreTextsB\b\n" +
 	"\x06_state\"\xbb\x01\n" +
 	"\fPeekPosition\x121\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateR\x05state\x12\x13\n" +

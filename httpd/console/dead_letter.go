@@ -143,6 +143,9 @@ func deadLetters(p *page) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if f.query.State != nil && *f.query.State != fsmpb.MessageState_DEAD {
+		return nil, invalid("This page lists only dead jobs. To filter by another state, open a queue.")
+	}
 	f.query.State = fsmpb.MessageState_DEAD.Enum()
 	queues := p.queuesWithDead(f.queue)
 	isSample := len(queues) > maxDeadQueues

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -45,27 +46,33 @@ func parseCondition(text string) (name, value string) {
 	return "text", text
 }
 
-// isReplaced reports whether a condition has no effect, because a later one has its name and another value.
-func isReplaced(conditions []string, i int) bool {
-	subject := func(text string) (name, value string) {
-		if name, value = parseCondition(text); name == "attribute" {
-			attribute, _, _ := strings.Cut(value, "=")
-			name += attribute
-		}
-		return name, value
+// subjectOf names what a condition is about. Of several conditions with one subject, the last one counts.
+func subjectOf(condition string) string {
+	name, value := parseCondition(condition)
+	switch name {
+	case "attribute":
+		attribute, _, _ := strings.Cut(value, "=")
+		return name + attribute
+	case "text":
+		return name + value
 	}
-	name, value := subject(conditions[i])
-	for _, later := range slices.Backward(conditions[i+1:]) {
-		if laterName, laterValue := subject(later); laterName == name {
-			return laterValue != value
-		}
-	}
-	return false
+	return name
 }
 
-// Conditions returns the conditions of the page's filter.
-func (p *page) Conditions() []string {
-	return slices.DeleteFunc(slices.Clone(p.Query["q"]), func(text string) bool { return text == "" })
+// filtersMessages reports whether the conditions of the page are those for messages.
+func (p *page) filtersMessages() bool { return p.Route == "/queue" || p.Route == "/dead-letters" }
+
+// Conditions returns the conditions that the page's filter applies.
+func (p *page) Conditions() (conditions []string) {
+	for _, text := range p.Query["q"] {
+		if p.filtersMessages() {
+			conditions = slices.DeleteFunc(conditions, func(earlier string) bool { return subjectOf(earlier) == subjectOf(text) })
+		}
+		if text != "" {
+			conditions = append(conditions, text)
+		}
+	}
+	return conditions
 }
 
 // ShowsFinished reports whether the page lists the finished jobs of a queue. A list never has both them and other messages.
@@ -76,8 +83,8 @@ func (p *page) ShowsFinished() bool {
 
 // matches reports whether the words of a row contain all conditions.
 func (p *page) matches(words string) bool {
-	return !slices.ContainsFunc(p.Query["q"], func(text string) bool {
-		return !strings.Contains(strings.ToLower(words), strings.ToLower(strings.TrimSpace(text)))
+	return !slices.ContainsFunc(strings.Fields(strings.Join(p.Query["q"], " ")), func(text string) bool {
+		return !strings.Contains(strings.ToLower(words), strings.ToLower(text))
 	})
 }
 
@@ -88,10 +95,7 @@ type filterField struct {
 	Tokens      []token
 }
 
-type token struct {
-	Name, Value, Without string
-	IsReplaced           bool // a later condition has the same name
-}
+type token struct{ Name, Value, Without string }
 
 // Filter returns the field for the page's filter.
 func (p *page) Filter(label, hint string) filterField {
@@ -99,13 +103,13 @@ func (p *page) Filter(label, hint string) filterField {
 	for _, name := range []string{"name", "view", "sort"} {
 		f.Kept[name] = p.Query[name]
 	}
-	for i, text := range first(20, p.Conditions()) {
+	conditions := p.Conditions()
+	for i, text := range first(20, conditions) {
 		others := maps.Clone(f.Kept)
-		others["q"] = slices.Delete(p.Conditions(), i, i+1)
+		others["q"] = slices.Concat(conditions[:i], conditions[i+1:])
 		t := token{Value: text, Without: withQuery(Path+p.Route, others)}
-		if p.Route == "/queue" || p.Route == "/dead-letters" {
+		if p.filtersMessages() {
 			t.Name, t.Value = parseCondition(text)
-			t.IsReplaced = isReplaced(p.Conditions(), i)
 		}
 		f.Tokens = append(f.Tokens, t)
 	}
@@ -122,7 +126,7 @@ type filter struct {
 	deletes bool // the messages that match will be deleted or stopped
 }
 
-// filterOf reads conditions. A later one replaces an earlier one with the same name.
+// filterOf reads conditions. A later one replaces an earlier one with the same subject.
 func filterOf(conditions []string, now time.Time) (*filter, error) {
 	f := &filter{query: &fsmpb.MessageFilter{}, json: object{"State": "any"}}
 	attributes, times := map[string]string{}, map[string]string{}
@@ -136,7 +140,7 @@ func filterOf(conditions []string, now time.Time) (*filter, error) {
 			value = strings.ToLower(strings.TrimSpace(value))
 			state, ok := stateOf(value)
 			if !ok {
-				return nil, invalid("A state is delayed, ready, leased, dead, done, cancelled, expired or finished. Press Enter after each condition.")
+				return nil, invalid("A state is delayed, ready, leased, dead, done, cancelled, expired or finished.")
 			}
 			f.query.State, f.json["State"] = state.Enum(), value
 		case "group":
@@ -150,7 +154,12 @@ func filterOf(conditions []string, now time.Time) (*filter, error) {
 		case "error":
 			f.query.Error, f.json["Error"] = value, value
 		case "text":
-			f.query.Text, f.json["Text"] = value, value
+			if f.query.Text == "" {
+				f.query.Text, f.json["Text"] = value, value
+			} else {
+				f.query.MoreTexts = append(f.query.MoreTexts, value)
+				f.json["MoreTexts"] = f.query.MoreTexts
+			}
 		case "attribute":
 			attribute, wanted, _ := strings.Cut(value, "=")
 			attributes[attribute], f.json["Attributes"] = wanted, attributes
@@ -180,6 +189,10 @@ func (f *filter) limitTimes(conditions map[string]string, now time.Time) error {
 	times := map[string]time.Time{}
 	for _, name := range slices.Sorted(maps.Keys(conditions)) {
 		at, err := pastTime(conditions[name], now, name == "age")
+		start := times[strings.TrimSuffix(name, "before")+"after"]
+		if today, err := timeOn(now, conditions[name]); err == nil && !at.After(start) {
+			at = today // at noon, after:09:00 and before:17:00 both mean today
+		}
 		switch {
 		case err != nil && name == "age":
 			return invalid("Write the lowest age like this: age:90s, age:15m, age:2h or age:7d")
@@ -231,20 +244,28 @@ func (f *filter) freeze(atMS int64) {
 	f.query.SinceBeforeMs = f.addTime(time.UnixMilli(atMS+1), "SinceBefore", "--since-before")
 }
 
-// pastTime reads how long ago something was. Unless isAge, it also reads a date, or a time of today, in the zone of now.
+// pastTime reads how long ago something was. Unless isAge, it also reads a date in the zone of now, or a
+// time of day, which means the latest such time. A number alone could be seconds, days or a year.
 func pastTime(text string, now time.Time, isAge bool) (time.Time, error) {
-	text = strings.TrimSpace(text)
 	if !isAge && strings.ContainsAny(text, "-:") {
-		if at, err := input.Time(now.Format(time.DateOnly)+" "+text, now.Location()); err == nil {
-			return at, nil
+		at, err := timeOn(now, text)
+		if err != nil {
+			return input.Time(text, now.Location())
+		} else if at.After(now) {
+			return timeOn(now.AddDate(0, 0, -1), text)
 		}
-		return input.Time(text, now.Location())
+		return at, nil
 	}
 	age, err := input.Duration(text)
-	if age < 0 {
-		err = errors.New("negative age")
+	if age < 0 || age > 0 && !strings.ContainsFunc(text, unicode.IsLetter) {
+		err = errors.New("no age")
 	}
 	return now.Add(-age), err
+}
+
+// timeOn reads a time of day on the date of another time.
+func timeOn(date time.Time, text string) (time.Time, error) {
+	return input.Time(date.Format(time.DateOnly)+" "+strings.TrimSpace(text), date.Location())
 }
 
 // matching counts the messages that a filter selects. If it has to read more than limit, the number is only a lower bound.

@@ -1,8 +1,10 @@
 package console
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestBulkActionSparesJobsThatDieWhileItsDialogIsOpen(t *testing.T) {
@@ -31,9 +33,48 @@ func TestOnlyActionsOnDeadOrFinishedJobsSpareThoseThatChangeTheirState(t *testin
 	}
 }
 
-func TestReplacedConditionIsNamed(t *testing.T) {
-	a, _ := confirmInQueue(t, "delete&all=yes&count=2&q=acme&q=a=1&q=b=2&q=dead&q=news&q=state:dead")
-	if wantTexts(t, a.Text, "The condition acme has no effect"); strings.Count(a.Text, "has no effect") != 1 {
-		t.Errorf("the dialog says: %s", a.Text)
+func TestDialogNamesTheConditionsThatApply(t *testing.T) {
+	a, sent := confirmInQueue(t, "delete&all=yes&count=2&q=acme&q=a=1&q=a=2&q=dead&q=news")
+	wantTexts(t, a.Text, "Only those with the attribute a=2, the state dead, the text acme and the text news.")
+	wantTexts(t, sent, `"MoreTexts":["news"]`, `"Text":"acme"`, "--text acme", "--text news")
+}
+
+func TestTypedLinesAreSplitAndTrimmed(t *testing.T) {
+	for line, want := range map[string]string{
+		"group: acme":                           "group:acme",
+		" Group:acme ":                          "group:acme",
+		"invoice ":                              "invoice",
+		"dead group:Tea & Co type=order":        "dead|group:Tea & Co|type=order",
+		"ready, group:acme, invoice 17":         "ready|group:acme|invoice 17",
+		"state: dead invoice":                   "state:dead|invoice",
+		"group: dead since-before:23:50":        "group:dead|since-before:23:50",
+		"before:2030-12-24 18:00 dead":          "before:2030-12-24 18:00|dead",
+		"error:OSError: full, again attempts:2": "error:OSError: full, again|attempts:2",
+		`error:"link is dead" ready`:            "error:link is dead|ready",
+		`"note": "is dead a=b", "id": 1,`:       `"note": "is dead a=b", "id": 1,`,
+		"text:a=b":                              "text:a=b",
+	} {
+		if got := strings.Join(splitTyped(line), "|"); got != want {
+			t.Errorf("%q gives %q, want %q", line, got, want)
+		}
+	}
+}
+
+func TestTimeOfDayIsTheLatestOne(t *testing.T) {
+	now := time.Date(2030, 12, 24, 0, 10, 0, 0, time.UTC)
+	for conditions, want := range map[string]string{
+		"since-before:23:50":       "SinceBefore:2030-12-23T23:50:00Z",
+		"after:23:00,before:23:50": "SentAfter:2030-12-23T23:00:00Z SentBefore:2030-12-23T23:50:00Z",
+		"after:23:00,before:00:05": "SentAfter:2030-12-23T23:00:00Z SentBefore:2030-12-24T00:05:00Z",
+		"after:00:05,before:17:00": "SentAfter:2030-12-24T00:05:00Z SentBefore:2030-12-24T17:00:00Z",
+	} {
+		f, err := filterOf(strings.Split(conditions, ","), now)
+		if err != nil {
+			t.Fatal(conditions, err)
+		}
+		wantTexts(t, fmt.Sprint(f.json), want)
+	}
+	if _, err := filterOf([]string{"before:2030"}, now); err == nil {
+		t.Error("a year counts as seconds")
 	}
 }

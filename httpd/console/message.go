@@ -20,6 +20,7 @@ import (
 const (
 	maxShownBytes  = 64 << 10 // of a body or a result
 	maxExportBytes = 16 << 20
+	maxTrail       = 100 // earlier pages in the address of a list
 	maxIndented    = 500 // objects and arrays in a body. Indenting deeper ones would take much memory
 )
 
@@ -220,10 +221,14 @@ func (d *messagesPage) read(p *page) error {
 	if err != nil {
 		return err
 	}
+	if f.queue != "" && f.queue != p.Queue.Name {
+		return invalid("This page lists only " + p.Queue.Name + ". Remove the condition queue:" + f.queue + ", or open that queue.")
+	}
 	var at *fsmpb.PeekPosition
-	if p.Query.Has("after") {
-		at, d.Previous = &fsmpb.PeekPosition{}, p.With("after", "")
-		if b, err := base64.RawURLEncoding.DecodeString(p.Query.Get("after")); err != nil || proto.Unmarshal(b, at) != nil {
+	trail := p.Query["after"] // where this page and the earlier ones begin
+	if last := len(trail) - 1; last >= 0 {
+		at, d.Previous = &fsmpb.PeekPosition{}, p.With(append(each("after", trail[:last]), "after", "")...)
+		if b, err := base64.RawURLEncoding.DecodeString(trail[last]); err != nil || proto.Unmarshal(b, at) != nil {
 			return invalid("This link is incomplete. Open the queue again.")
 		}
 	}
@@ -235,7 +240,8 @@ func (d *messagesPage) read(p *page) error {
 		if err != nil {
 			return err
 		}
-		d.Next = p.With("after", base64.RawURLEncoding.EncodeToString(b))
+		trail = append(trail[max(0, len(trail)-maxTrail):], base64.RawURLEncoding.EncodeToString(b))
+		d.Next = p.With(each("after", trail)...)
 	}
 	if d.Selected, err = p.Queue.message(p.Query.Get("id")); err != nil {
 		return err

@@ -144,11 +144,6 @@ func (c change) ofFilter(a *action, q *queue) error {
 	if c.ask(a, messages); len(conditions) > 0 {
 		a.Text = "Only those with " + inWords(conditions) + ". " + a.Text
 	}
-	for i, text := range conditions {
-		if isReplaced(conditions, i) {
-			a.Text += " The condition " + clip(80, text) + " has no effect, because a later one has its name."
-		}
-	}
 	if a.Danger && (n == 0 || n >= confirmFrom) {
 		a.Confirm = a.in.Get("count")
 	}
@@ -184,14 +179,14 @@ func (c *change) askForRate(a *action) {
 	c.fields["PerSecond"], c.command = integer(perSecond), append(c.command, "--per-second", perSecond)
 }
 
-// inWords describes the conditions that apply. Of several with the same name, that is the last one.
+// inWords describes the conditions that apply. Of several with the same subject, that is the last one.
 func inWords(conditions []string) string {
 	words := map[string]string{}
 	for _, text := range conditions {
 		name, value := parseCondition(text)
-		switch attribute, _, _ := strings.Cut(value, "="); {
-		case name == "attribute":
-			words[name+attribute] = "the attribute " + clip(80, value)
+		switch {
+		case name == "attribute", name == "text":
+			words[subjectOf(text)] = "the " + name + " " + clip(80, value)
 		case name == "error" && !strings.HasSuffix(value, ":"):
 			words[name] = "any error that begins with " + clip(80, value)
 		case name == "waits-for":

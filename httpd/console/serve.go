@@ -136,7 +136,7 @@ func (p *page) serve() (err error) {
 			return p.redirect(next)
 		}
 	}
-	if next := cmp.Or(p.pageOfTopic(), p.pageOfLimiter()); next != "" {
+	if next := cmp.Or(p.pageOfTyped(), p.pageOfTopic(), p.pageOfLimiter()); next != "" {
 		return p.redirect(next)
 	}
 	if p.Data, err = rt.data(p); err != nil {

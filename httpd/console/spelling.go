@@ -19,10 +19,10 @@ import (
 // beginsInString matches a part of JSON whose first quote closes a string, and plain text.
 var beginsInString = regexp.MustCompile(`^[^"]*"\s*([:,}\]]|$)|^[^"\[{]*[\pL:][^"]*$`)
 
-// Spellings returns the page's text condition as other messages may spell it, with links.
+// Spellings returns the page's text conditions as other messages may spell them, with links.
 func (p *page) Spellings() (offers []result) {
 	conditions := p.Conditions()
-	for i, condition := range slices.Backward(conditions) {
+	for i, condition := range first(20, conditions) {
 		name, text := parseCondition(condition)
 		attribute, _, _ := strings.Cut(text, "=")
 		isMisread := name == "attribute" && strings.Contains(attribute, `"`) // such as "url": "/?a=b"
@@ -37,7 +37,6 @@ func (p *page) Spellings() (offers []result) {
 				offers = append(offers, result{Text: spelling, Link: withQuery(Path+p.Route, query)})
 			}
 		}
-		break // it replaces earlier ones
 	}
 	return offers
 }

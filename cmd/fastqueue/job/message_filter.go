@@ -26,7 +26,19 @@ type filterFlags struct {
 	filter      client.Filter
 	state       string
 	attributes  []string
+	texts       textParts
 	sent, since timeRange
+}
+
+// textParts has the values of --text. Unlike a list, it takes an environment variable with commas as one value.
+type textParts []string
+
+func (p *textParts) Type() string   { return "string" }
+func (p *textParts) String() string { return strings.Join(*p, " ") }
+
+func (p *textParts) Set(text string) error {
+	*p = append(*p, text)
+	return nil
 }
 
 // timeRange has the texts of two flags such as --sent-after and --sent-before.
@@ -64,7 +76,7 @@ func (o *filterFlags) add(f *pflag.FlagSet) {
 	f.StringVar(&o.filter.Worker, "worker", "", "name of the worker that received the message last")
 	f.StringVar(&o.filter.Error, "error", "", "beginning of the newest error, such as smtp_timeout")
 	f.StringArrayVar(&o.attributes, "attribute", nil, "attribute of the messages, as NAME=VALUE; can be given several times")
-	f.StringVar(&o.filter.Text, "text", "", "part of the body")
+	f.Var(&o.texts, "text", "part of the body; if given several times, the body must have all parts")
 	f.StringVar(&o.filter.WaitName, "waits-for", "", "name of the wait, signal or call for which the jobs wait")
 	f.IntVar(&o.filter.MinAttempts, "min-attempts", 0, "smallest number of attempts")
 	f.StringVar(&o.sent.before, "sent-before", "", "time such as 2026-12-17T03:15:00Z, or the smallest age, such as 2h or 30d")
@@ -72,7 +84,7 @@ func (o *filterFlags) add(f *pflag.FlagSet) {
 	f.StringVar(&o.since.before, "since-before", "", "like --sent-before, for the time at which a message entered its state, such as its death")
 	f.StringVar(&o.since.after, "since-after", "", "like --sent-after, for the time at which a message entered its state")
 	for _, name := range filterNames {
-		if name != "attribute" {
+		if name != "attribute" && name != "text" {
 			cli.WarnOfRepeats(f, name)
 		}
 	}
@@ -91,6 +103,9 @@ func (o *filterFlags) parse(f *pflag.FlagSet, now time.Time) (client.Filter, err
 	}
 	if o.filter.MinAttempts < 0 {
 		return o.filter, fmt.Errorf("--min-attempts %d: use 1 or more", o.filter.MinAttempts)
+	}
+	if len(o.texts) > 0 {
+		o.filter.Text, o.filter.MoreTexts = o.texts[0], o.texts[1:]
 	}
 	o.filter.State = client.State(o.state)
 	var err error

@@ -20,19 +20,20 @@ import (
 
 // MessageFilter has the conditions that a message must meet.
 type MessageFilter struct {
-	State       *string          `json:"State"`
-	Group       *string          `json:"MessageGroupId"`
-	Worker      *decode.FreeText `json:"Worker"`
-	Error       *decode.FreeText `json:"Error"`
-	Attributes  Attributes       `json:"Attributes"`
-	Text        *string          `json:"Text"`
-	MinAttempts decode.Integer   `json:"MinAttempts"`
-	SentBefore  *string          `json:"SentBefore"`
-	SentAfter   *string          `json:"SentAfter"`
-	Set         *string          `json:"Set"`
-	WaitName    *string          `json:"WaitName"`
-	SinceBefore *string          `json:"SinceBefore"`
-	SinceAfter  *string          `json:"SinceAfter"`
+	State       *string                    `json:"State"`
+	Group       *string                    `json:"MessageGroupId"`
+	Worker      *decode.FreeText           `json:"Worker"`
+	Error       *decode.FreeText           `json:"Error"`
+	Attributes  Attributes                 `json:"Attributes"`
+	Text        *string                    `json:"Text"`
+	MinAttempts decode.Integer             `json:"MinAttempts"`
+	SentBefore  *string                    `json:"SentBefore"`
+	SentAfter   *string                    `json:"SentAfter"`
+	Set         *string                    `json:"Set"`
+	WaitName    *string                    `json:"WaitName"`
+	SinceBefore *string                    `json:"SinceBefore"`
+	SinceAfter  *string                    `json:"SinceAfter"`
+	MoreTexts   decode.BoundedList[string] `json:"MoreTexts"`
 }
 
 // UnmarshalJSONFrom implements json.UnmarshalerFrom. It rejects unknown fields also in requests that ignore others, because a
@@ -54,7 +55,7 @@ func StateName(state fsmpb.MessageState) string { return strings.ToLower(state.S
 // encode validates the filter. An empty one is an error, because it is more often a mistake than a
 // wish for all messages.
 func (f *MessageFilter) encode() (*fsmpb.MessageFilter, error) {
-	out := &fsmpb.MessageFilter{Attributes: f.Attributes}
+	out := &fsmpb.MessageFilter{Attributes: f.Attributes, MoreTexts: f.MoreTexts}
 	texts := []struct {
 		name  string
 		value *string
@@ -74,6 +75,9 @@ func (f *MessageFilter) encode() (*fsmpb.MessageFilter, error) {
 			return nil, err
 		}
 		*t.into, empty = *t.value, false
+	}
+	if len(f.MoreTexts) > 0 && f.Text == nil || slices.Contains(f.MoreTexts, "") {
+		return nil, apierror.Invalid("Filter.MoreTexts", "be given only with Text, and have no empty text")
 	}
 	if empty {
 		return nil, apierror.Invalid("Filter", `have a condition: %s. {"State": "any"} selects all messages`, strings.Join(decode.FieldNames(reflect.TypeFor[MessageFilter]()), ", "))
