@@ -102,7 +102,7 @@ func New(c Config) *Node {
 		clusterID: n.clusterID, notFollowing: n.notFollowing, confirmedIndex: n.confirmedIndex,
 	}
 	n.workers = workerLister{
-		id: n.ID, name: n.Name, replica: n.replica.Load, isStandby: n.isStandby, call: n.callIfAlive,
+		id: n.ID, name: n.Name, replica: n.replica.Load, state: n.FSM, isStandby: n.isStandby, call: n.callIfAlive,
 	}
 	if registry := c.Metrics.registry; registry != nil {
 		registry.MustRegister(&nodeCollector{

@@ -42,6 +42,7 @@ type MissingNode struct {
 type workerLister struct {
 	id, name  func() string // of this node
 	replica   func() *replica.Replica
+	state     func() *fsm.FSM // nil: there is none yet
 	isStandby func(replica.Member) bool
 	call      func(ctx context.Context, id string, req *clusterpb.Request) *clusterpb.Response
 
@@ -106,7 +107,7 @@ func (l *workerLister) ownWorkers(query *clusterpb.ListWorkers) *clusterpb.ListW
 	var all []*Worker
 	if local := l.local.Load(); local != nil {
 		for w := range (*local)(query.GetQueue(), query.GetAfter()) {
-			if query.GetQueue() != "" || fsm.Allows(query.Can, fsmpb.Verb_LOOK, w.Queue) {
+			if query.GetQueue() != "" || l.mayLook(query.Can, w.Queue) {
 				all = append(all, w)
 			}
 			if len(all) > int(min(query.GetLimit(), MaxWorkers)) {
@@ -120,6 +121,11 @@ func (l *workerLister) ownWorkers(query *clusterpb.ListWorkers) *clusterpb.ListW
 		w.Node = name
 	}
 	return page
+}
+
+func (l *workerLister) mayLook(can []*fsmpb.Right, queue string) bool {
+	f := l.state()
+	return f != nil && f.MayLook(can, queue)
 }
 
 // pageOfWorkers returns the workers that a query selects. It changes all.

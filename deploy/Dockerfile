@@ -4,8 +4,8 @@
 #   docker run -p 127.0.0.1:9080:9080 -e FASTQUEUE_PLAIN_HTTP=true -e FASTQUEUE_REGISTRATION=open -v fastqueue-data:/data fastqueue
 #
 # This is for trying it on your own machine. Before you publish the port to a network, remove both variables and set
-# FASTQUEUE_TLS_CERT and FASTQUEUE_TLS_KEY. Every client can create a user with FASTQUEUE_REGISTRATION=open, and every user can
-# use every queue.
+# FASTQUEUE_TLS_CERT and FASTQUEUE_TLS_KEY. Every client can create a user with FASTQUEUE_REGISTRATION=open, and then use
+# the queues of all users who have done so.
 #
 # There is no HEALTHCHECK, because the image contains no program for it. Check /readyz from outside instead.
 FROM golang:1.26 AS build

@@ -21,6 +21,8 @@ type caller struct {
 
 	issuer string // of a subject
 
+	origins queueOrigins // for rights with the pattern RegisteredQueues
+
 	isSchedule bool // the cluster sends a message at its planned time
 }
 
@@ -37,9 +39,13 @@ func (s *state) keyCaller(k *fsmpb.APIKey) caller {
 
 // lacks returns an error that names the right if the caller does not have it.
 func (c *caller) lacks(verb fsmpb.Verb, name string) *fsmpb.Error {
-	if Allows(c.can, verb, name) {
+	if c.may(verb, name) {
 		return nil
 	}
+	return forbidden(verb, name)
+}
+
+func forbidden(verb fsmpb.Verb, name string) *fsmpb.Error {
 	return &fsmpb.Error{Code: CodeForbidden, Missing: &fsmpb.Right{Verb: verb, Pattern: name}}
 }
 
@@ -53,6 +59,12 @@ func (c *caller) lacksTarget(name string) *fsmpb.Error {
 
 // caller returns who sent a command.
 func (s *state) caller(p *fsmpb.Principal) (caller, *fsmpb.Error) {
+	c, err := s.identify(p)
+	c.origins = s
+	return c, err
+}
+
+func (s *state) identify(p *fsmpb.Principal) (caller, *fsmpb.Error) {
 	if len(p.GetApiKey()) > 0 {
 		k := s.apiKeys[string(p.ApiKey)]
 		if !admits(k, p, s.now) {
@@ -134,7 +146,7 @@ func (v *View) queueFor(c *caller, verb fsmpb.Verb, name string) (*fsmpb.Queue, 
 	if err := c.lacks(verb, name); err != nil {
 		return nil, err
 	}
-	if q := get(v, store.QueueKey(name), &fsmpb.Queue{}); q != nil {
+	if q := get(v, store.QueueKey(name), &fsmpb.Queue{}); q != nil && c.mayOn(verb, name, q.SelfRegistered) { // it may be newer than the check
 		return q, nil
 	}
 	return nil, queueNotFound()

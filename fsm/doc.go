@@ -66,7 +66,7 @@
 //   - A new password revokes the logins of a user.
 //   - API keys belong to nobody, and they cannot have the right admin.
 //   - Users and API keys have lists of rights (right.go). Commands and queries reach a queue only through
-//     queueFor, which checks them first (caller.go).
+//     queueFor, which checks them first (caller.go). Self-registered users share only their own queues (self_registered.go).
 //
 // # Determinism
 //

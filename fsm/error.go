@@ -43,6 +43,8 @@ const (
 	CodeOtherOrder         = "invalid.target_order"      // a message cannot move between a FIFO queue and another one
 	CodeQueueDelayTooLong  = "invalid.queue_delay"       // the setting delay is not shorter than retention
 	CodeFIFOWaitTooLong    = "invalid.fifo_wait_too_long"
+	CodeOtherOrigin        = "invalid.target_origin"
+	CodeRegisteredQueue    = "invalid.registered_queue"
 	CodeKeyHasOwner        = "invalid.owned_api_key"
 	CodeKeyMissing         = "invalid.key_missing"
 	CodeIfExistsNeedsKey   = "invalid.if_exists_key"

@@ -15,7 +15,7 @@ func (v *View) findJobs(by *caller, c *fsmpb.FindJobs) *fsmpb.QueryResult {
 	lower, upper := store.QueuesAfter(c.After)
 	v.scan(lower, upper, func(key, value []byte) bool {
 		name := store.QueueName(key)
-		if !Allows(by.can, fsmpb.Verb_SEND, name) && !Allows(by.can, fsmpb.Verb_RECEIVE, name) {
+		if !by.may(fsmpb.Verb_SEND, name) && !by.may(fsmpb.Verb_RECEIVE, name) {
 			return true
 		}
 		if examined == MaxPeekExamined || size >= MaxReceiveBytes {

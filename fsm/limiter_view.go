@@ -80,7 +80,7 @@ func demandRoom(l, member *fsmpb.Queue) uint64 {
 // visibleMembers lists those members of a limiter that a caller may look at.
 func (v *View) visibleMembers(by *caller, limiter *fsmpb.Queue) (members []*fsmpb.LimiterMember) {
 	for _, q := range v.membersOf(limiter) {
-		if Allows(by.can, fsmpb.Verb_LOOK, q.Name) {
+		if by.may(fsmpb.Verb_LOOK, q.Name) {
 			members = append(members, &fsmpb.LimiterMember{
 				Queue: q.Name, Leased: q.Leased, Ready: q.Ready, Limit: v.limitOfMember(q), WaitingGroups: q.WaitingGroups,
 			})

@@ -17,7 +17,7 @@ func (v *View) peekOne(by *caller, c *fsmpb.PeekMessages) *fsmpb.QueryResult {
 		v.freeze() // the job, its group and its queue must match
 	}
 	verb := fsmpb.Verb_RECEIVE
-	if Allows(by.can, fsmpb.Verb_SEND, c.Queue) {
+	if by.may(fsmpb.Verb_SEND, c.Queue) {
 		verb = fsmpb.Verb_SEND
 	}
 	q, err := v.queueFor(by, verb, c.Queue)

@@ -16,7 +16,7 @@ import (
 //	backup           download a backup
 //	admin            everything; only users can have it
 //
-// A pattern is the name of a queue, or the start of names followed by *.
+// A pattern is the name of a queue, or the start of names followed by *. self_registered.go has a third kind.
 
 // AnyQueue is the pattern that all names match.
 const AnyQueue = "*"
@@ -36,7 +36,7 @@ func RightText(r *fsmpb.Right) string {
 func isRight(r *fsmpb.Right) bool {
 	switch r.GetVerb() {
 	case fsmpb.Verb_LOOK, fsmpb.Verb_SEND, fsmpb.Verb_RECEIVE, fsmpb.Verb_MANAGE:
-		return isPattern(r.Pattern)
+		return isPattern(r.Pattern) || r.Pattern == RegisteredQueues
 	case fsmpb.Verb_BACKUP, fsmpb.Verb_ADMIN:
 		return r.Pattern == ""
 	}
@@ -47,6 +47,11 @@ func isRight(r *fsmpb.Right) bool {
 func areRights(can []*fsmpb.Right, ofKey bool) bool {
 	isWrong := func(r *fsmpb.Right) bool { return !isRight(r) || ofKey && r.Verb == fsmpb.Verb_ADMIN }
 	return len(can) <= MaxRights && !slices.ContainsFunc(can, isWrong)
+}
+
+// acceptsRights is areRights at the level of the cluster.
+func (s *state) acceptsRights(can []*fsmpb.Right, ofKey bool) bool {
+	return areRights(can, ofKey) && (s.hasLevel(AccessLevel) || !IsSelfRegistered(can))
 }
 
 func isAdmin(can []*fsmpb.Right) bool { return Allows(can, fsmpb.Verb_ADMIN, "") }

@@ -65,7 +65,7 @@ func (s *state) sendSetMessage(t *set) *fsmpb.Error {
 		return nil
 	}
 	q := s.queues[t.rec.Queue]
-	if q == nil || !q.storesJobs() {
+	if q == nil || !q.storesJobs() || q.rec.SelfRegistered != t.rec.SelfRegistered {
 		return setNoQueue(t.rec.Queue)
 	}
 	if q.isFull() {

@@ -60,7 +60,7 @@ func (s *state) stopForTask(q *queue, m *message, t *fsmpb.Task) *fsmpb.Error {
 	if isFinished(m.state) {
 		return reject(CodeMessageNotFound)
 	}
-	if err := s.lacksSource(&caller{can: t.Can}, fsmpb.Verb_MANAGE, m); err != nil {
+	if err := s.lacksSource(&caller{can: t.Can, origins: s}, fsmpb.Verb_MANAGE, m); err != nil {
 		return err
 	}
 	if (m.isSaga() || m.open > 0) && !s.mayCopy(m) {

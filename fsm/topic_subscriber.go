@@ -102,7 +102,7 @@ func (s *state) checkTopics(by *caller, before, next *fsmpb.QueueSettings) *fsmp
 
 // mayBlock reports whether a caller can make the subscription of a queue with these settings blocking.
 func mayBlock(by *caller, settings *fsmpb.QueueSettings, topic string) bool {
-	return settings.DeleteWhenIdleS == 0 && Allows(by.can, fsmpb.Verb_MANAGE, topic)
+	return settings.DeleteWhenIdleS == 0 && by.may(fsmpb.Verb_MANAGE, topic)
 }
 
 // withBlocking returns the part of a queue record for new settings. named are the topics in the command, and nonblocking those

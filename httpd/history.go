@@ -81,6 +81,13 @@ func (s *Server) queuesOfHistory(ctx context.Context, r *request) ([]string, err
 	if err != nil {
 		return nil, err
 	}
-	isHidden := func(name string) bool { return !fsm.Allows(found.GetCaller().GetCan(), fsmpb.Verb_LOOK, name) }
+	can := found.GetCaller().GetCan()
+	isHidden := func(name string) bool {
+		if !fsm.IsSelfRegistered(can) {
+			return !fsm.Allows(can, fsmpb.Verb_LOOK, name)
+		}
+		_, err := r.caller.ReadStale(ctx, &fsmpb.Query{Op: &fsmpb.Query_GetQueue{GetQueue: &fsmpb.GetQueue{Name: name}}})
+		return err != nil
+	}
 	return slices.DeleteFunc(s.node.History().Queues(), isHidden), nil
 }

@@ -134,7 +134,8 @@ paths:
       summary: Register a user
       description: |
         Only admins can register users, unless registration is open. The default is open for clients on the machine of a
-        node that no other machine can reach. New users then have the right `manage *`, and otherwise none.
+        node that no other machine can reach. New users then have the right `manage @registered`, which covers only the
+        queues that such users create. Otherwise they have no rights.
         Only admins can send `can`.
       security: [{}, {bearer: []}, {apiKey: []}]
       requestBody:
@@ -2486,7 +2487,7 @@ components:
     Rights:
       type: array
       maxItems: 50
-      items: {type: string, pattern: '^((look|send|receive|manage) [A-Za-z0-9._-]{0,80}\*?|backup|admin)$'}
+      items: {type: string, pattern: '^((look|send|receive|manage) ([A-Za-z0-9._-]{0,80}\*?|@registered)|backup|admin)$'}
       description: |
         What a user or an API key can do. A pattern is the name of a queue, or the start of names followed by `*`.
         - `look PATTERN`: See the settings and numbers of queues.
@@ -2688,7 +2689,7 @@ components:
       type: array
       minItems: 1
       maxItems: 50
-      items: {type: string, pattern: '^((look|send|receive|manage) [A-Za-z0-9._-]{0,80}\*?|backup)$'}
+      items: {type: string, pattern: '^((look|send|receive|manage) ([A-Za-z0-9._-]{0,80}\*?|@registered)|backup)$'}
     KeyOwner:
       type: string
       deprecated: true

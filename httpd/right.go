@@ -50,10 +50,10 @@ func (l rights) MarshalJSONTo(e *jsontext.Encoder) error {
 }
 
 // defaultRights returns the rights of a new user if the request does not name them. If the caller may register without an
-// admin, all queues can be used, so that the requests of the original API work.
+// admin, the user can create and share queues, so that the requests of the original API work.
 func (s *Server) defaultRights(r *request) rights {
 	if s.registration.isOpenTo(r) {
-		return rights{{Verb: fsmpb.Verb_MANAGE, Pattern: fsm.AnyQueue}}
+		return rights{{Verb: fsmpb.Verb_MANAGE, Pattern: fsm.RegisteredQueues}}
 	}
 	return nil
 }

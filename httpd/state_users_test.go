@@ -166,7 +166,7 @@ func TestClosedRegistration(t *testing.T) {
 func TestOpenRegistration(t *testing.T) {
 	a := newStateAPI(t)
 	a.as("x.y.z", func() { a.must("POST", "/v1/auth/register", `{"username":"eve","password":"12345678"}`) }) // the credential is not used
-	if r := a.must("GET", "/v1/auth/users", ""); !strings.Contains(r.body, `"eve","can":["manage *"]`) {
+	if r := a.must("GET", "/v1/auth/users", ""); !strings.Contains(r.body, `"eve","can":["manage @registered"]`) {
 		t.Errorf("the users are %s", r.body)
 	}
 	const chosen = `{"username":"fay","password":"12345678","can":["manage *"]}`

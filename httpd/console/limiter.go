@@ -117,7 +117,7 @@ func addMember(a *action) error {
 	limiter, choice := a.in.Get("queue"), field{Name: "member", Label: "Queue"}
 	for _, q := range a.page.Queues {
 		canJoin := !q.IsLimiter() && !q.IsTopic() && q.Settings.GetLimitedBy() == ""
-		if canJoin && fsm.Allows(a.page.User.GetCan(), fsmpb.Verb_MANAGE, q.Name) {
+		if canJoin && fsm.MayAllow(a.page.User.GetCan(), fsmpb.Verb_MANAGE, q.Name) {
 			choice.Options = append(choice.Options, pair{q.Name, q.Name})
 		}
 	}

@@ -151,7 +151,7 @@ func collect[T any](next func(last *T) (items []*T, more bool, err error)) (all 
 func (p *page) Lacks(verb, queue string) string {
 	right := &fsmpb.Right{Verb: verbOf(verb), Pattern: queue}
 	onSomeQueue := func(r *fsmpb.Right) bool { return fsm.Includes(r, right.Verb, r.Pattern) }
-	if fsm.Allows(p.User.GetCan(), right.Verb, queue) || queue == "" && slices.ContainsFunc(p.User.GetCan(), onSomeQueue) {
+	if fsm.MayAllow(p.User.GetCan(), right.Verb, queue) || queue == "" && slices.ContainsFunc(p.User.GetCan(), onSomeQueue) {
 		return ""
 	}
 	return p.needs(fsm.RightText(right))

@@ -66,6 +66,7 @@ func TestSystemHealthChecksAlwaysGetAConnection(t *testing.T) {
 	c.MustCreateQueue("jobs", 0)
 	const account = `{"username":"grace","password":"` + harness.AdminPassword + `"}`
 	call(t, n, 200, "", "POST", "/v1/auth/register", account)
+	call(t, n, 200, c.Token(), "PATCH", "/v1/auth/users/grace", `{"can":["manage *"]}`)
 	token, _ := call(t, n, 200, "", "POST", "/v1/auth/login", account)["access_token"].(string)
 	healthy := func() {
 		t.Helper()

@@ -23,6 +23,7 @@ func TestSystemAllNodesRejectADeletedUser(t *testing.T) {
 	const account = `{"username":"mallory","password":"` + harness.AdminPassword + `"}`
 	for round, deletedAt := range c.Members {
 		call(t, c.Members[0], 200, "", "POST", "/v1/auth/register", account)
+		call(t, c.Members[0], 200, c.Token(), "PATCH", "/v1/auth/users/mallory", `{"can":["manage *"]}`)
 		tokens := call(t, c.Members[1], 200, "", "POST", "/v1/auth/login", account)
 		access, refresh := tokens["access_token"].(string), tokens["refresh_token"].(string)
 		created := call(t, c.Members[2], 201, c.Token(), "POST", "/v1/auth/api-keys", `{"name":"worker","can":["manage *"]}`)

@@ -52,6 +52,7 @@ var intendedBreaks = []intendedBreak{
 			"POST /v1/queue/{}, response 200 .Workflow",
 		}},
 	},
+	{changelog: "A user who registers without an admin gets"},
 	{changelog: "a stop is no longer a subclass of a failed step"},
 	{changelog: "TypeScript's `Job` has `turnId`"},
 	{changelog: "no longer declare `edition` and `workflow`"},

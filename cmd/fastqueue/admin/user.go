@@ -46,9 +46,9 @@ func newUserCreateCommand() *cobra.Command {
 		Short: "Create a user",
 		Long: `Create a user. Only admins can do this, unless registration is open (see "fastqueue serve --help").
 
---can says what the user can do. Only admins can give it. Without it, the user gets the right 'manage *' if registration is open to
-you: with --registration open, or by default on a node that other machines cannot reach. Otherwise the user can do nothing until
-an admin grants rights with "fastqueue auth rights".
+--can says what the user can do. Only admins can give it. Without it, the user gets the right 'manage @registered' if registration is
+open to you: with --registration open, or by default on a node that other machines cannot reach. That right covers only the queues
+that such users create. Otherwise the user can do nothing until an admin grants rights with "fastqueue auth rights".
 
 The command asks for the password of the new user, or takes it from --new-password-file or FASTQUEUE_NEW_PASSWORD. The flags
 --username and --password-file are the credentials of the admin.`,

@@ -64,7 +64,7 @@ func openCluster(ctx context.Context, api *client.Client) (*cluster, error) {
 	return c, nil
 }
 
-func (c *cluster) may(verb fsmpb.Verb, queue string) bool { return fsm.Allows(c.can, verb, queue) }
+func (c *cluster) may(verb fsmpb.Verb, queue string) bool { return fsm.MayAllow(c.can, verb, queue) }
 
 func (c *cluster) mayRead(k *kind) bool { return !k.adminOnly || c.may(fsmpb.Verb_ADMIN, "") }
 

@@ -29,8 +29,8 @@ If --data-dir is empty, the node starts a new cluster, and you can add other nod
 with the same command, use --peers. If --data-dir has the data of a node, that node continues.
 
 Only admins can create users, and they choose the rights of each. If the node listens only on loopback addresses, which is the
-default, all clients on this machine can also create users, who can then manage all queues. With --registration open, every client
-can do this, and with --registration closed, none.
+default, all clients on this machine can also create users, who get only the queues that such users create. With
+--registration open, every client can do this, and with --registration closed, none.
 
 Other machines need HTTPS, so give the node a certificate with --tls-cert and --tls-key. It can be renewed without a restart.
 Use --plain-http only if a load balancer or a service mesh encrypts.`,

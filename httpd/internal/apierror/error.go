@@ -47,6 +47,10 @@ var Explanations = map[string]explanation{
 		"Dead letters can pass through at most 100 queues."},
 	fsm.CodeTemporaryLetters: {http.StatusBadRequest, "dead_letter_queue must not be the temporary queue {name}, because dead letters would be deleted with it. " +
 		"Use a queue without delete_when_idle."},
+	fsm.CodeOtherOrigin: {http.StatusBadRequest, "Dead jobs cannot go to the queue {name}, because a self-registered user has created only one of the two queues. " +
+		"Choose another queue, or delete {name} and create it again."},
+	fsm.CodeRegisteredQueue: {http.StatusBadRequest, "A self-registered user has created the queue {name}, so everybody who registers can read its jobs. " +
+		"Delete the queue and sync again. To share it on purpose, give the caller the right \"manage @registered\" as well."},
 	fsm.CodeOnlyFIFO: {http.StatusBadRequest, "deduplicate_content and deduplicate_per_group must be false, because the queue is not a FIFO queue. " +
 		"Only a new queue can become one, with fifo true."},
 	fsm.CodeKeyWithoutGroup:   {http.StatusBadRequest, "MessageGroupId must be given with MessageDeduplicationId, because the keys of this queue belong to groups."},

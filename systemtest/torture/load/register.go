@@ -75,9 +75,9 @@ func (w *worker) onUser(api *client.Client, name string, o *history.Operation) f
 	password := w.secret + " of " + name
 	switch o.Action {
 	case history.Create:
-		o.Value = "manage *" // the default
+		o.Value = "manage *"
 		return func(ctx context.Context) error {
-			err := api.Register(ctx, name, password)
+			err := api.Register(ctx, name, password, o.Value)
 			o.Found = hasCode(err, client.CodeUserExists)
 			return ignoreIf(o.Found, err)
 		}

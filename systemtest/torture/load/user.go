@@ -50,13 +50,17 @@ func (a *account) secrets() []string {
 // makeUsers registers the users of the load. The first one is the admin.
 func (l *Load) makeUsers(ctx context.Context) error {
 	l.users = []*account{newAccount("admin", nodes.AdminPassword, l.cluster.Token())}
+	admin, err := l.cluster.NewClient(l.users[0].with(client.Config{URLs: l.urls(0)}))
+	if err != nil {
+		return err
+	}
 	for i := 1; i < l.o.Users; i++ {
 		u := &account{name: fmt.Sprintf("worker-%d", i), password: fmt.Sprintf("%s of user %d", l.secret, i)}
 		api, err := l.cluster.NewClient(u.with(client.Config{URLs: l.urls(i)}))
 		if err != nil {
 			return err
 		}
-		if err := api.Register(ctx, u.name, u.password); err != nil {
+		if err := admin.Register(ctx, u.name, u.password, "manage *"); err != nil {
 			return fmt.Errorf("register %s: %w", u.name, err)
 		}
 		if err := api.Login(ctx); err != nil {
