@@ -61,9 +61,9 @@ func (c *Client) CreateAPIKeyWith(ctx context.Context, name string, s APIKeySett
 	return k, err
 }
 
-// CreateAPIKey is CreateAPIKeyWith for a key with an SQS credential.
+// CreateAPIKey is CreateAPIKeyWith for a key without an SQS credential.
 func (c *Client) CreateAPIKey(ctx context.Context, name string, can []string, expiresInDays int) (APIKey, error) {
-	return c.CreateAPIKeyWith(ctx, name, APIKeySettings{Can: can, ExpiresInDays: expiresInDays, SQS: true})
+	return c.CreateAPIKeyWith(ctx, name, APIKeySettings{Can: can, ExpiresInDays: expiresInDays})
 }
 
 // APIKeyUpdate has the changes of an API key. nil leaves a value unchanged.

@@ -132,7 +132,7 @@ func TestRequestsOfCalls(t *testing.T) {
 			func(c *Client) error {
 				k, err := c.CreateAPIKey(t.Context(), "ci", []string{"send jobs"}, 1)
 				return mustBe(err, k.ID == "7" && k.Key == "fqk_x" && k.LastUsed == nil && k.Expires != nil && k.Expires.Equal(k.Created.Add(day)))
-			}, `POST /v1/auth/api-keys Bearer token {"name":"ci","can":["send jobs"],"expires_in_days":1,"sqs":true}`},
+			}, `POST /v1/auth/api-keys Bearer token {"name":"ci","can":["send jobs"],"expires_in_days":1,"sqs":false}`},
 		{"update API key", `{"id":"7","can":["look *"]}`, func(c *Client) error {
 			k, err := c.UpdateAPIKey(t.Context(), "7", APIKeyUpdate{ExpiresInDays: new(0)})
 			return mustBe(err, k.ID == "7" && slices.Equal(k.Can, []string{"look *"}))

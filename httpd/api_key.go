@@ -57,7 +57,7 @@ type newAPIKey struct {
 	Name string         `json:"name"`
 	Can  rights         `json:"can"`
 	Days decode.Integer `json:"expires_in_days"`
-	SQS  *bool          `json:"sqs,case:strict"` // nil: true
+	SQS  bool           `json:"sqs,case:strict"`
 	Key  *string        `json:"key,case:strict"` // nil: the node generates one
 }
 
@@ -111,7 +111,7 @@ func (s *Server) createAPIKey(ctx context.Context, r *request) (any, error) {
 	}
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{
 		Op: &fsmpb.Command_CreateApiKey{CreateApiKey: &fsmpb.CreateAPIKey{
-			Name: in.Name, Hash: hash, Hint: hint, Can: in.Can, ExpiresInDays: uint32(days), NoSqs: in.SQS != nil && !*in.SQS,
+			Name: in.Name, Hash: hash, Hint: hint, Can: in.Can, ExpiresInDays: uint32(days), NoSqs: !in.SQS,
 		}},
 	})
 	if in.Key != nil && fsm.HasCode(err, fsm.CodeInvalid) { // all other fields have been checked

@@ -56,7 +56,7 @@ func (a *api) expectNoSQS(created reply, form string) {
 func TestKeysWithoutSQS(t *testing.T) {
 	a := newStateAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
-	created := a.wantIn("POST", "/v1/auth/api-keys", `{"can":["manage *"],"name":"k","sqs":false}`, 201, `"sqs":false`)
+	created := a.wantIn("POST", "/v1/auth/api-keys", `{"can":["manage *"],"name":"k"}`, 201, `"sqs":false`)
 	if strings.Contains(created.body, "access_key") {
 		t.Errorf("the key has a credential: %s", created.body)
 	}
@@ -73,7 +73,7 @@ func TestSwitchingSQSOffWorksAtOnce(t *testing.T) {
 	a := newStateAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
 	for _, form := range []string{sqsSend, sqsList, "Action=ReceiveMessage&QueueUrl=http://example.com/000000000000/q"} {
-		created := a.wantIn("POST", "/v1/auth/api-keys", `{"can":["manage *"],"name":"k"}`, 201, `"sqs":true`, "secret_access_key")
+		created := a.wantIn("POST", "/v1/auth/api-keys", `{"can":["manage *"],"name":"k","sqs":true}`, 201, `"sqs":true`, "secret_access_key")
 		path := "/v1/auth/api-keys/" + created.text("id")
 		a.wantIn("PATCH", path, `{"expires_in_days":9}`, 200, `"sqs":true`)
 		if r := a.signedWith(created, form); r.status != 200 { // fills the caches

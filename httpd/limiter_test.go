@@ -119,7 +119,7 @@ func TestWrongUsesOfLimiters(t *testing.T) {
 
 func TestSQSClientsCannotUseALimiter(t *testing.T) {
 	a := newLimiterAPI(t, "")
-	key := a.must("POST", "/v1/auth/api-keys", `{"name":"k","can":["manage api"]}`)
+	key := a.must("POST", "/v1/auth/api-keys", `{"sqs":true,"name":"k","can":["manage api"]}`)
 	for form, says := range map[string]string{
 		"SendMessage&MessageBody=x": "InvalidParameterValue</Code><Message>api is a limiter",
 		"ReceiveMessage":            "InvalidParameterValue</Code><Message>api is a limiter",

@@ -423,7 +423,7 @@ paths:
         content:
           application/json:
             schema: {$ref: '#/components/schemas/NewAPIKey'}
-            example: {name: worker 1, can: ['receive orders-*'], expires_in_days: 90}
+            example: {name: worker 1, can: ['receive orders-*'], expires_in_days: 90, sqs: true}
       responses:
         '201':
           description: The new API key.
@@ -2680,9 +2680,9 @@ components:
         expires_in_days: {$ref: '#/components/schemas/ExpiresInDays'}
         sqs:
           type: boolean
-          default: true
+          default: false
           description: |
-            Whether the key has a credential for Amazon SQS clients. Send `false` unless you need one, because disks and backups
+            Whether the key has a credential for Amazon SQS clients. Send `true` only if you need one, because disks and backups
             of the cluster contain its secret.
     KeyRights:
       description: Like the rights of a user, but at least one and not `admin`.

@@ -70,7 +70,7 @@ func TestRejectionsNameTheQuota(t *testing.T) {
 
 	a.must("PATCH", "/v1/quotas/ads.", `{"full":true}`)
 	a.rejectsWith(a.action("ads.a", "SendMessage", body), 429, "queue_full", `marked the quota "ads." as full`)
-	key := a.must("POST", "/v1/auth/api-keys", `{"name":"k","can":["send ads.*"]}`)
+	key := a.must("POST", "/v1/auth/api-keys", `{"sqs":true,"name":"k","can":["send ads.*"]}`)
 	r := a.signedWith(key, "QueueUrl=http://example.com/000000000000/ads.a&Action=SendMessage&MessageBody=x")
 	if r.status != 403 || !strings.Contains(r.body, "OverLimit</Code><Message>An admin has marked the quota") {
 		t.Errorf("an SQS client gets %d %s", r.status, r.body)

@@ -23,7 +23,7 @@ func (a *api) createKey(name string) (id, key string) {
 
 func TestAPIKeyIsShownOnce(t *testing.T) {
 	a := newStateAPI(t)
-	r := a.must("POST", "/v1/auth/api-keys", `{"can":["manage *"],"name":"ci é","expires_in_days":30}`)
+	r := a.must("POST", "/v1/auth/api-keys", `{"can":["manage *"],"name":"ci é","expires_in_days":30,"sqs":true}`)
 	id, key := r.text("id"), r.text("key")
 	entry := fmt.Sprintf(`"id":%q,"name":"ci é","can":["manage *"],"hint":%q,"created":"2027-01-15T08:00:00Z","created_by":"admin","expires":"2027-02-14T08:00:00Z","last_used":`, id, key[:8])
 	hash := sha256.Sum256([]byte(key))

@@ -216,7 +216,7 @@ func TestSignals(t *testing.T) {
 
 func TestSQSClientGetsAJobWithEntries(t *testing.T) {
 	a := newQueueAPI(t, "")
-	key := a.must("POST", "/v1/auth/api-keys", `{"can":["manage *"],"name":"k"}`)
+	key := a.must("POST", "/v1/auth/api-keys", `{"sqs":true,"can":["manage *"],"name":"k"}`)
 	id := a.action("q", "SendMessage", `"MessageBody":"x"`).text("MessageId")
 	a.shows(a.action("q", "SignalMessage", `"MessageId":%q,"Name":"n","Value":"secret"`, id), `{"MessageId":"`+id+`"}`)
 	const queue = "QueueUrl=http://example.com/000000000000/q&Action="

@@ -161,8 +161,8 @@ func TestTemporaryQueuesAreListedOnRequest(t *testing.T) {
 
 func TestSQSClientsPublish(t *testing.T) {
 	a := newTopicAPI(t)
-	key := a.must("POST", "/v1/auth/api-keys", `{"name":"k","can":["manage t","receive one"]}`)
-	listener := a.must("POST", "/v1/auth/api-keys", `{"name":"l","can":["receive t"]}`)
+	key := a.must("POST", "/v1/auth/api-keys", `{"sqs":true,"name":"k","can":["manage t","receive one"]}`)
+	listener := a.must("POST", "/v1/auth/api-keys", `{"sqs":true,"name":"l","can":["receive t"]}`)
 	const url = "QueueUrl=http://example.com/000000000000/"
 	const send, entry = url + "t&Action=SendMessage&MessageBody=", "&SendMessageBatchRequestEntry.1."
 	for _, c := range []struct {

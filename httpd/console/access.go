@@ -150,9 +150,7 @@ func createKey(a *action) error {
 		body["expires_in_days"], command = integer(days), append(command, "--expires-in-days", days)
 	}
 	if a.ask(sqsField) == "yes" {
-		command = append(command, "--sqs")
-	} else {
-		body["sqs"] = false
+		body["sqs"], command = true, append(command, "--sqs")
 	}
 	a.sends(http.MethodPost, "/v1/auth/api-keys", body, command...)
 	a.finished = func(got *reply) {

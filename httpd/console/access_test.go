@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"strings"
+	"regexp"
 	"testing"
 )
 
@@ -31,12 +31,9 @@ func confirm(t *testing.T, form, response string) (request string, a *action) {
 
 func TestKeysHaveSQSOnlyIfAsked(t *testing.T) {
 	const create = "do=create-key&name=k&can=look+*"
-	for _, c := range []struct {
-		form string
-		off  bool
-	}{{create, true}, {create + "&sqs=yes", false}, {"do=revoke-key&key=7&only=sqs", true}} {
-		if request, _ := confirm(t, c.form, `{}`); request == "" || strings.Contains(request, `"sqs":false`) != c.off {
-			t.Errorf("%s sends %s", c.form, request)
+	for form, want := range map[string]string{create: "", create + "&sqs=yes": `"sqs":true`, "do=revoke-key&key=7&only=sqs": `"sqs":false`} {
+		if request, _ := confirm(t, form, `{}`); request == "" || regexp.MustCompile(`"sqs":\w+`).FindString(request) != want {
+			t.Errorf("%s sends %s", form, request)
 		}
 	}
 	if _, a := confirm(t, create, `{"key":"fqk_1"}`); a.Secret != "FASTQUEUE_API_KEY=fqk_1" {

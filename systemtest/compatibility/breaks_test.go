@@ -53,6 +53,10 @@ var intendedBreaks = []intendedBreak{
 		}},
 	},
 	{changelog: "A user who registers without an admin gets"},
+	{
+		changelog: "A new API key has no SQS credential",
+		findings:  map[string][]string{apiTest: {"POST /v1/auth/api-keys, request .sqs"}},
+	},
 	{changelog: "a stop is no longer a subclass of a failed step"},
 	{changelog: "TypeScript's `Job` has `turnId`"},
 	{changelog: "no longer declare `edition` and `workflow`"},

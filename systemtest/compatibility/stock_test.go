@@ -121,7 +121,7 @@ func (s *stock) storeCredentials() {
 		must(s.t, json.Unmarshal([]byte(s.c.request(http.MethodPost, "/v1/auth/login", body)), tokens))
 	}
 	s.c.request(http.MethodPost, "/v1/auth/logout", fmt.Sprintf(`{"refresh_token": %q}`, s.endedLogin.Refresh))
-	s.key = get(s.api.CreateAPIKey(ctx, s.n("key"), []string{"manage " + s.n("*")}, 30))(s.t)
+	s.key = get(s.api.CreateAPIKeyWith(ctx, s.n("key"), client.APIKeySettings{Can: []string{"manage " + s.n("*")}, ExpiresInDays: 30, SQS: true}))(s.t)
 	s.deletedKey = get(s.api.CreateAPIKey(ctx, s.n("deleted"), []string{"look *"}, 0))(s.t)
 	must(s.t, s.api.DeleteAPIKey(ctx, s.deletedKey.ID))
 	s.joinToken = get(s.api.CreateJoinToken(ctx, time.Hour))(s.t)

@@ -28,7 +28,7 @@ create_key() { # sets the credentials of all clients
   local login key
   login=$(curl --silent --fail --json "{\"username\":\"admin\",\"password\":\"$FASTQUEUE_ADMIN_PASSWORD\"}" http://127.0.0.1:19480/v1/auth/login)
   key=$(curl --silent --fail --oauth2-bearer "$(field access_token <<<"$login")" \
-    --json '{"name":"sdk tests","can":["manage *"]}' http://127.0.0.1:19480/v1/auth/api-keys)
+    --json '{"name":"sdk tests","can":["manage *"],"sqs":true}' http://127.0.0.1:19480/v1/auth/api-keys)
   AWS_ACCESS_KEY_ID=$(field access_key_id <<<"$key")
   AWS_SECRET_ACCESS_KEY=$(field secret_access_key <<<"$key")
   FASTQUEUE_API_KEY=$(field key <<<"$key")

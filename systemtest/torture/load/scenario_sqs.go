@@ -67,7 +67,7 @@ type sqsScenario struct {
 // run runs steps with a new queue and a new API key. Then it revokes the SQS credential, which all nodes must reject at once.
 func (s *sqsScenario) run(settings client.QueueSettings, steps func()) {
 	s.do(func(ctx context.Context, api *client.Client) (err error) {
-		s.key, err = api.CreateAPIKey(ctx, "sqs", []string{"manage " + s.name}, 0)
+		s.key, err = api.CreateAPIKeyWith(ctx, "sqs", client.APIKeySettings{Can: []string{"manage " + s.name}, SQS: true})
 		return err
 	})
 	if s.stopped {
