@@ -17,7 +17,8 @@ const (
 	CodeInvalidStep        = "invalid_step"           // a step, wait or call breaks a limit or repeats a name
 	CodeJobWaits           = "job_waits"              // the job waits for children, so it cannot be returned
 	CodeHasParent          = "has_parent"             // retry the parent of this dead child instead
-	CodeWrongState         = "wrong_state"            // Edit takes no job that runs or waits, and Rerun only finished ones
+	CodeWrongState         = "wrong_state"            // Edit takes no job that runs or waits, Rerun only finished ones, and OnlyFailed only failures
+	CodeJobChanged         = "job_changed"            // IfVersion only: the job has moved on
 	CodeJobNotDead         = "job_not_dead"           // Redo takes only dead jobs and dead letters
 	CodeCompensationsHeld  = "compensations_held"     // Stop the job, or cancel it with Force
 	CodeStopTooLate        = "stop_too_late"          // BeforeCommit only: the commit has begun or succeeded

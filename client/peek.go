@@ -38,6 +38,7 @@ type Peeked struct {
 	Attributes map[string]Attribute `json:"Attributes"`
 
 	State    State      `json:"State"`
+	Version  string     `json:"Version,omitempty"` // for Ref.IfVersion
 	Since    time.Time  `json:"Since"`             // when the message entered its state
 	Until    *time.Time `json:"Until,omitempty"`   // when the lease or the delay expires, or a finished job is removed
 	Worker   string     `json:"Worker,omitempty"`  // holder of the lease, or the last worker of a finished job

@@ -48,8 +48,9 @@ func (c *Client) Rerun(ctx context.Context, queue string, m Ref) (id string, err
 	name.Action = "ReturnMessage"
 	in := struct {
 		peekRequest
-		Rerun bool `json:"Rerun"`
-	}{name, true}
+		Rerun   bool   `json:"Rerun"`
+		Version string `json:"IfVersion,omitzero"`
+	}{name, true, m.version}
 	var out struct {
 		ID string `json:"MessageId"`
 	}

@@ -29,8 +29,8 @@ const (
 
 // Ref names a message of a queue.
 type Ref struct {
-	field, value, group string
-	ended               bool
+	field, value, group, version string
+	ended                        bool
 }
 
 // ByReceipt names a received message by its receipt handle. Workers use it.
@@ -63,12 +63,23 @@ func (m Ref) OrEnded() Ref {
 	return m
 }
 
+// IfVersion lets an action fail with CodeJobChanged unless the job is still as a peek has shown it.
+// It takes Peeked.Version, and an empty one is no condition. Stops and signals ignore new steps of
+// the same attempt, unless one is a commit.
+func (m Ref) IfVersion(version string) Ref {
+	m.version = version
+	return m
+}
+
 func (m Ref) entry() (entry, error) {
 	if m.field == "" {
 		return nil, errors.New("request: the message has no name: use ByReceipt, ByID or ByKey")
 	}
 	e, err := newEntry(m.field, m.value)
 	if err != nil {
+		return nil, err
+	}
+	if e, err = e.withText("IfVersion", m.version); err != nil {
 		return nil, err
 	}
 	return e.withFlag(endedField, m.ended).withText("MessageGroupId", m.group)
@@ -109,6 +120,9 @@ type ReturnOptions struct {
 	// group. It needs ByReceipt, and no other option but Delay. Work sets it by itself.
 	NotBegun bool
 
+	// OnlyFailed makes the return a retry. It fails with CodeWrongState unless the job is dead, an idle
+	// dead letter, or in its retry delay. It needs an ID or a key.
+	OnlyFailed bool
 	// KeepSignals lets the retry of a dead job keep the signal of which it has died.
 	KeepSignals bool
 	// RedoCalls names calls of a dead job whose children all run again, also the successful ones. The
@@ -164,7 +178,7 @@ func returnEntry(m Ref, o ReturnOptions) (entry, error) {
 	if o.Delay != nil {
 		e = e.withNumber("DelaySeconds", seconds(*o.Delay))
 	}
-	e = e.withFlag("Dead", o.Dead).withFlag("NotBegun", o.NotBegun).withFlag("KeepSignals", o.KeepSignals)
+	e = e.withFlag("Dead", o.Dead).withFlag("NotBegun", o.NotBegun).withFlag("KeepSignals", o.KeepSignals).withFlag("OnlyFailed", o.OnlyFailed)
 	if o.RedoCalls != nil {
 		names, err := json.Marshal(o.RedoCalls)
 		if err != nil {

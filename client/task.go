@@ -18,6 +18,7 @@ type TaskOptions struct {
 	Dead  bool          // the messages become dead instead of ready
 	Queue string        // move the messages to this queue; empty: as in Return
 
+	OnlyFailed  bool      // ReturnAll selects only failures, as in ReturnOptions
 	Force       bool      // DeleteAll also takes jobs that hold compensations, as in CancelOptions
 	KeepSignals bool      // as in ReturnOptions and CancelOptions
 	RedoCalls   *[]string // as in ReturnOptions
@@ -75,6 +76,7 @@ type taskRequest struct {
 	Force       bool      `json:"Force,omitzero"`
 	KeepSignals bool      `json:"KeepSignals,omitzero"`
 	Rerun       bool      `json:"Rerun,omitzero"`
+	OnlyFailed  bool      `json:"OnlyFailed,omitzero"`
 
 	Reason       string `json:"Reason,omitzero"`
 	BeforeCommit bool   `json:"BeforeCommit,omitzero"`
@@ -89,7 +91,7 @@ func (c *Client) ReturnAll(ctx context.Context, queue string, f Filter, o TaskOp
 func returnTask(f Filter, o TaskOptions) taskRequest {
 	return taskRequest{
 		Action: "ReturnMessage", Filter: f, PerSecond: o.PerSecond, Max: o.Max, Delay: seconds(o.Delay), Dead: o.Dead, Queue: o.Queue,
-		KeepSignals: o.KeepSignals, RedoCalls: o.RedoCalls,
+		KeepSignals: o.KeepSignals, RedoCalls: o.RedoCalls, OnlyFailed: o.OnlyFailed,
 	}
 }
 

@@ -82,6 +82,8 @@ const (
 	CodeEditOfWaiting      = "wrong_state.waiting"
 	CodeEditOfStopped      = "wrong_state.stopped"
 	CodeNotFinished        = "wrong_state.unfinished"
+	CodeNotFailed          = "wrong_state.not_failed"
+	CodeJobChanged         = "job_changed" // it no longer has the version that the caller has seen
 	CodeKeyHasNewerJob     = "key_taken.rerun"
 	CodeKeyIsReserved      = "key_taken.compensation"
 	CodeNotStoppable       = "invalid.stoppable" // its receive has not said that the worker knows stops

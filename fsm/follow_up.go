@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -80,7 +81,7 @@ func (s *state) replace(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Res
 		return &fsmpb.Result{Error: err}
 	}
 	m, err := s.named(q, receipt)
-	if err != nil {
+	if err := cmp.Or(err, m.changedSince(receipt)); err != nil {
 		return &fsmpb.Result{Error: err}
 	}
 	if outcome := s.deleteUnsettled(q, &m, receipt, c); outcome == noError {

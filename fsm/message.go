@@ -62,6 +62,9 @@ func (s *state) deleteMessage(q *queue, r *fsmpb.Receipt, result string, c *fsmp
 		return err
 	}
 	m, err := s.named(q, r)
+	if changed := m.changedSince(r); changed != nil && (err == nil || ended && isFinished(m.state)) {
+		return changed
+	}
 	if ended && isFinished(m.state) { // not a note, whose job goes on elsewhere
 		s.removeFinished(q, m.finishedJob())
 		return noError

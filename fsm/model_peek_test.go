@@ -127,6 +127,7 @@ func (m *model) wantPeek(t *rapid.T, f *FSM) {
 		for _, p := range page.GetMessages() {
 			got = append(got, p.Number)
 			x := cmp.Or(q.find(p.Number), q.findFinished(p.Number))
+			m.see(t, x, p)
 			if x.edited && string(p.Message.Content) != string(x.content) {
 				t.Fatalf("job %d has the content %.100q after its edit, the model has %.100q", p.Number, p.Message.Content, x.content)
 			}

@@ -47,6 +47,8 @@ func (m *model) rerun(by *modelCaller, q *modelQueue, id *fsmpb.Receipt) *fsmpb.
 		return fails(wrongState)
 	case x == nil || !x.isFinished():
 		return fails(CodeMessageNotFound)
+	case m.unmetCondition(x, id.Version, false) != "":
+		return fails(CodeJobChanged)
 	case m.cannotMove(x):
 		return fails("busy")
 	}
@@ -76,6 +78,9 @@ func (m *model) rerun(by *modelCaller, q *modelQueue, id *fsmpb.Receipt) *fsmpb.
 		return fails(CodeQueueFull)
 	}
 	m.note("a job with a key is rerun", x.key != "")
+	if m.level >= versionsLevel {
+		x.deliveries++
+	}
 	var again *modelMessage
 	if x.key != "" {
 		again = m.pushWithKey(x.sender, q, n, nil, nil)
@@ -117,6 +122,7 @@ func (c *comparison) repairJobs(t *rapid.T) {
 			if !r.Rerun {
 				r.Body = new(strings.Repeat("e", one(t, "bytes", []int{1, 40, 5_000})))
 			}
+			c.model.addConditions(t, x, r)
 			c.say(t, returnJobs(name, r))
 		}
 	}

@@ -53,6 +53,9 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 		return m.rerun(by, q, r.Receipt)
 	}
 	x, code := m.named(q, r.Receipt)
+	if x != nil && m.unmetCondition(x, r.Receipt.GetVersion(), r.OnlyFailed) != "" {
+		return &fsmpb.ReturnedMessage{Error: &fsmpb.Error{Code: m.unmetCondition(x, r.Receipt.GetVersion(), r.OnlyFailed)}}
+	}
 	to, byID := q, r.Receipt.GetDelivery() == 0 && r.Receipt.GetQueue() == 0
 	first, read, isRunning := m.sent, 0, x != nil && x.receivedMS != 0
 	if x != nil && m.mustRead(x, r, byID) {

@@ -182,7 +182,7 @@ func (m *model) stepTask(c *fsmpb.StepTask) *fsmpb.Result {
 func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code string) {
 	c := t.Create
 	switch {
-	case x == nil || !x.hasState(c.Filter):
+	case x == nil || !x.hasState(c.Filter), m.level >= versionsLevel && !slices.Contains(q.peek(c.Filter, t.Set), x.number):
 		return CodeMessageNotFound
 	case c.Stop != nil:
 		return m.stopForTask(q, x, t)
@@ -234,8 +234,9 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 
 // matching returns the messages that a task has not handled, with the lowest number first.
 func (m *model) matching(t *fsmpb.Task) (numbers []uint64) {
-	for _, number := range m.queueOf(store.Due{Owner: t.Queue}).peek(t.Create.Filter, t.Set) {
-		if number > t.Position && number < t.End {
+	q := m.queueOf(store.Due{Owner: t.Queue})
+	for _, number := range q.peek(t.Create.Filter, t.Set) {
+		if number > t.Position && number < t.End && (!t.Create.Return.GetOnlyFailed() || q.find(number).isFailure()) {
 			numbers = append(numbers, number)
 		}
 	}
@@ -318,6 +319,7 @@ func (s *speaker) newTask(t *rapid.T, queue string) *fsmpb.CreateTask {
 		if !c.Return.Dead && rarely(t, "redo", 5) {
 			c.Return.Redo = []string{"x"}
 		}
+		c.Return.OnlyFailed = s.model.level >= versionsLevel && rarely(t, "only failures", 4)
 		c.MustMove = rapid.Bool().Draw(t, "must move")
 		if draw(t, "with delay", 0, 3) == 0 {
 			c.Return.DelayS = proto.Uint32(uint32(draw(t, "delay", 0, 10)))

@@ -13,12 +13,15 @@ import (
 // model is a simple version of the state machine, without regard to speed, memory or disks. It
 // knows the codes of errors but not their texts.
 type model struct {
-	budget    budgets
-	reach     reach
-	now       int64
-	level     uint32 // of the cluster
-	listened  int    // bytes for subscribers that do not block, in this send or delete
-	paused    bool   // the whole cluster
+	budget budgets
+	reach  reach
+	now    int64
+	level  uint32 // of the cluster
+
+	sights map[string]string // what each version that a peek has shown stands for
+
+	listened  int  // bytes for subscribers that do not block, in this send or delete
+	paused    bool // the whole cluster
 	nextID    uint64
 	sent      uint64                 // messages of all queues
 	moved     int                    // bytes that the current entry has moved, see moveCost
@@ -108,6 +111,7 @@ type modelMessage struct {
 	number      uint64
 	content     []byte
 	key         string
+	seenVersion string // of the last peek that has shown it
 	sentMS      int64
 	readyMS     int64  // from when its age counts; 0: from sentMS
 	diedMS      int64  // when it moved here from a FIFO queue in which it died; 0: its retention counts from sentMS

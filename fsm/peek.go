@@ -20,7 +20,8 @@ type page struct {
 	set    uint64 // see setOfFilter
 	result *fsmpb.PeekResult
 
-	discards bool // the messages that match will be deleted or made dead
+	discards   bool // the messages that match will be deleted or made dead
+	onlyFailed bool // they will be retried
 
 	last     *fsmpb.PeekPosition // of the last examined message
 	examined int
@@ -173,15 +174,21 @@ func (p *page) find(number uint64) *fsmpb.PeekedMessage {
 func (p *page) attempted(number uint64) (m message, failures []*fsmpb.Failure, ok bool) {
 	m, f := p.v.messageState(p.queue.Id, number), p.query.Filter
 	other := m.state != ready && f.GetGroup() != "" && f.GetGroup() != m.group ||
-		m.stored && f.GetOpenIn() != 0 && (m.set != f.GetOpenIn() || m.state >= dead) ||
-		f.GetWaitName() != "" && !m.waitsForName(f.GetWaitName())
-	if other || m.attempts < f.GetMinAttempts() || f.GetWorker() != "" && f.GetWorker() != m.worker {
+		m.stored && f.GetOpenIn() != 0 && (m.set != f.GetOpenIn() || m.state >= dead)
+	if other || !m.hasAttempt(f) {
 		return m, nil, false
 	}
 	if m.failed {
 		failures = get(p.v, store.FailuresKey(p.queue.Id, number), &fsmpb.Failures{}).GetFailures()
 	}
-	return m, failures, FailuresMatch(failures, f.GetError(), p.discards) && p.hasEnteredInTime(&m)
+	ok = FailuresMatch(failures, f.GetError(), p.discards) && (!p.onlyFailed || m.awaitsRetry(failures))
+	return m, failures, ok && p.hasEnteredInTime(&m)
+}
+
+// hasAttempt reports whether a message has the attempts, the worker and the wait that a filter asks for.
+func (m *message) hasAttempt(f *fsmpb.MessageFilter) bool {
+	return m.attempts >= f.GetMinAttempts() && (f.GetWorker() == "" || f.GetWorker() == m.worker) &&
+		(f.GetWaitName() == "" || m.waitsForName(f.GetWaitName()))
 }
 
 // LimitsSince reports whether a filter asks when a message has entered its state.
@@ -253,7 +260,10 @@ func (v *View) peeked(q *fsmpb.Queue, m *message, content *fsmpb.Message, failur
 	p := &fsmpb.PeekedMessage{
 		Number: m.number, Message: content, State: m.state, Attempts: m.attempts, Failures: failures, Source: m.source,
 		KeepS: keepOf(q, m), WaitsFor: m.waitsFor, ReplacedBy: m.replacedBy, Waiting: m.waiting(), StepCount: uint32(m.entries),
-		Stop: m.shownStop(), Restarts: m.restarts, Rollback: m.shownRollback(),
+		Stop: m.shownStop(), Restarts: m.restarts, Rollback: m.shownRollback(), Failed: m.awaitsRetry(failures),
+	}
+	if m.state != moved && v.f.Level() >= versionsLevel {
+		p.Version = m.version()
 	}
 	if m.state < dead {
 		p.Progress = m.output

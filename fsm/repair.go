@@ -56,6 +56,8 @@ func (s *state) rerun(by *caller, q *queue, id *fsmpb.Receipt) (*fsmpb.ReturnedM
 		return nil, reject(CodeNotFinished)
 	case !isFinished(m.state):
 		return nil, reject(CodeMessageNotFound)
+	case m.changedSince(id) != nil:
+		return nil, m.changedSince(id)
 	case !s.mayCopy(&m):
 		return nil, reject(CodeTooManyMoves)
 	}
@@ -76,6 +78,10 @@ func (s *state) rerun(by *caller, q *queue, id *fsmpb.Receipt) (*fsmpb.ReturnedM
 	}
 	if q.isFull() {
 		return nil, queueFull(q)
+	}
+	if s.hasLevel(versionsLevel) { // a second operator who has seen the same version must not rerun it again
+		m.deliveries++
+		s.batch.Set(store.StateKey(q.rec.Id, m.number), m.encode())
 	}
 	if a.key != "" {
 		s.freeKey(q, text)

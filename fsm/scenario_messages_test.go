@@ -145,9 +145,15 @@ func source(queue string) string {
 }
 
 // named finds receipts and IDs of messages by their names in the scenario. name:K and name:K/GROUP are deduplication keys,
-// ended:name:K also finds ended jobs, and sqs:r1 is a lenient receipt.
+// ended:name:K also finds ended jobs, sqs:r1 is a lenient receipt, and seen:m1 has the version of the last look.
 func (s *scenario) named(names []string) (receipts []*fsmpb.Receipt) {
 	for _, name := range names {
+		if name, ok := strings.CutPrefix(name, "seen:"); ok {
+			r := s.named([]string{name})[0]
+			r.Version = s.seen
+			receipts = append(receipts, r)
+			continue
+		}
 		if name, ok := strings.CutPrefix(name, "sqs:"); ok {
 			r := proto.CloneOf(s.named([]string{name})[0])
 			r.Lenient = true
@@ -225,6 +231,7 @@ func (s *scenario) returnMessages(queue string, names []string, a arguments) str
 		if body, ok := a.options["body"]; ok {
 			r.Body = &body
 		}
+		r.OnlyFailed = a.options["only-failed"] == "true"
 		r.RedoCalls = splitList(a.options["redo-calls"])
 		r.Redo = append(r.Redo, r.RedoCalls...)
 		if a.options["unread"] != "" {

@@ -41,6 +41,14 @@ func (s *scenario) peek(args []string, a arguments) string {
 	return out.String()
 }
 
+// look is a peek at one job, whose version later commands can carry.
+func (s *scenario) look(queue, name string) string {
+	c := &fsmpb.PeekMessages{Queue: queue, Number: s.numberOf(name)}
+	m := s.fsm.Query(&fsmpb.Query{Principal: s.caller, Op: &fsmpb.Query_PeekMessages{PeekMessages: c}}).GetPeek().Messages[0]
+	s.seen = m.Version
+	return fmt.Sprintf("%s failed=%t\n", strings.ToLower(m.State.String()), m.Failed)
+}
+
 // find prints the jobs with an ID or a key in all queues.
 func (s *scenario) find(name string) string {
 	one := s.named([]string{name})[0]

@@ -39,7 +39,7 @@ func (s *scenario) createTask(args []string, a arguments) string {
 	c.MustMove, c.Cancel = a.options["must-move"] == "true", cancelOptions(a)
 	if args[0] == "return" {
 		c.Return = &fsmpb.MessageReturn{DelayS: s.seconds(a, "delay"), Dead: a.options["dead"] == "true", Queue: a.options["to"]}
-		c.Return.Redo = splitList(a.options["redo"])
+		c.Return.Redo, c.Return.OnlyFailed = splitList(a.options["redo"]), a.options["only-failed"] == "true"
 	}
 	if args[0] == "rerun" {
 		c.Return = &fsmpb.MessageReturn{Rerun: true}

@@ -188,6 +188,7 @@ type scenario struct {
 	receipts []*fsmpb.Receipt  // r1 is the first
 	families []*fsmpb.TokenFamily
 	keys     []*fsmpb.APIKey  // k1 is the first
+	seen     string           // the version that the last look has shown
 	tasks    []uint64         // t1 is the first
 	times    map[string]int64 // of operations, by session and number
 }
@@ -311,6 +312,8 @@ func (s *scenario) command(line string) string {
 		return s.registerSession(args[0], a)
 	case "tick":
 		return s.tick(args[0])
+	case "look":
+		return s.look(args[0], args[1])
 	case "start-at-level", "raise-level":
 		return s.levelCommand(verb, args[0])
 	case "show":

@@ -43,7 +43,7 @@ func (s *state) applyStop(by *caller, named *queue, c *fsmpb.SignalMessage) *fsm
 			return &fsmpb.Result{Error: forbidden}
 		}
 	}
-	if err := cmp.Or(err, s.lacksSource(by, fsmpb.Verb_SEND, &m)); err != nil {
+	if err := cmp.Or(err, s.lacksSource(by, fsmpb.Verb_SEND, &m), m.movedOnSince(c.Job)); err != nil {
 		return &fsmpb.Result{Error: err}
 	}
 	if err := s.prepareStop(q, &m, c); err != nil {

@@ -27,7 +27,7 @@ func (f *FSM) FindMessages(ctx context.Context, t *fsmpb.Task) (numbers []uint64
 	defer v.Close()
 	w := &found{page: page{v: v, queue: &fsmpb.Queue{Id: t.Queue}, query: &fsmpb.PeekMessages{Filter: t.Create.Filter}}, task: t, highest: t.End - 1}
 	w.page.set = t.Set
-	w.page.discards = t.Create.Return == nil || t.Create.Return.Dead
+	w.page.discards, w.page.onlyFailed = discards(t), t.Create.Return.GetOnlyFailed()
 	for _, list := range listsOf(t.Create.Filter) {
 		lower, upper := w.page.bounds(list)
 		v.scan(lower, upper, func(key, value []byte) bool {
@@ -40,6 +40,9 @@ func (f *FSM) FindMessages(ctx context.Context, t *fsmpb.Task) (numbers []uint64
 	w.keepLowest()
 	return w.numbers, w.count
 }
+
+// discards reports whether a task deletes or stops its messages, or makes them dead.
+func discards(t *fsmpb.Task) bool { return t.Create.Return == nil || t.Create.Return.Dead }
 
 func (w *found) add(number uint64) {
 	counted := w.task.Total > 0
@@ -59,7 +62,7 @@ func (w *found) add(number uint64) {
 // these conditions need.
 func (p *page) selects(number uint64) bool {
 	f := p.query.Filter
-	if f.Worker != "" || f.Group != "" || f.Error != "" || f.MinAttempts > 0 || f.OpenIn != 0 || f.WaitName != "" || LimitsSince(f) {
+	if f.Worker != "" || f.Group != "" || f.Error != "" || f.MinAttempts > 0 || f.OpenIn != 0 || f.WaitName != "" || LimitsSince(f) || p.onlyFailed {
 		if _, _, ok := p.attempted(number); !ok {
 			return false
 		}

@@ -270,6 +270,7 @@ func (s *Server) named(ctx context.Context, names []wire.MessageName) ([]*fsmpb.
 		return nil, err
 	}
 	for i, m := range names {
+		receipts[i].Version = m.Version
 		switch {
 		case m.MessageID != "":
 			receipts[i].Number, _ = fsm.ParseMessageID(m.MessageID)

@@ -26,7 +26,7 @@ info:
 
     **Requests:** bodies are JSON objects in UTF-8. A field that is `null` counts as absent. Another letter case or
     separator, such as `delay_seconds` for `DelaySeconds`, means the same field. Only `ReadyAt`, `KeepSeconds`, `Set`,
-    `IfExists`, `Continues`, `OverflowOwnQueue`, `Result`, `Ended`, `Overflow`, `UnreadSignals`, `History`, `sqs` and `key` of an
+    `IfExists`, `Continues`, `OverflowOwnQueue`, `Result`, `Ended`, `IfVersion`, `Overflow`, `UnreadSignals`, `History`, `sqs` and `key` of an
     API key, and `Force` and `KeepSignals` of a delete must match exactly.
 
     If a request that ignores unknown fields spells a field in
@@ -1654,7 +1654,7 @@ paths:
           response: DeletedMessage
           codes:
             [disk_low, idempotency_key_reused, key_taken, limit_reached, message_not_found, message_too_long, queue_full, receipt_superseded,
-             compensations_held, invalid_step, set_sealed, task_running]
+             compensations_held, invalid_step, job_changed, set_sealed, task_running]
         ChangeMessageVisibility:
           response: DeletedMessage
           codes:
@@ -1667,13 +1667,13 @@ paths:
           response: ReturnedMessage
           codes:
             [busy, disk_low, has_parent, invalid_step, job_not_dead, job_waits, key_taken, limit_reached, message_not_found, message_too_long,
-             queue_full, receipt_superseded, set_expired, set_not_found, set_sealed, task_running, wrong_state]
+             job_changed, queue_full, receipt_superseded, set_expired, set_not_found, set_sealed, task_running, wrong_state]
         ReturnMessageBatch: {response: BatchResult, codes: [disk_low, message_too_long]}
         PeekMessage: {response: PeekedMessages, codes: [limit_reached, message_not_found]}
-        SignalMessage: {response: SignalledMessage, codes: [disk_low, idempotency_key_reused, limit_reached, message_not_found, queue_full]}
+        SignalMessage: {response: SignalledMessage, codes: [disk_low, idempotency_key_reused, job_changed, limit_reached, message_not_found, queue_full]}
         StopMessage:
           response: SignalledMessage
-          codes: [idempotency_key_reused, job_not_dead, limit_reached, message_not_found, stop_too_late, task_running]
+          codes: [idempotency_key_reused, job_changed, job_not_dead, limit_reached, message_not_found, stop_too_late, task_running]
       responses:
         '200':
           description: The action is done. A batch can succeed in part, so check its `Failed` entries.
@@ -1776,6 +1776,8 @@ paths:
             - `job_not_dead`: `Redo` needs a dead job, or a dead letter that neither runs nor waits. So does a stop with `Force`
               during a commit.
             - `wrong_state`: `MessageBody` needs a job that does not run, wait or roll back, and `Rerun` needs a finished job.
+              `OnlyFailed` needs a job that has failed.
+            - `job_changed`: The job no longer has the version in `IfVersion`. Look at it again.
             - `job_stopped`: The job is stopped, so no try with `OnRollback` or `Commit` can begin. Return the job with `Stopped`.
             - `stop_too_late`: The stop has `BeforeCommit`, and the commit of the job has begun or succeeded. The job continues.
             - `compensations_held`: The job to cancel holds compensations or is in its commit. Stop it, or use `Force`.
@@ -3759,6 +3761,7 @@ components:
         MessageDeduplicationId: {$ref: '#/components/schemas/KeyOfMessage'}
         MessageGroupId: {$ref: '#/components/schemas/GroupOfKey'}
         Ended: {$ref: '#/components/schemas/Ended'}
+        IfVersion: {$ref: '#/components/schemas/IfVersion'}
         Result: {$ref: '#/components/schemas/Result'}
         Filter: {$ref: '#/components/schemas/MessageFilter'}
         PerSecond: {$ref: '#/components/schemas/TaskRate'}
@@ -3830,6 +3833,17 @@ components:
       type: boolean
       description: |
         With `true`, the `MessageDeduplicationId` also finds a dead or kept job. A delete then needs the right `manage`.
+    IfVersion:
+      type: string
+      maxLength: 64
+      description: |
+        The `Version` that a peek has shown. If the job has moved on since, nothing changes, and the request fails with `job_changed`.
+        A stop or a signal ignores new steps of the same attempt, unless one is a commit. Only with an ID or a key.
+    OnlyFailed:
+      type: boolean
+      description: |
+        Makes the return a retry, which takes only a dead job, a dead letter that neither runs nor waits, or a job in its retry delay.
+        It fails with `wrong_state` for any other job, and a `Filter` selects no other. Not with `ReceiptHandle`.
     GroupOfKey:
       type: string
       pattern: '^[^\x00-\x1f\x7f]{0,128}$'
@@ -3874,6 +3888,8 @@ components:
         MessageDeduplicationId: {$ref: '#/components/schemas/KeyOfMessage'}
         MessageGroupId: {$ref: '#/components/schemas/GroupOfKey'}
         Ended: {$ref: '#/components/schemas/Ended'}
+        IfVersion: {$ref: '#/components/schemas/IfVersion'}
+        OnlyFailed: {$ref: '#/components/schemas/OnlyFailed'}
         Error: {$ref: '#/components/schemas/FailureReason'}
         DelaySeconds: {$ref: '#/components/schemas/ReturnDelay'}
         Dead: {$ref: '#/components/schemas/Dead'}
@@ -3979,6 +3995,7 @@ components:
         MessageDeduplicationId: {$ref: '#/components/schemas/KeyOfMessage'}
         MessageGroupId: {$ref: '#/components/schemas/GroupOfKey'}
         Ended: {$ref: '#/components/schemas/Ended'}
+        IfVersion: {$ref: '#/components/schemas/IfVersion'}
         Result: {$ref: '#/components/schemas/Result'}
     ChangeMessageVisibilityBatch:
       type: object
@@ -4024,6 +4041,8 @@ components:
         MessageDeduplicationId: {$ref: '#/components/schemas/KeyOfMessage'}
         MessageGroupId: {$ref: '#/components/schemas/GroupOfKey'}
         Ended: {$ref: '#/components/schemas/Ended'}
+        IfVersion: {$ref: '#/components/schemas/IfVersion'}
+        OnlyFailed: {$ref: '#/components/schemas/OnlyFailed'}
         Error: {$ref: '#/components/schemas/FailureReason'}
         DelaySeconds: {$ref: '#/components/schemas/ReturnDelay'}
         Dead: {$ref: '#/components/schemas/Dead'}
@@ -4151,7 +4170,7 @@ components:
           type: integer
           format: int64
           description: |
-            The number of messages that were deleted, changed their state, lost their key or could not move before their turn.
+            The number of messages that were deleted, stopped matching the filter, lost their key or could not move before their turn.
             A stop with `BeforeCommit` also skips jobs whose commit has begun.
         filter: {$ref: '#/components/schemas/MessageFilter'}
         created: {type: string, format: date-time}
@@ -4199,6 +4218,7 @@ components:
         Body: {type: string}
         Attributes: {$ref: '#/components/schemas/MessageAttributes'}
         State: {type: string, enum: [ready, delayed, leased, dead, done, cancelled, expired]}
+        Version: {type: string, description: 'An opaque text for `IfVersion`. It is missing during an upgrade from 0.7, and for a job that has died into another queue.'}
         Since: {type: string, format: date-time, description: When the message entered its state.}
         Until: {type: string, format: date-time, description: 'When the lease or the delay expires, or a finished job is deleted.'}
         Worker: {type: string, description: 'The worker that holds the lease or has finished the job, if it has given its name.'}
@@ -4321,6 +4341,7 @@ components:
         MessageId: {$ref: '#/components/schemas/MessageID'}
         MessageDeduplicationId: {$ref: '#/components/schemas/KeyOfMessage'}
         MessageGroupId: {$ref: '#/components/schemas/GroupOfKey'}
+        IfVersion: {$ref: '#/components/schemas/IfVersion'}
         Reason: {type: string, maxLength: 256, description: A text for the handler.}
         Force: {type: boolean, description: 'Rolls back a job that has died during its commit. It needs `manage`, and takes no `Filter`.'}
         BeforeCommit:
@@ -4592,6 +4613,7 @@ components:
         MessageId: {type: string, description: 'The ID of the job. Unless you have sent the job, you need the right `manage`.'}
         MessageDeduplicationId: {type: string, description: 'The key of the job. It also finds a dead job.'}
         MessageGroupId: {$ref: '#/components/schemas/GroupOfKey'}
+        IfVersion: {$ref: '#/components/schemas/IfVersion'}
         Name: {$ref: '#/components/schemas/StepName'}
         Value: {$ref: '#/components/schemas/StepValue'}
     SignalledMessage:

@@ -5635,19 +5635,22 @@ type PeekedMessage struct {
 	Failures  []*Failure             `protobuf:"bytes,9,rep,name=failures,proto3" json:"failures,omitempty"` // from oldest to newest
 	Source    string                 `protobuf:"bytes,10,opt,name=source,proto3" json:"source,omitempty"`    // as in Delivery
 	// The fields of a finished job are those of its last attempt, but until_ms is when it is removed.
-	ReceivedMs    int64     `protobuf:"varint,11,opt,name=received_ms,json=receivedMs,proto3" json:"received_ms,omitempty"` // of a finished job; 0: no attempt was under way
-	Progress      string    `protobuf:"bytes,12,opt,name=progress,proto3" json:"progress,omitempty"`
-	Result        string    `protobuf:"bytes,13,opt,name=result,proto3" json:"result,omitempty"`
-	KeepS         uint32    `protobuf:"varint,14,opt,name=keep_s,json=keepS,proto3" json:"keep_s,omitempty"`
-	Queue         string    `protobuf:"bytes,15,opt,name=queue,proto3" json:"queue,omitempty"`                              // where the job is now, if it has left the queue of the query
-	WaitsFor      uint64    `protobuf:"varint,16,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`       // number of the leased job that this one has replaced
-	ReplacedBy    uint64    `protobuf:"varint,17,opt,name=replaced_by,json=replacedBy,proto3" json:"replaced_by,omitempty"` // number of the job that has replaced this one
-	Waiting       *Waiting  `protobuf:"bytes,18,opt,name=waiting,proto3" json:"waiting,omitempty"`                          // absent: it does not wait. Without a deadline, until_ms is 0
-	StepCount     uint32    `protobuf:"varint,19,opt,name=step_count,json=stepCount,proto3" json:"step_count,omitempty"`
-	Steps         []*Step   `protobuf:"bytes,20,rep,name=steps,proto3" json:"steps,omitempty"` // only for a query that names the job. Values need the right receive
-	Stop          *Stop     `protobuf:"bytes,30,opt,name=stop,proto3" json:"stop,omitempty"`   // absent: none
-	Restarts      uint32    `protobuf:"varint,31,opt,name=restarts,proto3" json:"restarts,omitempty"`
-	Rollback      *Rollback `protobuf:"bytes,32,opt,name=rollback,proto3" json:"rollback,omitempty"` // absent: it has neither compensations nor a commit
+	ReceivedMs int64     `protobuf:"varint,11,opt,name=received_ms,json=receivedMs,proto3" json:"received_ms,omitempty"` // of a finished job; 0: no attempt was under way
+	Progress   string    `protobuf:"bytes,12,opt,name=progress,proto3" json:"progress,omitempty"`
+	Result     string    `protobuf:"bytes,13,opt,name=result,proto3" json:"result,omitempty"`
+	KeepS      uint32    `protobuf:"varint,14,opt,name=keep_s,json=keepS,proto3" json:"keep_s,omitempty"`
+	Queue      string    `protobuf:"bytes,15,opt,name=queue,proto3" json:"queue,omitempty"`                              // where the job is now, if it has left the queue of the query
+	WaitsFor   uint64    `protobuf:"varint,16,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`       // number of the leased job that this one has replaced
+	ReplacedBy uint64    `protobuf:"varint,17,opt,name=replaced_by,json=replacedBy,proto3" json:"replaced_by,omitempty"` // number of the job that has replaced this one
+	Waiting    *Waiting  `protobuf:"bytes,18,opt,name=waiting,proto3" json:"waiting,omitempty"`                          // absent: it does not wait. Without a deadline, until_ms is 0
+	StepCount  uint32    `protobuf:"varint,19,opt,name=step_count,json=stepCount,proto3" json:"step_count,omitempty"`
+	Steps      []*Step   `protobuf:"bytes,20,rep,name=steps,proto3" json:"steps,omitempty"` // only for a query that names the job. Values need the right receive
+	Stop       *Stop     `protobuf:"bytes,30,opt,name=stop,proto3" json:"stop,omitempty"`   // absent: none
+	Restarts   uint32    `protobuf:"varint,31,opt,name=restarts,proto3" json:"restarts,omitempty"`
+	Rollback   *Rollback `protobuf:"bytes,32,opt,name=rollback,proto3" json:"rollback,omitempty"` // absent: it has neither compensations nor a commit
+	// See fsm/version.go.
+	Version       string `protobuf:"bytes,40,opt,name=version,proto3" json:"version,omitempty"` // empty for the note of a job that has moved
+	Failed        bool   `protobuf:"varint,41,opt,name=failed,proto3" json:"failed,omitempty"`  // MessageReturn.only_failed would take it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5841,6 +5844,20 @@ func (x *PeekedMessage) GetRollback() *Rollback {
 		return x.Rollback
 	}
 	return nil
+}
+
+func (x *PeekedMessage) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
+}
+
+func (x *PeekedMessage) GetFailed() bool {
+	if x != nil {
+		return x.Failed
+	}
+	return false
 }
 
 type QueueList struct {
@@ -8894,7 +8911,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05ahead\x18\x06 \x01(\x04R\x05ahead\x12\x16\n" +
 	"\x06others\x18\a \x01(\x04R\x06others\x124\n" +
 	"\x05queue\x18\b \x01(\v2\x1e.fastqueue.fsm.admin.QueueInfoR\x05queue\x12\x14\n" +
-	"\x05limit\x18\t \x01(\tR\x05limit\"\x97\x06\n" +
+	"\x05limit\x18\t \x01(\tR\x05limit\"\xd5\x06\n" +
 	"\rPeekedMessage\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x120\n" +
 	"\amessage\x18\x02 \x01(\v2\x16.fastqueue.fsm.MessageR\amessage\x121\n" +
@@ -8923,7 +8940,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05steps\x18\x14 \x03(\v2\x13.fastqueue.fsm.StepR\x05steps\x12'\n" +
 	"\x04stop\x18\x1e \x01(\v2\x13.fastqueue.fsm.StopR\x04stop\x12\x1a\n" +
 	"\brestarts\x18\x1f \x01(\rR\brestarts\x123\n" +
-	"\brollback\x18  \x01(\v2\x17.fastqueue.fsm.RollbackR\brollback\"W\n" +
+	"\brollback\x18  \x01(\v2\x17.fastqueue.fsm.RollbackR\brollback\x12\x1e\n" +
+	"\aversion\x18( \x01(\tB\x04\x88\xb5\x18\aR\aversion\x12\x1c\n" +
+	"\x06failed\x18) \x01(\bB\x04\x88\xb5\x18\aR\x06failed\"W\n" +
 	"\tQueueList\x126\n" +
 	"\x06queues\x18\x01 \x03(\v2\x1e.fastqueue.fsm.admin.QueueInfoR\x06queues\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\"\xa6\x01\n" +

@@ -1266,8 +1266,9 @@ type MessageReturn struct {
 	Pause       *PauseRequest  `protobuf:"bytes,17,opt,name=pause,proto3" json:"pause,omitempty"`                                 // only with the receipt of a delivery
 	Technical   bool           `protobuf:"varint,18,opt,name=technical,proto3" json:"technical,omitempty"`                        // with dead: no handler has decided to give up
 	// Only with an ID or a key. See fsm/repair.go.
-	Body          *string `protobuf:"bytes,19,opt,name=body,proto3,oneof" json:"body,omitempty"` // replaces that of the job. Absent: it stays
-	Rerun         bool    `protobuf:"varint,20,opt,name=rerun,proto3" json:"rerun,omitempty"`    // makes a new job of a finished one, and has no other option
+	Body          *string `protobuf:"bytes,19,opt,name=body,proto3,oneof" json:"body,omitempty"`                          // replaces that of the job. Absent: it stays
+	Rerun         bool    `protobuf:"varint,20,opt,name=rerun,proto3" json:"rerun,omitempty"`                             // makes a new job of a finished one, and has no other option
+	OnlyFailed    bool    `protobuf:"varint,30,opt,name=only_failed,json=onlyFailed,proto3" json:"only_failed,omitempty"` // rejects a job that is no failure. See fsm/version.go
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1438,6 +1439,13 @@ func (x *MessageReturn) GetBody() string {
 func (x *MessageReturn) GetRerun() bool {
 	if x != nil {
 		return x.Rerun
+	}
+	return false
+}
+
+func (x *MessageReturn) GetOnlyFailed() bool {
+	if x != nil {
+		return x.OnlyFailed
 	}
 	return false
 }
@@ -2012,8 +2020,9 @@ type Receipt struct {
 	Key      string                 `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`            // NewMessage.key
 	Group    string                 `protobuf:"bytes,5,opt,name=group,proto3" json:"group,omitempty"`        // of the key, if keys belong to groups. Otherwise empty
 	// The receipt also counts after later deliveries, as in SQS. See fsm/earlier_receipt.go.
-	Lenient       bool `protobuf:"varint,6,opt,name=lenient,proto3" json:"lenient,omitempty"`
-	Ended         bool `protobuf:"varint,7,opt,name=ended,proto3" json:"ended,omitempty"` // the key also finds a dead or kept job
+	Lenient       bool   `protobuf:"varint,6,opt,name=lenient,proto3" json:"lenient,omitempty"`
+	Ended         bool   `protobuf:"varint,7,opt,name=ended,proto3" json:"ended,omitempty"`    // the key also finds a dead or kept job
+	Version       string `protobuf:"bytes,8,opt,name=version,proto3" json:"version,omitempty"` // with an ID or a key: the job must still have it. See fsm/version.go
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2095,6 +2104,13 @@ func (x *Receipt) GetEnded() bool {
 		return x.Ended
 	}
 	return false
+}
+
+func (x *Receipt) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
 }
 
 // Error is a rejection. It has no sentence, because results are part of the state hash. httpd writes the sentences.
@@ -5347,7 +5363,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\rReturnMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x126\n" +
 	"\areturns\x18\x02 \x03(\v2\x1c.fastqueue.fsm.MessageReturnR\areturns\x12F\n" +
-	"\x0fidempotency_key\x18\x03 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\"\xb5\x05\n" +
+	"\x0fidempotency_key\x18\x03 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\"\xdc\x05\n" +
 	"\rMessageReturn\x120\n" +
 	"\areceipt\x18\x01 \x01(\v2\x16.fastqueue.fsm.ReceiptR\areceipt\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1c\n" +
@@ -5371,7 +5387,9 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x05pause\x18\x11 \x01(\v2\x1b.fastqueue.fsm.PauseRequestR\x05pause\x12\x1c\n" +
 	"\ttechnical\x18\x12 \x01(\bR\ttechnical\x12\x17\n" +
 	"\x04body\x18\x13 \x01(\tH\x01R\x04body\x88\x01\x01\x12\x14\n" +
-	"\x05rerun\x18\x14 \x01(\bR\x05rerunB\n" +
+	"\x05rerun\x18\x14 \x01(\bR\x05rerun\x12%\n" +
+	"\vonly_failed\x18\x1e \x01(\bB\x04\x88\xb5\x18\aR\n" +
+	"onlyFailedB\n" +
 	"\n" +
 	"\b_delay_sB\a\n" +
 	"\x05_body\"\xbf\x03\n" +
@@ -5422,7 +5440,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x0fidempotency_key\x18\x05 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\x12\x12\n" +
 	"\x04stop\x18\x06 \x01(\bR\x04stop\x12\x14\n" +
 	"\x05force\x18\a \x01(\bR\x05force\x12#\n" +
-	"\rbefore_commit\x18\b \x01(\bR\fbeforeCommit\"\xab\x01\n" +
+	"\rbefore_commit\x18\b \x01(\bR\fbeforeCommit\"\xcb\x01\n" +
 	"\aReceipt\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\x04R\x05queue\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x1a\n" +
@@ -5430,7 +5448,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x03key\x18\x04 \x01(\tR\x03key\x12\x14\n" +
 	"\x05group\x18\x05 \x01(\tR\x05group\x12\x18\n" +
 	"\alenient\x18\x06 \x01(\bR\alenient\x12\x14\n" +
-	"\x05ended\x18\a \x01(\bR\x05ended\"\xd8\x01\n" +
+	"\x05ended\x18\a \x01(\bR\x05ended\x12\x1e\n" +
+	"\aversion\x18\b \x01(\tB\x04\x88\xb5\x18\aR\aversion\"\xd8\x01\n" +
 	"\x05Error\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\x12\x14\n" +

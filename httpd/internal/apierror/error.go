@@ -254,6 +254,10 @@ var Explanations = map[string]explanation{
 		"Wait for the job's end, or make it dead first. Then make sure that the commit had no effect."},
 	fsm.CodeNotDead: {http.StatusConflict, "Only a dead job can redo a step, or a dead letter that neither runs nor waits. " +
 		"Nothing was changed. Wait for the job's end, or make it dead first."},
+	fsm.CodeJobChanged: {http.StatusConflict, "The job has moved on since you looked at it, and is {name} now. " +
+		"Nothing was changed. Look at it again."},
+	fsm.CodeNotFailed: {http.StatusConflict, "A retry takes only a dead job, a dead letter or a job in its retry delay, and this job is {name}. " +
+		`Nothing was changed. To start it now, end its wait or take it from its worker, use "fastqueue return" with its ID.`},
 	fsm.CodeEditOfRunning: {http.StatusConflict, "The body cannot change while a worker has the job. Nothing was changed. " +
 		"Wait until the attempt has ended, or make the job dead first."},
 	fsm.CodeEditOfWaiting: {http.StatusConflict, "The job waits for a time, a signal or other jobs, and a retry would end that wait. " +

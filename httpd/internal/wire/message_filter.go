@@ -143,7 +143,7 @@ func (in *selection) Task(name MessageName) (*fsmpb.CreateTask, error) {
 	case in.Filter == nil:
 		return nil, nil
 	case name != MessageName{}:
-		return nil, apierror.Invalid("Filter", "not be given with ReceiptHandle, MessageId or MessageDeduplicationId. Use one of them")
+		return nil, apierror.Invalid("Filter", "not be given with ReceiptHandle, MessageId, MessageDeduplicationId or IfVersion. Use one of them")
 	}
 	filter, err := in.Filter.encode()
 	if err != nil {

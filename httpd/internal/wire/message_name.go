@@ -15,7 +15,12 @@ type MessageName struct {
 	Key       string `json:"MessageDeduplicationId"`
 	Group     string `json:"MessageGroupId"`    // of the key, if keys belong to groups
 	Ended     bool   `json:"Ended,case:strict"` // the key also finds a dead or kept job
+
+	Version string `json:"IfVersion,case:strict"` // the job must still have it
 }
+
+// maxVersionBytes is more than any version of a job has.
+const maxVersionBytes = 64
 
 // Check returns an error unless exactly one field is given, or a key with its group. field returns the name of a field for error
 // messages.
@@ -29,6 +34,8 @@ func (m MessageName) Check(field func(name string) string) error {
 		return apierror.Invalid(field("MessageGroupId"), "be given only with MessageDeduplicationId")
 	case m.Ended && m.Key == "":
 		return apierror.Invalid(field("Ended"), "be given only with MessageDeduplicationId")
+	case m.Version != "" && (m.Handle != "" || !input.IsLabel(m.Version, maxVersionBytes)):
+		return apierror.Invalid(field("IfVersion"), "be the Version that a peek has shown, and not be given with ReceiptHandle")
 	case m.MessageID != "":
 		return CheckMessageID(field("MessageId"), m.MessageID)
 	case m.Key != "" && !input.IsLabel(m.Key, fsm.MaxKeyBytes):

@@ -115,6 +115,7 @@ type PeekedMessage struct {
 	Body       string     `json:"Body"`
 	Attributes Attributes `json:"Attributes"`
 	State      string     `json:"State"`
+	Version    string     `json:"Version,omitempty"`
 	Since      Timestamp  `json:"Since"`
 	Until      *Timestamp `json:"Until,omitempty"`
 	Worker     string     `json:"Worker,omitempty"`
@@ -211,7 +212,7 @@ func peekedMessageOf(m *fsmpb.PeekedMessage) (PeekedMessage, error) {
 	return PeekedMessage{
 		ID: fsm.MessageID(m.GetNumber()), Body: content.GetBody(), Attributes: content.GetAttributes(),
 		State: StateName(m.GetState()), Since: TimestampOf(m.GetSinceMs()), Until: TimestampOrNull(m.GetUntilMs()),
-		Worker: m.GetWorker(), Renewed: TimestampOrNull(m.GetRenewedMs()),
+		Version: m.GetVersion(), Worker: m.GetWorker(), Renewed: TimestampOrNull(m.GetRenewedMs()),
 		Sent: TimestampOrNull(m.GetMessage().GetSentMs()), Attempts: m.GetAttempts(),
 		Priority: m.GetMessage().GetPriority(), Group: m.GetMessage().GetGroup(), Key: m.GetMessage().GetKey(), Failures: FailuresOf(m.GetFailures()), Source: m.GetSource(),
 		Keep: m.GetKeepS(), Set: m.GetMessage().GetSet(), Progress: m.GetProgress(), Received: TimestampOrNull(m.GetReceivedMs()),
@@ -249,6 +250,7 @@ func PeekSize(messages []*fsmpb.PeekedMessage) (text, memory int64) {
 		received.Deliveries = append(received.Deliveries, &fsmpb.Delivery{
 			Message: m.GetMessage(), Source: m.GetSource(), Failures: m.GetFailures(), Steps: m.GetSteps(),
 		})
+		text += int64(len(`"Version":"",`) + len(m.GetVersion()))
 		if m.GetKeepS() > 0 || m.GetProgress() != "" || m.GetMessage().GetSet() != "" {
 			text += quota.EscapedBytes(m.GetProgress()) + quota.EscapedBytes(m.GetResult()) + quota.EscapedBytes(m.GetWorker()) + 2*quota.KeepOverhead + quota.MaxResultBytes
 			memory += int64(len(m.GetResult()))

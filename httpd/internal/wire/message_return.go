@@ -39,6 +39,8 @@ type MessageReturn struct {
 
 	Pause *PauseRequest `json:"Pause"`
 
+	OnlyFailed bool `json:"OnlyFailed"` // rejects a job that is neither dead nor in its back-off
+
 	Body  *string `json:"MessageBody"` // replaces that of the job
 	Rerun bool    `json:"Rerun"`       // makes a new job of a finished one
 }
@@ -70,6 +72,8 @@ func (m *MessageReturn) addRepairs(out *fsmpb.MessageReturn, field func(name str
 		return apierror.Invalid(field("RollBack"), "be given only with ReceiptHandle and Dead. To roll another job back, stop it")
 	case m.Technical && (!isWorker || !m.Dead):
 		return apierror.Invalid(field("Technical"), "be given only with ReceiptHandle and Dead")
+	case m.OnlyFailed && isWorker:
+		return apierror.Invalid(field("OnlyFailed"), "not be given with ReceiptHandle, because it is for the retry of a job that has failed")
 	case m.Unread != nil && !isWorker:
 		return apierror.Invalid(field("UnreadSignals"), "be given only with ReceiptHandle")
 	case (m.KeepSignals || len(m.RedoCalls) > 0) && (isWorker || m.Dead):
@@ -82,7 +86,7 @@ func (m *MessageReturn) addRepairs(out *fsmpb.MessageReturn, field func(name str
 			return err
 		}
 	}
-	out.RollBack, out.Technical, out.KeepSignals = m.RollBack, m.Technical, m.KeepSignals
+	out.RollBack, out.Technical, out.KeepSignals, out.OnlyFailed = m.RollBack, m.Technical, m.KeepSignals, m.OnlyFailed
 	out.Redo, out.RedoCalls = slices.Concat(m.Redo, m.RedoCalls), m.RedoCalls
 	if m.Unread != nil {
 		out.Unread = &fsmpb.UnreadSignals{Positions: m.Unread}

@@ -194,6 +194,8 @@ type SignalFields struct {
 	Group string `json:"MessageGroupId"` // of the key, if keys belong to groups
 	Name  string `json:"Name"`
 	Value string `json:"Value"`
+
+	Version string `json:"IfVersion"`
 }
 
 // Encode validates the signal. given are the idempotency keys of the request.
@@ -205,7 +207,7 @@ func (in *SignalFields) encode(given []string, action string) (*fsmpb.SignalMess
 	if in.ID == "" && in.Key == "" {
 		return nil, apierror.Invalid("MessageId", "be given, or instead MessageDeduplicationId")
 	}
-	name := MessageName{MessageID: in.ID, Key: in.Key, Group: in.Group}
+	name := MessageName{MessageID: in.ID, Key: in.Key, Group: in.Group, Version: in.Version}
 	if err := name.Check(func(name string) string { return name }); err != nil {
 		return nil, err
 	}
@@ -215,7 +217,7 @@ func (in *SignalFields) encode(given []string, action string) (*fsmpb.SignalMess
 	if err := checkStepValue("Value", in.Value); err != nil {
 		return nil, err
 	}
-	out := &fsmpb.SignalMessage{Job: &fsmpb.Receipt{Key: in.Key, Group: in.Group}, Name: in.Name, Value: in.Value}
+	out := &fsmpb.SignalMessage{Job: &fsmpb.Receipt{Key: in.Key, Group: in.Group, Version: in.Version}, Name: in.Name, Value: in.Value}
 	out.Job.Number, _ = fsm.ParseMessageID(in.ID)
 	key, err := idempotencyKey(given, action, nil, nil)
 	if key != nil {

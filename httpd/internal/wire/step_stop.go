@@ -15,7 +15,8 @@ type StopFields struct {
 	Reason decode.FreeText `json:"Reason"`
 	Force  bool            `json:"Force"` // the commit of the dead job had no effect
 
-	BeforeCommit bool `json:"BeforeCommit"` // reject the stop if it comes too late for a rollback
+	BeforeCommit bool   `json:"BeforeCommit"` // reject the stop if it comes too late for a rollback
+	Version      string `json:"IfVersion"`
 }
 
 // StopRequest is the JSON of StopMessage.
@@ -30,7 +31,7 @@ func (in *StopRequest) StopTask() (*fsmpb.CreateTask, error) {
 	if in.Filter == nil && !in.Rate.Given && !in.Max.Given {
 		return nil, nil
 	}
-	task, err := in.Task(MessageName{MessageID: in.ID, Key: in.Key, Group: in.Group})
+	task, err := in.Task(MessageName{MessageID: in.ID, Key: in.Key, Group: in.Group, Version: in.Version})
 	switch {
 	case err != nil:
 		return nil, err
@@ -50,7 +51,7 @@ func (in *StopFields) Encode(given []string) (*fsmpb.SignalMessage, error) {
 	if err != nil {
 		return nil, err
 	}
-	signal := SignalFields{ID: in.ID, Key: in.Key, Group: in.Group, Name: "stop", Value: reason}
+	signal := SignalFields{ID: in.ID, Key: in.Key, Group: in.Group, Version: in.Version, Name: "stop", Value: reason}
 	if in.Force { // so that an idempotency key tells the two apart
 		signal.Name = "force"
 	}

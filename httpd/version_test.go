@@ -1,0 +1,68 @@
+package httpd
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/fastqueue/fastqueue/fsm"
+)
+
+// seen returns the fields that name a job of q as a peek shows it now.
+func (a *api) seen(id string) string {
+	a.t.Helper()
+	job := a.action("q", "PeekMessage", `"MessageId":%q`, id).fields["Messages"].([]any)[0].(map[string]any)
+	return fmt.Sprintf(`"MessageId":%q,"IfVersion":%q`, id, job["Version"])
+}
+
+func TestEveryActionTakesAVersion(t *testing.T) {
+	for _, test := range []struct{ action, fields string }{
+		{"ReturnMessage", ``},
+		{"ReturnMessage", `,"MessageBody":"edited"`},
+		{"ReturnMessage", `,"Dead":true`},
+		{"ReturnMessage", `,"Queue":"other"`},
+		{"DeleteMessage", ``},
+		{"DeleteMessage", `,"Send":[{"Queue":"other","MessageBody":"x"}]`},
+		{"StopMessage", ``},
+		{"SignalMessage", `,"Name":"approval"`},
+	} {
+		a := newStateAPI(t)
+		a.must("POST", "/v1/queues", `{"name":"q"}`)
+		a.must("POST", "/v1/queues", `{"name":"other"}`)
+		id, receipt := a.startJob("q", "")
+		running := a.seen(id)
+		a.shows(a.action("q", "ReturnMessage", `"ReceiptHandle":%q,"Error":"down","Dead":true`, receipt), `{"State":"dead"}`)
+		dead := a.seen(id)
+
+		a.rejectsWith(a.action("q", test.action, "%s%s", running, test.fields), 409, fsm.CodeJobChanged, "is dead now")
+		for _, batch := range []string{"ReturnMessageBatch", "DeleteMessageBatch"} {
+			a.shows(a.action("q", batch, `"Entries":[{"Id":"a",%s}]`, running), `{"Failed":[{"Code":"job_changed"}]}`)
+		}
+		a.shows(a.action("q", test.action, "%s%s", dead, test.fields), `{}`)
+	}
+}
+
+func TestConditionsAreForOperators(t *testing.T) {
+	a := newStateAPI(t)
+	a.must("POST", "/v1/queues", `{"name":"q"}`)
+	id, receipt := a.startJob("q", "")
+	a.rejectsWith(a.action("q", "ReturnMessage", `"MessageId":%q,"OnlyFailed":true`, id), 409, "wrong_state", "this job is leased")
+	a.rejectsWith(a.action("q", "ReturnMessage", `"ReceiptHandle":%q,"OnlyFailed":true`, receipt), 400, "invalid", "OnlyFailed")
+	for _, action := range []string{"ReturnMessage", "DeleteMessage"} {
+		a.rejectsWith(a.action("q", action, `"ReceiptHandle":%q,"IfVersion":"v"`, receipt), 400, "invalid", "IfVersion")
+	}
+	for _, action := range []string{"ReturnMessage", "DeleteMessage", "StopMessage"} {
+		a.rejectsWith(a.action("q", action, `"Filter":{"State":"any"},"IfVersion":"v"`), 400, "invalid", "IfVersion")
+	}
+}
+
+// A node must not drop a condition that some members cannot check.
+func TestConditionsWaitForTheUpgrade(t *testing.T) {
+	a := newUpgradingAPI(t)
+	id := a.sendTo("q", "")
+	if job := a.action("q", "PeekMessage", `"MessageId":%q`, id).fields["Messages"].([]any)[0].(map[string]any); job["Version"] != nil {
+		t.Errorf("the job has the version %v", job["Version"])
+	}
+	for _, condition := range []string{`"IfVersion":"v"`, `"OnlyFailed":true`} {
+		a.expectError(a.action("q", "ReturnMessage", `"MessageId":%q,%s`, id, condition), 409, fsm.CodeUpgradeUnfinished)
+	}
+}
