@@ -30,7 +30,7 @@ const (
 func IsFlagOnly(name string) bool {
 	switch name {
 	case "yes", "at", "can", "cancel", "create", "delete", "exec", "file", "if-empty", "key", "post", "prune", "redo", "result", "set", "token",
-		"force", "keep-signals", "redo-call", "before-commit":
+		"force", "keep-signals", "redo-call", "before-commit", "if-version":
 		return true
 	}
 	return false

@@ -34,8 +34,8 @@ loses its lease. Workers use the receipt handles that "fastqueue receive" prints
 only the right to send. With --ended, they need the right to manage the queue. To let a job with steps clean up, use
 "fastqueue stop" instead.
 
-Without messages, filters such as --state and --error select them, as in "fastqueue peek". The command asks for confirmation, and the
-cluster then deletes them as a task.
+Without messages, filters such as --state and --error select them, as in "fastqueue peek". The command counts them and asks for
+confirmation. The cluster then deletes them as a task, without those that have come to match since the question.
 
 The command fails for messages that are deleted already, and for handles of messages that were received or returned again since.
 The exit code is 3, or 7 if it deleted some of the messages.`,
@@ -57,7 +57,7 @@ The exit code is 3, or 7 if it deleted some of the messages.`,
 
 func (o *deleteOptions) deleteMessages(c *cobra.Command, api *client.Client, args []string) error {
 	queue := args[0]
-	names, messages := o.named(args[1:], o.filterFlags.filter.Group)
+	names, messages := o.selected(args[1:])
 	if len(names) == 0 {
 		return o.deleteAll(c, api, queue)
 	}
@@ -76,7 +76,7 @@ func (o *deleteOptions) deleteAll(c *cobra.Command, api *client.Client, queue st
 		if slices.Contains(finishedStates, o.state) {
 			c.PrintErrln("Deleting a finished job frees its key after the deduplication window, so a send with once then runs it again.")
 		}
-		if err := cli.Confirm(c, "delete the selected messages of the queue "+queue, queue); err != nil {
+		if err := confirmTask(c, api, queue, &o.filter, "delete", ""); err != nil {
 			return err
 		}
 	}

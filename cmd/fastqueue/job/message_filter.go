@@ -126,6 +126,8 @@ func parseSent(text string, now time.Time) (time.Time, error) {
 	switch {
 	case text == "":
 		return time.Time{}, nil
+	case err == nil && (age < 0 || strings.Contains(text, "+")):
+		return now, errors.New("an age has no sign, because it always lies in the past: use one such as 2h or 30d")
 	case err == nil && age != 0 && !strings.ContainsFunc(text, unicode.IsLetter):
 		return now, errors.New("the number has no unit: use an age such as 2h or 30d, or a time such as 2026-12-17 03:15")
 	case err == nil:

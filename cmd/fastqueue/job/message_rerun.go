@@ -52,7 +52,7 @@ func (o *rerunOptions) validate(c *cobra.Command, ids []string) error {
 
 func (o *rerunOptions) rerun(c *cobra.Command, api *client.Client, args []string) error {
 	queue := args[0]
-	names, jobs := o.named(args[1:], o.filterFlags.filter.Group)
+	names, jobs := o.selected(args[1:])
 	if len(names) == 0 {
 		t, err := api.RerunAll(c.Context(), queue, o.filter, client.TaskOptions{PerSecond: o.perSecond, Max: o.max})
 		if err != nil {

@@ -25,6 +25,7 @@ type returnOptions struct {
 
 	redo, redoCalls []string
 	keepSignals     bool
+	onlyFailed      bool
 
 	body, bodyFile string
 }
@@ -39,7 +40,8 @@ func NewReturnCommand() *cobra.Command {
 
 Operators name messages by the IDs that "fastqueue peek" prints, or one by its --key. This works in every state: dead messages are ready again, delayed
 ones do not wait any longer, and leased ones are taken away from their worker. They get all their attempts again. Messages in a
-dead-letter queue go back to the queue in which they died.
+dead-letter queue go back to the queue in which they died. If you call the command as "fastqueue retry", it takes only failures:
+dead jobs, dead letters, and jobs in their retry delay.
 
 A job keeps its saved steps, and a failed step stays failed if a later step has succeeded. To run a step, a timed-out wait or the
 failed children of a call again, whatever has followed, name it with --redo. This works only for dead jobs and dead letters.
@@ -52,6 +54,7 @@ not count. With --error, the attempt has failed: the messages are delayed for th
 attempts left. Messages that were returned before keep their state.
 
 Without messages, filters such as --state and --error select them, as in "fastqueue peek". The cluster then returns them as a task.
+Without --state, it takes only failures. --worker, --to and --dead need a --state, such as --state any.
 
 The command fails for messages that are deleted, and for handles of messages that were received or returned again since. The exit
 code is 3, or 7 if it returned some of the messages.`,
@@ -68,7 +71,7 @@ code is 3, or 7 if it returned some of the messages.`,
   fastqueue return jobs HANDLE HANDLE --error "invalid address" --dead`,
 		Args:    cobra.MinimumNArgs(1),
 		PreRunE: func(c *cobra.Command, args []string) error { return cli.Usage(o.validate(c, args[1:])) },
-	}, nil, o.returnMessages)
+	}, nil, o.run)
 	f := c.Flags()
 	o.add(f)
 	f.Lookup("error").Usage = "with handles: why the attempt failed, beginning with the kind of failure and a colon; without: beginning of the newest error"
@@ -92,7 +95,12 @@ func (o *returnOptions) validate(c *cobra.Command, messages []string) error {
 		return err
 	}
 	o.reason = o.filterFlags.filter.Error
+	lacksState := len(messages) == 0 && o.key == "" && !cli.IsTyped(c.Flags().Lookup("state"))
+	hasHandles := slices.ContainsFunc(messages, func(m string) bool { return !isMessageID(m) })
+	o.onlyFailed = lacksState || c.CalledAs() == "retry" && !hasHandles
 	switch {
+	case lacksState && (o.filter.Worker != "" || o.to != "" || o.dead):
+		return errors.New("with --worker, --to or --dead, say which messages you mean: add --state, such as --state dead or --state any")
 	case o.dead && o.to != "":
 		return errors.New("--dead has no effect with --to: use one of them")
 	case o.dead && o.keepSignals:
@@ -127,9 +135,28 @@ func (o *returnOptions) validateRedo(flag string, names, messages []string) erro
 	return nil
 }
 
+// run returns the messages. A cluster whose upgrade is unfinished cannot tell failures from other
+// jobs, so a filter without a state then selects its dead jobs, or its ready dead letters.
+func (o *returnOptions) run(c *cobra.Command, api *client.Client, args []string) error {
+	err := o.returnMessages(c, api, args)
+	if e, ok := errors.AsType[*client.Error](err); !ok || e.Code != client.CodeUpgradeUnfinished || !o.onlyFailed {
+		return err
+	}
+	if o.onlyFailed = false; o.filter.State == "any" {
+		o.filter.State = client.Dead
+		for m := range api.Peek(c.Context(), args[0], client.Filter{State: client.Ready}) {
+			if m.DeadLetterQueueSource != "" {
+				o.filter.State = client.Ready
+			}
+			break
+		}
+	}
+	return o.returnMessages(c, api, args)
+}
+
 func (o *returnOptions) returnMessages(c *cobra.Command, api *client.Client, args []string) error {
 	queue := args[0]
-	names, messages := o.named(args[1:], o.filterFlags.filter.Group)
+	names, messages := o.selected(args[1:])
 	if len(names) == 0 {
 		t, err := o.startTask(c.Context(), api, queue)
 		if err != nil {
@@ -144,7 +171,7 @@ func (o *returnOptions) returnMessages(c *cobra.Command, api *client.Client, arg
 		}
 	}
 	options := client.ReturnOptions{Error: o.reason, Delay: o.delay.Pointer(), Dead: o.dead, Queue: o.to,
-		KeepSignals: o.keepSignals, RedoCalls: o.calls()}
+		KeepSignals: o.keepSignals, RedoCalls: o.calls(), OnlyFailed: o.onlyFailed}
 	results := forEach(c.Context(), messages, func(ctx context.Context, m client.Ref) (r client.EntryResult) {
 		if o.body != "" {
 			r.State, r.Err = api.Edit(ctx, queue, m, o.body, o.redo, options)
@@ -165,7 +192,7 @@ func (o *returnOptions) returnMessages(c *cobra.Command, api *client.Client, arg
 func (o *returnOptions) startTask(ctx context.Context, api *client.Client, queue string) (client.Task, error) {
 	options := client.TaskOptions{
 		PerSecond: o.perSecond, Max: o.max, Delay: o.delay.Value, Dead: o.dead, Queue: o.to,
-		KeepSignals: o.keepSignals, RedoCalls: o.calls(),
+		KeepSignals: o.keepSignals, RedoCalls: o.calls(), OnlyFailed: o.onlyFailed,
 	}
 	if len(o.redo) > 0 {
 		return api.RedoAll(ctx, queue, o.filter, o.redo, options)

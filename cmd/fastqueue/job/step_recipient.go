@@ -13,17 +13,19 @@ import (
 )
 
 // recipientFlags are the flags that the commands signal and stop share.
-type recipientFlags struct{ key, group, idempotencyKey string }
+type recipientFlags struct{ key, group, idempotencyKey, version string }
 
 func (o *recipientFlags) add(f *pflag.FlagSet) {
 	f.StringVar(&o.key, "key", "", "key of the job, instead of its ID")
 	f.StringVar(&o.group, "group", "", "group of --key, if each group has its own keys")
 	f.StringVar(&o.idempotencyKey, "idempotency-key", "",
 		"key that makes it safe to run the command again; 1 to 128 bytes of printable UTF-8 (default: a random key)")
+	addVersionFlag(f, &o.version)
 }
 
 func (o *recipientFlags) check(f *pflag.FlagSet) error {
 	return cmp.Or(
+		checkVersion(f, true),
 		checkName(f, "key", o.key, fsm.MaxKeyBytes),
 		checkName(f, "group", o.group, fsm.MaxGroupBytes),
 		checkName(f, "idempotency-key", o.idempotencyKey, fsm.MaxIdempotencyKeyBytes))
@@ -33,12 +35,12 @@ func (o *recipientFlags) check(f *pflag.FlagSet) error {
 func (o *recipientFlags) take(f *pflag.FlagSet, args []string) (job client.Ref, rest []string, err error) {
 	switch {
 	case o.key != "":
-		return client.ByKey(o.key).InGroup(o.group), args, nil
+		return client.ByKey(o.key).InGroup(o.group).IfVersion(o.version), args, nil
 	case !isMessageID(args[0]):
 		const advice = `use one from "fastqueue peek", such as 2f; --key names a job by its key`
 		return job, nil, fmt.Errorf("%q is not the ID of a job: %s", args[0], advice)
 	case cli.IsTyped(f.Lookup("group")):
 		return job, nil, errors.New("--group has no effect without --key")
 	}
-	return client.ByID(args[0]), args[1:], nil
+	return client.ByID(args[0]).IfVersion(o.version), args[1:], nil
 }

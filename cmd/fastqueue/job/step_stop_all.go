@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -41,7 +42,7 @@ func (o *stopOptions) parseFilter(f *pflag.FlagSet) (err error) {
 		return fmt.Errorf("--state %s: finished jobs cannot be stopped: use ready, delayed, leased, dead or any",
 			o.filters.state)
 	}
-	if err := o.limits.validate(); err != nil {
+	if err := cmp.Or(o.limits.validate(), checkVersion(f, false)); err != nil {
 		return err
 	}
 	o.filters.filter.Group = o.group
@@ -52,8 +53,7 @@ func (o *stopOptions) parseFilter(f *pflag.FlagSet) (err error) {
 
 func (o *stopOptions) stopAll(c *cobra.Command, api *client.Client, name string) error {
 	if !o.yes {
-		what := "stop the selected jobs of the queue " + name + ", which rolls them back or cancels them"
-		if err := cli.Confirm(c, what, name); err != nil {
+		if err := confirmTask(c, api, name, o.filter, "stop", ", which rolls them back or cancels them"); err != nil {
 			return err
 		}
 	}

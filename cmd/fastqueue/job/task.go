@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -18,7 +19,21 @@ type selectionFlags struct {
 	filterFlags
 	keyFlag
 	taskLimits
-	filter client.Filter
+	filter  client.Filter
+	version string
+}
+
+// addVersionFlag adds the flag that limits an action to a job which has not moved on.
+func addVersionFlag(f *pflag.FlagSet, version *string) {
+	f.StringVar(version, "if-version", "", `fail and change nothing unless the job still has this Version, which "fastqueue peek --output json" shows`)
+}
+
+// checkVersion rejects an empty version, which is often an unset variable, and one for many jobs.
+func checkVersion(f *pflag.FlagSet, isOneJob bool) error {
+	if flag := f.Lookup("if-version"); flag.Changed && (flag.Value.String() == "" || !isOneJob) {
+		return errors.New("--if-version needs a value, and the ID or --key of one job")
+	}
+	return nil
 }
 
 // taskLimits are the flags that limit the size and the rate of a task.
@@ -28,6 +43,15 @@ func (o *selectionFlags) add(f *pflag.FlagSet) {
 	o.filterFlags.add(f)
 	o.keyFlag.add(f)
 	o.taskLimits.add(f)
+	addVersionFlag(f, &o.version)
+}
+
+// selected returns the messages that the command line names, and their names for errors.
+func (o *selectionFlags) selected(arguments []string) (names []string, messages []client.Ref) {
+	if names, messages = o.named(arguments, o.filterFlags.filter.Group); len(messages) == 1 {
+		messages[0] = messages[0].IfVersion(o.version)
+	}
+	return names, messages
 }
 
 func (o *taskLimits) add(f *pflag.FlagSet) {
@@ -45,7 +69,7 @@ func (o *taskLimits) validate() error {
 // parse checks that the command line has messages, a key or a filter. shared is a flag that works with all of them.
 func (o *selectionFlags) parse(f *pflag.FlagSet, messages []string, shared string) (err error) {
 	named, err := o.check(f, messages, shared)
-	switch {
+	switch err = cmp.Or(err, checkVersion(f, o.key != "" || len(messages) == 1)); {
 	case err != nil || named:
 		return err
 	case !hasFilter(f):
