@@ -76,6 +76,7 @@ func testRetryAndAttributes(s scene) {
 	equal(s, s.drain(a), nil)
 	equal(s, job.ByKey("7").Retry(s.ctx), nil)
 	equal(s, must(ref.Status(s.ctx)).State, client.Ready)
+	equal(s, ref.Retry(s.ctx).(*client.Error).Code, client.CodeWrongState)
 	equal(s, s.drain(a), nil)
 	equal(s, charges, 1)
 	equal(s, ref.Retry(s.ctx, app.RetryOptions{Redo: []string{"charge"}}), nil)

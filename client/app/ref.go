@@ -104,15 +104,15 @@ type RetryOptions struct {
 	KeepSignals bool     // keep the signal of which the job has died
 }
 
-// Retry makes a job that has not finished ready again, like "fastqueue return". By default, its
-// saved steps stay. It needs the permission manage.
+// Retry makes a job ready again that is dead or in its retry delay. For any other job, it fails with
+// client.CodeWrongState. By default, the saved steps stay. It needs the permission manage.
 func (r Ref[Out]) Retry(ctx context.Context, options ...RetryOptions) error {
 	c, err := r.queue.app.Client()
 	if err != nil {
 		return err
 	}
 	o := optional(options)
-	returned := client.ReturnOptions{KeepSignals: o.KeepSignals}
+	returned := client.ReturnOptions{OnlyFailed: true, KeepSignals: o.KeepSignals}
 	if len(o.RedoCalls) > 0 {
 		returned.RedoCalls = &o.RedoCalls
 	}

@@ -57,6 +57,8 @@ var intendedBreaks = []intendedBreak{
 		changelog: "A new API key has no SQS credential",
 		findings:  map[string][]string{apiTest: {"POST /v1/auth/api-keys, request .sqs"}},
 	},
+	{changelog: "A job's `retry()` takes only a failure"},
+	{changelog: "with a filter but no `--state` takes only failures"},
 	{changelog: "a stop is no longer a subclass of a failed step"},
 	{changelog: "TypeScript's `Job` has `turnId`"},
 	{changelog: "no longer declare `edition` and `workflow`"},

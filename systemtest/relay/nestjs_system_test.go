@@ -48,7 +48,7 @@ func followNestJS(t *testing.T, p *guideProject) {
 	locker := db.Connect()
 	_, err := locker.Exec(t.Context(), "BEGIN; LOCK TABLE orders")
 	must(t, err)
-	p.withJobs("await remind.job(2).retry()")
+	p.run("node_modules/.bin/fastqueue return shop.remind --key 2")
 	db.Await("SELECT count(*) FROM pg_locks WHERE NOT granted", "1")
 	server.MustSignal(syscall.SIGTERM)
 	server.Says("stopping: waiting")

@@ -72,6 +72,8 @@ def test_reordered_items_keep_their_results_through_a_retry(queue, children):
     work_off(queue, handle, children, lambda job: give_up() if job.data == "bob" else job.data)
     assert job.status().state == "dead"
     job.retry()
+    with pytest.raises(ConflictError, match="this job is ready"):
+        job.retry()
     work_off(queue, handle, children, lambda job: job.data)
     assert job.result(PATIENCE) == {user: user for user in users}
 

@@ -206,7 +206,7 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
   }
 
   /**
-   * Makes a dead job ready again, like `fastqueue return`. A job that is delayed or running becomes ready, too.
+   * Makes a job ready again that is dead or in its retry delay. For any other job, it fails with `wrong_state`.
    * This needs the right manage.
    */
   async retry(
@@ -224,7 +224,7 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
     const RedoCalls = checkRedo("redoCalls", options.redoCalls);
     const KeepSignals = flagOf("keepSignals", options.keepSignals);
     const { http, path } = this.#source;
-    const body = { Action: "ReturnMessage", ...checked(this.#name), Redo, RedoCalls, KeepSignals };
+    const body = { Action: "ReturnMessage", ...checked(this.#name), OnlyFailed: true, Redo, RedoCalls, KeepSignals };
     const once = { hasIdempotencyKey: true, keyHeader: "Return-Idempotency-Key" } as const;
     this.#logWarnings(await http.call({ method: "POST", path, body, expect: "State", ...once }));
   }

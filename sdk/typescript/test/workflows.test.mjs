@@ -103,6 +103,8 @@ test("a retry warns of a failure that stays, and redo repeats the step despite a
   losses = 1;
   await job.retry({ redo: ["ship"] });
   t.expect([await job.result(), losses]).toEqual([2, -1]);
+  const scheduled = await queue.send(0, { delay: 3600 });
+  await t.expect(scheduled.retry()).rejects.toThrow("wrong_state");
 });
 
 test("the entries of a dead letter name their queue", async (t) => {

@@ -42,7 +42,7 @@ class JobHandle(JobCalls[Out]):
         self._queue._api.run(self._signal(name, value, idempotency_key))
 
     def retry(self, *, redo: str | Sequence[str] = (), redo_calls: str | Sequence[str] = (), keep_signals: bool = False) -> None:
-        """Makes a job that has not finished ready again, like "fastqueue return". It needs the right manage.
+        """Makes a job ready again that is dead or in its retry delay, or raises ConflictError. It needs the right manage.
 
         By default, saved steps stay, except for a failure of which the job has just died. `redo` names up to 100 steps that
         run again, or calls whose failed children do. It raises ConflictError unless the job is dead or an idle dead letter.

@@ -201,14 +201,14 @@ public final class JobHandle<O> {
   }
 
   /**
-   * Makes a dead or other unfinished job ready, with all its attempts and its saved steps. It needs
-   * the right manage. A key names a dead job only with {@code ended} of {@link
+   * Makes a job ready that is dead or in its retry delay, with all its attempts and its saved
+   * steps. It needs the right manage. A key names a dead job only with {@code ended} of {@link
    * JobQueue#jobByKey(String, String, boolean)}.
    *
    * @param redo up to 100 steps that run again, or calls whose failed children run again, whatever
    *     has followed them
-   * @throws FastQueueException.Conflict with {@code redo}, unless the job is dead or an idle dead
-   *     letter
+   * @throws FastQueueException.Conflict for any other job, and with {@code redo} unless the job is
+   *     dead or an idle dead letter
    */
   public void retry(String... redo) {
     retryWith(o -> o.redo(redo));
@@ -220,6 +220,7 @@ public final class JobHandle<O> {
     given.accept(options);
     Map<String, Object> fields = naming(false);
     fields.put("Action", "ReturnMessage");
+    fields.put("OnlyFailed", true);
     fields.putAll(options.fields);
     logWarnings(api.call(new Request("POST", queue.path(), fields, Request.Effect.ONCE, "State")));
   }
