@@ -70,9 +70,9 @@ func TestUnknownFieldsListTheAllowedOnes(t *testing.T) {
 		`{"Action":"SendMessageBatch","Entries":[{"Id":"1","MessageText":"x"}]}`: "Entries[0].MessageText is not a field of this request. " +
 			"Allowed fields: Id, MessageBody, MessageAttributes, DelaySeconds, Priority, MessageGroupId, MessageDeduplicationId, KeepSeconds, IfExists, ReadyAt, Set, Continues, OverflowOwnQueue.",
 		`{"Action":"DeleteMessageBatch","Entries":[{"Id":"1"},{"Handle":"x"}]}`: "Entries[1].Handle is not a field of this request. " +
-			"Allowed fields: Id, ReceiptHandle, MessageId, MessageDeduplicationId, MessageGroupId, Ended, Result.",
+			"Allowed fields: Id, ReceiptHandle, MessageId, MessageDeduplicationId, MessageGroupId, Ended, IfVersion, Result.",
 		`{"Action":"DeleteMessageBatch","Entries":[{"Id":"1","RecieptHandle":"x"}]}`: "Entries[0].RecieptHandle is not a field of this request. " +
-			"Allowed fields: Id, ReceiptHandle, MessageId, MessageDeduplicationId, MessageGroupId, Ended, Result.",
+			"Allowed fields: Id, ReceiptHandle, MessageId, MessageDeduplicationId, MessageGroupId, Ended, IfVersion, Result.",
 	} {
 		if r := a.do("POST", "/v1/queue/q", body); r.status != 400 || r.text("detail") != want {
 			t.Errorf("got  %s\nwant %s", r.body, want)

@@ -35,15 +35,15 @@ func TestPeekShowsMessagesInAllStates(t *testing.T) {
 	a, held := newNight(t)
 	a.node.advance(3 * time.Second)
 	a.must("POST", "/v1/queue/q", fmt.Sprintf(`{"Action":"ChangeMessageVisibility","ReceiptHandle":%q,"VisibilityTimeout":60}`, held))
-	dead := `{"MessageId":"` + idPrefix + `1","Body":"order 1","Attributes":{"kind":"card"},"State":"dead","Since":"2027-01-15T08:00:02Z",` +
+	dead := `{"MessageId":"` + idPrefix + `1","Body":"order 1","Attributes":{"kind":"card"},"State":"dead",` + a.versionField("1") + `"Since":"2027-01-15T08:00:02Z",` +
 		`"Sent":"2027-01-15T08:00:00Z","Attempts":1,"Priority":0,"Failures":[{"Received":"2027-01-15T08:00:00Z","Failed":"2027-01-15T08:00:02Z","Until":null,` +
 		`"Worker":"w1","Error":"timeout: no answer"}]}`
 	a.expect("POST", "/v1/queue/q", `{"Action":"PeekMessage","Filter":{"State":"any"}}`, 200, `{"Messages":[`+dead+`,`+
-		`{"MessageId":"`+idPrefix+`2","Body":"order 2","Attributes":{},"State":"leased","Since":"2027-01-15T08:00:02Z","Until":"2027-01-15T08:01:05Z",`+
+		`{"MessageId":"`+idPrefix+`2","Body":"order 2","Attributes":{},"State":"leased",`+a.versionField("2")+`"Since":"2027-01-15T08:00:02Z","Until":"2027-01-15T08:01:05Z",`+
 		`"Worker":"w2","Renewed":"2027-01-15T08:00:05Z","Sent":"2027-01-15T08:00:00Z","Attempts":1,"Priority":0,"Failures":[]},`+
-		`{"MessageId":"`+idPrefix+`4","Body":"order 4","Attributes":{},"State":"delayed","Since":"2027-01-15T08:00:00Z","Until":"2037-01-12T08:00:00Z",`+
+		`{"MessageId":"`+idPrefix+`4","Body":"order 4","Attributes":{},"State":"delayed",`+a.versionField("4")+`"Since":"2027-01-15T08:00:00Z","Until":"2037-01-12T08:00:00Z",`+
 		`"Sent":"2027-01-15T08:00:00Z","Attempts":0,"Priority":0,"Failures":[]},`+
-		`{"MessageId":"`+idPrefix+`3","Body":"order 3","Attributes":{},"State":"ready","Since":"2027-01-15T08:00:00Z","Sent":"2027-01-15T08:00:00Z",`+
+		`{"MessageId":"`+idPrefix+`3","Body":"order 3","Attributes":{},"State":"ready",`+a.versionField("3")+`"Since":"2027-01-15T08:00:00Z","Sent":"2027-01-15T08:00:00Z",`+
 		`"Attempts":0,"Priority":0,"Failures":[]}]}`)
 	a.expect("POST", "/v1/queue/q", `{"Action":"PeekMessage","MessageId":"1"}`, 200, `{"Messages":[`+dead+`]}`)
 }

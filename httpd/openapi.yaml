@@ -3835,7 +3835,6 @@ components:
         With `true`, the `MessageDeduplicationId` also finds a dead or kept job. A delete then needs the right `manage`.
     IfVersion:
       type: string
-      maxLength: 64
       description: |
         The `Version` that a peek has shown. If the job has moved on since, nothing changes, and the request fails with `job_changed`.
         A stop or a signal ignores new steps of the same attempt, unless one is a commit. Only with an ID or a key.

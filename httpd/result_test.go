@@ -95,7 +95,7 @@ func TestKeptJobShowsProgressAndResult(t *testing.T) {
 	a.finishJob("q", h, "<b>é\x1b</b>")
 	for _, name := range []string{`"MessageId":"1"`, `"MessageDeduplicationId":"k"`, `"Filter":{"State":"done"}`} {
 		a.expect("POST", "/v1/queue/q", `{"Action":"PeekMessage",`+name+`}`, 200, `{"Messages":[{"MessageId":"`+id+`","Body":"x","Attributes":{},`+
-			`"State":"done","Since":"2027-01-15T08:00:05Z","Until":"2027-01-15T08:01:05Z","Worker":"w","Sent":"2027-01-15T08:00:00Z","Attempts":1,`+
+			`"State":"done",`+a.versionField(id)+`"Since":"2027-01-15T08:00:05Z","Until":"2027-01-15T08:01:05Z","Worker":"w","Sent":"2027-01-15T08:00:00Z","Attempts":1,`+
 			`"Priority":0,"MessageDeduplicationId":"k","Failures":[],"KeepSeconds":60,"Received":"2027-01-15T08:00:00Z",`+
 			`"Finished":"2027-01-15T08:00:05Z","Result":"<b>é\u001b</b>"}]}`)
 	}

@@ -7,11 +7,19 @@ import (
 	"github.com/fastqueue/fastqueue/fsm"
 )
 
+// version returns the version of a job of q, or nil.
+func (a *api) version(id string) any {
+	a.t.Helper()
+	return a.action("q", "PeekMessage", `"MessageId":%q`, id).fields["Messages"].([]any)[0].(map[string]any)["Version"]
+}
+
+// versionField returns that field of a peek, with its comma.
+func (a *api) versionField(id string) string { return fmt.Sprintf(`"Version":%q,`, a.version(id)) }
+
 // seen returns the fields that name a job of q as a peek shows it now.
 func (a *api) seen(id string) string {
 	a.t.Helper()
-	job := a.action("q", "PeekMessage", `"MessageId":%q`, id).fields["Messages"].([]any)[0].(map[string]any)
-	return fmt.Sprintf(`"MessageId":%q,"IfVersion":%q`, id, job["Version"])
+	return fmt.Sprintf(`"MessageId":%q,"IfVersion":%q`, id, a.version(id))
 }
 
 func TestEveryActionTakesAVersion(t *testing.T) {
@@ -59,8 +67,8 @@ func TestConditionsAreForOperators(t *testing.T) {
 func TestConditionsWaitForTheUpgrade(t *testing.T) {
 	a := newUpgradingAPI(t)
 	id := a.sendTo("q", "")
-	if job := a.action("q", "PeekMessage", `"MessageId":%q`, id).fields["Messages"].([]any)[0].(map[string]any); job["Version"] != nil {
-		t.Errorf("the job has the version %v", job["Version"])
+	if version := a.version(id); version != nil {
+		t.Errorf("the job has the version %v", version)
 	}
 	for _, condition := range []string{`"IfVersion":"v"`, `"OnlyFailed":true`} {
 		a.expectError(a.action("q", "ReturnMessage", `"MessageId":%q,%s`, id, condition), 409, fsm.CodeUpgradeUnfinished)
