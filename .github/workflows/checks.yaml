@@ -14,23 +14,23 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 45 # with a cold cache
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with: {fetch-depth: 0} # the checks build the released commits
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v6
         with: {go-version: 1.26.x, check-latest: true}
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with: {node-version: 20} # the oldest one that the library supports
-      - uses: actions/setup-python@v5
+      - uses: actions/setup-python@v6
         with: {python-version: '3.11'} # likewise
-      - uses: actions/setup-java@v4
+      - uses: actions/setup-java@v5
         with: {distribution: temurin, java-version: 17, cache: maven} # likewise
       - run: .ci/run
   macos:
     runs-on: macos-15
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
         with: {go-version: 1.26.x, check-latest: true}
       - run: scripts/go.sh test ./...
   # The script lists the steps of the night, so a new step needs no line here. The static steps share a job.
@@ -40,8 +40,8 @@ jobs:
     outputs:
       steps: ${{ steps.list.outputs.steps }}
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
         with: {go-version: 1.26.x, check-latest: true}
       - id: list
         run: |
@@ -58,16 +58,16 @@ jobs:
       matrix:
         step: ${{ fromJSON(needs.plan.outputs.steps) }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with: {fetch-depth: 0}
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v6
         with: {go-version: 1.26.x, check-latest: true}
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with: {node-version: lts/*}
       - if: matrix.step == 'airflow'
-        uses: actions/setup-python@v5
+        uses: actions/setup-python@v6
         with: {python-version: '3.11'} # the version for which Airflow's dependencies are pinned
-      - uses: mamba-org/setup-micromamba@v2 # for the S3 server of the tests
+      - uses: mamba-org/setup-micromamba@v3 # for the S3 server of the tests
       # Some tests mount file systems and create network namespaces, which needs root.
       - run: |
           sudo git config --system --add safe.directory "$PWD"
@@ -76,7 +76,7 @@ jobs:
   vulnerabilities:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
         with: {go-version: 1.26.x, check-latest: true}
       - run: go run golang.org/x/vuln/cmd/govulncheck@latest ./...

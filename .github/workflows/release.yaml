@@ -12,17 +12,17 @@ jobs:
     outputs:
       image: ${{ steps.name.outputs.image }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with: {fetch-depth: 0, persist-credentials: false}
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v6
         with: {go-version: 1.26.x, check-latest: true, cache: false}
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with: {node-version: 20}
-      - uses: actions/setup-python@v5
+      - uses: actions/setup-python@v6
         with: {python-version: '3.11'}
-      - uses: actions/setup-java@v4
+      - uses: actions/setup-java@v5
         with: {distribution: temurin, java-version: 17}
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with: {environment-name: release, create-args: kubernetes-helm=4.2.0}
       - id: name # registries accept only lower case
         run: echo "image=ghcr.io/${GITHUB_REPOSITORY,,}" >>"$GITHUB_OUTPUT"
@@ -30,7 +30,7 @@ jobs:
         env:
           IMAGE_REPOSITORY: ${{ steps.name.outputs.image }}
         run: PATH=$PATH:$MAMBA_ROOT_PREFIX/envs/release/bin scripts/release.sh "$GITHUB_REF_NAME" dist
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with: {name: dist, path: dist, compression-level: 0, retention-days: 7}
       - name: Install a release in containers
         run: |
@@ -47,9 +47,9 @@ jobs:
       GH_TOKEN: ${{ github.token }}
       IMAGE: ${{ needs.build.outputs.image }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with: {persist-credentials: false}
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v7
         with: {name: dist, path: dist}
       - name: Push the image # first, because the chart refers to it
         run: |
