@@ -9,7 +9,6 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
-	"github.com/fastqueue/fastqueue/fsm/history"
 )
 
 const (
@@ -24,9 +23,11 @@ const (
 // the long polls and the tasks.
 type queueCollector struct {
 	descriptions
-	config  *Config
-	replica func() *replica.Replica
-	match   func(queue string) bool // nil: all
+	config      *Config
+	replica     func() *replica.Replica
+	hasCaughtUp func() bool
+	match       func(queue string) bool // nil: all
+	counters    queueCounters
 }
 
 var (
@@ -81,18 +82,15 @@ var (
 // QueueMetrics returns the metrics of the queues whose names match. The limit on series applies to
 // them only, so every queue can be monitored.
 func (n *Node) QueueMetrics(match func(queue string) bool) prometheus.Collector {
-	return &queueCollector{queueDescs, &n.config, n.replica.Load, match}
+	return &queueCollector{descriptions: queueDescs, config: &n.config, replica: n.replica.Load, hasCaughtUp: n.caughtUp.Load, match: match}
 }
 
 // queueSum holds the values of one queue or the sum of several.
 type queueSum struct {
-	delayed, ready, leased, dead, maxLength, longPolls, expired, finished, trimmed, waiting, rolledBack uint64
+	delayed, ready, leased, dead, maxLength, longPolls, finished, waiting uint64
 
-	published, unheard, missed uint64
-	hasTopic, hasSubscriber    bool
-
-	pendingNotices, droppedNotices uint64
-	hasOnDead                      bool
+	pendingNotices uint64
+	hasNotices     bool
 
 	openBytes, finishedBytes int64
 	demand, heldBack         uint64
@@ -100,8 +98,6 @@ type queueSum struct {
 	blockedBy                *fsmpb.Blocker
 	pauseEndMs               int64
 	pausedGroups             uint64
-
-	attempts history.Totals
 }
 
 func (s *queueSum) add(q *fsmpb.QueueInfo, longPolls int, clusterPaused bool) {
@@ -119,27 +115,21 @@ func (s *queueSum) add(q *fsmpb.QueueInfo, longPolls int, clusterPaused bool) {
 	s.dead += q.GetDead()
 	s.maxLength += q.GetSettings().GetMaxLength()
 	s.longPolls += uint64(longPolls)
-	s.expired += q.GetExpired()
 	s.finished += q.GetFinished()
-	s.trimmed += q.GetTrimmed()
-	s.rolledBack += q.GetRolledBack()
 	s.waiting += q.GetWaiting()
-	s.published += q.GetTopics().GetPublished()
-	s.unheard += q.GetTopics().GetUnheard()
-	s.missed += q.GetTopics().GetMissed()
-	s.hasTopic = s.hasTopic || q.GetSettings().GetTopic() != 0
-	s.hasSubscriber = s.hasSubscriber || len(q.GetSettings().GetTopics()) > 0
 	s.pendingNotices += q.GetPendingNotices()
-	s.droppedNotices += q.GetDroppedNotices()
-	s.hasOnDead = s.hasOnDead || q.GetSettings().GetOnDead() != ""
+	s.hasNotices = s.hasNotices || hasNotices(q)
 }
 
 // Collect implements prometheus.Collector.
 func (c *queueCollector) Collect(out chan<- prometheus.Metric) {
 	r := c.replica()
-	if r == nil || c.config.Standby { // the old numbers of a standby that lags would cause alerts
+	// Old numbers would cause alerts. A standby can lag, and after a crash a node begins with the state of its last flush.
+	if r == nil || c.config.Standby || !c.hasCaughtUp() && r.Leadership() == nil {
 		return
 	}
+	c.counters.beginScrape()
+	defer c.counters.endScrape()
 	var waiting map[string]int
 	leads := false
 	if l := r.Leadership(); l != nil {
@@ -171,7 +161,7 @@ func (c *queueCollector) Collect(out chan<- prometheus.Metric) {
 	c.chooseQueues(v, func(q *fsmpb.QueueInfo) {
 		s := empty
 		s.add(q, waiting[q.GetName()], paused)
-		s.attempts = r.FSM().History().Totals(q.GetName())
+		c.counters.show(out, q, r.FSM().History())
 		c.show(out, q.GetName(), s, leads)
 		gauge(out, descQueueNoProgress, secondsSince(v.OldestProgressMS(q), now), q.GetName())
 		gauge(out, descQueueFailing, secondsSince(v.FailingSinceMS(q), now), q.GetName())
@@ -180,11 +170,14 @@ func (c *queueCollector) Collect(out chan<- prometheus.Metric) {
 		showLimiter(out, q)
 	}, func(q *fsmpb.QueueInfo) {
 		others.add(q, waiting[q.GetName()], paused)
-		others.attempts.Add(r.FSM().History().Totals(q.GetName()))
+		c.counters.addToOthers(q, r.FSM().History())
 		summed++
 	})
 	if summed > 0 {
 		c.show(out, otherQueues, others, leads)
+	}
+	if summed > 0 && c.match == nil { // a collector for a pattern serves one scrape, so it sees no increase
+		c.counters.showOthers(out)
 	}
 }
 
@@ -194,34 +187,20 @@ func (c *queueCollector) show(out chan<- prometheus.Metric, queue string, s queu
 	gauge(out, descQueueMessages, float64(s.delayed), queue, "delayed")
 	gauge(out, descQueueMessages, float64(s.dead), queue, "dead")
 	gauge(out, descQueueMaxLength, float64(s.maxLength), queue)
-	out <- prometheus.MustNewConstMetric(descQueueExpired, prometheus.CounterValue, float64(s.expired), queue)
 	gauge(out, descQueueFinished, float64(s.finished), queue)
 	gauge(out, descQueueWaiting, float64(s.waiting), queue)
-	out <- prometheus.MustNewConstMetric(descQueueTrimmed, prometheus.CounterValue, float64(s.trimmed), queue)
-	out <- prometheus.MustNewConstMetric(descQueueRolledBack, prometheus.CounterValue, float64(s.rolledBack), queue)
 	gauge(out, descQueueDemand, float64(s.demand), queue)
 	gauge(out, descQueueStalled, boolValue(s.isStalled), queue)
 	gauge(out, descQueueHeldBack, float64(s.heldBack), queue)
 	gauge(out, descQueuePauseEnd, float64(s.pauseEndMs)/1000, queue)
 	gauge(out, descQueuePausedGroups, float64(s.pausedGroups), queue)
-	out <- prometheus.MustNewConstMetric(descQueueDone, prometheus.CounterValue, float64(s.attempts.Done), queue)
-	out <- prometheus.MustNewConstMetric(descQueueFailed, prometheus.CounterValue, float64(s.attempts.Failed), queue)
-	out <- prometheus.MustNewConstMetric(descQueueRunTime, prometheus.CounterValue, float64(s.attempts.RunMS)/1000, queue)
 	if b := s.blockedBy; b != nil {
 		gauge(out, descQueueBlocked, 1, queue, b.Queue, b.Limit, b.Quota)
 	}
 	gauge(out, descQueueBytes, float64(s.openBytes), queue, "open")
 	gauge(out, descQueueBytes, float64(s.finishedBytes), queue, "finished")
-	if s.hasTopic {
-		out <- prometheus.MustNewConstMetric(descQueuePublished, prometheus.CounterValue, float64(s.published), queue)
-		out <- prometheus.MustNewConstMetric(descQueueUnheard, prometheus.CounterValue, float64(s.unheard), queue)
-	}
-	if s.hasTopic || s.hasSubscriber || s.missed > 0 { // from 0, so that an alert sees the first increase
-		out <- prometheus.MustNewConstMetric(descQueueMissed, prometheus.CounterValue, float64(s.missed), queue)
-	}
-	if s.hasOnDead || s.droppedNotices > 0 {
+	if s.hasNotices {
 		gauge(out, descQueuePendingNotices, float64(s.pendingNotices), queue)
-		out <- prometheus.MustNewConstMetric(descQueueDroppedNotices, prometheus.CounterValue, float64(s.droppedNotices), queue)
 	}
 	if leads {
 		gauge(out, descQueueLongPolls, float64(s.longPolls), queue)
