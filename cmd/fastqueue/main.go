@@ -29,10 +29,10 @@ func main() {
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	err := run(cli.UntilStopped(signals, cli.Exit), os.Args[1:])
 	if err == nil {
-		node.BeginExit(0)
+		cli.BeginExit(0)
 		return
 	}
-	node.BeginExit(cli.ExitCode(err))
+	cli.BeginExit(cli.ExitCode(err))
 	if !cli.IsQuiet(err) {
 		fmt.Fprintln(cli.Protected(os.Stderr), "fastqueue:", err)
 	}

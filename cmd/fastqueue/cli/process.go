@@ -80,6 +80,7 @@ const FollowPause = time.Second
 // KeepFollowing repeats a step until the user stops the program. It prints temporary errors, such as an
 // election, and continues.
 func KeepFollowing(c *cobra.Command, step func() error) error {
+	BufferErrors(c)
 	ctx := c.Context()
 	for ctx.Err() == nil {
 		err := step()

@@ -50,10 +50,14 @@ func Protected(f *os.File) io.Writer {
 	return f
 }
 
-// Unprotected undoes protected for a command of the user, which may print colors.
+// Unprotected undoes Protected and BufferErrors for a command of the user, which may print colors,
+// and must lose no output to a slow reader.
 func Unprotected(w io.Writer) io.Writer {
 	if t, ok := w.(Terminal); ok {
 		return t.File
+	}
+	if buffer, ok := w.(*LogBuffer); ok {
+		return buffer.to
 	}
 	return w
 }

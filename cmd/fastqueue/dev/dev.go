@@ -106,7 +106,7 @@ func (d *devCluster) run(ctx context.Context) (err error) {
 	if err := d.loadCredentials(); err != nil {
 		return err
 	}
-	d.out = &lineWriter{w: os.Stderr}
+	d.out = &lineWriter{w: cli.BufferedStderr()}
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx)) // the nodes outlive the workers of a demo
 	defer d.processes.Wait()
 	defer cancel()
@@ -130,7 +130,7 @@ func (d *devCluster) run(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		defer d.relay.Start(api, hclog.New(&hclog.LoggerOptions{Name: "relay", Output: os.Stderr}))()
+		defer d.relay.Start(api, hclog.New(&hclog.LoggerOptions{Name: "relay", Output: cli.BufferedStderr()}))()
 	}
 	if d.demo {
 		return cli.UnlessStopped(ctx, d.runDemo(ctx))

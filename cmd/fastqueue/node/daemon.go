@@ -213,14 +213,14 @@ func (d *Daemon) Close(ctx context.Context) error {
 // end stops the process at once and closes nothing, because the disk or the state may be wrong.
 func (d *Daemon) end(code int, reason string) {
 	d.log.Error("stopping the process", "reason", reason, "exit_code", code)
-	stderr.flush(exitPatience)
+	cli.FlushLog()
 	cli.Exit(code)
 }
 
 // restart replaces the process by a new one with the same arguments.
 func (d *Daemon) restart(reason string) {
 	d.log.Warn("restarting the node", "reason", reason)
-	stderr.flush(exitPatience)
+	cli.FlushLog()
 	path, err := os.Executable()
 	if err == nil {
 		err = syscall.Exec(path, os.Args, os.Environ())

@@ -246,7 +246,7 @@ func LogLevels() []string { return []string{"trace", "debug", "info", "warn", "e
 
 func (o *Options) logger() hclog.Logger {
 	return hclog.New(&hclog.LoggerOptions{
-		Name: "fastqueue", Level: hclog.LevelFromString(o.logLevel), JSONFormat: o.logFormat == "json", Output: stderr,
+		Name: "fastqueue", Level: hclog.LevelFromString(o.logLevel), JSONFormat: o.logFormat == "json", Output: cli.BufferedStderr(),
 	})
 }
 

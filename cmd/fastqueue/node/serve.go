@@ -137,7 +137,7 @@ func (d *Daemon) greet() {
 		password = "in " + path
 	}
 	_, registration := d.options.registrationHere()
-	fmt.Fprintf(stdout, `FastQueue is running. To send and receive a message, open another terminal in this directory:
+	fmt.Fprintf(cli.BufferedStdout, `FastQueue is running. To send and receive a message, open another terminal in this directory:
 
 %s
   console         %s/console, log in with the user below
@@ -227,10 +227,10 @@ func join(ctx context.Context, o Options, targets []string, token, tokenFile str
 
 func (d *Daemon) greetJoined() {
 	if d.options.standby {
-		fmt.Fprintf(stdout, "joined: %s is now a standby of the cluster and has caught up, with its metrics at %s/metrics\n", d.Node.Name(), d.options.APIURL())
+		fmt.Fprintf(cli.BufferedStdout, "joined: %s is now a standby of the cluster and has caught up, with its metrics at %s/metrics\n", d.Node.Name(), d.options.APIURL())
 		return
 	}
-	fmt.Fprintf(stdout, "joined: %s is now a voter of the cluster, with the API at %s/v1\n", d.Node.Name(), d.options.APIURL())
+	fmt.Fprintf(cli.BufferedStdout, "joined: %s is now a voter of the cluster, with the API at %s/v1\n", d.Node.Name(), d.options.APIURL())
 }
 
 // become starts a member again, or joins the cluster of the targets. A member needs no token, but

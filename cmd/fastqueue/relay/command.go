@@ -75,6 +75,7 @@ func NewCommand() *cobra.Command {
 		},
 		RunE: func(c *cobra.Command, _ []string) error {
 			cli.IgnoreHangup()
+			cli.BufferErrors(c)
 			return o.run(c)
 		},
 	}

@@ -51,6 +51,9 @@ func (c *dyingCommands) watch(run jobFunc) jobFunc {
 // work runs the command or posts a request for messages until it is stopped, or without --follow
 // until there are no more.
 func (o *receiveOptions) work(c *cobra.Command, api *client.Client, queue string) error {
+	if o.follow || o.untilEmpty {
+		cli.BufferErrors(c)
+	}
 	failures := failureLog{print: func(line string) { c.PrintErrln("fastqueue:", line) }}
 	defer failures.close()
 	wanted := client.WorkerOptions{

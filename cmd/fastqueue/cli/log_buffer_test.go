@@ -1,4 +1,4 @@
-package node
+package cli
 
 import (
 	"fmt"
@@ -12,7 +12,7 @@ import (
 func TestBlockedOutputDropsOnlyWhatDoesNotFit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		reader, pipe := io.Pipe()
-		o, began := &output{to: pipe}, time.Now()
+		o, began := &LogBuffer{to: pipe}, time.Now()
 		const lineBytes, surplus = 1024, 10
 		const kept = 1 + outputBufferBytes/lineBytes // the first line is being written
 		var want strings.Builder
@@ -32,11 +32,11 @@ func TestBlockedOutputDropsOnlyWhatDoesNotFit(t *testing.T) {
 			pipe.Close()
 		}()
 		got, _ := io.ReadAll(reader)
-		if string(got) != want.String() || o.dropped.Load() != surplus {
-			t.Errorf("got %d of %d bytes, and %d lines are dropped", len(got), want.Len(), o.dropped.Load())
+		if string(got) != want.String() || o.Dropped.Load() != surplus {
+			t.Errorf("got %d of %d bytes, and %d lines are dropped", len(got), want.Len(), o.Dropped.Load())
 		}
-		if _, err := fmt.Fprintln(o, "to a closed pipe"); err != nil || !o.flush(time.Hour) || o.dropped.Load() != surplus+1 {
-			t.Errorf("a failed write returns %v, and %d lines are dropped", err, o.dropped.Load())
+		if _, err := fmt.Fprintln(o, "to a closed pipe"); err != nil || !o.flush(time.Hour) || o.Dropped.Load() != surplus+1 {
+			t.Errorf("a failed write returns %v, and %d lines are dropped", err, o.Dropped.Load())
 		}
 	})
 }

@@ -1,11 +1,14 @@
-package node
+package cli
 
 import (
 	"bytes"
 	"io"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/spf13/cobra"
 )
 
 const (
@@ -27,12 +30,45 @@ var vitalLines = map[string]int{
 	"restarting the node":                  3,
 }
 
-// output is a standard stream that cannot stop the node. A blocked log collector would otherwise
+// The standard streams of a process that runs for long.
+var (
+	BufferedStdout = &LogBuffer{to: os.Stdout}
+	bufferedStderr = &LogBuffer{to: os.Stderr}
+	isLogBuffered  atomic.Bool
+)
+
+// BufferedStderr returns standard error for the log of a process that runs for long.
+func BufferedStderr() *LogBuffer {
+	isLogBuffered.Store(true)
+	return bufferedStderr
+}
+
+// BufferErrors keeps a blocked log collector from stopping a command that runs for long. A terminal
+// stays unbuffered, because only its user can block it.
+func BufferErrors(c *cobra.Command) {
+	if c.ErrOrStderr() == bufferedStderr.to {
+		c.SetErr(BufferedStderr())
+	}
+}
+
+// FlushLog gives the last lines a second to reach standard error.
+func FlushLog() { bufferedStderr.flush(exitPatience) }
+
+// BeginExit writes the last lines of a process that has used BufferedStderr. From then on, the process
+// exits with the code within two seconds, even if it hangs while it prints its error.
+func BeginExit(code int) {
+	if isLogBuffered.Load() {
+		FlushLog()
+		time.AfterFunc(exitPatience, func() { Exit(code) })
+	}
+}
+
+// LogBuffer is a standard stream that cannot stop the process. A blocked log collector would otherwise
 // block each goroutine that logs, including Raft's main loop. Each Write is one line, which is kept
 // or dropped as a whole.
-type output struct {
+type LogBuffer struct {
 	to      io.Writer
-	dropped atomic.Uint64
+	Dropped atomic.Uint64 // lines
 
 	mu    sync.Mutex
 	lines [][]byte
@@ -43,7 +79,7 @@ type output struct {
 }
 
 // Write implements io.Writer. It never fails.
-func (o *output) Write(line []byte) (int, error) {
+func (o *LogBuffer) Write(line []byte) (int, error) {
 	if mayWait := o.add(line); mayWait && !o.flush(outputPatience) {
 		o.mu.Lock()
 		defer o.mu.Unlock()
@@ -52,11 +88,11 @@ func (o *output) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func (o *output) add(line []byte) (mayWait bool) {
+func (o *LogBuffer) add(line []byte) (mayWait bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if size := o.bytes + len(line); size > outputBufferBytes && size > roomFor(line) {
-		o.dropped.Add(1)
+		o.Dropped.Add(1)
 		return false
 	}
 	o.lines, o.bytes = append(o.lines, bytes.Clone(line)), o.bytes+len(line)
@@ -77,16 +113,16 @@ func roomFor(line []byte) int {
 	return outputBufferBytes
 }
 
-func (o *output) writeLines() {
+func (o *LogBuffer) writeLines() {
 	for line := o.next(); line != nil; line = o.next() {
 		if _, err := o.to.Write(line); err != nil {
-			o.dropped.Add(1)
+			o.Dropped.Add(1)
 		}
 	}
 }
 
 // next returns the oldest line, or nil if the goroutine that writes is to end.
-func (o *output) next() []byte {
+func (o *LogBuffer) next() []byte {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if len(o.lines) == 0 {
@@ -100,7 +136,7 @@ func (o *output) next() []byte {
 }
 
 // flush reports whether all lines are written within a limit.
-func (o *output) flush(limit time.Duration) bool {
+func (o *LogBuffer) flush(limit time.Duration) bool {
 	o.mu.Lock()
 	written := o.written
 	o.mu.Unlock()
