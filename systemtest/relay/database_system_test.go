@@ -115,10 +115,19 @@ func TestSystemRelayTakesURLsOfPsql(t *testing.T) {
 	} {
 		o.ends(0, "connected", "--once", "--postgres", url)
 	}
-	for _, parameter := range []string{"gssencmode=require", "sslcrl=sesame", "requiressl=1", "keepalives_idle=sesame", "ssl_min_protocol_version=sesame", "hostaddr=sesame"} {
+	for _, parameter := range []string{"gssencmode=require", "sslcrl=sesame", "requiressl=1", "keepalives_idle=sesame", "ssl_min_protocol_version=sesame", "hostaddr=sesame", "sslidentity=sesame"} {
 		name, _, _ := strings.Cut(parameter, "=")
 		o.ends(harness.ExitUsage, name, "--once", "--postgres", o.URL()+"&"+parameter)
 	}
+}
+
+func TestSystemRelayTakesURLsOfPrisma(t *testing.T) {
+	t.Parallel()
+	o := startOutbox(t, 1)
+	o.queue("jobs", client.QueueSettings{})
+	o.Exec(insertRow + `CREATE SCHEMA "Shop's"; ALTER TABLE fastqueue_outbox SET SCHEMA "Shop's"`)
+	const pool = "&max_connection_lifetime=600&max_idle_connection_lifetime=60&sslaccept=accept_invalid_certs"
+	o.ends(0, "sent_rows=1", "--once", "--postgres", o.URL()+"&schema=Shop%27s"+pool)
 }
 
 func TestSystemRelayAdvisesTheRightToSend(t *testing.T) {

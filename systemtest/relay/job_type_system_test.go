@@ -136,13 +136,14 @@ func TestSystemRelayPassesAJobWithTooManySignals(t *testing.T) {
 	t.Parallel()
 	o := startOutbox(t, 1)
 	o.queue("carts", client.QueueSettings{})
+	const key = "o'hara-{table}"
 	large := strings.Repeat("x", 200<<10) // a job has room for two such signals
-	o.insert("carts", "o'hara", "signal", "start", large, large, large)
-	o.insert("carts", "o'hara", "signal", slices.Repeat([]string{"waits"}, 200)...)
+	o.insert("carts", key, "signal", "start", large, large, large)
+	o.insert("carts", key, "signal", slices.Repeat([]string{"waits"}, 200)...)
 	o.insert("carts", "bob", "signal", "passes")
 	o.relay()
 	o.Await(countWaiting, "201")
 	o.job("carts", "bob")
-	must(t, o.api.Cancel(t.Context(), "carts", client.ByKey("o'hara")))
+	must(t, o.api.Cancel(t.Context(), "carts", client.ByKey(key)))
 	o.Await(countRows, "0")
 }

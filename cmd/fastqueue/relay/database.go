@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"strconv"
 	"strings"
 	"time"
 
@@ -15,9 +16,14 @@ import (
 // connectTimeout applies to each host of a URL without connect_timeout.
 const connectTimeout = 5 * time.Second
 
+// maxLifetime is the age at which the relay renews its connection. Prisma's max_connection_lifetime can lower it.
+const maxLifetime = 5 * time.Minute
+
 // Database is the address of a database with its credentials.
 type Database struct {
-	config *pgx.ConnConfig
+	config        *pgx.ConnConfig
+	lifetime      time.Duration // of a connection
+	searchPathSQL string        // for each transaction, because PgBouncer rejects a search_path for the connection
 
 	// Password is called for each connection, so that a password can rotate. nil means that of the URL or the PG variables.
 	Password func() (string, error)
@@ -39,7 +45,7 @@ func ParseDatabase(url string) (*Database, error) {
 	if at := strings.LastIndexByte(rest, '@'); at >= 0 && strings.ContainsAny(rest[:at], "@/?") {
 		return nil, errors.New("the URL is ambiguous: in names and passwords, write @ as %40, / as %2F and ? as %3F")
 	}
-	config, err := pgx.ParseConfig(url)
+	config, err := pgx.ParseConfig(withLibpqTLS(url))
 	if file, ok := errors.AsType[*fs.PathError](err); ok {
 		return nil, fmt.Errorf("a file that the URL or a PG variable names cannot be read: %w", file.Err)
 	}
@@ -58,10 +64,20 @@ func ParseDatabase(url string) (*Database, error) {
 	config.RuntimeParams["client_encoding"] = "UTF8"
 	// A prepared statement would keep the plan for an empty table when a backlog grows.
 	config.DefaultQueryExecMode = pgx.QueryExecModeExec
-	return &Database{config: config}, nil
+	d := &Database{config: config, lifetime: maxLifetime}
+	if seconds, _ := strconv.ParseInt(take(&config.Config, "max_connection_lifetime"), 10, 32); seconds > 0 {
+		d.lifetime = min(maxLifetime, time.Duration(seconds)*time.Second)
+	}
+	if schema := take(&config.Config, "schema"); schema != "" && schema != "public" && config.RuntimeParams["search_path"] == "" {
+		d.searchPathSQL = "; SET LOCAL search_path = " + pgx.Identifier{schema}.Sanitize()
+	}
+	return d, nil
 }
 
-func (d *Database) connect(ctx context.Context) (conn *pgx.Conn, err error) {
+// open returns a connection on which the table has passed its check.
+func (d *Database) open(ctx context.Context, table Table) (conn *pgx.Conn, err error) {
+	ctx, cancel := context.WithTimeout(ctx, transactionTimeout)
+	defer cancel()
 	config := d.config.Copy()
 	if d.Password != nil {
 		if config.Password, err = d.Password(); err != nil {
@@ -76,6 +92,9 @@ func (d *Database) connect(ctx context.Context) (conn *pgx.Conn, err error) {
 		if _, err := conn.Exec(ctx, "SET client_encoding = 'SQL_ASCII'"); err != nil {
 			return nil, errors.Join(err, conn.Close(ctx))
 		}
+	}
+	if err := d.transact(ctx, conn, table, func(t transaction) error { return t.check(ctx) }); err != nil {
+		return nil, errors.Join(err, conn.Close(ctx))
 	}
 	return conn, nil
 }

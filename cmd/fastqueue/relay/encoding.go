@@ -32,12 +32,12 @@ END`
 // its row. So transact then rejects such rows among those that meet the condition suspects, and calls f again.
 func (r *Relay) transact(ctx context.Context, suspects string, f func(transaction) error) error {
 	for {
-		cause := r.Table.transact(ctx, r.conn, f)
+		cause := r.Database.transact(ctx, r.conn, r.Table, f)
 		if stateOf(cause) != stateUntranslatable {
 			return cause
 		}
 		var rejected int64
-		err := r.Table.transact(ctx, r.conn, func(t transaction) error {
+		err := r.Database.transact(ctx, r.conn, r.Table, func(t transaction) error {
 			if _, err := t.tx.Exec(ctx, "DO "+literal(fmt.Sprintf(unconvertibleSQL, t.quoted, suspects, maxRowBytes))); err != nil {
 				return err
 			}

@@ -61,7 +61,7 @@ func (r *Relay) passPart(stop context.Context, q *queue) int {
 			return err
 		}
 		onlyActions := fmt.Sprintf("AND %s IS NOT NULL AND seq > %d AND seq <= %d", actionSQL, afterSeq, lastSeq)
-		if rows, err = t.lock(ctx, q.name, false, onlyActions, growth*minRows); err != nil {
+		if rows, err = t.lock(ctx, q.name, false, onlyActions, nil, growth*minRows); err != nil {
 			return err
 		}
 		r.allowActions(b, t)

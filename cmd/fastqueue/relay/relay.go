@@ -24,6 +24,8 @@ const (
 
 	sendTimeout        = 30 * time.Second // for all requests of a batch
 	transactionTimeout = time.Minute
+	// No work for one queue takes this long, so a relay that has been silent for so long hangs.
+	stallTime = 2 * (sendTimeout + transactionTimeout)
 	// After a stop, the current batch has this long for its requests, and twice as long until its commit.
 	stopTimeout = 4 * time.Second
 
@@ -59,6 +61,7 @@ type Relay struct {
 	turn   sync.Mutex // Run holds it, except while it pauses
 
 	conn    *pgx.Conn // nil: not connected
+	renewAt time.Time // of the connection
 	started bool      // the table has passed its check once
 	queues  map[string]*queue
 	problem error // the first temporary error of the last round
@@ -72,7 +75,7 @@ type queue struct {
 	limit     int       // rows to lock
 	notBefore time.Time // of the next batch
 	doubt     time.Time // of the first send that may have stored rows which are still in the table
-	skipped   string    // SQL that leaves out blocked keys, whose rows could fill each batch
+	skipped   []string  // blocked keys, whose rows could fill each batch
 	skipUntil time.Time
 
 	passedSeq     int64 // passFullQueue continues after this row. It is 0 unless a search is under way.
@@ -144,8 +147,7 @@ func (r *Relay) round(ctx context.Context) (progress bool, err error) {
 		return false, err
 	}
 	r.problem = nil
-	r.report.isUp.Store(true)
-	r.report.logStatusIfDue()
+	r.report.working()
 	for _, q := range r.queues { // in random order, so a queue whose rows break the connection cannot starve the others
 		if ctx.Err() != nil {
 			continue
@@ -177,25 +179,29 @@ func (r *Relay) round(ctx context.Context) (progress bool, err error) {
 		case finished == 0: // it is expensive to read past many rows that are held up
 			q.notBefore = time.Now().Add(min(10*time.Since(began), 10*retryDelay))
 		}
-		r.report.logStatusIfDue()
+		r.report.working()
 	}
 	return progress, nil
 }
 
-func (r *Relay) connect(ctx context.Context) (err error) {
-	if r.conn != nil {
+// connect opens a connection, or renews an old one, whose host name may have moved to another server. If the
+// renewal fails, as with a password that has expired, the old connection stays.
+func (r *Relay) connect(ctx context.Context) error {
+	if r.conn != nil && time.Now().Before(r.renewAt) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, transactionTimeout)
-	defer cancel()
-	if r.conn, err = r.Database.connect(ctx); err != nil {
+	conn, err := r.Database.open(ctx, r.Table)
+	r.renewAt = time.Now().Add(r.Database.lifetime)
+	if err != nil && r.conn != nil {
+		r.report.warn("cannot renew the connection to the database, and keeps the old one", "", "error", withAdvice(err))
+		return nil
+	}
+	if err != nil {
 		return err
 	}
-	if err := r.Table.transact(ctx, r.conn, func(t transaction) error { return t.check(ctx) }); err != nil {
-		return err
-	}
-	r.started = true
-	r.report.connected(r.conn.PgConn().Conn().RemoteAddr().String(), r.Table.quoted)
+	r.disconnect()
+	r.conn, r.started = conn, true
+	r.report.connected(conn.PgConn().Conn().RemoteAddr().String(), r.Table.quoted)
 	return nil
 }
 
@@ -213,6 +219,9 @@ func (r *Relay) look(ctx context.Context, count bool) error {
 	ctx, cancel := context.WithTimeout(ctx, transactionTimeout)
 	defer cancel()
 	return r.transact(ctx, hasForeignName, func(t transaction) error {
+		if err := t.checkWritable(ctx); err != nil {
+			return err
+		}
 		heads, err := t.heads(ctx)
 		if err != nil {
 			return err
@@ -252,7 +261,7 @@ func (r *Relay) visit(stop context.Context, q *queue) (finished int, err error) 
 		return 0, err
 	}
 	if time.Now().After(q.skipUntil) {
-		q.skipped, q.skipUntil = "", time.Now().Add(skipTime)
+		q.skipped, q.skipUntil = nil, time.Now().Add(skipTime)
 	}
 	window := time.Duration(b.queue.DeduplicationWindow) * time.Second
 	r.report.window(q.name, window)
@@ -262,16 +271,16 @@ func (r *Relay) visit(stop context.Context, q *queue) (finished int, err error) 
 	var temporary error
 	doubt := q.doubt
 	err = r.transact(ctx, "queue = "+literal(q.name), func(t transaction) (err error) {
-		held := q.skipped
+		held := ""
 		if locked, err := t.lockQueue(ctx, q.name); err != nil || !locked && b.isExclusive() {
 			return err
 		} else if !locked { // two relays would mix up the rows of a key
 			held = "AND " + keySQL + " IS NULL"
 		}
-		if rows, err = t.lock(ctx, q.name, b.inOrder(), held, q.limit); err != nil || len(rows) == 0 {
+		if rows, err = t.lock(ctx, q.name, b.inOrder(), held, q.skipped, q.limit); err != nil || len(rows) == 0 {
 			return err
 		}
-		if held != "" && !b.inOrder() {
+		if (held != "" || len(q.skipped) > 0) && !b.inOrder() {
 			if rows, err = t.withoutPassingRows(ctx, q.name, rows); err != nil || len(rows) == 0 {
 				return err
 			}
@@ -287,8 +296,8 @@ func (r *Relay) visit(stop context.Context, q *queue) (finished int, err error) 
 		return 0, err
 	}
 	for _, row := range rows {
-		if row.blocksKey && len(q.skipped) < 16<<10 { // about 150 keys
-			q.skipped += " AND " + keySQL + " IS DISTINCT FROM " + literal(row.message.Key)
+		if row.blocksKey {
+			q.skipped = append(q.skipped, row.message.Key)
 		}
 		if b.goesAlone(row) {
 			window = fsm.MinKeyLifetime

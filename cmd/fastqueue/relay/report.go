@@ -22,9 +22,10 @@ type report struct {
 
 	sent, rejectedRows atomic.Int64
 	oldest             atomic.Pointer[time.Time] // a time and not an age, so that it grows while the database is down
-	isUp               atomic.Bool               // the relay has read the table; a connection is not enough
+	workedAt           atomic.Pointer[time.Time] // when the relay last used the table; nil after a failure
 	isRestricted       atomic.Bool               // by row-level security
 
+	address             string // of the database, while it works
 	countedAt, loggedAt time.Time
 	loggedSent          int64
 	windows             map[string]time.Duration // that were logged, by queue
@@ -52,13 +53,19 @@ func (r *report) warn(text, queue string, args ...any) {
 
 const databaseWarning = "cannot use the database, and will try again"
 
+// connected logs a connection, unless it only renews one to the same address.
 func (r *report) connected(address, table string) {
+	if address == r.address {
+		return
+	}
+	r.address = address
 	delete(r.warned, warning{text: databaseWarning})
 	r.log.Info("connected to the database", "address", address, "table", strings.ReplaceAll(table, `"`, ""))
 }
 
 func (r *report) databaseFailed(err error) {
-	r.isUp.Store(false)
+	r.address = ""
+	r.workedAt.Store(nil)
 	r.warn(databaseWarning, "", "error", strings.Join(strings.Fields(err.Error()), " "))
 }
 
@@ -120,8 +127,16 @@ func (r *report) counted(rejected int64) {
 	r.countedAt = time.Now()
 }
 
-// logStatusIfDue logs nothing while the table is empty and unused.
-func (r *report) logStatusIfDue() {
+// isUp depends on the time, so that it also shows a relay that hangs without an error.
+func (r *report) isUp() bool {
+	worked := r.workedAt.Load()
+	return worked != nil && time.Since(*worked) < stallTime
+}
+
+// working records that the relay has used the table, and logs the status if that is due. It logs
+// nothing while the table is empty and unused.
+func (r *report) working() {
+	r.workedAt.Store(new(time.Now()))
 	if time.Since(r.loggedAt) > logInterval && (r.oldest.Load() != nil || r.rejectedRows.Load() > 0 || r.sent.Load() > r.loggedSent) {
 		r.logStatus()
 	}
@@ -141,16 +156,16 @@ func (r *Relay) Metrics() http.Handler {
 	}
 	gauge("oldest_row_age_seconds", "Age of the oldest row that is not rejected, or 0.", func() float64 { return r.report.oldestAge().Seconds() })
 	gauge("rejected_rows", "Rows in the table that have an error.", func() float64 { return float64(r.report.rejectedRows.Load()) })
-	flag := func(name, help string, value *atomic.Bool) {
+	flag := func(name, help string, value func() bool) {
 		gauge(name, help, func() float64 {
-			if value.Load() {
+			if value() {
 				return 1
 			}
 			return 0
 		})
 	}
-	flag("database_up", "1 if the relay can use the table, otherwise 0.", &r.report.isUp)
-	flag("row_security_restricted", "1 if row-level security can hide rows from the relay, otherwise 0.", &r.report.isRestricted)
+	flag("database_up", "1 if the relay can use the table, otherwise 0.", r.report.isUp)
+	flag("row_security_restricted", "1 if row-level security can hide rows from the relay, otherwise 0.", r.report.isRestricted.Load)
 	registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: prefix + "sent_rows_total", Help: "Rows that this relay has sent and deleted."},
 		func() float64 { return float64(r.report.sent.Load()) }))
 	return promhttp.HandlerFor(registry, promhttp.HandlerOpts{})

@@ -38,7 +38,7 @@ func ParseTable(name string) (Table, error) {
 	return Table{pgx.Identifier(parts).Sanitize(), parts[len(parts)-1]}, nil
 }
 
-// sql puts the quoted name into a statement.
+// sql puts the quoted name into a statement, which must not contain a text from a row.
 func (t Table) sql(statement string) string {
 	return strings.ReplaceAll(statement, "{table}", t.quoted)
 }
@@ -89,19 +89,27 @@ type transaction struct {
 }
 
 // transact calls f in a transaction, and commits unless f returns an error.
-func (t Table) transact(ctx context.Context, conn *pgx.Conn, f func(transaction) error) error {
-	return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: beginSQL}, func(tx pgx.Tx) error { return f(transaction{t, tx}) })
+func (d *Database) transact(ctx context.Context, conn *pgx.Conn, t Table, f func(transaction) error) error {
+	options := pgx.TxOptions{BeginQuery: beginSQL + d.searchPathSQL}
+	return pgx.BeginTxFunc(ctx, conn, options, func(tx pgx.Tx) error { return f(transaction{t, tx}) })
 }
 
 // check runs all statements without an effect. A relay that can read rows but not delete them would send them forever.
 func (t transaction) check(ctx context.Context) error {
-	if _, err := t.lock(ctx, "", false, "", 0); err != nil {
+	if _, err := t.lock(ctx, "", false, "", nil, 0); err != nil {
 		return err
 	}
 	if err := t.delete(ctx, []string{}); err != nil {
 		return err
 	}
 	return t.reject(ctx, []string{}, []string{})
+}
+
+// checkWritable fails if the database has become read-only. After a switchover, the former primary
+// keeps its connections, and its table stays empty, so no other statement would fail.
+func (t transaction) checkWritable(ctx context.Context) error {
+	_, err := t.tx.Exec(ctx, t.sql(`SELECT FROM {table} LIMIT 0 FOR UPDATE`))
+	return err
 }
 
 // head is the first row of a queue that is not rejected.
@@ -185,12 +193,14 @@ func (t transaction) lockQueue(ctx context.Context, queue string) (locked bool, 
 
 // lock locks the first rows of a queue, and returns as many as fit into one request, but at least one. In order, it leaves
 // out what follows a rejected row of the same group, and fails instead of skipping a row that another transaction has locked.
-// Otherwise held can add conditions.
-func (t transaction) lock(ctx context.Context, queue string, inOrder bool, held string, limit int) ([]*row, error) {
-	locked := "SKIP LOCKED"
+// Otherwise it leaves out the skipped keys, and held can add conditions.
+func (t transaction) lock(ctx context.Context, queue string, inOrder bool, held string, skipped []string, limit int) ([]*row, error) {
+	locked, args := "SKIP LOCKED", []any{queue, limit, maxRowBytes, fsm.MaxMessageBytes}
 	if inOrder {
 		held, locked = `AND NOT EXISTS (
       SELECT FROM {table} r WHERE r.error IS NOT NULL AND r.queue = o.queue AND r.message_group = o.message_group AND r.seq < o.seq)`, "NOWAIT"
+	} else if len(skipped) > 0 {
+		held, args = held+" AND ("+keySQL+" = ANY ($5::text[])) IS NOT TRUE", append(args, skipped)
 	}
 	rows, _ := t.tx.Query(ctx, t.sql(`
 SELECT id::text, seq, size, CASE WHEN size <= $3 THEN body ELSE '' END, CASE WHEN size <= $3 THEN attributes::text END,
@@ -201,7 +211,7 @@ FROM (
       octet_length(body)::bigint + coalesce(octet_length(attributes::text), 0) AS size
     FROM {table} o WHERE error IS NULL AND queue = $1 `+held+`
     ORDER BY seq LIMIT $2 FOR UPDATE `+locked+`) locked) summed
-WHERE total <= $4 OR total = size ORDER BY seq`), queue, limit, maxRowBytes, fsm.MaxMessageBytes)
+WHERE total <= $4 OR total = size ORDER BY seq`), args...)
 	return pgx.CollectRows(rows, func(from pgx.CollectableRow) (*row, error) {
 		var r row
 		return &r, from.Scan(&r.id, &r.seq, &r.size, &r.body, &r.attributes, &r.group, &r.priority, &r.delaySeconds)
