@@ -12,6 +12,18 @@ groups:
           description: Prometheus could not reach {{ $labels.instance }} for three minutes. The other nodes keep working while there is a quorum.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuenodedown
 
+      # Service discovery drops the targets of pods that are gone, so their "up" never becomes 0.
+      - alert: FastQueueNodesMissing
+        expr: |
+          count by (job) (count_over_time(fastqueue_node_ready[1d]) unless max_over_time(fastqueue_node_standby[1d]) == 1)
+            unless count by (job) (fastqueue_node_ready)
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: No node of {{ $labels.job }} reports metrics
+          description: The whole cluster is down, or Prometheus cannot see it. No other alert about the cluster or its queues can fire.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuenodesmissing
+
       # A standby is never ready. It counts if it has no leader, because no voter reports one that a restore has left behind.
       - alert: FastQueueNodeNotReady
         expr: fastqueue_node_ready == 0 unless on (job, instance) (fastqueue_node_standby == 1 unless fastqueue_raft_has_leader == 0)
@@ -555,6 +567,15 @@ groups:
           summary: Relay {{ $labels.instance }} does not respond
           description: Rows stay in the outbox table unless another relay serves it.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuerelaydown
+
+      - alert: FastQueueRelaysMissing
+        expr: count by (job) (count_over_time(fastqueue_relay_database_up[1d])) unless count by (job) (fastqueue_relay_database_up)
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: No relay of {{ $labels.job }} reports metrics
+          description: Inserts into the outbox table still succeed, but its rows do not become jobs.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuerelaysmissing
 
       # The average also finds a relay that loses each new connection.
       - alert: FastQueueRelayDatabaseDown

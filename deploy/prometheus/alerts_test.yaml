@@ -743,3 +743,22 @@ tests:
           - {labels: '{alertname="FastQueueRelayRowSecurity",instance="blind"}', value: 1}
           - {labels: '{alertname="FastQueueRelayOldestRow",instance="late"}', value: 1}
           - {labels: '{alertname="FastQueueRelayRejectedRows",instance="rejecting"}', value: 1}
+
+  - name: jobs whose nodes or relays are all gone
+    interval: 1m
+    input_series:
+      - {series: 'fastqueue_node_ready{job="gone",instance="n1"}', values: '1x10 stale'}
+      - {series: 'fastqueue_node_standby{job="gone",instance="n1"}', values: '0x10 stale'}
+      - {series: 'fastqueue_node_ready{job="moved",instance="n1"}', values: '1x10 stale'}
+      - {series: 'fastqueue_node_ready{job="moved",instance="n2"}', values: '_x12 1x600'}
+      - {series: 'fastqueue_node_ready{job="standby",instance="far"}', values: '0x10 stale'}
+      - {series: 'fastqueue_node_standby{job="standby",instance="far"}', values: '1x10 stale'}
+      - {series: 'fastqueue_relay_database_up{job="gone-relay",instance="r1"}', values: '1x10 stale'}
+      - {series: 'fastqueue_relay_database_up{job="moved-relay",instance="r1"}', values: '1x10 stale'}
+      - {series: 'fastqueue_relay_database_up{job="moved-relay",instance="r2"}', values: '_x12 1x600'}
+    promql_expr_test:
+      - expr: sum by (alertname, job) (count_over_time(ALERTS{alertstate="firing"}[10h]))
+        eval_time: 10h
+        exp_samples:
+          - {labels: '{alertname="FastQueueNodesMissing",job="gone"}', value: 587}
+          - {labels: '{alertname="FastQueueRelaysMissing",job="gone-relay"}', value: 587}

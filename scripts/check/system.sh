@@ -191,7 +191,7 @@ step_spring() {
 # Gives the Helm chart and deploy/kubernetes.yaml to a real API server, and runs their pods as processes.
 step_kubernetes() {
   locked need_history
-  locked need openssl
+  locked need openssl promtool:prometheus
   locked need_kubernetes
   locked need_traefik
   need_libraries

@@ -22,6 +22,7 @@ const (
 	apiTest     = "TestSystemQuickRoutesFieldsAndErrors"
 	applyTest   = "TestSystemQuickFilesOfApply"
 	metricsTest = "TestSystemQuickMetrics"
+	chartTest   = "TestSystemKubernetesReleasedValues"
 	helmTest    = "TestSystemQuickHelmValues"
 )
 
@@ -103,6 +104,13 @@ var intendedBreaks = []intendedBreak{
 	{changelog: "The hidden commands and flags from 0.1 are gone"},
 	{changelog: "`config show -o json` no longer has `verbs`"},
 	{changelog: "only without its byte-order mark and line end"},
+	{changelog: "The relay rejects `PGREQUIRESSL`"},
+	{
+		changelog: "The chart's relays have the Prometheus job",
+		findings: map[string][]string{chartTest: {
+			"PodMonitor fastqueue-relay .podMetricsEndpoints[].relabelings[].replacement = fastqueue-relay ",
+		}},
+	},
 	{
 		changelog: "`helm upgrade --reuse-values` fails",
 		findings: map[string][]string{helmTest: {

@@ -143,6 +143,7 @@ func TestSystemKubernetesChart(t *testing.T) {
 	for values, want := range map[string]string{
 		"existingSecret=empty":                             "needs the keys",
 		"tls.existingSecret=empty,config.queues[0].name=a": "no key ca.crt",
+		"tls.existingSecret=empty,relay.existingSecret=a":  "no key ca.crt",
 		"replicas=0": "replicas", "replicas=1": "replicas", "replicas=2": "replicas", "replicas=4": "replicas", "replicas=null": "replicas",
 		"replica=5": "replica", "storage.size=20": "size", "backups.to=/tmp": "/to", "backups.every=daily": "every", "config.queues=emails": "queues",
 		"backups.recipients={AGE-SECRET-KEY-1}":                 "recipients",
@@ -262,14 +263,10 @@ func TestSystemKubernetesTemplates(t *testing.T) {
 			t.Errorf("%s has %s = %.200v (%v), want %.200v", object, path, got, err, want)
 		}
 	}
-	var alerts any
-	must(t, yaml.Unmarshal([]byte(strings.ReplaceAll(fixture.RepositoryFile(t, "deploy/prometheus/alerts.yaml"), `job="fastqueue"`, `job="team/shop-fastqueue"`)), &alerts))
-	var rule struct{ Spec any }
 	var dashboard struct{ Data map[string]string }
-	must(t, yaml.Unmarshal([]byte(objects["PrometheusRule"]), &rule))
 	must(t, yaml.Unmarshal([]byte(objects["ConfigMap-dashboard"]), &dashboard))
-	if !reflect.DeepEqual(rule.Spec, alerts) || dashboard.Data["fastqueue.json"] != fixture.RepositoryFile(t, "deploy/grafana/fastqueue.json") {
-		t.Error("the rules or the dashboard differ from deploy/prometheus and deploy/grafana")
+	if dashboard.Data["fastqueue.json"] != fixture.RepositoryFile(t, "deploy/grafana/fastqueue.json") {
+		t.Error("the dashboard differs from deploy/grafana")
 	}
 	has("ServiceMonitor", "$.spec.endpoints[0].relabelings[0].replacement", "team/shop-fastqueue")
 	has("ServiceMonitor", "$.spec.endpoints[0].authorization.credentials.name", "monitoring")
@@ -282,7 +279,9 @@ func TestSystemKubernetesTemplates(t *testing.T) {
 	has("Deployment-relay", "$.spec.template.metadata.labels.app", "shop-fastqueue-relay")
 	has("Deployment-relay", "$.spec.template.spec.containers[0].envFrom[0].secretRef.name", "outbox")
 	has("Deployment-relay", "$.spec.template.spec.containers[0].args[4]", "--allow-cancel")
-	has("PodMonitor-relay", "$.spec.podMetricsEndpoints[0].relabelings[0].replacement", "fastqueue-relay")
+	has("PodMonitor-relay", "$.spec.podMetricsEndpoints[0].relabelings[0].replacement", "team/shop-fastqueue-relay")
+	has("Deployment-relay", "$.spec.template.spec.topologySpreadConstraints[0].whenUnsatisfiable", "DoNotSchedule")
+	has("Deployment-relay", "$.spec.template.spec.topologySpreadConstraints[0].labelSelector.matchLabels.app", "shop-fastqueue-relay")
 	has("Service", "$.spec.ports[0].appProtocol", "https")
 	has("Job-apply", "$.spec.template.metadata.annotations.sidecar", "native")
 	has("Job-update", "$.spec.template.metadata.labels.team", "jobs")

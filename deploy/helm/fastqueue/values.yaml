@@ -34,7 +34,7 @@ resources:
   requests: {cpu: 500m, memory: 512Mi}
   limits: {memory: 2Gi}
 
-# "required" or "preferred". Required zones need three zones. For a trial on one machine, set machines to "preferred".
+# For the nodes and the relays, "required" or "preferred". Required zones need three zones. For a trial on one machine, set machines to "preferred".
 spread:
   machines: required
   zones: preferred
@@ -54,7 +54,7 @@ tls:
     issuerRef: {}
     # In addition to the names of the Services.
     dnsNames: []
-  # The key of the certificate authority in the Secret, for the Job of "config", Prometheus and Traefik. Empty: a public authority.
+  # The key of the certificate authority in the Secret, for the Job of "config", the relay, Prometheus and Traefik. Empty: a public authority.
   caKey: ca.crt
   # A name in the certificate, for Prometheus and Traefik. Default: the name of the Service.
   serverName: ""
@@ -102,7 +102,7 @@ backups:
 metrics:
   # Serves /metrics without credentials to all who reach the API, also through the Ingress.
   open: false
-  # For the Prometheus Operator. The job is named NAMESPACE/NAME.
+  # For the Prometheus Operator. The job is named NAMESPACE/NAME, and that of the relays NAMESPACE/NAME-relay.
   serviceMonitor:
     enabled: false
     # A Secret whose key api-key has an API key with the right "look *". It is needed unless metrics are open.
@@ -138,6 +138,10 @@ relay:
   table: fastqueue_outbox
   # Lets rows stop and cancel jobs.
   allowCancel: false
+  # Files for the database, such as its certificate authority or a password, in the syntax of a pod. Name their paths in the Secret:
+  # as sslrootcert, sslcert and sslkey in the URL, or as FASTQUEUE_POSTGRES_PASSWORD_FILE.
+  volumes: []
+  volumeMounts: []
   # With a service mesh, these pods need its sidecar, too.
   podLabels: {}
   podAnnotations: {}

@@ -18,6 +18,11 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{ if .Values.standby.of }}true{{ end }}
 {{- end }}
 
+{{/* Empty, unless the release runs relays. */}}
+{{- define "fastqueue.hasRelay" -}}
+{{ if and .Values.relay.existingSecret (not (include "fastqueue.isStandby" .)) }}true{{ end }}
+{{- end }}
+
 {{- define "fastqueue.replicas" -}}
 {{ if include "fastqueue.isStandby" . }}1{{ else }}{{ .Values.replicas }}{{ end }}
 {{- end }}
@@ -75,6 +80,37 @@ nodeSelector: {{ toJson . }}
 {{- with .Values.tolerations }}
 tolerations: {{ toJson . }}
 {{- end }}
+{{- end }}
+
+{{/* Keeps pods apart, for the values of "spread" together with the "selector" of the pods. */}}
+{{- define "fastqueue.spread" -}}
+affinity:
+  podAntiAffinity:
+    {{- if eq .machines "required" }}
+    requiredDuringSchedulingIgnoredDuringExecution:
+      - topologyKey: kubernetes.io/hostname
+        labelSelector:
+          matchLabels: {{ .selector }}
+    {{- else }}
+    preferredDuringSchedulingIgnoredDuringExecution:
+      - weight: 100
+        podAffinityTerm:
+          topologyKey: kubernetes.io/hostname
+          labelSelector:
+            matchLabels: {{ .selector }}
+    {{- end }}
+topologySpreadConstraints:
+  - topologyKey: topology.kubernetes.io/zone
+    maxSkew: 1
+    {{- if eq .zones "required" }}
+    # One of two zones would have the majority.
+    minDomains: 3
+    whenUnsatisfiable: DoNotSchedule
+    {{- else }}
+    whenUnsatisfiable: ScheduleAnyway
+    {{- end }}
+    labelSelector:
+      matchLabels: {{ .selector }}
 {{- end }}
 
 {{- define "fastqueue.containerSecurity" -}}

@@ -53,7 +53,7 @@
 {{- fail (printf "the Secret %s needs the keys join-token and admin-password" $v.existingSecret) }}
 {{- end }}
 {{- $secret = and $v.tls.existingSecret (lookup "v1" "Secret" .Release.Namespace $v.tls.existingSecret) }}
-{{- if and $secret $v.tls.caKey (or $v.config $v.metrics.serviceMonitor.enabled) (not (dig "data" $v.tls.caKey "" $secret)) }}
+{{- if and $secret $v.tls.caKey (or $v.config $v.metrics.serviceMonitor.enabled (include "fastqueue.hasRelay" .)) (not (dig "data" $v.tls.caKey "" $secret)) }}
 {{- fail (printf "the Secret %s has no key %s: add the certificate authority to it, or set tls.caKey to \"\" for a public one" $v.tls.existingSecret $v.tls.caKey) }}
 {{- end }}
 

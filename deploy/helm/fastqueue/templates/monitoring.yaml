@@ -47,6 +47,26 @@ spec:
   {{- $rules := include "fastqueue.file" (list . "files/alerts.yaml") }}
   {{- if $monitor.enabled }}
   {{- $rules = replace `job="fastqueue"` (printf "job=%q" $job) $rules }}
+  {{- /* The chart knows which jobs must exist, so it also notices pods that have never run. The other jobs belong to other releases. */}}
+  {{- $missing := dict "FastQueueNodesMissing" "" "FastQueueRelaysMissing" "" }}
+  {{- if not (include "fastqueue.isStandby" .) }}
+  {{- $_ := set $missing "FastQueueNodesMissing" (printf "absent(fastqueue_node_ready{job=%q})" $job) }}
+  {{- end }}
+  {{- if include "fastqueue.hasRelay" . }}
+  {{- $rules = replace `job="fastqueue-relay"` (printf `job="%s-relay"` $job) $rules }}
+  {{- $_ := set $missing "FastQueueRelaysMissing" (printf `absent(fastqueue_relay_database_up{job="%s-relay"})` $job) }}
+  {{- end }}
+  {{- $file := fromYaml $rules }}
+  {{- range $group := $file.groups }}
+  {{- $kept := list }}
+  {{- range $group.rules }}
+  {{- if dig .alert .expr $missing }}
+  {{- $kept = append $kept (set . "expr" (dig .alert .expr $missing)) }}
+  {{- end }}
+  {{- end }}
+  {{- $_ := set $group "rules" $kept }}
+  {{- end }}
+  {{- $rules = toYaml $file }}
   {{- end }}
   {{- nindent 2 $rules }}
 {{- end }}

@@ -1,5 +1,5 @@
 {{- $relay := .Values.relay }}
-{{- if and $relay.existingSecret (not (include "fastqueue.isStandby" .)) }}
+{{- if include "fastqueue.hasRelay" . }}
 {{- $name := include "fastqueue.name" . }}
 {{- $authority := and .Values.tls.enabled .Values.tls.caKey }}
 apiVersion: apps/v1
@@ -10,6 +10,9 @@ metadata:
     {{- include "fastqueue.labels" . | nindent 4 }}
 spec:
   replicas: {{ $relay.replicas }}
+  # An update must not wait for a machine without a relay.
+  strategy:
+    rollingUpdate: {maxUnavailable: 1}
   # The label of the nodes would make their Service send requests to these pods.
   selector:
     matchLabels: {app: {{ $name }}-relay}
@@ -18,6 +21,11 @@ spec:
       labels: {{ merge (dict "app" (print $name "-relay")) ($relay.podLabels | default dict) | toJson }}
       annotations: {{ $relay.podAnnotations | default dict | toJson }}
     spec:
+      {{- $spread := merge (dict "selector" (printf "{app: %s-relay}" $name)) .Values.spread }}
+      {{- if gt (int $relay.replicas) (int .Values.replicas) }}{{/* There may be only a machine for each node. */}}
+      {{- $_ := set $spread "machines" "preferred" }}
+      {{- end }}
+      {{- include "fastqueue.spread" $spread | nindent 6 }}
       automountServiceAccountToken: false
       {{- include "fastqueue.pod" . | nindent 6 }}
       containers:
@@ -40,15 +48,23 @@ spec:
             - {name: metrics, containerPort: 9090}
           {{- include "fastqueue.containerSecurity" . | nindent 10 }}
           {{- include "fastqueue.jobResources" . | nindent 10 }}
-          {{- if $authority }}
           volumeMounts:
+            {{- if $authority }}
             - {name: tls, mountPath: /tls, readOnly: true}
+            {{- end }}
+            {{- range $relay.volumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       volumes:
+        {{- if $authority }}
         - name: tls
           secret:
             secretName: {{ include "fastqueue.tlsSecret" . }}
             items: [{key: {{ quote .Values.tls.caKey }}, path: ca.crt}]
-          {{- end }}
+        {{- end }}
+        {{- range $relay.volumes }}
+        - {{ toJson . }}
+        {{- end }}
 {{- $monitor := .Values.metrics.serviceMonitor }}
 {{- if $monitor.enabled }}
 ---
@@ -64,6 +80,6 @@ spec:
     - port: metrics
       interval: {{ $monitor.interval }}
       relabelings:
-        - {action: replace, targetLabel: job, replacement: fastqueue-relay}
+        - {action: replace, targetLabel: job, replacement: {{ print (include "fastqueue.prometheusJob" .) "-relay" | quote }}}
 {{- end }}
 {{- end }}

@@ -54,33 +54,7 @@ spec:
       {{- end }}
     spec:
       # Run each node on a different machine.
-      affinity:
-        podAntiAffinity:
-          {{- if eq .Values.spread.machines "required" }}
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: {{ $selector }}
-          {{- else }}
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels: {{ $selector }}
-          {{- end }}
-      topologySpreadConstraints:
-        - topologyKey: topology.kubernetes.io/zone
-          maxSkew: 1
-          {{- if eq .Values.spread.zones "required" }}
-          # One of two zones would have the majority.
-          minDomains: 3
-          whenUnsatisfiable: DoNotSchedule
-          {{- else }}
-          whenUnsatisfiable: ScheduleAnyway
-          {{- end }}
-          labelSelector:
-            matchLabels: {{ $selector }}
+      {{- include "fastqueue.spread" (merge (dict "selector" $selector) .Values.spread) | nindent 6 }}
       automountServiceAccountToken: {{ include "fastqueue.needsToken" . }}
       {{- with .Values.serviceAccountName }}
       serviceAccountName: {{ quote . }}
