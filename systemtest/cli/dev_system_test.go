@@ -67,7 +67,7 @@ func TestSystemDevDemoHasFailedJobs(t *testing.T) {
 	t.Cleanup(func() { waitStopped(t, port, dir) })
 	env := append(devEnv(t), harness.AdminVariable+"=a password")
 	dev := harness.StartProcess(t, "dev", harness.Program(t), env, []string{"dev", "--demo", "--data-dir", dir, "--port", strconv.Itoa(port)})
-	dev.Says("/console")
+	dev.Says("export FASTQUEUE_URL=")
 	api, err := client.New(client.Config{URLs: []string{"http://127.0.0.1:" + strconv.Itoa(port)}, Username: harness.AdminName, Password: "a password"})
 	must(t, err)
 	defer api.Close()
@@ -77,13 +77,22 @@ func TestSystemDevDemoHasFailedJobs(t *testing.T) {
 		}
 		return nil
 	})
+	var order string
 	harness.Eventually(t, "a charged order that waits for its approval", func() error {
 		for job, err := range api.Peek(t.Context(), "orders.checkout", client.Filter{State: client.Delayed, WaitName: "approval"}) {
-			if err != nil || job.StepCount == 1 {
+			if order = job.MessageID; err != nil || job.StepCount == 2 {
 				return err
 			}
 		}
 		return errors.New("there is none")
+	})
+	_, err = api.Stop(t.Context(), "orders.checkout", client.ByID(order), "changed my mind")
+	must(t, err)
+	harness.Eventually(t, "its refund", func() error {
+		if q, err := api.Queue(t.Context(), "payments.refund"); q.Finished == 0 {
+			return errors.Join(errors.New("there is none"), err)
+		}
+		return nil
 	})
 	stopDev(t, dev)
 }

@@ -46,7 +46,7 @@ var (
 		{name: "emails.send", perSecond: 4, workers: 4, takes: 150 * time.Millisecond},
 		{name: "carts.remind", settings: client.QueueSettings{Delay: 300}, perSecond: 2, workers: 2, takes: 50 * time.Millisecond},
 		{name: "search.index", perSecond: 10, workers: 4, takes: 40 * time.Millisecond},
-		demoInvoices, demoOrders, demoParcels,
+		demoInvoices, demoOrders, demoParcels, demoRefunds,
 		{name: "prices.import", perSecond: 0.5, flood: 120}, // nobody receives
 	}
 	demoSchedules = map[string]client.ScheduleSettings{
@@ -78,7 +78,7 @@ func (d *devCluster) runDemo(ctx context.Context) error {
 	}
 	var running sync.WaitGroup
 	for _, q := range demoQueues {
-		if q.name != demoParcels.name { // orders send them
+		if q.name != demoParcels.name && q.name != demoRefunds.name { // orders send them
 			running.Go(func() { s.report(ctx, q, s.produce(ctx, q)) })
 		}
 		if q.workers > 0 {

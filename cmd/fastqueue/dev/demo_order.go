@@ -23,6 +23,7 @@ var (
 	demoOrders  = demoQueue{name: "orders.checkout", settings: demoKeep, perSecond: 0.3, workers: 4, takes: 800 * time.Millisecond}
 	demoParcels = demoQueue{name: "parcels.pack", settings: demoKeep, result: `{"parcel":"PP%dDE"}`, workers: 4, takes: 4 * time.Second,
 		failure: "out_of_stock: the shelf is empty", failing: 0.02}
+	demoRefunds = demoQueue{name: "payments.refund", settings: demoKeep, result: `{"refund":"REF-%d"}`, workers: 2, takes: time.Second}
 )
 
 // demoOrder is the body of a job in demoOrders.
@@ -33,7 +34,7 @@ type demoOrder struct {
 	Parcels int    `json:"parcels"`
 }
 
-// produceOrders sends orders, and approves some of the large ones a little later. The others wait for the user.
+// produceOrders sends orders, and approves or stops some of the large ones a little later. The others wait for the user.
 func (s *demoShop) produceOrders(ctx context.Context, q demoQueue) error {
 	var toApprove []string
 	for i := 0; ; i++ {
@@ -55,7 +56,11 @@ func (s *demoShop) produceOrders(ctx context.Context, q demoQueue) error {
 			toApprove = append(toApprove, o.Order)
 		}
 		if len(toApprove) > 2 {
-			_, err := s.api.Signal(ctx, q.name, client.ByKey(toApprove[0]), "approval", `{"by":"accounting"}`)
+			if i%27 == 12 {
+				_, err = s.api.Stop(ctx, q.name, client.ByKey(toApprove[0]), "the customer has cancelled the order")
+			} else {
+				_, err = s.api.Signal(ctx, q.name, client.ByKey(toApprove[0]), "approval", `{"by":"accounting"}`)
+			}
 			if err != nil && !cli.HasCode(err, client.CodeMessageNotFound) { // the user can be faster
 				return err
 			}
@@ -67,20 +72,17 @@ func (s *demoShop) produceOrders(ctx context.Context, q demoQueue) error {
 	}
 }
 
-// checkOut charges an order and ships it. Without an approval or a parcel, it refunds the order.
+// checkOut charges an order and ships it. After a stop, or without an approval, the order rolls back.
 func (s *demoShop) checkOut(ctx context.Context, job client.Delivery) error {
 	var o demoOrder
 	if err := json.Unmarshal([]byte(job.Body), &o); err != nil {
 		return fmt.Errorf("invalid_order: %w", err)
 	}
-	if _, err := client.Step(ctx, job, "charge", demoService("payment", "PAY", 0.1)); err != nil {
+	refund := client.OnRollback(demoRefunds.name, client.Message{Body: job.Body, Group: o.Shop})
+	if _, err := client.Step(ctx, job, "charge", demoService("payment", "PAY", 0.1), refund); err != nil {
 		return err
 	}
-	if err := s.ship(ctx, job, o); client.IsFailure(err) {
-		job.SetResult(`"refunded"`)
-		_, err := client.Step(ctx, job, "refund", demoService("refund", "REF", 0))
-		return err
-	} else if err != nil {
+	if err := s.ship(ctx, job, o); err != nil {
 		return err
 	}
 	if err := job.Wait(ctx, "delivery", demoDelivery); err != nil {
@@ -107,7 +109,7 @@ func (s *demoShop) ship(ctx context.Context, job client.Delivery, o demoOrder) e
 	if _, err := client.CallMany[any](ctx, job, "pack", demoParcels.name, parcels); err != nil {
 		return err
 	}
-	_, err := client.Step(ctx, job, "ship", demoService("shipment", "SHP", 0.05))
+	_, err := client.Step(ctx, job, "ship", demoService("shipment", "SHP", 0.05), client.Commit())
 	return err
 }
 

@@ -31,12 +31,11 @@ func (d *devCluster) greet(ctx context.Context) error {
 	}
 	fmt.Printf("  user   %s, password %s\n\n", cli.AdminName, d.password)
 	fmt.Printf("Open the console at http://%s/console and log in with this user.\n\n", d.http(0))
+	fmt.Print(d.quickStart(node.Program(), token))
 	if d.demo {
 		fmt.Println("A small shop is running. Can you find out why payments.capture fails, and retry its jobs?")
-		fmt.Println("The jobs in orders.checkout have steps, and some of them wait for your approval.")
-		return nil
+		fmt.Println("The jobs in orders.checkout have steps, and some of them wait for your approval. Stop one to see its rollback.")
 	}
-	fmt.Print(d.quickStart(node.Program(), token))
 	return nil
 }
 
