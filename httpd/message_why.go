@@ -14,7 +14,7 @@ import (
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
-// why says in one sentence why a job waits. The state machine knows what blocks a job. If nothing
+// why says why a job waits. The state machine knows what blocks a job. If nothing
 // does, the cause is among the workers, which only the nodes know.
 func (s *Server) why(r *request, job *fsmpb.PeekedMessage, reason *fsmpb.WaitReason) (*wire.Why, error) {
 	if reason.Blocker != "" {
@@ -27,6 +27,11 @@ func (s *Server) why(r *request, job *fsmpb.PeekedMessage, reason *fsmpb.WaitRea
 			why.Queue, why.Limit = reason.Queue.GetSettings().GetLimitedBy(), reason.Limit
 		case fsm.BlockedByFullTarget:
 			why.Queue = reason.Queue.GetBlockedBy().GetQueue()
+		case fsm.BlockedByWait:
+			why.Detail += s.aboutChild(r, job)
+		}
+		if job.State == fsmpb.MessageState_DELAYED && (reason.Queue.GetSettings().GetPaused() != 0 || reason.Queue.GetPause() != nil) {
+			why.Detail += " Its queue is also paused."
 		}
 		return why, nil
 	}
@@ -63,6 +68,34 @@ func (s *Server) why(r *request, job *fsmpb.PeekedMessage, reason *fsmpb.WaitRea
 		return &wire.Why{Cause: "no_workers", Detail: detail}, nil
 	}
 	return &wire.Why{Cause: "no_workers", Detail: "No worker is connected to its queue, or asks it for jobs."}, nil
+}
+
+// aboutChild says why the first open child of a job's call waits. It returns "" if there is none, if
+// that child runs, or if the caller may not see it. It does not go on to grandchildren.
+func (s *Server) aboutChild(r *request, job *fsmpb.PeekedMessage) string {
+	var queue string
+	var open []uint64
+	for _, e := range job.Steps {
+		if e.Kind == fsmpb.StepKind_CALL && e.VoidMs == 0 && e.Name == job.Waiting.GetName() {
+			queue, open = e.Queue, slices.Clone(e.Children)
+		} else if e.Kind == fsmpb.StepKind_CHILD && e.VoidMs == 0 {
+			open = slices.DeleteFunc(open, func(n uint64) bool { return n == e.Child })
+		}
+	}
+	if len(open) == 0 {
+		return ""
+	}
+	peek := &fsmpb.PeekMessages{Queue: queue, Number: open[0], Explain: true}
+	found, err := s.peek(r.ctx, &r.caller, &fsmpb.Query{Op: &fsmpb.Query_PeekMessages{PeekMessages: peek}})
+	if err != nil || found.GetWhy() == nil {
+		return ""
+	}
+	found.Messages[0].Steps = nil
+	why, err := s.why(r, found.Messages[0], found.Why)
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprintf(" Its child %x in %s waits, too: %s", open[0], queue, why.Detail)
 }
 
 // workersWait is how long an explanation waits for the workers of other nodes. A frozen node must not delay every peek.

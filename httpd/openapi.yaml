@@ -4436,7 +4436,7 @@ components:
             `max_leased_per_group`, `fifo`, `key`, `quota`, `limiter`, `full_target`, `delay`, `retry_delay` or `wait`.
             Otherwise `no_workers`, `workers_busy`, `workers_blocked`, `jobs_ahead` or `next`. Later versions can add causes.
         Blocked: {type: boolean, description: 'No receive would get the job now, so more workers would not help.'}
-        Detail: {type: string, description: One sentence for people. Its wording can change.}
+        Detail: {type: string, description: An explanation for people. Its wording can change.}
         Until: {type: string, format: date-time, description: 'When the cause ends, if that is known.'}
         MessageId: {type: string, description: 'The job in its way, if you may see that job.'}
         Queue: {type: string, description: 'The queue whose jobs occupy its workers, the queue that has no room, or the limiter.'}

@@ -17,7 +17,8 @@ type why struct {
 // Why asks the API why the job waits. It returns nil if the page says that already, or the cluster cannot tell.
 func (m *message) Why() *why {
 	p := m.Queue.page
-	if m.State > fsmpb.MessageState_DELAYED || m.Waiting != nil || m.WaitsFor != 0 || p.Stale {
+	isObvious := m.Waiting != nil && m.Waiting.Kind != fsmpb.StepKind_CALL || m.WaitsFor != 0
+	if m.State > fsmpb.MessageState_DELAYED || isObvious && !m.Queue.HasPause() || p.Stale {
 		return nil
 	}
 	got := p.call(messageCall(m.Queue.Name, object{"Action": "PeekMessage", "MessageId": m.ID(), "Explain": true}))
