@@ -14,17 +14,18 @@ import (
 
 // View is the cluster as one node sees it. It needs no leader.
 type View struct {
-	ClusterID           string       `json:"cluster_id"`
-	Node                string       `json:"node"`   // the responding node
-	Leader              string       `json:"leader"` // node name, or "" without a leader
-	Term                uint64       `json:"term"`
-	LeaderLastContactMs int64        `json:"leader_last_contact_ms"`  // time since the responding node's last contact with the leader; 0 on the leader
-	Summary             string       `json:"summary"`                 // health of the cluster in one or two sentences
-	Level               uint32       `json:"level"`                   // which features all members support; see fsm/level.go
-	TimeAheadMs         int64        `json:"time_ahead_ms,omitzero"`  // how far the time of the cluster is ahead of the clocks of its nodes; 0: less than a minute
-	Paused              bool         `json:"paused,omitzero"`         // after "restore --paused"; see fsm/pause.go
-	ForeignPeers        []string     `json:"foreign_peers,omitempty"` // addresses in --peers at which another cluster responds
-	Members             []MemberView `json:"members"`
+	ClusterID           string                 `json:"cluster_id"`
+	Node                string                 `json:"node"`   // the responding node
+	Leader              string                 `json:"leader"` // node name, or "" without a leader
+	Term                uint64                 `json:"term"`
+	LeaderLastContactMs int64                  `json:"leader_last_contact_ms"`  // time since the responding node's last contact with the leader; 0 on the leader
+	Summary             string                 `json:"summary"`                 // health of the cluster in one or two sentences
+	Level               uint32                 `json:"level"`                   // which features all members support; see fsm/level.go
+	TimeAheadMs         int64                  `json:"time_ahead_ms,omitzero"`  // how far the time of the cluster is ahead of the clocks of its nodes; 0: less than a minute
+	Paused              bool                   `json:"paused,omitzero"`         // after "restore --paused"; see fsm/pause.go
+	ForeignPeers        []string               `json:"foreign_peers,omitempty"` // addresses in --peers at which another cluster responds
+	Members             []MemberView           `json:"members"`
+	LeaderChanges       []replica.LeaderChange `json:"-"`
 
 	// StateHashes are hashes of the responding node's state, at the last multiples of 1,000 and at
 	// its current index. Nodes must have the same hash at the same index.
@@ -90,7 +91,7 @@ func (n *Node) viewSince(since time.Time) View {
 		v.Summary = "Not a member yet: " + n.startupReason() + "."
 		return v
 	}
-	v.Term = r.Term()
+	v.Term, v.LeaderChanges = r.Term(), r.LeaderChanges()
 	v.StateHashes = stateHashes(r.FSM())
 	leader := r.Leader()
 	v.LeaderLastContactMs = r.SinceLeader().Milliseconds()

@@ -102,6 +102,7 @@ type Replica struct {
 	done         chan struct{} // closed when watchLeadership returns
 	started      time.Time
 
+	leaders       atomic.Pointer[[]LeaderChange] // only observeLeader replaces it
 	writesStalled atomic.Bool
 	replayCost    replayCost
 	readWaits     readWaits
@@ -254,12 +255,15 @@ func (r *Replica) observeLeader() {
 		_, ok := o.Data.(raft.LeaderObservation)
 		return ok
 	}))
+	r.leaders.Store(&[]LeaderChange{{r.Leader(), time.Now()}})
 	go func() {
 		last := raft.ServerID("")
 		for {
 			select {
 			case o := <-events:
-				if id := o.Data.(raft.LeaderObservation).LeaderID; id != "" && id != last {
+				id, earlier := o.Data.(raft.LeaderObservation).LeaderID, r.LeaderChanges()
+				r.leaders.Store(new(append(earlier[max(0, len(earlier)-maxLeaderChanges):], LeaderChange{string(id), time.Now()})))
+				if id != "" && id != last {
 					r.port.Depose(string(last))
 					last = id
 					r.config.Metrics.leaderChanges.Inc()
@@ -271,6 +275,17 @@ func (r *Replica) observeLeader() {
 		}
 	}()
 }
+
+const maxLeaderChanges = 200
+
+// LeaderChange is the time at which this node has found a leader, or with an empty ID has lost it.
+type LeaderChange struct {
+	ID string
+	At time.Time
+}
+
+// LeaderChanges returns the latest changes, from oldest to newest. Do not modify them.
+func (r *Replica) LeaderChanges() []LeaderChange { return *r.leaders.Load() }
 
 // FSM returns the state machine.
 func (r *Replica) FSM() *fsm.FSM { return r.fsm }

@@ -93,6 +93,7 @@ func (f fieldTest) quotaBelowUsage() {
 		"has 2.0 KiB of unfinished jobs", "at twice its limit", "deletes 103 B of finished jobs")
 	f.useRights("manage usage*")
 	f.wantFailure(cli.ExitConflict, `The quota "usage"`, "send", f.name, "x")
+	f.wantSaid([]string{"queue", "show", f.name}, "sends fail until they take less than 1.0 KiB")
 	f.wantSaid([]string{"quota", "list"}, "STATE usage 2.0 KiB", "1.0 KiB 2 - at max bytes")
 	f.wantFailure(cli.ExitDenied, "admin", "quota", "set", f.name, "--max-bytes", "0")
 }

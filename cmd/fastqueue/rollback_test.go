@@ -30,7 +30,8 @@ func (f fieldTest) rolledBackJobs() {
 	f.Setenv("FASTQUEUE_FORCE", "true") // only the command line can force
 	f.wantFailure(cli.ExitConflict, "compensations", "delete", f.name, byID)
 	f.out("stop", f.name, unknown, "--force", "--reason", "not shipped")
-	f.wantSaid([]string{"peek", f.name, unknown}, "rolled back by commands: not shipped", "compensation charge, sent as job")
+	f.wantSaid([]string{"peek", f.name, unknown}, "rolled back by commands: not shipped", "compensation charge, sent as job",
+		"The compensation of charge is ready in refunds.")
 	f.wantOutput("rolled back", "peek", f.name, "--state", "cancelled")
 	f.wantFailure(cli.ExitCancelled, "rolled back", "wait", f.name, unknown)
 

@@ -136,18 +136,17 @@ func members(p *page) (any, error) {
 			l.add(i, "ok", "", m.Started.UnixMilli(), lastSeen[i])
 		}
 	}
-	data, until := map[string]any{"Lanes": l, "Events": first(10, events), "Versions": versions}, now
-	for _, r := range events {
-		if r.Action != "new_leader" && r.Action != "create_cluster" {
-			continue
+	until := now
+	for _, change := range slices.Backward(p.Cluster.LeaderChanges) {
+		if i := slices.IndexFunc(p.Cluster.Members, func(m cluster.MemberView) bool { return m.ID == change.ID }); i >= 0 {
+			l.add(i, "works ok", "", change.At.UnixMilli(), min(until, lastSeen[i]))
 		}
-		if i := slices.Index(names, r.Where); i >= 0 {
-			l.add(i, "works ok", "", r.TimeMs, min(until, lastSeen[i]))
-		}
-		if until == now && r.Where == p.Cluster.Leader {
-			data["LeaderSince"] = r.TimeMs
-		}
-		until = r.TimeMs
+		until = change.At.UnixMilli()
+	}
+	data := map[string]any{"Lanes": l, "Events": first(10, events), "Versions": versions}
+	isElection := func(r record) bool { return r.Action == "new_leader" || r.Action == "create_cluster" }
+	if i := slices.IndexFunc(events, isElection); i >= 0 && events[i].Where == p.Cluster.Leader {
+		data["LeaderSince"] = events[i].TimeMs
 	}
 	return data, err
 }

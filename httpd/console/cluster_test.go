@@ -1,10 +1,13 @@
 package console
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/cluster/replica"
 )
 
 func TestHealthShowsTimeAhead(t *testing.T) {
@@ -30,5 +33,25 @@ func TestHealthShowsStandbysAndThePause(t *testing.T) {
 	p.Cluster.Paused = true
 	if h := p.Health(); h.Class != "warn" || h.Answer[0] != "Paused." {
 		t.Errorf("in a pause: %+v", h)
+	}
+}
+
+func TestTimelineHasAGapWithoutALeader(t *testing.T) {
+	p := fakePage(nil)
+	ago := func(minutes time.Duration) time.Time { return p.Now.Add(-minutes * time.Minute) }
+	p.Cluster = cluster.View{
+		Members:       []cluster.MemberView{{ID: "a-1", Name: "a", Up: true}},
+		LeaderChanges: []replica.LeaderChange{{ID: "a-1", At: ago(45)}, {At: ago(30)}, {ID: "a-1", At: ago(15)}},
+	}
+	data, err := members(p)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, b := range data.(map[string]any)["Lanes"].(*lanes).Lanes[0].Bars {
+		got = append(got, fmt.Sprintf("%.0f to %.0f", b.Left, b.Left+b.Width))
+	}
+	if fmt.Sprint(got) != "[75 to 100 25 to 50]" {
+		t.Errorf("the node leads from %q percent", got)
 	}
 }

@@ -26,12 +26,6 @@ type cause struct {
 // sumUp groups dead letters by error, group or queue. The largest cause comes first.
 func sumUp(messages []*message, by string) []*cause {
 	causes := map[string]*cause{}
-	hasShortNames := map[[2]string]bool{} // by queue and class
-	for _, m := range messages {
-		if class := m.Reason().Class; class != "" {
-			hasShortNames[[2]string{m.Queue.Name, class}] = true
-		}
-	}
 	for _, m := range messages {
 		name, condition := "no error", ""
 		switch reason := m.Reason(); {
@@ -41,10 +35,10 @@ func sumUp(messages []*message, by string) []*cause {
 			name = "no group"
 		case by == "group":
 			name, condition = m.Message.Group, "group:"+m.Message.Group
-		case hasShortNames[[2]string{m.Queue.Name, reason.Kind}]: // a filter for the class would also select those causes
-			name, condition = reason.firstLine(), "error:"+reason.firstLine()
+		case strings.HasSuffix(reason.Prefix, " "):
+			name, condition = reason.Prefix+"…", "error:"+reason.Prefix
 		case strings.TrimSpace(reason.Kind) != "":
-			name, condition = reason.Kind, "error:"+reason.Prefix
+			name, condition = strings.TrimSuffix(reason.Prefix, ":"), "error:"+reason.Prefix
 		}
 		key := m.Queue.Name + " " + condition
 		if causes[key] == nil {
@@ -63,8 +57,13 @@ func (c *cause) Newest() *message { return c.Messages[0] }
 // Oldest returns the message that died first.
 func (c *cause) Oldest() *message { return c.Messages[len(c.Messages)-1] }
 
-// Examples returns a few of the newest messages.
-func (c *cause) Examples() []*message { return first(3, c.Messages) }
+// Examples returns a few of the newest messages, or a page of them if no filter can list them.
+func (c *cause) Examples() []*message {
+	if c.Condition == "" {
+		return first(pageRows, c.Messages)
+	}
+	return first(3, c.Messages)
+}
 
 // Conditions returns the filter for these messages, which includes that of the page.
 func (c *cause) Conditions() []string {

@@ -51,7 +51,7 @@ func share(part, all any) float64 { return toFloat(part) / max(1, toFloat(all)) 
 // percent rounds down, so that 100 % means all.
 func percent(part, all any) string { return number(math.Floor(100*share(part, all))) + " %" }
 
-// span formats a duration with one unit.
+// span formats a duration with one unit, or with two where one would drop a large part.
 func span(d time.Duration) string {
 	switch {
 	case d < time.Second:
@@ -61,9 +61,9 @@ func span(d time.Duration) string {
 	case d < 2*time.Hour:
 		return fmt.Sprintf("%d min", d/time.Minute)
 	case d < 2*day:
-		return fmt.Sprintf("%d h", d/time.Hour)
+		return strings.TrimSuffix(fmt.Sprintf("%d h %d min", d/time.Hour, d%time.Hour/time.Minute), " 0 min")
 	}
-	return count(d/day, "day")
+	return strings.TrimSuffix(fmt.Sprintf("%s %d h", count(d/day, "day"), d%day/time.Hour), " 0 h")
 }
 
 // milliseconds is span for times that can be very short.
@@ -111,7 +111,7 @@ func (p *page) When(ms int64) string {
 	case ms == 0:
 		return "never"
 	case t.Year() != p.Now.Year():
-		return t.Format("2 Jan 2006")
+		return t.Format("2 Jan 2006 15:04 MST")
 	case t.YearDay() != p.Now.YearDay():
 		return t.Format("2 Jan 15:04 MST")
 	default:

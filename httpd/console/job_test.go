@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/history"
 )
@@ -104,6 +105,17 @@ func TestAQueueAtItsRateIsNotStuck(t *testing.T) {
 		q := p.newQueue(&fsmpb.QueueInfo{Name: "q", Settings: c.settings, Ready: 10, OldestMs: old, LongPolls: &c.longPolls})
 		if q.Flag != c.want || q.IsLate != (c.want == isBehind) {
 			t.Errorf("%s: the flag is %q, want %q", name, q.Flag.Text, c.want.Text)
+		}
+	}
+}
+
+func TestWorkersThatRunNothingAreNotBusy(t *testing.T) {
+	for running, want := range []flag{hasMuteWorkers, hasBusyWorkers} {
+		p := fakePage(nil)
+		worker := &cluster.Process{Queues: []cluster.ProcessQueue{{Name: "q"}, {Name: "other", Running: int64(running)}}}
+		p.Stale, p.processesByQueue = false, map[string][]*cluster.Process{"q": {worker}}
+		if q := p.newQueue(&fsmpb.QueueInfo{Name: "q", Ready: 1, OldestMs: 1, Settings: &fsmpb.QueueSettings{MaxLength: 9}}); q.Flag != want {
+			t.Errorf("with %d running jobs, the flag is %q", running, q.Flag.Text)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -59,6 +60,9 @@ func journey(p *page) (any, error) {
 		return nil, err
 	}
 	m, err := p.Queue.message(p.Query.Get("id"))
+	if number, ok := fsm.ParseMessageID(p.Query.Get("id")); ok && m == nil && err == nil {
+		m, err = p.locate(number)
+	}
 	if m == nil {
 		return nil, err
 	}
@@ -92,6 +96,7 @@ func journey(p *page) (any, error) {
 	}
 	return map[string]any{
 		"Message": m, "Steps": steps, "Lanes": l, "Death": death, "Failure": m.leadingFailure(death),
+		"Undoing": m.undoing(),
 	}, err
 }
 

@@ -182,7 +182,10 @@ func (m *message) failureSteps(i int, diesHere, restarts bool) []step {
 	case m.State == fsmpb.MessageState_DEAD && f.FailedMs == m.SinceMs:
 		s.Class, s.Icon, s.Title, s.Text, s.state = "dead", "dead", "Dead", "no attempts are left", "dead"
 		if limit := m.Queue.Settings.GetMaxAttempts(); limit == 0 || m.Attempts < limit {
-			s.Text = "the worker gave up"
+			// A step has attempts of its own, and the limit may have been lower at that time.
+			if len(cause.Places) == 0 && f.Error != fsm.LeaseExpired && m.Queue.ModifiedMs <= f.FailedMs {
+				s.Text = "the worker gave up"
+			}
 			if m.isHeld() && m.Rollback.Compensations > 0 { // a decision would have rolled it back
 				s.Text = "without a rollback"
 			}

@@ -375,7 +375,12 @@ var journeys = []struct {
 	{"hostile texts on accessible pages", hostilePages},
 	{"a node dies", func(b *browser) {
 		b.open("/cluster")
+		b.eval("getSelection().selectAllChildren($('tbody'))") // holds the page
 		b.must(b.cluster.Nodes[0].Kill())
+		b.sees("Working. 2 of 3 nodes up.")
+		b.eval("getSelection().empty()")
+		b.do(chromedp.MouseEvent("mouseMoved", 700, 450))
+		b.until("isPointing && $('table:hover')")
 		b.sees("Working. 2 of 3 nodes up. You can lose none.", "Down")
 		b.open("/queue/workers?name=orders")
 		b.sees("n0 does not respond, so its workers are missing.")
@@ -394,6 +399,6 @@ var journeys = []struct {
 			b.must(n.Start())
 		}
 		b.sees("Healthy. 3 of 3 nodes up.")
-		b.until("$('#offline').hidden")
+		b.until("$('#offline').hidden && $('.nodes .works')")
 	}},
 }

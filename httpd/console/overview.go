@@ -74,7 +74,7 @@ func (q *queue) note() (n note, err error) {
 		n.Text = plural(q.Ready, "ready message waits", "ready messages wait") + " because of a rate."
 	case q.Flag == hasNoWorker:
 		n.Text = "Nobody receives from it, and the oldest message has waited " + span(q.Wait) + ". " + n.Text
-	case q.Flag == hasBusyWorkers:
+	case q.BusyText() != "":
 		n.Text = q.BusyText() + " The oldest message has waited " + span(q.Wait) + ". " + n.Text
 		n.Button, n.Link = "Show what they run", q.FlagLink()
 	case q.Flag == isHung:
@@ -98,6 +98,9 @@ func (q *queue) note() (n note, err error) {
 		n.Text, n.Link = "In the last five minutes, jobs have died and moved to "+letters+".", link("/queue", "name", letters)
 	case q.Flag == isFailing:
 		n.Text, n.Link = count(q.Failed, "attempt")+" failed in the last minute.", q.FlagLink()
+	}
+	if q.FullQuota != "" {
+		n.Text = "It rejects sends, because the quota " + q.FullQuota + " is full. " + n.Text
 	}
 	return n, err
 }

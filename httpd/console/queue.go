@@ -26,6 +26,9 @@ type queue struct {
 	IsLate       bool   // a message has waited for long, and not because of a rate or a job's pause
 	Blocker      *queue // of a topic: a full blocking subscriber
 
+	FullQuota string // the prefix of the quota that rejects its sends; empty: none
+
+	affected  float64    // jobs behind its flag
 	workers   *processes // only of the sum on the overview
 	sortValue float64    // of the column by which the list is sorted
 }
@@ -46,7 +49,9 @@ var (
 	isHeldBack     = flag{"Held back", "warn", 6}
 	hasNoWorker    = flag{"No workers", "warn", 5}
 	hasBusyWorkers = flag{"Workers busy", "warn", 5}
+	hasMuteWorkers = flag{"Workers not asking", "warn", 5}
 	hasDead        = flag{"Dead letters", "warn", 4}
+	isOverQuota    = flag{"Over quota", "bad", 4}
 	isRetrying     = flag{"Retrying", "info", 3}
 	isPaused       = flag{"Paused", "off", 2}
 	hasJobPause    = flag{"Paused by a job", "off", 2}
@@ -72,6 +77,11 @@ func (p *page) loadQueues() (err error) {
 			p.sortBy = c.value
 		}
 	}
+	quotas, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_ListQuotas{ListQuotas: &fsmpb.ListQuotas{}}})
+	if err != nil {
+		return err
+	}
+	p.quotas = quotas.GetQuotas()
 	p.Queues, err = p.listQueues(false)
 	p.Total.names = make([]string, 0, len(p.Queues))
 	for _, q := range p.Queues {
@@ -81,7 +91,15 @@ func (p *page) loadQueues() (err error) {
 	}
 	p.flagBlockedTopics()
 	flagged := p.queuesWith(func(q *queue) bool { return q.Flag.rank > 0 }) // usually few, and the others keep their order
-	slices.SortStableFunc(flagged, func(a, b *queue) int { return cmp.Compare(b.Flag.rank, a.Flag.rank) })
+	for _, q := range flagged {
+		q.affected = float64(q.Dead)
+		if q.Flag == isFailing {
+			q.affected += float64(q.Attempts().Failed)
+		} else if q.Flag != hasDead {
+			q.affected += float64(q.Ready)
+		}
+	}
+	slices.SortStableFunc(flagged, func(a, b *queue) int { return cmp.Or(b.rank()-a.rank(), cmp.Compare(b.affected, a.affected)) })
 	p.Queues = append(flagged, slices.DeleteFunc(p.Queues, func(q *queue) bool { return q.Flag.rank > 0 })...)
 	return err
 }
@@ -100,7 +118,7 @@ func (p *page) listQueues(withTemporary bool) (queues []*queue, err error) {
 }
 
 func (p *page) newQueue(info *fsmpb.QueueInfo) *queue {
-	q := &queue{QueueInfo: info, page: p, names: []string{info.Name}, Idle: info.GetLongPolls()}
+	q := &queue{QueueInfo: info, page: p, names: []string{info.Name}, Idle: info.GetLongPolls(), FullQuota: p.fullQuotaOf(info.Name)}
 	recent := samples(p.Node.History().SamplesIn(p.lastMinutes[:], p.Now, len(p.lastMinutes), info.Name))
 	in, seconds := recent.lastMinute(sent)
 	out, _ := recent.lastMinute(deleted)
@@ -141,13 +159,17 @@ func (p *page) newQueue(info *fsmpb.QueueInfo) *queue {
 		q.Flag = isHeldBack
 	case unpaused > noWorkerAfter && q.Leased == 0 && q.Idle == 0 && out == 0 && !p.Stale && !q.IsLimited:
 		q.Flag = hasNoWorker
-		if len(q.connected()) > 0 {
+		if len(q.BusyWith()) > 0 {
 			q.Flag = hasBusyWorkers
+		} else if len(q.connected()) > 0 {
+			q.Flag = hasMuteWorkers
 		}
 	case q.IsLate:
 		q.Flag = isBehind
 	case q.Dead > 0:
 		q.Flag = hasDead
+	case q.FullQuota != "":
+		q.Flag = isOverQuota
 	case q.Pause != nil:
 		q.Flag = hasJobPause
 	case q.PausedGroups > 0:
@@ -226,7 +248,15 @@ func (q *queue) HasPause() bool {
 	return q.Settings.GetPaused() != 0 || q.Pause != nil || q.PausedGroups > 0
 }
 
-func (q *queue) isTroubled() bool { return q.Flag.rank >= hasDead.rank }
+func (q *queue) isTroubled() bool { return q.rank() >= hasDead.rank }
+
+// rank is that of the flag, unless a pause hides something worse.
+func (q *queue) rank() int {
+	if q.Flag == isPaused && (q.Dead > 0 || q.FullQuota != "") {
+		return hasDead.rank
+	}
+	return q.Flag.rank
+}
 
 func (q *queue) samples(minutes int) samples {
 	return q.page.Node.History().Samples(q.page.Now, minutes, q.names...)
@@ -256,7 +286,7 @@ func (q *queue) Link(tab string, pairs ...string) string {
 
 // Spark draws the ready messages of the last hour.
 func (q *queue) Spark() template.HTML {
-	if q.Flag == isBehind || q.Flag == hasNoWorker || q.Flag == hasBusyWorkers {
+	if q.Flag == isBehind || q.Flag == hasNoWorker || q.BusyText() != "" {
 		return spark(q.samples(60).values(ready), "warn")
 	}
 	return spark(q.samples(60).values(ready), "ink-3")
@@ -273,6 +303,10 @@ func (q *queue) Problem() string {
 		return "is full"
 	case q.Flag == isBlocked:
 		return "is blocked"
+	case q.Flag == isOverQuota:
+		return "is over its quota"
+	case q.Flag == isPaused && q.Dead > 0:
+		return "is paused, and has " + count(q.Dead, "dead letter")
 	case q.Flag == isPaused:
 		return "is paused"
 	case q.Flag == isBehind:
@@ -281,6 +315,8 @@ func (q *queue) Problem() string {
 		return "has no workers"
 	case q.Flag == hasBusyWorkers:
 		return "waits for busy workers"
+	case q.Flag == hasMuteWorkers:
+		return "has workers that ask for no jobs"
 	case q.Flag == isHung:
 		return "has " + count(q.Hung.Count, "hung job")
 	case q.Dead > 0 && q.FailingSinceMs == 0:

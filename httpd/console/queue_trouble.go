@@ -20,9 +20,9 @@ func (q *queue) FlagLink() string {
 		return link("/dead-letters", "q", "queue:"+q.Name)
 	case q.Flag == isFailing:
 		return q.Link("", "q", "attempts:1")
-	case q.Flag == hasBusyWorkers && len(q.BusyWith()) > 0:
+	case q.Flag == hasBusyWorkers:
 		return link("/queue", "name", q.BusyWith()[0], "q", "state:leased")
-	case q.Flag == hasBusyWorkers, q.Flag == hasNoWorker:
+	case q.Flag == hasMuteWorkers, q.Flag == hasNoWorker:
 		return q.Link("/workers")
 	case q.Flag == awaitsLimiter:
 		return q.LimiterLink()
@@ -70,13 +70,12 @@ func (q *queue) BusyWith() (names []string) {
 
 // BusyText says why the connected workers of a starved queue take no jobs. It is empty for other queues.
 func (q *queue) BusyText() string {
-	if q.Flag != hasBusyWorkers {
+	if q.Flag == hasMuteWorkers {
+		return "Its workers are connected, but ask for no jobs. They may be frozen, or work for a queue that you cannot see."
+	} else if q.Flag != hasBusyWorkers {
 		return ""
 	}
 	names := q.BusyWith()
-	if len(names) == 0 {
-		return "Its workers are connected, but ask for no jobs. They may be busy with a queue that you cannot see."
-	}
 	if len(names) > 3 {
 		names = append(names[:2], count(len(names)-2, "other queue"))
 	}

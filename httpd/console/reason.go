@@ -1,31 +1,35 @@
 package console
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
 )
 
 // reason is the error of a failed attempt.
 type reason struct {
-	Kind, Details string // before and after the first colon, or the second one if Class is set
-	Class         string // of an exception whose text begins with a short name
-	Prefix        string // for a filter
+	Kind, Details string // before and after the first colon of the first line, or the second one in a namedException
+	Prefix        string // what jobs with the same error have in common, for a filter
 	text          string
 }
 
-// namedException matches the start of "RuntimeError: carrier_down: no route".
-var namedException = regexp.MustCompile(`^(((?:\w+\.)*[A-Z]\w*): [a-z][a-z0-9_]*): `)
-
-// startOfLine is short enough for the URL of a filter.
-var startOfLine = regexp.MustCompile(`^[^\r\n]{0,200}`)
+var (
+	// namedException matches the start of "RuntimeError: carrier_down: no route".
+	namedException = regexp.MustCompile(`^(?:\w+\.)*[A-Z]\w*: [a-z][a-z0-9_]*: `)
+	// plainException matches the start of "ValueError: no order 17". The class alone says too little, and
+	// words with digits usually differ from job to job.
+	plainException = regexp.MustCompile(`^(?:\w+\.)*[A-Z]\w*: \S+(?: [^\s\d]+)*(?: |$)`)
+	errorName      = regexp.MustCompile(`^\s*[^:\r\n]*:?`)
+	// startOfLine is short enough for the URL of a filter.
+	startOfLine = regexp.MustCompile(`^[^\r\n]{0,200}`)
+)
 
 func reasonOf(text string) reason {
-	kind, details, _ := strings.Cut(text, ":")
-	class := ""
-	if found := namedException.FindStringSubmatch(text); found != nil {
-		kind, class, details = found[1], found[2], text[len(found[1])+1:]
-	}
-	return reason{kind, strings.TrimSpace(details), class, text[:len(text)-len(details)], text}
+	named := strings.TrimSpace(namedException.FindString(text))
+	name := cmp.Or(named, errorName.FindString(text))
+	r := reason{strings.TrimSuffix(name, ":"), strings.TrimSpace(text[len(name):]), name, text}
+	r.Prefix = cmp.Or(named, plainException.FindString(r.firstLine()), name)
+	return r
 }
 
 // Reason returns the newest error. It is empty if no attempt has failed.
@@ -36,5 +40,4 @@ func (m *message) Reason() reason {
 	return reasonOf(m.Failures[len(m.Failures)-1].Error)
 }
 
-// firstLine names a cause whose Kind is too broad.
 func (r reason) firstLine() string { return startOfLine.FindString(r.text) }

@@ -43,7 +43,28 @@ var (
 	atTime       = regexp.MustCompile(`^(\d+) (\d+|\*) (\d+|\*) \* ([0-7]|1-5|\*)$`)
 )
 
-// Words describes the usual cron expressions, and returns others as they are.
+// Zone returns the time zone of the cron expression.
+func (s schedule) Zone() string { return cmp.Or(s.TimeZone, "UTC") }
+
+// NextRuns returns the next planned times in the zone of the schedule.
+func (s schedule) NextRuns() (times []time.Time) {
+	zone, err := cron.Zone(s.Zone())
+	for next := time.UnixMilli(s.NextMs); err == nil && s.due() != math.MaxInt64 && !next.IsZero() && len(times) < runsInRow; {
+		times = append(times, next.In(zone))
+		next, err = cron.Next(s.Cron, s.Zone(), next)
+	}
+	return times
+}
+
+// Job returns the message that the schedule sends.
+func (s schedule) Job() (*message, error) {
+	m := &message{PeekedMessage: &fsmpb.PeekedMessage{Message: &fsmpb.Message{
+		Group: s.Message.GetGroup(), Key: s.Message.GetKey(), Priority: s.Message.GetPriority(),
+	}}}
+	return m, m.Content.UnmarshalVT(s.Message.GetContent())
+}
+
+// Words describes the usual cron expressions, and only adds the zone to others.
 func (s schedule) Words() string {
 	if s.Cron == "* * * * *" {
 		return "Every minute"
@@ -52,15 +73,15 @@ func (s schedule) Words() string {
 	}
 	m := atTime.FindStringSubmatch(s.Cron)
 	if m == nil {
-		return s.Cron
+		return s.Cron + " in " + s.Zone()
 	}
 	minute, hour, date, weekday := m[1], m[2], m[3], m[4]
-	at := fmt.Sprintf(" at %02s:%02s %s", hour, minute, cmp.Or(s.TimeZone, "UTC"))
+	at := fmt.Sprintf(" at %02s:%02s %s", hour, minute, s.Zone())
 	switch {
 	case hour+date+weekday == "***":
-		return fmt.Sprintf("Every hour, at :%02s", minute)
+		return fmt.Sprintf("Every hour, at :%02s %s", minute, s.Zone())
 	case hour == "*" || date != "*" && weekday != "*":
-		return s.Cron
+		return s.Cron + " in " + s.Zone()
 	case date != "*":
 		return "Day " + date + " of each month" + at
 	case weekday == "*":
@@ -92,7 +113,7 @@ func schedules(p *page) (any, error) {
 			failing = s.Name + " could not send its last message: " + s.Error + "."
 		}
 		if i < pageRows && stuck == "" && !s.Paused {
-			if q := p.Find(s.Queue); q != nil && slices.Contains([]flag{isBlocked, isStalled, isHeldBack, isFull, isPaused, hasNoWorker, hasBusyWorkers}, q.Flag) {
+			if q := p.Find(s.Queue); q != nil && slices.Contains([]flag{isBlocked, isStalled, isHeldBack, isFull, isPaused, hasNoWorker, hasBusyWorkers, hasMuteWorkers}, q.Flag) {
 				stuck = s.Name + " runs in " + span(p.Until(s.NextMs)) + ", but its queue " + q.Problem() + "."
 			}
 		}
@@ -113,7 +134,7 @@ func (a *action) askPlan() (body object, flags []string) {
 	queue := a.ask(field{Name: "queue", Label: "Queue"})
 	a.Text = "A schedule sends a message at planned times."
 	if next, err := cron.Next(clip(200, expression), zone, a.page.Now); err == nil && !next.IsZero() {
-		a.Text = "The next message goes out in " + span(next.Sub(a.page.Now)) + "."
+		a.Text = "The next message goes out in " + span(next.Sub(a.page.Now)) + " (" + a.page.When(next.UnixMilli()) + ")."
 	}
 	return object{"cron": expression, "time_zone": zone, "queue": queue}, []string{"--cron", expression, "--time-zone", zone, "--queue", queue}
 }
@@ -192,6 +213,7 @@ func changeSchedule(a *action) error {
 	case "delete":
 		a.Text, a.Cancel, a.Danger = "Messages that it has sent stay in "+queue+".", "Keep it", true
 		a.sends(http.MethodDelete, path, nil, command...)
+		a.next = link("/schedules")
 	default:
 		return invalid("A schedule can be run, paused, resumed or deleted.")
 	}

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"bytes"
 	"cmp"
 	"regexp"
 	"slices"
@@ -45,8 +46,13 @@ func search(p *page) (any, error) {
 	for _, m := range first(pageRows, jobs) {
 		found = append(found, m.result())
 	}
-	if name, group := parseCondition(text); name == "group" {
-		return p.searchGroup(strings.TrimSpace(group), found) // a key can begin with "group:", too
+	if name, value := parseCondition(text); name == "group" || name == "set" {
+		return p.searchMembers(name, strings.TrimSpace(value), found) // a key can begin with "group:", too
+	} else if id, ok := strings.CutPrefix(text, "copies:"); ok {
+		return p.searchCopies(id, found)
+	}
+	if len(found) > 1 { // Enter must not open the job that is done, and hide the one that is dead
+		found = slices.Insert(found, 0, result{Icon: "search", Text: count(len(found), "job") + " with this key or ID", Link: p.With()})
 	}
 	for _, q := range first(8, p.queuesWith(func(q *queue) bool { return p.matches(q.Name) })) {
 		named = append(named, result{Icon: "queues", Text: q.Name, Kind: "queue", Link: q.Link("")})
@@ -135,6 +141,35 @@ func (p *page) findJobs(text string) (jobs []*message, err error) {
 	return jobs, nil
 }
 
+// locate finds a job in whichever queue it is now, or returns nil.
+func (p *page) locate(number uint64) (*message, error) {
+	jobs, err := p.findJobs(fsm.MessageID(number))
+	if i := slices.IndexFunc(jobs, func(m *message) bool { return m.Number == number }); i >= 0 {
+		return jobs[i], nil
+	}
+	return nil, err
+}
+
+// searchCopies adds to rows the copies of an event, given the ID of one. They have successive IDs.
+func (p *page) searchCopies(id string, rows []result) (*searchPage, error) {
+	const spareCopies = 10 // for subscribers that are temporary, hidden from the user, or gone
+	number, _ := fsm.ParseMessageID(id)
+	one, err := p.locate(number)
+	if one == nil || one.Message.Topic == "" {
+		return &searchPage{rows, []string{"No copy of an event that you may see has this ID."}}, err
+	}
+	subscribers := p.queuesWith(func(q *queue) bool { return slices.Contains(q.Settings.GetTopics(), one.Message.Topic) })
+	reach := uint64(min(len(subscribers)+spareCopies, pageRows))
+	for n := number - min(number-1, reach); n <= number+reach && err == nil; n++ {
+		var m *message
+		m, err = p.locate(n)
+		if m != nil && m.Message.Topic == one.Message.Topic && m.Message.SentMs == one.Message.SentMs && bytes.Equal(m.Message.Content, one.Message.Content) {
+			rows = append(rows, m.result())
+		}
+	}
+	return &searchPage{rows, []string{"A finished copy is found only while it is kept. The search covers up to 50 subscribers."}}, err
+}
+
 // scan is the result of a search that reads the messages of all queues, because it has no index.
 type scan struct {
 	jobs         []result
@@ -179,13 +214,13 @@ func (p *page) scanQueues(condition string, includes func(name string) bool) (*s
 	return found, err
 }
 
-// searchGroup adds to rows a summary, the queues that may have more, and the jobs of a group.
-func (p *page) searchGroup(group string, rows []result) (*searchPage, error) {
-	found, err := p.scanQueues("group:"+group, func(string) bool { return true })
+// searchMembers adds to rows a summary, the queues that may have more, and the jobs of a group or set.
+func (p *page) searchMembers(kind, name string, rows []result) (*searchPage, error) {
+	found, err := p.scanQueues(kind+":"+name, func(string) bool { return true })
 	if err != nil {
 		return nil, err
 	}
-	summary := result{Icon: "search", Text: count(len(found.jobs), "job") + " of " + group, Link: p.With()}
+	summary := result{Icon: "search", Text: count(len(found.jobs), "job") + " of " + name, Link: p.With()}
 	if found.isIncomplete {
 		summary.Icon, summary.Text = "warn", "The search is incomplete: "+summary.Text
 	}

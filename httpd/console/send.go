@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/internal/input"
 )
 
@@ -241,6 +242,10 @@ func (a *action) follow(queue string, got *reply) {
 	a.done.Text += got.rest()
 	if q := a.page.Find(queue); q != nil && q.IsTopic() { // the ID names no message
 		ids, a.done.Link = nil, q.Link("")
+		found, err := a.page.read(&fsmpb.Query{Op: &fsmpb.Query_GetQueue{GetQueue: &fsmpb.GetQueue{Name: queue}}})
+		if err == nil && len(found.GetQueue().GetSubscribers()) == 0 {
+			a.done.Text = "Nobody gets this, because the topic " + queue + " has no subscribers"
+		}
 	} else if a.page.Query.Get("name") == queue {
 		ids = append(ids, a.page.Query["sent"]...)
 	}

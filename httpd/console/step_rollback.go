@@ -106,3 +106,39 @@ func isUnsettledDeath(failure string) bool {
 	kind := reasonOf(failure).Kind
 	return kind == "commit_unknown" || kind == fsm.WarnNotCommitted || kind == fsm.WarnRollbackBlocked
 }
+
+// undoing is what has become of the compensations that a job has sent.
+type undoing struct {
+	Outcomes   map[uint64]string // by their numbers
+	Dead, Open int
+}
+
+func (m *message) undoing() undoing {
+	p, all := m.Queue.page, undoing{Outcomes: map[uint64]string{}}
+	for _, e := range m.Steps {
+		if e.Kind != fsmpb.StepKind_COMPENSATION || e.Child == 0 {
+			continue
+		}
+		var sent *message
+		q, err := p.queueNamed(e.Queue)
+		if err == nil {
+			sent, err = q.message(shortID(e.Child))
+		}
+		if err == nil && sent == nil && q.Settings.GetDeadLetterQueue() != "" {
+			sent, err = p.locate(e.Child)
+		}
+		switch {
+		case err != nil || p.Lacks("receive", e.Queue) != "":
+			all.Outcomes[e.Child] = "whose outcome you cannot see"
+		case sent == nil:
+			all.Outcomes[e.Child] = "which has ended and is not kept"
+		case sent.State == fsmpb.MessageState_DEAD || sent.Source != "":
+			all.Outcomes[e.Child], all.Dead = "which has died: "+clip(200, sent.Failure().Headline), all.Dead+1
+		case sent.IsFinished():
+			all.Outcomes[e.Child] = "which is " + sent.StateName()
+		default:
+			all.Outcomes[e.Child], all.Open = "which is still "+sent.StateName(), all.Open+1
+		}
+	}
+	return all
+}

@@ -3,7 +3,9 @@
 package console
 
 import (
+	"slices"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -67,6 +69,21 @@ func runWithSteps(b *browser) {
 	b.sees("Cancelled after 1 step.")
 	_, value := b.request(b.plainClient("admin"), "/console/body?name=purchases&entry=0&id="+id, "")
 	b.check(value == `"PAY-1"`, value)
+}
+
+func TestSystemBackKeepsTheChildrenOpen(t *testing.T) {
+	b := startBrowser(t)
+	b.logIn("admin")
+	b.queue("albums", 1)
+	b.queue("photos", 0)
+	photos := slices.Repeat([]client.Message{{Body: "a"}}, maxUnfolded+1)
+	job := b.run("albums", client.JobWait{Kind: client.KindCall, Name: "scale", Queue: "photos", Children: photos})
+	b.open("/queue/message?name=albums&id=" + job.MessageID)
+	b.click("6 open")
+	b.eval("$('.children a').click()")
+	b.sees("It is a child of job")
+	b.eval("history.back()")
+	b.until("$('.children[open]')")
 }
 
 // hostileRun adds a job with every kind of entry to another queue. It returns the parameters of its page.

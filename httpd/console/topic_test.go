@@ -3,6 +3,7 @@ package console
 import (
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 
@@ -48,5 +49,19 @@ func TestUnsubscribingKeepsTheKindOfOtherSubscriptions(t *testing.T) {
 	a := &action{page: p, in: url.Values{"queue": {"q"}, "other": {"c"}}}
 	if err := unsubscribe(a); err != nil || fmt.Sprint(a.calls[0].body) != "map[nonblocking_topics:[b] topics:[a b]]" {
 		t.Errorf("%+v, %v", a.calls, err)
+	}
+}
+
+func TestSendToATopicWithoutSubscribersSaysSo(t *testing.T) {
+	for want, subscribers := range map[string][]*fsmpb.Subscriber{"Nobody gets this": nil, "1 message sent": {{}}} {
+		topic := &fsmpb.QueueInfo{Name: "t", Settings: &fsmpb.QueueSettings{Topic: 1}, Subscribers: subscribers}
+		p := fakePage(func(*fsmpb.Query) (*fsmpb.QueryResult, error) {
+			return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Queue{Queue: topic}}, nil
+		})
+		p.Queues = []*queue{{page: p, QueueInfo: topic}}
+		a, got := &action{page: p}, &reply{}
+		got.Successful = slices.Grow(got.Successful, 1)[:1]
+		a.follow("t", got)
+		wantTexts(t, a.done.Text, want)
 	}
 }

@@ -2,7 +2,9 @@ package console
 
 import (
 	"cmp"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/dustin/go-humanize"
 
@@ -11,7 +13,7 @@ import (
 )
 
 const (
-	// usageRows is how many queues and callers the page shows.
+	// usageRows is how many teams and callers the page shows.
 	usageRows = 10
 	// nearLimit is the share of a quota at which the alert FastQueueQuotaNearLimit fires, too.
 	nearLimit = 0.8
@@ -43,10 +45,44 @@ func (p *page) storage() (all storage, err error) {
 				all.Largest, all.Bytes = append(all.Largest, q), all.Bytes+q.Bytes()
 			}
 		}
-		slices.SortStableFunc(all.Largest, func(a, b *queue) int { return cmp.Compare(b.Bytes(), a.Bytes()) })
-		all.Largest, more = first(usageRows, all.Largest), found.GetQueues().GetMore()
+		more = found.GetQueues().GetMore()
 	}
+	slices.SortStableFunc(all.Largest, func(a, b *queue) int { return cmp.Compare(b.Bytes(), a.Bytes()) })
 	return all, nil
+}
+
+// team is the queues whose names have the same first word, such as "ads.".
+type team struct {
+	Prefix string
+	Queues int
+	Bytes  int64
+}
+
+// Teams returns the largest ones that have several queues.
+func (s storage) Teams() []team {
+	byPrefix := map[string]team{}
+	for _, q := range s.Largest {
+		prefix := q.Name[:strings.IndexAny(q.Name, ".-_")+1]
+		byPrefix[prefix] = team{prefix, byPrefix[prefix].Queues + 1, byPrefix[prefix].Bytes + q.Bytes()}
+	}
+	teams := slices.SortedFunc(maps.Values(byPrefix), func(a, b team) int {
+		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Prefix, b.Prefix))
+	})
+	return first(usageRows, slices.DeleteFunc(teams, func(t team) bool { return t.Prefix == "" || t.Queues == 1 }))
+}
+
+// fullQuotaOf returns the prefix of a queue's quota if that rejects sends. The longest prefix applies.
+func (p *page) fullQuotaOf(name string) string {
+	for _, q := range slices.Backward(p.quotas.GetQuotas()) {
+		if !strings.HasPrefix(name, q.Prefix) {
+			continue
+		}
+		if q.Full || q.MaxBytes > 0 && q.OpenBytes >= q.MaxBytes {
+			return q.Prefix
+		}
+		break
+	}
+	return ""
 }
 
 // quota is a row of the table of quotas.
@@ -84,6 +120,7 @@ func (q quota) Flag() flag {
 // usagePage is the data of the page Usage.
 type usagePage struct {
 	Storage    storage
+	Queues     table[*queue]
 	Callers    cluster.CallerList
 	Quotas     table[quota] // the fullest first
 	IsCounting bool
@@ -94,15 +131,15 @@ func usage(p *page) (_ any, err error) {
 	if out.Storage, err = p.storage(); err != nil {
 		return nil, err
 	}
-	found, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_ListQuotas{ListQuotas: &fsmpb.ListQuotas{}}})
+	out.Queues = paged(p, "queues", out.Storage.Largest)
 	var quotas []quota
-	for _, info := range found.GetQuotas().GetQuotas() {
+	for _, info := range p.quotas.GetQuotas() {
 		quotas = append(quotas, quota{info})
 	}
 	slices.SortStableFunc(quotas, func(a, b quota) int {
 		return cmp.Or(b.Flag().rank-a.Flag().rank, cmp.Compare(b.Used(), a.Used()))
 	})
-	out.Quotas, out.IsCounting = paged(p, "from", quotas), found.GetQuotas().GetCounting()
+	out.Quotas, out.IsCounting = paged(p, "from", quotas), p.quotas.GetCounting()
 	return out, err
 }
 

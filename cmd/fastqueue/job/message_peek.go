@@ -221,6 +221,7 @@ func (o *peekOptions) show(c *cobra.Command, api *client.Client, queue string, n
 		if why := messages[i].Why; why != nil { // scripts search standard output for words such as "leased"
 			c.PrintErrf("Why job %s waits: %s\n", shortID(messages[i].MessageID), why.Detail)
 		}
+		noteCompensations(c, api, &messages[i])
 	}
 	return failed
 }

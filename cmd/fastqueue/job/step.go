@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
@@ -58,6 +60,22 @@ func rollbackText(m *client.Peeked) string {
 		return fmt.Sprintf("%d held during commit %s", r.Compensations, r.Commit)
 	}
 	return fmt.Sprintf("%d held for rollback", m.Rollback.Compensations)
+}
+
+// noteCompensations names the sent compensations of a job that are not done, in whichever queue they are now.
+func noteCompensations(c *cobra.Command, api *client.Client, m *client.Peeked) {
+	for _, e := range m.Steps {
+		if e.Kind != client.KindCompensation || e.MessageID == "" {
+			continue
+		}
+		for sent, err := range api.Find(c.Context(), client.ByID(e.MessageID)) {
+			if err != nil {
+				c.PrintErrf("The outcome of the compensation of %s is unknown: %v\n", e.Name, err)
+			} else if sent.State != client.Done {
+				c.PrintErrf("The compensation of %s is %s in %s.\n", e.Name, sent.State, sent.Queue)
+			}
+		}
+	}
 }
 
 // repairText continues rollbackText for a dead job that can still go either way.

@@ -32,6 +32,11 @@ func newQueueShowCommand() *cobra.Command {
 		}
 		warnOfSettings(c, q.Queue)
 		cli.NoteClusterPause(c, api)
+		if quotas, err := api.Quotas(c.Context()); err == nil { // the queue is worth showing without them
+			for _, sentence := range cli.QuotaEffects(cli.NewQuotaTree(quotas).Covering(q.Name)) {
+				c.PrintErrln(sentence)
+			}
+		}
 		return out.Print(c.OutOrStdout(), q, DetailTable(&q))
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coder/websocket"
@@ -58,6 +59,7 @@ type stream struct {
 	idle        bool          // the last frame had neither writes nor credit. Only the reading goroutine uses it
 	out         *outlet
 
+	heardMS   atomic.Int64 // when the client's last frame began
 	opened    time.Time
 	firstTime time.Time // of the node, at that moment
 
@@ -132,6 +134,7 @@ func (st *stream) read() {
 			st.abort()
 			return
 		}
+		st.heardMS.Store(time.Now().UnixMilli())
 		if err := st.readFrame(kind, r); err != nil {
 			if e, ok := errors.AsType[*fsm.Error](err); ok {
 				st.end(e)

@@ -121,6 +121,9 @@ func (u *subscription) checkRight(ctx context.Context, read func(context.Context
 // heldLife is how long the jobs of a heartbeat count. A worker that still has jobs sends the next one after a second.
 const heldLife = 2 * time.Second
 
+// frozenAfter is the silence after which a worker runs nothing, although it has used up its credit.
+const frozenAfter = 10 * time.Second
+
 // heldJobs counts the jobs that the latest heartbeats have named for a queue.
 type heldJobs struct {
 	count int64
@@ -131,6 +134,7 @@ type heldJobs struct {
 func (u *subscription) running() int64 {
 	used := min(max(0, u.slots-(u.credit-u.pushed)), u.slots)
 	switch held := u.st.held[u.queue]; {
+	case time.Since(time.UnixMilli(u.st.heardMS.Load())) > frozenAfter:
 	case u.pool == "":
 		return used
 	case time.Since(held.at) < heldLife:
