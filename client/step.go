@@ -65,6 +65,9 @@ type StepEntry struct {
 	// ReplayMs is how long the handler had run when it asked for the step, wait or call. It is 0
 	// below a second. A replay gets twice that time to reach the entry.
 	ReplayMs int64 `json:"ReplayMs,omitzero"`
+	// Parallel says that the entry belongs to a parallel branch. A replay must reach it, like the
+	// newest entry, before anything new begins.
+	Parallel bool `json:"Parallel,omitzero"`
 	// Sent counts the messages that a step has sent. It is 1 for a signal from IfExistsSignal.
 	Sent int `json:"Sent,omitzero"`
 	// Ends is what a stop has ended: KindSleep, KindSignal, KindCall or KindRestart.
@@ -183,7 +186,7 @@ func (c *Client) saveStep(ctx context.Context, o operation, receiptHandle string
 		return err
 	}
 	e, _ = e.withText("Error", strings.ToValidUTF8(s.Error, "\uFFFD")) // it is UTF-8
-	e = e.withFlag("NoEffect", s.hadNoEffect).withFlag("Technical", s.isTechnical)
+	e = e.withFlag("NoEffect", s.hadNoEffect).withFlag("Technical", s.isTechnical).withFlag("Parallel", s.isParallel)
 	e = append(e.withReplayMs(s.replayMs), '}')
 	if len(sends) == 0 {
 		return c.named(ctx, ByReceipt(receiptHandle), o, e).Err

@@ -99,14 +99,8 @@ func (c *replayCheck) isPresent(w *JobWait) bool {
 		isSameSet(append([]string{w.Name}, w.OtherNames...), c.present.Names())
 }
 
-// reachNewest reports whether the branch that has got to the newest entry would do so in a worker.
-func (c *replayCheck) reachNewest() bool {
-	if c.halted[goroutineID()] {
-		return false
-	}
-	c.change.Store(nil)
-	return true
-}
+// hasHaltedBranch reports whether the caller's branch would not get this far in a worker. c can be nil.
+func (c *replayCheck) hasHaltedBranch() bool { return c != nil && c.halted[goroutineID()] }
 
 // mayCatchUp reports whether another branch may still reach the newest entry. A check replays its
 // jobs in turn, so it does not wait for a handler that has only one goroutine.

@@ -72,3 +72,13 @@ func TestCheckEndsAHang(t *testing.T) {
 		wantEqual(t, "error", fmt.Sprint(err), "hangs outside its steps for 30s")
 	})
 }
+
+func TestCheckFindsARenamedParallelStep(t *testing.T) {
+	m := client.Peeked{Steps: []client.StepEntry{
+		{Kind: client.KindStep, Name: "charge", Parallel: true}, {Kind: client.KindStep, Name: "pack", Parallel: true},
+	}}
+	synctest.Test(t, func(t *testing.T) {
+		wantEqual(t, "unchanged", fmt.Sprint(apphook.Replay(t.Context(), m, steps("pack charge ship"))), "<nil>")
+		wantText(t, "renamed", apphook.Replay(t.Context(), m, steps("pack pay ship")), `a parallel branch, its step "charge"`)
+	})
+}

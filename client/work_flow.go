@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unicode/utf8"
 )
@@ -67,6 +68,10 @@ type flow struct {
 	stopIndex    int // in delivered; -1: the job has no stop
 	isDeadLetter bool
 
+	// isParallel says that the latest step, wait or call has met another one. So it is also true at
+	// the end of each step during which the handler has asked for something else.
+	isParallel atomic.Bool
+
 	mu         sync.Mutex
 	named      map[string]*StepEntry // the newest step or call of the delivery, which can be void
 	waits      map[waitKey][]int     // the indexes in delivered that no wait of this run has taken
@@ -76,11 +81,13 @@ type flow struct {
 	entries    int             // towards maxEntries, with the running steps
 	bytes      int             // towards maxBytes
 	attempt    int
-	running    int               // steps. Those that wait to save their last failures count as one
-	unfinished []string          // the names of the steps that have no outcome yet
-	unreached  *StepEntry        // the newest entry, while nothing new may begin; otherwise nil
+	running    int // steps. Those that wait to save their last failures count as one
+	unfinished []unfinishedStep
+	newest     *StepEntry        // until the run has reached it; then nil
+	parallel   []*StepEntry      // the entries of parallel branches that the run has not reached
+	unreached  *StepEntry        // one of these two kinds, while nothing new may begin; otherwise nil
 	lastPassed time.Time         // when the run last asked for an entry
-	firstHeld  error             // the "code_changed" of the first new step, wait or call that came too early
+	firstHeld  string            // describes the first new step, wait or call that came too early
 	early      int               // goroutines in awaitCatchUp
 	left       sync.Cond         // running or early has fallen, or unreached has changed
 	failing    *lastFailures     // nil: no step waits to save its last failure
@@ -98,6 +105,14 @@ type flow struct {
 	committing    string   // the step or call whose commit has begun
 	isRollbackDue bool     // the run has got errJobStopped
 }
+
+// unfinishedStep is a step that has no outcome yet.
+type unfinishedStep struct {
+	name string
+	ctx  context.Context // the handler's, which ends if the handler goes on without the step
+}
+
+func (s unfinishedStep) isWanted() bool { return s.ctx.Err() == nil }
 
 // flow returns the flow of a job, and creates it if necessary.
 func (d *Delivery) flow() *flow {
@@ -176,9 +191,9 @@ func newFlow(d *Delivery) *flow {
 	switch {
 	case f.isDeadLetter:
 	case f.check != nil:
-		f.unreached = newestEntry(d.Steps, f.check.queue)
+		f.expectEntries(f.check.queue)
 	default:
-		f.unreached = newestEntry(d.Steps, f.queue)
+		f.expectEntries(f.queue)
 	}
 	return f
 }
@@ -202,6 +217,7 @@ func describe(kind StepKind, name string) string {
 // enter checks the rules that hold whether or not a step, wait or call has its entry. The caller holds the mutex.
 func (f *flow) enter(ctx context.Context, kind StepKind, name string) error {
 	noun, isUnique := nounOf(kind), kind == KindStep || kind == KindCall
+	f.isParallel.Store(f.early > 0 || f.ended != nil || slices.ContainsFunc(f.unfinished, unfinishedStep.isWanted))
 	switch known := f.named[name]; {
 	case f.output.isInBatch:
 		return f.end(invalidStep("%s is in a batch handler. Move it to a job type with Handle", describe(kind, name)))
@@ -297,9 +313,9 @@ func (f *flow) outcome(err error) (*suspension, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if err == nil && f.ended == nil {
-		for _, name := range f.unfinished {
-			f.warn("not_awaited", name, "the handler has returned while step %q runs. "+
-				"Wait for all steps before you return or compensate", name)
+		for _, s := range f.unfinished {
+			f.warn("not_awaited", s.name, "the handler has returned while step %q runs. "+
+				"Wait for all steps before you return or compensate", s.name)
 		}
 	}
 	for f.running > 0 {
@@ -312,6 +328,9 @@ func (f *flow) outcome(err error) (*suspension, error) {
 		f.checkReturn(err)
 	}
 	if f.ended != nil {
+		if f.ended.wait.is(KindCall) {
+			f.ended.wait.isParallel = f.isParallel.Load()
+		}
 		return f.ended.wait, f.ended.err
 	}
 	var stopped *suspension

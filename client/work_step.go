@@ -164,7 +164,7 @@ func (f *flow) beginStep(ctx context.Context, name string, o rollbackOptions) (*
 	}
 	f.running++
 	f.entries += 1 + entries
-	f.unfinished = append(f.unfinished, name)
+	f.unfinished = append(f.unfinished, unfinishedStep{name, ctx})
 	return nil, nil
 }
 
@@ -208,7 +208,7 @@ func (f *flow) attemptStep(ctx context.Context, s *StepOutcome, try *stepRun, ru
 	})
 	endSpan(err)
 	if err == nil {
-		return nil, f.save(stepOutcome{StepOutcome: *s, replayMs: try.replayMs}, sends)
+		return nil, f.save(stepOutcome{StepOutcome: *s, replayMs: try.replayMs, isParallel: f.isParallel.Load()}, sends)
 	}
 	if bad, ok := errors.AsType[unsavable](err); ok {
 		return nil, f.endLocking(invalidStep("the value of step %q cannot pass through JSON: %v", s.Name, bad))
@@ -230,7 +230,7 @@ func (f *flow) save(s stepOutcome, sends []FollowUp) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.attempt, f.names[s.Name], f.technical[s.Name] = 1, true, s.isTechnical
-	f.catchUp()
+	f.passNewest()
 	return nil
 }
 
@@ -282,7 +282,7 @@ func (f *flow) leaveStep(name string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.running--
-	f.unfinished = slices.DeleteFunc(f.unfinished, func(n string) bool { return n == name })
+	f.unfinished = slices.DeleteFunc(f.unfinished, func(s unfinishedStep) bool { return s.name == name })
 	f.left.Broadcast()
 }
 

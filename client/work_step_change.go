@@ -11,6 +11,7 @@ import (
 // A job finds its entries by name, so after a deploy, a renamed step would run a second time. But
 // unchanged code always passes the job's newest entry before it gets to anything new. So a step,
 // wait, call or restart that comes earlier shows that the code has changed, and fails the attempt.
+// The newest entry says nothing about other branches, so the run must also pass each parallel entry.
 //
 // Another goroutine may only be slow, so the new thing is first held, and the run gets time to catch
 // up. Each entry says how long the handler took to ask for it. If the newest one took 3 seconds, the
@@ -52,14 +53,28 @@ func (e *StepEntry) replayAllowance() time.Duration {
 func newestEntry(entries []StepEntry, queue string) (newest *StepEntry) {
 	highest := 0
 	for i, e := range entries {
-		isOwn := e.SavedIn == "" || e.SavedIn == queue
 		counts := isOption(e) || slices.Contains([]StepKind{KindStep, KindCall, KindTimeout, KindStop}, e.Kind)
 		rank := cmp.Or(e.RepeatedAfter, i+1)
-		if counts && isOwn && e.Voided == nil && rank > highest {
+		if counts && e.isValidIn(queue) && rank > highest {
 			newest, highest = &entries[i], rank
 		}
 	}
 	return newest
+}
+
+func (e *StepEntry) isValidIn(queue string) bool {
+	return e.Voided == nil && cmp.Or(e.SavedIn, queue) == queue
+}
+
+// expectEntries finds the entries that the run must reach before anything new begins.
+func (f *flow) expectEntries(queue string) {
+	for i := range f.delivered {
+		if e := &f.delivered[i]; e.Parallel && e.isValidIn(queue) {
+			f.parallel = append(f.parallel, e)
+		}
+	}
+	f.newest = newestEntry(f.delivered, queue)
+	f.unreached = f.newest
 }
 
 // isOption reports whether an entry is saved before its step begins, whose effect may have happened.
@@ -68,19 +83,23 @@ func isOption(e StepEntry) bool { return e.Kind == KindCompensation || e.Kind ==
 // reachName notes that the run has asked for a step, wait or call, and returns like reach. A redone
 // one stands for the newest entry, because the job may rightly take another path from there.
 func (f *flow) reachName(kind StepKind, name string) error {
-	isRedone := func(e StepEntry) bool {
-		return e.Name == name && e.Voided != nil && !e.Voided.Before(f.unreached.Time)
+	if f.unreached == nil {
+		return nil
 	}
-	switch {
-	case f.unreached != nil && slices.ContainsFunc(f.delivered, isRedone):
-		return f.reach(f.unreached)
-	case kind == KindStep, kind == KindCall:
-		if f.named[name] != nil {
-			f.lastPassed = time.Now()
-		}
-		if e := f.unreached; e != nil && isOption(*e) && e.Name == name {
-			return f.reach(e)
-		}
+	isWork := kind == KindStep || kind == KindCall
+	if isWork && f.named[name] != nil {
+		f.lastPassed = time.Now()
+	}
+	if isWork && !f.check.hasHaltedBranch() {
+		f.parallel = slices.DeleteFunc(f.parallel, func(e *StepEntry) bool { return e.Name == name })
+	}
+	isRedone := func(e StepEntry) bool {
+		return e.Name == name && e.Voided != nil && !e.Voided.Before(f.newest.Time)
+	}
+	switch e := f.newest; {
+	case e == nil, slices.ContainsFunc(f.delivered, isRedone), isWork && isOption(*e) && e.Name == name:
+		return f.reach(e)
+	case isWork:
 		return f.reach(f.named[name])
 	}
 	return nil
@@ -89,13 +108,15 @@ func (f *flow) reachName(kind StepKind, name string) error {
 // reach notes that the run has asked for an entry, which can be nil. It returns an error only if a
 // check ends there. The caller holds the mutex, which reach unlocks in between.
 func (f *flow) reach(e *StepEntry) error {
-	if e == nil || e != f.unreached {
+	if f.unreached == nil || e != f.newest || f.check.hasHaltedBranch() {
 		return nil
 	}
-	if f.check != nil && !f.check.reachNewest() {
+	if f.passNewest(); f.unreached != nil {
 		return nil
 	}
-	f.catchUp()
+	if f.check != nil {
+		f.check.change.Store(nil)
+	}
 	for f.early > 0 { // they came first, so a wait of this goroutine must not overtake them
 		f.left.Wait()
 	}
@@ -105,9 +126,12 @@ func (f *flow) reach(e *StepEntry) error {
 	return nil
 }
 
-// catchUp lets new things begin from now on. The caller holds the mutex.
-func (f *flow) catchUp() {
-	f.unreached = nil
+// passNewest lets new things begin, unless a parallel entry is left. The caller holds the mutex.
+func (f *flow) passNewest() {
+	f.newest, f.unreached = nil, nil
+	if len(f.parallel) > 0 {
+		f.unreached = f.parallel[0]
+	}
 	f.left.Broadcast()
 }
 
@@ -131,10 +155,10 @@ func (f *flow) checkChange(ctx context.Context, kind StepKind, names ...string) 
 	if f.unreached == nil || f.hasBegun(kind, names) {
 		return nil
 	}
-	changed := f.codeChanged(describe(kind, names[0]) + " would begin")
-	f.firstHeld = cmp.Or(f.firstHeld, changed)
+	event := describe(kind, names[0]) + " would begin"
+	f.firstHeld = cmp.Or(f.firstHeld, event)
 	if f.check != nil {
-		f.holdChangedCode(changed)
+		f.holdChangedCode(f.codeChanged(event))
 	}
 	if f.check == nil || f.check.mayCatchUp() {
 		f.awaitCatchUp(ctx)
@@ -144,9 +168,9 @@ func (f *flow) checkChange(ctx context.Context, kind StepKind, names ...string) 
 		return ctx.Err() // the handler can cancel this call and reach the entry before this goroutine wakes up
 	case f.ended != nil, f.check != nil && ctx.Err() == nil:
 	case ctx.Err() != nil:
-		return fmt.Errorf("%w (%w)", changed, ctx.Err())
+		return fmt.Errorf("%w (%w)", f.codeChanged(event), ctx.Err())
 	default:
-		f.holdChangedCode(changed)
+		f.holdChangedCode(f.codeChanged(event))
 	}
 	if f.ended != nil {
 		return f.ended
@@ -200,19 +224,23 @@ func (f *flow) checkReturn(err error) {
 	_, isFailure := failedEntry(err)
 	isFinal := err == nil || isFailure || returnAfter(err).Dead
 	switch {
-	case f.firstHeld != nil && isFinal:
-		f.holdChangedCode(f.firstHeld)
+	case f.firstHeld != "" && isFinal:
+		f.holdChangedCode(f.codeChanged(f.firstHeld))
 	case err == nil && f.unreached.Kind == KindStop:
 		f.holdChangedCode(f.codeChanged("the handler has returned"))
 	}
 }
 
 func (f *flow) codeChanged(event string) error {
-	return fmt.Errorf("code_changed: %s, but this run has not reached the job's newest record, its %s %q. "+
+	which := "the job's newest record"
+	if f.newest == nil {
+		which = "a record of a parallel branch"
+	}
+	return fmt.Errorf("code_changed: %s, but this run has not reached %s, its %s %q. "+
 		"A renamed step must keep its old name where d.Has (job.has) finds that name. Leave a stub only for a step that you "+
 		"have removed. Guard a new step so that older jobs skip it. For a loop, sort the items, or save the items and the "+
 		"condition in a step. Take a lock inside a step, and not around it",
-		event, f.unreached.Kind, f.unreached.Name)
+		event, which, f.unreached.Kind, f.unreached.Name)
 }
 
 // holdChangedCode fails the attempt. A check only notes the error, because its other branches may

@@ -13,6 +13,7 @@ type stepOutcome struct {
 	StepOutcome
 	isTechnical bool
 	hadNoEffect bool  // it is the GiveUp of a commit
+	isParallel  bool  // see flow.isParallel
 	replayMs    int64 // see StepEntry.ReplayMs
 }
 

@@ -8,6 +8,7 @@ import "slices"
 type suspension struct {
 	ReturnOptions
 	isStoppable bool
+	isParallel  bool            // of a call. See flow.isParallel
 	body        string          // the new one, for a restart
 	rollback    rollbackOptions // of a call
 	replayMs    int64           // see StepEntry.ReplayMs
@@ -85,7 +86,7 @@ func (w *worker) waitOptions(j *job, e *ending) (fields entry) {
 	if e.wait.Wait.Kind == KindCall && !w.o.UntilEmpty && w.o.Limit == 0 {
 		fields = append(fields, `,"Postpone":true`...)
 	}
-	return fields.withReplayMs(e.wait.replayMs)
+	return fields.withFlag("Parallel", e.wait.isParallel).withReplayMs(e.wait.replayMs)
 }
 
 // requestRestart sends a restart. It cannot carry a progress, and the stored one stays. So the

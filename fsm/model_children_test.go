@@ -24,7 +24,7 @@ type modelCall struct {
 }
 
 func (c modelCall) record() *fsmpb.Step {
-	return &fsmpb.Step{Kind: callEntry, Name: c.Name, By: c.parent.worker, Queue: c.Queue, ReplayMs: min(c.ReplayMs, dayMS)}
+	return &fsmpb.Step{Kind: callEntry, Name: c.Name, By: c.parent.worker, Queue: c.Queue, ReplayMs: min(c.ReplayMs, dayMS), Parallel: c.Parallel}
 }
 
 // call sends the children that have not succeeded before, or none.

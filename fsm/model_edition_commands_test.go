@@ -23,20 +23,20 @@ func (s *speaker) addTechnicalMark(t *rapid.T, o *fsmpb.Operation) {
 	}
 }
 
-// addReplayTime gives steps, tries and waits a replay time, which can be above the limit.
+// addReplayTime gives steps, tries and waits a replay time, which can be above the limit. Some of them are parallel.
 func (s *speaker) addReplayTime(t *rapid.T, o *fsmpb.Operation) {
 	if s.model.level < 7 || !rarely(t, "slow run", 2) {
 		return
 	}
 	ms := one(t, "replay time", []uint32{3_000, math.MaxUint32})
 	if step := o.Change.GetStep(); step != nil {
-		step.ReplayMs = ms
+		step.ReplayMs, step.Parallel = ms, ms == 3_000
 	}
 	if try := o.Change.GetTry(); try != nil {
 		try.ReplayMs = ms - 1
 	}
 	if wait := o.Return.GetWait(); wait != nil {
-		wait.ReplayMs = ms - 2
+		wait.ReplayMs, wait.Parallel = ms-2, ms == 3_000
 	}
 }
 

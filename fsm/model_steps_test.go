@@ -214,7 +214,7 @@ func (m *model) save(by *modelCaller, q *modelQueue, x *modelMessage, c *fsmpb.V
 	m.mayStall(q)
 	m.addEntry(x, &fsmpb.Step{
 		Name: step.Name, Value: step.Value, Error: step.Error, By: x.worker, Sent: uint32(len(sent)),
-		Technical: step.Technical && step.Error != "", ReplayMs: min(step.ReplayMs, dayMS),
+		Technical: step.Technical && step.Error != "", ReplayMs: min(step.ReplayMs, dayMS), Parallel: step.Parallel,
 	})
 	x.dropTries(step.Name)
 	m.stepEnds(x, step)

@@ -23,6 +23,7 @@ func (s *scenario) stepCommand(verb string, args []string, a arguments) string {
 	case "save":
 		step := &fsmpb.Step{Name: name, Value: value, Error: a.options["error"], NoEffect: a.options["no-effect"] == "true"}
 		step.Technical, step.ReplayMs = a.options["technical"] == "true", replayMS
+		step.Parallel = a.options["parallel"] == "true"
 		return s.save(queue, &fsmpb.VisibilityChange{Receipt: job, VisibilityTimeoutS: 30, Renewal: true, Step: step, Send: s.sendsOf(a), Pause: s.pauseOf(a)})
 	case "try":
 		try := &fsmpb.Try{Name: name, Count: uint32(s.number(a, "count", 1)), Error: a.options["error"], ReplayMs: replayMS}
@@ -48,7 +49,7 @@ func (s *scenario) stepCommand(verb string, args []string, a arguments) string {
 	if progress, ok := a.options["progress"]; ok {
 		w.Progress = &progress
 	}
-	w.Postpone = a.options["postpone"] == "true"
+	w.Postpone, w.Parallel = a.options["postpone"] == "true", a.options["parallel"] == "true"
 	w.OtherNames, w.Stoppable = splitList(a.options["or"]), a.options["stoppable"] == "true"
 	w.HasTimeout = verb == "call" && a.options["delay"] != ""
 	items := splitList(a.options["items"])
@@ -132,6 +133,9 @@ func (s *scenario) stepLine(e *fsmpb.Step) string {
 	}
 	if e.ReplayMs != 0 {
 		line += fmt.Sprint(" replay-ms=", e.ReplayMs)
+	}
+	if e.Parallel {
+		line += " parallel"
 	}
 	if e.Technical {
 		line += " technical"

@@ -4278,6 +4278,12 @@ components:
           enum: [true]
           description: The step or child has failed without deciding to give up, for example because it has used up its attempts.
         ReplayMs: {type: integer, minimum: 1, maximum: 86400000, description: 'The `ReplayMs` of the step, try, wait or call, unless that was 0.'}
+        Parallel:
+          type: boolean
+          enum: [true]
+          description: |
+            A replay must ask for this step or call before it begins anything new, because the entry belongs to a parallel branch.
+            A later failure, timeout or stop removes this mark, and so does the retry of an earlier entry.
         Voided:
           type: string
           format: date-time
@@ -4534,7 +4540,13 @@ components:
         Error: {type: string, maxLength: 4096, description: 'Why the step has failed for good, instead of `Value`.'}
         NoEffect: {type: boolean, description: 'Only with `Error`: no try of this commit had an effect, so the job can roll back again.'}
         Technical: {type: boolean, description: 'Only with `Error`: the step has failed without deciding to give up.'}
+        Parallel: {$ref: '#/components/schemas/Parallel'}
         ReplayMs: {$ref: '#/components/schemas/ReplayMs'}
+    Parallel:
+      type: boolean
+      description: |
+        The handler has asked for this step or call beside another step, wait or call. The resulting entry of `Steps`
+        keeps the mark. It needs a delivery with `Level`.
     ReplayMs:
       type: integer
       format: int64
@@ -4563,6 +4575,7 @@ components:
         Stoppable: {type: boolean, description: 'A stop can end this wait. Needs a receive with `FastQueue-Features: tries`.'}
         OnRollback: {$ref: '#/components/schemas/OnRollback'}
         Commit: {$ref: '#/components/schemas/Commit'}
+        Parallel: {$ref: '#/components/schemas/Parallel'}
         ReplayMs: {$ref: '#/components/schemas/ReplayMs'}
     Child:
       type: object

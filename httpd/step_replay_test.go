@@ -50,6 +50,16 @@ func TestRecordsKeepTheirReplayTimes(t *testing.T) {
 	c.showsJob(c.receive(), want)
 }
 
+func TestRecordsKeepTheMarkParallel(t *testing.T) {
+	c := newCheckout(t)
+	c.must("POST", "/v1/queues", `{"name":"parcels"}`)
+	c.shows(c.saveStep(c.receipt, `"Name":"alone"`), `{}`)
+	c.shows(c.saveStep(c.receipt, `"Name":"charge","Parallel":true`), `{}`)
+	c.returnAs("delayed", `"Wait":{`+callOf("parcels", `{"MessageBody":"x"}`)+`,"Parallel":true}`)
+	c.finishJob("parcels", handle(t, c.action("parcels", "ReceiveMessage", `"Worker":"w"`)), "7")
+	c.showsJob(c.receive(), `"Steps":[{"Parallel":null},{"Parallel":true},{"Kind":"call","Parallel":true},{"Parallel":null}]`)
+}
+
 // withReplayTime tries a step, a try, a wait and a call with a value of ReplayMs.
 func (c *checkout) withReplayTime(value string) []reply {
 	field := `,"ReplayMs":` + value

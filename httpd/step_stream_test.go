@@ -76,7 +76,7 @@ func TestStepSizeIsEnough(t *testing.T) {
 		e := &fsmpb.Step{
 			Kind: fsmpb.StepKind(kind), Name: text, Value: text, Error: text, By: text, Queue: "q",
 			AtMs: 1, BeganMs: 1, VoidMs: 1, Index: math.MaxUint32, Children: make([]uint64, fsm.MaxChildren),
-			SavedIn: "q", ReplayMs: fsm.MaxReplayMS, Hashes: make([]byte, fsm.MaxChildren*fsm.ItemHashBytes),
+			SavedIn: "q", ReplayMs: fsm.MaxReplayMS, Parallel: true, Hashes: make([]byte, fsm.MaxChildren*fsm.ItemHashBytes),
 		}
 		if got := len(wire.Encoded(wire.StepsOf([]*fsmpb.Step{e}))); int64(got) > quota.StepSize(e) {
 			t.Errorf("%s has %d bytes, and %d are reserved", e.Kind, got, quota.StepSize(e))

@@ -21,6 +21,9 @@ func TestSystemWorkerStepsChangedCode(t *testing.T) {
 		check{name: "a slow branch is not held", run: slowBranchCatchesUp},
 		check{name: "a cancelled step is not held", run: cancelledStepKeepsItsFallback},
 		check{name: "a renamed step is held", run: renamedStepIsHeld},
+		check{name: "a renamed parallel step is held", run: renamedParallelStepIsHeld},
+		check{name: "a renamed parallel call is held", run: renamedParallelCallIsHeld},
+		check{name: "a parallel step can be removed", run: parallelStepIsRemoved},
 		check{name: "a loop in another order is held", run: reorderedLoopIsHeld},
 	)
 }
@@ -100,6 +103,96 @@ func renamedStepIsHeld(s *scene) {
 	if n := refunds.details().MessageCount; n > 0 {
 		s.Errorf("the held jobs have sent %d refunds", n)
 	}
+}
+
+func renamedParallelStepIsHeld(s *scene) {
+	s.createForSteps(1)
+	renamed := s.released(step("pay")).orElse(step("charge"))
+	pack := step("pack", s.until("packed"))
+	jobs := map[string]op{"one": background(pack), "several": background(pack, step("weigh"), step("label"))}
+	for job, branch := range jobs {
+		s.send(flow(job, branch, renamed, s.until("joined"), waitFor("go"), ship()))
+	}
+	s.start(options{slots: 2})
+	s.prints(nodes.Timeout, "got one charge")
+	s.prints(nodes.Timeout, "got several charge")
+	s.touch("packed")
+	s.prints(nodes.Timeout, "got one pack")
+	s.prints(nodes.Timeout, "got several label")
+	s.touch("joined")
+	for job := range jobs {
+		s.waits(job, "go")
+	}
+	s.hasEntries("several", "step:charge step:pack step:weigh step:label")
+	s.release()
+	for job := range jobs {
+		s.signal(job, "go", "")
+		s.dies(nodes.Timeout, job, "code_changed")
+		s.dies(nodes.Timeout, job, `step "charge"`)
+	}
+
+	must(s.T, os.Remove(filepath.Join(s.dir, "released"))) // reverts the deploy
+	for job := range jobs {
+		s.retry(job)
+		s.ends(job, 1)
+		s.counts("run "+job+" charge", 1)
+		s.counts("run "+job+" pay", 0)
+	}
+}
+
+// The call ends the first run, so the step of the other branch is saved later, in the second one.
+func renamedParallelCallIsHeld(s *scene) {
+	s.createForSteps(1)
+	children := s.childQueue()
+	renamed := s.released(children.call("pay", "c ok")).orElse(children.call("charge", "c ok"))
+	s.send(flow("job", background(renamed), step("pack"), waitFor("go"), ship()))
+	s.start(options{more: []*scene{children}})
+	s.waits("job", "go")
+	s.release()
+	s.signal("job", "go", "")
+	s.dies(nodes.Timeout, "job", `call "charge"`)
+	s.hasEntries("job", "call:charge child:charge step:pack signal:go")
+}
+
+// A stub removes a parallel step, and so does a redo for a job that is held. A step that ran alone needs neither.
+func parallelStepIsRemoved(s *scene) {
+	s.createForSteps(1)
+	jobs := map[string][]any{"stub": {step("old")}, "redo": {}}
+	for job, instead := range jobs {
+		s.send(flow(job, s.released().orElse(step("alone")), background(step("pack", s.until("packed"))),
+			s.released(instead...).orElse(step("old")), s.until("joined"), waitFor("go"), ship()))
+	}
+	s.start(options{slots: 2})
+	for job := range jobs {
+		s.prints(nodes.Timeout, "got "+job+" old")
+	}
+	s.touch("packed")
+	for job := range jobs {
+		s.prints(nodes.Timeout, "got "+job+" pack")
+	}
+	s.touch("joined")
+	for job := range jobs {
+		s.waits(job, "go")
+	}
+	s.release()
+	for job := range jobs {
+		s.signal(job, "go", "")
+	}
+	s.ends("stub", 0)
+	s.dies(nodes.Timeout, "redo", "code_changed")
+	_, err := s.admin.Redo(s.Context(), s.queue, client.ByID(s.ids["redo"]), []string{"old"}, client.ReturnOptions{})
+	must(s.T, err)
+	s.ends("redo", 1)
+	for job := range jobs {
+		s.counts("run "+job+" old", 1)
+	}
+}
+
+// until is an action that waits for touch with the same name.
+func (s *scene) until(name string) string { return "wait " + filepath.Join(s.dir, name) }
+
+func (s *scene) touch(name string) {
+	must(s.T, os.WriteFile(filepath.Join(s.dir, name), nil, 0o600))
 }
 
 func reorderedLoopIsHeld(s *scene) {

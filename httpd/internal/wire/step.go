@@ -22,6 +22,7 @@ type SavedStep struct {
 
 	NoEffect  bool `json:"NoEffect"`  // no try of this commit had an effect
 	Technical bool `json:"Technical"` // the step has not decided to give up
+	Parallel  bool `json:"Parallel"`  // it ran beside another step, wait or call
 	replayTime
 }
 
@@ -39,7 +40,7 @@ func (in replayTime) encodeReplayMs(prefix string) (uint32, error) {
 
 // encode validates the step. prefix precedes field names in error messages.
 func (in *SavedStep) encode(prefix string) (*fsmpb.Step, error) {
-	out := &fsmpb.Step{Name: in.Name, NoEffect: in.NoEffect, Technical: in.Technical}
+	out := &fsmpb.Step{Name: in.Name, NoEffect: in.NoEffect, Technical: in.Technical, Parallel: in.Parallel}
 	if err := checkStepName(prefix+"Name", in.Name); err != nil {
 		return nil, err
 	}
@@ -98,6 +99,7 @@ type StepView struct {
 
 	Technical bool   `json:"Technical,omitzero"` // of a failure
 	ReplayMs  uint32 `json:"ReplayMs,omitzero"`  // see replayTime
+	Parallel  bool   `json:"Parallel,omitzero"`  // see parallelEntries
 
 	SavedIn string `json:"SavedIn,omitempty"` // a queue; only if the job has moved
 	Sent    uint32 `json:"Sent,omitzero"`     // the jobs of a step, or 1 for a signal that was a send
@@ -131,13 +133,13 @@ func StepsOf(all []*fsmpb.Step) []StepView {
 	if len(all) == 0 {
 		return nil
 	}
-	out := make([]StepView, len(all))
+	out, isParallel := make([]StepView, len(all)), parallelEntries(all)
 	for i, e := range all {
 		out[i] = StepView{
 			Kind: stepKindNames[e.Kind], Name: e.Name, Time: TimestampOf(e.AtMs), Value: e.Value, Error: e.Error,
 			Voided: TimestampOrNull(e.VoidMs), Began: TimestampOrNull(e.BeganMs), By: e.By, Queue: e.Queue, SavedIn: e.SavedIn,
 			Sent: e.Sent, OtherNames: e.OtherNames, ID: idOrNothing(e.Child), Technical: e.Technical, RepeatedAfter: e.RepeatedAfter,
-			ReplayMs: e.ReplayMs,
+			ReplayMs: e.ReplayMs, Parallel: isParallel[i],
 		}
 		if e.Kind == fsmpb.StepKind_STOP {
 			out[i].Ends = stepKindNames[e.Ends]

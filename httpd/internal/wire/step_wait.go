@@ -24,6 +24,7 @@ type JobWait struct {
 
 	OtherNames decode.BoundedList[string] `json:"OtherNames"` // of signals
 	Stoppable  bool                       `json:"Stoppable"`
+	Parallel   bool                       `json:"Parallel"` // as in SavedStep. Only a call keeps it
 	RollbackOptions
 	replayTime
 }
@@ -82,7 +83,7 @@ func (m *MessageReturn) addSteps(out *fsmpb.MessageReturn, field func(name strin
 
 // encode validates the wait of a return.
 func (w *JobWait) encode(delayS *uint32, field func(name string) string, clock Clock) (*fsmpb.Wait, error) {
-	out := &fsmpb.Wait{Kind: fsmpb.StepKind(slices.Index(stepKindNames, w.Kind)), Name: w.Name, Queue: w.Queue}
+	out := &fsmpb.Wait{Kind: fsmpb.StepKind(slices.Index(stepKindNames, w.Kind)), Name: w.Name, Queue: w.Queue, Parallel: w.Parallel}
 	out.Postpone, out.Progress, out.OtherNames, out.Stoppable = w.Postpone, w.Progress, w.OtherNames, w.Stoppable
 	if err := checkProgress(field, "Wait.Progress", w.Progress); err != nil {
 		return nil, err

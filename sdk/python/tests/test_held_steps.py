@@ -228,3 +228,30 @@ def test_check_holds_a_renamed_step_for_a_minute_at_most(clock):
     found = _replay.replay(handling, {"name": "jobs"}, peeked, waiting_in(None))
     assert found.code_changed.startswith('code_changed: step "pay"') and not effects
     assert 60 <= clock.now < 60.3 < _check._time_limit(peeked)
+
+
+PARALLEL = record("step", "charge", Parallel=True), record("step", "pack", Parallel=True)
+
+
+def test_only_steps_that_meet_another_one_are_marked_parallel():
+    async def handle(job):
+        await job.step_async("first", str)
+        await asyncio.gather(job.step_async("charge", asyncio.sleep, 0), job.step_async("pack", asyncio.sleep, 0))
+        await job.step_async("last", str)
+
+    worker = RecordingWorker()
+    worker.run(handle)
+    assert sorted(one["Step"]["Name"] for one in worker.events if one["Step"].get("Parallel")) == ["charge", "pack"]
+    assert len(worker.events) == 4
+
+
+def test_saved_step_does_not_let_a_renamed_parallel_step_begin(clock):
+    fields, events = replay(lambda job: [job.step(name, str) for name in ("pack", "mail", "pay")], *PARALLEL, Tries=[{"Name": "mail"}])
+    assert events == ["Step mail"] and 'a parallel branch, the step "charge"' in fields["Error"]
+
+
+@pytest.mark.parametrize(("name", "is_changed"), [("charge", False), ("pay", True)])
+def test_check_finds_a_renamed_parallel_step(clock, name, is_changed):
+    peeked = {"MessageId": "1", "Body": "1", "Sent": "2026-01-01T00:00:00Z", "Steps": list(PARALLEL)}
+    handling = _handler.Handling(lambda job: [job.step(one, str) for one in ("pack", name, "ship")], (), Codec("payload"), Codec("result"))
+    assert bool(_replay.replay(handling, {"name": "jobs"}, peeked, waiting_in(None)).code_changed) == is_changed

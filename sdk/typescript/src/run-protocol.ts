@@ -49,6 +49,8 @@ export interface StepOutcome extends ReplayTime {
   NoEffect?: true;
   /** With Error: the step has not decided to give up. */
   Technical?: true;
+  /** It ran beside another step, wait or call. */
+  Parallel?: true;
 }
 
 /** The options onRollback and commit of a try or a call. */
@@ -131,6 +133,8 @@ export interface Wait extends RollbackFields, ReplayTime {
   Progress?: string;
   /** If the children do not fit, the node delays the job instead of rejecting the call. */
   Postpone?: true;
+  /** Of a call, as in StepOutcome. */
+  Parallel?: true;
 }
 
 /** The write that ends an attempt. An unexpected error can come from a stop signal that has ended a child process. */

@@ -73,7 +73,8 @@ export class World {
       if (end) return end.Error ? { Error: end.Error, Dead: true } : "rollingBack";
       this.tries.set(write.Try.Name, write.Try);
     } else {
-      this.entries.push({ Kind: "step", Time: new Date().toISOString(), ...write.Step, Sent: write.Send?.length });
+      const { Parallel: _, ...outcome } = write.Step; // the code of a test never changes between its runs
+      this.entries.push({ Kind: "step", Time: new Date().toISOString(), ...outcome, Sent: write.Send?.length });
       this.rollback.end(write.Step);
       this.send(write.Send);
     }

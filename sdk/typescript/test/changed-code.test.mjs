@@ -213,3 +213,16 @@ test("check accepts the guards with job.has", async ({ expect }) => {
   for (const code of [added, skipsEndedWait]) expect(await version(code).check()).toBe("Waiting jobs checked: 1, failed: 0.");
   await expect(version(approve).check()).rejects.toThrow("code_changed");
 });
+
+test("check finds a renamed step that ran beside a later one", async ({ expect }) => {
+  const version = versions();
+  const branches = (name) => async (job) => {
+    await Promise.all([job.step("pack", nothing).then(() => job.step("label", nothing)), job.step(name, nothing)]);
+    await job.waitFor("approval", Infinity);
+  };
+  const old = version(branches("charge"));
+  await old.order.send();
+  await old.drain();
+  expect(await old.check()).toBe("Waiting jobs checked: 1, failed: 0.");
+  await expect(version(branches("pay")).check()).rejects.toThrow("code_changed");
+});

@@ -91,6 +91,7 @@ class Rehearsal:
             tries = self.tries if name in job._steps().cancelled else self._new_tries
             tries[name] = fields["Try"]
         else:
+            fields["Step"].pop("Parallel", None)  # the code of a test never changes between its runs
             self._add("step", **fields["Step"], Sent=len(fields.get("Send", ())))
             self.rollback.end(fields["Step"]["Name"], "NoEffect" not in fields["Step"])
             for tries in self.tries, self._new_tries:

@@ -5,7 +5,7 @@ import { clearTimeout, nextTurn, performance, setTimeout } from "../clock.js";
 import { Attempt, type Task } from "../engine/attempt.js";
 import { toOutgoing } from "../outgoing.js";
 import type { Pushed, Wait } from "../run-protocol.js";
-import { isOptionOf, newestRecord } from "../steps/code-guard.js";
+import { newestRecord } from "../steps/code-guard.js";
 import type { Observer } from "../steps/flow.js";
 import type { Marks } from "../steps/rollback.js";
 import type { WireEntry } from "../steps/step-entry.js";
@@ -54,27 +54,20 @@ class ReplayTimer {
 
 /** Returns why a job that is at no wait would fail with code_changed. The replay ends at the newest record, because no run has gone further. */
 export async function findChangedCode(task: Task, message: Pushed): Promise<string | undefined> {
-  const newest = newestRecord(message, task.queue);
-  if (!newest) return undefined;
+  if (!newestRecord(message, task.queue)) return undefined;
   const timer: ReplayTimer = new ReplayTimer(() => attempt.flow?.remainingHoldMs ?? 0);
   const finishIn = (ms: number): Promise<never> => {
     timer.endIn(ms);
     return new Promise(() => {});
   };
-  let isReached = false;
   const observer: Observer = {
-    reach: (name) => {
-      isReached ||= isOptionOf(newest, name);
-    },
+    reach: () => {},
     changed: () => {},
     expects: () => false,
-    park: () => finishIn(isReached ? 0 : quietMs.failure),
-    replay: (entry) => {
-      isReached ||= entry === newest;
-      return isReached ? finishIn(0) : undefined;
-    },
+    park: () => finishIn(attempt.flow?.isBehind ? quietMs.failure : 0),
+    replay: () => (attempt.flow?.isBehind ? undefined : finishIn(0)),
   };
-  const attempt = new Attempt({ ...task, observer }, message, () => {});
+  const attempt: Attempt = new Attempt({ ...task, observer }, message, () => {});
   void attempt.run().then(timer.end);
   await timer.ended;
   return attempt.flow?.changedCode;

@@ -1,5 +1,6 @@
 // A replay that begins something new before it has reached the job's newest record follows other code
-// than the earlier runs. For example, it would run a renamed "charge" again.
+// than the earlier runs. For example, it would run a renamed "charge" again. The newest record says nothing
+// about other branches, so the replay must also reach each record with the mark Parallel.
 //
 // But another branch of unchanged code may still be on its way to that record, and nothing shows whether
 // a handler has branches. So the guard holds what is new, and fails the run only at the later of two times:
@@ -29,13 +30,15 @@ const remedies =
   "Guard a new step so that older jobs skip it. For a loop, sort the items, or save them and its condition in a step. " +
   "Take a lock inside a step, and not around it.";
 
+const isValidIn = (queue: string, { Voided, SavedIn = queue }: WireEntry): boolean => !Voided && SavedIn === queue;
+
 /** Returns the record that a replay must reach. Those of a dead letter were meant for another handler. */
 export function newestRecord({ Steps = [], SystemAttributes }: Pushed, queue: string): WireEntry | undefined {
   if (SystemAttributes.DeadLetterQueueSource) return undefined;
   let newest: WireEntry | undefined;
   let highest = 0;
   for (const [position, entry] of Steps.entries()) {
-    if (entry.Voided || (entry.SavedIn ?? queue) !== queue || !countedKinds.includes(entry.Kind)) continue;
+    if (!isValidIn(queue, entry) || !countedKinds.includes(entry.Kind)) continue;
     // A repeated call keeps its position, so the rank is how many records the job had once this one was written.
     const rank = entry.RepeatedAfter ?? position + 1;
     if (rank > highest) [newest, highest] = [entry, rank];
@@ -44,13 +47,15 @@ export function newestRecord({ Steps = [], SystemAttributes }: Pushed, queue: st
 }
 
 /** Reports whether a record is the compensation or commit of the step or call with this name. */
-export const isOptionOf = (record: WireEntry, name: string): boolean => optionKinds.includes(record.Kind) && record.Name === name;
+const isOptionOf = (record: WireEntry, name: string): boolean => optionKinds.includes(record.Kind) && record.Name === name;
 
 /** Keeps the new steps, waits, calls and restarts of one run from beginning too early. */
 export class CodeGuard {
   readonly #message: Pushed;
-  /** Undefined once the guard is lifted. */
-  #record: WireEntry | undefined;
+  /** Undefined once the replay has reached it. */
+  #newest: WireEntry | undefined;
+  /** The parallel records that the replay has not reached. */
+  #parallel: WireEntry[];
   readonly #runBegan: number;
   /** How long the replay may pass no record. */
   readonly #quietMs: number;
@@ -63,9 +68,19 @@ export class CodeGuard {
   /** runBegan is the time at which the handler was called, by performance.now(). */
   constructor(message: Pushed, job: { queue: string; attempt: number }, runBegan: number) {
     this.#message = message;
-    this.#record = newestRecord(message, job.queue);
+    this.#newest = newestRecord(message, job.queue);
+    this.#parallel = (this.#newest && message.Steps?.filter((entry) => entry.Parallel && isValidIn(job.queue, entry))) ?? [];
     this.#runBegan = runBegan;
     this.#quietMs = Math.min(catchUpMs * job.attempt, maxQuietMs);
+  }
+
+  /** Undefined once the guard is lifted. */
+  get #record(): WireEntry | undefined {
+    return this.#newest ?? this.#parallel[0];
+  }
+
+  get isBehind(): boolean {
+    return this.#record !== undefined;
   }
 
   /** Returns the field ReplayMs for a step, wait or call that the handler asks for now. */
@@ -84,7 +99,7 @@ export class CodeGuard {
 
   /** Something new waits in `inTurn` for the newest record. */
   get isHolding(): boolean {
-    return this.#record !== undefined && this.#waiting > 0;
+    return this.isBehind && this.#waiting > 0;
   }
 
   /** The newest record is a stop that the run has not reached, so a success would ignore that stop. */
@@ -97,18 +112,21 @@ export class CodeGuard {
     if (!this.#record) return;
     const saved = Date.parse(this.#record.Time);
     const isRedone = ({ Name, Voided }: WireEntry) => Name === name && Voided && Date.parse(Voided) >= saved;
-    const isRecord = (noun === "step" || noun === "call") && isOptionOf(this.#record, name);
-    if (isRecord || this.#message.Steps?.some(isRedone)) this.lift();
+    const isWork = noun === "step" || noun === "call";
+    const isRecord = isWork && isOptionOf(this.#record, name);
+    if (isWork) this.#parallel = this.#parallel.filter(({ Name }) => Name !== name);
+    if (!this.#newest || isRecord || this.#message.Steps?.some(isRedone)) this.passNewest();
   }
 
   reach(entry: WireEntry): void {
     if (this.#quietSince !== undefined) this.#quietSince = performance.now();
-    if (entry === this.#record) this.lift();
+    if (entry === this.#newest) this.passNewest();
   }
 
-  lift(): void {
-    this.#record = undefined;
-    this.#wake?.();
+  /** Lifts the guard, unless a parallel record is left. */
+  passNewest(): void {
+    this.#newest = undefined;
+    if (!this.#record) this.#wake?.();
   }
 
   beginHold(): void {
@@ -150,6 +168,7 @@ export class CodeGuard {
   explain(event: string): string | undefined {
     if (!this.#record) return undefined;
     const { Kind, Name } = this.#record;
-    return `${event}, but the code has not reached the job's newest record, the ${Kind} "${Name}". ${remedies}`;
+    const which = this.#newest ? "the job's newest record" : "a record of a parallel branch";
+    return `${event}, but the code has not reached ${which}, the ${Kind} "${Name}". ${remedies}`;
   }
 }

@@ -85,6 +85,8 @@ export class Flow {
   /** The names of the failed steps and calls that neither a decision nor a deadline has ended. */
   readonly #technical = new Set<string>();
   #end: End | undefined;
+  /** The latest step, wait or call has met another one. So it is also true at the end of each step that had company. */
+  #isParallel = false;
   /** An error of strict mode that could not be thrown. It fails the attempt when the handler ends. */
   #mistake: End | undefined;
   readonly #failLater: MistakeOptions;
@@ -99,6 +101,7 @@ export class Flow {
     this.#runner = new StepRunner(host, this.#entries, this.siblings, {
       rollback: this.rollback,
       end: () => this.#end,
+      isParallel: () => this.#isParallel,
       finish: (end) => this.#finish(end),
       warn: (code, name, text, options) => this.#warn(code, "step", name, text, options),
       failLater: this.#failLater,
@@ -116,6 +119,11 @@ export class Flow {
   /** With an observer, why a real run would fail with code_changed, as far as the replay has come. */
   get changedCode(): string | undefined {
     return this.#earlyEvent && this.#guard.explain(this.#earlyEvent);
+  }
+
+  /** The replay has not yet reached all records that it must. */
+  get isBehind(): boolean {
+    return this.#guard.isBehind;
   }
 
   /** With an observer, how long a real run would still wait for its other branches before it fails with code_changed. */
@@ -209,6 +217,8 @@ export class Flow {
   async outcome(): Promise<End | undefined> {
     while (this.#busy.size > 0) await Promise.allSettled(this.#busy);
     if (this.#mistake && !this.isClosing) this.#finish(this.#mistake);
+    const wait = this.#end && "fields" in this.#end ? this.#end.fields.Wait : undefined;
+    if (wait?.Kind === "call" && this.#isParallel) wait.Parallel = true;
     return this.#end;
   }
 
@@ -244,7 +254,7 @@ export class Flow {
     const work = this.#track("step", step.name, this.#runner.run(step, run, attempts, codec));
     return work.finally(() => {
       this.siblings.end(step);
-      if (this.hasSaved) this.#guard.lift();
+      if (this.hasSaved) this.#guard.passNewest();
     });
   }
 
@@ -281,6 +291,7 @@ export class Flow {
   /** Checks the rules that hold with and without an entry. The body begins at once, so the order of the calls counts. */
   #enter<T>(noun: Noun, name: string, body: () => Promise<T>): Promise<T> {
     this.#warnIfLate(noun, name);
+    this.#isParallel = this.#busy.size > 0 || this.#end !== undefined;
     if (this.isClosing && (!this.#end || severityOf(this.#end) === Severity.dead) && !this.#spoil()) {
       this.#finish(notAwaited(labelOf(noun, name)));
       return new Promise(() => {}); // nobody would catch an error, so it would end the process

@@ -54,6 +54,7 @@ export interface WireEntry {
   Sent?: number;
   Technical?: true;
   ReplayMs?: number;
+  Parallel?: true;
 }
 
 /** @internal Leaves out the newer kinds, because programs rely on the list of kinds being complete. */

@@ -32,6 +32,7 @@ export interface StepHost {
 interface Owner {
   rollback: Rollback;
   end(): End | undefined;
+  isParallel(): boolean;
   finish(end: End): RunEnded;
   warn(code: string, name: string, text: string, options?: MistakeOptions): void;
   /** For a mistake in a value: the step has had its effect, so strict mode still saves it. */
@@ -116,6 +117,7 @@ export class StepRunner {
         throw error;
       }
       this.#siblings.run(step);
+      if (this.#owner.isParallel()) outcome.Parallel = true;
     }
     this.#entries.reserveBytes(outcome);
     await this.#write(write, isUnexpected && !tries.holdsFailure);

@@ -2,7 +2,8 @@
 
 A handler that saved "charge" and now asks for "pay" would charge twice. But another branch may simply not have
 reached the record yet, so a new step waits while the replay advances. A wait cannot block, so it leaves its branch, and ends the
-run only when the record is reached.
+run only when the record is reached. The newest record says nothing about other branches, so the replay must also reach each
+record with the mark Parallel.
 
 Unchanged code can be slow, so each record has ReplayMs: how long its run had lasted when the handler asked for it. If a branch
 slept 3 seconds and then saved the newest record, a replay has 2 + 2 * 3 = 8 seconds to get there.
@@ -51,14 +52,16 @@ def _moment(entry: Entry, field: str) -> float:
     return datetime.fromisoformat(entry[field]).timestamp() if field in entry else 0
 
 
+def _is_valid_in(queue: str, record: Entry) -> bool:
+    return "Voided" not in record and (record.get("SavedIn") or queue) == queue
+
+
 def _newest(records: Iterable[Entry], queue: str) -> Entry | None:
     """Ranks a record by how many the job had once it was written, because a repeated call keeps its position."""
     newest, highest = None, 0
     for count, one in enumerate(records, 1):
-        is_own = (one.get("SavedIn") or queue) == queue
-        counts = one["Kind"] in (*_WORK, "timeout", "stop") and "Voided" not in one
         rank = one.get("RepeatedAfter", count)
-        if is_own and counts and rank > highest:
+        if one["Kind"] in (*_WORK, "timeout", "stop") and _is_valid_in(queue, one) and rank > highest:
             newest, highest = one, rank
     return newest
 
@@ -89,8 +92,10 @@ class ChangeGuard:
     def __init__(self, flow: GuardedRun) -> None:
         job = flow.job
         records = () if job.died_in else job._message.get("Steps", ())
-        self.record = _newest(records, job.queue)
-        """The newest record, until the replay has reached it."""
+        self._newest = _newest(records, job.queue)  # until the replay has reached it
+        self._parallel = {one["Name"]: one for one in records if one.get("Parallel") and _is_valid_in(job.queue, one)}
+        self.record = self._newest
+        """The newest record, and then a parallel one, until the replay has reached them all."""
         self.held: set[object] = set()
         """The new steps that wait for that. They count as running, so that a wait does not put them off."""
         saved = _moment(self.record or {}, "Time")
@@ -98,7 +103,6 @@ class ChangeGuard:
         self._redone = {one["Name"] for one in records if "Voided" in one and _moment(one, "Voided") >= saved}
         self._known = {one["Name"] for one in records if one["Kind"] in _WORK}
         self._flow = flow
-        self._replay_seconds: float = (self.record or {}).get("ReplayMs", 0) / 1000
         self._last_passed = -math.inf  # when the replay has last asked for a record
         self._first_new = ""
         self._blocked: str | None = None  # the problem of an early step that blocks its event loop
@@ -118,18 +122,25 @@ class ChangeGuard:
             self._flow.leave()
         if name in self._known:
             self._last_passed = time.monotonic()
+        if noun in _WORK:
+            self._parallel.pop(name, None)
         is_record = noun in _WORK and self.record["Kind"] in (noun, *_OPTIONS) and self.record["Name"] == name
-        if is_record or name in self._redone:
-            self.release()
+        if is_record or name in self._redone or not self._newest:
+            self.pass_newest()
 
     def take(self, end: Entry) -> None:
         """Learns that a wait, call or restart has found its end."""
         self._last_passed = time.monotonic()
-        if end is self.record:
+        if end is self._newest:
+            self.pass_newest()
+
+    def pass_newest(self) -> None:
+        """Lets new things begin, unless a parallel record is left."""
+        self._newest, self.record = None, next(iter(self._parallel.values()), None)
+        if not self.record:
             self.release()
 
     def release(self) -> None:
-        self.record = None
         deferred, self._deferred = self._deferred, None
         if deferred:
             self._flow.end(deferred)
@@ -164,8 +175,9 @@ class ChangeGuard:
     def problem(self) -> str | None:
         if self._blocked or not (self.record and self._first_new):
             return self._blocked
+        which = "the job's newest record" if self._newest else "a record of a parallel branch"
         record = f'{self.record["Kind"]} "{self.record["Name"]}"'
-        return f"code_changed: {self._first_new}, but the replay has not reached the job's newest record, the {record}. {_REMEDIES}"
+        return f"code_changed: {self._first_new}, but the replay has not reached {which}, the {record}. {_REMEDIES}"
 
     def check_return(self) -> None:
         """A handler may return early, unless the job would then ignore its stop."""
@@ -191,7 +203,7 @@ class ChangeGuard:
     def _deadline(self, waiting_since: float) -> float:
         """Each attempt has more time, for a record without ReplayMs, and for code that has become slower."""
         job = self._flow.job
-        to_newest_record = _CATCH_UP_SECONDS + 2 * self._replay_seconds
+        to_newest_record = _CATCH_UP_SECONDS + 2 * int((self.record or {}).get("ReplayMs", 0)) / 1000
         to_next_record = min(_CATCH_UP_SECONDS * int(job.attempt), _MAX_SECONDS_PER_RECORD)
         return max(float(job._began) + to_newest_record, max(waiting_since, self._last_passed) + to_next_record)
 

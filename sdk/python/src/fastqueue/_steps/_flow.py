@@ -107,6 +107,8 @@ class Flow:
         self.coroutines: list[tuple[str, Coroutine[Any, Any, Any]]] = []  # of step_async, with the names
         self.tasks: dict[asyncio.Task[Any], str] = {}  # the latest async step of each task
         self.has_saved = False
+        self.is_parallel = False
+        """The latest step, wait or call has met another one. So it is also true at the end of each step that had company."""
         self.is_spoiled = False  # a step has done what a replay would skip, so it must not be saved
         self.ended: End | None = None
         self.codecs = _NO_CALL  # of the children with which the run has ended, for tests of handlers
@@ -189,6 +191,7 @@ class Flow:
 
     def enter(self, noun: str, name: str) -> Entry | None:
         """Checks the rules for a step, wait or call. Returns the entry of a step or call that need not run again."""
+        self.is_parallel = bool(self.ended) or any(not step.is_cancelled for step in self.running)
         if inside.get() in self.running:
             self.check_outside(f"{noun} {name!r}")
         if self.ended or self._is_closed or self.job._has_returned:
@@ -362,7 +365,7 @@ class Flow:
 
     def note_save(self, name: str, is_failure: bool) -> None:
         self.has_saved = True
-        self.changes.release()
+        self.changes.pass_newest()
         self.order.add(name)
         self.names.add(name)
         self._first_failure = (self._first_failure or name) if is_failure else None
@@ -457,6 +460,8 @@ class Flow:
         """Raises the error with which the run has ended."""
         if isinstance(self.ended, BaseException):
             raise self.ended
+        if self.ended and self.is_parallel and self.ended.wait.startswith("call "):
+            return self.ended._replace(fields=self.ended.fields.replace('"Wait":{', '"Wait":{"Parallel":true,', 1))
         return self.ended
 
     def uncaught(self, error: BaseException) -> str | None:

@@ -87,12 +87,14 @@ class Step:
         "_name",
         "_sends",
         "_tries",
+        "is_cancelled",
         "timeout",
         "uncommitted",
     )
 
     def __init__(self, flow: Flow, name: str, function: Callable[..., Any], options: StepOptions, task: asyncio.Task[Any] | None) -> None:
         self._flow, self._name, self._function = flow, name, function
+        self.is_cancelled = False
         attempts = options.get("attempts")
         with flow.lock:
             entry = flow.enter("step", name)
@@ -287,7 +289,7 @@ class Step:
     def _cancelled(self, error: asyncio.CancelledError) -> None:
         """Unless the job must end, the handler has cancelled the step, and decides how to go on."""
         flow, name = self._flow, self._name
-        is_held = self in flow.changes.held
+        is_held, self.is_cancelled = self in flow.changes.held, True
         if flow.job.cancelled:
             if is_held:
                 flow.changes.judge()
@@ -418,6 +420,8 @@ class Step:
             self._log(failure)
             is_held = self._tries and self._tries.error  # it has already waited for a stop signal
             is_unexpected = not is_held and not decision_of(failure)
+        elif flow.is_parallel:
+            self._entry["Parallel"] = True
         fields = f'"Step":{json.dumps(self._entry)}'
         if self._sends and failure is None:
             fields += f',"Send":{json.dumps(self._sends.jobs)}'

@@ -178,11 +178,15 @@ record Ending(
 
   /** Lets a wait replace the stored progress with that of this run. Other endings stay the same. */
   Ending withProgress(Job job) {
+    return withWaitField("Progress", job.progress);
+  }
+
+  Ending withWaitField(String name, Object value) {
     if (!(fields.get("Wait") instanceof Map<?, ?> given)) {
       return this;
     }
     var wait = new LinkedHashMap<Object, Object>(given);
-    wait.put("Progress", job.progress);
+    wait.put(name, value);
     return with(Map.of("Wait", wait));
   }
 

@@ -66,6 +66,12 @@ final class Flow {
   final ReentrantLock lock = new ReentrantLock();
   volatile boolean hasSaved;
 
+  /**
+   * The latest step, wait or call has met another one. So it is also true at the end of each step
+   * during which the handler has asked for something else.
+   */
+  volatile boolean isParallel;
+
   /** A step has done what a replay would skip, so it must not be saved. */
   volatile boolean isSpoiled;
 
@@ -151,13 +157,14 @@ final class Flow {
   Fields enter(String noun, String name) {
     boolean isRestart = noun.equals("restart");
     String what = label(noun, name);
+    isParallel = !running.isEmpty() || ended != null || guard.isHolding();
     if (currentStep() != null) {
       isSpoiled = true;
       throw reject(
           what + " is inside a step, where a replay would skip it. Move it out of the step");
     }
     checkOpen(noun, name);
-    guard.enter(name);
+    guard.enter(noun, name);
     stepEnded.signalAll(); // another thread may wait for the replay to get here
     if (job.isInBatch) {
       throw reject(what + " cannot be used in a batch. Move it to a follow-up job");
@@ -473,7 +480,11 @@ final class Flow {
     if (end == null) {
       return null;
     }
-    return end.isWait() && job.hasProgress ? end.ending().withProgress(job) : end.ending();
+    Ending ending = end.ending();
+    if (end.isWait() && isParallel && callOptions != null) {
+      ending = ending.withWaitField("Parallel", true);
+    }
+    return end.isWait() && job.hasProgress ? ending.withProgress(job) : ending;
   }
 
   /** Records the end of a step, whose name is null unless it was saved. */

@@ -60,7 +60,9 @@ final class Rehearsal implements Host {
   public synchronized Flow.End save(
       Job job, Map<String, Object> step, List<Outgoing> sends, boolean isUnexpected) {
     sent.addAll(sends);
-    add("step", (String) step.get("Name"), step);
+    var outcome = new HashMap<>(step);
+    outcome.remove("Parallel"); // the code of a test never changes between its runs
+    add("step", (String) step.get("Name"), outcome);
     tries.remove(step.get("Name"));
     if (step.containsKey("NoEffect")) {
       commit = null;

@@ -1,6 +1,7 @@
 package com.github.fastqueue;
 
 import java.time.Instant;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -13,6 +14,8 @@ import java.util.concurrent.CancellationException;
  * <p>After a deploy has renamed "charge" to "pay", a replay would take the step for new, and charge
  * again. But unchanged code passes the job's newest record before it gets to anything new. So if
  * something new comes first, the attempt fails, and the job continues once the code is corrected.
+ * The newest record says nothing about other branches, so the replay must also pass each record
+ * with the mark Parallel.
  *
  * <p>Another thread may still be on its way to that record, so something new is first held. If the
  * handler once needed 3 seconds to get to the record, the hold lasts until second 2 + 2 * 3 of the
@@ -21,10 +24,10 @@ import java.util.concurrent.CancellationException;
 final class ReplayGuard {
   /** Fails the attempt. Its message is the whole reason. */
   static final class CodeChanged extends RuntimeException {
-    private CodeChanged(String problem, Fields record) {
+    private CodeChanged(String problem, String which, Fields record) {
       super(
-          "code_changed: %s, but the replay has not reached the job's newest record, %s \"%s\". %s"
-              .formatted(problem, record.text("Kind"), record.text("Name"), REMEDIES));
+          "code_changed: %s, but the replay has not reached %s, %s \"%s\". %s"
+              .formatted(problem, which, record.text("Kind"), record.text("Name"), REMEDIES));
     }
   }
 
@@ -48,6 +51,7 @@ final class ReplayGuard {
   private final Job job;
   private final List<Fields> entries;
   private final Fields newest; // null if there is nothing to reach
+  private final Map<String, Fields> parallel = new LinkedHashMap<>(); // the unreached ones, by name
   private boolean hasEnteredRedone;
   private double advancedAt; // when the replay has last passed a record, or begun a hold
   private String firstHeld; // the label of the first new thing that came early, or null
@@ -57,20 +61,28 @@ final class ReplayGuard {
     this.job = job;
     this.entries = entries;
     this.newest = job.diedIn().isEmpty() ? newestLandmark(entries, job.queue()) : null;
+    for (Fields one : entries) {
+      if (newest != null && one.flag("Parallel") && isValidIn(job.queue(), one)) {
+        parallel.put(one.text("Name"), one);
+      }
+    }
   }
 
   /**
    * Learns that the handler asks for a step, wait or call. After a redo, the job may rightly take
    * another path than that to its newest record. Needs the lock.
    */
-  void enter(String name) {
+  void enter(String noun, String name) {
     if (isBehind()) {
-      hasEnteredRedone = isRedone(name);
+      hasEnteredRedone |= isRedone(name);
+      if (WORK.contains(noun)) {
+        parallel.remove(name);
+      }
       if (entries.stream().anyMatch(one -> one.text("Name").equals(name))) {
         advancedAt = Clock.now();
       }
     }
-    if (newest != null && (!isBehind() || newest.text("Name").equals(name))) {
+    if (newest != null && parallel.isEmpty() && (!isBehind() || newest.text("Name").equals(name))) {
       job.host.reachedNewest(job);
     }
   }
@@ -79,6 +91,11 @@ final class ReplayGuard {
   Map<String, Object> replayTime() {
     long millis = (long) (1000 * (Clock.now() - job.beganAt));
     return millis < MIN_REPLAY_MILLIS ? Map.of() : Map.of("ReplayMs", millis);
+  }
+
+  /** Reports whether something new waits for the replay. Needs the lock. */
+  boolean isHolding() {
+    return firstHeld != null && isBehind();
   }
 
   /** Reports whether the job has a record that a replay must reach. */
@@ -106,7 +123,7 @@ final class ReplayGuard {
     }
     hold(noun, name);
     if (isBehind()) {
-      throw flow.leave(Flow.End.of(new CodeChanged(firstHeld + " is new", newest)));
+      throw flow.leave(Flow.End.of(changed(firstHeld + " is new")));
     }
   }
 
@@ -130,8 +147,8 @@ final class ReplayGuard {
 
   /** Returns the error for something new that the replay has not justified yet. */
   Optional<CodeChanged> problem() {
-    boolean isHeld = flow.locked(() -> firstHeld != null && isBehind());
-    return isHeld ? Optional.of(new CodeChanged(firstHeld + " is new", newest)) : Optional.empty();
+    return flow.locked(
+        () -> isHolding() ? Optional.of(changed(firstHeld + " is new")) : Optional.empty());
   }
 
   /**
@@ -143,8 +160,8 @@ final class ReplayGuard {
     if (problem.isPresent()) {
       throw problem.get();
     }
-    if (flow.locked(this::isBehind) && newest.text("Kind").equals("stop")) {
-      throw new CodeChanged("the handler has returned", newest);
+    if (flow.locked(this::isBeforeNewest) && newest.text("Kind").equals("stop")) {
+      throw flow.locked(() -> changed("the handler has returned"));
     }
   }
 
@@ -160,17 +177,32 @@ final class ReplayGuard {
     }
   }
 
+  private CodeChanged changed(String problem) {
+    String which = isBeforeNewest() ? "the job's newest record" : "a record of a parallel branch";
+    return new CodeChanged(problem, which, unreached());
+  }
+
+  /** Returns the next record that a replay which is behind must reach. */
+  private Fields unreached() {
+    return isBeforeNewest() ? newest : parallel.values().iterator().next();
+  }
+
   private boolean mustEnd() {
     return job.cancellation.cause() != null;
   }
 
   private double deadline() {
-    double expectedAt = job.beganAt + CATCH_UP_SECONDS + 2 * newest.number("ReplayMs") / 1000.0;
+    double replaySeconds = unreached().number("ReplayMs") / 1000.0;
+    double expectedAt = job.beganAt + CATCH_UP_SECONDS + 2 * replaySeconds;
     double patience = Math.min(CATCH_UP_SECONDS * job.attempt(), MAX_CATCH_UP_SECONDS);
     return Math.max(expectedAt, advancedAt + patience);
   }
 
   private boolean isBehind() {
+    return isBeforeNewest() || !parallel.isEmpty();
+  }
+
+  private boolean isBeforeNewest() {
     if (newest == null || flow.hasSaved || hasEnteredRedone) {
       return false;
     }
@@ -193,16 +225,18 @@ final class ReplayGuard {
         .anyMatch(voided -> !voided.isBefore(saved));
   }
 
+  private static boolean isValidIn(String queue, Fields record) {
+    return !record.has("Voided") && record.optional("SavedIn").orElse(queue).equals(queue);
+  }
+
   /** A repeated call keeps its position, so a record ranks by how many the job had with it. */
   private static Fields newestLandmark(List<Fields> entries, String queue) {
     Fields newest = null;
     int highest = 0;
     for (int position = 0; position < entries.size(); position++) {
       Fields one = entries.get(position);
-      boolean counts = LANDMARKS.contains(one.text("Kind")) && !one.has("Voided");
-      boolean isOwn = one.optional("SavedIn").orElse(queue).equals(queue);
       int rank = Math.max(one.count("RepeatedAfter"), position + 1);
-      if (counts && isOwn && rank > highest) {
+      if (LANDMARKS.contains(one.text("Kind")) && isValidIn(queue, one) && rank > highest) {
         newest = one;
         highest = rank;
       }

@@ -266,6 +266,9 @@ final class Step<T> {
       }
       fields.put("Value", text);
     }
+    if (flow.isParallel) {
+      fields.put("Parallel", true);
+    }
     return job.host.save(job, fields, sends.list(), false);
   }
 
