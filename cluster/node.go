@@ -64,6 +64,8 @@ type Node struct {
 	writes        writeHealth
 	late          atomic.Pointer[lateness] // nil: receives arrive in time
 	failures      LogLimit
+	move          unknownMove
+	copyExit      sync.Once
 
 	mu        sync.Mutex
 	directory directory
@@ -152,7 +154,7 @@ func (n *Node) Open() (member bool, err error) {
 		ID: d.ID, Key: d.privateKey(), Authorize: n.authorize,
 		Logger: n.config.Logger.Named("port"), Addresses: n.address, Dial: n.config.Dial, Listen: n.config.Listen,
 		Handler: n, JoinKeys: n.currentJoinKeys, Admit: n.admitRemote, Undelivered: n.returnUndelivered, Complete: n.fillMessages,
-		OnCopy: n.exitAsCopy, Responds: n.responds,
+		OnCopy: n.obeyMember, OnDismiss: n.yieldToSuccessor, Responds: n.responds,
 	})
 	if err != nil {
 		return false, fmt.Errorf("open cluster port: %w", err)
@@ -203,6 +205,9 @@ func (n *Node) Start() error {
 	n.ended.Go(func() { n.keepAddresses(ctx) })
 	n.ended.Go(func() { n.reconcileMembers(ctx) })
 	n.ended.Go(func() { n.history.keepSaved(ctx, config.History) })
+	if n.unknownMoves() > 0 {
+		n.ended.Go(func() { n.finishMove(ctx) })
+	}
 	if n.config.Backups.To != nil {
 		n.ended.Go(func() { n.backups.keepSchedule(ctx, r) })
 	}

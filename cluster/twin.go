@@ -42,7 +42,7 @@ const addressFile = "cluster-address"
 // a cluster's only node has nobody to harm, so it may run.
 //
 // The node looks only once. After the members have accepted it, it may have confirmed writes that
-// a process at its former address lacks, so that process is the one that must go.
+// a process at its former address lacks, so that process is the one that must go (see move.go).
 func (n *Node) lookForOriginal(r *replica.Replica) error {
 	path, current := filepath.Join(n.config.DataDir, addressFile), n.config.AdvertiseCluster
 	recorded, _ := os.ReadFile(path) // the first start finds none
@@ -57,15 +57,18 @@ func (n *Node) lookForOriginal(r *replica.Replica) error {
 			return markCopy(n.config.DataDir, finding)
 		}
 	}
+	if err := n.loadMove(r, former); err != nil {
+		return err
+	}
 	if string(recorded) == current {
 		return nil
 	}
 	return writeError(n.config.DataDir, WriteFile(path, []byte(current)))
 }
 
-// exitAsCopy ends the process after a member has found the original.
+// exitAsCopy marks the data directory and ends the process.
 func (n *Node) exitAsCopy(finding string) {
-	n.config.Exit(ExitFailed, markCopy(n.config.DataDir, finding).Error())
+	n.copyExit.Do(func() { n.config.Exit(ExitFailed, markCopy(n.config.DataDir, finding).Error()) })
 }
 
 // responds reports whether a member has responded lately, and has not ended since. The call to a

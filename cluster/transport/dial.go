@@ -34,7 +34,7 @@ func (p *Port) dialMember(ctx context.Context, id string, s service, timeout tim
 		closeQuietly(raw)
 		p.forget(raw)
 		if r, ok := errors.AsType[*rejection](err); ok && r.code == answerCopy && p.opts.OnCopy != nil {
-			p.reportCopy.Do(func() { p.opts.OnCopy(r.text) })
+			p.opts.OnCopy(r.text)
 		}
 		return nil, fmt.Errorf("dial %s at %s: %w", id, raw.RemoteAddr(), err)
 	}

@@ -52,8 +52,10 @@ type Options struct {
 	// Undelivered receives the response of a Receive whose caller has gone, so that its messages
 	// can be returned. It must not block, and may be nil.
 	Undelivered func(target string, resp *clusterpb.Response)
-	// OnCopy is called once when a member has found the original of this node. It may be nil.
+	// OnCopy is called when a member has found the original of this node. It may be nil.
 	OnCopy func(finding string)
+	// OnDismiss is called when another process with this node's key calls Dismiss. It may be nil.
+	OnDismiss func(moves int, finding string)
 	// Responds reports whether a member still answers on its open connections. It may be nil.
 	Responds func(id string) bool
 	// JoinKeys returns the keys of the valid join tokens.
@@ -76,7 +78,6 @@ type Port struct {
 	appends      *feed
 	joins        chan struct{} // one token per join request
 	unidentified unidentified
-	reportCopy   sync.Once
 
 	rejectedLog LogLimit // limits log lines that strangers can cause
 

@@ -27,10 +27,11 @@ const (
 type service uint8
 
 const (
-	serviceRaft   service = 1
-	serviceRPC    service = 2
-	serviceJoin   service = 3
-	serviceAppend service = 4 // only after both sides have agreed on framesProtocol
+	serviceRaft    service = 1
+	serviceRPC     service = 2
+	serviceJoin    service = 3
+	serviceAppend  service = 4 // only after both sides have agreed on framesProtocol
+	serviceDismiss service = 5 // between two processes with the same key, see Dismiss
 )
 
 func (s service) String() string {
@@ -43,6 +44,8 @@ func (s service) String() string {
 		return "join"
 	case serviceAppend:
 		return "append"
+	case serviceDismiss:
+		return "dismiss"
 	default:
 		return fmt.Sprintf("service %d", uint8(s))
 	}

@@ -74,6 +74,8 @@ func (p *Port) check(conn *tls.Conn, pre preamble) *rejection {
 	switch pre.service {
 	case serviceJoin:
 		return p.checkJoin(pre)
+	case serviceDismiss:
+		return p.checkSuccessor(conn)
 	case serviceRaft, serviceRPC, serviceAppend:
 	default:
 		return reject("%s is not known here", pre.service)
@@ -122,6 +124,8 @@ func (p *Port) dispatch(c *memberConn, s service) {
 		p.appends.deliver(c)
 	case serviceRPC:
 		p.serveFrames(c)
+	case serviceDismiss:
+		p.serveDismiss(c)
 	case serviceJoin:
 		defer closeQuietly(c)
 		if err := p.serveJoin(c); err != nil {

@@ -35,7 +35,8 @@ func (p *Port) processAt(address, id string) (process string) {
 	return process
 }
 
-func twinFinding(address string) string {
+// TwinFinding describes a process with this node's key at an address.
+func TwinFinding(address string) string {
 	return "another process with this node's key runs at " + address
 }
 
@@ -45,7 +46,7 @@ func (p *Port) FindTwin(address string) string {
 	if found == "" || found == string(p.certificate.Certificate[0]) {
 		return ""
 	}
-	return twinFinding(address)
+	return TwinFinding(address)
 }
 
 // rejectCopy rejects a new process of a member while another one runs at the member's address.
@@ -62,7 +63,7 @@ func (p *Port) rejectCopy(conn *tls.Conn, id string) *rejection {
 	switch {
 	case isKnown: // another of its connections was accepted during the probe
 	case found != "" && found != caller.process, len(others) > 0 && replaced == caller.process:
-		return &rejection{answerCopy, twinFinding(address)}
+		return &rejection{answerCopy, TwinFinding(address)}
 	case found == "" && len(others) > 0 && p.opts.Responds != nil && p.opts.Responds(id):
 		return reject("another process with this node's key has just responded")
 	}

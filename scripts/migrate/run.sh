@@ -159,7 +159,7 @@ swap_files() {
   local name file
   [[ -e $work/new/node.json ]] || fail "$work has lost the new files: restore $dir from a copy"
   if [[ -d $work/old ]]; then
-    for name in log state members.json founding is-copy local-secret history cluster-address http-address; do
+    for name in log state members.json founding is-copy local-secret history move.json cluster-address http-address; do
       move "$dir/$name" "$work/old/$name"
     done
     move "$work/old" "$kept"

@@ -1,0 +1,176 @@
+package cluster
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+)
+
+// exitList collects the addresses of the processes that have exited, and takes them off the network.
+type exitList struct {
+	mu        sync.Mutex
+	addresses []string
+	network   *memoryNetwork
+}
+
+func (e *exitList) watch(c *Config) {
+	at := c.AdvertiseCluster
+	c.Exit = func(int, string) {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		e.addresses = append(e.addresses, at)
+		e.network.isolate(at)
+	}
+}
+
+func (e *exitList) want(t testing.TB, when string, nodes ...int) {
+	t.Helper()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	var want []string
+	for _, i := range nodes {
+		want = append(want, address(i))
+	}
+	if got := slices.Sorted(slices.Values(e.addresses)); !slices.Equal(got, want) {
+		t.Fatalf("%s, the processes at %q have exited, want %q", when, got, want)
+	}
+}
+
+// addCopy copies the directory of a node, and starts it at the next free address.
+func (c *virtualCluster) addCopy(of int) (i int) {
+	c.t.Helper()
+	dir := filepath.Join(c.t.TempDir(), "copy")
+	if err := os.CopyFS(dir, os.DirFS(c.nodes[of].dir)); err != nil {
+		c.t.Fatal(err)
+	}
+	c.nodes = append(c.nodes, &testNode{dir: dir})
+	i = len(c.nodes) - 1
+	if err := c.open(i).Start(); err != nil {
+		c.t.Fatal(err)
+	}
+	return i
+}
+
+func (c *virtualCluster) sendUntilConfirmed(via int) {
+	c.t.Helper()
+	c.await("a send to be confirmed", func() bool { return c.trySend(via) == nil })
+}
+
+// Nodes 1 and 2 are away, and a copy of node 1 gives the cluster a quorum again. Node 2 misses that move.
+func moveBesideAbsentMember(t *testing.T, test func(c *virtualCluster, exits *exitList, moved int)) {
+	exits := &exitList{}
+	virtual(t, "bolt", 3, exits.watch, func(c *virtualCluster) {
+		exits.network = c.network
+		c.lead(0)
+		c.createQueue(0, "q")
+		time.Sleep(time.Second)
+		c.network.isolate(address(1))
+		c.network.isolate(address(2))
+		time.Sleep(5 * time.Second)
+		moved := c.addCopy(1)
+		c.sendUntilConfirmed(0)
+		test(c, exits, moved)
+	})
+}
+
+func TestMovedNodeEndsItsPredecessor(t *testing.T) {
+	t.Parallel()
+	for _, isRestarted := range []bool{false, true} {
+		moveBesideAbsentMember(t, func(c *virtualCluster, exits *exitList, moved int) {
+			c.crash(0) // only the moved node has the job now
+			if isRestarted {
+				time.Sleep(time.Second)
+				c.stop(moved)
+				c.start(moved)
+			}
+			c.network.heal(address(1))
+			time.Sleep(3 * time.Second)
+			exits.want(c.t, "after the predecessor has returned", 1)
+			c.network.heal(address(2))
+			time.Sleep(15 * time.Second)
+			exits.want(c.t, "after the absent member has returned", 1)
+			if got := c.receive(2, "q", 10, 0); !slices.Contains(got, "job") {
+				c.t.Errorf("the queue has %q, want the confirmed job", got)
+			}
+
+			c.restart(0)
+			time.Sleep(10 * time.Second)
+			if _, err := os.Stat(filepath.Join(c.nodes[moved].dir, moveFile)); err == nil {
+				c.t.Error("the node still looks for its predecessor, although all members know the move")
+			}
+		})
+	}
+}
+
+func TestMovedNodeIgnoresAMemberThatMissedTheMove(t *testing.T) {
+	t.Parallel()
+	moveBesideAbsentMember(t, func(c *virtualCluster, exits *exitList, moved int) {
+		// Only node 2 can reach the predecessor, and it cannot get that process's vote.
+		for _, other := range []int{0, moved} {
+			c.network.hold(address(1), address(other), true)
+			c.network.hold(address(other), address(1), true)
+		}
+		c.nodes[1].replica.Load().Raft().Shutdown()
+		c.network.heal(address(1))
+		c.network.heal(address(2))
+		time.Sleep(10 * time.Second)
+		exits.want(c.t, "while a member prefers the predecessor")
+		c.sendUntilConfirmed(moved)
+	})
+}
+
+func TestNodeThatMovesTwiceEndsBothPredecessors(t *testing.T) {
+	t.Parallel()
+	moveBesideAbsentMember(t, func(c *virtualCluster, exits *exitList, first int) {
+		time.Sleep(time.Second)
+		c.network.isolate(address(first))
+		time.Sleep(5 * time.Second)
+		c.sendUntilConfirmed(c.addCopy(first))
+		c.crash(0)
+		c.network.heal(address(1))
+		c.network.heal(address(first))
+		time.Sleep(5 * time.Second)
+		exits.want(c.t, "after both have returned", 1, first)
+	})
+}
+
+// Copies of two directories have a quorum of their own while a firewall separates them from production.
+func TestStagingCopiesNeverEndTheirOriginals(t *testing.T) {
+	t.Parallel()
+	exits := &exitList{}
+	virtual(t, "bolt", 3, func(c *Config) {
+		exits.watch(c)
+		if c.AdvertiseCluster == address(3) || c.AdvertiseCluster == address(4) {
+			c.Peers = []string{address(3), address(4)}
+		}
+	}, func(c *virtualCluster) {
+		exits.network = c.network
+		c.lead(0)
+		c.createQueue(0, "q")
+		time.Sleep(time.Second)
+		separate := func(isApart bool) {
+			for original := range 3 {
+				for _, copied := range []int{3, 4} {
+					c.network.hold(address(original), address(copied), isApart)
+					c.network.hold(address(copied), address(original), isApart)
+				}
+			}
+		}
+		separate(true)
+		c.addCopy(0)
+		c.sendUntilConfirmed(c.addCopy(1))
+		c.stop(3) // the copies now know each other's addresses
+		c.start(3)
+		c.sendUntilConfirmed(3)
+		time.Sleep(5 * time.Second)
+		separate(false)
+		time.Sleep(15 * time.Second)
+		exits.want(c.t, "after the firewall has gone", 3, 4)
+		if got := c.receive(2, "q", 10, 0); len(got) > 0 {
+			c.t.Errorf("production has the jobs %q of staging", got)
+		}
+	})
+}
