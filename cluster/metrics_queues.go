@@ -157,14 +157,13 @@ func (c *queueCollector) Collect(out chan<- prometheus.Metric) {
 			gauge(out, descQueueSkipping, float64(count), skip.Queue, skip.Cause)
 		}
 	}
-	now := r.Now()
+	var shown []*fsmpb.QueueInfo
 	c.chooseQueues(v, func(q *fsmpb.QueueInfo) {
 		s := empty
 		s.add(q, waiting[q.GetName()], paused)
 		c.counters.show(out, q, r.FSM().History())
 		c.show(out, q.GetName(), s, leads)
-		gauge(out, descQueueNoProgress, secondsSince(v.OldestProgressMS(q), now), q.GetName())
-		gauge(out, descQueueFailing, secondsSince(v.FailingSinceMS(q), now), q.GetName())
+		shown = append(shown, q)
 		gauge(out, descQueueOldest, c.age(v, q), q.GetName())
 		gauge(out, descQueuePaused, float64(q.GetSettings().GetPaused()), q.GetName())
 		showLimiter(out, q)
@@ -178,6 +177,13 @@ func (c *queueCollector) Collect(out chan<- prometheus.Metric) {
 	}
 	if summed > 0 && c.match == nil { // a collector for a pattern serves one scrape, so it sees no increase
 		c.counters.showOthers(out)
+	}
+	now := r.Now()
+	silences := v.Silences(shown, now)
+	r.FSM().AddTrouble(shown, now)
+	for _, q := range shown {
+		gauge(out, descQueueNoProgress, silences[q.Name].Seconds(), q.Name)
+		gauge(out, descQueueFailing, secondsSince(q.FailingSinceMs, now), q.Name)
 	}
 }
 

@@ -95,7 +95,7 @@
 //   - Quotas: bytes.go counts the bytes of each queue, bytes_count.go adds the jobs of earlier
 //     releases, and quota.go sums them up by prefix. demand.go has the number for autoscalers.
 //     quota_share.go and quota_stall.go let accepted work end, and blocked.go shows what it waits for.
-//   - Monitoring: activity.go feeds the history, and trouble.go finds hung and failing jobs.
+//   - Monitoring: activity.go feeds the history, and trouble*.go finds hung and failing jobs.
 //   - Results and sets: peek_one.go reads one job, and set_name.go separates sets with one name.
 //   - Steps: step_suspension.go has the states of waits and stops, with a diagram, and
 //     step_encoding.go stores them. step_state.go counts records, step_delete.go deletes long lists, step_retry.go
