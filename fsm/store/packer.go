@@ -84,6 +84,9 @@ func (k *packer) passPage(p *page) (err error) {
 		single &^= left & p.deleted
 	}
 	k.deleted.count(p.key[0], (single & p.deleted).count())
+	for slot := range (single &^ p.deleted &^ p.added).all() {
+		k.deleted.countReplaced(k.keyOf(slot))
+	}
 	for slot := range single.all() {
 		if p.deleted.has(slot) {
 			err = k.to.Delete(k.keyOf(slot), nil)

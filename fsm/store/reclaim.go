@@ -32,6 +32,8 @@ const (
 type deletions struct {
 	records [128]atomic.Uint64 // by table
 	ranges  atomic.Bool
+
+	replaced [len(replacedTables)]replacements // a flush does not reset them
 }
 
 func (d *deletions) count(table byte, records int) {
@@ -117,7 +119,7 @@ func (s *Store) reclaim(ctx context.Context, g *generation, space Space) error {
 			return err
 		}
 	}
-	return nil
+	return mergeReplaced(ctx, g, space)
 }
 
 // flushDeletions flushes the state if that can free enough space.
@@ -146,8 +148,13 @@ type merge struct {
 
 func (m merge) yield() float64 { return float64(m.freed) / float64(m.read) }
 
-// bestMerge returns the merge that frees the most for its work. A merge keeps its input until it ends, so its output must fit
-// into half of the free space.
+// pays reports whether a merge is worth its work. A merge keeps its input until it ends, so its output must fit into half of the
+// free space. The estimate assumes records of equal size, so a low disk does not rely on it.
+func (m merge) pays(space Space) bool {
+	return m.read >= minMergeBytes && m.read-m.freed <= space.Free/2 && (space.Low || m.freed >= m.read/mergeShare)
+}
+
+// bestMerge returns the merge that frees the most for its work.
 func bestMerge(levels [][]pebble.SSTableInfo, space Space) (merge, bool) {
 	var merges []merge
 	all := slices.Concat(levels...)
@@ -157,8 +164,7 @@ func bestMerge(levels [][]pebble.SSTableInfo, space Space) (merge, bool) {
 		}
 		m := merge{first: f.Smallest.UserKey, last: f.Largest.UserKey, read: overlapBytes(&f, all)}
 		m.freed = min(m.read, f.TableStats.PointDeletionsBytesEstimate+f.TableStats.RangeDeletionsBytesEstimate)
-		// The estimate assumes records of equal size, so a low disk does not rely on it.
-		if m.read >= minMergeBytes && m.read-m.freed <= space.Free/2 && (space.Low || m.freed >= m.read/mergeShare) {
+		if m.pays(space) {
 			merges = append(merges, m)
 		}
 	}

@@ -44,6 +44,15 @@ func (f *fixture) deleteEach(messages, step uint64) {
 	b.Commit(at(f.Position().Index + 1))
 }
 
+// replaceEach gives one in step of the first messages of queue 1 a tiny body.
+func (f *fixture) replaceEach(messages, step uint64) {
+	b := f.NewBatch()
+	for number := uint64(0); number < messages; number += step {
+		b.Set(MessageKey(1, number), []byte("small"))
+	}
+	b.Commit(at(f.Position().Index + 1))
+}
+
 // reclaimed returns the percentage of the state that a few calls of Reclaim leave.
 func (f *fixture) reclaimed(space Space) uint64 {
 	before := f.Stats().DiskBytes
@@ -69,6 +78,8 @@ func TestReclaim(t *testing.T) {
 			b.DeleteRange(Messages(1))
 			b.Commit(at(f.Position().Index + 1))
 		}, roomy, 0, 5, 0},
+		{"all bodies replaced", func(f *fixture) { f.replaceEach(backlogMessages, 1) }, roomy, 0, 5, backlogMessages},
+		{"a few bodies replaced", func(f *fixture) { f.replaceEach(backlogMessages, 10) }, roomy, 100, 100, backlogMessages},
 		{"a few messages", func(f *fixture) { f.deleteEach(backlogMessages, 10) }, roomy, 100, 100, 360},
 		{"a few messages on a low disk", func(f *fixture) { f.deleteEach(backlogMessages, 10) }, low, 88, 92, 360},
 	} {
