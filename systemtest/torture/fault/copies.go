@@ -70,6 +70,20 @@ func (f copies) Inject(ctx context.Context, s *Scene) (e Evidence, err error) {
 
 // copyNodes returns a stopped cluster with copies of the data directories.
 func (s *Scene) copyNodes(ctx context.Context, originals []*nodes.Node) (*nodes.Cluster, error) {
+	staging, err := s.prepareCopies(originals)
+	if err != nil {
+		return nil, err
+	}
+	for i, original := range originals {
+		if err := snapshotVolume(ctx, original, staging.Nodes[i].DataDir); err != nil {
+			return nil, err
+		}
+	}
+	return staging, waitAllReady(ctx, originals)
+}
+
+// prepareCopies returns a stopped cluster whose nodes have the names of the originals, and no data yet.
+func (s *Scene) prepareCopies(originals []*nodes.Node) (*nodes.Cluster, error) {
 	dir, err := os.MkdirTemp(s.Cluster.Dir, "copies-")
 	if err != nil {
 		return nil, err
@@ -84,9 +98,6 @@ func (s *Scene) copyNodes(ctx context.Context, originals []*nodes.Node) (*nodes.
 		}
 		n.Name, n.Binary = original.Name, original.Binary
 		peers = append(peers, n.Peer)
-		if err := snapshotVolume(ctx, original, n.DataDir); err != nil {
-			return nil, err
-		}
 	}
 	for _, n := range staging.Nodes {
 		n.Command = []string{"serve"}
@@ -94,7 +105,7 @@ func (s *Scene) copyNodes(ctx context.Context, originals []*nodes.Node) (*nodes.
 			n.Command = append(n.Command, "--peers", strings.Join(peers, ","))
 		}
 	}
-	return staging, waitAllReady(ctx, originals)
+	return staging, nil
 }
 
 // snapshotVolume copies the data directory of a running node as it is at one moment.
@@ -102,12 +113,16 @@ func snapshotVolume(ctx context.Context, n *nodes.Node, to string) error {
 	if err := n.Pause(); err != nil {
 		return err
 	}
+	return errors.Join(copyVolume(ctx, n, to), n.Resume())
+}
+
+// copyVolume copies the data directory of a node that is paused or stopped.
+func copyVolume(ctx context.Context, n *nodes.Node, to string) error {
 	nodes.Pause(ctx, 50*time.Millisecond) // system calls that have begun still finish
-	output, err := exec.CommandContext(ctx, "cp", "-a", n.DataDir, to).CombinedOutput()
-	if err != nil {
-		err = fmt.Errorf("copy the data of %s: %w: %s", n.Name, err, output)
+	if output, err := exec.CommandContext(ctx, "cp", "-a", n.DataDir, to).CombinedOutput(); err != nil {
+		return fmt.Errorf("copy the data of %s: %w: %s", n.Name, err, output)
 	}
-	return errors.Join(err, n.Resume())
+	return nil
 }
 
 // restartBeside restarts a node. In between, its copy starts again, as under a service manager.

@@ -40,7 +40,7 @@ func All() []Fault {
 	return slices.Concat([]Fault{
 		newKillLeader(), newKillFollower(), newKillAll(), newPauseLeader(), newPauseFollower(), newTransfers(), newRollingRestart(), newUpgrade(), newTwoVersions(),
 		newLagLeads(), newWipeLeads(), newReplaceMember(), newAddMember(), newKillInChange(),
-		newSmallLogs(), newBackup(), newCopyOne(), newCopyAll(), newBlockedStderr(), newSiteLost(),
+		newSmallLogs(), newBackup(), newCopyOne(), newCopyAll(), newFrozenMove(), newBlockedStderr(), newSiteLost(),
 	}, proxyFaults(), streamFaults(), diskFaults(), damageFaults(), networkFaults(), clockFaults())
 }
 
