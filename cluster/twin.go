@@ -30,7 +30,7 @@ func markCopy(dir, finding string) error {
 
 func copyError(dir, finding string) error {
 	return fmt.Errorf("%s is a copy of a node's data directory, or its copy has taken its place (%s). Only one may run. "+
-		"To start a separate cluster with this data, run \"fastqueue restore %[1]s --paused --data-dir NEW\". "+
+		"To start a separate cluster with this data, run \"fastqueue restore %[1]s --data-dir NEW\". "+
 		"See docs/operations.md#a-node-says-that-it-is-a-copy", filepath.Clean(dir), finding)
 }
 
