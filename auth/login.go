@@ -76,23 +76,26 @@ func hashError(err error) error {
 
 // Login creates tokens for a user whose password VerifyPassword has checked.
 func (a *Authenticator) Login(ctx context.Context, user *fsmpb.Principal) (Tokens, error) {
-	return a.login(ctx, user, fsm.AccessTokenLife)
+	return a.login(ctx, &fsmpb.Login{User: user}, fsm.AccessTokenLife)
 }
 
 // login signs with the leader's key, because that of this node may have just been revoked. The password was correct, so this read
 // does not wait behind the lookups of unknown credentials.
-func (a *Authenticator) login(ctx context.Context, user *fsmpb.Principal, accessLife time.Duration) (Tokens, error) {
+func (a *Authenticator) login(ctx context.Context, login *fsmpb.Login, accessLife time.Duration) (Tokens, error) {
 	result, err := a.read(ctx, &fsmpb.Query{Op: &fsmpb.Query_GetKeys{GetKeys: &fsmpb.GetKeys{}}})
 	if err != nil {
 		return Tokens{}, err
 	}
-	return a.createTokens(ctx, result.GetKeys(), &fsmpb.Command{Op: &fsmpb.Command_Login{Login: &fsmpb.Login{User: user}}}, accessLife)
+	return a.createTokens(ctx, result.GetKeys(), &fsmpb.Command{Op: &fsmpb.Command_Login{Login: login}}, accessLife)
 }
 
 // LoginBrowser returns the access token for a login cookie. It lasts as long as its login, because a refresh would need a leader,
 // and people need the console most when there is none.
 func (a *Authenticator) LoginBrowser(ctx context.Context, user *fsmpb.Principal) (string, error) {
-	tokens, err := a.login(ctx, user, fsm.RefreshTokenLife)
+	tokens, err := a.login(ctx, &fsmpb.Login{User: user, Browser: true}, fsm.RefreshTokenLife)
+	if fsm.HasCode(err, fsm.CodeUpgradeUnfinished) {
+		tokens, err = a.login(ctx, &fsmpb.Login{User: user}, fsm.RefreshTokenLife)
+	}
 	return tokens.Access, err
 }
 

@@ -36,10 +36,12 @@ func (s *state) applyLogin(c *fsmpb.Login) *fsmpb.Result {
 		return rejected(CodeUserChanged)
 	}
 	u.Logins = slices.DeleteFunc(u.Logins, s.loginExpired)
-	if len(u.Logins) >= MaxLoginsPerUser {
-		u.Logins = slices.Delete(u.Logins, 0, 1)
+	// A script logs in for each command, so the console's logins have a limit of their own.
+	isOtherKind := func(f *fsmpb.TokenFamily) bool { return f.Browser != c.Browser }
+	if same := slices.DeleteFunc(slices.Clone(u.Logins), isOtherKind); len(same) >= MaxLoginsPerUser {
+		s.endLogin(u, loginIndex(u, same[0].Id))
 	}
-	f := &fsmpb.TokenFamily{Id: s.newID(), Generation: 1, RotatedMs: s.now}
+	f := &fsmpb.TokenFamily{Id: s.newID(), Generation: 1, RotatedMs: s.now, Browser: c.Browser}
 	u.Logins = append(u.Logins, f)
 	s.saveUser(u)
 	return loginResult(u, f.Id, f.Generation, f.RotatedMs)

@@ -6,21 +6,25 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-func (m *model) login(p *fsmpb.Principal) *fsmpb.Result {
-	u := m.user(p)
+func (m *model) login(c *fsmpb.Login) *fsmpb.Result {
+	u := m.user(c.User)
 	if u == nil {
 		return coded(CodeUserChanged)
 	}
 	var current []*fsmpb.TokenFamily
+	var sameKind []int
 	for _, f := range u.Logins {
 		if m.now < f.RotatedMs+RefreshTokenLife.Milliseconds() {
+			if f.Browser == c.Browser {
+				sameKind = append(sameKind, len(current))
+			}
 			current = append(current, f)
 		}
 	}
-	if len(current) == MaxLoginsPerUser {
-		current = current[1:]
+	if len(sameKind) == MaxLoginsPerUser {
+		current = slices.Delete(current, sameKind[0], sameKind[0]+1)
 	}
-	f := &fsmpb.TokenFamily{Id: m.newID(), Generation: 1, RotatedMs: m.now}
+	f := &fsmpb.TokenFamily{Id: m.newID(), Generation: 1, RotatedMs: m.now, Browser: c.Browser}
 	u.Logins = append(current, f)
 	return showLogin(u, f.Id, 1, m.now)
 }

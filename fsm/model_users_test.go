@@ -56,7 +56,7 @@ func (m *model) carryOut(c *fsmpb.Command) *fsmpb.Result {
 	case *fsmpb.Command_RegisterUser:
 		return m.registerUser(c.Principal, op.RegisterUser)
 	case *fsmpb.Command_Login:
-		return m.login(op.Login.User)
+		return m.login(op.Login)
 	case *fsmpb.Command_RefreshToken:
 		return m.refresh(op.RefreshToken)
 	case *fsmpb.Command_Logout:

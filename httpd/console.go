@@ -27,13 +27,14 @@ func consoleRoute() *route {
 }
 
 // identifyBrowser takes the credential from the login cookie. Without a valid one, the caller stays anonymous.
+// It checks only the token, because this node's state can be older than the login. The console's first query decides the rest.
 func (s *Server) identifyBrowser(r *request) {
 	cookie, err := r.http.Cookie(console.CookieName(s.node.Cluster().ClusterID))
 	if err != nil {
 		return
 	}
 	r.http.Header.Set("Authorization", "Bearer "+cookie.Value)
-	if r.identified(s.auth.IdentifyWithoutLeader(r.ctx, r.http, nil)) != nil {
+	if r.cookieErr = r.identified(s.auth.Identify(r.ctx, r.http)); r.cookieErr != nil {
 		r.caller = s.auth.Anonymous()
 	}
 }
@@ -42,7 +43,7 @@ func (s *Server) identifyBrowser(r *request) {
 func (s *Server) serveConsole(ctx context.Context, r *request) (any, error) {
 	in := &console.Request{
 		HTTP: r.http, Body: r.body, Address: addressOf(r.http), Node: s.node, API: s.Handler(), Explain: statusAndText, Issuers: s.auth,
-		Callers: s.gatherCallers,
+		Callers: s.gatherCallers, CookieErr: r.cookieErr,
 		Login: func(name, password string) (string, error) {
 			user, err := s.verify(ctx, r, name, password)
 			if err != nil {

@@ -34,16 +34,17 @@ const maxRequestIDBytes = 128
 
 // request is an HTTP request and what its handler adds to the response.
 type request struct {
-	http   *http.Request
-	ctx    context.Context     // ends when the client disconnects; carries the request ID to other nodes
-	writer http.ResponseWriter // only for deadlines; respond.go writes the response
-	id     string
-	params gin.Params       // still escaped: see param
-	queue  string           // {name} in the path
-	body   []byte           // valid until the handler returns
-	held   quota.HeldMemory // memory for the response; reply releases it
-	caller auth.Caller      // who sent it
-	action string           // of a message request or an SQS request
+	http      *http.Request
+	ctx       context.Context     // ends when the client disconnects; carries the request ID to other nodes
+	writer    http.ResponseWriter // only for deadlines; respond.go writes the response
+	id        string
+	params    gin.Params       // still escaped: see param
+	queue     string           // {name} in the path
+	body      []byte           // valid until the handler returns
+	held      quota.HeldMemory // memory for the response; reply releases it
+	caller    auth.Caller      // who sent it
+	cookieErr error            // why the login cookie of the console gave no caller
+	action    string           // of a message request or an SQS request
 
 	signature *auth.Signature // of an SQS request; nil: none, or it need not be checked
 

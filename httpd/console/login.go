@@ -53,6 +53,14 @@ func (p *page) askForLogin() error {
 	return p.redirect(link("/login", "next", p.HTTP.URL.RequestURI()))
 }
 
+// awaitLeader loads the page again soon. After a restart, a node lacks its newest logins until a
+// leader has confirmed its log, so only the leader can say that a login has ended.
+func (p *page) awaitLeader() error {
+	p.response.Header.Set("Refresh", "2")
+	p.response.Status, p.Title = http.StatusServiceUnavailable, "Waiting for the cluster"
+	return p.render("logged_in")
+}
+
 // login shows the login form or checks it.
 func (p *page) login() error {
 	next := localPath(p.Query.Get("next"))

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -50,6 +51,8 @@ type Request struct {
 	Issuers Issuers
 	Explain func(*fsm.Error) (status int, text string) // as in the v1 API
 	Callers func(context.Context) cluster.CallerList   // of all nodes; nil: none are shown
+
+	CookieErr error // why a login cookie gave no Caller
 }
 
 // Response is what the browser gets.
@@ -116,6 +119,8 @@ func (p *page) serve() (err error) {
 		return p.beginLogin(p.Route[len(beginRoute):])
 	case strings.HasPrefix(p.Route, callbackRoute):
 		return p.finishLogin(p.Route[len(callbackRoute):])
+	case p.CookieErr != nil && !fsm.HasCode(p.CookieErr, fsm.CodeUnauthenticated, auth.CodeTokenExpired):
+		return p.awaitLeader()
 	case p.Caller == nil:
 		return p.askForLogin()
 	}
@@ -126,7 +131,9 @@ func (p *page) serve() (err error) {
 		}}
 	}
 	p.Title = rt.title
-	if err := p.load(); fsm.HasCode(err, fsm.CodeUnauthenticated) {
+	if err := p.load(); err != nil && p.Stale {
+		return p.awaitLeader()
+	} else if fsm.HasCode(err, fsm.CodeUnauthenticated) {
 		return p.askForLogin()
 	} else if err != nil {
 		return p.fail(err)
