@@ -133,6 +133,22 @@ func (a *action) askRights() (can []string, err error) {
 	return can, nil
 }
 
+// KeyDays is the number of days that "Renew" offers. It never shortens the life of a key.
+func (p *page) KeyDays(k *fsmpb.APIKey) string {
+	if k.ExpiresMs == 0 {
+		return "0"
+	}
+	return fmt.Sprint(max(90, int((p.Until(k.ExpiresMs)+day-1)/day)))
+}
+
+// KeyOrigin tells keys with the same name apart.
+func (p *page) KeyOrigin(k *fsmpb.APIKey) string {
+	return fmt.Sprintf("%s…, ID %d, created %s by %s", k.Hint, k.Id, p.Time(k.CreatedMs).Format("2 Jan 2006 15:04"), k.CreatedBy)
+}
+
+// nameKey adds to a dialog which key it is about.
+func (a *action) nameKey() { a.Text += " This is the key " + a.in.Get("origin") + "." }
+
 func (a *action) askDays() string {
 	return a.ask(field{Name: "days", Label: "Expires after days", Type: "number", Value: "90", Hint: "0 means never."})
 }
@@ -154,16 +170,16 @@ func createKey(a *action) error {
 	}
 	a.sends(http.MethodPost, "/v1/auth/api-keys", body, command...)
 	a.finished = func(got *reply) {
-		a.Title, a.Text, a.Secret = "The key "+name, "Copy it now, because nobody can show it again.", "FASTQUEUE_API_KEY="+got.Key
+		a.Title, a.Text, a.Secret = "The key "+name, "Copy it now, because nobody can show it again. Programs read it from FASTQUEUE_API_KEY.", got.Key
 		if got.AccessKeyID != "" {
-			a.Text += " The last two lines are for SQS clients."
-			a.Secret += "\nAWS_ACCESS_KEY_ID=" + got.AccessKeyID + "\nAWS_SECRET_ACCESS_KEY=" + got.SecretKey
+			a.MoreSecrets = []pair{{"AWS_ACCESS_KEY_ID", got.AccessKeyID}, {"AWS_SECRET_ACCESS_KEY", got.SecretKey}}
 		}
 	}
 	return err
 }
 
 func renewKey(a *action) error {
+	defer a.nameKey()
 	id, name, days := a.in.Get("key"), a.in.Get("name"), a.askDays()
 	a.Title, a.Text, a.Button, a.done.Text = "Renew the key "+name+"?", "The key stays the same, and the days count from now.", "Renew "+name, name+" is renewed"
 	a.sends(http.MethodPatch, apiPath("auth/api-keys", id), object{"expires_in_days": integer(days)}, "auth", "api-key", "update", id, "--expires-in-days", days)
@@ -178,6 +194,7 @@ func (a *action) askNewRights() ([]string, error) {
 }
 
 func setKeyRights(a *action) error {
+	defer a.nameKey()
 	can, err := a.askNewRights()
 	id := a.in.Get("key")
 	a.sends(http.MethodPatch, apiPath("auth/api-keys", id), object{"can": can}, append([]string{"auth", "api-key", "update", id}, each("--can", can)...)...)
@@ -185,6 +202,7 @@ func setKeyRights(a *action) error {
 }
 
 func revokeKey(a *action) error {
+	defer a.nameKey()
 	id, name := a.in.Get("key"), a.in.Get("name")
 	if a.in.Get("only") == "sqs" {
 		a.Title, a.Text = "Switch SQS off for "+name+"?", "SQS clients with this key stop working at once, and other programs keep working. This cannot be undone."
@@ -225,9 +243,31 @@ func resetPassword(a *action) error {
 	return nil
 }
 
+func changePassword(a *action) error {
+	name, old := a.page.User.GetName(), a.ask(field{Name: "old", Label: "Current password", Type: "password"})
+	fresh := a.ask(field{Name: "password", Label: "New password", Type: "password", Hint: "At least 8 characters."})
+	a.Title, a.Text, a.Button = "Change your password?", "This ends all your logins, so you then log in again.", "Change the password"
+	a.next, a.done.Text = link("/login"), "Your password is changed"
+	a.sends(http.MethodPost, "/v1/auth/change-password", object{"username": name, "old_password": old, "new_password": fresh}, "auth", "change-password", name)
+	return nil
+}
+
 func deleteUser(a *action) error {
 	name := a.in.Get("name")
 	a.Title, a.Text = "Delete the user "+name+"?", "This ends all logins of the user. API keys stay valid, unless the user owns them."
+	_, keys, err := a.page.usersAndKeys()
+	if err != nil {
+		return err
+	}
+	var staying []string
+	for _, k := range keys {
+		if k.CreatedBy == name && k.Owner == "" {
+			staying = append(staying, fmt.Sprintf("%s (ID %d)", k.Name, k.Id))
+		}
+	}
+	if len(staying) > 0 {
+		a.Text += " Replace those of the user's keys that the person may have kept: " + list(staying, "and") + "."
+	}
 	a.Button, a.Cancel, a.Danger, a.done.Text = "Delete "+name, "Keep the user", true, name+" is deleted"
 	a.sends(http.MethodDelete, apiPath("auth/users", name), nil, "auth", "delete", name)
 	return nil

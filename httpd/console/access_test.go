@@ -36,7 +36,7 @@ func TestKeysHaveSQSOnlyIfAsked(t *testing.T) {
 			t.Errorf("%s sends %s", form, request)
 		}
 	}
-	if _, a := confirm(t, create, `{"key":"fqk_1"}`); a.Secret != "FASTQUEUE_API_KEY=fqk_1" {
+	if _, a := confirm(t, create, `{"key":"fqk_1"}`); a.Secret != "fqk_1" || a.MoreSecrets != nil {
 		t.Errorf("a key without SQS is shown as %q", a.Secret)
 	}
 }

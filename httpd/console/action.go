@@ -63,6 +63,7 @@ var actionKinds = map[string]actionKind{
 	"create-user":     {"admin", createUser},
 	"user-rights":     {"admin", setUserRights},
 	"reset-password":  {"admin", resetPassword},
+	"change-password": {"", changePassword},
 	"delete-user":     {"admin", deleteUser},
 	"delete-issuer":   {"admin", deleteIssuer},
 	"add-node":        {"admin", addNode},
@@ -90,11 +91,12 @@ type action struct {
 	next     string       // the page after it; empty: the same one
 	finished func(*reply) // may change done, next and Secret
 
-	Secret   string // is shown once
-	Problem  string
-	Request  string // ID of the request with the problem
-	Unsure   bool   // the outcome is unknown
-	Checking bool   // the script sends the form again to find out the outcome
+	Secret      string // is shown once
+	MoreSecrets []pair // below it, with their names
+	Problem     string
+	Request     string // ID of the request with the problem
+	Unsure      bool   // the outcome is unknown
+	Checking    bool   // the script sends the form again to find out the outcome
 }
 
 // field is an input of a dialog.
@@ -149,6 +151,14 @@ func (p *page) Needs(verb, queue string) template.HTMLAttr {
 	}
 	p.Refusal = cmp.Or(p.Refusal, why)
 	return template.HTMLAttr(markup(`disabled title="%s"`, why))
+}
+
+// Href returns the attributes of a link to a page that needs a right. Without it, the link is disabled.
+func (p *page) Href(verb, queue, to string) template.HTMLAttr {
+	if why := p.Lacks(verb, queue); why != "" {
+		return template.HTMLAttr(markup(`role="link" aria-disabled="true" title="%s"`, why))
+	}
+	return template.HTMLAttr(markup(`href="%s"`, to))
 }
 
 // act shows the dialog of an action or carries it out. It returns the next page if the action has succeeded.

@@ -28,6 +28,9 @@ var mainPages = []result{
 	{"access", "Access", "", "g a", link("/access")},
 }
 
+// pageRights has the rights that some of mainPages need, by their icons.
+var pageRights = map[string]string{"send": "send", "access": "admin"}
+
 // searchPage is the data of the search.
 type searchPage struct {
 	Results []result
@@ -63,7 +66,7 @@ func search(p *page) (any, error) {
 		}
 	}
 	for _, r := range mainPages {
-		if p.matches(r.Text) {
+		if p.matches(r.Text) && (pageRights[r.Icon] == "" || p.Lacks(pageRights[r.Icon], "") == "") {
 			named = append(named, r)
 		}
 	}

@@ -1,0 +1,76 @@
+package httpd
+
+import (
+	"html"
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+var consoleLink = regexp.MustCompile(`<a [^>]*href="(/console[^"#]*)`)
+
+func TestNoLinkLeadsToAPageThatNeedsAnotherRight(t *testing.T) {
+	for _, right := range []string{"look *", "send *", "receive *", "manage @registered"} {
+		t.Run(right, func(t *testing.T) {
+			a := newStateAPI(t)
+			fill := func(prefix string) {
+				for _, queue := range []string{`"#q"`, `"#empty"`, `"#t","topic":true`, `"#l","limiter":true`} {
+					a.must("POST", "/v1/queues", `{"name":`+strings.Replace(queue, "#", prefix, 1)+`}`)
+				}
+				a.must("POST", "/v1/queue/"+prefix+"q", testSend)
+				a.must("POST", "/v1/schedules", `{"name":"`+prefix+`s","queue":"`+prefix+`q","cron":"0 * * * *","message":{"MessageBody":"x"}}`)
+			}
+			fill("private-")
+			a.as(a.stranger("eve"), func() { fill("shared-") })
+			v, seen := a.browserOfAda(right), map[string]bool{}
+			for todo := []string{"/console", "/console/search?q=s"}; len(todo) > 0; todo = todo[1:] {
+				page := v.open(todo[0], "", 200, "").Body.String()
+				if right == "manage @registered" && strings.Contains(page, "private-") {
+					t.Errorf("%s shows a queue of the admin", todo[0])
+				}
+				for _, found := range consoleLink.FindAllStringSubmatch(page, -1) {
+					if link := html.UnescapeString(found[1]); !seen[link] && strings.Count(link, "=") < 3 {
+						seen[link], todo = true, append(todo, link)
+					}
+				}
+			}
+			if !seen["/console/queue?name=shared-q"] || seen["/console/send"] == (right == "look *" || right == "receive *") {
+				t.Errorf("the links are %v", seen)
+			}
+		})
+	}
+}
+
+func TestConsoleTellsKeysApart(t *testing.T) {
+	a := newStateAPI(t)
+	old := a.must("POST", "/v1/auth/api-keys", `{"name":"mailer","can":["look *"]}`)
+	next := a.must("POST", "/v1/auth/api-keys", `{"name":"mailer","can":["look *"],"expires_in_days":365}`)
+	v := a.browserOfAda("admin")
+	page := html.UnescapeString(v.open("/console/access", "", 200, "").Body.String())
+	press := func(kind string, key reply, want string) {
+		t.Helper()
+		button := regexp.MustCompile(`value="(` + kind + `\?[^"]*key=` + key.text("id") + `&[^"]*)"`).FindStringSubmatch(page)
+		if button == nil {
+			t.Fatalf("key %s has no button %s", key.text("id"), kind)
+		}
+		v.open("/console/access", "do="+url.QueryEscape(button[1]), 200, want)
+	}
+	for _, key := range []reply{old, next} {
+		press("revoke-key", key, "This is the key "+key.text("hint")+"…, ID "+key.text("id"))
+	}
+	press("renew-key", old, `name="days" type="number" value="0"`)
+	press("renew-key", next, `name="days" type="number" value="365"`)
+	v.open("/console/access", "do=delete-user&name=admin", 200, "mailer (ID "+old.text("id")+") and mailer (ID "+next.text("id")+")")
+}
+
+func TestUsersChangeTheirPasswordInTheConsole(t *testing.T) {
+	v := newStateAPI(t).browserOfAda("look *")
+	const form = "do=change-password&confirmed=yes&password=a+better+one&old="
+	v.open("/console", "", 200, `value="change-password"`)
+	v.open("/console", form+"wrong", 401, "Nothing was changed")
+	v.open("/console", form+"12345678", 303, "/console/login")
+	v.isAnonymous()
+	v.open("/console/login", adasLogin, 401, "")
+	v.open("/console/login", "username=ada&password=a+better+one", 303, "/console")
+}
