@@ -9,17 +9,19 @@ import (
 
 // AuditRecord says who changed the cluster, or tried to.
 type AuditRecord struct {
-	ID        string    `json:"id"`
-	Time      time.Time `json:"time"`                 // of the first request
-	By        string    `json:"by"`                   // name of the user or API key; empty: the cluster itself, or the local secret of a node
-	APIKeyID  string    `json:"api_key_id,omitempty"` // empty: a user
-	Action    string    `json:"action"`               // such as purge
-	Target    string    `json:"target"`               // such as the name of a queue
-	Messages  int64     `json:"messages,omitzero"`    // that were deleted or returned
-	Error     string    `json:"error,omitempty"`      // code of the rejection; empty: the request was allowed
-	Count     int       `json:"count"`                // equal requests within a minute
-	From      string    `json:"from,omitempty"`       // address of the client
-	RequestID string    `json:"request_id,omitempty"`
+	ID         string    `json:"id"`
+	Time       time.Time `json:"time"`                  // of the first request
+	By         string    `json:"by"`                    // name of the user or API key; empty: the cluster itself, or the local secret of a node
+	APIKeyID   string    `json:"api_key_id,omitempty"`  // empty: a user
+	Action     string    `json:"action"`                // such as purge
+	Target     string    `json:"target"`                // such as the name of a queue
+	Changes    []string  `json:"changes,omitempty"`     // settings, such as max_length=100
+	MessageIDs []string  `json:"message_ids,omitempty"` // the first 100 that were changed by their IDs
+	Messages   int64     `json:"messages,omitzero"`     // that were deleted or returned
+	Error      string    `json:"error,omitempty"`       // code of the rejection; empty: the request was allowed
+	Count      int       `json:"count"`                 // equal requests within a minute
+	From       string    `json:"from,omitempty"`        // address of the client
+	RequestID  string    `json:"request_id,omitempty"`
 }
 
 // AuditFilter selects records of the audit trail. Empty fields are no conditions.

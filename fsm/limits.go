@@ -116,6 +116,7 @@ const (
 	AuditLifetime   = 400 * 24 * time.Hour
 	auditWindow     = time.Minute
 	maxAuditRecent  = 100
+	maxAuditJobs    = 100 // IDs in one record
 
 	AccessTokenLife  = 15 * time.Minute
 	RefreshTokenLife = 7 * 24 * time.Hour

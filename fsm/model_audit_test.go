@@ -28,7 +28,9 @@ func (m *model) command(c *fsmpb.Command) *fsmpb.Result {
 		return result
 	}
 	if r.Error = result.Error.GetCode(); r.Error != "" {
-		r.Messages = 0
+		r.Messages, r.Changes = 0, nil
+	} else if m.level >= 7 {
+		r.Jobs = namedAndChanged(c, result)
 	}
 	for _, e := range append(result.GetDelete().GetErrors(), result.GetReceive().GetDeleteErrors()...) {
 		if e.Code == "" {
@@ -51,10 +53,16 @@ func (m *model) record(r *fsmpb.AuditRecord) {
 		if i == maxAuditRecent || m.now-old.TimeMs >= 60_000 {
 			break
 		}
-		if old.By == r.By && old.ApiKey == r.ApiKey && old.Action == r.Action && old.Error == r.Error && (old.Target == r.Target || anyTarget) {
+		if old.By == r.By && old.ApiKey == r.ApiKey && old.Action == r.Action && old.Error == r.Error && (old.Target == r.Target || anyTarget) &&
+			slices.Equal(old.Changes, r.Changes) {
+			old.Jobs = append(old.Jobs, r.Jobs...)
+			old.Jobs = old.Jobs[:min(len(old.Jobs), 100)]
 			old.Count++
 			old.Messages += r.Messages
 			return
+		}
+		if old.Target == r.Target && old.Changes != nil && r.Changes != nil {
+			break
 		}
 	}
 	r.Id = 1
@@ -87,6 +95,9 @@ func (m *model) auditRecord(c *fsmpb.Command) *fsmpb.AuditRecord {
 		return nil
 	}
 	r.Target, r.OfQueue = strings.CutPrefix(r.Target, "queue ")
+	if m.level >= 7 {
+		m.addChanges(r, c)
+	}
 	if q := m.queues[r.Target]; q != nil && (r.Action == "purge" || r.Action == "delete_queue") {
 		r.Messages = uint64(len(q.messages))
 	}
@@ -217,4 +228,43 @@ func (m *model) auditAction(c *fsmpb.Command) (action, target string) {
 		action = "delete_messages"
 	}
 	return action, "queue " + queue
+}
+
+// addChanges lists what an update writes. If that is only a pause or its end, the action says so.
+func (m *model) addChanges(r *fsmpb.AuditRecord, c *fsmpb.Command) {
+	if u := c.GetUpdateQueue(); u != nil {
+		r.Changes = givenFields(u.ProtoReflect())
+	} else if u := c.GetUpdateTask(); u != nil {
+		r.Changes = givenFields(u.ProtoReflect())
+	} else if next := c.GetUpdateSchedule().GetSchedule(); next != nil {
+		if old := m.schedules[next.Name]; old != nil && old.Paused != next.Paused {
+			r.Changes = []string{"paused=" + strconv.FormatBool(next.Paused)}
+		}
+	}
+	_, object, _ := strings.Cut(r.Action, "_")
+	switch {
+	case r.Changes == nil:
+	case len(without(r.Changes, []string{"paused=1", "paused=true"})) == 0:
+		r.Action = "pause_" + object
+	case len(without(r.Changes, []string{"paused=0", "paused=false", "lift_pauses=true"})) == 0:
+		r.Action = "resume_" + object
+	}
+}
+
+// namedAndChanged returns the first jobs that a successful command has changed by their numbers.
+func namedAndChanged(c *fsmpb.Command, r *fsmpb.Result) (jobs []uint64) {
+	named := slices.Concat(c.GetDeleteMessage().GetReceipts(), c.GetReceiveMessage().GetDelete())
+	outcomes := slices.Concat(r.GetDelete().GetErrors(), r.GetReceive().GetDeleteErrors())
+	for i, x := range r.GetReturn().GetMessages() {
+		named, outcomes = append(named, c.GetReturnMessage().Returns[i].Receipt), append(outcomes, x.Error)
+	}
+	if stop := c.GetSignalMessage(); stop != nil {
+		named, outcomes = append(named, stop.Job), append(outcomes, nil)
+	}
+	for i, err := range outcomes {
+		if err.GetCode() == "" && named[i].GetNumber() != 0 {
+			jobs = append(jobs, named[i].Number)
+		}
+	}
+	return jobs[:min(len(jobs), 100)]
 }

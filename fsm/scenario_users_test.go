@@ -251,6 +251,12 @@ func (s *scenario) describeKey(k *fsmpb.APIKey) string {
 
 func (s *scenario) describeAudit(r *fsmpb.AuditRecord) string {
 	line := fmt.Sprintf("%d %s: %s %s %s", r.Id, s.ago(r.TimeMs), cmp.Or(r.By, "the cluster"), r.Action, r.Target)
+	for _, change := range r.Changes {
+		line += " " + change
+	}
+	for _, job := range r.Jobs {
+		line += fmt.Sprintf(" m%d", job)
+	}
 	if r.ApiKey != 0 {
 		line += " with an API key"
 	}

@@ -3,6 +3,7 @@ package httpd
 import (
 	"context"
 
+	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
@@ -21,6 +22,8 @@ type auditView struct {
 	APIKey    string         `json:"api_key_id,omitempty"` // missing: a user
 	Action    string         `json:"action"`
 	Target    string         `json:"target"`
+	Changes   []string       `json:"changes,omitempty"`
+	Jobs      []string       `json:"message_ids,omitempty"`
 	Messages  uint64         `json:"messages,omitzero"` // that were deleted or returned
 	Error     string         `json:"error,omitempty"`   // missing: the request was allowed
 	Count     uint32         `json:"count"`             // equal requests within a minute
@@ -32,6 +35,10 @@ func viewOfAudit(r *fsmpb.AuditRecord) auditView {
 	v := auditView{
 		ID: idOf(r.GetId()), Time: wire.TimestampOf(r.GetTimeMs()), By: r.GetBy(), Action: r.GetAction(), Target: r.GetTarget(),
 		Messages: r.GetMessages(), Error: r.GetError(), Count: r.GetCount(), From: r.GetAddress(), RequestID: r.GetRequestId(),
+		Changes: r.GetChanges(),
+	}
+	for _, number := range r.GetJobs() {
+		v.Jobs = append(v.Jobs, fsm.MessageID(number))
 	}
 	if r.GetApiKey() != 0 {
 		v.APIKey = idOf(r.GetApiKey())

@@ -1,11 +1,13 @@
 package httpd
 
 import (
+	"fmt"
 	"html"
 	"net/url"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 )
 
 var consoleLink = regexp.MustCompile(`<a [^>]*href="(/console[^"#]*)`)
@@ -73,4 +75,31 @@ func TestUsersChangeTheirPasswordInTheConsole(t *testing.T) {
 	v.isAnonymous()
 	v.open("/console/login", adasLogin, 401, "")
 	v.open("/console/login", "username=ada&password=a+better+one", 303, "/console")
+}
+
+func TestAuditTrailSaysWhoPausedAndWhichJob(t *testing.T) {
+	a := newStateAPI(t)
+	a.must("POST", "/v1/queues", `{"name":"q"}`)
+	id := a.must("POST", "/v1/queue/q", testSend).text("MessageId")
+	a.as(a.user("bob", "manage *"), func() { a.must("PATCH", "/v1/queues/q", `{"paused":true}`) })
+	a.node.advance(10 * time.Minute)
+	a.must("PATCH", "/v1/queues/q", `{"max_length":7}`)
+	a.must("POST", "/v1/queue/q", `{"Action":"DeleteMessage","MessageId":"`+id+`"}`)
+	a.wantIn("GET", "/v1/audit?queue=q", "", 200, `"action":"pause_queue"`, `"changes":["max_length=7"]`, `"message_ids":["`+id+`"]`)
+
+	a.undocumented = true
+	for i := range 1_100 { // more than one query examines
+		a.do("POST", fmt.Sprint("/v1/queues/other-", i, "/purge"), "")
+	}
+	v := a.browserOfAda("admin")
+	const pause, setting = "paused the queue", "changed the queue: max_length=7"
+	for filter, want := range map[string][2]bool{
+		"queue=q": {true, true}, "by=bob+": {true, false}, "queue=q&since=5m": {false, true}, "until=5m": {true, false}, "queue=other-1": {},
+	} {
+		page := v.open("/console/access?"+filter, "", 200, "").Body.String()
+		if got := [2]bool{strings.Contains(page, pause), strings.Contains(page, setting)}; got != want {
+			t.Errorf("%s shows the pause and the setting: %v", filter, got)
+		}
+	}
+	v.open("/console/access?since=soon", "", 200, "Enter a time such as")
 }

@@ -4143,6 +4143,14 @@ components:
         api_key_id: {type: string, description: 'The ID of the API key. It is missing for users.'}
         action: {type: string, description: 'What the request does, such as `purge`.'}
         target: {type: string, description: 'The name of the queue, user, API key or node.'}
+        changes:
+          type: array
+          items: {type: string}
+          description: The settings that the request has written, such as `max_length=100`. A switch of a queue is 0 or 1.
+        message_ids:
+          type: array
+          items: {type: string}
+          description: The first 100 messages that the requests have changed by their IDs.
         messages: {type: integer, format: int64, minimum: 1, description: The number of messages that were deleted or returned.}
         error: {type: string, description: The code of the error if the request was rejected.}
         count: {type: integer, minimum: 1, description: Equal requests within a minute share a record.}

@@ -126,10 +126,10 @@ func TestJobPauseIsLiftedOnlyOnPurpose(t *testing.T) {
 	a.must("PATCH", "/v1/queues/q", `{"paused":false,"lift_pauses":false}`)
 	a.shows(a.do("GET", "/v1/queues/q", ""), `{"pause":{"job":"`+id+`"}}`)
 
-	updates := strings.Count(audit(), "update_queue")
+	updates := strings.Count(audit(), "resume_queue")
 	operator.must("PATCH", "/v1/queues/q", `{"lift_pauses":true}`)
 	a.expectNoPause()
-	if strings.Count(audit(), "update_queue") != updates+1 {
+	if strings.Count(audit(), "resume_queue") != updates+1 {
 		t.Errorf("the audit trail lacks the lift: %s", audit())
 	}
 }

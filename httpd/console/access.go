@@ -13,48 +13,6 @@ import (
 // expiresSoon is how early the page warns about an API key.
 const expiresSoon = 14 * day
 
-// record is an entry of the audit trail in words.
-type record struct {
-	*fsmpb.AuditRecord
-	What, Where string
-}
-
-var auditWords = map[string]string{
-	"create_queue": "created the queue", "update_queue": "changed the queue", "delete_queue": "deleted the queue", "purge": "purged the queue",
-	"delete_messages": "deleted messages", "return_messages": "returned messages",
-	"delete_by_filter": "deleted messages by a filter", "return_by_filter": "returned messages by a filter",
-	"stop_by_filter": "stopped jobs by a filter", "rerun_by_filter": "reran finished jobs by a filter",
-	"edit_messages": "retried jobs with another body", "rerun_messages": "reran finished jobs",
-	"update_task": "changed a task", "cancel_task": "cancelled a task", "cancel_set": "deleted a set and cancelled its jobs",
-	"create_schedule": "created a schedule", "update_schedule": "changed a schedule", "delete_schedule": "deleted a schedule", "run_schedule": "ran a schedule",
-	"create_user": "created a user", "delete_user": "deleted a user", "set_rights": "changed rights", "reset_password": "reset a password",
-	"create_api_key": "created a key", "update_api_key": "changed a key", "delete_api_key": "revoked a key",
-	"revoke_sqs_credential": "switched SQS off for a key", "put_issuer": "saved a trusted issuer", "delete_issuer": "deleted a trusted issuer",
-	"create_cluster": "started with its first node", "new_leader": "elected a leader", "join": "added or updated a node", "leave": "removed a node",
-	"remove_member": "asked to remove a node", "transfer_leadership": "asked for another leader", "raise_level": "enabled the features of a new level",
-	"resume_cluster":    "ended the pause after the restore",
-	"create_join_token": "created a join token", "revoke_join_token": "revoked a join token", "rotate_keys": "rotated the keys", "backup": "made a backup",
-}
-
-// audit returns the newest records. Users who are not admins get none.
-func (p *page) audit(query *fsmpb.ListAudit) (records []record, err error) {
-	if p.Lacks("admin", "") != "" {
-		return nil, nil
-	}
-	query.Newest = true
-	found, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_ListAudit{ListAudit: query}})
-	for _, r := range found.GetAudit().GetRecords() {
-		one := record{r, cmp.Or(auditWords[r.Action], strings.ReplaceAll(r.Action, "_", " ")), r.Target}
-		for _, m := range p.Cluster.Members {
-			if m.ID == r.Target {
-				one.Where = m.Name
-			}
-		}
-		records = append(records, one)
-	}
-	return records, err
-}
-
 func (p *page) usersAndKeys() (users []*fsmpb.User, keys []*fsmpb.APIKey, err error) {
 	users, err = collect(func(last *fsmpb.User) ([]*fsmpb.User, bool, error) {
 		found, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_ListUsers{ListUsers: &fsmpb.ListUsers{After: last.GetName(), Limit: queryItems}}})
@@ -97,15 +55,9 @@ func access(p *page) (any, error) {
 			expiring = append(expiring, k.Name+" expires in "+span(p.Until(k.ExpiresMs)))
 		}
 	}
-	var trail table[record]
-	if trail.Rows, err = p.audit(&fsmpb.ListAudit{After: whole(p.Query.Get("before")), Limit: pageRows}); len(trail.Rows) == pageRows {
-		trail.Next = p.With("before", fmt.Sprint(trail.Rows[pageRows-1].Id))
-	}
-	if p.Query.Has("before") {
-		trail.Previous = p.With("before", "")
-	}
+	trail, problem, err := p.auditTable()
 	return map[string]any{
-		"Users": paged(p, "users", users), "Keys": paged(p, "keys", keys), "Trail": trail, "Expiring": expiring,
+		"Users": paged(p, "users", users), "Keys": paged(p, "keys", keys), "Trail": trail, "TrailProblem": problem, "Expiring": expiring,
 		"Verb": verb, "On": queue, "AbleUsers": ableUsers, "AbleKeys": ableKeys, "Issuers": issuers, "AbleIssuers": ableIssuers(issuers, verb, queue),
 	}, err
 }

@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -75,7 +76,7 @@ func printAudit(t *tabwriter.Writer, records []client.AuditRecord, withTitle boo
 
 // auditResult says what is special about the requests of a record.
 func auditResult(r *client.AuditRecord) string {
-	var result []string
+	result := slices.Concat(r.Changes, r.MessageIDs)
 	if r.Error != "" {
 		result = append(result, "rejected: "+r.Error)
 	}
