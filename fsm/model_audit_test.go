@@ -19,6 +19,7 @@ func (m *model) command(c *fsmpb.Command) *fsmpb.Result {
 	r := m.auditRecord(c)
 	temporary := r.GetOfQueue() && m.queues[r.Target].isTemporary() ||
 		m.queues[r.GetTarget()] == nil && c.GetCreateQueue().GetSettings().GetDeleteWhenIdleS() > 0
+	m.foundByKey = map[*fsmpb.MessageReturn]*fsmpb.Receipt{}
 	result := m.carryOut(c)
 	m.tellParents()
 	m.endSets()
@@ -30,7 +31,7 @@ func (m *model) command(c *fsmpb.Command) *fsmpb.Result {
 	if r.Error = result.Error.GetCode(); r.Error != "" {
 		r.Messages, r.Changes = 0, nil
 	} else if m.level >= 7 {
-		r.Jobs = namedAndChanged(c, result)
+		r.Jobs = m.namedAndChanged(c, result)
 	}
 	for _, e := range append(result.GetDelete().GetErrors(), result.GetReceive().GetDeleteErrors()...) {
 		if e.Code == "" {
@@ -252,11 +253,12 @@ func (m *model) addChanges(r *fsmpb.AuditRecord, c *fsmpb.Command) {
 }
 
 // namedAndChanged returns the first jobs that a successful command has changed by their numbers.
-func namedAndChanged(c *fsmpb.Command, r *fsmpb.Result) (jobs []uint64) {
+func (m *model) namedAndChanged(c *fsmpb.Command, r *fsmpb.Result) (jobs []uint64) {
 	named := slices.Concat(c.GetDeleteMessage().GetReceipts(), c.GetReceiveMessage().GetDelete())
 	outcomes := slices.Concat(r.GetDelete().GetErrors(), r.GetReceive().GetDeleteErrors())
 	for i, x := range r.GetReturn().GetMessages() {
-		named, outcomes = append(named, c.GetReturnMessage().Returns[i].Receipt), append(outcomes, x.Error)
+		one := c.GetReturnMessage().Returns[i]
+		named, outcomes = append(named, cmp.Or(m.foundByKey[one], one.Receipt)), append(outcomes, x.Error)
 	}
 	if stop := c.GetSignalMessage(); stop != nil {
 		named, outcomes = append(named, stop.Job), append(outcomes, nil)

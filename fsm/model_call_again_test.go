@@ -65,7 +65,7 @@ func (m *model) planRetry(x *modelMessage, void, record *fsmpb.Step, target stri
 	home := cmp.Or(tie.failedIn, void.Queue)
 	r := modelRetry{record: record, action: "leave", child: child, in: in, home: m.queues[home]}
 	isHome := child != nil && in == r.home && child.source == ""
-	rests := child != nil && child.source == home && !child.cleanedUp && in.canMoveTo(r.home)
+	rests := child != nil && child.source == home && !child.cleanedUp && in.canPassTo(r.home)
 	switch {
 	case target != void.Queue:
 		if isHome && child.place == "dead" && tie.bound {

@@ -19,7 +19,7 @@ func (m *model) subject(s *fsmpb.Subject) (by *modelCaller) {
 				continue
 			}
 			if by == nil {
-				by = &modelCaller{id: SubjectID(s), name: name + ":" + s.Name, isSubject: true}
+				by = &modelCaller{id: SubjectID(s), name: name + ":" + s.Name, isSubject: true, queues: m.queues}
 			}
 			by.can = append(by.can, rule.Can...)
 		}
@@ -30,6 +30,9 @@ func (m *model) subject(s *fsmpb.Subject) (by *modelCaller) {
 func (m *model) putIssuer(by *modelCaller, c *fsmpb.Issuer) *fsmpb.Result {
 	if err := by.lacks(fsmpb.Verb_ADMIN, ""); err != nil {
 		return err
+	}
+	if slices.ContainsFunc(c.Rules, func(r *fsmpb.IssuerRule) bool { return m.isTooNew(r.Can) }) {
+		return coded(CodeInvalid)
 	}
 	next, old := proto.CloneOf(c), m.issuers[c.Name]
 	ids := map[string][]uint64{} // of the old rules, by their claims

@@ -112,7 +112,7 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 			result.Deliveries[i].Restarts = x.restarts
 		}
 		last := q.isLast(x) && !c.Pushed
-		if to := m.queues[q.settings.DeadLetterQueue]; visibility == 0 && last && q.canMoveTo(to) && !to.isTemporary() {
+		if to := m.queues[q.settings.DeadLetterQueue]; visibility == 0 && last && q.canPassTo(to) && !to.isTemporary() {
 			result.Deliveries[i].DeadLetterQueue = to.id
 		}
 		m.lease(q, x, visibility, false)

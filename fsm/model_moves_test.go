@@ -21,7 +21,7 @@ func (m *model) target(q *modelQueue, x *modelMessage, name string, died, byID b
 	if m.passed = nil; full && !byID && !died && m.passes(q, to) {
 		full, m.passed = false, []*modelQueue{to}
 	}
-	other := to != nil && !q.canMoveTo(to)
+	other := to != nil && (!q.canMoveTo(to) || died && !q.canPassTo(to))
 	isBusy := m.cannotMove(x)
 	switch {
 	case died && q.settings.OnDead != "" && isBusy:
@@ -134,7 +134,7 @@ func (m *model) returnByID(by *modelCaller, q *modelQueue, x *modelMessage, r *f
 	died, name, stays := r.Dead && r.Queue == "", r.Queue, m.staysDeadLetter(q, x, r.Redo)
 	if died {
 		name = q.settings.DeadLetterQueue
-	} else if name == "" && x.wait == nil && !stays && q.canMoveTo(m.queues[x.source]) {
+	} else if name == "" && x.wait == nil && !stays && q.canPassTo(m.queues[x.source]) {
 		name = x.source
 	}
 	if to, code = m.target(q, x, name, died, true); code != "" {

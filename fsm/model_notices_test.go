@@ -61,7 +61,7 @@ func (m *model) canNotify(q *modelQueue) bool {
 		m.note("a notice waits for a quota", true)
 		return false
 	}
-	return q.canMoveTo(to) && !to.isTemporary() && uint64(len(to.messages)) < to.settings.MaxLength
+	return q.canPassTo(to) && !to.isTemporary() && uint64(len(to.messages)) < to.settings.MaxLength
 }
 
 func (m *model) sendNotice(q *modelQueue) {

@@ -160,7 +160,7 @@ func (m *model) growthCheck(q *modelQueue, ending *modelMessage, passes func(*mo
 
 func (m *model) hasShare(from, to *modelQueue) bool {
 	letters := m.queues[to.settings.DeadLetterQueue]
-	counts := to.canMoveTo(letters) && !letters.isTemporary() && letters != from && m.quotaOf(letters) == m.quotaOf(to)
+	counts := to.canPassTo(letters) && !letters.isTemporary() && letters != from && m.quotaOf(letters) == m.quotaOf(to)
 	return m.isBelowShare(to) && (!counts || !m.isAt(to, 3) || m.isBelowShare(letters))
 }
 

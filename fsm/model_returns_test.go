@@ -46,6 +46,7 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 		if earlier := q.awaitedWorkflow(q.find(id.Number), r.Receipt); !r.Rerun && earlier != nil && earlier.place == "dead" {
 			id = &fsmpb.Receipt{Number: earlier.number}
 		}
+		m.foundByKey[r] = id
 		r = proto.CloneOf(r)
 		r.Receipt = id
 	}

@@ -18,6 +18,8 @@ type modelCaller struct {
 	owner string // of the key
 
 	isSubject, isSchedule bool
+
+	queues map[string]*modelQueue // of the model
 }
 
 // modelVerbs lists what each right on queues allows.
@@ -28,8 +30,8 @@ var modelVerbs = map[fsmpb.Verb][]fsmpb.Verb{
 	fsmpb.Verb_MANAGE:  {fsmpb.Verb_LOOK, fsmpb.Verb_SEND, fsmpb.Verb_RECEIVE, fsmpb.Verb_MANAGE},
 }
 
-// lacks returns an error that names the right, or nil if the caller has it.
-func (c *modelCaller) lacks(verb fsmpb.Verb, queue string) *fsmpb.Result {
+// lacksByName is lacks with only the patterns that match names.
+func (c *modelCaller) lacksByName(verb fsmpb.Verb, queue string) *fsmpb.Result {
 	for _, r := range c.can {
 		matches, err := path.Match(r.Pattern, queue)
 		if r.Verb == fsmpb.Verb_ADMIN || err == nil && matches && slices.Contains(modelVerbs[r.Verb], verb) {
@@ -86,7 +88,7 @@ func needs(c *fsmpb.Command) (verb fsmpb.Verb, queue string, targets []string) {
 // rights returns a random list.
 func (s *speaker) rights(t *rapid.T) (can []*fsmpb.Right) {
 	for range draw(t, "rights", 0, 3) {
-		text := one(t, "right", []string{"admin", "backup", "manage *", "manage a", "look *", "send a", "send b*", "receive a", "receive *", "send c"})
+		text := one(t, "right", []string{"admin", "backup", "manage *", "manage a", "look *", "send a", "send b*", "receive a", "receive *", "send c", "manage @registered"})
 		r, _ := ParseRight(text)
 		can = append(can, r)
 	}

@@ -298,7 +298,7 @@ func (m *model) rollBack(q *modelQueue, x *modelMessage) {
 	m.moved += m.moveCost(x)
 	for _, e := range x.compensations() {
 		to := m.queues[e.Queue]
-		if to == nil || to.storesNothing() || to.isTemporary() || to.settings.Fifo != 0 && to.invalid(jobOfCompensation(e)) != "" {
+		if to == nil || m.isTaken(q, e.Queue, e.AtMs) || to.storesNothing() || to.isTemporary() || to.settings.Fifo != 0 && to.invalid(jobOfCompensation(e)) != "" {
 			m.warn(WarnRollbackBlocked, e.Queue)
 			m.kill(q, x, fmt.Sprintf(rollbackBlockedError, e.Queue))
 			return

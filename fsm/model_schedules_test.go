@@ -31,7 +31,7 @@ func (m *model) scheduleCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result
 		if code := m.queues[r.Queue].invalid(r.Message); code != "" && !r.Paused {
 			return coded(code)
 		}
-		r.CreatedMs, r.CreatedBy = m.now, by.name
+		r.CreatedMs, r.CreatedBy, r.SelfRegistered = m.now, by.name, m.queues[r.Queue].selfRegistered
 		m.schedules[r.Name] = r
 		return showSchedule(r)
 	case *fsmpb.Command_UpdateSchedule:
@@ -72,7 +72,7 @@ func (m *model) maySchedule(by *modelCaller, queue string) *fsmpb.Result {
 // scheduleOf returns a schedule that the caller may change. Who may not look at its queue does not learn that it exists.
 func (m *model) scheduleOf(by *modelCaller, name string) (*fsmpb.Schedule, *fsmpb.Result) {
 	r := m.schedules[name]
-	if r == nil || by.lacks(fsmpb.Verb_LOOK, r.Queue) != nil {
+	if r == nil || by.lacksOn(fsmpb.Verb_LOOK, r.Queue, r.SelfRegistered) != nil {
 		return nil, coded(CodeScheduleNotFound)
 	}
 	return r, by.lacks(fsmpb.Verb_MANAGE, r.Queue)
@@ -98,7 +98,7 @@ func (m *model) updateSchedule(by *modelCaller, to *fsmpb.Schedule) *fsmpb.Resul
 	next := proto.CloneOf(to)
 	next.Version++
 	next.LastMs, next.Error, next.CreatedMs, next.CreatedBy = r.LastMs, r.Error, r.CreatedMs, r.CreatedBy
-	next.DuplicateOf = r.DuplicateOf
+	next.DuplicateOf, next.SelfRegistered = r.DuplicateOf, m.queues[to.Queue].selfRegistered
 	if to.Cron == r.Cron && to.TimeZone == r.TimeZone && !r.Paused {
 		next.NextMs = r.NextMs
 	}
@@ -133,7 +133,7 @@ func (m *model) duplicateOf(r *fsmpb.Result) (number uint64) {
 }
 
 func (m *model) sendScheduled(by *modelCaller, r *fsmpb.Schedule) *fsmpb.Result {
-	if m.queues[r.Queue] == nil {
+	if m.queues[r.Queue] == nil || m.hasOtherOrigin(r.SelfRegistered, r.Queue) {
 		return coded(CodeQueueNotFound)
 	}
 	result := m.send(by, m.queues[r.Queue], []*fsmpb.NewMessage{r.Message}, nil)

@@ -129,7 +129,7 @@ func (m *model) setOf(by *modelCaller, name string) (*modelSet, *fsmpb.Result) {
 	if t == nil {
 		return nil, coded(CodeSetNotFound)
 	}
-	return t, by.lacks(fsmpb.Verb_SEND, t.Queue)
+	return t, by.lacksOn(fsmpb.Verb_SEND, t.Queue, t.SelfRegistered)
 }
 
 func (m *model) createSet(by *modelCaller, c *fsmpb.CreateSet) *fsmpb.Result {
@@ -138,7 +138,7 @@ func (m *model) createSet(by *modelCaller, c *fsmpb.CreateSet) *fsmpb.Result {
 	}
 	q, t := m.queues[c.Queue], &modelSet{message: c.Message, Set: &fsmpb.Set{
 		Name: c.Name, Queue: c.Queue, HasMessage: c.Message != nil, Creator: by.id, CreatedBy: by.name, CreatedMs: m.now,
-		OfProducer: by.lacks(fsmpb.Verb_MANAGE, c.Queue) != nil,
+		OfProducer: by.lacks(fsmpb.Verb_MANAGE, c.Queue) != nil, SelfRegistered: m.queues[c.Queue] != nil && m.queues[c.Queue].selfRegistered,
 	}}
 	switch {
 	case q == nil:
@@ -282,7 +282,7 @@ func (m *model) sendSetMessage(t *modelSet) (code string) {
 	switch {
 	case !t.HasMessage:
 		return ""
-	case q == nil, q.storesNothing():
+	case q == nil, q.storesNothing(), q.selfRegistered != t.SelfRegistered:
 		return CodeQueueNotFound
 	case uint64(len(q.messages)) >= q.settings.MaxLength, m.isAt(q, 2):
 		return CodeQueueFull

@@ -102,7 +102,7 @@ func (m *model) adviseStop(x *modelMessage) {
 // stopForTask is one job of a bulk stop, which needs the permissions of a stop by ID.
 func (m *model) stopForTask(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code string) {
 	switch {
-	case m.lacksSource(&modelCaller{can: t.Can}, fsmpb.Verb_MANAGE, x) != nil:
+	case m.lacksSource(&modelCaller{can: t.Can, queues: m.queues}, fsmpb.Verb_MANAGE, x) != nil:
 		return "skipped"
 	case (x.isSaga() || x.open > 0) && m.cannotMove(x):
 		return "busy"

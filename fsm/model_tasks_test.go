@@ -50,7 +50,7 @@ func (m *model) createTask(by *modelCaller, q *modelQueue, c *fsmpb.CreateTask) 
 	case m.activeTask(q) != nil:
 		return coded(CodeTaskRunning)
 	}
-	t := &fsmpb.Task{Id: m.newID(), Create: proto.CloneOf(c), Queue: q.id, CreatedMs: m.now, CreatedBy: by.name, End: m.sent + 1}
+	t := &fsmpb.Task{Id: m.newID(), Create: proto.CloneOf(c), Queue: q.id, CreatedMs: m.now, CreatedBy: by.name, End: m.sent + 1, SelfRegistered: q.selfRegistered}
 	t.Set = m.idOfSet(c.Filter.GetSet())
 	if target := c.Return.GetQueue(); target != "" {
 		t.CannotMoveSteps = by.lacks(fsmpb.Verb_RECEIVE, target).GetError()
@@ -65,7 +65,7 @@ func (m *model) createTask(by *modelCaller, q *modelQueue, c *fsmpb.CreateTask) 
 // taskOf returns a task that the caller may change. Who may not look at its queue does not learn that it exists.
 func (m *model) taskOf(by *modelCaller, id uint64) (*fsmpb.Task, *fsmpb.Result) {
 	t := m.task(id)
-	if t == nil || by.lacks(fsmpb.Verb_LOOK, t.Create.Queue) != nil {
+	if t == nil || by.lacksOn(fsmpb.Verb_LOOK, t.Create.Queue, t.SelfRegistered) != nil {
 		return nil, coded(CodeTaskNotFound)
 	}
 	return t, by.lacks(fsmpb.Verb_MANAGE, t.Create.Queue)
@@ -190,7 +190,7 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 		if x.sinceMS > t.CreatedMs {
 			return "skipped"
 		}
-		code = m.rerun(&modelCaller{can: t.Can}, q, &fsmpb.Receipt{Number: x.number}).Error.GetCode()
+		code = m.rerun(&modelCaller{can: t.Can, queues: m.queues}, q, &fsmpb.Receipt{Number: x.number}).Error.GetCode()
 		if code == CodeInvalid || code == CodeForbidden {
 			return "skipped"
 		}
@@ -212,7 +212,10 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 	case (x.wait != nil || x.waitsFor != 0 || x.awaitsKey()) && c.Return.Queue == "" && !c.Return.Dead:
 		return jobWaits
 	}
-	if c.MustMove && c.Return.Queue == "" && !c.Return.Dead && !q.canMoveTo(m.queues[x.source]) {
+	if c.MustMove && c.Return.Queue == "" && !c.Return.Dead && !q.canPassTo(m.queues[x.source]) {
+		return CodeQueueNotFound
+	}
+	if m.isTaken(q, c.Return.Queue, t.CreatedMs) {
 		return CodeQueueNotFound
 	}
 	if t.CannotMoveSteps != nil && m.bringsSteps(q, x, c.Return.Queue) {
@@ -222,7 +225,7 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 	r.Receipt = &fsmpb.Receipt{Number: x.number}
 	var by *modelCaller
 	if len(t.Can) > 0 {
-		by = &modelCaller{can: t.Can}
+		by = &modelCaller{can: t.Can, queues: m.queues}
 	}
 	returned := m.returnOne(by, q, r)
 	if returned.Error.GetCode() == CodeForbidden {

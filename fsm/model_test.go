@@ -62,11 +62,15 @@ type model struct {
 	trail  []*fsmpb.AuditRecord // oldest first
 	due    map[store.Due]bool   // may contain finished work, so check each item again
 
+	foundByKey map[*fsmpb.MessageReturn]*fsmpb.Receipt // by the returns of the latest command
+
 	borrowers map[*modelQueue]bool // of the latest check of follow-up jobs or children
 	passed    []*modelQueue        // full queues that the latest check of follow-up jobs has let a member pass
 }
 
 type modelQueue struct {
+	selfRegistered bool
+
 	id        uint64
 	createdMS int64
 	changedMS int64 // last update of the settings
@@ -308,7 +312,8 @@ func (m *model) createQueue(by *modelCaller, name string, settings *fsmpb.QueueS
 	if m.queues[name] != nil {
 		return coded(CodeQueueExists)
 	}
-	if m.cannotDieIn(name, settings.DeadLetterQueue, settings.Fifo) {
+	selfRegistered := by.lacksByName(fsmpb.Verb_MANAGE, name) != nil
+	if m.hasOtherOrigin(selfRegistered, settings.DeadLetterQueue, settings.OnDead) || m.cannotDieIn(name, settings.DeadLetterQueue, settings.Fifo) {
 		return coded(CodeInvalid)
 	}
 	if err := m.cannotNotify(by, name, settings.OnDead, settings.Fifo); err != nil {
@@ -325,6 +330,7 @@ func (m *model) createQueue(by *modelCaller, name string, settings *fsmpb.QueueS
 	}
 	m.queues[name] = &modelQueue{id: m.newID(), createdMS: m.now, changedMS: m.now, settings: proto.CloneOf(settings), timers: map[string]int64{}, served: map[string]uint64{}}
 	q := m.queues[name]
+	q.selfRegistered = selfRegistered
 	m.giveSafeRules(q)
 	q.groupRates, q.topics, q.settings.Topics = map[string]*modelGroupRate{}, &fsmpb.QueueTopics{}, nil
 	q.settings.DeadLetterQueue, q.waits = "", map[string]bool{}
@@ -335,7 +341,7 @@ func (m *model) createQueue(by *modelCaller, name string, settings *fsmpb.QueueS
 
 func (m *model) updateQueue(by *modelCaller, c *fsmpb.UpdateQueue) *fsmpb.Result {
 	q := m.queues[c.Name]
-	if m.cannotDieIn(c.Name, c.GetDeadLetterQueue(), q.settings.Fifo) {
+	if m.hasOtherOrigin(q.selfRegistered, c.GetDeadLetterQueue(), c.GetOnDead()) || m.cannotDieIn(c.Name, c.GetDeadLetterQueue(), q.settings.Fifo) {
 		return coded(CodeInvalid)
 	}
 	if err := m.cannotNotify(by, c.Name, c.GetOnDead(), q.settings.Fifo); err != nil {

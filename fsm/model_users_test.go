@@ -115,7 +115,7 @@ func (m *model) carryOut(c *fsmpb.Command) *fsmpb.Result {
 // queueCommand checks the rights and applies a command on a queue.
 func (m *model) queueCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result {
 	verb, named, targets := needs(c)
-	if err := by.lacks(verb, named); err != nil {
+	if err := by.lacks(verb, named); err != nil && (c.GetCreateQueue() == nil || by.lacksOn(verb, named, true) != nil) {
 		return err
 	}
 	q := m.queues[named]
@@ -187,13 +187,13 @@ func (m *model) identify(p *fsmpb.Principal) *modelCaller {
 			return nil
 		}
 		k := m.keys[i]
-		return &modelCaller{id: k.Id, name: cmp.Or(k.Owner, k.Name), can: m.rightsOfKey(k), isKey: true, owner: k.Owner}
+		return &modelCaller{id: k.Id, name: cmp.Or(k.Owner, k.Name), can: m.rightsOfKey(k), isKey: true, owner: k.Owner, queues: m.queues}
 	}
 	if p.GetSubject() != nil {
 		return m.subject(p.Subject)
 	}
 	if u := m.user(p); u != nil {
-		return &modelCaller{id: u.Id, name: u.Name, can: u.Can}
+		return &modelCaller{id: u.Id, name: u.Name, can: u.Can, queues: m.queues}
 	}
 	return nil
 }
@@ -241,6 +241,9 @@ func (m *model) registerUser(p *fsmpb.Principal, c *fsmpb.RegisterUser) *fsmpb.R
 		if err := m.needsAdmin(p); err != nil {
 			return err
 		}
+	}
+	if m.isTooNew(c.Can) {
+		return coded(CodeInvalid)
 	}
 	if m.users[c.Name] != nil {
 		return coded(CodeUserExists)
@@ -302,6 +305,8 @@ func (m *model) setRights(by *modelCaller, c *fsmpb.SetRights) *fsmpb.Result {
 	}
 	u := m.users[c.Name]
 	switch {
+	case m.isTooNew(c.Can):
+		return coded(CodeInvalid)
 	case u == nil:
 		return coded(CodeUserNotFound)
 	case !isModelAdmin(c.Can) && isModelAdmin(u.Can) && m.admins() == 1:
