@@ -26,7 +26,7 @@ type Cluster struct {
 	// TimeAheadMs is how far the time of the cluster is ahead of the clocks of its nodes. It is 0 below a minute.
 	TimeAheadMs int64 `json:"time_ahead_ms,omitzero"`
 
-	// Paused is true between "fastqueue restore --paused" and ResumeCluster. The cluster then delivers no messages.
+	// Paused is true between "fastqueue restore" and ResumeCluster. The cluster then delivers no messages.
 	Paused bool `json:"paused,omitzero"`
 
 	// StateHashes are the hashes of the node's state, at the latest multiples of 1,000 log entries
@@ -107,7 +107,7 @@ func (c *Client) TransferLeadership(ctx context.Context, name string) (leader st
 	return out.Leader, err
 }
 
-// ResumeCluster ends the pause that "fastqueue restore --paused" has begun, and reports whether there was one. Queues and schedules
+// ResumeCluster ends the pause that "fastqueue restore" has begun, and reports whether there was one. Queues and schedules
 // that are paused themselves stay so.
 func (c *Client) ResumeCluster(ctx context.Context) (wasPaused bool, err error) {
 	var out struct {

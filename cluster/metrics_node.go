@@ -84,7 +84,7 @@ var (
 	descIsStandby  = nodeDescs.add("node_standby", "1 if this node is a standby, otherwise 0.")
 	descStandbyUp  = nodeDescs.add("standby_up", "1 if the standby responded to this node in the last three seconds, otherwise 0.", "peer")
 	descStandbyLag = nodeDescs.add("standby_lag_seconds", "Age of the newest log entry that the standby has applied, or 0 if it has applied all.", "peer")
-	descPaused     = nodeDescs.add("cluster_paused", "1 between restore --paused and cluster resume, otherwise 0.")
+	descPaused     = nodeDescs.add("cluster_paused", "1 between restore and cluster resume, otherwise 0.")
 
 	descLastBackup     = nodeDescs.add("backup_last_success_timestamp_seconds", "Planned time of the newest scheduled backup, or 0. Only with --backup-to.")
 	descBackupInterval = nodeDescs.add("backup_interval_seconds", "Time between two scheduled backups (--backup-every). Only with --backup-to.")

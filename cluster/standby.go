@@ -28,7 +28,7 @@ func (n *Node) checkRole(d directory) error {
 	switch {
 	case d.Standby && !n.config.Standby:
 		return fmt.Errorf("%s belongs to a standby, which never votes: start it with --standby. If the voters are lost, make a new cluster of it "+
-			"with \"fastqueue restore %[1]s --paused --data-dir NEW_DIRECTORY\"", n.config.DataDir)
+			"with \"fastqueue restore %[1]s --data-dir NEW_DIRECTORY\"", n.config.DataDir)
 	case !d.Standby && n.config.Standby:
 		return fmt.Errorf("%s belongs to a voter, which cannot become a standby: leave out --standby, or choose an empty --data-dir", n.config.DataDir)
 	}

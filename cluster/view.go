@@ -22,7 +22,7 @@ type View struct {
 	Summary             string                 `json:"summary"`                 // health of the cluster in one or two sentences
 	Level               uint32                 `json:"level"`                   // which features all members support; see fsm/level.go
 	TimeAheadMs         int64                  `json:"time_ahead_ms,omitzero"`  // how far the time of the cluster is ahead of the clocks of its nodes; 0: less than a minute
-	Paused              bool                   `json:"paused,omitzero"`         // after "restore --paused"; see fsm/pause.go
+	Paused              bool                   `json:"paused,omitzero"`         // after "restore"; see fsm/pause.go
 	ForeignPeers        []string               `json:"foreign_peers,omitempty"` // addresses in --peers at which another cluster responds
 	Members             []MemberView           `json:"members"`
 	LeaderChanges       []replica.LeaderChange `json:"-"`

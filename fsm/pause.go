@@ -8,7 +8,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// A restored cluster can begin with a pause, so that operators can look at it before jobs run again. It delivers no message, fires no
+// A restored cluster begins with a pause by default, so that operators can look at it before jobs run again. It delivers no message, fires no
 // schedule and handles no timer but those of pause_cleanup.go. All other commands work. The pause is no setting of queues or schedules, so its end leaves those as they are.
 
 func (s *state) isPaused() bool { return s.cluster.GetPaused() }

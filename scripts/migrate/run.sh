@@ -19,7 +19,7 @@ DATA_DIR then holds a new cluster with one node, and keeps the old files in a su
 For a directory of 0.2 or later:
   --old-binary PATH    use this fastqueue of $previous_version, instead of building it from the Git history
   --new-binary PATH    use this fastqueue of the new version, instead of building it from this clone
-  --paused             pause the new cluster until "fastqueue cluster resume"
+  --paused=false       run jobs immediately, instead of waiting for "fastqueue cluster resume"
 
 For a directory of 0.1:
   --position           print where the log of the node ends, and change nothing
@@ -124,7 +124,7 @@ write_new_files() {
   mkdir -m 700 "$work" "$work/old"
   # The first restore applies the old log, and the second one raises the level.
   if ! "$old_binary" restore "$dir" --data-dir "$work/previous" >/dev/null ||
-    ! "$new_binary" restore "$work/previous" --data-dir "$work/new" "--paused=$paused" >"$work/report"; then
+    ! "$new_binary" restore "$work/previous" --data-dir "$work/new" "--paused=${paused:-true}" >"$work/report"; then
     rm -rf "$work"
     fail "$dir is unchanged"
   fi
@@ -188,10 +188,11 @@ migrate_by_restore() {
   rm -rf "$work"
   echo "$dir is migrated, and the old data is in $kept."
   echo 'Start this node with "fastqueue serve". Other nodes need empty data directories and "fastqueue join".'
+  [[ $paused == false ]] || echo 'No job runs until you have reviewed what is overdue, and run "fastqueue cluster resume".'
   echo "People log in again, and old receipts are no longer valid."
 }
 
-dir='' old_binary='' new_binary='' paused=false first_version_arguments=()
+dir='' old_binary='' new_binary='' paused='' first_version_arguments=()
 while (($# > 0)); do
   case $1 in
     -h | --help) usage && exit ;;
@@ -200,7 +201,8 @@ while (($# > 0)); do
       if [[ $1 == --old-binary ]]; then old_binary=$2; else new_binary=$2; fi
       shift
       ;;
-    --paused) paused=true ;;
+    --paused | --paused=true) paused=true ;;
+    --paused=false) paused=false ;;
     --position | --without-majority) first_version_arguments+=("$1") ;;
     -*) usage_error "unknown flag $1" ;;
     *) if [[ -z $dir ]]; then dir=$1; else first_version_arguments+=("$1"); fi ;;
@@ -213,7 +215,7 @@ done
 [[ -f $dir/node.json ]] || fail "$dir is not the data directory of a node: give the --data-dir of the node"
 
 if grep -q '"incarnation"' "$dir/node.json" || [[ -d $dir/unfinished-migration ]]; then
-  [[ $paused == false ]] || usage_error "--paused needs a directory of 0.2 or later"
+  [[ $paused != true ]] || usage_error "--paused needs a directory of 0.2 or later"
   migrate_from_first_version "$dir" ${first_version_arguments[@]+"${first_version_arguments[@]}"}
 elif [[ -d $dir/old-$first_commit && ! -d $dir/unfinished-upgrade ]]; then
   fail "$dir is already migrated from 0.1: start the node with \"fastqueue serve\". If the node refuses, move $dir/old-$first_commit away, and migrate again"

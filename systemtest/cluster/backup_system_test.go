@@ -85,6 +85,9 @@ func TestSystemQuickClusterThatLostTwoDisks(t *testing.T) {
 	}
 	t.Logf("three nodes work again after %s", time.Since(began))
 	api := c.MustNewClient(client.Config{URLs: c.URLs(0), Username: harness.AdminName, Password: harness.AdminPassword})
+	if wasPaused, err := api.ResumeCluster(t.Context()); err != nil || !wasPaused {
+		t.Fatalf("the restored cluster was not paused: %v", err)
+	}
 	received := map[string]bool{}
 	for {
 		got, err := api.Receive(t.Context(), "jobs", client.ReceiveOptions{Max: 1000})

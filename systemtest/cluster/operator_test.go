@@ -96,7 +96,7 @@ func TestOperatorHabits(t *testing.T) {
 		must(t, os.Symlink(target, link))
 		c.MustRun("backup", link, "--follow-links")
 		out, warning, code := c.Run("", "restore", target, "--check")
-		for _, want := range []string{"brief (messages that expire: 1)", "mortal (messages that die: 1)", "--paused"} {
+		for _, want := range []string{"brief (messages that expire: 1)", "mortal (messages that die: 1)", "you resume the cluster"} {
 			if code != 0 || !strings.Contains(out+warning, want) {
 				t.Errorf("code %d without %q:\n%s%s", code, want, out, warning)
 			}

@@ -155,6 +155,7 @@ func (r *rescue) restore(chosen *harness.Node, entry int) {
 	}
 	must(r.T, r.LogIn(r.T.Context()))
 	r.MustWaitVoters(3)
+	r.MustRun("cluster", "resume")
 	r.MustRun("send", "jobs", "new")
 	if got, err := r.Client(1).Receive(r.T.Context(), "jobs", client.ReceiveOptions{Max: 100}); err != nil || len(got) != 21 {
 		r.T.Errorf("received %d of 21 jobs, %v", len(got), err)

@@ -66,6 +66,7 @@ func TestSystemTimeAhead(t *testing.T) {
 		t.Fatalf("restore ended with code %d: %s", code, says)
 	}
 	start(0)
+	c.MustRun("cluster", "resume")
 	schedule, err := c.Client(0).Schedule(t.Context(), "hourly")
 	must(t, err)
 	if schedule.Next == nil || time.Until(*schedule.Next) > time.Hour {

@@ -61,7 +61,7 @@ func restoreBackup(t *testing.T, data *recordedData) {
 	n, backup := c.Nodes[0], filepath.Join(data.dir, recordedBackup)
 	n.DataDir = filepath.Join(t.TempDir(), "restored")
 	c.runWithClock(c.Binary, "restore", backup, "--check") // nothing that a release leaves is a problem
-	c.runWithClock(c.Binary, "restore", backup,
+	c.runWithClock(c.Binary, "restore", backup, "--paused=false",
 		"--data-dir", n.DataDir, "--node-name", n.Name, "--log-store", data.logStore)
 	c.openRestored(data).useRestored()
 }
@@ -260,7 +260,7 @@ func (c *cluster) migrate() {
 // migration prepares scripts/migrate for the first node.
 func (c *cluster) migration() *exec.Cmd {
 	t, n := c.t, c.Nodes[0]
-	cmd := command(t, filepath.Join(tree, "scripts/migrate/run.sh"), n.DataDir,
+	cmd := command(t, filepath.Join(tree, "scripts/migrate/run.sh"), n.DataDir, "--paused=false",
 		"--old-binary", programWithClock(t, releasedSource(t)), "--new-binary", c.Binary)
 	cmd.Env = append(cmd.Env, n.Env...)
 	return cmd

@@ -45,7 +45,10 @@ func TestSystemKubernetesRestore(t *testing.T) {
 
 	k.mustBash(strings.ReplaceAll(steps, "s3://backups/fq/NAME", "/backups/good"))
 	k.until("all nodes are ready", func() bool { return len(k.ready()) == 3 })
-	got := client("fastqueue cluster status --wait; fastqueue peek jobs")
+	got := client("fastqueue cluster status --wait; fastqueue cluster resume; fastqueue peek jobs")
+	if !strings.Contains(got, "runs jobs again") {
+		t.Errorf("the restored cluster was not paused:\n%s", got)
+	}
 	if !strings.Contains(got, "3 of 3 voters up") || !strings.Contains(got, "saved") || strings.Contains(got, "later") {
 		t.Errorf("want three nodes with the message of the backup alone:\n%s", got)
 	}

@@ -87,7 +87,7 @@ func newClusterResumeCommand() *cobra.Command {
 	return cli.NewAPICommand(&cobra.Command{
 		Use:   "resume",
 		Short: "End the pause of a restored cluster",
-		Long: `End the pause that "fastqueue restore --paused" has begun. Queues and schedules that are paused themselves stay so.
+		Long: `End the pause that "fastqueue restore" has begun. Queues and schedules that are paused themselves stay so.
 
 Leases, delays, waits and retention periods that have run out in the meantime end now, and each schedule that has missed a time
 sends one message.`,

@@ -52,7 +52,8 @@ SOURCE is one of these:
     includes the last writes, even if they were never confirmed. If a log entry stops the nodes, --before-entry drops it.
   - The data directory of a stopped standby, after the loss of the other site. The command prints the time of its last entry.
 
-With --paused, the new cluster delivers no messages, fires no schedules and lets nothing expire until "fastqueue cluster resume".
+The new cluster is paused: it delivers no messages, fires no schedules and lets nothing expire until "fastqueue cluster resume".
+The command lists what is overdue, such as waits whose signals the backup lacks, so that you can repair it first.
 
 The new cluster has the users, passwords, API keys, queues and messages of SOURCE. People log in again, and old receipts are no longer
 valid. The join token is that of $` + cli.JoinTokenVariable + `, or a new one in the data directory. Keep the nodes of the old cluster off.
@@ -64,7 +65,7 @@ the new cluster. For this, it writes temporary files to $TMPDIR.`,
   fastqueue restore cluster.fqb.age --identity-file key.txt --check
   fastqueue restore cluster.fqb --data-dir /var/lib/fastqueue --node-name n1
   fastqueue restore /mnt/old-disk/fastqueue --data-dir /var/lib/fastqueue
-  fastqueue restore /var/lib/fastqueue/standby --paused --data-dir /var/lib/fastqueue/data
+  fastqueue restore /var/lib/fastqueue/standby --data-dir /var/lib/fastqueue/data
   fastqueue restore /var/lib/fastqueue --before-entry 4711 --check`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error { return r.run(c, args[0], &out) },
@@ -76,7 +77,7 @@ the new cluster. For this, it writes temporary files to $TMPDIR.`,
 	f.StringVar(&r.dataDir, "data-dir", "", "empty directory for the data of the new node; created if it does not exist")
 	f.StringVar(&r.nodeName, "node-name", "", "name of the new node (default: that of the stopped node, or as for serve)")
 	cli.AddChoice(f, &r.logStore, "log-store", "", "Raft log store: wal or bolt (default: that of the stopped node, or wal)", "wal", "bolt")
-	f.BoolVar(&r.paused, "paused", false, "pause all queues, schedules and timers of the new cluster until \"fastqueue cluster resume\"")
+	f.BoolVar(&r.paused, "paused", true, "pause all queues, schedules and timers of the new cluster until \"fastqueue cluster resume\"; with --paused=false, overdue waits time out immediately")
 	f.BoolVar(&r.resetTime, "reset-time", false, "set the time of the cluster back to this machine's clock, if a wrong clock has moved it ahead")
 	f.Uint64Var(&r.beforeEntry, "before-entry", 0, "number of a log entry of the stopped node; drops this entry and all later ones")
 	out.AddFlags(f)

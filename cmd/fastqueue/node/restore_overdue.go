@@ -22,6 +22,9 @@ func describeOverdue(all []fsm.Overdue) (lines []string) {
 		add(o.Woken, "waits that end")
 		add(o.Finished, "results that expire")
 		lines = append(lines, o.Queue+" ("+strings.Join(effects, ", ")+")")
+		for _, w := range o.Timeouts {
+			lines = append(lines, fmt.Sprintf("%s: the wait %q of job %s (key %q) times out", o.Queue, w.Name, w.Job, w.Key))
+		}
 	}
 	return lines
 }
@@ -31,11 +34,11 @@ func (r *restore) warnOfOverdue(stderr io.Writer, all []fsm.Overdue) {
 	if len(all) == 0 {
 		return
 	}
-	when, first := "the new cluster starts", "restore with --paused instead, and "
-	if r.paused && !r.check {
-		when, first = "you resume the cluster", ""
+	when := "you resume the cluster"
+	if !r.paused {
+		when = "the new cluster starts, unless you restore again without --paused=false"
 	}
-	fmt.Fprintf(stderr, "warning: time has passed for this data, so all that is listed as overdue happens "+
-		"within a minute after %s. To keep messages that would expire, %sraise the retention of "+
-		"their queues before you resume\n", when, first)
+	fmt.Fprintf(stderr, "warning: time has passed for this data, so all that is listed as overdue happens within a minute after %s. "+
+		"A wait that times out can roll back an order that has shipped since. During the pause, repeat lost signals, cancel finished jobs "+
+		"with --force, and raise the retention to keep old messages\n", when)
 }

@@ -165,7 +165,7 @@ restore:
   # The volume claim of a stopped standby. Its data directory is then the source /source/node.
   existingClaim: ""
   # Starts the new cluster with a pause, until "fastqueue cluster resume".
-  paused: false
+  paused: true
   # Only checks the backup, on a volume of its own.
   check: false
   # A Secret whose key key.txt has the secret key of an encrypted backup.

@@ -77,7 +77,7 @@ func (s *Scene) restore(ctx context.Context, source *nodes.Node, dir, file strin
 	defer func() { err = errors.Join(err, c.Close()) }()
 	n := c.Nodes[0]
 	n.Binary = source.Binary
-	if _, err := restoreInto(ctx, c, file); err != nil {
+	if _, err := restoreInto(ctx, c, file, "--paused=false"); err != nil {
 		return 0, err
 	}
 	if err := c.Open(ctx); err != nil {

@@ -41,8 +41,8 @@ spec:
         {{- else }}
         - --data-dir=/data/node
         - --node-name={{ $name }}-0
-        {{- if $restore.paused }}
-        - --paused
+        {{- if eq (toString $restore.paused) "false" }}
+        - --paused=false
         {{- end }}
         {{- range .Values.extraArgs }}
         {{- if hasPrefix "--log-store=" . }}
