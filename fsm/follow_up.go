@@ -195,8 +195,6 @@ func (r *followUpRoom) growth(q *queue) uint64 {
 	return r.added[q] + 1
 }
 
-func (r *followUpRoom) isFull(q *queue) bool { return !q.takes(r.growth(q), forSends) }
-
 // pass reports whether a queue without room gets its follow-up jobs anyway, and remembers it if so.
 // Without overflow, the worker expects an error and does not wait.
 func (r *followUpRoom) pass(to *queue) bool {
@@ -221,7 +219,8 @@ func (s *state) addFollowUp(r *followUpRoom, to *queue, n *fsmpb.NewMessage) *fs
 	if r.overflow && r.added[to] > to.capacity(factor) {
 		return to.noRoom(CodeNeverFits, r.added[to], factor)
 	}
-	if !to.takes(growth, factor) && !r.pass(to) {
+	takesPlaceOfSender := growth == 0 && s.hasLevel(LossLevel) // or an overfull listener could never drain
+	if !takesPlaceOfSender && !to.takes(growth, factor) && !r.pass(to) {
 		return &fsmpb.Error{Code: CodeQueueFull, Count: to.length() + growth - 1, Limit: to.capacity(factor)}
 	}
 	return s.grow(r, to, bytesOfNew(n.Content))
@@ -237,12 +236,19 @@ func (s *state) addCopies(r *followUpRoom, topic *queue, n *fsmpb.NewMessage) (f
 		return copiesTooLarge(r.copied, s.budget.copiesBytes)
 	}
 	r.hasSubscribers = r.hasSubscribers || len(all) > 0
-	misses := s.whoMisses(all, n, r.isFull, &r.listened)
+	misses := s.whoMisses(all, n, r.growth, &r.listened)
 	for i, one := range all {
 		if misses[i] {
 			continue
 		}
-		if err := s.addFollowUp(r, one.q, n); err.GetCode() == CodeNeverFits || err.GetCode() == CodeOwnQueueFull {
+		var err *fsmpb.Error
+		if one.Blocking {
+			err = s.addFollowUp(r, one.q, n)
+		} else { // whoMisses has checked its length
+			r.added[one.q]++
+			err = s.grow(r, one.q, bytesOfNew(n.Content))
+		}
+		if err.GetCode() == CodeNeverFits || err.GetCode() == CodeOwnQueueFull {
 			return err
 		} else if err != nil && full == nil {
 			full = &fsmpb.Error{Code: CodeSubscriberFull, Count: err.Count, Limit: err.Limit, Queue: one.Queue, Quota: err.Quota}

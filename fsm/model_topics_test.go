@@ -195,7 +195,11 @@ func (m *model) servedListeners(topic *modelQueue, n *fsmpb.NewMessage, length f
 		return cmp.Or(cmp.Compare(a.settings.DeleteWhenIdleS, b.settings.DeleteWhenIdleS), cmp.Compare(a.id, b.id))
 	})
 	for _, q := range all {
-		hasRoom := length(q) < int(q.settings.MaxLength) && m.unsendable(q, n) == "" && !m.isAtWorkersLimit(q, n)
+		limit := int(q.settings.MaxLength)
+		if m.level >= 7 && !q.isTemporary() {
+			limit *= 10
+		}
+		hasRoom := length(q) < limit && m.unsendable(q, n) == "" && !m.isAtWorkersLimit(q, n)
 		if !m.blocks(q, topic) && hasRoom && *used+size <= m.budget.copiesBytes {
 			served[q], *used = true, *used+size
 		}

@@ -10,6 +10,9 @@ const (
 	forSends fillFactor = 1
 	// forWorkers applies to follow-up jobs and children, so that producers cannot block workers.
 	forWorkers fillFactor = 2
+	// forListeners applies to the copies for a permanent subscriber that does not block its topic.
+	// Without a bound, one abandoned queue would fill the disks.
+	forListeners fillFactor = 10
 	// forOwnChildren applies to children in the queue of their parent. They must not wait for room,
 	// because parents come first there, and would hold the workers that have to make it.
 	forOwnChildren fillFactor = ownQueueFactor

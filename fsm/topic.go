@@ -122,7 +122,7 @@ func (s *state) fullSubscriber(all []subscriber, n *fsmpb.NewMessage) *fsmpb.Err
 // storeCopies gives a message to the subscribers of a topic.
 func (s *state) storeCopies(by *caller, topic *queue, all []subscriber, n *fsmpb.NewMessage) {
 	counts := s.topicsOf(topic)
-	misses := s.whoMisses(all, n, (*queue).isFull, &s.listened)
+	misses := s.whoMisses(all, n, func(*queue) uint64 { return 1 }, &s.listened)
 	for i, one := range all {
 		if !misses[i] {
 			s.push(by.id, one.q, n, admission{topic: topic.rec.Name})

@@ -97,13 +97,13 @@ func TestRightsOfTopics(t *testing.T) {
 	listener.must("PATCH", "/v1/queues/q", subscribe)
 	a.rejectsWith(listener.publish("x"), 403, fsm.CodeForbidden, `"send t"`)
 	a.rejectsWith(listener.do("PATCH", "/v1/queues/t", `{"remove_subscribers":["q"]}`), 403, fsm.CodeForbidden, `"manage t"`)
-	for _, body := range []string{"stored", "missed"} {
+	for _, body := range strings.Fields("1 2 3 4 5 6 7 8 9 10 missed") {
 		a.shows(publisher.publish(body), `{"status":"sent"}`)
 	}
-	a.shows(a.do("GET", "/v1/queues/q", ""), `{"message_count":1,"blocks_topics":[],"missed":1}`)
-	a.shows(a.do("GET", "/v1/queues/t", ""), `{"published":3,"unheard":1,"subscribers":[{"queue":"q","blocking":false}]}`)
+	a.shows(a.do("GET", "/v1/queues/q", ""), `{"message_count":10,"blocks_topics":[],"missed":1}`)
+	a.shows(a.do("GET", "/v1/queues/t", ""), `{"published":12,"unheard":1,"subscribers":[{"queue":"q","blocking":false}]}`)
 	a.withRights("manage t").must("PATCH", "/v1/queues/t", `{"remove_subscribers":["q"]}`)
-	a.shows(a.do("GET", "/v1/queues/q", ""), `{"message_count":1,"topics":[]}`)
+	a.shows(a.do("GET", "/v1/queues/q", ""), `{"message_count":10,"topics":[]}`)
 }
 
 func TestWrongUsesOfTopics(t *testing.T) {

@@ -98,7 +98,9 @@ func (f fieldTest) missedMessages() {
 	f.useRights("manage missed.*", "receive missed", "send missed")
 	f.wantSaid(strings.Fields("queue create missed.a --topics missed --max-length 1"), "is not blocking", `"manage missed"`)
 	f.wantSaid(f.applying("queues: [{name: $.b, topics: [$]}]"), "missed.b will miss messages of missed")
-	f.out("send", "missed", "stored")
+	for range 10 {
+		f.out("send", "missed", "stored")
+	}
 	f.out("send", "missed", "missed")
 	f.wantOutput("subscribes to missed, not blocking missed messages 1", "queue", "show", "missed.a")
 	const want = `# HELP fastqueue_queue_missed_messages_total Messages that a subscriber could not take. A topic counts those of its temporary subscribers.

@@ -135,7 +135,7 @@ func subscribe(a *action) error {
 	}
 	q, topic := sides(other)
 	a.Title, a.Button, a.done.Text = "Subscribe "+q.Name+" to "+topic.Name+"?", "Subscribe", q.Name+" subscribes to "+topic.Name
-	a.Text = "The queue gets a copy of each later message. The subscription is not blocking: while the queue is full, it misses messages."
+	a.Text = "The queue gets a copy of each later message. The subscription is not blocking: beyond ten times its maximum length, the queue misses messages."
 	if q.DeletedAfter() == 0 && p.Lacks("manage", topic.Name) == "" {
 		a.Text = "The queue gets a copy of each later message. The subscription is blocking: while the queue is full, sends to the topic fail."
 	}

@@ -50,7 +50,7 @@ func queueFields() []field {
 		field{name: "limited_by", initial: "", help: "The limiter whose limits the queue shares with others."},
 		field{name: "topics", form: words, initial: []string{}, help: "The topics of whose messages the queue gets copies."},
 		field{name: nonblockingTopics, form: words, initial: []string{}, ownRule: true,
-			help: "Those of the topics whose messages the queue misses while it is full, instead of failing their sends."},
+			help: "Those of the topics whose messages the queue misses beyond ten times max_length, instead of failing their sends."},
 		field{name: "tags", form: labels, initial: object{}, help: "Labels of the queue."},
 		field{name: "sqs_attributes", form: labels, initial: object{}, help: "Attributes that have an effect only for Amazon SQS clients."})
 }

@@ -50,7 +50,7 @@ func (p *planner) checkSubscriptions(e *entry, have object) {
 		case topic.on("fifo") != e.on("fifo"):
 			p.problems.add(at, "the queue %s and its topic %s must have the same value of fifo", e.name, name)
 		case !p.may(fsmpb.Verb_MANAGE, name) && !slices.Contains(e.list(nonblockingTopics), name):
-			p.note(e.name, "will miss messages of %s while it is full. A blocking subscription needs the right %q", name, "manage "+name)
+			p.note(e.name, "will miss messages of %s beyond ten times its max_length. A blocking subscription needs the right %q", name, "manage "+name)
 		}
 	}
 }

@@ -77,8 +77,10 @@ func (q *queueFlags) explainSubscriptions(c *cobra.Command, api *client.Client, 
 	for _, topic := range details.Topics {
 		blocking := slices.Contains(details.BlocksTopics, topic)
 		effect := "sends to the topic fail while " + name + " is full."
-		if !blocking {
+		if details.DeleteWhenIdle > 0 {
 			effect = name + " misses messages while it is full."
+		} else if !blocking {
+			effect = name + " misses messages beyond ten times its max_length."
 		}
 		if !blocking && details.DeleteWhenIdle == 0 && !slices.Contains(q.nonblockingTopics, topic) {
 			effect += fmt.Sprintf(" A new subscription is blocking if you have the right %q.", "manage "+topic)

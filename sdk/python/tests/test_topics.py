@@ -30,10 +30,10 @@ def test_only_a_subscriber_of_a_manager_blocks(connect, key_with):
     with pytest.raises(AuthError, match="receive"):
         connect(api_key=key_with("manage guest")).queue("guest").create(topics=["paid"])
     guest = connect(api_key=key_with("manage guest", "receive paid")).queue("guest").create(topics=["paid"], max_length=1)
-    own = connect().queue("own").create(topics=["paid"], max_length=2)
-    paid.send_many([1, 2])
+    own = connect().queue("own").create(topics=["paid"], max_length=11)
+    paid.send_many(range(11))
     with pytest.raises(QueueFullError, match="subscriber own"):
-        paid.send(3)
+        paid.send(11)
     assert {"blocks_topics": [], "missed": 1}.items() <= guest.details().items()
     own.update(topics=["paid"], nonblocking_topics=["paid"])
     assert own.details()["blocks_topics"] == []
