@@ -20,6 +20,7 @@ const (
 	CodeWrongState         = "wrong_state"            // Edit takes no job that runs or waits, Rerun only finished ones, and OnlyFailed only failures
 	CodeJobChanged         = "job_changed"            // IfVersion only: the job has moved on
 	CodeJobNotDead         = "job_not_dead"           // Redo takes only dead jobs and dead letters
+	CodeConfirmationNeeded = "confirmation_needed"    // see QueueUpdate.DeleteUpTo and PurgeQueue
 	CodeCompensationsHeld  = "compensations_held"     // Stop the job, or cancel it with Force
 	CodeStopTooLate        = "stop_too_late"          // BeforeCommit only: the commit has begun or succeeded
 	CodeTaskRunning        = "task_running"           // the queue has another task that has not ended

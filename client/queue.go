@@ -142,23 +142,35 @@ func (u *QueueUpdate) checkRetired() error {
 	return retired.CheckWorkflow(u.Workflow == nil || *u.Workflow)
 }
 
-// PurgeQueue deletes the messages of a queue in all states.
-func (c *Client) PurgeQueue(ctx context.Context, name string) (Queue, error) {
+// Force says whether a purge or a deletion also drops compensations and once keys. Without it, a
+// queue that holds any stays as it is, and the request fails with CodeConfirmationNeeded.
+type Force bool
+
+func withForce(path string, force []Force) string {
+	if len(force) == 0 {
+		return path
+	}
+	return fmt.Sprintf("%s?force=%t", path, force[0])
+}
+
+// PurgeQueue deletes the messages of a queue in all states. The default is Force(false).
+func (c *Client) PurgeQueue(ctx context.Context, name string, force ...Force) (Queue, error) {
 	var q Queue
-	err := c.do(ctx, call{method: http.MethodPost, path: queuePath(name) + "/purge", out: &q})
+	err := c.do(ctx, call{method: http.MethodPost, path: withForce(queuePath(name)+"/purge", force), out: &q})
 	return q, err
 }
 
 // DeleteQueue deletes a queue and its messages. It fails with CodeQueueNotFound if the queue does
 // not exist, and with CodeQueueInUse if it is a topic with permanent subscribers or a limiter with members.
-func (c *Client) DeleteQueue(ctx context.Context, name string) error {
-	return c.do(ctx, call{method: http.MethodDelete, path: queuePath(name)})
+// The default is Force(true).
+func (c *Client) DeleteQueue(ctx context.Context, name string, force ...Force) error {
+	return c.do(ctx, call{method: http.MethodDelete, path: withForce(queuePath(name), force)})
 }
 
 // DeleteQueueIfEmpty deletes a queue unless it has a message in any state, and then fails with
-// CodeQueueNotEmpty. Finished jobs do not count.
-func (c *Client) DeleteQueueIfEmpty(ctx context.Context, name string) error {
-	return c.do(ctx, call{method: http.MethodDelete, path: queuePath(name) + "/if-empty"})
+// CodeQueueNotEmpty. Finished jobs do not count. The default is Force(false).
+func (c *Client) DeleteQueueIfEmpty(ctx context.Context, name string, force ...Force) error {
+	return c.do(ctx, call{method: http.MethodDelete, path: withForce(queuePath(name)+"/if-empty", force)})
 }
 
 // DeleteQueueIfUnused is DeleteQueueIfEmpty, but also fails with CodeQueueInUse if something will

@@ -111,8 +111,9 @@ type QueueSettings struct {
 	// Retention. From 0 to 900 seconds (15 minutes). Default: 0.
 	Delay int64 `json:"delay,omitzero"`
 	// Messages expire this long after they were sent, even if they are delayed or leased. Dead
-	// messages stay. A change also applies to existing messages. From 60 to 315,360,000 seconds (10
-	// years). The value 0 means that messages never expire. Default: 0.
+	// messages stay. A change also applies to existing messages, so an update that would delete
+	// some needs DeleteUpTo. From 60 to 315,360,000 seconds (10 years). The value 0 means that
+	// messages never expire. Default: 0.
 	Retention int64 `json:"retention,omitzero"`
 	// How long a receive over HTTP without its own wait time waits for a message. A Receive sets
 	// its own wait time with Wait. Work ignores this setting. From 0 to 20 seconds. Default: 0.
@@ -178,10 +179,10 @@ type QueueSettings struct {
 	// Up to 100 existing topics, of whose later messages the queue gets copies. A new subscription
 	// needs the receive permission on its topic. If the caller also has manage on the topic and the
 	// queue is permanent, a new or existing subscription becomes blocking: a send to the topic
-	// fails while the queue is full. Otherwise the queue misses that message. An update replaces
-	// the whole list, and responses have it sorted. QueueDetails.BlocksTopics names the blocking
-	// subscriptions. In an update, an empty list that is not nil ends all subscriptions.
-	// Default: none.
+	// fails while the queue is full. Otherwise a permanent queue takes copies up to ten times
+	// MaxLength, and misses further messages. An update replaces the whole list, and responses have
+	// it sorted. QueueDetails.BlocksTopics names the blocking subscriptions. In an update, an empty
+	// list that is not nil ends all subscriptions. Default: none.
 	Topics []string `json:"topics,omitempty"`
 	// Makes the queue temporary: it is deleted with its messages when it has had no consumer for
 	// this long. From 10 to 604,800 seconds (7 days). The value 0 means that the queue is
@@ -241,8 +242,9 @@ type QueueUpdate struct {
 	// Retention. From 0 to 900 seconds (15 minutes).
 	Delay *int64 `json:"delay,omitzero"`
 	// Messages expire this long after they were sent, even if they are delayed or leased. Dead
-	// messages stay. A change also applies to existing messages. From 60 to 315,360,000 seconds (10
-	// years). The value 0 means that messages never expire.
+	// messages stay. A change also applies to existing messages, so an update that would delete
+	// some needs DeleteUpTo. From 60 to 315,360,000 seconds (10 years). The value 0 means that
+	// messages never expire.
 	Retention *int64 `json:"retention,omitzero"`
 	// How long a receive over HTTP without its own wait time waits for a message. A Receive sets
 	// its own wait time with Wait. Work ignores this setting. From 0 to 20 seconds.
@@ -295,9 +297,10 @@ type QueueUpdate struct {
 	// Up to 100 existing topics, of whose later messages the queue gets copies. A new subscription
 	// needs the receive permission on its topic. If the caller also has manage on the topic and the
 	// queue is permanent, a new or existing subscription becomes blocking: a send to the topic
-	// fails while the queue is full. Otherwise the queue misses that message. An update replaces
-	// the whole list, and responses have it sorted. QueueDetails.BlocksTopics names the blocking
-	// subscriptions. In an update, an empty list that is not nil ends all subscriptions.
+	// fails while the queue is full. Otherwise a permanent queue takes copies up to ten times
+	// MaxLength, and misses further messages. An update replaces the whole list, and responses have
+	// it sorted. QueueDetails.BlocksTopics names the blocking subscriptions. In an update, an empty
+	// list that is not nil ends all subscriptions.
 	Topics []string `json:"topics,omitzero"`
 	// Up to 50 names and values by which operators find the queue, for example the team that owns
 	// it. A name has 1 to 128 bytes without =, and a value up to 256 bytes. An update adds or
@@ -313,8 +316,8 @@ type QueueUpdate struct {
 	// The queues whose subscriptions to this topic end. They keep their messages. Only an update
 	// takes it.
 	RemoveSubscribers []string `json:"remove_subscribers,omitempty"`
-	// Those of Topics whose messages the queue misses while it is full, even if the caller manages
-	// the topic or the subscription has blocked so far. Only an update takes it.
+	// Those of Topics whose messages the queue misses beyond ten times MaxLength, even if the
+	// caller manages the topic or the subscription has blocked so far. Only an update takes it.
 	NonblockingTopics []string `json:"nonblocking_topics,omitempty"`
 	// Workflow has no effect after an upgrade. If it is given, it must be true.
 	Workflow *bool `json:"workflow,omitzero"`
@@ -325,6 +328,10 @@ type QueueUpdate struct {
 	// Whether to end the pauses that jobs have asked for, also those of groups. Only an update
 	// takes it.
 	LiftPauses *bool `json:"lift_pauses,omitzero"`
+	// How many waiting messages this update may delete. An update fails with their number if its
+	// Retention would delete more, or if it clears OnDead while more notices wait. From 0 to
+	// 1,000,000,000,000. Only an update takes it.
+	DeleteUpTo *int64 `json:"delete_up_to,omitzero"`
 	// Edition has no effect after an upgrade. If it is given, it must be 2.
 	Edition *int64 `json:"edition,omitzero"`
 	// The existing limiter whose limits this queue shares with up to 99 others. The queue's own

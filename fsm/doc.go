@@ -24,7 +24,7 @@
 // receive delivers (order.go).
 //
 // Each queue decides how long it keeps messages (retention.go), and how many of them it delivers (order.go, rate.go,
-// rate_group.go). A job can pause its queue or group (pause_job.go).
+// rate_group.go). A job can pause its queue or group (pause_job.go). loss.go finds the work that a purge or a retention would delete.
 //
 // A limiter applies its limits to several queues together (limiter*.go). Its members take turns, and none of their jobs
 // waits for room while it holds a slot.

@@ -28,6 +28,8 @@ const (
 	CodeQueueNotFound      = "queue_not_found"
 	CodeQueueNotEmpty      = "queue_not_empty"
 	CodeQueueInUse         = "queue_in_use"
+	CodeDeletesMessages    = "confirmation_needed.setting"
+	CodeNeedsForce         = "confirmation_needed.force"
 	CodeQuotaNotFound      = "quota_not_found"
 	CodeQueueFull          = "queue_full"
 	CodeTargetNotFound     = "queue_not_found.target" // of a message that should move

@@ -88,6 +88,7 @@ func (s *state) takeOver(q *queue, m *message, how fsmpb.IfExists, a admission, 
 	m.once, m.kept = how == fsmpb.IfExists_ONCE, how == fsmpb.IfExists_AS_SIGNAL
 	if m.once {
 		s.takeKey(q, m, a.key, q.rec.Settings.GetDeduplicationWindowS())
+		s.protect(q, s.now+int64(q.rec.Settings.GetDeduplicationWindowS())*1000)
 	} else {
 		s.takeKey(q, m, a.key, 0)
 	}

@@ -153,6 +153,7 @@ func (m *model) trim(q *modelQueue) {
 	x := slices.MinFunc(q.finished, olderFinished)
 	m.removeEarly(q, x)
 	if x.once && (x.place == "done" || x.stop != nil) && x.atMS > m.now {
+		m.protect(q, x.atMS)
 		m.rememberRun(q, x)
 	}
 }

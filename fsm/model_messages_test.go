@@ -80,6 +80,9 @@ func (m *model) pushWithKey(sender uint64, q *modelQueue, n *fsmpb.NewMessage, s
 	if n.IfExists == byWindow || x.once {
 		window = q.settings.DeduplicationWindowS
 	}
+	if x.once {
+		m.protect(q, m.now+int64(window)*1000)
+	}
 	m.freeKeys(q, func(k *modelKey) bool { return k.text == key })
 	m.takeKey(q, key, x.number, window)
 	return x

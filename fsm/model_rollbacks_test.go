@@ -154,7 +154,15 @@ func (m *model) saveOptions(q *modelQueue, x *modelMessage, added, entries []*fs
 		}
 	}
 	x.catchesStop = false
+	m.protect(q, m.now)
 	m.begins(q, x)
+}
+
+// protect makes a queue refuse a purge whose check is older than a time.
+func (m *model) protect(q *modelQueue, untilMS int64) {
+	if m.level >= 7 {
+		q.protectedMS = max(q.protectedMS, untilMS)
+	}
 }
 
 // beginTry stores a try and its options, or nothing.
@@ -316,6 +324,7 @@ func (m *model) rollBack(q *modelQueue, x *modelMessage) {
 		n := jobOfCompensation(e)
 		n.Content = encode(&fsmpb.Content{Body: e.Value, Compensates: m.undone(q, x, e.Name)})
 		sent := m.push(*e.Sender, to, n, "", nil, nil)
+		m.protect(to, m.now)
 		sent.kept, e.Child = true, sent.number
 		if q.isEdition2() && x.key != "" {
 			sent.reserves = modelReservation{q.id, q.inGroup(x.group, x.key)}

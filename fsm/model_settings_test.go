@@ -159,6 +159,10 @@ func (c *comparison) prepareQueues(t *rapid.T) {
 		case q == nil:
 		case q.isTopic() != slices.Contains(sharedTopics, name), q.isLimiter() != slices.Contains(sharedLimiters, name), rarely(t, "new queue", 20):
 			c.say(t, deleteQueue(name))
+		case q.protectedMS > 0 && rarely(t, "checked purge", 6):
+			purge := purgeQueue(name)
+			purge.GetPurgeQueue().CheckedMs = c.model.now - one(t, "age of the check", []int64{60_000, 1_000, 0})
+			c.say(t, purge)
 		case len(q.messages) > 25:
 			c.say(t, purgeQueue(name))
 		case !q.isTopic() && (q.settings.Paused != 0 || rarely(t, "new settings", 4)):

@@ -71,6 +71,8 @@ type model struct {
 type modelQueue struct {
 	selfRegistered bool
 
+	protectedMS int64 // when it last got a compensation, or until when it has a once key
+
 	id        uint64
 	createdMS int64
 	changedMS int64 // last update of the settings

@@ -140,8 +140,15 @@ func (m *model) queueCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result {
 		if op.DeleteQueue.IfUnused && m.neededBy(named) != nil || m.neededBy(named).GetSubscribers() > 0 || m.isNeededLimiter(q) {
 			return coded(CodeQueueInUse)
 		}
+		if checked := op.DeleteQueue.CheckedMs; checked != 0 && q.protectedMS > checked {
+			return coded(CodeNeedsForce)
+		}
 		return m.deleteQueue(q)
 	case *fsmpb.Command_PurgeQueue:
+		if checked := op.PurgeQueue.CheckedMs; checked != 0 && q.protectedMS > checked {
+			return coded(CodeNeedsForce)
+		}
+		q.protectedMS = 0
 		m.clear(q)
 		return m.showQueue(named)
 	case *fsmpb.Command_CreateTask:

@@ -60,3 +60,18 @@ func (s *scenario) queueQuery(verb string, args []string, a arguments) string {
 	}
 	return out.String()
 }
+
+// lossCommand counts what a change would delete, or purges a queue after the last count.
+func (s *scenario) lossCommand(verb, name string, a arguments) string {
+	if verb == "purge-checked" {
+		purge := &fsmpb.PurgeQueue{Name: name, CheckedMs: s.checkedMS}
+		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_PurgeQueue{PurgeQueue: purge}})
+	}
+	count := &fsmpb.CountLosses{Queue: name, RetentionS: uint32(s.number(a, "retention", 0))}
+	r := s.fsm.Query(&fsmpb.Query{Principal: s.caller, Op: &fsmpb.Query_CountLosses{CountLosses: count}})
+	if r.Error != nil {
+		return errorLine(r.Error)
+	}
+	s.checkedMS = r.GetLosses().CheckedMs
+	return fmt.Sprintln(r.GetLosses().Count)
+}

@@ -174,6 +174,8 @@ func firstDifference(got, want string) string {
 
 // scenario runs the commands of one file on a state machine.
 type scenario struct {
+	checkedMS int64 // of the last count of losses
+
 	subjects map[string]*fsmpb.Subject // of trusted issuers, by the option as
 
 	t        *testing.T
@@ -363,6 +365,8 @@ func (s *scenario) command(line string) string {
 		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_DeleteQueue{DeleteQueue: c}})
 	case "purge-queue":
 		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_PurgeQueue{PurgeQueue: &fsmpb.PurgeQueue{Name: args[0]}}})
+	case "losses", "purge-checked":
+		return s.lossCommand(verb, args[0], a)
 	case "change-visibility":
 		return s.changeVisibility(args[0], args[1:], a)
 	case "send":

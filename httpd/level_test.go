@@ -17,6 +17,8 @@ type upgradingNode struct {
 
 func (upgradingNode) Level() uint32 { return fsm.MinLevel }
 
+func (upgradingNode) HasLevel(level uint32) bool { return level <= fsm.MinLevel }
+
 func (n upgradingNode) Propose(ctx context.Context, c *fsmpb.Command) (*fsmpb.Result, error) {
 	command, err := proto.Marshal(c)
 	if err != nil {

@@ -703,6 +703,7 @@ paths:
         '409':
           description: |
             - `limit_reached`: There would be too many tags, topics, subscribers or members of a limiter.
+            - `confirmation_needed`: The new settings would delete more waiting messages than `delete_up_to` allows.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         '507': {$ref: '#/components/responses/DiskLow'}
         default: {$ref: '#/components/responses/Error'}
@@ -710,6 +711,11 @@ paths:
       operationId: deleteQueue
       tags: [Queues]
       summary: Delete a queue and its messages
+      parameters:
+        - name: force
+          in: query
+          description: With `false`, a queue that holds compensations or `once` keys stays.
+          schema: {type: string, enum: ['true', 'false'], default: 'true'}
       responses:
         '204': {$ref: '#/components/responses/Done'}
         '400': {$ref: '#/components/responses/InvalidRequest'}
@@ -718,6 +724,7 @@ paths:
         '409':
           description: |
             - `queue_in_use`: The queue is a topic with permanent subscribers or a limiter with members, and stays.
+            - `confirmation_needed`: The queue holds compensations or `once` keys, and `force` is false.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
 
@@ -731,6 +738,7 @@ paths:
         states count, but finished jobs do not.
       parameters:
         - $ref: '#/components/parameters/QueueName'
+        - $ref: '#/components/parameters/Force'
       responses:
         '204': {$ref: '#/components/responses/Done'}
         '400': {$ref: '#/components/responses/InvalidRequest'}
@@ -740,6 +748,7 @@ paths:
           description: |
             - `queue_not_empty`: The queue has messages, and stays.
             - `queue_in_use`: The queue is a topic with permanent subscribers or a limiter with members, and stays.
+            - `confirmation_needed`: The queue holds compensations or `once` keys, and `force` is false.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
@@ -753,6 +762,7 @@ paths:
       description: Works like `if-empty`, but also keeps a queue that has the field `needed_by`.
       parameters:
         - $ref: '#/components/parameters/QueueName'
+        - $ref: '#/components/parameters/Force'
       responses:
         '204': {$ref: '#/components/responses/Done'}
         '400': {$ref: '#/components/responses/InvalidRequest'}
@@ -762,6 +772,7 @@ paths:
           description: |
             - `queue_not_empty`: The queue has messages, and stays.
             - `queue_in_use`: Another queue, a schedule, a set or a task sends to the queue, or it has permanent subscribers or members. It stays.
+            - `confirmation_needed`: The queue holds compensations or `once` keys, and `force` is false.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
 
@@ -773,6 +784,7 @@ paths:
       description: Deletes the messages in all states, and the finished jobs. The queue keeps its settings.
       parameters:
         - $ref: '#/components/parameters/QueueName'
+        - $ref: '#/components/parameters/Force'
       responses:
         '200':
           description: The empty queue.
@@ -783,6 +795,10 @@ paths:
         '400': {$ref: '#/components/responses/InvalidRequest'}
         '401': {$ref: '#/components/responses/Unauthenticated'}
         '404': {$ref: '#/components/responses/QueueNotFound'}
+        '409':
+          description: |
+            - `confirmation_needed`: The queue holds compensations or `once` keys, and `force` is false.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
 
   /v1/queues/{name}/groups:
@@ -2004,7 +2020,7 @@ paths:
       tags: [Cluster]
       summary: End the pause of a restored cluster (admins only)
       description: |
-        It ends the pause that `fastqueue restore --paused` has begun. Queues and schedules that are paused themselves stay so.
+        It ends the pause that `fastqueue restore` has begun. Queues and schedules that are paused themselves stay so.
       requestBody:
         content:
           application/json:
@@ -2253,6 +2269,11 @@ components:
       description: An API key. It begins with `fqk_`.
 
   parameters:
+    Force:
+      name: force
+      in: query
+      description: Whether to delete compensations and `once` keys, too. Otherwise, a queue that holds any stays as it is.
+      schema: {type: string, enum: ['true', 'false'], default: 'false'}
     QueueName:
       name: name
       in: path
@@ -2796,9 +2817,10 @@ components:
               Up to 100 existing topics, of whose later messages the queue gets copies. A new
               subscription needs the `receive` permission on its topic. If the caller also has
               `manage` on the topic and the queue is permanent, a new or existing subscription
-              becomes blocking: a send to the topic fails while the queue is full. Otherwise the
-              queue misses that message. An update replaces the whole list, and responses have it
-              sorted. The default is none.
+              becomes blocking: a send to the topic fails while the queue is full. Otherwise a
+              permanent queue takes copies up to ten times `max_length`, and misses further
+              messages. An update replaces the whole list, and responses have it sorted. The default
+              is none.
           tags: {$ref: '#/components/schemas/Tags'}
           sqs_attributes: {$ref: '#/components/schemas/SQSAttributes'}
           on_dead: {$ref: '#/components/schemas/OnDead'}
@@ -2854,13 +2876,22 @@ components:
           maxItems: 1000
           items: {type: string}
           description: >-
-            Those of `topics` whose messages the queue misses while it is full, even if the caller
-            manages the topic or the subscription has blocked so far. Only an update takes it.
+            Those of `topics` whose messages the queue misses beyond ten times `max_length`, even if
+            the caller manages the topic or the subscription has blocked so far. Only an update
+            takes it.
         lift_pauses:
           type: boolean
           description: >-
             Whether to end the pauses that jobs have asked for, also those of groups. Only an update
             takes it.
+        delete_up_to:
+          type: integer
+          minimum: 0
+          maximum: 1000000000000
+          description: >-
+            How many waiting messages this update may delete. An update fails with their number if
+            its `retention` would delete more, or if it clears `on_dead` while more notices wait.
+            From 0 to 1,000,000,000,000. Only an update takes it.
         fifo:
           type: boolean
           description: An error, because only a new queue can have this setting.
@@ -2932,8 +2963,9 @@ components:
       maximum: 315360000
       description: >-
         Messages expire this long after they were sent, even if they are delayed or leased. Dead
-        messages stay. A change also applies to existing messages. From 60 to 315,360,000 seconds
-        (10 years). The value 0 means that messages never expire. The default is 0.
+        messages stay. A change also applies to existing messages, so an update that would delete
+        some needs `delete_up_to`. From 60 to 315,360,000 seconds (10 years). The value 0 means that
+        messages never expire. The default is 0.
     WaitTime:
       type: integer
       minimum: 0
@@ -3271,8 +3303,9 @@ components:
           type: integer
           description: >-
             Messages expire this long after they were sent, even if they are delayed or leased. Dead
-            messages stay. A change also applies to existing messages. From 60 to 315,360,000
-            seconds (10 years). The value 0 means that messages never expire.
+            messages stay. A change also applies to existing messages, so an update that would
+            delete some needs `delete_up_to`. From 60 to 315,360,000 seconds (10 years). The value 0
+            means that messages never expire.
         wait_time:
           type: integer
           description: >-
@@ -3373,8 +3406,9 @@ components:
             Up to 100 existing topics, of whose later messages the queue gets copies. A new
             subscription needs the `receive` permission on its topic. If the caller also has
             `manage` on the topic and the queue is permanent, a new or existing subscription becomes
-            blocking: a send to the topic fails while the queue is full. Otherwise the queue misses
-            that message. An update replaces the whole list, and responses have it sorted.
+            blocking: a send to the topic fails while the queue is full. Otherwise a permanent queue
+            takes copies up to ten times `max_length`, and misses further messages. An update
+            replaces the whole list, and responses have it sorted.
         delete_when_idle:
           type: integer
           description: >-

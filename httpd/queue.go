@@ -208,6 +208,13 @@ func (s *Server) updateQueue(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	update.Name = r.queue
+	allowed, err := in.deleteUpTo.Between("delete_up_to", 0, 1e12, 0)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.checkUpdate(ctx, r, update, allowed); err != nil {
+		return nil, err
+	}
 	var oldLimiter string
 	if in.limitedBy != nil {
 		oldLimiter = r.readQueue(ctx, r.queue).GetSettings().GetLimitedBy()
@@ -221,31 +228,33 @@ func (s *Server) updateQueue(ctx context.Context, r *request) (any, error) {
 }
 
 func (s *Server) deleteQueue(ctx context.Context, r *request) (any, error) {
-	return nil, proposeDeletion(ctx, r, &fsmpb.DeleteQueue{Name: r.queue})
+	return nil, s.proposeDeletion(ctx, r, &fsmpb.DeleteQueue{Name: r.queue})
 }
 
 func (s *Server) deleteEmptyQueue(ctx context.Context, r *request) (any, error) {
-	return nil, proposeDeletion(ctx, r, &fsmpb.DeleteQueue{Name: r.queue, IfEmpty: true})
+	return nil, s.proposeDeletion(ctx, r, &fsmpb.DeleteQueue{Name: r.queue, IfEmpty: true})
 }
 
 func (s *Server) deleteUnusedQueue(ctx context.Context, r *request) (any, error) {
-	return nil, proposeDeletion(ctx, r, &fsmpb.DeleteQueue{Name: r.queue, IfUnused: true})
+	return nil, s.proposeDeletion(ctx, r, &fsmpb.DeleteQueue{Name: r.queue, IfUnused: true})
 }
 
-func proposeDeletion(ctx context.Context, r *request, c *fsmpb.DeleteQueue) error {
-	if err := checkQueueInPath(r); err != nil {
+func (s *Server) proposeDeletion(ctx context.Context, r *request, c *fsmpb.DeleteQueue) (err error) {
+	isOriginalAPI := !c.IfEmpty && !c.IfUnused
+	if c.CheckedMs, err = s.checkPurge(ctx, r, isOriginalAPI); err != nil {
 		return err
 	}
-	_, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_DeleteQueue{DeleteQueue: c}})
+	_, err = r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_DeleteQueue{DeleteQueue: c}})
 	return err
 }
 
 func (s *Server) purgeQueue(ctx context.Context, r *request) (any, error) {
-	if err := checkQueueInPath(r); err != nil {
+	checkedMS, err := s.checkPurge(ctx, r, false)
+	if err != nil {
 		return nil, err
 	}
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{
-		Op: &fsmpb.Command_PurgeQueue{PurgeQueue: &fsmpb.PurgeQueue{Name: r.queue}},
+		Op: &fsmpb.Command_PurgeQueue{PurgeQueue: &fsmpb.PurgeQueue{Name: r.queue, CheckedMs: checkedMS}},
 	})
 	if err != nil {
 		return nil, err

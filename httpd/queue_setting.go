@@ -124,11 +124,13 @@ type queueChange struct {
 	queueSettings
 	removeTags, removeSubscribers, nonblockingTopics decode.BoundedList[string]
 	liftPauses                                       bool
+	deleteUpTo                                       decode.Integer
 }
 
 func (q *queueChange) object() object {
 	return append(q.queueSettings.object(), member{"remove_tags", &q.removeTags}, member{"remove_subscribers", &q.removeSubscribers},
-		member{"nonblocking_topics", &q.nonblockingTopics}, member{"lift_pauses", &q.liftPauses})
+		member{"nonblocking_topics", &q.nonblockingTopics}, member{"lift_pauses", &q.liftPauses},
+		member{"delete_up_to", &q.deleteUpTo})
 }
 
 // update returns the command for a change, without the name of the queue.

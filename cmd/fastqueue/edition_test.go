@@ -15,7 +15,6 @@ func TestCommandsWithEditions(t *testing.T) {
 	runWithOwnQueues(t, map[string]func(fieldTest){
 		"flag":        fieldTest.editionFlag,
 		"file":        fieldTest.editionInAFile,
-		"warning":     fieldTest.warningOfDroppedCompensations,
 		"too-late":    fieldTest.stopThatIsTooLate,
 		"bulk":        fieldTest.bulkStop,
 		"wrong-bulk":  fieldTest.wrongBulkStops,
@@ -50,17 +49,6 @@ func (f fieldTest) editionInAFile() {
 	f.out(named...)
 	f.out(append(named, "--dry-run")...) // it fails if anything would change
 	f.out(append(f.applying(`queues: [{name: $.a}]`), "--dry-run")...)
-}
-
-func (f fieldTest) warningOfDroppedCompensations() {
-	f.sendKept("paid")
-	for _, line := range []string{"queue purge warning", "queue delete warning", "queue delete --prefix warning"} {
-		_, stderr, err := typed(f.T, "no\n", strings.Fields(line)...)
-		wantError(f.T, err, cli.ExitUsage, "not confirmed")
-		if !strings.Contains(stderr, "compensations") {
-			f.Errorf("%s does not warn of the compensations: %s", line, stderr)
-		}
-	}
 }
 
 // checkouts runs the jobs of a queue up to a wait. Those with the body "shipped" commit first.

@@ -111,7 +111,7 @@ func (f fieldTest) queueSettings() {
 
 	var update client.QueueUpdate
 	for name := range f.fill(&update, allSettings(true)) {
-		if name != "remove_tags" && name != "remove_subscribers" && name != "nonblocking_topics" && name != "lift_pauses" && name != "on_dead" && name != "limited_by" {
+		if name != "remove_tags" && name != "remove_subscribers" && name != "nonblocking_topics" && name != "lift_pauses" && name != "delete_up_to" && name != "on_dead" && name != "limited_by" {
 			f.Errorf("this test needs a value for %s of client.QueueUpdate", name)
 		}
 	}

@@ -46,7 +46,9 @@ fastqueue_queue_pending_notices{queue="pending"} 2
 		"fastqueue_queue_dropped_notices_total", "fastqueue_queue_pending_notices"))
 	f.wantSaid([]string{"export"}, "The notice queue of pending is left out")
 	f.wantSaid(f.applying("queues: []", "--prune"), "stays, because it has notices to send (2)")
-	f.out("queue", "update", f.name, "--on-dead", "")
+	f.wantFailure(cli.ExitConflict, "--delete-up-to 2", "queue", "update", f.name, "--on-dead", "")
+	f.wantFailure(cli.ExitConflict, "--delete-up-to 2", f.applying("queues: [{name: $}]")...)
+	f.out("queue", "update", f.name, "--on-dead", "", "--delete-up-to", "2")
 	f.wantSettings(settingValues{"on_dead": "", "pending_notices": int64(0)})
 }
 

@@ -68,18 +68,7 @@ func (f fieldTest) wrongLinkTag() {
 }
 
 func (f fieldTest) droppedCompensations() {
-	wantWarning := func(want bool) {
-		for _, line := range []string{"queue purge saga", "queue delete saga", "queue delete --prefix saga"} {
-			_, asked, err := typed(f.T, "no\n", strings.Fields(line)...)
-			wantError(f.T, err, cli.ExitUsage, "not confirmed")
-			if strings.Contains(asked, "dropped, and not sent") != want {
-				f.Errorf("%s asks %q", line, asked)
-			}
-		}
-	}
-	wantWarning(false)
-	f.sendKept("x") // any job can hold compensations
-	wantWarning(true)
+	f.out("queue", "create", f.name)
 	for state, want := range map[string]bool{"finished": true, "ready": false} {
 		if _, asked, _ := typed(f.T, "no\n", "delete", f.name, "--state", state); strings.Contains(asked, "frees its key") != want {
 			f.Errorf("a delete of %s jobs asks %q", state, asked)
@@ -97,9 +86,12 @@ func (f fieldTest) droppedCompensations() {
 	}
 	f.out("stop", f.name, hold("stopped"))
 	hold("purged")
-	f.out("queue", "purge", f.name, "--yes")
+	for _, line := range []string{"purge saga", "delete saga", "delete --prefix saga", "purge refunds"} {
+		f.wantFailure(cli.ExitConflict, "--force", strings.Fields("queue "+line+" --yes")...)
+	}
+	f.out("queue", "purge", f.name, "--yes", "--force")
 	hold("deleted")
-	f.out("queue", "delete", f.name, "--yes")
+	f.out("queue", "delete", f.name, "--yes", "--force")
 	refunds, err := cli.Collect(f.api.Peek(f.Context(), "refunds", client.Filter{}))
 	if err != nil || len(refunds) != 1 || refunds[0].Body != "stopped" {
 		f.Errorf("refunds: %+v, %v", refunds, err)

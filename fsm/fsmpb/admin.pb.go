@@ -1880,8 +1880,9 @@ func (x *DeleteIdleQueue) GetId() uint64 {
 type DeleteQueue struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	IfEmpty       bool                   `protobuf:"varint,2,opt,name=if_empty,json=ifEmpty,proto3" json:"if_empty,omitempty"`    // a queue with a message in any state stays
-	IfUnused      bool                   `protobuf:"varint,3,opt,name=if_unused,json=ifUnused,proto3" json:"if_unused,omitempty"` // likewise, and also a queue with QueueNeeds
+	IfEmpty       bool                   `protobuf:"varint,2,opt,name=if_empty,json=ifEmpty,proto3" json:"if_empty,omitempty"`       // a queue with a message in any state stays
+	IfUnused      bool                   `protobuf:"varint,3,opt,name=if_unused,json=ifUnused,proto3" json:"if_unused,omitempty"`    // likewise, and also a queue with QueueNeeds
+	CheckedMs     int64                  `protobuf:"varint,4,opt,name=checked_ms,json=checkedMs,proto3" json:"checked_ms,omitempty"` // as in PurgeQueue
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1937,10 +1938,18 @@ func (x *DeleteQueue) GetIfUnused() bool {
 	return false
 }
 
+func (x *DeleteQueue) GetCheckedMs() int64 {
+	if x != nil {
+		return x.CheckedMs
+	}
+	return 0
+}
+
 // PurgeQueue deletes all messages of a queue.
 type PurgeQueue struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	CheckedMs     int64                  `protobuf:"varint,2,opt,name=checked_ms,json=checkedMs,proto3" json:"checked_ms,omitempty"` // Losses.checked_ms of a count that has found nothing; 0: forced
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1982,6 +1991,126 @@ func (x *PurgeQueue) GetName() string {
 	return ""
 }
 
+func (x *PurgeQueue) GetCheckedMs() int64 {
+	if x != nil {
+		return x.CheckedMs
+	}
+	return 0
+}
+
+// CountLosses asks what a change of a queue would delete. See fsm/loss.go.
+type CountLosses struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Queue         string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	RetentionS    uint32                 `protobuf:"varint,2,opt,name=retention_s,json=retentionS,proto3" json:"retention_s,omitempty"` // the new retention; 0: the change is a purge
+	NowMs         int64                  `protobuf:"varint,3,opt,name=now_ms,json=nowMs,proto3" json:"now_ms,omitempty"`                // the clock of an idle state lags
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CountLosses) Reset() {
+	*x = CountLosses{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CountLosses) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CountLosses) ProtoMessage() {}
+
+func (x *CountLosses) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CountLosses.ProtoReflect.Descriptor instead.
+func (*CountLosses) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *CountLosses) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *CountLosses) GetRetentionS() uint32 {
+	if x != nil {
+		return x.RetentionS
+	}
+	return 0
+}
+
+func (x *CountLosses) GetNowMs() int64 {
+	if x != nil {
+		return x.NowMs
+	}
+	return 0
+}
+
+type Losses struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Count         uint64                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	CheckedMs     int64                  `protobuf:"varint,2,opt,name=checked_ms,json=checkedMs,proto3" json:"checked_ms,omitempty"` // the time of the state that was read
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Losses) Reset() {
+	*x = Losses{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Losses) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Losses) ProtoMessage() {}
+
+func (x *Losses) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Losses.ProtoReflect.Descriptor instead.
+func (*Losses) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *Losses) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *Losses) GetCheckedMs() int64 {
+	if x != nil {
+		return x.CheckedMs
+	}
+	return 0
+}
+
 // TrimFinished removes the oldest finished jobs of every queue. The leader proposes it without a principal if disks are low.
 type TrimFinished struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1993,7 +2122,7 @@ type TrimFinished struct {
 
 func (x *TrimFinished) Reset() {
 	*x = TrimFinished{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2005,7 +2134,7 @@ func (x *TrimFinished) String() string {
 func (*TrimFinished) ProtoMessage() {}
 
 func (x *TrimFinished) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2018,7 +2147,7 @@ func (x *TrimFinished) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimFinished.ProtoReflect.Descriptor instead.
 func (*TrimFinished) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{30}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *TrimFinished) GetPercent() uint32 {
@@ -2052,7 +2181,7 @@ type CreateTask struct {
 
 func (x *CreateTask) Reset() {
 	*x = CreateTask{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2064,7 +2193,7 @@ func (x *CreateTask) String() string {
 func (*CreateTask) ProtoMessage() {}
 
 func (x *CreateTask) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2077,7 +2206,7 @@ func (x *CreateTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTask.ProtoReflect.Descriptor instead.
 func (*CreateTask) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{31}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *CreateTask) GetQueue() string {
@@ -2150,7 +2279,7 @@ type StepTask struct {
 
 func (x *StepTask) Reset() {
 	*x = StepTask{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2162,7 +2291,7 @@ func (x *StepTask) String() string {
 func (*StepTask) ProtoMessage() {}
 
 func (x *StepTask) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2175,7 +2304,7 @@ func (x *StepTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepTask.ProtoReflect.Descriptor instead.
 func (*StepTask) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{32}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *StepTask) GetId() uint64 {
@@ -2225,7 +2354,7 @@ type UpdateTask struct {
 
 func (x *UpdateTask) Reset() {
 	*x = UpdateTask{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2237,7 +2366,7 @@ func (x *UpdateTask) String() string {
 func (*UpdateTask) ProtoMessage() {}
 
 func (x *UpdateTask) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2250,7 +2379,7 @@ func (x *UpdateTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTask.ProtoReflect.Descriptor instead.
 func (*UpdateTask) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{33}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *UpdateTask) GetId() uint64 {
@@ -2284,7 +2413,7 @@ type CancelTask struct {
 
 func (x *CancelTask) Reset() {
 	*x = CancelTask{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2296,7 +2425,7 @@ func (x *CancelTask) String() string {
 func (*CancelTask) ProtoMessage() {}
 
 func (x *CancelTask) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2309,7 +2438,7 @@ func (x *CancelTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelTask.ProtoReflect.Descriptor instead.
 func (*CancelTask) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{34}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *CancelTask) GetId() uint64 {
@@ -2331,7 +2460,7 @@ type CreateSchedule struct {
 
 func (x *CreateSchedule) Reset() {
 	*x = CreateSchedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2343,7 +2472,7 @@ func (x *CreateSchedule) String() string {
 func (*CreateSchedule) ProtoMessage() {}
 
 func (x *CreateSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2356,7 +2485,7 @@ func (x *CreateSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateSchedule.ProtoReflect.Descriptor instead.
 func (*CreateSchedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{35}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *CreateSchedule) GetSchedule() *Schedule {
@@ -2385,7 +2514,7 @@ type UpdateSchedule struct {
 
 func (x *UpdateSchedule) Reset() {
 	*x = UpdateSchedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2397,7 +2526,7 @@ func (x *UpdateSchedule) String() string {
 func (*UpdateSchedule) ProtoMessage() {}
 
 func (x *UpdateSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2410,7 +2539,7 @@ func (x *UpdateSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSchedule.ProtoReflect.Descriptor instead.
 func (*UpdateSchedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{36}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *UpdateSchedule) GetSchedule() *Schedule {
@@ -2436,7 +2565,7 @@ type DeleteSchedule struct {
 
 func (x *DeleteSchedule) Reset() {
 	*x = DeleteSchedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2448,7 +2577,7 @@ func (x *DeleteSchedule) String() string {
 func (*DeleteSchedule) ProtoMessage() {}
 
 func (x *DeleteSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2461,7 +2590,7 @@ func (x *DeleteSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteSchedule.ProtoReflect.Descriptor instead.
 func (*DeleteSchedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{37}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *DeleteSchedule) GetName() string {
@@ -2483,7 +2612,7 @@ type FireSchedule struct {
 
 func (x *FireSchedule) Reset() {
 	*x = FireSchedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2495,7 +2624,7 @@ func (x *FireSchedule) String() string {
 func (*FireSchedule) ProtoMessage() {}
 
 func (x *FireSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2508,7 +2637,7 @@ func (x *FireSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FireSchedule.ProtoReflect.Descriptor instead.
 func (*FireSchedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{38}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *FireSchedule) GetName() string {
@@ -2541,7 +2670,7 @@ type RegisteredSession struct {
 
 func (x *RegisteredSession) Reset() {
 	*x = RegisteredSession{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2553,7 +2682,7 @@ func (x *RegisteredSession) String() string {
 func (*RegisteredSession) ProtoMessage() {}
 
 func (x *RegisteredSession) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2566,7 +2695,7 @@ func (x *RegisteredSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisteredSession.ProtoReflect.Descriptor instead.
 func (*RegisteredSession) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{39}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RegisteredSession) GetEpoch() uint64 {
@@ -2605,6 +2734,7 @@ type Query struct {
 	//	*Query_CheckScheduleName
 	//	*Query_FindJobs
 	//	*Query_ListQuotas
+	//	*Query_CountLosses
 	Op            isQuery_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2612,7 +2742,7 @@ type Query struct {
 
 func (x *Query) Reset() {
 	*x = Query{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2624,7 +2754,7 @@ func (x *Query) String() string {
 func (*Query) ProtoMessage() {}
 
 func (x *Query) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2637,7 +2767,7 @@ func (x *Query) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Query.ProtoReflect.Descriptor instead.
 func (*Query) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{40}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Query) GetPrincipal() *Principal {
@@ -2859,6 +2989,15 @@ func (x *Query) GetListQuotas() *ListQuotas {
 	return nil
 }
 
+func (x *Query) GetCountLosses() *CountLosses {
+	if x != nil {
+		if x, ok := x.Op.(*Query_CountLosses); ok {
+			return x.CountLosses
+		}
+	}
+	return nil
+}
+
 type isQuery_Op interface {
 	isQuery_Op()
 }
@@ -2951,6 +3090,10 @@ type Query_ListQuotas struct {
 	ListQuotas *ListQuotas `protobuf:"bytes,31,opt,name=list_quotas,json=listQuotas,proto3,oneof"`
 }
 
+type Query_CountLosses struct {
+	CountLosses *CountLosses `protobuf:"bytes,32,opt,name=count_losses,json=countLosses,proto3,oneof"`
+}
+
 func (*Query_GetUser) isQuery_Op() {}
 
 func (*Query_ListQueues) isQuery_Op() {}
@@ -2995,6 +3138,8 @@ func (*Query_FindJobs) isQuery_Op() {}
 
 func (*Query_ListQuotas) isQuery_Op() {}
 
+func (*Query_CountLosses) isQuery_Op() {}
+
 type GetUser struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -3004,7 +3149,7 @@ type GetUser struct {
 
 func (x *GetUser) Reset() {
 	*x = GetUser{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3016,7 +3161,7 @@ func (x *GetUser) String() string {
 func (*GetUser) ProtoMessage() {}
 
 func (x *GetUser) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3029,7 +3174,7 @@ func (x *GetUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetUser.ProtoReflect.Descriptor instead.
 func (*GetUser) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{41}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *GetUser) GetName() string {
@@ -3050,7 +3195,7 @@ type CheckLeases struct {
 
 func (x *CheckLeases) Reset() {
 	*x = CheckLeases{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3062,7 +3207,7 @@ func (x *CheckLeases) String() string {
 func (*CheckLeases) ProtoMessage() {}
 
 func (x *CheckLeases) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3075,7 +3220,7 @@ func (x *CheckLeases) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckLeases.ProtoReflect.Descriptor instead.
 func (*CheckLeases) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{42}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *CheckLeases) GetQueue() string {
@@ -3101,7 +3246,7 @@ type LostLeases struct {
 
 func (x *LostLeases) Reset() {
 	*x = LostLeases{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3113,7 +3258,7 @@ func (x *LostLeases) String() string {
 func (*LostLeases) ProtoMessage() {}
 
 func (x *LostLeases) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3126,7 +3271,7 @@ func (x *LostLeases) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostLeases.ProtoReflect.Descriptor instead.
 func (*LostLeases) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{43}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *LostLeases) GetPositions() []uint32 {
@@ -3151,7 +3296,7 @@ type ListQueues struct {
 
 func (x *ListQueues) Reset() {
 	*x = ListQueues{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3163,7 +3308,7 @@ func (x *ListQueues) String() string {
 func (*ListQueues) ProtoMessage() {}
 
 func (x *ListQueues) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3176,7 +3321,7 @@ func (x *ListQueues) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueues.ProtoReflect.Descriptor instead.
 func (*ListQueues) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{44}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ListQueues) GetAfter() string {
@@ -3241,7 +3386,7 @@ type ListGroups struct {
 
 func (x *ListGroups) Reset() {
 	*x = ListGroups{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3253,7 +3398,7 @@ func (x *ListGroups) String() string {
 func (*ListGroups) ProtoMessage() {}
 
 func (x *ListGroups) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3266,7 +3411,7 @@ func (x *ListGroups) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroups.ProtoReflect.Descriptor instead.
 func (*ListGroups) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{45}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ListGroups) GetQueue() string {
@@ -3302,7 +3447,7 @@ type ListSchedules struct {
 
 func (x *ListSchedules) Reset() {
 	*x = ListSchedules{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3314,7 +3459,7 @@ func (x *ListSchedules) String() string {
 func (*ListSchedules) ProtoMessage() {}
 
 func (x *ListSchedules) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3327,7 +3472,7 @@ func (x *ListSchedules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSchedules.ProtoReflect.Descriptor instead.
 func (*ListSchedules) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{46}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ListSchedules) GetAfter() string {
@@ -3361,7 +3506,7 @@ type CheckScheduleName struct {
 
 func (x *CheckScheduleName) Reset() {
 	*x = CheckScheduleName{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3373,7 +3518,7 @@ func (x *CheckScheduleName) String() string {
 func (*CheckScheduleName) ProtoMessage() {}
 
 func (x *CheckScheduleName) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3386,7 +3531,7 @@ func (x *CheckScheduleName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckScheduleName.ProtoReflect.Descriptor instead.
 func (*CheckScheduleName) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{47}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *CheckScheduleName) GetName() string {
@@ -3405,7 +3550,7 @@ type GetQueue struct {
 
 func (x *GetQueue) Reset() {
 	*x = GetQueue{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3417,7 +3562,7 @@ func (x *GetQueue) String() string {
 func (*GetQueue) ProtoMessage() {}
 
 func (x *GetQueue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3430,7 +3575,7 @@ func (x *GetQueue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetQueue.ProtoReflect.Descriptor instead.
 func (*GetQueue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{48}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *GetQueue) GetName() string {
@@ -3448,7 +3593,7 @@ type GetKeys struct {
 
 func (x *GetKeys) Reset() {
 	*x = GetKeys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3460,7 +3605,7 @@ func (x *GetKeys) String() string {
 func (*GetKeys) ProtoMessage() {}
 
 func (x *GetKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3473,7 +3618,7 @@ func (x *GetKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetKeys.ProtoReflect.Descriptor instead.
 func (*GetKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{49}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{51}
 }
 
 // CheckBackup returns the last applied entry if the principal may download a backup.
@@ -3485,7 +3630,7 @@ type CheckBackup struct {
 
 func (x *CheckBackup) Reset() {
 	*x = CheckBackup{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3497,7 +3642,7 @@ func (x *CheckBackup) String() string {
 func (*CheckBackup) ProtoMessage() {}
 
 func (x *CheckBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3510,7 +3655,7 @@ func (x *CheckBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckBackup.ProtoReflect.Descriptor instead.
 func (*CheckBackup) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{50}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{52}
 }
 
 // CheckPrincipal returns who the principal is, or an error if the right is missing.
@@ -3524,7 +3669,7 @@ type CheckPrincipal struct {
 
 func (x *CheckPrincipal) Reset() {
 	*x = CheckPrincipal{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3536,7 +3681,7 @@ func (x *CheckPrincipal) String() string {
 func (*CheckPrincipal) ProtoMessage() {}
 
 func (x *CheckPrincipal) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3549,7 +3694,7 @@ func (x *CheckPrincipal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckPrincipal.ProtoReflect.Descriptor instead.
 func (*CheckPrincipal) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{51}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *CheckPrincipal) GetRight() *Right {
@@ -3581,7 +3726,7 @@ type Caller struct {
 
 func (x *Caller) Reset() {
 	*x = Caller{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3593,7 +3738,7 @@ func (x *Caller) String() string {
 func (*Caller) ProtoMessage() {}
 
 func (x *Caller) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3606,7 +3751,7 @@ func (x *Caller) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Caller.ProtoReflect.Descriptor instead.
 func (*Caller) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{52}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Caller) GetId() uint64 {
@@ -3662,7 +3807,7 @@ type ListUsers struct {
 
 func (x *ListUsers) Reset() {
 	*x = ListUsers{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3674,7 +3819,7 @@ func (x *ListUsers) String() string {
 func (*ListUsers) ProtoMessage() {}
 
 func (x *ListUsers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3687,7 +3832,7 @@ func (x *ListUsers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListUsers.ProtoReflect.Descriptor instead.
 func (*ListUsers) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{53}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ListUsers) GetAfter() string {
@@ -3716,7 +3861,7 @@ type ListAPIKeys struct {
 
 func (x *ListAPIKeys) Reset() {
 	*x = ListAPIKeys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3728,7 +3873,7 @@ func (x *ListAPIKeys) String() string {
 func (*ListAPIKeys) ProtoMessage() {}
 
 func (x *ListAPIKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3741,7 +3886,7 @@ func (x *ListAPIKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAPIKeys.ProtoReflect.Descriptor instead.
 func (*ListAPIKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{54}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ListAPIKeys) GetAfter() uint64 {
@@ -3774,7 +3919,7 @@ type ListJoinKeys struct {
 
 func (x *ListJoinKeys) Reset() {
 	*x = ListJoinKeys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3786,7 +3931,7 @@ func (x *ListJoinKeys) String() string {
 func (*ListJoinKeys) ProtoMessage() {}
 
 func (x *ListJoinKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3799,7 +3944,7 @@ func (x *ListJoinKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJoinKeys.ProtoReflect.Descriptor instead.
 func (*ListJoinKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{55}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{57}
 }
 
 // ListTasks lists tasks by ID.
@@ -3814,7 +3959,7 @@ type ListTasks struct {
 
 func (x *ListTasks) Reset() {
 	*x = ListTasks{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3826,7 +3971,7 @@ func (x *ListTasks) String() string {
 func (*ListTasks) ProtoMessage() {}
 
 func (x *ListTasks) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3839,7 +3984,7 @@ func (x *ListTasks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTasks.ProtoReflect.Descriptor instead.
 func (*ListTasks) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{56}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ListTasks) GetAfter() uint64 {
@@ -3874,7 +4019,7 @@ type FindAPIKey struct {
 
 func (x *FindAPIKey) Reset() {
 	*x = FindAPIKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3886,7 +4031,7 @@ func (x *FindAPIKey) String() string {
 func (*FindAPIKey) ProtoMessage() {}
 
 func (x *FindAPIKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3899,7 +4044,7 @@ func (x *FindAPIKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindAPIKey.ProtoReflect.Descriptor instead.
 func (*FindAPIKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{57}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *FindAPIKey) GetId() uint64 {
@@ -3923,7 +4068,7 @@ type ListAudit struct {
 
 func (x *ListAudit) Reset() {
 	*x = ListAudit{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3935,7 +4080,7 @@ func (x *ListAudit) String() string {
 func (*ListAudit) ProtoMessage() {}
 
 func (x *ListAudit) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3948,7 +4093,7 @@ func (x *ListAudit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAudit.ProtoReflect.Descriptor instead.
 func (*ListAudit) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{58}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ListAudit) GetAfter() uint64 {
@@ -4005,7 +4150,7 @@ type PeekMessages struct {
 
 func (x *PeekMessages) Reset() {
 	*x = PeekMessages{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4017,7 +4162,7 @@ func (x *PeekMessages) String() string {
 func (*PeekMessages) ProtoMessage() {}
 
 func (x *PeekMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4030,7 +4175,7 @@ func (x *PeekMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekMessages.ProtoReflect.Descriptor instead.
 func (*PeekMessages) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{59}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *PeekMessages) GetQueue() string {
@@ -4117,7 +4262,7 @@ type FindJobs struct {
 
 func (x *FindJobs) Reset() {
 	*x = FindJobs{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4129,7 +4274,7 @@ func (x *FindJobs) String() string {
 func (*FindJobs) ProtoMessage() {}
 
 func (x *FindJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4142,7 +4287,7 @@ func (x *FindJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindJobs.ProtoReflect.Descriptor instead.
 func (*FindJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{60}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *FindJobs) GetNumber() uint64 {
@@ -4183,7 +4328,7 @@ type FoundJobs struct {
 
 func (x *FoundJobs) Reset() {
 	*x = FoundJobs{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4195,7 +4340,7 @@ func (x *FoundJobs) String() string {
 func (*FoundJobs) ProtoMessage() {}
 
 func (x *FoundJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4208,7 +4353,7 @@ func (x *FoundJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundJobs.ProtoReflect.Descriptor instead.
 func (*FoundJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{61}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *FoundJobs) GetJobs() []*PeekedMessage {
@@ -4250,7 +4395,7 @@ type MessageFilter struct {
 
 func (x *MessageFilter) Reset() {
 	*x = MessageFilter{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4262,7 +4407,7 @@ func (x *MessageFilter) String() string {
 func (*MessageFilter) ProtoMessage() {}
 
 func (x *MessageFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4275,7 +4420,7 @@ func (x *MessageFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageFilter.ProtoReflect.Descriptor instead.
 func (*MessageFilter) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{62}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *MessageFilter) GetState() MessageState {
@@ -4398,7 +4543,7 @@ type PeekPosition struct {
 
 func (x *PeekPosition) Reset() {
 	*x = PeekPosition{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4410,7 +4555,7 @@ func (x *PeekPosition) String() string {
 func (*PeekPosition) ProtoMessage() {}
 
 func (x *PeekPosition) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4423,7 +4568,7 @@ func (x *PeekPosition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekPosition.ProtoReflect.Descriptor instead.
 func (*PeekPosition) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{63}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *PeekPosition) GetState() MessageState {
@@ -4494,6 +4639,7 @@ type QueryResult struct {
 	//	*QueryResult_Issuers
 	//	*QueryResult_Found
 	//	*QueryResult_Quotas
+	//	*QueryResult_Losses
 	Value         isQueryResult_Value `protobuf_oneof:"value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4501,7 +4647,7 @@ type QueryResult struct {
 
 func (x *QueryResult) Reset() {
 	*x = QueryResult{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4513,7 +4659,7 @@ func (x *QueryResult) String() string {
 func (*QueryResult) ProtoMessage() {}
 
 func (x *QueryResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4526,7 +4672,7 @@ func (x *QueryResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryResult.ProtoReflect.Descriptor instead.
 func (*QueryResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{64}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *QueryResult) GetError() *Error {
@@ -4732,6 +4878,15 @@ func (x *QueryResult) GetQuotas() *QuotaList {
 	return nil
 }
 
+func (x *QueryResult) GetLosses() *Losses {
+	if x != nil {
+		if x, ok := x.Value.(*QueryResult_Losses); ok {
+			return x.Losses
+		}
+	}
+	return nil
+}
+
 type isQueryResult_Value interface {
 	isQueryResult_Value()
 }
@@ -4820,6 +4975,10 @@ type QueryResult_Quotas struct {
 	Quotas *QuotaList `protobuf:"bytes,30,opt,name=quotas,proto3,oneof"`
 }
 
+type QueryResult_Losses struct {
+	Losses *Losses `protobuf:"bytes,31,opt,name=losses,proto3,oneof"`
+}
+
 func (*QueryResult_User) isQueryResult_Value() {}
 
 func (*QueryResult_Queues) isQueryResult_Value() {}
@@ -4862,6 +5021,8 @@ func (*QueryResult_Found) isQueryResult_Value() {}
 
 func (*QueryResult_Quotas) isQueryResult_Value() {}
 
+func (*QueryResult_Losses) isQueryResult_Value() {}
+
 type UserList struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Users         []*User                `protobuf:"bytes,1,rep,name=users,proto3" json:"users,omitempty"`
@@ -4872,7 +5033,7 @@ type UserList struct {
 
 func (x *UserList) Reset() {
 	*x = UserList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4884,7 +5045,7 @@ func (x *UserList) String() string {
 func (*UserList) ProtoMessage() {}
 
 func (x *UserList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4897,7 +5058,7 @@ func (x *UserList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserList.ProtoReflect.Descriptor instead.
 func (*UserList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{65}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *UserList) GetUsers() []*User {
@@ -4924,7 +5085,7 @@ type APIKeyList struct {
 
 func (x *APIKeyList) Reset() {
 	*x = APIKeyList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4936,7 +5097,7 @@ func (x *APIKeyList) String() string {
 func (*APIKeyList) ProtoMessage() {}
 
 func (x *APIKeyList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4949,7 +5110,7 @@ func (x *APIKeyList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use APIKeyList.ProtoReflect.Descriptor instead.
 func (*APIKeyList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{66}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *APIKeyList) GetApiKeys() []*APIKey {
@@ -4975,7 +5136,7 @@ type JoinKeyList struct {
 
 func (x *JoinKeyList) Reset() {
 	*x = JoinKeyList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4987,7 +5148,7 @@ func (x *JoinKeyList) String() string {
 func (*JoinKeyList) ProtoMessage() {}
 
 func (x *JoinKeyList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5000,7 +5161,7 @@ func (x *JoinKeyList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinKeyList.ProtoReflect.Descriptor instead.
 func (*JoinKeyList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{67}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *JoinKeyList) GetJoinKeys() []*JoinKey {
@@ -5020,7 +5181,7 @@ type TaskList struct {
 
 func (x *TaskList) Reset() {
 	*x = TaskList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5032,7 +5193,7 @@ func (x *TaskList) String() string {
 func (*TaskList) ProtoMessage() {}
 
 func (x *TaskList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5045,7 +5206,7 @@ func (x *TaskList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskList.ProtoReflect.Descriptor instead.
 func (*TaskList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{68}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *TaskList) GetTasks() []*Task {
@@ -5072,7 +5233,7 @@ type GroupList struct {
 
 func (x *GroupList) Reset() {
 	*x = GroupList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5084,7 +5245,7 @@ func (x *GroupList) String() string {
 func (*GroupList) ProtoMessage() {}
 
 func (x *GroupList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5097,7 +5258,7 @@ func (x *GroupList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupList.ProtoReflect.Descriptor instead.
 func (*GroupList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{69}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *GroupList) GetGroups() []*GroupInfo {
@@ -5129,7 +5290,7 @@ type GroupInfo struct {
 
 func (x *GroupInfo) Reset() {
 	*x = GroupInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5141,7 +5302,7 @@ func (x *GroupInfo) String() string {
 func (*GroupInfo) ProtoMessage() {}
 
 func (x *GroupInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5154,7 +5315,7 @@ func (x *GroupInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupInfo.ProtoReflect.Descriptor instead.
 func (*GroupInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{70}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *GroupInfo) GetName() string {
@@ -5209,7 +5370,7 @@ type ScheduleList struct {
 
 func (x *ScheduleList) Reset() {
 	*x = ScheduleList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5221,7 +5382,7 @@ func (x *ScheduleList) String() string {
 func (*ScheduleList) ProtoMessage() {}
 
 func (x *ScheduleList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5234,7 +5395,7 @@ func (x *ScheduleList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleList.ProtoReflect.Descriptor instead.
 func (*ScheduleList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{71}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ScheduleList) GetSchedules() []*Schedule {
@@ -5275,7 +5436,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5287,7 +5448,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5300,7 +5461,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{72}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Schedule) GetName() string {
@@ -5411,7 +5572,7 @@ type AuditList struct {
 
 func (x *AuditList) Reset() {
 	*x = AuditList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5423,7 +5584,7 @@ func (x *AuditList) String() string {
 func (*AuditList) ProtoMessage() {}
 
 func (x *AuditList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5436,7 +5597,7 @@ func (x *AuditList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditList.ProtoReflect.Descriptor instead.
 func (*AuditList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{73}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *AuditList) GetRecords() []*AuditRecord {
@@ -5464,7 +5625,7 @@ type PeekResult struct {
 
 func (x *PeekResult) Reset() {
 	*x = PeekResult{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5476,7 +5637,7 @@ func (x *PeekResult) String() string {
 func (*PeekResult) ProtoMessage() {}
 
 func (x *PeekResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5489,7 +5650,7 @@ func (x *PeekResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekResult.ProtoReflect.Descriptor instead.
 func (*PeekResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{74}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *PeekResult) GetMessages() []*PeekedMessage {
@@ -5531,7 +5692,7 @@ type WaitReason struct {
 
 func (x *WaitReason) Reset() {
 	*x = WaitReason{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5543,7 +5704,7 @@ func (x *WaitReason) String() string {
 func (*WaitReason) ProtoMessage() {}
 
 func (x *WaitReason) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5556,7 +5717,7 @@ func (x *WaitReason) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitReason.ProtoReflect.Descriptor instead.
 func (*WaitReason) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{75}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *WaitReason) GetBlocker() string {
@@ -5657,7 +5818,7 @@ type PeekedMessage struct {
 
 func (x *PeekedMessage) Reset() {
 	*x = PeekedMessage{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5669,7 +5830,7 @@ func (x *PeekedMessage) String() string {
 func (*PeekedMessage) ProtoMessage() {}
 
 func (x *PeekedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5682,7 +5843,7 @@ func (x *PeekedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekedMessage.ProtoReflect.Descriptor instead.
 func (*PeekedMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{76}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *PeekedMessage) GetNumber() uint64 {
@@ -5870,7 +6031,7 @@ type QueueList struct {
 
 func (x *QueueList) Reset() {
 	*x = QueueList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5882,7 +6043,7 @@ func (x *QueueList) String() string {
 func (*QueueList) ProtoMessage() {}
 
 func (x *QueueList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5895,7 +6056,7 @@ func (x *QueueList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueList.ProtoReflect.Descriptor instead.
 func (*QueueList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{77}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *QueueList) GetQueues() []*QueueInfo {
@@ -5924,7 +6085,7 @@ type Keys struct {
 
 func (x *Keys) Reset() {
 	*x = Keys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5936,7 +6097,7 @@ func (x *Keys) String() string {
 func (*Keys) ProtoMessage() {}
 
 func (x *Keys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5949,7 +6110,7 @@ func (x *Keys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Keys.ProtoReflect.Descriptor instead.
 func (*Keys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{78}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Keys) GetSigningKeys() []*SigningKey {
@@ -6014,7 +6175,7 @@ type QueueInfo struct {
 
 func (x *QueueInfo) Reset() {
 	*x = QueueInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6026,7 +6187,7 @@ func (x *QueueInfo) String() string {
 func (*QueueInfo) ProtoMessage() {}
 
 func (x *QueueInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6039,7 +6200,7 @@ func (x *QueueInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueInfo.ProtoReflect.Descriptor instead.
 func (*QueueInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{79}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *QueueInfo) GetName() string {
@@ -6285,7 +6446,7 @@ type LimiterInfo struct {
 
 func (x *LimiterInfo) Reset() {
 	*x = LimiterInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6297,7 +6458,7 @@ func (x *LimiterInfo) String() string {
 func (*LimiterInfo) ProtoMessage() {}
 
 func (x *LimiterInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6310,7 +6471,7 @@ func (x *LimiterInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimiterInfo.ProtoReflect.Descriptor instead.
 func (*LimiterInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{80}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *LimiterInfo) GetLeased() uint64 {
@@ -6375,7 +6536,7 @@ type LimiterMember struct {
 
 func (x *LimiterMember) Reset() {
 	*x = LimiterMember{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6387,7 +6548,7 @@ func (x *LimiterMember) String() string {
 func (*LimiterMember) ProtoMessage() {}
 
 func (x *LimiterMember) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6400,7 +6561,7 @@ func (x *LimiterMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimiterMember.ProtoReflect.Descriptor instead.
 func (*LimiterMember) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{81}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *LimiterMember) GetQueue() string {
@@ -6450,7 +6611,7 @@ type HungJobs struct {
 
 func (x *HungJobs) Reset() {
 	*x = HungJobs{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6462,7 +6623,7 @@ func (x *HungJobs) String() string {
 func (*HungJobs) ProtoMessage() {}
 
 func (x *HungJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6475,7 +6636,7 @@ func (x *HungJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HungJobs.ProtoReflect.Descriptor instead.
 func (*HungJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{82}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *HungJobs) GetCount() uint64 {
@@ -6511,7 +6672,7 @@ type Blocker struct {
 
 func (x *Blocker) Reset() {
 	*x = Blocker{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6523,7 +6684,7 @@ func (x *Blocker) String() string {
 func (*Blocker) ProtoMessage() {}
 
 func (x *Blocker) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6536,7 +6697,7 @@ func (x *Blocker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blocker.ProtoReflect.Descriptor instead.
 func (*Blocker) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{83}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Blocker) GetQueue() string {
@@ -6571,7 +6732,7 @@ type Subscriber struct {
 
 func (x *Subscriber) Reset() {
 	*x = Subscriber{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6583,7 +6744,7 @@ func (x *Subscriber) String() string {
 func (*Subscriber) ProtoMessage() {}
 
 func (x *Subscriber) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6596,7 +6757,7 @@ func (x *Subscriber) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscriber.ProtoReflect.Descriptor instead.
 func (*Subscriber) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{84}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Subscriber) GetQueue() string {
@@ -6635,7 +6796,7 @@ type QueueNeeds struct {
 
 func (x *QueueNeeds) Reset() {
 	*x = QueueNeeds{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6647,7 +6808,7 @@ func (x *QueueNeeds) String() string {
 func (*QueueNeeds) ProtoMessage() {}
 
 func (x *QueueNeeds) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6660,7 +6821,7 @@ func (x *QueueNeeds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueNeeds.ProtoReflect.Descriptor instead.
 func (*QueueNeeds) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{85}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *QueueNeeds) GetQueues() uint32 {
@@ -6736,7 +6897,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6748,7 +6909,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6761,7 +6922,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{86}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Task) GetId() uint64 {
@@ -6930,7 +7091,7 @@ type Cluster struct {
 
 func (x *Cluster) Reset() {
 	*x = Cluster{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6942,7 +7103,7 @@ func (x *Cluster) String() string {
 func (*Cluster) ProtoMessage() {}
 
 func (x *Cluster) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6955,7 +7116,7 @@ func (x *Cluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cluster.ProtoReflect.Descriptor instead.
 func (*Cluster) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{87}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Cluster) GetId() string {
@@ -6992,7 +7153,7 @@ type JoinKey struct {
 
 func (x *JoinKey) Reset() {
 	*x = JoinKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7004,7 +7165,7 @@ func (x *JoinKey) String() string {
 func (*JoinKey) ProtoMessage() {}
 
 func (x *JoinKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7017,7 +7178,7 @@ func (x *JoinKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinKey.ProtoReflect.Descriptor instead.
 func (*JoinKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{88}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *JoinKey) GetId() string {
@@ -7058,7 +7219,7 @@ type SigningKey struct {
 
 func (x *SigningKey) Reset() {
 	*x = SigningKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7070,7 +7231,7 @@ func (x *SigningKey) String() string {
 func (*SigningKey) ProtoMessage() {}
 
 func (x *SigningKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7083,7 +7244,7 @@ func (x *SigningKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SigningKey.ProtoReflect.Descriptor instead.
 func (*SigningKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{89}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *SigningKey) GetId() string {
@@ -7116,7 +7277,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7128,7 +7289,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7141,7 +7302,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{90}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Member) GetId() string {
@@ -7216,7 +7377,7 @@ type User struct {
 
 func (x *User) Reset() {
 	*x = User{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7228,7 +7389,7 @@ func (x *User) String() string {
 func (*User) ProtoMessage() {}
 
 func (x *User) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7241,7 +7402,7 @@ func (x *User) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use User.ProtoReflect.Descriptor instead.
 func (*User) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{91}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *User) GetId() uint64 {
@@ -7324,7 +7485,7 @@ type APIKey struct {
 
 func (x *APIKey) Reset() {
 	*x = APIKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7336,7 +7497,7 @@ func (x *APIKey) String() string {
 func (*APIKey) ProtoMessage() {}
 
 func (x *APIKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7349,7 +7510,7 @@ func (x *APIKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use APIKey.ProtoReflect.Descriptor instead.
 func (*APIKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{92}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *APIKey) GetId() uint64 {
@@ -7456,7 +7617,7 @@ type Issuer struct {
 
 func (x *Issuer) Reset() {
 	*x = Issuer{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7468,7 +7629,7 @@ func (x *Issuer) String() string {
 func (*Issuer) ProtoMessage() {}
 
 func (x *Issuer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7481,7 +7642,7 @@ func (x *Issuer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Issuer.ProtoReflect.Descriptor instead.
 func (*Issuer) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{93}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Issuer) GetId() uint64 {
@@ -7573,7 +7734,7 @@ type IssuerRule struct {
 
 func (x *IssuerRule) Reset() {
 	*x = IssuerRule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7585,7 +7746,7 @@ func (x *IssuerRule) String() string {
 func (*IssuerRule) ProtoMessage() {}
 
 func (x *IssuerRule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7598,7 +7759,7 @@ func (x *IssuerRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssuerRule.ProtoReflect.Descriptor instead.
 func (*IssuerRule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{94}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *IssuerRule) GetId() uint64 {
@@ -7631,7 +7792,7 @@ type DeleteIssuer struct {
 
 func (x *DeleteIssuer) Reset() {
 	*x = DeleteIssuer{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7643,7 +7804,7 @@ func (x *DeleteIssuer) String() string {
 func (*DeleteIssuer) ProtoMessage() {}
 
 func (x *DeleteIssuer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7656,7 +7817,7 @@ func (x *DeleteIssuer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteIssuer.ProtoReflect.Descriptor instead.
 func (*DeleteIssuer) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{95}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *DeleteIssuer) GetName() string {
@@ -7675,7 +7836,7 @@ type ListIssuers struct {
 
 func (x *ListIssuers) Reset() {
 	*x = ListIssuers{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7687,7 +7848,7 @@ func (x *ListIssuers) String() string {
 func (*ListIssuers) ProtoMessage() {}
 
 func (x *ListIssuers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7700,7 +7861,7 @@ func (x *ListIssuers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListIssuers.ProtoReflect.Descriptor instead.
 func (*ListIssuers) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{96}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{98}
 }
 
 type IssuerList struct {
@@ -7712,7 +7873,7 @@ type IssuerList struct {
 
 func (x *IssuerList) Reset() {
 	*x = IssuerList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7724,7 +7885,7 @@ func (x *IssuerList) String() string {
 func (*IssuerList) ProtoMessage() {}
 
 func (x *IssuerList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7737,7 +7898,7 @@ func (x *IssuerList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssuerList.ProtoReflect.Descriptor instead.
 func (*IssuerList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{97}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *IssuerList) GetIssuers() []*Issuer {
@@ -7764,7 +7925,7 @@ type TokenFamily struct {
 
 func (x *TokenFamily) Reset() {
 	*x = TokenFamily{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7776,7 +7937,7 @@ func (x *TokenFamily) String() string {
 func (*TokenFamily) ProtoMessage() {}
 
 func (x *TokenFamily) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7789,7 +7950,7 @@ func (x *TokenFamily) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenFamily.ProtoReflect.Descriptor instead.
 func (*TokenFamily) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{98}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *TokenFamily) GetId() uint64 {
@@ -7859,7 +8020,7 @@ type Rotation struct {
 
 func (x *Rotation) Reset() {
 	*x = Rotation{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7871,7 +8032,7 @@ func (x *Rotation) String() string {
 func (*Rotation) ProtoMessage() {}
 
 func (x *Rotation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7884,7 +8045,7 @@ func (x *Rotation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rotation.ProtoReflect.Descriptor instead.
 func (*Rotation) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{99}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Rotation) GetGeneration() uint64 {
@@ -7924,7 +8085,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7936,7 +8097,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7949,7 +8110,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{100}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -8066,7 +8227,7 @@ type Quota struct {
 
 func (x *Quota) Reset() {
 	*x = Quota{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8078,7 +8239,7 @@ func (x *Quota) String() string {
 func (*Quota) ProtoMessage() {}
 
 func (x *Quota) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8091,7 +8252,7 @@ func (x *Quota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Quota.ProtoReflect.Descriptor instead.
 func (*Quota) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{101}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Quota) GetId() uint64 {
@@ -8156,7 +8317,7 @@ type PutQuota struct {
 
 func (x *PutQuota) Reset() {
 	*x = PutQuota{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8168,7 +8329,7 @@ func (x *PutQuota) String() string {
 func (*PutQuota) ProtoMessage() {}
 
 func (x *PutQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8181,7 +8342,7 @@ func (x *PutQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutQuota.ProtoReflect.Descriptor instead.
 func (*PutQuota) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{102}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *PutQuota) GetPrefix() string {
@@ -8221,7 +8382,7 @@ type DeleteQuota struct {
 
 func (x *DeleteQuota) Reset() {
 	*x = DeleteQuota{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8233,7 +8394,7 @@ func (x *DeleteQuota) String() string {
 func (*DeleteQuota) ProtoMessage() {}
 
 func (x *DeleteQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[103]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8246,7 +8407,7 @@ func (x *DeleteQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteQuota.ProtoReflect.Descriptor instead.
 func (*DeleteQuota) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{103}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *DeleteQuota) GetPrefix() string {
@@ -8265,7 +8426,7 @@ type ListQuotas struct {
 
 func (x *ListQuotas) Reset() {
 	*x = ListQuotas{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8277,7 +8438,7 @@ func (x *ListQuotas) String() string {
 func (*ListQuotas) ProtoMessage() {}
 
 func (x *ListQuotas) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[104]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8290,7 +8451,7 @@ func (x *ListQuotas) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQuotas.ProtoReflect.Descriptor instead.
 func (*ListQuotas) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{104}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{106}
 }
 
 type QuotaInfo struct {
@@ -8309,7 +8470,7 @@ type QuotaInfo struct {
 
 func (x *QuotaInfo) Reset() {
 	*x = QuotaInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[105]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8321,7 +8482,7 @@ func (x *QuotaInfo) String() string {
 func (*QuotaInfo) ProtoMessage() {}
 
 func (x *QuotaInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[105]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8334,7 +8495,7 @@ func (x *QuotaInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuotaInfo.ProtoReflect.Descriptor instead.
 func (*QuotaInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{105}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *QuotaInfo) GetPrefix() string {
@@ -8403,7 +8564,7 @@ type QuotaList struct {
 
 func (x *QuotaList) Reset() {
 	*x = QuotaList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[106]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8415,7 +8576,7 @@ func (x *QuotaList) String() string {
 func (*QuotaList) ProtoMessage() {}
 
 func (x *QuotaList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[106]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8428,7 +8589,7 @@ func (x *QuotaList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuotaList.ProtoReflect.Descriptor instead.
 func (*QuotaList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{106}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *QuotaList) GetQuotas() []*QuotaInfo {
@@ -8622,14 +8783,27 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\tTopicList\x12\x14\n" +
 	"\x05names\x18\x01 \x03(\tR\x05names\"!\n" +
 	"\x0fDeleteIdleQueue\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\x04R\x02id\"Y\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\"~\n" +
 	"\vDeleteQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
 	"\bif_empty\x18\x02 \x01(\bR\aifEmpty\x12\x1b\n" +
-	"\tif_unused\x18\x03 \x01(\bR\bifUnused\" \n" +
+	"\tif_unused\x18\x03 \x01(\bR\bifUnused\x12#\n" +
+	"\n" +
+	"checked_ms\x18\x04 \x01(\x03B\x04\x88\xb5\x18\aR\tcheckedMs\"E\n" +
 	"\n" +
 	"PurgeQueue\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"I\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
+	"\n" +
+	"checked_ms\x18\x02 \x01(\x03B\x04\x88\xb5\x18\aR\tcheckedMs\"m\n" +
+	"\vCountLosses\x12\x1a\n" +
+	"\x05queue\x18\x01 \x01(\tB\x04\x88\xb5\x18\aR\x05queue\x12%\n" +
+	"\vretention_s\x18\x02 \x01(\rB\x04\x88\xb5\x18\aR\n" +
+	"retentionS\x12\x1b\n" +
+	"\x06now_ms\x18\x03 \x01(\x03B\x04\x88\xb5\x18\aR\x05nowMs\"I\n" +
+	"\x06Losses\x12\x1a\n" +
+	"\x05count\x18\x01 \x01(\x04B\x04\x88\xb5\x18\aR\x05count\x12#\n" +
+	"\n" +
+	"checked_ms\x18\x02 \x01(\x03B\x04\x88\xb5\x18\aR\tcheckedMs\"I\n" +
 	"\fTrimFinished\x12\x18\n" +
 	"\apercent\x18\x01 \x01(\rR\apercent\x12\x1f\n" +
 	"\vspare_bytes\x18\x02 \x01(\x03R\n" +
@@ -8676,7 +8850,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"planned_ms\x18\x02 \x01(\x03R\tplannedMs\x12\x17\n" +
 	"\anext_ms\x18\x03 \x01(\x03R\x06nextMs\")\n" +
 	"\x11RegisteredSession\x12\x14\n" +
-	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\"\xc3\f\n" +
+	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\"\x90\r\n" +
 	"\x05Query\x126\n" +
 	"\tprincipal\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\tprincipal\x12\x17\n" +
 	"\await_ms\x18\x02 \x01(\x03R\x06waitMs\x129\n" +
@@ -8709,7 +8883,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x13check_schedule_name\x18\x1d \x01(\v2&.fastqueue.fsm.admin.CheckScheduleNameH\x00R\x11checkScheduleName\x12<\n" +
 	"\tfind_jobs\x18\x1e \x01(\v2\x1d.fastqueue.fsm.admin.FindJobsH\x00R\bfindJobs\x12B\n" +
 	"\vlist_quotas\x18\x1f \x01(\v2\x1f.fastqueue.fsm.admin.ListQuotasH\x00R\n" +
-	"listQuotasB\x04\n" +
+	"listQuotas\x12K\n" +
+	"\fcount_losses\x18  \x01(\v2 .fastqueue.fsm.admin.CountLossesB\x04\x88\xb5\x18\aH\x00R\vcountLossesB\x04\n" +
 	"\x02op\"\x1d\n" +
 	"\aGetUser\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"W\n" +
@@ -8823,7 +8998,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x06number\x18\x03 \x01(\x04R\x06number\x12\x14\n" +
 	"\x05group\x18\x04 \x01(\x04R\x05group\x12\x1a\n" +
 	"\bpriority\x18\x05 \x01(\x11R\bpriority\x12\x19\n" +
-	"\buntil_ms\x18\x06 \x01(\x03R\auntilMs\"\xcf\t\n" +
+	"\buntil_ms\x18\x06 \x01(\x03R\auntilMs\"\x8c\n" +
+	"\n" +
 	"\vQueryResult\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x12/\n" +
 	"\x04user\x18\n" +
@@ -8848,7 +9024,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x03set\x18\x1b \x01(\v2\x18.fastqueue.fsm.admin.SetH\x00R\x03set\x12;\n" +
 	"\aissuers\x18\x1c \x01(\v2\x1f.fastqueue.fsm.admin.IssuerListH\x00R\aissuers\x126\n" +
 	"\x05found\x18\x1d \x01(\v2\x1e.fastqueue.fsm.admin.FoundJobsH\x00R\x05found\x128\n" +
-	"\x06quotas\x18\x1e \x01(\v2\x1e.fastqueue.fsm.admin.QuotaListH\x00R\x06quotasB\a\n" +
+	"\x06quotas\x18\x1e \x01(\v2\x1e.fastqueue.fsm.admin.QuotaListH\x00R\x06quotas\x12;\n" +
+	"\x06losses\x18\x1f \x01(\v2\x1b.fastqueue.fsm.admin.LossesB\x04\x88\xb5\x18\aH\x00R\x06lossesB\a\n" +
 	"\x05value\"O\n" +
 	"\bUserList\x12/\n" +
 	"\x05users\x18\x01 \x03(\v2\x19.fastqueue.fsm.admin.UserR\x05users\x12\x12\n" +
@@ -9226,7 +9403,7 @@ func file_fsm_fsmpb_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_fsmpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 107)
+var file_fsm_fsmpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 109)
 var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(TaskStatus)(0),           // 0: fastqueue.fsm.admin.TaskStatus
 	(*RegisterSession)(nil),   // 1: fastqueue.fsm.admin.RegisterSession
@@ -9259,244 +9436,248 @@ var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(*DeleteIdleQueue)(nil),   // 28: fastqueue.fsm.admin.DeleteIdleQueue
 	(*DeleteQueue)(nil),       // 29: fastqueue.fsm.admin.DeleteQueue
 	(*PurgeQueue)(nil),        // 30: fastqueue.fsm.admin.PurgeQueue
-	(*TrimFinished)(nil),      // 31: fastqueue.fsm.admin.TrimFinished
-	(*CreateTask)(nil),        // 32: fastqueue.fsm.admin.CreateTask
-	(*StepTask)(nil),          // 33: fastqueue.fsm.admin.StepTask
-	(*UpdateTask)(nil),        // 34: fastqueue.fsm.admin.UpdateTask
-	(*CancelTask)(nil),        // 35: fastqueue.fsm.admin.CancelTask
-	(*CreateSchedule)(nil),    // 36: fastqueue.fsm.admin.CreateSchedule
-	(*UpdateSchedule)(nil),    // 37: fastqueue.fsm.admin.UpdateSchedule
-	(*DeleteSchedule)(nil),    // 38: fastqueue.fsm.admin.DeleteSchedule
-	(*FireSchedule)(nil),      // 39: fastqueue.fsm.admin.FireSchedule
-	(*RegisteredSession)(nil), // 40: fastqueue.fsm.admin.RegisteredSession
-	(*Query)(nil),             // 41: fastqueue.fsm.admin.Query
-	(*GetUser)(nil),           // 42: fastqueue.fsm.admin.GetUser
-	(*CheckLeases)(nil),       // 43: fastqueue.fsm.admin.CheckLeases
-	(*LostLeases)(nil),        // 44: fastqueue.fsm.admin.LostLeases
-	(*ListQueues)(nil),        // 45: fastqueue.fsm.admin.ListQueues
-	(*ListGroups)(nil),        // 46: fastqueue.fsm.admin.ListGroups
-	(*ListSchedules)(nil),     // 47: fastqueue.fsm.admin.ListSchedules
-	(*CheckScheduleName)(nil), // 48: fastqueue.fsm.admin.CheckScheduleName
-	(*GetQueue)(nil),          // 49: fastqueue.fsm.admin.GetQueue
-	(*GetKeys)(nil),           // 50: fastqueue.fsm.admin.GetKeys
-	(*CheckBackup)(nil),       // 51: fastqueue.fsm.admin.CheckBackup
-	(*CheckPrincipal)(nil),    // 52: fastqueue.fsm.admin.CheckPrincipal
-	(*Caller)(nil),            // 53: fastqueue.fsm.admin.Caller
-	(*ListUsers)(nil),         // 54: fastqueue.fsm.admin.ListUsers
-	(*ListAPIKeys)(nil),       // 55: fastqueue.fsm.admin.ListAPIKeys
-	(*ListJoinKeys)(nil),      // 56: fastqueue.fsm.admin.ListJoinKeys
-	(*ListTasks)(nil),         // 57: fastqueue.fsm.admin.ListTasks
-	(*FindAPIKey)(nil),        // 58: fastqueue.fsm.admin.FindAPIKey
-	(*ListAudit)(nil),         // 59: fastqueue.fsm.admin.ListAudit
-	(*PeekMessages)(nil),      // 60: fastqueue.fsm.admin.PeekMessages
-	(*FindJobs)(nil),          // 61: fastqueue.fsm.admin.FindJobs
-	(*FoundJobs)(nil),         // 62: fastqueue.fsm.admin.FoundJobs
-	(*MessageFilter)(nil),     // 63: fastqueue.fsm.admin.MessageFilter
-	(*PeekPosition)(nil),      // 64: fastqueue.fsm.admin.PeekPosition
-	(*QueryResult)(nil),       // 65: fastqueue.fsm.admin.QueryResult
-	(*UserList)(nil),          // 66: fastqueue.fsm.admin.UserList
-	(*APIKeyList)(nil),        // 67: fastqueue.fsm.admin.APIKeyList
-	(*JoinKeyList)(nil),       // 68: fastqueue.fsm.admin.JoinKeyList
-	(*TaskList)(nil),          // 69: fastqueue.fsm.admin.TaskList
-	(*GroupList)(nil),         // 70: fastqueue.fsm.admin.GroupList
-	(*GroupInfo)(nil),         // 71: fastqueue.fsm.admin.GroupInfo
-	(*ScheduleList)(nil),      // 72: fastqueue.fsm.admin.ScheduleList
-	(*Schedule)(nil),          // 73: fastqueue.fsm.admin.Schedule
-	(*AuditList)(nil),         // 74: fastqueue.fsm.admin.AuditList
-	(*PeekResult)(nil),        // 75: fastqueue.fsm.admin.PeekResult
-	(*WaitReason)(nil),        // 76: fastqueue.fsm.admin.WaitReason
-	(*PeekedMessage)(nil),     // 77: fastqueue.fsm.admin.PeekedMessage
-	(*QueueList)(nil),         // 78: fastqueue.fsm.admin.QueueList
-	(*Keys)(nil),              // 79: fastqueue.fsm.admin.Keys
-	(*QueueInfo)(nil),         // 80: fastqueue.fsm.admin.QueueInfo
-	(*LimiterInfo)(nil),       // 81: fastqueue.fsm.admin.LimiterInfo
-	(*LimiterMember)(nil),     // 82: fastqueue.fsm.admin.LimiterMember
-	(*HungJobs)(nil),          // 83: fastqueue.fsm.admin.HungJobs
-	(*Blocker)(nil),           // 84: fastqueue.fsm.admin.Blocker
-	(*Subscriber)(nil),        // 85: fastqueue.fsm.admin.Subscriber
-	(*QueueNeeds)(nil),        // 86: fastqueue.fsm.admin.QueueNeeds
-	(*Task)(nil),              // 87: fastqueue.fsm.admin.Task
-	(*Cluster)(nil),           // 88: fastqueue.fsm.admin.Cluster
-	(*JoinKey)(nil),           // 89: fastqueue.fsm.admin.JoinKey
-	(*SigningKey)(nil),        // 90: fastqueue.fsm.admin.SigningKey
-	(*Member)(nil),            // 91: fastqueue.fsm.admin.Member
-	(*User)(nil),              // 92: fastqueue.fsm.admin.User
-	(*APIKey)(nil),            // 93: fastqueue.fsm.admin.APIKey
-	(*Issuer)(nil),            // 94: fastqueue.fsm.admin.Issuer
-	(*IssuerRule)(nil),        // 95: fastqueue.fsm.admin.IssuerRule
-	(*DeleteIssuer)(nil),      // 96: fastqueue.fsm.admin.DeleteIssuer
-	(*ListIssuers)(nil),       // 97: fastqueue.fsm.admin.ListIssuers
-	(*IssuerList)(nil),        // 98: fastqueue.fsm.admin.IssuerList
-	(*TokenFamily)(nil),       // 99: fastqueue.fsm.admin.TokenFamily
-	(*Rotation)(nil),          // 100: fastqueue.fsm.admin.Rotation
-	(*AuditRecord)(nil),       // 101: fastqueue.fsm.admin.AuditRecord
-	(*Quota)(nil),             // 102: fastqueue.fsm.admin.Quota
-	(*PutQuota)(nil),          // 103: fastqueue.fsm.admin.PutQuota
-	(*DeleteQuota)(nil),       // 104: fastqueue.fsm.admin.DeleteQuota
-	(*ListQuotas)(nil),        // 105: fastqueue.fsm.admin.ListQuotas
-	(*QuotaInfo)(nil),         // 106: fastqueue.fsm.admin.QuotaInfo
-	(*QuotaList)(nil),         // 107: fastqueue.fsm.admin.QuotaList
-	(*Right)(nil),             // 108: fastqueue.fsm.Right
-	(*Principal)(nil),         // 109: fastqueue.fsm.Principal
-	(*QueueSettings)(nil),     // 110: fastqueue.fsm.QueueSettings
-	(*Tag)(nil),               // 111: fastqueue.fsm.Tag
-	(*MessageReturn)(nil),     // 112: fastqueue.fsm.MessageReturn
-	(*Cancel)(nil),            // 113: fastqueue.fsm.Cancel
-	(*SignalMessage)(nil),     // 114: fastqueue.fsm.SignalMessage
-	(*ListSets)(nil),          // 115: fastqueue.fsm.admin.ListSets
-	(*GetSet)(nil),            // 116: fastqueue.fsm.admin.GetSet
-	(*Receipt)(nil),           // 117: fastqueue.fsm.Receipt
-	(MessageState)(0),         // 118: fastqueue.fsm.MessageState
-	(*Attribute)(nil),         // 119: fastqueue.fsm.Attribute
-	(*Error)(nil),             // 120: fastqueue.fsm.Error
-	(*SetList)(nil),           // 121: fastqueue.fsm.admin.SetList
-	(*Set)(nil),               // 122: fastqueue.fsm.admin.Set
-	(*JobPause)(nil),          // 123: fastqueue.fsm.JobPause
-	(*NewMessage)(nil),        // 124: fastqueue.fsm.NewMessage
-	(*Message)(nil),           // 125: fastqueue.fsm.Message
-	(*Failure)(nil),           // 126: fastqueue.fsm.Failure
-	(*Waiting)(nil),           // 127: fastqueue.fsm.Waiting
-	(*Step)(nil),              // 128: fastqueue.fsm.Step
-	(*Stop)(nil),              // 129: fastqueue.fsm.Stop
-	(*Rollback)(nil),          // 130: fastqueue.fsm.Rollback
-	(*QueueTopics)(nil),       // 131: fastqueue.fsm.QueueTopics
-	(*Burst)(nil),             // 132: fastqueue.fsm.Burst
-	(*Warning)(nil),           // 133: fastqueue.fsm.Warning
+	(*CountLosses)(nil),       // 31: fastqueue.fsm.admin.CountLosses
+	(*Losses)(nil),            // 32: fastqueue.fsm.admin.Losses
+	(*TrimFinished)(nil),      // 33: fastqueue.fsm.admin.TrimFinished
+	(*CreateTask)(nil),        // 34: fastqueue.fsm.admin.CreateTask
+	(*StepTask)(nil),          // 35: fastqueue.fsm.admin.StepTask
+	(*UpdateTask)(nil),        // 36: fastqueue.fsm.admin.UpdateTask
+	(*CancelTask)(nil),        // 37: fastqueue.fsm.admin.CancelTask
+	(*CreateSchedule)(nil),    // 38: fastqueue.fsm.admin.CreateSchedule
+	(*UpdateSchedule)(nil),    // 39: fastqueue.fsm.admin.UpdateSchedule
+	(*DeleteSchedule)(nil),    // 40: fastqueue.fsm.admin.DeleteSchedule
+	(*FireSchedule)(nil),      // 41: fastqueue.fsm.admin.FireSchedule
+	(*RegisteredSession)(nil), // 42: fastqueue.fsm.admin.RegisteredSession
+	(*Query)(nil),             // 43: fastqueue.fsm.admin.Query
+	(*GetUser)(nil),           // 44: fastqueue.fsm.admin.GetUser
+	(*CheckLeases)(nil),       // 45: fastqueue.fsm.admin.CheckLeases
+	(*LostLeases)(nil),        // 46: fastqueue.fsm.admin.LostLeases
+	(*ListQueues)(nil),        // 47: fastqueue.fsm.admin.ListQueues
+	(*ListGroups)(nil),        // 48: fastqueue.fsm.admin.ListGroups
+	(*ListSchedules)(nil),     // 49: fastqueue.fsm.admin.ListSchedules
+	(*CheckScheduleName)(nil), // 50: fastqueue.fsm.admin.CheckScheduleName
+	(*GetQueue)(nil),          // 51: fastqueue.fsm.admin.GetQueue
+	(*GetKeys)(nil),           // 52: fastqueue.fsm.admin.GetKeys
+	(*CheckBackup)(nil),       // 53: fastqueue.fsm.admin.CheckBackup
+	(*CheckPrincipal)(nil),    // 54: fastqueue.fsm.admin.CheckPrincipal
+	(*Caller)(nil),            // 55: fastqueue.fsm.admin.Caller
+	(*ListUsers)(nil),         // 56: fastqueue.fsm.admin.ListUsers
+	(*ListAPIKeys)(nil),       // 57: fastqueue.fsm.admin.ListAPIKeys
+	(*ListJoinKeys)(nil),      // 58: fastqueue.fsm.admin.ListJoinKeys
+	(*ListTasks)(nil),         // 59: fastqueue.fsm.admin.ListTasks
+	(*FindAPIKey)(nil),        // 60: fastqueue.fsm.admin.FindAPIKey
+	(*ListAudit)(nil),         // 61: fastqueue.fsm.admin.ListAudit
+	(*PeekMessages)(nil),      // 62: fastqueue.fsm.admin.PeekMessages
+	(*FindJobs)(nil),          // 63: fastqueue.fsm.admin.FindJobs
+	(*FoundJobs)(nil),         // 64: fastqueue.fsm.admin.FoundJobs
+	(*MessageFilter)(nil),     // 65: fastqueue.fsm.admin.MessageFilter
+	(*PeekPosition)(nil),      // 66: fastqueue.fsm.admin.PeekPosition
+	(*QueryResult)(nil),       // 67: fastqueue.fsm.admin.QueryResult
+	(*UserList)(nil),          // 68: fastqueue.fsm.admin.UserList
+	(*APIKeyList)(nil),        // 69: fastqueue.fsm.admin.APIKeyList
+	(*JoinKeyList)(nil),       // 70: fastqueue.fsm.admin.JoinKeyList
+	(*TaskList)(nil),          // 71: fastqueue.fsm.admin.TaskList
+	(*GroupList)(nil),         // 72: fastqueue.fsm.admin.GroupList
+	(*GroupInfo)(nil),         // 73: fastqueue.fsm.admin.GroupInfo
+	(*ScheduleList)(nil),      // 74: fastqueue.fsm.admin.ScheduleList
+	(*Schedule)(nil),          // 75: fastqueue.fsm.admin.Schedule
+	(*AuditList)(nil),         // 76: fastqueue.fsm.admin.AuditList
+	(*PeekResult)(nil),        // 77: fastqueue.fsm.admin.PeekResult
+	(*WaitReason)(nil),        // 78: fastqueue.fsm.admin.WaitReason
+	(*PeekedMessage)(nil),     // 79: fastqueue.fsm.admin.PeekedMessage
+	(*QueueList)(nil),         // 80: fastqueue.fsm.admin.QueueList
+	(*Keys)(nil),              // 81: fastqueue.fsm.admin.Keys
+	(*QueueInfo)(nil),         // 82: fastqueue.fsm.admin.QueueInfo
+	(*LimiterInfo)(nil),       // 83: fastqueue.fsm.admin.LimiterInfo
+	(*LimiterMember)(nil),     // 84: fastqueue.fsm.admin.LimiterMember
+	(*HungJobs)(nil),          // 85: fastqueue.fsm.admin.HungJobs
+	(*Blocker)(nil),           // 86: fastqueue.fsm.admin.Blocker
+	(*Subscriber)(nil),        // 87: fastqueue.fsm.admin.Subscriber
+	(*QueueNeeds)(nil),        // 88: fastqueue.fsm.admin.QueueNeeds
+	(*Task)(nil),              // 89: fastqueue.fsm.admin.Task
+	(*Cluster)(nil),           // 90: fastqueue.fsm.admin.Cluster
+	(*JoinKey)(nil),           // 91: fastqueue.fsm.admin.JoinKey
+	(*SigningKey)(nil),        // 92: fastqueue.fsm.admin.SigningKey
+	(*Member)(nil),            // 93: fastqueue.fsm.admin.Member
+	(*User)(nil),              // 94: fastqueue.fsm.admin.User
+	(*APIKey)(nil),            // 95: fastqueue.fsm.admin.APIKey
+	(*Issuer)(nil),            // 96: fastqueue.fsm.admin.Issuer
+	(*IssuerRule)(nil),        // 97: fastqueue.fsm.admin.IssuerRule
+	(*DeleteIssuer)(nil),      // 98: fastqueue.fsm.admin.DeleteIssuer
+	(*ListIssuers)(nil),       // 99: fastqueue.fsm.admin.ListIssuers
+	(*IssuerList)(nil),        // 100: fastqueue.fsm.admin.IssuerList
+	(*TokenFamily)(nil),       // 101: fastqueue.fsm.admin.TokenFamily
+	(*Rotation)(nil),          // 102: fastqueue.fsm.admin.Rotation
+	(*AuditRecord)(nil),       // 103: fastqueue.fsm.admin.AuditRecord
+	(*Quota)(nil),             // 104: fastqueue.fsm.admin.Quota
+	(*PutQuota)(nil),          // 105: fastqueue.fsm.admin.PutQuota
+	(*DeleteQuota)(nil),       // 106: fastqueue.fsm.admin.DeleteQuota
+	(*ListQuotas)(nil),        // 107: fastqueue.fsm.admin.ListQuotas
+	(*QuotaInfo)(nil),         // 108: fastqueue.fsm.admin.QuotaInfo
+	(*QuotaList)(nil),         // 109: fastqueue.fsm.admin.QuotaList
+	(*Right)(nil),             // 110: fastqueue.fsm.Right
+	(*Principal)(nil),         // 111: fastqueue.fsm.Principal
+	(*QueueSettings)(nil),     // 112: fastqueue.fsm.QueueSettings
+	(*Tag)(nil),               // 113: fastqueue.fsm.Tag
+	(*MessageReturn)(nil),     // 114: fastqueue.fsm.MessageReturn
+	(*Cancel)(nil),            // 115: fastqueue.fsm.Cancel
+	(*SignalMessage)(nil),     // 116: fastqueue.fsm.SignalMessage
+	(*ListSets)(nil),          // 117: fastqueue.fsm.admin.ListSets
+	(*GetSet)(nil),            // 118: fastqueue.fsm.admin.GetSet
+	(*Receipt)(nil),           // 119: fastqueue.fsm.Receipt
+	(MessageState)(0),         // 120: fastqueue.fsm.MessageState
+	(*Attribute)(nil),         // 121: fastqueue.fsm.Attribute
+	(*Error)(nil),             // 122: fastqueue.fsm.Error
+	(*SetList)(nil),           // 123: fastqueue.fsm.admin.SetList
+	(*Set)(nil),               // 124: fastqueue.fsm.admin.Set
+	(*JobPause)(nil),          // 125: fastqueue.fsm.JobPause
+	(*NewMessage)(nil),        // 126: fastqueue.fsm.NewMessage
+	(*Message)(nil),           // 127: fastqueue.fsm.Message
+	(*Failure)(nil),           // 128: fastqueue.fsm.Failure
+	(*Waiting)(nil),           // 129: fastqueue.fsm.Waiting
+	(*Step)(nil),              // 130: fastqueue.fsm.Step
+	(*Stop)(nil),              // 131: fastqueue.fsm.Stop
+	(*Rollback)(nil),          // 132: fastqueue.fsm.Rollback
+	(*QueueTopics)(nil),       // 133: fastqueue.fsm.QueueTopics
+	(*Burst)(nil),             // 134: fastqueue.fsm.Burst
+	(*Warning)(nil),           // 135: fastqueue.fsm.Warning
 }
 var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
-	88,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
-	79,  // 1: fastqueue.fsm.admin.InitCluster.keys:type_name -> fastqueue.fsm.admin.Keys
-	91,  // 2: fastqueue.fsm.admin.InitCluster.member:type_name -> fastqueue.fsm.admin.Member
-	91,  // 3: fastqueue.fsm.admin.PutMember.member:type_name -> fastqueue.fsm.admin.Member
-	108, // 4: fastqueue.fsm.admin.Authorize.right:type_name -> fastqueue.fsm.Right
-	89,  // 5: fastqueue.fsm.admin.PutJoinKey.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	90,  // 6: fastqueue.fsm.admin.RotateKeys.signing_key:type_name -> fastqueue.fsm.admin.SigningKey
-	89,  // 7: fastqueue.fsm.admin.RotateKeys.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	108, // 8: fastqueue.fsm.admin.RegisterUser.can:type_name -> fastqueue.fsm.Right
-	109, // 9: fastqueue.fsm.admin.Login.user:type_name -> fastqueue.fsm.Principal
-	109, // 10: fastqueue.fsm.admin.ChangePassword.user:type_name -> fastqueue.fsm.Principal
-	109, // 11: fastqueue.fsm.admin.DeleteUser.user:type_name -> fastqueue.fsm.Principal
-	108, // 12: fastqueue.fsm.admin.SetRights.can:type_name -> fastqueue.fsm.Right
-	108, // 13: fastqueue.fsm.admin.CreateAPIKey.can:type_name -> fastqueue.fsm.Right
-	108, // 14: fastqueue.fsm.admin.UpdateAPIKey.can:type_name -> fastqueue.fsm.Right
-	110, // 15: fastqueue.fsm.admin.CreateQueue.settings:type_name -> fastqueue.fsm.QueueSettings
-	111, // 16: fastqueue.fsm.admin.UpdateQueue.tags:type_name -> fastqueue.fsm.Tag
-	111, // 17: fastqueue.fsm.admin.UpdateQueue.sqs_attributes:type_name -> fastqueue.fsm.Tag
+	90,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
+	81,  // 1: fastqueue.fsm.admin.InitCluster.keys:type_name -> fastqueue.fsm.admin.Keys
+	93,  // 2: fastqueue.fsm.admin.InitCluster.member:type_name -> fastqueue.fsm.admin.Member
+	93,  // 3: fastqueue.fsm.admin.PutMember.member:type_name -> fastqueue.fsm.admin.Member
+	110, // 4: fastqueue.fsm.admin.Authorize.right:type_name -> fastqueue.fsm.Right
+	91,  // 5: fastqueue.fsm.admin.PutJoinKey.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	92,  // 6: fastqueue.fsm.admin.RotateKeys.signing_key:type_name -> fastqueue.fsm.admin.SigningKey
+	91,  // 7: fastqueue.fsm.admin.RotateKeys.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	110, // 8: fastqueue.fsm.admin.RegisterUser.can:type_name -> fastqueue.fsm.Right
+	111, // 9: fastqueue.fsm.admin.Login.user:type_name -> fastqueue.fsm.Principal
+	111, // 10: fastqueue.fsm.admin.ChangePassword.user:type_name -> fastqueue.fsm.Principal
+	111, // 11: fastqueue.fsm.admin.DeleteUser.user:type_name -> fastqueue.fsm.Principal
+	110, // 12: fastqueue.fsm.admin.SetRights.can:type_name -> fastqueue.fsm.Right
+	110, // 13: fastqueue.fsm.admin.CreateAPIKey.can:type_name -> fastqueue.fsm.Right
+	110, // 14: fastqueue.fsm.admin.UpdateAPIKey.can:type_name -> fastqueue.fsm.Right
+	112, // 15: fastqueue.fsm.admin.CreateQueue.settings:type_name -> fastqueue.fsm.QueueSettings
+	113, // 16: fastqueue.fsm.admin.UpdateQueue.tags:type_name -> fastqueue.fsm.Tag
+	113, // 17: fastqueue.fsm.admin.UpdateQueue.sqs_attributes:type_name -> fastqueue.fsm.Tag
 	27,  // 18: fastqueue.fsm.admin.UpdateQueue.topics:type_name -> fastqueue.fsm.admin.TopicList
-	63,  // 19: fastqueue.fsm.admin.CreateTask.filter:type_name -> fastqueue.fsm.admin.MessageFilter
-	112, // 20: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
-	113, // 21: fastqueue.fsm.admin.CreateTask.cancel:type_name -> fastqueue.fsm.Cancel
-	114, // 22: fastqueue.fsm.admin.CreateTask.stop:type_name -> fastqueue.fsm.SignalMessage
-	73,  // 23: fastqueue.fsm.admin.CreateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	73,  // 24: fastqueue.fsm.admin.UpdateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	109, // 25: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
-	42,  // 26: fastqueue.fsm.admin.Query.get_user:type_name -> fastqueue.fsm.admin.GetUser
-	45,  // 27: fastqueue.fsm.admin.Query.list_queues:type_name -> fastqueue.fsm.admin.ListQueues
-	50,  // 28: fastqueue.fsm.admin.Query.get_keys:type_name -> fastqueue.fsm.admin.GetKeys
-	52,  // 29: fastqueue.fsm.admin.Query.check_principal:type_name -> fastqueue.fsm.admin.CheckPrincipal
-	49,  // 30: fastqueue.fsm.admin.Query.get_queue:type_name -> fastqueue.fsm.admin.GetQueue
-	54,  // 31: fastqueue.fsm.admin.Query.list_users:type_name -> fastqueue.fsm.admin.ListUsers
-	55,  // 32: fastqueue.fsm.admin.Query.list_api_keys:type_name -> fastqueue.fsm.admin.ListAPIKeys
-	56,  // 33: fastqueue.fsm.admin.Query.list_join_keys:type_name -> fastqueue.fsm.admin.ListJoinKeys
-	60,  // 34: fastqueue.fsm.admin.Query.peek_messages:type_name -> fastqueue.fsm.admin.PeekMessages
-	57,  // 35: fastqueue.fsm.admin.Query.list_tasks:type_name -> fastqueue.fsm.admin.ListTasks
-	51,  // 36: fastqueue.fsm.admin.Query.check_backup:type_name -> fastqueue.fsm.admin.CheckBackup
-	59,  // 37: fastqueue.fsm.admin.Query.list_audit:type_name -> fastqueue.fsm.admin.ListAudit
-	46,  // 38: fastqueue.fsm.admin.Query.list_groups:type_name -> fastqueue.fsm.admin.ListGroups
-	47,  // 39: fastqueue.fsm.admin.Query.list_schedules:type_name -> fastqueue.fsm.admin.ListSchedules
-	58,  // 40: fastqueue.fsm.admin.Query.find_api_key:type_name -> fastqueue.fsm.admin.FindAPIKey
-	43,  // 41: fastqueue.fsm.admin.Query.check_leases:type_name -> fastqueue.fsm.admin.CheckLeases
-	115, // 42: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
-	116, // 43: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
-	97,  // 44: fastqueue.fsm.admin.Query.list_issuers:type_name -> fastqueue.fsm.admin.ListIssuers
-	48,  // 45: fastqueue.fsm.admin.Query.check_schedule_name:type_name -> fastqueue.fsm.admin.CheckScheduleName
-	61,  // 46: fastqueue.fsm.admin.Query.find_jobs:type_name -> fastqueue.fsm.admin.FindJobs
-	105, // 47: fastqueue.fsm.admin.Query.list_quotas:type_name -> fastqueue.fsm.admin.ListQuotas
-	117, // 48: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
-	111, // 49: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
-	108, // 50: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
-	108, // 51: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
-	63,  // 52: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
-	64,  // 53: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
-	77,  // 54: fastqueue.fsm.admin.FoundJobs.jobs:type_name -> fastqueue.fsm.admin.PeekedMessage
-	118, // 55: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
-	119, // 56: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
-	118, // 57: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
-	120, // 58: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
-	92,  // 59: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
-	78,  // 60: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
-	79,  // 61: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
-	80,  // 62: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	66,  // 63: fastqueue.fsm.admin.QueryResult.users:type_name -> fastqueue.fsm.admin.UserList
-	67,  // 64: fastqueue.fsm.admin.QueryResult.api_keys:type_name -> fastqueue.fsm.admin.APIKeyList
-	68,  // 65: fastqueue.fsm.admin.QueryResult.join_keys:type_name -> fastqueue.fsm.admin.JoinKeyList
-	75,  // 66: fastqueue.fsm.admin.QueryResult.peek:type_name -> fastqueue.fsm.admin.PeekResult
-	69,  // 67: fastqueue.fsm.admin.QueryResult.tasks:type_name -> fastqueue.fsm.admin.TaskList
-	53,  // 68: fastqueue.fsm.admin.QueryResult.caller:type_name -> fastqueue.fsm.admin.Caller
-	74,  // 69: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
-	70,  // 70: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
-	72,  // 71: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
-	93,  // 72: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
-	44,  // 73: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
-	121, // 74: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
-	122, // 75: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
-	98,  // 76: fastqueue.fsm.admin.QueryResult.issuers:type_name -> fastqueue.fsm.admin.IssuerList
-	62,  // 77: fastqueue.fsm.admin.QueryResult.found:type_name -> fastqueue.fsm.admin.FoundJobs
-	107, // 78: fastqueue.fsm.admin.QueryResult.quotas:type_name -> fastqueue.fsm.admin.QuotaList
-	92,  // 79: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
-	93,  // 80: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
-	89,  // 81: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	87,  // 82: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
-	71,  // 83: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
-	123, // 84: fastqueue.fsm.admin.GroupInfo.pause:type_name -> fastqueue.fsm.JobPause
-	73,  // 85: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
-	124, // 86: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
-	101, // 87: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
-	77,  // 88: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
-	64,  // 89: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
-	76,  // 90: fastqueue.fsm.admin.PeekResult.why:type_name -> fastqueue.fsm.admin.WaitReason
-	118, // 91: fastqueue.fsm.admin.WaitReason.job_state:type_name -> fastqueue.fsm.MessageState
-	80,  // 92: fastqueue.fsm.admin.WaitReason.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	125, // 93: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
-	118, // 94: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
-	126, // 95: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
-	127, // 96: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
-	128, // 97: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
-	129, // 98: fastqueue.fsm.admin.PeekedMessage.stop:type_name -> fastqueue.fsm.Stop
-	130, // 99: fastqueue.fsm.admin.PeekedMessage.rollback:type_name -> fastqueue.fsm.Rollback
-	80,  // 100: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
-	90,  // 101: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
-	89,  // 102: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	110, // 103: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
-	86,  // 104: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
-	131, // 105: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
-	85,  // 106: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
-	84,  // 107: fastqueue.fsm.admin.QueueInfo.blocked_by:type_name -> fastqueue.fsm.admin.Blocker
-	123, // 108: fastqueue.fsm.admin.QueueInfo.pause:type_name -> fastqueue.fsm.JobPause
-	83,  // 109: fastqueue.fsm.admin.QueueInfo.hung:type_name -> fastqueue.fsm.admin.HungJobs
-	81,  // 110: fastqueue.fsm.admin.QueueInfo.limiter:type_name -> fastqueue.fsm.admin.LimiterInfo
-	82,  // 111: fastqueue.fsm.admin.LimiterInfo.members:type_name -> fastqueue.fsm.admin.LimiterMember
-	0,   // 112: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
-	32,  // 113: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
-	132, // 114: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
-	120, // 115: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
-	120, // 116: fastqueue.fsm.admin.Task.cannot_move_steps:type_name -> fastqueue.fsm.Error
-	133, // 117: fastqueue.fsm.admin.Task.warning:type_name -> fastqueue.fsm.Warning
-	108, // 118: fastqueue.fsm.admin.Task.can:type_name -> fastqueue.fsm.Right
-	108, // 119: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
-	99,  // 120: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
-	108, // 121: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
-	95,  // 122: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
-	111, // 123: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
-	108, // 124: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
-	94,  // 125: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
-	100, // 126: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
-	106, // 127: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
-	128, // [128:128] is the sub-list for method output_type
-	128, // [128:128] is the sub-list for method input_type
-	128, // [128:128] is the sub-list for extension type_name
-	128, // [128:128] is the sub-list for extension extendee
-	0,   // [0:128] is the sub-list for field type_name
+	65,  // 19: fastqueue.fsm.admin.CreateTask.filter:type_name -> fastqueue.fsm.admin.MessageFilter
+	114, // 20: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
+	115, // 21: fastqueue.fsm.admin.CreateTask.cancel:type_name -> fastqueue.fsm.Cancel
+	116, // 22: fastqueue.fsm.admin.CreateTask.stop:type_name -> fastqueue.fsm.SignalMessage
+	75,  // 23: fastqueue.fsm.admin.CreateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	75,  // 24: fastqueue.fsm.admin.UpdateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	111, // 25: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
+	44,  // 26: fastqueue.fsm.admin.Query.get_user:type_name -> fastqueue.fsm.admin.GetUser
+	47,  // 27: fastqueue.fsm.admin.Query.list_queues:type_name -> fastqueue.fsm.admin.ListQueues
+	52,  // 28: fastqueue.fsm.admin.Query.get_keys:type_name -> fastqueue.fsm.admin.GetKeys
+	54,  // 29: fastqueue.fsm.admin.Query.check_principal:type_name -> fastqueue.fsm.admin.CheckPrincipal
+	51,  // 30: fastqueue.fsm.admin.Query.get_queue:type_name -> fastqueue.fsm.admin.GetQueue
+	56,  // 31: fastqueue.fsm.admin.Query.list_users:type_name -> fastqueue.fsm.admin.ListUsers
+	57,  // 32: fastqueue.fsm.admin.Query.list_api_keys:type_name -> fastqueue.fsm.admin.ListAPIKeys
+	58,  // 33: fastqueue.fsm.admin.Query.list_join_keys:type_name -> fastqueue.fsm.admin.ListJoinKeys
+	62,  // 34: fastqueue.fsm.admin.Query.peek_messages:type_name -> fastqueue.fsm.admin.PeekMessages
+	59,  // 35: fastqueue.fsm.admin.Query.list_tasks:type_name -> fastqueue.fsm.admin.ListTasks
+	53,  // 36: fastqueue.fsm.admin.Query.check_backup:type_name -> fastqueue.fsm.admin.CheckBackup
+	61,  // 37: fastqueue.fsm.admin.Query.list_audit:type_name -> fastqueue.fsm.admin.ListAudit
+	48,  // 38: fastqueue.fsm.admin.Query.list_groups:type_name -> fastqueue.fsm.admin.ListGroups
+	49,  // 39: fastqueue.fsm.admin.Query.list_schedules:type_name -> fastqueue.fsm.admin.ListSchedules
+	60,  // 40: fastqueue.fsm.admin.Query.find_api_key:type_name -> fastqueue.fsm.admin.FindAPIKey
+	45,  // 41: fastqueue.fsm.admin.Query.check_leases:type_name -> fastqueue.fsm.admin.CheckLeases
+	117, // 42: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
+	118, // 43: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
+	99,  // 44: fastqueue.fsm.admin.Query.list_issuers:type_name -> fastqueue.fsm.admin.ListIssuers
+	50,  // 45: fastqueue.fsm.admin.Query.check_schedule_name:type_name -> fastqueue.fsm.admin.CheckScheduleName
+	63,  // 46: fastqueue.fsm.admin.Query.find_jobs:type_name -> fastqueue.fsm.admin.FindJobs
+	107, // 47: fastqueue.fsm.admin.Query.list_quotas:type_name -> fastqueue.fsm.admin.ListQuotas
+	31,  // 48: fastqueue.fsm.admin.Query.count_losses:type_name -> fastqueue.fsm.admin.CountLosses
+	119, // 49: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
+	113, // 50: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
+	110, // 51: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
+	110, // 52: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
+	65,  // 53: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
+	66,  // 54: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
+	79,  // 55: fastqueue.fsm.admin.FoundJobs.jobs:type_name -> fastqueue.fsm.admin.PeekedMessage
+	120, // 56: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
+	121, // 57: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
+	120, // 58: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
+	122, // 59: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
+	94,  // 60: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
+	80,  // 61: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
+	81,  // 62: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
+	82,  // 63: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	68,  // 64: fastqueue.fsm.admin.QueryResult.users:type_name -> fastqueue.fsm.admin.UserList
+	69,  // 65: fastqueue.fsm.admin.QueryResult.api_keys:type_name -> fastqueue.fsm.admin.APIKeyList
+	70,  // 66: fastqueue.fsm.admin.QueryResult.join_keys:type_name -> fastqueue.fsm.admin.JoinKeyList
+	77,  // 67: fastqueue.fsm.admin.QueryResult.peek:type_name -> fastqueue.fsm.admin.PeekResult
+	71,  // 68: fastqueue.fsm.admin.QueryResult.tasks:type_name -> fastqueue.fsm.admin.TaskList
+	55,  // 69: fastqueue.fsm.admin.QueryResult.caller:type_name -> fastqueue.fsm.admin.Caller
+	76,  // 70: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
+	72,  // 71: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
+	74,  // 72: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
+	95,  // 73: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
+	46,  // 74: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
+	123, // 75: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
+	124, // 76: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
+	100, // 77: fastqueue.fsm.admin.QueryResult.issuers:type_name -> fastqueue.fsm.admin.IssuerList
+	64,  // 78: fastqueue.fsm.admin.QueryResult.found:type_name -> fastqueue.fsm.admin.FoundJobs
+	109, // 79: fastqueue.fsm.admin.QueryResult.quotas:type_name -> fastqueue.fsm.admin.QuotaList
+	32,  // 80: fastqueue.fsm.admin.QueryResult.losses:type_name -> fastqueue.fsm.admin.Losses
+	94,  // 81: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
+	95,  // 82: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
+	91,  // 83: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	89,  // 84: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
+	73,  // 85: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
+	125, // 86: fastqueue.fsm.admin.GroupInfo.pause:type_name -> fastqueue.fsm.JobPause
+	75,  // 87: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
+	126, // 88: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
+	103, // 89: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
+	79,  // 90: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
+	66,  // 91: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
+	78,  // 92: fastqueue.fsm.admin.PeekResult.why:type_name -> fastqueue.fsm.admin.WaitReason
+	120, // 93: fastqueue.fsm.admin.WaitReason.job_state:type_name -> fastqueue.fsm.MessageState
+	82,  // 94: fastqueue.fsm.admin.WaitReason.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	127, // 95: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
+	120, // 96: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
+	128, // 97: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
+	129, // 98: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
+	130, // 99: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
+	131, // 100: fastqueue.fsm.admin.PeekedMessage.stop:type_name -> fastqueue.fsm.Stop
+	132, // 101: fastqueue.fsm.admin.PeekedMessage.rollback:type_name -> fastqueue.fsm.Rollback
+	82,  // 102: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
+	92,  // 103: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
+	91,  // 104: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	112, // 105: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
+	88,  // 106: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
+	133, // 107: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
+	87,  // 108: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
+	86,  // 109: fastqueue.fsm.admin.QueueInfo.blocked_by:type_name -> fastqueue.fsm.admin.Blocker
+	125, // 110: fastqueue.fsm.admin.QueueInfo.pause:type_name -> fastqueue.fsm.JobPause
+	85,  // 111: fastqueue.fsm.admin.QueueInfo.hung:type_name -> fastqueue.fsm.admin.HungJobs
+	83,  // 112: fastqueue.fsm.admin.QueueInfo.limiter:type_name -> fastqueue.fsm.admin.LimiterInfo
+	84,  // 113: fastqueue.fsm.admin.LimiterInfo.members:type_name -> fastqueue.fsm.admin.LimiterMember
+	0,   // 114: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
+	34,  // 115: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
+	134, // 116: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
+	122, // 117: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
+	122, // 118: fastqueue.fsm.admin.Task.cannot_move_steps:type_name -> fastqueue.fsm.Error
+	135, // 119: fastqueue.fsm.admin.Task.warning:type_name -> fastqueue.fsm.Warning
+	110, // 120: fastqueue.fsm.admin.Task.can:type_name -> fastqueue.fsm.Right
+	110, // 121: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
+	101, // 122: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
+	110, // 123: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
+	97,  // 124: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
+	113, // 125: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
+	110, // 126: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
+	96,  // 127: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
+	102, // 128: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
+	108, // 129: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
+	130, // [130:130] is the sub-list for method output_type
+	130, // [130:130] is the sub-list for method input_type
+	130, // [130:130] is the sub-list for extension type_name
+	130, // [130:130] is the sub-list for extension extendee
+	0,   // [0:130] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_admin_proto_init() }
@@ -9510,8 +9691,8 @@ func file_fsm_fsmpb_admin_proto_init() {
 	file_fsm_fsmpb_set_proto_init()
 	file_fsm_fsmpb_admin_proto_msgTypes[21].OneofWrappers = []any{}
 	file_fsm_fsmpb_admin_proto_msgTypes[25].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[33].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[40].OneofWrappers = []any{
+	file_fsm_fsmpb_admin_proto_msgTypes[35].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[42].OneofWrappers = []any{
 		(*Query_GetUser)(nil),
 		(*Query_ListQueues)(nil),
 		(*Query_GetKeys)(nil),
@@ -9534,9 +9715,10 @@ func file_fsm_fsmpb_admin_proto_init() {
 		(*Query_CheckScheduleName)(nil),
 		(*Query_FindJobs)(nil),
 		(*Query_ListQuotas)(nil),
+		(*Query_CountLosses)(nil),
 	}
-	file_fsm_fsmpb_admin_proto_msgTypes[62].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[64].OneofWrappers = []any{
+	file_fsm_fsmpb_admin_proto_msgTypes[64].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[66].OneofWrappers = []any{
 		(*QueryResult_User)(nil),
 		(*QueryResult_Queues)(nil),
 		(*QueryResult_Keys)(nil),
@@ -9558,17 +9740,18 @@ func file_fsm_fsmpb_admin_proto_init() {
 		(*QueryResult_Issuers)(nil),
 		(*QueryResult_Found)(nil),
 		(*QueryResult_Quotas)(nil),
+		(*QueryResult_Losses)(nil),
 	}
-	file_fsm_fsmpb_admin_proto_msgTypes[79].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[93].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[102].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[81].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[95].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[104].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_admin_proto_rawDesc), len(file_fsm_fsmpb_admin_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   107,
+			NumMessages:   109,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

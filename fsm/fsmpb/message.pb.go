@@ -3539,6 +3539,7 @@ type Queue struct {
 	WaitingReady   uint64    `protobuf:"varint,46,opt,name=waiting_ready,json=waitingReady,proto3" json:"waiting_ready,omitempty"`       // ready messages of the groups with Group.waits
 	ServedMs       int64     `protobuf:"varint,47,opt,name=served_ms,json=servedMs,proto3" json:"served_ms,omitempty"`                   // when it last delivered a job as a member of a limiter
 	SelfRegistered bool      `protobuf:"varint,48,opt,name=self_registered,json=selfRegistered,proto3" json:"self_registered,omitempty"` // a self-registered user has created it. See fsm/self_registered.go
+	ProtectedMs    int64     `protobuf:"varint,49,opt,name=protected_ms,json=protectedMs,proto3" json:"protected_ms,omitempty"`          // see fsm/loss.go
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -3900,6 +3901,13 @@ func (x *Queue) GetSelfRegistered() bool {
 		return x.SelfRegistered
 	}
 	return false
+}
+
+func (x *Queue) GetProtectedMs() int64 {
+	if x != nil {
+		return x.ProtectedMs
+	}
+	return 0
 }
 
 // Limiter is the part of a queue record that only limiters have. See fsm/limiter.go.
@@ -5594,7 +5602,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"limited_by\x18\" \x01(\tR\tlimitedBy\"/\n" +
 	"\x03Tag\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\x80\r\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xa9\r\n" +
 	"\x05Queue\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x128\n" +
@@ -5653,7 +5661,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\ffull_targets\x18- \x03(\x04R\vfullTargets\x12#\n" +
 	"\rwaiting_ready\x18. \x01(\x04R\fwaitingReady\x12\x1b\n" +
 	"\tserved_ms\x18/ \x01(\x03R\bservedMs\x12-\n" +
-	"\x0fself_registered\x180 \x01(\bB\x04\x88\xb5\x18\aR\x0eselfRegistered\"b\n" +
+	"\x0fself_registered\x180 \x01(\bB\x04\x88\xb5\x18\aR\x0eselfRegistered\x12'\n" +
+	"\fprotected_ms\x181 \x01(\x03B\x04\x88\xb5\x18\aR\vprotectedMs\"b\n" +
 	"\aLimiter\x12)\n" +
 	"\x04line\x18\x01 \x03(\v2\x15.fastqueue.fsm.TicketR\x04line\x12\x16\n" +
 	"\x06leased\x18\x02 \x01(\x04R\x06leased\x12\x14\n" +

@@ -3215,6 +3215,13 @@ func (m *Queue) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.ProtectedMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ProtectedMs))
+		i--
+		dAtA[i] = 0x3
+		i--
+		dAtA[i] = 0x88
+	}
 	if m.SelfRegistered {
 		i--
 		if m.SelfRegistered {
@@ -6264,6 +6271,9 @@ func (m *Queue) SizeVT() (n int) {
 	}
 	if m.SelfRegistered {
 		n += 3
+	}
+	if m.ProtectedMs != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.ProtectedMs))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -16367,6 +16377,25 @@ func (m *Queue) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.SelfRegistered = bool(v != 0)
+		case 49:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ProtectedMs", wireType)
+			}
+			m.ProtectedMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ProtectedMs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -216,6 +216,14 @@ func (a *action) carryOut() bool {
 			}
 			continue
 		}
+		if got.Code == "confirmation_needed" && !a.in.Has("loss") { // the dialog asks again, and names the loss
+			loss, _, _ := strings.Cut(got.Detail, ". ")
+			a.in.Set("loss", loss+".")
+			a.calls, a.page.response.Status = nil, got.status
+			if actionKinds[a.Kind].describe(a) == nil {
+				return false
+			}
+		}
 		a.page.response.Status, a.Problem, a.Request = max(got.status, http.StatusBadRequest), got.problem(), got.RequestID
 		a.Unsure = got.Outcome == "unknown" || isRetry && got.status >= http.StatusInternalServerError
 		switch {

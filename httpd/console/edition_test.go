@@ -59,9 +59,15 @@ func TestStopOfAFilter(t *testing.T) {
 	}
 }
 
-func TestPurgeWarnsOfCompensations(t *testing.T) {
-	a, _ := confirmInQueue(t, "purge")
-	wantTexts(t, a.Text, "compensations")
+func TestPurgeIsForcedOnlyAfterItsLossIsShown(t *testing.T) {
+	_, sent := confirmInQueue(t, "purge&count=1")
+	if wantTexts(t, sent, "queue purge q"); strings.Contains(sent, "--force") {
+		t.Errorf("it sends %s", sent)
+	}
+	a, _ := confirmInQueue(t, "purge&count=1&loss=Refunds.")
+	wantTexts(t, a.Text+a.Problem, "Refunds.", "Type force")
+	_, sent = confirmInQueue(t, "purge&count=1&loss=Refunds.&typed=force")
+	wantTexts(t, sent, "queue purge q --force")
 }
 
 func TestProgressOfABulkStop(t *testing.T) {

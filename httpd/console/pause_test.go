@@ -65,3 +65,12 @@ func TestJobPauseEndsWithResume(t *testing.T) {
 		t.Errorf("%+v, %v", a.calls, err)
 	}
 }
+
+func TestPauseOfASelectionSkipsTopics(t *testing.T) {
+	p := fakePage(nil)
+	p.Queues = append(p.Queues, &queue{QueueInfo: &fsmpb.QueueInfo{Name: "events", Settings: &fsmpb.QueueSettings{Topic: 1}}})
+	a := &action{page: p, Kind: "pause", in: url.Values{"queue": {"a", "events", "b"}}}
+	if err := pauseQueues(a); err != nil || len(a.calls) != 2 || a.calls[1].path != "/v1/queues/b" || a.Button != "Pause 2 queues" {
+		t.Errorf("%+v, %v", a.calls, err)
+	}
+}

@@ -3,6 +3,7 @@ package console
 import (
 	"fmt"
 	"net/http"
+	"slices"
 )
 
 func createQueue(a *action) error {
@@ -22,9 +23,10 @@ func createQueue(a *action) error {
 
 // pauseQueues pauses or resumes one queue, or the selected ones.
 func pauseQueues(a *action) error {
-	names := first(pageRows, a.in["queue"])
+	isTopic := func(name string) bool { q := a.page.Find(name); return q != nil && q.IsTopic() }
+	names := slices.DeleteFunc(slices.Clone(first(pageRows, a.in["queue"])), isTopic)
 	if len(names) == 0 {
-		return invalid("Select at least one queue.")
+		return invalid("Select at least one queue. Topics deliver nothing, so they have no pause.")
 	}
 	body := object{"paused": a.Kind == "pause"}
 	if a.Kind == "resume" {
@@ -59,8 +61,9 @@ func (a *action) destroys() (queue, messages string, err error) {
 		a.Confirm = fmt.Sprint(n)
 	}
 	a.Text, a.Danger = "This deletes the messages in all states, also finished jobs, and those that arrive until you confirm. Nobody can bring them back.", true
-	a.Text += " If jobs hold compensations (on_rollback), these are dropped, and not sent. To send them, " +
-		"first select the jobs in the list, choose Stop, and wait until their compensations have run."
+	if a.in.Has("loss") {
+		a.Text, a.Confirm = a.in.Get("loss")+" To run the compensations, first stop their jobs and wait. "+a.Text, "force"
+	}
 	return a.in.Get("queue"), count(n, "message"), nil
 }
 
@@ -71,7 +74,7 @@ func purgeQueue(a *action) error {
 	}
 	a.Title, a.Button, a.Cancel, a.done.Text = "Purge "+messages+" from "+queue+"?", "Purge "+messages, "Keep them", queue+" is purged"
 	a.Text += " A purge also frees all deduplication keys, so a repeated send runs a finished job again."
-	a.sends(http.MethodPost, apiPath("queues", queue)+"/purge", nil, "queue", "purge", queue)
+	a.sendsDestruction(http.MethodPost, apiPath("queues", queue)+"/purge", "queue", "purge", queue)
 	return nil
 }
 
@@ -81,7 +84,15 @@ func deleteQueue(a *action) error {
 		return err
 	}
 	a.Title, a.Button, a.Cancel = "Delete "+queue+" with "+messages+"?", "Delete "+queue, "Keep it"
-	a.sends(http.MethodDelete, apiPath("queues", queue), nil, "queue", "delete", queue)
+	a.sendsDestruction(http.MethodDelete, apiPath("queues", queue), "queue", "delete", queue)
 	a.done.Text, a.next = queue+" is deleted", link("/queues")
 	return nil
+}
+
+// sendsDestruction adds the request of a purge or a deletion, which is forced once the user has seen its loss.
+func (a *action) sendsDestruction(method, path string, command ...string) {
+	if a.in.Has("loss") {
+		command = append(command, "--force")
+	}
+	a.sends(method, fmt.Sprintf("%s?force=%t", path, a.in.Has("loss")), nil, command...)
 }

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -125,7 +126,7 @@ func (q *queue) effect(s setting) string {
 	case s.Name == "limited_by" && s.Value == "":
 		return "The limits of " + s.Was + " no longer apply to this queue."
 	case s.Name == "retention" && n > 0:
-		return "Messages older than " + span(time.Duration(n)*time.Second) + " are deleted at once, and nobody can bring them back."
+		return "Messages older than " + span(time.Duration(n)*time.Second) + " expire. If some are waiting, you must confirm their number."
 	case s.Name == "fresh_attempts":
 		return "Dead letters that are here already keep their attempts."
 	case s.Name == "on_dead" && s.Value != "":
@@ -157,8 +158,20 @@ func updateQueue(a *action) error {
 	if a.Button = "Save"; len(body) == 0 {
 		return invalid("You have not changed a setting.")
 	}
-	a.sends(http.MethodPatch, apiPath("queues", p.Queue.Name), body, command...)
 	a.done.Text = count(len(body), "setting") + " of " + p.Queue.Name + " changed"
+	for _, name := range []string{"dead_letter_queue", "on_dead"} {
+		if target, _ := body[name].(string); target != "" && a.in.Has("confirmed") {
+			if _, err := p.queueNamed(target); err != nil && p.Lacks("look", target) == "" {
+				return invalid("There is no queue " + target + ". Create it first, or correct the name.")
+			}
+		}
+	}
+	if a.in.Has("loss") {
+		a.Title, a.Text, a.Button, a.Danger = "Delete waiting messages?", a.in.Get("loss"), "Save and delete", true
+		most := a.ask(field{Name: "delete_up_to", Label: "Delete up to", Type: "number", Hint: "Type the number to confirm. Round it up if more messages are about to expire."})
+		body["delete_up_to"], command = integer(cmp.Or(most, "0")), append(command, "--delete-up-to", most)
+	}
+	a.sends(http.MethodPatch, apiPath("queues", p.Queue.Name), body, command...)
 	return nil
 }
 

@@ -43,11 +43,11 @@ func customerAndLogs(b *browser) {
 	b.click("Tea & Co")
 	b.sees("The search is incomplete: 53 jobs")
 	b.click("crm.mail may have more", "More", "Purge")
-	b.sees("are dropped, and not sent")
+	b.sees("Nobody can bring them back")
 	for _, button := range []string{"Purge", "Delete crm.bill"} {
 		b.open("/queue?name=crm.bill")
 		b.click("More", button)
-		b.sees("are dropped, and not sent")
+		b.sees("Nobody can bring them back")
 	}
 	b.must(b.api.DeleteQueue(b.Context(), "crm.bill"))
 	b.must(b.api.DeleteQueue(b.Context(), "crm.mail"))

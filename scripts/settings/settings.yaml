@@ -95,7 +95,8 @@ settings:
   - name: retention
     value: {type: seconds, least: 60, max: 315_360_000}
     doc: Messages expire this long after they were sent, even if they are delayed or leased. Dead
-      messages stay. A change also applies to existing messages.
+      messages stay. A change also applies to existing messages, so an update that would delete
+      some needs `delete_up_to`.
     zero: that messages never expire
     flag: delete messages this long after they were sent, 1m to MAX; 0 means never, as in a new
       queue
@@ -273,7 +274,8 @@ settings:
     doc: "Up to 100 existing topics, of whose later messages the queue gets copies. A new
       subscription needs the `receive` permission on its topic. If the caller also has `manage` on
       the topic and the queue is permanent, a new or existing subscription becomes blocking: a send
-      to the topic fails while the queue is full. Otherwise the queue misses that message. An update
+      to the topic fails while the queue is full. Otherwise a permanent queue takes copies up to ten
+      times `max_length`, and misses further messages. An update
       replaces the whole list, and responses have it sorted."
     notes:
       go: QueueDetails.BlocksTopics names the blocking subscriptions. In an update, an empty list
@@ -316,7 +318,7 @@ settings:
 
   - name: nonblocking_topics
     value: {type: queues, only: update}
-    doc: Those of `topics` whose messages the queue misses while it is full, even if the caller
+    doc: Those of `topics` whose messages the queue misses beyond ten times `max_length`, even if the caller
       manages the topic or the subscription has blocked so far.
 
   - name: workflow
@@ -337,6 +339,11 @@ settings:
   - name: lift_pauses
     value: {type: switch, only: update}
     doc: Whether to end the pauses that jobs have asked for, also those of groups.
+
+  - name: delete_up_to
+    value: {type: number, max: 1000000000000, long: true, only: update}
+    doc: How many waiting messages this update may delete. An update fails with their number if its
+      `retention` would delete more, or if it clears `on_dead` while more notices wait.
 
   - name: edition
     value: {type: number, min: 1, max: 2, default: 1, implied: true, retired: true}

@@ -33,7 +33,7 @@ func saveAndRestartWaitForRoom(s *scene) {
 			return isLogged || strings.Contains(s.message(job).Progress, target.queue)
 		})
 		s.hasEntries(job, "")
-		_, err := s.admin.PurgeQueue(s.Context(), target.queue)
+		_, err := s.admin.PurgeQueue(s.Context(), target.queue, client.Force(true))
 		must(s.T, err)
 		s.ends(job, 0)
 		s.ranOnce(job)

@@ -74,7 +74,7 @@ command checks everything before its first change. After a failure, run it again
 		return nil
 	})
 	c.Flags().StringArrayVarP(&paths, "file", "f", nil, "YAML or JSON file, folder, wildcard, or - for standard input; can be given several times")
-	c.Flags().BoolVar(&options.Prune, "prune", false, "delete what the sections of the file do not have, but no queue with messages")
+	c.Flags().BoolVar(&options.Prune, "prune", false, "delete what the sections of the file do not have, but no queue with messages or once keys, and none of an App")
 	c.Flags().BoolVar(&dryRun, "dry-run", false, fmt.Sprintf("show the changes without making them; the exit code is %d if there are any", cli.ExitDiffers))
 	return c
 }

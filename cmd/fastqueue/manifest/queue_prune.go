@@ -33,6 +33,8 @@ func (p *planner) reasonToKeep(q object) string {
 		return fmt.Sprintf("it has messages (%d)", q.number("message_count"))
 	case q.number("pending_notices") > 0:
 		return fmt.Sprintf("it has notices to send (%d)", q.number("pending_notices"))
+	case q.inner("tags").text("fastqueue.app") != "":
+		return "it belongs to an App"
 	case celeryName.MatchString(name):
 		return "it belongs to Celery"
 	case needs.number("queues") > p.sources[name]:
@@ -128,6 +130,8 @@ func (p *planner) deleteQueue(ctx context.Context, q object) error {
 			reason = staysError("a message has arrived")
 		case hasCode(err, client.CodeQueueInUse):
 			reason = staysError("another queue, a schedule, a set or a task needs it now")
+		case hasCode(err, client.CodeConfirmationNeeded):
+			reason = staysError("it holds once keys")
 		default:
 			return unless(err, client.CodeQueueNotFound)
 		}

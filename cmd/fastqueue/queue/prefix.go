@@ -140,10 +140,6 @@ func (p *prefixFlags) delete(c *cobra.Command, api *client.Client, isConfirmed b
 		return err
 	}
 	if !isConfirmed && !p.dryRun {
-		ifEmpty, _ := c.Flags().GetBool("if-empty")
-		if !ifEmpty && slices.ContainsFunc(queues, hasJobs) {
-			c.PrintErrln(droppedCompensations)
-		}
 		urls, _ := c.Flags().GetStringSlice("url") // every command for the API has this flag
 		what := fmt.Sprintf("delete %s with all messages in the cluster at %s", counted(queues), strings.Join(urls, ", "))
 		if err := cli.Confirm(c, what, p.prefix); err != nil {

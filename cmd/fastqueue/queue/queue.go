@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"text/tabwriter"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -53,7 +52,7 @@ queue twice.
 
 A queue with --topic stores nothing. Each queue that names it in --topics gets a copy of each later message. If you manage the topic and
 the subscriber is permanent, the subscription is blocking: sends to the topic fail while the subscriber is full. Other subscribers miss
-such messages.
+messages beyond ten times --max-length, or beyond --max-length if they are temporary.
 
 A queue with --limiter also stores nothing. Its limits apply to all queues together that name it in --limited-by.`,
 		Example: `  fastqueue queue create jobs
@@ -205,7 +204,10 @@ func newQueueUpdateCommand() *cobra.Command {
 If the queue holds more than --max-length messages, it keeps them and rejects new ones until it is shorter. A lower limit of leased
 messages takes no lease away. A new visibility timeout does not change current leases, new retry settings apply to later failures, and
 a new --deduplication-window applies to later sends. Only a new queue can get --fifo, --topic, --limiter or --delete-when-idle.
---topics replaces all subscriptions, and makes those blocking whose topics you manage. With --limited-by "", a queue leaves its limiter.`,
+--topics replaces all subscriptions, and makes those blocking whose topics you manage. With --limited-by "", a queue leaves its limiter.
+
+If a shorter --retention or an empty --on-dead would delete waiting messages, the command fails and names their number. Confirm it
+with --delete-up-to.`,
 		Example: `  fastqueue queue update jobs --max-length 2000000
   fastqueue queue update jobs --max-attempts 10 --max-retry-delay 1h
   fastqueue queue update jobs --limited-by apis.openai
@@ -290,7 +292,7 @@ func newQueueResumeCommand() *cobra.Command {
 
 func newQueuePurgeCommand() *cobra.Command {
 	var out cli.Output
-	var yes bool
+	var yes, force bool
 	c := cli.NewAPICommand(&cobra.Command{
 		Use:   "purge QUEUE",
 		Short: "Delete the messages of a queue in all states",
@@ -303,22 +305,23 @@ func newQueuePurgeCommand() *cobra.Command {
 		}
 		if !yes {
 			c.PrintErrln("A purge also frees all deduplication keys, so a repeated send runs a finished job again.")
-			if err := confirmLoss(c, api, "delete all messages of the queue "+args[0], args[0]); err != nil {
+			if err := cli.Confirm(c, "delete all messages of the queue "+args[0], args[0]); err != nil {
 				return err
 			}
 		}
-		q, err := api.PurgeQueue(c.Context(), args[0])
+		q, err := api.PurgeQueue(c.Context(), args[0], client.Force(force))
 		if err != nil {
 			return fmt.Errorf("purge queue %s: %w", args[0], err)
 		}
 		return out.Print(c.OutOrStdout(), q, queueTable(c, api, q))
 	})
 	cli.AddYesFlag(c, &yes)
+	addForceFlag(c, &force)
 	return c
 }
 
 func newQueueDeleteCommand() *cobra.Command {
-	var yes, ifEmpty bool
+	var yes, ifEmpty, force bool
 	var many prefixFlags
 	c := cli.NewAPICommand(&cobra.Command{
 		Use:   "delete QUEUE",
@@ -337,14 +340,14 @@ other queues that need one of them stay, and can no longer send to it.`,
 			remove = api.DeleteQueueIfEmpty
 		}
 		if len(args) == 0 {
-			return many.delete(c, api, yes, func(name string) error { return remove(c.Context(), name) })
+			return many.delete(c, api, yes, func(name string) error { return remove(c.Context(), name, client.Force(force)) })
 		}
 		if !yes && !ifEmpty {
-			if err := confirmLoss(c, api, "delete the queue "+args[0]+" with all its messages", args[0]); err != nil {
+			if err := cli.Confirm(c, "delete the queue "+args[0]+" with all its messages", args[0]); err != nil {
 				return err
 			}
 		}
-		if err := remove(c.Context(), args[0]); err != nil {
+		if err := remove(c.Context(), args[0], client.Force(force)); err != nil {
 			return fmt.Errorf("delete queue %s: %w", args[0], err)
 		}
 		c.PrintErrf("Deleted the queue %s.\n", args[0])
@@ -353,6 +356,7 @@ other queues that need one of them stay, and can no longer send to it.`,
 	c.Flags().BoolVar(&ifEmpty, "if-empty", false, "delete the queue only if it has no messages, and ask for confirmation only with --prefix")
 	many.add(c)
 	cli.AddYesFlag(c, &yes)
+	addForceFlag(c, &force)
 	return c
 }
 
@@ -384,17 +388,7 @@ func (create CreateFlag) Try(ctx context.Context, api *client.Client, queue stri
 	return use()
 }
 
-// confirmLoss asks before the messages of a queue are deleted.
-func confirmLoss(c *cobra.Command, api *client.Client, what, name string) error {
-	ctx, cancel := context.WithTimeout(c.Context(), 3*time.Second)
-	defer cancel()
-	if q, err := api.Queue(ctx, name); err == nil && hasJobs(q) { // the deletion itself reports errors
-		c.PrintErrln(droppedCompensations)
-	}
-	return cli.Confirm(c, what, name)
+func addForceFlag(c *cobra.Command, force *bool) {
+	c.Flags().BoolVar(force, "force", false, "also delete compensations, which then never run, and once keys")
+	cli.IgnoreSetting(c.Flags(), "force")
 }
-
-func hasJobs(q client.QueueDetails) bool { return q.MessageCount > 0 }
-
-const droppedCompensations = `Warning: if jobs hold compensations (on_rollback), those are dropped, and not sent.
-To send them, first run "fastqueue stop QUEUE --state any", and wait until the compensations have run.`

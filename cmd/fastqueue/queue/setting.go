@@ -130,6 +130,7 @@ type queueFlags struct {
 	limitedBy       string
 	tags            []string
 	removeTags      []string
+	deleteUpTo      int64
 
 	topics, nonblockingTopics, removeSubscribers []string
 }
@@ -154,9 +155,11 @@ func (q *queueFlags) add(f *pflag.FlagSet, isNew bool) {
 	f.StringArrayVar(&q.tags, "tag", nil, "label of the queue, as NAME=VALUE; can be given several times")
 	f.StringSliceVar(&q.topics, "topics", nil, `all topics to which the queue subscribes, separated by commas; "" means none`)
 	if !isNew {
-		f.StringSliceVar(&q.nonblockingTopics, "nonblocking-topics", nil, "those of --topics whose messages the queue misses while it is full, instead of failing their sends")
+		f.StringSliceVar(&q.nonblockingTopics, "nonblocking-topics", nil, "those of --topics whose messages the queue misses beyond ten times --max-length, instead of failing their sends")
 		f.StringArrayVar(&q.removeSubscribers, "remove-subscriber", nil, "queue whose subscription to this topic ends; can be given several times")
 		f.StringArrayVar(&q.removeTags, "remove-tag", nil, "name of a tag to remove; can be given several times")
+		f.Int64Var(&q.deleteUpTo, "delete-up-to", 0, "number of waiting messages that the new settings may delete")
+		cli.IgnoreSetting(f, "delete-up-to")
 	}
 }
 
@@ -238,6 +241,8 @@ func (q *queueFlags) forUpdate(f *pflag.FlagSet) (u client.QueueUpdate, err erro
 		return u, err
 	case len(settings) == 0:
 		return u, errors.New("nothing to change: give a setting, such as --max-length or --max-attempts")
+	case q.deleteUpTo != 0:
+		u.DeleteUpTo = &q.deleteUpTo
 	}
 	return u, copyTo(&u, settings)
 }

@@ -248,6 +248,10 @@ var Explanations = map[string]explanation{
 	fsm.CodeJobStopped:       {http.StatusConflict, "The job is stopped, so no step with on_rollback or commit can begin. Return the job with Stopped."},
 	fsm.CodeStopTooLate: {http.StatusConflict, `The job cannot be rolled back, because its commit "{name}" has begun or succeeded. ` +
 		"Nothing was changed, and the job continues."},
+	fsm.CodeDeletesMessages: {http.StatusConflict, "The new settings of {name} would delete waiting messages: up to {count}. " +
+		"To confirm, repeat the update with delete_up_to, or make it once with \"fastqueue queue update {name} --delete-up-to {count}\" and the settings."},
+	fsm.CodeNeedsForce: {http.StatusConflict, "The queue may hold compensations, which would never run, or once keys, whose jobs a repeated send would run again. " +
+		"To run the compensations, stop their jobs and wait. To delete everything, use force=true (--force in commands)."},
 	fsm.CodeCompensationsHeld: {http.StatusConflict, "The job holds compensations or is in its commit. Nothing was changed. " +
 		"Stop it to roll it back, or cancel it with force to drop its compensations."},
 	fsm.CodeStillCommits: {http.StatusConflict, `The commit "{name}" can still take effect, because the job is not dead. Nothing was changed. ` +

@@ -47,8 +47,9 @@ export interface QueueSettings {
   delay?: number;
   /**
    * Jobs expire this long after they were sent, even if they are delayed or leased. Dead jobs stay.
-   * A change also applies to existing jobs. From 60 to 315,360,000 seconds (10 years). The value 0
-   * means that jobs never expire. Default: 0.
+   * A change also applies to existing jobs, so an update that would delete some needs `deleteUpTo`.
+   * From 60 to 315,360,000 seconds (10 years). The value 0 means that jobs never expire.
+   * Default: 0.
    */
   retention?: number;
   /**
@@ -141,8 +142,9 @@ export interface QueueSettings {
    * Up to 100 existing topics, of whose later jobs the queue gets copies. A new subscription needs
    * the `receive` permission on its topic. If the caller also has `manage` on the topic and the
    * queue is permanent, a new or existing subscription becomes blocking: a send to the topic fails
-   * while the queue is full. Otherwise the queue misses that job. An update replaces the whole
-   * list, and responses have it sorted. Default: none.
+   * while the queue is full. Otherwise a permanent queue takes copies up to ten times `maxLength`,
+   * and misses further jobs. An update replaces the whole list, and responses have it sorted.
+   * Default: none.
    */
   topics?: string[];
   /**
@@ -205,8 +207,9 @@ export interface GivenSettings extends Omit<QueueSettings, "deadLetterQueue" | "
    * Up to 100 existing topics, of whose later jobs the queue gets copies. A new subscription needs
    * the `receive` permission on its topic. If the caller also has `manage` on the topic and the
    * queue is permanent, a new or existing subscription becomes blocking: a send to the topic fails
-   * while the queue is full. Otherwise the queue misses that job. An update replaces the whole
-   * list, and responses have it sorted. Default: none.
+   * while the queue is full. Otherwise a permanent queue takes copies up to ten times `maxLength`,
+   * and misses further jobs. An update replaces the whole list, and responses have it sorted.
+   * Default: none.
    */
   topics?: readonly (string | { name: string })[];
 }
@@ -226,8 +229,9 @@ export interface QueueUpdate extends Omit<GivenSettings, FixedSetting> {
    */
   removeSubscribers?: readonly (string | { name: string })[];
   /**
-   * Those of `topics` whose jobs the queue misses while it is full, even if the caller manages the
-   * topic or the subscription has blocked so far. Only an update takes it. Default: none.
+   * Those of `topics` whose jobs the queue misses beyond ten times `maxLength`, even if the caller
+   * manages the topic or the subscription has blocked so far. Only an update takes it.
+   * Default: none.
    */
   nonblockingTopics?: readonly (string | { name: string })[];
   /**
@@ -235,6 +239,12 @@ export interface QueueUpdate extends Omit<GivenSettings, FixedSetting> {
    * it. Default: false.
    */
   liftPauses?: boolean;
+  /**
+   * How many waiting jobs this update may delete. An update fails with their number if its
+   * `retention` would delete more, or if it clears `onDead` while more notices wait. From 0 to
+   * 1,000,000,000,000. Only an update takes it. Default: 0.
+   */
+  deleteUpTo?: number;
 }
 
 /** @internal Nodes ignore unknown settings of a new queue, so the client checks the names. */
@@ -274,4 +284,4 @@ export const settingNames = [
 ];
 
 /** @internal The names that `update` accepts. */
-export const updateNames = [...settingNames, "removeSubscribers", "nonblockingTopics", "liftPauses"];
+export const updateNames = [...settingNames, "removeSubscribers", "nonblockingTopics", "liftPauses", "deleteUpTo"];

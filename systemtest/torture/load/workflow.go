@@ -230,7 +230,7 @@ func (o *owner) returnJob(ctx context.Context, f *flow, to string, redoNames ...
 
 func purgeQueue(name string) call {
 	return func(ctx context.Context, api *client.Client) error {
-		_, err := api.PurgeQueue(ctx, name)
+		_, err := api.PurgeQueue(ctx, name, client.Force(true))
 		return err
 	}
 }

@@ -105,7 +105,7 @@ func (l *Load) readRestoredFlows(ctx context.Context, api *client.Client, at his
 		return nil
 	}
 	for _, queue := range []string{partsQueue, movedPartsQueue, purgedPartsQueue, expiringPartsQueue} {
-		if _, err := api.PurgeQueue(ctx, queue); err != nil {
+		if _, err := api.PurgeQueue(ctx, queue, client.Force(true)); err != nil {
 			return err
 		}
 	}

@@ -42,8 +42,9 @@ class QueueSettings(TypedDict, total=False):
     From 0 to 900 seconds (15 minutes). Default: 0."""
     retention: int | timedelta
     """Jobs expire this long after they were sent, even if they are delayed or leased. Dead jobs
-    stay. A change also applies to existing jobs. From 60 to 315,360,000 seconds (10 years). The
-    value 0 means that jobs never expire. Default: 0."""
+    stay. A change also applies to existing jobs, so an update that would delete some needs
+    `delete_up_to`. From 60 to 315,360,000 seconds (10 years). The value 0 means that jobs never
+    expire. Default: 0."""
     wait_time: int | timedelta
     """How long a receive over HTTP without its own wait time waits for a job. Workers of this
     library ignore it. From 0 to 20 seconds. Default: 0."""
@@ -103,8 +104,9 @@ class QueueSettings(TypedDict, total=False):
     """Up to 100 existing topics, of whose later jobs the queue gets copies. A new subscription
     needs the `receive` permission on its topic. If the caller also has `manage` on the topic and
     the queue is permanent, a new or existing subscription becomes blocking: a send to the topic
-    fails while the queue is full. Otherwise the queue misses that job. An update replaces the whole
-    list, and responses have it sorted. Default: none."""
+    fails while the queue is full. Otherwise a permanent queue takes copies up to ten times
+    `max_length`, and misses further jobs. An update replaces the whole list, and responses have it
+    sorted. Default: none."""
     delete_when_idle: int | timedelta
     """Makes the queue temporary: it is deleted with its jobs when it has had no consumer for this
     long. `work` then fails with NotFoundError. From 10 to 604,800 seconds (7 days). The value 0
@@ -144,8 +146,13 @@ class QueueUpdate(QueueSettings, total=False):
     """The queues whose subscriptions to this topic end. They keep their jobs. Only an update takes
     it. Default: none."""
     nonblocking_topics: Sequence[str | Named]
-    """Those of `topics` whose jobs the queue misses while it is full, even if the caller manages
-    the topic or the subscription has blocked so far. Only an update takes it. Default: none."""
+    """Those of `topics` whose jobs the queue misses beyond ten times `max_length`, even if the
+    caller manages the topic or the subscription has blocked so far. Only an update takes it.
+    Default: none."""
     lift_pauses: bool
     """Whether to end the pauses that jobs have asked for, also those of groups. Only an update
     takes it. Default: False."""
+    delete_up_to: int
+    """How many waiting jobs this update may delete. An update fails with their number if its
+    `retention` would delete more, or if it clears `on_dead` while more notices wait. From 0 to
+    1,000,000,000,000. Only an update takes it. Default: 0."""

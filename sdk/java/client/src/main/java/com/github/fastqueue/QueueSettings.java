@@ -90,8 +90,9 @@ public final class QueueSettings {
 
   /**
    * Jobs expire this long after they were sent, even if they are delayed or leased. Dead jobs stay.
-   * A change also applies to existing jobs. From 60 to 315,360,000 seconds (10 years). The value 0
-   * means that jobs never expire. Default: 0.
+   * A change also applies to existing jobs, so an update that would delete some needs {@link
+   * #deleteUpTo}. From 60 to 315,360,000 seconds (10 years). The value 0 means that jobs never
+   * expire. Default: 0.
    */
   public QueueSettings retention(Duration time) {
     var seconds = Checks.wholeSeconds("retention", time);
@@ -239,8 +240,9 @@ public final class QueueSettings {
    * Up to 100 existing topics, of whose later jobs the queue gets copies. A new subscription needs
    * the {@code receive} permission on its topic. If the caller also has {@code manage} on the topic
    * and the queue is permanent, a new or existing subscription becomes blocking: a send to the
-   * topic fails while the queue is full. Otherwise the queue misses that job. An update replaces
-   * the whole list, and responses have it sorted. Default: none.
+   * topic fails while the queue is full. Otherwise a permanent queue takes copies up to ten times
+   * {@link #maxLength}, and misses further jobs. An update replaces the whole list, and responses
+   * have it sorted. Default: none.
    */
   public QueueSettings topics(String... names) {
     return put("topics", List.copyOf(new TreeSet<>(List.of(names))));
@@ -284,9 +286,9 @@ public final class QueueSettings {
   }
 
   /**
-   * Those of {@link #topics} whose jobs the queue misses while it is full, even if the caller
-   * manages the topic or the subscription has blocked so far. Only an update takes it. Default:
-   * none.
+   * Those of {@link #topics} whose jobs the queue misses beyond ten times {@link #maxLength}, even
+   * if the caller manages the topic or the subscription has blocked so far. Only an update takes
+   * it. Default: none.
    */
   public QueueSettings nonblockingTopics(String... names) {
     return put("nonblocking_topics", List.copyOf(new TreeSet<>(List.of(names))));
@@ -307,6 +309,15 @@ public final class QueueSettings {
    */
   public QueueSettings liftPauses(boolean isOn) {
     return put("lift_pauses", isOn);
+  }
+
+  /**
+   * How many waiting jobs this update may delete. An update fails with their number if its {@link
+   * #retention} would delete more, or if it clears {@link #onDead} while more notices wait. From 0
+   * to 1,000,000,000,000. Only an update takes it. Default: 0.
+   */
+  public QueueSettings deleteUpTo(long limit) {
+    return put("delete_up_to", limit);
   }
 
   /**

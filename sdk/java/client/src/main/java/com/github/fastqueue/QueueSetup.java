@@ -33,6 +33,9 @@ final class QueueSetup {
     if (fields.containsKey("nonblocking_topics")) {
       throw Errors.invalid("Only update takes nonblockingTopics.");
     }
+    if (fields.containsKey("delete_up_to")) {
+      throw Errors.invalid("Only update takes deleteUpTo.");
+    }
     if (fields.containsKey("lift_pauses")) {
       throw Errors.invalid("Only update takes liftPauses.");
     }

@@ -1,0 +1,61 @@
+package httpd
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+)
+
+// countLosses asks what a retention would delete, or a purge if retentionS is 0. During an upgrade,
+// the leader may not know the query, so the result is nil.
+func (s *Server) countLosses(ctx context.Context, r *request, retentionS uint32) (*fsmpb.Losses, error) {
+	if !s.node.HasLevel(fsm.LossLevel) {
+		return nil, nil
+	}
+	count := &fsmpb.CountLosses{Queue: r.queue, RetentionS: retentionS, NowMs: s.node.Now().UnixMilli()}
+	result, err := r.caller.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_CountLosses{CountLosses: count}})
+	return result.GetLosses(), err
+}
+
+// checkUpdate refuses an update that would delete more waiting messages than its caller allows.
+func (s *Server) checkUpdate(ctx context.Context, r *request, u *fsmpb.UpdateQueue, allowed int64) error {
+	var count uint64
+	if u.GetRetentionS() > 0 {
+		losses, err := s.countLosses(ctx, r, u.GetRetentionS())
+		if err != nil {
+			return err
+		}
+		count = losses.GetCount()
+	}
+	if u.OnDead != nil && *u.OnDead == "" && s.node.HasLevel(fsm.LossLevel) {
+		result, err := r.caller.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_GetQueue{GetQueue: &fsmpb.GetQueue{Name: r.queue}}})
+		if err != nil {
+			return err
+		}
+		count += result.GetQueue().GetPendingNotices()
+	}
+	if count > uint64(allowed) {
+		return &fsm.Error{Code: fsm.CodeDeletesMessages, Count: count, Names: []string{r.queue}}
+	}
+	return nil
+}
+
+// checkPurge refuses to delete compensations and once keys, unless the parameter force is true.
+// It returns checked_ms for the command.
+func (s *Server) checkPurge(ctx context.Context, r *request, forcesByDefault bool) (int64, error) {
+	p, err := r.parameters("force")
+	if err = cmp.Or(err, checkQueueInPath(r)); err != nil {
+		return 0, err
+	}
+	switch force := p.Get("force"); {
+	case force == "true", force == "" && forcesByDefault:
+		return 0, nil
+	case force != "false" && force != "":
+		return 0, apierror.Invalid("force", "be true or false")
+	}
+	losses, err := s.countLosses(ctx, r, 0)
+	return losses.GetCheckedMs(), err
+}
