@@ -59,13 +59,24 @@ type Cases struct {
 	StepPurchases, CallPurchases PurchaseCases
 
 	Limiters LimiterCases
+
+	LostRaces int // an operator's action was refused, because a worker or another operator came first
 }
 
 // Cases returns what the last call of Findings has counted.
 func (h *History) Cases() Cases {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.cases
+	cases := h.cases
+	cases.LostRaces = h.lostRaces
+	return cases
+}
+
+// AddLostRace counts a refused action of an operator. Its scenario checks the outcome itself.
+func (h *History) AddLostRace() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.lostRaces++
 }
 
 type caseCount struct {
@@ -118,6 +129,7 @@ func (c Cases) counts(level uint32) []caseCount {
 		{"stopped calls (I38)", c.StoppedCalls},
 		{"stopped restarts (I38)", c.StoppedRestarts},
 		{"replayed stops (I38)", c.ReplayedStops},
+		{"actions that lost a race (I44)", c.LostRaces},
 	}
 	return slices.Concat(all, ofSteps, c.StepPurchases.counts("steps"), c.CallPurchases.counts("calls"))
 }

@@ -98,6 +98,8 @@ const (
 	SlotBlocked  Kind = "I43 job of a member blocked by a full queue"
 	LimiterStuck Kind = "I43 members of a limiter stuck"
 	LimiterLost  Kind = "I43 job of a member lost"
+
+	StaleAction Kind = "I44 action on a job that had moved on"
 )
 
 // Finding is one violation of a guarantee.

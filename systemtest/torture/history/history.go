@@ -59,6 +59,7 @@ type History struct {
 	cases                      Cases // of the last call of Findings
 	pipeline                   *Pipeline
 	jobPauses                  []*JobPause
+	lostRaces                  int
 	limiters                   []*Limiter
 }
 
