@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
 	"html/template"
 	"maps"
 	"net/http"
@@ -11,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/fastqueue/fastqueue/fsm"
 )
 
 // maxFormBytes limits all forms but that of a message, and the requests that a page shows as commands.
@@ -39,6 +43,8 @@ var actionKinds = map[string]actionKind{
 	"add-member":      {"send", addMember},
 	"send":            {"send", sendMessages},
 	"retry":           {"manage", changeMessages},
+	"start":           {"manage", changeMessages},
+	"return":          {"manage", changeMessages},
 	"edit":            {"manage", editJob},
 	"rerun":           {"manage", changeMessages},
 	"redo":            {"manage", changeMessages},
@@ -172,6 +178,7 @@ func (p *page) act() (next string) {
 	values, err := url.ParseQuery(arguments)
 	maps.Copy(a.in, values)
 	a.in.Set("do", name)
+	a.in.Set("nonce", cmp.Or(a.in.Get("nonce"), rand.Text()))
 	if kind, ok := actionKinds[name]; !ok || err != nil {
 		err = invalid("This node does not know the action. Load the page again.")
 	} else if name != "send" && name != "edit" && len(p.Body) > maxFormBytes {
@@ -199,9 +206,20 @@ func (p *page) act() (next string) {
 // Attempt returns the idempotency key of a request whose outcome is unknown, or an empty text.
 func (a *action) Attempt() string { return a.in.Get("attempt") }
 
+// idempotencyKey stays the same if a user confirms a form again, because its response was lost.
+// A form gets its nonce when it opens, and a new one after its success.
+func (a *action) idempotencyKey() string {
+	sum := sha256.New()
+	for _, c := range a.calls {
+		body, _ := c.json() // the call reports an error
+		fmt.Fprintln(sum, a.in.Get("nonce"), c.path, body)
+	}
+	return fmt.Sprintf("%.16x", sum.Sum(nil))
+}
+
 // carryOut sends the requests and reports whether all have succeeded.
 func (a *action) carryOut() bool {
-	isRetry, attempt := a.Attempt() != "", cmp.Or(a.Attempt(), rand.Text())
+	isRetry, attempt := a.Attempt() != "", cmp.Or(a.Attempt(), a.idempotencyKey())
 	a.in.Del("attempt")
 	for i, c := range a.calls {
 		if a.Kind == "send" || a.Kind == "signal" || a.Kind == "stop-job" {
@@ -232,6 +250,9 @@ func (a *action) carryOut() bool {
 			a.in.Set("attempt", attempt)
 		case a.Unsure:
 			a.Problem += " Close this dialog and look at the page before you try again."
+		case a.in.Has("only") && (got.Code == fsm.CodeJobChanged || got.Code == fsm.CodeMessageNotFound):
+			m, _ := a.openJob()
+			a.Button, a.Problem = "", movedOn(m)
 		case i > 0:
 			a.Problem += " Before that, " + count(i, "request") + " succeeded."
 		case !isRetry:

@@ -2,6 +2,7 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"net/http"
@@ -61,10 +62,12 @@ type reply struct {
 	SecretKey   string `json:"secret_access_key"`
 	Token       string `json:"token"`
 	Next        string
+	Queue       string // to which a returned message has moved
 	Messages    []jsontext.Value
 	Failed      []struct{ Message string }
 	Successful  []struct {
 		ID        string `json:"MessageId"`
+		Queue     string
 		Duplicate bool
 		Warnings  []warning
 	}
@@ -111,7 +114,20 @@ func (r *reply) problem() string {
 	if len(r.Failed) > 0 {
 		text = r.Failed[0].Message
 	}
+	if found := apiField.FindStringSubmatch(text); found != nil {
+		text = cmp.Or(fieldLabels[found[1]], found[1]) + " must " + text[len(found[0]):]
+	}
 	return strings.TrimSuffix(text, ".") + "."
+}
+
+// apiField matches the start of a text such as "Entries[0].MessageBody must be ...".
+var apiField = regexp.MustCompile(`^(?:[\w\[\]]+\.)*(\w+)(?:\[\d+\])? must `)
+
+// fieldLabels has the names that forms show for the fields of the API.
+var fieldLabels = map[string]string{
+	"MessageBody": "The body", "MessageGroupId": "The group", "MessageDeduplicationId": "The deduplication key",
+	"DelaySeconds": "The delay in seconds", "ReadyAt": "The time of the delivery", "PerSecond": "Messages per second",
+	"Redo": "The steps to redo", "time_zone": "The time zone",
 }
 
 // rest describes the entries of a batch that have failed.

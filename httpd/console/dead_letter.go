@@ -78,6 +78,12 @@ func (c *cause) Conditions() []string {
 	}), "state:dead")
 }
 
+// Do returns the attributes of a button that acts on these messages, and on no other cause.
+func (c *cause) Do(kind string) template.HTMLAttr {
+	pairs := append(each("q", c.Conditions()), "all", "yes", "cause", c.Condition)
+	return c.Queue.page.Do(kind, c.Queue.Name, pairs...)
+}
+
 // Link returns the address of the list of these messages.
 func (c *cause) Link() string { return c.Queue.Link("", each("q", c.Conditions())...) }
 

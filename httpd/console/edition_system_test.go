@@ -31,7 +31,7 @@ func bulkStop(b *browser) {
 	b.sees("A retry continues the job, and a stop rolls it back.", "Technical")
 
 	b.open("/queue?name=holidays")
-	b.click("Select " + b.eval("$('tbody .pick input').value"))
+	b.click(b.eval("$('tbody .pick input').ariaLabel"))
 	b.click("Stop 1")
 	b.fill("reason", "withdrawn")
 	b.click("Stop 1 message")

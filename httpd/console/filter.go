@@ -226,22 +226,21 @@ func (f *filter) addTime(at time.Time, field, flag string) int64 {
 	return max(1, at.UnixMilli())
 }
 
-// selectsEnded reports whether the filter asks for dead or finished jobs. Other jobs change their
-// state all the time, so freeze would leave out some that the user has seen.
-func (f *filter) selectsEnded() bool {
-	state := f.query.GetState()
-	return state == fsmpb.MessageState_DEAD || isFinished(state)
+// canChange reports whether a message can begin or cease to match the filter.
+func (f *filter) canChange() bool {
+	q := f.query
+	return q.State != nil || q.Worker+q.Error+q.WaitName != "" || q.MinAttempts > 0 || fsm.LimitsSince(q)
 }
 
-// freeze leaves out the messages that have entered their state after a time, such as a job that has died since then.
-func (f *filter) freeze(atMS int64) {
-	if f.query.SinceBeforeMs != 0 && f.query.SinceBeforeMs <= atMS {
+// freeze lowers an upper limit on times of the query, so that it leaves out what happens after atMS.
+func (f *filter) freeze(atMS int64, limitMS *int64, field, flag string) {
+	if *limitMS != 0 && *limitMS <= atMS {
 		return
 	}
-	if i := slices.Index(f.flags, "--since-before"); i >= 0 && f.query.SinceBeforeMs != 0 {
+	if i := slices.Index(f.flags, flag); i >= 0 && *limitMS != 0 {
 		f.flags = slices.Delete(f.flags, i, i+2)
 	}
-	f.query.SinceBeforeMs = f.addTime(time.UnixMilli(atMS+1), "SinceBefore", "--since-before")
+	*limitMS = f.addTime(time.UnixMilli(atMS+1), field, flag)
 }
 
 // pastTime reads how long ago something was. Unless isAge, it also reads a date in the zone of now, or a

@@ -20,15 +20,16 @@ func TestBulkActionSparesJobsThatDieWhileItsDialogIsOpen(t *testing.T) {
 	}
 }
 
-func TestOnlyActionsOnDeadOrFinishedJobsSpareThoseThatChangeTheirState(t *testing.T) {
-	const form = "delete&all=yes&q=group:acme&count=2&asked=1924344000&opened=1924344000250"
-	for state, want := range map[string]bool{
-		"": false, "&q=ready": false, "&q=delayed": false, "&q=leased": false,
-		"&q=dead": true, "&q=done": true, "&q=finished": true,
+func TestBulkActionsSpareJobsThatChangeTheirState(t *testing.T) {
+	const form = "&all=yes&q=group:acme&count=2&asked=1924344000&opened=1924344000250"
+	for action, want := range map[string]string{
+		"delete": "SinceBefore", "delete&q=ready": "SinceBefore", "delete&q=leased": "SinceBefore", "delete&q=done": "SinceBefore",
+		"stop&q=delayed": "SinceBefore", "stop&q=waits-for:approval": "SinceBefore",
+		"stop": "SentBefore", // a stop of all jobs of a customer also takes the busy ones
 	} {
-		_, sent := confirmInQueue(t, form+state)
-		if wantTexts(t, sent, "--group acme"); strings.Contains(sent, "SinceBefore") != want {
-			t.Errorf("with %q, it sends %s", state, sent)
+		_, sent := confirmInQueue(t, action+form)
+		if wantTexts(t, sent, "--group acme", want); strings.Count(sent, "-before 2030") != 1 {
+			t.Errorf("%s sends %s", action, sent)
 		}
 	}
 }

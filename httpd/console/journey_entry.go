@@ -159,6 +159,9 @@ func (m *message) entrySteps() (steps []step) {
 			steps = append(steps, step{Ms: e.BeganMs, state: "delayed"})
 		}
 		s := entryStep(m.entryAt(i))
+		if isSignal(e) {
+			s.Text = m.aboutUnread(e) + s.Text
+		}
 		var woken []step
 		if e.Kind == fsmpb.StepKind_CALL {
 			s.Children, woken = childrenOf(e, outcomes)

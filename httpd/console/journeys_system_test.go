@@ -86,7 +86,7 @@ var journeys = []struct {
 	{"retry five first", func(b *browser) {
 		b.open("/dead-letters")
 		b.click("Retry 20 messages", "Retry 5 of 20")
-		b.sees("5 are ready again. Finished. So far, 0 have died again.")
+		b.sees("5 are ready again. Finished. So far, 0 have failed again, and 5 have not finished yet.")
 		b.has("payments", 5, 18)
 	}},
 	{"retry all with one error, and follow the task", func(b *browser) {
@@ -161,7 +161,9 @@ var journeys = []struct {
 		b.until("$('tbody tr').id == %q", top)
 	}},
 	{"pause and cancel a task", func(b *browser) {
-		b.click("Select all on this page", "Select all 500", "Retry 500", "Retry 500 messages")
+		b.kill("bulk", 500, "down")
+		b.open("/queue?name=bulk")
+		b.click("Select all on this page", "Select all 500", "Retry failed", "Retry 500 messages")
 		b.fill("rate", "1")
 		b.press("\r")
 		b.click("Pause the task", "Pause the task")
@@ -174,7 +176,8 @@ var journeys = []struct {
 		b.fill("typed", "50")
 		b.click("Purge 500")
 		b.sees("Type 500 to confirm.")
-		b.has("bulk", 500, 0)
+		q := b.details("bulk")
+		b.check(q.Ready+q.Dead == 500, q)
 		b.fill("typed", "500")
 		b.click("Purge 500")
 		b.has("bulk", 0, 0)
@@ -237,7 +240,7 @@ var journeys = []struct {
 	{"take the messages of a worker back", func(b *browser) {
 		b.lease("orders", 2, "stuck-7")
 		b.eval("$('.tabs a[href*=workers]').click()") // the navigation has a link with the same name
-		b.click("Return 2 messages", "Retry 2 messages")
+		b.click("Return 2 messages", "Return 2 messages")
 		b.has("orders", 2, 0)
 	}},
 	{"workers connect and leave", connectedWorkers},

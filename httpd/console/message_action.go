@@ -1,9 +1,9 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,7 +11,6 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
-	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 const (
@@ -19,6 +18,8 @@ const (
 	confirmFrom = 100
 	// trialSize is the number of messages that a retry offers to return first.
 	trialSize = 5
+	// versionLevel is the level from which the cluster knows IfVersion and OnlyFailed.
+	versionLevel = 7
 )
 
 // change is what happens to some messages.
@@ -30,7 +31,8 @@ type change struct {
 	result    string   // such as "deleted"
 }
 
-// changeMessages retries, redoes, reruns, moves, stops or deletes the selected messages, or all that match a filter.
+// changeMessages retries, starts, returns, redoes, reruns, moves, stops or deletes the selected
+// messages, or all that match a filter.
 func changeMessages(a *action) error {
 	q, err := a.page.queueNamed(a.in.Get("queue"))
 	if err != nil {
@@ -40,28 +42,36 @@ func changeMessages(a *action) error {
 	a.Text = "Each message becomes ready again, and its attempts start at 0."
 	lacksNames := false
 	switch a.Kind {
+	case "retry":
+		c.command[0] = "retry"
+		if a.page.Cluster.Level >= versionLevel {
+			c.fields["OnlyFailed"] = true
+		}
+	case "start":
+		a.Text = "The job becomes ready now, before the time for which it was scheduled."
+	case "return":
+		a.Danger, a.Text = true, "The worker loses its lease, and each message becomes ready again. "+
+			"If the worker is still alive, the job runs twice at the same time, and so does a commit step."
 	case "redo":
 		lacksNames = !c.addRedo(a)
 	case "move":
 		to := clip(fsm.MaxQueueNameBytes, a.ask(field{Name: "to", Label: "To the queue"}))
 		c = change{"ReturnMessage", object{"Queue": to}, []string{"return", q.Name, "--to", to}, "from " + q.Name, "moved to " + to}
-		a.Text = "Each message becomes ready in the other queue and keeps its ID."
+		a.Text = "Each message becomes ready in the other queue and keeps its ID. " +
+			"A job that waits keeps its wait, and one that waits for children does not move. " +
+			"A running job is taken from its worker."
 	case "stop":
 		c = a.stopOfMany(q)
 	case "rerun":
 		c = a.rerunOfMany(q)
 	case "delete":
 		c = change{"DeleteMessage", object{}, []string{"delete", q.Name}, "from " + q.Name, "deleted from " + q.Name}
-		a.Text, a.Cancel, a.Danger = "Nobody can bring a deleted message back.", "Keep them", true
+		a.Text, a.Cancel, a.Danger = a.aboutDelete(q), "Keep them", true
 	}
 	if a.Kind == "retry" || a.Kind == "redo" {
 		c.adaptRetry(a, q)
 	}
-	isTask := a.in.Has("all") && !a.in.Has("only") // the button of a single message ignores the selection
-	if !a.in.Has("only") {
-		a.Text += a.aboutWaits(q, isTask)
-	}
-	if isTask {
+	if a.in.Has("all") && !a.in.Has("only") { // the button of a single message ignores the selection
 		err = c.ofFilter(a, q)
 	} else {
 		err = c.ofSelection(a, q)
@@ -75,38 +85,118 @@ func changeMessages(a *action) error {
 	return err
 }
 
+// aboutDelete says whether a delete erases the messages.
+func (a *action) aboutDelete(q *queue) string {
+	const stays = " as cancelled, with its body. To erase it, delete it again in the tab \"Finished\"."
+	f, err := filterOf(a.in["q"], a.page.Now)
+	switch {
+	case err == nil && isFinished(f.query.GetState()):
+		return "This erases the bodies, steps and results of these jobs for good, and frees their keys."
+	case q.Settings.GetKeepFinishedS() > 0:
+		return "This queue keeps finished jobs, so a deleted job stays" + stays
+	}
+	return "A deleted message is gone for good. But if its send has asked to keep it, it stays" + stays
+}
+
 func (c change) ask(a *action, messages string) {
 	a.Button = capital(a.Kind) + " " + messages
 	a.Title = a.Button + " " + c.place + "?"
 }
 
-func (c change) ofSelection(a *action, q *queue) error {
-	ids := first(pageRows, a.in["id"])
-	if len(ids) == 0 {
-		return invalid("Select at least one message.")
+// ofSelection changes the jobs that the form names, and leaves out those that have moved on.
+func (c change) ofSelection(a *action, q *queue) (err error) {
+	refs := first(queryItems, a.in["id"])
+	selected := len(refs)
+	if selected <= pageRows { // the cluster checks them again, so a longer list needs no query for each
+		refs = slices.DeleteFunc(slices.Clone(refs), func(ref string) bool {
+			_, problem := a.shownJob(q, ref)
+			err = cmp.Or(err, problem)
+			return problem != nil
+		})
 	}
-	if c.ask(a, count(len(ids), "message")); len(ids) == 1 && a.Danger {
+	if len(refs) == 0 {
+		return cmp.Or(err, invalid("Select at least one message."))
+	} else if err != nil && !fsm.HasCode(err, fsm.CodeInvalid) {
+		return err
+	}
+	if n := selected - len(refs); n > 0 {
+		why := "moved on"
+		if a.Kind == "retry" {
+			why = "not failed, or moved on"
+		}
+		a.warning = "This leaves out " + plural(n, "selected job that has ", "selected jobs that have ") + why + "."
+		a.Text += " " + a.warning
+	}
+	if c.ask(a, count(len(refs), "message")); len(refs) == 1 && a.Danger {
 		a.Cancel = "Keep it"
+	} else if len(refs) >= confirmFrom && a.Danger {
+		a.Confirm = strconv.Itoa(len(refs))
 	}
 	if a.Kind == "stop" {
-		c.stopEach(a, q, ids)
+		c.stopEach(a, refs)
 		return nil
 	}
 	var entries []object
-	for i, id := range ids {
-		entry := object{"Id": strconv.Itoa(i), "MessageId": id}
-		maps.Copy(entry, c.fields)
-		entries = append(entries, entry)
+	var ids []string
+	for i, ref := range refs {
+		one := onJob(ref, maps.Clone(c.fields), c.command...)
+		one.body["Id"] = strconv.Itoa(i)
+		entries, ids = append(entries, one.body), append(ids, one.command[2])
+		a.calls = []call{one}
 	}
-	a.calls = []call{messageCall(q.Name, object{"Action": c.apiAction + "Batch", "Entries": entries}, slices.Insert(c.command, 2, ids...)...)}
+	a.calls[0].body = object{"Action": c.apiAction + "Batch", "Entries": entries}
+	if len(refs) > 1 { // a command takes a version only with one ID
+		a.calls[0].command = slices.Insert(c.command, 2, ids...)
+	}
 	a.finished = func(got *reply) {
 		a.done.Text = plural(len(got.Successful), "message is ", "messages are ") + c.result + got.rest()
+		if len(got.Successful) > 0 && a.Kind != "rerun" {
+			a.followTo(got.Successful[0].Queue)
+		}
 	}
 	return nil
 }
 
-// ofFilter starts a task. The dialog counts the messages once. The task handles no more than it has said. If the filter
-// asks for dead or finished jobs, the task also leaves out those that have died or finished since the dialog has opened.
+// followTo keeps the user on the page of a job that the action has moved to another queue.
+func (a *action) followTo(queue string) {
+	if queue != "" && a.page.Route == "/queue/message" {
+		a.next = link(a.page.Route, "name", queue, "id", a.jobID())
+	}
+}
+
+// countOnce counts the messages that the dialog is about. If the filter of a cause also matches
+// other causes, as "timeout" matches "timeout_db", the action becomes one on the cause's messages.
+func (a *action) countOnce(q *queue, f *filter) error {
+	cause := a.in.Get("cause")
+	n, exact, err := q.matching(f, maxItems)
+	mayHaveOthers := a.Kind == "retry" && f.query.GetState() != fsmpb.MessageState_DEAD
+	if err == nil && (mayHaveOthers || strings.HasPrefix(cause, "error:")) {
+		found, next, peekErr := q.peek(f.query, nil, maxItems)
+		wanted := slices.DeleteFunc(slices.Clone(found), func(m *message) bool {
+			return !m.HasFailed() || cause != "" && cause != "error:"+m.Reason().Prefix
+		})
+		switch {
+		case peekErr != nil:
+			return peekErr
+		case len(wanted) == len(found):
+		case len(wanted) > 0 && (cause != "" || a.page.Cluster.Level < versionLevel): // no filter can say it
+			a.in.Del("all")
+			a.in.Del("id")
+			for _, m := range first(queryItems, wanted) {
+				a.in.Add("id", m.Ref())
+			}
+		default:
+			n, exact = uint64(len(wanted)), next == nil
+		}
+	}
+	if a.in.Set("count", fmt.Sprint(n)); !exact {
+		a.in.Set("count", "all")
+	}
+	return err
+}
+
+// ofFilter starts a task. The dialog counts the messages once. The task handles no more than it has
+// said, and leaves out the messages that have arrived or moved on since the dialog has opened.
 func (c change) ofFilter(a *action, q *queue) error {
 	conditions := a.in["q"]
 	if !a.in.Has("asked") { // a condition on the time must not select more while the dialog is open
@@ -124,12 +214,10 @@ func (c change) ofFilter(a *action, q *queue) error {
 	}
 	if !a.in.Has("count") {
 		f.deletes = a.Kind == "delete" || a.Kind == "stop"
-		n, exact, err := q.matching(f, maxItems)
-		if err != nil {
+		if err := a.countOnce(q, f); err != nil {
 			return err
-		}
-		if a.in.Set("count", fmt.Sprint(n)); !exact {
-			a.in.Set("count", "all")
+		} else if !a.in.Has("all") {
+			return c.ofSelection(a, q)
 		}
 	}
 	n, messages := whole(a.in.Get("count")), "all matching messages"
@@ -138,6 +226,8 @@ func (c change) ofFilter(a *action, q *queue) error {
 	} else if a.in.Get("count") != "all" {
 		if f.deletes && f.query.Error != "" {
 			return invalid("No message matches any more. A " + a.Kind + " looks only at the beginning of each error.")
+		} else if a.Kind == "retry" {
+			return invalid("No message that matches has failed, so there is nothing to retry.")
 		}
 		return invalid("No message matches any more.")
 	}
@@ -153,11 +243,7 @@ func (c change) ofFilter(a *action, q *queue) error {
 	if (a.Kind == "retry" || a.Kind == "redo") && (n == 0 || n > trialSize) {
 		verb := capital(a.Kind)
 		choices := []pair{{"trial", fmt.Sprintf("%s %d first, and see whether they succeed", verb, trialSize)}, {"all", verb + " " + messages}}
-		how := "trial"
-		if slices.ContainsFunc(a.page.Tasks, func(t *fsmpb.Task) bool { return t.Create.Queue == q.Name && t.Create.Max == trialSize }) {
-			how = "all"
-		}
-		if a.ask(field{Name: "how", Label: "How many", Type: "radio", Value: how, Choices: choices}) == "trial" {
+		if a.ask(field{Name: "how", Label: "How many", Type: "radio", Value: "trial", Choices: choices}) == "trial" {
 			n, a.Button = trialSize, fmt.Sprintf("%s %d of %s", verb, trialSize, messages)
 		}
 		c.askForRate(a)
@@ -165,8 +251,11 @@ func (c change) ofFilter(a *action, q *queue) error {
 	if n > 0 {
 		c.fields["MaxNumberOfMessages"], c.command = n, append(c.command, "--max", fmt.Sprint(n))
 	}
-	if f.selectsEnded() {
-		f.freeze(int64(whole(a.in.Get("opened"))))
+	if opened := int64(whole(a.in.Get("opened"))); a.Kind == "stop" && !f.canChange() {
+		f.freeze(opened, &f.query.SentBeforeMs, "SentBefore", "--sent-before") // busy jobs must stop, too
+	} else {
+		f.freeze(opened, &f.query.SinceBeforeMs, "SinceBefore", "--since-before")
+		a.Text += " Messages that change their state before you confirm are left out."
 	}
 	c.fields["Action"], c.fields["Filter"] = c.apiAction, f.json
 	a.calls = []call{messageCall(q.Name, c.fields, append(c.command, f.flags...)...)}
@@ -210,79 +299,4 @@ func inWords(conditions []string) string {
 		}
 	}
 	return list(slices.Sorted(maps.Values(words)), "and")
-}
-
-func changeTask(a *action) error {
-	id, how := a.in.Get("task"), a.in.Get("how")
-	switch how {
-	case "pause", "resume":
-		a.sends(http.MethodPatch, apiPath("tasks", id), object{"paused": how == "pause"}, "task", how, id)
-		a.done.Text = "The task is " + how + "d"
-	case "cancel":
-		a.sends(http.MethodDelete, apiPath("tasks", id), nil, "task", how, id)
-		a.done.Text = "The task is cancelled"
-	default:
-		return invalid("A task can be paused, resumed or cancelled.")
-	}
-	a.Button = capital(how) + " the task"
-	a.Title, a.Text = a.Button+" in "+a.in.Get("queue")+"?", "Messages that it has handled stay as they are now."
-	return nil
-}
-
-// Progress returns the tasks that this page shows: the newest one of each queue.
-func (p *page) Progress() (tasks []*fsmpb.Task) {
-	seen := map[string]bool{}
-	for _, t := range slices.Backward(p.Tasks) {
-		if name := t.Create.Queue; !seen[name] && (p.Queue == nil || p.Queue.Name == name) {
-			seen[name], tasks = true, append(tasks, t)
-		}
-	}
-	return first(5, tasks)
-}
-
-// Reason completes "Cancelled" or "Paused" if the cluster has ended or paused a task.
-func (p *page) Reason(t *fsmpb.Task) string {
-	switch e := t.GetError(); e.GetCode() {
-	case "":
-		return ""
-	case fsm.CodeTargetNotFound:
-		return ", because there is no queue " + e.Queue
-	case fsm.CodeTargetFull:
-		return ", because the queue " + e.Queue + " is full"
-	case fsm.CodeQueueFull:
-		return ", because the queue or its quota is full. Resume the task when there is room"
-	case fsm.CodeOtherOrder:
-		return ", because only one of the two queues is a FIFO queue"
-	case fsm.CodeForbidden:
-		return ", because its creator lacks the right " + fsm.RightText(e.Missing)
-	case fsm.CodeNoSource:
-		return ", because a message did not die in a queue that still exists"
-	default:
-		return " with the error " + e.Code
-	}
-}
-
-// WarningOf returns the first warning of a task, or an empty text.
-func (p *page) WarningOf(t *fsmpb.Task) string {
-	if t.Warning == nil {
-		return ""
-	}
-	return warnedMessages(t.Warned) + " " + wire.WarningOf(t.Warning).Detail
-}
-
-// Outcome says how many messages of a finished retry have died again. It is empty for other tasks.
-func (p *page) Outcome(t *fsmpb.Task) string {
-	q := p.Find(t.Create.Queue)
-	if q == nil || t.EndedMs == 0 || t.Create.Return == nil || t.Create.Return.Queue != "" || t.Create.Return.Rerun || p.Lacks("receive", q.Name) != "" {
-		return ""
-	}
-	newest, more, err := q.peek(&fsmpb.MessageFilter{State: fsmpb.MessageState_DEAD.Enum()}, nil, queryItems)
-	if err != nil || more != nil && (len(newest) == 0 || newest[len(newest)-1].SinceMs > t.CreatedMs) {
-		return "It is not known whether they have succeeded."
-	}
-	again := slices.DeleteFunc(newest, func(m *message) bool {
-		hasOnlyNewAttempts := len(m.Failures) == 0 || m.Failures[max(0, len(m.Failures)-max(1, int(m.Attempts)))].ReceivedMs >= t.CreatedMs
-		return m.Number > t.Position || m.SinceMs < t.CreatedMs || !hasOnlyNewAttempts
-	})
-	return "So far, " + plural(len(again), "has", "have") + " died again."
 }

@@ -97,7 +97,10 @@ func (p *page) load() error {
 	if err != nil {
 		return err
 	}
-	p.Tasks = slices.DeleteFunc(tasks.GetTasks().GetTasks(), func(t *fsmpb.Task) bool { return t.EndedMs != 0 && p.Since(t.EndedMs) > time.Minute })
+	p.Tasks = slices.DeleteFunc(tasks.GetTasks().GetTasks(), func(t *fsmpb.Task) bool {
+		age := p.Since(t.EndedMs) // the outcome of a trial can take a while
+		return t.EndedMs != 0 && age > time.Minute && (!isTrial(t) || age > 15*time.Minute)
+	})
 	found, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_ListSchedules{ListSchedules: &fsmpb.ListSchedules{Limit: 99}}})
 	if err != nil {
 		return err

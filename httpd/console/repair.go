@@ -9,27 +9,48 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// CanEdit reports whether a retry could give the job another body.
+// CanEdit reports whether a return could give the job another body.
 func (m *message) CanEdit() bool {
 	waits := m.Waiting != nil || m.WaitsFor != 0
-	return !m.IsFinished() && m.State != fsmpb.MessageState_LEASED && !waits && !m.MustRollBack()
+	isIdle := !m.IsFinished() && m.State != fsmpb.MessageState_LEASED && !waits
+	return isIdle && !m.MustRollBack() && !(m.IsDeadChild() && m.ParentCall() != "")
 }
 
-// editJob retries a job with a corrected body.
+// CanRetry reports whether the job has failed, and a retry would run it again.
+func (m *message) CanRetry() bool { return m.HasFailed() && m.CanEdit() && m.ReplacedBy == 0 }
+
+// IsDeadChild reports whether the job's parent must repeat it. That is not so for a child that has
+// died while it cleaned up after its stop.
+func (m *message) IsDeadChild() bool {
+	hasDied := m.State == fsmpb.MessageState_DEAD || m.CanRedo() && m.retryQueue() == m.Source
+	return m.Message.GetParent() != nil && hasDied && !m.Stop.GetRecorded()
+}
+
+// editJob gives a job a corrected body, and retries it if it has failed.
 func editJob(a *action) error {
+	input := field{Name: "body", Label: "Body", Type: "textarea", Rows: 10}
 	m, err := a.openJob()
 	if err != nil {
+		if a.in.Has("body") { // the user may want to copy it
+			a.ask(input)
+		}
 		return err
 	}
-	a.Title, a.Button = "Retry job "+m.ID()+" with another body?", "Retry with this body"
+	a.Title, a.Button = "Retry job "+m.ID()+" in "+m.retryQueue()+" with another body?", "Retry with this body"
 	a.Text = "The job becomes ready now, and the old body is gone. It keeps its ID and its key."
+	if !m.HasFailed() {
+		a.Title, a.Button = "Change the body of job "+m.ID()+"?", "Save this body"
+		if m.Version != "" { // until an upgrade is finished, an edit starts the job
+			a.Text = "The old body is gone. The job keeps its time, its ID and its key."
+		}
+	}
 	if m.HasSteps() {
 		a.Text += " Saved steps do not run again, even if they have used the old body."
 	}
 	if m.IsCommitUnknown() {
 		a.Text += " The commit " + m.commitName() + " runs again, although an earlier try may have taken effect."
 	}
-	input := field{Name: "body", Label: "Body", Type: "textarea", Value: m.Content.Body, Rows: 10}
+	input.Value = m.Content.Body
 	if isCeleryTask(m.Content.Body) {
 		input.Hint = `In this Celery task, "args" and "kwargs" are only for display. To change the arguments, edit "body".`
 	}
@@ -44,9 +65,10 @@ func editJob(a *action) error {
 	if usesCRLF {
 		body = strings.ReplaceAll(strings.ReplaceAll(body, "\r\n", "\n"), "\n", "\r\n")
 	}
-	request := object{"Action": "ReturnMessage", "MessageId": m.ID(), "MessageBody": body}
-	a.calls = []call{messageCall(m.Queue.Name, request, "return", m.Queue.Name, m.ID(), "--body", body)}
-	a.done.Text = "The job is ready with its new body"
+	request := object{"Action": "ReturnMessage", "MessageBody": body}
+	a.calls = []call{onJob(a.in.Get("id"), request, "return", m.Queue.Name, "--body", body)}
+	a.done.Text = "The job has its new body"
+	a.finished = func(got *reply) { a.followTo(got.Queue) }
 	if m.IsJSON() && !jsontext.Value(body).IsValid() {
 		return invalid("The old body is JSON, but the new one is not. Check its quotes and commas.")
 	}
@@ -73,7 +95,7 @@ func (a *action) rerunOfMany(q *queue) change {
 		"A job is skipped if an open or newer job has its key."
 	isCancelled := false
 	if a.in.Has("only") {
-		m, _ := q.message(a.in.Get("id")) // the rerun itself reports a missing job
+		m, _ := q.message(a.jobID()) // the rerun itself reports a missing job
 		isCancelled = m != nil && m.State == fsmpb.MessageState_CANCELLED
 	} else if f, err := filterOf(a.in["q"], a.page.Now); err == nil {
 		isCancelled = f.query.GetState() == fsmpb.MessageState_CANCELLED

@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"crypto/rand"
 	"fmt"
 	"maps"
 	"net/url"
@@ -96,7 +97,7 @@ func sendForm(p *page) (data any, err error) {
 
 // formOf fills the form with a copy of a message, which may be nil.
 func formOf(queue string, m *message) url.Values {
-	form := url.Values{"queue": {queue}, "times": {"1"}, "priority": {"0"}}
+	form := url.Values{"queue": {queue}, "times": {"1"}, "priority": {"0"}, "nonce": {rand.Text()}}
 	if m != nil {
 		form.Set("body", m.Content.Body)
 		form.Set("group", m.Message.Group)
@@ -159,6 +160,7 @@ func (a *action) keep() (*int64, error) {
 
 // delivery says when a message is ready. The zero value means as the queue says.
 type delivery struct {
+	isNow   bool // even if the queue has a delay
 	seconds int64
 	at      string // in the form of RFC 3339
 }
@@ -167,7 +169,7 @@ type delivery struct {
 func parseDelivery(text string, now time.Time) (delivery, error) {
 	text = strings.TrimSpace(text)
 	if text == "" || strings.EqualFold(text, "now") {
-		return delivery{}, nil
+		return delivery{isNow: text != ""}, nil
 	}
 	if strings.ContainsAny(text[1:], "-:/") {
 		at, err := input.NextTime(text, now)
@@ -186,7 +188,7 @@ func parseDelivery(text string, now time.Time) (delivery, error) {
 	case delay < 0:
 		return delivery{}, invalid("Write the delivery as a delay such as 90s, 15m or 7d, without a minus sign.")
 	}
-	return delivery{seconds: int64(delay.Seconds())}, nil
+	return delivery{isNow: delay < time.Second, seconds: int64(delay.Seconds())}, nil
 }
 
 func (a *action) describeSend(when delivery, times int) {
@@ -198,6 +200,10 @@ func (a *action) describeSend(when delivery, times int) {
 		}
 	}
 	option("DelaySeconds", "--delay", when.seconds)
+	q := a.page.Find(queue)
+	if when.isNow && (q == nil || q.IsTopic() || q.Settings.GetDelayS() > 0) { // a FIFO queue refuses even 0
+		m["DelaySeconds"], command = 0, append(command, "--delay", "0")
+	}
 	option("ReadyAt", "--at", when.at)
 	option("Priority", "--priority", integer(a.in.Get("priority")))
 	option("MessageGroupId", "--group", a.in.Get("group"))

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"fmt"
 	"html/template"
 	"slices"
 	"strings"
@@ -33,48 +32,66 @@ func (p *page) DoSignal(m *message) template.HTMLAttr {
 			return disabled
 		}
 	}
-	return p.Do("signal", m.Queue.Name, "id", m.ID())
-}
-
-// openJob reads the unfinished job of an action. Dialogs do so again when the user confirms them.
-func (a *action) openJob() (*message, error) {
-	q, err := a.page.queueNamed(a.in.Get("queue"))
-	if err != nil {
-		return nil, err
-	}
-	m, err := q.message(a.in.Get("id"))
-	if err == nil && (m == nil || m.IsFinished() || m.MovedTo() != "") {
-		return nil, invalid("The job has finished or moved in the meantime.")
-	}
-	return m, err
+	return m.Do("signal")
 }
 
 func signalJob(a *action) error {
-	queue, id := a.in.Get("queue"), a.in.Get("id")
-	if !a.in.Has("name") && a.Attempt() == "" { // a repeated request gets its stored result, even if the job has finished since
+	var awaited []string
+	a.Title = "Send a signal to job " + clip(16, a.jobID()) + "?"
+	a.Text = "The job waits for no signal now. The signal stays until the job waits for its name."
+	if a.Attempt() == "" { // a repeated request gets its stored result, even if the job has finished since
 		m, err := a.openJob()
 		if err != nil {
 			return err
 		}
 		if m.WaitsForSignal() {
-			a.in.Set("name", m.Waiting.Name)
+			awaited, a.Text = m.WaitNames(), "The job waits for "+m.Awaited()+", and continues with this signal."
 		}
 	}
-	a.Title, a.Button = "Send a signal to job "+clip(16, id)+"?", "Send the signal"
-	a.Text = "If the job waits for this name, it continues. Otherwise the signal stays until the job waits for it."
-	name := a.ask(field{Name: "name", Label: "Name"})
+	a.Button = "Send the signal"
+	name := a.in.Get("awaited")
+	if len(awaited) > 0 {
+		choice := field{Name: "awaited", Label: "Name", Value: awaited[0]}
+		for _, name := range awaited {
+			choice.Choices = append(choice.Choices, pair{name, name})
+		}
+		choice.Choices = append(choice.Choices, pair{"", "Another name"})
+		name = a.ask(choice)
+	}
+	if name == "" {
+		name = strings.TrimSpace(a.ask(field{Name: "name", Label: "Name"}))
+	}
+	if len(awaited) > 0 && name != "" && !slices.Contains(awaited, name) {
+		a.Confirm, a.Text = "send", "The job waits for "+list(awaited, "or")+", and not for "+clip(80, name)+". "+
+			"This signal does not end its wait, and stays unread until the job waits for exactly this name."
+	} else {
+		a.in.Del("typed") // for a name that the user has corrected since, or with a repeated request
+	}
 	value, err := signalValue(a.ask(field{Name: "value", Label: "Value", Type: "textarea",
 		Hint: `Optional. JSON such as true or {"by": "ada"}. Other text is sent as a JSON string.`}))
-	command := []string{"signal", queue, id, name}
+	command := []string{"signal", a.in.Get("queue"), name}
 	if value != "" {
 		command = append(command, value)
 	}
-	a.calls = []call{messageCall(queue, object{"Action": "SignalMessage", "MessageId": id, "Name": name, "Value": value}, command...)}
+	a.calls = []call{onJob(a.in.Get("id"), object{"Action": "SignalMessage", "Name": name, "Value": value}, command...)}
 	a.done.Text = "The job has the signal " + name
 	if name == "" {
 		return invalid("Enter the name of the signal.")
 	}
 	return err
+}
+
+// aboutUnread returns a remark on a signal that the job is known not to have read, or an empty text.
+func (m *message) aboutUnread(signal *fsmpb.Step) string {
+	for _, e := range m.Steps {
+		if e.Kind == fsmpb.StepKind_TIMEOUT && e.BeganMs < signal.AtMs && signal.AtMs < e.AtMs {
+			return "(unread when the wait for " + e.Name + " timed out) "
+		}
+	}
+	if signal.AtMs > m.SinceMs && m.State != fsmpb.MessageState_LEASED {
+		return "(unread) "
+	}
+	return ""
 }
 
 // signalValue returns the JSON for a text, because the libraries parse the value of a signal. The command line has the same rule.
@@ -95,15 +112,15 @@ func endWait(a *action) error {
 	if err != nil {
 		return err
 	}
-	if m.EndOfWait() == "" || fmt.Sprint(m.SinceMs) != a.in.Get("since") {
-		return invalid("This wait has ended in the meantime.")
+	if m.EndOfWait() == "" {
+		return invalid(movedOn(m))
 	}
 	name := clip(fsm.MaxStepNameBytes, m.Awaited())
 	a.Button, a.Title, a.Text = m.EndOfWait(), "End the wait "+name+" now?", "The job continues as if the time were over."
 	if m.WaitsForSignal() {
 		a.Title, a.Text = "Let "+name+" time out now?", "The job continues as if no signal had come in time. If its code does not expect that, it dies or rolls back."
 	}
-	a.calls = []call{messageCall(m.Queue.Name, object{"Action": "ReturnMessage", "MessageId": m.ID()}, "return", m.Queue.Name, m.ID())}
+	a.calls = []call{onJob(a.in.Get("id"), object{"Action": "ReturnMessage"}, "return", m.Queue.Name)}
 	a.done.Text = "The job no longer waits for " + name
 	return nil
 }
@@ -125,19 +142,19 @@ func cancelJob(a *action) error {
 	if m.CanStop() && !m.isCommitting() {
 		a.Text += " To let the job clean up, choose Stop instead."
 	}
-	c := change{fields: object{"Action": "DeleteMessage", "MessageId": m.ID()}, command: []string{"delete", m.Queue.Name, m.ID()}}
+	c := change{fields: object{"Action": "DeleteMessage"}, command: []string{"delete", m.Queue.Name}}
 	if m.needsForce() {
 		a.Text = "This drops " + m.compensations() + " for good, so the job can no longer roll back. " + a.Text
 		a.Button, a.Confirm = "Cancel without a rollback", forceWord
 		c.fields["Force"], c.command = true, append(c.command, "--force")
 	} else if a.in.Has("typed") {
 		a.Button = ""
-		return invalid("The job has left its commit in the meantime. Look at it again.")
+		return invalid(movedOn(m))
 	}
 	if slices.ContainsFunc(m.Steps, func(e *fsmpb.Step) bool { return isSignal(e) && e.Sent > 0 }) {
 		c.askToKeepSignals(a, "Drop the sends that the job has not read", "Keep them, and start a new job with them")
 	}
-	a.calls = []call{messageCall(m.Queue.Name, c.fields, c.command...)}
+	a.calls = []call{onJob(a.in.Get("id"), c.fields, c.command...)}
 	a.done.Text = "The job is cancelled"
 	return nil
 }
@@ -152,30 +169,33 @@ func (c *change) askToKeepSignals(a *action, drop, keep string) {
 	}
 }
 
-// adaptRetry adds to a retry or redo what only jobs with steps need.
+// adaptRetry adds to a retry or redo what only dead letters and jobs with steps need.
 func (c *change) adaptRetry(a *action, q *queue) {
 	mayHaveSignals := true
 	if a.in.Has("only") {
-		m, _ := q.message(a.in.Get("id")) // the retry itself reports a missing job
+		m, _ := q.message(a.jobID()) // the retry itself reports a missing job
 		mayHaveSignals = m != nil && m.CanRedo() && slices.ContainsFunc(m.Steps, isSignal)
 		if m != nil && m.IsCommitUnknown() {
 			a.Text += " The commit " + m.commitName() + " runs again, although an earlier try may have taken effect."
 		}
+		if m != nil && m.retryQueue() != q.Name {
+			c.place, c.result = "in "+m.Source, "ready again in "+m.Source
+		}
+	} else if len(a.page.queuesWith(func(source *queue) bool { return source.Settings.GetDeadLetterQueue() == q.Name })) > 0 {
+		c.place = "from " + q.Name
+		a.Text += " A dead letter goes back to the queue in which it has died."
 	}
 	if mayHaveSignals || a.in.Has("signals") {
 		c.askToKeepSignals(a, "If a job has died of a signal, drop that signal", "Keep it, because the handler can now read it")
 	}
 }
 
-// aboutWaits returns what a retry or a move does to the jobs of a queue that wait.
-func (a *action) aboutWaits(q *queue, isTask bool) string {
-	switch {
-	case q.Waiting == 0 || a.Kind == "delete" || a.Kind == "redo" || a.Kind == "rerun" || a.Kind == "stop":
-		return ""
-	case a.Kind == "move":
-		return " A job that waits keeps its wait, and one that waits for children does not move."
-	case isTask:
-		return " Jobs that wait for a time, a signal or children are skipped."
+// retryQueue returns where a retried job runs. A dead letter goes back to its source, unless the
+// handler of the dead-letter queue has saved a step.
+func (m *message) retryQueue() string {
+	isHandled := func(e *fsmpb.Step) bool { return e.SavedIn == m.Queue.Name && e.Kind != fsmpb.StepKind_SIGNAL }
+	if m.Source == "" || slices.ContainsFunc(m.Steps, isHandled) {
+		return m.Queue.Name
 	}
-	return " A job that waits for a time continues now, and one that waits for a signal times out."
+	return m.Source
 }

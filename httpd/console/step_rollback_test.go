@@ -93,17 +93,17 @@ func TestNoRedoOfASuccessWithOptions(t *testing.T) {
 func TestOnlyAnInformedUserForces(t *testing.T) {
 	for _, c := range []struct{ job, form, command, problem string }{
 		{"DEAD HELD", "stop-job", "stop q 2f", ""},
-		{"DEAD COMMITTING", "stop-job", "", "has died in its commit"},
-		{"DEAD COMMITTING", "stop-job&force=9", "", "Type force"},
-		{"DEAD COMMITTING", "stop-job&force=9&typed=force", "stop q 2f --force", ""},
-		{"DEAD COMMITTING", "stop-job&force=7&typed=force", "", "may have run again"},
-		{"DEAD COMMITTED", "stop-job&force=9&typed=force", "", "may have run again"},
+		{"DEAD COMMITTING", "stop-job", "", "has moved on"},
+		{"DEAD COMMITTING", "stop-job&force=yes&since=9", "", "Type force"},
+		{"DEAD COMMITTING", "stop-job&force=yes&since=9&typed=force", "stop q 2f --force", ""},
+		{"DEAD COMMITTING", "stop-job&force=yes&since=7&typed=force", "", "has moved on"},
+		{"DEAD COMMITTED", "stop-job&force=yes&since=9&typed=force", "", "has moved on"},
 		{"READY HELD", "cancel-job", "", "Type force"},
 		{"READY HELD", "cancel-job&typed=force&signals=keep", "delete q 2f --force --keep-signals", ""},
-		{"READY COMMITTED", "cancel-job&typed=force", "", "in the meantime"},
+		{"READY COMMITTED", "cancel-job&typed=force", "", "has moved on"},
 		{"READY COMMITTED", "cancel-job", "delete q 2f", ""},
-		{"DEAD HELD", "retry&only=yes&signals=keep", "return q 2f --keep-signals", ""},
-		{"DEAD HELD", "retry&only=yes", "return q 2f", ""},
+		{"DEAD HELD", "retry&only=yes&signals=keep", "retry q 2f --keep-signals", ""},
+		{"DEAD HELD", "retry&only=yes", "retry q 2f", ""},
 		{"READY HELD", "signal&name=go", "signal q 2f go", ""},
 	} {
 		p, command := pageOfJob(checkout(c.job), fsmpb.Verb_MANAGE), ""

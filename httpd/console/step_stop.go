@@ -1,7 +1,6 @@
 package console
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -61,30 +60,28 @@ func (a *action) askForStopReason() string {
 }
 
 func stopJob(a *action) error {
-	isForced := a.in.Has("force") // its value is the time of the death that the page has shown
-	if a.Attempt() == "" {        // a repeated request gets its stored result, even if the job has finished since
+	isForced := a.in.Has("force")
+	if a.Attempt() == "" { // a repeated request gets its stored result, even if the job has finished since
 		m, err := a.openJob()
 		if err != nil {
 			return err
 		}
 		switch {
-		case isForced && (!m.IsCommitUnknown() || fmt.Sprint(m.SinceMs) != a.in.Get("force")):
-			return invalid("The job has changed in the meantime, so its commit may have run again.")
+		case isForced && !m.IsCommitUnknown(), !isForced && !m.takesStop():
+			return invalid(movedOn(m))
 		case isForced:
 			a.Text = "The commit " + m.commitName() + " may have taken effect. First ask the system that it calls. " +
 				"The job sends " + m.compensations() + " in either case, so you could refund an order that has shipped."
-		case !m.takesStop():
-			return invalid("The job has been stopped in the meantime, or has died in its commit.")
 		case m.Rollback.GetState() == fsmpb.RollbackState_COMMITTED:
 			a.Text = m.AboutRollback() + " " + m.AboutStop()
 		default:
 			a.Text = m.AboutStop()
 		}
 	}
-	queue, id := a.in.Get("queue"), a.in.Get("id")
+	queue, id := a.in.Get("queue"), a.jobID()
 	a.Title = "Stop job " + clip(16, id) + "?"
 	a.Button, a.Cancel, a.Danger = "Stop the job", "Keep it", true
-	body, command := object{"Action": "StopMessage", "MessageId": id}, []string{"stop", queue, id}
+	body, command := object{"Action": "StopMessage"}, []string{"stop", queue}
 	if isForced {
 		a.Title, a.Button, a.Confirm = "Force job "+clip(16, id)+" to roll back?", "Roll back", forceWord
 		body["Force"], command = true, append(command, "--force")
@@ -92,7 +89,7 @@ func stopJob(a *action) error {
 	if reason := a.askForStopReason(); reason != "" {
 		body["Reason"], command = reason, append(command, "--reason", reason)
 	}
-	a.calls = []call{messageCall(queue, body, command...)}
+	a.calls = []call{onJob(a.in.Get("id"), body, command...)}
 	a.done.Text = "The job has got the stop"
 	return nil
 }

@@ -35,20 +35,20 @@ func (a *action) stopOfMany(q *queue) change {
 }
 
 // stopEach sends one request for each job, because stops have no batch. Like a task, it skips the
-// jobs that have finished or committed.
-func (c change) stopEach(a *action, q *queue, ids []string) {
-	for _, id := range ids {
-		body := object{"Action": c.apiAction, "MessageId": id}
+// jobs that have moved on.
+func (c change) stopEach(a *action, refs []string) {
+	for _, ref := range refs {
+		body := object{"Action": c.apiAction}
 		maps.Copy(body, c.fields)
-		a.calls = append(a.calls, messageCall(q.Name, body, slices.Insert(slices.Clone(c.command), 2, id)...))
+		a.calls = append(a.calls, onJob(ref, body, c.command...))
 	}
-	a.skips = []string{fsm.CodeMessageNotFound, fsm.CodeStopTooLate}
+	a.skips = []string{fsm.CodeMessageNotFound, fsm.CodeStopTooLate, fsm.CodeJobChanged}
 	skipped := 0
 	a.finished = func(got *reply) {
 		if got.Code != "" {
 			skipped++
 		}
-		a.done.Text = plural(len(ids)-skipped, "message is ", "messages are ") + c.result
+		a.done.Text = plural(len(refs)-skipped, "message is ", "messages are ") + c.result
 		if skipped > 0 {
 			a.done.Text += ". " + plural(skipped, "was", "were") + " skipped, because the stop came too late"
 		}

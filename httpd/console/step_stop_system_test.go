@@ -76,7 +76,7 @@ func signalsAndNotices(b *browser) {
 	b.click("Send 1 message")
 	b.sees("1 as a signal for the job with this key")
 	b.open("/queue/message?name=trolleys&id=" + id)
-	b.sees("message from a send by admin")
+	b.sees("message (unread) from a send by admin")
 	b.click("Stop", "Stop the job")
 	b.sees("Stop requested by admin. The job has died, so it keeps the stop for its retry.")
 

@@ -112,7 +112,7 @@ func TestThePageOfARun(t *testing.T) {
 	}{
 		{waits(kindSignal, 3_600_000), fsmpb.Verb_MANAGE,
 			"Waits for approval until 01:00:00 UTC. Message|Send signal Time out now Stop Cancel|q=waits-for%3Aapproval", "Retry|Restarted|disabled"},
-		{waits(kindSignal, 0), fsmpb.Verb_SEND, `Waits for approval. Message|value="signal?id=2f&amp;queue=q" >`, "until"},
+		{waits(kindSignal, 0), fsmpb.Verb_SEND, `Waits for approval. Message|queue=q&amp;since=20" >`, "until"},
 		{waits(kindSleep, 9_000), fsmpb.Verb_MANAGE, "Continue now", "Time out now"},
 		{&fsmpb.PeekedMessage{State: stateDelayed, SinceMs: 7, Steps: call, Waiting: &fsmpb.Waiting{Kind: kindCall, Children: 2, Open: 1}}, fsmpb.Verb_MANAGE,
 			"Waits for 1 of 2 children.|Step charge by w1 &#34;&lt;img src=x&gt;&#34;|in print Void 1 done and 1 failed 31 dead: no paper Void failed|" +
@@ -141,19 +141,20 @@ func TestThePageOfARun(t *testing.T) {
 
 func TestButtonsOfAWaitingJob(t *testing.T) {
 	for form, want := range map[string]string{
-		"do=signal":                         "Action:SignalMessage MessageId:2f Name:approval Value:]",
-		"do=signal&name=a&value=+true+":     "Name:a Value:true] [signal q 2f a true]",
-		"do=signal&name=a&value=yes,+%22a":  `Value:"yes, \"a"]`,
-		"do=signal&name=a&value={by:+ada}":  "not valid JSON",
-		"do=signal&name=":                   "Enter the name",
-		"do=end-wait&since=20":              "map[Action:ReturnMessage MessageId:2f]",
-		"do=end-wait&since=19":              "This wait has ended",
-		"do=cancel-job":                     "map[Action:DeleteMessage MessageId:2f]",
-		"do=cancel-job&id=not+a+message+ID": "has finished or moved",
+		"do=signal": "Action:SignalMessage MessageId:2f Name:approval Value:]",
+		"do=signal&awaited=&name=+a+&value=+true+": "Name:a Value:true] [signal q 2f a true]",
+		"do=signal&value=yes,+%22a":                `Value:"yes, \"a"]`,
+		"do=signal&value={by:+ada}":                "not valid JSON",
+		"do=signal&id=2f:v1":                       "IfVersion:v1",
+		"do=signal&awaited=&name=":                 "Enter the name",
+		"do=end-wait&since=20":                     "map[Action:ReturnMessage MessageId:2f]",
+		"do=end-wait&since=19":                     "Now it waits for approval",
+		"do=cancel-job":                            "map[Action:DeleteMessage MessageId:2f]",
+		"do=cancel-job&id=not+a+message+ID":        "has finished or left the queue",
 	} {
 		in, _ := url.ParseQuery(form + "&queue=q&id=2f")
 		job := &fsmpb.PeekedMessage{State: stateDelayed, SinceMs: 20, Waiting: &fsmpb.Waiting{Kind: kindSignal, Name: "approval"}}
-		a := &action{page: pageOfJob(job, fsmpb.Verb_MANAGE), in: in}
+		a := &action{page: pageOfJob(job, fsmpb.Verb_MANAGE), Kind: in.Get("do"), in: in}
 		err := actionKinds[in.Get("do")].describe(a)
 		got := fmt.Sprint(err)
 		if err == nil {

@@ -19,7 +19,7 @@ import (
 func TestDeliveryIsADelayOrATime(t *testing.T) {
 	now := time.Date(2030, 12, 24, 12, 0, 0, 0, time.FixedZone("", 3600))
 	for text, want := range map[string]string{
-		"": "map[Id:0 MessageBody:b]] send q -- b", " Now": "send q -- b", "1d12h": "DelaySeconds:129600", "600.0": "--delay 600", "2 weeks": "--delay 1209600",
+		"": "map[Id:0 MessageBody:b]] send q -- b", " Now": "send q --delay 0 -- b", "0": "DelaySeconds:0", "1d12h": "DelaySeconds:129600", "600.0": "--delay 600", "2 weeks": "--delay 1209600",
 		"18:00": "ReadyAt:2030-12-24T18:00:00+01:00", "2030-12-25T10:00Z": "--at 2030-12-25T10:00:00Z", "2030-12-25 10:00": "--at 2030-12-25T10:00:00+01:00",
 		"2030-12-23 10:00": "in the past", "2031-02-30 10:00": "no such day", "-5": "a delay such as", "1M": "minutes or months",
 	} {

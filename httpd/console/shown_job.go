@@ -1,0 +1,94 @@
+package console
+
+import (
+	"fmt"
+	"html/template"
+	"strings"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// An action applies only to the job as its page has shown it. So buttons and checkboxes name a job
+// with its version, and the cluster refuses the action if the job has another one by then. Dialogs
+// also compare the job themselves, to tell the user early. Until an upgrade is finished, jobs have
+// no version, and only the time at which they have entered their state shows a change.
+
+// Ref returns the ID of the job, followed by a colon and its version if it has one.
+func (m *message) Ref() string { return strings.TrimSuffix(m.ID()+":"+m.Version, ":") }
+
+// Do returns the attributes of a button that acts on this job. Names and values can follow.
+func (m *message) Do(kind string, pairs ...string) template.HTMLAttr {
+	pairs = append(pairs, "id", m.Ref(), "since", fmt.Sprint(m.SinceMs), "only", "yes")
+	return m.Queue.page.Do(kind, m.Queue.Name, pairs...)
+}
+
+// HasFailed reports whether the job is dead, an idle dead letter, or in its backoff.
+func (m *message) HasFailed() bool {
+	return m.Failed || m.State == fsmpb.MessageState_DEAD || m.CanRedo() // older leaders lack Failed
+}
+
+// shownJob reads a job of the action. It also returns an error if the job has moved on.
+func (a *action) shownJob(q *queue, ref string) (*message, error) {
+	id, version, _ := strings.Cut(ref, ":")
+	m, err := q.message(id)
+	if err != nil {
+		return nil, err
+	}
+	allowsNewSteps := a.Kind == "signal" || a.Kind == "stop" || a.Kind == "stop-job"
+	switch {
+	case m == nil, m.MovedTo() != "", m.IsFinished() != (a.Kind == "rerun"),
+		a.in.Has("since") && a.in.Get("since") != fmt.Sprint(m.SinceMs),
+		version != "" && version != m.Version && !allowsNewSteps:
+		return m, invalid(movedOn(m))
+	case a.Kind == "retry" && !m.HasFailed():
+		return m, invalid("Only a job that has failed can be retried. This one " + m.doing() + ".")
+	}
+	return m, nil
+}
+
+// openJob is shownJob for an action on one job. Dialogs call it again when the user confirms them.
+func (a *action) openJob() (*message, error) {
+	q, err := a.page.queueNamed(a.in.Get("queue"))
+	if err != nil {
+		return nil, err
+	}
+	return a.shownJob(q, a.in.Get("id"))
+}
+
+// jobID returns the ID of the job of an action on one job.
+func (a *action) jobID() string {
+	id, _, _ := strings.Cut(a.in.Get("id"), ":")
+	return id
+}
+
+// onJob returns the request that changes a job, provided that the job still has the version in ref.
+// command lacks the ID, which follows its name and the queue.
+func onJob(ref string, body object, command ...string) call {
+	id, version, _ := strings.Cut(ref, ":")
+	body["MessageId"], command = id, append([]string{command[0], command[1], id}, command[2:]...)
+	if version != "" {
+		body["IfVersion"], command = version, append(command, "--if-version", version)
+	}
+	return messageCall(command[1], body, command...)
+}
+
+func movedOn(m *message) string {
+	return "The job has moved on, so this changes nothing. Now it " + m.doing() + "."
+}
+
+// doing completes a sentence that begins with "The job". m is nil if the queue does not have it.
+func (m *message) doing() string {
+	switch {
+	case m == nil:
+		return "has finished or left the queue"
+	case m.MovedTo() != "":
+		return "is in " + m.MovedTo()
+	case m.isCommitting() && m.State == fsmpb.MessageState_LEASED:
+		return "runs its commit " + m.commitName()
+	case m.Waiting != nil:
+		return "waits for " + m.Awaited()
+	case m.Remark() != "":
+		return "is " + m.StateName() + " (" + m.Remark() + ")"
+	}
+	return "is " + m.StateName()
+}

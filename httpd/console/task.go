@@ -1,0 +1,107 @@
+package console
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
+)
+
+func changeTask(a *action) error {
+	id, how := a.in.Get("task"), a.in.Get("how")
+	switch how {
+	case "pause", "resume":
+		a.sends(http.MethodPatch, apiPath("tasks", id), object{"paused": how == "pause"}, "task", how, id)
+		a.done.Text = "The task is " + how + "d"
+	case "cancel":
+		a.sends(http.MethodDelete, apiPath("tasks", id), nil, "task", how, id)
+		a.done.Text = "The task is cancelled"
+	default:
+		return invalid("A task can be paused, resumed or cancelled.")
+	}
+	a.Button = capital(how) + " the task"
+	a.Title, a.Text = a.Button+" in "+a.in.Get("queue")+"?", "Messages that it has handled stay as they are now."
+	return nil
+}
+
+// Progress returns the tasks that this page shows: the newest one of each queue.
+func (p *page) Progress() (tasks []*fsmpb.Task) {
+	seen := map[string]bool{}
+	for _, t := range slices.Backward(p.Tasks) {
+		if name := t.Create.Queue; !seen[name] && (p.Queue == nil || p.Queue.Name == name) {
+			seen[name], tasks = true, append(tasks, t)
+		}
+	}
+	return first(5, tasks)
+}
+
+// Reason completes "Cancelled" or "Paused" if the cluster has ended or paused a task.
+func (p *page) Reason(t *fsmpb.Task) string {
+	switch e := t.GetError(); e.GetCode() {
+	case "":
+		return ""
+	case fsm.CodeTargetNotFound:
+		return ", because there is no queue " + e.Queue
+	case fsm.CodeTargetFull:
+		return ", because the queue " + e.Queue + " is full"
+	case fsm.CodeQueueFull:
+		return ", because the queue or its quota is full. Resume the task when there is room"
+	case fsm.CodeOtherOrder:
+		return ", because only one of the two queues is a FIFO queue"
+	case fsm.CodeForbidden:
+		return ", because its creator lacks the right " + fsm.RightText(e.Missing)
+	case fsm.CodeNoSource:
+		return ", because a message did not die in a queue that still exists"
+	default:
+		return " with the error " + e.Code
+	}
+}
+
+// WarningOf returns the first warning of a task, or an empty text.
+func (p *page) WarningOf(t *fsmpb.Task) string {
+	if t.Warning == nil {
+		return ""
+	}
+	return warnedMessages(t.Warned) + " " + wire.WarningOf(t.Warning).Detail
+}
+
+// isTrial reports whether a task retries a few messages, to see whether they succeed.
+func isTrial(t *fsmpb.Task) bool { return t.Create.Return != nil && t.Create.Max == trialSize }
+
+// Outcome says how the messages of a finished retry are doing. It is empty for other tasks.
+func (p *page) Outcome(t *fsmpb.Task) string {
+	r, name := t.Create.Return, t.Create.Queue
+	if t.EndedMs == 0 || r == nil || r.Queue != "" || r.Rerun || t.Create.Filter.GetState() == fsmpb.MessageState_LEASED {
+		return ""
+	}
+	failed, open, isComplete := 0, 0, true
+	// A dead letter goes back to the queue in which it has died.
+	for _, q := range p.queuesWith(func(q *queue) bool { return q.Name == name || q.Settings.GetDeadLetterQueue() == name }) {
+		changed, more, err := q.peek(&fsmpb.MessageFilter{SinceAfterMs: t.CreatedMs, SentBeforeMs: t.CreatedMs + 1}, nil, queryItems)
+		isComplete = isComplete && err == nil && more == nil
+		for _, m := range changed {
+			old := len(m.Failures) // the failures before the retry, which has set the attempts to 0
+			for old > 0 && m.Failures[old-1].FailedMs > t.CreatedMs {
+				old--
+			}
+			isRetried := old > 0 && m.earlier() >= old || old == 0 && len(m.Failures) == keptFailures
+			switch {
+			case !isRetried || m.Number > t.Position || m.HasRecovered() && old == len(m.Failures):
+			case old < len(m.Failures):
+				failed++
+			default:
+				open++
+			}
+		}
+	}
+	if !isComplete && failed == 0 {
+		return "It is not known whether they have succeeded."
+	}
+	text := "So far, " + plural(failed, "has", "have") + " failed again"
+	if open > 0 {
+		text += ", and " + plural(open, "has", "have") + " not finished yet"
+	}
+	return text + "."
+}
