@@ -1,6 +1,8 @@
 package console
 
 import (
+	"net/url"
+	"strings"
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm"
@@ -36,5 +38,23 @@ func TestALimiterIsListedWithTheJobsOfItsMembers(t *testing.T) {
 	got := [...]uint64{limiter.ListedReady(), limiter.ListedLeased(), limiter.Ready, member.ListedReady(), member.ListedLeased()}
 	if want := [...]uint64{7, 3, 0, 2, 1}; got != want {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestDialogsOfPauseAndResumeSayWhatHappens(t *testing.T) {
+	p := fakePage(nil)
+	p.Queues = []*queue{
+		p.newQueue(&fsmpb.QueueInfo{Name: "api", Settings: &fsmpb.QueueSettings{Limiter: 1}}),
+		p.newQueue(&fsmpb.QueueInfo{Name: "mail", Settings: &fsmpb.QueueSettings{}}),
+	}
+	for _, test := range []struct{ kind, queue, want string }{
+		{"resume", "api", "Workers receive jobs again"},
+		{"pause", "mail", "While a queue is paused, workers receive nothing."},
+		{"resume", "mail", "Workers receive jobs again"},
+	} {
+		a := &action{page: p, Kind: test.kind, in: url.Values{"queue": {test.queue}}}
+		if err := pauseQueues(a); err != nil || !strings.HasPrefix(a.Text, test.want) {
+			t.Errorf("%s %s: the dialog says %q (%v), want %q", test.kind, test.queue, a.Text, err, test.want)
+		}
 	}
 }

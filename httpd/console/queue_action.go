@@ -41,6 +41,9 @@ func pauseQueues(a *action) error {
 	}
 	a.Button, a.done.Text = capital(a.Kind)+" "+target, capital(a.Kind)+"d "+target
 	a.Title, a.Text = a.Button+"?", "While a queue is paused, workers receive nothing. Sends and running jobs continue."
+	if a.Kind == "resume" {
+		a.Text = "Workers receive jobs again, and the pauses that jobs have asked for end."
+	}
 	if q := a.page.Find(target); q != nil && a.Kind == "resume" && q.hasPausedLimiter() {
 		a.done.Text += ", but its limiter " + q.Settings.GetLimitedBy() + " is still paused"
 	}
