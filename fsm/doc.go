@@ -137,6 +137,7 @@
 //     flag keeps follow-up jobs from growing the quota's usage without a bound (quota_share.go).
 //   - A "budget" limits the work of one log entry or the size of a record. Unlike the size of a
 //     cache, it changes results, so it must be the same on all replicas (budget.go).
+//   - A "claim" is the one group that a limiter reserves for a member with a busy worker (limiter_reserve.go).
 //   - A "due" is a timer in the store, which fires when the time in the log reaches it (timer.go).
 //   - An "entry" is usually a Raft log entry (fsm.go). In step*.go and message.entries, it is a
 //     step record: the saved outcome of a step, wait or child job, or a signal (step.go).

@@ -176,7 +176,7 @@ func (l *limiter) review() {
 	if due := rec.RateDueMs; due != 0 && due <= s.now {
 		return
 	}
-	l.line().lapse(s.now, func(*fsmpb.Ticket) bool { return false })
+	l.line().lapse(s.now, func(*fsmpb.Ticket) int64 { return 0 })
 	l.line().giveTurns(s.now, roomOfLimiter(rec, s.now).jobs, func(t *fsmpb.Ticket) {
 		s.touch(s.byID[t.Member]) // publishes what it can deliver, and wakes its long polls
 	})

@@ -13,7 +13,8 @@ import (
 // line of members that wait for a turn.
 //
 // While a member's ticket waits for a turn, the member's group has Group.waits. Like a paused group,
-// it leaves the order of deliveries, and costs receives nothing.
+// it leaves the order of deliveries, and costs receives nothing. limiter_reserve.go decides which
+// of a member's tickets get a turn.
 
 // idleLineMS is the timer of a line that only waits for leases, because each GroupRate needs one.
 const idleLineMS = 3_600_000
@@ -143,6 +144,9 @@ func (l *limiter) askForGroup(q *queue, g *group) uint64 {
 		r = cmp.Or(r, &fsmpb.GroupRate{})
 		l.storeLine(g.hash, r, line(r.Line).withRefused(q.rec.Id))
 		q.setWaits(g, true)
+		if q.rec.ClaimedGroup == 0 && l.s.hasLevel(reserveLevel) {
+			q.rec.ClaimedGroup = g.hash
+		}
 	} else {
 		l.leaveLine(q, g.hash, r)
 	}
@@ -188,14 +192,21 @@ func (l *limiter) noteGroup(c groupChange) {
 	}
 }
 
-// reviewGroups removes all obsolete tickets before it gives turns, so the order of the changes has no effect.
+// reviewGroups removes all obsolete tickets before it gives turns, and gives those in the order of the
+// hashes. So the order of the changes has no effect.
 func (l *limiter) reviewGroups() {
+	for _, q := range l.changed {
+		if q.limiter == l && q.isStopped() {
+			l.releaseClaim(q)
+		}
+	}
 	changes := slices.DeleteFunc(l.changedGroups, func(c groupChange) bool { return l.awaitsRecheck(c.hash) })
 	for _, c := range changes {
 		if q := c.member; q != nil && l.s.group(q, c.hash).rec.Ready == 0 {
 			l.leaveLine(q, c.hash, l.s.groupRate(l.q, c.hash))
 		}
 	}
+	slices.SortFunc(changes, func(a, b groupChange) int { return cmp.Compare(a.hash, b.hash) })
 	for _, c := range changes {
 		// A line whose timer is already due is skipped, because that timer will review it.
 		if r := l.s.groupRate(l.q, c.hash); len(r.GetLine()) > 0 && r.DueMs > l.s.now {
@@ -212,23 +223,35 @@ func (l *limiter) awaitsRecheck(hash uint64) bool {
 }
 
 func (l *limiter) reviewGroupLine(hash uint64, r *fsmpb.GroupRate) {
-	s, tickets := l.s, line(r.Line)
-	changed := tickets.lapse(s.now, l.isKeptFromTurn)
-	tickets.giveTurns(s.now, l.freeInGroup(hash, r), func(t *fsmpb.Ticket) {
+	s, tickets, free := l.s, line(r.Line), l.freeInGroup(hash, r)
+	changed := tickets.lapse(s.now, func(t *fsmpb.Ticket) int64 { return l.extraTurnMS(t, hash) })
+	if s.hasLevel(reserveLevel) {
+		tickets = l.usableTickets(hash, tickets, free)
+	}
+	tickets.giveTurns(s.now, free, func(t *fsmpb.Ticket) {
 		changed = true
 		l.setWaits(t, hash, waitsForTurn(t))
 	})
-	if changed {
+	if changed || len(tickets) < len(r.Line) {
 		l.storeLine(hash, r, tickets)
 	}
 }
 
-// isKeptFromTurn reports whether a member could not use the turn of a group, because it has waited
-// for the whole limiter all that time. If it has delivered other jobs, such as those with a higher
-// priority, it must not keep the group from other members.
-func (l *limiter) isKeptFromTurn(t *fsmpb.Ticket) bool {
-	whole := l.line().ticketOf(t.Member)
-	return whole != nil && !whole.Absent && l.s.byID[t.Member].rec.ServedMs <= t.UntilMs-turnMS(t)
+// extraTurnMS returns how much longer a member keeps the turn of a group, or 0. It keeps its claimed group
+// while it waits for the whole limiter, because it could otherwise never have both turns at the same time.
+// That needs a write for each extension, so it does not apply while the limiter is paused.
+func (l *limiter) extraTurnMS(t *fsmpb.Ticket, hash uint64) int64 {
+	if whole := l.line().ticketOf(t.Member); whole == nil || whole.Absent {
+		return 0
+	}
+	member, isPaused := l.s.byID[t.Member].rec, l.q.rec.Settings.GetPaused() != 0 || l.q.rec.Pause != nil
+	switch {
+	case !l.s.hasLevel(reserveLevel) && member.ServedMs <= t.UntilMs-turnMS(t):
+		return turnMS(t) // Level 6 has no claims, and extends every turn during which the member got no job.
+	case member.ClaimedGroup == hash && !isPaused:
+		return laterTurnMS
+	}
+	return 0
 }
 
 // setWaits changes the group of a ticket. Its queue may be gone, or may have left the limiter.

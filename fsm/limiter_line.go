@@ -70,16 +70,16 @@ func (l line) share(member, free uint64) uint64 {
 	return share
 }
 
-// lapse makes the tickets absent whose turns have ended. A ticket for which isExcused returns true
-// gets a new turn instead. It reports whether it has changed a ticket.
-func (l line) lapse(now int64, isExcused func(*fsmpb.Ticket) bool) (changed bool) {
+// lapse makes the tickets absent whose turns have ended. If extraMS is above 0 for a ticket,
+// its turn goes on for that long instead. It reports whether it has changed a ticket.
+func (l line) lapse(now int64, extraMS func(*fsmpb.Ticket) int64) (changed bool) {
 	for _, t := range l {
-		switch {
-		case t.UntilMs == 0 || t.UntilMs > now:
+		if t.UntilMs == 0 || t.UntilMs > now {
 			continue
-		case isExcused(t):
-			t.UntilMs = now + turnMS(t)
-		default:
+		}
+		if extra := extraMS(t); extra > 0 {
+			t.UntilMs = now + extra
+		} else {
 			t.Absent, t.Missed, t.UntilMs = true, true, 0
 		}
 		changed = true

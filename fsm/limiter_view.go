@@ -66,11 +66,8 @@ func (r freeRoom) forMember(tickets line, q *fsmpb.Queue) freeRoom {
 // demandRoom returns how many more jobs a limiter lets a member run. The jobs of other members do not
 // count, because a member without demand would get no worker, and so never a turn.
 func demandRoom(l, member *fsmpb.Queue) uint64 {
-	if len(member.FullTargets) > 0 {
-		return 0
-	}
 	leases := (&queue{rec: l}).room()
-	room := min(leases-min(leases, member.Leased), member.Ready-member.WaitingReady)
+	room := min(leases-min(leases, member.Leased), member.Ready-member.WaitingReady, roomBesideTargets(member))
 	for _, rate := range [...]uint32{l.Settings.GetMaxPerSecond(), l.Settings.GetMaxPerPeriod()} {
 		room = min(room, cmp.Or(uint64(rate), room))
 	}
@@ -94,7 +91,7 @@ func (v *View) limitOfMember(q *fsmpb.Queue) string {
 	switch {
 	case q.Settings.GetPaused() != 0:
 		return BlockedByMemberPause
-	case len(q.FullTargets) > 0:
+	case roomBesideTargets(q) == 0:
 		return BlockedByFullTarget
 	}
 	return v.limiterInfo(q).GetLimit()

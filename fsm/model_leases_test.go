@@ -35,6 +35,9 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 	var received []*modelMessage
 	var last *modelMessage
 	bytes, room, allowed, shares := 0, min(m.room(q), m.askLimiter(q)), m.allowed(q), map[string]int{}
+	if room > 0 && allowed > 0 {
+		m.releaseClaim(q)
+	}
 	for len(received) < min(int(c.Max), room) {
 		if allowed == 0 {
 			last = nil
@@ -117,6 +120,7 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 		}
 		m.lease(q, x, visibility, false)
 	}
+	m.allowTurns(q, min(min(int(c.Max), room)-len(received), allowed))
 	if len(received) > 0 && len(received) < int(c.Max) {
 		m.askLimiter(q)
 	}

@@ -16,8 +16,12 @@ var sharedLimiters = []string{"l", "k"}
 func TestLimitersMatchModel(t *testing.T) {
 	fewerChecks(t, 20)
 	checkForModelTime(t, func(t *rapid.T) {
-		c := newComparisonAt(t, 1, drawBudgets(t), MaxLevel)
+		level := one(t, "level", []uint32{MaxLevel, MinLevel})
+		c := newComparisonAt(t, 1, drawBudgets(t), level)
 		c.shareLimits(t)
+		if level < MaxLevel {
+			c.add(c.speaker.now, asAdmin(c, raiseLevel(MaxLevel)))
+		}
 		c.shareLimits(t)
 	})
 }
@@ -161,12 +165,29 @@ func (c *comparison) overfillTargets(t *rapid.T, queue string, r *fsmpb.Receipt)
 		{Return: &fsmpb.MessageReturn{Receipt: r, Restart: &fsmpb.Restart{Body: "again", Send: jobs}}},
 	}))))
 	c.askWhy(t)
+	if rarely(t, "the targets stay full", 3) {
+		c.stayFull(t, queue, jobs)
+	}
 	if rarely(t, "the member changes", 4) {
 		c.changeMembership(t, queue)
 	}
 	for _, to := range others {
 		c.say(t, updateQueue(&fsmpb.UpdateQueue{Name: to, MaxLength: new(uint64(unlimited))}))
 		c.say(t, deleteQuota(to))
+	}
+}
+
+// stayFull lets a member look at its full targets several times, and write to them again if it gets a job.
+func (c *comparison) stayFull(t *rapid.T, queue string, jobs []*fsmpb.QueuedMessage) {
+	for range 3 {
+		c.speaker.now += 1_000
+		c.add(c.speaker.now, asAdmin(c, receive(queue, 2)))
+	}
+	c.check(t)
+	q := c.model.queues[queue]
+	if i := slices.IndexFunc(q.all(), func(x *modelMessage) bool { return x.place == "leased" }); i >= 0 {
+		r := &fsmpb.Receipt{Queue: q.id, Number: q.all()[i].number, Delivery: q.all()[i].deliveries}
+		c.add(c.speaker.now, asAdmin(c, commandOf(nil, queue, &fsmpb.Operation{Delete: r, FollowUps: jobs, Overflow: true})))
 	}
 }
 

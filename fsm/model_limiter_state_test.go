@@ -11,13 +11,14 @@ import (
 
 const (
 	ticketOfMember = "ticket %d of %d/%d: member %d, turn until %d, absent %v, missed %v"
-	limitsOfMember = "limits of %d: %d waiting groups, full targets %d"
+	limitsOfMember = "limits of %d: %d waiting groups, full targets %d with %d jobs, stuck %v, %d turns left, claim %d"
 	waitingGroup   = "group %d/%d waits"
 )
 
 // limiterLines formats tickets, waiting groups and full targets as storedState does.
 func (q *modelQueue) limiterLines() []string {
-	lines := []string{fmt.Sprintf(limitsOfMember, q.id, len(q.waits), slices.Sorted(slices.Values(q.fullTargets)))}
+	targets := slices.Sorted(slices.Values(q.fullTargets))
+	lines := []string{fmt.Sprintf(limitsOfMember, q.id, len(q.waits), targets, q.watch.GetJobs(), q.watch.GetStuck(), q.turnsLeft, hashOfGroup(q.claim))}
 	for group := range q.waits {
 		lines = append(lines, fmt.Sprintf(waitingGroup, q.id, hashOfGroup(group)))
 	}
@@ -72,11 +73,11 @@ func (m *model) wantLimiterReasons(t *rapid.T, f *FSM, q *modelQueue) {
 		limits, isRight := m.limitsFor(q, q.find(number)), true
 		switch why.Blocker {
 		case "":
-			isRight = len(limits)+len(q.fullTargets) == 0
+			isRight = len(limits) == 0 && !q.waitsForTargets()
 		case BlockedByLimiter:
-			isRight = slices.Contains(limits, why.Limit) && len(q.fullTargets) == 0
+			isRight = slices.Contains(limits, why.Limit) && !q.waitsForTargets()
 		case BlockedByFullTarget:
-			isRight = len(q.fullTargets) > 0
+			isRight = q.waitsForTargets()
 		}
 		if !isRight {
 			t.Fatalf("job %d waits for %q (%q), the model has the limits %q and the full targets %d", number, why.Blocker, why.Limit, limits, q.fullTargets)

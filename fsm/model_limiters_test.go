@@ -21,6 +21,10 @@ type modelLimits struct {
 	waits       map[string]bool // the groups of a member that are out of the order of deliveries
 	servedMS    int64           // the latest delivery of a member
 	fullTargets []uint64        // IDs of the queues for whose room a member waits
+
+	turnsLeft int                    // how many more turns of groups a member can get
+	claim     string                 // the group that is reserved even for its busy worker
+	watch     *fsmpb.FullTargetWatch // the latest look at its full targets
 }
 
 type modelTicket struct {
@@ -244,12 +248,59 @@ func (m *model) takesShare(q *modelQueue, x *modelMessage, left map[string]int) 
 		if left[x.group] = m.share(l, x.group, q); left[x.group] == 0 {
 			m.refuse(l, x.group, q)
 			q.waits[x.group] = true
+			if m.level >= 7 {
+				q.claim = cmp.Or(q.claim, x.group)
+			}
 		} else {
 			m.dropTickets(l, x.group, func(t *modelTicket) bool { return t.member == q })
 		}
 	}
 	left[x.group]--
 	return left[x.group] >= 0
+}
+
+// releaseClaim makes the ticket of the claimed group absent.
+func (m *model) releaseClaim(q *modelQueue) {
+	l := m.limiterOf(q)
+	if l == nil || q.claim == "" {
+		return
+	}
+	if t := l.ticketOf(q.claim, q); t.isPresent() {
+		m.note("a stopped member releases its claim", q.isStopped())
+		t.absent, t.turnEndMS = true, 0
+		q.setWaits(q.claim, false)
+		m.lookAtGroup(l, q.claim)
+	}
+	q.claim = ""
+}
+
+// allowTurns runs after a receive that had room for more jobs.
+func (m *model) allowTurns(q *modelQueue, jobs int) {
+	if m.level >= 7 && m.limiterOf(q) != nil {
+		q.turnsLeft = min(jobs, len(q.waits))
+	}
+}
+
+func (q *modelQueue) isStopped() bool { return q.settings.Paused != 0 || q.waitsForTargets() }
+
+// withoutUnusableTickets drops each ticket that is due for a turn of a group which its member cannot use.
+// It leaves the timer of the line to its caller.
+func (m *model) withoutUnusableTickets(l *modelQueue, group string) (changed bool) {
+	for _, t := range slices.Clone(l.line(group)) {
+		switch q := t.member; {
+		case !t.isWaiting() || m.share(l, group, q) == 0:
+		case q.isStopped() || q.turnsLeft == 0 && q.claim != group:
+			m.note("a member gets no turn that it cannot use", true)
+			l.groupRates[group].tickets = slices.DeleteFunc(l.line(group), func(o *modelTicket) bool { return o == t })
+			q.setWaits(group, false)
+			changed = true
+		case q.claim == group:
+			q.turnsLeft = max(0, q.turnsLeft-1)
+		default:
+			q.turnsLeft, t.lapses = q.turnsLeft-1, 0
+		}
+	}
+	return changed
 }
 
 func (m *model) countForLimiter(q *modelQueue, x *modelMessage) {
@@ -275,7 +326,14 @@ func (q *modelQueue) endGroupWait(x *modelMessage) {
 func (m *model) reviewLimiters() {
 	limiters := slices.DeleteFunc(sortedKeys(m.queues), func(name string) bool { return !m.queues[name].isLimiter() })
 	for _, name := range limiters {
-		for _, group := range sortedKeys(m.queues[name].groupRates) {
+		for _, q := range m.membersOf(m.queues[name]) {
+			if q.isStopped() {
+				m.releaseClaim(q)
+			}
+		}
+		groups := sortedKeys(m.queues[name].groupRates)
+		slices.SortFunc(groups, func(a, b string) int { return cmp.Compare(hashOfGroup(a), hashOfGroup(b)) })
+		for _, group := range groups {
 			m.reviewGroupLine(m.queues[name], group)
 		}
 	}
@@ -332,14 +390,23 @@ func (m *model) giveTurns(l *modelQueue, group string) (changed bool) {
 			continue
 		}
 		wasServed := t.member.servedMS > t.turnEndMS-[]int64{1_000, 60_000}[min(t.lapses, 1)]
-		if changed = true; group != wholeLimiter && l.ticketOf(wholeLimiter, t.member).isPresent() && !wasServed {
+		isExcused := !wasServed
+		if m.level >= 7 {
+			isExcused = t.member.claim == group && l.settings.Paused == 0 && l.pause == nil
+		}
+		if changed = true; group != wholeLimiter && l.ticketOf(wholeLimiter, t.member).isPresent() && isExcused {
 			m.note("the turn of a group lasts while its member waits for the limiter", true)
-			beginTurn(t)
+			if beginTurn(t); m.level >= 7 {
+				t.turnEndMS = m.now + 60_000
+			}
 		} else {
 			m.note("a turn lapses", group == wholeLimiter)
 			m.note("the turn of a group lapses", group != wholeLimiter)
 			t.absent, t.turnEndMS, t.lapses = true, 0, t.lapses+1
 		}
+	}
+	if m.level >= 7 && group != wholeLimiter && m.withoutUnusableTickets(l, group) {
+		changed = true
 	}
 	for _, t := range l.line(group) {
 		hasShare := m.share(l, group, t.member) > 0

@@ -168,7 +168,7 @@ func (s *stored) add(key, value []byte) {
 		s.note(finishedCounters, q.Id, all.GetCount(), all.GetNotes(), all.GetToTrim(), all.GetTrimmed(), q.Members)
 		s.note(ratesOfQueue, q.Id, deliveriesIn(q.InPeriod), q.GroupRates.GetReviewFrom(), q.Pause.GetUntilMs())
 		s.note(topicsOfQueue, q.Id, encode(q.Topics))
-		s.note(limitsOfMember, q.Id, q.WaitingGroups, q.FullTargets)
+		s.note(limitsOfMember, q.Id, q.WaitingGroups, q.FullTargets, q.FullTargetWatch.GetJobs(), q.FullTargetWatch.GetStuck(), q.TurnsLeft, q.ClaimedGroup)
 		s.addTickets(q.Id, 0, q.Limiter.GetLine())
 	case store.GroupKey(0, 0)[0]:
 		if decoded(s.t, value, &fsmpb.Group{}).Waits {

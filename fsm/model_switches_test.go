@@ -75,14 +75,14 @@ func (m *model) unsendable(q *modelQueue, n *fsmpb.NewMessage) string {
 
 // room returns how many messages the next receive can get if they are ready and the rates allow it.
 func (m *model) room(q *modelQueue) int {
-	if q.settings.Paused != 0 || q.pause != nil || len(q.fullTargets) > 0 || m.paused {
+	if q.settings.Paused != 0 || q.pause != nil || q.waitsForTargets() || m.paused {
 		return 0
 	}
 	room := MaxLeasesPerQueue
 	if q.settings.MaxLeased > 0 {
 		room = int(q.settings.MaxLeased)
 	}
-	if q.stalledAbove != 0 {
+	if q.stalledAbove != 0 || len(q.fullTargets) > 0 {
 		room = 1
 	}
 	return max(0, room-int(q.count("leased")))

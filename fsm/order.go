@@ -190,14 +190,14 @@ func (s *state) firstTurn(q *queue, priority int8) store.Turn {
 // room returns how many messages receives can lease now, if enough are ready and the rates allow it.
 func (q *queue) room() uint64 {
 	settings := q.rec.Settings
-	if settings.GetPaused() != 0 || q.rec.Pause != nil || len(q.rec.FullTargets) > 0 {
+	if settings.GetPaused() != 0 || q.rec.Pause != nil {
 		return 0
 	}
 	limit := settings.GetMaxLeased()
 	if limit == 0 {
 		limit = MaxLeasesPerQueue
 	}
-	return limit - min(limit, q.rec.Leased)
+	return min(limit-min(limit, q.rec.Leased), roomBesideTargets(q.rec))
 }
 
 // deliverable returns how many ready messages can be leased. It is 0 exactly if a receive would neither

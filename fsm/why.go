@@ -95,7 +95,7 @@ func (v *View) blocker(q *fsmpb.Queue, g *fsmpb.Group, m *message, job *fsmpb.Pe
 		return reason(BlockedByJobPause, q.Pause.UntilMs, q.Pause.Job)
 	case g.GetPaused():
 		return reason(BlockedByGroupPause, groupRate.GetPause().GetUntilMs(), groupRate.GetPause().GetJob())
-	case len(q.FullTargets) > 0:
+	case roomBesideTargets(q) == 0:
 		return reason(BlockedByFullTarget, 0, 0)
 	case limits.isFIFO() && g.GetHeld() > 0:
 		return reason(BlockedByFIFO, 0, v.headOfGroup(q, g))

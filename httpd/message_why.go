@@ -207,7 +207,7 @@ func aboutBlocker(job *fsmpb.PeekedMessage, r *fsmpb.WaitReason, now time.Time) 
 		return aboutLimiter(r, group, left)
 	case fsm.BlockedByFullTarget:
 		target := cmp.Or(r.Queue.GetBlockedBy().GetQueue(), "another queue")
-		return "Its queue starts no job until there is room in " + target + ", which its jobs have filled under a limiter."
+		return "Its queue runs at most one job at a time until there is room in " + target + ", which its jobs have filled under a limiter."
 	}
 	return "It is blocked by " + r.Blocker + "." // the leader is newer than this node
 }

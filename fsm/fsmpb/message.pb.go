@@ -3526,22 +3526,25 @@ type Queue struct {
 	HidesSteps  bool                   `protobuf:"varint,34,opt,name=hides_steps,json=hidesSteps,proto3" json:"hides_steps,omitempty"`      // whoever has set dead_letter_queue could not receive there
 	Notices     *Notices               `protobuf:"bytes,35,opt,name=notices,proto3" json:"notices,omitempty"`                               // absent: no notice has ever had to wait
 	// See fsm/bytes.go.
-	OpenBytes      int64     `protobuf:"varint,36,opt,name=open_bytes,json=openBytes,proto3" json:"open_bytes,omitempty"`
-	FinishedBytes  int64     `protobuf:"varint,37,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
-	StalledAbove   int64     `protobuf:"varint,38,opt,name=stalled_above,json=stalledAbove,proto3" json:"stalled_above,omitempty"`       // open_bytes at which it delivers again; 0: it delivers
-	HoldsFrom      uint64    `protobuf:"varint,39,opt,name=holds_from,json=holdsFrom,proto3" json:"holds_from,omitempty"`                // new jobs are held back while so many wait; 0: no hold
-	Draining       uint64    `protobuf:"varint,40,opt,name=draining,proto3" json:"draining,omitempty"`                                   // the job that a stalled queue takes to its end; 0: none yet
-	Pause          *JobPause `protobuf:"bytes,41,opt,name=pause,proto3" json:"pause,omitempty"`                                          // absent: none
-	PausedReady    uint64    `protobuf:"varint,42,opt,name=paused_ready,json=pausedReady,proto3" json:"paused_ready,omitempty"`          // ready messages of paused groups
-	Limiter        *Limiter  `protobuf:"bytes,43,opt,name=limiter,proto3" json:"limiter,omitempty"`                                      // absent: the queue is no limiter
-	WaitingGroups  uint64    `protobuf:"varint,44,opt,name=waiting_groups,json=waitingGroups,proto3" json:"waiting_groups,omitempty"`    // groups with Group.waits
-	FullTargets    []uint64  `protobuf:"varint,45,rep,packed,name=full_targets,json=fullTargets,proto3" json:"full_targets,omitempty"`   // IDs of queues, sorted. See fsm/limiter_target.go
-	WaitingReady   uint64    `protobuf:"varint,46,opt,name=waiting_ready,json=waitingReady,proto3" json:"waiting_ready,omitempty"`       // ready messages of the groups with Group.waits
-	ServedMs       int64     `protobuf:"varint,47,opt,name=served_ms,json=servedMs,proto3" json:"served_ms,omitempty"`                   // when it last delivered a job as a member of a limiter
-	SelfRegistered bool      `protobuf:"varint,48,opt,name=self_registered,json=selfRegistered,proto3" json:"self_registered,omitempty"` // a self-registered user has created it. See fsm/self_registered.go
-	ProtectedMs    int64     `protobuf:"varint,49,opt,name=protected_ms,json=protectedMs,proto3" json:"protected_ms,omitempty"`          // see fsm/loss.go
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	OpenBytes       int64            `protobuf:"varint,36,opt,name=open_bytes,json=openBytes,proto3" json:"open_bytes,omitempty"`
+	FinishedBytes   int64            `protobuf:"varint,37,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
+	StalledAbove    int64            `protobuf:"varint,38,opt,name=stalled_above,json=stalledAbove,proto3" json:"stalled_above,omitempty"`           // open_bytes at which it delivers again; 0: it delivers
+	HoldsFrom       uint64           `protobuf:"varint,39,opt,name=holds_from,json=holdsFrom,proto3" json:"holds_from,omitempty"`                    // new jobs are held back while so many wait; 0: no hold
+	Draining        uint64           `protobuf:"varint,40,opt,name=draining,proto3" json:"draining,omitempty"`                                       // the job that a stalled queue takes to its end; 0: none yet
+	Pause           *JobPause        `protobuf:"bytes,41,opt,name=pause,proto3" json:"pause,omitempty"`                                              // absent: none
+	PausedReady     uint64           `protobuf:"varint,42,opt,name=paused_ready,json=pausedReady,proto3" json:"paused_ready,omitempty"`              // ready messages of paused groups
+	Limiter         *Limiter         `protobuf:"bytes,43,opt,name=limiter,proto3" json:"limiter,omitempty"`                                          // absent: the queue is no limiter
+	WaitingGroups   uint64           `protobuf:"varint,44,opt,name=waiting_groups,json=waitingGroups,proto3" json:"waiting_groups,omitempty"`        // groups with Group.waits
+	FullTargets     []uint64         `protobuf:"varint,45,rep,packed,name=full_targets,json=fullTargets,proto3" json:"full_targets,omitempty"`       // IDs of queues, sorted. See fsm/limiter_target.go
+	WaitingReady    uint64           `protobuf:"varint,46,opt,name=waiting_ready,json=waitingReady,proto3" json:"waiting_ready,omitempty"`           // ready messages of the groups with Group.waits
+	ServedMs        int64            `protobuf:"varint,47,opt,name=served_ms,json=servedMs,proto3" json:"served_ms,omitempty"`                       // when it last delivered a job as a member of a limiter. Only level 6 reads it
+	SelfRegistered  bool             `protobuf:"varint,48,opt,name=self_registered,json=selfRegistered,proto3" json:"self_registered,omitempty"`     // a self-registered user has created it. See fsm/self_registered.go
+	ProtectedMs     int64            `protobuf:"varint,49,opt,name=protected_ms,json=protectedMs,proto3" json:"protected_ms,omitempty"`              // see fsm/loss.go
+	TurnsLeft       uint64           `protobuf:"varint,50,opt,name=turns_left,json=turnsLeft,proto3" json:"turns_left,omitempty"`                    // how many more turns of groups this member can get. See fsm/limiter_reserve.go
+	ClaimedGroup    uint64           `protobuf:"varint,51,opt,name=claimed_group,json=claimedGroup,proto3" json:"claimed_group,omitempty"`           // the hash of the group that is reserved even for a busy worker; 0: none
+	FullTargetWatch *FullTargetWatch `protobuf:"bytes,52,opt,name=full_target_watch,json=fullTargetWatch,proto3" json:"full_target_watch,omitempty"` // absent: no look since the latest write to a full target
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Queue) Reset() {
@@ -3910,6 +3913,80 @@ func (x *Queue) GetProtectedMs() int64 {
 	return 0
 }
 
+func (x *Queue) GetTurnsLeft() uint64 {
+	if x != nil {
+		return x.TurnsLeft
+	}
+	return 0
+}
+
+func (x *Queue) GetClaimedGroup() uint64 {
+	if x != nil {
+		return x.ClaimedGroup
+	}
+	return 0
+}
+
+func (x *Queue) GetFullTargetWatch() *FullTargetWatch {
+	if x != nil {
+		return x.FullTargetWatch
+	}
+	return nil
+}
+
+// FullTargetWatch is the result of the latest look at the full targets of a queue. See fsm/limiter_target.go.
+type FullTargetWatch struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Jobs          uint64                 `protobuf:"varint,1,opt,name=jobs,proto3" json:"jobs,omitempty"`   // in all full targets together
+	Stuck         bool                   `protobuf:"varint,2,opt,name=stuck,proto3" json:"stuck,omitempty"` // they have not shrunk, so the queue delivers one job at a time
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FullTargetWatch) Reset() {
+	*x = FullTargetWatch{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FullTargetWatch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FullTargetWatch) ProtoMessage() {}
+
+func (x *FullTargetWatch) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FullTargetWatch.ProtoReflect.Descriptor instead.
+func (*FullTargetWatch) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *FullTargetWatch) GetJobs() uint64 {
+	if x != nil {
+		return x.Jobs
+	}
+	return 0
+}
+
+func (x *FullTargetWatch) GetStuck() bool {
+	if x != nil {
+		return x.Stuck
+	}
+	return false
+}
+
 // Limiter is the part of a queue record that only limiters have. See fsm/limiter.go.
 type Limiter struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3922,7 +3999,7 @@ type Limiter struct {
 
 func (x *Limiter) Reset() {
 	*x = Limiter{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3934,7 +4011,7 @@ func (x *Limiter) String() string {
 func (*Limiter) ProtoMessage() {}
 
 func (x *Limiter) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3947,7 +4024,7 @@ func (x *Limiter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Limiter.ProtoReflect.Descriptor instead.
 func (*Limiter) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{37}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Limiter) GetLine() []*Ticket {
@@ -3984,7 +4061,7 @@ type Ticket struct {
 
 func (x *Ticket) Reset() {
 	*x = Ticket{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3996,7 +4073,7 @@ func (x *Ticket) String() string {
 func (*Ticket) ProtoMessage() {}
 
 func (x *Ticket) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4009,7 +4086,7 @@ func (x *Ticket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ticket.ProtoReflect.Descriptor instead.
 func (*Ticket) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{38}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Ticket) GetMember() uint64 {
@@ -4054,7 +4131,7 @@ type Notices struct {
 
 func (x *Notices) Reset() {
 	*x = Notices{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4066,7 +4143,7 @@ func (x *Notices) String() string {
 func (*Notices) ProtoMessage() {}
 
 func (x *Notices) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4079,7 +4156,7 @@ func (x *Notices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notices.ProtoReflect.Descriptor instead.
 func (*Notices) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{39}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Notices) GetFirst() uint64 {
@@ -4130,7 +4207,7 @@ type QueueTopics struct {
 
 func (x *QueueTopics) Reset() {
 	*x = QueueTopics{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4142,7 +4219,7 @@ func (x *QueueTopics) String() string {
 func (*QueueTopics) ProtoMessage() {}
 
 func (x *QueueTopics) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4155,7 +4232,7 @@ func (x *QueueTopics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueTopics.ProtoReflect.Descriptor instead.
 func (*QueueTopics) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{40}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *QueueTopics) GetBlocking() []string {
@@ -4198,7 +4275,7 @@ type KeyIndex struct {
 
 func (x *KeyIndex) Reset() {
 	*x = KeyIndex{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4210,7 +4287,7 @@ func (x *KeyIndex) String() string {
 func (*KeyIndex) ProtoMessage() {}
 
 func (x *KeyIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4223,7 +4300,7 @@ func (x *KeyIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyIndex.ProtoReflect.Descriptor instead.
 func (*KeyIndex) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{41}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *KeyIndex) GetOpen() uint64 {
@@ -4262,7 +4339,7 @@ type GroupRates struct {
 
 func (x *GroupRates) Reset() {
 	*x = GroupRates{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4274,7 +4351,7 @@ func (x *GroupRates) String() string {
 func (*GroupRates) ProtoMessage() {}
 
 func (x *GroupRates) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4287,7 +4364,7 @@ func (x *GroupRates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRates.ProtoReflect.Descriptor instead.
 func (*GroupRates) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{42}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *GroupRates) GetCount() uint64 {
@@ -4347,7 +4424,7 @@ type GroupRate struct {
 
 func (x *GroupRate) Reset() {
 	*x = GroupRate{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4359,7 +4436,7 @@ func (x *GroupRate) String() string {
 func (*GroupRate) ProtoMessage() {}
 
 func (x *GroupRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4372,7 +4449,7 @@ func (x *GroupRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRate.ProtoReflect.Descriptor instead.
 func (*GroupRate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{43}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *GroupRate) GetRecent() []*Burst {
@@ -4433,7 +4510,7 @@ type FinishedJobs struct {
 
 func (x *FinishedJobs) Reset() {
 	*x = FinishedJobs{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4445,7 +4522,7 @@ func (x *FinishedJobs) String() string {
 func (*FinishedJobs) ProtoMessage() {}
 
 func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4458,7 +4535,7 @@ func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobs.ProtoReflect.Descriptor instead.
 func (*FinishedJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{44}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *FinishedJobs) GetCount() uint64 {
@@ -4521,7 +4598,7 @@ type Burst struct {
 
 func (x *Burst) Reset() {
 	*x = Burst{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4533,7 +4610,7 @@ func (x *Burst) String() string {
 func (*Burst) ProtoMessage() {}
 
 func (x *Burst) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4546,7 +4623,7 @@ func (x *Burst) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Burst.ProtoReflect.Descriptor instead.
 func (*Burst) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{45}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Burst) GetLastMs() int64 {
@@ -4586,7 +4663,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4598,7 +4675,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4611,7 +4688,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{46}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Group) GetName() string {
@@ -4720,7 +4797,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4732,7 +4809,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4745,7 +4822,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{47}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Message) GetSentMs() int64 {
@@ -4842,7 +4919,7 @@ type Failures struct {
 
 func (x *Failures) Reset() {
 	*x = Failures{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4854,7 +4931,7 @@ func (x *Failures) String() string {
 func (*Failures) ProtoMessage() {}
 
 func (x *Failures) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4867,7 +4944,7 @@ func (x *Failures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failures.ProtoReflect.Descriptor instead.
 func (*Failures) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{48}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Failures) GetFailures() []*Failure {
@@ -4893,7 +4970,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4905,7 +4982,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4918,7 +4995,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{49}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Failure) GetDelivery() uint32 {
@@ -4991,7 +5068,7 @@ type Content struct {
 
 func (x *Content) Reset() {
 	*x = Content{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5003,7 +5080,7 @@ func (x *Content) String() string {
 func (*Content) ProtoMessage() {}
 
 func (x *Content) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5016,7 +5093,7 @@ func (x *Content) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Content.ProtoReflect.Descriptor instead.
 func (*Content) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{50}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Content) GetBody() string {
@@ -5062,7 +5139,7 @@ type Compensated struct {
 
 func (x *Compensated) Reset() {
 	*x = Compensated{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5074,7 +5151,7 @@ func (x *Compensated) String() string {
 func (*Compensated) ProtoMessage() {}
 
 func (x *Compensated) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5087,7 +5164,7 @@ func (x *Compensated) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Compensated.ProtoReflect.Descriptor instead.
 func (*Compensated) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{51}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Compensated) GetQueue() string {
@@ -5141,7 +5218,7 @@ type SavedValue struct {
 
 func (x *SavedValue) Reset() {
 	*x = SavedValue{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5153,7 +5230,7 @@ func (x *SavedValue) String() string {
 func (*SavedValue) ProtoMessage() {}
 
 func (x *SavedValue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5166,7 +5243,7 @@ func (x *SavedValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SavedValue.ProtoReflect.Descriptor instead.
 func (*SavedValue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{52}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SavedValue) GetValue() string {
@@ -5191,7 +5268,7 @@ type Attribute struct {
 
 func (x *Attribute) Reset() {
 	*x = Attribute{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5203,7 +5280,7 @@ func (x *Attribute) String() string {
 func (*Attribute) ProtoMessage() {}
 
 func (x *Attribute) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5216,7 +5293,7 @@ func (x *Attribute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attribute.ProtoReflect.Descriptor instead.
 func (*Attribute) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{53}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Attribute) GetName() string {
@@ -5602,7 +5679,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"limited_by\x18\" \x01(\tR\tlimitedBy\"/\n" +
 	"\x03Tag\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xa9\r\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xcb\x0e\n" +
 	"\x05Queue\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x128\n" +
@@ -5662,7 +5739,14 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\rwaiting_ready\x18. \x01(\x04R\fwaitingReady\x12\x1b\n" +
 	"\tserved_ms\x18/ \x01(\x03R\bservedMs\x12-\n" +
 	"\x0fself_registered\x180 \x01(\bB\x04\x88\xb5\x18\aR\x0eselfRegistered\x12'\n" +
-	"\fprotected_ms\x181 \x01(\x03B\x04\x88\xb5\x18\aR\vprotectedMs\"b\n" +
+	"\fprotected_ms\x181 \x01(\x03B\x04\x88\xb5\x18\aR\vprotectedMs\x12#\n" +
+	"\n" +
+	"turns_left\x182 \x01(\x04B\x04\x88\xb5\x18\aR\tturnsLeft\x12)\n" +
+	"\rclaimed_group\x183 \x01(\x04B\x04\x88\xb5\x18\aR\fclaimedGroup\x12P\n" +
+	"\x11full_target_watch\x184 \x01(\v2\x1e.fastqueue.fsm.FullTargetWatchB\x04\x88\xb5\x18\aR\x0ffullTargetWatch\"G\n" +
+	"\x0fFullTargetWatch\x12\x18\n" +
+	"\x04jobs\x18\x01 \x01(\x04B\x04\x88\xb5\x18\aR\x04jobs\x12\x1a\n" +
+	"\x05stuck\x18\x02 \x01(\bB\x04\x88\xb5\x18\aR\x05stuck\"b\n" +
 	"\aLimiter\x12)\n" +
 	"\x04line\x18\x01 \x03(\v2\x15.fastqueue.fsm.TicketR\x04line\x12\x16\n" +
 	"\x06leased\x18\x02 \x01(\x04R\x06leased\x12\x14\n" +
@@ -5823,7 +5907,7 @@ func file_fsm_fsmpb_message_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_message_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
+var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
 var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(Verb)(0),                // 0: fastqueue.fsm.Verb
 	(IfExists)(0),            // 1: fastqueue.fsm.IfExists
@@ -5865,29 +5949,30 @@ var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(*QueueSettings)(nil),    // 37: fastqueue.fsm.QueueSettings
 	(*Tag)(nil),              // 38: fastqueue.fsm.Tag
 	(*Queue)(nil),            // 39: fastqueue.fsm.Queue
-	(*Limiter)(nil),          // 40: fastqueue.fsm.Limiter
-	(*Ticket)(nil),           // 41: fastqueue.fsm.Ticket
-	(*Notices)(nil),          // 42: fastqueue.fsm.Notices
-	(*QueueTopics)(nil),      // 43: fastqueue.fsm.QueueTopics
-	(*KeyIndex)(nil),         // 44: fastqueue.fsm.KeyIndex
-	(*GroupRates)(nil),       // 45: fastqueue.fsm.GroupRates
-	(*GroupRate)(nil),        // 46: fastqueue.fsm.GroupRate
-	(*FinishedJobs)(nil),     // 47: fastqueue.fsm.FinishedJobs
-	(*Burst)(nil),            // 48: fastqueue.fsm.Burst
-	(*Group)(nil),            // 49: fastqueue.fsm.Group
-	(*Message)(nil),          // 50: fastqueue.fsm.Message
-	(*Failures)(nil),         // 51: fastqueue.fsm.Failures
-	(*Failure)(nil),          // 52: fastqueue.fsm.Failure
-	(*Content)(nil),          // 53: fastqueue.fsm.Content
-	(*Compensated)(nil),      // 54: fastqueue.fsm.Compensated
-	(*SavedValue)(nil),       // 55: fastqueue.fsm.SavedValue
-	(*Attribute)(nil),        // 56: fastqueue.fsm.Attribute
-	(*Step)(nil),             // 57: fastqueue.fsm.Step
-	(*Try)(nil),              // 58: fastqueue.fsm.Try
-	(StepKind)(0),            // 59: fastqueue.fsm.StepKind
-	(*Warning)(nil),          // 60: fastqueue.fsm.Warning
-	(*QueueSteps)(nil),       // 61: fastqueue.fsm.QueueSteps
-	(*Parent)(nil),           // 62: fastqueue.fsm.Parent
+	(*FullTargetWatch)(nil),  // 40: fastqueue.fsm.FullTargetWatch
+	(*Limiter)(nil),          // 41: fastqueue.fsm.Limiter
+	(*Ticket)(nil),           // 42: fastqueue.fsm.Ticket
+	(*Notices)(nil),          // 43: fastqueue.fsm.Notices
+	(*QueueTopics)(nil),      // 44: fastqueue.fsm.QueueTopics
+	(*KeyIndex)(nil),         // 45: fastqueue.fsm.KeyIndex
+	(*GroupRates)(nil),       // 46: fastqueue.fsm.GroupRates
+	(*GroupRate)(nil),        // 47: fastqueue.fsm.GroupRate
+	(*FinishedJobs)(nil),     // 48: fastqueue.fsm.FinishedJobs
+	(*Burst)(nil),            // 49: fastqueue.fsm.Burst
+	(*Group)(nil),            // 50: fastqueue.fsm.Group
+	(*Message)(nil),          // 51: fastqueue.fsm.Message
+	(*Failures)(nil),         // 52: fastqueue.fsm.Failures
+	(*Failure)(nil),          // 53: fastqueue.fsm.Failure
+	(*Content)(nil),          // 54: fastqueue.fsm.Content
+	(*Compensated)(nil),      // 55: fastqueue.fsm.Compensated
+	(*SavedValue)(nil),       // 56: fastqueue.fsm.SavedValue
+	(*Attribute)(nil),        // 57: fastqueue.fsm.Attribute
+	(*Step)(nil),             // 58: fastqueue.fsm.Step
+	(*Try)(nil),              // 59: fastqueue.fsm.Try
+	(StepKind)(0),            // 60: fastqueue.fsm.StepKind
+	(*Warning)(nil),          // 61: fastqueue.fsm.Warning
+	(*QueueSteps)(nil),       // 62: fastqueue.fsm.QueueSteps
+	(*Parent)(nil),           // 63: fastqueue.fsm.Parent
 }
 var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	4,  // 0: fastqueue.fsm.Principal.subject:type_name -> fastqueue.fsm.Subject
@@ -5904,8 +5989,8 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	21, // 11: fastqueue.fsm.DeleteMessage.cancel:type_name -> fastqueue.fsm.Cancel
 	14, // 12: fastqueue.fsm.ChangeVisibility.changes:type_name -> fastqueue.fsm.VisibilityChange
 	25, // 13: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
-	57, // 14: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
-	58, // 15: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
+	58, // 14: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
+	59, // 15: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
 	10, // 16: fastqueue.fsm.VisibilityChange.send:type_name -> fastqueue.fsm.QueuedMessage
 	18, // 17: fastqueue.fsm.VisibilityChange.rollback:type_name -> fastqueue.fsm.RollbackOptions
 	19, // 18: fastqueue.fsm.VisibilityChange.pause:type_name -> fastqueue.fsm.PauseRequest
@@ -5916,7 +6001,7 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	23, // 23: fastqueue.fsm.MessageReturn.restart:type_name -> fastqueue.fsm.Restart
 	22, // 24: fastqueue.fsm.MessageReturn.unread:type_name -> fastqueue.fsm.UnreadSignals
 	19, // 25: fastqueue.fsm.MessageReturn.pause:type_name -> fastqueue.fsm.PauseRequest
-	59, // 26: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
+	60, // 26: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
 	8,  // 27: fastqueue.fsm.Wait.children:type_name -> fastqueue.fsm.NewMessage
 	18, // 28: fastqueue.fsm.Wait.rollback:type_name -> fastqueue.fsm.RollbackOptions
 	10, // 29: fastqueue.fsm.RollbackOptions.on_rollback:type_name -> fastqueue.fsm.QueuedMessage
@@ -5929,46 +6014,47 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	26, // 36: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
 	30, // 37: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
 	26, // 38: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
-	50, // 39: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
-	52, // 40: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
-	57, // 41: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
-	58, // 42: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
+	51, // 39: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
+	53, // 40: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
+	58, // 41: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
+	59, // 42: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
 	26, // 43: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
 	27, // 44: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
-	60, // 45: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
+	61, // 45: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
 	33, // 46: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
 	26, // 47: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
 	2,  // 48: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
-	60, // 49: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
+	61, // 49: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
 	36, // 50: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
 	38, // 51: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
 	38, // 52: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
 	37, // 53: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
-	49, // 54: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
-	48, // 55: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
-	47, // 56: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
-	48, // 57: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
-	45, // 58: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
-	44, // 59: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
-	61, // 60: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
-	43, // 61: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
-	42, // 62: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
+	50, // 54: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
+	49, // 55: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
+	48, // 56: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
+	49, // 57: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
+	46, // 58: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
+	45, // 59: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
+	62, // 60: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
+	44, // 61: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
+	43, // 62: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
 	20, // 63: fastqueue.fsm.Queue.pause:type_name -> fastqueue.fsm.JobPause
-	40, // 64: fastqueue.fsm.Queue.limiter:type_name -> fastqueue.fsm.Limiter
-	41, // 65: fastqueue.fsm.Limiter.line:type_name -> fastqueue.fsm.Ticket
-	48, // 66: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
-	20, // 67: fastqueue.fsm.GroupRate.pause:type_name -> fastqueue.fsm.JobPause
-	41, // 68: fastqueue.fsm.GroupRate.line:type_name -> fastqueue.fsm.Ticket
-	62, // 69: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
-	52, // 70: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
-	56, // 71: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
-	54, // 72: fastqueue.fsm.Content.compensates:type_name -> fastqueue.fsm.Compensated
-	55, // 73: fastqueue.fsm.Compensated.values:type_name -> fastqueue.fsm.SavedValue
-	74, // [74:74] is the sub-list for method output_type
-	74, // [74:74] is the sub-list for method input_type
-	74, // [74:74] is the sub-list for extension type_name
-	74, // [74:74] is the sub-list for extension extendee
-	0,  // [0:74] is the sub-list for field type_name
+	41, // 64: fastqueue.fsm.Queue.limiter:type_name -> fastqueue.fsm.Limiter
+	40, // 65: fastqueue.fsm.Queue.full_target_watch:type_name -> fastqueue.fsm.FullTargetWatch
+	42, // 66: fastqueue.fsm.Limiter.line:type_name -> fastqueue.fsm.Ticket
+	49, // 67: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
+	20, // 68: fastqueue.fsm.GroupRate.pause:type_name -> fastqueue.fsm.JobPause
+	42, // 69: fastqueue.fsm.GroupRate.line:type_name -> fastqueue.fsm.Ticket
+	63, // 70: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
+	53, // 71: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
+	57, // 72: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
+	55, // 73: fastqueue.fsm.Content.compensates:type_name -> fastqueue.fsm.Compensated
+	56, // 74: fastqueue.fsm.Compensated.values:type_name -> fastqueue.fsm.SavedValue
+	75, // [75:75] is the sub-list for method output_type
+	75, // [75:75] is the sub-list for method input_type
+	75, // [75:75] is the sub-list for extension type_name
+	75, // [75:75] is the sub-list for extension extendee
+	0,  // [0:75] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_message_proto_init() }
@@ -5984,9 +6070,9 @@ func file_fsm_fsmpb_message_proto_init() {
 	file_fsm_fsmpb_message_proto_msgTypes[13].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[14].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[26].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[47].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[52].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[53].OneofWrappers = []any{
+	file_fsm_fsmpb_message_proto_msgTypes[48].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[53].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[54].OneofWrappers = []any{
 		(*Attribute_StringValue)(nil),
 		(*Attribute_BinaryValue)(nil),
 	}
@@ -5996,7 +6082,7 @@ func file_fsm_fsmpb_message_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_message_proto_rawDesc), len(file_fsm_fsmpb_message_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   54,
+			NumMessages:   55,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
