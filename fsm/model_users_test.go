@@ -141,12 +141,12 @@ func (m *model) queueCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result {
 			return coded(CodeQueueInUse)
 		}
 		if checked := op.DeleteQueue.CheckedMs; checked != 0 && q.protectedMS > checked {
-			return coded(CodeNeedsForce)
+			return coded("confirmation_needed")
 		}
 		return m.deleteQueue(q)
 	case *fsmpb.Command_PurgeQueue:
 		if checked := op.PurgeQueue.CheckedMs; checked != 0 && q.protectedMS > checked {
-			return coded(CodeNeedsForce)
+			return coded("confirmation_needed")
 		}
 		q.protectedMS = 0
 		m.clear(q)

@@ -13,6 +13,7 @@ func TestSystemSettingsAndPurgesLoseNothing(t *testing.T) {
 	b := startBrowser(t)
 	b.queue("reminders", 0)
 	b.send("reminders", 3, client.Message{Body: "x", Delay: 72 * time.Hour})
+	b.logIn("admin")
 	b.open("/queue/settings?name=reminders")
 
 	b.fill("dead_letter_queue", "typo")
@@ -42,7 +43,7 @@ func TestSystemSettingsAndPurgesLoseNothing(t *testing.T) {
 
 	b.queue("charges", 0)
 	for _, buttons := range [][2]string{{"Purge", "Purge 1 message"}, {"Delete charges", "Delete charges"}} {
-		b.send("charges", 1, client.Message{Body: "x", DeduplicationID: "o-1", IfExists: client.IfExistsOnce})
+		b.send("charges", 1, client.Message{Body: "x", Key: "o-1", IfExists: client.IfExistsOnce})
 		b.open("/queue?name=charges")
 		b.click("More", buttons[0], buttons[1])
 		b.sees("may hold compensations", "Type force")
