@@ -10,6 +10,7 @@ import (
 // Edit retries a job with a corrected body, by its ID or key. It stays the same job, with its key,
 // its saved steps and its TurnID, so nothing that it has done happens again. redo names steps that
 // do run again, as in Redo. Of the options, only Delay, Queue, KeepSignals and RedoCalls are allowed.
+// Without Delay or Queue, a job that is delayed without a failure keeps its time.
 //
 // Edit fails with CodeWrongState while the job runs or waits, and for a body that a send would not
 // accept. The job then stays as it is. It needs the permission manage, also on the source of a dead
@@ -38,7 +39,8 @@ func (c *Client) Edit(ctx context.Context, queue string, m Ref, body string, red
 // new job has the same body, attributes, group, key and priority, but no steps, parent or set. So its
 // handler and all steps run again, even if a send with its key would be a duplicate.
 //
-// Rerun fails with CodeWrongState for a job that has not finished, and with CodeKeyTaken if an open
+// Rerun fails with CodeWrongState for a job that has not finished, already has a rerun, has restarted
+// with another body or has collected sends as signals. It fails with CodeKeyTaken if an open
 // or newer job has its key. It needs the same permissions as Edit.
 func (c *Client) Rerun(ctx context.Context, queue string, m Ref) (id string, err error) {
 	if _, err := repairEntry("Rerun", m, ReturnOptions{}); err != nil {

@@ -86,6 +86,8 @@ const (
 	CodeNotFinished        = "wrong_state.unfinished"
 	CodeNotFailed          = "wrong_state.not_failed"
 	CodeJobChanged         = "job_changed" // it no longer has the version that the caller has seen
+	CodeAlreadyRerun       = "wrong_state.rerun"
+	CodeInputLost          = "wrong_state.input"
 	CodeKeyHasNewerJob     = "key_taken.rerun"
 	CodeKeyIsReserved      = "key_taken.compensation"
 	CodeNotStoppable       = "invalid.stoppable" // its receive has not said that the worker knows stops

@@ -65,6 +65,8 @@ type extras struct {
 	keep   uint32 // seconds for which it stays when it is finished, plus 1; 0: as its queue says
 	flags  finishedFlags
 
+	rerunAs uint64 // of a finished job without a key: the number of its rerun; 0: none
+
 	borrowed bool // only a share or a stall has let it pass its quota (see quota_share.go)
 
 	readyMS int64 // from when its age counts (see oldest_message.go); 0: from its send
@@ -78,6 +80,7 @@ const (
 	readyTimeBit   = 1 << 8
 	replacementBit = 1 << 9
 	workflowBit    = 1 << 10
+	rerunBit       = 1 << 13
 )
 
 // message.counted has one of these bits, so that it makes no record longer. A dead message has neither,
@@ -153,7 +156,7 @@ func (m *message) encode() []byte {
 		b = binary.AppendUvarint(b, v)
 	}
 	if hasExtras {
-		flags := uint64(m.flags)
+		flags := uint64(m.flags) | bitIf(m.rerunAs != 0, rerunBit)
 		if counted {
 			flags |= countedFlag
 		}
@@ -174,6 +177,9 @@ func (m *message) encode() []byte {
 		}
 		if m.readyMS != 0 {
 			b = binary.AppendUvarint(b, uint64(m.readyMS))
+		}
+		if m.rerunAs != 0 {
+			b = binary.AppendUvarint(b, m.rerunAs)
 		}
 		if flags&replacementBit != 0 {
 			for _, v := range [...]uint64{m.position, m.replacedBy, m.waitsFor, uint64(m.dueMS)} {
@@ -283,6 +289,12 @@ func (m *message) cutExtras(b []byte) (rest []byte, ok bool) {
 			return nil, false
 		}
 		m.readyMS = int64(v[0])
+	}
+	if flags&rerunBit != 0 {
+		if b, ok = cutNumbers(b, v[:1]); !ok {
+			return nil, false
+		}
+		m.rerunAs = v[0]
 	}
 	if flags&replacementBit != 0 {
 		if b, ok = cutNumbers(b, v[:4]); !ok {

@@ -129,10 +129,16 @@ func (m *model) callAgain(c modelCall, void *fsmpb.Step) *fsmpb.Error {
 			continue
 		default:
 			revived += child.weight()
-			m.revive(c, r, items[i])
-			if e.Hashes != nil && !bytes.HasPrefix(e.Hashes[8*i:], itemHash(items[i])) {
+			hasChanged := e.Hashes != nil && !bytes.HasPrefix(e.Hashes[8*i:], itemHash(items[i]))
+			if hasChanged && x.misfits && child.hasDied() && child.restarts == 0 {
+				content := contentOf(child.content)
+				content.Body = contentOf(items[i].Content).Body
+				child.content, child.edited, child.misfits = encode(content), true, true
+				copy(e.Hashes[8*i:], itemHash(items[i]))
+			} else if hasChanged {
 				m.warn(WarnOldPayload, c.Name)
 			}
+			m.revive(c, r, items[i])
 		}
 		delete(x.ties, e.Children[i])
 		e.Children[i] = child.number

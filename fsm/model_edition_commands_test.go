@@ -87,7 +87,7 @@ func (c *comparison) disturbOrder(t *rapid.T, queue string, number uint64) {
 	s, key := c.speaker, &fsmpb.Receipt{Key: "j1", Group: "g1"}
 	switch one(t, "event", []string{"bug", "stop", "refund", "retry", "signal", "edition", "minute", "ship", "cancel", "any"}) {
 	case "bug":
-		c.work(t, number, &fsmpb.MessageReturn{Dead: true, Error: "bug", RollBack: true, Technical: true})
+		c.work(t, number, &fsmpb.MessageReturn{Dead: true, Error: "code_changed: bug", RollBack: true, Technical: true})
 	case "stop":
 		c.say(t, stopByID(queue, number))
 	case "refund":

@@ -157,6 +157,15 @@ func (m *model) returnByID(by *modelCaller, q *modelQueue, x *modelMessage, r *f
 		return nil, CodeKeyTaken
 	}
 	x.content, x.edited = content, x.edited || r.Body != nil
+	if r.Body != nil && m.level >= repairsLevel {
+		x.misfits = slices.ContainsFunc(x.entries, func(e *fsmpb.Step) bool { return e.Kind != signalEntry })
+		backsOff := len(x.failures) > 0 && x.failures[len(x.failures)-1].Delivery == x.deliveries
+		if x.place == "delayed" && !x.hasDied() && !backsOff && to == q && r.DelayS == nil {
+			m.note("an edit keeps a delay", true)
+			m.hold(q, x, "delayed", x.atMS-m.now)
+			return q, ""
+		}
+	}
 	m.note("a job is retried while another one awaits its key", x.place == "dead" && !died && q.successorOf(x) != nil)
 	if x.hasDied() && x.wait == nil && !died {
 		m.retry(q, to, x, r)

@@ -49,6 +49,9 @@ func (m *model) rerun(by *modelCaller, q *modelQueue, id *fsmpb.Receipt) *fsmpb.
 		return fails(CodeMessageNotFound)
 	case m.unmetCondition(x, id.Version, false) != "":
 		return fails(CodeJobChanged)
+	case x.rerunAs != 0, m.level >= repairsLevel && (x.lostInput || x.hasSends()):
+		m.note("a second rerun is refused", x.rerunAs != 0)
+		return fails(wrongState)
 	case m.cannotMove(x):
 		return fails("busy")
 	}
@@ -86,6 +89,9 @@ func (m *model) rerun(by *modelCaller, q *modelQueue, id *fsmpb.Receipt) *fsmpb.
 		again = m.pushWithKey(x.sender, q, n, nil, nil)
 	} else { // also where a send would get the hash of its body
 		again = m.push(x.sender, q, n, "", nil, nil)
+		if m.level >= repairsLevel {
+			x.rerunAs = again.number
+		}
 	}
 	again.topic, again.source, again.firstSource = x.topic, x.source, x.firstSource
 	m.note("a dead letter is rerun", x.source != "")

@@ -192,6 +192,10 @@ func (m *model) endAttempt(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 // applyReturn is the part of endAttempt that cannot fail.
 func (m *model) applyReturn(q, to *modelQueue, x *modelMessage, r *fsmpb.MessageReturn, died bool) {
 	m.refund(q, x, r)
+	if detail, ok := strings.CutPrefix(r.Error, "code_changed:"); ok && x.misfits {
+		r = proto.CloneOf(r)
+		r.Error = "code_changed: " + editAsCause + detail
+	}
 	if died && x.commits() {
 		r = proto.CloneOf(r)
 		r.Error = x.commitUnknown(r.Error)

@@ -308,6 +308,8 @@ func (m *model) beginAgain(by *modelCaller, q *modelQueue, x *modelMessage, r *f
 	m.mayStall(q)
 	m.endRun(q, x)
 	late := x.late
+	x.lostInput = x.lostInput || m.level < repairsLevel || x.hasSends() || contentOf(x.content).Body != r.Body
+	x.misfits = false
 	m.forgetTurn(x)
 	for _, e := range unread {
 		m.addEntry(x, e)

@@ -156,6 +156,9 @@ type modelMessage struct {
 	keepsKey bool             // while it is dead
 	reserves modelReservation // of a compensation
 
+	rerunAs   uint64  // the job that its rerun has made, if it has no key
+	lostInput bool    // a restart has changed its body or dropped a send
+	misfits   bool    // its entries are older than its edited body
 	edited    bool    // an operator has replaced its body
 	once      bool    // it was sent with this value of IfExists
 	sentKeepS *uint32 // keepS before any move

@@ -14,8 +14,12 @@ func (x *modelMessage) sight() string {
 	if x.waiting().GetKind() == fsmpb.StepKind_CALL {
 		entries = 0
 	}
+	place := x.place
+	if place == "delayed" && x.wait == nil {
+		place += fmt.Sprint(" since ", x.sinceMS)
+	}
 	committed := x.shownRollback().GetState() == sagaCommitted
-	return fmt.Sprintln(x.number, x.place, x.deliveries, x.replacedBy, x.stop != nil, x.shownRollback().GetCommit(), committed, entries)
+	return fmt.Sprintln(x.number, place, x.deliveries, x.replacedBy, x.stop != nil, x.shownRollback().GetCommit(), committed, entries)
 }
 
 // isFailure reports whether a retry takes a job.

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/store"
@@ -11,10 +12,10 @@ import (
 // on the sources of a dead letter, and both pass the checks of a send.
 //
 //   - An edit retries a job with another body. It stays the same job, with its ID, key and steps, so
-//     nothing that it has done happens again.
+//     nothing that it has done happens again. A scheduled job keeps its time.
 //   - A rerun makes a new job of a finished one, so everything happens again. Only the newest job of a
-//     key can be rerun. An older one would undo what the newer one has done, and a repeated request
-//     finds its own rerun in the way.
+//     key, or of a chain of reruns, can be rerun. An older one would undo what the newer one has done,
+//     and a repeated request finds its own rerun in the way.
 
 // editedContent returns the record of a job with the body of a return, if the job may continue with it
 // in the queue to.
@@ -44,8 +45,33 @@ func (s *state) replaceContent(q *queue, m *message, stored *fsmpb.Message) {
 	s.batch.Set(store.MessageKey(q.rec.Id, m.number), s.encodeMessage(stored))
 }
 
+// editKeepsTime reports whether an edit changes only the body, because the job is scheduled or snoozed.
+func (s *state) editKeepsTime(q, to *queue, m *message, r *fsmpb.MessageReturn) bool {
+	isScheduled := m.state == delayed && !m.hasDied() && s.lastFailure(q, m) == nil
+	return s.hasLevel(repairsLevel) && isScheduled && to == q && r.DelayS == nil
+}
+
+// editAsCause continues the error of a replay that no longer matches its entries after an edit.
+const editAsCause = "the payload was edited after this job had saved steps or calls, which can change the path of a replay. " +
+	"If the code is unchanged, edit the payload again, so that it leads to the saved steps and each call keeps the number " +
+	"and order of its items. Or retry with --redo for a saved step that no longer applies, or cancel the job and send a new one. " +
+	"The worker reports:"
+
+// withEditAsCause returns the reason of a failed attempt. Workers do not know of an edit, so they blame the code.
+func (m *message) withEditAsCause(reason string) string {
+	code, detail, _ := strings.Cut(reason, ":")
+	isMismatch := code == "code_changed" || code == "invalid_step" && strings.Contains(detail, "item")
+	if !m.edited || !isMismatch {
+		return reason
+	}
+	return shorten(code+": "+editAsCause+detail, MaxErrorBytes)
+}
+
+// hasWholeInput reports whether the body of a job is all that its sender and later sends have given it.
+func (m *message) hasWholeInput() bool { return !m.hasSends && (m.restarts == 0 || m.keepsInput) }
+
 // rerun sends a finished job again, with its content, group, key, priority and sender. The finished
-// job stays as it is. The rerun of a dead letter is a dead letter of the same sources.
+// job stays. The rerun of a dead letter is a dead letter of the same sources.
 func (s *state) rerun(by *caller, q *queue, id *fsmpb.Receipt) (*fsmpb.ReturnedMessage, *fsmpb.Error) {
 	if by == nil || !isID(id) {
 		return nil, reject(CodeInvalid)
@@ -58,6 +84,10 @@ func (s *state) rerun(by *caller, q *queue, id *fsmpb.Receipt) (*fsmpb.ReturnedM
 		return nil, reject(CodeMessageNotFound)
 	case m.changedSince(id) != nil:
 		return nil, m.changedSince(id)
+	case m.rerunAs != 0:
+		return nil, &fsmpb.Error{Code: CodeAlreadyRerun, Holder: m.rerunAs}
+	case s.hasLevel(repairsLevel) && !m.hasWholeInput():
+		return nil, reject(CodeInputLost)
 	case !s.mayCopy(&m):
 		return nil, reject(CodeTooManyMoves)
 	}
@@ -81,6 +111,9 @@ func (s *state) rerun(by *caller, q *queue, id *fsmpb.Receipt) (*fsmpb.ReturnedM
 	}
 	if s.hasLevel(versionsLevel) { // a second operator who has seen the same version must not rerun it again
 		m.deliveries++
+		if a.key == "" {
+			m.rerunAs = s.nextNumber
+		}
 		s.batch.Set(store.StateKey(q.rec.Id, m.number), m.encode())
 	}
 	if a.key != "" {

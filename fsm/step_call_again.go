@@ -144,10 +144,14 @@ func (s *state) callAgain(c *call, position uint16, earlier *fsmpb.Step) *fsmpb.
 			continue
 		default:
 			revived += f.child.weight()
-			s.revive(c, &f, n)
 			if len(e.Hashes) > 0 && !bytes.Equal(hashAt(e.Hashes, i), hashAt(hashes, order[i])) {
-				s.warn(WarnOldPayload, c.Name)
+				if s.passEditOn(c, &f, n) {
+					copy(hashAt(e.Hashes, i), hashAt(hashes, order[i]))
+				} else {
+					s.warn(WarnOldPayload, c.Name)
+				}
 			}
+			s.revive(c, &f, n)
 			link.Queue, link.Began = f.continues.rec.Id, f.child.began
 		}
 		s.removeLink(c.from, c.parent, f.outcome.Child)
@@ -162,8 +166,26 @@ func (s *state) callAgain(c *call, position uint16, earlier *fsmpb.Step) *fsmpb.
 	return nil
 }
 
+// passEditOn gives a dead child the body of its changed item n, if an operator has edited the parent.
+// Otherwise it returns false, because the entries of the child may fit only its own payload.
+func (s *state) passEditOn(c *call, f *failedItem, n *fsmpb.NewMessage) bool {
+	q, m := f.in, &f.child
+	if !c.parent.edited || !m.hasDied() || m.restarts > 0 {
+		return false
+	}
+	stored := s.content(q, m.number)
+	content := contentOf(stored.Content)
+	content.Body = contentOf(n.Content).Body
+	stored.Content = s.encode(content)
+	s.countJob(q, m.number, -m.openBytes(), 0)
+	s.replaceContent(q, m, stored)
+	s.countJob(q, m.number, m.openBytes(), 0)
+	m.edited = true
+	return true
+}
+
 // revive retries a child that has died, and makes its parent wait for it again. n is its item in
-// the repeated call. The child keeps its payload, because its entries fit only that.
+// the repeated call.
 func (s *state) revive(c *call, f *failedItem, n *fsmpb.NewMessage) {
 	q, m := f.continues, &f.child
 	if m.hasDied() {

@@ -19,6 +19,7 @@ func (s *state) restartJob(by *caller, q *queue, m *message, r *fsmpb.Restart) *
 	}
 	stored := s.content(q, m.number)
 	content := contentOf(stored.Content)
+	keepsInput := s.hasLevel(repairsLevel) && m.hasWholeInput() && content.Body == r.Body
 	content.Body = r.Body
 	stored.Content = s.encode(content)
 	if err := tooLong(stored.Content, q.rec.Settings.GetMaxMessageBytes()); err != nil {
@@ -50,6 +51,7 @@ func (s *state) restartJob(by *caller, q *queue, m *message, r *fsmpb.Restart) *
 	s.endRun(q, m)
 	late := m.late
 	s.clearTurn(q, m)
+	m.keepsInput = keepsInput
 	for _, e := range unread {
 		s.appendStep(q, m, e) // a pending stop holds all, so that a backlog cannot delay it
 	}

@@ -15,6 +15,9 @@ type workflow struct {
 	handled bool // it has saved or tried a step, or has waited, in this dead-letter queue
 	binds   bool // the children of its latest call end with it
 
+	edited     bool // its body has changed since it saved an entry (see repair.go)
+	keepsInput bool // none of its restarts has changed its body or dropped a send
+
 	postponed  uint8  // how often in a row its children had no room
 	links      uint16 // to its children (see step_link.go)
 	triesBytes uint32 // weight of its record of tries; 0: there is none (see step_try.go)

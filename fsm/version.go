@@ -27,6 +27,9 @@ func (m *message) version() string {
 func (m *message) stage() string {
 	h := fnv.New64a()
 	fmt.Fprintln(h, m.number, int32(m.state), m.deliveries, m.replacedBy, m.stop != noStop, m.commitName, m.phase == sagaCommitted)
+	if m.state == delayed && m.waitsOn == noWait { // an edit that keeps the job's time is no delivery
+		fmt.Fprintln(h, m.since)
+	}
 	return fmt.Sprintf("%016x", h.Sum64())
 }
 

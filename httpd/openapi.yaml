@@ -1791,7 +1791,7 @@ paths:
             - `has_parent`: The job is a child whose parent knows that it has failed. Retry the parent, or use `Redo`.
             - `job_not_dead`: `Redo` needs a dead job, or a dead letter that neither runs nor waits. So does a stop with `Force`
               during a commit.
-            - `wrong_state`: `MessageBody` needs a job that does not run, wait or roll back, and `Rerun` needs a finished job.
+            - `wrong_state`: `MessageBody` needs a job that does not run, wait or roll back, and `Rerun` needs a finished job that has no rerun yet and still has its whole input.
               `OnlyFailed` needs a job that has failed.
             - `job_changed`: The job no longer has the version in `IfVersion`. Look at it again.
             - `job_stopped`: The job is stopped, so no try with `OnRollback` or `Commit` can begin. Return the job with `Stopped`.
@@ -4464,13 +4464,14 @@ components:
       description: |
         Replaces the body of the job that `MessageId` or `MessageDeduplicationId` names. The job keeps its ID, key, attributes and
         steps. The body must not be empty, and must pass the limits of a send. The job must neither run nor wait, and a dead letter also needs the
-        permission `manage` on its source.
+        permission `manage` on its source. A job that is delayed without a failure keeps its time, unless you give `DelaySeconds` or `Queue`.
     Rerun:
       type: boolean
       description: |
         Makes a new job of a finished one, with its body, attributes, group, key, priority and sender, but without steps, a parent
         or a set. No other option is allowed. The limits of a send apply, but deduplication does not. Instead, the request fails with
-        `key_taken` if an open or newer job has the key. With `Filter`, whose `State` must be `done`, `cancelled` or `expired`, a task reruns the jobs
+        `key_taken` if an open or newer job has the key. It fails with `wrong_state` if a job without a key has been rerun before, or if the job has
+        restarted with another body or has collected sends as signals. With `Filter`, whose `State` must be `done`, `cancelled` or `expired`, a task reruns the jobs
         that have finished before it began. It skips those that fail, and pauses if the queue or its quota is full.
     Why:
       type: object

@@ -92,7 +92,8 @@ func (p *page) RerunConditions() (conditions []string) {
 // rerunOfMany is the change that makes new jobs of finished ones.
 func (a *action) rerunOfMany(q *queue) change {
 	a.Text = "Each job is sent again as a new job, so its handler and all its steps run again. " +
-		"A job is skipped if an open or newer job has its key."
+		"A job is skipped if it already has a rerun, if an open or newer job has its key, " +
+		"or if it has restarted with another body or collected sends as signals."
 	isCancelled := false
 	if a.in.Has("only") {
 		m, _ := q.message(a.jobID()) // the rerun itself reports a missing job

@@ -24,7 +24,8 @@ func NewRerunCommand() *cobra.Command {
 A new job has the body, attributes, group, key and priority of the finished one, but no steps, parent or set. So its handler and
 all steps run again, even where a send with its key would be a duplicate. Jobs that it sends are still deduplicated by their own keys.
 The queue must still keep the finished job (keep_finished).
-Only the newest job of a key can be rerun, and only if no other job with that key is open.
+Only the newest job of a key can be rerun, and only if no other job with that key is open. Without a key, only the newest rerun can.
+A job that has restarted with another body, or has collected sends as signals, cannot be rerun, because its body is not its whole input.
 
 With IDs or a --key, the command prints the IDs of the new jobs. Otherwise filters select the jobs, as in "fastqueue peek", and
 --state must be done, cancelled or expired. The cluster then reruns them as a task, which pauses if the queue is full.

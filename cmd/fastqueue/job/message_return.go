@@ -47,7 +47,8 @@ A job keeps its saved steps, and a failed step stays failed if a later step has 
 failed children of a call again, whatever has followed, name it with --redo. This works only for dead jobs and dead letters.
 
 If a job fails because of its payload, correct that with --body or --body-file. The job keeps its ID, its key and its saved steps,
-so nothing that it has done happens again. This needs one job that neither runs nor waits. For finished jobs, use "fastqueue rerun".
+so nothing that it has done happens again. This needs one job that neither runs nor waits. A scheduled job keeps its time, unless
+you give --delay. Failed children get their corrected items. For finished jobs, use "fastqueue rerun".
 
 Workers use the receipt handles that "fastqueue receive" prints. Without --error, the messages are ready again and the attempt does
 not count. With --error, the attempt has failed: the messages are delayed for the retry delay of the queue, or dead if they have no

@@ -136,7 +136,7 @@ A return also skips jobs that wait, dead children of another job, and jobs whose
 A delete without --force skips jobs that hold compensations. "fastqueue stop" with the same filter rolls them back.
 It also skips compensations that have not finished.
 A stop with --before-commit skips jobs whose commit has begun.
-A rerun skips jobs that have finished since it began, or whose key an open or newer job has.
+A rerun skips jobs that have finished since it began, have an open or newer job with their key or a rerun, or have lost a part of their input.
 A move skips jobs while the other queue is full, or at its quota.
 With --redo, it skips jobs that are not dead, or have no step or failed call for one of the names.
 To see the reason for a dead job, return it by its ID.`

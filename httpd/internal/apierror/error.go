@@ -206,7 +206,8 @@ var Explanations = map[string]explanation{
 	fsm.CodeHasChildren: {http.StatusConflict, "The job waits for {count} of its children, so it cannot be returned or moved. " +
 		"Wait for them, or cancel them or the job."},
 	fsm.CodeHasParent: {http.StatusConflict, "The job is a child, and its parent {name} already knows that it has failed. " +
-		"Retry the parent, which sends its failed children again."},
+		"Retry the parent, which sends its failed children again. To correct the child's payload, edit the parent. " +
+		"Or edit the child with --redo and the name of the parent's call, and retry the parent when the child is done."},
 	fsm.CodeMayHaveExpired: {http.StatusNotFound, "Message not found. It was already deleted, or it belongs to another queue. " +
 		"Or its retention has ended while it ran. To prevent that, finish the upgrade of the cluster."},
 	CodeNoJobToWaitFor: {http.StatusNotFound, "Message not found. It was already deleted, or it belongs to another queue. " +
@@ -271,6 +272,10 @@ var Explanations = map[string]explanation{
 	fsm.CodeNotFinished: {http.StatusConflict, "Only a finished job can be rerun, and this one can still run. Nothing was changed. Retry it instead."},
 	fsm.CodeKeyHasNewerJob: {http.StatusConflict, "The job was not rerun, because the job {name} has the same MessageDeduplicationId, " +
 		"and is newer or still open. Retry or rerun that job instead."},
+	fsm.CodeAlreadyRerun: {http.StatusConflict, "The job was not rerun, because it already has a rerun, the job {name}. " +
+		"Retry or rerun that job instead."},
+	fsm.CodeInputLost: {http.StatusConflict, "The job was not rerun, because its body is only a part of its input: it has restarted " +
+		"with another body, or has collected other sends as signals. Send a new job with the whole input."},
 	fsm.CodeKeyIsReserved: {http.StatusConflict, "The job was not rerun, because its compensations have not finished. Try again after them."},
 
 	fsm.CodeIsLimiter: {http.StatusBadRequest, "{name} is a limiter, so it neither takes nor delivers messages. " +

@@ -23,7 +23,7 @@ var WarningTexts = map[string]string{
 	fsm.WarnPostponed: "The job waits for room for its children in {names}. " +
 		"It runs again after a delay, without using an attempt.",
 	fsm.WarnOldPayload: "A child of the call {names} continues with its old payload, although its item has changed, because its saved " +
-		"steps fit only that. To use a corrected item, cancel the dead child before you retry with --redo {first}.",
+		"steps fit only that. To correct a child that dies of it, edit the payload of the parent.",
 	fsm.WarnFailureStays: "The retry does not run {names} again, because the job continued after that failure. " +
 		"If the job dies of it, retry with --redo {first}.",
 	fsm.WarnRateCountsRuns: "After the wait {names}, the job counts for the rate of its queue again, and can stall halfway. " +
