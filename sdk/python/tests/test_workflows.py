@@ -213,7 +213,7 @@ def test_guarded_step_does_not_run_after_an_old_worker_has_passed_it(queue, chil
     old, new = with_guarded_step(children, ran, discount)
     job = queue.send(1)
     queue.work(new, until_empty=True)
-    job.retry()
+    queue._api.run(queue._api.request("POST", "/v1/queue/jobs", {"Action": "ReturnMessage", "MessageId": job.id}))
     queue.work(old, until_empty=True)
     work_off(queue, new, children, str)
     assert (job.status().state, ran) == ("done", ["discount", "mail"])

@@ -111,6 +111,8 @@ class WorkflowRepairTest extends WorkflowFixture {
     Support.drain(jobs, (text, job) -> "" + job.waitFor("message", Integer.class, DAY));
     assertContains(deathOf(cart), "keepSignals");
     cart.retryWith(RetryOptions::keepSignals);
+    assertEquals(
+        "wrong_state", Support.assertFails(FastQueueException.Conflict.class, cart::retry).code());
     Support.drain(jobs, (text, job) -> job.waitFor("message", String.class, DAY));
     assertEquals("half", cart.result(PATIENCE));
   }
