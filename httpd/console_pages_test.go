@@ -92,14 +92,17 @@ func TestFilterWithSeveralTexts(t *testing.T) {
 
 func TestConsoleGoesBackOnePage(t *testing.T) {
 	a := newQueueAPI(t, "")
-	for range 101 {
+	for i := range 101 {
 		a.sendTo("q", "")
+		a.must("POST", "/v1/queues", fmt.Sprintf(`{"name":"q%d"}`, i))
 	}
-	first := a.openPage("/queue?name=q")
-	second := first.follow("Next page")
-	back := second.follow("Next page").follow("Back")
-	if back.text != second.text || back.follow("Back").text != first.text {
-		t.Errorf("back from the third page: %s", back.text)
+	for _, address := range []string{"/queue?name=q", "/access"} {
+		first := a.openPage(address)
+		second := first.follow("Next page")
+		back := second.follow("Next page").follow("Back")
+		if back.text != second.text || back.follow("Back").text != first.text {
+			t.Errorf("back from the third page: %s", back.text)
+		}
 	}
 }
 
@@ -227,4 +230,13 @@ func TestReasonNamesThePauseAndTheChild(t *testing.T) {
 	later := c.sendTo("q", `,"DelaySeconds":90`)
 	c.must("PATCH", "/v1/queues/q", `{"paused":true}`)
 	c.showsJob(c.explain(later), `"Why":{"Cause":"delay","Detail":"It is delayed for another 1m30s. Its queue is also paused."}`)
+}
+
+func TestJourneyNamesTheOperator(t *testing.T) {
+	a := newQueueAPI(t, "")
+	id, other := a.sendTo("q", ""), a.sendTo("q", "")
+	a.failNext("q", "down")
+	a.as(a.user("grace"), func() { a.shows(a.action("q", "ReturnMessage", `"MessageId":%q`, id), `{}`) })
+	a.openPage("/queue/message?name=q&id=" + id).says("grace returned messages in q")
+	a.openPage("/queue/message?name=q&id=" + other).omits("grace")
 }

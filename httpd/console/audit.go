@@ -91,7 +91,11 @@ func (p *page) searchAudit(f auditFilter) (found []record, err error) {
 // auditTable returns the records that the parameters of the page select, or what is wrong with them.
 func (p *page) auditTable() (trail table[record], problem string, err error) {
 	text := func(name string) string { return strings.TrimSpace(p.Query.Get(name)) }
-	f := auditFilter{By: text("by"), Queue: text("queue"), BeforeID: whole(text("before"))}
+	f := auditFilter{By: text("by"), Queue: text("queue")}
+	starts := p.Query["before"] // of this page and the earlier ones
+	if last := len(starts) - 1; last >= 0 {
+		f.BeforeID, trail.Previous = whole(starts[last]), p.With(append(each("before", starts[:last]), "before", "")...)
+	}
 	for name, ms := range map[string]*int64{"since": &f.SinceMS, "until": &f.UntilMS} {
 		if at, err := pastTime(text(name), p.Now, false); err == nil && text(name) != "" {
 			*ms = at.UnixMilli()
@@ -100,10 +104,7 @@ func (p *page) auditTable() (trail table[record], problem string, err error) {
 		}
 	}
 	if trail.Rows, err = p.searchAudit(f); len(trail.Rows) == pageRows {
-		trail.Next = p.With("before", fmt.Sprint(trail.Rows[pageRows-1].Id))
-	}
-	if p.Query.Has("before") {
-		trail.Previous = p.With("before", "")
+		trail.Next = p.With(append(each("before", starts), "before", fmt.Sprint(trail.Rows[pageRows-1].Id))...)
 	}
 	return trail, "", err
 }

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -70,6 +71,8 @@ func journey(p *page) (any, error) {
 		return map[string]any{"Moved": m}, nil
 	}
 	sender, err := p.senderOf(m.Message.Sender)
+	// A record has the time of the first request that it counts, which can be a minute earlier.
+	byHand, auditErr := p.searchAudit(auditFilter{Job: m.Number, SinceMS: m.Message.SentMs - time.Minute.Milliseconds()})
 	death := p.deathOf(m)
 	steps, end := m.steps(sender, death), p.Now.UnixMilli()
 	states := []string{"delayed", "ready", "leased", "dead"}
@@ -96,8 +99,8 @@ func journey(p *page) (any, error) {
 	}
 	return map[string]any{
 		"Message": m, "Steps": steps, "Lanes": l, "Death": death, "Failure": m.leadingFailure(death),
-		"Undoing": m.undoing(),
-	}, err
+		"Undoing": m.undoing(), "ByHand": byHand,
+	}, cmp.Or(err, auditErr)
 }
 
 // senderOf names who sent a message. Only admins may know the names of others.
