@@ -64,6 +64,8 @@ func (s *state) checkLimitedBy(by *caller, before, next *fsmpb.QueueSettings) *f
 		return err
 	case !q.isLimiter():
 		return &fsmpb.Error{Code: CodeNotALimiter, Queue: name}
+	case by.distrusts(q.rec):
+		return &fsmpb.Error{Code: CodeRegisteredQueue, Queue: name}
 	case next.DeleteWhenIdleS != 0:
 		return &fsmpb.Error{Code: CodeTemporaryMember, Queue: name}
 	case len(q.limiter.members) >= MaxLimiterMembers:

@@ -72,7 +72,7 @@ func (m *model) cannotJoin(by *modelCaller, before string, next *fsmpb.QueueSett
 		return by.lacks(fsmpb.Verb_SEND, next.LimitedBy)
 	case l == nil:
 		return coded(CodeQueueNotFound)
-	case !l.isLimiter(), next.DeleteWhenIdleS != 0:
+	case !l.isLimiter(), by.distrusts(l), next.DeleteWhenIdleS != 0:
 		return coded(CodeInvalid)
 	}
 	return nil

@@ -44,3 +44,8 @@ func (m *model) isTaken(q *modelQueue, name string, sinceMS int64) bool {
 func (q *modelQueue) canPassTo(to *modelQueue) bool {
 	return q.canMoveTo(to) && to.selfRegistered == q.selfRegistered
 }
+
+// distrusts reports whether a self-registered user has created a topic or limiter, and the caller is none.
+func (c *modelCaller) distrusts(q *modelQueue) bool {
+	return q.selfRegistered && !slices.ContainsFunc(c.can, func(r *fsmpb.Right) bool { return r.Pattern == "@registered" })
+}

@@ -72,7 +72,7 @@ func (m *model) cannotSubscribe(by *modelCaller, before []string, next *fsmpb.Qu
 			return by.lacks(fsmpb.Verb_RECEIVE, name)
 		case topic == nil:
 			return coded(CodeQueueNotFound)
-		case !topic.isTopic(), topic.settings.Fifo != next.Fifo:
+		case !topic.isTopic(), by.distrusts(topic), topic.settings.Fifo != next.Fifo:
 			return coded(CodeInvalid)
 		case next.DeleteWhenIdleS == 0 && by.lacks(fsmpb.Verb_MANAGE, name) == nil:
 			if len(m.blockers(topic)) >= m.budget.subscribers || len(m.subscribers(topic)) >= 2*m.budget.subscribers {

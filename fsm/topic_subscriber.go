@@ -91,6 +91,8 @@ func (s *state) checkTopics(by *caller, before, next *fsmpb.QueueSettings) *fsmp
 			return err
 		case !topic.isTopic():
 			return &fsmpb.Error{Code: CodeNotATopic, Queue: name}
+		case by.distrusts(topic.rec):
+			return &fsmpb.Error{Code: CodeRegisteredQueue, Queue: name}
 		case topic.rec.Settings.Fifo != next.Fifo:
 			return &fsmpb.Error{Code: CodeTopicOrder, Queue: name}
 		case !s.hasRoomForSubscriber(name, mayBlock(by, next, name)):

@@ -51,7 +51,7 @@ func TestWithNode(t *testing.T) {
 		"mixed groups": testPauseOfMixedGroups, "replaced batch": testReplacedBatchHandler, "check of a removed step": testCheckOfARemovedStep,
 		"tags": testTagsAndDeadLetters, "retry": testRetryAndAttributes, "signal": testIdempotentSignal,
 		"logger": testLogger, "common limit": testCommonLimit, "batch in a limiter": testBatchInALimiter,
-		"limiter": testLimiter, "wrong limiter": testWrongLimiter,
+		"limiter": testLimiter, "wrong limiter": testWrongLimiter, "taken name": testTakenName,
 	} {
 		t.Run(name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

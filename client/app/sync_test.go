@@ -133,3 +133,17 @@ func testRace(s scene) {
 	pods.Wait()
 	equal(s, s.queue("race.mail").Ready, 5)
 }
+
+// A stranger prepares the queue exactly as the App wants it, so that nothing seems to need a change.
+func testTakenName(s scene) {
+	declare := func() *app.App {
+		a := s.app("taken")
+		app.Define[doc, doc](a, "pay").Handle(echo)
+		return a
+	}
+	stranger := declare()
+	s.connect(stranger, s.URL, s.NewAPIKey(s, "manage @registered"))
+	s.sync(stranger, false, "create queue taken.pay")
+	_, err := declare().Sync(s.ctx)
+	equal(s, strings.Contains(fmt.Sprint(err), "A self-registered user has created the queue taken.pay"), true)
+}
