@@ -54,10 +54,7 @@ var intendedBreaks = []intendedBreak{
 		}},
 	},
 	{changelog: "A user who registers without an admin gets"},
-	{
-		changelog: "A new API key has no SQS credential",
-		findings:  map[string][]string{apiTest: {"POST /v1/auth/api-keys, request .sqs"}},
-	},
+	{changelog: "A new API key has no SQS credential"},
 	{changelog: "A job's `retry()` takes only a failure"},
 	{changelog: "with a filter but no `--state` takes only failures"},
 	{changelog: "a stop is no longer a subclass of a failed step"},
