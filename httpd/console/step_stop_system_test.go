@@ -59,11 +59,13 @@ func stopAndRedo(b *browser) {
 
 func signalsAndNotices(b *browser) {
 	b.queue("trolleys", 0)
+	b.queue("trolley-alerts", 0)
 	b.open("/queue/settings?name=trolleys")
 	b.fill("on_dead", "trolley-alerts")
 	b.sees("Jobs that are dead already send no notice.")
 	b.click("Save 1 change")
 	b.sees("1 setting of trolleys changed")
+	b.must(b.api.DeleteQueue(b.Context(), "trolley-alerts"))
 	b.send("trolleys", 1, client.Message{Body: "lamp", Key: "ada"})
 	id := b.kill("trolleys", 1, "no_price")
 	b.open("/queue/settings?name=trolleys")
