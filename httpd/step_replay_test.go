@@ -57,7 +57,8 @@ func TestRecordsKeepTheMarkParallel(t *testing.T) {
 	c.shows(c.saveStep(c.receipt, `"Name":"charge","Parallel":true`), `{}`)
 	c.returnAs("delayed", `"Wait":{`+callOf("parcels", `{"MessageBody":"x"}`)+`,"Parallel":true}`)
 	c.finishJob("parcels", handle(t, c.action("parcels", "ReceiveMessage", `"Worker":"w"`)), "7")
-	c.showsJob(c.receive(), `"Steps":[{"Parallel":null},{"Parallel":true},{"Kind":"call","Parallel":true},{"Parallel":null}]`)
+	c.showsJob(c.receive(), `"Steps":[{"Name":"alone","Parallel":null},{"Name":"charge","Parallel":true},
+		{"Kind":"call","Parallel":true},{"Kind":"child","Parallel":null}]`)
 }
 
 // withReplayTime tries a step, a try, a wait and a call with a value of ReplayMs.
