@@ -123,14 +123,15 @@ func rerunJobs(b *incident) {
 	b.open("/queue/message?name=bills&id=" + cancelled[0].MessageID)
 	b.click("Delete 1 message", "Delete 1 message", "Rerun")
 	b.sees("This takes back a cancellation")
+	b.send("bills", 1, client.Message{Body: "new"}) // with this job and the first rerun, only six more fit
 	b.open("/queue?name=bills&q=state:finished")
 	b.click("Rerun jobs")
 	b.fitsAPhone("Only those with the state done", "all its steps run again")
 	b.click("Rerun 8 messages")
-	b.sees("7 are sent again.", "Paused, because the queue or its quota is full")
+	b.sees("6 are sent again.", "Paused, because the queue or its quota is full")
 	b.finish("bills", b.lease("bills", 8, "shop/1"))
 	b.click("Resume the task", "Resume the task")
-	b.sees("8 are sent again.")
+	b.sees("7 are sent again.", "1 was skipped")
 	b.has("bills", 1, 0)
 }
 
