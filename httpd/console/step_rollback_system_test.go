@@ -74,7 +74,7 @@ func rollbacks(b *browser) {
 	b.click("Retry 1 message")
 	carrier = nil
 	work()
-	b.sees(`It has committed with "ship"`, "never sent to repayments")
+	b.sees("Waits for approval", `It has committed with "ship"`, "never sent to repayments")
 	b.click("Stop", "Stop the job")
 	b.sees("Warning. The job is not rolled back")
 	work()
