@@ -49,7 +49,7 @@ func (a *Authenticator) subjectClaims(ctx context.Context, url, text string) (c 
 	defer cancel()
 	newest, leaderErr := a.askLeader(short, listIssuers())
 	switch {
-	case fsm.HasCode(leaderErr, fsm.CodeUnauthenticated), fsm.HasCode(leaderErr, fsm.CodeUpgradeUnfinished): // an older leader has no issuers
+	case fsm.HasCode(leaderErr, fsm.CodeUnauthenticated):
 		return c, err
 	case leaderErr != nil: // a rejection would end a worker whose token may be valid
 		return c, leaderErr

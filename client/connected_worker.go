@@ -24,7 +24,7 @@ type Worker struct {
 // MissingNode is a node whose workers or callers are not in a list.
 type MissingNode struct {
 	Name   string `json:"name"`
-	Reason string `json:"reason"` // "down" or "older"
+	Reason string `json:"reason"` // "down"
 }
 
 // WorkerList has the connected workers of a queue, in no particular order.

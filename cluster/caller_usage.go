@@ -43,13 +43,9 @@ func (n *Node) ownCallers() *clusterpb.ListCallersResult {
 
 // Callers adds up the callers of all members. It needs no leader, and checks no right.
 func (n *Node) Callers(ctx context.Context) CallerList {
-	ask := func(ctx context.Context, id string) (*clusterpb.ListCallersResult, string) {
+	ask := func(ctx context.Context, id string) *clusterpb.ListCallersResult {
 		op := &clusterpb.Request_ListCallers{ListCallers: &clusterpb.ListCallers{}}
-		resp := n.callIfAlive(ctx, id, &clusterpb.Request{Op: op})
-		if resp.GetListCallers() == nil {
-			return nil, whyMissing(resp)
-		}
-		return resp.GetListCallers(), ""
+		return n.callIfAlive(ctx, id, &clusterpb.Request{Op: op}).GetListCallers()
 	}
 	results, missing := askMembers(ctx, n.workers.otherMembers(), ask)
 	byID := map[uint64]*CallerUsage{}

@@ -130,7 +130,7 @@ func (n *Node) otherVoters(r *replica.Replica) (others []memberStatus, quorum in
 func isSlowerThanQuorum(write time.Duration, readWaitPercent uint32, others []memberStatus, quorum int) bool {
 	writeFaster, readFaster := 0, 0
 	for _, s := range others {
-		if s.DiskWriteMedianUs == 0 { // an older version, or a node that takes no entries
+		if s.DiskWriteMedianUs == 0 { // a node that takes no entries
 			continue
 		}
 		if slowDiskFactor*s.DiskWriteMedianUs <= write.Microseconds() {

@@ -41,7 +41,7 @@ func (c *testCluster) wantDeletedBetween(queue string, earliest, latest time.Dur
 func (c *testCluster) serveWorker(i int) *atomic.Bool {
 	present := &atomic.Bool{}
 	present.Store(true)
-	c.nodes[i].ServeWorkers(func(string) []*Worker {
+	c.nodes[i].serveUnsorted(func(string) []*Worker {
 		if present.Load() {
 			return []*Worker{{Id: "w"}}
 		}

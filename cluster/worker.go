@@ -16,11 +16,8 @@ import (
 // MaxWorkers limits one list of workers, which then has a few MB.
 const MaxWorkers = 10_000
 
-// Reasons why a list lacks the workers of a node.
-const (
-	NodeDown  = "down"  // it does not respond
-	NodeOlder = "older" // its version does not have this list
-)
+// NodeDown is the reason why a list lacks a node: it does not respond.
+const NodeDown = "down"
 
 // Worker is a subscription on a stream. Only its node knows it, and the log has nothing of it.
 type Worker = clusterpb.Worker
@@ -53,13 +50,8 @@ type workerLister struct {
 // come in the order of their IDs, beginning after an ID.
 type WorkerSource func(queue, after string) iter.Seq[*Worker]
 
-// ServeWorkersInOrder sets the source of this node's workers.
-func (n *Node) ServeWorkersInOrder(local WorkerSource) { n.workers.local.Store(&local) }
-
-// ServeWorkers is ServeWorkersInOrder for a function that returns the workers in any order.
-func (n *Node) ServeWorkers(local func(queue string) []*Worker) {
-	n.ServeWorkersInOrder(func(queue, after string) iter.Seq[*Worker] { return slices.Values(workersAfter(local(queue), after)) })
-}
+// ServeWorkers sets the source of this node's workers.
+func (n *Node) ServeWorkers(local WorkerSource) { n.workers.local.Store(&local) }
 
 // Workers asks all members for the workers of a queue with an ID after the given one. It needs no leader, and checks no right.
 func (n *Node) Workers(ctx context.Context, queue, after string, limit uint32) WorkerList {
@@ -73,8 +65,8 @@ func (l *workerLister) hasWorkers(ctx context.Context, queue string) (found, com
 }
 
 func (l *workerLister) gatherWorkers(ctx context.Context, query *clusterpb.ListWorkers) WorkerList {
-	ask := func(ctx context.Context, id string) (*clusterpb.ListWorkersResult, string) {
-		return l.askForWorkers(ctx, id, query)
+	ask := func(ctx context.Context, id string) *clusterpb.ListWorkersResult {
+		return l.call(ctx, id, &clusterpb.Request{Op: &clusterpb.Request_ListWorkers{ListWorkers: query}}).GetListWorkers()
 	}
 	all := l.ownWorkers(query)
 	results, missing := askMembers(ctx, l.otherMembers(), ask)
@@ -92,15 +84,6 @@ func (l *workerLister) otherMembers() []replica.Member {
 		return nil
 	}
 	return slices.DeleteFunc(r.Members(), func(m replica.Member) bool { return l.isStandby(m) || m.ID == l.id() })
-}
-
-// askForWorkers returns the workers of another member, or why it cannot.
-func (l *workerLister) askForWorkers(ctx context.Context, id string, query *clusterpb.ListWorkers) (*clusterpb.ListWorkersResult, string) {
-	resp := l.call(ctx, id, &clusterpb.Request{Op: &clusterpb.Request_ListWorkers{ListWorkers: query}})
-	if list := resp.GetListWorkers(); list != nil {
-		return list, ""
-	}
-	return nil, whyMissing(resp)
 }
 
 func (l *workerLister) ownWorkers(query *clusterpb.ListWorkers) *clusterpb.ListWorkersResult {
@@ -128,16 +111,10 @@ func (l *workerLister) mayLook(can []*fsmpb.Right, queue string) bool {
 	return f != nil && f.MayLook(can, queue)
 }
 
-// pageOfWorkers returns the workers that a query selects. It changes all.
+// pageOfWorkers returns the workers that a query selects, in the order of their IDs. It changes all.
 func pageOfWorkers(all []*Worker, query *clusterpb.ListWorkers) *clusterpb.ListWorkersResult {
-	all = workersAfter(all, query.GetAfter())
+	all = slices.DeleteFunc(all, func(w *Worker) bool { return w.GetId() <= query.GetAfter() })
+	slices.SortFunc(all, func(a, b *Worker) int { return strings.Compare(a.Id, b.Id) })
 	limit := min(int(min(query.GetLimit(), MaxWorkers)), len(all))
 	return &clusterpb.ListWorkersResult{Workers: all[:limit], More: limit < len(all)}
-}
-
-// workersAfter returns the workers with a higher ID, in the order of their IDs. It changes all.
-func workersAfter(all []*Worker, after string) []*Worker {
-	all = slices.DeleteFunc(all, func(w *Worker) bool { return w.GetId() <= after })
-	slices.SortFunc(all, func(a, b *Worker) int { return strings.Compare(a.Id, b.Id) })
-	return all
 }

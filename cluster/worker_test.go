@@ -2,7 +2,9 @@ package cluster
 
 import (
 	"fmt"
+	"iter"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,7 +15,7 @@ func TestWorkersOfAllNodes(t *testing.T) {
 	virtual(t, "wal", 3, nil, func(c *virtualCluster) {
 		const each = 5_000
 		for i, n := range c.nodes {
-			n.ServeWorkers(func(queue string) (all []*Worker) {
+			n.serveUnsorted(func(queue string) (all []*Worker) {
 				for k := each - 1; k >= 0 && queue == "jobs"; k-- {
 					all = append(all, &Worker{Id: fmt.Sprintf("%05d", 3*k+i)})
 				}
@@ -59,7 +61,7 @@ func TestProcessesOfAllNodes(t *testing.T) {
 	virtual(t, "wal", 3, nil, func(c *virtualCluster) {
 		const processes = 4_000 // with three subscriptions each, so that the first page of subscriptions ends inside of a process
 		for i, n := range c.nodes {
-			n.ServeWorkers(func(string) (all []*Worker) {
+			n.serveUnsorted(func(string) (all []*Worker) {
 				for k := range processes {
 					all = append(all, &Worker{Id: fmt.Sprintf("%04d/%d", k, i), Queue: "jobs", Slots: 4, Running: 2, Pool: "p", PoolSlots: 5},
 						&Worker{Id: fmt.Sprintf("%04d/x%d", k, i), Queue: "secret", Slots: 9})
@@ -83,5 +85,14 @@ func TestProcessesOfAllNodes(t *testing.T) {
 		if seen != processes {
 			c.t.Errorf("the pages have %d processes, want %d", seen, processes)
 		}
+	})
+}
+
+// serveUnsorted is ServeWorkers for a function that returns the workers in any order.
+func (n *Node) serveUnsorted(local func(queue string) []*Worker) {
+	n.ServeWorkers(func(queue, after string) iter.Seq[*Worker] {
+		all := slices.DeleteFunc(local(queue), func(w *Worker) bool { return w.Id <= after })
+		slices.SortFunc(all, func(a, b *Worker) int { return strings.Compare(a.Id, b.Id) })
+		return slices.Values(all)
 	})
 }

@@ -3225,7 +3225,7 @@ components:
       required: [name, reason]
       properties:
         name: {type: string}
-        reason: {type: string, enum: [down, older], description: 'The node does not respond, or its version is too old for this list.'}
+        reason: {type: string, enum: [down], description: 'The node does not respond.'}
     Queues:
       type: object
       required: [queues]

@@ -142,7 +142,7 @@ func newServer(cfg Config, node Node, table []route) *Server {
 	}
 	s.rejections.PerSecond = 1
 	s.streams = stream.NewHub(s.streamOptions())
-	s.shareWorkers()
+	s.node.ServeWorkers(s.streams.Workers)
 	s.shareCallers()
 	api := s.engine(table, (*Server).unknownPath)
 	serving := port.Config{
@@ -225,8 +225,8 @@ type Node interface {
 	Cluster() cluster.View
 	// ClusterNow is Cluster after asking all members.
 	ClusterNow(ctx context.Context) cluster.View
-	// ServeWorkers sets the function that returns the workers of a queue at this node, or all for an empty name.
-	ServeWorkers(local func(queue string) []*cluster.Worker)
+	// ServeWorkers sets the source of this node's workers.
+	ServeWorkers(local cluster.WorkerSource)
 	// Workers asks all members for a page of the workers of a queue.
 	Workers(ctx context.Context, queue, after string, limit uint32) cluster.WorkerList
 	// Processes asks all members for a page of the worker processes, with the queues that can allows to look at.

@@ -28,15 +28,6 @@ type workerList struct {
 	Missing []cluster.MissingNode `json:"missing_nodes"`
 }
 
-// shareWorkers lets the node list the workers of this server, if possible without building all for each page.
-func (s *Server) shareWorkers() {
-	if node, ok := s.node.(interface{ ServeWorkersInOrder(cluster.WorkerSource) }); ok {
-		node.ServeWorkersInOrder(s.streams.Workers)
-		return
-	}
-	s.node.ServeWorkers(func(queue string) []*cluster.Worker { return slices.Collect(s.streams.Workers(queue, "")) })
-}
-
 func (s *Server) listWorkers(ctx context.Context, r *request) (any, error) {
 	if err := checkQueueInPath(r); err != nil {
 		return nil, err

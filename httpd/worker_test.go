@@ -14,7 +14,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-func (n *fakeNode) ServeWorkers(func(string) []*cluster.Worker) {}
+func (n *fakeNode) ServeWorkers(cluster.WorkerSource) {}
 
 // Workers lists 1,500 workers, except for the queue deserted. A node fails after the first thousand.
 func (n *fakeNode) Workers(_ context.Context, queue, after string, limit uint32) (list cluster.WorkerList) {
@@ -36,7 +36,7 @@ func (n *fakeNode) Workers(_ context.Context, queue, after string, limit uint32)
 }
 
 func (n *fakeNode) Processes(context.Context, []*fsmpb.Right, string, uint32) cluster.ProcessList {
-	return cluster.ProcessList{Missing: []cluster.MissingNode{{Name: "n2", Reason: cluster.NodeOlder}}}
+	return cluster.ProcessList{Missing: []cluster.MissingNode{{Name: "n2", Reason: cluster.NodeDown}}}
 }
 
 func TestListWorkers(t *testing.T) {
