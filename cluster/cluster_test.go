@@ -310,3 +310,6 @@ func TestLeaderLeaseDependsOnHeartbeat(t *testing.T) {
 		t.Errorf("the lease is %s with a heartbeat of %s", c.LeaderLease, c.Heartbeat)
 	}
 }
+
+// ClusterAddr returns the listen address of the cluster port.
+func (n *Node) ClusterAddr() net.Addr { return n.port.Addr() }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -272,9 +271,6 @@ func (n *Node) Name() string {
 	defer n.mu.Unlock()
 	return n.directory.Name
 }
-
-// ClusterAddr returns the listen address of the cluster port.
-func (n *Node) ClusterAddr() net.Addr { return n.port.Addr() }
 
 // FSM returns the state machine, or nil if the node is not a member.
 func (n *Node) FSM() *fsm.FSM {

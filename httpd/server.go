@@ -179,9 +179,6 @@ func (s *Server) Open() error {
 	return nil
 }
 
-// Addr returns the address of an open server.
-func (s *Server) Addr() net.Addr { return s.listener.Addr() }
-
 // Handler returns the API without a listener.
 func (s *Server) Handler() http.Handler { return s.http.Handler }
 

@@ -176,3 +176,6 @@ func TestLostClientsEndTheirLongPoll(t *testing.T) {
 		t.Errorf("Close: %v", err)
 	}
 }
+
+// Addr returns the address of an open server.
+func (s *Server) Addr() net.Addr { return s.listener.Addr() }

@@ -107,7 +107,7 @@ func (g *guard) Installed(index, term uint64) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	in := &install{index: index, term: term}
+	in := &install{index: index}
 	defer g.installed.Store(in)
 	if last < index {
 		return "", nil // Raft deletes the whole log

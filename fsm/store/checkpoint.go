@@ -135,7 +135,6 @@ func (c *checkpoint) Read(p []byte) (int, error) {
 		return 0, nil
 	}
 	n, err := c.read(p)
-	c.s.counts.sent.Add(uint64(n))
 	if err != nil && err != io.EOF {
 		err = c.s.noteDamage("a file", err)
 	}

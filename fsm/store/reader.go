@@ -97,13 +97,6 @@ func (r *Reader) ScanBack(lower, upper []byte, f func(key, value []byte) bool) {
 	r.s.must("scan", scan(r.sn, lower, upper, backward, f))
 }
 
-// Position returns the position of the reader in the log.
-func (r *Reader) Position() Position {
-	p, err := readPosition(r.sn)
-	r.s.must("read", err)
-	return p
-}
-
 // Close releases the reader.
 func (r *Reader) Close() {
 	r.s.must("close reader", errors.Join(r.finder.release(), r.sn.Close()))

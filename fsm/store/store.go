@@ -205,9 +205,8 @@ func (s *Store) flush(g *generation) error {
 	if err != nil {
 		return err
 	}
-	took := s.o.Now().Sub(start)
-	s.counts.flushed(took)
-	s.o.OnFlush(took)
+	s.counts.flushes.Add(1)
+	s.o.OnFlush(s.o.Now().Sub(start))
 	return nil
 }
 

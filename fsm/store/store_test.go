@@ -195,3 +195,10 @@ func TestOpenOnRealFileSystem(t *testing.T) {
 		}
 	}
 }
+
+// Position returns the position of the reader in the log.
+func (r *Reader) Position() Position {
+	p, err := readPosition(r.sn)
+	r.s.must("read", err)
+	return p
+}

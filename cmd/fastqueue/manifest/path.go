@@ -9,11 +9,8 @@ import (
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/manifest/files"
 )
 
-// The results of FindFiles.
-type (
-	Paths   = files.Paths
-	Skipped = files.Skipped
-)
+// Paths is the result of FindFiles.
+type Paths = files.Paths
 
 // FindFiles expands folders and wildcards.
 func FindFiles(arguments []string) (Paths, error) { return files.Find(arguments, hasSection) }
