@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -115,10 +116,7 @@ func New(c Config) (*Client, error) {
 			return nil, fmt.Errorf("APIKeyFile: %w", err)
 		}
 	}
-	timeout := c.Timeout
-	if timeout == 0 {
-		timeout = DefaultTimeout
-	}
+	timeout := cmp.Or(c.Timeout, DefaultTimeout)
 	transport := c.Transport
 	if transport == nil {
 		transport = newTransport(c.TLS)

@@ -3,8 +3,10 @@ package client
 import (
 	"context"
 	"iter"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -17,9 +19,7 @@ const pageSize = 1000
 func pages[P, T any](ctx context.Context, c *Client, path string, query url.Values, items func(*P) []T, key func(T) string) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		q := url.Values{"limit": {strconv.Itoa(pageSize)}}
-		for name, values := range query {
-			q[name] = values
-		}
+		maps.Copy(q, query)
 		for {
 			var page P
 			var header http.Header
@@ -46,10 +46,5 @@ func pages[P, T any](ctx context.Context, c *Client, path string, query url.Valu
 // hasNext reports whether there is another page. It ignores the address in the header, which may be
 // wrong behind a proxy.
 func hasNext(header http.Header) bool {
-	for _, link := range header.Values("Link") {
-		if strings.Contains(link, `rel="next"`) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(header.Values("Link"), func(link string) bool { return strings.Contains(link, `rel="next"`) })
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -125,9 +126,7 @@ type peekRequest struct {
 // Peek returns the messages of a queue that match a filter, without receiving them. Dead messages
 // come first, then leased, delayed and ready ones. It ends after an error.
 func (c *Client) Peek(ctx context.Context, queue string, f Filter) iter.Seq2[Peeked, error] {
-	if f.State == "" {
-		f.State = anyState
-	}
+	f.State = cmp.Or(f.State, anyState)
 	return func(yield func(Peeked, error) bool) {
 		in := peekRequest{Filter: &f}
 		for {

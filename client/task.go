@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"net/http"
@@ -104,9 +105,7 @@ func (c *Client) DeleteAll(ctx context.Context, queue string, f Filter, o TaskOp
 }
 
 func (c *Client) startTask(ctx context.Context, queue, action string, in taskRequest) (Task, error) {
-	if in.Filter.State == "" {
-		in.Filter.State = anyState
-	}
+	in.Filter.State = cmp.Or(in.Filter.State, anyState)
 	var out struct {
 		ID string `json:"TaskId"`
 	}

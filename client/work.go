@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -85,13 +86,9 @@ func (o WorkerOptions) withDefaults() WorkerOptions {
 	default:
 		o.Wait = -1
 	}
-	if o.VisibilityTimeout == 0 {
-		o.VisibilityTimeout = DefaultVisibility
-	}
+	o.VisibilityTimeout = cmp.Or(o.VisibilityTimeout, DefaultVisibility)
 	o.VisibilityTimeout = max(o.VisibilityTimeout, 2*time.Second)
-	if o.DrainTime == 0 {
-		o.DrainTime = DefaultDrainTime
-	}
+	o.DrainTime = cmp.Or(o.DrainTime, DefaultDrainTime)
 	return o
 }
 

@@ -3,6 +3,7 @@ package httpd
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/url"
 	"strconv"
 	"time"
@@ -125,9 +126,7 @@ func pageOf(r *request, p parameters, value any, next string) listResponse {
 		return listResponse{value: value}
 	}
 	query := url.Values{}
-	for name, values := range p.Values {
-		query[name] = values
-	}
+	maps.Copy(query, p.Values)
 	query.Set("after", next)
 	return listResponse{value: value, next: r.http.URL.EscapedPath() + "?" + query.Encode()}
 }

@@ -2,6 +2,7 @@ package httpd
 
 import (
 	"context"
+	"maps"
 	"net/url"
 	"slices"
 	"strconv"
@@ -47,7 +48,7 @@ func (r *request) parameters(known ...string) (parameters, error) {
 	if err != nil {
 		return parameters{}, &fsm.Error{Code: fsm.CodeInvalid, Detail: "The part of the URL behind the question mark can't be read: " + decode.Clip(err.Error()) + "."}
 	}
-	for _, name := range sortedNames(values) { // sorted, so that the error is always the same
+	for _, name := range slices.Sorted(maps.Keys(values)) { // sorted, so that the error is always the same
 		switch {
 		case len(known) == 0:
 			return parameters{}, apierror.Invalid(strconv.Quote(decode.Clip(name)), "not be given, because this request has no parameters")
@@ -60,13 +61,4 @@ func (r *request) parameters(known ...string) (parameters, error) {
 		}
 	}
 	return parameters{values}, nil
-}
-
-func sortedNames(values url.Values) []string {
-	names := make([]string, 0, len(values))
-	for name := range values {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
 }

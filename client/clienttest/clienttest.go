@@ -10,6 +10,7 @@
 package clienttest
 
 import (
+	"cmp"
 	"context"
 	"testing"
 	"time"
@@ -99,9 +100,7 @@ func (n *Node) Work(t testing.TB, queue string, o client.WorkerOptions, job func
 	if o.OnError == nil {
 		o.OnError = func(err error) { t.Logf("worker of %s: %v", queue, err) }
 	}
-	if o.DrainTime == 0 {
-		o.DrainTime = time.Second
-	}
+	o.DrainTime = cmp.Or(o.DrainTime, time.Second)
 	c, ended := n.Client, make(chan struct{})
 	forget := n.expectWorker(queue)
 	if o.UntilEmpty { // it can end at any moment

@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -79,9 +80,7 @@ func (o Options) withDefaults() (Options, error) {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
-	if o.CallTimeout == 0 {
-		o.CallTimeout = defaultCallTimeout
-	}
+	o.CallTimeout = cmp.Or(o.CallTimeout, defaultCallTimeout)
 	if o.Observe == nil {
 		o.Observe = func(string, time.Duration, int, int) {}
 	}

@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"strings"
@@ -22,10 +23,7 @@ func openWAL(dir string, o Options) (backend, error) {
 	if err := repairTail(dir); err != nil {
 		return nil, err
 	}
-	size := o.SegmentBytes
-	if size == 0 {
-		size = wal.DefaultSegmentSize
-	}
+	size := cmp.Or(o.SegmentBytes, wal.DefaultSegmentSize)
 	var files types.VFS = newPrezeroingFS(sparseFS{fs.New()}, prezeroBytes)
 	var meta types.MetaStore = &metadb.BoltMetaDB{}
 	if o.marker != nil {

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"crypto/tls"
@@ -109,9 +110,7 @@ func Listen(addr string, o Options) (*Port, error) {
 	if o.Listen == nil {
 		o.Listen = net.Listen
 	}
-	if o.joinTimeout == 0 {
-		o.joinTimeout = joinTimeout
-	}
+	o.joinTimeout = cmp.Or(o.joinTimeout, joinTimeout)
 	certificate, err := selfSigned(o.Key)
 	if err != nil {
 		return nil, err

@@ -9,6 +9,7 @@
 package history
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -188,11 +189,7 @@ func (s *series) updateTimes() {
 func (h *History) Queues() []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	names := make([]string, 0, len(h.queues))
-	for name := range h.queues {
-		names = append(names, name)
-	}
-	return names
+	return slices.Collect(maps.Keys(h.queues))
 }
 
 // Samples returns the last minutes of some queues together, from oldest to newest. There is at least the current minute. The

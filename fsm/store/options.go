@@ -117,13 +117,9 @@ func (o Options) withDefaults() (Options, error) {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
-	if o.CacheBytes == 0 {
-		o.CacheBytes = defaultCacheBytes
-	}
+	o.CacheBytes = cmp.Or(o.CacheBytes, defaultCacheBytes)
 	o.Sizes = o.Sizes.withDefaults()
-	if o.FlushLimit == 0 {
-		o.FlushLimit = defaultFlushLimit
-	}
+	o.FlushLimit = cmp.Or(o.FlushLimit, defaultFlushLimit)
 	if o.Now == nil {
 		o.Now = func() time.Time { return time.Time{} }
 	}

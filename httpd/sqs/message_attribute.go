@@ -5,6 +5,7 @@ import (
 	"crypto/md5"
 	"encoding/binary"
 	"encoding/hex"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -119,11 +120,7 @@ func md5OfAttributes(attributes map[string]attribute) string {
 	if len(attributes) == 0 {
 		return ""
 	}
-	names := make([]string, 0, len(attributes))
-	for name := range attributes {
-		names = append(names, name)
-	}
-	slices.Sort(names)
+	names := slices.Sorted(maps.Keys(attributes))
 	h := md5.New()
 	add := func(part []byte) {
 		h.Write(binary.BigEndian.AppendUint32(nil, uint32(len(part))))

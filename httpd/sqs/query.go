@@ -7,6 +7,7 @@ import (
 	"encoding/xml"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"reflect"
@@ -32,9 +33,7 @@ func newQueryProtocol(r *Request) protocol {
 		if err != nil {
 			p.err = &Error{Type: "MalformedQueryString", Message: "The body is not a valid form: " + err.Error(), Status: http.StatusNotFound}
 		}
-		for name, v := range body {
-			values[name] = v
-		}
+		maps.Copy(values, body)
 	}
 	for name, v := range values {
 		if !utf8.ValidString(name) || !utf8.ValidString(v[0]) {

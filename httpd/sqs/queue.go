@@ -1,6 +1,7 @@
 package sqs
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net/url"
@@ -35,10 +36,7 @@ func (c *call) url(queue string) string { return c.Address + "/" + account + "/"
 
 // arn returns the ARN of a queue.
 func (c *call) arn(queue string) string {
-	region := c.Region
-	if region == "" {
-		region = defaultRegion
-	}
+	region := cmp.Or(c.Region, defaultRegion)
 	return "arn:aws:sqs:" + region + ":" + account + ":" + queue
 }
 

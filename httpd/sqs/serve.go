@@ -2,7 +2,9 @@ package sqs
 
 import (
 	"context"
+	"maps"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm"
@@ -132,9 +134,5 @@ func WithoutAction(r *Request) Response {
 
 // Actions returns the names of all actions.
 func Actions() []string {
-	names := make([]string, 0, len(actions))
-	for name := range actions {
-		names = append(names, name)
-	}
-	return names
+	return slices.Collect(maps.Keys(actions))
 }

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
 // An action is a row that signals, stops or cancels the job with a key, instead of sending one. It has
@@ -137,14 +138,14 @@ func (b *batch) act(ctx context.Context, r *row) (err error) {
 // noteAction gives an action its result, or returns the error if that is temporary.
 func (r *row) noteAction(err error) error {
 	e, _ := errors.AsType[*client.Error](err)
-	switch hasNoJob := hasCode(err, client.CodeMessageNotFound); {
+	switch hasNoJob := cli.HasCode(err, client.CodeMessageNotFound); {
 	case hasNoJob && r.options.Action == actionSignal:
 		r.reject(e.Code + ": the key has no job, because it has finished or was never sent: delete this row, or send the job and retry the row")
-	case err == nil, hasNoJob, hasCode(err, client.CodeKeyReused):
+	case err == nil, hasNoJob, cli.HasCode(err, client.CodeKeyReused):
 		r.confirmed = true
 	case rejectionOf(err) != "":
 		r.reject(rejectionOf(err))
-	case hasCode(err, client.CodeStopTooLate), hasCode(err, client.CodeCompensationsHeld):
+	case cli.HasCode(err, client.CodeStopTooLate), cli.HasCode(err, client.CodeCompensationsHeld):
 		r.reject(e.Code + ": " + e.Detail)
 	default:
 		r.blocksKey = e != nil && e.Outcome == client.NotApplied && e.Status < http.StatusInternalServerError

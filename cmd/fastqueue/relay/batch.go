@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/fsm"
 )
 
@@ -133,7 +134,7 @@ func (b *batch) request(ctx context.Context, candidates []*row) error {
 	switch reason := rejectionOf(err); {
 	case err == nil:
 		return b.note(rows, results)
-	case hasCode(err, client.CodeKeyReused): // the row was sent, and has been edited since
+	case cli.HasCode(err, client.CodeKeyReused): // the row was sent, and has been edited since
 		rows[0].confirmed = true
 		return nil
 	case reason == "":

@@ -3,7 +3,6 @@ package relay
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -83,7 +82,7 @@ func (b *batch) requestEach(ctx context.Context, rows []*row) error {
 			for _, r := range chain {
 				if err := own.request(ctx, []*row{r}); err != nil || time.Since(began) > retryDelay {
 					isSignal := r.message.IfExists == client.IfExistsSignal
-					r.blocksKey = isSignal && hasCode(err, client.CodeQueueFull) || hasCode(err, client.CodeKeyTaken)
+					r.blocksKey = isSignal && cli.HasCode(err, client.CodeQueueFull) || cli.HasCode(err, client.CodeKeyTaken)
 					return err
 				}
 			}
@@ -91,9 +90,4 @@ func (b *batch) requestEach(ctx context.Context, rows []*row) error {
 		})
 	}
 	return requests.Wait()
-}
-
-func hasCode(err error, code string) bool {
-	e, ok := errors.AsType[*client.Error](err)
-	return ok && e.Code == code
 }

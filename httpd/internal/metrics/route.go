@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"cmp"
 	"net/http"
 	"strconv"
 	"strings"
@@ -38,9 +39,7 @@ type callCounter struct {
 // OfRoute creates the counters of a route. Each Action has its own, because receives take much
 // longer than sends.
 func (m *Metrics) OfRoute(path string, actions []string) *Route {
-	if path == "" {
-		path = "none"
-	}
+	path = cmp.Or(path, "none")
 	rm := &Route{actions: map[string]*callMetrics{}}
 	m.ofCall(&rm.row, PatternOf(path))
 	for _, action := range actions {
