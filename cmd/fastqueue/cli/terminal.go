@@ -12,6 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
+
+	"github.com/fastqueue/fastqueue/internal/logbuffer"
 )
 
 // Terminal shows control characters as escapes such as \u001b, so that message bodies and other
@@ -56,8 +58,8 @@ func Unprotected(w io.Writer) io.Writer {
 	if t, ok := w.(Terminal); ok {
 		return t.File
 	}
-	if buffer, ok := w.(*LogBuffer); ok {
-		return buffer.to
+	if buffer, ok := w.(*logbuffer.Buffer); ok {
+		return buffer.To
 	}
 	return w
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/task"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
@@ -76,7 +77,7 @@ func (o *deleteOptions) deleteAll(c *cobra.Command, api *client.Client, queue st
 		if slices.Contains(finishedStates, o.state) {
 			c.PrintErrln("Deleting a finished job frees its key after the deduplication window, so a send with once then runs it again.")
 		}
-		if err := confirmTask(c, api, queue, &o.filter, "delete", ""); err != nil {
+		if err := task.Confirm(c, api, queue, &o.filter, "delete", ""); err != nil {
 			return err
 		}
 	}

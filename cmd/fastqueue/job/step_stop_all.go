@@ -13,6 +13,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/task"
 )
 
 // addBulkFlags adds the flags that select many jobs. They ignore variables and the configuration
@@ -53,7 +54,7 @@ func (o *stopOptions) parseFilter(f *pflag.FlagSet) (err error) {
 
 func (o *stopOptions) stopAll(c *cobra.Command, api *client.Client, name string) error {
 	if !o.yes {
-		if err := confirmTask(c, api, name, o.filter, "stop", ", which rolls them back or cancels them"); err != nil {
+		if err := task.Confirm(c, api, name, o.filter, "stop", ", which rolls them back or cancels them"); err != nil {
 			return err
 		}
 	}

@@ -1,4 +1,4 @@
-package job
+package task
 
 import (
 	"context"
@@ -11,9 +11,9 @@ import (
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
-// confirmTask counts the jobs of a filter, and asks before a task acts on them. It narrows the
+// Confirm counts the jobs of a filter, and asks before a task acts on them. It narrows the
 // filter, so that the task leaves out jobs which come to match while the question is open.
-func confirmTask(c *cobra.Command, api *client.Client, queue string, f *client.Filter, verb, effect string) error {
+func Confirm(c *cobra.Command, api *client.Client, queue string, f *client.Filter, verb, effect string) error {
 	ctx, cancel := context.WithTimeout(c.Context(), 5*time.Second)
 	defer cancel()
 	asked, count, bound := time.Now(), 0, " up to "
