@@ -45,7 +45,7 @@ func TestKeysHaveSQSOnlyIfAsked(t *testing.T) {
 		return ""
 	}
 	wantSQS("plain", "no")
-	wantSQS("commands", "yes") // by client.CreateAPIKey
+	wantSQS("commands", "no") // by client.CreateAPIKey
 	runKeyCommand(t, "update", wantSQS("aws", "yes"), "--sqs=false")
 	wantSQS("aws", "no")
 }

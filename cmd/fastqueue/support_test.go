@@ -68,7 +68,6 @@ func (f fieldTest) wrongLinkTag() {
 }
 
 func (f fieldTest) droppedCompensations() {
-	f.out("queue", "create", f.name)
 	for state, want := range map[string]bool{"finished": true, "ready": false} {
 		if _, asked, _ := typed(f.T, "no\n", "delete", f.name, "--state", state); strings.Contains(asked, "frees its key") != want {
 			f.Errorf("a delete of %s jobs asks %q", state, asked)
