@@ -20,6 +20,7 @@ func TestCommandsSpareJobsThatHaveMovedOn(t *testing.T) {
 	runWithOwnQueues(t, map[string]func(fieldTest){
 		"failures":  fieldTest.retryOfFailures,
 		"upgrading": fieldTest.retryDuringAnUpgrade,
+		"older":     fieldTest.retryThroughAnOlderNode,
 		"version":   fieldTest.actionsWithAVersion,
 		"question":  fieldTest.jobThatComesDueDuringTheQuestion,
 		"busy":      fieldTest.jobThatStartsDuringTheQuestion,
@@ -59,6 +60,14 @@ func (f fieldTest) retryOfFailures() {
 }
 
 func (f fieldTest) retryDuringAnUpgrade() {
+	f.retryIfRefusedWith(http.StatusConflict, `"code":"upgrade_unfinished","detail":"Some nodes are older."`)
+}
+
+func (f fieldTest) retryThroughAnOlderNode() {
+	f.retryIfRefusedWith(http.StatusBadRequest, `"code":"invalid","detail":"OnlyFailed is not a field of this request."`)
+}
+
+func (f fieldTest) retryIfRefusedWith(status int, problem string) {
 	node, err := url.Parse(os.Getenv("FASTQUEUE_URL"))
 	f.check(err)
 	proxy := httputil.NewSingleHostReverseProxy(node)
@@ -69,13 +78,13 @@ func (f fieldTest) retryDuringAnUpgrade() {
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(http.StatusConflict)
-		_, _ = io.WriteString(w, `{"code":"upgrade_unfinished","detail":"Some nodes are older.","outcome":"not_applied"}`)
+		w.WriteHeader(status)
+		_, _ = io.WriteString(w, "{"+problem+`,"outcome":"not_applied"}`)
 	}))
 	defer upgrading.Close()
 
 	running, scheduled, dead := f.mixedGroup()
-	f.out("return", f.name, "--group", "g", "--url", upgrading.URL)
+	f.wantNotes([]string{"this means --state dead"}, "return", f.name, "--group", "g", "--url", upgrading.URL)
 	f.wantStates(map[string]string{running: "leased", scheduled: "delayed", dead: "ready"})
 
 	letters := f.name + ".dead"

@@ -140,10 +140,11 @@ func (o *returnOptions) validateRedo(flag string, names, messages []string) erro
 // jobs, so a filter without a state then selects its dead jobs, or its ready dead letters.
 func (o *returnOptions) run(c *cobra.Command, api *client.Client, args []string) error {
 	err := o.returnMessages(c, api, args)
-	if e, ok := errors.AsType[*client.Error](err); !ok || e.Code != client.CodeUpgradeUnfinished || !o.onlyFailed {
+	e, ok := errors.AsType[*client.Error](err)
+	if !ok || !o.onlyFailed || e.Code != client.CodeUpgradeUnfinished && !strings.Contains(e.Detail, "OnlyFailed is not a field") {
 		return err
 	}
-	if o.onlyFailed = false; o.filter.State == "any" {
+	if o.onlyFailed = false; o.filter.State == "any" && len(args) == 1 && o.key == "" {
 		o.filter.State = client.Dead
 		for m := range api.Peek(c.Context(), args[0], client.Filter{State: client.Ready}) {
 			if m.DeadLetterQueueSource != "" {
@@ -151,6 +152,7 @@ func (o *returnOptions) run(c *cobra.Command, api *client.Client, args []string)
 			}
 			break
 		}
+		c.PrintErrf("Until the cluster's upgrade has finished, this means --state %s. Retry jobs in their retry delay by ID.\n", o.filter.State)
 	}
 	return o.returnMessages(c, api, args)
 }
