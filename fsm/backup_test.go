@@ -37,7 +37,9 @@ func TestRestoresSkipTheIDsOfOtherClusters(t *testing.T) {
 }
 
 // restored backs up the state of d and makes it the state of another cluster.
-func (d *driver) restored() *driver {
+func (d *driver) restored() *driver { return d.restoredWith(false) }
+
+func (d *driver) restoredWith(paused bool) *driver {
 	d.tb.Helper()
 	b, err := d.fsm.Backup("v1", 5)
 	if err != nil {
@@ -56,7 +58,7 @@ func (d *driver) restored() *driver {
 	r.open(dir)
 	checkState(d.tb, r.fsm)
 	r.fsm.Found(&fsmpb.InitCluster{
-		Cluster: &fsmpb.Cluster{Id: "new", Level: MaxLevel}, Keys: &fsmpb.Keys{ReceiptKey: []byte("new")}, Member: &fsmpb.Member{Id: "m"},
+		Cluster: &fsmpb.Cluster{Id: "new", Level: MaxLevel, Paused: paused}, Keys: &fsmpb.Keys{ReceiptKey: []byte("new")}, Member: &fsmpb.Member{Id: "m"},
 	}, restoreTime)
 	r.close()
 	r.open(dir)
@@ -191,5 +193,30 @@ func TestBackupNamesTheLevelOfItsRecords(t *testing.T) {
 	manifest, err := Unpack(backup, t.TempDir())
 	if err != nil || manifest.Backup.Level != MaxLevel {
 		t.Errorf("got %v, %v, want the new level", manifest.GetBackup(), err)
+	}
+}
+
+func TestPausedRestorePausesTheTasksOfItsBackup(t *testing.T) {
+	d := newDriver(t, t.TempDir())
+	defer d.close()
+	deleteAll := func(queue string) *fsmpb.Command {
+		return &fsmpb.Command{Op: &fsmpb.Command_CreateTask{CreateTask: &fsmpb.CreateTask{Queue: queue, Filter: &fsmpb.MessageFilter{}}}}
+	}
+	d.apply(createQueue("old"), createQueue("new"), send("old", 5))
+	id := d.apply(deleteAll("old"))[0].GetTask().GetId()
+	unpaused, r := d.restoredWith(false), d.restoredWith(true)
+	defer unpaused.close()
+	defer r.close()
+	if n := len(unpaused.fsm.RunningTasks()); n != 1 {
+		t.Errorf("%d tasks run after a restore without a pause", n)
+	}
+	r.apply(deleteAll("new"))
+	r.apply(&fsmpb.Command{Op: &fsmpb.Command_PauseCluster{PauseCluster: &fsmpb.PauseCluster{}}})
+	if running := r.fsm.RunningTasks(); len(running) != 1 || running[0].Create.Queue != "new" {
+		t.Errorf("only the new task must run: %v", running)
+	}
+	r.apply(&fsmpb.Command{Op: &fsmpb.Command_UpdateTask{UpdateTask: &fsmpb.UpdateTask{Id: id, Paused: new(false)}}})
+	if n := len(r.fsm.RunningTasks()); n != 2 {
+		t.Errorf("%d tasks run after the old one was resumed", n)
 	}
 }

@@ -54,5 +54,16 @@ func (s *state) setPaused(paused bool) {
 	}
 }
 
+// pauseTasks pauses the tasks of a backup, because one of them can be the reason for the restore. They outlast the pause of the cluster.
+func (s *state) pauseTasks() {
+	for _, t := range s.tasks {
+		if t.Status == fsmpb.TaskStatus_RUNNING {
+			t = s.task(t.Id)
+			t.Status = fsmpb.TaskStatus_PAUSED
+			s.saveTask(t)
+		}
+	}
+}
+
 // Paused reports whether the whole cluster is paused.
 func (f *FSM) Paused() bool { return f.paused.Load() }

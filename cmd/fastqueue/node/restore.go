@@ -54,6 +54,7 @@ SOURCE is one of these:
 
 The new cluster is paused: it delivers no messages, fires no schedules and lets nothing expire until "fastqueue cluster resume".
 The command lists what is overdue, such as waits whose signals the backup lacks, so that you can repair it first.
+It also pauses and lists the bulk tasks that were running. Each needs its own "fastqueue task resume".
 
 The new cluster has the users, passwords, API keys, queues and messages of SOURCE. People log in again, and old receipts are no longer
 valid. The join token is that of $` + cli.JoinTokenVariable + `, or a new one in the data directory. Keep the nodes of the old cluster off.

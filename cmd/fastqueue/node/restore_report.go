@@ -34,6 +34,7 @@ type restoredContent struct {
 	Leftovers []string `json:"leftovers,omitempty"`
 
 	Overdue []fsm.Overdue `json:"overdue,omitempty"`
+	Tasks   []string      `json:"tasks,omitempty"` // those that run in the source
 }
 
 func (r *restore) contentOf(f cluster.Restored) restoredContent {
@@ -41,6 +42,13 @@ func (r *restore) contentOf(f cluster.Restored) restoredContent {
 		ClusterID: f.Backup.ClusterId, Version: f.Backup.Version, Time: time.UnixMilli(f.Backup.CreatedMs).UTC(), Term: f.Term, Entry: f.Index,
 		Queues: f.Queues, Ready: f.Ready, Leased: f.Leased, Delayed: f.Delayed, Dead: f.Dead, Users: f.Users, APIKeys: f.APIKeys,
 		Problems: f.Problems, Leftovers: f.Leftovers, Paused: r.paused && !r.check, Overdue: f.Overdue,
+	}
+	for _, t := range f.Tasks {
+		text := fmt.Sprintf("%d was running in %s", t.Id, t.Create.Queue)
+		if content.Paused {
+			text += fmt.Sprintf(`, and is paused until "fastqueue task resume %d" or "fastqueue task cancel %[1]d"`, t.Id)
+		}
+		content.Tasks = append(content.Tasks, text)
 	}
 	if r.stopped != nil {
 		content.Term, content.Entry, content.Dropped = r.stopped.Last.Term, r.stopped.Last.Index, r.stopped.Dropped
@@ -63,6 +71,7 @@ func (f restoredContent) print(w io.Writer) {
 	fmt.Fprintf(w, "messages\t%d (%d ready, %d leased, %d delayed, %d dead)\n", f.Ready+f.Leased+f.Delayed+f.Dead, f.Ready, f.Leased, f.Delayed, f.Dead)
 	fmt.Fprintf(w, "users\t%d\n", f.Users)
 	fmt.Fprintf(w, "API keys\t%d\n", f.APIKeys)
+	printFindings(w, "task", f.Tasks)
 	printFindings(w, "overdue", describeOverdue(f.Overdue))
 	printFindings(w, "harmless", f.Leftovers)
 	printFindings(w, "problem", f.Problems)
