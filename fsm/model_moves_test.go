@@ -80,7 +80,7 @@ func (m *model) move(from, to *modelQueue, x *modelMessage, died bool) {
 	x.source, x.joined, x.diedMS, x.outlived = "", false, 0, false
 	x.name, x.position, x.handled = m.nameIn(to, x), 0, false
 	x.reserves = modelReservation{}
-	if died && to.settings.Fifo != 0 {
+	if died && (to.settings.Fifo != 0 || m.level >= 7 && from.settings.RetentionS == 0) {
 		x.diedMS = m.now
 	}
 	if died {

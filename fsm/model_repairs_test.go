@@ -40,6 +40,8 @@ func (m *model) rerun(by *modelCaller, q *modelQueue, id *fsmpb.Receipt) *fsmpb.
 		return &fsmpb.ReturnedMessage{Error: &fsmpb.Error{Code: code}}
 	}
 	x := q.job(id.GetNumber())
+	lastIn, last := m.lastRerun(q, x)
+	isRerun := last != nil && (last.isOpen() || last.place == "done")
 	switch {
 	case by == nil || !isID(id):
 		return fails(CodeInvalid)
@@ -49,8 +51,8 @@ func (m *model) rerun(by *modelCaller, q *modelQueue, id *fsmpb.Receipt) *fsmpb.
 		return fails(CodeMessageNotFound)
 	case m.unmetCondition(x, id.Version, false) != "":
 		return fails(CodeJobChanged)
-	case x.rerunAs != 0, m.level >= repairsLevel && (x.lostInput || x.hasSends()):
-		m.note("a second rerun is refused", x.rerunAs != 0)
+	case isRerun, m.level >= repairsLevel && (x.lostInput || x.hasSends()):
+		m.note("a second rerun is refused", isRerun)
 		return fails(wrongState)
 	case m.cannotMove(x):
 		return fails("busy")
@@ -60,6 +62,9 @@ func (m *model) rerun(by *modelCaller, q *modelQueue, id *fsmpb.Receipt) *fsmpb.
 		return &fsmpb.ReturnedMessage{Error: err.Error}
 	}
 	n := &fsmpb.NewMessage{Content: x.content, Group: x.group, Key: x.key, Priority: x.priority, KeepS: x.sentKeepS}
+	if x.key == "" && m.level >= repairsLevel {
+		n.KeepS = new(max(q.keeps(x), q.keeps(&modelMessage{keepS: x.sentKeepS})))
+	}
 	if x.once {
 		n.IfExists, n.NeedsLevel_4 = sendOnce, true
 	}
@@ -91,6 +96,9 @@ func (m *model) rerun(by *modelCaller, q *modelQueue, id *fsmpb.Receipt) *fsmpb.
 		again = m.push(x.sender, q, n, "", nil, nil)
 		if m.level >= repairsLevel {
 			x.rerunAs = again.number
+		}
+		if lastIn == q {
+			last.rerunAs = again.number
 		}
 	}
 	again.topic, again.source, again.firstSource = x.topic, x.source, x.firstSource
@@ -165,4 +173,21 @@ func (c *comparison) runTask(t *rapid.T, create *fsmpb.CreateTask, between *fsmp
 		}
 		c.add(c.speaker.now, []*fsmpb.Command{{Op: &fsmpb.Command_StepTask{StepTask: step}}})
 	}
+}
+
+// lastRerun returns the first rerun in the chain of a job that is open or done, or else the last one that is still kept.
+func (m *model) lastRerun(q *modelQueue, x *modelMessage) (in *modelQueue, last *modelMessage) {
+	for x != nil && x.rerunAs != 0 {
+		for q != nil && q.job(x.rerunAs) == nil && q.findFinished(x.rerunAs) != nil {
+			q = m.queues[q.findFinished(x.rerunAs).output]
+		}
+		if q == nil || q.job(x.rerunAs) == nil {
+			break
+		}
+		x = q.job(x.rerunAs)
+		if in, last = q, x; x.isOpen() || x.place == "done" {
+			break
+		}
+	}
+	return in, last
 }

@@ -15,7 +15,7 @@ import (
 //     nothing that it has done happens again. A scheduled job keeps its time.
 //   - A rerun makes a new job of a finished one, so everything happens again. Only the newest job of a
 //     key, or of a chain of reruns, can be rerun. An older one would undo what the newer one has done,
-//     and a repeated request finds its own rerun in the way.
+//     and a repeated request finds its own rerun in the way. A rerun that has ended undone does not count.
 
 // editedContent returns the record of a job with the body of a return, if the job may continue with it
 // in the queue to.
@@ -77,6 +77,7 @@ func (s *state) rerun(by *caller, q *queue, id *fsmpb.Receipt) (*fsmpb.ReturnedM
 		return nil, reject(CodeInvalid)
 	}
 	m, isOpen := s.find(q, id.Number)
+	lastIn, last := s.lastRerun(q, &m)
 	switch {
 	case isOpen:
 		return nil, reject(CodeNotFinished)
@@ -84,8 +85,8 @@ func (s *state) rerun(by *caller, q *queue, id *fsmpb.Receipt) (*fsmpb.ReturnedM
 		return nil, reject(CodeMessageNotFound)
 	case m.changedSince(id) != nil:
 		return nil, m.changedSince(id)
-	case m.rerunAs != 0:
-		return nil, &fsmpb.Error{Code: CodeAlreadyRerun, Holder: m.rerunAs}
+	case lastIn != nil && last.state != cancelled && last.state != expired:
+		return nil, &fsmpb.Error{Code: CodeAlreadyRerun, Holder: last.number}
 	case s.hasLevel(repairsLevel) && !m.hasWholeInput():
 		return nil, reject(CodeInputLost)
 	case !s.mayCopy(&m):
@@ -94,6 +95,9 @@ func (s *state) rerun(by *caller, q *queue, id *fsmpb.Receipt) (*fsmpb.ReturnedM
 	s.moved += s.moveCost(&m)
 	old := s.content(q, m.number)
 	n := &fsmpb.NewMessage{Content: old.Content, Group: old.Group, Key: old.Key, Priority: old.Priority, KeepS: old.KeepS}
+	if keep := keepOf(q.rec, &m); old.Key == "" && s.hasLevel(repairsLevel) { // once it is done, it must outlast the original
+		n.KeepS = new(max(keep, cmp.Or(old.GetKeepS(), q.rec.Settings.GetKeepFinishedS())))
+	}
 	if m.once {
 		n.IfExists, n.NeedsLevel_4 = fsmpb.IfExists_ONCE, true
 	}
@@ -116,6 +120,10 @@ func (s *state) rerun(by *caller, q *queue, id *fsmpb.Receipt) (*fsmpb.ReturnedM
 		}
 		s.batch.Set(store.StateKey(q.rec.Id, m.number), m.encode())
 	}
+	if lastIn == q { // or else both could be rerun
+		last.rerunAs = s.nextNumber
+		s.batch.Set(store.StateKey(q.rec.Id, last.number), last.encode())
+	}
 	if a.key != "" {
 		s.freeKey(q, text)
 	}
@@ -125,6 +133,23 @@ func (s *state) rerun(by *caller, q *queue, id *fsmpb.Receipt) (*fsmpb.ReturnedM
 		out.State, out.UntilMs = delayed, sent.at
 	}
 	return out, nil
+}
+
+// lastRerun follows the reruns of a job and their moves, up to one that is open or done. It returns no queue if it finds none.
+func (s *state) lastRerun(q *queue, m *message) (in *queue, last message) {
+	for number := m.rerunAs; number != 0 && q != nil; {
+		switch next, isOpen := s.find(q, number); {
+		case isOpen, next.state == done:
+			return q, next
+		case next.state == moved:
+			q = s.queues[next.output]
+		case isFinished(next.state):
+			in, last, number = q, next, next.rerunAs
+		default:
+			return in, last
+		}
+	}
+	return in, last
 }
 
 // isKeyInUse returns an error if the key of a finished job names an open job or a newer one, or if a

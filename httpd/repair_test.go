@@ -3,6 +3,7 @@ package httpd
 import (
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestRetryWithACorrectedBody(t *testing.T) {
@@ -65,4 +66,48 @@ func TestInvalidRepairs(t *testing.T) {
 	}
 	a.rejectsWith(a.action("q", "PeekMessage", `"Filter":{"State":"any"},"Explain":true`), 400, "invalid", "Explain")
 	a.showsJob(a.peekJob("q", id), `"State":"leased","Body":"x"`)
+}
+
+func TestDeadLetterOfAnOldJobGetsItsWholeRetention(t *testing.T) {
+	for retention, want := range map[string]string{"0": `"ready":1`, "86400": `"ready":0`} { // the second is the rule of SQS
+		a := newStateAPI(t)
+		a.must("POST", "/v1/queues", `{"name":"letters","retention":3600}`)
+		a.must("POST", "/v1/queues", `{"name":"q","dead_letter_queue":"letters","retention":`+retention+`}`)
+		a.sendTo("q", "")
+		a.pass(2 * time.Hour)
+		_, receipt := a.startJob("q", "") // it receives the old job
+		a.shows(a.action("q", "ReturnMessage", `"ReceiptHandle":%q,"Error":"boom","Dead":true`, receipt), `{}`)
+		a.pass(59 * time.Minute)
+		a.wantIn("GET", "/v1/queues/letters", "", 200, want)
+		a.pass(2 * time.Minute)
+		a.wantIn("GET", "/v1/queues/letters", "", 200, `"ready":0`)
+	}
+}
+
+func TestOnlyAnOpenOrDoneRerunBlocksItsOriginal(t *testing.T) {
+	a := newQueueAPI(t, `,"keep_finished":3600`)
+	a.must("POST", "/v1/queues", `{"name":"other"}`)
+	id, receipt := a.startJob("q", "")
+	a.finishJob("q", receipt, "")
+	rerun := func(id string) reply { return a.action("q", "ReturnMessage", `"MessageId":%q,"Rerun":true`, id) }
+	start := func(id string) string { return a.shows(rerun(id), `{"State":"ready"}`).text("MessageId") }
+	cancel := func(queue, id string) { a.shows(a.action(queue, "DeleteMessage", `"MessageId":%q`, id), `{}`) }
+
+	first := start(id)
+	a.rejectsWith(rerun(id), 409, "wrong_state", first)
+	cancel("q", first)
+	second := start(id)
+	a.rejectsWith(rerun(first), 409, "wrong_state", second)
+	cancel("q", second)
+	third := start(second)
+	a.rejectsWith(rerun(id), 409, "wrong_state", third)
+
+	a.shows(a.action("q", "ReturnMessage", `"MessageId":%q,"Queue":"other"`, third), `{}`)
+	a.rejectsWith(rerun(id), 409, "wrong_state", third)
+	a.must("DELETE", "/v1/queues/other", "")
+	a.must("PATCH", "/v1/queues/q", `{"keep_finished":0}`)
+	last := start(id)
+	_, receipt = a.startJob("q", "") // it receives the rerun
+	a.finishJob("q", receipt, "")
+	a.rejectsWith(rerun(id), 409, "wrong_state", last)
 }

@@ -4784,7 +4784,7 @@ type Message struct {
 	Key      string                 `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
 	Priority int32                  `protobuf:"zigzag32,5,opt,name=priority,proto3" json:"priority,omitempty"`
 	Sender   uint64                 `protobuf:"varint,6,opt,name=sender,proto3" json:"sender,omitempty"` // User.id or APIKey.id; 0: a schedule
-	// When the message died in a FIFO queue and moved to this one. Its retention then counts from here. 0: from sent_ms.
+	// When the message died and moved to this queue, if its retention counts from then (retention.go). 0: from sent_ms.
 	DeadLetterMs  int64   `protobuf:"varint,7,opt,name=dead_letter_ms,json=deadLetterMs,proto3" json:"dead_letter_ms,omitempty"`
 	KeepS         *uint32 `protobuf:"varint,8,opt,name=keep_s,json=keepS,proto3,oneof" json:"keep_s,omitempty"` // as in NewMessage
 	Set           string  `protobuf:"bytes,9,opt,name=set,proto3" json:"set,omitempty"`                         // Set.name of the set that it has joined
