@@ -75,6 +75,7 @@ code is 3, or 7 if it returned some of the messages.`,
 	}, nil, o.run)
 	f := c.Flags()
 	o.add(f)
+	f.Lookup("state").DefValue = "" // without the flag, it takes only failures
 	f.Lookup("error").Usage = "with handles: why the attempt failed, beginning with the kind of failure and a colon; without: beginning of the newest error"
 	f.Var(&o.delay, "delay", "time until the messages are ready again; by default, the retry delay of the queue, or 0 without --error")
 	f.BoolVar(&o.dead, "dead", false, "end the attempts: the messages stay in the queue, but no consumer receives them")
