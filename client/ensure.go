@@ -20,7 +20,7 @@ import (
 // UpdateQueue to change them. Queue.Warning also reports a DeadLetterQueue that does not exist yet.
 //
 // It fails with CodeQueueExists if the existing queue lacks one of the Topics, or is no topic despite Topic.
-// It also fails if the queue is no limiter despite Limiter.
+// It also fails if the queue is no limiter despite Limiter, or has a QueueDetails.Refusal.
 func (c *Client) EnsureQueue(ctx context.Context, name string, s QueueSettings) (Queue, error) {
 	q, err := c.ensureQueue(ctx, name, s)
 	if err != nil || s.DeadLetterQueue == "" {
@@ -47,6 +47,9 @@ func (c *Client) ensureQueue(ctx context.Context, name string, s QueueSettings) 
 	}
 	if err != nil {
 		return Queue{}, err
+	}
+	if q.Refusal != "" {
+		return Queue{}, entryError(CodeQueueExists, q.Refusal)
 	}
 	if err := checkTopics(s, &q); err != nil {
 		return Queue{}, err

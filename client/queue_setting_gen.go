@@ -59,6 +59,9 @@ type QueueDetails struct {
 	Created          time.Time `json:"created"`
 	Modified         time.Time `json:"modified"` // last update of the settings
 
+	SelfRegistered bool   `json:"self_registered,omitzero"` // a self-registered user has created it, so it is public
+	Refusal        string `json:"refusal,omitzero"`         // why this caller must not use it in place of a queue of its own
+
 	Bytes         int64 `json:"bytes"`          // of all jobs, as a Quota counts them
 	FinishedBytes int64 `json:"finished_bytes"` // the part of Bytes that finished jobs take
 	Stalled       bool  `json:"stalled"`        // its quota allows only one job at a time

@@ -86,6 +86,19 @@ func (s *state) checkOrigin(selfRegistered bool, targets ...string) *fsmpb.Error
 // distrusts reports whether a self-registered user has created a queue, and the caller is none.
 func (c *caller) distrusts(q *fsmpb.Queue) bool { return q.SelfRegistered && !IsSelfRegistered(c.can) }
 
+// showOrigin tells the caller whether to adopt a queue that it has found instead of creating it.
+func (c *caller) showOrigin(q *fsmpb.Queue, shown *fsmpb.QueueInfo) {
+	shown.SelfRegistered, shown.Untrusted = q.SelfRegistered, c.distrusts(q)
+}
+
+// RefusalToAdopt returns the error for a caller who wanted to create a queue and has found this one, or nil.
+func RefusalToAdopt(q *fsmpb.QueueInfo) error {
+	if !q.GetUntrusted() {
+		return nil
+	}
+	return ErrorOf(&fsmpb.Error{Code: CodeRegisteredQueue, Queue: q.Name})
+}
+
 func isAppTag(t *fsmpb.Tag) bool { return t.Name == appTag }
 
 // hideAppTag removes from a copy of a queue record which App a self-registered user claims to be.

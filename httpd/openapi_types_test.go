@@ -56,7 +56,8 @@ var responseTypes = map[string]any{
 func detailsType() any {
 	always := queueDetails{info: &fsmpb.QueueInfo{}}.object()
 	all := queueDetails{info: &fsmpb.QueueInfo{NeededBy: &fsmpb.QueueNeeds{}, LongPolls: new(uint32), PendingNotices: 1, BlockedBy: &fsmpb.Blocker{},
-		Pause: &fsmpb.JobPause{}, PausedGroups: 1, Hung: &fsmpb.HungJobs{}, FailingSinceMs: 1, Topics: &fsmpb.QueueTopics{}, Limiter: &fsmpb.LimiterInfo{}}}.object()
+		Pause: &fsmpb.JobPause{}, PausedGroups: 1, Hung: &fsmpb.HungJobs{}, FailingSinceMs: 1, Topics: &fsmpb.QueueTopics{}, Limiter: &fsmpb.LimiterInfo{},
+		SelfRegistered: true, Untrusted: true}}.object()
 	all = slices.DeleteFunc(all, func(m member) bool { return m.name == "missed" }) // a topic has it, too
 	all = append(all, viewOfTopics(&fsmpb.QueueInfo{Settings: &fsmpb.QueueSettings{Topic: 1}, Subscribers: []*fsmpb.Subscriber{{}}})...)
 	for i := range all {

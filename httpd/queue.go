@@ -64,6 +64,13 @@ func (d queueDetails) object() object {
 	})
 	o = append(o, member{"bytes", q.GetOpenBytes() + q.GetFinishedBytes()}, member{"finished_bytes", q.GetFinishedBytes()})
 	o = append(o, member{"stalled", q.GetStalled()}, member{"held_back", q.GetHeldBack()}, member{"demand", d.demand})
+	if q.GetSelfRegistered() {
+		o = append(o, member{"self_registered", true})
+	}
+	if err := fsm.RefusalToAdopt(q); err != nil {
+		_, text := apierror.ExplainRejection(err)
+		o = append(o, member{"refusal", text})
+	}
 	if b := q.GetBlockedBy(); b != nil {
 		o = append(o, member{"blocked_by", object{{"queue", b.Queue}, {"limit", b.Limit}, {"quota", b.Quota}}})
 	}

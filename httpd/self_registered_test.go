@@ -76,3 +76,25 @@ func TestRegistrationWorksDuringAnUpgrade(t *testing.T) {
 	a := newStateAPIAt(t, Config{}, fsm.MinLevel)
 	a.as(a.stranger("eve"), func() { a.must("POST", "/v1/queues", `{"name":"q"}`) })
 }
+
+func TestOnlyOtherUsersMustNotAdoptASelfRegisteredQueue(t *testing.T) {
+	a := newStateAPI(t)
+	a.as(a.stranger("eve"), func() {
+		a.must("POST", "/v1/queues", `{"name":"q"}`)
+		if got := a.must("GET", "/v1/queues/q", "").body; !strings.Contains(got, `"self_registered":true`) || strings.Contains(got, "refusal") {
+			t.Errorf("its creator sees %s", got)
+		}
+	})
+	for _, path := range []string{"/v1/queues/q", "/v1/queues?details=true"} {
+		a.wantIn("GET", path, "", 200, `"refusal":"A self-registered user has created the queue q,`)
+	}
+	key := a.must("POST", "/v1/auth/api-keys", `{"name":"k","can":["manage *"],"sqs":true}`)
+	if r := a.signedWith(key, "Action=CreateQueue&QueueName=q"); r.status != 400 || !strings.Contains(r.body, "self-registered") {
+		t.Errorf("CreateQueue of SQS gets %d %s", r.status, r.body)
+	}
+	a.wantIn("POST", "/v1/queues", `{"name":"q"}`, 409, "Queue with the given name already exists.")
+	a.sendTo("q", "")
+	if page := a.openPage("/queue?name=q"); !strings.Contains(page.text, "This queue is public") {
+		t.Errorf("the console shows %s", page.text)
+	}
+}

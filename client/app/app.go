@@ -27,7 +27,7 @@ type App struct {
 
 type link struct {
 	client   func() (*client.Client, error)
-	prepared sync.Map // for each topic, the number of declarations when it was last checked
+	prepared sync.Map // for each queue that a send has checked; for a topic, the number of declarations at that time
 	warned   sync.Map // the subscribers that the API key may not read
 
 	recorder apphook.Recorder // nil unless a test records the App

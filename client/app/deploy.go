@@ -102,6 +102,9 @@ func (d *deployment) create(ctx context.Context, q *queue) (client.QueueDetails,
 
 // update lets Sync change the settings that differ. Workers and senders only add subscriptions.
 func (d *deployment) update(ctx context.Context, q *queue, have *client.QueueDetails) error {
+	if have.Refusal != "" {
+		return errors.New(have.Refusal)
+	}
 	if have.Topic != q.isTopic || have.FIFO != (q.settings["fifo"] == true) {
 		return errors.New("topic or fifo differs and can never change: delete it, or use another name")
 	}

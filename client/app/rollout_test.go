@@ -105,8 +105,10 @@ func testMissingTarget(s scene) {
 
 func testUnknownOutcome(s scene) {
 	var requests atomic.Int32
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		requests.Add(1)
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost {
+			requests.Add(1)
+		}
 		w.WriteHeader(http.StatusNotFound)
 		fmt.Fprint(w, `{"code":"queue_not_found","detail":"Gone.","outcome":"unknown"}`)
 	}))

@@ -121,7 +121,16 @@ func (s sender[In]) send(ctx context.Context, items []In, o []SendOptions) ([]cl
 	if apphook.IsReplay(ctx) {
 		return make([]client.EntryResult, len(items)), nil
 	}
-	if checked, _ := link.prepared.Load(s.queue); checked == len(s.app.queues) || !s.isTopic {
+	checked, isKnown := link.prepared.Load(s.queue)
+	if !isKnown && !s.isTopic && !s.isRemote { // a send to a queue that a stranger has created first would succeed
+		if have, err := c.Queue(ctx, s.name); isOutage(err) {
+			return nil, advise(err)
+		} else if have.Refusal != "" {
+			return nil, errors.New(have.Refusal)
+		}
+		link.prepared.Store(s.queue, 0)
+	}
+	if checked == len(s.app.queues) || !s.isTopic {
 		if sent, err := s.post(ctx, c, messages); isOutage(err) {
 			return sent, advise(err)
 		} else if !hasCode(err, client.CodeQueueNotFound) || client.OutcomeOf(err) == client.Unknown {

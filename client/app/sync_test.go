@@ -146,4 +146,7 @@ func testTakenName(s scene) {
 	s.sync(stranger, false, "create queue taken.pay")
 	_, err := declare().Sync(s.ctx)
 	equal(s, strings.Contains(fmt.Sprint(err), "A self-registered user has created the queue taken.pay"), true)
+	equal(s, strings.Contains(fmt.Sprint(s.drain(declare())), "A self-registered user"), true)
+	_, err = app.Define[doc, doc](s.app("taken"), "pay").Send(s.ctx, doc{ID: "secret"})
+	equal(s, strings.Contains(fmt.Sprint(err), "A self-registered user"), true)
 }

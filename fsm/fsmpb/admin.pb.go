@@ -6169,6 +6169,8 @@ type QueueInfo struct {
 	Hung           *HungJobs              `protobuf:"bytes,30,opt,name=hung,proto3" json:"hung,omitempty"`                                              // set by the leader, together with long_polls. Absent: none
 	FailingSinceMs int64                  `protobuf:"varint,31,opt,name=failing_since_ms,json=failingSinceMs,proto3" json:"failing_since_ms,omitempty"` // set together with hung; 0: the queue is not failing
 	Limiter        *LimiterInfo           `protobuf:"bytes,32,opt,name=limiter,proto3" json:"limiter,omitempty"`                                        // of a limiter, and of its members. Only queries set it
+	SelfRegistered bool                   `protobuf:"varint,33,opt,name=self_registered,json=selfRegistered,proto3" json:"self_registered,omitempty"`   // a self-registered user has created it. Only queries set it
+	Untrusted      bool                   `protobuf:"varint,34,opt,name=untrusted,proto3" json:"untrusted,omitempty"`                                   // the same, if the caller is no such user
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -6425,6 +6427,20 @@ func (x *QueueInfo) GetLimiter() *LimiterInfo {
 		return x.Limiter
 	}
 	return nil
+}
+
+func (x *QueueInfo) GetSelfRegistered() bool {
+	if x != nil {
+		return x.SelfRegistered
+	}
+	return false
+}
+
+func (x *QueueInfo) GetUntrusted() bool {
+	if x != nil {
+		return x.Untrusted
+	}
+	return false
 }
 
 // LimiterInfo is the state of a limiter, as the limiter itself or one of its members shows it.
@@ -9127,7 +9143,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\fsigning_keys\x18\x01 \x03(\v2\x1f.fastqueue.fsm.admin.SigningKeyR\vsigningKeys\x12\x1f\n" +
 	"\vreceipt_key\x18\x02 \x01(\fR\n" +
 	"receiptKey\x129\n" +
-	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\xbd\t\n" +
+	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\x90\n" +
+	"\n" +
 	"\tQueueInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
 	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\x12\x14\n" +
@@ -9167,7 +9184,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\fpaused_ready\x18\x1d \x01(\x04R\vpausedReady\x121\n" +
 	"\x04hung\x18\x1e \x01(\v2\x1d.fastqueue.fsm.admin.HungJobsR\x04hung\x12(\n" +
 	"\x10failing_since_ms\x18\x1f \x01(\x03R\x0efailingSinceMs\x12:\n" +
-	"\alimiter\x18  \x01(\v2 .fastqueue.fsm.admin.LimiterInfoR\alimiterB\r\n" +
+	"\alimiter\x18  \x01(\v2 .fastqueue.fsm.admin.LimiterInfoR\alimiter\x12-\n" +
+	"\x0fself_registered\x18! \x01(\bB\x04\x88\xb5\x18\aR\x0eselfRegistered\x12\"\n" +
+	"\tuntrusted\x18\" \x01(\bB\x04\x88\xb5\x18\aR\tuntrustedB\r\n" +
 	"\v_long_polls\"\xe5\x01\n" +
 	"\vLimiterInfo\x12\x16\n" +
 	"\x06leased\x18\x01 \x01(\x04R\x06leased\x12\x14\n" +

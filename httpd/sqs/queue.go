@@ -102,6 +102,9 @@ func (c *call) compareAttributes(ctx context.Context, in *createQueueInput, want
 	if err != nil {
 		return err
 	}
+	if err := fsm.RefusalToAdopt(q); err != nil {
+		return err
+	}
 	has, wants := c.attributes(q), c.attributes(&fsmpb.QueueInfo{Name: in.Name, Settings: wanted})
 	for _, name := range slices.Sorted(maps.Keys(in.Attributes)) {
 		if !sameAttribute(has[name], wants[name]) {

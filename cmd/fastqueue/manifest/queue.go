@@ -102,6 +102,9 @@ func (e *entry) queueSetting(name string) int64 {
 
 func planQueue(p *planner, e *entry) {
 	have := p.find(queues, e.name)
+	if refusal := have.text("refusal"); refusal != "" {
+		p.problems.add(e.at("name"), "%s", refusal)
+	}
 	changes, lines := differences(queues.fields, have, e.object)
 	if have != nil {
 		lines = p.block(e, have, changes, p.pause(e, have, changes, lines))

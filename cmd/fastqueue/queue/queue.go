@@ -371,21 +371,19 @@ func (create *CreateFlag) AddFlag(f *pflag.FlagSet) {
 	f.BoolVar((*bool)(create), "create", false, fmt.Sprintf("create the queue if it does not exist, with a maximum length of %d", createdLength))
 }
 
-// Try calls use. If the queue does not exist and the flag is set, it creates the queue and calls
-// use again.
+// Try calls use. If the flag is set, it first creates the queue, or checks that no stranger has done so.
 func (create CreateFlag) Try(ctx context.Context, api *client.Client, queue string, use func() error) error {
-	err := use()
-	if !cli.HasCode(err, client.CodeQueueNotFound) {
-		return err
+	if create {
+		if _, err := api.EnsureQueue(ctx, queue, client.QueueSettings{MaxLength: createdLength}); err != nil {
+			return fmt.Errorf("create queue %s: %w", queue, err)
+		}
+		return use()
 	}
-	if !create {
+	err := use()
+	if cli.HasCode(err, client.CodeQueueNotFound) {
 		return fmt.Errorf("%w To create it, use --create", err)
 	}
-	_, err = api.CreateQueue(ctx, queue, client.QueueSettings{MaxLength: createdLength})
-	if err != nil && !cli.HasCode(err, client.CodeQueueExists) { // another client may have created it in the meantime
-		return fmt.Errorf("create queue %s: %w", queue, err)
-	}
-	return use()
+	return err
 }
 
 func addForceFlag(c *cobra.Command, force *bool) {

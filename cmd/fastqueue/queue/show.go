@@ -42,6 +42,14 @@ func newQueueShowCommand() *cobra.Command {
 }
 
 func DetailTable(q *client.QueueDetails) func(*tabwriter.Writer) {
+	return func(t *tabwriter.Writer) {
+		if tableOfKind(q)(t); q.SelfRegistered {
+			fmt.Fprintln(t, "public\tyes, a self-registered user has created it, so everybody who registers can read and change it")
+		}
+	}
+}
+
+func tableOfKind(q *client.QueueDetails) func(*tabwriter.Writer) {
 	if q.Topic {
 		return topicTable(q)
 	}

@@ -50,7 +50,7 @@ var Explanations = map[string]explanation{
 	fsm.CodeOtherOrigin: {http.StatusBadRequest, "Dead jobs cannot go to the queue {name}, because a self-registered user has created only one of the two queues. " +
 		"Choose another queue, or delete {name} and create it again."},
 	fsm.CodeRegisteredQueue: {http.StatusBadRequest, "A self-registered user has created the queue {name}, so everybody who registers can read and change it. " +
-		"Delete the queue, and create it again or repeat the sync. To share it on purpose, give the caller the right \"manage @registered\" as well."},
+		"Delete the queue, and create it again, or choose another name. To share it on purpose, give the caller the right \"manage @registered\" as well."},
 	fsm.CodeOnlyFIFO: {http.StatusBadRequest, "deduplicate_content and deduplicate_per_group must be false, because the queue is not a FIFO queue. " +
 		"Only a new queue can become one, with fifo true."},
 	fsm.CodeKeyWithoutGroup:   {http.StatusBadRequest, "MessageGroupId must be given with MessageDeduplicationId, because the keys of this queue belong to groups."},

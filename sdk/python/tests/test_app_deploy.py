@@ -176,7 +176,9 @@ def test_send_in_doubt_is_not_repeated(lossy):
     url, _ = lossy(b"queue_not_found")
     with pytest.MonkeyPatch.context() as patch, pytest.raises(NotFoundError) as raised:
         patch.setattr(App, "_test_binding", None)
-        App("a", client=Client(url)).job(nothing).send()
+        job = App("a", client=Client(url)).job(nothing)
+        job._is_checked = True  # so that the lost response is that of the send
+        job.send()
     assert raised.value.outcome == "unknown"
 
 
@@ -187,3 +189,13 @@ def test_worker_does_not_ask_for_a_second_prune(fastqueue_client, warnings):
     app.sync(prune=True)
     app.work(until_empty=True)
     assert warnings("No function handles a.nightly") and not warnings("still run")
+
+
+def test_nothing_adopts_the_queue_of_a_self_registered_user(key_with, fastqueue_client):
+    Client(api_key=key_with("manage @registered")).queue("a.mail").create()
+    app = App("a")
+    mail = app.job(nothing, name="mail")
+    for adopt in lambda: mail.send("secret"), lambda: app.work(until_empty=True), fastqueue_client.queue("a.mail").create:
+        with pytest.raises(ConflictError, match="self-registered"):
+            adopt()
+    assert mail.queue.details()["message_count"] == 0

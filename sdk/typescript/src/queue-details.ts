@@ -30,6 +30,10 @@ export interface QueueDetails extends Required<QueueSettings> {
   stalled?: boolean;
   /** The ready jobs that the quota does not let begin yet. */
   heldBack?: number;
+  /** A self-registered user has created the queue, so it is public. */
+  selfRegistered?: boolean;
+  /** Why this caller must not use the queue in place of one of its own. */
+  refusal?: string;
   /** The leased jobs, and the ready ones that could start now. */
   demand?: number;
   /** A job waits for room in that queue. The limit is "max_length", "signals", or "max_bytes" of the quota. */

@@ -18,6 +18,11 @@ function namesOf(setting: string, queues: unknown): string[] {
   throw invalid(`${setting} must be an array of queues or their names, such as ["orders.paid"].`);
 }
 
+/** @internal Throws if a stranger has created the queue first. */
+export function checkTrust({ refusal }: { refusal?: string }): void {
+  if (refusal) throw new ConflictError({ code: "queue_exists", status: 409, detail: refusal });
+}
+
 /** @internal Throws if the queue is of another kind, or if jobs would not reach their subscribers and so be lost. */
 export function checkTopics(queue: string, given: QueueSettings, { topic, topics = [], limiter }: QueueSettings): void {
   const conflict = (text: string) => new ConflictError({ code: "queue_exists", status: 409, detail: `The queue ${queue} exists, ${text}` });

@@ -120,3 +120,12 @@ test("a worker waits for a node, and its health port says when it takes jobs", a
   for (const finish of finishers) finish();
   await stopped;
 });
+
+test("nothing adopts the queue of a self-registered user", async (t) => {
+  const keyThatCan = await nodeWithKeys(t);
+  await shop("shop", await keyThatCan("manage @registered")).order.queue.create();
+  const { app, order } = shop("shop", await keyThatCan("manage *"));
+  await t.expect(order.send(1)).rejects.toThrow("self-registered");
+  await t.expect(app.work()).rejects.toThrow("self-registered");
+  await t.expect(order.queue.create()).rejects.toThrow("self-registered");
+});

@@ -38,9 +38,11 @@ def _names(setting: str, queues: object) -> list[str]:
 
 
 def check_topics(queue: str, given: Mapping[str, Any], actual: Mapping[str, Any]) -> None:
-    """Raises an error if the queue is of another kind, or if jobs would not reach their subscribers and so be lost."""
+    """Raises an error if the queue is a stranger's or of another kind, or if jobs would not reach their subscribers and so be lost."""
     has = actual.get("topics", [])
-    if given.get("topic") and not actual.get("topic"):
+    if actual.get("refusal"):
+        detail = actual["refusal"]
+    elif given.get("topic") and not actual.get("topic"):
         detail = f"The queue {queue} exists, and cannot become a topic. Delete it, or choose another name."
     elif given.get("limiter") and not actual.get("limiter"):
         detail = f"The queue {queue} exists, and cannot become a limiter. Delete it, or choose another name."

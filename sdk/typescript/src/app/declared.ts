@@ -13,6 +13,7 @@ import type { OutboxTransaction } from "../outbox-transaction.js";
 import { type Outgoing, origin, toOutgoing } from "../outgoing.js";
 import type { Queue } from "../queue.js";
 import type { QueueSettings } from "../queue-settings.js";
+import { checkTrust } from "../queue-setup.js";
 import { Trace } from "../trace.js";
 import { Codec } from "../values/codec.js";
 import type { Schema } from "../values/schema.js";
@@ -66,7 +67,7 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
   readonly origin = new Error();
   /** @internal */
   readonly owner: Owner;
-  #link: { client: Client; queue: Queue; creating?: Promise<void>; checkedCount?: number } | undefined;
+  #link: { client: Client; queue: Queue; creating?: Promise<void>; origin?: Promise<void>; checkedCount?: number } | undefined;
 
   /** @internal */
   constructor(owner: Owner, kind: Declared["kind"], name: string, options: JobOptions) {
@@ -192,6 +193,7 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
   async #sendWith<T>(send: (queue: Queue<In, Out, Sent>) => Promise<T>): Promise<T> {
     // A topic would accept the message although a subscriber is missing.
     while (this.kind === "topic" && this.#connect().checkedCount !== this.owner.countDeclarations()) await this.#create();
+    if (this.kind === "job") await this.#checkOrigin();
     try {
       return await send(this.queue);
     } catch (error) {
@@ -200,6 +202,20 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
       await this.#create();
       return send(this.queue);
     }
+  }
+
+  /** A send to a queue that a stranger has created first would succeed, so the first sends wait for this check. */
+  #checkOrigin(): Promise<void> {
+    const link = this.#connect();
+    link.origin ??= link.queue
+      .details()
+      .then(checkTrust)
+      .catch((error) => {
+        if (hasCode(error, "queue_not_found") || hasCode(error, "forbidden")) return;
+        link.origin = undefined;
+        throw error;
+      });
+    return link.origin;
   }
 
   async #create(): Promise<void> {

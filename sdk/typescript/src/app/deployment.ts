@@ -3,7 +3,7 @@ import { FastQueueError, hasCode, invalid, UnavailableError } from "../errors.js
 import { camelCase, type Http, pathOf } from "../net/http.js";
 import type { QueueDetails } from "../queue-details.js";
 import type { QueueSettings } from "../queue-settings.js";
-import { differences } from "../queue-setup.js";
+import { checkTrust, differences } from "../queue-setup.js";
 import type { Logger } from "../settings.js";
 import { checkLimiterOfBatch } from "./batches.js";
 import { type Declared, missingRemote } from "./declared.js";
@@ -102,6 +102,7 @@ export class Deployment {
   }
 
   async #compare({ name, queue, settings }: Declared, actual: QueueDetails): Promise<void> {
+    checkTrust(actual);
     const { topic = false, fifo = false, limiter = false, topics = [], ...wanted } = settings;
     const [fixed] = differences({ topic, fifo, limiter }, actual);
     if (fixed) throw invalid(`${fixed}, and this setting can never change. Choose another name, or delete the queue.`);

@@ -50,6 +50,7 @@ class Declared(QueueCalls[In, Out]):
     _function: Callable[[Job[In]], Any] | None = None
     _asks_for_unset_fields = False
     _prepared_for: object = ()  # the test and the number of declarations when a topic last checked its subscribers
+    _is_checked = False  # a send has checked who has created the queue
 
     def __init__(self, app: "App", name: str, given: Mapping[str, Any], types: Callable[[], tuple[object, object]]) -> None:
         self.name = checked_name("queue", name)
@@ -109,6 +110,9 @@ class Declared(QueueCalls[In, Out]):
             self._app._import_jobs()  # a subscriber without a queue would miss the message
             yield from Setup(self._app, self._api).for_send(self.name)
             self._prepared_for = state
+        if self._settings and not self._is_checked:
+            yield from Setup(self._app, self._api).check_origin(self.name)
+            self._is_checked = True
         try:
             return (yield from super()._send_batch(entries, before))
         except NotFoundError as error:

@@ -45,6 +45,11 @@ class Setup:
             elif is_needed and one.name not in names:
                 warn_once(f"The API key may not read {one.name}, so it cannot check that subscription. Run sync before you publish.")
 
+    def check_origin(self, name: str) -> Call[None]:
+        """A send to a queue that a stranger has created first would succeed, so it needs this check."""
+        if refusal := ((yield from self._read("queue", name)) or {}).get("refusal"):
+            raise ConflictError(refusal, code="queue_exists")
+
     def for_worker(self, running: Collection[str], prune: bool = False) -> Call[None]:
         needed = [one for one in self._app._own() if one.name in running]
         limiters = {one._settings.get("limited_by") for one in needed}
@@ -134,6 +139,8 @@ class Setup:
     def _add_queue(self, one: "Declared[Any, Any]", actual: Fields) -> Call[Fields]:
         if not actual:
             actual = yield from self._create("queue", one.name, one._settings)
+        if refusal := actual.get("refusal"):
+            raise ConflictError(refusal, code="queue_exists")
         for field in "topic", "fifo", "limiter":
             if (has := actual.get(field, False)) != one._settings.get(field, False):
                 detail = f"The queue has {field}={has}, which can never change. Choose another name, or delete it."

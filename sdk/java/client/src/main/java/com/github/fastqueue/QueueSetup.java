@@ -54,9 +54,7 @@ final class QueueSetup {
       if (!e.is("queue_exists") && !e.is("forbidden")) {
         throw e;
       }
-      if (!expected.isEmpty() || e.is("forbidden")) {
-        compare(Fields.of(expected), e);
-      }
+      compare(Fields.of(expected), e);
     }
     checkDeadLetterQueue();
     isCreated = true;
@@ -111,6 +109,9 @@ final class QueueSetup {
         return;
       }
       throw e.isTemporary() ? e : rejected;
+    }
+    if (actual.has("refusal")) {
+      throw Errors.of(409, "queue_exists", actual.text("refusal"));
     }
     // After a mere warning, jobs would not reach their subscribers, or would have no limit.
     for (String kind : List.of("topic", "limiter")) {
