@@ -29,6 +29,9 @@ func (c *comparison) retryCalls(t *rapid.T) {
 		c.interfere(t, record.Children)
 		c.work(t, parent, &fsmpb.MessageReturn{Dead: true, FailedStep: "all"})
 		c.interfere(t, record.Children)
+		if rarely(t, "children are lost", 4) {
+			c.deleteJobs(t, record.Children)
+		}
 		if q, x := c.model.locate(parent); x != nil {
 			c.say(t, s.retry(t, c.model.nameOf(q), x))
 		}
@@ -36,6 +39,16 @@ func (c *comparison) retryCalls(t *rapid.T) {
 		call = s.repeatCall(t, record)
 	}
 	c.check(t)
+}
+
+// deleteJobs deletes those of the jobs that are still open.
+func (c *comparison) deleteJobs(t *rapid.T, numbers []uint64) {
+	for _, number := range numbers {
+		if q, x := c.model.locate(number); x != nil {
+			byID := &fsmpb.DeleteMessage{Queue: c.model.nameOf(q), Receipts: []*fsmpb.Receipt{{Number: number}}}
+			c.say(t, &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: byID}})
+		}
+	}
 }
 
 // lease tries to receive a certain job. The receipt is nil if that fails.

@@ -138,6 +138,9 @@ func (c *comparison) repairJobs(t *rapid.T) {
 			}
 			c.model.addConditions(t, x, r)
 			c.say(t, returnJobs(name, r))
+			if r.Rerun && rarely(t, "rerun again", 2) {
+				c.say(t, returnJobs(name, &fsmpb.MessageReturn{Receipt: &fsmpb.Receipt{Number: x.number}, Rerun: true}))
+			}
 		}
 	}
 }

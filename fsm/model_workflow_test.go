@@ -107,6 +107,7 @@ func (m *model) setTry(x *modelMessage, c *fsmpb.Try) string {
 		i, x.tries = len(x.tries), append(x.tries, &fsmpb.Try{})
 	}
 	next := proto.CloneOf(c)
+	next.ReplayMs = 0 // only the records of its options keep it
 	if before := x.tries[i]; c.Error == "" && c.Count > before.Count {
 		next.RaisedIn = x.deliveries
 	} else if c.Error == "" && c.Count == before.Count {
