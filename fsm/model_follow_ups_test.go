@@ -228,11 +228,11 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x, ending *modelMessa
 				if length >= 1000*limit {
 					return i, &fsmpb.Error{Code: invalidStep}
 				}
+			case c.Overflow && added[taker] > 2*limit:
+				return i, &fsmpb.Error{Code: CodeInvalid}
 			case taker == q && added[taker] == 1 && m.level >= 7: // it takes the place of its sender
 			case !c.Overflow && length >= limit:
 				return i, &fsmpb.Error{Code: CodeQueueFull}
-			case c.Overflow && added[taker] > 2*limit:
-				return i, &fsmpb.Error{Code: CodeInvalid}
 			case c.Overflow && length >= 2*limit && !passes(taker):
 				full = append(full, i)
 			}

@@ -79,6 +79,7 @@ func (q *modelQueue) pausedGroups() (groups, ready uint64) {
 // pauseByJobs lets old and new jobs ask for pauses, some of which last into the next actions.
 func (c *comparison) pauseByJobs(t *rapid.T) {
 	c.prepareQueues(t)
+	c.pauseBesideHiddenRecord(t)
 	for range 3 {
 		number := c.jobToFollow(t)
 		queue, r := c.lease(t, number)
@@ -114,6 +115,19 @@ func (c *comparison) pauseByJobs(t *rapid.T) {
 		c.check(t)
 		if longest > 20 {
 			c.say(t, lift())
+		}
+	}
+}
+
+// pauseBesideHiddenRecord lets a new job pause the queue of a job with a hidden record, because those are rare.
+func (c *comparison) pauseBesideHiddenRecord(t *rapid.T) {
+	for _, x := range c.model.jobs() {
+		if q, _ := c.model.locate(x.number); q != nil && x.hasHiddenRecord() {
+			urgent := withBody("pauses")
+			urgent.Priority, urgent.Group = 100, "pauser"
+			c.say(t, sendAll(c.model.nameOf(q), urgent))
+			c.work(t, c.model.sent, &fsmpb.MessageReturn{Pause: &fsmpb.PauseRequest{Seconds: 2}})
+			return
 		}
 	}
 }

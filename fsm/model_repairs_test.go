@@ -138,7 +138,7 @@ func (c *comparison) repairJobs(t *rapid.T) {
 			}
 			c.model.addConditions(t, x, r)
 			c.say(t, returnJobs(name, r))
-			if r.Rerun && rarely(t, "rerun again", 2) {
+			if r.Rerun && x.key == "" {
 				c.say(t, returnJobs(name, &fsmpb.MessageReturn{Receipt: &fsmpb.Receipt{Number: x.number}, Rerun: true}))
 			}
 		}
