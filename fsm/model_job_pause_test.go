@@ -124,7 +124,7 @@ func (c *comparison) pauseBesideHiddenRecord(t *rapid.T) {
 	for _, x := range c.model.jobs() {
 		if q, _ := c.model.locate(x.number); q != nil && x.hasHiddenRecord() {
 			urgent := withBody("pauses")
-			urgent.Priority, urgent.Group = 100, "pauser"
+			urgent.Priority, urgent.Group = MaxPriority, "pauser"
 			c.say(t, sendAll(c.model.nameOf(q), urgent))
 			c.work(t, c.model.sent, &fsmpb.MessageReturn{Pause: &fsmpb.PauseRequest{Seconds: 2}})
 			return
