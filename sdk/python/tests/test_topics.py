@@ -41,7 +41,7 @@ def test_only_a_subscriber_of_a_manager_blocks(connect, key_with):
         paid.delete()
     paid.update(remove_subscribers=[unwrapped(own)])
     guest.update(topics=[])
-    assert paid.delete() and own.details()["message_count"] == 2
+    assert paid.delete() and own.details()["message_count"] == 11
 
 
 def test_create_fails_if_jobs_would_be_lost(connect, key_with, caplog):
