@@ -48,7 +48,7 @@ var Explanations = map[string]explanation{
 	fsm.CodeTemporaryLetters: {http.StatusBadRequest, "dead_letter_queue must not be the temporary queue {name}, because dead letters would be deleted with it. " +
 		"Use a queue without delete_when_idle."},
 	fsm.CodeOtherOrigin: {http.StatusBadRequest, "Dead jobs cannot go to the queue {name}, because a self-registered user has created only one of the two queues. " +
-		"Choose another queue, or delete {name} and create it again."},
+		"Choose another queue, or let the same user create both."},
 	fsm.CodeRegisteredQueue: {http.StatusBadRequest, "A self-registered user has created the queue {name}, so everybody who registers can read and change it. " +
 		"Delete the queue, and create it again, or choose another name. To share it on purpose, give the caller the right \"manage @registered\" as well."},
 	fsm.CodeOnlyFIFO: {http.StatusBadRequest, "deduplicate_content and deduplicate_per_group must be false, because the queue is not a FIFO queue. " +
@@ -110,7 +110,8 @@ var Explanations = map[string]explanation{
 	fsm.CodeJoinTokenNotFound:  {http.StatusNotFound, "There is no join token with this ID."},
 	cluster.CodeMemberNotFound: {http.StatusNotFound, "There is no member with this name. GET /v1/cluster lists the members."},
 	cluster.CodeNoSuchMember:   {http.StatusNotFound, "There is no member {name}. The members are: {others}."},
-	fsm.CodeScheduleNoQueue:    {http.StatusNotFound, "The schedule cannot send its message, because there is no queue {name}. Create it, or choose another one."},
+	fsm.CodeScheduleNoQueue: {http.StatusNotFound, "The schedule cannot send its message, because there is no queue {name}. Create it, or choose another one. " +
+		"If the queue was created again, and only one of its creators was self-registered, save the schedule again."},
 	fsm.CodeIssuerNotFound:     {http.StatusNotFound, "There is no trusted issuer with this name. GET /v1/auth/issuers lists them."},
 	fsm.CodeQuotaNotFound:      {http.StatusNotFound, "There is no quota with exactly this prefix. GET /v1/quotas lists the quotas."},
 	fsm.CodeNoRule:             {http.StatusUnauthorized, "The trusted issuer or the rule that admitted this token was removed, or the login was revoked."},
