@@ -3,6 +3,7 @@ package fsm
 import (
 	"context"
 	"errors"
+	"maps"
 	"strings"
 	"testing"
 
@@ -93,5 +94,17 @@ func TestRehearsalDoesTheWorkOfALeader(t *testing.T) {
 		if got, ok := s.fsm.ReadyMessages(queue); !ok || got != want {
 			t.Errorf("%s has %d ready messages, want %d", queue, got, want)
 		}
+	}
+}
+
+// A wait that is not overdue yet can have lost its signal, too.
+func TestRehearsalCountsAllWaitsForSignals(t *testing.T) {
+	s := newScenario(t)
+	s.run("create-queue q\nsend q a\nsend q b\nsend q c\nsend q d delay=1h\nreceive q\nreceive q\nreceive q\n" +
+		"wait-for q r1 approval delay=1h\nwait-for q r2 approval delay=48h\nwait-for q r3 paid\n----\n")
+	all, _, err := s.fsm.RehearseOverdue(t.Context(), s.now, s.now+60_000)
+	want := map[string]uint64{"approval": 2, "paid": 1}
+	if err != nil || len(all) != 1 || len(all[0].Timeouts) > 0 || !maps.Equal(all[0].SignalWaits, want) {
+		t.Errorf("the rehearsal returned %+v, %v", all, err)
 	}
 }

@@ -20,6 +20,9 @@ type Overdue struct {
 	Finished uint64 `json:"finished"` // kept jobs that are removed with their results
 
 	Timeouts []OverdueWait `json:"timeouts,omitempty"`
+
+	// SignalWaits counts all waits for signals by name, because each can have lost its signal.
+	SignalWaits map[string]uint64 `json:"signal_waits,omitempty"`
 }
 
 // OverdueWait is a wait for a signal or for children whose deadline has passed.
@@ -29,26 +32,28 @@ type OverdueWait struct {
 	Name string `json:"name"`
 }
 
-func (v *View) overdueWaits(queue uint64, untilMS int64) (all []OverdueWait) {
-	lower, upper := store.Timeline(queue, byte(delayed))
+func (v *View) overdueWaits(q *fsmpb.Queue, untilMS int64) Overdue {
+	o := Overdue{SignalWaits: map[string]uint64{}}
+	lower, upper := store.Timeline(q.Id, byte(delayed))
 	v.scan(lower, upper, func(key, _ []byte) bool {
-		if store.TimelineTime(key) > untilMS {
-			return false
+		m := v.messageState(q.Id, store.Number(key))
+		if m.waitsOn == onSignalOrTime || m.waitsOn == onSignal {
+			o.SignalWaits[m.waitName]++
 		}
-		if m := v.messageState(queue, store.Number(key)); m.waitsOn == onSignalOrTime || m.deadlineMS != 0 {
-			all = append(all, OverdueWait{MessageID(m.number), v.Message(queue, m.number).GetKey(), m.waitName})
+		if store.TimelineTime(key) <= untilMS && (m.waitsOn == onSignalOrTime || m.deadlineMS != 0) {
+			o.Timeouts = append(o.Timeouts, OverdueWait{MessageID(m.number), v.Message(q.Id, m.number).GetKey(), m.waitName})
 		}
-		return true
+		return q.Steps.GetWaiting() > 0
 	})
-	return all
+	return o
 }
 
 // RehearseOverdue is Rehearse, and also returns the queues that lose something, by name. After an
 // error, the numbers are those up to that point.
 func (f *FSM) RehearseOverdue(ctx context.Context, fromMS, untilMS int64) (all []Overdue, nowMS int64, err error) {
-	before, timeouts, v := map[string]*fsmpb.Queue{}, map[string][]OverdueWait{}, f.View()
+	before, waits, v := map[string]*fsmpb.Queue{}, map[string]Overdue{}, f.View()
 	for name, q := range f.state.queues { // the order does not change the copy
-		before[name], timeouts[name] = proto.CloneOf(q.rec), v.overdueWaits(q.rec.Id, untilMS)
+		before[name], waits[name] = proto.CloneOf(q.rec), v.overdueWaits(q.rec, untilMS)
 	}
 	v.Close()
 	deaths := map[string]uint64{}
@@ -59,11 +64,11 @@ func (f *FSM) RehearseOverdue(ctx context.Context, fromMS, untilMS int64) (all [
 	for _, name := range slices.Sorted(maps.Keys(f.state.queues)) {
 		was, is := before[name], f.state.queues[name].rec
 		o := Overdue{
-			Queue: name, Expired: is.Expired - was.GetExpired(), Died: deaths[name], Timeouts: timeouts[name],
+			Queue: name, Expired: is.Expired - was.GetExpired(), Died: deaths[name], Timeouts: waits[name].Timeouts, SignalWaits: waits[name].SignalWaits,
 			Woken:    fewer(was.GetSteps().GetWaiting(), is.Steps.GetWaiting()),
 			Finished: fewer(was.GetFinished().GetCount(), is.Finished.GetCount()),
 		}
-		if o.Expired+o.Died+o.Woken+o.Finished > 0 || len(o.Timeouts) > 0 {
+		if o.Expired+o.Died+o.Woken+o.Finished > 0 || len(o.Timeouts)+len(o.SignalWaits) > 0 {
 			all = append(all, o)
 		}
 	}

@@ -193,7 +193,8 @@ func transferLeadership(a *action) error {
 
 func resumeCluster(a *action) error {
 	a.Title, a.Button, a.done.Text = "Let jobs run again?", "Resume the cluster", "The cluster runs jobs again"
-	a.Text = "Waits and retention periods that have run out end now. Queues and schedules that are paused themselves stay so."
+	a.Text = "Waits and retention periods that have run out end now. Any wait can have lost its signal, and its timeout, now or later, can " +
+		"roll back an order that has shipped. So first check the waiting jobs, with a filter such as waits-for:approval. Queues and schedules that are paused themselves stay so."
 	a.sends(http.MethodPost, "/v1/cluster/resume", nil, "cluster", "resume")
 	return nil
 }

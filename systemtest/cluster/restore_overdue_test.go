@@ -55,6 +55,9 @@ func TestRestoreLeavesTimeForOverdueWaits(t *testing.T) {
 			t.Fatalf("code %d without %s:\n%s%s", code, want, report, says)
 		}
 	}
+	if !strings.Contains(report, `orders: 4 for the signal "approval"`) || !strings.Contains(says, "--waits-for") {
+		t.Errorf("the waits for signals are missing:\n%s%s", report, says)
+	}
 	n.MustStart()
 	n.MustWaitReady()
 	must(t, c.LogIn(ctx))

@@ -53,7 +53,7 @@ SOURCE is one of these:
   - The data directory of a stopped standby, after the loss of the other site. The command prints the time of its last entry.
 
 The new cluster is paused: it delivers no messages, fires no schedules and lets nothing expire until "fastqueue cluster resume".
-The command lists what is overdue, such as waits whose signals the backup lacks, so that you can repair it first.
+The command lists what is overdue and counts all waits for signals, which the backup can lack, so that you can repair them first.
 It also pauses and lists the bulk tasks that were running. Each needs its own "fastqueue task resume".
 
 The new cluster has the users, passwords, API keys, queues and messages of SOURCE. People log in again, and old receipts are no longer

@@ -3,13 +3,15 @@ package node
 import (
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm"
 )
 
-// describeOverdue returns a line for each queue.
-func describeOverdue(all []fsm.Overdue) (lines []string) {
+// describeOverdue returns lines for what is overdue, and for the waits for signals.
+func describeOverdue(all []fsm.Overdue) (lines, waits []string) {
 	for _, o := range all {
 		var effects []string
 		add := func(count uint64, effect string) {
@@ -21,12 +23,17 @@ func describeOverdue(all []fsm.Overdue) (lines []string) {
 		add(o.Died, "messages that die")
 		add(o.Woken, "waits that end")
 		add(o.Finished, "results that expire")
-		lines = append(lines, o.Queue+" ("+strings.Join(effects, ", ")+")")
+		if len(effects) > 0 {
+			lines = append(lines, o.Queue+" ("+strings.Join(effects, ", ")+")")
+		}
+		for _, name := range slices.Sorted(maps.Keys(o.SignalWaits)) {
+			waits = append(waits, fmt.Sprintf("%s: %d for the signal %q", o.Queue, o.SignalWaits[name], name))
+		}
 		for _, w := range o.Timeouts {
 			lines = append(lines, fmt.Sprintf("%s: the wait %q of job %s (key %q) times out", o.Queue, w.Name, w.Job, w.Key))
 		}
 	}
-	return lines
+	return lines, waits
 }
 
 // warnOfOverdue says how an operator can save what the new cluster would delete at once.
@@ -39,6 +46,7 @@ func (r *restore) warnOfOverdue(stderr io.Writer, all []fsm.Overdue) {
 		when = "the new cluster starts, unless you restore again without --paused=false"
 	}
 	fmt.Fprintf(stderr, "warning: time has passed for this data, so all that is listed as overdue happens within a minute after %s. "+
-		"A wait that times out can roll back an order that has shipped since. During the pause, repeat lost signals, cancel finished jobs "+
+		"Any wait can have lost its signal. Its timeout, now or later, can roll back an order that has shipped since. "+
+		"\"fastqueue peek QUEUE --waits-for NAME\" lists the waiting jobs. During the pause, repeat lost signals, cancel finished jobs "+
 		"with --force, and raise the retention to keep old messages\n", when)
 }

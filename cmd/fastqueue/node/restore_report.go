@@ -72,7 +72,9 @@ func (f restoredContent) print(w io.Writer) {
 	fmt.Fprintf(w, "users\t%d\n", f.Users)
 	fmt.Fprintf(w, "API keys\t%d\n", f.APIKeys)
 	printFindings(w, "task", f.Tasks)
-	printFindings(w, "overdue", describeOverdue(f.Overdue))
+	overdue, waits := describeOverdue(f.Overdue)
+	printFindings(w, "overdue", overdue)
+	printFindings(w, "waiting", waits)
 	printFindings(w, "harmless", f.Leftovers)
 	printFindings(w, "problem", f.Problems)
 }
