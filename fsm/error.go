@@ -104,6 +104,7 @@ const (
 	CodeRollbackFull       = "queue_full.rollback"
 	CodeJobStopped         = "job_stopped"
 	CodeCompensationsHeld  = "compensations_held"
+	CodeIsCompensation     = "compensations_held.sent"
 	CodeStillCommits       = "job_not_dead.commit"
 	CodeSignalsFull        = "queue_full.signals"
 	CodeSignalTooLong      = "message_too_long.signal"

@@ -58,6 +58,9 @@ func (m *model) stopMessage(by *modelCaller, named *modelQueue, c *fsmpb.SignalM
 	if err := m.lacksSource(by, verb, x); err != nil {
 		return err, false
 	}
+	if !c.Force && m.resistsStop(q, x) {
+		return coded(CodeCompensationsHeld), false
+	}
 	if c.Force && x.commits() {
 		m.note("force cannot stop a commit that may go on", x.place != "dead")
 		if x.place != "dead" {
@@ -75,6 +78,11 @@ func (m *model) stopMessage(by *modelCaller, named *modelQueue, c *fsmpb.SignalM
 	result := &fsmpb.Result{Value: &fsmpb.Result_Signalled{Signalled: x.number}}
 	result.Warnings = m.takeWarnings()
 	return result, true
+}
+
+// resistsStop reports whether a job is a compensation, which only a forced stop reaches.
+func (m *model) resistsStop(q *modelQueue, x *modelMessage) bool {
+	return m.level >= versionsLevel && q.isEdition2() && x.kept && !x.isFinished() && contentOf(x.content).Compensates != nil
 }
 
 // comesTooLate reports whether a stop is rejected because of a commit that it cannot withdraw.

@@ -184,6 +184,9 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 	switch {
 	case x == nil || !x.hasState(c.Filter), m.level >= versionsLevel && !slices.Contains(q.peek(c.Filter, t.Set), x.number):
 		return CodeMessageNotFound
+	case c.Stop != nil && m.resistsStop(q, x):
+		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnCompensationSpared}), t.Warned+1
+		return CodeCompensationsHeld
 	case c.Stop != nil:
 		return m.stopForTask(q, x, t)
 	case c.Return.GetRerun():
@@ -209,7 +212,7 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 	case c.Return == nil:
 		m.cancel(q, x, c.Cancel, "")
 		return ""
-	case (x.wait != nil || x.waitsFor != 0 || x.awaitsKey()) && c.Return.Queue == "" && !c.Return.Dead:
+	case (x.wait != nil && !m.extendsWait(x, c) || x.waitsFor != 0 || x.awaitsKey()) && c.Return.Queue == "" && !c.Return.Dead:
 		return jobWaits
 	}
 	if c.MustMove && c.Return.Queue == "" && !c.Return.Dead && !q.canPassTo(m.queues[x.source]) {
@@ -233,6 +236,13 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 	}
 	m.warnings = returned.Warnings
 	return returned.Error.GetCode()
+}
+
+// extendsWait reports whether a task names a wait with a deadline, and has a later one for it.
+func (m *model) extendsWait(x *modelMessage, c *fsmpb.CreateTask) bool {
+	hasDeadline := !x.isEndless() && x.wait.kind != callEntry
+	return m.level >= versionsLevel && c.Filter.GetWaitName() != "" && hasDeadline &&
+		m.now+int64(c.Return.GetDelayS())*1000 > max(m.now, x.atMS)
 }
 
 // matching returns the messages that a task has not handled, with the lowest number first.

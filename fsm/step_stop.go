@@ -80,6 +80,8 @@ func (s *state) prepareStop(q *queue, m *message, c *fsmpb.SignalMessage) *fsmpb
 		if err := s.forceStop(q, m); err != nil {
 			return err
 		}
+	} else if s.resistsStop(q, m) {
+		return reject(CodeIsCompensation)
 	}
 	s.withdrawCommit(q, m)
 	if c.BeforeCommit && m.commitName != "" {

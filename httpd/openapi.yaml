@@ -1796,7 +1796,7 @@ paths:
             - `job_changed`: The job no longer has the version in `IfVersion`. Look at it again.
             - `job_stopped`: The job is stopped, so no try with `OnRollback` or `Commit` can begin. Return the job with `Stopped`.
             - `stop_too_late`: The stop has `BeforeCommit`, and the commit of the job has begun or succeeded. The job continues.
-            - `compensations_held`: The job to cancel holds compensations or is in its commit. Stop it, or use `Force`.
+            - `compensations_held`: The job to cancel holds compensations or is in its commit. Stop it, or use `Force`. Or the job to stop is a compensation.
             - `task_running`: The queue has another task that has not ended. Wait for it or cancel it.
             - `set_sealed`: The `Set` is sealed, so only follow-up jobs and children of its members can join it.
             - `set_expired`: The `Set` got neither a member nor its seal for a day.
@@ -4392,7 +4392,7 @@ components:
         MessageGroupId: {$ref: '#/components/schemas/GroupOfKey'}
         IfVersion: {$ref: '#/components/schemas/IfVersion'}
         Reason: {type: string, maxLength: 256, description: A text for the handler.}
-        Force: {type: boolean, description: 'Rolls back a job that has died during its commit. It needs `manage`, and takes no `Filter`.'}
+        Force: {type: boolean, description: 'Rolls back a job that has died during its commit, or stops a compensation. It needs `manage`, and takes no `Filter`.'}
         BeforeCommit:
           type: boolean
           description: |

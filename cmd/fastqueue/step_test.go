@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ func TestJobsWithSteps(t *testing.T) {
 		"signal-values": fieldTest.signalValues,
 		"wrong-signals": fieldTest.wrongSignals,
 		"other-signal":  fieldTest.signalWithOtherName,
+		"more-time":     fieldTest.moreTimeForWaits,
 		"waiting":       fieldTest.waitingJob,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -75,6 +77,20 @@ func (f fieldTest) signalWithOtherName() {
 			f.Errorf("the signal %s prints %q, want %q: %v", c.name, stderr, c.hint, err)
 		}
 	}
+}
+
+func (f fieldTest) moreTimeForWaits() {
+	id := f.sendKept("x")
+	wait := client.ReturnOptions{Wait: &client.JobWait{Kind: client.KindSignal, Name: "approval"}, Delay: new(time.Hour)}
+	f.done(f.api.Return(f.Context(), f.name, client.ByReceipt(f.receiptOfNextJob()), wait))
+	f.wantNotes([]string{"No message matches", "Only failures were searched"}, "return", f.name, "--text", "x")
+	if _, _, err := typed(f.T, "", "return", f.name, "--waits-for", "approval"); err == nil || !strings.Contains(err.Error(), "--delay") {
+		f.Errorf("a task that would skip all waits: %v", err)
+	}
+	f.out("return", f.name, "--waits-for", "approval", "--delay", "24h")
+	f.awaitTasks()
+	f.wantSaid([]string{"task", "list", f.name}, "return done 1 1 0")
+	f.wantOutput("waits for signal approval", "peek", f.name, id)
 }
 
 func (f fieldTest) waitingJob() {

@@ -106,10 +106,13 @@ func (c change) ask(a *action, messages string) {
 // ofSelection changes the jobs that the form names, and leaves out those that have moved on.
 func (c change) ofSelection(a *action, q *queue) (err error) {
 	refs := first(queryItems, a.in["id"])
-	selected := len(refs)
-	if selected <= pageRows { // the cluster checks them again, so a longer list needs no query for each
+	selected, why := len(refs), "moved on"
+	if selected <= pageRows || a.discards() { // the cluster checks versions again, but lets a delete by ID take a compensation
 		refs = slices.DeleteFunc(slices.Clone(refs), func(ref string) bool {
-			_, problem := a.shownJob(q, ref)
+			m, problem := a.shownJob(q, ref)
+			if m != nil && a.discards() && m.StillUndoes() {
+				why = "a step to undo as a compensation, or moved on"
+			}
 			err = cmp.Or(err, problem)
 			return problem != nil
 		})
@@ -120,7 +123,6 @@ func (c change) ofSelection(a *action, q *queue) (err error) {
 		return err
 	}
 	if n := selected - len(refs); n > 0 {
-		why := "moved on"
 		if a.Kind == "retry" {
 			why = "not failed, or moved on"
 		}
@@ -213,7 +215,7 @@ func (c change) ofFilter(a *action, q *queue) error {
 		return invalid("The filter names another queue.")
 	}
 	if !a.in.Has("count") {
-		f.deletes = a.Kind == "delete" || a.Kind == "stop"
+		f.deletes = a.discards()
 		if err := a.countOnce(q, f); err != nil {
 			return err
 		} else if !a.in.Has("all") {

@@ -65,7 +65,7 @@ func (a *action) destroys() (queue, messages string, err error) {
 	}
 	a.Text, a.Danger = "This deletes the messages in all states, also finished jobs, and those that arrive until you confirm. Nobody can bring them back.", true
 	if a.in.Has("loss") {
-		a.Text, a.Confirm = a.in.Get("loss")+" To run the compensations, first stop their jobs and wait. "+a.Text, "force"
+		a.Text, a.Confirm = a.in.Get("loss")+" First stop the jobs that hold compensations, and let the sent ones finish. "+a.Text, "force"
 	}
 	return a.in.Get("queue"), count(n, "message"), nil
 }

@@ -40,11 +40,16 @@ func (a *action) shownJob(q *queue, ref string) (*message, error) {
 		a.in.Has("since") && a.in.Get("since") != fmt.Sprint(m.SinceMs),
 		version != "" && version != m.Version && !allowsNewSteps:
 		return m, invalid(movedOn(m))
+	case a.discards() && m.StillUndoes():
+		return m, invalid("A compensation, such as a refund, must still undo a step. To cancel it anyway, open its page.")
 	case a.Kind == "retry" && !m.HasFailed():
 		return m, invalid("Only a job that has failed can be retried. This one " + m.doing() + ".")
 	}
 	return m, nil
 }
+
+// discards reports whether the action deletes or stops a selection.
+func (a *action) discards() bool { return a.Kind == "delete" || a.Kind == "stop" }
 
 // openJob is shownJob for an action on one job. Dialogs call it again when the user confirms them.
 func (a *action) openJob() (*message, error) {

@@ -3,6 +3,7 @@ package console
 import (
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 
@@ -62,5 +63,31 @@ func TestProblemsNameTheFieldsOfForms(t *testing.T) {
 		if got := (&reply{Detail: detail}).problem(); got != want {
 			t.Errorf("%q becomes %q", detail, got)
 		}
+	}
+}
+
+func TestOnlyAForcedCancelDropsACompensation(t *testing.T) {
+	content, err := (&fsmpb.Content{Body: "x", Compensates: &fsmpb.Compensated{Queue: "orders", Job: 1, Step: "charge"}}).MarshalVT()
+	if err != nil {
+		t.Fatal(err)
+	}
+	job := &fsmpb.PeekedMessage{State: fsmpb.MessageState_DEAD, Message: &fsmpb.Message{Content: content}}
+	describe := func(kind string, rows int) (*action, error) {
+		in := url.Values{"queue": {"q"}, "id": slices.Repeat([]string{"2f"}, rows)}
+		a := &action{page: pageOfJob(job, fsmpb.Verb_MANAGE), Kind: kind, in: in}
+		return a, actionKinds[kind].describe(a)
+	}
+	for _, kind := range []string{"delete", "stop"} {
+		for _, rows := range []int{1, pageRows + 1} {
+			if a, err := describe(kind, rows); err == nil || !strings.Contains(err.Error(), "compensation") || len(a.calls) > 0 {
+				t.Errorf("%s of %d rows makes %d calls: %v", kind, rows, len(a.calls), err)
+			}
+		}
+	}
+	if a, err := describe("cancel-job", 1); err != nil || a.Confirm != forceWord || !strings.Contains(a.Text, "compensation") {
+		t.Errorf("a cancel asks for %q and says %q: %v", a.Confirm, a.Text, err)
+	}
+	if _, text := renderJob(t, job, fsmpb.Verb_MANAGE); !strings.Contains(text, "Cancel") || strings.Contains(text, "Stop") {
+		t.Errorf("the page says %s", text)
 	}
 }

@@ -143,11 +143,14 @@ func cancelJob(a *action) error {
 		a.Text += " To let the job clean up, choose Stop instead."
 	}
 	c := change{fields: object{"Action": "DeleteMessage"}, command: []string{"delete", m.Queue.Name}}
+	if m.StillUndoes() {
+		a.Text, a.Confirm = "This job is a compensation, so the step "+m.Content.Compensates.Step+" of its job is never undone. "+a.Text, forceWord
+	}
 	if m.needsForce() {
 		a.Text = "This drops " + m.compensations() + " for good, so the job can no longer roll back. " + a.Text
 		a.Button, a.Confirm = "Cancel without a rollback", forceWord
 		c.fields["Force"], c.command = true, append(c.command, "--force")
-	} else if a.in.Has("typed") {
+	} else if a.in.Has("typed") && !m.StillUndoes() {
 		a.Button = ""
 		return invalid(movedOn(m))
 	}

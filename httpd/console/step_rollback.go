@@ -30,6 +30,9 @@ func (m *message) MustRollBack() bool { return m.isHeld() && m.Stop != nil && !m
 
 func (m *message) commitName() string { return `"` + m.Rollback.GetCommit() + `"` }
 
+// StillUndoes reports whether the job is a compensation that has not finished.
+func (m *message) StillUndoes() bool { return m.Content.GetCompensates() != nil && !m.IsFinished() }
+
 // needsForce reports whether the cluster refuses a plain cancel.
 func (m *message) needsForce() bool {
 	return m.isCommitting() || m.isHeld() && m.Rollback.Compensations > 0 || m.MustRollBack()

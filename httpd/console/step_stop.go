@@ -7,7 +7,7 @@ import (
 )
 
 // CanStop reports whether a stop has an effect. A job without steps may be in its first one.
-func (m *message) CanStop() bool { return m.takesStop() && !m.IsFinished() }
+func (m *message) CanStop() bool { return m.takesStop() && !m.IsFinished() && !m.StillUndoes() }
 
 // takesStop is true for the first stop, and for one that repeats a blocked rollback.
 func (m *message) takesStop() bool {

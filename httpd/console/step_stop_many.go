@@ -20,7 +20,7 @@ func (a *action) stopOfMany(q *queue) change {
 	c := change{"StopMessage", object{}, []string{"stop", q.Name}, "in " + q.Name, "stopped"}
 	a.Cancel, a.Danger = "Keep them", true
 	a.Text = "A job that holds compensations rolls back, and one that was never delivered is cancelled. " +
-		"In any other job, the current or next wait or call raises Stopped."
+		"A compensation itself is skipped. In any other job, the current or next wait or call raises Stopped."
 	if reason := a.askForStopReason(); reason != "" {
 		c.fields["Reason"], c.command = reason, append(c.command, "--reason", reason)
 	}

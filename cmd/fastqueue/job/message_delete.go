@@ -87,16 +87,17 @@ func (o *deleteOptions) deleteAll(c *cobra.Command, api *client.Client, queue st
 	if err != nil {
 		return fmt.Errorf("delete from %s: %w", queue, err)
 	}
-	printStarted(c, api, t)
-	if o.filter.Error != "" {
-		printSpared(c, api, queue, o.filter, "delete")
-	}
+	printStarted(c, api, t, false)
+	printSpared(c, api, queue, o.filter, "delete")
 	return nil
 }
 
 // printSpared tells how many messages a peek with the filter shows, although a delete or stop leaves them
 // (see fsm.FailuresMatch). It counts for up to five seconds, and only if the caller may peek.
 func printSpared(c *cobra.Command, api *client.Client, queue string, f client.Filter, action string) {
+	if f.Error == "" {
+		return
+	}
 	ctx, cancel := context.WithTimeout(c.Context(), 5*time.Second)
 	defer cancel()
 	spared, bound := 0, ""

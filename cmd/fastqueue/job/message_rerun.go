@@ -59,7 +59,7 @@ func (o *rerunOptions) rerun(c *cobra.Command, api *client.Client, args []string
 		if err != nil {
 			return fmt.Errorf("rerun in %s: %w", queue, err)
 		}
-		printStarted(c, api, t)
+		printStarted(c, api, t, false)
 		return nil
 	}
 	results := make([]client.EntryResult, len(jobs))

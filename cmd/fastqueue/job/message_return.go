@@ -55,7 +55,7 @@ not count. With --error, the attempt has failed: the messages are delayed for th
 attempts left. Messages that were returned before keep their state.
 
 Without messages, filters such as --state and --error select them, as in "fastqueue peek". The cluster then returns them as a task.
-Without --state, it takes only failures. --worker, --to and --dead need a --state, such as --state any.
+Without --state or --waits-for, it takes only failures, and refuses --worker, --to and --dead. --waits-for with --delay extends waits.
 
 The command fails for messages that are deleted, and for handles of messages that were received or returned again since. The exit
 code is 3, or 7 if it returned some of the messages.`,
@@ -97,18 +97,16 @@ func (o *returnOptions) validate(c *cobra.Command, messages []string) error {
 		return err
 	}
 	o.reason = o.filterFlags.filter.Error
-	lacksState := len(messages) == 0 && o.key == "" && !cli.IsTyped(c.Flags().Lookup("state"))
+	lacksState := len(messages) == 0 && o.key+o.filter.WaitName == "" && !cli.IsTyped(c.Flags().Lookup("state"))
 	hasHandles := slices.ContainsFunc(messages, func(m string) bool { return !isMessageID(m) })
 	o.onlyFailed = lacksState || c.CalledAs() == "retry" && !hasHandles
 	switch {
 	case lacksState && (o.filter.Worker != "" || o.to != "" || o.dead):
 		return errors.New("with --worker, --to or --dead, say which messages you mean: add --state, such as --state dead or --state any")
-	case o.dead && o.to != "":
-		return errors.New("--dead has no effect with --to: use one of them")
-	case o.dead && o.keepSignals:
-		return errors.New("--keep-signals has no effect with --dead: use one of them")
-	case o.dead && o.delay.Given:
-		return errors.New("--delay has no effect with --dead: use one of them")
+	case o.filter.WaitName != "" && o.delay.Value == 0 && o.to == "" && !o.dead:
+		return errors.New("--waits-for: a task does not end a wait: add --delay to give the waits more time, or return each job by its ID")
+	case o.dead && (o.to != "" || o.keepSignals || o.delay.Given):
+		return errors.New("--to, --keep-signals or --delay has no effect with --dead: use one of them")
 	case o.reason != "" && (o.key != "" || slices.ContainsFunc(messages, isMessageID)):
 		return errors.New("--error: only the worker that holds a message can fail its attempt: use the receipt handle, or leave --error out")
 	case !utf8.ValidString(o.reason) || len(o.reason) > client.MaxErrorBytes:
@@ -166,7 +164,7 @@ func (o *returnOptions) returnMessages(c *cobra.Command, api *client.Client, arg
 		if err != nil {
 			return fmt.Errorf("return to %s: %w", queue, err)
 		}
-		printStarted(c, api, t)
+		printStarted(c, api, t, o.onlyFailed)
 		return nil
 	}
 	if o.body != "" {

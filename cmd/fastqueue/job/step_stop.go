@@ -22,7 +22,7 @@ A job that holds compensations (on_rollback) rolls back, unless its commit has b
 the current or next wait or call raises Stopped, after its children have been stopped. If the
 handler does not catch that, the job is cancelled. Steps are never interrupted, so a job without
 another wait runs to its end. A job that was never delivered is cancelled at once, and a dead job
-keeps the stop for its retry. A second stop changes nothing.
+keeps the stop for its retry. A second stop changes nothing. A compensation itself needs --force.
 
 The command does not wait for the clean-up. To cancel a job without one, use "fastqueue delete".
 
@@ -75,7 +75,7 @@ func NewStopCommand() *cobra.Command {
 	c.Flags().StringVar(&o.stop.Reason, "reason", "",
 		fmt.Sprintf("text that the handler gets with the stop; up to %d bytes", fsm.MaxStopReasonBytes))
 	c.Flags().BoolVar(&o.force, "force", false,
-		"roll back a job that is dead with commit_unknown; check first that its commit has had no effect")
+		"stop a compensation, or roll back a job that is dead with commit_unknown; check first that its commit has had no effect")
 	c.Flags().BoolVar(&o.stop.BeforeCommit, "before-commit", false,
 		"fail and change nothing if the job's commit has begun or succeeded; a filter skips such jobs")
 	o.addBulkFlags(c)

@@ -63,10 +63,8 @@ func (o *stopOptions) stopAll(c *cobra.Command, api *client.Client, name string)
 	if err != nil {
 		return fmt.Errorf("stop jobs in %s: %w", name, err)
 	}
-	printStarted(c, api, t)
-	if o.filter.Error != "" {
-		printSpared(c, api, name, *o.filter, "stop")
-	}
+	printStarted(c, api, t, false)
+	printSpared(c, api, name, *o.filter, "stop")
 	return o.out.Print(c.OutOrStdout(), map[string]string{"TaskId": t.ID}, func(*tabwriter.Writer) {})
 }
 

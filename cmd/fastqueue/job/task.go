@@ -83,10 +83,13 @@ func (o *selectionFlags) parse(f *pflag.FlagSet, messages []string, shared strin
 }
 
 // printStarted tells how to follow a new task, and whether its filter has missed all messages.
-func printStarted(c *cobra.Command, api *client.Client, t client.Task) {
+func printStarted(c *cobra.Command, api *client.Client, t client.Task, onlyFailed bool) {
 	c.PrintErrf("Started task %s. To see its progress: fastqueue task list %s\n", t.ID, t.Queue)
 	if matchesNothing(c.Context(), api, t) {
 		c.PrintErrf("No message matches the filter, so nothing has changed. To try filters: fastqueue peek %s\n", t.Queue)
+		if onlyFailed {
+			c.PrintErrln(`Only failures were searched. For other jobs, use "fastqueue return" with --state.`)
+		}
 	}
 }
 

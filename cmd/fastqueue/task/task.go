@@ -132,9 +132,10 @@ func printTaskNotes(c *cobra.Command, t *client.Task) {
 
 // skipReasons explains the column SKIPPED, because the cluster only counts such messages.
 const skipReasons = `A task skips messages that were deleted or have changed before their turn.
-A return also skips jobs that wait, dead children of another job, and jobs whose key is taken.
+A return also skips jobs that wait, unless --waits-for and --delay give them a later deadline.
+It skips dead children of another job and jobs whose key is taken.
 A delete without --force skips jobs that hold compensations. "fastqueue stop" with the same filter rolls them back.
-It also skips compensations that have not finished.
+Both skip the compensations themselves until they have finished.
 A stop with --before-commit skips jobs whose commit has begun.
 A rerun skips jobs that have finished since it began, have an open or newer job with their key or a rerun, or have lost a part of their input.
 A move skips jobs while the other queue is full, or at its quota.

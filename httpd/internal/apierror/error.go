@@ -253,9 +253,10 @@ var Explanations = map[string]explanation{
 	fsm.CodeDeletesMessages: {http.StatusConflict, "The new settings of {name} would delete waiting messages: up to {count}. " +
 		"To confirm, repeat the update with delete_up_to, or make it once with \"fastqueue queue update {name} --delete-up-to {count}\" and the settings."},
 	fsm.CodeNeedsForce: {http.StatusConflict, "The queue may hold compensations, which would never run, or once keys, whose jobs a repeated send would run again. " +
-		"To run the compensations, stop their jobs and wait. To delete everything, use force=true (--force in commands)."},
+		"Stop the jobs that hold compensations, and let the sent ones finish. To delete everything, use force=true (--force in commands)."},
 	fsm.CodeCompensationsHeld: {http.StatusConflict, "The job holds compensations or is in its commit. Nothing was changed. " +
 		"Stop it to roll it back, or cancel it with force to drop its compensations."},
+	fsm.CodeIsCompensation: {http.StatusConflict, "The job is a compensation, such as a refund, which a stop could cancel. Let it finish, or use force."},
 	fsm.CodeStillCommits: {http.StatusConflict, `The commit "{name}" can still take effect, because the job is not dead. Nothing was changed. ` +
 		"Wait for the job's end, or make it dead first. Then make sure that the commit had no effect."},
 	fsm.CodeNotDead: {http.StatusConflict, "Only a dead job can redo a step, or a dead letter that neither runs nor waits. " +

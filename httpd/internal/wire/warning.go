@@ -46,7 +46,7 @@ var WarningTexts = map[string]string{
 		"and has sent no follow-up jobs. A saved step cannot become the commit, so this job needs a new last step with commit. " +
 		"To roll back instead of returning, a handler gives up.",
 	fsm.WarnCompensationSpared: "The job was not cancelled, because it is a compensation that still has to undo a step, such as a refund. " +
-		"Let it finish, or cancel it by its ID or with force.",
+		"Let it finish, or delete it by its ID or with force.",
 	fsm.WarnRerunTooLate: "The finished job was removed before the task could rerun it, because of keep_finished, max_finished, " +
 		"a full quota or low disk space.",
 	fsm.WarnCompensationsHeld: "The job was not cancelled, because it holds compensations or is in its commit. " +
