@@ -77,10 +77,11 @@ func (m *model) move(from, to *modelQueue, x *modelMessage, died bool) {
 	m.moveRecords(from, m.nameOf(to), x, died)
 	to.remove(to.findFinished(x.number))
 	m.moved += m.moveCost(x)
+	canBeOld := from.settings.RetentionS == 0 || x.diedMS != 0
 	x.source, x.joined, x.diedMS, x.outlived = "", false, 0, false
 	x.name, x.position, x.handled = m.nameIn(to, x), 0, false
 	x.reserves = modelReservation{}
-	if died && (to.settings.Fifo != 0 || m.level >= 7 && from.settings.RetentionS == 0) {
+	if died && (to.settings.Fifo != 0 || m.level >= 7 && canBeOld) {
 		x.diedMS = m.now
 	}
 	if died {
