@@ -2,6 +2,7 @@ package queue
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"text/tabwriter"
 
@@ -371,19 +372,25 @@ func (create *CreateFlag) AddFlag(f *pflag.FlagSet) {
 	f.BoolVar((*bool)(create), "create", false, fmt.Sprintf("create the queue if it does not exist, with a maximum length of %d", createdLength))
 }
 
-// Try calls use. If the flag is set, it first creates the queue, or checks that no stranger has done so.
+// Try calls use. If the flag is set, it refuses a queue that a stranger has created first. If the queue
+// does not exist, it then creates the queue and calls use again.
 func (create CreateFlag) Try(ctx context.Context, api *client.Client, queue string, use func() error) error {
 	if create {
-		if _, err := api.EnsureQueue(ctx, queue, client.QueueSettings{MaxLength: createdLength}); err != nil {
-			return fmt.Errorf("create queue %s: %w", queue, err)
+		if have, _ := api.Queue(ctx, queue); have.Refusal != "" { // use reports other errors, and a worker outlasts them
+			return errors.New(have.Refusal)
 		}
-		return use()
 	}
 	err := use()
-	if cli.HasCode(err, client.CodeQueueNotFound) {
+	if !cli.HasCode(err, client.CodeQueueNotFound) {
+		return err
+	}
+	if !create {
 		return fmt.Errorf("%w To create it, use --create", err)
 	}
-	return err
+	if _, err := api.EnsureQueue(ctx, queue, client.QueueSettings{MaxLength: createdLength}); err != nil {
+		return fmt.Errorf("create queue %s: %w", queue, err)
+	}
+	return use()
 }
 
 func addForceFlag(c *cobra.Command, force *bool) {
