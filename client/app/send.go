@@ -127,8 +127,9 @@ func (s sender[In]) send(ctx context.Context, items []In, o []SendOptions) ([]cl
 			return nil, advise(err)
 		} else if have.Refusal != "" {
 			return nil, errors.New(have.Refusal)
+		} else if err == nil || hasCode(err, client.CodeForbidden) { // anybody can still create a missing queue
+			link.prepared.Store(s.queue, 0)
 		}
-		link.prepared.Store(s.queue, 0)
 	}
 	if checked == len(s.app.queues) || !s.isTopic {
 		if sent, err := s.post(ctx, c, messages); isOutage(err) {

@@ -129,3 +129,11 @@ test("nothing adopts the queue of a self-registered user", async (t) => {
   await t.expect(app.work()).rejects.toThrow("self-registered");
   await t.expect(order.queue.create()).rejects.toThrow("self-registered");
 });
+
+test("a sender checks a queue that appears after its first send", async (t) => {
+  const keyThatCan = await nodeWithKeys(t);
+  const { order } = shop("shop", await keyThatCan("send shop.*"));
+  await t.expect(order.send(1)).rejects.toThrow();
+  await shop("shop", await keyThatCan("manage @registered")).order.queue.create();
+  await t.expect(order.send(2)).rejects.toThrow("self-registered");
+});

@@ -211,9 +211,9 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
       .details()
       .then(checkTrust)
       .catch((error) => {
-        if (hasCode(error, "queue_not_found") || hasCode(error, "forbidden")) return;
-        link.origin = undefined;
-        throw error;
+        if (hasCode(error, "forbidden")) return;
+        link.origin = undefined; // anybody can still create a missing queue
+        if (!hasCode(error, "queue_not_found")) throw error;
       });
     return link.origin;
   }

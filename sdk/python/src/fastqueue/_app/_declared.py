@@ -111,8 +111,7 @@ class Declared(QueueCalls[In, Out]):
             yield from Setup(self._app, self._api).for_send(self.name)
             self._prepared_for = state
         if self._settings and not self._is_checked:
-            yield from Setup(self._app, self._api).check_origin(self.name)
-            self._is_checked = True
+            self._is_checked = yield from Setup(self._app, self._api).check_origin(self.name)
         try:
             return (yield from super()._send_batch(entries, before))
         except NotFoundError as error:

@@ -45,10 +45,12 @@ class Setup:
             elif is_needed and one.name not in names:
                 warn_once(f"The API key may not read {one.name}, so it cannot check that subscription. Run sync before you publish.")
 
-    def check_origin(self, name: str) -> Call[None]:
-        """A send to a queue that a stranger has created first would succeed, so it needs this check."""
-        if refusal := ((yield from self._read("queue", name)) or {}).get("refusal"):
+    def check_origin(self, name: str) -> Call[bool]:
+        """A send to a queue that a stranger has created first would succeed. Returns False while anybody can still create it."""
+        actual = yield from self._read("queue", name)
+        if refusal := (actual or {}).get("refusal"):
             raise ConflictError(refusal, code="queue_exists")
+        return bool(actual != {})
 
     def for_worker(self, running: Collection[str], prune: bool = False) -> Call[None]:
         needed = [one for one in self._app._own() if one.name in running]
