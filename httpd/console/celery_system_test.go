@@ -49,7 +49,7 @@ func TestSystemCeleryTaskIsRetried(t *testing.T) {
 	b.has("shop.celery", 0, 1)
 	b.logIn("admin")
 	b.open("/dead-letters")
-	b.sees("FileNotFoundError in shop.celery", "No such file or directory: 'invoice-17.txt'")
+	b.sees("FileNotFoundError: [Errno … in shop.celery", "No such file or directory: 'invoice-17.txt'")
 	const waiting = "0b5f1c1e-7d1a-4c57-9d0e-3f6a2b8c9d10"
 	run(`app.tasks["add"].apply_async([1, 2], task_id="` + waiting + `", queue="later", countdown=3600)`)
 	b.open("/search?q=" + waiting)

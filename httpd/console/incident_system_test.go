@@ -159,7 +159,7 @@ func newRelease(b *incident) {
 	b.until("location.pathname.endsWith('/metrics') && $$('.plot').every(e => $$('.release', e).length == 2) && !$('main img')")
 	b.fitsAPhone(hostileRelease + " at")
 	b.open("/queue?name=invoices")
-	b.open("/queue/message?name=invoices&id=" + b.eval("$('.jobs [name=id]').value"))
+	b.open("/queue/message?name=invoices&id=" + b.eval("$('.jobs [name=id]').value.split(':')[0]"))
 	b.sees("received by shop/2 (release " + hostileRelease + ")")
 	b.must(b.cluster.LogIn(b.Context()))
 	b.subscribe(0, "reports", "shop/3@"+hostileRelease, 4)

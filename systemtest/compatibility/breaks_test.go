@@ -103,6 +103,7 @@ var intendedBreaks = []intendedBreak{
 		findings:  map[string][]string{chartTest: {"Pod fastqueue-restore .containers[restore].args[] = --paused"}}, // now the default
 	},
 	{changelog: "An edit no longer starts a scheduled or snoozed job"},
+	{changelog: "A stop no longer cancels a compensation"},
 	{changelog: "A rerun refuses a job without a key"},
 	{changelog: "A rerun refuses a job that has restarted"},
 	{changelog: "The time filters refuse an age with a sign"},
