@@ -65,8 +65,8 @@ type StepEntry struct {
 	// ReplayMs is how long the handler had run when it asked for the step, wait or call. It is 0
 	// below a second. A replay gets twice that time to reach the entry.
 	ReplayMs int64 `json:"ReplayMs,omitzero"`
-	// Parallel says that the entry belongs to a parallel branch. A replay must reach it, like the
-	// newest entry, before anything new begins.
+	// Parallel says that the entry belongs to a parallel branch. Until a replay reaches it,
+	// it holds anything new that the handler has asked for before it got a newer entry.
 	Parallel bool `json:"Parallel,omitzero"`
 	// Sent counts the messages that a step has sent. It is 1 for a signal from IfExistsSignal.
 	Sent int `json:"Sent,omitzero"`

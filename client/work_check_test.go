@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
@@ -79,6 +80,8 @@ func TestCheckFindsARenamedParallelStep(t *testing.T) {
 	}}
 	synctest.Test(t, func(t *testing.T) {
 		wantEqual(t, "unchanged", fmt.Sprint(apphook.Replay(t.Context(), m, steps("pack charge ship"))), "<nil>")
-		wantText(t, "renamed", apphook.Replay(t.Context(), m, steps("pack pay ship")), `a parallel branch, its step "charge"`)
+		wantEqual(t, "skipped", fmt.Sprint(apphook.Replay(t.Context(), m, steps("pack ship"))), "<nil>")
+		renamed := beside(steps("pack"), after(time.Millisecond, steps("pay")))
+		wantText(t, "renamed", apphook.Replay(t.Context(), m, renamed), `a parallel branch, its step "charge"`)
 	})
 }

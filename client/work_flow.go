@@ -84,7 +84,10 @@ type flow struct {
 	running    int // steps. Those that wait to save their last failures count as one
 	unfinished []unfinishedStep
 	newest     *StepEntry        // until the run has reached it; then nil
-	parallel   []*StepEntry      // the entries of parallel branches that the run has not reached
+	parallel   []int             // the indexes in delivered of the parallel entries that the run has not reached
+	passed     int               // the handler has got an entry that is no older than this many
+	paused     time.Duration     // towards siblingTime
+	holds      []*hold           // also those that are over
 	unreached  *StepEntry        // one of these two kinds, while nothing new may begin; otherwise nil
 	lastPassed time.Time         // when the run last asked for an entry
 	firstHeld  string            // describes the first new step, wait or call that came too early

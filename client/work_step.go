@@ -230,7 +230,8 @@ func (f *flow) save(s stepOutcome, sends []FollowUp) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.attempt, f.names[s.Name], f.technical[s.Name] = 1, true, s.isTechnical
-	f.passNewest()
+	f.newest, f.passed = nil, len(f.delivered)
+	f.findUnreached()
 	return nil
 }
 

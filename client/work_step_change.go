@@ -11,7 +11,10 @@ import (
 // A job finds its entries by name, so after a deploy, a renamed step would run a second time. But
 // unchanged code always passes the job's newest entry before it gets to anything new. So a step,
 // wait, call or restart that comes earlier shows that the code has changed, and fails the attempt.
-// The newest entry says nothing about other branches, so the run must also pass each parallel entry.
+//
+// The newest entry says nothing about other branches, so a missing parallel entry holds the new thing,
+// too. But unchanged code can skip such an entry. A renamed step takes the place of its entry, so
+// that entry holds only what the handler asks for before it has got a newer one.
 //
 // Another goroutine may only be slow, so the new thing is first held, and the run gets time to catch
 // up. Each entry says how long the handler took to ask for it. If the newest one took 3 seconds, the
@@ -22,7 +25,14 @@ const (
 	catchUpTime    = 2 * time.Second
 	maxCatchUpTime = time.Minute // after an entry, and in all in a check
 	minReplayTime  = time.Second // catchUpTime covers shorter ones, so they are not stored
+	siblingTime    = 100 * time.Millisecond
 )
+
+// hold is something new that has come early. It counts until the handler cancels ctx.
+type hold struct {
+	ctx    context.Context
+	passed int // flow.passed at that time
+}
 
 // replayMs returns the StepEntry.ReplayMs of what the handler asks for now.
 func (f *flow) replayMs() int64 {
@@ -70,7 +80,7 @@ func (e *StepEntry) isValidIn(queue string) bool {
 func (f *flow) expectEntries(queue string) {
 	for i := range f.delivered {
 		if e := &f.delivered[i]; e.Parallel && e.isValidIn(queue) {
-			f.parallel = append(f.parallel, e)
+			f.parallel = append(f.parallel, i)
 		}
 	}
 	f.newest = newestEntry(f.delivered, queue)
@@ -90,32 +100,41 @@ func (f *flow) reachName(kind StepKind, name string) error {
 	if isWork && f.named[name] != nil {
 		f.lastPassed = time.Now()
 	}
-	if isWork && !f.check.hasHaltedBranch() {
-		f.parallel = slices.DeleteFunc(f.parallel, func(e *StepEntry) bool { return e.Name == name })
+	if f.check.hasHaltedBranch() {
+		return nil
 	}
 	isRedone := func(e StepEntry) bool {
 		return e.Name == name && e.Voided != nil && !e.Voided.Before(f.newest.Time)
 	}
-	switch e := f.newest; {
-	case e == nil, slices.ContainsFunc(f.delivered, isRedone), isWork && isOption(*e) && e.Name == name:
-		return f.reach(e)
-	case isWork:
-		return f.reach(f.named[name])
+	if f.newest != nil && slices.ContainsFunc(f.delivered, isRedone) {
+		f.newest, f.parallel = nil, nil
 	}
-	return nil
+	if !isWork {
+		return f.reach(nil)
+	}
+	f.parallel = slices.DeleteFunc(f.parallel, func(i int) bool { return f.delivered[i].Name == name })
+	if f.newest != nil && isOption(*f.newest) && f.newest.Name == name {
+		f.newest = nil
+	}
+	return f.reach(f.named[name])
 }
 
 // reach notes that the run has asked for an entry, which can be nil. It returns an error only if a
 // check ends there. The caller holds the mutex, which reach unlocks in between.
 func (f *flow) reach(e *StepEntry) error {
-	if f.unreached == nil || e != f.newest || f.check.hasHaltedBranch() {
+	if f.unreached == nil || f.check.hasHaltedBranch() {
 		return nil
 	}
-	if f.passNewest(); f.unreached != nil {
-		return nil
+	if e == f.newest {
+		f.newest = nil
 	}
-	if f.check != nil {
-		f.check.change.Store(nil)
+	for i := range f.delivered {
+		if e == &f.delivered[i] && e.Voided == nil {
+			f.pass(cmp.Or(e.RepeatedAfter, i+1))
+		}
+	}
+	if f.findUnreached(); f.unreached != nil {
+		return nil
 	}
 	for f.early > 0 { // they came first, so a wait of this goroutine must not overtake them
 		f.left.Wait()
@@ -126,11 +145,34 @@ func (f *flow) reach(e *StepEntry) error {
 	return nil
 }
 
-// passNewest lets new things begin, unless a parallel entry is left. The caller holds the mutex.
-func (f *flow) passNewest() {
-	f.newest, f.unreached = nil, nil
-	if len(f.parallel) > 0 {
-		f.unreached = f.parallel[0]
+// pass excuses the first count entries. Goroutines that began together can be a moment late, so the
+// run first gives them up to siblingTime in all. The caller holds the mutex, which pass unlocks while it waits.
+func (f *flow) pass(count int) {
+	isMissing := func(i int) bool { return f.passed <= i && i < count }
+	began, paused := time.Now(), f.paused
+	for f.ended == nil && f.paused < siblingTime && slices.ContainsFunc(f.parallel, isMissing) {
+		timer := time.AfterFunc(siblingTime-f.paused, f.wake)
+		f.left.Wait()
+		timer.Stop()
+		f.paused = max(f.paused, paused+time.Since(began))
+	}
+	f.passed = max(f.passed, count)
+}
+
+// findUnreached lets new things begin, unless an entry still holds them. The caller holds the mutex.
+func (f *flow) findUnreached() {
+	excused := f.passed
+	for _, h := range f.holds {
+		if h.ctx.Err() == nil {
+			excused = min(excused, h.passed)
+		}
+	}
+	f.parallel = slices.DeleteFunc(f.parallel, func(i int) bool { return i < excused })
+	if f.unreached = f.newest; f.newest == nil && len(f.parallel) > 0 {
+		f.unreached = &f.delivered[f.parallel[0]]
+	}
+	if f.unreached == nil && f.check != nil {
+		f.check.change.Store(nil)
 	}
 	f.left.Broadcast()
 }
@@ -155,6 +197,8 @@ func (f *flow) checkChange(ctx context.Context, kind StepKind, names ...string) 
 	if f.unreached == nil || f.hasBegun(kind, names) {
 		return nil
 	}
+	held := &hold{ctx, f.passed}
+	f.holds = append(f.holds, held)
 	event := describe(kind, names[0]) + " would begin"
 	f.firstHeld = cmp.Or(f.firstHeld, event)
 	if f.check != nil {
@@ -162,6 +206,9 @@ func (f *flow) checkChange(ctx context.Context, kind StepKind, names ...string) 
 	}
 	if f.check == nil || f.check.mayCatchUp() {
 		f.awaitCatchUp(ctx)
+	}
+	if f.findUnreached(); ctx.Err() == nil {
+		held.ctx = context.Background() // the hold is over, so a cancel comes too late
 	}
 	switch {
 	case f.ended == nil && f.unreached == nil:
@@ -181,13 +228,8 @@ func (f *flow) checkChange(ctx context.Context, kind StepKind, names ...string) 
 // awaitCatchUp returns when the run has reached the newest entry, has ended or has had its time, or
 // when ctx ends. The caller holds the mutex.
 func (f *flow) awaitCatchUp(ctx context.Context) {
-	wake := func() {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		f.left.Broadcast()
-	}
-	defer context.AfterFunc(ctx, wake)()
-	defer context.AfterFunc(f.runCtx, wake)()
+	defer context.AfterFunc(ctx, f.wake)()
+	defer context.AfterFunc(f.runCtx, f.wake)()
 	asked := time.Now()
 	f.early++
 	for f.unreached != nil && f.ended == nil && ctx.Err() == nil && f.runCtx.Err() == nil {
@@ -195,11 +237,17 @@ func (f *flow) awaitCatchUp(ctx context.Context) {
 		if remaining <= 0 {
 			break
 		}
-		timer := time.AfterFunc(remaining, wake)
+		timer := time.AfterFunc(remaining, f.wake)
 		f.left.Wait()
 		timer.Stop()
 	}
 	f.early--
+	f.left.Broadcast()
+}
+
+func (f *flow) wake() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	f.left.Broadcast()
 }
 
@@ -218,7 +266,7 @@ func (f *flow) catchUpDeadline(asked time.Time) time.Time {
 // checkReturn ends the run of a handler that has returned err before the newest entry, if it would
 // succeed without its stop, or succeed or give up without what was held. The caller holds the mutex.
 func (f *flow) checkReturn(err error) {
-	if f.unreached == nil {
+	if f.findUnreached(); f.unreached == nil {
 		return
 	}
 	_, isFailure := failedEntry(err)

@@ -4326,7 +4326,7 @@ components:
           type: boolean
           enum: [true]
           description: |
-            A replay must ask for this step or call before it begins anything new, because the entry belongs to a parallel branch.
+            The entry belongs to a parallel branch. Until a replay asks for it, it holds anything new that comes before a newer entry.
             A later failure, timeout or stop removes this mark, and so does the retry of an earlier entry.
         Voided:
           type: string

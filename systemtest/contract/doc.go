@@ -95,7 +95,7 @@
 //	try        run "do". After a failed step, a timeout or a failed child, print "caught NAME KIND STEP" and run "else".
 //	           KIND is step, timeout or child
 //	swallow    run "do", and ignore every error
-//	start      run "do" in the background, ignore its errors, and go on after 300 ms
+//	start      run "do" in the background, ignore its errors, and go on after 300 ms, or at once if "seconds" is 0
 //	race       run "do" in the background for "seconds". If it has not ended by then, cancel it without waiting for
 //	           its end, and run "else". A language that cannot cancel it lets it run
 //	together   run the operations "do" concurrently; only for a kind with sharesLoop

@@ -24,6 +24,9 @@ func swallow(do ...any) op             { return op{"op": "swallow", "do": list(d
 func together(do ...any) op            { return op{"op": "together", "do": list(do)} }
 func background(do ...any) op          { return op{"op": "start", "do": list(do)} }
 
+// beside is background without a head start.
+func beside(do ...any) op { return background(do...).with("seconds", 0) }
+
 func race(seconds int, do ...any) op { return op{"op": "race", "seconds": seconds, "do": list(do)} }
 
 func (o op) orElse(do ...any) op { return o.with("else", list(do)) }

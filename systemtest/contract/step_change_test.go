@@ -24,6 +24,8 @@ func TestSystemWorkerStepsChangedCode(t *testing.T) {
 		check{name: "a renamed parallel step is held", run: renamedParallelStepIsHeld},
 		check{name: "a renamed parallel call is held", run: renamedParallelCallIsHeld},
 		check{name: "a parallel step can be removed", run: parallelStepIsRemoved},
+		check{name: "a cancelled branch is not held", run: cancelledBranchIsNotHeld},
+		check{name: "a skipped parallel section is not held", run: skippedSectionIsNotHeld},
 		check{name: "a loop in another order is held", run: reorderedLoopIsHeld},
 	)
 }
@@ -107,17 +109,28 @@ func renamedStepIsHeld(s *scene) {
 
 func renamedParallelStepIsHeld(s *scene) {
 	s.createForSteps(1)
-	renamed := s.released(step("pay")).orElse(step("charge"))
+	renamed := s.released(step("pay")).orElse(step("charge", s.until("met")))
 	pack := step("pack", s.until("packed"))
-	jobs := map[string]op{"one": background(pack), "several": background(pack, step("weigh"), step("label"))}
-	for job, branch := range jobs {
-		s.send(flow(job, branch, renamed, s.until("joined"), waitFor("go"), ship()))
+	jobs := map[string][]op{
+		"first":   {beside(renamed), beside(pack)},
+		"second":  {beside(pack), beside(renamed)},
+		"several": {beside(pack, step("weigh"), step("label")), beside(renamed)},
 	}
-	s.start(options{slots: 2})
-	s.prints(nodes.Timeout, "got one charge")
-	s.prints(nodes.Timeout, "got several charge")
+	for job, branches := range jobs {
+		s.send(flow(job, branches[0], branches[1], "sleep 1", s.until("joined"), waitFor("go"), ship()))
+	}
+	s.start(options{slots: len(jobs)})
+	for job := range jobs {
+		s.prints(nodes.Timeout, "run "+job+" charge")
+		s.prints(nodes.Timeout, "run "+job+" pack")
+	}
+	s.touch("met")
+	for job := range jobs {
+		s.prints(nodes.Timeout, "got "+job+" charge")
+	}
 	s.touch("packed")
-	s.prints(nodes.Timeout, "got one pack")
+	s.prints(nodes.Timeout, "got first pack")
+	s.prints(nodes.Timeout, "got second pack")
 	s.prints(nodes.Timeout, "got several label")
 	s.touch("joined")
 	for job := range jobs {
@@ -154,38 +167,55 @@ func renamedParallelCallIsHeld(s *scene) {
 	s.hasEntries("job", "call:charge child:charge step:pack signal:go")
 }
 
-// A stub removes a parallel step, and so does a redo for a job that is held. A step that ran alone needs neither.
+// finishPair lets the step "pack" of a job end after another step, and then lets the handler go on.
+func (s *scene) finishPair(other string) {
+	s.prints(nodes.Timeout, "got job "+other)
+	s.touch("packed")
+	s.prints(nodes.Timeout, "got job pack")
+	s.touch("joined")
+}
+
+// replays releases and wakes a job that waits for "go", and checks that it ships without a failure.
+func (s *scene) replays() {
+	s.waits("job", "go")
+	s.release()
+	s.signal("job", "go", "")
+	s.ends("job", 0)
+	s.counts("run job ship", 1)
+}
+
 func parallelStepIsRemoved(s *scene) {
 	s.createForSteps(1)
-	jobs := map[string][]any{"stub": {step("old")}, "redo": {}}
-	for job, instead := range jobs {
-		s.send(flow(job, s.released().orElse(step("alone")), background(step("pack", s.until("packed"))),
-			s.released(instead...).orElse(step("old")), s.until("joined"), waitFor("go"), ship()))
-	}
-	s.start(options{slots: 2})
-	for job := range jobs {
-		s.prints(nodes.Timeout, "got "+job+" old")
-	}
-	s.touch("packed")
-	for job := range jobs {
-		s.prints(nodes.Timeout, "got "+job+" pack")
-	}
-	s.touch("joined")
-	for job := range jobs {
-		s.waits(job, "go")
-	}
+	s.send(flow("job", s.released().orElse(step("alone")), background(step("pack", s.until("packed"))),
+		s.released().orElse(step("old")), s.until("joined"), waitFor("go"), ship()))
+	s.start(options{})
+	s.finishPair("old")
+	s.replays()
+}
+
+// In the replay, "pack" ends at once, so the other branch never gets past its pause.
+func cancelledBranchIsNotHeld(s *scene) {
+	s.createForSteps(1)
+	backup := background(s.released("sleep 600"), step("login"))
+	s.send(flow("job", background(step("pack", s.until("packed"))), backup, s.until("joined"), waitFor("go"), ship()))
+	s.start(options{})
+	s.finishPair("login")
+	s.replays()
+	s.counts("run job login", 1)
+}
+
+// The replay skips "pack" and "weigh". It then asks for "mail", which has no record, before it gets the newest one.
+func skippedSectionIsNotHeld(s *scene) {
+	s.createForSteps(1)
+	section := s.released().orElse(background(step("pack", s.until("packed"))), step("weigh"), s.until("joined"))
+	mail := step("mail", s.released().orElse(s.untilReleased(), "snooze"))
+	s.send(flow("job", section, step("merge"), background("sleep 1", step("label")), mail, ship()))
+	s.start(options{})
+	s.finishPair("weigh")
+	s.prints(nodes.Timeout, "got job label")
 	s.release()
-	for job := range jobs {
-		s.signal(job, "go", "")
-	}
-	s.ends("stub", 0)
-	s.dies(nodes.Timeout, "redo", "code_changed")
-	_, err := s.admin.Redo(s.Context(), s.queue, client.ByID(s.ids["redo"]), []string{"old"}, client.ReturnOptions{})
-	must(s.T, err)
-	s.ends("redo", 1)
-	for job := range jobs {
-		s.counts("run "+job+" old", 1)
-	}
+	s.ends("job", 0)
+	s.counts("run job mail", 2)
 }
 
 // until is an action that waits for touch with the same name.

@@ -108,10 +108,10 @@ class Flow:
     async def op_start(self, op):
         if self.is_async:
             self.tasks.append(asyncio.create_task(self.op_swallow(op)))
-            await asyncio.sleep(0.3)
+            await asyncio.sleep(op.get("seconds", 0.3))
         else:
             threading.Thread(target=at_once, args=(self.op_swallow(op),), daemon=True).start()
-            time.sleep(0.3)
+            time.sleep(op.get("seconds", 0.3))
 
     async def op_race(self, op: dict[str, Any]) -> None:
         if self.is_async:

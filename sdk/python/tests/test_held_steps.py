@@ -245,13 +245,79 @@ def test_only_steps_that_meet_another_one_are_marked_parallel():
     assert len(worker.events) == 4
 
 
-def test_saved_step_does_not_let_a_renamed_parallel_step_begin(clock):
-    fields, events = replay(lambda job: [job.step(name, str) for name in ("pack", "mail", "pay")], *PARALLEL, Tries=[{"Name": "mail"}])
+def together(job, *names):
+    return asyncio.gather(*(job.step_async(name, str) for name in names))
+
+
+async def hedged_race(job):
+    async def backup():
+        await asyncio.sleep(PATIENCE)
+        await job.step_async("charge", str)
+        await job.step_async("loser", str)
+
+    tasks = [asyncio.create_task(job.step_async("pack", str)), asyncio.create_task(backup())]
+    await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+    tasks[1].cancel()
+
+
+async def progress_steps(job):
+    async def report():
+        for name in ("begun", "charge"):
+            await job.step_async(name, str)
+            await asyncio.sleep(PATIENCE)
+
+    task = asyncio.create_task(report())
+    await job.step_async("pack", str)
+    task.cancel()
+
+
+async def skipped_section(job):
+    if not job.has("pack"):
+        await together(job, "begun", "charge")
+    await job.step_async("pack", str)
+
+
+async def first_attempt_only(job):
+    await together(job, "pack", *(["charge"] if job.attempt == 1 else []))
+
+
+async def cancelled_new_step(job):
+    task = asyncio.create_task(job.step_async("late", str))
+    await job.step_async("pack", str)
+    task.cancel()
+
+
+@pytest.mark.parametrize("is_half_done", [False, True])
+@pytest.mark.parametrize("section", [hedged_race, progress_steps, skipped_section, first_attempt_only, cancelled_new_step])
+def test_unchanged_code_may_skip_a_parallel_record(section, is_half_done):
+    async def handle(job):
+        await section(job)
+        await together(job, "ship", *(["label"] if is_half_done else []))
+
+    records = [record("step", name, Parallel=True) for name in ("begun", "charge", "pack", "label")[: 3 + is_half_done]]
+    fields, events = replay(handle, *records, Tries=[{"Name": "loser"}], SystemAttributes={"ApproximateReceiveCount": "2"})
+    assert "Error" not in fields and events == ["Step ship"]
+
+
+def test_saved_step_does_not_let_a_renamed_parallel_step_begin(monkeypatch):
+    async def mail(job):
+        job.step("mail", str)
+
+    async def handle(job):
+        await asyncio.gather(together(job, "pack", "pay"), mail(job))
+
+    monkeypatch.setattr(_change_guard, "_CATCH_UP_SECONDS", 0.05)
+    fields, events = replay(handle, *PARALLEL, Tries=[{"Name": "mail"}])
     assert events == ["Step mail"] and 'a parallel branch, the step "charge"' in fields["Error"]
 
 
-@pytest.mark.parametrize(("name", "is_changed"), [("charge", False), ("pay", True)])
-def test_check_finds_a_renamed_parallel_step(clock, name, is_changed):
+@pytest.mark.parametrize(("names", "is_changed"), [("pack charge", False), ("pack", False), ("pack pay", True), ("pay pack", True)])
+def test_check_finds_a_renamed_parallel_step(monkeypatch, names, is_changed):
+    async def handle(job):
+        await together(job, *names.split())
+        await job.step_async("ship", str)
+
+    monkeypatch.setattr(_change_guard, "_CATCH_UP_SECONDS", 0.05)
     peeked = {"MessageId": "1", "Body": "1", "Sent": "2026-01-01T00:00:00Z", "Steps": list(PARALLEL)}
-    handling = _handler.Handling(lambda job: [job.step(one, str) for one in ("pack", name, "ship")], (), Codec("payload"), Codec("result"))
+    handling = _handler.Handling(handle, (), Codec("payload"), Codec("result"))
     assert bool(_replay.replay(handling, {"name": "jobs"}, peeked, waiting_in(None)).code_changed) == is_changed

@@ -217,12 +217,13 @@ test("check accepts the guards with job.has", async ({ expect }) => {
 test("check finds a renamed step that ran beside a later one", async ({ expect }) => {
   const version = versions();
   const branches = (name) => async (job) => {
-    await Promise.all([job.step("pack", nothing).then(() => job.step("label", nothing)), job.step(name, nothing)]);
+    await Promise.all([job.step("pack", nothing).then(() => job.step("label", nothing)), name && job.step(name, nothing)]);
     throw new RetryAfter(600);
   };
   const old = version(branches("charge"));
   await old.order.send();
   await old.drain();
   expect(await old.check()).toBe("Waiting jobs checked: 0, failed: 0.");
+  expect(await version(branches("")).check()).toBe("Waiting jobs checked: 0, failed: 0.");
   await expect(version(branches("pay")).check()).rejects.toThrow('a parallel branch, the step "charge"');
 });

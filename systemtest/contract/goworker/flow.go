@@ -90,7 +90,9 @@ func (f flow) one(ctx context.Context, o operation) error {
 		_ = f.run(ctx, o.Do)
 	case "start":
 		go func() { _ = f.run(ctx, o.Do) }()
-		time.Sleep(300 * time.Millisecond)
+		if o.Seconds == nil {
+			time.Sleep(300 * time.Millisecond)
+		}
 	case "race":
 		return f.race(ctx, o)
 	case "if":

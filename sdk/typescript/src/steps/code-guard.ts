@@ -1,8 +1,10 @@
 // A replay that begins something new before it has reached the job's newest record follows other code
 // than the earlier runs. For example, it would run a renamed "charge" again. The newest record says nothing
-// about other branches, so the replay must also reach each record with the mark Parallel.
+// about other branches, so a missing record with the mark Parallel holds a new step, too. But unchanged code
+// can skip such a record. A renamed step takes the place of its record, so that record holds only what the
+// handler asks for before it has got a newer one.
 //
-// But another branch of unchanged code may still be on its way to that record, and nothing shows whether
+// Another branch of unchanged code may still be on its way to that record, and nothing shows whether
 // a handler has branches. So the guard holds what is new, and fails the run only at the later of two times:
 //
 // - Each record says how long its run had lasted when the handler asked for it. The replay gets twice
@@ -115,16 +117,38 @@ export class CodeGuard {
     const isWork = noun === "step" || noun === "call";
     const isRecord = isWork && isOptionOf(this.#record, name);
     if (isWork) this.#parallel = this.#parallel.filter(({ Name }) => Name !== name);
-    if (!this.#newest || isRecord || this.#message.Steps?.some(isRedone)) this.passNewest();
+    const isOnNewPath = this.#message.Steps?.some(isRedone);
+    if (isOnNewPath) this.#parallel = [];
+    if (!this.#newest || isRecord || isOnNewPath) this.#passNewest();
+  }
+
+  /** Returns the missing parallel records that are older than a record. None is excused once something is held. */
+  missingBefore(entry: WireEntry): WireEntry[] {
+    const { Steps = [] } = this.#message;
+    if (this.#quietSince !== undefined || this.#parallel.length === 0) return [];
+    const older = new Set(Steps.slice(0, entry.RepeatedAfter ?? Steps.indexOf(entry)));
+    return this.#parallel.filter((one) => older.has(one));
+  }
+
+  /** Learns that the handler gets a record. */
+  pass(entry: WireEntry): void {
+    const excused = this.missingBefore(entry);
+    this.#parallel = this.#parallel.filter((one) => !excused.includes(one));
+  }
+
+  /** The new record is newer than all others. */
+  noteSave(): void {
+    if (this.#quietSince === undefined) this.#parallel = [];
+    this.#passNewest();
   }
 
   reach(entry: WireEntry): void {
     if (this.#quietSince !== undefined) this.#quietSince = performance.now();
-    if (entry === this.#newest) this.passNewest();
+    if (entry === this.#newest) this.#passNewest();
   }
 
   /** Lifts the guard, unless a parallel record is left. */
-  passNewest(): void {
+  #passNewest(): void {
     this.#newest = undefined;
     if (!this.#record) this.#wake?.();
   }

@@ -96,7 +96,13 @@ export class Flow {
     this.#failLater = { origin: host.origin, fail: (error) => (this.#mistake ??= { error }) };
     this.#entries = new Entries(host.message);
     this.rollback = new Rollback(this.#entries, host.message.Steps);
-    this.#order = new ReplayOrder(host.message.Steps);
+    this.#order = new ReplayOrder(host.message.Steps ?? [], {
+      isAhead: (entry) => this.#guard.missingBefore(entry).length > 0,
+      pass: (entry) => {
+        this.#guard.pass(entry);
+        return host.observer?.replay?.(entry);
+      },
+    });
     this.#guard = new CodeGuard(host.message, host.job, host.runBegan);
     this.#runner = new StepRunner(host, this.#entries, this.siblings, {
       rollback: this.rollback,
@@ -254,7 +260,7 @@ export class Flow {
     const work = this.#track("step", step.name, this.#runner.run(step, run, attempts, codec));
     return work.finally(() => {
       this.siblings.end(step);
-      if (this.hasSaved) this.#guard.passNewest();
+      if (this.hasSaved) this.#guard.noteSave();
     });
   }
 
@@ -338,7 +344,7 @@ export class Flow {
     this.#guard.reach(entry);
     const parked = this.#host.observer?.replay?.(entry);
     if (parked) return parked;
-    return noun === "step" || !this.#order.isIdle ? this.#order.turnOf(entry) : undefined;
+    return noun === "step" || !this.#order.isIdle || this.#guard.missingBefore(entry).length > 0 ? this.#order.turnOf(entry) : undefined;
   }
 
   #watch<T>(label: string, promise: Promise<T>): Promise<T> {

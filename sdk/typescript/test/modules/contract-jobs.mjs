@@ -141,7 +141,7 @@ const others = {
   swallow: (job, name, op) => runAll(job, name, op.do).catch(() => {}),
   start(job, name, op) {
     others.swallow(job, name, op);
-    return sleep(300);
+    return op.seconds === 0 ? undefined : sleep(300);
   },
   async race(job, name, op) {
     const isLate = await Promise.race([others.swallow(job, name, op), sleep(1000 * op.seconds, true)]);

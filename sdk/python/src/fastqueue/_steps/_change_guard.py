@@ -2,8 +2,11 @@
 
 A handler that saved "charge" and now asks for "pay" would charge twice. But another branch may simply not have
 reached the record yet, so a new step waits while the replay advances. A wait cannot block, so it leaves its branch, and ends the
-run only when the record is reached. The newest record says nothing about other branches, so the replay must also reach each
-record with the mark Parallel.
+run only when the record is reached.
+
+The newest record says nothing about other branches, so a missing record with the mark Parallel holds a new step, too. But unchanged
+code can skip such a record. A renamed step takes the place of its record, so that record holds only what the handler asks for
+before it has got a newer one.
 
 Unchanged code can be slow, so each record has ReplayMs: how long its run had lasted when the handler asked for it. If a branch
 slept 3 seconds and then saved the newest record, a replay has 2 + 2 * 3 = 8 seconds to get there.
@@ -28,6 +31,7 @@ _WORK = ("step", "call", *_OPTIONS)
 _CATCH_UP_SECONDS = 2
 _MAX_SECONDS_PER_RECORD = 60
 _MIN_REPLAY_MS = 1000  # _CATCH_UP_SECONDS covers a shorter time
+_SIBLING_SECONDS = 0.1  # in all, for threads that began together and are a moment late
 _MIN_POLL_SECONDS, _MAX_POLL_SECONDS = 0.005, 0.25
 _REMEDIES = (
     "A renamed step must keep its old name where job.has finds that name. Leave a stub only for a step that you have removed. "
@@ -93,7 +97,11 @@ class ChangeGuard:
         job = flow.job
         records = () if job.died_in else job._message.get("Steps", ())
         self._newest = _newest(records, job.queue)  # until the replay has reached it
-        self._parallel = {one["Name"]: one for one in records if one.get("Parallel") and _is_valid_in(job.queue, one)}
+        self._ranks = {id(one): one.get("RepeatedAfter", count) for count, one in enumerate(records, 1)}
+        self._parallel = [one for one in records if one.get("Parallel") and _is_valid_in(job.queue, one)]
+        self._passed = 0  # the highest rank of a record that the handler has got
+        self._passed_before: dict[tuple[str, str], int] = {}  # that rank for each early thing, by noun and name
+        self._pause_left = _SIBLING_SECONDS
         self.record = self._newest
         """The newest record, and then a parallel one, until the replay has reached them all."""
         self.held: set[object] = set()
@@ -103,6 +111,7 @@ class ChangeGuard:
         self._redone = {one["Name"] for one in records if "Voided" in one and _moment(one, "Voided") >= saved}
         self._known = {one["Name"] for one in records if one["Kind"] in _WORK}
         self._flow = flow
+        self._reached = threading.Condition(flow.lock)
         self._last_passed = -math.inf  # when the replay has last asked for a record
         self._first_new = ""
         self._blocked: str | None = None  # the problem of an early step that blocks its event loop
@@ -123,20 +132,51 @@ class ChangeGuard:
         if name in self._known:
             self._last_passed = time.monotonic()
         if noun in _WORK:
-            self._parallel.pop(name, None)
-        is_record = noun in _WORK and self.record["Kind"] in (noun, *_OPTIONS) and self.record["Name"] == name
-        if is_record or name in self._redone or not self._newest:
-            self.pass_newest()
+            self._parallel = [one for one in self._parallel if one["Name"] != name]
+        if name in self._redone:
+            self._newest, self._parallel = None, []
+        elif noun in _WORK and self.record["Kind"] in (noun, *_OPTIONS) and self.record["Name"] == name:
+            self._newest = None
+        self._find_record()
 
-    def take(self, end: Entry) -> None:
-        """Learns that a wait, call or restart has found its end."""
-        self._last_passed = time.monotonic()
-        if end is self._newest:
-            self.pass_newest()
+    def is_ahead(self, entry: Entry) -> bool:
+        """Reports whether a record would excuse a parallel one that the replay has not reached."""
+        return any(self._passed < self._ranks[id(one)] <= self._ranks.get(id(entry), 0) for one in self._parallel)
 
-    def pass_newest(self) -> None:
-        """Lets new things begin, unless a parallel record is left."""
-        self._newest, self.record = None, next(iter(self._parallel.values()), None)
+    def take(self, entry: Entry) -> None:
+        """Learns that the handler gets a record. This may release the lock for a moment."""
+        if not self.record:
+            return
+        with self._flow.lock:
+            self._last_passed = time.monotonic()
+            if entry is self._newest:
+                self._newest = None
+            if self.is_ahead(entry) and not _current_task() and _may_have_branches():
+                deadline = self._last_passed + self._pause_left
+                self._reached.wait_for(lambda: not self.is_ahead(entry), self._pause_left)
+                self._pause_left = min(self._pause_left, deadline - time.monotonic())
+            self._passed = max(self._passed, self._ranks[id(entry)])
+            self._find_record()
+
+    def note_save(self) -> None:
+        """The new record is newer than all others."""
+        self._newest, self._passed = None, len(self._ranks)
+        self._find_record()
+
+    def note_cancel(self, name: str) -> None:
+        """A held step that the handler has cancelled needs no record any more."""
+        with self._flow.lock:
+            if self._passed_before.pop(("step", name), None) is not None and self._parallel:
+                self._find_record()
+
+    def _find_record(self) -> None:
+        if not self.record:
+            return
+        excused = min(self._passed_before.values(), default=self._passed)
+        self._parallel = [one for one in self._parallel if self._ranks[id(one)] > excused]
+        self.record = self._newest or next(iter(self._parallel), None)
+        with self._reached:
+            self._reached.notify_all()
         if not self.record:
             self.release()
 
@@ -149,6 +189,7 @@ class ChangeGuard:
         """Reports whether something that is about to begin is new, and comes before the newest record."""
         if not self.record or (noun in ("step", "call") and (name in self._known or name in self._flow.tries)):
             return False
+        self._passed_before.setdefault((noun, name), self._passed)
         self._first_new = self._first_new or ("job.restart is new" if noun == "restart" else f'{noun} "{name}" is new')
         return True
 

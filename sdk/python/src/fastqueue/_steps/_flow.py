@@ -212,6 +212,8 @@ class Flow:
             return None
         if "SavedIn" in known:
             self.check_origin(noun, known)
+        if noun == "call":
+            self.changes.take(known)
         return known
 
     def warn(self, code: str, name: str, text: str) -> Mistake | None:
@@ -365,7 +367,7 @@ class Flow:
 
     def note_save(self, name: str, is_failure: bool) -> None:
         self.has_saved = True
-        self.changes.pass_newest()
+        self.changes.note_save()
         self.order.add(name)
         self.names.add(name)
         self._first_failure = (self._first_failure or name) if is_failure else None

@@ -1,6 +1,7 @@
 """Lets saved async steps return one after the other, in the order of their records, so that each run sees the same."""
 
 import asyncio
+from collections.abc import Callable
 
 # Each wrapper around a step, such as asyncio.wait_for, delays its start and its end by a turn of the event loop or more.
 _MAX_TURNS = 10
@@ -24,7 +25,7 @@ class ReplayOrder:
         """Learns of the next saved step."""
         self._positions.setdefault(name, len(self._positions))
 
-    async def wait_for_turn(self, name: str) -> None:
+    async def wait_for_turn(self, name: str, is_ahead: Callable[[], bool]) -> None:
         """Yields at least once, so that a task that the handler has just created can ask for its step."""
         loop, task, position = asyncio.get_running_loop(), asyncio.current_task(), self._positions[name]
         waiting = self._waiting.setdefault(loop, {})
@@ -32,7 +33,7 @@ class ReplayOrder:
         try:
             for _ in range(_MAX_TURNS):
                 await asyncio.sleep(0)
-                if not self.unbegun:
+                if not self.unbegun and not is_ahead():
                     break
             turns = 0
             while True:

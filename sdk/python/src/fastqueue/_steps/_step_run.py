@@ -178,7 +178,9 @@ class Step:
 
     def run(self, arguments: tuple[Any, ...]) -> Any:
         flow = self._flow
-        if not self._is_saved:
+        if self._is_saved:
+            flow.changes.take(self._entry)
+        else:
             end, failure = None, None
             if self in flow.changes.held:
                 flow.changes.catch_up()
@@ -215,7 +217,7 @@ class Step:
     async def _return_in_turn(self) -> None:
         """The step is saved, so a timeout around it must not replace its value. A cancel that still applies comes afterwards."""
         try:
-            await self._flow.order.wait_for_turn(self._name)
+            await self._flow.order.wait_for_turn(self._name, partial(self._flow.changes.is_ahead, self._entry))
         except asyncio.CancelledError:
             task = asyncio.current_task()
             if self._flow.job.cancelled or task is None:
@@ -226,6 +228,7 @@ class Step:
         flow = self._flow
         if self._is_saved:
             await self._return_in_turn()
+            flow.changes.take(self._entry)
         else:
             try:
                 end, failure = None, None
@@ -311,6 +314,7 @@ class Step:
             TryCounter(flow, name, None, {}).record_cancel(remove)
         else:
             remove()
+        flow.changes.note_cancel(name)
 
     def _earlier_failure(self, tries: TryCounter) -> tuple[End | None, BaseException | None]:
         """The counter of a commit holds an error only after GiveUp."""

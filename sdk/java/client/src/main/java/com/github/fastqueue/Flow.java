@@ -199,6 +199,7 @@ final class Flow {
       return null;
     }
     StepWarnings.checkOrigin(job, noun, known);
+    guard.pass(known);
     return known;
   }
 

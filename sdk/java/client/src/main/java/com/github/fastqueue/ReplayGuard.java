@@ -1,12 +1,14 @@
 package com.github.fastqueue;
 
 import java.time.Instant;
-import java.util.LinkedHashMap;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CancellationException;
+import java.util.function.BooleanSupplier;
 
 /**
  * Holds a job whose handler no longer matches its records.
@@ -14,8 +16,11 @@ import java.util.concurrent.CancellationException;
  * <p>After a deploy has renamed "charge" to "pay", a replay would take the step for new, and charge
  * again. But unchanged code passes the job's newest record before it gets to anything new. So if
  * something new comes first, the attempt fails, and the job continues once the code is corrected.
- * The newest record says nothing about other branches, so the replay must also pass each record
- * with the mark Parallel.
+ *
+ * <p>The newest record says nothing about other branches, so a missing record with the mark
+ * Parallel holds a new step, too. But unchanged code can skip such a record. A renamed step takes
+ * the place of its record, so that record holds only what comes before the handler has got a newer
+ * one.
  *
  * <p>Another thread may still be on its way to that record, so something new is first held. If the
  * handler once needed 3 seconds to get to the record, the hold lasts until second 2 + 2 * 3 of the
@@ -51,7 +56,10 @@ final class ReplayGuard {
   private final Job job;
   private final List<Fields> entries;
   private final Fields newest; // null if there is nothing to reach
-  private final Map<String, Fields> parallel = new LinkedHashMap<>(); // the unreached ones, by name
+  private final TreeMap<Integer, Fields> parallel = new TreeMap<>(); // unreached, by position
+  private final List<Integer> passedBeforeHolds = new ArrayList<>(); // in rising order
+  private int passed; // the handler has got a record that is no older than this many
+  private long pauseMillis = 100; // what the run has left for threads that are a moment late
   private boolean hasEnteredRedone;
   private double advancedAt; // when the replay has last passed a record, or begun a hold
   private String firstHeld; // the label of the first new thing that came early, or null
@@ -61,9 +69,10 @@ final class ReplayGuard {
     this.job = job;
     this.entries = entries;
     this.newest = job.diedIn().isEmpty() ? newestLandmark(entries, job.queue()) : null;
-    for (Fields one : entries) {
+    for (int position = 0; position < entries.size(); position++) {
+      Fields one = entries.get(position);
       if (newest != null && one.flag("Parallel") && isValidIn(job.queue(), one)) {
-        parallel.put(one.text("Name"), one);
+        parallel.put(position, one);
       }
     }
   }
@@ -75,14 +84,33 @@ final class ReplayGuard {
   void enter(String noun, String name) {
     if (isBehind()) {
       hasEnteredRedone |= isRedone(name);
-      if (WORK.contains(noun)) {
-        parallel.remove(name);
-      }
+      parallel
+          .values()
+          .removeIf(
+              one -> hasEnteredRedone || (WORK.contains(noun) && one.text("Name").equals(name)));
       if (entries.stream().anyMatch(one -> one.text("Name").equals(name))) {
         advancedAt = Clock.now();
       }
     }
     if (newest != null && parallel.isEmpty() && (!isBehind() || newest.text("Name").equals(name))) {
+      job.host.reachedNewest(job);
+    }
+  }
+
+  /** Learns that the handler gets a record. Needs the lock, and may release it for a moment. */
+  void pass(Fields record) {
+    if (parallel.isEmpty()) {
+      return;
+    }
+    int count = Math.max(record.count("RepeatedAfter"), entries.indexOf(record) + 1);
+    BooleanSupplier isInTurn = () -> parallel.subMap(Math.min(passed, count), count).isEmpty();
+    if (pauseMillis > 0 && !isInTurn.getAsBoolean()) {
+      double deadline = Clock.now() + pauseMillis / 1000.0;
+      flow.awaitUntil(isInTurn, pauseMillis);
+      pauseMillis = Math.min(pauseMillis, Math.round(1000 * (deadline - Clock.now())));
+    }
+    passed = Math.max(passed, count);
+    if (!isBehind()) {
       job.host.reachedNewest(job);
     }
   }
@@ -121,7 +149,14 @@ final class ReplayGuard {
     if (firstHeld == null) {
       firstHeld = Flow.label(noun, name);
     }
-    hold(noun, name);
+    Integer passedBefore = passed;
+    passedBeforeHolds.add(passedBefore);
+    try {
+      hold(noun, name);
+    } catch (CancellationException e) {
+      passedBeforeHolds.remove(passedBefore);
+      throw e;
+    }
     if (isBehind()) {
       throw flow.leave(Flow.End.of(changed(firstHeld + " is new")));
     }
@@ -199,6 +234,8 @@ final class ReplayGuard {
   }
 
   private boolean isBehind() {
+    passed = flow.hasSaved ? entries.size() : passed;
+    parallel.headMap(passedBeforeHolds.isEmpty() ? passed : passedBeforeHolds.get(0)).clear();
     return isBeforeNewest() || !parallel.isEmpty();
   }
 

@@ -81,6 +81,7 @@ final class Waits {
       return null;
     }
     StepWarnings.checkOrigin(flow.job, kind.equals("call") ? kind : "wait", end);
+    flow.guard.pass(end);
     if (!end.text("Kind").equals("stop")) {
       return end;
     }

@@ -272,7 +272,7 @@ final class ContractWorker {
       case "swallow" -> swallow(op);
       case "start" -> {
         Threads.start("background", () -> swallow(op));
-        Thread.sleep(300);
+        Thread.sleep(time == null ? 300 : time.toMillis());
       }
       case "race" -> race(op, time);
       case "if" -> run(op.value(Files.exists(Path.of(op.text("file"))) ? "do" : "else"));
