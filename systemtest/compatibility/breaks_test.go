@@ -86,6 +86,14 @@ var intendedBreaks = []intendedBreak{
 			"PATCH /v1/auth/users/{}, response 200 .role",
 		}},
 	},
+	{
+		changelog: "never has the reason `older`",
+		findings: map[string][]string{apiTest: {
+			"GET /v1/cluster/callers, response 200 .missing_nodes[].reason can be older",
+			"GET /v1/queues/{}/workers, response 200 .missing_nodes[].reason can be older",
+			"GET /v1/workers, response 200 .missing_nodes[].reason can be older",
+		}},
+	},
 	{changelog: "rejects `\"limiter\": false`"},
 	{
 		changelog: "Six metrics lose their names from 0.1",
@@ -100,10 +108,15 @@ var intendedBreaks = []intendedBreak{
 	},
 	{
 		changelog: "start the new cluster paused",
-		findings:  map[string][]string{chartTest: {"Pod fastqueue-restore .containers[restore].args[] = --paused"}}, // now the default
+		findings: map[string][]string{
+			helmTest:  {"default .restore.paused = false"},
+			chartTest: {"Pod fastqueue-restore .containers[restore].args[] = --paused"}, // now the default
+		},
 	},
 	{changelog: "An edit no longer starts a scheduled or snoozed job"},
 	{changelog: "A stop no longer cancels a compensation"},
+	{changelog: "also holds a job if you rename a step or call that ran in parallel"},
+	{changelog: "also holds unchanged code that cancels a pausing branch"},
 	{changelog: "A rerun refuses a job without a key"},
 	{changelog: "A rerun refuses a job that has restarted"},
 	{changelog: "The time filters refuse an age with a sign"},
