@@ -85,7 +85,7 @@ type flow struct {
 	unfinished []unfinishedStep
 	newest     *StepEntry        // until the run has reached it; then nil
 	parallel   []int             // the indexes in delivered of the parallel entries that the run has not reached
-	passed     int               // the handler has got an entry that is no older than this many
+	passed     int               // the number of delivered entries up to the newest one that the handler has got
 	paused     time.Duration     // towards siblingTime
 	holds      []*hold           // also those that are over
 	unreached  *StepEntry        // one of these two kinds, while nothing new may begin; otherwise nil
