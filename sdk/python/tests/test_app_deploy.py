@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from fastqueue import App, AuthError, Client, ConflictError, Dead, FastQueueError, InvalidError, Job, NotFoundError
+from fastqueue import App, AuthError, Client, ConflictError, Dead, InvalidError, Job, NotFoundError
 
 pytestmark = pytest.mark.usefixtures("fastqueue_client")
 
@@ -203,7 +203,7 @@ def test_nothing_adopts_the_queue_of_a_self_registered_user(key_with, fastqueue_
 
 def test_a_sender_checks_a_queue_that_appears_after_its_first_send(key_with):
     mail = App("a", client=Client(api_key=key_with("send a.*"))).job(nothing, name="mail")
-    with pytest.raises(FastQueueError, match="sync"):
+    with pytest.raises(AuthError, match="Cannot set up"):
         mail.send("early")
     Client(api_key=key_with("manage @registered")).queue("a.mail").create()
     with pytest.raises(ConflictError, match="self-registered"):
