@@ -79,7 +79,7 @@ test("a stop comes after running steps, needs no room, and cancels even if it is
     await job.step("refund", () => {});
     throw new Error("wrapped", { cause });
   };
-  const writes = [{ Step: { Name: "pay" } }, { Step: { Name: "refund" } }];
+  const writes = [{ Step: { Name: "pay", Parallel: true } }, { Step: { Name: "refund" } }];
   expect(await deliver(handler, { Steps: [...full, stop("sleep", "nap")] })).toEqual({ Stopped: true, writes, log: "" });
 });
 
