@@ -130,13 +130,22 @@ func (f facts) withSafeRules() facts {
 	return raised
 }
 
+var timeOfState = regexp.MustCompile(`^(.*)\.(Since|Until) = `)
+
+// isTimeOfKeyCheck reports whether a fact is a time of a job that awaits its key. Such a job looks again each minute, which renews both times.
+func (f facts) isTimeOfKeyCheck(fact string) bool {
+	job := timeOfState.FindStringSubmatch(fact)
+	return job != nil && f[job[1]+".Progress = waits until the earlier job with its key has finished or is undone"]
+}
+
 // requireContents ends the test unless the cluster still has all of its earlier contents.
 func (c *cluster) requireContents(when string, before facts) {
 	c.t.Helper()
 	if c.level() >= 7 {
 		before = before.withSafeRules()
 	}
-	if lost := slices.DeleteFunc(before.without(c.contents()), aliasOfUser.MatchString); len(lost) > 0 {
+	mayChange := func(fact string) bool { return aliasOfUser.MatchString(fact) || before.isTimeOfKeyCheck(fact) }
+	if lost := slices.DeleteFunc(before.without(c.contents()), mayChange); len(lost) > 0 {
 		c.t.Fatalf("%s, %d stored values are lost or changed, such as:\n%s", when, len(lost), strings.Join(lost[:min(len(lost), 20)], "\n"))
 	}
 }
