@@ -89,7 +89,7 @@ func (f fieldTest) moreTimeForWaits() {
 	}
 	f.out("return", f.name, "--waits-for", "approval", "--delay", "24h")
 	f.awaitTasks()
-	f.wantSaid([]string{"task", "list", f.name}, "return done 1 1 0")
+	f.wantSaid([]string{"task", "list", f.name}, "return done 1 0 1")
 	f.wantOutput("waits for signal approval", "peek", f.name, id)
 }
 
