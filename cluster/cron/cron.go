@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	_ "time/tzdata" // for machines without time zones
 
 	cron "github.com/netresearch/go-cron"
 )
@@ -47,14 +46,6 @@ type Plan struct {
 	clock     *cron.SpecSchedule // gets the digits that clocks in the zone show, as a time in UTC
 	zone      *time.Location
 	everyHour bool
-}
-
-// Zone returns a time zone by its name in the IANA database.
-func Zone(name string) (*time.Location, error) {
-	if name == "" || name == "Local" { // Go has other meanings for them
-		return nil, errors.New("no time zone has this name")
-	}
-	return time.LoadLocation(name)
 }
 
 // Parse reads an expression with the five fields of crontab, or a name such as @daily. An error completes the sentence "The
