@@ -3,15 +3,20 @@
 import os
 import ssl
 import weakref
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import cached_property
-from pathlib import Path
-from typing import ClassVar, TypedDict
+from typing import ClassVar, TypedDict, TypeVar
 from urllib.parse import urlsplit
 
 from ._errors import FastQueueError, InvalidError, UnavailableError, invalid
+
+T = TypeVar("T")
+
+_MAX_KEY_BYTES = 64 << 10
+_MAX_PEM_BYTES = 16 << 20
+_SAVE_AS_UTF_8 = "Save it as UTF-8, and not as UTF-16."
 
 
 class ClientOptions(TypedDict, total=False):
@@ -126,30 +131,50 @@ class Settings:
         if not key:
             raise invalid('There is no API key. Create one with "fastqueue auth api-key create", and set FASTQUEUE_API_KEY.')
         if not (key.isascii() and key.isprintable()):
-            raise invalid("The API key has several lines or characters that no key has. Check FASTQUEUE_API_KEY or its file.")
+            raise invalid("The API key has several lines or characters that no key has. Check FASTQUEUE_API_KEY.")
         return "Bearer " + key
 
     def _read_key(self, file: str | os.PathLike[str]) -> str:
         """The last key applies while the file is being replaced, until a node rejects it."""
         try:
-            self._last_read = Path(file).read_text("utf-8-sig").strip() or self._last_read
-        except (OSError, ValueError) as error:
+            self._last_read = _key_in(file)
+        except (OSError, EOFError) as error:
             if not self._last_read:
                 raise invalid(f"Cannot read the API key from {file}: {error}") from None
         return self._last_read
 
     @cached_property
     def tls(self) -> ssl.SSLContext:
-        try:
-            context = ssl.create_default_context(cafile=self._ca_file)
-        except OSError as error:
-            raise invalid(f"Cannot use {self._ca_file} as a CA file in PEM format: {error}", "certificate") from None
+        if self._ca_file:
+            context = _load_pem(self._ca_file, "a CA file in PEM format", lambda file: ssl.create_default_context(cafile=file))
+        else:
+            context = ssl.create_default_context()
         context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # Python 3.13 would reject authorities that the command line accepts
         if self._cert_file:
-            try:
-                context.load_cert_chain(self._cert_file)
-            except OSError as error:
-                raise invalid(
-                    f"Cannot use {self._cert_file} as a PEM file with a certificate and its key: {error}", "certificate"
-                ) from None
+            _load_pem(self._cert_file, "a PEM file with a certificate and its key", context.load_cert_chain)
         return context
+
+
+def _key_in(file: str | os.PathLike[str]) -> str:
+    with open(file, "rb") as opened:
+        content = opened.read(_MAX_KEY_BYTES + 1)
+    if len(content) > _MAX_KEY_BYTES:
+        raise invalid(f"The API key file {file} is larger than {_MAX_KEY_BYTES >> 10} KiB. Check that it is the right file.")
+    key = content.decode("utf-8-sig", "replace").strip()
+    if not key:
+        raise EOFError("the file is empty.")
+    if not (key.isascii() and key.isprintable()):
+        raise invalid(f"The API key file {file} has several lines or characters that no key has. {_SAVE_AS_UTF_8}")
+    return key
+
+
+def _load_pem(file: str | os.PathLike[str], purpose: str, load: Callable[[str], T]) -> T:
+    try:
+        if os.path.getsize(file) <= _MAX_PEM_BYTES:
+            return load(os.fspath(file))
+        problem = f"it is larger than {_MAX_PEM_BYTES >> 20} MiB. Check that it is the right file."
+    except ssl.SSLError as error:
+        problem = f"{error}. {_SAVE_AS_UTF_8} Each BEGIN and END marker needs its own line, without indentation."
+    except OSError as error:
+        problem = str(error)
+    raise invalid(f"Cannot use {file} as {purpose}: {problem}", "certificate")
