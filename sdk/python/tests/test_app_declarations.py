@@ -9,6 +9,7 @@ import sys
 from dataclasses import dataclass
 from pathlib import Path
 from uuid import UUID
+from zoneinfo import ZoneInfo
 
 import pydantic
 import pytest
@@ -114,6 +115,13 @@ def test_defaults():
         "topics": [],
         "tags": {"fastqueue.app": "docs/python"},
     }
+
+
+def test_time_zone_is_a_name_or_a_zone_info():
+    app = App("docs", time_zone=ZoneInfo("Asia/Tokyo"))
+    app.job(lambda job: None, name="a", cron="0 2 * * *")
+    app.job(lambda job: None, name="b", cron="0 2 * * *", time_zone="Europe/Berlin")
+    assert [one["time_zone"] for one in app.export()["schedules"]] == ["Asia/Tokyo", "Europe/Berlin"]
 
 
 def test_declared_options_apply_to_follow_ups_and_steps():

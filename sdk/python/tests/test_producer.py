@@ -5,6 +5,7 @@ import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
+from zoneinfo import ZoneInfo
 
 import pytest
 from conftest import PATIENCE, eventually
@@ -119,9 +120,11 @@ def test_set_sends_its_job_with_the_counts(connect, queue, fastqueue_client):
 def test_schedule_is_created_and_updated(connect, queue, fastqueue_client):
     producer, api = connect().queue("jobs"), fastqueue_client._api
     producer.schedule("nightly", "0 2 * * *", {"a": 1}, priority=3)
-    producer.schedule("nightly", "0 3 * * *", {"a": 2}, time_zone="Europe/Berlin")
+    producer.schedule("nightly", "0 3 * * *", {"a": 2}, time_zone=ZoneInfo("Europe/Berlin"))
     shown = api.run(api.request("GET", "/v1/schedules/nightly"))
     assert (shown["cron"], shown["time_zone"], shown["message"]) == ("0 3 * * *", "Europe/Berlin", {"MessageBody": '{"a":2}'})
+    with pytest.raises(InvalidError, match="time_zone must be a name"):
+        producer.schedule("nightly", "0 3 * * *", None, time_zone=UTC)
     assert (producer.unschedule("nightly"), producer.unschedule("nightly")) == (True, False)
 
 

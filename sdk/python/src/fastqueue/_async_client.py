@@ -4,6 +4,7 @@ import inspect
 from collections.abc import AsyncIterator, Iterable, Sequence
 from functools import update_wrapper
 from typing import TYPE_CHECKING, Any, Literal, Self, Unpack, overload
+from zoneinfo import ZoneInfo
 
 from ._awaiting import WatchedSend, dropped_sends
 from ._databases._outbox import TABLE
@@ -185,10 +186,10 @@ class AsyncQueue(QueueCalls[In, Out]):
         """
         return AsyncJobHandle(self, id, False, key, group, ended)
 
-    async def schedule(self, name: str, cron: str, data: In, *, time_zone: str = "UTC", **options: Unpack[SendOptions]) -> None:
+    async def schedule(self, name: str, cron: str, data: In, *, time_zone: str | ZoneInfo = "UTC", **options: Unpack[SendOptions]) -> None:
         """Creates or updates a schedule, which sends the job at the times of `cron`, such as "15 2 * * *".
 
-        `time_zone` is a name such as "Europe/Berlin". The default is UTC, and not the zone of this machine.
+        `time_zone` is a ZoneInfo, or a name such as "Europe/Berlin". The default is UTC, and not the zone of this machine.
         All queues share the names of schedules. The job has up to 16 KiB, and SendOptions except `at` and `set`.
         """
         await self._api.run_async(self._schedule(name, cron, data, time_zone, options))

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Literal, Self, Unpack, overload
+from zoneinfo import ZoneInfo
 
 from ._databases._outbox import TABLE
 from ._message import Message, SendOptions
@@ -168,10 +169,10 @@ class Queue(QueueCalls[In, Out]):
         """
         return JobHandle(self, id, False, key, group, ended)
 
-    def schedule(self, name: str, cron: str, data: In, *, time_zone: str = "UTC", **options: Unpack[SendOptions]) -> None:
+    def schedule(self, name: str, cron: str, data: In, *, time_zone: str | ZoneInfo = "UTC", **options: Unpack[SendOptions]) -> None:
         """Creates or updates a schedule, which sends the job at the times of `cron`, such as "15 2 * * *".
 
-        `time_zone` is a name such as "Europe/Berlin". The default is UTC, and not the zone of this machine.
+        `time_zone` is a ZoneInfo, or a name such as "Europe/Berlin". The default is UTC, and not the zone of this machine.
         All queues share the names of schedules. The job has up to 16 KiB, and SendOptions except `at` and `set`.
         """
         self._api.run(self._schedule(name, cron, data, time_zone, options))

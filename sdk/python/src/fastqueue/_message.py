@@ -4,6 +4,7 @@ import math
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Any, Generic, Literal, Protocol, TypedDict, TypeVar, Unpack, get_args
+from zoneinfo import ZoneInfo
 
 from ._errors import invalid
 from ._settings import check_names
@@ -65,6 +66,13 @@ class Message(Generic[In]):
     def __init__(self, data: In, **options: Unpack[SendOptions]) -> None:
         self.data = data
         self.options = options
+
+
+def zone_name(zone: str | ZoneInfo) -> str:
+    name = zone.key if isinstance(zone, ZoneInfo) else zone
+    if not isinstance(name, str):
+        raise invalid(f'time_zone must be a name such as "Europe/Berlin", or the ZoneInfo of such a name, but is {zone!r}.')
+    return name
 
 
 def seconds(name: str, value: object) -> float:

@@ -5,6 +5,7 @@ from difflib import get_close_matches
 from types import UnionType
 from typing import Any, Literal, TypedDict, Union, get_args, get_origin
 from uuid import UUID
+from zoneinfo import ZoneInfo
 
 from .._errors import invalid
 from .._message import IfExists, Named, seconds
@@ -44,8 +45,8 @@ class TopicOptions(KeyOptions, QueueSettings, total=False):
 
 
 class JobDefaults(WorkOptions, QueueSettings, total=False):  # type: ignore[misc]  # both have visibility_timeout and edition
-    time_zone: str
-    """The time zone of `cron`, such as "Europe/Berlin". Default: UTC."""
+    time_zone: str | ZoneInfo
+    """The time zone of `cron`: a ZoneInfo, or a name such as "Europe/Berlin". Default: UTC."""
 
 
 class JobOptions(JobDefaults, RemoteOptions, total=False):

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import urlencode
 
 from .._errors import ConflictError, FastQueueError, is_temporary, missing_remote
+from .._message import zone_name
 from .._net._calls import Api, Call, log
 from .._queue_setup import differences
 from .._warnings import warn_once
@@ -25,7 +26,7 @@ _EXPORT = 'Use a key with that permission, or have an admin run "python -m fastq
 
 
 def schedule_of(job: "Declared[Any, Any]") -> Fields:
-    zone = job._given.get("time_zone", "UTC")
+    zone = zone_name(job._given.get("time_zone", "UTC"))
     return {"queue": job.name, "cron": job._given["cron"], "time_zone": zone, "message": dict(_CRON_MESSAGE)}
 
 
