@@ -1,4 +1,5 @@
-import { readFileSync, statSync } from "node:fs";
+import { X509Certificate } from "node:crypto";
+import { closeSync, openSync, readSync, statSync } from "node:fs";
 import { createSecureContext } from "node:tls";
 import { checkNumber, checkOptions } from "./check.js";
 import { invalid } from "./errors.js";
@@ -54,7 +55,7 @@ export function readSettings(options: ClientOptions): Settings {
   const { env } = process;
   const list = String(options.url ?? (env.FASTQUEUE_URL || "http://127.0.0.1:9080"));
   const apiKeyFile = options.apiKeyFile || (options.apiKey ? undefined : env.FASTQUEUE_API_KEY_FILE || undefined);
-  const apiKey = apiKeyFile ? readFile("apiKeyFile", apiKeyFile) : options.apiKey || env.FASTQUEUE_API_KEY || env.FASTQUEUE_TOKEN || "";
+  const apiKey = apiKeyFile ? readKey(apiKeyFile) : options.apiKey || env.FASTQUEUE_API_KEY || env.FASTQUEUE_TOKEN || "";
   return {
     urls: list.split(",").map(checkUrl),
     apiKey: checkKey(apiKey),
@@ -74,33 +75,54 @@ function checkUrl(text: string): string {
   return url.origin + url.pathname.replace(/(\/v1)?\/*$/, "");
 }
 
-function checkKey(text: string): string {
+const maxFileBytes = 1 << 20;
+/** All reads share it, because each request reads a key file that has just changed. */
+const fileBuffer = Buffer.alloc(maxFileBytes + 1);
+const encodingAdvice = "Save it as UTF-8, and not as UTF-16.";
+
+function checkKey(text: string, problem = "The API key has spaces or special characters."): string {
   const key = String(text).trim();
-  if (!/^[!-~]*$/.test(key)) throw invalid("The API key has spaces or special characters. Give only the key, which begins with fqk_.");
+  if (!/^[!-~]*$/.test(key)) throw invalid(`${problem} Give only the key, which begins with fqk_.`);
   return key;
 }
 
+/** A pipe or a device has no size, so the limit applies while reading. */
 function readFile(option: string, path: string): string {
+  let size = 0;
+  let file: number | undefined;
   try {
-    return readFileSync(path, "utf8");
+    file = openSync(path, "r");
+    for (let count = 1; count > 0 && size <= maxFileBytes; size += count) count = readSync(file, fileBuffer.subarray(size));
   } catch (error) {
-    throw invalid(`The file of ${option} cannot be read: ${(error as Error).message}`);
+    throw invalid(`${option} ${path} cannot be read: ${(error as Error).message}`);
+  } finally {
+    if (file !== undefined) closeSync(file);
+  }
+  if (size > maxFileBytes) throw invalid(`${option} ${path} has more than 1 MiB. Check that it is the right file.`);
+  return new TextDecoder().decode(fileBuffer.subarray(0, size));
+}
+
+function readKey(path: string): string {
+  return checkKey(readFile("apiKeyFile", path), `apiKeyFile ${path} has spaces or special characters. ${encodingAdvice}`);
+}
+
+function readPem(option: string, path: string, content: string, parse: (pem: string) => unknown): string {
+  const pem = readFile(option, path);
+  try {
+    parse(pem);
+    return pem;
+  } catch (error) {
+    const layout = "Put each BEGIN and END marker on its own line, without indentation.";
+    throw invalid(`${option} ${path} must have ${content} in the PEM format (${(error as Error).message}). ${encodingAdvice} ${layout}`);
   }
 }
 
 function readTls(caFile: string | undefined, certFile: string | undefined): Settings["tls"] {
   const tls: Settings["tls"] = {};
-  if (caFile) {
-    tls.ca = readFile("caFile", caFile);
-    if (!tls.ca.includes("-----BEGIN CERTIFICATE-----")) throw invalid(`caFile ${caFile} has no certificate in the PEM format.`);
-  }
+  if (caFile) tls.ca = readPem("caFile", caFile, "a certificate", (pem) => new X509Certificate(pem));
   if (certFile) {
-    tls.cert = tls.key = readFile("certFile", certFile);
-    try {
-      createSecureContext(tls);
-    } catch (error) {
-      throw invalid(`certFile ${certFile} must have a certificate and its key in the PEM format: ${(error as Error).message}`);
-    }
+    tls.cert = readPem("certFile", certFile, "a certificate and its key", (pem) => createSecureContext({ cert: pem, key: pem }));
+    tls.key = tls.cert;
   }
   return tls;
 }
@@ -127,7 +149,7 @@ export class Credential {
       const { ino, ctimeMs, size } = statSync(file);
       const version = `${ino} ${ctimeMs} ${size}`;
       if (version === this.#version) return;
-      this.#key = checkKey(readFileSync(file, "utf8")) || this.#key;
+      this.#key = readKey(file) || this.#key;
       // A second write within one tick of the file system's clock has the same time.
       if (Date.now() - ctimeMs > 2000) this.#version = version;
     } catch {
