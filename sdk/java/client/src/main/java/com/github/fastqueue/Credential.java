@@ -2,7 +2,6 @@ package com.github.fastqueue;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.io.FileInputStream;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Base64;
@@ -24,11 +23,8 @@ final class Credential {
   String authorization() {
     if (file != null) {
       try {
-        // Unlike a channel, a stream is not closed by an interrupt.
-        try (var in = new FileInputStream(file.toFile())) {
-          String read = new String(in.readAllBytes(), UTF_8).replace("\uFEFF", "").strip();
-          key = read.isEmpty() ? key : read;
-        }
+        String read = SecretFile.read(file).strip();
+        key = read.isEmpty() ? key : read;
       } catch (IOException e) {
         if (key.isEmpty()) {
           throw Errors.invalid("Cannot read the API key: " + e.getMessage());
@@ -41,8 +37,11 @@ final class Credential {
           "There is no API key. Create one with \"fastqueue auth api-key create\", and set FASTQUEUE_API_KEY.");
     }
     if (!current.chars().allMatch(c -> c >= ' ' && c <= '~')) {
+      String problem = " has several lines or characters that no key has. ";
       throw Errors.invalid(
-          "The API key has several lines or characters that no key has. Check FASTQUEUE_API_KEY or its file.");
+          file == null
+              ? "The API key" + problem + "Check FASTQUEUE_API_KEY."
+              : "The API key in " + file + problem + SecretFile.SAVE_AS_UTF_8);
     }
     return "Bearer " + current;
   }

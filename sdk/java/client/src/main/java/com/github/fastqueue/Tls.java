@@ -2,7 +2,6 @@ package com.github.fastqueue;
 
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
@@ -40,7 +39,7 @@ final class Tls {
       return context;
     } catch (IOException | GeneralSecurityException | IllegalArgumentException e) {
       throw new FastQueueException.Invalid(
-          "certificate", "Cannot use " + reading + " as a PEM file: " + e);
+          "certificate", "Cannot use " + reading + " as a PEM file: " + e.getMessage());
     }
   }
 
@@ -81,14 +80,14 @@ final class Tls {
               .generateCertificate(new ByteArrayInputStream(block)));
     }
     if (all.isEmpty()) {
-      throw new IOException("it has no certificate.");
+      throw new IOException("it has no certificate. " + SecretFile.SAVE_AS_UTF_8);
     }
     return all;
   }
 
   private static List<byte[]> blocks(Path file, String label) throws IOException {
     return BLOCK
-        .matcher(Files.readString(file))
+        .matcher(SecretFile.read(file))
         .results()
         .filter(block -> block.group(1).equals(label))
         .map(block -> Base64.getMimeDecoder().decode(block.group(2)))
