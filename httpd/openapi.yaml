@@ -4888,10 +4888,11 @@ components:
       description: |
         The planned times, with the five fields of crontab: minute, hour, day of the month, month and day of the week.
         `L` is the last day of the month. `@hourly`, `@daily`, `@weekly`, `@monthly` and `@yearly` work, too.
+        A request can also have a first field of 0 for seconds, full names, and a zone as `CRON_TZ=NAME` before the fields or as a name after them. The schedule stores five fields and `time_zone`.
     TimeZone:
       type: string
       default: UTC
-      description: 'The name of the time zone for `cron`, such as `Europe/Berlin`.'
+      description: 'The name of the time zone for `cron`, such as `Europe/Berlin`, in any letter case. Misleading names, such as `EST` and `Etc/GMT+8`, are refused unless the schedule already has them.'
     ScheduledMessage:
       type: object
       additionalProperties: false

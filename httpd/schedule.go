@@ -1,6 +1,7 @@
 package httpd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -33,8 +34,9 @@ type newSchedule struct {
 
 // put adds the given fields to a schedule, checks the result and computes its next time after now.
 func (in *scheduleFields) put(to *fsmpb.Schedule, now time.Time) error {
-	replace(&to.Cron, in.Cron)
-	replace(&to.TimeZone, in.TimeZone)
+	if err := in.putTimes(to); err != nil {
+		return err
+	}
 	replace(&to.Queue, in.Queue)
 	replace(&to.Paused, in.Paused)
 	if !decode.IsQueueName(to.Queue) {
@@ -53,6 +55,26 @@ func (in *scheduleFields) put(to *fsmpb.Schedule, now time.Time) error {
 		return apierror.Invalid("message", `be a JSON object with the fields of SendMessage, such as {"MessageBody": "{}"}`)
 	}
 	return planNext(to, now)
+}
+
+// putTimes stores the expression and its zone in the form that every node can run.
+func (in *scheduleFields) putTimes(to *fsmpb.Schedule) error {
+	var zone string // only a zone of this request can contradict the expression
+	replace(&to.Cron, in.Cron)
+	replace(&zone, in.TimeZone)
+	expression, zone, err := cron.Normalize(to.Cron, zone)
+	if err != nil {
+		return invalidTimes(err)
+	}
+	to.Cron = expression
+	if zone != "" || in.TimeZone != nil {
+		to.TimeZone = zone
+	}
+	return nil
+}
+
+func invalidTimes(err error) error {
+	return &fsm.Error{Code: fsm.CodeInvalid, Detail: err.Error() + "."}
 }
 
 // replace stores a field that the request has.
@@ -150,6 +172,10 @@ func (s *Server) createSchedule(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := cron.CheckNewZone(schedule.TimeZone); err != nil {
+		// A program that creates or else updates its schedule must learn that it exists.
+		return nil, cmp.Or(checkFreeName(ctx, r, schedule.Name), invalidTimes(err))
+	}
 	create := &fsmpb.CreateSchedule{Schedule: schedule}
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_CreateSchedule{CreateSchedule: create}})
 	if err != nil {
@@ -218,8 +244,12 @@ func (s *Server) checkScheduleName(ctx context.Context, r *request) (any, error)
 	if !decode.IsQueueName(name) {
 		return nil, apierror.Invalid("name", "be %s", decode.QueueNameRule)
 	}
+	return nil, checkFreeName(ctx, r, name)
+}
+
+func checkFreeName(ctx context.Context, r *request, name string) error {
 	_, err := r.caller.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_CheckScheduleName{CheckScheduleName: &fsmpb.CheckScheduleName{Name: name}}})
-	return nil, err
+	return err
 }
 
 func readSchedule(ctx context.Context, read reader, name string) (*fsmpb.Schedule, error) {
@@ -251,8 +281,12 @@ func (s *Server) updateSchedule(ctx context.Context, r *request) (any, error) {
 		if err != nil {
 			return nil, err
 		}
+		storedZone := schedule.TimeZone
 		if err := in.put(schedule, s.node.Now()); err != nil {
 			return nil, err
+		}
+		if err := cron.CheckNewZone(schedule.TimeZone); err != nil && schedule.TimeZone != storedZone {
+			return nil, invalidTimes(err)
 		}
 		update := &fsmpb.UpdateSchedule{Schedule: schedule}
 		result, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_UpdateSchedule{UpdateSchedule: update}})

@@ -93,8 +93,8 @@ func cutSeconds(given []string) ([]string, error) {
 	days, weekdays, short := five[2], five[4], strings.Join(five, " ")
 	isNumbered := strings.ContainsAny(weekdays, "01234567")
 	switch {
-	case strings.HasPrefix(weekdays, "*/"), isNumbered && (hasYear || given[3] == "?"):
-		return nil, badExpression("have five fields, with names such as mon-fri for the days of the week, "+
+	case strings.Contains(weekdays, "/"), isNumbered && (hasYear || given[3] == "?"):
+		return nil, badExpression("have five fields, or only names such as mon-fri for the days of the week, "+
 			"because schedulers with more fields number them differently; it has %s", weekdays)
 	case days != "*" && weekdays != "*":
 		return nil, badExpression("have five fields if it has days of the month and of the week, "+

@@ -133,8 +133,10 @@ func (a *action) askPlan() (body object, flags []string) {
 	zone := a.ask(field{Name: "zone", Label: "Time zone", Value: a.page.Now.Location().String()})
 	queue := a.ask(field{Name: "queue", Label: "Queue"})
 	a.Text = "A schedule sends a message at planned times."
-	if next, err := cron.Next(clip(200, expression), zone, a.page.Now); err == nil && !next.IsZero() {
-		a.Text = "The next message goes out in " + span(next.Sub(a.page.Now)) + " (" + a.page.When(next.UnixMilli()) + ")."
+	if expression, zone, err := cron.Normalize(expression, zone); err == nil {
+		if next, err := cron.Next(expression, zone, a.page.Now); err == nil {
+			a.Text = "The next message goes out in " + span(next.Sub(a.page.Now)) + " (" + a.page.When(next.UnixMilli()) + ")."
+		}
 	}
 	return object{"cron": expression, "time_zone": zone, "queue": queue}, []string{"--cron", expression, "--time-zone", zone, "--queue", queue}
 }

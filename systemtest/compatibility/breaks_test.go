@@ -54,6 +54,7 @@ var intendedBreaks = []intendedBreak{
 		}},
 	},
 	{changelog: "where registration is open gets `manage @registered`"},
+	{changelog: "A new schedule or a changed zone cannot be `EST`"},
 	{changelog: "A new API key has no SQS credential"},
 	{changelog: "A job's `retry()` takes only a failure"},
 	{changelog: "with a filter but no `--state` takes only failures"},

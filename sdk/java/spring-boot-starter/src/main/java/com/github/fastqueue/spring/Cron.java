@@ -16,12 +16,9 @@ final class Cron {
   /** Returns five fields with the times of Spring's six. The cluster checks any other text. */
   static String toCrontab(String expression) {
     String[] fields = expression.strip().split("\\s+", -1);
-    if (fields.length != 6) {
+    boolean isSpring = fields.length == 6 && CronExpression.isValidExpression(expression.strip());
+    if (!isSpring || !fields[0].matches("0+")) {
       return expression;
-    }
-    CronExpression.parse(expression.strip());
-    if (!fields[0].matches("0+")) {
-      throw rejected(expression, "must have 0 as its seconds: a schedule runs at whole minutes");
     }
     if (fields[3].contains("W") || fields[5].toUpperCase(Locale.ROOT).matches(".*[L#].*")) {
       throw rejected(expression, "has W, # or a last day of the week, which schedules lack");

@@ -41,6 +41,11 @@ class ScheduleTest extends Fixture {
     eventually(
         () -> assertThat(first.getBean(Report.class).images).containsExactly(new Image("a", 1)));
 
+    set("cron=CRON_TZ=Asia/Tokyo 0 2 * * monday", "zone=UTC");
+    start(Report.class);
+    assertThat(field("cron")).containsExactly("0 2 * * mon");
+    assertThat(field("time_zone")).containsExactly("Asia/Tokyo");
+
     set("cron=@yearly");
     start(Report.class);
     assertThat(field("cron")).containsExactly("@yearly");
@@ -53,7 +58,7 @@ class ScheduleTest extends Fixture {
   @CsvSource(
       delimiter = '|',
       value = {
-        "cron=*/10 * * * * * | must have 0 as its seconds",
+        "cron=*/10 * * * * * | must have 0 in its first field",
         "cron=0 0 9 ? * FRI#2 | which schedules lack",
         "cron=0 0 9 13 * FRI | Spring needs both to match",
         "cron=61 * * * * | 0 to 59",
