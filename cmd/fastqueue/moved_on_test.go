@@ -176,7 +176,7 @@ func (f fieldTest) jobThatStartsDuringTheQuestion() {
 func (f fieldTest) agesWithASign() {
 	for _, command := range []string{"peek", "return", "delete", "stop", "rerun"} {
 		for _, flag := range []string{"--sent-before", "--sent-after", "--since-before", "--since-after"} {
-			for _, age := range []string{"-30d", "+30d", " -1h"} {
+			for _, age := range []string{"-30d", "+30d", " -1h", "-PT1H", "-1 hour ago"} {
 				f.wantFailure(cli.ExitUsage, "an age has no sign", command, f.name, "--state", "any", flag, age)
 			}
 		}

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -9,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -123,7 +123,8 @@ type filter struct {
 	flags []string
 	queue string // empty: any
 
-	deletes bool // the messages that match will be deleted or stopped
+	deletes bool  // the messages that match will be deleted or stopped
+	vague   error // why the filter may only show messages
 }
 
 // filterOf reads conditions. A later one replaces an earlier one with the same subject.
@@ -186,6 +187,7 @@ func filterOf(conditions []string, now time.Time) (*filter, error) {
 
 // limitTimes adds the conditions on times. With both age and before, the earlier time counts.
 func (f *filter) limitTimes(conditions map[string]string, now time.Time) error {
+	f.vague = cmp.Or(input.CheckStart(conditions["after"]), input.CheckStart(conditions["since-after"]))
 	times := map[string]time.Time{}
 	for _, name := range slices.Sorted(maps.Keys(conditions)) {
 		at, err := pastTime(conditions[name], now, name == "age")
@@ -197,7 +199,7 @@ func (f *filter) limitTimes(conditions map[string]string, now time.Time) error {
 		case err != nil && name == "age":
 			return invalid("Write the lowest age like this: age:90s, age:15m, age:2h or age:7d")
 		case err != nil:
-			return invalid(fmt.Sprintf("Write the time like this: %[1]s:09:00, %[1]s:2030-12-24 18:00, or %[1]s:2h for two hours ago", name))
+			return invalid(fmt.Sprintf("Write the time like this: %[1]s:09:00, %[1]s:2030-12-24 18:00, %[1]s:today, or %[1]s:2h for two hours ago", name))
 		}
 		times[name] = at.Truncate(time.Second)
 	}
@@ -243,27 +245,27 @@ func (f *filter) freeze(atMS int64, limitMS *int64, field, flag string) {
 	*limitMS = f.addTime(time.UnixMilli(atMS+1), field, flag)
 }
 
-// pastTime reads how long ago something was. Unless isAge, it also reads a date in the zone of now, or a
-// time of day, which means the latest such time. A number alone could be seconds, days or a year.
+// pastTime reads an age or, unless isAge, any limit of a filter. A time of day means the latest such time.
 func pastTime(text string, now time.Time, isAge bool) (time.Time, error) {
-	if !isAge && strings.ContainsAny(text, "-:") {
-		at, err := timeOn(now, text)
-		if err != nil {
-			return input.Time(text, now.Location())
-		} else if at.After(now) {
-			return timeOn(now.AddDate(0, 0, -1), text)
-		}
-		return at, nil
+	if isAge {
+		age, err := input.Age(text)
+		return now.Add(-age), err
 	}
-	age, err := input.Duration(text)
-	if age < 0 || age > 0 && !strings.ContainsFunc(text, unicode.IsLetter) {
-		err = errors.New("no age")
+	at, err := timeOn(now, text)
+	switch {
+	case err != nil:
+		return input.PastTime(text, now)
+	case at.After(now):
+		return timeOn(now.AddDate(0, 0, -1), text)
 	}
-	return now.Add(-age), err
+	return at, nil
 }
 
 // timeOn reads a time of day on the date of another time.
 func timeOn(date time.Time, text string) (time.Time, error) {
+	if !strings.Contains(text, ":") { // Time would take a zone alone, or a signed number as its offset
+		return time.Time{}, errors.New("no time of day")
+	}
 	return input.Time(date.Format(time.DateOnly)+" "+strings.TrimSpace(text), date.Location())
 }
 

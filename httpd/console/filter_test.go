@@ -53,6 +53,7 @@ func TestTypedLinesAreSplitAndTrimmed(t *testing.T) {
 		"error:OSError: full, again attempts:2": "error:OSError: full, again|attempts:2",
 		`error:"link is dead" ready`:            "error:link is dead|ready",
 		`"note": "is dead a=b", "id": 1,`:       `"note": "is dead a=b", "id": 1,`,
+		"dead after:1 hour ago before:today":    "dead|after:1 hour ago|before:today",
 		"text:a=b":                              "text:a=b",
 	} {
 		if got := strings.Join(splitTyped(line), "|"); got != want {
@@ -64,10 +65,12 @@ func TestTypedLinesAreSplitAndTrimmed(t *testing.T) {
 func TestTimeOfDayIsTheLatestOne(t *testing.T) {
 	now := time.Date(2030, 12, 24, 0, 10, 0, 0, time.UTC)
 	for conditions, want := range map[string]string{
-		"since-before:23:50":       "SinceBefore:2030-12-23T23:50:00Z",
-		"after:23:00,before:23:50": "SentAfter:2030-12-23T23:00:00Z SentBefore:2030-12-23T23:50:00Z",
-		"after:23:00,before:00:05": "SentAfter:2030-12-23T23:00:00Z SentBefore:2030-12-24T00:05:00Z",
-		"after:00:05,before:17:00": "SentAfter:2030-12-24T00:05:00Z SentBefore:2030-12-24T17:00:00Z",
+		"after:yesterday,before:today": "SentAfter:2030-12-23T00:00:00Z SentBefore:2030-12-24T00:00:00Z",
+		"after:1 hour ago,age:PT5M":    "SentAfter:2030-12-23T23:10:00Z SentBefore:2030-12-24T00:05:00Z",
+		"since-before:23:50":           "SinceBefore:2030-12-23T23:50:00Z",
+		"after:23:00,before:23:50":     "SentAfter:2030-12-23T23:00:00Z SentBefore:2030-12-23T23:50:00Z",
+		"after:23:00,before:00:05":     "SentAfter:2030-12-23T23:00:00Z SentBefore:2030-12-24T00:05:00Z",
+		"after:00:05,before:17:00":     "SentAfter:2030-12-24T00:05:00Z SentBefore:2030-12-24T17:00:00Z",
 	} {
 		f, err := filterOf(strings.Split(conditions, ","), now)
 		if err != nil {
@@ -78,4 +81,15 @@ func TestTimeOfDayIsTheLatestOne(t *testing.T) {
 	if _, err := filterOf([]string{"before:2030"}, now); err == nil {
 		t.Error("a year counts as seconds")
 	}
+}
+
+func TestBulkActionRefusesAfterYesterday(t *testing.T) {
+	const form = "delete&all=yes&count=2&asked=1924344000&opened=1924344000250&q="
+	for _, condition := range []string{"after:yesterday", "since-after:yesterday"} {
+		if _, sent := confirmInQueue(t, form+condition); sent != "" {
+			t.Errorf("with %s, it sends %s", condition, sent)
+		}
+	}
+	_, sent := confirmInQueue(t, form+"after:yesterday+00:00")
+	wantTexts(t, sent, "--sent-after 2030-12-23T00:00:00Z")
 }

@@ -211,6 +211,9 @@ func (c change) ofFilter(a *action, q *queue) error {
 	if err != nil {
 		return err
 	}
+	if f.vague != nil {
+		return invalid("In the filter, " + f.vague.Error() + ".")
+	}
 	if f.queue != "" && f.queue != q.Name {
 		return invalid("The filter names another queue.")
 	}

@@ -22,15 +22,19 @@ var durationUnits = map[string]time.Duration{
 
 var (
 	durationPart = regexp.MustCompile(`^(\d{1,3}(?: \d{3})+|\d+\.?\d*|\.\d+) ?(\pL*) ?`)
+	isoDuration  = regexp.MustCompile(`(?i)^P((?:[\d.]+[WD])*)(?:T((?:[\d.]+[HMS])+))?$`)
 	errDuration  = errors.New("use a duration such as 90, 1m30s, 12h or 7d")
 )
 
-// Duration reads a duration such as 500ms, 1m30s, 1.5h, 1d12h, 2w or "10 minutes". A number alone
-// counts seconds, and a day has 24 hours. The result can be negative.
+// Duration reads a duration such as 500ms, 1m30s, 1.5h, 1d12h, 2w, PT30S or "10 minutes". A number
+// alone counts seconds, and a day has 24 hours. The result can be negative.
 func Duration(text string) (time.Duration, error) {
 	text, negative := strings.CutPrefix(tidy(text), "-")
 	if !negative {
 		text = strings.TrimPrefix(text, "+")
+	}
+	if iso := isoDuration.FindStringSubmatch(text); iso != nil { // ISO 8601, without months and years
+		text = strings.ToLower(iso[1] + iso[2])
 	}
 	var sum time.Duration
 	for rest := text; ; {

@@ -56,9 +56,11 @@ func TestDuration(t *testing.T) {
 		"0": 0, "30": 30 * time.Second, "030": 30 * time.Second, "600.0": 10 * time.Minute, "0.5": time.Second / 2, "3 600": time.Hour,
 		"1d": day, "1d12h": 36 * time.Hour, "1.5d": 36 * time.Hour, "2w": 14 * day, "1H 30m": 90 * time.Minute, "15 min": 15 * time.Minute,
 		"2 Days\r": 2 * day, "-1d": -day, "+1s": time.Second, ".5s": time.Second / 2, "250ms": time.Second / 4, "3us": 3 * time.Microsecond,
+		"PT30S": 30 * time.Second, "PT1M": time.Minute, "p1dt12h": 36 * time.Hour, "P2W": 14 * day, "PT0.5S": time.Second / 2, "-PT1H": -time.Hour,
 	}, map[string]string{
 		"": "such as", "-": "such as", "soon": "such as", "1h30": "such as", "1:30": "such as", "1,5h": "such as", "1 2": "such as", "--1s": "such as",
 		"1y": "unit", "1mo": "unit", "1M": "months", "3.000": "thousands", "99999999999": "too large", "20000w": "too large", "15000w15000w": "too large",
+		"P1M": "such as", "p1m": "such as", "P1Y": "such as", "P": "such as", "PT": "such as", "PT1D": "such as", "PT30": "such as", "PT1.2.3S": "such as",
 	})
 	expect(t, Seconds, map[string]int64{"90": 90, "1.5m": 90}, map[string]string{"1.5": "whole seconds", "-1": "whole seconds", "x": "such as"})
 }
@@ -93,4 +95,28 @@ func TestTime(t *testing.T) {
 	expect(t, func(text string) (string, error) { return inUTC(NextTime(text, now)) }, map[string]string{
 		"18:00": "03-30 17:00:00", "12:00": "03-31 10:00:00", "9:00": "03-31 07:00:00", "11:30 UTC": "03-30 11:30:00", "2030-01-01 10:00": "01-01 09:00:00",
 	}, map[string]string{"02:30": "skip", "25:00": "no such", "UTC": "such as", "18": "such as"})
+}
+
+func TestPastTime(t *testing.T) {
+	berlin, err := time.LoadLocation("Europe/Berlin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	now := time.Date(2030, 4, 1, 0, 30, 0, 0, berlin) // the day before has 23 hours, and has not ended in UTC
+	expect(t, func(text string) (string, error) {
+		at, err := PastTime(text, now)
+		return at.UTC().Format("01-02 15:04"), err
+	}, map[string]string{
+		"today": "03-31 22:00", " Yesterday\r": "03-30 23:00", "yesterday 18:00": "03-31 16:00", "today UTC": "03-31 00:00",
+		"1 hour ago": "03-31 21:30", "2 Days AGO": "03-29 22:30", "PT30M": "03-31 22:00", "0": "03-31 22:30", "2030-01-02": "01-01 23:00",
+	}, map[string]string{
+		"30": "no unit", "30 ago": "no unit", "-1 hour ago": "no sign", "+2h": "no sign", "-PT1H": "no sign", "ago": "such as", "": "such as",
+		"1 month ago": "such as", "1M ago": "such as", "P1M": "such as", "tomorrow": "such as", "today 18": "such as", "18:00": "such as",
+		"today 2030-01-02": "such as", "yesterday 02:30": "skip", "today -1h": "such as", "today -12": "such as", "yesterday -12:00": "such as",
+	})
+	for text, isVague := range map[string]bool{"yesterday": true, "Yesterday UTC": true, "yesterday 00:00": false, "today": false, "24h": false, "": false} {
+		if err := CheckStart(text); (err != nil) != isVague {
+			t.Errorf("as a start, %q has the error %v", text, err)
+		}
+	}
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/spf13/pflag"
@@ -28,6 +27,7 @@ type filterFlags struct {
 	attributes  []string
 	texts       textParts
 	sent, since timeRange
+	onlyReads   bool // the command changes no message
 }
 
 // textParts has the values of --text. Unlike a list, it takes an environment variable with commas as one value.
@@ -44,12 +44,19 @@ func (p *textParts) Set(text string) error {
 // timeRange has the texts of two flags such as --sent-after and --sent-before.
 type timeRange struct{ after, before string }
 
-func (r timeRange) parse(name string, now time.Time) (after, before time.Time, err error) {
-	if before, err = parseSent(r.before, now); err != nil {
-		return after, before, fmt.Errorf("--%s-before %q: %w", name, r.before, err)
+func (r timeRange) parse(name string, now time.Time, onlyReads bool) (after, before time.Time, err error) {
+	if r.before != "" {
+		if before, err = input.PastTime(r.before, now); err != nil {
+			return after, before, fmt.Errorf("--%s-before %q: %w", name, r.before, err)
+		}
 	}
-	if after, err = parseSent(r.after, now); err != nil {
-		return after, before, fmt.Errorf("--%s-after %q: %w", name, r.after, err)
+	if r.after != "" {
+		if after, err = input.PastTime(r.after, now); err == nil && !onlyReads {
+			err = input.CheckStart(r.after)
+		}
+		if err != nil {
+			return after, before, fmt.Errorf("--%s-after %q: %w", name, r.after, err)
+		}
 	}
 	if r.before != "" && r.after != "" && !after.Before(before) {
 		err = fmt.Errorf("--%[1]s-after is not earlier than --%[1]s-before, so no message can match: swap them", name)
@@ -79,8 +86,8 @@ func (o *filterFlags) add(f *pflag.FlagSet) {
 	f.Var(&o.texts, "text", "part of the body; if given several times, the body must have all parts")
 	f.StringVar(&o.filter.WaitName, "waits-for", "", "name of the wait, signal or call for which the jobs wait")
 	f.IntVar(&o.filter.MinAttempts, "min-attempts", 0, "smallest number of attempts")
-	f.StringVar(&o.sent.before, "sent-before", "", "time such as 2026-12-17T03:15:00Z, or the smallest age, such as 2h or 30d")
-	f.StringVar(&o.sent.after, "sent-after", "", "time such as 2026-12-17T03:15:00Z, or the largest age, such as 2h or 30d")
+	f.StringVar(&o.sent.before, "sent-before", "", "time such as 2026-12-17T03:15:00Z or today, or the smallest age, such as 2h or 30d")
+	f.StringVar(&o.sent.after, "sent-after", "", "time such as 2026-12-17T03:15:00Z or today, or the largest age, such as 2h or 30d")
 	f.StringVar(&o.since.before, "since-before", "", "like --sent-before, for the time at which a message entered its state, such as its death")
 	f.StringVar(&o.since.after, "since-after", "", "like --sent-after, for the time at which a message entered its state")
 	for _, name := range filterNames {
@@ -112,30 +119,11 @@ func (o *filterFlags) parse(f *pflag.FlagSet, now time.Time) (client.Filter, err
 	if o.filter.Attributes, err = parseAttributes(o.attributes); err != nil {
 		return o.filter, err
 	}
-	if o.filter.SentAfter, o.filter.SentBefore, err = o.sent.parse("sent", now); err != nil {
+	if o.filter.SentAfter, o.filter.SentBefore, err = o.sent.parse("sent", now, o.onlyReads); err != nil {
 		return o.filter, err
 	}
-	o.filter.SinceAfter, o.filter.SinceBefore, err = o.since.parse("since", now)
+	o.filter.SinceAfter, o.filter.SinceBefore, err = o.since.parse("since", now, o.onlyReads)
 	return o.filter, err
-}
-
-// parseSent reads a time or an age, if one is given. A number alone could be seconds, days or a year, and the
-// filter may delete messages.
-func parseSent(text string, now time.Time) (time.Time, error) {
-	age, err := input.Duration(text)
-	switch {
-	case text == "":
-		return time.Time{}, nil
-	case err == nil && (age < 0 || strings.Contains(text, "+")):
-		return now, errors.New("an age has no sign, because it always lies in the past: use one such as 2h or 30d")
-	case err == nil && age != 0 && !strings.ContainsFunc(text, unicode.IsLetter):
-		return now, errors.New("the number has no unit: use an age such as 2h or 30d, or a time such as 2026-12-17 03:15")
-	case err == nil:
-		return now.Add(-age), nil
-	case strings.ContainsAny(text, "-:/"):
-		return input.Time(text, now.Location())
-	}
-	return now, errors.New("use a time such as 2026-12-17 03:15, or an age such as 2h or 30d")
 }
 
 // parseAttributes parses the values of --attribute.

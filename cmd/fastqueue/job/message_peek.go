@@ -74,6 +74,7 @@ func (o *peekOptions) validate(c *cobra.Command, ids []string) (err error) {
 	if o.max < 1 {
 		return fmt.Errorf("--max %d: use 1 or more", o.max)
 	}
+	o.flags.onlyReads = true
 	o.filter, err = o.flags.parse(c.Flags(), time.Now())
 	return err
 }

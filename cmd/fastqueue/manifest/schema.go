@@ -47,7 +47,7 @@ func (f field) schema(helps map[string]string) object {
 	case number:
 		return object{"type": "integer", "minimum": f.min, "maximum": f.max}
 	case seconds, size, sizeLimit:
-		return object{"type": []string{"integer", "string"}, "minimum": f.min, "maximum": f.max, "pattern": `^[0-9.]`}
+		return object{"type": []string{"integer", "string"}, "minimum": f.min, "maximum": f.max, "pattern": `^[0-9.Pp]`}
 	case toggle:
 		return object{"type": "boolean"}
 	case rights:
