@@ -3,13 +3,9 @@ package client
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"strings"
 )
-
-// maxKeyFileBytes is far more than a node accepts in a header.
-const maxKeyFileBytes = 1 << 20
 
 // errSameKey means that a request needs no second attempt, because the file still has the rejected credential.
 var errSameKey = errors.New("the file of the API key or token has not changed since it was rejected")
@@ -35,23 +31,15 @@ func (s *session) followFile(r *call) {
 	}
 }
 
-// encoding removes what editors add to ASCII text in UTF-8 and UTF-16: byte-order marks and zero bytes.
-var encoding = strings.NewReplacer("\ufeff", "", "\xff\xfe", "", "\xfe\xff", "", "\x00", "")
-
 // readKey returns the API key or token in a file. Errors never quote its content.
 func readKey(path string) (string, error) {
-	f, err := os.Open(path)
+	content, err := readASCII(path)
 	if err != nil {
 		return "", err
 	}
-	defer f.Close()
-	content, err := io.ReadAll(io.LimitReader(f, maxKeyFileBytes))
-	if err != nil {
-		return "", err
-	}
-	key := strings.TrimSpace(encoding.Replace(string(content)))
-	if key == "" || len(content) == maxKeyFileBytes || strings.ContainsFunc(key, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return "", fmt.Errorf("%s must contain one line with an API key or token, and nothing else", path)
+	key := strings.TrimSpace(content)
+	if key == "" || strings.ContainsFunc(key, func(r rune) bool { return r <= ' ' || r > '~' }) {
+		return "", fmt.Errorf("%s must contain one line with an API key or token, and nothing else. Save it as UTF-8", path)
 	}
 	return key, nil
 }

@@ -41,22 +41,28 @@ func ConfigFromEnv() (Config, error) {
 	return c, err
 }
 
+const pemRule = "Save it as UTF-8, with each -----BEGIN and -----END on a line of its own, and not indented"
+
 func tlsFromEnv() (*tls.Config, error) {
 	config := &tls.Config{}
 	if path := os.Getenv("FASTQUEUE_CA_FILE"); path != "" {
-		pem, err := os.ReadFile(path)
+		pem, err := readASCII(path)
 		if err != nil {
 			return nil, fmt.Errorf("FASTQUEUE_CA_FILE: %w", err)
 		}
 		config.RootCAs = x509.NewCertPool()
-		if !config.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("FASTQUEUE_CA_FILE: %s has no certificate in PEM format", path)
+		if !config.RootCAs.AppendCertsFromPEM([]byte(pem)) {
+			return nil, fmt.Errorf("FASTQUEUE_CA_FILE: %s has no certificate in PEM format. %s", path, pemRule)
 		}
 	}
 	if path := os.Getenv("FASTQUEUE_CERT_FILE"); path != "" {
-		certificate, err := tls.LoadX509KeyPair(path, path)
+		pem, err := readASCII(path)
 		if err != nil {
-			return nil, fmt.Errorf("FASTQUEUE_CERT_FILE needs a certificate and its key: %w", err)
+			return nil, fmt.Errorf("FASTQUEUE_CERT_FILE: %w", err)
+		}
+		certificate, err := tls.X509KeyPair([]byte(pem), []byte(pem))
+		if err != nil {
+			return nil, fmt.Errorf("FASTQUEUE_CERT_FILE: %s needs a certificate and its unencrypted key: %w. %s", path, err, pemRule)
 		}
 		config.Certificates = []tls.Certificate{certificate}
 	}
