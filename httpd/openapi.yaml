@@ -1538,6 +1538,7 @@ paths:
         - `ChangeMessageVisibility` extends the lease of a message.
         - `PeekMessage` shows messages without receiving them, also those that are leased, delayed, dead or finished. It can
           wait for the end of a job.
+        - `SampleMessages` names the jobs that `check` replays before a deploy.
         - `SignalMessage` stores a signal in a job, and wakes the job if it waits for that name.
         - `StopMessage` rolls a job back, or cancels it in a way that its handler can catch.
         - `SendMessageBatch`, `DeleteMessageBatch`, `ReturnMessageBatch` and `ChangeMessageVisibilityBatch` do the same
@@ -1585,6 +1586,7 @@ paths:
                 - $ref: '#/components/schemas/ReturnMessage'
                 - $ref: '#/components/schemas/ReturnMessageBatch'
                 - $ref: '#/components/schemas/PeekMessage'
+                - $ref: '#/components/schemas/SampleMessages'
                 - $ref: '#/components/schemas/SignalMessage'
                 - $ref: '#/components/schemas/StopMessage'
               discriminator:
@@ -1600,6 +1602,7 @@ paths:
                   ReturnMessage: '#/components/schemas/ReturnMessage'
                   ReturnMessageBatch: '#/components/schemas/ReturnMessageBatch'
                   PeekMessage: '#/components/schemas/PeekMessage'
+                  SampleMessages: '#/components/schemas/SampleMessages'
                   SignalMessage: '#/components/schemas/SignalMessage'
                   StopMessage: '#/components/schemas/StopMessage'
             examples:
@@ -1654,6 +1657,9 @@ paths:
                 value:
                   Action: PeekMessage
                   Filter: {State: dead, Error: smtp_timeout}
+              SampleMessages:
+                summary: Choose the jobs for a check
+                value: {Action: SampleMessages, Size: 100}
               SignalMessage:
                 summary: Send a signal to a job
                 value: {Action: SignalMessage, MessageDeduplicationId: order-17, Name: approval, Value: '{"by": "ada"}'}
@@ -1686,6 +1692,7 @@ paths:
              job_changed, queue_full, receipt_superseded, set_expired, set_not_found, set_sealed, task_running, wrong_state]
         ReturnMessageBatch: {response: BatchResult, codes: [disk_low, message_too_long]}
         PeekMessage: {response: PeekedMessages, codes: [limit_reached, message_not_found]}
+        SampleMessages: {response: SampledMessages, codes: [limit_reached]}
         SignalMessage: {response: SignalledMessage, codes: [disk_low, idempotency_key_reused, job_changed, limit_reached, message_not_found, queue_full]}
         StopMessage:
           response: SignalledMessage
@@ -1706,6 +1713,7 @@ paths:
                   - $ref: '#/components/schemas/ReturnedMessage'
                   - $ref: '#/components/schemas/BatchResult'
                   - $ref: '#/components/schemas/PeekedMessages'
+                  - $ref: '#/components/schemas/SampledMessages'
                   - $ref: '#/components/schemas/SignalledMessage'
               examples:
                 SendMessage:
@@ -1733,6 +1741,8 @@ paths:
                   value: {State: delayed, Until: '2026-11-22T22:10:17Z'}
                 ReturnMessageBatch:
                   value: {Successful: [{Id: a, State: delayed, Until: '2026-11-22T22:10:17Z'}], Failed: []}
+                SampleMessages:
+                  value: {MessageIds: [00000000-0000-0000-0000-000000000007], Waiting: 1, Others: 0, Dead: 0}
                 PeekMessage:
                   value:
                     Messages:
@@ -4121,6 +4131,21 @@ components:
         MaxNumberOfMessages: {type: integer, minimum: 1, maximum: 1000, default: 100}
         After: {type: string, description: The `Next` of the previous response.}
         Explain: {type: boolean, description: 'For one message, without a wait: adds `Why` if it is ready or delayed.'}
+    SampleMessages:
+      type: object
+      additionalProperties: false
+      required: [Action]
+      properties:
+        Action: {type: string, enum: [SampleMessages]}
+        Size:
+          type: integer
+          minimum: 1
+          maximum: 2147483647
+          default: 100
+          description: |
+            How many waiting jobs to name, and how many other open jobs with steps. The sample grows beyond that to
+            include one job for each combination of a wait and a number of records.
+        After: {type: string, description: The `Next` of the previous response.}
     MessageFilter:
       type: object
       additionalProperties: false
@@ -4243,6 +4268,15 @@ components:
           description: |
             There may be more messages. Send this as `After` to get them. A request examines up to 10,000 messages, so
             `Messages` can be empty.
+    SampledMessages:
+      type: object
+      required: [MessageIds, Waiting, Others, Dead]
+      properties:
+        MessageIds: {type: array, items: {type: string}, description: The jobs that this response adds to the sample.}
+        Waiting: {type: integer, description: 'The waiting jobs that this request and the earlier ones have seen.'}
+        Others: {type: integer, description: 'Likewise, the other open jobs with steps.'}
+        Dead: {type: integer, description: 'Likewise, the dead jobs with steps, which are never in the sample.'}
+        Next: {type: string, description: 'There are more jobs. Send this as `After` to continue, even if the sample is full.'}
     FoundJobs:
       type: object
       required: [jobs]

@@ -128,6 +128,7 @@ var permissions = []permission{
 	{"PeekMessage", "receive q", `"MessageDeduplicationId":"k"`, allowed},
 	{"PeekMessage", "receive q", `"MessageDeduplicationId":"k","Ended":true`, allowed},
 	{"PeekMessage", "receive q", `"Filter":{"State":"finished"}`, allowed},
+	{"SampleMessages", "receive q", `"Size":1`, allowed},
 
 	{"GET /v1/stream", "", "", statuses{401, 401, 401, 401, 426, 426, 426}}, // each operation checks its right
 	{"GET /v1/history", "", "", known},

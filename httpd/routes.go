@@ -220,6 +220,7 @@ func actions() []action {
 		{"ReturnMessage", (*Server).returnMessage},
 		{"ReturnMessageBatch", (*Server).returnMessageBatch},
 		{"PeekMessage", (*Server).peekMessage},
+		{"SampleMessages", (*Server).sampleMessages},
 		{"SignalMessage", (*Server).signalMessage},
 		{"StopMessage", (*Server).stopMessage},
 	}

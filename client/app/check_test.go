@@ -2,15 +2,8 @@ package app_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"net/http"
-	"net/http/httptest"
-	"strings"
-	"sync"
 	"sync/atomic"
-	"testing"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -104,35 +97,4 @@ func testCheckOfASaga(s scene) {
 	payload = "new"
 	says(s, errorOf(a.Check(s.ctx)), `the payload "new", and the job has saved "old"`)
 	says(s, errorOf(s.app("saga").Check(s.ctx)), "saga.order: jobs wait in this queue")
-}
-
-// The node has 20,000 ready and as many leased jobs, in pages of 100.
-func TestCheckDoesNotReadTheWholeBacklog(t *testing.T) {
-	page := strings.Repeat(`{"MessageId":"1"},`, 99) + `{"MessageId":"1"}`
-	var mu sync.Mutex
-	pages := map[client.State]int{}
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var in struct{ Filter client.Filter }
-		_ = json.NewDecoder(r.Body).Decode(&in) // A GET has no body.
-		mu.Lock()
-		defer mu.Unlock()
-		w.Header().Set("Content-Type", "application/json")
-		switch state := in.Filter.State; {
-		case state != client.Ready && state != client.Leased, pages[state] == 200:
-			fmt.Fprint(w, `{"Messages":[],"queues":[]}`)
-		default:
-			pages[state]++
-			fmt.Fprintf(w, `{"Messages":[%s],"Next":"more"}`, page)
-		}
-	}))
-	t.Cleanup(node.Close)
-	c := must(client.New(client.Config{URLs: []string{node.URL}, APIKey: "key", Protocol: client.OnlyHTTP}))
-	t.Cleanup(c.Close)
-	a := app.New("shop")
-	app.Define[doc, doc](a, "order").Handle(echo)
-	a.Use(c)
-	equal(t, must(a.Check(t.Context())), 0)
-	mu.Lock()
-	equal(t, fmt.Sprint(pages), "map[leased:100 ready:100]")
-	mu.Unlock()
 }

@@ -58,6 +58,8 @@ var (
 	NeedsReplay func(peeked any) bool
 	// Replay returns what a handler does wrong with a client.Peeked, whose Queue must be set.
 	Replay func(ctx context.Context, peeked, handler any) error
+	// Post sends a request of a *client.Client that is safe to repeat. Every response of a node contains expect.
+	Post func(ctx context.Context, c any, path string, in, out any, expect string) error
 	// ReadOnly returns a copy of a *client.Client that rejects all writes.
 	ReadOnly func(any) any
 	// Mistake reports a likely mistake in the user's program. Only strict mode returns an error.

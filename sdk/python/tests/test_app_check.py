@@ -89,7 +89,7 @@ def test_check_finds_the_breaking_changes(fastqueue_client, tmp_path):
     before = [one.status() for one in handles]
 
     same, changed = check(0), check(1)
-    summary = "Checked 26 of 30 waiting jobs: 0 failed.\nNot checked: at least 1 jobs with steps that are retrying or dead.\n"
+    summary = "Checked 26 of 30 waiting jobs: 0 failed.\nNot checked: 1 other jobs with steps, which are dead or not in the sample.\n"
     assert (same.returncode, same.stdout, same.stderr) == (0, summary, "")
     assert (changed.returncode, changed.stderr) == (1, "") and "EFFECT" not in changed.stdout
     lines = dict(line.split(": ", 1) for line in changed.stdout.splitlines())

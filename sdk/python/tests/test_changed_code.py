@@ -15,7 +15,6 @@ from test_changed_waits import record
 from test_step_tries import FakeWorker
 
 from fastqueue import App, GiveUp, Job, RetryAfter, SignalTimeout, StepFailed, Stopped, testing
-from fastqueue._app import _check
 from fastqueue._engine._handler import Handling
 from fastqueue._engine._runners import waiting_in
 from fastqueue._steps import _change_guard
@@ -356,12 +355,3 @@ def test_check_applies_the_rule_to_open_jobs(fastqueue_client, tmp_path):
     assert not any("passes, but" in line for line in lines.values())
     assert set(lines) == {"shop.renamed", "shop.removed"} and 'code_changed: step "pay"' in lines["shop.renamed"]
     assert "Checked 2 other open jobs with steps: 1 failed." in done.stdout
-
-
-@pytest.mark.parametrize(("is_batch", "pages"), [(True, 0), (False, 1)])
-def test_check_does_not_page_through_a_backlog_without_steps(fastqueue_client, monkeypatch, is_batch, pages):
-    app, peeks, peek = App("shop"), [], _check._peek
-    mail = (app.batch(size=2, name="mail") if is_batch else app.job(name="mail"))(lambda job: None)
-    mail.send_many(range(2001))
-    monkeypatch.setattr(_check, "_peek", lambda job, **fields: peeks.append(fields) or peek(job, **fields))
-    assert _check._check_jobs(app, 100, None) and len(peeks) == pages

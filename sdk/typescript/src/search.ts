@@ -81,9 +81,8 @@ export async function* membersOf(http: Http, set: string, given: Map<string, Rea
   if (forbidden && !hasFound) throw forbidden;
 }
 
-/** @internal */
-export async function* peekAll(http: Http, queue: string, Filter: object, pageSize?: number): AsyncGenerator<Peeked> {
-  const body = { Action: "PeekMessage", Filter, MaxNumberOfMessages: pageSize, After: undefined as string | undefined };
+async function* peekAll(http: Http, queue: string, Filter: object): AsyncGenerator<Peeked> {
+  const body = { Action: "PeekMessage", Filter, After: undefined as string | undefined };
   const call = { method: "POST", path: pathOf("queue", queue), body, expect: "Messages", isRead: true } as const;
   do {
     const page = await http.call<{ Messages: Peeked[]; Next?: string }>(call);

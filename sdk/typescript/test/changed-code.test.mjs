@@ -1,7 +1,7 @@
 // A deploy that changes the code of a job which has records.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { test, vi } from "vitest";
+import { test } from "vitest";
 import { GiveUp, isFailure, RetryAfter, SignalTimeoutError } from "../dist/index.js";
 import { run, timedOut } from "../dist/testing.js";
 import { appWith, fail, nothing } from "./app-helpers.mjs";
@@ -184,18 +184,6 @@ test("check replays a retrying job, and runs nothing new", async ({ expect }) =>
   expect(await old.check()).toBe("Waiting jobs checked: 0, failed: 0.");
   await expect(version(code("pay")).check()).rejects.toThrow('would fail with code_changed: step "pay" is new');
   expect([heads > 1, tails]).toEqual([true, 1]);
-});
-
-test.for([
-  ["batch", 0],
-  ["job", 1],
-])("check does not page through a backlog without steps: %s", async ([kind, pages], { expect }) => {
-  const app = appWith();
-  const mail = app[kind]("mail", kind === "batch" ? { size: 2 } : {}, nothing);
-  await mail.sendMany(Array.from({ length: 2001 }, (_, data) => ({ data })));
-  const call = vi.spyOn(mail.queue.parts.connection.http, "call");
-  await app.check();
-  expect(call.mock.calls.filter(([{ body }]) => body?.Filter?.State === "ready")).toHaveLength(pages);
 });
 
 test("check accepts the guards with job.has", async ({ expect }) => {

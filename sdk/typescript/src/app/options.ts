@@ -85,6 +85,6 @@ export interface AppWorkOptions extends Omit<WorkerOptions, "edition"> {
 }
 
 export interface AppCheckOptions extends Pick<WorkerOptions, "middleware"> {
-  /** How many waiting jobs of each type are replayed, and how many other open jobs with steps. Default: 100. */
+  /** How many waiting jobs of each type are replayed, and how many others with steps, but at least one for each wait. Default: 100. */
   sample?: number | undefined;
 }

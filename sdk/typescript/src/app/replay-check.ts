@@ -9,22 +9,21 @@ import { functionOf } from "../module.js";
 import { dryRun } from "../net/dry-run.js";
 import { type Http, pathOf } from "../net/http.js";
 import { clusterLevel, type Pushed } from "../run-protocol.js";
-import { peekAll } from "../search.js";
 import { checked } from "./checks.js";
 import { type Declarations, Deployment } from "./deployment.js";
 import type { AppCheckOptions } from "./options.js";
 import { describeWait, findChangedCode, Replay } from "./replay.js";
 
-/** The waiting jobs of a queue among which the sample is chosen, unless the sample is larger. */
-const maxListed = 10_000;
-const pageSize = 1000;
 const advice = "Keep the old steps and waits for these jobs, guard a new one with job.has, or use a new job name.";
 const openStates = ["delayed", "leased", "ready"];
 
-/** The jobs with steps that do not wait. */
-interface Others {
-  ids: string[];
-  unchecked: number;
+/** The response to SampleMessages. */
+interface Sample {
+  MessageIds: string[];
+  /** The number of open jobs with steps that do not wait. */
+  Others: number;
+  Dead: number;
+  Next?: string;
 }
 
 interface Findings {
@@ -45,18 +44,18 @@ export async function checkApp(declared: Declarations, options: AppCheckOptions)
     const handler = wrap(await functionOf<Task["handler"]>(job.requireHandler()), await functionOf<Middleware | undefined>(middleware));
     const task = { ...job.parts, handler, context: dryRun(() => new AsyncResource("fastqueue.check")) };
     const { http } = job.queue.parts.connection;
-    const waiting = (await sampleOf(http, job.name, sample).catch(ignoreMissing)) ?? [];
-    // A batch has no steps.
-    const search = job.batch ? undefined : listOthers(http, job.name, sample, waiting.length > 0);
-    const others = (await search?.catch(ignoreMissing)) ?? { ids: [], unchecked: 0 };
-    unchecked += others.unchecked;
-    for (const MessageId of new Set([...waiting, ...others.ids])) {
+    const chosen = await sampleOf(http, job.name, sample).catch(ignoreMissing);
+    if (!chosen) continue;
+    unchecked += chosen.Others + chosen.Dead;
+    for (const MessageId of chosen.MessageIds) {
       const body = { Action: "PeekMessage", MessageId };
       const call = { method: "POST", path: pathOf("queue", job.name), body, expect: "Messages", isRead: true } as const;
       const peeked = (await http.call<{ Messages: Peeked[] }>(call).catch(ignoreMissing))?.Messages[0];
       if (!peeked || !openStates.includes(peeked.State)) continue; // it has ended since the list was read
+      if (job.batch && !peeked.Waiting) continue; // a batch has no steps
       const delivery = () => deliveryOf(peeked);
       if (peeked.Waiting) count++;
+      else unchecked--;
       const found: Findings = peeked.Waiting
         ? await checkWaiting(task, delivery, peeked.Waiting)
         : { changedCode: await findChangedCode(task, delivery()) };
@@ -92,44 +91,15 @@ async function checkWaiting(task: Task, delivery: () => Pushed, waiting: NonNull
   return { changedCode, unreached: replay.unreached("step", "call") };
 }
 
-/** Returns IDs from each wait in turn, so that a crowded wait does not hide a rare one. */
-async function sampleOf(http: Http, queue: string, size: number): Promise<string[]> {
-  const counts = new Map<string, number>();
-  const jobs = [];
-  for await (const { MessageId, Waiting } of peekAll(http, queue, { State: "delayed" })) {
-    if (!Waiting) continue;
-    const rank = counts.get(describeWait(Waiting)) ?? 0;
-    counts.set(describeWait(Waiting), rank + 1);
-    jobs.push({ MessageId, rank });
-    if (jobs.length >= Math.max(maxListed, size)) break;
-  }
-  jobs.sort((a, b) => a.rank - b.rank);
-  return jobs.slice(0, size).map((job) => job.MessageId);
-}
-
-/**
- * Samples the open jobs that have steps, but no wait to compare, from each number of records in turn.
- * It counts the rest and the dead ones. Most job types have no steps, so until it has seen a job
- * with a wait or a record, it reads one page of each state.
- */
-async function listOthers(http: Http, queue: string, size: number, hasWaits: boolean): Promise<Others> {
-  const counts = new Map<number, number>();
-  const jobs = [];
-  let dead = 0;
-  for (const State of [...openStates, "dead"]) {
-    let listed = 0;
-    for await (const { MessageId, StepCount, Waiting } of peekAll(http, queue, { State }, pageSize)) {
-      if (StepCount && !Waiting) {
-        const rank = counts.get(StepCount) ?? 0;
-        if (State === "dead") dead++;
-        else jobs.push({ MessageId, rank });
-        counts.set(StepCount, rank + 1);
-      }
-      if (++listed >= (hasWaits || counts.size > 0 ? maxListed : pageSize)) break;
-    }
-  }
-  jobs.sort((a, b) => a.rank - b.rank);
-  return { ids: jobs.slice(0, size).map((job) => job.MessageId), unchecked: dead + Math.max(0, jobs.length - size) };
+/** Asks the node which jobs to replay. */
+async function sampleOf(http: Http, queue: string, Size: number): Promise<Sample> {
+  let sample: Sample = { MessageIds: [], Others: 0, Dead: 0 };
+  do {
+    const body = { Action: "SampleMessages", Size, After: sample.Next };
+    const page = await http.call<Sample>({ method: "POST", path: pathOf("queue", queue), body, expect: "MessageIds", isRead: true });
+    sample = { ...page, MessageIds: sample.MessageIds.concat(page.MessageIds) };
+  } while (sample.Next);
+  return sample;
 }
 
 function deliveryOf(job: Peeked): Pushed {

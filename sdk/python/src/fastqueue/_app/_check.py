@@ -3,10 +3,7 @@
 import asyncio
 import os
 import threading
-from collections import defaultdict
-from collections.abc import Hashable, Iterable, Iterator
 from contextlib import suppress
-from itertools import zip_longest
 from typing import Any
 
 from .._engine._handler import Wait
@@ -20,8 +17,6 @@ from ._declared import JobType
 from ._replay import MAX_HOLD_SECONDS, replay
 from ._setup import Setup
 
-_MAX_PAGES = 100  # of 1,000 delayed jobs, for each queue
-_MAX_OTHER_PAGES = 10  # for each state, in the search for jobs that do not wait
 _MAX_REPLAY_SECONDS = 30
 _NO_JOB = "00000000-0000-0000-0000-000000000000"
 
@@ -39,59 +34,23 @@ def drop_writes() -> None:
     Api.instead_of_write = respond
 
 
-def _peek(job: JobType[Any, Any], **fields: Any) -> Any:
-    fields["Action"] = "PeekMessage"
-    return job._api.run(job._api.request("POST", f"/v1/queue/{job.name}", fields, effect="none", expect="Messages"))
+def _read(job: JobType[Any, Any], action: str, expect: str, **fields: Any) -> Any:
+    fields["Action"] = action
+    return job._api.run(job._api.request("POST", f"/v1/queue/{job.name}", fields, effect="none", expect=expect))
 
 
-def _sample(job: JobType[Any, Any], size: int) -> Iterator[dict[str, Any]]:
-    """Takes a job from each wait in turn, so that a rare wait is checked, too."""
-    by_wait: dict[tuple[str, ...], list[str]] = defaultdict(list)
-    after: dict[str, str] = {}
-    for _ in range(_MAX_PAGES):
-        page = _peek(job, Filter={"State": "delayed"}, MaxNumberOfMessages=1000, **after)
-        for one in page["Messages"]:
-            if wait := one.get("Waiting"):
-                by_wait[wait["Kind"], wait["Name"], *wait.get("OtherNames", ())].append(one["MessageId"])
-        if "Next" not in page:
-            break
-        after = {"After": page["Next"]}
-    else:
-        print(f"{job.name}: the queue is long, so the sample comes only from its first delayed jobs.")
-    return (one for one in _in_turns(job, by_wait.values(), size) if "Waiting" in one)
-
-
-def _sample_of_others(job: JobType[Any, Any], queue: dict[str, Any], size: int) -> list[dict[str, Any]]:
-    """Takes open jobs that have records and do not wait. Those with as many records are probably at the same step.
-
-    Most job types have no steps, so until it has seen a job with a wait or a record, it reads one page of each state.
-    """
-    by_place: dict[Hashable, list[str]] = defaultdict(list)
-    for state in (state for state in ("delayed", "leased", "ready") if queue.get(state)):
-        after: dict[str, str] = {}
-        for _ in range(_MAX_OTHER_PAGES):
-            page = _peek(job, Filter={"State": state}, MaxNumberOfMessages=1000, **after)
-            for one in page["Messages"]:
-                if one.get("StepCount") and "Waiting" not in one:
-                    by_place[state, one["StepCount"]].append(one["MessageId"])
-            if "Next" not in page or not (by_place or queue.get("waiting")):
-                break
-            after = {"After": page["Next"]}
-    return [one for one in _in_turns(job, by_place.values(), size) if "Waiting" not in one and "Finished" not in one]
-
-
-def _in_turns(job: JobType[Any, Any], lists: Iterable[list[str]], size: int) -> Iterator[dict[str, Any]]:
-    turns = zip_longest(*(ids[:size] for ids in lists))
-    for id in [id for turn in turns for id in turn if id][:size]:
+def _sample(job: JobType[Any, Any], size: int) -> tuple[list[dict[str, Any]], int]:
+    """Returns the jobs that the node chooses, and how many jobs with steps do not wait or are dead."""
+    page = _read(job, "SampleMessages", "MessageIds", Size=size)
+    ids = page["MessageIds"]
+    while "Next" in page:
+        page = _read(job, "SampleMessages", "MessageIds", Size=size, After=page["Next"])
+        ids += page["MessageIds"]
+    jobs = []
+    for id in ids:
         with suppress(NotFoundError):  # the job may have gone on meanwhile
-            yield from _peek(job, MessageId=id)["Messages"]
-
-
-def _count_unchecked(job: JobType[Any, Any], queue: dict[str, Any], others: list[dict[str, Any]]) -> int:
-    """Counts the retrying and dead jobs with steps outside the sample, in one page of each."""
-    states, checked = [state for state in ("delayed", "dead") if queue.get(state)], {one["MessageId"] for one in others}
-    pages = (_peek(job, Filter={"State": state}, MaxNumberOfMessages=1000)["Messages"] for state in states)
-    return sum(1 for page in pages for one in page if one.get("StepCount") and "Waiting" not in one and one["MessageId"] not in checked)
+            jobs += _read(job, "PeekMessage", "Messages", MessageId=id)["Messages"]
+    return [one for one in jobs if "Finished" not in one], page["Others"] + page["Dead"]
 
 
 def _time_limit(peeked: dict[str, Any]) -> int:
@@ -142,20 +101,23 @@ def _check_jobs(app: App, size: int, wait: Wait) -> bool:
             print(f"{job.name}: the cluster has no such queue yet.")
             continue
         waiting += queue.get("waiting", 0)
-        for peeked in _sample(job, size) if queue.get("waiting") else ():
-            checked += 1
-            failed += not _passes(job, queue, peeked, wait)
-        sample = [] if "batch" in job._given else _sample_of_others(job, queue, size)
-        others += [(job, queue, peeked) for peeked in sample]
-        unchecked += _count_unchecked(job, queue, sample)
+        sample, not_waiting = _sample(job, size)
+        unchecked += not_waiting
+        for peeked in sample:
+            if "Waiting" in peeked:
+                checked += 1
+                failed += not _passes(job, queue, peeked, wait)
+            elif "batch" not in job._given:
+                others.append((job, queue, peeked))
+                unchecked -= 1
     for left in app._api().run(Setup(app, app._api()).undeclared()):
         if count := left.get("waiting", 0):
             checked, failed, waiting = checked + count, failed + count, waiting + count
             print(f"{left['name']}: no function handles its {count} waiting jobs. Keep the declaration until they have ended.")
     print(f"Checked {checked} of {waiting} waiting jobs: {failed} failed.")
     failed += _check_others(others, wait)
-    if unchecked:
-        print(f"Not checked: at least {unchecked} jobs with steps that are retrying or dead.")
+    if unchecked > 0:
+        print(f"Not checked: {unchecked} other jobs with steps, which are dead or not in the sample.")
     return not failed
 
 

@@ -35,7 +35,8 @@ public final class DeployCheck implements AutoCloseable {
    * Replays jobs with the handlers of a worker, which needs no start. It needs the receive
    * permission, and returns false if the code would break a job.
    *
-   * @param sample the most waiting jobs of each queue, and as many other open ones
+   * @param sample how many waiting jobs of each queue to replay, and how many other open ones. The
+   *     node adds jobs until each wait has one
    */
   public boolean passes(Worker worker, int sample) {
     Checks.range("The sample", sample, 1, 100_000);

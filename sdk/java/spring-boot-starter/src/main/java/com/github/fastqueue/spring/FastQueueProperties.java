@@ -78,7 +78,7 @@ public record FastQueueProperties(
    * Settings for the check before a deploy.
    *
    * @param enabled Whether to replay open jobs against the listeners and exit, instead of starting.
-   * @param sample Most waiting jobs of each listener to replay, and as many other open ones.
+   * @param sample Waiting jobs of each listener to replay, and as many other open ones.
    */
   public record Check(boolean enabled, @DefaultValue("100") int sample) {}
 }

@@ -1,0 +1,73 @@
+package httpd
+
+import (
+	"context"
+	"math"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/sample"
+)
+
+const (
+	defaultSample = 100
+	samplePages   = 10 // that one request reads, so that it ends long before a client's timeout
+)
+
+// sampleRequest is the JSON of SampleMessages.
+type sampleRequest struct {
+	Action string         `json:"Action"`
+	Size   decode.Integer `json:"Size"`
+	After  string         `json:"After"`
+}
+
+// sampledMessages is the response to SampleMessages.
+type sampledMessages struct {
+	IDs     []string `json:"MessageIds"`
+	Waiting int64    `json:"Waiting"`
+	Others  int64    `json:"Others"`
+	Dead    int64    `json:"Dead"`
+	Next    string   `json:"Next,omitempty"`
+}
+
+// sampleMessages names the jobs that a check replays before a deploy.
+func (s *Server) sampleMessages(_ context.Context, r *request) (any, error) {
+	var in sampleRequest
+	if err := decode.Strict(r.body, &in); err != nil {
+		return nil, err
+	}
+	size, err := in.Size.Between("Size", 1, math.MaxInt32, defaultSample)
+	if err != nil {
+		return nil, err
+	}
+	chosen, err := sample.New(size, in.After)
+	if err != nil {
+		return nil, apierror.Invalid("After", "be the Next of an earlier response")
+	}
+	if err := s.beginPoll(r); err != nil {
+		return nil, err
+	}
+	defer s.polls.Release(r.caller.ID, 1)
+	for range samplePages {
+		query := &fsmpb.PeekMessages{Queue: r.queue, Limit: fsm.MaxPeekExamined, After: chosen.After}
+		page, err := s.peek(r.ctx, &r.caller, &fsmpb.Query{Op: &fsmpb.Query_PeekMessages{PeekMessages: query}})
+		if err != nil {
+			return nil, err
+		}
+		for _, job := range page.GetMessages() {
+			chosen.Add(job)
+		}
+		chosen.After = page.GetNext()
+		if chosen.After == nil {
+			break
+		}
+	}
+	out := sampledMessages{Waiting: chosen.Waiting.Seen, Others: chosen.Others.Seen, Dead: chosen.Dead}
+	for _, number := range chosen.Fill() {
+		out.IDs = append(out.IDs, fsm.MessageID(number))
+	}
+	out.Next, err = chosen.Cursor()
+	return out, err
+}
