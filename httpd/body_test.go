@@ -37,6 +37,8 @@ func TestBodyLimitOfEachRoute(t *testing.T) {
 		limit := wire.MaxSmallBodyBytes
 		if rt.access == public {
 			limit = wire.MaxPublicBodyBytes
+		} else if rt.path == deploymentsPath {
+			limit = wire.MaxBodyBytes
 		}
 		for _, length := range []int64{-1, 0} { // chunked, and with a Content-Length
 			for size, rejected := range map[int]bool{limit: false, limit + 1: true} {

@@ -1,6 +1,7 @@
 package httpd
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -9,15 +10,18 @@ import (
 	"github.com/fastqueue/fastqueue/httpd/console"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/plan"
 )
 
 // The functions of this file check the JSON of requests without a node, so that "fastqueue apply" can reject a file before its
 // first change. An error is the sentence of the API. If it is about one field, it begins with the name of the field.
 
-// CheckQueue checks the JSON that creates a queue.
-func CheckQueue(body []byte) error {
-	_, err := settingsIn(body)
-	return sentenceOf(err)
+// CheckQueue checks the declaration of a queue.
+func CheckQueue(q *plan.Queue) error { return sentenceOf(checkDeclared(q)) }
+
+func checkDeclared(q *plan.Queue) error {
+	_, err := settingsIn(jsonOf(q.Fields()))
+	return cmp.Or(q.Check(), err)
 }
 
 func settingsIn(body []byte) (*fsmpb.QueueSettings, error) {

@@ -1003,6 +1003,41 @@ paths:
         '404': {$ref: '#/components/responses/QueueNotFound'}
         default: {$ref: '#/components/responses/Error'}
 
+  /v1/deployments:
+    post:
+      operationId: deploy
+      tags: [Queues]
+      summary: Make queues and schedules match their declarations
+      description: |
+        The libraries send what a program declares. The node checks all declarations, and then makes the changes as separate
+        commands, each with the rights of the caller. After an error or a lost response, repeat the request to finish them.
+        Of two requests at once, the one that ends last leaves all its declarations.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/Declarations'}
+            example: {mode: sync, app: shop/python, queues: [{name: shop.mail, app: shop/python, max_per_second: 5}]}
+      responses:
+        '200':
+          description: What has changed, and what still differs.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Deployment'}
+              example: {changes: [create queue shop.mail], notes: [], ready: [shop.mail], undeclared: []}
+        '400': {$ref: '#/components/responses/InvalidRequest'}
+        '401': {$ref: '#/components/responses/Unauthenticated'}
+        '404': {$ref: '#/components/responses/QueueNotFound'}
+        '409':
+          description: |
+            - `queue_exists`: A queue is of another kind, belongs to a self-registered user, or lacks a subscription in the mode `create`.
+            - `schedule_exists`: A schedule of another queue has this name.
+            - `confirmation_needed`: A setting would delete waiting jobs. Or a `sync` would add one job type, and abandon another that has open jobs.
+            - `limit_reached`: The cluster or a quota has no room for another queue, subscription or schedule.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        '507': {$ref: '#/components/responses/DiskLow'}
+        default: {$ref: '#/components/responses/Error'}
+
   /v1/quotas:
     get:
       operationId: listQuotas
@@ -2459,7 +2494,7 @@ components:
         - `https_required` (403): Other machines must use HTTPS.
         - `certificate_required` (403): Other machines need a client certificate.
         - `upgrade_unfinished` (409): This feature starts one hour after the last node was upgraded. `detail` names the time.
-        - `body_too_large` (413): The body has more than 8 MiB (messages), 64 KiB (other requests) or 8 KiB (requests
+        - `body_too_large` (413): The body has more than 8 MiB (messages and declarations), 64 KiB (other requests) or 8 KiB (requests
           without credentials).
         - `unsupported_encoding` (415): The body is compressed. Send it without `Content-Encoding`.
         - `internal` (500): The node has a problem. Its log has the reason under the `request_id`.
@@ -2794,6 +2829,7 @@ components:
           type: string
           pattern: '^[A-Za-z0-9_-][A-Za-z0-9._-]{0,79}$'
           description: 1 to 80 letters, digits, `-`, `_` and `.`. The first one cannot be a dot.
+        defaults: {$ref: '#/components/schemas/Defaults'}
         # openapi_requests: begin. Generated from scripts/settings. DO NOT EDIT.
         <<: &settings
           max_length: {$ref: '#/components/schemas/MaxLength'}
@@ -4890,6 +4926,79 @@ components:
         status: {type: string, enum: [ready, not ready]}
         reasons: {type: array, description: Why the node is not ready., items: {type: string}}
 
+    Defaults:
+      type: string
+      enum: [client, job]
+      description: >-
+        Gives a queue the defaults of the libraries: `max_length` 1,000,000, `max_attempts` 20 and a `max_retry_delay` of an hour.
+        `job` adds a `keep_finished` of a day. It has no effect on topics, limiters and temporary queues.
+    AppName:
+      type: string
+      pattern: '^[^/]+/[^/]+$'
+      description: The name of an App and the language of this part of it, such as `shop/python`.
+    Declarations:
+      type: object
+      additionalProperties: false
+      required: [mode]
+      properties:
+        mode:
+          type: string
+          enum: [create, send, work, sync, prune, plan]
+          description: >-
+            `create` creates missing queues. `send` also adds subscriptions. `work` also adds schedules, and limits that a queue of an App
+            has never had. `sync` also changes what is declared. `prune` also resets and stops what is no longer declared.
+            `plan` lists what `sync` would do, and changes nothing.
+        app: {$ref: '#/components/schemas/AppName'}
+        queues:
+          type: array
+          description: The declared queues, topics and limiters, in any order.
+          items: {$ref: '#/components/schemas/DeclaredQueue'}
+        schedules:
+          type: array
+          description: The declared schedules.
+          items: {$ref: '#/components/schemas/NewSchedule'}
+        remote:
+          type: array
+          description: Queues that the program uses, and that another one declares.
+          items: {$ref: '#/components/schemas/QueueName'}
+        needs:
+          type: array
+          description: >-
+            For `send`, the queues that the caller is about to send to. For `work`, those that it runs. A problem with a queue that these
+            do not depend on is only a note.
+          items: {type: string}
+        skip_schedules: {type: boolean, default: false, description: 'If `true`, no schedule is created or changed.'}
+    DeclaredQueue:
+      type: object
+      required: [name]
+      description: The fields that create a queue, as far as the program declares them.
+      properties:
+        name: {$ref: '#/components/schemas/QueueName'}
+        app: {$ref: '#/components/schemas/AppName'}
+        defaults: {$ref: '#/components/schemas/Defaults'}
+        if_exists:
+          type: string
+          enum: [ignore, replace, update, once, signal]
+          description: The option of a job type. With `once`, the default of `deduplication_window` is a day.
+      additionalProperties: true
+    Deployment:
+      type: object
+      additionalProperties: false
+      required: [changes, notes, ready, undeclared]
+      properties:
+        changes: {type: array, items: {type: string}, description: A line for each change.}
+        notes: {type: array, items: {type: string}, description: Sentences about differences and problems that remain.}
+        ready: {type: array, items: {type: string}, description: The declared queues that need no further request before a send.}
+        undeclared:
+          type: array
+          description: The job types of the App that the request does not declare. It is empty for `create` and `send`.
+          items:
+            type: object
+            additionalProperties: false
+            required: [name, open_jobs]
+            properties:
+              name: {$ref: '#/components/schemas/QueueName'}
+              open_jobs: {type: integer, description: The jobs that are neither finished nor dead.}
     NewSchedule:
       type: object
       additionalProperties: false

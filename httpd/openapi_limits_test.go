@@ -44,7 +44,7 @@ func TestLimitsInSentences(t *testing.T) {
 		"A text of up to 1 KiB":                                          fsm.MaxProgressBytes == 1<<10,
 		"For one message, from 0 to 20":                                  fsm.MaxWait == 20*time.Second,
 		"can have 16 KiB together":                                       fsm.MaxSetBytes == 16<<10,
-		"more than 8 MiB (messages)":                                     wire.MaxBodyBytes == 8<<20,
+		"more than 8 MiB (messages and declarations)":                    wire.MaxBodyBytes == 8<<20,
 		"64 KiB (other requests) or 8 KiB (requests without credentials": wire.MaxSmallBodyBytes == 64<<10 && wire.MaxPublicBodyBytes == 8<<10,
 	} {
 		if !ok || !strings.Contains(text, sentence) {

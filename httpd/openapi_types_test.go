@@ -11,6 +11,7 @@ import (
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
+	"github.com/fastqueue/fastqueue/httpd/plan"
 )
 
 // requestTypes are the Go types of the documented requests, by schema.
@@ -27,7 +28,8 @@ var requestTypes = map[string]any{
 	"ReturnMessage": wire.ReturnRequest{}, "ReturnMessageBatch": wire.BatchOf[wire.ReturnEntry]{}, "ReturnEntry": wire.ReturnEntry{}, "NewSet": newSet{},
 	"NewIssuer": newIssuer{}, "SavedStep": wire.SavedStep{}, "Wait": wire.JobWait{}, "Child": wire.SendFields{}, "SignalMessage": wire.SignalRequest{},
 	"NewTry": wire.NewTry{}, "StopMessage": wire.StopRequest{}, "Restart": wire.Restart{}, "QuotaChange": quotaChange{},
-	"PauseRequest": wire.PauseRequest{},
+	"PauseRequest": wire.PauseRequest{}, "Declarations": plan.Declarations{},
+	"DeclaredQueue": object{{"name", ""}, {"app", ""}, {"defaults", ""}, {"if_exists", ""}}.target(), // the other fields are those of NewQueue
 }
 
 // responseTypes are the Go types of the documented responses, by schema.
@@ -49,7 +51,7 @@ var responseTypes = map[string]any{
 	"Step": wire.StepView{}, "Waiting": wire.WaitingView{}, "Parent": wire.ParentView{}, "SignalledMessage": signalledMessage{},
 	"Try": wire.TryView{}, "JobWarning": wire.Warning{}, "Stop": wire.StopView{}, "Rollback": wire.RollbackView{},
 	"JobPause": wire.JobPause{}, "Compensated": wire.CompensatedView{}, "Why": wire.Why{},
-	"LimiterState": limiterView{}, "LimiterMember": limiterMemberView{},
+	"LimiterState": limiterView{}, "LimiterMember": limiterMemberView{}, "Deployment": deploymentView{},
 }
 
 // detailsType returns a struct with the fields of queueDetails. Those that not every queue has are optional.

@@ -11,6 +11,7 @@ import (
 	"github.com/fastqueue/fastqueue/httpd/console"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/plan"
 )
 
 // queueSettings are the settings in a request.
@@ -95,12 +96,12 @@ func (q *queueSettings) put(command proto.Message, isNew bool) error {
 
 // newQueue is a request to create a queue.
 type newQueue struct {
-	name string
+	name, defaults string
 	queueSettings
 }
 
 func (q *newQueue) object() object {
-	return append(q.queueSettings.object(), member{"name", &q.name})
+	return append(q.queueSettings.object(), member{"name", &q.name}, member{"defaults", &q.defaults})
 }
 
 // settings checks the request and returns the settings of the queue.
@@ -112,11 +113,25 @@ func (q *newQueue) settings() (*fsmpb.QueueSettings, error) {
 		return nil, apierror.Invalid("limiter", "not be combined with topic, because a queue cannot be both. "+
 			"To limit the subscribers of a topic, create a separate limiter, and name it in their limited_by")
 	}
+	if err := q.addDefaults(); err != nil {
+		return nil, err
+	}
 	s := &fsmpb.QueueSettings{Tags: q.tags, SqsAttributes: q.sqsAttributes.withValues(), Topics: q.topicList().GetNames()}
 	replace(&s.DeadLetterQueue, q.deadLetterQueue)
 	replace(&s.OnDead, q.onDead)
 	replace(&s.LimitedBy, q.limitedBy)
 	return s, q.put(s, true)
+}
+
+// addDefaults fills in the defaults of a library.
+func (q *newQueue) addDefaults() error {
+	given := func(name string) int64 { return q.given(fsm.QueueSettingOf(name)).Value }
+	for name, value := range plan.Defaults(q.defaults, "", given) {
+		if !q.numbers[name].Given {
+			*q.numbers[name] = decode.Integer{Given: true, Valid: true, Value: value}
+		}
+	}
+	return plan.CheckDefaults(q.defaults)
 }
 
 // queueChange is a request to change the settings.

@@ -231,7 +231,7 @@ func maxBodyOf(rt *route, r *request) int64 {
 	switch {
 	case r.caller.ID == 0:
 		return wire.MaxPublicBodyBytes
-	case rt.path == messagePath, rt.path == sqsPath, rt.access == browser:
+	case rt.path == messagePath, rt.path == sqsPath, rt.path == deploymentsPath, rt.access == browser:
 		return wire.MaxBodyBytes
 	}
 	return wire.MaxSmallBodyBytes

@@ -76,6 +76,7 @@ var permissions = []permission{
 	{"DELETE /v1/queues/:name/if-empty", "manage q", "", notEmpty},
 	{"DELETE /v1/queues/:name/if-unused", "manage q", "", notEmpty},
 	{"POST /v1/queues/:name/purge", "manage q", "", allowed},
+	{"POST /v1/deployments", "manage q", `{"mode":"sync","queues":[{"name":"q","max_attempts":7}]}`, allowed},
 	{"GET /v1/queues/:name/groups", "look q", "", allowed},
 	{"GET /v1/queues/:name/workers", "look q", "", allowed},
 	{"GET /v1/workers", "look q", "", known},

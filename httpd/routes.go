@@ -92,6 +92,8 @@ func routes() []route {
 		{http.MethodGet, "/v1/jobs", user, read, http.StatusOK, (*Server).findJobs},
 		{http.MethodGet, "/v1/history", user, read, http.StatusOK, (*Server).showHistory},
 
+		{http.MethodPost, deploymentsPath, user, write, http.StatusOK, (*Server).deploy},
+
 		{http.MethodGet, "/v1/quotas", user, read, http.StatusOK, (*Server).listQuotas},
 		{http.MethodPatch, "/v1/quotas/:prefix", admin, write, http.StatusOK, (*Server).putQuota},
 		{http.MethodDelete, "/v1/quotas/:prefix", admin, write, http.StatusNoContent, (*Server).deleteQuota},

@@ -4,6 +4,8 @@
 // Only Plan.Apply changes something. No state is kept between runs, so another run finishes one that has failed.
 // Before the first change, all entries are checked with the rules of the API (httpd/check.go).
 //
+// Queues and schedules are planned by httpd/plan, as for the libraries (declared.go).
+//
 // Each section of a file is a kind, with a Go file of its own and a line in kinds. Its fields are the source for reading,
 // comparing, Export and Schema.
 //

@@ -12,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/httpd/plan"
 )
 
 // exporter is what kinds use to write a file.
@@ -93,7 +94,7 @@ func fieldsNode(fields []field, o object) *yaml.Node {
 				value.Content = append(value.Content, fieldsNode(f.fields, inner))
 			}
 		case seconds:
-			value = node(inUnits(o.number(f.name)))
+			value = node(plan.InUnits(o.number(f.name)))
 		case sizeLimit:
 			value = node(f.shown(o))
 		default:

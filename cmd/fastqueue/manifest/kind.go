@@ -11,6 +11,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/httpd/plan"
 )
 
 // kinds are the sections of a file. Apply creates and changes them in this order, and deletes in the opposite one.
@@ -37,7 +38,7 @@ type kind struct {
 	list func(context.Context, *client.Client) ([]object, error)
 	// check checks an entry by itself. Its error is a sentence that can begin with the name of a field.
 	check func(*entry) error
-	// plan adds the steps for an entry, or reports a problem.
+	// plan adds the steps for an entry, or reports a problem. The steps of queues and schedules come from planDeclared.
 	plan func(*planner, *entry)
 	// prune adds the step for something that the file does not have, unless it must stay.
 	prune func(*planner, object)
@@ -213,7 +214,7 @@ func (f field) sameInner(a, b object) bool {
 func (f field) shown(o object) string {
 	v := f.of(o)
 	if f.form == seconds {
-		return fmt.Sprint(inUnits(v.(int64)))
+		return fmt.Sprint(plan.InUnits(v.(int64)))
 	}
 	if f.form == sizeLimit {
 		return exactSize(v.(int64))
@@ -257,19 +258,6 @@ func (f field) listDifferences(have, want []object) (lines []string) {
 		return []string{f.name + ": the order changes"}
 	}
 	return lines
-}
-
-// inUnits returns seconds in the largest unit that gives a whole number.
-func inUnits(n int64) any {
-	for _, unit := range []struct {
-		seconds int64
-		symbol  string
-	}{{86_400, "d"}, {3_600, "h"}, {60, "m"}, {1, "s"}} {
-		if n > 0 && n%unit.seconds == 0 {
-			return fmt.Sprint(n/unit.seconds, unit.symbol)
-		}
-	}
-	return n
 }
 
 // exactSize returns bytes in the unit that gives the shortest whole number, such as 5GiB or 5GB.

@@ -26,6 +26,7 @@ type Change struct {
 // step makes a change. Steps with the same phase and wave run at the same time.
 type step struct {
 	Change
+	isQuiet               bool // it changes only what the planner records
 	phase, wave, parallel int
 	do                    func(context.Context) error
 }
@@ -110,6 +111,7 @@ type planner struct {
 	members     map[string]int64 // how many of them use a limiter
 
 	forecast *quotaForecast
+	changes  map[*entry]object // the fields that planDeclared will write
 
 	secrets map[string]string // names of API keys by their fingerprints
 	needed  map[string]string // queues that something sends to after the run, and why
@@ -152,6 +154,7 @@ func (f *File) Plan(ctx context.Context, api *client.Client, options Options) (*
 	}
 	p.forecast = forecastQuotas(p)
 	p.checkQuotas(p.forecast)
+	p.planDeclared()
 	for _, k := range kinds {
 		if f.byName[k] != nil && c.mayRead(k) {
 			p.compare(k)
@@ -184,7 +187,7 @@ func (p *planner) add(action, name string, details []string, wave int, do func(c
 	if action == "delete" {
 		phase = 2*len(kinds) - phase
 	}
-	p.plan.steps = append(p.plan.steps, step{Change{action, p.kind.noun, name, details}, phase, wave, p.kind.parallel, do})
+	p.plan.steps = append(p.plan.steps, step{Change{action, p.kind.noun, name, details}, false, phase, wave, p.kind.parallel, do})
 }
 
 // remove adds a step that deletes. It succeeds if the error has the code gone.
@@ -209,18 +212,6 @@ func (p *planner) require(at position, verb fsmpb.Verb, queue string) bool {
 		p.problems.add(at, "this needs the right %q, which the caller does not have", fsm.RightText(&fsmpb.Right{Verb: verb, Pattern: queue}))
 	}
 	return p.may(verb, queue)
-}
-
-// pause adds the field paused to changes. A file can pause, but only an operator resumes.
-func (p *planner) pause(e *entry, have, changes object, lines []string) []string {
-	switch {
-	case e.on("paused") && !have.on("paused"):
-		changes["paused"] = true
-		return append(lines, "paused: false -> true")
-	case !e.on("paused") && have.on("paused"):
-		p.note(e.name, "stays paused. To continue: fastqueue %s resume %s", p.kind.noun, e.name)
-	}
-	return lines
 }
 
 func hasCode(err error, codes ...string) bool {
@@ -248,7 +239,9 @@ func unless(err error, code string) error {
 func (p *Plan) Changes() []Change {
 	all := []Change{}
 	for _, s := range p.steps {
-		all = append(all, s.Change)
+		if !s.isQuiet {
+			all = append(all, s.Change)
+		}
 	}
 	return all
 }
@@ -294,7 +287,7 @@ func (p *Plan) applyWave(ctx context.Context, steps []step) (done []Change, _ er
 	}
 	err := group.Wait()
 	for i, s := range steps {
-		if made[i] {
+		if made[i] && !s.isQuiet {
 			done = append(done, s.Change)
 		}
 	}

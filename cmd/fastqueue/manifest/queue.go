@@ -9,15 +9,15 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/fsm"
-	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd"
+	"github.com/fastqueue/fastqueue/httpd/plan"
 	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
 func queueKind() *kind {
 	return &kind{
 		section: "queues", noun: "queue", fields: queueFields(), parallel: 64,
-		list: listQueues, check: checkQueue, plan: planQueue, prune: pruneQueue, export: exportQueue,
+		list: listQueues, check: checkQueue, plan: checkPlannedQueue, prune: pruneQueue, export: exportQueue,
 	}
 }
 
@@ -27,7 +27,7 @@ func queueFields() []field {
 		if s.Name == "delete_when_idle" { // a temporary queue belongs to its consumer
 			continue
 		}
-		f := field{name: s.Name, form: number, min: s.Min, max: s.Max, initial: s.Default, ownRule: s.Fixed || s.Name == "paused"}
+		f := field{name: s.Name, form: number, min: s.Min, max: s.Max, initial: s.Default}
 		switch {
 		case s.Switch:
 			f.form, f.initial = toggle, false
@@ -37,7 +37,7 @@ func queueFields() []field {
 			f.form = size
 		}
 		if retired.IsSetting(s.Name) {
-			f.hidden, f.ownRule, f.initial = true, true, nil
+			f.hidden, f.initial = true, nil
 		}
 		if s.Name == "max_retry_delay" {
 			f.initialIn = func(q object) any { return fsm.DefaultMaxRetryDelay(q.number("retry_delay")) }
@@ -45,11 +45,14 @@ func queueFields() []field {
 		fields = append(fields, f)
 	}
 	return append(fields,
+		field{name: "app", initial: "", help: "In the export of an App, its name and language. The queue then has the defaults of App."},
+		field{name: "if_exists", initial: "", help: "In the export of an App, the option of the job type. With once, keys last for a day by default."},
+		field{name: "defaults", initial: "", help: "client or job: missing settings have the defaults of the libraries, and with job results are kept."},
 		field{name: "dead_letter_queue", initial: "", help: "The queue to which messages move when they die. By default, they stay."},
 		field{name: "on_dead", initial: "", help: "The queue that gets a notice of each death. The dead job stays."},
 		field{name: "limited_by", initial: "", help: "The limiter whose limits the queue shares with others."},
 		field{name: "topics", form: words, initial: []string{}, help: "The topics of whose messages the queue gets copies."},
-		field{name: nonblockingTopics, form: words, initial: []string{}, ownRule: true,
+		field{name: nonblockingTopics, form: words, initial: []string{},
 			help: "Those of the topics whose messages the queue misses beyond ten times max_length, instead of failing their sends."},
 		field{name: "tags", form: labels, initial: object{}, help: "Labels of the queue."},
 		field{name: "sqs_attributes", form: labels, initial: object{}, help: "Attributes that have an effect only for Amazon SQS clients."})
@@ -64,9 +67,7 @@ func checkQueue(e *entry) error {
 		return err
 	}
 	maps.DeleteFunc(e.inner("sqs_attributes"), func(_ string, v any) bool { return v == "" }) // as the API does
-	settings := maps.Clone(e.object)
-	delete(settings, nonblockingTopics) // only an update takes it
-	return httpd.CheckQueue(settings.json())
+	return httpd.CheckQueue(as[plan.Queue](e.object))
 }
 
 // checkTemporaryNames reports new queues whose names temporary queues have. The usual list leaves those out.
@@ -94,91 +95,18 @@ func (p *planner) queueAfter(name string) object {
 	return p.find(queues, name)
 }
 
-// queueSetting returns a number of a queue, or its default.
-func (e *entry) queueSetting(name string) int64 {
-	i := slices.IndexFunc(queues.fields, func(f field) bool { return f.name == name })
-	return queues.fields[i].of(e.object).(int64)
-}
-
-func planQueue(p *planner, e *entry) {
-	have := p.find(queues, e.name)
-	if refusal := have.text("refusal"); refusal != "" {
-		p.problems.add(e.at("name"), "%s", refusal)
-	}
-	changes, lines := differences(queues.fields, have, e.object)
-	if have != nil {
-		lines = p.block(e, have, changes, p.pause(e, have, changes, lines))
-		lines = append(lines, raiseRetired(e, have, changes)...)
-		for _, fixed := range []string{"fifo", "topic", "limiter"} {
-			if have.on(fixed) != e.on(fixed) {
-				p.problems.add(e.at(fixed), "the queue %s exists with %s: %t, which cannot change: use another name", e.name, fixed, have.on(fixed))
-			}
-		}
-	}
-	p.keepNonblocking(e, changes)
-	if changes["retry_delay"] != nil { // the file decides, and not the node
-		changes["max_retry_delay"] = e.queueSetting("max_retry_delay")
-	}
-	if warning := httpd.QueueWarning(e.queueSetting); warning != "" {
+// checkPlannedQueue predicts the errors that the requests for a queue would get.
+func checkPlannedQueue(p *planner, e *entry) {
+	p.checkNonblocking(e)
+	if warning := httpd.QueueWarning(as[plan.Queue](e.object).Numbers()); warning != "" {
 		p.note(e.name, "has settings that contradict each other: %s", strings.TrimSuffix(warning, "."))
 	}
-	wave := p.deathChain(e)
-	if have != nil && len(changes) == 0 || !p.require(e.start, fsmpb.Verb_MANAGE, e.name) {
-		return
+	p.checkDeathChain(e)
+	if changes := p.changes[e]; changes != nil {
+		p.checkDeathTarget(e, afterDeath(changes))
+		p.checkSubscriptions(e, p.find(queues, e.name))
+		p.checkLimiter(e, changes.text("limited_by"))
 	}
-	p.checkDeathTarget(e, afterDeath(changes))
-	p.checkSubscriptions(e, have)
-	p.checkLimiter(e, changes.text("limited_by"))
-	if e.on("limiter") || e.on("topic") {
-		wave = -1 // before its members or subscribers
-	}
-	if have == nil {
-		p.add("create", e.name, nil, wave, func(ctx context.Context) error { return createQueue(ctx, p.api, e) })
-		return
-	}
-	p.add("update", e.name, lines, wave, func(ctx context.Context) error { return updateQueue(ctx, p.api, have, changes) })
-}
-
-func createQueue(ctx context.Context, api *client.Client, e *entry) error {
-	given := maps.Clone(e.object)
-	delete(given, nonblockingTopics)
-	for name, v := range given {
-		if v == int64(0) {
-			given[name] = -1 // for the client, 0 means the default
-		}
-	}
-	var settings client.QueueSettings
-	if err := given.copyTo(&settings); err != nil {
-		return err
-	}
-	later := client.QueueUpdate{NonblockingTopics: e.list(nonblockingTopics)}
-	if len(later.NonblockingTopics) > 0 { // only an update takes it
-		later.Topics, settings.Topics = settings.Topics, nil
-	}
-	_, err := api.CreateQueue(ctx, e.name, settings)
-	if err == nil && later.Topics != nil {
-		_, err = api.UpdateQueue(ctx, e.name, later)
-	}
-	return err
-}
-
-func updateQueue(ctx context.Context, api *client.Client, have, changes object) error {
-	var u client.QueueUpdate
-	if err := changes.copyTo(&u); err != nil {
-		return err
-	}
-	for name := range have.inner("tags") {
-		if _, stays := u.Tags[name]; u.Tags != nil && !stays {
-			u.RemoveTags = append(u.RemoveTags, name)
-		}
-	}
-	for name := range have.inner("sqs_attributes") {
-		if _, stays := u.SQSAttributes[name]; u.SQSAttributes != nil && !stays {
-			u.SQSAttributes[name] = ""
-		}
-	}
-	_, err := api.UpdateQueue(ctx, have.text("name"), u)
-	return err
 }
 
 func exportQueue(x *exporter, q object) object {

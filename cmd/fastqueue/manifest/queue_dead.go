@@ -26,26 +26,23 @@ func afterDeath(q object) deathTarget {
 // neededBy returns the reason to keep the target of a queue.
 func (t deathTarget) neededBy(source string) string { return "it is the " + t.role + " of " + source }
 
-// deathChain returns the number of queues through which the dead letters or notices of a queue will
-// pass. Queues with shorter chains change first, so no step closes a circle, even if two queues swap
-// their roles.
-func (p *planner) deathChain(e *entry) int {
+// checkDeathChain checks the queues through which the dead letters or notices of a queue will pass.
+func (p *planner) checkDeathChain(e *entry) {
 	chain, first := []string{e.name}, afterDeath(e.object)
 	at := e.at(first.setting)
 	for next := first.name; p.queueAfter(next) != nil; next = afterDeath(p.queueAfter(next)).name {
 		switch {
 		case next == e.name:
 			p.problems.add(at, "the %ss form a circle: %s -> %s", first.role, strings.Join(chain, " -> "), next)
-			return 0
+			return
 		case slices.Contains(chain, next): // a circle of other queues, which report it
-			return 0
+			return
 		case len(chain) == fsm.MaxDeadLetterChain:
 			p.problems.add(at, "the chain of %ss has more than %d queues", first.role, len(chain))
-			return 0
+			return
 		}
 		chain = append(chain, next)
 	}
-	return len(chain) - 1
 }
 
 func (p *planner) checkDeathTarget(e *entry, t deathTarget) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/httpd/plan"
 )
 
 // celeryName matches the queues and topics that the library creates itself. A global_keyprefix need not end with a dot.
@@ -33,7 +34,7 @@ func (p *planner) reasonToKeep(q object) string {
 		return fmt.Sprintf("it has messages (%d)", q.number("message_count"))
 	case q.number("pending_notices") > 0:
 		return fmt.Sprintf("it has notices to send (%d)", q.number("pending_notices"))
-	case q.inner("tags").text("fastqueue.app") != "":
+	case q.inner("tags").text(plan.AppTag) != "":
 		return "it belongs to an App"
 	case celeryName.MatchString(name):
 		return "it belongs to Celery"

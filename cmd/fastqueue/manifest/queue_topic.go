@@ -8,30 +8,12 @@ import (
 
 const nonblockingTopics = "nonblocking_topics"
 
-// block names the topics again if that changes the kind of a subscription, so that a topic's owner can rely on the file.
-func (p *planner) block(e *entry, have, changes object, lines []string) []string {
-	for _, name := range have.list("topics") {
-		blocks, mustNot := slices.Contains(have.list("blocks_topics"), name), slices.Contains(e.list(nonblockingTopics), name)
-		switch {
-		case !slices.Contains(e.list("topics"), name):
-		case blocks && mustNot:
-			changes["topics"], lines = e.list("topics"), append(lines, "the subscription to "+name+" stops blocking")
-		case !blocks && !mustNot && p.may(fsmpb.Verb_MANAGE, name):
-			changes["topics"], lines = e.list("topics"), append(lines, "the subscription to "+name+" becomes blocking")
-		}
-	}
-	return lines
-}
-
-// keepNonblocking checks the subscriptions that must not block, and adds them to a change of the topics.
-func (p *planner) keepNonblocking(e *entry, changes object) {
+// checkNonblocking checks the subscriptions that must not block.
+func (p *planner) checkNonblocking(e *entry) {
 	for _, name := range e.list(nonblockingTopics) {
 		if !slices.Contains(e.list("topics"), name) {
 			p.problems.add(e.at(nonblockingTopics), "the queue %s does not subscribe to %s: add it to topics, or remove it here", e.name, name)
 		}
-	}
-	if changes["topics"] != nil && len(e.list(nonblockingTopics)) > 0 {
-		changes[nonblockingTopics] = e.list(nonblockingTopics)
 	}
 }
 

@@ -25,6 +25,7 @@ type File struct {
 	sections map[*kind][]*entry // a kind that is missing is not managed
 	starts   map[*kind]position
 	byName   map[*kind]map[string]*entry
+	remote   []string // queues that the exported Apps use, and that other programs declare
 }
 
 // entry is an element of a section.
@@ -70,7 +71,7 @@ type reader struct {
 
 // Read checks sources without a cluster. suggest returns a hint for a misspelled word, or nothing. Its error is *Problems.
 func Read(sources []Source, suggest func(word string, known []string) string) (*File, error) {
-	r := &reader{suggest: suggest, File: &File{map[*kind][]*entry{}, map[*kind]position{}, map[*kind]map[string]*entry{}}}
+	r := &reader{suggest: suggest, File: &File{map[*kind][]*entry{}, map[*kind]position{}, map[*kind]map[string]*entry{}, nil}}
 	for _, s := range sources {
 		r.file, r.dir = s.Name, s.Dir
 		for _, top := range r.documents(s.Content) {
@@ -108,6 +109,10 @@ func (r *reader) section(p pair) {
 	i := slices.IndexFunc(kinds, func(k *kind) bool { return k.section == p.key.Value })
 	switch {
 	case strings.HasPrefix(p.key.Value, "x-"): // a place for anchors
+		return
+	case p.key.Value == remoteField.name:
+		names, _ := r.value(nil, p.value, "", remoteField).([]string)
+		r.remote = append(r.remote, names...)
 		return
 	case i < 0:
 		var known []string

@@ -18,13 +18,13 @@ func scheduleKind() *kind {
 			{name: "queue", required: true, help: "The queue that gets the message."},
 			{name: "cron", required: true, help: `Minute, hour, day, month and day of the week, such as "15 2 * * *".`},
 			{name: "time_zone", initial: "UTC", help: "A time zone such as Europe/Berlin."},
-			{name: "paused", form: toggle, initial: false, ownRule: true, help: "true pauses the schedule. Only an operator resumes it."},
+			{name: "paused", form: toggle, initial: false, help: "true pauses the schedule. Only an operator resumes it."},
 			{name: "message", form: nested, required: true, fields: messageFields, help: "The fields of SendMessage."},
 		},
 		list: func(ctx context.Context, api *client.Client) ([]object, error) {
 			return objects(api.Schedules(ctx))
 		},
-		check: checkSchedule, plan: planSchedule, prune: pruneSchedule, export: exportSchedule,
+		check: checkSchedule, plan: checkPlannedSchedule, prune: pruneSchedule, export: exportSchedule,
 	}
 }
 
@@ -45,39 +45,14 @@ var messageFields = []field{
 
 func checkSchedule(e *entry) error { return httpd.CheckSchedule(e.json(), nil) }
 
-func planSchedule(p *planner, e *entry) {
-	have := p.find(schedules, e.name)
-	changes, lines := differences(schedules.fields, have, e.object)
-	if have != nil {
-		lines = p.pause(e, have, changes, lines)
+// checkPlannedSchedule predicts the errors that the requests for a schedule, or its sends, would get.
+func checkPlannedSchedule(p *planner, e *entry) {
+	switch have := p.find(schedules, e.name); {
+	case p.changes[e] != nil && (have == nil || p.require(e.start, fsmpb.Verb_MANAGE, have.text("queue"))):
+		p.checkMessage(e)
+	case have != nil && p.byName[queues][e.text("queue")] != nil && !have.on("paused"):
+		p.checkMessage(e) // the queue may change
 	}
-	if have != nil && len(changes) == 0 {
-		if p.byName[queues][e.text("queue")] != nil && !have.on("paused") {
-			p.checkMessage(e) // the queue may change
-		}
-		return
-	}
-	if !p.require(e.at("queue"), fsmpb.Verb_MANAGE, e.text("queue")) || have != nil && !p.require(e.start, fsmpb.Verb_MANAGE, have.text("queue")) {
-		return
-	}
-	p.checkMessage(e)
-	if have == nil {
-		p.add("create", e.name, nil, 0, func(ctx context.Context) (err error) {
-			var settings client.ScheduleSettings
-			if err = e.copyTo(&settings); err == nil {
-				_, err = p.api.CreateSchedule(ctx, e.name, settings)
-			}
-			return err
-		})
-		return
-	}
-	p.add("update", e.name, lines, 0, func(ctx context.Context) (err error) {
-		var u client.ScheduleUpdate
-		if err = changes.copyTo(&u); err == nil {
-			_, err = p.api.UpdateSchedule(ctx, e.name, u)
-		}
-		return err
-	})
 }
 
 // checkScheduleNames reports new schedules whose names are taken by schedules that the caller cannot see.

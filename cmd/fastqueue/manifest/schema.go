@@ -7,7 +7,7 @@ import (
 
 // Schema returns the JSON schema of a file. helps has descriptions by the name of a field, for fields without their own.
 func Schema(helps map[string]string) []byte {
-	sections := object{}
+	sections := objectSchema([]field{remoteField}, nil).inner("properties")
 	for _, k := range kinds {
 		sections[k.section] = object{"type": "array", "items": objectSchema(k.fields, helps)}
 	}

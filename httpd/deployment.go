@@ -1,0 +1,292 @@
+package httpd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/gin-gonic/gin"
+	"github.com/go-json-experiment/json"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/plan"
+)
+
+const (
+	deploymentsPath = "/v1/deployments"
+	// deploymentRequests is how many commands or queries one deployment has under way.
+	deploymentRequests = 32
+	// maxDeploymentRounds is reached only while another deployment keeps undoing the changes.
+	maxDeploymentRounds = 12
+	// maxDeclaredValues bounds the memory for decoding, because an empty element of a list takes only a few bytes of the body.
+	maxDeclaredValues = 100_000
+	// maxChangesInError limits the changes that the text of an error lists.
+	maxChangesInError = 20
+)
+
+// deploymentView is the response to POST /v1/deployments.
+type deploymentView struct {
+	Changes    []string          `json:"changes"`
+	Notes      []string          `json:"notes"`
+	Ready      []string          `json:"ready"`
+	Undeclared []plan.Undeclared `json:"undeclared"`
+}
+
+// deployment makes the cluster match the declarations of one request.
+type deployment struct {
+	*Server
+	request  *request
+	declared plan.Declarations
+
+	changes, notes []string
+	unready        map[string]bool  // queues with a problem that the caller can live with
+	rejected       map[stepKey]bool // the next round leaves these out
+	taken          map[string]bool  // names of schedules that existed although the last round had not seen them
+}
+
+type stepKey struct {
+	kind plan.Kind
+	name string
+	wave int
+}
+
+// deploy plans and writes until a plan has no step. So of two deployments at once, the one that ends last leaves its whole
+// declaration, and a lost race for a new queue is no error.
+func (s *Server) deploy(ctx context.Context, r *request) (any, error) {
+	d := &deployment{Server: s, request: r, unready: map[string]bool{}, rejected: map[stepKey]bool{}, taken: map[string]bool{}}
+	if err := d.decode(); err != nil {
+		return nil, err
+	}
+	for round := range maxDeploymentRounds {
+		if round > 1 { // or two deployments could keep swapping their settings
+			time.Sleep(rand.N(time.Duration(round) * 20 * time.Millisecond))
+		}
+		live, err := d.read(ctx)
+		if err != nil {
+			return nil, d.withChanges(err)
+		}
+		p := plan.Make(&d.declared, live)
+		if i := slices.IndexFunc(p.Problems, func(one plan.Problem) bool { return !one.IsOptional }); i >= 0 && d.declared.Mode != plan.Preview {
+			return nil, d.withChanges(errorOfProblem(p.Problems[i]))
+		}
+		steps := slices.DeleteFunc(p.Steps, func(s plan.Step) bool { return d.rejected[stepKey{s.Kind, s.Name, s.Wave}] })
+		if len(steps) == 0 || d.declared.Mode == plan.Preview {
+			return d.view(p, steps, live), nil
+		}
+		if err := d.write(ctx, steps); err != nil {
+			return nil, d.withChanges(err)
+		}
+	}
+	return nil, d.withChanges(&fsm.Error{Code: cluster.CodeOverloaded,
+		Detail: "Another deploy keeps changing the same queues or schedules. Run only one at a time, and try again."})
+}
+
+// decode checks all declarations before the first change.
+func (d *deployment) decode() error {
+	in := &d.declared
+	if bytes.Count(d.request.body, []byte{','}) > maxDeclaredValues {
+		return &fsm.Error{Code: fsm.CodeInvalid, Detail: fmt.Sprintf("The body must have at most %d commas. Split the App.", maxDeclaredValues)}
+	}
+	if err := decode.Strict(d.request.body, in); err != nil {
+		return err
+	}
+	if !slices.Contains([]plan.Mode{plan.Create, plan.Send, plan.Work, plan.Sync, plan.Prune, plan.Preview}, in.Mode) {
+		return apierror.Invalid("mode", "be create, send, work, sync, prune or plan")
+	}
+	if err := errors.Join((&plan.Queue{App: in.App}).Check(), checkQueueNames("remote", in.Remote)); err != nil {
+		return err
+	}
+	seen := map[stepKey]bool{}
+	check := func(kind plan.Kind, name string, err error) error {
+		if err == nil && seen[stepKey{kind: kind, name: name}] {
+			err = apierror.Invalid("name", "be given only once")
+		}
+		seen[stepKey{kind: kind, name: name}] = true
+		return cannotSetUp(kind, name, err)
+	}
+	for _, q := range in.Queues {
+		err := checkDeclared(&q)
+		if q.NonblockingTopics != nil {
+			err = apierror.Invalid("nonblocking_topics", "not be given here. Update the queue instead")
+		}
+		if err := check(plan.OfQueue, q.Name, err); err != nil {
+			return err
+		}
+	}
+	for _, s := range in.Schedules {
+		_, err := scheduleIn(jsonOf(s), d.node.Now())
+		if err := check(plan.OfSchedule, s.Name, err); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// jsonOf encodes what has been decoded from JSON, or comes from the cluster.
+func jsonOf(value any) []byte {
+	text, _ := json.Marshal(value)
+	return text
+}
+
+// write carries out steps wave by wave. After an error it begins no further wave.
+func (d *deployment) write(ctx context.Context, steps []plan.Step) error {
+	for len(steps) > 0 {
+		n := 1
+		for n < len(steps) && steps[n].Wave == steps[0].Wave {
+			n++
+		}
+		warnings, errs := make([]string, n), make([]error, n)
+		var group errgroup.Group
+		group.SetLimit(deploymentRequests)
+		for i, step := range steps[:n] {
+			group.Go(func() error {
+				warnings[i], errs[i] = d.carryOut(ctx, step)
+				return nil
+			})
+		}
+		_ = group.Wait() // errs has them
+		var failure error
+		for i, step := range steps[:n] {
+			if err := d.noteResult(step, warnings[i], errs[i]); failure == nil {
+				failure = err
+			}
+		}
+		if failure != nil {
+			return failure
+		}
+		steps = steps[n:]
+	}
+	return nil
+}
+
+// carryOut gives a step to the handler of its route, which has all checks of the API.
+func (d *deployment) carryOut(ctx context.Context, step plan.Step) (warning string, err error) {
+	r := &request{
+		http: d.request.http, ctx: d.request.ctx, id: d.request.id, caller: d.request.caller,
+		queue: step.Name, params: gin.Params{{Key: "name", Value: step.Name}}, body: jsonOf(step.Fields),
+	}
+	switch {
+	case step.Kind == plan.OfQueue && step.IsNew:
+		_, err = d.createQueue(ctx, r)
+	case step.Kind == plan.OfQueue:
+		_, err = d.updateQueue(ctx, r)
+	case step.IsNew:
+		_, err = d.createSchedule(ctx, r)
+	default:
+		_, err = d.updateSchedule(ctx, r)
+	}
+	return strings.TrimSpace(r.warning), err
+}
+
+// noteResult returns the error of a step if the deployment must end with it.
+func (d *deployment) noteResult(step plan.Step, warning string, err error) error {
+	e, _ := errors.AsType[*fsm.Error](err)
+	switch {
+	case err == nil:
+		d.changes = append(d.changes, linesOf(step)...)
+		if warning != "" && !step.IsQuiet() {
+			d.notes = append(d.notes, fmt.Sprintf("The %s %s: %s", step.Kind, step.Name, warning))
+		}
+		return nil
+	case fsm.HasCode(err, fsm.CodeQueueExists): // the next round reads what another caller has created
+		return nil
+	case fsm.HasCode(err, fsm.CodeScheduleExists) && !d.taken[step.Name]: // if it stays unseen, it belongs to a hidden queue
+		d.taken[step.Name] = true
+		return nil
+	case e == nil || !step.IsOptional && !(step.IsQuiet() && e.Code == fsm.CodeForbidden) || isTemporary(e):
+		return cannotSetUp(step.Kind, step.Name, err)
+	}
+	d.rejected[stepKey{step.Kind, step.Name, step.Wave}] = true
+	d.unready[step.Queue] = true
+	d.notes = append(d.notes, sentenceOf(cannotSetUp(step.Kind, step.Name, err)).Error())
+	return nil
+}
+
+func isTemporary(e *fsm.Error) bool {
+	status, _, _ := apierror.Explain(e)
+	return e.Unknown || apierror.MayRetry(status)
+}
+
+func linesOf(step plan.Step) (lines []string) {
+	if step.IsNew {
+		return []string{fmt.Sprintf("create %s %s", step.Kind, step.Name)}
+	}
+	for _, line := range step.Lines {
+		lines = append(lines, fmt.Sprintf("update %s %s: %s", step.Kind, step.Name, line))
+	}
+	return lines
+}
+
+// view builds the response from the last plan, whose steps are not carried out.
+func (d *deployment) view(p *plan.Plan, steps []plan.Step, live *plan.Cluster) deploymentView {
+	out := deploymentView{Changes: d.changes, Notes: slices.Concat(d.notes, p.Notes), Undeclared: p.Undeclared}
+	for _, step := range steps {
+		out.Changes, d.unready[step.Queue] = append(out.Changes, linesOf(step)...), true
+	}
+	for _, problem := range p.Problems {
+		out.Notes, d.unready[problem.Queue] = append(out.Notes, sentenceOf(errorOfProblem(problem)).Error()), true
+	}
+	for _, q := range d.declared.Queues {
+		for _, topic := range q.Topics {
+			d.unready[topic] = d.unready[topic] || d.unready[q.Name]
+		}
+		if target, _ := q.Settings["dead_letter_queue"].(string); target != "" && live.Queues[target] == nil && !live.Hidden[target] && d.declared.Mode != plan.Preview {
+			out.Notes = append(out.Notes, fmt.Sprintf("There is no queue %s yet. Until you create it, the dead jobs of %s stay there.", target, q.Name))
+		}
+	}
+	for _, q := range d.declared.Queues {
+		if !d.unready[q.Name] {
+			out.Ready = append(out.Ready, q.Name)
+		}
+	}
+	return out
+}
+
+func errorOfProblem(p plan.Problem) error {
+	e := &fsm.Error{Code: p.Code, Names: []string{p.Text}}
+	if p.Code != fsm.CodeForbidden {
+		first, size := utf8.DecodeRuneInString(p.Text)
+		e.Detail = string(unicode.ToUpper(first)) + p.Text[size:] + "."
+	}
+	return cannotSetUp(p.Kind, p.Name, e)
+}
+
+// cannotSetUp adds the object to the text of an error. err can be nil.
+func cannotSetUp(kind plan.Kind, name string, err error) error {
+	advice := ""
+	if fsm.HasCode(err, fsm.CodeForbidden) {
+		advice = ` Or let an operator give the export of your App to "fastqueue apply -f -".`
+	}
+	return reworded(err, fmt.Sprintf("Cannot set up the %s %s: ", kind, decode.Clip(name)), advice)
+}
+
+// withChanges adds what a deployment has done before its error.
+func (d *deployment) withChanges(err error) error {
+	if len(d.changes) == 0 {
+		return err
+	}
+	listed := strings.Join(d.changes[:min(len(d.changes), maxChangesInError)], "; ")
+	return reworded(err, "", fmt.Sprintf(" Changes made before that (%d): %s.", len(d.changes), listed))
+}
+
+func reworded(err error, before, after string) error {
+	e, ok := errors.AsType[*fsm.Error](err)
+	if !ok {
+		return err
+	}
+	_, _, text := apierror.Explain(e)
+	longer := *e
+	longer.Detail = before + text + after
+	return &longer
+}

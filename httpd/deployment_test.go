@@ -1,0 +1,295 @@
+package httpd
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+const cronMessage = `{"MessageBody":"null","MessageDeduplicationId":"cron","IfExists":"ignore"}`
+
+// jobType declares the queue shop.NAME. Each setting begins with a comma.
+func jobType(name, settings string) string {
+	return `{"name":"shop.` + name + `","app":"shop/python"` + settings + `}`
+}
+
+func cronOf(name, cron string) string {
+	return `,"schedules":[{"name":"shop.` + name + `","queue":"shop.` + name + `","cron":"` + cron + `","time_zone":"UTC","message":` + cronMessage + `}]`
+}
+
+func declarations(mode, more string, queues ...string) string {
+	return `{"mode":"` + mode + `","app":"shop/python","queues":[` + strings.Join(queues, ",") + `]` + more + `}`
+}
+
+func (a *api) deploy(mode, more string, queues ...string) reply {
+	a.t.Helper()
+	return a.must("POST", deploymentsPath, declarations(mode, more, queues...))
+}
+
+func (r reply) list(field string) (texts []string) {
+	for _, one := range r.fields[field].([]any) {
+		texts = append(texts, one.(string))
+	}
+	return texts
+}
+
+func (a *api) lists(r reply, field string, want ...string) {
+	a.t.Helper()
+	if got := r.list(field); !slices.Equal(got, want) {
+		a.t.Errorf("got the %s %q, want %q", field, got, want)
+	}
+}
+
+func (a *api) notes(r reply, part string) {
+	a.t.Helper()
+	if !strings.Contains(strings.Join(r.list("notes"), "\n"), part) {
+		a.t.Errorf("no note has %q: %s", part, r.body)
+	}
+}
+
+func (a *api) queueHas(name, fields string) {
+	a.t.Helper()
+	a.shows(a.do("GET", "/v1/queues/"+name, ""), fields)
+}
+
+func TestDeploymentCreatesInOrderWithDefaults(t *testing.T) {
+	for name, newAPI := range map[string]func(*testing.T) *api{"today": newStateAPI, "during an upgrade": newUpgradingAPI} {
+		t.Run(name, func(t *testing.T) {
+			a := newAPI(t)
+			queues := []string{
+				jobType("pay", `,"on_dead":"shop.alarm","limited_by":"shop.bank","topics":["shop.paid"],"if_exists":"once","retry_delay":7200`),
+				jobType("alarm", `,"max_attempts":0,"delay":null`), jobType("bank", `,"limiter":true,"max_leased":1`), jobType("paid", `,"topic":true`),
+			}
+			a.lists(a.deploy("plan", cronOf("alarm", "0 2 * * *"), queues...), "ready")
+			a.lists(a.deploy("sync", cronOf("alarm", "0 2 * * *"), queues...), "changes",
+				"create queue shop.bank", "create queue shop.paid", "create queue shop.alarm", "create queue shop.pay", "create schedule shop.alarm")
+			a.queueHas("shop.pay", `{"max_attempts":20,"max_length":1000000,"keep_finished":86400,"max_retry_delay":7200,"deduplication_window":86400}`)
+			a.queueHas("shop.alarm", `{"max_attempts":0,"max_retry_delay":3600,"deduplication_window":300}`)
+			a.queueHas("shop.paid", `{"max_attempts":0,"keep_finished":0}`)
+			for _, mode := range []string{"sync", "prune", "work", "send", "plan"} {
+				again := a.deploy(mode, cronOf("alarm", "0 0 2 * * *"), queues...)
+				a.lists(again, "changes")
+				a.lists(again, "notes")
+				a.lists(again, "ready", "shop.pay", "shop.alarm", "shop.bank", "shop.paid")
+			}
+		})
+	}
+}
+
+func TestDefaultsOfClients(t *testing.T) {
+	a := newStateAPI(t)
+	for i, one := range [][2]string{
+		{``, `{"max_attempts":0,"max_length":10000,"max_retry_delay":300,"keep_finished":0}`},
+		{`,"defaults":"client"`, `{"max_attempts":20,"max_length":1000000,"max_retry_delay":3600,"keep_finished":0}`},
+		{`,"defaults":"job","max_attempts":0`, `{"max_attempts":0,"keep_finished":86400}`},
+		{`,"defaults":"job","delete_when_idle":60`, `{"max_attempts":0,"keep_finished":0}`},
+		{`,"defaults":"job","topic":true`, `{"max_attempts":0,"keep_finished":0}`},
+	} {
+		a.must("POST", "/v1/queues", fmt.Sprintf(`{"name":"direct%d"%s}`, i, one[0]))
+		a.must("POST", deploymentsPath, fmt.Sprintf(`{"mode":"create","queues":[{"name":"planned%d"%s}]}`, i, one[0]))
+		a.queueHas(fmt.Sprint("direct", i), one[1])
+		a.queueHas(fmt.Sprint("planned", i), one[1])
+	}
+	a.rejectsWith(a.do("POST", "/v1/queues", `{"name":"x","defaults":"app"}`), 400, "invalid", "defaults must be client or job")
+}
+
+func TestCreateChangesNoQueue(t *testing.T) {
+	a := newQueueAPI(t, `,"max_attempts":3`)
+	a.must("POST", "/v1/queues", `{"name":"news","topic":true}`)
+	create := func(fields string) reply {
+		return a.do("POST", deploymentsPath, `{"mode":"create","queues":[{"name":"q","defaults":"client"`+fields+`}]}`)
+	}
+	a.as(a.keyWith("send q"), func() {
+		a.lists(create(""), "notes")
+		a.notes(create(`,"max_attempts":4,"fifo":true`), "fifo: false -> true; max_attempts: 3 -> 4")
+		a.rejectsWith(create(`,"topic":true`), 409, "queue_exists", "topic: false")
+		a.rejectsWith(create(`,"topics":["news"]`), 409, "queue_exists", "does not subscribe to news")
+	})
+	a.notes(create(`,"dead_letter_queue":"later"`), "There is no queue later yet")
+	a.queueHas("q", `{"max_attempts":3,"topics":[],"dead_letter_queue":""}`)
+}
+
+func TestBadDeclarationChangesNothing(t *testing.T) {
+	a := newStateAPI(t)
+	a.undocumented = true
+	good := jobType("good", "")
+	for body, detail := range map[string]string{
+		declarations("sync", "", good, jobType("bad", `,"max_attempts":1001`)):     "queue shop.bad: max_attempts must",
+		declarations("sync", "", good, jobType("bad", `,"max_attempts":"3"`)):      "queue shop.bad: max_attempts must",
+		declarations("sync", "", good, jobType("bad", `,"max_atempts":3`)):         "max_atempts",
+		declarations("sync", "", good, jobType("bad", `,"on_dead":["a"]`)):         "on_dead",
+		declarations("sync", "", good, jobType("bad", `,"if_exists":"twice"`)):     "if_exists must",
+		declarations("sync", "", good, good):                                       "given only once",
+		declarations("sync", cronOf("good", "61 * * * *"), good):                   "schedule shop.good: cron must",
+		declarations("sync", cronOf("good", "CRON_TZ=EST 0 9 * * *"), good):        "America/New_York",
+		declarations("sync", `,"remote":["a b"]`, good):                            "remote must",
+		declarations("sync", "", slices.Repeat([]string{"{}"}, 200_000)...):        "at most 100000 commas",
+		declarations("deploy", "", good):                                           "mode must",
+		`{"mode":"sync","app":"shop","queues":[` + good + `]}`:                     "app must",
+		declarations("sync", "", good, jobType("bad", `,"nonblocking_topics":[]`)): "nonblocking_topics must",
+	} {
+		a.rejectsWith(a.do("POST", deploymentsPath, body), 400, "invalid", detail)
+	}
+	a.shows(a.do("GET", "/v1/queues", ""), `{"queues":[]}`)
+}
+
+func TestErrorListsEarlierChanges(t *testing.T) {
+	a := newStateAPI(t)
+	body := declarations("sync", "", jobType("bank", `,"limiter":true`), jobType("pay", `,"topics":["other.paid"]`))
+	a.rejectsWith(a.do("POST", deploymentsPath, body), 404, "queue_not_found", "Changes made before that (1): create queue shop.bank.")
+	a.must("POST", "/v1/queues", `{"name":"other.paid","topic":true}`)
+	a.lists(a.must("POST", deploymentsPath, body), "changes", "create queue shop.pay")
+}
+
+func TestOnlySyncChangesSettings(t *testing.T) {
+	a := newStateAPI(t)
+	a.deploy("sync", cronOf("mail", "0 2 * * *"), jobType("mail", `,"max_attempts":5`))
+	a.must("PATCH", "/v1/queues/shop.mail", `{"paused":true,"tags":{"team":"a"},"delay":3}`)
+	a.must("PATCH", "/v1/schedules/shop.mail", `{"paused":true}`)
+	more := cronOf("mail", "0 3 * * *") + `,"needs":["shop.mail"]`
+	a.lists(a.deploy("send", more, jobType("mail", "")), "notes")
+	worker := a.deploy("work", more, jobType("mail", ""))
+	a.notes(worker, "max_attempts: 5 -> 20")
+	a.notes(worker, `cron: "0 2 * * *" -> "0 3 * * *"`)
+	a.lists(a.deploy("prune", more, jobType("mail", "")), "changes",
+		"update queue shop.mail: max_attempts: 5 -> 20", `update schedule shop.mail: cron: "0 2 * * *" -> "0 3 * * *"`)
+	a.queueHas("shop.mail", `{"paused":true,"delay":3,"tags":{"team":"a"}}`)
+	a.shows(a.do("GET", "/v1/schedules/shop.mail", ""), `{"paused":true}`)
+}
+
+func TestRemovedSettingReturnsOnlyWithPrune(t *testing.T) {
+	a := newStateAPI(t)
+	old := jobType("mail", `,"max_per_second":5,"max_leased_per_group":2,"fresh_attempts":true`)
+	a.deploy("sync", "", old)
+	a.must("PATCH", "/v1/queues/shop.mail", `{"max_leased_per_group":1}`)
+	a.lists(a.deploy("sync", "", jobType("mail", "")), "changes")
+	a.lists(a.deploy("prune", "", jobType("mail", "")), "changes",
+		"update queue shop.mail: max_per_second: 5 -> 0", "update queue shop.mail: fresh_attempts: true -> false")
+	a.lists(a.deploy("work", `,"needs":["shop.mail"]`, old), "changes")
+	a.must("PATCH", "/v1/queues/shop.mail", `{"max_per_second":5}`)
+	a.lists(a.deploy("prune", "", jobType("mail", "")), "changes")
+	a.queueHas("shop.mail", `{"max_per_second":5,"max_leased_per_group":1}`)
+}
+
+func TestWorkerAddsOnlyLimitsThatAQueueHasNeverHad(t *testing.T) {
+	const needs = `,"needs":["shop.pay"]`
+	others := []string{jobType("bank", `,"limiter":true,"max_leased":1`), jobType("alarm", "")}
+	limited := append(others, jobType("pay", `,"limited_by":"shop.bank","on_dead":"shop.alarm","max_per_period":3,"rate_period":10,"delay":9`))
+	const with, without = `{"limited_by":"shop.bank","on_dead":"shop.alarm","max_per_period":3,"rate_period":10,"delay":0}`, `{"limited_by":"","on_dead":"","max_per_period":0}`
+
+	a := newStateAPI(t)
+	a.deploy("send", needs, append(others, jobType("pay", ""))...)
+	a.as(a.keyWith("receive shop.*"), func() { a.notes(a.deploy("work", needs, limited...), "without the limits of shop.bank") })
+	a.queueHas("shop.pay", without)
+	a.notes(a.deploy("work", needs, limited...), "delay: 0 -> 9s")
+	a.queueHas("shop.pay", with)
+	a.deploy("sync", "", append(others, jobType("pay", `,"max_per_period":0`))...)
+	a.deploy("work", needs, limited...)
+	a.queueHas("shop.pay", without)
+
+	a = newStateAPI(t) // the previous release kept no record, so an operator may have removed these limits
+	a.must("POST", "/v1/queues", `{"name":"shop.pay","tags":{"fastqueue.app":"shop/python"}}`)
+	for range 2 {
+		a.deploy("work", needs, limited...)
+		a.queueHas("shop.pay", without)
+	}
+	a.deploy("work", needs, jobType("pay", `,"max_per_second":2`))
+	a.queueHas("shop.pay", `{"max_per_second":2}`)
+}
+
+func TestOldCodeRestoresNothingThatSyncHasStopped(t *testing.T) {
+	a := newStateAPI(t)
+	topic, more := jobType("paid", `,"topic":true`), cronOf("report", "0 2 * * *")+`,"needs":["shop.paid","shop.report"]`
+	old := []string{topic, jobType("ship", `,"topics":["shop.paid"]`), jobType("report", "")}
+	for _, newer := range [][]string{{topic, jobType("ship", ""), jobType("report", "")}, {topic}} {
+		a.deploy("sync", more, old...)
+		a.queueHas("shop.ship", `{"topics":["shop.paid"]}`)
+		a.shows(a.do("GET", "/v1/schedules/shop.report", ""), `{"paused":false}`)
+		if a.deploy("sync", "", newer...); len(newer) == 1 {
+			a.queueHas("shop.ship", `{"topics":["shop.paid"]}`)
+			a.shows(a.deploy("prune", "", newer...), `{"notes":[],"undeclared":[{"name":"shop.report","open_jobs":0},{"name":"shop.ship","open_jobs":0}]}`)
+		}
+		a.lists(a.deploy("send", more, old...), "changes")
+		a.notes(a.deploy("work", more, old...), "paused: true -> false")
+		a.queueHas("shop.ship", `{"topics":[]}`)
+		a.shows(a.do("GET", "/v1/schedules/shop.report", ""), `{"paused":true}`)
+	}
+}
+
+func TestSyncRefusesARenameThatStrandsJobs(t *testing.T) {
+	for _, before := range []string{"plan", "send", "work"} { // new programs can start before the sync
+		a := newStateAPI(t)
+		keep, renamed := jobType("keep", ""), []string{jobType("keep", `,"max_attempts":3`), jobType("send_mail", "")}
+		a.deploy("sync", "", keep, jobType("mail", ""))
+		a.sendTo("shop.mail", "")
+		a.deploy(before, "", renamed...)
+		a.rejectsWith(a.do("POST", deploymentsPath, declarations("sync", "", renamed...)), 409, confirmationNeeded, "adds shop.send_mail, and no longer has shop.mail")
+		a.queueHas("shop.keep", `{"max_attempts":20}`)
+		a.deploy("sync", `,"remote":["shop.mail"]`, keep, jobType("other", ""))
+		a.notes(a.deploy("sync", "", keep), "No job type handles shop.mail, which has 1 open jobs")
+		a.deploy("sync", "", renamed...) // an earlier sync has abandoned it
+		a.deploy("sync", "", append(renamed, jobType("mail", ""))...)
+		a.deploy("prune", "", keep, jobType("third", ""))
+	}
+}
+
+func TestSenderFailsOnlyForWhatItNeeds(t *testing.T) {
+	a := newStateAPI(t)
+	queues := []string{jobType("paid", `,"topic":true`), jobType("mail", ""), jobType("ship", `,"topics":["shop.paid"]`)}
+	a.deploy("sync", "", queues[:2]...)
+	a.as(a.keyWith("send shop.*"), func() {
+		r := a.deploy("send", `,"needs":["shop.mail"]`, queues...)
+		a.lists(r, "ready", "shop.mail")
+		a.notes(r, "Cannot set up the queue shop.ship")
+		for _, mode := range []string{"send", "work"} {
+			a.rejectsWith(a.do("POST", deploymentsPath, declarations(mode, `,"needs":["shop.paid"]`, queues...)), 403, "forbidden", `"manage shop.ship"`)
+		}
+	})
+	a.as(a.keyWith("send shop.paid"), func() {
+		r := a.deploy("send", `,"needs":["shop.paid"]`, queues...)
+		a.notes(r, "may not read the subscriber shop.ship")
+		a.rejectsWith(a.do("POST", deploymentsPath, declarations("work", `,"needs":["shop.mail"]`, queues...)), 403, "forbidden", `"receive shop.mail"`)
+	})
+}
+
+func TestDeploymentKeepsTheGuards(t *testing.T) {
+	a := newQueueAPI(t, "")
+	a.deploy("sync", "", jobType("mail", ""))
+	a.sendTo("shop.mail", "")
+	a.pass(2 * time.Minute)
+	a.rejectsWith(a.do("POST", deploymentsPath, declarations("sync", "", jobType("mail", `,"retention":60`))), 409, confirmationNeeded, "--delete-up-to 1")
+	a.rejectsWith(a.do("POST", deploymentsPath, declarations("sync", "", jobType("mail", `,"fifo":true`))), 409, "queue_exists", "fifo: false")
+
+	a.as(a.stranger("eve"), func() { a.must("POST", "/v1/queues", `{"name":"shop.pay","tags":{"fastqueue.app":"shop/python"}}`) })
+	for _, mode := range []string{"create", "send", "work", "sync"} {
+		a.rejectsWith(a.do("POST", deploymentsPath, declarations(mode, `,"needs":["shop.pay"]`, jobType("pay", ""))), 409, "queue_exists", "self-registered")
+	}
+
+	a.must("POST", "/v1/queues", `{"name":"other"}`)
+	a.must("POST", "/v1/schedules", `{"name":"shop.mail","queue":"other","cron":"0 1 * * *","message":`+cronMessage+`}`)
+	for _, right := range []string{"manage *", "manage shop.*"} {
+		a.as(a.keyWith(right), func() {
+			a.expectError(a.do("POST", deploymentsPath, declarations("sync", cronOf("mail", "0 2 * * *"), jobType("mail", ""))), 409, "schedule_exists")
+		})
+	}
+}
+
+func TestSpringKeepsWhatOthersHaveSetUp(t *testing.T) {
+	a := newStateAPI(t)
+	a.must("POST", "/v1/queues", `{"name":"news","topic":true,"fifo":true}`)
+	a.must("POST", "/v1/queues", `{"name":"orders","fifo":true,"max_attempts":3,"topics":["news"]}`)
+	listener := func(mode, settings, more string) reply {
+		return a.must("POST", deploymentsPath, `{"mode":"`+mode+`","app":"shop/java","needs":["orders"],"queues":[{"name":"orders","app":"shop/java"`+settings+`}]`+more+`}`)
+	}
+	a.lists(listener("work", "", ""), "notes")
+	a.lists(listener("prune", "", ""), "changes")
+	a.queueHas("orders", `{"max_attempts":3,"topics":["news"]}`)
+
+	listener("sync", `,"max_attempts":4,"topics":["news"]`,
+		`,"schedules":[{"name":"digest","queue":"orders","cron":"0 2 * * *","message":{"MessageBody":"{}","MessageGroupId":"g","MessageDeduplicationId":"schedule:digest"}}]`)
+	a.must("POST", "/v1/schedules", `{"name":"manual","queue":"orders","cron":"0 1 * * *","message":{"MessageBody":"{}","MessageGroupId":"g"}}`)
+	a.lists(listener("prune", "", ""), "changes", "update queue orders: max_attempts: 4 -> 20",
+		`update queue orders: topics: ["news"] -> []`, "update schedule digest: paused: false -> true")
+}

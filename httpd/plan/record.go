@@ -1,0 +1,113 @@
+package plan
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// These tags of a queue record what earlier plans have done. Programs of the previous release know the first three.
+const (
+	appTag    = "fastqueue.app"    // the App and language that declare a job type
+	endedTag  = "fastqueue.ended." // and a topic: sync has ended the subscription, so only a sync restores it
+	pausedTag = "fastqueue.paused" // sync has paused the schedule, so a sync may resume it
+	stateTag  = "fastqueue.state"  // one of the states below. A queue without it has no record of its settings
+
+	// settingTag and a name say that the code has declared this setting. The value is the one that a plan has written.
+	// It is empty if there is none, or if the setting has been reset since.
+	settingTag = "fastqueue.setting."
+	topicsTag  = settingTag + "topics"
+)
+
+const (
+	created = "created" // by a sender or worker, and no sync has seen it
+	synced  = "synced"
+	removed = "removed" // a sync has found no declaration
+)
+
+// AppTag is the tag that names the App of a job type.
+const AppTag = appTag
+
+func isRecord(tag string) bool {
+	return tag == stateTag || slices.ContainsFunc([]string{endedTag, pausedTag, settingTag}, func(start string) bool {
+		return strings.HasPrefix(tag, start)
+	})
+}
+
+// record returns the tags for the declared settings of a queue that will have the settings after.
+func (q *Queue) record(after Fields) map[string]string {
+	tags, defaults := map[string]string{}, Defaults(q.defaults(), "", q.number)
+	for _, s := range settings {
+		_, hasDefault := defaults[s.name]
+		if value := q.Settings[s.name]; value != nil && !(hasDefault && q.isWhole()) { // every sync writes those
+			if tags[settingTag+s.name] = ""; value == s.in(after) {
+				tags[settingTag+s.name] = recorded(value)
+			}
+		}
+	}
+	if len(q.Topics) > 0 && !q.isWhole() {
+		tags[topicsTag] = ""
+	}
+	return tags
+}
+
+func recorded(value any) string { return strings.Trim(shown(value), `"`) }
+
+func (q *LiveQueue) hasTag(name string) bool {
+	_, ok := q.Tags[name]
+	return ok
+}
+
+// update collects the changes of one request.
+type update struct {
+	have       *LiveQueue
+	fields     Fields
+	lines      []string // nothing: only the record changes
+	tags       map[string]string
+	removeTags []string
+}
+
+func newUpdate(have *LiveQueue) *update {
+	return &update{have: have, fields: Fields{}, tags: map[string]string{}}
+}
+
+func (u *update) set(s setting, value any) {
+	if from := s.in(u.have.Settings); from != value {
+		u.fields[s.name], u.lines = value, append(u.lines, s.line(from, value))
+	}
+}
+
+func (u *update) tag(name, value string) {
+	if !u.have.hasTag(name) || u.have.Tags[name] != value {
+		u.tags[name] = value
+	}
+}
+
+func (u *update) untag(name string) {
+	if u.have.hasTag(name) {
+		u.removeTags = append(u.removeTags, name)
+	}
+}
+
+// after returns the settings that the queue will have.
+func (u *update) after() Fields {
+	after := maps.Clone(u.have.Settings)
+	maps.Copy(after, u.fields)
+	return after
+}
+
+// request returns nil if nothing changes.
+func (u *update) request() Fields {
+	fields := maps.Clone(u.fields)
+	if len(u.tags) > 0 {
+		fields["tags"] = u.tags
+	}
+	// A file can name a tag of the record.
+	if gone := slices.DeleteFunc(slices.Clone(u.removeTags), func(name string) bool { _, ok := u.tags[name]; return ok }); len(gone) > 0 {
+		fields["remove_tags"] = gone
+	}
+	if len(fields) == 0 {
+		return nil
+	}
+	return fields
+}

@@ -1,0 +1,124 @@
+package plan
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fastqueue/fastqueue/cluster/cron"
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
+)
+
+func (p *planner) schedules() {
+	isDeclared := map[string]bool{}
+	for _, s := range p.Schedules {
+		isDeclared[s.Name] = true
+		if p.Mode != Work || p.needs[s.Queue] {
+			p.schedule(s)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.cluster.Schedules)) {
+		s := p.cluster.Schedules[name]
+		switch q := p.declared[s.Queue]; {
+		case isDeclared[name] || q == nil || q.App == "" || !s.isRunningForCode():
+		case p.Mode == Work:
+			p.note("The code no longer has the schedule %s. Run sync to pause it.", name)
+		default:
+			p.pause(s)
+		}
+	}
+}
+
+func (p *planner) schedule(s Schedule) {
+	s.Cron, s.TimeZone, _ = cron.Normalize(s.Cron, cmp.Or(s.TimeZone, "UTC")) // the caller has checked them
+	have, q := p.cluster.Schedules[s.Name], p.declared[s.Queue]
+	if err := cron.CheckNewZone(s.TimeZone); err != nil && (have == nil || have.TimeZone != s.TimeZone && p.Mode != Work) {
+		p.Problems = append(p.Problems, Problem{OfSchedule, s.Name, "time_zone", fsm.CodeInvalid, err.Error(), s.Queue, false})
+		return
+	}
+	step := Step{Kind: OfSchedule, Name: s.Name, Queue: s.Queue, Fields: Fields{}, Wave: scheduleWave}
+	switch {
+	case have == nil && p.SkipSchedules:
+		return
+	case have == nil:
+		step.IsNew = true
+		step.Fields = Fields{"name": s.Name, "queue": s.Queue, "cron": s.Cron, "time_zone": s.TimeZone, "message": s.Message, "paused": s.Paused}
+		p.add(step)
+		return
+	case have.Queue != s.Queue && !p.IsFile && q != nil && q.App != "":
+		text := "the schedule " + s.Name + " belongs to the queue " + have.Queue + ": delete it, or give the job another name"
+		p.Problems = append(p.Problems, Problem{OfSchedule, s.Name, "name", fsm.CodeScheduleExists, text, s.Queue, false})
+		return
+	case have.Queue != s.Queue && !p.IsFile && p.Mode != Work:
+		p.note("The schedule %s sent to the queue %s, and now sends to %s. All queues share the names of schedules.", s.Name, have.Queue, s.Queue)
+	}
+	change := func(field string, from, to any) {
+		if from != to {
+			step.Fields[field], step.Lines = to, append(step.Lines, line(field, from, to))
+		}
+	}
+	change("queue", have.Queue, s.Queue)
+	change("cron", have.Cron, s.Cron)
+	change("time_zone", have.TimeZone, s.TimeZone)
+	if !proto.Equal(have.message(), s.message()) { // a message can be long or private
+		step.Fields["message"], step.Lines = s.Message, append(step.Lines, "message changes")
+	}
+	queue := p.cluster.Queues[have.Queue]
+	isPausedBySync := queue != nil && q != nil && q.App != "" && queue.hasTag(have.pausedTag())
+	if s.Paused || isPausedBySync {
+		change("paused", have.Paused, s.Paused)
+	} else if have.Paused {
+		p.notePaused(OfSchedule, s.Name)
+	}
+	switch {
+	case p.SkipSchedules:
+	case len(step.Lines) > 0 && p.Mode == Work:
+		p.note("The schedule %s differs from the code. Run sync to change it: %s.", s.Name, strings.Join(step.Lines, "; "))
+	case len(step.Lines) > 0:
+		p.add(step)
+	}
+	if isPausedBySync && p.Mode != Work {
+		u := newUpdate(queue)
+		u.untag(have.pausedTag())
+		p.addUpdate(u, lastWave, false)
+	}
+}
+
+// pause writes the tag first, or an interrupted sync would look like an operator.
+func (p *planner) pause(s *Schedule) {
+	if queue := p.cluster.Queues[s.Queue]; queue != nil {
+		u := newUpdate(queue)
+		u.tag(s.pausedTag(), "sync")
+		p.addUpdate(u, afterQueues, false)
+		p.add(Step{Kind: OfSchedule, Name: s.Name, Queue: s.Queue, Wave: scheduleWave, Fields: Fields{"paused": true}, Lines: []string{line("paused", false, true)}})
+	}
+}
+
+func (s *Schedule) pausedTag() string {
+	if s.Name == s.Queue {
+		return pausedTag
+	}
+	return pausedTag + "." + s.Name
+}
+
+// isRunningForCode tells the schedules of App and Spring by their keys from those of an operator.
+func (s *Schedule) isRunningForCode() bool {
+	key := s.message().GetKey()
+	return !s.Paused && (key == "cron" && s.Name == s.Queue || key == "schedule:"+s.Name)
+}
+
+// message returns the message as the cluster stores it, because its JSON has several spellings.
+func (s *Schedule) message() *fsmpb.NewMessage {
+	var fields wire.MessageFields
+	if json.Unmarshal(s.Message, &fields) != nil {
+		return nil
+	}
+	message, _ := fields.Encode("") // the caller or the cluster has checked it
+	return message
+}

@@ -1,0 +1,94 @@
+package plan
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+)
+
+// Undeclared is a job type of an App that its code no longer declares.
+type Undeclared struct {
+	Name     string `json:"name"`
+	OpenJobs int64  `json:"open_jobs"`
+}
+
+// Apps returns the Apps to which the declarations belong.
+func (d *Declarations) Apps() []string {
+	apps := []string{d.App}
+	for _, q := range d.Queues {
+		apps = append(apps, q.App)
+	}
+	return without(union(apps), []string{""})
+}
+
+func (p *planner) undeclared() {
+	apps, isRemote := setOf(p.Apps()), setOf(p.Remote)
+	for _, name := range p.Remote {
+		if p.cluster.Queues[name] == nil && !p.cluster.Hidden[name] && p.declared[name] == nil {
+			p.note("There is no queue %s yet. Another program creates it, so start its worker or run its sync.", name)
+		}
+	}
+	running := map[string][]*Schedule{}
+	for _, name := range slices.Sorted(maps.Keys(p.cluster.Schedules)) {
+		if s := p.cluster.Schedules[name]; s.isRunningForCode() && !slices.ContainsFunc(p.Schedules, func(d Schedule) bool { return d.Name == name }) {
+			running[s.Queue] = append(running[s.Queue], s)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.cluster.Queues)) {
+		q, declared := p.cluster.Queues[name], p.declared[name]
+		// Spring can still have the bean of a queue whose listener is gone.
+		isHandled := isRemote[name] || declared != nil && (declared.App != "" || p.IsFile || len(declared.Topics) > 0)
+		if apps[q.Tags[appTag]] && !isHandled {
+			p.abandon(q, running[name])
+		}
+	}
+}
+
+// abandon never deletes the queue, and only Prune stops what feeds it, because the code may only lack an import.
+func (p *planner) abandon(q *LiveQueue, schedules []*Schedule) {
+	open := q.MessageCount - q.Dead
+	p.Undeclared = append(p.Undeclared, Undeclared{q.Name, open})
+	if open > 0 && q.Tags[stateTag] != removed && p.Mode != Work && p.Mode != Prune {
+		if added := p.addedJobType(q.Tags[appTag]); added != "" {
+			p.refuse(added, "name", apierror.CodeStrandsJobs, "the code adds %s, and no longer has %s, whose %d open jobs would never run. "+
+				"After a rename, keep the old name, or keep the old declaration until its queue is empty. To leave those jobs, run this with prune",
+				added, q.Name, open)
+		}
+	}
+	if p.Mode != Work {
+		u := newUpdate(q)
+		if p.Mode == Prune {
+			u.setTopics([]string{}, nil)
+			u.recordEnded(nil)
+			for _, s := range schedules {
+				p.pause(s)
+			}
+		}
+		u.tag(stateTag, removed)
+		p.addUpdate(u, lastWave, false)
+	}
+	if open == 0 && p.Mode == Prune {
+		return
+	}
+	text := fmt.Sprintf("No job type handles %s, which has %d open jobs.", q.Name, open)
+	if p.Mode != Prune && len(q.Topics)+len(schedules) > 0 {
+		text += " Its subscriptions and schedule still run until a sync with prune."
+	}
+	if p.Mode == Work {
+		text += " A newer version may have declared it."
+	}
+	p.note("%s Check for a missing import. After a rename, declare a job with the old name. Otherwise delete the queue when it is empty.", text)
+}
+
+// addedJobType returns a job type of an App that the last sync did not have, or nothing.
+func (p *planner) addedJobType(app string) string {
+	for _, q := range p.Queues {
+		have := p.cluster.Queues[q.Name]
+		if q.App == app && q.isJobType() && (have == nil || !have.hasTag(appTag) || have.Tags[stateTag] == created || have.Tags[stateTag] == removed) {
+			return q.Name
+		}
+	}
+	return ""
+}
