@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.lang.reflect.Modifier;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
+import java.lang.reflect.WildcardType;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.time.Duration;
@@ -55,18 +56,13 @@ final class Adapters implements TypeAdapterFactory {
 
   private static final Pattern WITHOUT_SECONDS = Pattern.compile("(^|\\dT)\\d\\d:\\d\\d(?!:)");
 
-  private static final TypeAdapter<Boolean> BOOLEAN =
-      new TypeAdapter<Boolean>() {
-        @Override
-        public void write(JsonWriter out, Boolean value) throws IOException {
-          out.value(value);
-        }
+  private interface Read<T> {
+    T from(JsonReader in) throws IOException;
+  }
 
-        @Override
-        public Boolean read(JsonReader in) throws IOException {
-          return in.nextBoolean(); // Gson would read "yes" as false
-        }
-      }.nullSafe();
+  private interface Write<T> {
+    void to(JsonWriter out, T value) throws IOException;
+  }
 
   @Override
   @SuppressWarnings("unchecked")
@@ -76,6 +72,10 @@ final class Adapters implements TypeAdapterFactory {
 
   /** Returns null for the types that Gson handles well. */
   private TypeAdapter<?> adapter(Gson gson, TypeToken<?> type, Class<?> raw) {
+    if (type.getType() instanceof WildcardType wildcard) {
+      // Gson would drop the arguments of the bound, and read their records as maps.
+      return gson.getAdapter(TypeToken.get(wildcard.getUpperBounds()[0]));
+    }
     if (raw == Optional.class) {
       return optional(
           gson,
@@ -90,7 +90,8 @@ final class Adapters implements TypeAdapterFactory {
       return text(name -> constant(raw, name), value -> ((Enum<?>) value).name());
     }
     if (raw == boolean.class || raw == Boolean.class) {
-      return BOOLEAN;
+      // Gson would read "yes" as false.
+      return Adapters.<Boolean>of(JsonReader::nextBoolean, JsonWriter::value).nullSafe();
     }
     if (raw == byte[].class) {
       return text(
@@ -103,7 +104,7 @@ final class Adapters implements TypeAdapterFactory {
       return text(AS_TEXT.get(raw), Adapters::format);
     }
     if (raw == BigInteger.class) {
-      return bigInteger(gson);
+      return Adapters.<BigInteger>of(in -> readBigInteger(gson, in), JsonWriter::value).nullSafe();
     }
     if (Map.class.isAssignableFrom(raw)) {
       return withTimeKeys(gson.getDelegateAdapter(this, type));
@@ -152,86 +153,66 @@ final class Adapters implements TypeAdapterFactory {
   }
 
   /** Gson writes the keys of a map with toString instead of their adapter. */
+  @SuppressWarnings("unchecked") // Gson's adapter writes any map
   private static <T> TypeAdapter<T> withTimeKeys(TypeAdapter<T> maps) {
+    return of(maps::read, (out, map) -> maps.write(out, (T) formatKeys((Map<?, ?>) map)));
+  }
+
+  private static Map<?, ?> formatKeys(Map<?, ?> map) {
+    if (map == null || map.keySet().stream().noneMatch(Adapters::needsSeconds)) {
+      return map;
+    }
+    var copy = new LinkedHashMap<String, Object>();
+    map.forEach((key, item) -> copy.put(format(key), item));
+    return copy;
+  }
+
+  /** Also reads 1e+21, which is how JavaScript writes a large integer. */
+  private static BigInteger readBigInteger(Gson gson, JsonReader in) throws IOException {
+    try {
+      return gson.getAdapter(BigDecimal.class).read(in).toBigIntegerExact();
+    } catch (ArithmeticException e) {
+      throw new JsonParseException("Expected an integer at " + in.getPreviousPath(), e);
+    }
+  }
+
+  /** Gson would read an unknown name as null. */
+  @SuppressWarnings("unchecked")
+  private static <E extends Enum<E>> E constant(Class<?> type, String name) {
+    return Enum.valueOf((Class<E>) type, name);
+  }
+
+  private static TypeAdapter<?> text(Function<String, ?> parse, Function<Object, String> format) {
+    Read<Object> read = in -> parse.apply(readString(in));
+    return of(read, (out, value) -> out.value(format.apply(value))).nullSafe();
+  }
+
+  private static String readString(JsonReader in) throws IOException {
+    if (in.peek() != JsonToken.STRING) {
+      throw new JsonParseException(
+          "Expected a string but was " + in.peek() + " at " + in.getPath());
+    }
+    return in.nextString();
+  }
+
+  private static TypeAdapter<Optional<?>> optional(Gson gson, Type inner) {
+    return of(
+        in -> Optional.ofNullable(gson.getAdapter(TypeToken.get(inner)).read(in)),
+        (out, value) ->
+            gson.getAdapter(Object.class)
+                .write(out, Optional.ofNullable(value).flatMap(v -> v).orElse(null)));
+  }
+
+  private static <T> TypeAdapter<T> of(Read<T> read, Write<T> write) {
     return new TypeAdapter<>() {
       @Override
-      @SuppressWarnings("unchecked") // Gson's adapter writes any map
       public void write(JsonWriter out, T value) throws IOException {
-        if (value instanceof Map<?, ?> map
-            && map.keySet().stream().anyMatch(Adapters::needsSeconds)) {
-          var copy = new LinkedHashMap<String, Object>();
-          map.forEach((key, item) -> copy.put(format(key), item));
-          maps.write(out, (T) copy);
-        } else {
-          maps.write(out, value);
-        }
+        write.to(out, value);
       }
 
       @Override
       public T read(JsonReader in) throws IOException {
-        return maps.read(in);
-      }
-    };
-  }
-
-  /** Also reads 1e+21, which is how JavaScript writes a large integer. */
-  private static TypeAdapter<BigInteger> bigInteger(Gson gson) {
-    return new TypeAdapter<BigInteger>() {
-      @Override
-      public void write(JsonWriter out, BigInteger value) throws IOException {
-        out.value(value);
-      }
-
-      @Override
-      public BigInteger read(JsonReader in) throws IOException {
-        try {
-          return gson.getAdapter(BigDecimal.class).read(in).toBigIntegerExact();
-        } catch (ArithmeticException e) {
-          throw new JsonParseException("Expected an integer at " + in.getPreviousPath(), e);
-        }
-      }
-    }.nullSafe();
-  }
-
-  private static Object constant(Class<?> type, String name) {
-    for (Object constant : type.getEnumConstants()) {
-      if (((Enum<?>) constant).name().equals(name)) {
-        return constant;
-      }
-    }
-    throw new IllegalArgumentException(type.getSimpleName() + " has no constant " + name);
-  }
-
-  private static TypeAdapter<Object> text(
-      Function<String, ?> read, Function<Object, String> write) {
-    return new TypeAdapter<Object>() {
-      @Override
-      public void write(JsonWriter out, Object value) throws IOException {
-        out.value(write.apply(value));
-      }
-
-      @Override
-      public Object read(JsonReader in) throws IOException {
-        if (in.peek() != JsonToken.STRING) {
-          throw new JsonParseException(
-              "Expected a string but was " + in.peek() + " at " + in.getPath());
-        }
-        return read.apply(in.nextString());
-      }
-    }.nullSafe();
-  }
-
-  private static TypeAdapter<Optional<?>> optional(Gson gson, Type inner) {
-    return new TypeAdapter<>() {
-      @Override
-      public void write(JsonWriter out, Optional<?> value) throws IOException {
-        gson.getAdapter(Object.class)
-            .write(out, Optional.ofNullable(value).flatMap(v -> v).orElse(null));
-      }
-
-      @Override
-      public Optional<?> read(JsonReader in) throws IOException {
-        return Optional.ofNullable(gson.getAdapter(TypeToken.get(inner)).read(in));
+        return read.from(in);
       }
     };
   }

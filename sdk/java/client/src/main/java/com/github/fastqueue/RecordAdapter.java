@@ -3,20 +3,17 @@ package com.github.fastqueue;
 import com.google.gson.Gson;
 import com.google.gson.JsonParseException;
 import com.google.gson.TypeAdapter;
+import com.google.gson.internal.GsonTypes;
 import com.google.gson.reflect.TypeToken;
 import com.google.gson.stream.JsonReader;
 import com.google.gson.stream.JsonWriter;
 import java.io.IOException;
 import java.lang.reflect.Constructor;
-import java.lang.reflect.GenericArrayType;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
-import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.RecordComponent;
 import java.lang.reflect.Type;
-import java.lang.reflect.WildcardType;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 
@@ -35,7 +32,8 @@ final class RecordAdapter extends TypeAdapter<Object> {
       accessor.setAccessible(true);
       names.add(component.getName());
       accessors.add(accessor);
-      types.add(TypeToken.get(resolve(component.getGenericType(), type)));
+      Type declared = component.getGenericType();
+      types.add(TypeToken.get(GsonTypes.resolve(type.getType(), type.getRawType(), declared)));
     }
     try {
       constructor =
@@ -96,28 +94,5 @@ final class RecordAdapter extends TypeAdapter<Object> {
   private static JsonParseException failure(ReflectiveOperationException e) {
     Throwable cause = e instanceof InvocationTargetException ? e.getCause() : e;
     return new JsonParseException(Reason.message(cause), cause);
-  }
-
-  /** Replaces the type variables of a generic record with its arguments. */
-  private static Type resolve(Type component, TypeToken<?> record) {
-    int i = Arrays.<Type>asList(record.getRawType().getTypeParameters()).indexOf(component);
-    if (i >= 0 && record.getType() instanceof ParameterizedType given) {
-      return given.getActualTypeArguments()[i];
-    }
-    if (component instanceof ParameterizedType generic
-        && record.getType() instanceof ParameterizedType) {
-      Type[] arguments =
-          Arrays.stream(generic.getActualTypeArguments())
-              .map(a -> resolve(a, record))
-              .toArray(Type[]::new);
-      return TypeToken.getParameterized(generic.getRawType(), arguments).getType();
-    }
-    if (component instanceof GenericArrayType array) {
-      return TypeToken.getArray(resolve(array.getGenericComponentType(), record)).getType();
-    }
-    if (component instanceof WildcardType wildcard) {
-      return resolve(wildcard.getUpperBounds()[0], record);
-    }
-    return component;
   }
 }

@@ -58,6 +58,8 @@ class PayloadTest {
   @SuppressWarnings("ArrayRecordComponent") // users have them
   record Tree<T>(T[] leaves, List<? extends T> fruit, List<Tree<T>> branches) {}
 
+  record Book(List<? extends Page<Circle>> pages, Optional<? extends Page<Circle>> cover) {}
+
   record Box(Object content) {}
 
   record Named(Class<?> type) {}
@@ -140,6 +142,13 @@ class PayloadTest {
     var got = (Tree<?>) passed(sent, type);
     assertArrayEquals(sent.leaves(), got.leaves());
     assertEquals(sent.fruit(), got.fruit());
+  }
+
+  @Test
+  void wildcardKeepsTheArgumentsOfItsBound() throws Exception {
+    var page = new Page<>(List.of(new Circle(1)), Map.of());
+    var book = new Book(List.of(page), Optional.of(page));
+    assertEquals(book, passed(book, Book.class));
   }
 
   @Test
@@ -232,7 +241,7 @@ class PayloadTest {
             ORDER.replace("\"tea\"", "7"),
             "$.item",
             ORDER.replace("SMALL", "HUGE"),
-            "Size has no constant HUGE");
+            "No enum constant com.github.fastqueue.PayloadTest.Size.HUGE");
     var raw = client.textQueue("orders").create(s -> s.maxAttempts(1));
     var misfits = new HashMap<String, JobHandle<String>>();
     reasons.keySet().forEach(body -> misfits.put(body, raw.send(body, Support::keep)));
