@@ -1,6 +1,5 @@
 package com.github.fastqueue.spring;
 
-import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.JsonToken;
@@ -9,16 +8,14 @@ import com.fasterxml.jackson.databind.DeserializationContext;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JavaType;
 import com.fasterxml.jackson.databind.JsonDeserializer;
-import com.fasterxml.jackson.databind.JsonSerializable;
 import com.fasterxml.jackson.databind.KeyDeserializer;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.ObjectReader;
-import com.fasterxml.jackson.databind.SerializerProvider;
 import com.fasterxml.jackson.databind.cfg.MapperConfig;
 import com.fasterxml.jackson.databind.deser.DeserializationProblemHandler;
 import com.fasterxml.jackson.databind.jsontype.PolymorphicTypeValidator;
-import com.fasterxml.jackson.databind.jsontype.TypeSerializer;
 import com.fasterxml.jackson.databind.module.SimpleModule;
+import com.fasterxml.jackson.databind.util.JSONWrappedObject;
 import com.github.fastqueue.Codec;
 import java.io.IOException;
 import java.lang.reflect.Type;
@@ -50,7 +47,9 @@ final class Jackson2Codec implements Codec {
   @Override
   public String encode(Object value, Type type) throws JsonProcessingException {
     if (type == Object.class) {
-      return mapper.writeValueAsString(UntypedItems.wrap(value, Item::new));
+      // The wrapper writes an item by its own class, which includes its type name.
+      return mapper.writeValueAsString(
+          UntypedItems.wrap(value, item -> new JSONWrappedObject(null, null, item)));
     }
     // A declared List<Shape> gives its items their type IDs, but a superclass would hide fields.
     JavaType declared = mapper.constructType(type);
@@ -141,20 +140,6 @@ final class Jackson2Codec implements Codec {
 
     Copy(ObjectMapper original) {
       super(original);
-    }
-  }
-
-  /** Writes an item by its own class, which includes its type name. */
-  private record Item(Object value) implements JsonSerializable {
-    @Override
-    public void serialize(JsonGenerator out, SerializerProvider context) throws IOException {
-      context.defaultSerializeValue(value, out);
-    }
-
-    @Override
-    public void serializeWithType(
-        JsonGenerator out, SerializerProvider context, TypeSerializer unused) throws IOException {
-      serialize(out, context);
     }
   }
 

@@ -3,27 +3,24 @@ package com.github.fastqueue.spring;
 import com.github.fastqueue.Codec;
 import java.lang.reflect.Type;
 import java.util.function.Consumer;
-import tools.jackson.core.JsonGenerator;
 import tools.jackson.core.JsonParser;
 import tools.jackson.core.JsonToken;
 import tools.jackson.core.util.JsonParserDelegate;
 import tools.jackson.databind.DatabindContext;
 import tools.jackson.databind.DeserializationContext;
 import tools.jackson.databind.DeserializationFeature;
-import tools.jackson.databind.JacksonSerializable;
 import tools.jackson.databind.JavaType;
 import tools.jackson.databind.KeyDeserializer;
 import tools.jackson.databind.MapperFeature;
 import tools.jackson.databind.ObjectReader;
-import tools.jackson.databind.SerializationContext;
 import tools.jackson.databind.SerializationFeature;
 import tools.jackson.databind.ValueDeserializer;
 import tools.jackson.databind.cfg.DateTimeFeature;
 import tools.jackson.databind.deser.DeserializationProblemHandler;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.jsontype.PolymorphicTypeValidator;
-import tools.jackson.databind.jsontype.TypeSerializer;
 import tools.jackson.databind.module.SimpleModule;
+import tools.jackson.databind.util.JSONWrappedObject;
 
 /** Uses a copy of the application's mapper that loads no class whose name is in a payload. */
 final class Jackson3Codec implements Codec {
@@ -56,7 +53,9 @@ final class Jackson3Codec implements Codec {
   @Override
   public String encode(Object value, Type type) {
     if (type == Object.class) {
-      return mapper.writeValueAsString(UntypedItems.wrap(value, Item::new));
+      // The wrapper writes an item by its own class, which includes its type name.
+      return mapper.writeValueAsString(
+          UntypedItems.wrap(value, item -> new JSONWrappedObject(null, null, item)));
     }
     // A declared List<Shape> gives its items their type IDs, but a superclass would hide fields.
     JavaType declared = mapper.constructType(type);
@@ -138,20 +137,6 @@ final class Jackson3Codec implements Codec {
       if (hasToken(JsonToken.VALUE_NUMBER_FLOAT)) {
         losses.addRounded(getDoubleValue());
       }
-    }
-  }
-
-  /** Writes an item by its own class, which includes its type name. */
-  private record Item(Object value) implements JacksonSerializable {
-    @Override
-    public void serialize(JsonGenerator out, SerializationContext context) {
-      context.writeValue(out, value);
-    }
-
-    @Override
-    public void serializeWithType(
-        JsonGenerator out, SerializationContext context, TypeSerializer unused) {
-      serialize(out, context);
     }
   }
 
