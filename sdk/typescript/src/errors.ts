@@ -107,7 +107,7 @@ const advice: Record<string, string> = {
 export function describe({ status, code, detail, outcome }: Failure): string {
   const doubt = outcome === "unknown" && "The outcome is unknown: an attempt may have had an effect.";
   const isAboutIssuer = code === "unauthenticated" && detail.includes("issuer"); // an API key is not what is missing
-  const hasAdvice = /^The (topic|subscriber|limiter) |[Tt]he quota "/.test(detail);
+  const hasAdvice = /^The (topic|subscriber|limiter) |^Cannot set up |[Tt]he quota "/.test(detail);
   const text = detail.replace("with KeepSeconds, or set keep_finished", "with keep, or set keepFinished");
   return [status, `${code}:`, text, !isAboutIssuer && !hasAdvice && advice[code], doubt].filter(Boolean).join(" ");
 }

@@ -7,7 +7,7 @@ import { invalid } from "./errors.js";
 /** Gets the troubles of workers. `console`, pino and winston fit. */
 export interface Logger {
   warn(message: string): void;
-  /** Gets the pauses that jobs ask for. Default: `warn`. */
+  /** Gets the pauses that jobs ask for, and the queues that an App sets up. Default: `warn`, in a worker. */
   info?(message: string): void;
 }
 

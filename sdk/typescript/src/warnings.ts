@@ -24,6 +24,13 @@ export function warnOnce(logger: Logger = console, queue?: string): Warn {
 
 export const warnConsole: Warn = (text, once) => warnOnce()(text, once);
 
+/** Reports whether the logger has taken the text. console.info would write into the program's own output. */
+export function logInfo(logger: Logger, text: string): boolean {
+  if (logger === console || typeof logger.info !== "function") return false;
+  logger.info(text);
+  return true;
+}
+
 export function isFirst(scope: object, key: string): boolean {
   const keys = given.get(scope) ?? new Set();
   if (keys.has(key)) return false;

@@ -1,68 +1,142 @@
 // How an App sets up its cluster, and how its worker starts and stops.
 
 import { execFileSync } from "node:child_process";
+import http from "node:http";
 import { createServer } from "node:net";
 import { devNull } from "node:os";
+import { json } from "node:stream/consumers";
 import { test } from "vitest";
-import { cron, freeUrl, newApp, nodeWithKeys, nothing, shop, working } from "./app-helpers.mjs";
-import { client, forward, listen, newQueue, request, until } from "./helpers.mjs";
+import { App, UpgradeError } from "../dist/index.js";
+import { appWith, cron, freeUrl, newApp, nodeWithKeys, nothing, shop, working } from "./app-helpers.mjs";
+import { client, failure, forward, listen, newClient, node, request, until } from "./helpers.mjs";
 
-test("workers list differences, and only sync changes them", async (t) => {
+/** Starts a proxy that lists the requests, except for streams. A result of `intercept` replaces the node's response. */
+async function watch(t, intercept = nothing) {
+  const requests = [];
+  const proxy = http.createServer(async (incoming, response) => {
+    const { method, url } = incoming;
+    const body = method === "POST" ? await json(incoming) : undefined;
+    requests.push(body?.mode ?? body?.Action ?? url);
+    const error = intercept(url);
+    if (error) return response.writeHead(error.status).end(JSON.stringify({ detail: "", ...error }));
+    const answer = await fetch(node.url + url, { method, headers: { "X-API-Key": node.apiKey }, body: JSON.stringify(body) });
+    response.writeHead(answer.status).end(await answer.text());
+  });
+  proxy.on("upgrade", ({ url, headers }, socket) => {
+    const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
+    socket.unshift(`GET ${url} HTTP/1.1\r\n${lines.join("")}\r\n`);
+    forward()(socket);
+  });
+  return { requests, url: await listen(t, proxy) };
+}
+
+test("an export has only what the code declares", ({ expect }) => {
+  const { app } = shop("shop");
+  app.remote("billing.invoice");
+  const part = "shop/typescript";
+  const message = { MessageBody: "null", MessageDeduplicationId: "cron", IfExists: "ignore" };
+  expect(JSON.parse(app.export())).toEqual({
+    queues: [
+      { name: "shop.report", app: part },
+      { name: "shop.paid", app: part, topic: true },
+      { name: "shop.mail", app: part, on_dead: "shop.report", topics: ["shop.paid"] },
+      { name: "shop.order", app: part, if_exists: "once" },
+    ],
+    schedules: [{ name: "shop.mail", queue: "shop.mail", cron, time_zone: "UTC", message }],
+    remote: ["billing.invoice"],
+  });
+  const tagged = new App("a", { tags: { team_name: "x" } });
+  tagged.job("b", { maxPerSecond: 0, tags: { costCenter: "y" } }, nothing);
+  const queue = { name: "a.b", app: "a/typescript", max_per_second: 0, tags: { team_name: "x", costCenter: "y" } };
+  expect(JSON.parse(tagged.export())).toEqual({ queues: [queue] });
+});
+
+test("a worker logs the node's notes, and sync returns its changes", async (t) => {
   const { name, ...old } = shop();
-  await Promise.all([old.app.sync(), shop(name).app.sync()]);
+  t.expect(await old.app.sync()).toContain(`create queue ${name}.order`);
   const defaults = { maxLength: 1e6, keepFinished: 86400, maxAttempts: 20, maxRetryDelay: 3600 };
   t.expect(await old.order.queue.details()).toMatchObject({ ...defaults, deduplicationWindow: 86400 });
   const app = newApp(name);
-  const { queue } = app.job("mail", { maxAttempts: 3, on: [app.topic("new")] }, nothing);
-  await working(t, app);
-  t.expect(app.log).toContain("maxAttempts is 20, not 3");
-  t.expect(await queue.details()).toMatchObject({ maxAttempts: 20, topics: [`${name}.new`, `${name}.paid`] });
-  await queue.update({ paused: true, maxLeased: 7 });
-  t.expect(await app.sync()).toHaveLength(4);
-  t.expect(await app.sync()).toEqual([]);
-  t.expect(await queue.details()).toMatchObject({ maxAttempts: 3, topics: [`${name}.new`], onDead: "", paused: true, maxLeased: 7 });
-  t.expect((await request("GET", `/schedules/${name}.mail`)).paused).toBe(true);
-});
-
-test("a renamed job is reported and pruned, but keeps its jobs", async (t) => {
-  const { name, ...old } = shop();
-  await old.paid.queue.create({ topic: true });
-  await old.paid.send(); // creates the subscriber first
-  await old.app.sync();
-  await client.queue(`${name}.py`).create({ topics: [old.paid], tags: { "fastqueue.app": `${name}/python` } });
-  const app = newApp(name);
-  app.job("email", nothing);
+  const { queue } = app.job("order", { maxAttempts: 3, key: String, ifExists: "once" }, nothing);
   const remote = app.remote("absent");
   await working(t, app);
-  t.expect(app.log).toContain(`${name}.mail has 1 open jobs and no handler`);
-  t.expect(app.log).toMatch(/schedule still run.*newer version/);
-  t.expect(app.log).toContain("absent of a remote job is missing");
-  t.expect(await app.sync({ prune: true })).toEqual([`queue ${name}.mail: set topics to []`, `schedule ${name}.mail: set paused to true`]);
-  t.expect(await app.sync({ prune: true })).toEqual([]);
-  t.expect((await old.mail.queue.details()).ready).toBe(1);
+  t.expect(app.log).toMatch(/^fastqueue: .*order differs from the code.*max_attempts: 20 -> 3/m);
+  t.expect(app.log).toContain(`no queue ${name}.absent`);
+  t.expect(await app.sync()).toEqual([`update queue ${name}.order: max_attempts: 20 -> 3`]);
+  t.expect((await queue.details()).maxAttempts).toBe(3);
+  t.expect((await request("GET", `/schedules/${name}.mail`)).paused).toBe(false);
+  t.expect(await app.sync({ prune: true })).toContain(`update schedule ${name}.mail: paused: false -> true`);
   await t.expect(remote.send()).rejects.toThrow("Start its worker");
 });
 
-test("sync leaves an operator's schedule and nonblocking subscription", async (t) => {
-  const { name, ...old } = shop();
-  await old.app.sync();
-  await old.order.queue.schedule(old.order.name, cron, 1);
-  await old.order.queue.update({ topics: [old.paid], nonblockingTopics: [old.paid] });
-  const app = newApp(name);
-  app.job("order", { on: [old.paid.name, app.topic("new")] }, nothing);
-  await app.sync();
-  t.expect((await old.order.queue.details()).blocksTopics).toEqual([`${name}.new`]);
-  t.expect((await request("GET", `/schedules/${name}.order`)).paused).toBe(false);
+test("a worker sets up 200 job types with one request, which also serves its sends", async (t) => {
+  const { requests, url } = await watch(t);
+  const app = newApp(undefined, { url });
+  const jobs = Array.from({ length: 200 }, (_, i) => app.job(`job${i}`, () => i));
+  await working(t, app);
+  const sent = await jobs[199].send();
+  t.expect(requests).toEqual(["/v1/cluster", "work", t.expect.stringMatching(/^SendMessage/)]);
+  t.expect(await sent.result()).toBe(199);
 });
 
-test("sync explains what it cannot do", async (t) => {
-  const { app, name } = shop();
-  await (await newQueue()).schedule(`${name}.mail`, cron, null);
-  await t.expect(app.sync()).rejects.toThrow("belongs to another queue");
-  const next = newApp(name);
-  next.job("ordered", { fifo: true }, nothing);
-  next.job("report", { fifo: true }, nothing);
-  await t.expect(next.sync()).rejects.toThrow("can never change");
+test("a sender asks again only after a new declaration or a deleted queue", async (t) => {
+  const { requests, url } = await watch(t);
+  const infos = [];
+  const { app, paid, order } = shop(undefined, { url, logger: { warn: nothing, info: (text) => infos.push(text) } });
+  const count = () => requests.filter((one) => one === "send").length;
+  const sendThree = () => Promise.all([1, 2, 3].map((id) => order.send(id)));
+  await sendThree();
+  await paid.send();
+  t.expect(count()).toBe(1);
+  t.expect(infos).toContain(`fastqueue: create queue ${order.name}`);
+
+  const late = app.job("late", { on: [paid] }, nothing);
+  await paid.send();
+  t.expect([count(), (await late.queue.details()).ready]).toEqual([2, 1]);
+  await client.queue(order.name).delete();
+  await sendThree();
+  t.expect([count(), (await order.queue.details()).ready]).toEqual([3, 3]);
+});
+
+test("a sender whose request gets lost has sent nothing, and asks again", async (t) => {
+  let error = { status: 503, code: "unavailable", outcome: "unknown" };
+  const { url } = await watch(t, () => error);
+  const { order } = shop(undefined, { url, retryTimeout: 0 });
+  t.expect(await failure(order.send(1))).toMatchObject({ name: "UnavailableError", outcome: "not_applied" });
+  error = undefined;
+  t.expect((await order.send(1)).duplicate).toBe(false);
+});
+
+test("a node without the route is too old, and a worker waits for its upgrade", async (t) => {
+  let error = { status: 404, code: "not_found", outcome: "not_applied" };
+  const { url } = await watch(t, (path) => path === "/v1/deployments" && error);
+  const { app, order } = shop(undefined, { url });
+  for (const call of [() => app.sync(), () => order.send(1), () => newClient({ url }).queue("a").create()]) {
+    await t.expect(call()).rejects.toThrow(UpgradeError);
+  }
+  await working(t, app, {}, "Upgrade all nodes");
+  error = undefined;
+  await until(() => app.log.includes("working on"));
+  t.expect(await (await order.send(1)).result()).toBe(undefined);
+});
+
+test("with reload, a refused sync does not end the worker", async (t) => {
+  const old = appWith();
+  await old.job("before", nothing).send();
+  await old.sync();
+  const app = appWith({}, old.name);
+  const after = app.job("after", () => 7);
+  await t.expect(app.sync()).rejects.toMatchObject({ code: "confirmation_needed" });
+  await working(t, app, { reload: true });
+  t.expect(app.log).toMatch(/starts without a sync.*before/);
+  t.expect(await (await after.send()).result()).toBe(7);
+});
+
+test("create gives the defaults of an App without results, except to a temporary queue", async ({ expect }) => {
+  const create = async (settings) => (await client.queue(newApp().name).create(settings)).details();
+  expect(await create()).toMatchObject({ maxAttempts: 20, maxRetryDelay: 3600, maxLength: 1e6, keepFinished: 0, tags: {} });
+  expect(await create({ maxAttempts: 0 })).toMatchObject({ maxAttempts: 0 });
+  expect(await create({ deleteWhenIdle: 600 })).toMatchObject({ maxAttempts: 0, maxLength: 10_000 });
 });
 
 test("small API keys work after export and apply", async (t) => {
@@ -71,8 +145,8 @@ test("small API keys work after export and apply", async (t) => {
   const { app, name, mail } = shop("shop", operator);
   const sender = shop(name, await keyThatCan(`send ${name}.order`, `send ${name}.paid`));
   const worker = shop(name, await keyThatCan(`send ${name}.*`, `receive ${name}.*`));
-  await t.expect(sender.order.send(1)).rejects.toThrow("app.export()");
-  await t.expect(worker.app.work()).rejects.toThrow("app.export()");
+  await t.expect(sender.order.send(1)).rejects.toThrow("export");
+  await t.expect(worker.app.work()).rejects.toThrow("export");
   const env = { PATH: process.env.PATH, FASTQUEUE_CONFIG: devNull, FASTQUEUE_URL: operator.url, FASTQUEUE_API_KEY: operator.apiKey };
   execFileSync("fastqueue", ["apply", "-f", "-"], { input: app.export(), env });
   t.expect(await app.sync()).toEqual([]);
@@ -86,7 +160,7 @@ test("small API keys work after export and apply", async (t) => {
   t.expect((await sender.order.job(1).status()).state).toBe("cancelled");
 
   const narrow = shop(name, await keyThatCan(`receive ${name}.report`)).app;
-  await t.expect(narrow.work()).rejects.toThrow("mail cannot be set up");
+  await t.expect(narrow.work()).rejects.toThrow("receive shop.mail");
   await working(t, narrow, { only: ["report"] });
   t.expect(await (await worker.report.send()).result({ timeout: 20 })).toBe(undefined);
   worker.app.log = "";

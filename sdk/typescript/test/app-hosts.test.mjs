@@ -3,7 +3,6 @@
 import { test } from "vitest";
 import { logFields } from "../dist/index.js";
 import { run } from "../dist/testing.js";
-import { newApp, nothing, shop } from "./app-helpers.mjs";
 import { startProcess } from "./helpers.mjs";
 
 test("concurrent jobs have their own log fields", async ({ expect }) => {
@@ -37,17 +36,4 @@ test("other test runners and Bun are recognized", async (t) => {
   const program = startProcess(t, ["-e", code], { env: { FASTQUEUE_STRICT: "1", NODE_ENV: "test" } });
   await program.succeeds();
   t.expect(program.stdout).toMatch(/^(real_cluster_in_test\n){2}ok\ninvalid\nok\n.*Workers need Node.js/);
-});
-
-test("after a prune, a worker does not claim that the schedule runs", async ({ expect }) => {
-  const old = shop();
-  await old.app.sync();
-  await old.mail.send();
-  const app = newApp(old.name);
-  app.job("email", nothing);
-  await app.sync({ prune: true });
-  app.log = "";
-  await app.work({ untilEmpty: true });
-  expect(app.log).toContain("mail has 1 open jobs");
-  expect(app.log).not.toMatch(/still run|prune/);
 });

@@ -23,7 +23,7 @@ test("declarations need no node", async ({ expect }) => {
   expect((await run(job, null)).result).toBe(7);
   expect(await recording(() => job.send())).toHaveLength(1);
   const [limiter, member] = JSON.parse(app.export()).queues;
-  expect(limiter).toEqual({ name: "a.api", limiter: true, max_per_period: 5, rate_period: 60 });
+  expect(limiter).toEqual({ name: "a.api", app: "a/typescript", limiter: true, max_per_period: 5, rate_period: 60 });
   expect(member.limited_by).toBe("a.api");
   expect(() => app.limiter("job")).toThrow("declared twice");
   expect(() => app.limiter("b", { maxAttempts: 1 })).toThrow("no option maxAttempts");
@@ -32,7 +32,7 @@ test("declarations need no node", async ({ expect }) => {
   expect(() => app.job("b", { limitedBy: job }, nothing)).toThrow("must be a limiter");
 });
 
-test("a sender creates the limiter first, and only sync changes it", async ({ expect }) => {
+test("a sender creates the limiter first", async ({ expect }) => {
   const name = randomUUID();
   const { app, job, api } = declare(name, 2, `${name}.api`);
   const handle = await job.send();
@@ -40,27 +40,13 @@ test("a sender creates the limiter first, and only sync changes it", async ({ ex
   await app.drain();
   expect(await handle.result()).toBe(7);
   expect(app.log).not.toContain("differs");
-
-  const sync = (limitedBy) => declare(name, 3, limitedBy).app.sync({ prune: true });
-  await api.queue.update({ paused: true });
-  expect(await app.sync()).toEqual([]);
-  expect(await sync()).toEqual([`queue ${name}.api: set maxLeased to 3`, `queue ${name}.job: set limitedBy to ""`]);
-  expect((await api.queue.details()).paused).toBe(true);
-  await app.drain();
-  expect(app.log).toContain(`limitedBy is "", not "${name}.api"`);
-  expect(app.log).toContain(`without the limits of ${name}.api`);
-
-  const shared = await client.queue(randomUUID()).create({ limiter: true });
-  expect(await sync(shared.name)).toHaveLength(1);
-  expect(await sync()).toEqual([]);
-  expect(await sync("")).toEqual([`queue ${name}.job: set limitedBy to ""`]);
 });
 
 test("a wrong limiter is an error", async (t) => {
   const name = randomUUID();
   await expectAllToFail(t, declare(randomUUID(), 2, "apis.missing"), "apis.missing");
   const plain = await client.queue(`${name}.api`).create();
-  await expectAllToFail(t, declare(name, 2, plain.name), "limiter is false, not true");
+  await expectAllToFail(t, declare(name, 2, plain.name), "limiter: false");
   await t.expect(plain.create({ limiter: true })).rejects.toThrow(ConflictError);
 });
 

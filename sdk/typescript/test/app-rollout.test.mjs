@@ -7,50 +7,19 @@ import { client, node, request, startProcess, until } from "./helpers.mjs";
 
 const scheduleOf = async (name) => (await request("GET", "/schedules")).schedules.find((one) => one.name === name);
 
-test.for([false, true])("only sync undoes a sync, with prune %s", async (prune, t) => {
-  const { app, name, paid, mail } = shop();
-  const state = async () => {
-    const { topics, tags } = await mail.queue.details();
-    return [topics.length, tags[`fastqueue.ended.${paid.name}`], (await scheduleOf(mail.name)).paused, tags["fastqueue.paused"]];
-  };
-  await app.sync();
-  await mail.send();
-  const next = newApp(name);
-  if (!prune) next.job("mail", nothing);
-  await next.sync({ prune });
-  t.expect(next.log.includes("mail has 1 open jobs")).toBe(prune);
-  await paid.send();
-  await working(t, app);
-  t.expect(app.log).toContain("topics is [], not");
-  t.expect(await state()).toEqual([0, "sync", true, "sync"]);
-  await app.sync();
-  t.expect(await state()).toEqual([1, undefined, false, undefined]);
-  t.expect(await app.sync()).toEqual([]);
-
-  await request("PATCH", `/schedules/${mail.name}`, { paused: true });
-  await next.sync({ prune });
-  await app.sync();
-  t.expect(await state()).toEqual([1, undefined, true, undefined]);
-  t.expect(app.log).toContain(`fastqueue schedule resume ${mail.name}`);
-});
-
 test("publishers and workers need the subscribers that they can see", async (t) => {
   const keyThatCan = await nodeWithKeys(t);
-  const { app, paid, mail } = shop("shop", await keyThatCan("manage shop.*"));
-  await paid.send();
-  const late = app.job("late", { on: [paid] }, nothing);
-  await paid.send();
-  t.expect((await late.queue.details()).ready).toBe(1);
-
+  const { app, mail } = shop("shop", await keyThatCan("manage shop.*"));
+  await app.sync();
   await mail.queue.update({ topics: [] });
   const worker = shop("shop", await keyThatCan("send shop.*", "receive shop.*"));
-  await t.expect(worker.paid.send()).rejects.toThrow("shop.mail cannot be set up");
-  await t.expect(worker.app.work({ only: ["report"], untilEmpty: true })).rejects.toThrow("shop.mail cannot be set up");
+  await t.expect(worker.paid.send()).rejects.toThrow("shop.mail");
+  await t.expect(worker.app.work({ only: ["report"], untilEmpty: true })).rejects.toThrow("shop.mail");
   const sender = shop("shop", await keyThatCan("send shop.paid"));
   await sender.paid.send();
   sender.app.job("unrelated", nothing);
   await sender.paid.send();
-  t.expect(sender.app.log).toMatch(/^.*may not read shop.mail.*\n$/);
+  t.expect(sender.app.log).toMatch(/^.*may not read the subscriber shop.mail.*\n$/);
 });
 
 test.for([
@@ -78,12 +47,6 @@ test("a worker creates only its own schedules, and none on a test node", async (
   t.expect(await scheduleOf(mail.name)).toBe(undefined);
   await app.work({ untilEmpty: true });
   t.expect(await scheduleOf(mail.name)).toMatchObject({ cron });
-});
-
-test("a worker rejects a FIFO queue that is declared without fifo", async (t) => {
-  const { app, order } = shop();
-  await order.queue.create({ fifo: true });
-  await t.expect(app.work({ untilEmpty: true })).rejects.toThrow("can never change");
 });
 
 test("a Dead that is sent by hand looks like the notice of a node", async (t) => {

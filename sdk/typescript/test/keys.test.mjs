@@ -1,11 +1,11 @@
 // Keys, ifExists, the search, and the settings of existing queues.
 
 import { randomUUID } from "node:crypto";
-import http from "node:http";
 import { setTimeout } from "node:timers/promises";
 import { test } from "vitest";
 import { AuthError, InvalidError, NotFoundError } from "../dist/index.js";
-import { client, failure, listen, newClient, newQueue, request, startWorker, until } from "./helpers.mjs";
+import { nodeWithKeys } from "./app-helpers.mjs";
+import { client, failure, newClient, newQueue, request, startWorker, until } from "./helpers.mjs";
 
 test("ifExists decides what happens to a waiting job", async ({ expect }) => {
   const queue = await newQueue();
@@ -87,22 +87,20 @@ test("find takes a key or an ID", async (t) => {
 });
 
 test("create needs any right on an existing queue, and warns of other settings", async (t) => {
-  const { name } = await newQueue({ maxAttempts: 1, tags: { team: "a", tier: "1" } });
-  // The key of the test node has all rights, so this relay rejects what needs the right manage.
-  const relay = http.createServer(async (incoming, response) => {
-    const shown = incoming.method === "GET" ? await request("GET", incoming.url.slice(3)) : { code: "forbidden", status: 403 };
-    response.writeHead(shown.status ?? 200).end(JSON.stringify({ outcome: "not_applied", ...shown }));
-  });
-  const url = await listen(t, relay);
-  for (const options of [{}, { url }]) {
+  const keyThatCan = await nodeWithKeys(t);
+  const [manager, sender] = [await keyThatCan("manage *"), await keyThatCan("send *")];
+  const { name } = await newClient(manager)
+    .queue("jobs")
+    .create({ maxAttempts: 1, keepFinished: 600, tags: { team: "a", tier: "1" } });
+  for (const options of [manager, sender]) {
     const lines = [];
     const same = newClient({ ...options, logger: { warn: (line) => lines.push(line) } }).queue(name);
     await same.create();
     await same.create({ maxAttempts: 1, tags: { team: "a" } });
     await same.create({ maxAttempts: 7, keepFinished: 600 });
-    t.expect(lines).toEqual([t.expect.stringContaining("other settings: maxAttempts is 1, not 7. queue.update()")]);
+    t.expect(lines).toEqual([t.expect.stringMatching(/other settings.*: max_attempts: 1 -> 7\.$/)]);
   }
-  t.expect(await failure(newClient({ url }).queue("missing").create())).toBeInstanceOf(AuthError);
+  t.expect(await failure(newClient(sender).queue("missing").create())).toBeInstanceOf(AuthError);
 });
 
 test("a dead-letter queue can be a queue object, and a missing one gets a warning", async ({ expect }) => {
@@ -111,7 +109,7 @@ test("a dead-letter queue can be a queue object, and a missing one gets a warnin
   await queue.create({ deadLetterQueue: "refnds" });
   await queue.create({ deadLetterQueue: "refnds" });
   await queue.update({ deadLetterQueue: "refnds" });
-  expect(lines.splice(0)).toEqual(Array(3).fill(expect.stringContaining("there is no queue refnds yet")));
+  expect(lines.splice(0)).toEqual(Array(3).fill(expect.stringMatching(/there is no queue refnds yet/i)));
   await queue.update({ deadLetterQueue: dead });
   await queue.create({ deadLetterQueue: dead });
   expect([(await queue.details()).deadLetterQueue, lines]).toEqual([dead.name, []]);

@@ -157,7 +157,7 @@ test("a schedule that changes its queue is logged", async ({ expect }) => {
   const logging = newClient({ logger: { warn: (line) => lines.push(line) } });
   const [first, second] = [(await newQueue()).name, (await newQueue()).name];
   for (const name of [first, first, second, second]) await logging.queue(name).schedule(first, "0 1 1 1 *", 1);
-  expect(lines).toEqual([expect.stringContaining(`schedule ${first} now sends to queue ${second} instead of ${first}`)]);
+  expect(lines).toEqual([expect.stringContaining(`schedule ${first} sent to the queue ${first}, and now sends to ${second}`)]);
 });
 
 test("a set counts its members", async ({ expect }) => {

@@ -49,15 +49,15 @@ test("create fails if jobs would be lost", async ({ expect }) => {
   for (let i = 0; i < 2; i++) await queue.create({ topics: [b, a, b] });
   expect(logs).toEqual([]);
   for (const [settings, text] of [
-    [{ topics: [a, c] }, `subscribe to ${c}. Subscribe with queue.update({ topics: ${JSON.stringify([a, b, c])} })`],
-    [{ topic: true }, "cannot become a topic"],
+    [{ topics: [a, c] }, `subscribe to ${c}: update its topics to ["${a}", "${b}", "${c}"]`],
+    [{ topic: true }, "topic: false, which cannot change"],
   ]) {
     const error = await failure(queue.create(settings));
     expect(error).toBeInstanceOf(ConflictError);
     expect(error.message).toMatch(text);
   }
-  await queue.create({ topics: [a] });
-  expect(logs.join()).toMatch(`topics is ${JSON.stringify([a, b])}, not ["${a}"]`);
+  await queue.create({ topics: [a], maxAttempts: 3 });
+  expect(logs).toEqual([expect.stringMatching(/exists with other settings.*max_attempts: 20 -> 3/)]);
 });
 
 test("mistakes with topics are explained", async ({ expect }) => {

@@ -6,7 +6,6 @@ import type { Job } from "../job.js";
 import { SharedLifespan } from "../lifespan.js";
 import { mistake, placeOf } from "../mistakes.js";
 import { isModule, type Module } from "../module.js";
-import { snakeCase } from "../net/http.js";
 import type { Saved } from "../steps/step.js";
 import { type Warn, warnOnce } from "../warnings.js";
 import { planOf } from "../work-options.js";
@@ -15,7 +14,7 @@ import { boundClient, defaultClient } from "./binding.js";
 import { checked, checkQueueName, checkTogether } from "./checks.js";
 import { AppJob, AppTopic, Declared, type Owner } from "./declared.js";
 import { DefinedJob } from "./defined.js";
-import { type Declarations, Deployment } from "./deployment.js";
+import { Deployment } from "./deployment.js";
 import { AppLimiter } from "./limiter.js";
 import type {
   AppCheckOptions,
@@ -28,7 +27,7 @@ import type {
   TopicOptions,
 } from "./options.js";
 import { checkApp } from "./replay-check.js";
-import { optionNames, scheduleOf, settingsOf, withDefaults } from "./settings.js";
+import { exportOf, optionNames, settingsOf, withDefaults } from "./settings.js";
 import { noNodeAdvice, workApp } from "./work.js";
 
 // biome-ignore lint/suspicious/noConfusingVoidType: void lets send() omit its argument
@@ -44,7 +43,7 @@ export class App {
   readonly #defaults: JobOptions;
   readonly #all: Declared[] = [];
   #client: Client | undefined;
-  #declarationCount = 0;
+  #deployment: Deployment | undefined;
   readonly #workers = new Set<AppWorkOptions>();
   readonly #owner: Owner;
 
@@ -58,10 +57,7 @@ export class App {
       warn: (text, once) => this.#warner()(text, once),
       client: () => this.client,
       hasOwnClient: client !== undefined,
-      countDeclarations: () => this.#declarationCount,
-      createMissing: async (target) => {
-        await new Deployment(this.#declarations(), "send").run([target]);
-      },
+      whenReady: (queue, outdated) => this.#currentDeployment().whenReady(queue, outdated),
     };
   }
 
@@ -186,21 +182,22 @@ export class App {
 
   /** Creates what is missing, and runs jobs until SIGTERM, SIGINT or options.signal. */
   async work(options: AppWorkOptions = {}): Promise<void> {
-    const declared = this.#declarations();
+    const deployment = this.#currentDeployment();
     const worker = { ...options };
     this.#workers.add(worker);
-    await workApp(declared, this.#owner.lifespan, options).finally(() => this.#workers.delete(worker));
+    await workApp(deployment, this.#owner.lifespan, options).finally(() => this.#workers.delete(worker));
   }
 
   /** Creates and updates queues and schedules, and returns a line for each change. It deletes nothing. */
   async sync(
     options: {
-      /** Pauses the schedules and ends the subscriptions of removed jobs. Default: false. */
+      /** Pauses the schedules and ends the subscriptions of removed jobs, and resets removed settings. Default: false. */
       prune?: boolean | undefined;
     } = {},
   ): Promise<string[]> {
     const { prune } = checked("app.sync", options, ["prune"]);
-    return new Deployment(this.#declarations(), "sync").run(this.#all, { prune }).catch((error) => {
+    const deployment = this.#currentDeployment();
+    return deployment.run(prune ? "prune" : "sync", deployment.all, deployment.connection.logger).catch((error) => {
       if (error instanceof UnavailableError) error.message += ` ${noNodeAdvice}`;
       throw error;
     });
@@ -212,14 +209,12 @@ export class App {
    * No step runs and the cluster gets no write, but code outside steps does run.
    */
   async check(options: AppCheckOptions = {}): Promise<string> {
-    return this.#owner.lifespan.during(() => checkApp(this.#declarations(), options));
+    return this.#owner.lifespan.during(() => checkApp(this.#currentDeployment(), options));
   }
 
   /** Returns the queues and schedules as JSON for `fastqueue apply -f -`. It needs no node. */
   export(): string {
-    const own = this.#all.filter((one) => one.kind !== "remote");
-    const queues = own.map(({ name, settings }) => ({ name, ...snakeCase(settings) }));
-    return JSON.stringify({ queues, schedules: own.flatMap((one) => scheduleOf(one) ?? []) }, null, 2);
+    return JSON.stringify(exportOf(this.name, this.#all), null, 2);
   }
 
   #queueName(name: string): string {
@@ -227,7 +222,7 @@ export class App {
   }
 
   #add<T extends Declared>(added: T): T {
-    added.settings = settingsOf(this.name, added);
+    added.settings = settingsOf(added);
     const old = this.#all.find((one) => one.name === added.name);
     const worker = [...this.#workers].find(({ only, signal }) => !only && !signal?.aborted);
     if (worker && !old && added.kind === "job") {
@@ -236,7 +231,7 @@ export class App {
     }
     if (old) this.#replace(old, added);
     else this.#all.push(added);
-    this.#declarationCount++;
+    this.#deployment = undefined;
     return added;
   }
 
@@ -248,19 +243,16 @@ export class App {
     const effect = "After a hot reload, sends use the new declaration, but a running worker needs a restart.";
     mistake(this.#warner(), "declared_twice", `${text} ${effect}`, { once: added.name, fail: before === now ? () => {} : undefined });
     added.takesDead ||= old.takesDead;
-    const index = this.#all.findLastIndex((one) => one === old || one.name === added.options.onDead?.name);
-    this.#all.splice(this.#all.indexOf(old), 1);
-    this.#all.splice(index, 0, added);
+    this.#all[this.#all.indexOf(old)] = added;
   }
 
   #warner(worker?: AppWorkOptions): Warn {
     return warnOnce(worker?.logger ?? this.#client?.queue(this.name).parts.connection.logger);
   }
 
-  /** `on` and `limitedBy` can name what is declared later, but the target of onDead is always earlier. */
-  #declarations(): Declarations {
-    const comesFirst = ({ kind }: Declared) => Number(kind === "topic" || kind === "limiter");
-    const all = this.#all.toSorted((a, b) => comesFirst(b) - comesFirst(a));
-    return { app: this.name, client: this.client, all };
+  #currentDeployment(): Deployment {
+    const { client } = this;
+    if (this.#deployment?.client !== client) this.#deployment = new Deployment(this.name, client, [...this.#all]);
+    return this.#deployment;
   }
 }

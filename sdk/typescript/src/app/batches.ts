@@ -5,6 +5,7 @@ import { mistake } from "../mistakes.js";
 import type { QueueSettings } from "../queue-settings.js";
 import type { Warn } from "../warnings.js";
 import type { Declared } from "./declared.js";
+import type { Deployment } from "./deployment.js";
 import type { BatchOptions, JobOptions } from "./options.js";
 
 const limits = ["maxLeased", "maxPerSecond", "maxPerPeriod"] as const;
@@ -26,7 +27,19 @@ export function batchPlanOf(queue: string, options: BatchOptions & JobOptions, w
 }
 
 /** Warns if a limiter keeps a batch from filling. The waiting jobs would hold the slots of all members. */
-export function checkLimiterOfBatch(job: Declared, { size, waitMs, byGroup }: BatchPlan, limiter: QueueSettings, warn: Warn): void {
+export async function checkLimitersOfBatches({ all, client }: Deployment, jobs: readonly Declared[], warn: Warn): Promise<void> {
+  for (const job of jobs) {
+    const { limitedBy } = job.settings;
+    if (!job.batch || !limitedBy) continue;
+    const own = all.find(({ name }) => name === limitedBy);
+    const foreign = client.queue(limitedBy);
+    // The API key may have no permission to read the limiter of another program.
+    const limiter = own?.settings ?? (await foreign.details().catch(() => ({})));
+    checkLimiter(job, job.batch.plan, limiter, warn);
+  }
+}
+
+function checkLimiter(job: Declared, { size, waitMs, byGroup }: BatchPlan, limiter: QueueSettings, warn: Warn): void {
   const perGroup = byGroup ? (["maxLeasedPerGroup", "maxPerPeriodPerGroup"] as const) : [];
   for (const name of [...limits, ...perGroup]) {
     let jobs = limiter[name] ?? 0;

@@ -13,7 +13,6 @@ import type { OutboxTransaction } from "../outbox-transaction.js";
 import { type Outgoing, origin, toOutgoing } from "../outgoing.js";
 import type { Queue } from "../queue.js";
 import type { QueueSettings } from "../queue-settings.js";
-import { checkTrust } from "../queue-setup.js";
 import { Trace } from "../trace.js";
 import { Codec } from "../values/codec.js";
 import type { Schema } from "../values/schema.js";
@@ -31,8 +30,7 @@ export interface Owner {
   warn: Warn;
   client(): Client;
   hasOwnClient: boolean;
-  countDeclarations(): number;
-  createMissing(target: Declared): Promise<void>;
+  whenReady(queue: string, outdated?: Promise<void>): Promise<void>;
 }
 
 class PayloadCodec extends Codec {
@@ -61,13 +59,11 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
   batch: { plan: BatchPlan; handler: BatchHandler; skipsMiddleware: boolean } | undefined;
   /** @internal It has a schema from deadOf, or is the target of an onDead. */
   takesDead: boolean;
-  /** @internal A sender has warned that it may not read this subscriber. */
-  hasWarned = false;
   /** @internal Its stack shows the declaration. */
   readonly origin = new Error();
   /** @internal */
   readonly owner: Owner;
-  #link: { client: Client; queue: Queue; creating?: Promise<void>; origin?: Promise<void>; checkedCount?: number } | undefined;
+  #link: { client: Client; queue: Queue } | undefined;
 
   /** @internal */
   constructor(owner: Owner, kind: Declared["kind"], name: string, options: JobOptions) {
@@ -82,7 +78,10 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
 
   /** The plain queue, which applies no key or group. `queue.job(id)` finds a job by its ID. */
   get queue(): Queue<In, Out, Sent> {
-    return this.#connect().queue as Queue<In, Out, Sent>;
+    const client = this.owner.client();
+    const { payload, result } = this.options;
+    if (this.#link?.client !== client) this.#link = { client, queue: client.queue(this.name, { payload, result }) };
+    return this.#link.queue as Queue<In, Out, Sent>;
   }
 
   /** Sends a job, and creates the App's queues if they are missing. Options override declared ones. */
@@ -183,49 +182,18 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
     }
   }
 
-  #connect() {
-    const client = this.owner.client();
-    const { payload, result } = this.options;
-    if (this.#link?.client !== client) this.#link = { client, queue: client.queue(this.name, { payload, result }) };
-    return this.#link;
-  }
-
   async #sendWith<T>(send: (queue: Queue<In, Out, Sent>) => Promise<T>): Promise<T> {
-    // A topic would accept the message although a subscriber is missing.
-    while (this.kind === "topic" && this.#connect().checkedCount !== this.owner.countDeclarations()) await this.#create();
-    if (this.kind === "job") await this.#checkOrigin();
+    const ready = this.kind === "remote" ? undefined : this.owner.whenReady(this.name);
+    if (ready) await ready;
     try {
       return await send(this.queue);
     } catch (error) {
       if (!hasCode(error, "queue_not_found") || error.outcome === "unknown") throw error;
-      if (this.kind === "remote") throw Object.assign(error, { message: missingRemote(this.name) });
-      await this.#create();
+      if (!ready)
+        throw Object.assign(error, { message: `The queue ${this.name} of a remote job is missing. Start its worker, or run its sync.` });
+      await this.owner.whenReady(this.name, ready);
       return send(this.queue);
     }
-  }
-
-  /** A send to a queue that a stranger has created first would succeed, so the first sends wait for this check. */
-  #checkOrigin(): Promise<void> {
-    const link = this.#connect();
-    link.origin ??= link.queue
-      .details()
-      .then(checkTrust)
-      .catch((error) => {
-        if (hasCode(error, "forbidden")) return;
-        link.origin = undefined; // anybody can still create a missing queue
-        if (!hasCode(error, "queue_not_found")) throw error;
-      });
-    return link.origin;
-  }
-
-  async #create(): Promise<void> {
-    const link = this.#connect();
-    const checkedCount = this.owner.countDeclarations();
-    link.creating ??= this.owner
-      .createMissing(this as Declared)
-      .then(() => void Object.assign(link, { checkedCount }))
-      .finally(() => (link.creating = undefined));
-    await link.creating;
   }
 }
 
@@ -241,11 +209,6 @@ export class AppJob<In = unknown, Out = unknown, Sent = In> extends Declared<In,
 export class AppTopic<In = unknown, Sent = In> extends Declared<In, never, Sent> {
   /** The option `payload`. */
   readonly schema = this.options.payload as Schema<Sent, In> | undefined;
-}
-
-/** @internal */
-export function missingRemote(name: string): string {
-  return `The queue ${name} of a remote job is missing. Start its worker, or run its sync.`;
 }
 
 function labelOf(what: string, value: unknown): string {

@@ -10,7 +10,7 @@ import { dryRun } from "../net/dry-run.js";
 import { type Http, pathOf } from "../net/http.js";
 import { clusterLevel, type Pushed } from "../run-protocol.js";
 import { checked } from "./checks.js";
-import { type Declarations, Deployment } from "./deployment.js";
+import type { Deployment } from "./deployment.js";
 import type { AppCheckOptions } from "./options.js";
 import { describeWait, findChangedCode, Replay } from "./replay.js";
 
@@ -33,7 +33,7 @@ interface Findings {
   unreached?: string[];
 }
 
-export async function checkApp(declared: Declarations, options: AppCheckOptions): Promise<string> {
+export async function checkApp(declared: Deployment, options: AppCheckOptions): Promise<string> {
   const { sample = 100, middleware } = checked("app.check", options, ["sample"], ["middleware"]);
   if (sample === 0) throw invalid("app.check: sample must be at least 1.");
   const problems = [];
@@ -69,7 +69,8 @@ export async function checkApp(declared: Declarations, options: AppCheckOptions)
   }
   if (unchecked > 0) notes.add(`Retrying or dead jobs with steps, not checked: ${unchecked}.`);
   const summary = [`Waiting jobs checked: ${count}, failed: ${problems.length}.`, ...notes].join("\n");
-  for (const { name, waiting } of await new Deployment(declared, "send").undeclared()) {
+  for (const { name } of await declared.undeclared()) {
+    const { waiting } = await declared.client.queue(name).details();
     if (waiting) problems.push(`${name} has ${waiting} waiting jobs, but the code does not declare it.`);
   }
   if (problems.length === 0) return summary;

@@ -4,18 +4,18 @@ import { rejectInChild } from "../children/children.js";
 import { sleep } from "../clock.js";
 import { onStopSignal } from "../engine/signals.js";
 import { assign, runningWorkers, work } from "../engine/work.js";
-import { invalid, UnavailableError } from "../errors.js";
+import { FastQueueError, invalid, UnavailableError, UpgradeError } from "../errors.js";
 import type { SharedLifespan } from "../lifespan.js";
 import { mistake } from "../mistakes.js";
 import { importFunction, isModule, moduleUrl } from "../module.js";
 import { Http } from "../net/http.js";
 import type { Logger, Settings } from "../settings.js";
-import { warnOnce } from "../warnings.js";
+import { logInfo, warnOnce } from "../warnings.js";
 import { checkWorkerOptions, runOptionNames } from "../work-options.js";
 import { boundClient } from "./binding.js";
 import { checked, suggest } from "./checks.js";
 import type { Declared } from "./declared.js";
-import { type Declarations, Deployment } from "./deployment.js";
+import type { Deployment } from "./deployment.js";
 import { serveHealth } from "./health.js";
 import { keyChecker } from "./missing-key.js";
 import type { AppWorkOptions } from "./options.js";
@@ -24,15 +24,15 @@ const loopback = /^https?:\/\/(localhost|127(\.\d+){3}|\[::1\])([:/]|$)/;
 export const noNodeAdvice = "Set FASTQUEUE_URL to your cluster, or start a node with `fastqueue dev`.";
 
 /** Sets up the queues of an App, and runs its jobs until a stop. */
-export async function workApp(declared: Declarations, lifespan: SharedLifespan, given: AppWorkOptions): Promise<void> {
+export async function workApp(deployment: Deployment, lifespan: SharedLifespan, given: AppWorkOptions): Promise<void> {
   rejectInChild();
   const workerNames = ["concurrency", "order", ...runOptionNames];
   const { only, healthPort, reload, ...options } = checked("app.work", given, ["only", "healthPort", "reload"], workerNames);
   checkWorkerOptions(options);
   if (reload) options.drainTime = 0;
-  const { connection } = declared.client.queue(declared.app).parts;
+  const { connection } = deployment;
   const { logger = connection.logger, signal, handleSignals = true } = options;
-  const jobs = select(declared, only);
+  const jobs = select(deployment, only);
   const assignments = jobs.map((job) => {
     const { name, parts, batch, options: own } = job;
     const handler = job.requireHandler();
@@ -56,10 +56,11 @@ export async function workApp(declared: Declarations, lifespan: SharedLifespan, 
       mistake(warnOnce(logger, plan.queue), "entry_not_imported", text);
     }
   }
-  const mode = reload && connection.settings.urls.every((url) => loopback.test(url)) ? "sync" : "work";
-  const skipSchedules = boundClient() !== undefined;
+  const syncs = Boolean(reload) && connection.settings.urls.every((url) => loopback.test(url));
   const deploy = async () => {
-    for (const line of await new Deployment(declared, mode, logger).run(jobs, { skipSchedules })) logger.warn(`fastqueue: ${line}`);
+    for (const line of await setUp(deployment, jobs, logger, syncs)) {
+      if (!logInfo(logger, `fastqueue: ${line}`)) logger.warn(`fastqueue: ${line}`);
+    }
   };
 
   const unsubscribed = new Set(jobs.map((job) => job.name));
@@ -91,7 +92,7 @@ export async function workApp(declared: Declarations, lifespan: SharedLifespan, 
   }
 }
 
-function select({ app, all }: Declarations, only: AppWorkOptions["only"]): Declared[] {
+function select({ app, all }: Deployment, only: AppWorkOptions["only"]): Declared[] {
   const jobs = all.filter((one) => one.kind === "job");
   const names = jobs.map((job) => job.name.slice(app.length + 1));
   const selected = (only ?? jobs).map((one) => {
@@ -104,7 +105,23 @@ function select({ app, all }: Declarations, only: AppWorkOptions["only"]): Decla
   return [...new Set(selected)];
 }
 
-/** Repeats `deploy` during an outage. The probe has no retries, so the warning comes at once. */
+/** A refused sync, as after a rename, must not end the development loop, so the worker then starts like any other. */
+async function setUp(deployment: Deployment, jobs: Declared[], logger: Logger, syncs: boolean): Promise<string[]> {
+  const skipSchedules = boundClient() !== undefined;
+  try {
+    if (syncs) return await deployment.run("sync", jobs, logger, skipSchedules);
+  } catch (error) {
+    if (!(error instanceof FastQueueError) || isWorthRetrying(error)) throw error;
+    logger.warn(`fastqueue: the worker starts without a sync: ${error.message}`);
+  }
+  return deployment.run("work", jobs, logger, skipSchedules);
+}
+
+function isWorthRetrying(error: FastQueueError): boolean {
+  return error instanceof UnavailableError || error instanceof UpgradeError;
+}
+
+/** Repeats `deploy` during an outage or an upgrade. The probe has no retries, so the warning comes at once. */
 async function whenReachable(deploy: () => Promise<void>, settings: Settings, logger: Logger, signal: AbortSignal): Promise<void> {
   const probe = new Http({ ...settings, retryMs: 0 });
   for (let failures = 0; !signal.aborted; failures++) {
@@ -113,8 +130,9 @@ async function whenReachable(deploy: () => Promise<void>, settings: Settings, lo
       return await deploy();
     } catch (error) {
       if (signal.aborted) return;
-      if (!(error instanceof UnavailableError)) throw error;
-      const text = `no node answers at ${settings.urls.join(", ")}, will try again. ${noNodeAdvice}`;
+      if (!(error instanceof FastQueueError && isWorthRetrying(error))) throw error;
+      const outage = `no node answers at ${settings.urls.join(", ")}, will try again. ${noNodeAdvice}`;
+      const text = error instanceof UpgradeError ? "the cluster is too old, will try again." : outage;
       if (failures % 120 === 0) logger.warn(`fastqueue: ${text} (${error.message})`);
       await sleep(500);
     }

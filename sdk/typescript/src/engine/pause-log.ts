@@ -1,5 +1,6 @@
 import { performance } from "../clock.js";
 import type { Logger } from "../settings.js";
+import { logInfo } from "../warnings.js";
 import type { Pause, Pushed } from "./protocol.js";
 
 const quietMs = 60_000;
@@ -14,8 +15,6 @@ export function pauseLog(logger: Logger, queue: string): PauseLog {
     quietUntil = performance.now() + quietMs;
     const target = Scope === "group" && MessageGroupId ? `the group ${MessageGroupId}` : `its ${Scope}`;
     const text = `fastqueue: queue ${queue}: job ${MessageId} asks to pause ${target} for ${Seconds} s`;
-    // console.info would write into the program's own output.
-    if (logger !== console && typeof logger.info === "function") logger.info(text);
-    else logger.warn(text);
+    if (!logInfo(logger, text)) logger.warn(text);
   };
 }
