@@ -87,7 +87,7 @@ type QueueDetails struct {
 // negative numbers mean 0.
 type QueueSettings struct {
 	// The number of messages that the queue holds in all states, including delayed and dead ones. A
-	// send to a full queue fails with CodeQueueFull. From 1 to 100,000,000. Default: 10,000.
+	// send to a full queue fails with CodeQueueFull. From 1 to 100,000,000. Default: 1,000,000.
 	MaxLength int64 `json:"max_length,omitzero"`
 	// How long a received message is leased. It applies to Receive. Work ignores it, and uses
 	// WorkerOptions.VisibilityTimeout. From 0 to 43,200 seconds (12 hours). Default: 30 seconds.
@@ -95,7 +95,7 @@ type QueueSettings struct {
 	VisibilityTimeout int64 `json:"visibility_timeout,omitzero"`
 	// A message is dead when this many attempts have failed. An expired lease is a failed attempt,
 	// too. From 0 to 1,000. The value 0 means no limit, so a message is retried forever.
-	// Default: 0.
+	// Default: 20.
 	MaxAttempts int64 `json:"max_attempts,omitzero"`
 	// The time between the first failed attempt and the next one. It doubles with each attempt, and
 	// jitter adds up to 25 %. From 0 to 86,400 seconds (1 day). Default: 1 second.
@@ -103,7 +103,7 @@ type QueueSettings struct {
 	RetryDelay int64 `json:"retry_delay,omitzero"`
 	// The time at which the retry delay stops doubling. Jitter adds up to 25 %. While this setting
 	// has its default, it rises to RetryDelay if that is longer. From 0 to 86,400 seconds (1 day).
-	// Default: 300 seconds (5 minutes).
+	// Default: 3,600 seconds (1 hour).
 	// Use -1 to set it to 0.
 	MaxRetryDelay int64 `json:"max_retry_delay,omitzero"`
 	// The queue to which messages move when they die. They are ready there, so its workers run

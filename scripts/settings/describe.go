@@ -70,6 +70,8 @@ func (t *table) translate(language, text string) string {
 
 func (s *setting) DefaultIn(language string) string {
 	switch {
+	case s.Library != 0 && language != "api":
+		return s.withUnit(s.Library)
 	case s.IsNumber():
 		return s.withUnit(s.Default)
 	case s.Type != "switch":

@@ -13,7 +13,7 @@ sections:
 
 settings:
   - name: max_length
-    value: {type: number, min: 1, max: 100_000_000, default: 10_000, long: true}
+    value: {type: number, min: 1, max: 100_000_000, default: 10_000, library: 1_000_000, long: true}
     example: '1000'
     doc: The number of messages that the queue holds in all states, including delayed and dead ones.
     notes:
@@ -41,7 +41,7 @@ settings:
     hint: How long a lease lasts if the worker does not renew it.
 
   - name: max_attempts
-    value: {type: number, max: 1_000}
+    value: {type: number, max: 1_000, library: 20}
     example: '5'
     doc: A message is dead when this many attempts have failed. An expired lease is a failed
       attempt, too.
@@ -63,7 +63,7 @@ settings:
     hint: After the first failed attempt. It doubles with each further one.
 
   - name: max_retry_delay
-    value: {type: seconds, max: 86_400, default: 300}
+    value: {type: seconds, max: 86_400, default: 300, library: 3_600}
     doc: The time at which the retry delay stops doubling. Jitter adds up to 25 %. While this
       setting has its default, it rises to `retry_delay` if that is longer.
     flag: longest retry delay before jitter adds up to a quarter, at most MAX; DEFAULT in a new

@@ -45,6 +45,7 @@ type setting struct {
 type Value struct {
 	Type              string // a key of types
 	Min, Max, Default int64
+	Library           int64  // documents the default of a queue that a library creates, if it differs
 	Least             int64  // documents the smallest value besides 0, which handlers check
 	Implied           bool   // queues from before the setting store its default as 0, so that can never change
 	Only              string // "create" or "update", if only that request takes the setting

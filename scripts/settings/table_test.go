@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/httpd/plan"
 )
 
 // These limits are also exported constants, most of which apply to single messages and receives.
@@ -46,6 +47,19 @@ func TestWrongSettingsAreRejected(t *testing.T) {
 		_, err := parseTable([]byte("settings: [{name: a, doc: A., value: {" + value + "}}]"))
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", value, err, want)
+		}
+	}
+}
+
+func TestLibraryDefaultsAreThoseOfTheNode(t *testing.T) {
+	table, err := parseTable(tableText)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defaults := plan.Defaults("client", "", func(string) int64 { return 0 })
+	for _, s := range table.Settings {
+		if s.Library != defaults[s.Name] {
+			t.Errorf("%s: the table has library: %d, and the node gives %d", s.Name, s.Library, defaults[s.Name])
 		}
 	}
 }

@@ -4,7 +4,7 @@
 export interface QueueSettings {
   /**
    * The number of jobs that the queue holds in all states, including delayed and dead ones. A send
-   * to a full queue fails with QueueFullError. From 1 to 100,000,000. Default: 10,000.
+   * to a full queue fails with QueueFullError. From 1 to 100,000,000. Default: 1,000,000.
    */
   maxLength?: number;
   /**
@@ -14,7 +14,7 @@ export interface QueueSettings {
   visibilityTimeout?: number;
   /**
    * A job is dead when this many attempts have failed. An expired lease is a failed attempt, too.
-   * From 0 to 1,000. The value 0 means no limit, so a job is retried forever. Default: 0.
+   * From 0 to 1,000. The value 0 means no limit, so a job is retried forever. Default: 20.
    */
   maxAttempts?: number;
   /**
@@ -25,7 +25,7 @@ export interface QueueSettings {
   /**
    * The time at which the retry delay stops doubling. Jitter adds up to 25 %. While this setting
    * has its default, it rises to `retryDelay` if that is longer. From 0 to 86,400 seconds (1 day).
-   * Default: 300 seconds (5 minutes).
+   * Default: 3,600 seconds (1 hour).
    */
   maxRetryDelay?: number;
   /**

@@ -15,20 +15,20 @@ class QueueSettings(TypedDict, total=False):
 
     max_length: int
     """The number of jobs that the queue holds in all states, including delayed and dead ones. A
-    send to a full queue fails with QueueFullError. From 1 to 100,000,000. Default: 10,000."""
+    send to a full queue fails with QueueFullError. From 1 to 100,000,000. Default: 1,000,000."""
     visibility_timeout: int | timedelta
     """How long a received job is leased. Workers of this library ignore it, and use the option of
     `work` with the same name. From 0 to 43,200 seconds (12 hours). Default: 30 seconds."""
     max_attempts: int
     """A job is dead when this many attempts have failed. An expired lease is a failed attempt, too.
-    From 0 to 1,000. The value 0 means no limit, so a job is retried forever. Default: 0."""
+    From 0 to 1,000. The value 0 means no limit, so a job is retried forever. Default: 20."""
     retry_delay: int | timedelta
     """The time between the first failed attempt and the next one. It doubles with each attempt, and
     jitter adds up to 25 %. From 0 to 86,400 seconds (1 day). Default: 1 second."""
     max_retry_delay: int | timedelta
     """The time at which the retry delay stops doubling. Jitter adds up to 25 %. While this setting
     has its default, it rises to `retry_delay` if that is longer. From 0 to 86,400 seconds (1 day).
-    Default: 300 seconds (5 minutes)."""
+    Default: 3,600 seconds (1 hour)."""
     dead_letter_queue: str | Named
     """The queue to which jobs move when they die. They are ready there, so its workers run them. If
     that queue is full or missing, or the name is empty, they stay dead in their own queue.

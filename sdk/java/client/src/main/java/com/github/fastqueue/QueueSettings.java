@@ -19,7 +19,7 @@ public final class QueueSettings {
   /**
    * The number of jobs that the queue holds in all states, including delayed and dead ones. A send
    * to a full queue throws {@link FastQueueException.QueueFull}. From 1 to 100,000,000. Default:
-   * 10,000.
+   * 1,000,000.
    */
   public QueueSettings maxLength(long limit) {
     return put("max_length", limit);
@@ -36,7 +36,7 @@ public final class QueueSettings {
 
   /**
    * A job is dead when this many attempts have failed. An expired lease is a failed attempt, too.
-   * From 0 to 1,000. The value 0 means no limit, so a job is retried forever. Default: 0.
+   * From 0 to 1,000. The value 0 means no limit, so a job is retried forever. Default: 20.
    */
   public QueueSettings maxAttempts(int limit) {
     return put("max_attempts", limit);
@@ -54,7 +54,7 @@ public final class QueueSettings {
   /**
    * The time at which the retry delay stops doubling. Jitter adds up to 25 %. While this setting
    * has its default, it rises to {@link #retryDelay} if that is longer. From 0 to 86,400 seconds (1
-   * day). Default: 300 seconds (5 minutes).
+   * day). Default: 3,600 seconds (1 hour).
    */
   public QueueSettings maxRetryDelay(Duration time) {
     var seconds = Checks.wholeSeconds("maxRetryDelay", time);
