@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -195,6 +196,9 @@ func (d *deployment) noteResult(step plan.Step, warning string, err error) error
 	switch {
 	case err == nil:
 		d.changes = append(d.changes, linesOf(step)...)
+		if step.Note != "" {
+			d.notes = append(d.notes, step.Note)
+		}
 		if warning != "" && !step.IsQuiet() {
 			d.notes = append(d.notes, fmt.Sprintf("The %s %s: %s", step.Kind, step.Name, warning))
 		}
@@ -213,9 +217,10 @@ func (d *deployment) noteResult(step plan.Step, warning string, err error) error
 	return nil
 }
 
+// isTemporary is false for a full disk, because only workers can make room, and they must be able to start.
 func isTemporary(e *fsm.Error) bool {
 	status, _, _ := apierror.Explain(e)
-	return e.Unknown || apierror.MayRetry(status)
+	return e.Unknown || apierror.MayRetry(status) && status != http.StatusInsufficientStorage
 }
 
 func linesOf(step plan.Step) (lines []string) {

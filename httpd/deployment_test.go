@@ -1,11 +1,15 @@
 package httpd
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
 const cronMessage = `{"MessageBody":"null","MessageDeduplicationId":"cron","IfExists":"ignore"}`
@@ -292,4 +296,24 @@ func TestSpringKeepsWhatOthersHaveSetUp(t *testing.T) {
 	a.must("POST", "/v1/schedules", `{"name":"manual","queue":"orders","cron":"0 1 * * *","message":{"MessageBody":"{}","MessageGroupId":"g"}}`)
 	a.lists(listener("prune", "", ""), "changes", "update queue orders: max_attempts: 4 -> 20",
 		`update queue orders: topics: ["news"] -> []`, "update schedule digest: paused: false -> true")
+	a.must("POST", deploymentsPath, `{"mode":"create","queues":[{"name":"orders","topics":["news"]}]}`) // an old instance restarts
+
+	a.must("POST", "/v1/queues", `{"name":"other"}`)
+	a.must("PATCH", "/v1/schedules/manual", `{"queue":"other"}`)
+	moved := `,"schedules":[{"name":"manual","queue":"orders","cron":"0 1 * * *","message":{"MessageBody":"{}","MessageGroupId":"g"}}]`
+	a.notes(listener("sync", "", moved), "now sends to orders")
+}
+
+type fullNode struct{ *stateNode }
+
+func (fullNode) Propose(context.Context, *fsmpb.Command) (*fsmpb.Result, error) {
+	return nil, &fsm.Error{Code: fsm.CodeDiskLow}
+}
+
+func TestWorkerStartsOnAFullDisk(t *testing.T) {
+	a := newStateAPI(t)
+	a.must("POST", "/v1/queues", `{"name":"shop.mail"}`)
+	a.use(fullNode{a.server.node.(*stateNode)})
+	a.notes(a.deploy("work", `,"needs":["shop.mail"]`, jobType("mail", ""), jobType("other", "")), "Cannot set up the queue shop.other")
+	a.expectError(a.do("POST", deploymentsPath, declarations("sync", "", jobType("mail", ""))), 507, "disk_low")
 }

@@ -32,6 +32,7 @@ type Step struct {
 	IsNew  bool
 	Fields Fields
 	Lines  []string // of an update
+	Note   string   // a sentence for the caller after the step
 	Wave   int
 
 	Queue      string // that the object is or sends to

@@ -96,7 +96,7 @@ func (p *planner) fits(q *Queue, have *LiveQueue) bool {
 
 // compare tells a plain client how an existing queue differs from what it has asked for.
 func (p *planner) compare(q *Queue, have *LiveQueue) {
-	if missing := without(q.Topics, have.Topics); len(missing) > 0 && p.Mode == Create {
+	if missing := without(have.notEnded(q.Topics), have.Topics); len(missing) > 0 && p.Mode == Create {
 		p.refuse(q.Name, "topics", fsm.CodeQueueExists, "the queue %s exists, and does not subscribe to %s: update its topics to %s",
 			q.Name, strings.Join(missing, ", "), shown(union(have.Topics, missing)))
 	}

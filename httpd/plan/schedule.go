@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -51,12 +52,12 @@ func (p *planner) schedule(s Schedule) {
 		step.Fields = Fields{"name": s.Name, "queue": s.Queue, "cron": s.Cron, "time_zone": s.TimeZone, "message": s.Message, "paused": s.Paused}
 		p.add(step)
 		return
-	case have.Queue != s.Queue && !p.IsFile && q != nil && q.App != "":
+	case have.Queue != s.Queue && !p.IsFile && q != nil && q.isWhole():
 		text := "the schedule " + s.Name + " belongs to the queue " + have.Queue + ": delete it, or give the job another name"
 		p.Problems = append(p.Problems, Problem{OfSchedule, s.Name, "name", fsm.CodeScheduleExists, text, s.Queue, false})
 		return
-	case have.Queue != s.Queue && !p.IsFile && p.Mode != Work:
-		p.note("The schedule %s sent to the queue %s, and now sends to %s. All queues share the names of schedules.", s.Name, have.Queue, s.Queue)
+	case have.Queue != s.Queue && !p.IsFile:
+		step.Note = fmt.Sprintf("The schedule %s sent to the queue %s, and now sends to %s. All queues share the names of schedules.", s.Name, have.Queue, s.Queue)
 	}
 	change := func(field string, from, to any) {
 		if from != to {

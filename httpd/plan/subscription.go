@@ -2,10 +2,13 @@ package plan
 
 import "slices"
 
-// addSubscriptions adds those that no sync has ended.
 func (u *update) addSubscriptions(topics []string) {
-	added := slices.DeleteFunc(slices.Clone(topics), func(topic string) bool { return u.have.hasTag(endedTag + topic) })
-	u.setTopics(union(u.have.Topics, added), u.have.nonblocking())
+	u.setTopics(union(u.have.Topics, u.have.notEnded(topics)), u.have.nonblocking())
+}
+
+// notEnded leaves out the subscriptions that a sync has ended.
+func (q *LiveQueue) notEnded(topics []string) []string {
+	return slices.DeleteFunc(slices.Clone(topics), func(topic string) bool { return q.hasTag(endedTag + topic) })
 }
 
 func (q *LiveQueue) nonblocking() []string { return without(q.Topics, q.BlocksTopics) }
