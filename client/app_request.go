@@ -12,4 +12,16 @@ func init() {
 		request := call{method: http.MethodPost, path: path, in: in, out: out, expect: expect, repeatable: true}
 		return c.(*Client).do(ctx, request)
 	}
+	apphook.Deploy = func(ctx context.Context, c, request any) (apphook.Deployed, error) {
+		return c.(*Client).deploy(ctx, request)
+	}
+}
+
+// deploy lets the node make the cluster match some declarations.
+func (c *Client) deploy(ctx context.Context, request any) (result apphook.Deployed, err error) {
+	err = c.do(ctx, call{method: http.MethodPost, path: "/deployments", in: request, out: &result, expect: `"changes"`, repeatable: true})
+	if hasCode(err, "not_found") {
+		err = entryError(CodeUpgradeUnfinished, "The cluster is too old for this library. Upgrade the nodes first.")
+	}
+	return result, err
 }

@@ -75,6 +75,10 @@ type Config struct {
 	// WithoutRollbacks keeps jobs that have used OnRollback or Commit away from Work. Set it if your
 	// workers hand jobs to a program that runs no steps.
 	WithoutRollbacks bool
+
+	// APIDefaults gives the queues that the client creates the defaults of the HTTP API, such as unlimited
+	// attempts. Set it in a tool that creates queues for consumers which never look at dead jobs.
+	APIDefaults bool
 }
 
 // Client talks to a FastQueue cluster. It is safe for concurrent use.
@@ -94,6 +98,7 @@ type Client struct {
 
 	isReadOnly      bool        // see mustNotWrite
 	knowsNode       atomic.Bool // a node has responded
+	hasAPIDefaults  bool
 	onIgnoredFields func([]string)
 }
 
@@ -132,6 +137,7 @@ func New(c Config) (*Client, error) {
 		warnings: warningLog{logger: c.Logger},
 		features: allFeatures,
 
+		hasAPIDefaults:  c.APIDefaults,
 		onIgnoredFields: c.OnIgnoredFields,
 	}
 	if c.WithoutRollbacks {

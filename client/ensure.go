@@ -1,18 +1,12 @@
 package client
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
-	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
-
-	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
 // EnsureQueue creates a queue unless it exists, so a program can call it at each start. For an existing queue, any
@@ -22,79 +16,20 @@ import (
 // It fails with CodeQueueExists if the existing queue lacks one of the Topics, or is no topic despite Topic.
 // It also fails if the queue is no limiter despite Limiter, or has a QueueDetails.Refusal.
 func (c *Client) EnsureQueue(ctx context.Context, name string, s QueueSettings) (Queue, error) {
-	q, err := c.ensureQueue(ctx, name, s)
-	if err != nil || s.DeadLetterQueue == "" {
-		return q, err
+	declaration, err := c.declare(name, s)
+	if err != nil {
+		return Queue{}, err
 	}
-	if _, err := c.Queue(ctx, s.DeadLetterQueue); hasCode(err, CodeQueueNotFound) { // the caller may have no right to see it
-		q.Warning = strings.TrimSpace(fmt.Sprintf("%s There is no queue %s yet. Until you create it, dead messages stay in %s.",
-			q.Warning, s.DeadLetterQueue, name))
-	}
-	return q, nil
-}
-
-func (c *Client) ensureQueue(ctx context.Context, name string, s QueueSettings) (Queue, error) {
-	s.Topics = slices.Compact(slices.Sorted(slices.Values(s.Topics))) // as the cluster stores them
-	if err := retired.CheckEdition(s.Edition); err != nil {
+	result, err := c.deploy(ctx, map[string]any{"mode": "create", "queues": []jsontext.Value{declaration}})
+	if err != nil {
 		return Queue{}, err
 	}
 	q, err := c.Queue(ctx, name)
-	if hasCode(err, CodeQueueNotFound) {
-		if created, err := c.CreateQueue(ctx, name, s); !hasCode(err, CodeQueueExists) {
-			return created, err
-		}
-		q, err = c.Queue(ctx, name)
+	if len(result.Changes) == 0 { // the notes about a new queue include its warning
+		result.Notes = append(result.Notes, q.Warning)
 	}
-	if err != nil {
-		return Queue{}, err
-	}
-	if q.Refusal != "" {
-		return Queue{}, entryError(CodeQueueExists, q.Refusal)
-	}
-	if err := checkTopics(s, &q); err != nil {
-		return Queue{}, err
-	}
-	if err := checkLimiter(s, &q); err != nil {
-		return Queue{}, err
-	}
-	s.Edition, s.Workflow = 0, false // every queue has their rules
-	other, err := otherSettings(s, &q)
-	if len(other) > 0 {
-		q.Warning = strings.TrimSpace("The queue exists with other settings: " + strings.Join(other, "; ") + ". " + q.Warning)
-	}
+	q.Warning = strings.TrimSpace(strings.Join(result.Notes, " "))
 	return q.Queue, err
-}
-
-// checkTopics fails if messages would not reach their subscribers. After a mere warning, they would be lost.
-func checkTopics(s QueueSettings, q *QueueDetails) error {
-	missing := slices.DeleteFunc(slices.Clone(s.Topics), func(name string) bool { return slices.Contains(q.Topics, name) })
-	switch {
-	case s.Topic && !q.Topic:
-		return entryError(CodeQueueExists, fmt.Sprintf("The queue %s exists, and cannot become a topic. Delete it, or choose another name.", q.Name))
-	case len(missing) > 0:
-		return entryError(CodeQueueExists, fmt.Sprintf("The queue %s exists, and does not subscribe to %s. Subscribe with UpdateQueue and the Topics %q.",
-			q.Name, strings.Join(missing, ", "), slices.Concat(q.Topics, missing)))
-	}
-	return nil
-}
-
-// otherSettings describes the given settings that a queue does not have.
-func otherSettings(s QueueSettings, q *QueueDetails) (other []string, err error) {
-	var wanted, actual map[string]jsontext.Value
-	given, err := json.Marshal(s, withZeros, json.Deterministic(true))
-	if err != nil {
-		return nil, fmt.Errorf("compare settings: %w", err)
-	}
-	text, err := json.Marshal(q, json.Deterministic(true))
-	if err = errors.Join(err, json.Unmarshal(given, &wanted), json.Unmarshal(text, &actual)); err != nil {
-		return nil, fmt.Errorf("compare settings: %w", err)
-	}
-	for _, name := range slices.Sorted(maps.Keys(wanted)) {
-		if !bytes.Equal(wanted[name], actual[name]) {
-			other = append(other, fmt.Sprintf("%s is %s, not %s", name, actual[name], wanted[name]))
-		}
-	}
-	return other, nil
 }
 
 // FillSet creates a set, calls fill to send its members, and seals it. A job that fans out with it can be retried at

@@ -100,7 +100,7 @@ func queueIsEnsured(s *scene) {
 			s.Errorf("got %+v, %v", q, err)
 		}
 	}
-	if q, err := s.EnsureQueue(s.ctx, s.q, settings); err != nil || !strings.Contains(q.Warning, "max_attempts is 2, not 3") {
+	if q, err := s.EnsureQueue(s.ctx, s.q, settings); err != nil || !strings.Contains(q.Warning, "max_attempts: 2 -> 3") {
 		s.Errorf("got %+v, %v", q, err)
 	}
 	settings = client.QueueSettings{DeadLetterQueue: s.q + "-dead"}

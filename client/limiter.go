@@ -1,9 +1,6 @@
 package client
 
-import (
-	"fmt"
-	"time"
-)
+import "time"
 
 // LimiterState is the state of a limiter, as the limiter itself or one of its members shows it.
 type LimiterState struct {
@@ -31,13 +28,4 @@ type LimiterMember struct {
 	Limit  string `json:"limit,omitzero"` // as in its LimiterState, or member_paused or full_target
 
 	WaitingGroups int64 `json:"waiting_groups,omitzero"` // its groups that wait for the limiter
-}
-
-// checkLimiter fails if an existing queue cannot be the limiter that its members expect.
-func checkLimiter(s QueueSettings, q *QueueDetails) error {
-	if s.Limiter && !q.Limiter {
-		return entryError(CodeQueueExists, fmt.Sprintf(
-			"The queue %s exists, and cannot become a limiter. Delete it, or choose another name.", q.Name))
-	}
-	return nil
 }

@@ -23,7 +23,7 @@ func TestEnsureQueueFailsIfALimitWouldBeIgnored(t *testing.T) {
 		t.Errorf("a queue without its limiter has the warning %q", q.Warning)
 	}
 	_, err := c.EnsureQueue(ctx, plain, client.QueueSettings{Limiter: true})
-	if e, ok := errors.AsType[*client.Error](err); !ok || e.Code != client.CodeQueueExists || !strings.Contains(e.Error(), "cannot become a limiter") {
+	if e, ok := errors.AsType[*client.Error](err); !ok || e.Code != client.CodeQueueExists || !strings.Contains(e.Error(), "limiter: false") {
 		t.Errorf("a plain queue as a limiter gives %v", err)
 	}
 }

@@ -68,21 +68,36 @@ var withZeros = json.WithMarshalers(json.MarshalToFunc(func(e *jsontext.Encoder,
 }))
 
 // CreateQueue creates a queue. It fails with CodeQueueExists if the name is taken.
+//
+// A temporary queue, and every queue with Config.APIDefaults, has three other defaults than QueueSettings lists:
+// unlimited attempts, a MaxRetryDelay of 5 minutes, and a MaxLength of 10,000.
 func (c *Client) CreateQueue(ctx context.Context, name string, s QueueSettings) (Queue, error) {
-	in := struct {
-		Name string `json:"name"`
-		QueueSettings
-	}{name, s}
 	var q Queue
+	body, err := c.declare(name, s)
+	if err == nil {
+		err = c.do(ctx, call{method: http.MethodPost, path: "/queues", body: body, out: &q})
+	}
+	return q, err
+}
+
+// declare returns the JSON of a new queue.
+func (c *Client) declare(name string, s QueueSettings) (jsontext.Value, error) {
 	if err := retired.CheckEdition(s.Edition); err != nil {
-		return q, err
+		return nil, err
+	}
+	in := struct {
+		Name     string `json:"name"`
+		Defaults string `json:"defaults,omitzero"`
+		QueueSettings
+	}{Name: name, QueueSettings: s}
+	if !c.hasAPIDefaults {
+		in.Defaults = "client"
 	}
 	body, err := json.Marshal(in, withZeros)
 	if err != nil {
-		return q, fmt.Errorf("request: %w", err)
+		return nil, fmt.Errorf("request: %w", err)
 	}
-	err = c.do(ctx, call{method: http.MethodPost, path: "/queues", body: body, out: &q})
-	return q, err
+	return body, nil
 }
 
 // Queues returns all permanent queues in one response. For clusters with many queues, use EachQueue.

@@ -20,15 +20,16 @@ type App struct {
 	name     string
 	defaults Defaults
 	logger   *slog.Logger // nil: the default logger
-	queues   []*queue     // Limiters come first, and then the order is that of declaration, so a queue follows those that it names.
+	queues   []*queue     // in the order of declaration
 	link     atomic.Pointer[link]
 	workers  atomic.Int32 // that run without Only
 }
 
 type link struct {
-	client   func() (*client.Client, error)
-	prepared sync.Map // for each queue that a send has checked; for a topic, the number of declarations at that time
-	warned   sync.Map // the subscribers that the API key may not read
+	client    func() (*client.Client, error)
+	ready     sync.Map // for each *queue that can take sends, the number of declarations at that time
+	preparing sync.Map // for each *queue that a send prepares, a channel that closes afterwards
+	warned    sync.Map // the node's notes
 
 	recorder apphook.Recorder // nil unless a test records the App
 }

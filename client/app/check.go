@@ -35,8 +35,15 @@ func (a *App) Check(ctx context.Context, options ...CheckOptions) (checked int, 
 	if err != nil {
 		return 0, err
 	}
+	planned, err := a.deploy(ctx, a.link.Load(), deployment{Mode: "plan"})
+	if err != nil {
+		return 0, advise(err)
+	}
 	defer a.Use(apphook.ReadOnly(c).(*client.Client))()
-	failures := a.checkUndeclared(ctx, c)
+	var failures []error
+	for _, q := range planned.Undeclared {
+		failures = append(failures, checkUndeclared(ctx, c, q.Name))
+	}
 	for _, q := range a.queues {
 		if !q.hasWorker() {
 			continue
@@ -88,17 +95,14 @@ func (a *App) selectJobs(ctx context.Context, c *client.Client, q *queue, size i
 	}
 }
 
-// checkUndeclared returns an error for each queue of the App whose waiting jobs would lose their handler.
-func (a *App) checkUndeclared(ctx context.Context, c *client.Client) (failures []error) {
-	for q, err := range c.EachQueue(ctx, client.QueueFilter{Tag: appTag + "=" + a.name + "/go"}) {
-		if err != nil {
-			failures = append(failures, advise(err))
-		} else if q.Waiting > 0 && a.find(q.Name) == nil {
-			failures = append(failures, fmt.Errorf("%s: jobs wait in this queue, but the new code does not declare it. "+
-				"Keep its job type until they have finished", q.Name))
-		}
+// checkUndeclared fails if waiting jobs would lose their handler.
+func checkUndeclared(ctx context.Context, c *client.Client, name string) error {
+	q, err := c.Queue(ctx, name)
+	if err != nil || q.Waiting == 0 {
+		return advise(err)
 	}
-	return failures
+	return fmt.Errorf("%s: jobs wait in this queue, but the new code does not declare it. "+
+		"Keep its job type until they have finished", name)
 }
 
 func (q *queue) replay(ctx context.Context, m client.Peeked) error {

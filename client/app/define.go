@@ -13,7 +13,6 @@ import (
 )
 
 const (
-	appTag   = "fastqueue.app"
 	nameRule = "use letters, digits, - and _, and at most 80 bytes with the name of the App"
 	keyRule  = `a Key needs Debounce or IfExists, and they need a Key: "once" runs a key once a ` +
 		`day, "ignore" drops a send while the key's job is open, and "replace" cancels that job`
@@ -33,8 +32,7 @@ type queue struct {
 	isTopic, isRemote bool
 	isLimiter         bool
 	settings          map[string]any
-	topics            []string
-	schedule          client.ScheduleSettings // without a Cron: none
+	schedule          map[string]any // nil: none
 	handler           client.Handler
 	batch             apphook.Batch // without a Size: none
 	skipsMiddleware   bool
@@ -58,39 +56,35 @@ func Define[In, Out any](a *App, name string, options ...Options[In]) *Job[In, O
 	tags := map[string]string{}
 	maps.Copy(tags, a.defaults.Tags)
 	maps.Copy(tags, o.Tags)
-	tags[appTag] = a.name + "/go"
-	settings := map[string]any{
-		"max_length": 1_000_000, "keep_finished": 86400, "max_attempts": 20,
-		"max_retry_delay": max(3600, int(o.RetryDelay.Seconds())),
-		"tags":            tags,
+	if len(tags) > 0 {
+		j.settings["tags"] = tags
 	}
-	if o.IfExists == client.IfExistsOnce {
-		settings["deduplication_window"] = 86400
+	if o.IfExists != "" {
+		j.settings["if_exists"] = o.IfExists
 	}
+	var topics []string
 	for _, topic := range o.On {
 		require(o.Key == nil && o.Group == nil, name, "with On, give Key and Group to the topic")
-		j.topics = union(j.topics, []string{topic.name})
-		settings["topics"] = j.topics
+		topics = union(topics, []string{topic.name})
+		j.settings["topics"] = topics
 	}
 	if in := reflect.TypeFor[In](); o.OnDead != nil {
 		require(o.OnDead.takesDead(in), name, "OnDead needs a job that takes app.Dead[%s]", in)
 		require(o.DeadLetterQueue == "", name, "OnDead excludes DeadLetterQueue: choose one")
-		settings["on_dead"] = o.OnDead.Queue()
+		j.settings["on_dead"] = o.OnDead.Queue()
 	}
-	if o.Cron != "" || o.TimeZone != "" {
-		isCron := len(strings.Fields(o.Cron)) == 5 || strings.HasPrefix(o.Cron, "@")
-		require(isCron, name, `Cron is %q: use five fields, such as "0 2 * * *"`, o.Cron)
+	require(o.Cron != "" || o.TimeZone == "", name, "TimeZone needs Cron")
+	if o.Cron != "" {
 		require(!o.FIFO && o.Key == nil && o.Group == nil, name,
 			"Cron excludes FIFO, Key and Group: its runs never overlap")
 		require(decode("null", new(In)) == nil, name, "Cron sends no payload: use app.None")
-		j.schedule = client.ScheduleSettings{Queue: j.name, Cron: o.Cron}
-		j.schedule.TimeZone = cmp.Or(o.TimeZone, "UTC")
-		j.schedule.Message = client.Message{Body: "null", Key: "cron", IfExists: "ignore"}
+		j.schedule = map[string]any{
+			"name": j.name, "queue": j.name, "cron": o.Cron, "time_zone": cmp.Or(o.TimeZone, "UTC"),
+			"message": map[string]string{"MessageBody": "null", "MessageDeduplicationId": "cron", "IfExists": "ignore"},
+		}
 	}
 	require(o.Concurrency != Off && o.Debounce != Off, name, "Concurrency and Debounce cannot be Off")
 	j.handler.Concurrency, j.handler.TimeLimit = cmp.Or(o.Concurrency, defaultConcurrency), max(o.TimeLimit, 0)
-	maps.Copy(settings, j.settings)
-	j.settings = settings
 	return j
 }
 

@@ -34,7 +34,7 @@ func TestBadDeclarations(t *testing.T) {
 		"to the topic":        {On: topics{topic}, Group: customer},
 		"no payload":          {Cron: "@daily"},
 		"Cron excludes":       {Cron: "@daily", Group: customer},
-		"five fields":         {TimeZone: "UTC"},
+		"needs Cron":          {TimeZone: "UTC"},
 		"OnDead needs":        {OnDead: app.Define[doc, doc](a, "plain")},
 		"Dead[app_test.doc]":  {OnDead: app.Define[app.Dead[mail], doc](a, "other")},
 	} {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"slices"
 	"strings"
 	"time"
 
@@ -40,35 +39,25 @@ func DefineLimiter(a *App, name string, limits LimiterOptions) Limiter {
 	if len(limits.Tags) > 0 {
 		q.settings["tags"] = maps.Clone(limits.Tags)
 	}
-	// A limiter must exist before its members, which can be declared earlier with its name.
-	a.queues = slices.Insert(a.queues[:len(a.queues)-1], 0, q.queue)
 	return Limiter(q.name)
-}
-
-// limitedBy returns the name of the queue's limiter, or "".
-func (q *queue) limitedBy() string {
-	name, _ := q.settings["limited_by"].(string)
-	return name
-}
-
-// needsLimiter reports whether a needed job type is a member of the limiter.
-func (d *deployment) needsLimiter(limiter string) bool {
-	return slices.ContainsFunc(d.queues, func(q *queue) bool {
-		return q.limitedBy() == limiter && d.needs(q.name)
-	})
 }
 
 // checkBatch warns if the limiter of a batch handler keeps its batches from filling. The waiting
 // jobs would then hold the slots of all members. It skips a foreign limiter that it cannot read.
-func (d *deployment) checkBatch(ctx context.Context, q *queue) error {
-	name, batch := q.limitedBy(), q.batch
+func (q *queue) checkBatch(ctx context.Context) error {
+	name, _ := q.settings["limited_by"].(string)
+	batch := q.batch
 	if name == "" || batch.Size == 0 {
 		return nil
 	}
+	c, err := q.app.Client()
+	if err != nil {
+		return err
+	}
 	var limits map[string]any
-	if own := d.find(name); own != nil {
+	if own := q.app.find(name); own != nil {
 		limits = convert[map[string]any](own.settings)
-	} else if foreign, err := d.c.Queue(ctx, name); err == nil {
+	} else if foreign, err := c.Queue(ctx, name); err == nil {
 		limits = convert[map[string]any](foreign)
 	}
 	for _, setting := range []string{"max_leased", "max_per_second", "max_per_period", "max_leased_per_group", "max_per_period_per_group"} {

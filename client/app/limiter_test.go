@@ -23,7 +23,7 @@ func TestLimiterWithoutANode(t *testing.T) {
 	equal(t, len(recording.Sends()), 1)
 	var export strings.Builder
 	equal(t, a.Export(&export), nil)
-	says(t, export.String(), `{"limiter":true,"max_per_period":5,"name":"shop.api","rate_period":60}`, `"limited_by":"shop.api"`)
+	says(t, export.String(), `{"app":"shop/go","limiter":true,"max_per_period":5,"name":"shop.api","rate_period":60}`, `"limited_by":"shop.api"`)
 
 	for want, declare := range map[string]func(){
 		"declared twice":     func() { app.DefineLimiter(a, "job", app.LimiterOptions{}) },
@@ -62,15 +62,14 @@ func testLimiter(s scene) {
 
 	must(s.Client.UpdateQueue(s.ctx, "limited.api", client.QueueUpdate{Paused: new(true)}))
 	equal(s, sync(2, "limited.api"), "[]")
-	equal(s, sync(3, "limited.api"), "[update queue limited.api: max_leased 2 -> 3]")
+	equal(s, sync(3, "limited.api"), "[update queue limited.api: max_leased: 2 -> 3]")
 	equal(s, s.queue("limited.api").Paused, true)
-	equal(s, sync(3, ""), `[update queue limited.job: limited_by "limited.api" -> ""]`)
+	equal(s, sync(3, ""), `[update queue limited.job: limited_by: "limited.api" -> ""]`)
 	equal(s, s.drain(a), nil)
-	says(s, log, "run sync", "limited_by", "without the limits", "left the limiter limited.api, which is paused")
+	says(s, log, "limited_by", "left the limiter limited.api, which is paused")
 
 	must(s.Client.CreateQueue(s.ctx, "apis.shared", client.QueueSettings{Limiter: true}))
 	says(s, sync(3, "apis.shared"), `"" -> "apis.shared"`)
-	equal(s, sync(3, ""), "[]")
 	says(s, sync(3, app.NoLimiter), `"apis.shared" -> ""`)
 }
 
@@ -117,5 +116,5 @@ func testWrongLimiter(s scene) {
 	a, job = member("wrong.plain")
 	fails(a, job, "wrong.plain", "limiter")
 	app.DefineLimiter(a, "plain", app.LimiterOptions{})
-	fails(a, job, "wrong.plain", "limiter=false")
+	fails(a, job, "wrong.plain", "limiter: false")
 }

@@ -22,19 +22,6 @@ func testLateHandler(s scene) {
 	app.Define[int, int](a, "third").Handle(echo)
 }
 
-func testAdviceAfterPrune(s scene) {
-	old, _ := s.shop("advice")
-	must(old.Sync(s.ctx))
-	next := s.app("advice")
-	app.Define[doc, doc](next, "email").Handle(echo)
-	for _, running := range []int{2, 0} { // a subscription and a schedule
-		logged := captureLog(s)
-		equal(s, s.drain(next), nil)
-		equal(s, strings.Count(logged.String(), "still run"), running)
-		must(next.Sync(s.ctx, app.SyncOptions{Prune: true}))
-	}
-}
-
 func TestStrictModeFailsOnlyTheAttemptOfAJobType(t *testing.T) {
 	t.Setenv("FASTQUEUE_STRICT", "1")
 	captureLog(t)

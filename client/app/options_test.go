@@ -3,7 +3,6 @@ package app_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"testing"
@@ -57,7 +56,7 @@ func testTagsAndDeadLetters(s scene) {
 
 	must(s.Client.UpdateQueue(s.ctx, pay.Queue(), client.QueueUpdate{Tags: map[string]string{"tier": "9", "owner": "ada"}}))
 	equal(s, len(must(a.Sync(s.ctx))), 1)
-	equal(s, fmt.Sprint(s.queue(pay.Queue()).Tags), "map[fastqueue.app:dlq/go owner:ada team:shop tier:2]")
+	says(s, s.queue(pay.Queue()).Tags, "fastqueue.app:dlq/go", " owner:ada team:shop tier:2]")
 }
 
 func testRetryAndAttributes(s scene) {

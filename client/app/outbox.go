@@ -68,3 +68,10 @@ func (s sender[In]) SendToOutbox(ctx context.Context, tx Tx, in In, o ...SendOpt
 		return err
 	})
 }
+
+// convert passes a value through JSON, which cannot fail for the types of this package.
+func convert[T any](value any) (converted T) {
+	text, _ := json.Marshal(value)
+	_ = json.Unmarshal(text, &converted)
+	return converted
+}

@@ -13,37 +13,6 @@ import (
 	"github.com/fastqueue/fastqueue/client/app"
 )
 
-func testRollback(s scene) {
-	for name, prune := range map[string]bool{"changed": false, "pruned": true} {
-		old, paid := s.shop(name)
-		must(old.Sync(s.ctx))
-		next, logged := s.app(name), captureLog(s)
-		if !prune {
-			app.Define[doc, doc](next, "mail")
-			defineCron(next, "")
-		}
-		state := func() string {
-			mail, bill := s.queue(name+".mail"), s.queue(name+".bill")
-			return fmt.Sprintf("%d %q %t %q", len(mail.Topics), mail.Tags["fastqueue.ended."+paid.Queue()],
-				must(s.Client.Schedule(s.ctx, bill.Name)).Paused, bill.Tags["fastqueue.paused"])
-		}
-		must(next.Sync(s.ctx, app.SyncOptions{Prune: prune}))
-		equal(s, paid.Send(s.ctx, doc{}), nil)
-		equal(s, s.drain(old), nil)
-		says(s, logged, "topics [] ->")
-		equal(s, state(), `0 "sync" true "sync"`)
-		must(old.Sync(s.ctx))
-		equal(s, state(), `1 "" false ""`)
-		s.sync(old, false)
-
-		must(s.Client.UpdateSchedule(s.ctx, name+".bill", client.ScheduleUpdate{Paused: new(true)}))
-		must(next.Sync(s.ctx, app.SyncOptions{Prune: prune}))
-		must(old.Sync(s.ctx))
-		equal(s, state(), `1 "" true ""`)
-		says(s, logged, "fastqueue schedule resume "+name+".bill")
-	}
-}
-
 func testSubscribers(s scene) {
 	a, paid := s.shop("sub")
 	must(a.Sync(s.ctx))
@@ -106,6 +75,10 @@ func testMissingTarget(s scene) {
 func testUnknownOutcome(s scene) {
 	var requests atomic.Int32
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/deployments" {
+			fmt.Fprint(w, `{"changes":[],"ready":["unknown.job"]}`)
+			return
+		}
 		if r.Method == http.MethodPost {
 			requests.Add(1)
 		}

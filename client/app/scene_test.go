@@ -41,12 +41,12 @@ func TestWithNode(t *testing.T) {
 	node := clienttest.Start(t)
 	for name, test := range map[string]func(scene){
 		"workflow": testWorkflow, "keys": testKeys, "batch": testBatch, "payload": testWrongPayload,
-		"sync": testSync, "rename": testRename, "conflicts": testConflicts,
+		"sync": testSync, "requests": testRequests, "old node": testOldNode,
 		"race": testRace, "health": testHealth, "permissions": testPermissions,
-		"rollback": testRollback, "subscribers": testSubscribers, "cron": testCron,
+		"subscribers": testSubscribers, "cron": testCron,
 		"target": testMissingTarget, "unknown": testUnknownOutcome, "check": testCheck,
 		"compensation": testCompensation, "check of a saga": testCheckOfASaga,
-		"late": testLateHandler, "advice": testAdviceAfterPrune, "missing key": testMissingKey,
+		"late": testLateHandler, "missing key": testMissingKey,
 		"edition": testEdition, "check of a retry": testCheckOfARetry,
 		"mixed groups": testPauseOfMixedGroups, "replaced batch": testReplacedBatchHandler, "check of a removed step": testCheckOfARemovedStep,
 		"tags": testTagsAndDeadLetters, "retry": testRetryAndAttributes, "signal": testIdempotentSignal,

@@ -56,7 +56,7 @@ func (s sender[In]) Message(in In, options ...SendOptions) (client.Message, erro
 	}
 	m.Delay, m.ReadyAt, m.Keep, m.Priority, m.Set = o.Delay, o.ReadyAt, o.Keep, o.Priority, o.Set
 	m.Key, m.Group, m.IfExists = o.Key, o.Group, cmp.Or(o.IfExists, s.ifExists)
-	if s.schedule.Cron != "" && m.Key == "" && m.Body == "null" { // no overlap with a planned run
+	if s.schedule != nil && m.Key == "" && m.Body == "null" { // no overlap with a planned run
 		m.Key, m.IfExists = "cron", cmp.Or(m.IfExists, client.IfExistsIgnore)
 	}
 	if m.Delay == 0 && m.ReadyAt.IsZero() {
@@ -107,7 +107,7 @@ func (s sender[In]) FollowUp(ctx context.Context, d client.Delivery, in In, o ..
 	return err
 }
 
-// send creates missing queues before the first publish to a topic, and after queue_not_found.
+// send creates missing queues before the first send, and after queue_not_found.
 func (s sender[In]) send(ctx context.Context, items []In, o []SendOptions) ([]client.EntryResult, error) {
 	link := s.app.link.Load()
 	c, noClient := link.client()
@@ -121,28 +121,21 @@ func (s sender[In]) send(ctx context.Context, items []In, o []SendOptions) ([]cl
 	if apphook.IsReplay(ctx) {
 		return make([]client.EntryResult, len(items)), nil
 	}
-	checked, isKnown := link.prepared.Load(s.queue)
-	if !isKnown && !s.isTopic && !s.isRemote { // a send to a queue that a stranger has created first would succeed
-		if have, err := c.Queue(ctx, s.name); isOutage(err) {
+	for isRepeat := false; ; isRepeat = true {
+		if err := s.prepare(ctx, link); err != nil {
 			return nil, advise(err)
-		} else if have.Refusal != "" {
-			return nil, errors.New(have.Refusal)
-		} else if err == nil || hasCode(err, client.CodeForbidden) { // anybody can still create a missing queue
-			link.prepared.Store(s.queue, 0)
 		}
-	}
-	if checked == len(s.app.queues) || !s.isTopic {
-		if sent, err := s.post(ctx, c, messages); isOutage(err) {
+		sent, err := s.post(ctx, c, messages)
+		switch {
+		case !hasCode(err, client.CodeQueueNotFound) || client.OutcomeOf(err) == client.Unknown:
 			return sent, advise(err)
-		} else if !hasCode(err, client.CodeQueueNotFound) || client.OutcomeOf(err) == client.Unknown {
+		case s.isRemote:
+			return sent, fmt.Errorf("%s: another program creates it, so start its worker or run its sync: %w", s.name, err)
+		case isRepeat:
 			return sent, err
 		}
+		link.ready.Delete(s.queue)
 	}
-	if err := (&deployment{App: s.app, needed: []string{s.name}}).run(ctx); err != nil {
-		return nil, advise(err)
-	}
-	link.prepared.Store(s.queue, len(s.app.queues))
-	return s.post(ctx, c, messages)
 }
 
 func (q *queue) post(ctx context.Context, c *client.Client, m []client.Message) ([]client.EntryResult, error) {

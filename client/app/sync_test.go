@@ -1,9 +1,15 @@
 package app_test
 
 import (
+	"context"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/app"
@@ -33,70 +39,81 @@ func (s scene) sync(a *app.App, prune bool, want ...string) {
 }
 
 func testSync(s scene) {
-	old, paid := s.shop("s")
+	old, _ := s.shop("s")
 	logged := captureLog(s)
-	s.sync(old, false, "create queue s.paid", "create queue s.report", "create queue s.mail",
-		"create queue s.bill", "create schedule s.bill")
+	s.sync(old, false, "create queue s.paid", "create queue s.report", "create queue s.bill",
+		"create queue s.mail", "create schedule s.bill")
 	q := s.queue("s.mail")
-	equal(s, fmt.Sprint(q.MaxLength, q.KeepFinished, q.MaxAttempts, q.MaxRetryDelay, q.Tags),
-		"1000000 86400 20 3600 map[fastqueue.app:s/go]")
-	byHand := client.QueueUpdate{Paused: new(true), Tags: map[string]string{"team": "a"}}
-	must(s.Client.UpdateQueue(s.ctx, "s.mail", byHand))
-
-	own := client.ScheduleSettings{Queue: "s.mail", Cron: "@yearly", Message: client.Message{Body: "{}"}}
-	must(s.Client.CreateSchedule(s.ctx, "s.mail", own))
+	equal(s, fmt.Sprint(q.MaxLength, q.KeepFinished, q.MaxAttempts, q.RetryDelay, q.Topics), "1000000 86400 20 0 [s.paid]")
+	equal(s, q.Tags["fastqueue.app"]+" "+q.OnDead, "s/go s.report")
 
 	next := s.app("s")
-	app.Define[doc, doc](next, "mail", options{MaxAttempts: app.Off}).Handle(echo)
-	defineCron(next, "")
+	app.Define[doc, doc](next, "report", options{MaxAttempts: app.Off}).Handle(echo)
+	app.Remote[doc, doc](next, "mail")
 	equal(s, s.drain(next), nil)
-	says(s, logged, "run sync", "max_attempts 20 -> 0", "pause schedule s.bill")
-	s.sync(next, false, "update queue s.mail: max_attempts 20 -> 0",
-		`update queue s.mail: on_dead "s.report" -> ""`, `update queue s.mail: topics ["s.paid"] -> []`,
-		"pause schedule s.bill")
-
-	untag := client.QueueUpdate{RemoveTags: []string{"fastqueue.ended.s.paid"}}
-	must(s.Client.UpdateQueue(s.ctx, "s.mail", untag))
-	equal(s, paid.Send(s.ctx, doc{}), nil) // adds the subscription, and changes nothing else
-	q = s.queue("s.mail")
-	equal(s, fmt.Sprint(q.Ready, q.MaxAttempts, q.Paused), "1 0 true")
-
-	last := s.app("s")
-	defineCron(last, "@yearly")
-	s.sync(last, false, "resume schedule s.bill", "update schedule s.bill: @yearly in UTC")
+	says(s, logged, "WARN", "Run sync", "max_attempts: 20 -> 0", "No job type handles s.bill")
+	s.sync(next, false, "update queue s.report: max_attempts: 20 -> 0")
+	s.sync(next, true, "update schedule s.bill: paused: false -> true")
 }
 
-func testRename(s scene) {
-	old, paid := s.shop("r")
-	must(old.Sync(s.ctx))
-	must(s.Client.CreateQueue(s.ctx, "r.python", client.QueueSettings{
-		Topics: []string{"r.paid"}, Tags: map[string]string{"fastqueue.app": "r/python"},
+// A worker's start and any number of first sends need one deployment each.
+func testRequests(s scene) {
+	var deployments, others atomic.Int32
+	proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(s.URL)))
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/deployments" {
+			deployments.Add(1)
+		} else if strings.HasPrefix(r.URL.Path, "/v1/schedules") || r.URL.Path == "/v1/queues" {
+			others.Add(1)
+		}
+		proxy.ServeHTTP(w, r)
 	}))
-	equal(s, paid.Send(s.ctx, doc{}), nil)
-	next, logged := s.app("r"), captureLog(s)
-	app.Define[doc, doc](next, "email").Handle(echo)
-	app.Remote[doc, doc](next, "absent")
-	equal(s, s.drain(next), nil)
-	says(s, logged, "queue=r.mail open_jobs=1", "Prune", "r.absent", "start its worker")
-	s.sync(next, false)
-	says(s, logged, "schedule still run", "newer version")
-	logged = captureLog(s)
-	s.sync(next, true, "pause schedule r.bill", `update queue r.mail: topics ["r.paid"] -> []`)
-	says(s, logged, "queue=r.mail open_jobs=1")
-	equal(s, s.queue("r.mail").Ready, 1)
+	s.Cleanup(node.Close)
+	a := app.New("many")
+	var jobs []*app.Job[doc, doc]
+	for i := range 20 {
+		jobs = append(jobs, app.Define[doc, doc](a, fmt.Sprint("job", i)).Handle(echo))
+	}
+	s.connect(a, node.URL, s.APIKey)
+	var senders sync.WaitGroup
+	for range 50 {
+		senders.Go(func() { must(jobs[0].Send(s.ctx, doc{})) })
+	}
+	senders.Wait()
+	must(jobs[1].Send(s.ctx, doc{}))
+	equal(s, deployments.Load(), 1)
+
+	equal(s, s.Client.DeleteQueue(s.ctx, "many.job1"), nil)
+	must(jobs[1].Send(s.ctx, doc{}))
+	equal(s, deployments.Load(), 2)
+
+	s.connect(a, node.URL, s.APIKey)
+	equal(s, s.drain(a), nil)
+	must(jobs[2].Send(s.ctx, doc{}))
+	equal(s, fmt.Sprint(deployments.Load(), others.Load()), "3 0")
 }
 
-func testConflicts(s scene) {
-	must(s.Client.CreateQueue(s.ctx, "c.paid", client.QueueSettings{}))
-	_, paid := s.shop("c")
-	says(s, paid.Send(s.ctx, doc{}), "c.paid", "can never change")
-
-	other := client.ScheduleSettings{Queue: "c.paid", Cron: "@yearly", Message: client.Message{Body: "x"}}
-	must(s.Client.CreateSchedule(s.ctx, "d.bill", other))
-	a, _ := s.shop("d")
-	says(s, errorOf(a.Sync(s.ctx)), "belongs to another queue")
-	s.restrict(a, "manage d.*")
-	says(s, errorOf(a.Sync(s.ctx)), "belongs to another queue")
+func testOldNode(s scene) {
+	var requests atomic.Int32
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		requests.Add(1)
+		w.WriteHeader(http.StatusNotFound)
+		fmt.Fprint(w, `{"code":"not_found","detail":"No such route.","outcome":"not_applied","request_id":"1"}`)
+	}))
+	defer node.Close()
+	a := app.New("old")
+	job := app.Define[doc, doc](a, "job").Handle(echo)
+	s.connect(a, node.URL, s.APIKey)
+	for _, err := range []error{errorOf(job.Send(s.ctx, doc{})), errorOf(a.Sync(s.ctx)), errorOf(a.Check(s.ctx))} {
+		says(s, err, client.CodeUpgradeUnfinished, "Upgrade the nodes")
+	}
+	logged, ended := captureLog(s), make(chan error)
+	ctx, stop := context.WithCancel(s.ctx)
+	go func() { ended <- a.Work(ctx) }()
+	s.until("the worker tries again", func() bool { return requests.Load() > 4 })
+	stop()
+	equal(s, <-ended, nil)
+	says(s, logged, "waiting for the cluster", "Upgrade the nodes")
 }
 
 func testPermissions(s scene) {
@@ -105,7 +122,7 @@ func testPermissions(s scene) {
 	says(s, s.drain(a), "forbidden", "export")
 	says(s, paid.Send(s.ctx, doc{}), "forbidden", "export")
 	must(s.Client.CreateQueue(s.ctx, "p.paid", client.QueueSettings{Topic: true}))
-	says(s, paid.Send(s.ctx, doc{}), "p.mail", "export") // the subscriber would miss it
+	says(s, paid.Send(s.ctx, doc{}), "p.report", "export") // the subscriber, which needs that queue, would miss it
 
 	admin, _ := s.shop("p")
 	must(admin.Sync(s.ctx))
@@ -113,14 +130,14 @@ func testPermissions(s scene) {
 	equal(s, s.drain(a), nil)
 	s.restrict(a, "send p.paid")
 	equal(s, paid.Send(s.ctx, doc{}), nil)
-	app.Remote[doc, doc](a, "unrelated")
+	app.Remote[doc, doc](a, "unrelated") // the next send asks the node again
 	equal(s, paid.Send(s.ctx, doc{}), nil)
 	s.restrict(a, "receive p.mail", "receive p.bill")
 	equal(s, s.drain(a, "mail", "bill"), nil)
 	equal(s, s.queue("p.mail").Finished, 2)
 	says(s, s.drain(a), "p.report", "forbidden")
 	equal(s, strings.Count(logged.String(), "WARN"), 1)
-	says(s, logged, "may not read a subscriber", "queue=p.mail")
+	says(s, logged, "may not read the subscriber p.mail")
 }
 
 func testRace(s scene) {

@@ -53,7 +53,8 @@ func (a *App) Work(ctx context.Context, options ...WorkOptions) error {
 		checkUnit("VisibilityTimeout", o.VisibilityTimeout), err)
 	worker := client.WorkerOptions{DrainTime: o.DrainTime, VisibilityTimeout: o.VisibilityTimeout,
 		Middleware: o.Middleware, UntilEmpty: o.UntilEmpty}
-	d := deployment{App: a, isWorker: true}
+	_, isBound := apphook.Bound.Load(a)
+	d := deployment{Mode: "work", SkipSchedules: isBound}
 	var names []string
 	var handlers []client.Handler
 	for _, q := range a.queues {
@@ -76,7 +77,7 @@ func (a *App) Work(ctx context.Context, options ...WorkOptions) error {
 			if o.Concurrency > 0 && q.batch.Size == 0 {
 				handler.Concurrency = min(handler.Concurrency, o.Concurrency)
 			}
-			handlers, d.needed = append(handlers, handler), append(d.needed, q.name)
+			handlers, d.Needs = append(handlers, handler), append(d.Needs, q.name)
 			worker.Concurrency += handler.Concurrency
 		}
 	}
@@ -99,27 +100,41 @@ func (a *App) Work(ctx context.Context, options ...WorkOptions) error {
 		defer server.Close()
 		go server.Serve(listener)
 	}
-	if err := d.runWhenReachable(ctx, c); err != nil || ctx.Err() != nil {
+	changes, err := a.deployWhenReachable(ctx, d)
+	for _, name := range d.Needs {
+		if err == nil {
+			err = a.find(name).checkBatch(ctx)
+		}
+	}
+	if err != nil || ctx.Err() != nil {
 		return err
 	}
-	a.log().Info("fastqueue: working", "jobs", d.needed, "changes", d.changes)
+	a.log().Info("fastqueue: working", "jobs", d.Needs, "changes", changes)
 	started.Store(true)
-	return c.WorkQueues(context.WithValue(ctx, apphook.Queues{}, d.needed), worker, handlers...)
+	return c.WorkQueues(context.WithValue(ctx, apphook.Queues{}, d.Needs), worker, handlers...)
 }
 
-func (d *deployment) runWhenReachable(ctx context.Context, c *client.Client) error {
-	brief, cancel := context.WithTimeout(ctx, time.Second) // the client's own retries are silent
-	defer cancel()
-	for _, err := c.Cluster(brief); ctx.Err() == nil; {
-		if isOutage(err) {
-			d.log().Warn("fastqueue: waiting for the cluster", "error", advise(err))
-			time.Sleep(250 * time.Millisecond)
+// deployWhenReachable waits for nodes that are down or not yet upgraded, until ctx ends.
+func (a *App) deployWhenReachable(ctx context.Context, d deployment) (changes []string, err error) {
+	slow := time.AfterFunc(2*time.Second, func() { // the client's own retries are silent
+		a.log().Info(`fastqueue: waiting for the cluster; check FASTQUEUE_URL, or start a node with "fastqueue dev"`)
+	})
+	defer slow.Stop()
+	for pause := 250 * time.Millisecond; ; pause = min(2*pause, 2*time.Second) {
+		result, err := a.deploy(ctx, a.link.Load(), d)
+		if ctx.Err() != nil {
+			return nil, nil
 		}
-		if err = d.run(ctx); !isOutage(err) && ctx.Err() == nil {
-			return advise(err)
+		if !isOutage(err) && !hasCode(err, client.CodeUpgradeUnfinished) {
+			return result.Changes, err
+		}
+		slow.Stop()
+		a.log().Warn("fastqueue: waiting for the cluster", "error", advise(err))
+		select {
+		case <-ctx.Done():
+		case <-time.After(pause):
 		}
 	}
-	return nil
 }
 
 func healthServer(isReady func() bool) *http.Server {

@@ -81,7 +81,7 @@ func startFieldNode(t *testing.T) fieldNode {
 	f.check(d.Start(t.Context()))
 	f.check(d.Node.WaitVoter(t.Context()))
 
-	api, err := client.New(client.Config{URLs: []string{o.APIURL()}, Username: cli.AdminName, Password: password})
+	api, err := client.New(client.Config{URLs: []string{o.APIURL()}, Username: cli.AdminName, Password: password, APIDefaults: true})
 	f.check(err)
 	t.Cleanup(func() { api.Close() })
 	key, err := api.CreateAPIKey(t.Context(), "commands", []string{"manage *"}, 0)

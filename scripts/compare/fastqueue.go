@@ -71,7 +71,7 @@ func (f *fastQueue) start(ctx context.Context, dir string) error {
 	}
 	password := rand.Text()
 	f.env = []string{"FASTQUEUE_ADMIN_PASSWORD=" + password, "FASTQUEUE_JOIN_TOKEN=" + rand.Text() + rand.Text()}
-	if f.admin, err = client.New(client.Config{URLs: f.urls, Username: "admin", Password: password}); err != nil {
+	if f.admin, err = client.New(client.Config{URLs: f.urls, Username: "admin", Password: password, APIDefaults: true}); err != nil {
 		return err
 	}
 	if err := f.serve(ctx); err != nil {

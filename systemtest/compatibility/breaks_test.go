@@ -56,6 +56,8 @@ var intendedBreaks = []intendedBreak{
 	{changelog: "where registration is open gets `manage @registered`"},
 	{changelog: "A new schedule or a changed zone cannot be `EST`"},
 	{changelog: "A new API key has no SQS credential"},
+	{changelog: "`Sync` returns no changes together with an error"},
+	{changelog: "A new queue from Go's `CreateQueue`"},
 	{changelog: "A job's `retry()` takes only a failure"},
 	{changelog: "with a filter but no `--state` takes only failures"},
 	{changelog: "a stop is no longer a subclass of a failed step"},

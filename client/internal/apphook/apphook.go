@@ -25,6 +25,16 @@ type Batch struct {
 	ByGroup           bool
 }
 
+// Deployed is the response of the node's planner.
+type Deployed struct {
+	Changes    []string `json:"changes"`
+	Notes      []string `json:"notes"`
+	Ready      []string `json:"ready"`
+	Undeclared []struct {
+		Name string `json:"name"`
+	} `json:"undeclared"`
+}
+
 // NoSchedules is a context key. With any value, an App creates no schedule.
 type NoSchedules struct{}
 
@@ -60,6 +70,8 @@ var (
 	Replay func(ctx context.Context, peeked, handler any) error
 	// Post sends a request of a *client.Client that is safe to repeat. Every response of a node contains expect.
 	Post func(ctx context.Context, c any, path string, in, out any, expect string) error
+	// Deploy sends a request of a *client.Client to the node's planner.
+	Deploy func(ctx context.Context, c, request any) (Deployed, error)
 	// ReadOnly returns a copy of a *client.Client that rejects all writes.
 	ReadOnly func(any) any
 	// Mistake reports a likely mistake in the user's program. Only strict mode returns an error.

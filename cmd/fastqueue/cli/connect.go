@@ -79,6 +79,7 @@ func (c *Connection) Connect(config client.Config) (*client.Client, error) {
 		return nil, err
 	}
 	config.WithoutRollbacks = true // receive --exec and --post run no steps
+	config.APIDefaults = true
 	config.OnIgnoredFields = warnOfIgnoredFields(Protected(os.Stderr))
 	cl, err := client.New(config)
 	if err != nil {

@@ -208,7 +208,7 @@ func (d *devCluster) cluster(i int) string {
 
 // connect returns a client of the admin that outlasts elections.
 func (d *devCluster) connect() (*client.Client, error) {
-	return client.New(client.Config{URLs: d.urls(), Username: cli.AdminName, Password: d.password, RetryTimeout: devReady})
+	return client.New(client.Config{URLs: d.urls(), Username: cli.AdminName, Password: d.password, RetryTimeout: devReady, APIDefaults: true})
 }
 
 func (d *devCluster) urls() (urls []string) {

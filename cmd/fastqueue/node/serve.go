@@ -90,7 +90,7 @@ func (d *Daemon) connectAsAdmin() (*client.Client, error) {
 			return nil, err
 		}
 	}
-	return client.New(client.Config{URLs: []string{"http://" + cli.Dialable(d.options.httpAddr)}, Username: cli.AdminName, Password: password})
+	return client.New(client.Config{URLs: []string{"http://" + cli.Dialable(d.options.httpAddr)}, Username: cli.AdminName, Password: password, APIDefaults: true})
 }
 
 // Start starts a member again, or creates or joins a cluster with a new one.

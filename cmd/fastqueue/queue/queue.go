@@ -376,8 +376,8 @@ func (create *CreateFlag) AddFlag(f *pflag.FlagSet) {
 // does not exist, it then creates the queue and calls use again.
 func (create CreateFlag) Try(ctx context.Context, api *client.Client, queue string, use func() error) error {
 	if create {
-		if have, _ := api.Queue(ctx, queue); have.Refusal != "" { // use reports other errors, and a worker outlasts them
-			return errors.New(have.Refusal)
+		if err := refuseStranger(ctx, api, queue); err != nil {
+			return err
 		}
 	}
 	err := use()
@@ -387,10 +387,22 @@ func (create CreateFlag) Try(ctx context.Context, api *client.Client, queue stri
 	if !create {
 		return fmt.Errorf("%w To create it, use --create", err)
 	}
-	if _, err := api.EnsureQueue(ctx, queue, client.QueueSettings{MaxLength: createdLength}); err != nil {
+	_, err = api.CreateQueue(ctx, queue, client.QueueSettings{MaxLength: createdLength})
+	if cli.HasCode(err, client.CodeQueueExists) {
+		err = refuseStranger(ctx, api, queue)
+	}
+	if err != nil {
 		return fmt.Errorf("create queue %s: %w", queue, err)
 	}
 	return use()
+}
+
+// refuseStranger ignores errors, because the command's own request reports them, and a worker outlasts them.
+func refuseStranger(ctx context.Context, api *client.Client, queue string) error {
+	if have, _ := api.Queue(ctx, queue); have.Refusal != "" {
+		return errors.New(have.Refusal)
+	}
+	return nil
 }
 
 func addForceFlag(c *cobra.Command, force *bool) {

@@ -341,3 +341,12 @@ func (l *Load) Abort() {
 	l.abort()
 	l.Stop()
 }
+
+// ensureQueue creates a queue unless it exists. Unlike Client.EnsureQueue, it also works with nodes of the previous release.
+func (l *Load) ensureQueue(ctx context.Context, name string, settings client.QueueSettings) error {
+	_, err := l.allNodes.CreateQueue(ctx, name, settings)
+	if hasCode(err, client.CodeQueueExists) {
+		return nil
+	}
+	return err
+}

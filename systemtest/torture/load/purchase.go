@@ -96,8 +96,7 @@ func (o *purchaseOwner) createQueues(ctx context.Context) bool {
 	}
 	for _, name := range []string{compensationsQueue, servicesQueue, purchasesQueue} {
 		if !o.confirms(ctx, "create "+name, nil, func(ctx context.Context) error {
-			_, err := o.allNodes.EnsureQueue(ctx, name, settings)
-			return err
+			return o.ensureQueue(ctx, name, settings)
 		}) {
 			return false
 		}

@@ -91,8 +91,7 @@ func (o *sagaOwner) createQueues(ctx context.Context) bool {
 			settings.OnDead = noticesQueue
 		}
 		if !o.confirms(ctx, "create "+name, nil, func(ctx context.Context) error {
-			_, err := o.allNodes.EnsureQueue(ctx, name, settings)
-			return err
+			return o.ensureQueue(ctx, name, settings)
 		}) {
 			return false
 		}

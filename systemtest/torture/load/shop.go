@@ -118,8 +118,7 @@ func (o *shopOwner) createQueues(ctx context.Context) bool {
 			settings.MaxAttempts = 1
 		}
 		_, err := o.request(ctx, func(ctx context.Context) error {
-			_, err := o.allNodes.EnsureQueue(ctx, o.shop.queue(name), settings)
-			return err
+			return o.ensureQueue(ctx, o.shop.queue(name), settings)
 		})
 		if outcome, _ := o.outcomeOf("create a queue for orders", err, nil); outcome != history.OK {
 			return false

@@ -159,9 +159,9 @@ func (c *Cluster) CloseClients() {
 	}
 }
 
-// NewClient creates a client that tries its URLs in order. Close closes it.
+// NewClient creates a client that tries its URLs in order, and whose queues have the defaults of the API. Close closes it.
 func (c *Cluster) NewClient(config client.Config) (*client.Client, error) {
-	config.Ordered = true
+	config.Ordered, config.APIDefaults = true, true
 	cl, err := client.New(config)
 	if err != nil {
 		return nil, err
