@@ -71,6 +71,7 @@ def test_savepoints_and_several_databases(site, cases):
     assert cases.echo.get_result(kept.id).args == ["kept"]
     details = site.queue.details()
     assert (details["message_count"], details["max_length"], details["max_attempts"]) == (1, 100_000_000, 3)
+    assert details["max_retry_delay"] == 300
 
 
 def test_priority_and_run_after(site, cases):

@@ -104,7 +104,7 @@ def test_worker_without_a_node(monkeypatch, no_node, port):
 
 
 def test_worker_keeps_trying_and_is_ready_until_it_drains(fastqueue_client, port, lossy, monkeypatch):
-    monkeypatch.setenv("FASTQUEUE_URL", lossy(b'"queue_not_found"')[0])
+    monkeypatch.setenv("FASTQUEUE_URL", lossy(b'"changes"')[0])
     with work("--health-port", port) as worker:
         await_log("keeps trying")
         await_log("Working on a.slow")
@@ -152,6 +152,16 @@ def test_reload_survives_a_syntax_error_and_uses_no_attempt(fastqueue_client):
         Path("released").touch()
         Path("jobs.py").write_text(JOBS.replace("first", "second").replace("attempts=1", "attempts=2"))
         assert sent.result(PATIENCE) == ["second", 1] and queue.details()["max_attempts"] == 2
+        worker.terminate()
+
+
+def test_reload_works_after_a_refused_sync(fastqueue_client):
+    assert python("-m", "fastqueue", "sync", "jobs:app") == "imported\ncreate queue a.slow\n"
+    fastqueue_client.queue("a.slow").send(None)
+    Path("jobs.py").write_text(JOBS.replace("def slow", "def renamed"))
+    with work("--reload") as worker:
+        await_log("starts without a sync")
+        await_log("Working on a.renamed")
         worker.terminate()
 
 

@@ -100,20 +100,19 @@ def test_hint_that_never_resolves():
         app.export()
 
 
-def test_defaults():
+def test_export_has_only_what_is_declared():
     app = App("docs", max_length=5, concurrency=3)
-    app.job(handle, key=str, if_exists="once", processes=2)
+    app.job(handle, key=str, if_exists="once", processes=2, max_attempts=0)
+    app.job(lambda job: None, name="nightly", cron="0 2 * * *", tags={"team": "a"})
     app.remote("elsewhere")
-    (queue,) = app.export()["queues"]
-    assert queue == {
-        "name": "docs.handle",
-        "max_length": 5,
-        "keep_finished": 86400,
-        "max_attempts": 20,
-        "max_retry_delay": 3600,
-        "deduplication_window": 86400,
-        "topics": [],
-        "tags": {"fastqueue.app": "docs/python"},
+    message = {"MessageBody": "null", "MessageDeduplicationId": "cron", "IfExists": "ignore"}
+    assert app.export() == {
+        "queues": [
+            {"name": "docs.handle", "app": "docs/python", "max_length": 5, "max_attempts": 0, "if_exists": "once"},
+            {"name": "docs.nightly", "app": "docs/python", "max_length": 5, "tags": {"team": "a"}},
+        ],
+        "schedules": [{"name": "docs.nightly", "queue": "docs.nightly", "cron": "0 2 * * *", "time_zone": "UTC", "message": message}],
+        "remote": ["docs.elsewhere"],
     }
 
 

@@ -1,11 +1,14 @@
-"""What workers, senders and sync create and change."""
+"""What workers, senders and sync ask of the node's planner, and what they do with its answers."""
 
+import asyncio
 import json
 import subprocess
 
 import pytest
+from conftest import PATIENCE, eventually
 
-from fastqueue import App, AuthError, Client, ConflictError, Dead, InvalidError, Job, NotFoundError
+from fastqueue import App, AuthError, Client, ConflictError, Dead, FastQueueError, Job, NotFoundError, UpgradeError, testing
+from fastqueue._net._calls import Api
 
 pytestmark = pytest.mark.usefixtures("fastqueue_client")
 
@@ -22,79 +25,119 @@ def declare(api_key=None, **defaults):
     return app, topic, mail
 
 
-def test_only_sync_changes_settings(warnings):
+@pytest.fixture
+def requests(monkeypatch):
+    """The mode of each deployment, and the method of each other request, except for sends."""
+    made, request = [], Api.request
+
+    def noted(api, method, path, fields=None, **options):
+        if not path.startswith("/v1/queue/"):
+            made.append(fields["mode"] if path == "/v1/deployments" else method)
+        return request(api, method, path, fields, **options)
+
+    monkeypatch.setattr(Api, "request", noted)
+    return made
+
+
+def test_sync_returns_changes_and_a_worker_logs_notes(warnings):
     assert len(declare()[0].sync()) == 5
     app, _, mail = declare(max_attempts=3)
-    mail.queue.update(paused=True, max_per_second=7)
     app.work(until_empty=True)
     assert len(warnings("max_attempts: 20 -> 3")) == 3
     assert "update queue a.mail: max_attempts: 20 -> 3" in app.sync() and app.sync() == []
-    assert mail.queue.details().items() >= {"paused": True, "max_per_second": 7, "max_attempts": 3}.items()
+    assert mail.queue.details()["max_attempts"] == 3
 
 
-def test_sync_ends_what_is_no_longer_declared(warnings):
-    declare()[0].sync()
-    app = App("a")
-    for name in "report", "mail", "nightly":
-        app.job(nothing, name=name)
-    assert app.sync() == [
-        'update queue a.mail: on_dead: "a.report" -> ""',
-        'update queue a.mail: topics: ["a.ready"] -> []',
-        "update schedule a.nightly: paused: false -> true",
-    ]
-    old, topic, mail = declare()
-    old.work(until_empty=True)
-    topic.send(1)
-    assert mail.queue.details()["topics"] == [] and warnings('topics: [] -> ["a.ready"]')
-    assert mail.queue.details()["tags"]["fastqueue.ended.a.ready"] == "sync"
-    assert warnings("paused: true -> false")
-    assert sorted(old.sync()) == [
-        'update queue a.mail: on_dead: "" -> "a.report"',
-        'update queue a.mail: topics: [] -> ["a.ready"]',
-        "update schedule a.nightly: paused: true -> false",
-    ]
-    for name in "a.mail", "a.nightly":
-        assert Client().queue(name).details()["tags"] == {"fastqueue.app": "a/python"}
-
-
-def test_rename_and_prune(fastqueue_client, warnings):
-    old, topic, mail = declare()
-    old.sync()
-    topic.send(1)
-    fastqueue_client.queue("a.other").create(topics=[topic], tags={"fastqueue.app": "a/go"})
-    app = App("a")
-    app.job(report)
-    app.remote("absent")
-    app.work(until_empty=True)
-    assert 'name="mail"' in warnings("a.mail, which has 1 open")[0] and warnings("a.absent has no queue")
-    assert app.sync() == []
-    assert [line.split()[2] for line in app.sync(prune=True)] == ["a.mail:", "a.nightly:"]
-    first, second, pruned = warnings("a.mail, which has 1 open")
-    assert "newer version" in first and "newer version" not in second and "import" in first
-    assert "still run" in second and "still run" not in pruned
-    declare()[1].send(2)
-    assert app.sync(prune=True) == [] and mail.queue.details()["ready"] == 1
-
-
-def test_only_sync_keeps_a_subscription_ended(key_with):
+def test_rename_needs_prune(warnings):
     old, _, mail = declare()
     old.sync()
-    new = App("a")
-    new.job(nothing, name="mail")
-    new.sync()
-    old.work(until_empty=True)
-    assert mail.queue.details()["topics"] == []
-    subprocess.run(["fastqueue", "apply", "-f", "-"], input=json.dumps(new.export()), text=True, check=True)
-    with pytest.raises(AuthError, match=r"a\.mail"):
-        declare(key_with("send a.*", "receive a.*"))[1].send(1)
-    old.work(until_empty=True)
-    assert mail.queue.details()["topics"] == ["a.ready"]
+    mail.send(1)
+    app = App("a")
+    app.job(nothing, name="letter")
+    app.remote("absent")
+    with pytest.raises(FastQueueError, match=r"a\.letter.*a\.mail") as refused:
+        app.sync()
+    assert refused.value.code == "confirmation_needed"
+    assert "create queue a.letter" in app.sync(prune=True)
+    assert warnings("a.mail, which has 1 open") and warnings("no queue a.absent")
+
+
+def test_each_kind_of_queue_gets_its_defaults(fastqueue_client):
+    app = App("a")
+    job, remote = app.job(nothing), app.remote("b.other")
+    with testing.working(remote, nothing):
+        queues = job.queue, remote.queue, fastqueue_client.queue("plain").create()
+    temporary = fastqueue_client.queue("temporary").create(delete_when_idle=60)
+    found = [(one["max_attempts"], one["keep_finished"]) for one in (queue.details() for queue in (*queues, temporary))]
+    assert found == [(20, 86400), (20, 86400), (20, 0), (0, 0)]
+
+
+def test_worker_starts_with_one_request_that_also_serves_its_sends(requests):
+    app = App("a")
+    jobs = [app.job(nothing, name=f"job{i}") for i in range(200)]
+    worker = app.worker(handle_signals=False)
+    app._api().run(worker._set_up(app._api()))
+    jobs[-1].send()
+    assert requests == ["work"]
+
+
+def test_sender_asks_again_only_after_a_change(requests, fastqueue_node):
+    app, topic, mail = declare()
+    mail.send(1)
+    topic.send(2)
+    assert requests == ["send"]
+    late = app.job(nothing, name="late", on=[topic])
+    topic.send(3)
+    assert requests == ["send"] * 2 and late.queue.details()["ready"] == 1
+    late.queue.delete()
+    assert late.send(4).status().state == "ready" and requests.count("send") == 3
+    with testing.bound(fastqueue_node):
+        topic.send(5)
+        assert requests.count("send") == 4 and mail.queue.details()["ready"] == 1
+
+
+def test_concurrent_first_sends_share_a_request(requests):
+    _, _, mail = declare()
+
+    async def send_all():
+        await asyncio.gather(*map(mail.send_async, range(100)))
+
+    asyncio.run(send_all())
+    assert requests == ["send"] and mail.queue.details()["ready"] == 100
+
+
+def test_sender_logs_a_note_once(key_with, warnings):
+    app, _, mail = declare()
+    app.sync()
+    for _ in range(2):
+        declare(key_with("send a.ready"))[1].send(1)
+    assert len(warnings("a.mail")) == 1 and mail.queue.details()["ready"] == 2
+
+
+def test_node_without_the_route_is_too_old(serve, monkeypatch, warnings):
+    def respond(connection):
+        body = b'{"code": "not_found", "detail": "Not found.", "outcome": "not_applied"}'
+        while connection.recv(1 << 16):
+            connection.sendall(b"HTTP/1.1 404 Not Found\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
+
+    monkeypatch.setattr(App, "_test_binding", None)
+    client = Client(serve(respond))
+    app = App("a", client=client)
+    for request in app.job(nothing).send, app.sync, client.queue("plain").create:
+        with pytest.raises(UpgradeError, match="Upgrade the nodes first"):
+            request()
+    worker = app.worker(handle_signals=False)
+    ended = worker._start(None)
+    eventually(lambda: warnings("keeps trying") or ended.done())
+    assert not ended.done()
+    worker.stop()
+    ended.result(PATIENCE)
 
 
 def test_small_api_keys_work_after_export(key_with, warnings):
     app, topic, mail = declare(key_with("send a.*", "receive a.*"))
     for request in mail.send, topic.send, app.work, app.sync:
-        with pytest.raises(AuthError, match="fastqueue export"):
+        with pytest.raises(AuthError, match="export"):
             request()
     subprocess.run(["fastqueue", "apply", "-f", "-"], input=json.dumps(app.export()), text=True, check=True)
     before = warnings()
@@ -108,53 +151,6 @@ def test_small_api_keys_work_after_export(key_with, warnings):
         narrow.work()
 
 
-def test_conflicts_are_explained(fastqueue_client):
-    fastqueue_client.queue("other").create().schedule("a.nightly", "0 2 29 2 *", None)
-    with pytest.raises(ConflictError, match=r"a\.nightly: A schedule of another queue"):
-        declare()[0].sync()
-    for options, text in ({"name": "mail", "fifo": True}, "never change"), ({"name": "ready"}, "topic"), ({"cron": "x"}, "cron"):
-        app = App("a")
-        app.job(nothing, **options)
-        with pytest.raises((ConflictError, InvalidError), match=text):
-            app.sync()
-
-
-def test_pause_of_an_operator_stays(as_admin, warnings):
-    declare()[0].sync()
-    as_admin("PATCH", "/v1/schedules/a.nightly", {"paused": True})
-    App("a").sync(prune=True)
-    declare()[0].sync()
-    assert as_admin("GET", "/v1/schedules/a.nightly")["paused"] and warnings("a.nightly is paused")
-
-
-def test_change_of_topics_is_reported_once(warnings):
-    def subscribed(*names):
-        app = App("a")
-        app.job(nothing, on=[app.topic(name) for name in names])
-        return app
-
-    subscribed("x").sync()
-    assert subscribed("y").sync()[1:] == ['update queue a.nothing: topics: ["a.x"] -> ["a.y"]']
-    subscribed("y", "z").work(until_empty=True)
-    assert not warnings("differs")
-
-
-def test_subscribers_are_needed(key_with, warnings):
-    app, topic, mail = declare()
-    topic.send(1)
-    late = app.job(nothing, name="late", on=[topic])
-    topic.send(2)
-    assert late.queue.details()["ready"] == 1
-    for _ in range(2):
-        declare(key_with("send a.ready"))[1].send(1)
-    assert len(warnings("may not read a.mail")) == 1 and mail.queue.details()["ready"] == 4
-    mail.queue.update(topics=[])
-    small, topic, _ = declare(key_with("send a.*", "receive a.*"))
-    for request in topic.send, lambda: small.work(only=["report"], until_empty=True):
-        with pytest.raises(AuthError, match=r"a\.mail"):
-            request()
-
-
 def test_worker_creates_only_its_own_schedules(as_admin, monkeypatch):
     def schedules_after(name):
         declare()[0].work(only=[name], until_empty=True)
@@ -166,29 +162,22 @@ def test_worker_creates_only_its_own_schedules(as_admin, monkeypatch):
         assert [schedules_after("mail"), schedules_after("nightly")] == [0, 1]
 
 
-def test_fifo_cannot_be_dropped(fastqueue_client):
-    fastqueue_client.queue("a.report").create(fifo=True)
-    with pytest.raises(ConflictError, match="fifo=True"):
-        declare()[0].sync()
-
-
-def test_send_in_doubt_is_not_repeated(lossy):
-    url, _ = lossy(b"queue_not_found")
-    with pytest.MonkeyPatch.context() as patch, pytest.raises(NotFoundError) as raised:
-        patch.setattr(App, "_test_binding", None)
-        job = App("a", client=Client(url)).job(nothing)
-        job._is_checked = True  # so that the lost response is that of the send
+def test_send_in_doubt_is_not_repeated(lossy, monkeypatch):
+    monkeypatch.setattr(App, "_test_binding", None)
+    job = App("a", client=Client(lossy(b"queue_not_found")[0])).job(nothing)
+    job.send()
+    job.queue.delete()
+    with pytest.raises(NotFoundError) as raised:
         job.send()
     assert raised.value.outcome == "unknown"
 
 
-def test_worker_does_not_ask_for_a_second_prune(fastqueue_client, warnings):
-    declare()[0].sync()
-    app = App("a")
-    app.job(report)
-    app.sync(prune=True)
-    app.work(until_empty=True)
-    assert warnings("No function handles a.nightly") and not warnings("still run")
+def test_lost_deployment_leaves_no_doubt_about_the_send(lossy, monkeypatch):
+    monkeypatch.setattr(App, "_test_binding", None)
+    job = App("a", client=Client(lossy(b'"changes"')[0], retry_timeout=0)).job(nothing)
+    with pytest.raises(FastQueueError, match="No response") as raised:
+        job.send()
+    assert raised.value.outcome == "not_applied"
 
 
 def test_nothing_adopts_the_queue_of_a_self_registered_user(key_with, fastqueue_client):
@@ -203,7 +192,7 @@ def test_nothing_adopts_the_queue_of_a_self_registered_user(key_with, fastqueue_
 
 def test_a_sender_checks_a_queue_that_appears_after_its_first_send(key_with):
     mail = App("a", client=Client(api_key=key_with("send a.*"))).job(nothing, name="mail")
-    with pytest.raises(AuthError, match="Cannot set up"):
+    with pytest.raises(AuthError, match=r"a\.mail"):
         mail.send("early")
     Client(api_key=key_with("manage @registered")).queue("a.mail").create()
     with pytest.raises(ConflictError, match="self-registered"):

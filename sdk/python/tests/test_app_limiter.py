@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from fastqueue import App, AuthError, Client, ConflictError, InvalidError, NotFoundError, testing
+from fastqueue import App, AuthError, Client, InvalidError, NotFoundError, testing
 
 
 def echo(job):
@@ -26,7 +26,7 @@ def test_declarations_need_no_node():
         job.send(1)
     assert len(sent) == 1
     limiter, member = app.export()["queues"]
-    assert limiter == {"name": "a.api", "limiter": True, "max_per_period": 5, "rate_period": 60}
+    assert limiter == {"name": "a.api", "app": "a/python", "limiter": True, "max_per_period": 5, "rate_period": 60}
     assert member["limited_by"] == "a.api"
     for problem, wrong in {
         "declared twice": lambda: app.limiter("echo"),
@@ -49,23 +49,6 @@ def test_sender_creates_the_limiter_first(fastqueue_client, key_with, warnings):
     assert handle.result(timeout=0) == 7 and not warnings("a.api")
 
 
-def test_only_sync_changes_limits_and_members(fastqueue_client, warnings):
-    app, _, api = declare(limited_by="a.api")
-    app.work(until_empty=True)
-    api.queue.update(paused=True)
-    assert app.sync() == []
-    assert declare(3)[0].sync(prune=True) == ["update queue a.api: max_leased: 2 -> 3", 'update queue a.echo: limited_by: "a.api" -> ""']
-    assert api.queue.details()["paused"]
-    app.work(until_empty=True)
-    assert warnings('limited_by: "" -> "a.api"')
-    assert warnings("without the limits of a.api") and warnings("left the limiter a.api, which is paused")
-
-    shared = fastqueue_client.queue("apis.shared").create(limiter=True)
-    assert declare(3, limited_by=shared)[0].sync() == ['update queue a.echo: limited_by: "" -> "apis.shared"']
-    assert declare(3)[0].sync() == []
-    assert declare(3, limited_by="")[0].sync() == ['update queue a.echo: limited_by: "apis.shared" -> ""']
-
-
 def assert_all_fail(app, job, error, text):
     for request in app.sync, job.send, lambda: app.work(until_empty=True):
         with pytest.raises(error, match=text):
@@ -80,20 +63,11 @@ def test_wrong_limiter_is_an_error(fastqueue_client, key_with):
     assert_all_fail(*declare(api_key=key_with("manage a.*"), limited_by="apis.foreign")[:2], AuthError, "apis.foreign")
 
 
-def test_existing_queue_cannot_become_a_limiter(fastqueue_client):
-    fastqueue_client.queue("a.echo").create()
-    plain = fastqueue_client.queue("a.api").create()
-    app, _, _ = declare(limited_by="a.api")
-    for request in app.sync, lambda: app.work(until_empty=True), lambda: plain.create(limiter=True):
-        with pytest.raises(ConflictError, match="limiter"):
-            request()
-
-
 def test_plain_create(fastqueue_client, warnings):
     api = fastqueue_client.queue("api").create(limiter=True, max_leased=1)
     assert fastqueue_client.queue("member").create(limited_by=api).details()["limited_by"] == "api"
     fastqueue_client.queue("other").create().create(limited_by=api)
-    assert warnings("limited_by is '', not 'api'")
+    assert warnings('limited_by: "" -> "api"')
 
 
 def test_short_name_of_a_limiter(fastqueue_client):

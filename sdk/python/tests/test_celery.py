@@ -148,6 +148,12 @@ def test_failed_task_is_a_dead_letter_that_can_be_retried(app, node, name, tmp_p
     assert not dead_letters(node, result.id)
 
 
+def test_queue_has_unlimited_attempts_and_the_backoff_of_the_api(app, node):
+    app.tasks["add"].delay(1, 2)
+    details = node.client().queue("shop.celery").details()
+    assert (details["max_attempts"], details["max_retry_delay"]) == (0, 300)
+
+
 def test_dead_letter_that_is_edited_and_sent_again_runs(app, node):
     result = app.tasks["add"].delay(20, "oops")
     body = dead_letter(node, result.id)[0]["Body"]

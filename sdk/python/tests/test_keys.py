@@ -97,7 +97,7 @@ def test_create_needs_any_right_on_an_existing_queue(connect, queue, key_with, c
     same.create().create(max_attempts=1, keep_finished=timedelta(minutes=10), tags={"team": "a"})
     assert caplog.text == ""
     same.create(max_attempts=7, keep_finished=600)
-    assert "other settings: max_attempts is 1, not 7. queue.update()" in caplog.text
+    assert "max_attempts: 1 -> 7" in caplog.text
 
 
 def test_reminder_that_is_sent_again_after_the_window_is_cancelled(fastqueue_client):
@@ -117,7 +117,7 @@ def test_missing_dead_letter_queue_gets_a_warning(connect, queue, key_with, capl
     orders.update(dead_letter_queue="refnds")
     orders.create(dead_letter_queue="refnds")
     connect().queue("parcels").create(dead_letter_queue="refnds")
-    assert caplog.text.count("there is no queue refnds yet") == 3
+    assert caplog.text.count("There is no queue refnds yet") == 3
 
 
 def test_create_without_the_right_fails_for_other_queues(connect, queue, key_with):

@@ -27,7 +27,7 @@ def test_errors_name_the_options_of_the_library(fastqueue_client):
         (lambda: plain.send("a", attributes={str(i): "a" for i in range(11)}), "^attributes"),
         (lambda: plain.send(""), "^data must"),
         (lambda: plain.send_many(["a", Message("b", priority=10)]), "priority of message 2"),
-        (lambda: plain.schedule("s", "* * * * *", "a", priority=10), "^priority must"),
+        (lambda: plain.schedule("s", "* * * * *", "a", priority=10), "schedule s: priority must"),
         (lambda: plain.create_set("s", "a", key="k"), "^key must"),
         (lambda: plain.job("?").status(), "^id must"),
         (lambda: plain.job(key="k").status(), "has this key"),

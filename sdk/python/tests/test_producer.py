@@ -133,7 +133,7 @@ def test_schedule_that_changes_its_queue_is_logged(connect, queue, caplog):
     for one in (queue, queue, other, other):
         one.schedule("nightly", "0 2 * * *", None)
     assert [message for message in caplog.messages if "nightly" in message] == [
-        "Schedule nightly now sends to queue reports instead of jobs. All queues share the names of schedules."
+        "The schedule nightly sent to the queue jobs, and now sends to reports. All queues share the names of schedules."
     ]
 
 
@@ -201,7 +201,7 @@ def test_contradicting_settings_are_logged(fastqueue_client, caplog):
     assert fastqueue_client.queue("slow").create(retry_delay=3600).details()["max_retry_delay"] == 3600
     assert "retry_delay" not in caplog.text
     fastqueue_client.queue("cut").create(retry_delay=3600, max_retry_delay=60)
-    assert "Queue cut: max_retry_delay (60 s) cuts" in caplog.text
+    assert "queue cut: max_retry_delay (60 s) cuts" in caplog.text
 
 
 def test_times_of_a_queue_can_be_timedeltas(connect):

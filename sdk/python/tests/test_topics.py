@@ -52,12 +52,11 @@ def test_create_fails_if_jobs_would_be_lost(connect, key_with, caplog):
         creator.queue("jobs").create(topics=["b", "a", "b"])
     assert not caplog.text
     for creator in client, connect(api_key=key_with("receive jobs")):
-        with pytest.raises(ConflictError, match=r'subscribe to c\. .*update\(topics=\["a", "b", "c"\]\)'):
+        with pytest.raises(ConflictError, match=r'subscribe to c: update its topics to \["a", "b", "c"\]'):
             creator.queue("jobs").create(topics=["a", "c"])
-        with pytest.raises(ConflictError, match="cannot become a topic"):
+        with pytest.raises(ConflictError, match="topic: false, which cannot change"):
             creator.queue("jobs").create(topic=True)
     assert client.queue("jobs").create(topics=["a"]).details()["topics"] == ["a", "b"]
-    assert "topics is ['a', 'b'], not ['a']" in caplog.text
 
 
 def test_mistakes_are_explained(fastqueue_client):

@@ -135,8 +135,8 @@ class AsyncQueue(QueueCalls[In, Out]):
 
         If the given settings differ from those of that queue, it logs a warning. `update` changes them.
         It raises ConflictError if that queue lacks one of the `topics`, or is no topic or limiter despite that setting.
-        By default, a queue holds 10,000 jobs (`max_length`), retries them forever (`max_attempts`),
-        and keeps no results (`keep_finished`).
+        By default, a queue holds a million jobs (`max_length`), gives each one 20 attempts in about eight hours
+        (`max_attempts`, `max_retry_delay`), and keeps no results (`keep_finished`).
         """
         await self._api.run_async(self._create(settings))
         return self

@@ -113,7 +113,7 @@ def from_fields(status: int, fields: Mapping[str, Any]) -> FastQueueError:
     """Returns the error for the fields of an error response."""
     code, detail = fields["code"], fields.get("detail", "")
     is_about_issuer = code == "unauthenticated" and "issuer" in str(detail)  # an API key is not what is missing
-    has_advice = str(detail).startswith(("The topic ", "The limiter "))
+    has_advice = str(detail).startswith(("The topic ", "The limiter ", "Cannot set up "))
     advice = "" if is_about_issuer or has_advice else _ADVICE.get(code, "")
     return (_BY_CODE.get(code) or _BY_STATUS.get(status, UnavailableError))(
         f"{with_option_names(str(detail))} {advice}".strip(),

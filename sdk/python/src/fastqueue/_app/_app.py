@@ -23,10 +23,10 @@ from .._warnings import mistake
 from .._worker import Worker, WorkOptions
 from . import _options
 from ._declared import Declared, JobType, Topic
+from ._deployment import Deployment
 from ._fit import asks_for_unset_fields, warn_of_misfit
 from ._limiter import Limiter, LimiterOptions
 from ._options import JobDefaults, JobOptions, RemoteOptions, TopicOptions, check_combination, check_types, queue_fields
-from ._setup import TAG, Setup, schedule_of
 from ._types import DeadPayloads, hinted_types, is_bare_wrapper
 from ._work import AppWorker
 
@@ -75,9 +75,10 @@ class App:
         self._default_api: Api | None = None
         self._defaults = defaults
         self._declared: dict[str, Declared[Any, Any]] = {}
+        self._deployment = Deployment(self)
         self._origins: dict[str, tuple[object, object]] = {}  # the name and code of each declaring module
         self._workers: list[Worker] = []  # those for all jobs
-        self._discovers = False
+        self._discovers = False  # The modules of discover() still have to be imported.
         self._module = _running_module()[0]
         _django.watch()
 
@@ -131,11 +132,9 @@ class App:
         except InvalidError as error:
             if not isinstance(error.__context__, NameError | AttributeError):  # the class may be defined later
                 raise
-        job._settings = settings = _options.DEFAULTS | queue_fields(given | {"topics": given.get("on", ())})
-        settings["tags"] |= {TAG: f"{self.name}/python"}
-        settings.setdefault("max_retry_delay", max(3600, settings.get("retry_delay", 0)))
-        if given.get("if_exists") == "once":
-            settings.setdefault("deduplication_window", 86_400)
+        job._settings = queue_fields(given | ({"topics": given["on"]} if "on" in given else {}))
+        if "if_exists" in given:
+            job._settings["if_exists"] = given["if_exists"]
         return self._add(job)
 
     @overload
@@ -151,7 +150,9 @@ class App:
         """
         check_types(name, options, RemoteOptions.__annotations__)
         check_combination(name, options)
-        return self._add(JobType(self, self._full_name(name), options, lambda: (payload, result)))
+        job = JobType[Any, Any](self, self._full_name(name), options, lambda: (payload, result))
+        job._is_remote = True
+        return self._add(job)
 
     @overload
     def topic(self, name: str, payload: type[In], **options: Unpack[TopicOptions]) -> Topic[In]: ...
@@ -210,18 +211,16 @@ class App:
     def sync(self, *, prune: bool = False) -> list[str]:
         """Makes the cluster match the declarations, and returns a line for each change. It deletes no queue.
 
-        `prune` pauses the schedules and ends the subscriptions of jobs that are no longer declared.
+        `prune` pauses the schedules and ends the subscriptions of jobs that are no longer declared, and resets the
+        settings that you have removed from the code. Without it, a rename that would strand open jobs is an error.
         """
-        lines: list[str] = []
-        self._api().run(Setup(self, self._api(), lines.append).sync(prune))
-        return lines
+        self._check()
+        return self._api().run(self._deployment.sync(self._api(), prune))
 
     def export(self) -> dict[str, Any]:
         """Returns the queues and schedules, without a request. "fastqueue apply" takes them as JSON."""
         self._check()
-        queues = [{"name": one.name, **one._settings} for one in self._own()]
-        schedules = [{"name": one.name, **schedule_of(one)} for one in self._own() if "cron" in one._given]
-        return {"queues": queues} | ({"schedules": schedules} if schedules else {})
+        return self._deployment.export()
 
     def _api(self) -> Api:
         if App._test_binding:
@@ -248,10 +247,10 @@ class App:
         if self._discovers:
             _django.set_up()
             import_module("django.utils.module_loading").autodiscover_modules("jobs")
+            self._discovers = False
 
     def _own(self) -> list[Declared[Any, Any]]:
-        """Topics and limiters come first. The target of on_dead is always declared before the job that names it."""
-        return sorted((one for one in self._declared.values() if one._settings), key=lambda one: isinstance(one, JobType))
+        return [one for one in self._declared.values() if not one._is_remote]
 
     def _check(self) -> None:
         self._import_jobs()
@@ -284,6 +283,7 @@ class App:
             problem = f"{one.name} is declared after its worker was created, so it does not run there"
             mistake("declared_late", f"{problem}. Import its module first.")
         self._declared[one.name], self._origins[one.name] = one, (module, code)
+        self._deployment.forget()
         _django.app_modules[str(module)] = self._module
         return one
 

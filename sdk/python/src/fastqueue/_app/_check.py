@@ -6,6 +6,7 @@ import threading
 from contextlib import suppress
 from typing import Any
 
+from .._client import Queue
 from .._engine._handler import Wait
 from .._engine._lifespans import Lifespans
 from .._engine._runners import waiting_in
@@ -15,7 +16,6 @@ from .._threads import to_thread
 from ._app import App
 from ._declared import JobType
 from ._replay import MAX_HOLD_SECONDS, replay
-from ._setup import Setup
 
 _MAX_REPLAY_SECONDS = 30
 _NO_JOB = "00000000-0000-0000-0000-000000000000"
@@ -29,7 +29,7 @@ def drop_writes() -> None:
             path = f"{path}/{fields['name']}" if fields else path.removesuffix("/seal")
             return (yield from api.request("GET", path, effect="none"))
         sent = [{"Id": one["Id"], "MessageId": _NO_JOB} for one in (fields or {}).get("Entries", ())]
-        return {"Successful": sent, "MessageId": _NO_JOB}
+        return {"Successful": sent, "MessageId": _NO_JOB, "changes": [], "notes": [], "ready": []}
 
     Api.instead_of_write = respond
 
@@ -110,10 +110,10 @@ def _check_jobs(app: App, size: int, wait: Wait) -> bool:
             elif "batch" not in job._given:
                 others.append((job, queue, peeked))
                 unchecked -= 1
-    for left in app._api().run(Setup(app, app._api()).undeclared()):
-        if count := left.get("waiting", 0):
+    for name in app._api().run(app._deployment.undeclared(app._api())):
+        if count := Queue[Any, Any](app._api(), name, None, None, False).details().get("waiting", 0):
             checked, failed, waiting = checked + count, failed + count, waiting + count
-            print(f"{left['name']}: no function handles its {count} waiting jobs. Keep the declaration until they have ended.")
+            print(f"{name}: no function handles its {count} waiting jobs. Keep the declaration until they have ended.")
     print(f"Checked {checked} of {waiting} waiting jobs: {failed} failed.")
     failed += _check_others(others, wait)
     if unchecked > 0:

@@ -17,7 +17,6 @@ from .._work_options import count
 from ._app import App
 from ._check import check, drop_writes
 from ._reload import ReloadedWorker, watch
-from ._setup import Setup
 
 
 def _arguments() -> argparse.Namespace:
@@ -30,7 +29,7 @@ def _arguments() -> argparse.Namespace:
     work.add_argument("--import-in-children", action="store_true", help="import MODULE in each child process, too")
     work.add_argument("--watched", action="store_true", help=argparse.SUPPRESS)
     sync = commands.add_parser("sync", help="make queues and schedules match the code")
-    sync.add_argument("--prune", action="store_true", help="pause the schedules and end the subscriptions of removed jobs")
+    sync.add_argument("--prune", action="store_true", help="also retire the jobs and settings that the code no longer has")
     replay = commands.add_parser("check", help="replay open jobs against this code, without running steps")
     replay.add_argument("--sample", type=int, default=100, metavar="N", help="jobs to check in each queue (default: 100)")
     for command in work, sync, replay, commands.add_parser("export", help='print a file for "fastqueue apply"'):
@@ -74,7 +73,8 @@ def main() -> None:
         if given.command == "export":
             print(json.dumps(app.export(), indent=2))
         elif given.command == "sync":
-            app._api().run(Setup(app, app._api(), print).sync(given.prune))
+            for change in app.sync(prune=given.prune):
+                print(change)
         elif given.command == "check":
             with (lifespans := Lifespans(app._lifespan)).blocking():
                 sys.exit(0 if asyncio.run(check(app, count("--sample", given.sample), lifespans)) else 1)

@@ -21,7 +21,6 @@ from .._values._codec import Codec
 from .._warnings import is_strict, mistake
 from ._fit import warn_of_unset_fields
 from ._options import NEEDS_IF_EXISTS, Key
-from ._setup import Setup
 from ._types import DEAD_ATTRIBUTES, AppHandling, Dead, payload_codec
 
 if TYPE_CHECKING:
@@ -49,15 +48,14 @@ class _PlainQueue(Queue[In, Out]):
 class Declared(QueueCalls[In, Out]):
     _function: Callable[[Job[In]], Any] | None = None
     _asks_for_unset_fields = False
-    _prepared_for: object = ()  # the test and the number of declarations when a topic last checked its subscribers
-    _is_checked = False  # a send has checked who has created the queue
+    _is_remote = False
 
     def __init__(self, app: "App", name: str, given: Mapping[str, Any], types: Callable[[], tuple[object, object]]) -> None:
         self.name = checked_name("queue", name)
         self.queue: Queue[In, Out] = _PlainQueue(self)
         """The queue at the lower level. It adds no key or group, and creates nothing by itself."""
         self._app, self._given, self._types = app, given, types
-        self._settings: dict[str, Any] = {}  # as the API takes them; a remote job has none
+        self._settings: dict[str, Any] = {}  # Only the declared ones, as the API takes them.
         watch_sessions()
 
     @property
@@ -106,20 +104,20 @@ class Declared(QueueCalls[In, Out]):
             check_flushed(self.name, action)
 
     def _send_batch(self, entries: list[dict[str, Any]], before: int | None = None) -> Call[list[Sent | FastQueueError]]:
-        if isinstance(self, Topic) and self._prepared_for != (state := (type(self._app)._test_binding, len(self._app._declared))):
+        deployment = self._app._deployment
+        if isinstance(self, Topic):
             self._app._import_jobs()  # a subscriber without a queue would miss the message
-            yield from Setup(self._app, self._api).for_send(self.name)
-            self._prepared_for = state
-        if self._settings and not self._is_checked:
-            self._is_checked = yield from Setup(self._app, self._api).check_origin(self.name)
+        if not self._is_remote and self.name not in deployment.ready():
+            yield from deployment.before_send(self._api, self.name)
         try:
             return (yield from super()._send_batch(entries, before))
         except NotFoundError as error:
             if error.code != "queue_not_found" or error.outcome == "unknown":
                 raise
-        if not self._settings:
+        if self._is_remote:
             raise missing_remote(self.name)
-        yield from Setup(self._app, self._api).for_send(self.name)
+        deployment.ready().discard(self.name)
+        yield from deployment.before_send(self._api, self.name)
         return (yield from super()._send_batch(entries, before))
 
     def send(self, data: In = _NO_PAYLOAD, **options: Unpack[SendOptions]) -> JobHandle[Out]:

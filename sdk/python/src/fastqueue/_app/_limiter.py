@@ -1,13 +1,18 @@
 """What app.limiter takes and returns, and the check of a batch handler against its limiter."""
 
 import math
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import Any, TypedDict
+from typing import TYPE_CHECKING, Any, TypedDict
 
 from .._client import Queue
+from .._errors import FastQueueError
+from .._net._calls import Api, Call
 from .._warnings import mistake
+
+if TYPE_CHECKING:
+    from ._declared import Declared
 
 
 class LimiterOptions(TypedDict, total=False):
@@ -32,7 +37,24 @@ class Limiter:
     """The limiter at the lower level, as in `queue.update(paused=True)`."""
 
 
-def warn_of_batch(owner: str, batch: tuple[int, float, bool], limiter: str, limits: Mapping[str, Any], at: object) -> None:
+def check_batches(api: Api, declared: Mapping[str, "Declared[Any, Any]"], names: Iterable[str]) -> Call[None]:
+    """Checks the batch handlers among the named jobs. Only the limiter of another program needs a request."""
+    for job in [declared[name] for name in names]:
+        if "batch" in job._given and (limiter := job._settings.get("limited_by")):
+            limits = declared[limiter]._settings if limiter in declared else (yield from _read_limits(api, limiter))
+            _warn_of_batch(job.name, job._given["batch"], limiter, limits, job._function)
+
+
+def _read_limits(api: Api, limiter: str) -> Call[Any]:
+    try:
+        return (yield from api.request("GET", f"/v1/queues/{limiter}", effect="none", expect="name"))
+    except FastQueueError as error:
+        if error.code not in ("queue_not_found", "forbidden"):
+            raise
+        return {}
+
+
+def _warn_of_batch(owner: str, batch: tuple[int, float, bool], limiter: str, limits: Mapping[str, Any], at: object) -> None:
     """Warns if a limiter keeps a batch from filling. The waiting jobs would hold the slots of all members."""
     size, wait, by_group = batch
     per_group = ("max_leased_per_group", "max_per_period_per_group") if by_group else ()

@@ -18,7 +18,6 @@ from .._work_options import WorkOptions, check_batch, count, pool_of, switch
 
 Key = str | int | UUID
 
-DEFAULTS: dict[str, Any] = {"max_length": 1_000_000, "keep_finished": 86_400, "max_attempts": 20}
 NEEDS_IF_EXISTS = (
     'With "once", a key runs once within a day. With "ignore", a send does nothing while a job with its key is open. '
     'With "replace", the newer job replaces that job.'
@@ -142,5 +141,6 @@ def with_defaults(defaults: Mapping[str, Any], own: Mapping[str, Any]) -> dict[s
         dropped = ["processes", "jobs_per_process", "start_timeout"]
     options = {name: value for name, value in defaults.items() if name not in dropped} | dict(own)
     options["middleware"] = (*defaults.get("middleware", ()), *own.get("middleware", ()))
-    options["tags"] = defaults.get("tags", {}) | own.get("tags", {})
+    if tags := defaults.get("tags", {}) | own.get("tags", {}):
+        options["tags"] = tags
     return options

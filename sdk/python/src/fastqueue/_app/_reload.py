@@ -11,12 +11,12 @@ from importlib.util import cache_from_source, find_spec
 from pathlib import Path
 from typing import Any
 
-from .._errors import AuthError, invalid
+from .._errors import AuthError, FastQueueError, UpgradeError, invalid, is_temporary
 from .._forks import flush_output
 from .._net._calls import Api, Call, log
-from ._setup import Setup
 from ._work import AppWorker
 
+_NO_SYNC = "--reload syncs only with a node on this machine, and with the permission manage."
 _WATCHING: Any = {"debounce": 300, "rust_timeout": 100, "yield_on_timeout": True, "ignore_permission_denied": True}
 
 
@@ -26,11 +26,26 @@ class ReloadedWorker(AppWorker):
     _watcher_pid = os.getppid()
 
     def _set_up(self, api: Api) -> Call[None]:
-        if all(re.fullmatch(r"localhost|::1|127(\.\d+){3}", one.host) for one in api.settings.addresses):
-            with suppress(AuthError):  # a worker that cannot sync may still be able to work
-                return (yield from Setup(self._app, api).sync(prune=False))
-        log.info("--reload syncs only with a node on this machine, and with the permission manage.")
-        return (yield from super()._set_up(api))
+        is_local = all(re.fullmatch(r"localhost|::1|127(\.\d+){3}", one.host) for one in api.settings.addresses)
+        if not is_local:
+            log.info(_NO_SYNC)
+        elif (yield from self._sync(api)):
+            return
+        yield from super()._set_up(api)
+
+    def _sync(self, api: Api) -> Call[bool]:
+        """Returns False if the node refuses, because the worker may still be able to run its jobs."""
+        try:
+            for change in (yield from self._app._deployment.sync(api, prune=False)):
+                log.info("%s", change)
+            return True
+        except AuthError:
+            log.info(_NO_SYNC)
+        except FastQueueError as error:
+            if is_temporary(error) or isinstance(error, UpgradeError):
+                raise
+            log.warning("The worker starts without a sync: %s", error)
+        return False
 
     async def _stop_with_watcher(self) -> None:
         while os.getppid() == self._watcher_pid:

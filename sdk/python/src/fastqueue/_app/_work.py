@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 from .. import _clock as time
 from .._engine._gate import gate
 from .._engine._slots import STEP, Slots
-from .._errors import FastQueueError, invalid, is_temporary
+from .._errors import FastQueueError, UpgradeError, invalid, is_temporary
 from .._net._calls import Api, Call, log
 from .._net._stream import Stream
 from .._steps._flow import waker
@@ -19,8 +19,7 @@ from .._warnings import warn_once
 from .._work_options import WorkOptions, count
 from .._worker import Worker
 from ._declared import JobType
-from ._options import DEFAULTS, suggestion
-from ._setup import Setup
+from ._options import suggestion
 from ._types import DeadPayloads
 
 if TYPE_CHECKING:
@@ -60,7 +59,7 @@ class AppWorker(Worker):
         super().run()
 
     def _set_up(self, api: Api) -> Call[None]:
-        return Setup(self._app, api).for_worker(self._names)
+        return self._app._deployment.for_worker(api, self._names)
 
     async def _keep_setting_up(self) -> None:
         api = Api(copy.copy(self._app._api().settings))
@@ -70,7 +69,7 @@ class AppWorker(Worker):
                 await api.run_async(self._set_up(api))
                 break
             except FastQueueError as error:
-                if not is_temporary(error):
+                if not (is_temporary(error) or isinstance(error, UpgradeError)):
                     raise
                 if failures % 30 == 0:
                     log.warning('%s For development, "fastqueue dev" starts a node. The worker keeps trying.', error)
@@ -139,7 +138,7 @@ class WorkerForTests(AppWorker):
 
     def __init__(self, app: "App", only: Sequence[str] | None, overrides: WorkOptions) -> None:
         super().__init__(app, only, None, overrides)
-        app._api().run(Setup(app, app._api()).for_send(*self._names))
+        app._api().run(app._deployment.for_send(app._api(), self._names))
 
     async def _keep_setting_up(self) -> None:
         pass
@@ -147,9 +146,9 @@ class WorkerForTests(AppWorker):
 
 def prepare_fake(job: JobType[Any, Any], handler: Callable[..., Any]) -> Callable[..., Any]:
     """Creates the queue of a job for which a test has its own handler, and returns what the worker runs."""
-    job._api.run(Setup(job._app, job._api).for_send(job.name))
-    if not job._settings:
-        job.queue.create(**DEFAULTS)
+    job._api.run(job._app._deployment.for_send(job._api, [] if job._is_remote else [job.name]))
+    if job._is_remote:
+        job._api.run(job._create({}, defaults="job"))
     if not isinstance(job._payloads, DeadPayloads):
         return handler
     fake = JobType[Any, Any](job._app, job.name, {"middleware": ()}, job._types)  # builds the Dead

@@ -22,9 +22,9 @@ class Turn(NamedTuple):
 class Lane:
     """A semaphore that keeps the order of arrival, for threads or for the tasks of one event loop."""
 
-    def __init__(self, new_future: Callable[[], Future]) -> None:
+    def __init__(self, new_future: Callable[[], Future], width: int = WIDTH) -> None:
         self.line: deque[Future] = deque()
-        self._free = [True] * WIDTH  # pop and append are atomic, so a call needs no lock
+        self._free = [True] * width  # pop and append are atomic, so a call needs no lock
         self._new_future = new_future
 
     def try_enter(self) -> bool:
@@ -79,4 +79,5 @@ class Lanes:
         self.send_lines: dict[tuple[int, str], Any] | None = {} if combines_sends else None  # belongs to _combiner.py
         self.calls = Lane(new_future)
         self.waits = Lane(new_future)
+        self.deployments = Lane(new_future, width=1)
         self.moved = 0.0  # when a node last processed a call

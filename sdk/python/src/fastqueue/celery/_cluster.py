@@ -186,7 +186,7 @@ def purge(queue: Queue[str, str]) -> int:
 
 def create(queue: Queue[str, str], settings: QueueSettings) -> None:
     try:
-        queue.create(**QueueSettings(max_length=_MAX_LENGTH) | settings)
+        queue._api.run(queue._create(QueueSettings(max_length=_MAX_LENGTH) | settings, defaults=None))
     except AuthError as error:
         flags = "".join(f" --{name.replace('_', '-')} {value}" for name, value in {"max_length": _MAX_LENGTH, **settings}.items())
         error.detail += (

@@ -62,7 +62,7 @@ class Cluster:
                 raise
         settings = QueueSettings(max_length=_MAX_LENGTH, max_attempts=self.max_attempts + CRASHES, deduplication_window=KEY_SECONDS)
         try:
-            queue.create(**settings)
+            queue._api.run(queue._create(settings, defaults=None))
         except AuthError as error:
             flags = f"--max-length {_MAX_LENGTH} --max-attempts {settings['max_attempts']} --deduplication-window 7d"
             error.detail += f' The queue does not exist. Give the key that right, or run "fastqueue queue create {queue.name} {flags}".'
