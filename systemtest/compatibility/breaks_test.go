@@ -64,6 +64,7 @@ var intendedBreaks = []intendedBreak{
 	{changelog: "TypeScript's `Job` has `turnId`"},
 	{changelog: "no longer declare `edition` and `workflow`"},
 	{changelog: "Java and Spring always have the safe defaults"},
+	{changelog: "Java's `create` keeps results only"},
 	{changelog: "Java loses `FastQueue.edition()`"},
 	{changelog: "Celery's `global_keyprefix` applies"},
 	{changelog: "no longer guess whether an error comes from a mock"},

@@ -4,6 +4,7 @@ package manual
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -66,7 +67,8 @@ func leftovers(r *harness.Reader) (lines []string) {
 		must(r.T, err)
 		q.Created, q.Modified, q.OldestMessageAge = time.Time{}, time.Time{}, 0
 		q.Bytes, q.FinishedBytes = 0, 0 // the languages encode their payloads differently
-		delete(q.Tags, "fastqueue.app") // it names the language
+		// These tags name the language, and Spring's queues have them only in an application with a name.
+		maps.DeleteFunc(q.Tags, func(name, _ string) bool { return strings.HasPrefix(name, "fastqueue.") })
 		lines = append(lines, fmt.Sprintf("%+v", q))
 		for _, state := range []client.State{"any", "finished"} {
 			for m, err := range r.Client.Peek(ctx, q.Name, client.Filter{State: state}) {

@@ -32,8 +32,11 @@ final class Api {
   /** Gets the requests in place of the nodes, or is null. */
   volatile Recording recording;
 
-  /** The postponed creates of queues that have a limiter, by the name of the queue. */
-  final Map<String, QueueSetup> postponedMembers = new ConcurrentHashMap<>();
+  /** Whether the client belongs to an application, whose creates go into {@link #declared}. */
+  volatile boolean recordsCreates;
+
+  /** The settings that creates have given, by the name of the queue. */
+  final Map<String, Map<String, Object>> declared = new ConcurrentHashMap<>();
 
   private final Semaphore calls = new Semaphore(LANE_WIDTH, true);
   private final Semaphore waits = new Semaphore(LANE_WIDTH, true);

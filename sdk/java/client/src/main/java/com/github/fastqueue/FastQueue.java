@@ -44,27 +44,27 @@ public final class FastQueue {
    * so call {@link JobQueue#create()} if the queue may not exist.
    */
   public <I> JobQueue<I, Object> queue(String name, Class<I> payload) {
-    return typed(name, payload, Object.class);
+    return typed(name, payload, Object.class, false);
   }
 
   /** Names a queue whose payloads and results have types, without a request. */
   public <I, O> JobQueue<I, O> queue(String name, Class<I> payload, Class<O> result) {
-    return typed(name, payload, result);
+    return typed(name, payload, result, true);
   }
 
   /** Names a queue whose payloads have a generic type, and whose results are any JSON. */
   public <I> JobQueue<I, Object> queue(String name, TypeRef<I> payload) {
-    return typed(name, payload.type(), Object.class);
+    return typed(name, payload.type(), Object.class, false);
   }
 
   /** Names a queue with generic types, such as {@code new TypeRef<List<Image>>() {}}. */
   public <I, O> JobQueue<I, O> queue(String name, TypeRef<I> payload, TypeRef<O> result) {
-    return typed(name, payload.type(), result.type());
+    return typed(name, payload.type(), result.type(), true);
   }
 
   /** Names a queue with types from reflection. It is for frameworks. */
   public JobQueue<Object, Object> queue(String name, Type payload, Type result) {
-    return typed(name, payload, result);
+    return typed(name, payload, result, true);
   }
 
   /**
@@ -72,7 +72,7 @@ public final class FastQueue {
    * "fastqueue send". A missing result is the empty string.
    */
   public JobQueue<String, String> textQueue(String name) {
-    return new JobQueue<>(this, name, Format.text("payload"), Format.text("result"));
+    return new JobQueue<>(this, name, Format.text("payload"), Format.text("result"), false);
   }
 
   /** Names whichever set has this name, without a request. */
@@ -100,9 +100,23 @@ public final class FastQueue {
     return api.call(Request.get("/v1/cluster", "level").withoutRetry()).toMap();
   }
 
-  private <I, O> JobQueue<I, O> typed(String name, Type payload, Type result) {
+  /**
+   * Makes this the client of an application. Later calls of {@link JobQueue#create()} also declare
+   * their queue for a {@link Deployment}, and it keeps results. This method is for frameworks.
+   */
+  public void recordCreates() {
+    api.declared.clear();
+    api.recordsCreates = true;
+  }
+
+  private <I, O> JobQueue<I, O> typed(
+      String name, Type payload, Type result, boolean hasResultType) {
     Codec codec = settings.codec;
     return new JobQueue<>(
-        this, name, new Format<>("payload", payload, codec), new Format<>("result", result, codec));
+        this,
+        name,
+        new Format<>("payload", payload, codec),
+        new Format<>("result", result, codec),
+        hasResultType);
   }
 }

@@ -17,13 +17,16 @@ public final class JobQueue<I, O> {
   final Format<I> payloads;
   final Format<O> results;
   private final String name;
+  private final boolean hasResultType;
   private volatile QueueSetup created;
 
-  JobQueue(FastQueue client, String name, Format<I> payloads, Format<O> results) {
+  JobQueue(
+      FastQueue client, String name, Format<I> payloads, Format<O> results, boolean hasResultType) {
     this.client = client;
     this.name = Checks.name("queue", name);
     this.payloads = payloads;
     this.results = results;
+    this.hasResultType = hasResultType;
   }
 
   /** Returns the name of the queue. */
@@ -32,8 +35,9 @@ public final class JobQueue<I, O> {
   }
 
   /**
-   * Creates the queue unless it exists. It then holds a million jobs, gives each 20 attempts with
-   * up to an hour between them, and keeps results for a day.
+   * Creates the queue unless it exists. It then holds a million jobs, and gives each 20 attempts
+   * with up to an hour between them. It keeps results for a day if you have named their type, and
+   * always in Spring.
    */
   public JobQueue<I, O> create() {
     return create(s -> {});
@@ -48,8 +52,8 @@ public final class JobQueue<I, O> {
    */
   public JobQueue<I, O> create(Consumer<QueueSettings> settings) {
     var setup = new QueueSetup(client.api, name, settings);
-    client.settings.aroundCreate.accept(setup::create);
-    setup.noteIfPostponed();
+    setup.declare();
+    client.settings.aroundCreate.accept(() -> setup.create(hasResultType));
     created = setup;
     return this;
   }
@@ -61,7 +65,7 @@ public final class JobQueue<I, O> {
   public void restoreIfTemporary() {
     QueueSetup setup = created;
     if (setup != null && setup.isTemporary()) {
-      setup.create();
+      setup.create(hasResultType);
     }
   }
 
@@ -168,12 +172,14 @@ public final class JobQueue<I, O> {
   /** Schedules a job of up to 16 KiB, with any options except {@code at} and {@code set}. */
   public void schedule(
       String name, String cron, ZoneId zone, I data, Consumer<SendOptions> options) {
-    Schedules.put(client.api, name, cron, zone, this.name, outgoing(data, options));
+    var schedule = Schedules.declare(name, cron, zone, this.name, outgoing(data, options));
+    Schedules.put(client.api, List.of(schedule));
   }
 
   /** Deletes a schedule. Returns false if there was none. */
   public boolean unschedule(String name) {
-    return client.api.delete(Schedules.path(name), "schedule_not_found");
+    return client.api.delete(
+        "/v1/schedules/" + Checks.name("schedule", name), "schedule_not_found");
   }
 
   /**

@@ -41,7 +41,7 @@ record Request(
     return new Request("GET", path, null, Effect.NONE, expect);
   }
 
-  /** Changes a queue, a schedule or a set. */
+  /** Changes a queue or a set. */
   static Request write(String method, String path, Object body) {
     return new Request(method, path, body, Effect.REPEATABLE, "name");
   }

@@ -188,7 +188,7 @@ class BadInputTest {
         () -> jobs.send("a", o -> o.ifExists(SendOptions.IfExists.REPLACE)),
         "needs a key");
     assertFails(
-        Invalid.class, () -> jobs.schedule("nightly", "0 0 2 * * *", ZoneOffset.UTC, "a"), "cron");
+        Invalid.class, () -> jobs.schedule("nightly", "30 0 2 * * *", ZoneOffset.UTC, "a"), "cron");
     assertEquals(0L, jobs.details().get("message_count"));
   }
 

@@ -51,6 +51,26 @@ class ProducerTest {
   }
 
   @Test
+  void onlyAQueueWithAResultTypeKeepsResults() {
+    var typed = client.queue("typed", String.class, String.class).create();
+    var untyped = client.queue("untyped", String.class).create();
+    assertEquals(86_400L, typed.details().get("keep_finished"));
+    assertEquals(0L, untyped.details().get("keep_finished"));
+    assertEquals(0L, jobs.details().get("keep_finished"));
+  }
+
+  @Test
+  void createRefusesWhatOnlyAnUpdateTakes() {
+    var other = client.textQueue("other");
+    assertFails(Invalid.class, () -> other.create(s -> s.deleteUpTo(1)), "delete_up_to");
+    assertFails(Invalid.class, () -> other.create(s -> s.liftPauses(true)), "lift_pauses");
+    assertFails(
+        Invalid.class, () -> other.create(s -> s.removeSubscribers("a")), "remove_subscribers");
+    assertFails(
+        Invalid.class, () -> other.create(s -> s.nonblockingTopics("a")), "nonblocking_topics");
+  }
+
+  @Test
   void manyJobsAreSentInBatches() {
     List<String> texts = IntStream.range(0, 2500).mapToObj(String::valueOf).toList();
     assertEquals(texts.size(), jobs.sendMany(texts).stream().map(JobHandle::id).distinct().count());
@@ -116,7 +136,7 @@ class ProducerTest {
     }
     lines.removeIf(line -> !line.contains("weekly"));
     assertEquals(1, lines.size(), lines::toString);
-    assertTrue(lines.get(0).contains("to queue reports instead of jobs"), lines::toString);
+    assertTrue(lines.get(0).contains("queue jobs, and now sends to reports"), lines::toString);
   }
 
   @Test
@@ -144,7 +164,7 @@ class ProducerTest {
   @Test
   void topicGivesEachSubscriberACopy() {
     var events = client.textQueue("events").create(s -> s.topic(true));
-    assertFails(Conflict.class, () -> jobs.create(s -> s.topics("events")), "queue.update");
+    assertFails(Conflict.class, () -> jobs.create(s -> s.topics("events")), "update its topics");
     jobs.update(s -> s.topics("events"));
     events.send("a", o -> o.attribute("kind", "new").group("g"));
     var seen = new ArrayList<Object>();

@@ -42,7 +42,7 @@ class SafeRulesTest extends WorkflowFixture {
   void newQueuesGetTheSafeDefaultsUnlessTheyAreTemporary() {
     var details = client.textQueue("new").create().details();
     assertEquals(20L, details.get("max_attempts"));
-    assertEquals(86_400L, details.get("keep_finished"));
+    assertEquals(1_000_000L, details.get("max_length"));
     var temporary = client.textQueue("temporary").create(s -> s.deleteWhenIdle(DAY));
     assertEquals(0L, temporary.details().getOrDefault("max_attempts", 0L));
   }

@@ -41,7 +41,8 @@ final class ClusterSetup implements AutoCloseable {
   /** Reports whether the application starts despite an error. */
   boolean tolerates(RuntimeException error) {
     Throwable cause = error instanceof ListenerException ? error.getCause() : error;
-    return cause instanceof FastQueueException.Unavailable;
+    return cause instanceof FastQueueException.Unavailable
+        || cause instanceof FastQueueException.Upgrade;
   }
 
   @Override
@@ -52,7 +53,7 @@ final class ClusterSetup implements AutoCloseable {
     }
   }
 
-  /** Returns false if the cluster is down, and throws other errors. */
+  /** Returns false if the cluster is down or too old, and throws other errors. */
   private boolean attempt(Runnable task) {
     isInTask.set(true);
     try {

@@ -2,6 +2,7 @@ package com.github.fastqueue.spring;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.github.fastqueue.Codec;
+import com.github.fastqueue.Deployment;
 import com.github.fastqueue.FastQueue;
 import com.github.fastqueue.JobQueue;
 import com.github.fastqueue.Middleware;
@@ -20,6 +21,7 @@ import java.util.function.Consumer;
 import javax.sql.DataSource;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
@@ -150,13 +152,28 @@ public final class FastQueueAutoConfiguration {
               };
           return ListenerSearch.find(
               beans, new Listener.Shared(client, codec, beans, queues, middleware, options));
-        });
+        },
+        () -> new Deployment(client, properties.appNameOrDefault(environment)));
   }
 
   /** It has no condition, because Spring AOT would evaluate that during the build. */
   @Bean
-  static ListenerCheck fastQueueListenerCheck(Environment environment) {
-    return new ListenerCheck(environment);
+  static DeployCommands fastQueueDeployCommands(Environment environment) {
+    return new DeployCommands(environment);
+  }
+
+  /** The creates of beans declare the queues, also with the application's own client. */
+  @Bean
+  static BeanPostProcessor fastQueueDeclarations() {
+    return new BeanPostProcessor() {
+      @Override
+      public Object postProcessBeforeInitialization(Object bean, String name) {
+        if (bean instanceof FastQueue client) {
+          client.recordCreates();
+        }
+        return bean;
+      }
+    };
   }
 
   private static ThreadFactory threads(Environment environment, ClassLoader classLoader) {

@@ -6,6 +6,7 @@ import java.util.List;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 import org.springframework.boot.convert.DurationUnit;
+import org.springframework.core.env.Environment;
 
 /**
  * The properties that begin with {@code fastqueue}.
@@ -21,6 +22,10 @@ import org.springframework.boot.convert.DurationUnit;
  * @param appDefaults Accepts only true, and has no effect.
  * @param edition Accepts only 2, and has no effect.
  * @param check Settings for the check before a deploy.
+ * @param appName Name of the app that owns the listeners' queues. The default is
+ *     spring.application.name.
+ * @param sync Settings for the sync of queues and schedules in a deploy.
+ * @param export Settings for the export of queues and schedules.
  */
 @ConfigurationProperties(prefix = "fastqueue", ignoreUnknownFields = false)
 public record FastQueueProperties(
@@ -34,12 +39,26 @@ public record FastQueueProperties(
     @DefaultValue Outbox outbox,
     @DefaultValue("true") boolean appDefaults,
     @DefaultValue("2") int edition,
-    @DefaultValue Check check) {
+    @DefaultValue Check check,
+    String appName,
+    @DefaultValue Sync sync,
+    @DefaultValue Export export) {
 
   /** Checks the properties that have only one value. */
   public FastQueueProperties {
     RetiredOptions.checkAppDefaults(appDefaults);
     RetiredOptions.checkEdition(edition);
+  }
+
+  /**
+   * Returns null without a name. Spring's name is free text, so it counts only if it fits a tag.
+   */
+  String appNameOrDefault(Environment environment) {
+    if (appName != null && !appName.isEmpty()) {
+      return appName;
+    }
+    String name = environment.getProperty("spring.application.name", "");
+    return name.matches("[^/\\p{Cntrl}]{1,60}") ? name : null;
   }
 
   /** Leaves out the API key. */
@@ -81,4 +100,21 @@ public record FastQueueProperties(
    * @param sample Waiting jobs of each listener to replay, and as many other open ones.
    */
   public record Check(boolean enabled, @DefaultValue("100") int sample) {}
+
+  /**
+   * Settings for the sync of queues and schedules in a deploy.
+   *
+   * @param enabled Whether to make queues and schedules match the code and exit, instead of
+   *     starting.
+   * @param prune Whether the sync also retires the listeners and settings that the code has lost.
+   */
+  public record Sync(boolean enabled, boolean prune) {}
+
+  /**
+   * Settings for the export of queues and schedules.
+   *
+   * @param file File to write for "fastqueue apply". The application then exits instead of
+   *     starting.
+   */
+  public record Export(String file) {}
 }

@@ -13,8 +13,8 @@ import java.lang.annotation.Target;
  * sends each job once, however many processes run. It skips a time while the previous job has not
  * ended.
  *
- * <p><b>The schedule outlives this annotation.</b> To delete it, start once with the expression
- * {@code "-"}. All texts can have placeholders.
+ * <p><b>The schedule outlives this annotation,</b> until a sync pauses it. To delete it, start once
+ * with the expression {@code "-"}. All texts can have placeholders.
  */
 @Documented
 @Retention(RetentionPolicy.RUNTIME)

@@ -4,8 +4,8 @@ import static java.util.Objects.requireNonNullElse;
 
 import com.github.fastqueue.BatchHandler;
 import com.github.fastqueue.Codec;
+import com.github.fastqueue.Deployment;
 import com.github.fastqueue.FastQueue;
-import com.github.fastqueue.FastQueueException;
 import com.github.fastqueue.GiveUp;
 import com.github.fastqueue.Job;
 import com.github.fastqueue.JobQueue;
@@ -59,7 +59,7 @@ final class Listener {
   private final int concurrency;
   private final Duration timeLimit;
   private final String scheduleName;
-  private final Runnable writeSchedule;
+  private final Consumer<Deployment> addSchedule; // null unless it has a schedule that is on
   private final Set<Thread> threads = ConcurrentHashMap.newKeySet(); // of the running jobs
 
   Listener(Shared shared, Object bean, Class<?> type, Method annotated) {
@@ -90,7 +90,7 @@ final class Listener {
     newWorker(); // checks the ranges of the options
     var schedule = AnnotatedElementUtils.findMergedAnnotation(annotated, FastQueueSchedule.class);
     scheduleName = schedule == null ? null : resolveOr(schedule.name(), queue());
-    writeSchedule = schedule == null ? () -> {} : parseSchedule(schedule);
+    addSchedule = schedule == null ? null : parseSchedule(schedule);
   }
 
   static String nameOf(Class<?> type, Method method) {
@@ -106,14 +106,16 @@ final class Listener {
     return scheduleName;
   }
 
-  /** Creates the queue if it is missing, and writes the schedule. */
-  void prepare() {
-    try {
-      restoreQueue();
-      queue.create();
-      writeSchedule.run();
-    } catch (FastQueueException e) {
-      throw cannotStart(e);
+  void addTo(Deployment deployment) {
+    deployment.addJobType(queue);
+    if (addSchedule != null) {
+      addSchedule.accept(deployment);
+    }
+  }
+
+  void deleteScheduleIfOff() {
+    if (scheduleName != null && addSchedule == null) {
+      queue.unschedule(scheduleName);
     }
   }
 
@@ -143,19 +145,8 @@ final class Listener {
 
   /** Explains why the cluster does not let this listener start. */
   ListenerException cannotStart(Throwable cause) {
-    String advice = "";
-    if (cause instanceof FastQueueException.Auth) {
-      advice =
-          "\nCheck fastqueue.api-key. A listener needs the right \"receive "
-              + queue()
-              + "\", and \"manage\" to create its queue or to have a schedule.";
-    } else if (cause instanceof FastQueueException.Unavailable) {
-      advice = "\nCheck fastqueue.url, or wait longer with fastqueue.retry-timeout.";
-    }
-    String problem =
-        "The listener %s cannot start on the queue %s: %s"
-            .formatted(name, queue(), cause.getMessage());
-    return new ListenerException(problem + advice, cause);
+    String subject = "The listener " + name + " cannot start on the queue " + queue();
+    return ListenerException.of(subject, queue(), cause);
   }
 
   @Override
@@ -248,17 +239,18 @@ final class Listener {
     return requireNonNullElse(method.payloadType(), Object.class);
   }
 
-  private Runnable parseSchedule(FastQueueSchedule schedule) {
+  /** Returns null for the expression "-". */
+  private Consumer<Deployment> parseSchedule(FastQueueSchedule schedule) {
     String cron = Cron.toCrontab(resolve(schedule.cron()));
     if (cron.equals("-")) {
-      return () -> queue.unschedule(scheduleName);
+      return null;
     }
     ZoneId zone = ZoneId.of(resolve(schedule.zone()));
     Object payload = parsePayload(resolve(schedule.payload()));
     String key = "schedule:" + scheduleName;
-    return () ->
-        queue.schedule(
-            scheduleName, cron, zone, payload, o -> o.key(key).ifExists(IfExists.IGNORE));
+    return deployment ->
+        deployment.addSchedule(
+            queue, scheduleName, cron, zone, payload, o -> o.key(key).ifExists(IfExists.IGNORE));
   }
 
   private Object parsePayload(String text) {

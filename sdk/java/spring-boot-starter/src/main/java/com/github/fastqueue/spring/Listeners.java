@@ -1,5 +1,7 @@
 package com.github.fastqueue.spring;
 
+import com.github.fastqueue.Deployment;
+import com.github.fastqueue.FastQueueException;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -17,13 +19,19 @@ final class Listeners implements SmartInitializingSingleton, SmartLifecycle {
   private final LifecycleOrder order;
   private final ClusterSetup setup;
   private final Supplier<List<Listener>> search;
+  private final Supplier<Deployment> newDeployment;
   private volatile List<Listener> listeners = List.of();
   private volatile List<Supervisor> running = List.of();
 
-  Listeners(LifecycleOrder order, ClusterSetup setup, Supplier<List<Listener>> search) {
+  Listeners(
+      LifecycleOrder order,
+      ClusterSetup setup,
+      Supplier<List<Listener>> search,
+      Supplier<Deployment> newDeployment) {
     this.order = order;
     this.setup = setup;
     this.search = search;
+    this.newDeployment = newDeployment;
   }
 
   @Override
@@ -40,7 +48,9 @@ final class Listeners implements SmartInitializingSingleton, SmartLifecycle {
       return;
     }
     ShutdownLog.install();
-    listeners.forEach(listener -> setup.run(listener::prepare));
+    if (!listeners.isEmpty()) {
+      setup.run(this::prepare);
+    }
     running = listeners.stream().map(Supervisor::start).toList();
     try {
       if (!setup.isPending()) {
@@ -74,10 +84,26 @@ final class Listeners implements SmartInitializingSingleton, SmartLifecycle {
     return listeners;
   }
 
+  Deployment deployment() {
+    Deployment deployment = newDeployment.get();
+    listeners.forEach(listener -> listener.addTo(deployment));
+    return deployment;
+  }
+
   /** Returns the queues whose listeners get no jobs at this moment, with the reason. */
   Map<String, String> troubles() {
     Map<String, String> troubles = new TreeMap<>();
     running.forEach(one -> one.trouble().ifPresent(reason -> troubles.put(one.queue(), reason)));
     return troubles;
+  }
+
+  /** Creates the missing queues, and writes the schedules. */
+  private void prepare() {
+    try {
+      deployment().start();
+      listeners.forEach(Listener::deleteScheduleIfOff);
+    } catch (FastQueueException e) {
+      throw ListenerException.of("The listeners cannot start", "QUEUE", e);
+    }
   }
 }

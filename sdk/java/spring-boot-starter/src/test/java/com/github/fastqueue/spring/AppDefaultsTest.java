@@ -46,10 +46,7 @@ class AppDefaultsTest extends Fixture {
         .containsEntry("max_attempts", 20L)
         .containsEntry("max_retry_delay", 3600L);
     queue.update(s -> s.maxAttempts(8));
-    try (var warnings = new Warnings()) {
-      start(Caller.class);
-      assertThat(warnings.with("other settings: max_attempts is 8, not 20.")).hasSize(1);
-    }
+    start(Caller.class);
     assertThat(queue.details()).containsEntry("max_attempts", 8L);
   }
 
@@ -61,6 +58,7 @@ class AppDefaultsTest extends Fixture {
       assertThat(warnings.with("other settings")).isEmpty();
     }
     assertThat(queue.details())
+        .containsEntry("keep_finished", 86_400L)
         .containsEntry("max_attempts", 0L)
         .containsEntry("max_retry_delay", 7200L);
   }

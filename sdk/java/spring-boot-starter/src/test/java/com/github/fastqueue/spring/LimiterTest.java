@@ -7,7 +7,7 @@ import com.github.fastqueue.FastQueue;
 import com.github.fastqueue.FastQueueException;
 import com.github.fastqueue.JobQueue;
 import com.github.fastqueue.TestNode;
-import org.awaitility.Awaitility;
+import java.util.logging.Level;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Value;
@@ -20,11 +20,6 @@ class LimiterTest extends Fixture {
     int run(int n) {
       return n;
     }
-  }
-
-  static class Last {
-    @FastQueueListener(queue = "${q}-last")
-    void run() {}
   }
 
   static class OwnLimiter {
@@ -68,7 +63,7 @@ class LimiterTest extends Fixture {
   void existingQueueThatIsNoMemberGetsAWarning() {
     try (var warnings = new Warnings()) {
       start(OwnLimiter.class);
-      assertThat(warnings.with("limited_by is \"\", not \"" + name + "-api")).hasSize(1);
+      assertThat(warnings.with("limited_by: \"\" -> \"" + name + "-api")).hasSize(1);
     }
   }
 
@@ -80,7 +75,7 @@ class LimiterTest extends Fixture {
         .hasMessageContaining(name + "-api");
     create(name + "-api", 1);
     assertThatThrownBy(() -> start(OwnLimiter.class))
-        .hasMessageContaining("cannot become a limiter");
+        .hasMessageContaining("limiter: false, which cannot change");
   }
 
   @Test
@@ -97,13 +92,12 @@ class LimiterTest extends Fixture {
   @Tag("slow") // the setup is repeated after five seconds
   void listenerDoesNotCreateAPostponedMemberWithoutItsLimiter() throws Exception {
     queue.delete();
-    try (var gateway = new Gateway(NODE.url())) {
+    try (var gateway = new Gateway(NODE.url());
+        var errors = new Warnings(Level.SEVERE)) {
       set("fastqueue.url=" + gateway.url(), "fastqueue.retry-timeout=100ms");
-      var context = start(ForeignLimiter.class, Echo.class, Last.class);
+      var context = start(ForeignLimiter.class, Echo.class);
       gateway.open();
-      // Queues are set up in order, so the last one shows that the listener has tried its create.
-      var last = NODE.client().textQueue(name + "-last");
-      Awaitility.await().atMost(PATIENCE).ignoreExceptions().until(() -> !last.details().isEmpty());
+      eventually(() -> assertThat(errors.with("The listeners cannot start")).isNotEmpty());
       assertThatThrownBy(queue::details).isInstanceOf(FastQueueException.NotFound.class);
       NODE.client().textQueue(name + "-api").create(s -> s.limiter(true));
       eventually(() -> assertThat(context.getBean(ClusterSetup.class).isPending()).isFalse());

@@ -12,10 +12,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import javax.tools.ToolProvider;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.ApplicationRunner;
 import org.springframework.boot.SpringApplicationAotProcessor;
@@ -24,11 +22,8 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
 
 /** The check ends its JVM, so it runs in a process of its own. */
-class ListenerCheckTest extends Fixture {
+class ListenerCheckTest extends ProcessFixture {
   private static final String MAIN = CheckedProgram.class.getName();
-  private static final String CLASS_PATH = System.getProperty("java.class.path");
-
-  @TempDir Path folder;
 
   static class Orders {
     @Value("${step:charge}")
@@ -119,23 +114,5 @@ class ListenerCheckTest extends Fixture {
   private String check(String argument, int exitCode) throws Exception {
     return java(
         exitCode, CLASS_PATH, MAIN, "--fastqueue.check.enabled=true", "--q=" + name, argument);
-  }
-
-  private String java(int exitCode, String classPath, String... arguments) throws Exception {
-    Path log = folder.resolve("log");
-    String java = System.getProperty("java.home") + "/bin/java";
-    var builder = new ProcessBuilder(java, "-XX:TieredStopAtLevel=1", "-cp", classPath);
-    builder.command().addAll(List.of(arguments));
-    builder.environment().keySet().removeIf(variable -> variable.startsWith("FASTQUEUE_"));
-    builder.environment().put("FASTQUEUE_URL", NODE.url());
-    builder.environment().put("FASTQUEUE_API_KEY", NODE.apiKey());
-    Process process = builder.redirectErrorStream(true).redirectOutput(log.toFile()).start();
-    try {
-      assertThat(process.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS)).isTrue();
-    } finally {
-      process.destroyForcibly().waitFor();
-    }
-    assertThat(process.exitValue()).as(Files.readString(log)).isEqualTo(exitCode);
-    return Files.readString(log);
   }
 }

@@ -58,10 +58,8 @@ class ScheduleTest extends Fixture {
   @CsvSource(
       delimiter = '|',
       value = {
-        "cron=*/10 * * * * * | must have 0 in its first field",
         "cron=0 0 9 ? * FRI#2 | which schedules lack",
         "cron=0 0 9 13 * FRI | Spring needs both to match",
-        "cron=61 * * * * | 0 to 59",
         "zone=Mars/Olympus | Mars/Olympus",
         "payload=[] | of its schedule does not fit"
       })
@@ -71,9 +69,37 @@ class ScheduleTest extends Fixture {
   }
 
   @Test
+  void expressionThatTheNodeRejectsEndsTheStart() {
+    set("cron=61 * * * *");
+    assertThat(startFails(Report.class)).contains("schedule " + name, "0 to 59");
+    set("cron=*/10 * * * * *");
+    assertThat(startFails(Report.class))
+        .contains("schedule " + name, "must have 0 in its first field");
+  }
+
+  static class Moved {
+    @FastQueueListener(queue = "${q}-other")
+    @FastQueueSchedule(cron = "@daily", name = "${q}")
+    void run() {}
+  }
+
+  @Test
+  void startChangesAndMovesAScheduleWithoutAskingForASync() throws Exception {
+    set("spring.application.name=" + name, "cron=@daily");
+    start(Report.class).close();
+    try (var warnings = new Warnings()) {
+      set("cron=@yearly");
+      start(Report.class).close();
+      assertThat(warnings.with(name)).isEmpty();
+    }
+    start(Moved.class);
+    assertThat(field("queue")).containsExactly(name + "-other");
+  }
+
+  @Test
   void scheduleNeedsTheRightManage() {
     set("cron=@daily", "fastqueue.api-key=" + NODE.createApiKey("receive " + name));
-    assertThat(startFails(Report.class)).contains("Report.run cannot start", "manage");
+    assertThat(startFails(Report.class)).contains("listeners cannot start", "manage " + name);
     set("cron=-");
     assertThat(start(Report.class).getBean(Listeners.class).isRunning()).isTrue();
   }

@@ -11,8 +11,14 @@ import java.util.logging.StreamHandler;
 final class Warnings extends StreamHandler implements AutoCloseable {
   private final Logger logger = Logger.getLogger("fastqueue");
   private final List<String> lines = new CopyOnWriteArrayList<>();
+  private final Level level;
 
   Warnings() {
+    this(Level.WARNING);
+  }
+
+  Warnings(Level level) {
+    this.level = level;
     logger.addHandler(this);
   }
 
@@ -22,7 +28,7 @@ final class Warnings extends StreamHandler implements AutoCloseable {
 
   @Override
   public synchronized void publish(LogRecord line) {
-    if (line.getLevel().equals(Level.WARNING)) {
+    if (line.getLevel().equals(level)) {
       lines.add(line.getMessage());
     }
   }

@@ -1,0 +1,31 @@
+package com.github.fastqueue;
+
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+
+/** Asks the node to compare declared queues and schedules with those of the cluster. */
+final class Planner {
+  private Planner() {}
+
+  /** Logs the node's notes, and returns the changes that it has made. */
+  static List<String> deploy(Api api, Map<String, Object> body) {
+    return deploy(body, api::call);
+  }
+
+  static List<String> deploy(Map<String, Object> body, Function<Request, Fields> caller) {
+    try {
+      Fields response =
+          caller.apply(
+              new Request("POST", "/v1/deployments", body, Request.Effect.REPEATABLE, "changes"));
+      response.texts("notes").forEach(Log::warn);
+      return response.texts("changes");
+    } catch (FastQueueException.NotFound e) {
+      if (!e.is("not_found")) {
+        throw e;
+      }
+      throw new FastQueueException.Upgrade(
+          "The cluster is too old to set up this library's queues and schedules. Upgrade the nodes first.");
+    }
+  }
+}
