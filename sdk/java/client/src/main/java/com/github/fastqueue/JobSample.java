@@ -20,7 +20,7 @@ final class JobSample {
       page = call("SampleMessages", Map.of("Size", size, "After", page.text("Next")), "MessageIds");
       ids.addAll(page.texts("MessageIds"));
     }
-    begun = page.count("Waiting") + page.count("Others");
+    begun = page.number("Waiting") + page.number("Others");
   }
 
   /** Returns how many open jobs have a wait or a record. */
