@@ -11,10 +11,11 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/fastqueue/fastqueue/internal/input"
 )
 
 const (
@@ -100,10 +101,10 @@ func (k Kubernetes) keys(ctx context.Context) ([]byte, error) {
 	if k.URL == "" {
 		return nil, errors.New("this node does not run in Kubernetes; start it with --kubernetes-url and --kubernetes-credentials")
 	}
-	token, tokenErr := os.ReadFile(filepath.Join(k.Credentials, "token"))
-	ca, caErr := os.ReadFile(filepath.Join(k.Credentials, "ca.crt"))
+	token, tokenErr := input.ReadFile(filepath.Join(k.Credentials, "token"))
+	ca, caErr := input.ReadFile(filepath.Join(k.Credentials, "ca.crt"))
 	if err := errors.Join(tokenErr, caErr); err != nil {
 		return nil, fmt.Errorf("--kubernetes-credentials: %w", err)
 	}
-	return download(ctx, issuerClient(string(ca)), strings.TrimSuffix(k.URL, "/")+"/openid/v1/jwks", strings.TrimSpace(string(token)))
+	return download(ctx, issuerClient(ca), strings.TrimSuffix(k.URL, "/")+"/openid/v1/jwks", strings.TrimSpace(token))
 }

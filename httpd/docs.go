@@ -7,15 +7,19 @@ import (
 	"crypto/sha256"
 	_ "embed" // for openapi.yaml
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
 	"sync"
 
-	"github.com/goccy/go-yaml"
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/swaggest/swgui/v5/static"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/internal/input"
 )
 
 // openAPIText is the API document. Tests compare it with the handlers.
@@ -25,12 +29,32 @@ var openAPIText []byte
 
 // openAPI returns the document in JSON, which every tool reads.
 var openAPI = sync.OnceValues(func() (page, error) {
-	text, err := yaml.YAMLToJSON(openAPIText)
+	documents, wrong := input.YAML(openAPIText, 8)
+	if wrong != nil {
+		return page{}, fmt.Errorf("openapi.yaml: %w", wrong)
+	}
+	text, err := json.Marshal(documents[0], json.WithMarshalers(json.MarshalToFunc(encodeNode)))
 	if err != nil {
 		return page{}, fmt.Errorf("convert openapi.yaml: %w", err)
 	}
 	return page{contentType: "application/json", body: text}, nil
 })
+
+// encodeNode writes YAML as JSON. A Go map would lose the order in which the page shows paths and fields.
+func encodeNode(e *jsontext.Encoder, n *yaml.Node) error {
+	switch n.Kind {
+	case yaml.SequenceNode:
+		return json.MarshalEncode(e, n.Content)
+	case yaml.MappingNode:
+		err := e.WriteToken(jsontext.BeginObject)
+		for key, value := range input.Pairs(n) {
+			err = errors.Join(err, e.WriteToken(jsontext.String(key.Value)), encodeNode(e, value))
+		}
+		return errors.Join(err, e.WriteToken(jsontext.EndObject))
+	}
+	var value any
+	return errors.Join(n.Load(&value), json.MarshalEncode(e, &value))
+}
 
 func (s *Server) showOpenAPI(context.Context, *request) (any, error) { return openAPI() }
 

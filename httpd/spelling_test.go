@@ -97,7 +97,7 @@ func TestEncodingsOfABody(t *testing.T) {
 				body = order.AppendUint16(body, unit)
 			}
 			for _, path := range []string{"/v1/queue/q", "/v1/queues", "/v1/schedules"} {
-				a.wantIn("POST", path, string(body), 400, "The body is UTF-16", apierror.CodeInvalidJSON)
+				a.wantIn("POST", path, string(body), 400, "not as UTF-16", apierror.CodeInvalidJSON)
 			}
 		}
 	}

@@ -10,7 +10,7 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
     BEGIN {
       # top-level folder -> the folders whose packages it may import
       allowed["fsm"] = "fsm"
-      allowed["auth"] = "auth fsm"
+      allowed["auth"] = "auth fsm internal"
       allowed["internal"] = "internal"
       allowed["client"] = "client internal"
       allowed["cluster"] = "cluster fsm"
@@ -21,8 +21,8 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
 
       # package below cmd/fastqueue -> the others there that it may import, besides cli
       commands["cli"] = commands["admin"] = commands["queue"] = commands["task"] = ""
-      commands["bench"] = commands["manifest/files"] = commands["manifest/jsonescape"] = commands["relay"] = ""
-      commands["manifest"] = "manifest/files manifest/jsonescape"
+      commands["bench"] = commands["manifest/files"] = commands["relay"] = ""
+      commands["manifest"] = "manifest/files"
       commands["schedule"] = "job"
       commands["job"] = "queue task"
       commands["find"] = commands["worker"] = "job queue"

@@ -36,13 +36,17 @@ func (f fieldTest) takeBodies() (bodies []string) {
 
 func (f fieldTest) savedLines() {
 	const lines = "zoë\n \n{\"a\": 1}\n"
-	for _, file := range []string{lines, fixture.FromNotepad(lines), fixture.FromPowerShell(lines), strings.ReplaceAll(lines, "\n", "\r")} {
+	for _, file := range []string{lines, fixture.FromNotepad(lines), fixture.FromPowerShell(lines)} {
 		f.command(file, "send", f.name, "--lines", "--create")
 		if got := f.takeBodies(); !slices.Equal(got, []string{"zoë", `{"a": 1}`}) {
 			f.Errorf("%q gives the jobs %q", file, got)
 		}
 	}
-	for file, says := range map[string]string{fixture.FromPowerShell("one\ntwo\n")[2:]: "line 1 is UTF-16", "zo\xeb\n": "line 1 is not UTF-8 text: save it as UTF-8"} {
+	for file, says := range map[string]string{
+		fixture.FromPowerShell("one\ntwo\n")[2:]: "not as UTF-16",
+		"zo\xeb\n":                               "line 1 is not UTF-8 text: save it as UTF-8",
+		"one\rtwo\r":                             "line 1 is ended by a carriage return",
+	} {
 		_, _, err := typed(f.T, file, "send", f.name, "--lines")
 		wantError(f.T, err, cli.ExitUsage, says)
 	}

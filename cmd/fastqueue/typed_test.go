@@ -65,6 +65,7 @@ func TestValuesMeanTheSameEverywhere(t *testing.T) {
 			serve, _, err := newRootCommand().Find([]string{"serve"})
 			must(t, err)
 			must(t, serve.ParseFlags([]string{"--" + tc.name + "=" + tc.text}))
+			serve.SetContext(t.Context())
 			if err := cli.Configure(serve, nil); err != nil || serve.Flag(tc.name).Value.String() != tc.want {
 				t.Errorf("the flag gives %s, %v; want %s", serve.Flag(tc.name).Value, err, tc.want)
 			}

@@ -1,5 +1,5 @@
 // Package input reads what users type and save: durations, times, sizes, switches, whole numbers,
-// text files, secrets and PEM files. Flags, variables, the configuration file and the console all
+// text files, YAML, secrets and PEM files. Flags, variables, the configuration file and the console all
 // use it, so a value means the same everywhere.
 //
 // It accepts the usual spellings of a value, and rejects those that have two meanings. An error

@@ -2,12 +2,13 @@ package input
 
 import (
 	"bufio"
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"iter"
 	"strings"
+
+	"golang.org/x/text/transform"
 )
 
 // Line is a line of text without its end.
@@ -26,23 +27,31 @@ func (e *LineError) Error() string { return fmt.Sprintf("line %d is %v", e.Numbe
 
 func (e *LineError) Unwrap() error { return e.Err }
 
+var errOnlyCR = errors.New("ended by a carriage return alone: save the file with LF or CRLF at the end of its lines")
+
 // Lines returns the lines of a stream that are not blank, each as soon as it has arrived. It decodes
-// them as ReadFile does, and ends with an error at a line that is not text or has more than
-// maxBytes. \r alone ends a line only in a stream without \n.
+// them as Text does, but only \n and \r\n end a line. It ends with an error at a line that is not
+// text or has more than maxBytes.
 func Lines(r io.Reader, maxBytes int) iter.Seq2[Line, error] {
 	return func(yield func(Line, error) bool) {
-		source := &watchedReader{Reader: newDecoder(r)}
-		split := &splitter{source: source, limit: maxBytes + len(ByteOrderMark+"\r\r\n")}
-		scanner := bufio.NewScanner(source)
-		scanner.Buffer(make([]byte, split.limit), split.limit)
-		scanner.Split(split.next)
-		tooLong := fmt.Errorf("longer than %d bytes", maxBytes)
-		number := 1
-		for ; scanner.Scan(); number++ {
-			text := strings.TrimRight(strings.TrimPrefix(scanner.Text(), ByteOrderMark), "\r")
+		in := bufio.NewReaderSize(r, maxBytes+len(ByteOrderMark+"\r\r\n"))
+		start, readErr := in.Peek(1)
+		if d := decoder(start); d != nil {
+			in = bufio.NewReaderSize(transform.NewReader(in, d), in.Size())
+		}
+		for number := 1; readErr == nil; number++ {
+			var raw []byte
+			raw, readErr = in.ReadSlice('\n')
+			if readErr != nil && readErr != io.EOF && readErr != bufio.ErrBufferFull {
+				break // raw is only a part of a line
+			}
+			text := strings.TrimRight(strings.TrimPrefix(string(raw), ByteOrderMark), "\r\n")
 			err := Check(text)
-			if len(text) > maxBytes {
-				err = tooLong
+			switch {
+			case number == 1 && readErr != nil && strings.Contains(text, "\r"):
+				err = errOnlyCR
+			case len(text) > maxBytes || readErr == bufio.ErrBufferFull:
+				err = fmt.Errorf("longer than %d bytes", maxBytes)
 			}
 			if err != nil {
 				yield(Line{}, &LineError{number, err})
@@ -52,51 +61,8 @@ func Lines(r io.Reader, maxBytes int) iter.Seq2[Line, error] {
 				return
 			}
 		}
-		switch err := scanner.Err(); {
-		case errors.Is(err, bufio.ErrTooLong):
-			yield(Line{}, &LineError{number, tooLong})
-		case errors.Is(err, errBrokenUTF16):
-			yield(Line{}, &LineError{number, err})
-		case err != nil:
-			yield(Line{}, err)
+		if readErr != io.EOF {
+			yield(Line{}, readErr)
 		}
 	}
-}
-
-// watchedReader remembers whether a stream broke off before its end.
-type watchedReader struct {
-	io.Reader
-	failed bool
-}
-
-func (w *watchedReader) Read(p []byte) (int, error) {
-	n, err := w.Reader.Read(p)
-	w.failed = err != nil && err != io.EOF
-	return n, err
-}
-
-// splitter finds the ends of lines.
-type splitter struct {
-	source *watchedReader
-	limit  int  // size of the buffer
-	end    byte // 0 until the first line has ended
-}
-
-func (s *splitter) next(data []byte, atEOF bool) (advance int, line []byte, err error) {
-	switch {
-	case s.end != 0:
-	case bytes.IndexByte(data, '\n') >= 0:
-		s.end = '\n'
-	case atEOF || len(data) >= s.limit:
-		s.end = '\r'
-	default:
-		return 0, nil, nil
-	}
-	if i := bytes.IndexByte(data, s.end); i >= 0 {
-		return i + 1, data[:i], nil
-	}
-	if atEOF && len(data) > 0 && !s.source.failed { // after an error, the rest is only a part of a line
-		return len(data), data, nil
-	}
-	return 0, nil, nil
 }

@@ -6,22 +6,19 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
 
-// Secret returns the secret in the content of a file or a variable: its only line that is not
+// Secret returns the secret in the text of a file or a variable: its only line that is not
 // blank. Spaces in that line stay, because a password can have them. An error completes a sentence
 // that begins with the name of the file or variable.
-func Secret(content string) (string, error) {
-	decoded, err := Decode([]byte(content))
-	if err == nil {
-		err = Check(string(decoded))
-	}
-	if err != nil {
+func Secret(text string) (string, error) {
+	if err := Check(text); err != nil {
 		return "", fmt.Errorf("is %w", err)
 	}
-	lines := strings.FieldsFunc(string(decoded), func(r rune) bool { return r == '\r' || r == '\n' })
+	lines := strings.FieldsFunc(strings.TrimPrefix(text, ByteOrderMark), func(r rune) bool { return r == '\r' || r == '\n' })
 	if len(lines) > 1 {
 		lines = slices.DeleteFunc(lines, func(line string) bool { return strings.TrimSpace(line) == "" })
 	}
@@ -31,27 +28,31 @@ func Secret(content string) (string, error) {
 	return lines[0], nil
 }
 
-// ReadPEM returns the content of a PEM file as ReadFile does, and without the indentation that it
-// gets in YAML or an email. A file without any PEM block is an error. Errors name the file.
+// pemBegin finds the first lines of blocks, except in comments.
+var pemBegin = regexp.MustCompile(`(?m)^[^#\n]*-----BEGIN `)
+
+// ReadPEM returns the Text of a PEM file, whose comments can have any encoding. A file without a
+// block is an error, and so is a broken block, which crypto/x509 would skip. Errors name the file.
 func ReadPEM(path string) ([]byte, error) {
-	content, err := ReadFile(path)
+	content, err := ReadBytes(path, 16)
 	if err != nil {
 		return nil, err
 	}
-	var plain []byte
-	for line := range bytes.Lines(content) {
-		if line = bytes.TrimSpace(line); len(line) > 0 {
-			plain = append(append(plain, line...), '\n')
-		}
+	text, textErr := Text(content)
+	blocks := 0
+	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
+		blocks++
 	}
-	plain = bytes.ReplaceAll(plain, []byte("----------BEGIN"), []byte("-----\n-----BEGIN")) // joined files without a last \n
-	switch block, _ := pem.Decode(plain); {
-	case block != nil:
-		return plain, nil
-	case len(content) > 1 && content[0] == 0x30 && content[1] > 0x80: // a long sequence of ASN.1
-		return nil, fmt.Errorf("%s is in the binary format DER or PKCS #12: convert it to PEM format with openssl", path)
+	switch {
+	case len(pemBegin.FindAllStringIndex(text, blocks+1)) > blocks:
+		return nil, fmt.Errorf("%s has an incomplete or indented PEM block: it needs all lines from -----BEGIN to -----END, "+
+			"each on a line of its own and without indentation", path)
+	case blocks > 0:
+		return []byte(text), nil
+	case textErr != nil:
+		return nil, fmt.Errorf("%s is %w; convert a binary file (DER or PKCS #12) to PEM format with openssl", path, ErrNotUTF8)
 	}
-	return nil, fmt.Errorf("%s has no certificate in PEM format, and no key: it needs all lines from -----BEGIN to -----END", path)
+	return nil, fmt.Errorf("%s has no certificate in PEM format, and no key", path)
 }
 
 // KeyPair is tls.X509KeyPair with an error that names an encrypted key.

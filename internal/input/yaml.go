@@ -1,72 +1,148 @@
 package input
 
 import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
 	"regexp"
 	"strings"
+
+	"go.yaml.in/yaml/v4"
+	"go.yaml.in/yaml/v4/plugin/loaderlimits"
 )
 
-var (
-	versionDirective = regexp.MustCompile(`^%YAML[ \t]+1\.\d+(\s+#.*)?\s*$`)
-	documentMarker   = regexp.MustCompile(`^(---|\.\.\.)(\s+#.*)?\s*$`)
-	blockHeader      = regexp.MustCompile(`(?:^|\s)[|>][+-]?(\d?)[+-]?(?:\s+#.*)?\s*$`)
+const (
+	maxDepth = 100
+	// entriesPerMiB limits the number of values, because the library needs 200 bytes for each.
+	entriesPerMiB = 125_000
 )
 
-// SimplifyYAML rewrites valid lines at which YAML libraries fail: the directive %YAML, the markers of
-// empty documents, and tabs in blank lines or before comments. Values and line numbers stay the same.
-func SimplifyYAML(text string) string {
-	lines := strings.Split(text, "\n")
-	var block blockScalar
-	marker := -1 // the line that began the current document, while that is empty
-	dropMarker := func() {
-		if marker >= 0 {
-			lines[marker] = "#"
+// YAMLError says what is wrong in a file. It quotes no value, which could be a secret.
+type YAMLError struct {
+	Line   int
+	Reason string
+}
+
+func (e *YAMLError) Error() string { return fmt.Sprintf("line %d: %s", e.Line, e.Reason) }
+
+// YAML returns the mapping at the top of each document of a YAML or JSON file, except for empty
+// documents. The nodes have no aliases and no <<, and no mapping has a name twice. Its limits on
+// entries and aliases grow with maxMiB, which limits the size.
+func YAML(content []byte, maxMiB int) ([]*yaml.Node, *YAMLError) {
+	if len(content) > maxMiB<<20 {
+		return nil, &YAMLError{1, fmt.Sprintf("the file has more than %d MiB", maxMiB)}
+	}
+	text, err := Text(content)
+	if wrong, ok := errors.AsType[*LineError](err); ok {
+		return nil, &YAMLError{wrong.Number, "the line is " + wrong.Err.Error()}
+	}
+	entries := 0
+	for _, separator := range []string{"\n", ",", "[", "{", "- "} {
+		entries += strings.Count(text, separator)
+	}
+	if entries > maxMiB*entriesPerMiB {
+		return nil, &YAMLError{1, fmt.Sprintf("the file has more than %d lines and entries", maxMiB*entriesPerMiB)}
+	}
+	documents, wrong := parse(text)
+	if wrong != nil {
+		return nil, wrong
+	}
+	var tops []*yaml.Node
+	aliases := expansion{maxMiB: 8 * maxMiB, sizes: map[*yaml.Node]int{}}
+	for _, document := range documents {
+		top := document.Content[0]
+		if IsNull(top) {
+			continue
+		}
+		if top.Kind != yaml.MappingNode {
+			return nil, &YAMLError{top.Line, `use lines of the form "name: value"` + advice(text, top.Line)}
+		}
+		if wrong := aliases.expand(top); wrong != nil {
+			return nil, wrong
+		}
+		tops = append(tops, top)
+	}
+	return tops, nil
+}
+
+// Pairs returns the names and values of a mapping.
+func Pairs(n *yaml.Node) iter.Seq2[*yaml.Node, *yaml.Node] {
+	return func(yield func(key, value *yaml.Node) bool) {
+		for i := 0; i < len(n.Content) && yield(n.Content[i], n.Content[i+1]); i += 2 {
 		}
 	}
-	for i, line := range lines {
-		switch content := strings.TrimLeft(line, " \t"); {
-		case block.contains(line):
-		case content == "" || content[0] == '#':
-			lines[i] = content
-		case versionDirective.MatchString(line):
-			lines[i] = "#"
-		case documentMarker.MatchString(line):
-			dropMarker()
-			lines[i], marker = "---", i
-		default:
-			block, marker = blockAfter(line), -1
+}
+
+// IsNull reports whether a node stands for a missing value.
+func IsNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Tag == "!!null" }
+
+var plainName = regexp.MustCompile(`^[A-Za-z_ -]{1,40}$`)
+
+// NameOf returns a name of a mapping for an error, unless it may be a secret that was pasted without a name.
+func NameOf(key, value *yaml.Node) string {
+	if IsNull(value) || !plainName.MatchString(key.Value) {
+		return "this name"
+	}
+	return fmt.Sprintf("%q", key.Value)
+}
+
+var beginsAsJSON = regexp.MustCompile(`^\s*\{\s*["/]`)
+
+// parse returns the documents of a text. JSON goes to the JSON library, because the YAML library
+// rejects the surrogate pairs in which Python and Java write emoji.
+func parse(text string) (documents []yaml.Node, _ *YAMLError) {
+	content := []byte(text)
+	notJSON, _ := errors.AsType[*json.SyntaxError](json.Unmarshal(content, new(json.RawMessage)))
+	if notJSON == nil {
+		return parseJSON(text)
+	}
+	limits := loaderlimits.New(loaderlimits.DepthValue(maxDepth))
+	err := yaml.Load(content, &documents, yaml.WithAllDocuments(), yaml.WithPlugin(limits))
+	e, ok := errors.AsType[*yaml.LoadError](err)
+	switch {
+	case err == nil:
+		return documents, nil
+	case beginsAsJSON.MatchString(text):
+		return nil, &YAMLError{lineAt(text, int(notJSON.Offset)-1), "this is not JSON: " + notJSON.Error()}
+	case !ok:
+		return nil, &YAMLError{1, "this is not YAML"}
+	}
+	line, reason := e.Mark.Line, e.Message
+	switch {
+	case e.Stage == yaml.ReaderStage:
+		line = lineAt(text, e.Mark.Index)
+	case e.Stage == yaml.ComposerStage: // the message would quote the alias
+		reason = "an alias has no anchor before it"
+	case strings.HasSuffix(e.ContextMsg, "simple key"), strings.HasSuffix(e.Message, "end of stream"):
+		line = e.ContextMark.Line // where the name without a colon or the open quote begins
+	}
+	return nil, &YAMLError{line, "this is not YAML: " + reason + advice(text, line)}
+}
+
+func lineAt(text string, offset int) int {
+	return 1 + strings.Count(text[:min(offset, len(text))], "\n")
+}
+
+// remedies are for the usual mistakes, by the text that shows them.
+var remedies = [][2]string{
+	{"\u00a0", "replace the no-break space with a plain space"},
+	{"// ", "begin a comment with # instead of //"},
+	{"```", "remove the lines with ```"},
+	{"%YAML", "remove the line with %YAML"},
+	{"\t", "indent with spaces instead of tabs"},
+	{`\ud8`, `write an emoji as it is, or as \U0001F389`},
+	{"*", "put a text that begins with * in quotes"},
+}
+
+// advice returns the remedy for a mistake in a line or the one before, or nothing.
+func advice(text string, line int) string {
+	lines := strings.SplitN(text, "\n", line+1)
+	near := strings.Join(lines[min(max(0, line-2), len(lines)):min(line, len(lines))], "\n")
+	for _, r := range remedies {
+		if strings.Contains(near, r[0]) {
+			return "; " + r[1]
 		}
 	}
-	dropMarker()
-	return strings.Join(lines, "\n")
-}
-
-// blockScalar follows a text after | or >, in which tabs are content. In doubt, a line belongs to it.
-type blockScalar struct {
-	open   bool
-	indent int // 0: the first line with content decides
-}
-
-func blockAfter(line string) blockScalar {
-	if !strings.ContainsAny(line, "|>") {
-		return blockScalar{}
-	}
-	header := blockHeader.FindStringSubmatch(line)
-	if header != nil && header[1] != "" { // the first line may be indented more than the others
-		return blockScalar{open: true, indent: 1}
-	}
-	return blockScalar{open: header != nil}
-}
-
-// contains must get each line after the header.
-func (b *blockScalar) contains(line string) bool {
-	spaces := len(line) - len(strings.TrimLeft(line, " "))
-	if !b.open || spaces == len(line) {
-		return b.open
-	}
-	if b.indent == 0 {
-		b.indent = spaces
-	}
-	inside := spaces >= max(1, b.indent)
-	b.open = inside || strings.TrimLeft(line, " \t") == ""
-	return inside
+	return ""
 }

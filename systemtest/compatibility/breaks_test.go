@@ -131,6 +131,9 @@ var intendedBreaks = []intendedBreak{
 	{changelog: "The hidden commands and flags from 0.1 are gone"},
 	{changelog: "`config show -o json` no longer has `verbs`"},
 	{changelog: "only without its byte-order mark and line end"},
+	{changelog: "follow the same rules of YAML"},
+	{changelog: "refuse a PEM file with an incomplete or indented block"},
+	{changelog: "`send --lines` refuses a line with a NUL character"},
 	{changelog: "The relay rejects `PGREQUIRESSL`"},
 	{
 		changelog: "The chart's relays have the Prometheus job",

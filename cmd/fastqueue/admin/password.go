@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/internal/input"
 )
 
 func newChangePasswordCommand() *cobra.Command {
@@ -122,7 +122,7 @@ func resetLocally(ctx context.Context, api *client.Client, secret, user, passwor
 // readLocalSecret reads the secret that a running node keeps in its data directory.
 func readLocalSecret(dataDir string) (string, error) {
 	path := filepath.Join(dataDir, cli.LocalSecretFile)
-	b, err := os.ReadFile(path)
+	text, err := input.ReadFile(path)
 	switch {
 	case errors.Is(err, syscall.ENOTDIR):
 		return "", cli.Usage(fmt.Errorf("--data-dir %s is not a directory: give the data directory of a node that runs on this machine", dataDir))
@@ -133,5 +133,5 @@ func readLocalSecret(dataDir string) (string, error) {
 	case err != nil:
 		return "", fmt.Errorf("local secret: %w", err)
 	}
-	return strings.TrimSpace(string(b)), nil
+	return strings.TrimSpace(text), nil
 }

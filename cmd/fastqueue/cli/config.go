@@ -112,9 +112,12 @@ func LoadConfiguration(cmd *cobra.Command) (*Configuration, error) {
 	if err != nil {
 		return nil, fmt.Errorf("configuration: %w", err)
 	}
-	c := &Configuration{Lookup: os.LookupEnv}
-	c.Path, c.file, err = readConfigFile(named, slices.Collect(maps.Keys(SettingNames(cmd.Root()))))
-	return c, err
+	known := slices.Collect(maps.Keys(SettingNames(cmd.Root())))
+	return Stoppable(cmd.Context(), func() (c *Configuration, err error) {
+		c = &Configuration{Lookup: os.LookupEnv}
+		c.Path, c.file, err = readConfigFile(named, known)
+		return c, err
+	})
 }
 
 // Resolve sets the flags of a command that are not on the command line. The environment takes

@@ -8,17 +8,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
-	"github.com/goccy/go-yaml"
-	"github.com/goccy/go-yaml/ast"
-	"github.com/goccy/go-yaml/parser"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/fastqueue/fastqueue/internal/input"
 )
 
-// maxConfigBytes limits the size of the configuration file.
-const maxConfigBytes = 1 << 20
+// maxConfigMiB limits the size of the configuration file.
+const maxConfigMiB = 1
 
 // fileSetting is one line of the configuration file.
 type fileSetting struct {
@@ -39,31 +36,15 @@ func readConfigFile(named string, known []string) (path string, settings map[str
 			return "", nil, fmt.Errorf("configuration file: %w", err)
 		}
 	}
-	info, err := os.Stat(path)
+	content, err := input.ReadBytes(path, maxConfigMiB)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && !chosen:
 		return "", nil, nil
 	case err != nil:
 		return "", nil, fmt.Errorf("configuration file: %w; choose another one with --config", err)
-	case info.Size() > maxConfigBytes:
-		return "", nil, fmt.Errorf("configuration file %s has %d bytes, and the limit is %d", path, info.Size(), maxConfigBytes)
 	}
-	b, err := input.ReadFile(path)
-	if err != nil {
-		return "", nil, fmt.Errorf("configuration file: %w; choose another one with --config", err)
-	}
-	if settings, err = parseConfig(path, b, known); err != nil {
-		if before, _, found := strings.Cut(string(b), "\u00a0"); found {
-			err = fmt.Errorf("%w; line %d has a no-break space: replace it with a plain space", err, 1+strings.Count(before, "\n"))
-		}
-		return path, nil, err
-	}
-	for _, s := range settings { // the parser replaces what is not UTF-8, which does no harm in comments
-		if !utf8.Valid(b) && strings.ContainsRune(strings.Join(s.values, ""), utf8.RuneError) {
-			return path, nil, fmt.Errorf("%s:%d: the value is %w", path, s.line, input.ErrNotUTF8)
-		}
-	}
-	return path, settings, nil
+	settings, err = parseConfig(path, content, known)
+	return path, settings, err
 }
 
 // configPath returns the path of the configuration file, and whether the user has chosen it.
@@ -82,70 +63,45 @@ func configPath(named string) (path string, chosen bool) {
 }
 
 // parseConfig reads the settings of a file. It leaves numbers and times as text for the flags.
-func parseConfig(path string, b []byte, known []string) (map[string]fileSetting, error) {
-	file, err := parser.ParseBytes([]byte(input.SimplifyYAML(string(b))), 0)
-	if err != nil {
-		return nil, fmt.Errorf("%s is not YAML: %s", path, yaml.FormatError(err, false, false))
+func parseConfig(path string, content []byte, known []string) (map[string]fileSetting, error) {
+	documents, wrong := input.YAML(content, maxConfigMiB)
+	switch {
+	case wrong != nil:
+		return nil, fmt.Errorf("%s:%d: %s", path, wrong.Line, wrong.Reason)
+	case len(documents) > 1:
+		return nil, fmt.Errorf("%s has several YAML documents: use only one", path)
+	case len(documents) == 0:
+		return nil, nil
 	}
 	slices.Sort(known)
 	settings := map[string]fileSetting{}
-	documents := 0
-	for _, document := range file.Docs {
-		if document.Body == nil || document.Body.Type() == ast.CommentType || document.Body.Type() == ast.NullType {
-			continue
+	for key, value := range input.Pairs(documents[0]) {
+		s, err := settingOf(key, value, known)
+		if err != nil {
+			return nil, fmt.Errorf("%s:%d: %w", path, key.Line, err)
 		}
-		if documents++; documents > 1 {
-			return nil, fmt.Errorf("%s has several YAML documents: use only one", path)
-		}
-		body, ok := document.Body.(*ast.MappingNode)
-		if !ok {
-			return nil, fmt.Errorf("%s:%d: use lines of the form \"name: value\"", path, lineOf(document.Body))
-		}
-		for _, entry := range body.Values {
-			if err := addSetting(settings, path, entry, known); err != nil {
-				return nil, err
-			}
-		}
+		settings[key.Value] = s
 	}
 	return settings, nil
 }
 
-func addSetting(settings map[string]fileSetting, path string, entry *ast.MappingValueNode, known []string) error {
-	key, line := entry.Key.GetToken().Value, lineOf(entry.Key)
-	if IsFlagOnly(key) {
-		return fmt.Errorf("%s:%d: %s works only on the command line, as --%s: remove this line", path, line, key, key)
+func settingOf(key, value *yaml.Node, known []string) (fileSetting, error) {
+	name, s := key.Value, fileSetting{line: key.Line, list: value.Kind == yaml.SequenceNode}
+	if IsFlagOnly(name) {
+		return s, fmt.Errorf("%s works only on the command line, as --%[1]s: remove this line", name)
 	}
-	if !slices.Contains(known, key) {
-		return fmt.Errorf("%s:%d: %q is not a setting%s", path, line, key, DidYouMean(key, known))
+	if !slices.Contains(known, name) {
+		return s, fmt.Errorf("%q is not a setting%s", name, DidYouMean(name, known))
 	}
-	s := fileSetting{line: line}
-	nodes := []ast.Node{entry.Value}
-	if sequence, ok := entry.Value.(*ast.SequenceNode); ok {
-		s.list, nodes = true, sequence.Values
+	nodes := []*yaml.Node{value}
+	if s.list {
+		nodes = value.Content
 	}
-	for _, node := range nodes {
-		value, ok := scalar(node)
-		if !ok {
-			return fmt.Errorf("%s:%d: %s needs a value, or a list if the flag can be given several times; leave the line out for the default",
-				path, line, key)
+	for _, n := range nodes {
+		if n.Kind != yaml.ScalarNode || input.IsNull(n) || n.Style&yaml.TaggedStyle != 0 {
+			return s, fmt.Errorf("%s needs a value, or a list if the flag can be given several times; leave the line out for the default", name)
 		}
-		s.values = append(s.values, value)
+		s.values = append(s.values, n.Value)
 	}
-	settings[key] = s
-	return nil
+	return s, nil
 }
-
-// scalar returns the text of a plain or quoted value.
-func scalar(node ast.Node) (string, bool) {
-	switch v := node.(type) {
-	case *ast.StringNode:
-		return v.Value, true
-	case *ast.LiteralNode:
-		return v.Value.Value, true
-	case *ast.IntegerNode, *ast.FloatNode, *ast.BoolNode, *ast.InfinityNode, *ast.NanNode:
-		return node.GetToken().Value, true
-	}
-	return "", false
-}
-
-func lineOf(node ast.Node) int { return node.GetToken().Position.Line }

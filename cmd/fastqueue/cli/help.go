@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/fastqueue/fastqueue/internal/input"
 )
 
 // CompleteTree adds to all commands what they have in common: the parsers of values, and errors for wrong
@@ -112,31 +114,11 @@ func DidYouMean(word string, known []string) string {
 // nearest returns the most similar known word, and the number of letters in which it differs.
 func nearest(word string, known []string) (best string, slips int) {
 	for _, k := range known {
-		if d := distance(strings.ToLower(word), strings.ToLower(k)); best == "" || d < slips {
+		if d := input.Distance(strings.ToLower(word), strings.ToLower(k)); best == "" || d < slips {
 			best, slips = k, d
 		}
 	}
 	return best, slips
-}
-
-// distance returns the Levenshtein distance between two words.
-func distance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			cost := diagonal
-			if a[i] != b[j] {
-				cost = 1 + min(diagonal, row[j], row[j+1])
-			}
-			diagonal, row[j+1] = row[j+1], cost
-		}
-	}
-	return row[len(b)]
 }
 
 // NewHelpTopics returns the help pages that belong to no command. root must have all its commands.

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"os"
 	"os/signal"
 	"sync/atomic"
@@ -103,6 +104,29 @@ func PauseFor(ctx context.Context, d time.Duration) error {
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
+	}
+}
+
+// Stoppable calls a function that reads the files of a command, which can take long or wait for a
+// pipe. After a stop signal, the function has only a moment to finish.
+func Stoppable[T any](ctx context.Context, read func() (T, error)) (none T, _ error) {
+	var result T
+	var err error
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		result, err = read()
+	}()
+	select {
+	case <-done:
+		return result, err
+	case <-ctx.Done():
+	}
+	select {
+	case <-done:
+		return result, err
+	case <-time.After(sameStopTime):
+		return none, errors.New("stopped while reading a file")
 	}
 }
 

@@ -10,11 +10,11 @@ import (
 
 // SecretOf reads a secret from a file with one line.
 func SecretOf(flag, path string) (string, error) {
-	b, err := os.ReadFile(path)
+	text, err := input.ReadFile(path)
 	if err != nil {
 		return "", Usage(fmt.Errorf("%s: %w", flag, err))
 	}
-	secret, err := input.Secret(string(b))
+	secret, err := input.Secret(text)
 	if err != nil {
 		return "", Usage(fmt.Errorf("%s %s: the file %w", flag, path, err))
 	}

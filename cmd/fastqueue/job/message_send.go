@@ -300,10 +300,7 @@ func CheckText(what, text string) error {
 	if utf8.ValidString(text) {
 		return nil
 	}
-	if err := input.Check(text); errors.Is(err, input.ErrUTF16) {
-		return cli.Usage(fmt.Errorf("%s is %w", what, err))
-	}
-	return cli.Usage(fmt.Errorf("%s is %w, or encode binary data, for example with base64 -w0 FILE | fastqueue send QUEUE", what, input.ErrNotUTF8))
+	return cli.Usage(fmt.Errorf("%s is %w; encode binary data, for example with base64 -w0 FILE | fastqueue send QUEUE", what, input.ErrNotUTF8))
 }
 
 // WarnOfEncoding warns of a body that its workers probably cannot read.
@@ -311,6 +308,6 @@ func WarnOfEncoding(c *cobra.Command, body string) {
 	if strings.HasPrefix(body, input.ByteOrderMark) {
 		c.PrintErrln("Warning: the body begins with a byte-order mark, which many JSON parsers reject. It is sent as it is. Save the file as UTF-8 without BOM.")
 	} else if input.Check(body) != nil {
-		c.PrintErrln("Warning: the body has many NUL bytes and may be UTF-16. It is sent as it is. Save text as UTF-8.")
+		c.PrintErrln("Warning: the body has NUL bytes and may be UTF-16. It is sent as it is. Save text as UTF-8.")
 	}
 }

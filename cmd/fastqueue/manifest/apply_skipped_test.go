@@ -17,7 +17,7 @@ func TestPruneStopsAtSkippedFiles(t *testing.T) {
 		stops         bool
 	}{
 		{"link", brokenLink, true}, {"sub/link", brokenLink, true}, {".#a.yaml", brokenLink, false},
-		{"b.ymal", queues, true}, {"sub/b", queues, true}, {"b.yaml.txt", "\ufeffusers: []\r\n", true},
+		{"b.ymal", queues, true}, {"b.txt", "\xfe\xff\x00u\x00s\x00e\x00r\x00s\x00:", true}, {"sub/b", queues, true}, {"b.yaml.txt", "\ufeffusers: []\r\n", true},
 		{"b.jsno", `{"x-a":1,"queues":[]}`, true}, {"b.jsn", "{\n  \"api_keys\" : []\n}", true},
 		{"README.md", queues, false}, {"README", queues, false}, {"a.yaml~", queues, false}, {"#a.yaml#", queues, false},
 		{"a.yaml.bak", queues, false}, {"notes.txt", "Our queues: a and b\n# queues:\n", false},

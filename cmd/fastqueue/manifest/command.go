@@ -49,7 +49,9 @@ command checks everything before its first change. After a failure, run it again
 			if len(paths) == 0 {
 				return cli.Usage(errors.New("the file is missing: give it with -f, or use -f - for standard input"))
 			}
-			file, err = readManifest(c, append(paths, more...), options.Prune)
+			file, err = cli.Stoppable(c.Context(), func() (*File, error) {
+				return readManifest(c, append(paths, more...), options.Prune)
+			})
 			return cli.Usage(err)
 		},
 	}, &out, func(c *cobra.Command, api *client.Client, _ []string) error {
@@ -113,7 +115,7 @@ func readSource(in io.Reader, path string) (s Source, err error) {
 		defer f.Close()
 		s.Name, s.Dir, in = path, filepath.Dir(path), f
 	}
-	s.Content, err = io.ReadAll(io.LimitReader(in, MaxBytes+1))
+	s.Content, err = io.ReadAll(io.LimitReader(in, maxMiB<<20+1))
 	return s, err
 }
 

@@ -1,7 +1,6 @@
 package manifest
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"maps"
@@ -9,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/httpd/plan"
@@ -51,13 +50,12 @@ func Export(ctx context.Context, api *client.Client) (file []byte, notes []strin
 			top.Content = append(top.Content, node(k.section), section)
 		}
 	}
-	var b bytes.Buffer
-	e := yaml.NewEncoder(&b)
-	e.SetIndent(2)
-	if err = e.Encode(top); err == nil {
-		err = e.Close()
-	}
-	return b.Bytes(), x.notes, err
+	file, err = dump(top)
+	return file, x.notes, err
+}
+
+func dump(n *yaml.Node) ([]byte, error) {
+	return yaml.Dump(n, yaml.WithV3Defaults(), yaml.WithIndent(2), yaml.WithLineWidth(-1))
 }
 
 func (x *exporter) note(format string, args ...any) {

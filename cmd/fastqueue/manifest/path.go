@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/manifest/files"
+	"github.com/fastqueue/fastqueue/internal/input"
 )
 
 // Paths is the result of FindFiles.
@@ -26,6 +27,7 @@ func hasSection(path string) bool {
 	for _, k := range kinds {
 		names = append(names, k.section)
 	}
-	content, _ := io.ReadAll(io.LimitReader(f, MaxBytes))
-	return regexp.MustCompile(`(?m)^\x{feff}?[ \t]*(\{(.*,)? *)?["']?(` + strings.Join(names, "|") + `)["']? *:`).Match(content)
+	content, _ := io.ReadAll(io.LimitReader(f, maxMiB<<20))
+	text, _ := input.Text(content)
+	return regexp.MustCompile(`(?m)^[ \t]*(\{(.*,)? *)?["']?(` + strings.Join(names, "|") + `)["']? *:`).MatchString(text)
 }

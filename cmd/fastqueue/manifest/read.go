@@ -7,11 +7,14 @@ import (
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/internal/input"
 )
+
+// maxMiB is the size of a file.
+const maxMiB = 8
 
 // Source is a file to read.
 type Source struct {
@@ -74,7 +77,13 @@ func Read(sources []Source, suggest func(word string, known []string) string) (*
 	r := &reader{suggest: suggest, File: &File{map[*kind][]*entry{}, map[*kind]position{}, map[*kind]map[string]*entry{}, nil}}
 	for _, s := range sources {
 		r.file, r.dir = s.Name, s.Dir
-		for _, top := range r.documents(s.Content) {
+		tops, wrong := input.YAML(s.Content, maxMiB)
+		if wrong != nil {
+			r.problems.add(position{r.file, wrong.Line}, "%s", wrong.Reason)
+		} else if len(tops) == 0 {
+			r.problems.add(position{r.file, 1}, "the file is empty: begin with a section such as queues, or write {} for none")
+		}
+		for _, top := range tops {
 			for _, p := range r.pairs(top, "a section") {
 				r.section(p)
 			}
@@ -86,6 +95,21 @@ func Read(sources []Source, suggest func(word string, known []string) string) (*
 func (r *reader) fail(n *yaml.Node, format string, args ...any) {
 	r.failures++
 	r.problems.add(position{r.file, n.Line}, format, args...)
+}
+
+// pair is a name and its value.
+type pair struct{ key, value *yaml.Node }
+
+// pairs returns the content of a mapping.
+func (r *reader) pairs(n *yaml.Node, what string) (all []pair) {
+	if n.Kind != yaml.MappingNode {
+		r.fail(n, "%s must have the form \"name: value\"", what)
+		return nil
+	}
+	for key, value := range input.Pairs(n) {
+		all = append(all, pair{key, value})
+	}
+	return all
 }
 
 // unknown reports a name that does not exist.
@@ -102,7 +126,7 @@ func (r *reader) unknown(p pair, what string, known []string) {
 	if hint == "" {
 		hint = ": use " + strings.Join(known, ", ")
 	}
-	r.fail(p.key, "%s is not %s%s", nameIn(p), what, hint)
+	r.fail(p.key, "%s is not %s%s", input.NameOf(p.key, p.value), what, hint)
 }
 
 func (r *reader) section(p pair) {
@@ -182,7 +206,7 @@ func (r *reader) object(e *entry, n *yaml.Node, prefix, what string, fields []fi
 
 func (r *reader) value(e *entry, n *yaml.Node, path string, f field) any {
 	switch {
-	case isNull(n):
+	case input.IsNull(n):
 		r.fail(n, "%s has no value: give one, or remove the line", f.name)
 		return nil
 	case f.form == nested:
@@ -210,7 +234,7 @@ func (r *reader) value(e *entry, n *yaml.Node, path string, f field) any {
 			inner.name = "an entry of " + f.name
 		}
 		for _, element := range n.Content {
-			word, _ := r.value(e, resolved(element), path, inner).(string)
+			word, _ := r.value(e, element, path, inner).(string)
 			list = append(list, word)
 		}
 		return list

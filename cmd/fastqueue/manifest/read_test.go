@@ -23,7 +23,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		"plain":     plain,
 		"Windows":   "\ufeff" + strings.ReplaceAll(plain, "\n", "\r\n"),
 		"UTF-16":    wide,
-		"comments":  "# caf\xe9\n" + plain + "    # end",
+		"comments":  "# café\n" + plain + "    # end",
 		"units":     "queues: [{name: 007, delay: 1m30s, max_message_bytes: 2KiB, tags: {a: no}}] # one line",
 		"documents": "---\n# nothing\n---\nschedules: []\n---\n\ufeff" + plain + "...\n",
 		"JSON":      "{\n\t\"queues\": [{\"name\": \"007\", \"delay\": 90, \"max_message_bytes\": 2048, \"tags\": {\"a\": \"no\"}}]\n}",
@@ -70,7 +70,7 @@ func TestErrorsNameTheirLineAndNoSecret(t *testing.T) {
 		{queue + "    tags: {a: \xe9}", "f:3: the line is not UTF-8"},
 		{queue + "    delay: 1\n\tfifo: true\n", "f:4: this is not YAML"},
 		{queue + "    delay: 1\n  - name: b\n   fifo: true\n  - name: c\n", "f:5: this is not YAML"},
-		{queue + "    delay: {{ .delay }}", "f:3: delay must be a single value"},
+		{queue + "    delay: {{ .delay }}", "f:3: a name must be text; replace placeholders"},
 		{schedule + "    cron: */5 * * * *\n", "f:4: this is not YAML"},
 		{schedule + "    message: {MessageBody: a}\n    cron: 61 * * * *", "f:5: cron must"},
 		{schedule + "    cron: 0 0 * * *\n    message:\n      MessageBody: {a: 1}", "f:6: MessageBody must be a single value"},
@@ -95,8 +95,8 @@ func TestErrorsNameTheirLineAndNoSecret(t *testing.T) {
 		{"x-a: 1\nqueues: &a [*a]", "f:2: the aliases expand"},
 		{bomb, "f:20: the aliases expand"},
 		{strings.Repeat("[", 20_000), "f:1: this is not YAML"},
-		{"queues: [" + strings.Repeat("1,", maxValues+1), "f:1: the file has more than 1000000 lines and commas"},
-		{strings.Repeat("#", MaxBytes+1), "f:1: the file has more than 8 MiB"},
+		{"queues: [" + strings.Repeat("1,", 1_000_000), "f:1: the file has more than 1000000 lines and entries"},
+		{strings.Repeat("#", maxMiB<<20+1), "f:1: the file has more than 8 MiB"},
 	} {
 		if _, err := read(c[0]); err == nil || !strings.HasPrefix(err.Error(), c[1]) || strings.Contains(err.Error(), secret[:12]) {
 			t.Errorf("%.200q: got %v, want %s", c[0], err, c[1])

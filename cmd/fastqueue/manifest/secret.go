@@ -58,13 +58,12 @@ func (p *planner) secret(e *entry, name string) (secret string, at position, err
 		if !filepath.IsAbs(path) {
 			path = filepath.Join(e.dir, path)
 		}
-		b, err := input.ReadFile(path)
+		content, err = input.ReadFile(path)
 		if errors.Is(err, fs.ErrNotExist) {
 			return "", at, absentError{fmt.Errorf("%s does not exist", source)}
 		} else if err != nil {
 			return "", at, errors.New(strings.ReplaceAll(err.Error(), path, source))
 		}
-		content = string(b)
 	default:
 		return "", e.start, absentError{fmt.Errorf("it has no %s_env or %[1]s_file", name)}
 	}

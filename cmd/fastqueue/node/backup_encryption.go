@@ -93,7 +93,7 @@ func readKeys(path string) (string, error) {
 	}
 	content, err := input.ReadFile(path)
 	var keys strings.Builder
-	for line := range strings.Lines(string(content)) {
+	for line := range strings.Lines(content) {
 		keys.WriteString(strings.TrimSpace(line) + "\n")
 	}
 	return keys.String(), err

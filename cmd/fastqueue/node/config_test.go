@@ -119,7 +119,7 @@ func TestInvalidConfigurationFiles(t *testing.T) {
 		{name: "no value", file: "peers:\n", says: []string{"config.yaml:1", "peers"}},
 		{name: "twice", file: "log-level: info\nlog-level: warn\n", says: []string{"config.yaml", "log-level"}},
 		{name: "not YAML", file: "a: [\n", says: []string{"config.yaml", "not YAML"}},
-		{name: "copied from a web page", file: "node-name: a\nlog-level:\u00a0info\n", says: []string{"line 2 has a no-break space"}},
+		{name: "copied from a web page", file: "node-name: a\nlog-level:\u00a0info\n", says: []string{"config.yaml:2", "no-break space"}},
 		{name: "not settings", file: "just words\n", says: []string{"config.yaml:1", "name: value"}},
 		{name: "two documents", file: "log-level: info\n---\nlog-level: warn\n", says: []string{"several YAML documents"}},
 		{name: "bad variable", variable: "FASTQUEUE_DRAIN_TIME", value: "soon", says: []string{"FASTQUEUE_DRAIN_TIME", "soon", "--drain-time"}},

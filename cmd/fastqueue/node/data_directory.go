@@ -129,9 +129,9 @@ func Secret(variable, path string, random func() string) (string, error) {
 		}
 		return value, nil
 	}
-	b, err := input.ReadFile(path)
+	text, err := input.ReadFile(path)
 	if err == nil {
-		return strings.TrimSpace(string(b)), nil
+		return strings.TrimSpace(text), nil
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
 		return "", fmt.Errorf("read secret: %w", err)

@@ -91,10 +91,8 @@ func hiderOf(u *url.URL) *strings.Replacer {
 
 // readWebhookSecrets returns the keys in a file, or without one those in the variable.
 func readWebhookSecrets(path string) (secrets [][]byte, err error) {
-	source, content := "$"+cli.WebhookSecretVariable, []byte(os.Getenv(cli.WebhookSecretVariable))
-	if path == "" {
-		content, err = input.Decode(content)
-	} else {
+	source, content := "$"+cli.WebhookSecretVariable, strings.TrimPrefix(os.Getenv(cli.WebhookSecretVariable), input.ByteOrderMark)
+	if path != "" {
 		source = "--webhook-secret-file " + path
 		if content, err = input.ReadFile(path); err != nil && strings.HasPrefix(path, "whsec_") {
 			return nil, fmt.Errorf("--webhook-secret-file: the file cannot be read, and its name looks like a secret: give a path, or put the secret into $%s", cli.WebhookSecretVariable)
@@ -103,7 +101,7 @@ func readWebhookSecrets(path string) (secrets [][]byte, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", source, err)
 	}
-	words := strings.Fields(string(content))
+	words := strings.Fields(content)
 	switch {
 	case len(words) == 0 && path == "":
 		return nil, fmt.Errorf("--post signs its requests, so give a secret with --webhook-secret-file or %s. To create one: %s", source, newWebhookSecret)

@@ -3,6 +3,8 @@ package decode
 import (
 	"reflect"
 	"strings"
+
+	"github.com/fastqueue/fastqueue/internal/input"
 )
 
 var withoutSeparators = strings.NewReplacer("_", "", "-", "")
@@ -26,7 +28,7 @@ func Nearest(name string, fields []string) (best string) {
 	a, least := Folded(name), 0
 	for _, field := range fields {
 		b := Folded(field)
-		d, shorter := distance(a, b), min(len(a), len(b))
+		d, shorter := input.Distance(a, b), min(len(a), len(b))
 		isTypo := d <= 1 || d == 2 && shorter >= 8
 		isPart := shorter >= 4 && (strings.Contains(a, b) || strings.Contains(b, a))
 		if (isTypo || isPart) && (best == "" || d < least) {
@@ -34,26 +36,4 @@ func Nearest(name string, fields []string) (best string) {
 		}
 	}
 	return best
-}
-
-// distance counts the bytes to insert, delete, replace or swap with the next one to turn a into b.
-func distance(a, b string) int {
-	older, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		older, last, row = last, row, older
-		row[0] = i + 1
-		for j := range len(b) {
-			row[j+1] = min(last[j], last[j+1], row[j]) + 1
-			switch {
-			case a[i] == b[j]:
-				row[j+1] = last[j]
-			case i > 0 && j > 0 && a[i] == b[j-1] && a[i-1] == b[j]:
-				row[j+1] = min(row[j+1], older[j-1]+1)
-			}
-		}
-	}
-	return row[len(b)]
 }
