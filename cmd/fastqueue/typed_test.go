@@ -57,7 +57,7 @@ func TestValuesMeanTheSameEverywhere(t *testing.T) {
 	} {
 		t.Run(tc.name+" "+tc.text, func(t *testing.T) {
 			line := "# the shop\n" + tc.name + ": " + tc.text + "\n"
-			for _, file := range []string{line, fixture.FromNotepad(line), fixture.FromPowerShell(line), "# K\xf6ln\n" + line} {
+			for _, file := range []string{line, fixture.FromNotepad(line), fixture.FromPowerShell(line), "# Köln\n" + line} {
 				if values, _, err := settingsOfServe(t, file); err != nil || values[tc.name] != tc.want {
 					t.Errorf("the file %q gives %q, %v; want %s", file, values[tc.name], err, tc.want)
 				}

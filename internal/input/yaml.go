@@ -87,7 +87,7 @@ func NameOf(key, value *yaml.Node) string {
 	return fmt.Sprintf("%q", key.Value)
 }
 
-var beginsAsJSON = regexp.MustCompile(`^\s*\{\s*["/]`)
+var beginsAsJSON = regexp.MustCompile(`^\s*(//|\{\s*["/])`)
 
 // parse returns the documents of a text. JSON goes to the JSON library, because the YAML library
 // rejects the surrogate pairs in which Python and Java write emoji.
