@@ -116,19 +116,27 @@ func (d *deployment) decode() error {
 		seen[stepKey{kind: kind, name: name}] = true
 		return cannotSetUp(kind, name, err)
 	}
+	var valid []plan.Queue
 	for _, q := range in.Queues {
 		err := checkDeclared(&q)
 		if q.NonblockingTopics != nil {
 			err = apierror.Invalid("nonblocking_topics", "not be given here. Update the queue instead")
 		}
-		if err := check(plan.OfQueue, q.Name, err); err != nil {
+		switch err = check(plan.OfQueue, q.Name, err); {
+		case err == nil:
+			valid = append(valid, q)
+		case in.CanSkip(&q):
+			d.notes, in.Remote = append(d.notes, sentenceOf(err).Error()), append(in.Remote, q.Name)
+		default:
 			return err
 		}
 	}
+	in.Queues = valid
 	for _, s := range in.Schedules {
-		_, err := scheduleIn(jsonOf(s), d.node.Now())
-		if err := check(plan.OfSchedule, s.Name, err); err != nil {
-			return err
+		if _, err := scheduleIn(jsonOf(s), d.node.Now()); in.Covers(&s) {
+			if err := check(plan.OfSchedule, s.Name, err); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

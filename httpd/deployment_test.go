@@ -113,6 +113,8 @@ func TestCreateChangesNoQueue(t *testing.T) {
 	})
 	a.notes(create(`,"dead_letter_queue":"later"`), "There is no queue later yet")
 	a.queueHas("q", `{"max_attempts":3,"topics":[],"dead_letter_queue":""}`)
+	a.must("PATCH", "/v1/queues/q", `{"topics":["news"]}`)
+	a.notes(create(`,"topics":[]`), `topics: ["news"] -> []`)
 }
 
 func TestBadDeclarationChangesNothing(t *testing.T) {
@@ -137,6 +139,18 @@ func TestBadDeclarationChangesNothing(t *testing.T) {
 		a.rejectsWith(a.do("POST", deploymentsPath, body), 400, "invalid", detail)
 	}
 	a.shows(a.do("GET", "/v1/queues", ""), `{"queues":[]}`)
+}
+
+func TestMistakeOfAnotherJobTypeStopsNoSenderOrWorker(t *testing.T) {
+	a := newStateAPI(t)
+	a.undocumented = true
+	queues := []string{jobType("good", ""), jobType("bad", `,"max_attempts":1001`), jobType("report", "")}
+	for _, mode := range []string{"send", "work"} {
+		r := a.deploy(mode, cronOf("report", "61 * * * *")+`,"needs":["shop.good"]`, queues...)
+		a.notes(r, "queue shop.bad: max_attempts must")
+		a.lists(r, "ready", "shop.good", "shop.report")
+		a.expectError(a.do("POST", deploymentsPath, declarations(mode, `,"needs":["shop.bad"]`, queues...)), 400, "invalid")
+	}
 }
 
 func TestErrorListsEarlierChanges(t *testing.T) {

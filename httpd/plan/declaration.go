@@ -79,6 +79,21 @@ type Schedule struct {
 	Paused   bool           `json:"paused"`
 }
 
+// CanSkip reports whether a mistake in the declaration of a job type does not concern a sender or worker.
+func (d *Declarations) CanSkip(q *Queue) bool {
+	return d.onlyAdds() && q.isJobType() && len(q.Topics) == 0 && !slices.Contains(d.Needs, q.Name)
+}
+
+// Covers reports whether a plan compares a schedule.
+func (d *Declarations) Covers(s *Schedule) bool {
+	return !d.onlyCreates() || d.Mode == Work && slices.Contains(d.Needs, s.Queue)
+}
+
+// onlyAdds reports whether the caller is a sender or a worker.
+func (d *Declarations) onlyAdds() bool { return d.Mode == Send || d.Mode == Work }
+
+func (d *Declarations) onlyCreates() bool { return d.Mode == Create || d.onlyAdds() }
+
 var appName = regexp.MustCompile(`^[^/]+/[^/]+$`)
 
 // Check checks the fields that the API's queues do not have.

@@ -130,11 +130,6 @@ func (p *planner) wouldMiss(q *Queue) bool {
 	})
 }
 
-// onlyAdds reports whether the caller is a sender or a worker.
-func (p *planner) onlyAdds() bool { return p.Mode == Send || p.Mode == Work }
-
-func (p *planner) onlyCreates() bool { return p.Mode == Create || p.onlyAdds() }
-
 func (p *planner) isOptional(queue string) bool { return p.onlyAdds() && !p.needed[queue] }
 
 func (p *planner) mayManage(queue string) bool {

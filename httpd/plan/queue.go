@@ -106,6 +106,9 @@ func (p *planner) compare(q *Queue, have *LiveQueue) {
 			u.set(s, value)
 		}
 	}
+	if q.Topics != nil && len(without(have.Topics, q.Topics)) > 0 {
+		u.setTopics(union(q.Topics), nil)
+	}
 	u.setLabels(q.Tags, q.SQSAttributes, false)
 	if len(u.lines) > 0 {
 		p.note("The queue %s exists with other settings. An update changes them, so run one for each deploy, not at each start: %s.",

@@ -20,7 +20,7 @@ func (p *planner) schedules() {
 	isDeclared := map[string]bool{}
 	for _, s := range p.Schedules {
 		isDeclared[s.Name] = true
-		if p.Mode != Work || p.needs[s.Queue] {
+		if p.Covers(&s) {
 			p.schedule(s)
 		}
 	}
