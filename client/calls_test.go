@@ -68,7 +68,7 @@ func TestRequestsOfCalls(t *testing.T) {
 		{"create queue", `{"name":"q"}`, func(c *Client) error {
 			_, err := c.CreateQueue(t.Context(), "q", QueueSettings{MaxAttempts: 5, DeduplicationWindow: -1, FIFO: true, Tags: map[string]string{"team": "payments"}})
 			return err
-		}, `POST /v1/queues Bearer token {"name":"q","max_attempts":5,"fifo":true,"deduplication_window":0,"tags":{"team":"payments"}}`},
+		}, `POST /v1/queues Bearer token {"name":"q","defaults":"client","max_attempts":5,"fifo":true,"deduplication_window":0,"tags":{"team":"payments"}}`},
 		{"change tags", `{"name":"q"}`, func(c *Client) error {
 			_, err := c.UpdateQueue(t.Context(), "q", QueueUpdate{Paused: new(false), Tags: map[string]string{"a": ""}, RemoveTags: []string{"b"}})
 			return err
