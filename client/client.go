@@ -61,6 +61,7 @@ type Config struct {
 
 	// Transport sends the requests, and then TLS has no effect. nil means a new http.Transport with
 	// keep-alive connections, and at most 64 calls and 64 waits at a time (docs/producers.md).
+	// For Work, it must pass WebSockets, as an http.Transport does.
 	Transport http.RoundTripper
 
 	// Protocol chooses between the stream and HTTP requests. The zero value is Automatic.
@@ -91,7 +92,8 @@ type Client struct {
 	current  atomic.Uint32 // index into bases of the node that responded last
 	sessions *session
 	calls    coalescer
-	streams  *streams // nil: only HTTP
+	jobs     *streams // for the subscriptions of workers
+	streams  *streams // the same one for calls; nil: they use only HTTP
 	tracer   Tracer   // nil: none
 	warnings warningLog
 	features string // of its workers, for featuresHeader
@@ -144,7 +146,10 @@ func New(c Config) (*Client, error) {
 		cl.features = featuresWithoutRollbacks
 	}
 	cl.calls = coalescer{send: cl.each, lines: map[operation]*line{}}
-	cl.streams = newStreams(cl, &c)
+	cl.jobs = newStreams(cl, c.Protocol == OnlyStream)
+	if c.Protocol == OnlyStream || c.Protocol == Automatic && c.Transport == nil {
+		cl.streams = cl.jobs
+	}
 	if !c.Ordered {
 		cl.current.Store(rand.Uint32N(uint32(len(bases))))
 	}
@@ -157,8 +162,8 @@ func doNotFollow(*http.Request, []*http.Request) error { return http.ErrUseLastR
 
 // Close closes the idle connections.
 func (c *Client) Close() {
-	if c.streams != nil {
-		c.streams.closeIdle()
+	if c.jobs != nil {
+		c.jobs.closeIdle()
 	}
 	c.http.CloseIdleConnections()
 	if c.lanes != nil {

@@ -17,7 +17,7 @@
 // A request costs far more than a message. So Send, Delete, Return, ChangeVisibility and Work share
 // one WebSocket, which a Client opens when it is used for the second time. While there is none, as with
 // some proxies, concurrent calls for one queue share HTTP requests. Config.Protocol
-// can force either way. A call never waits for a timer. It has its own result, and a call that is
+// can force either way, but Work always gets its jobs over the stream. A call never waits for a timer. It has its own result, and a call that is
 // invalid or canceled does not affect the others.
 //
 // # Results and sets

@@ -22,7 +22,7 @@ type Filter struct {
 	Error       string               `json:"Error,omitzero"`          // beginning of the newest error; peeks and retries also match its outermost exception
 	Attributes  map[string]Attribute `json:"Attributes,omitempty"`    // the message can have others, too
 	Text        string               `json:"Text,omitzero"`           // part of the body
-	MoreTexts   []string             `json:"MoreTexts,omitempty"`     // with Text, further parts that the body must also have
+	MoreTexts   []string             `json:"MoreTexts,omitempty"`     // The body must have these parts, too. They need Text.
 	MinAttempts int                  `json:"MinAttempts,omitzero"`    // at least this many attempts
 	SentBefore  time.Time            `json:"SentBefore,omitzero"`     // time of the send, not of the last attempt
 	SentAfter   time.Time            `json:"SentAfter,omitzero"`      // likewise
@@ -39,7 +39,7 @@ type Peeked struct {
 	Attributes map[string]Attribute `json:"Attributes"`
 
 	State    State      `json:"State"`
-	Version  string     `json:"Version,omitempty"` // for Ref.IfVersion
+	Version  string     `json:"Version,omitempty"` // Pass it to Ref.IfVersion to act only on an unchanged job.
 	Since    time.Time  `json:"Since"`             // when the message entered its state
 	Until    *time.Time `json:"Until,omitempty"`   // when the lease or the delay expires, or a finished job is removed
 	Worker   string     `json:"Worker,omitempty"`  // holder of the lease, or the last worker of a finished job

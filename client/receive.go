@@ -173,24 +173,6 @@ func (c *Client) DeleteAndReceive(ctx context.Context, queue string, receiptHand
 	return out.Messages, deleteResults(receiptHandles, out.DeleteResults), nil
 }
 
-// receiveJobs is Receive for a worker, which counts the tries of steps.
-func (c *Client) receiveJobs(ctx context.Context, queue string, o ReceiveOptions) ([]pushedJob, error) {
-	var out struct {
-		Messages    []pushedJob `json:"Messages"`
-		MaxAttempts *int        `json:"MaxAttempts"`
-		Level       int         `json:"Level"`
-	}
-	r := o.call(queue, nil, &out)
-	r.features = c.features
-	if err := c.do(ctx, r); err != nil {
-		return nil, err
-	}
-	for i := range out.Messages {
-		out.Messages[i].MaxAttempts, out.Messages[i].level = out.MaxAttempts, out.Level
-	}
-	return out.Messages, nil
-}
-
 func (o *ReceiveOptions) call(queue string, receiptHandles []string, out any) call {
 	in := o.request()
 	in.DeleteReceiptHandles, in.History = receiptHandles, o.History

@@ -15,13 +15,14 @@ import (
 	"github.com/fastqueue/fastqueue/internal/rawframe"
 )
 
-// Protocol says how a Client sends single messages and gets the jobs of Work. All other calls are HTTP requests.
+// Protocol says how a Client sends, deletes and returns single messages, and waits for jobs. Work always gets its
+// jobs over the stream. All other calls are HTTP requests.
 type Protocol int
 
 const (
 	// Automatic uses the stream, and HTTP while there is none. With Config.Transport, it uses only HTTP.
 	Automatic Protocol = iota
-	// OnlyHTTP never opens a stream.
+	// OnlyHTTP opens a stream only for the jobs of Work.
 	OnlyHTTP
 	// OnlyStream makes calls wait for the stream, and fail without one.
 	OnlyStream
@@ -71,12 +72,8 @@ type dialing struct {
 	unwanted  bool   // Close was called after the last call
 }
 
-// newStreams returns nil if the client uses only HTTP.
-func newStreams(c *Client, config *Config) *streams {
-	if config.Protocol == OnlyHTTP || config.Protocol == Automatic && config.Transport != nil {
-		return nil
-	}
-	return &streams{c: c, session: rand.Text(), forced: config.Protocol == OnlyStream, lowest: 1}
+func newStreams(c *Client, forced bool) *streams {
+	return &streams{c: c, session: rand.Text(), forced: forced, lowest: 1}
 }
 
 // nextNumber returns a new number. That of a write is open until closeNumber. The caller holds mu.

@@ -138,6 +138,8 @@ const (
 	codeSessionExpired = "session_expired" // the first attempt of a write is too long ago
 	codeOutOfOrder     = "out_of_order"    // a later send to the FIFO group was faster. Concurrent calls have no order
 	codeMove           = "move"            // the node wants the client to connect again
+
+	codeWebSocketRequired = "websocket_required" // a proxy has removed the header Upgrade
 )
 
 // renumber lets the next attempt be a new write, unless an earlier one may have had an effect. The session may have stored its error.

@@ -1,7 +1,5 @@
 package client
 
-import "crypto/rand"
-
 // maxStreamWorkers is how many workers subscribe on one connection. A node allows 1,000.
 const maxStreamWorkers = 500
 
@@ -14,7 +12,7 @@ func (s *streams) join() *streams {
 		return s
 	}
 	if s.more == nil {
-		s.more = &streams{c: s.c, session: rand.Text(), forced: s.forced, lowest: 1}
+		s.more = newStreams(s.c, s.forced)
 	}
 	return s.more.join()
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/fastqueue/fastqueue/internal/rawframe"
 )
 
-// pushedJob is a message that a node pushes, or that a worker receives with a request.
+// pushedJob is a message that a node pushes.
 type pushedJob struct {
 	Delivery
 	Confirm bool `json:"Confirm"` // a last attempt, which begins after its lease is renewed

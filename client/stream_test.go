@@ -154,16 +154,38 @@ func (c *proxied) fill(queue string, n int) {
 	checked(c.admin.SendBatch(c.t.Context(), queue, messages))
 }
 
-func TestWorkerFallsBackToRequests(t *testing.T) {
+func TestWorkerSaysThatItNeedsTheStream(t *testing.T) {
 	c := newProxied(t)
 	c.noUpgrade.Store(true)
-	c.fill("orders", 20)
-	c.work(c.client(client.Config{}), "orders", client.WorkerOptions{OnError: func(err error) { t.Error(err) }},
-		func(context.Context, client.Delivery) error { return nil })
-	until(t, "an empty queue", func() bool { return c.queue("orders").MessageCount == 0 })
+	c.fill("orders", 1)
+	for _, protocol := range []client.Protocol{client.Automatic, client.OnlyHTTP} {
+		err := c.client(client.Config{Protocol: protocol}).Work(t.Context(), "orders", client.WorkerOptions{}, nil)
+		if !strings.Contains(fmt.Sprint(err), "proxy") || c.queue("orders").Ready != 1 {
+			t.Errorf("the worker has ended with %v", err)
+		}
+	}
 	if _, err := c.client(client.Config{Protocol: client.OnlyStream}).Send(t.Context(), "orders", client.Message{Body: "x"}); !strings.Contains(fmt.Sprint(err), "proxy") {
 		t.Errorf("a client that needs the stream got %v", err)
 	}
+}
+
+func TestConnectedWorkerOutlastsAProxyWithoutWebSockets(t *testing.T) {
+	c := newProxied(t)
+	var refusals atomic.Int64
+	o := client.WorkerOptions{OnError: func(err error) {
+		if strings.Contains(err.Error(), "websocket_required") {
+			refusals.Add(1)
+		}
+	}}
+	c.work(c.client(client.Config{}), "orders", o, func(context.Context, client.Delivery) error { return nil })
+	c.fill("orders", 1)
+	until(t, "the first job", func() bool { return c.queue("orders").MessageCount == 0 })
+	c.noUpgrade.Store(true)
+	c.cut()
+	until(t, "a refusal", func() bool { return refusals.Load() > 0 })
+	c.noUpgrade.Store(false)
+	c.fill("orders", 1)
+	until(t, "the second job", func() bool { return c.queue("orders").MessageCount == 0 })
 }
 
 func TestRunningJobSurvivesBrokenConnections(t *testing.T) {

@@ -13,6 +13,8 @@ import (
 
 // checkSpelling finds a payload that has "amountCents" for the field "amount_cents", which
 // encoding/json silently leaves at zero. into points to the decoded body.
+//
+// A decoder that ignores underscores is no substitute: it reads an unknown "_id" over the field "id".
 func checkSpelling(d Delivery, into any) error {
 	t := reflect.TypeOf(into).Elem()
 	var given any

@@ -13,9 +13,11 @@ import (
 	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
+// DefaultWait is the longest time for which a receive can wait for a message.
+const DefaultWait = 20 * time.Second
+
 // The defaults of WorkerOptions.
 const (
-	DefaultWait       = 20 * time.Second
 	DefaultVisibility = 30 * time.Second
 	DefaultDrainTime  = 30 * time.Second
 )
@@ -44,8 +46,7 @@ type WorkerOptions struct {
 	UntilEmpty bool
 	// Middleware wraps each job. The time limit includes it. nil means none.
 	Middleware Middleware
-	// Wait is how long a receive over HTTP waits for messages, in whole seconds up to 20. 0 means
-	// DefaultWait (20 s), or no wait with a Limit.
+	// Wait is how long a worker with a Limit waits for a message while its queue is empty. 0 means no wait.
 	Wait time.Duration
 	// VisibilityTimeout is how long a message stays leased if the worker fails, in whole seconds
 	// from 2. 0 means DefaultVisibility (30 s). Work extends the lease while the job runs, so a job can
@@ -62,8 +63,8 @@ type WorkerOptions struct {
 	// reaches its TimeLimit. Use it if Concurrency protects a resource, such as a GPU. By default, another job gets
 	// the slot after two seconds.
 	KeepSlot bool
-	// Limit ends Work after this number of messages, or when a receive returns none. Such a worker
-	// receives with HTTP requests. 0 means no limit.
+	// Limit ends Work after this number of messages, or when the queue has had none for the time of Wait. If other
+	// workers or the limits of the queue hold its messages, Work waits two more seconds. 0 means no limit.
 	Limit int
 	// Throttle returns how many jobs may run at the moment, from 0 to Concurrency, for example fewer while a backend is down. Running
 	// jobs continue, and the other messages stay in the queue. Work calls it often and holds a lock, so it must not block. nil means Concurrency.
@@ -79,13 +80,6 @@ type WorkerOptions struct {
 // withDefaults returns the options with their defaults.
 func (o WorkerOptions) withDefaults() WorkerOptions {
 	o.Concurrency = max(o.Concurrency, 1)
-	switch {
-	case o.Wait != 0:
-	case o.Limit == 0:
-		o.Wait = DefaultWait
-	default:
-		o.Wait = -1
-	}
 	o.VisibilityTimeout = cmp.Or(o.VisibilityTimeout, DefaultVisibility)
 	o.VisibilityTimeout = max(o.VisibilityTimeout, 2*time.Second)
 	o.DrainTime = cmp.Or(o.DrainTime, DefaultDrainTime)
@@ -110,7 +104,7 @@ type worker struct {
 	requests  context.Context         // for deleting and returning messages; ends later
 	stop      context.CancelCauseFunc // ends receiving
 
-	changed   chan struct{} // holds a token after a slot has become free or held has fallen
+	changed   chan struct{} // holds a token after held has fallen
 	roused    chan struct{} // see rest
 	stopped   chan struct{} // closed when the context of Work has ended
 	stoppedAt time.Time     // set before that
@@ -157,6 +151,8 @@ type worker struct {
 // When ctx ends, Work receives no more messages, gives jobs the drain time to finish, and returns
 // nil. A job uses no attempt if it returns the *exec.ExitError of a child within a second of that, because a stop signal
 // can reach all processes. Work returns an error if the queue does not exist or the credentials are rejected.
+//
+// Jobs always come over the stream, so a proxy or a Config.Transport must pass WebSockets.
 func (c *Client) Work(ctx context.Context, queue string, o WorkerOptions, job func(ctx context.Context, d Delivery) error) error {
 	if err := retired.CheckEdition(int64(o.Edition)); err != nil {
 		return err
@@ -190,6 +186,9 @@ func (w *worker) work(ctx context.Context, onFailure func()) error {
 	defer endRetries()
 	var helpers sync.WaitGroup
 	helpers.Go(w.watch)
+	if w.o.Limit > 0 {
+		helpers.Go(w.stopWithoutJobs)
+	}
 	helpers.Go(func() {
 		select {
 		case <-ctx.Done():

@@ -35,13 +35,9 @@ func newBatcher(w *worker, b apphook.Batch) *batcher {
 // batchError hides a GiveUp for several jobs, of which only one may be at fault.
 type batchError struct{ error }
 
-// room includes one further batch, but not over HTTP, where a receive counts as an attempt.
+// room includes one further batch, which fills while the others run.
 func (b *batcher) room() int {
-	free := b.Concurrency - len(b.running)
-	if b.w.source != nil {
-		free++
-	}
-	return free*b.Size - len(b.w.waiting)
+	return (b.Concurrency-len(b.running)+1)*b.Size - len(b.w.waiting)
 }
 
 func (b *batcher) kindOf(j *job) batchKind {

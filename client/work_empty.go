@@ -1,13 +1,16 @@
 package client
 
 import (
-	"context"
 	"fmt"
 	"time"
 )
 
 // longestEmptyPause limits the time between two looks at the queues of a worker with UntilEmpty.
 const longestEmptyPause = time.Second
+
+// heldBackTime is how long a worker with a Limit waits for the jobs that its queue shows. They can be on
+// their way, but they can also belong to another worker, or wait for a limit of the queue.
+const heldBackTime = 2 * time.Second
 
 // stopWhenEmpty watches the queues of workers with UntilEmpty, which have one mutex. It returns a function that waits
 // for its end, which comes with that of the first worker.
@@ -27,7 +30,7 @@ func stopWhenEmpty(workers []*worker) (wait func()) {
 				continue
 			}
 			// A job of another process can send a follow-up job to a queue that the first look has passed.
-			if areEmpty(first.receiving, workers) && (len(workers) == 1 || areEmpty(first.receiving, workers)) {
+			if areEmpty(workers) && (len(workers) == 1 || areEmpty(workers)) {
 				stopUnlessActive(workers, received)
 			}
 			pause = min(2*pause, longestEmptyPause)
@@ -57,15 +60,43 @@ func stopUnlessActive(workers []*worker, received int) {
 }
 
 // areEmpty reports whether the cluster confirms that no queue has a job to wait for.
-func areEmpty(ctx context.Context, workers []*worker) bool {
+func areEmpty(workers []*worker) bool {
 	for _, w := range workers {
-		q, err := w.c.Queue(ctx, w.queue)
-		if err != nil && ctx.Err() == nil && !isFinal(err) { // a final one ends the worker
-			w.o.OnError(fmt.Errorf("check whether %s is empty: %w", w.queue, err))
-		}
-		if err != nil || !q.Paused && q.Ready+q.Leased > 0 {
+		if isEmpty, _ := w.isQueueEmpty(); !isEmpty {
 			return false
 		}
 	}
 	return true
+}
+
+// isQueueEmpty reports whether the queue has no job to wait for, and whether the cluster has answered.
+func (w *worker) isQueueEmpty() (isEmpty, isKnown bool) {
+	q, err := w.c.Queue(w.receiving, w.queue)
+	if err != nil && w.receiving.Err() == nil && !isFinal(err) { // a final one ends the worker
+		w.o.OnError(fmt.Errorf("check whether %s is empty: %w", w.queue, err))
+	}
+	return err == nil && (q.Paused || q.Ready+q.Leased == 0), err == nil
+}
+
+// stopWithoutJobs ends a worker with a Limit when it has asked for a job in vain.
+func (w *worker) stopWithoutJobs() {
+	var waited time.Duration // It grows in steps, so a stall of the cluster does not count.
+	for before := 0; sleep(w.receiving, watchStep); {
+		w.mu.Lock()
+		received, isAsking := w.received, w.held == 0 && w.source != nil && w.slots() > 0
+		w.mu.Unlock()
+		if !isAsking || received != before {
+			waited, before = 0, received
+		}
+		waited += watchStep
+		if !isAsking || waited < w.o.Wait {
+			continue
+		}
+		if isEmpty, isKnown := w.isQueueEmpty(); !isKnown {
+			waited = w.o.Wait
+			sleep(w.receiving, longestEmptyPause)
+		} else if isEmpty || waited > w.o.Wait+heldBackTime {
+			stopUnlessActive([]*worker{w}, received)
+		}
+	}
 }

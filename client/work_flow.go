@@ -112,7 +112,7 @@ type flow struct {
 // unfinishedStep is a step that has no outcome yet.
 type unfinishedStep struct {
 	name string
-	ctx  context.Context // the handler's, which ends if the handler goes on without the step
+	ctx  context.Context // It comes from the handler, and ends if the handler goes on without the step.
 }
 
 func (s unfinishedStep) isWanted() bool { return s.ctx.Err() == nil }

@@ -32,7 +32,6 @@ type job struct {
 	ctx      context.Context
 	cancel   context.CancelCauseFunc
 
-	polled    bool // it comes from a request
 	hasWaited bool // for its batch, so long that it may have been cancelled
 	verifying bool // see verify
 	isLong    bool // see warnIfLong
@@ -51,7 +50,7 @@ const signalDelay = 300 * time.Millisecond
 // errNotBegun ends the wait of a job for its start.
 var errNotBegun = errors.New("the job has waited too long")
 
-// add takes received messages whose leases have begun at a time or later. u is nil if they come from a request.
+// add takes received messages whose leases have begun at a time or later.
 func (w *worker) add(u *subscription, messages []pushedJob, leased time.Time) {
 	now := time.Now()
 	w.mu.Lock()
@@ -60,7 +59,7 @@ func (w *worker) add(u *subscription, messages []pushedJob, leased time.Time) {
 		j := new(job) // in one slice, a long job would keep the bodies of the others in memory
 		j.pushedJob, j.slot, j.output = messages[i], -1, &j.made
 		j.worker, j.made.host, j.LastAttempt = w, j, j.LastAttempt || j.Confirm
-		j.arrived, j.leased, j.renewAt, j.polled = now, leased, leased.Add(w.o.VisibilityTimeout/2), u == nil
+		j.arrived, j.leased, j.renewAt = now, leased, leased.Add(w.o.VisibilityTimeout/2)
 		switch {
 		case w.receiving.Err() != nil:
 			go w.returnUnused(j)
@@ -77,9 +76,7 @@ func (w *worker) add(u *subscription, messages []pushedJob, leased time.Time) {
 	w.held += len(messages)
 	w.left -= len(messages)
 	w.received += len(messages)
-	if u != nil {
-		u.got += len(messages)
-	}
+	u.got += len(messages)
 	if w.pool != nil {
 		w.pool.delivered(w, len(messages))
 	}
@@ -133,9 +130,6 @@ func (w *worker) next(isFirst bool) *job {
 		w.pool.served(w)
 	}
 	w.startNext()
-	if w.source == nil {
-		w.wake()
-	}
 	return j
 }
 
@@ -204,7 +198,7 @@ func (w *worker) begin(j *job) (begins, isLeased bool) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if j.polled || j.hasWaited && !j.Confirm {
+	if j.hasWaited && !j.Confirm {
 		if err := w.verify(j); err != nil {
 			return false, !isGone(err)
 		}
@@ -222,11 +216,11 @@ func (w *worker) isHalfOver(j *job, now time.Time) bool {
 	return elapsed(j.leased, now) > w.o.VisibilityTimeout/2
 }
 
-// verify renews the lease after a long request, which may have waited for the message or stalled with it. If the renewal is late, too,
+// verify renews the lease of a job that has waited for its batch, and may have been cancelled meanwhile. If the renewal is late, too,
 // a second one asks for that much more time. The caller holds the mutex, which verify unlocks in between.
 func (w *worker) verify(j *job) (err error) {
 	var extra time.Duration
-	for try := 0; try < 2 && err == nil && (try == 0 && j.hasWaited || w.isHalfOver(j, time.Now())); try++ {
+	for try := 0; try < 2 && err == nil && (try == 0 || w.isHalfOver(j, time.Now())); try++ {
 		j.verifying = true
 		w.mu.Unlock()
 		if err = w.renew(j.ctx, j, extra); err != nil && j.ctx.Err() == nil {
@@ -383,6 +377,9 @@ func (w *worker) settled() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.held--
+	if w.held == 0 && w.left <= 0 {
+		w.stop(nil)
+	}
 	select {
 	case w.changed <- struct{}{}:
 	default:

@@ -17,11 +17,12 @@ import (
 	"weak"
 )
 
-func fakeClient(t *testing.T, q *fakeQueue) *Client {
+func fakeClient(t *testing.T, q http.Handler) *Client {
 	c, err := New(Config{URLs: []string{"http://fake:1"}, APIKey: "key", Transport: handlerTransport{q}})
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(c.Close)
 	return c
 }
 
@@ -88,8 +89,7 @@ func TestNoJobBeginsAfterTheJobThatStopsTheWorker(t *testing.T) {
 	})
 }
 
-// The queue looks empty while the worker has its last messages, and then a slow job makes it return them.
-func TestLimitedWorkerRunsTheJobsThatItHasReturned(t *testing.T) {
+func TestLimitedWorkerOutlastsASlowJob(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := numberedQueue(20)
 		job := func(_ context.Context, d Delivery) error {

@@ -100,7 +100,7 @@ func (w *worker) returnWaitingIf(matches func(*job) bool) {
 		j.over = matches(j)
 		if j.over {
 			go w.returnUnused(j)
-			w.wakeSource()
+			w.source.creditChanged()
 		}
 		return j.over
 	})

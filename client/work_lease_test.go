@@ -9,34 +9,33 @@ import (
 	"time"
 )
 
-func TestJobOfALateResponseBeginsOnlyWithALease(t *testing.T) {
+func TestJobOfALateFrameBeginsOnlyWithALease(t *testing.T) {
 	for name, test := range map[string]struct {
-		stall time.Duration // of each response
+		stall time.Duration // of the first frame with jobs
 		taken bool
 		runs  int64
 	}{
 		"another worker has deleted it": {stall: 3 * time.Second, taken: true},
-		"all responses are slow":        {stall: 1200 * time.Millisecond, runs: 1},
-		"all leases expire on the way":  {stall: 3 * time.Second, runs: 1},
+		"half of the lease is over":     {stall: 1200 * time.Millisecond, runs: 1},
+		"the lease expires on the way":  {stall: 3 * time.Second, runs: 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			q := &fakeQueue{}
 			q.add("a")
-			c, err := New(Config{URLs: []string{"http://fake:1"}, APIKey: "key", Transport: handlerTransport{http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				q.ServeHTTP(w, r)
+			var requests, runs atomic.Int64
+			c := fakeClient(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if q.ServeHTTP(w, r); requests.Add(1) > 1 {
+					return
+				}
 				if time.Sleep(test.stall); test.taken {
 					q.delete("a/1")
 				}
-			})}})
-			if err != nil {
-				t.Fatal(err)
-			}
+			}))
 			ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 			defer stop()
-			var runs atomic.Int64
-			err = c.Work(ctx, "q", WorkerOptions{VisibilityTimeout: 2 * time.Second}, func(context.Context, Delivery) error {
-				if runs.Add(1); len(q.leasedNow()) == 0 {
-					t.Errorf("%s: the job begins without a lease", name)
+			err := c.Work(ctx, "q", WorkerOptions{VisibilityTimeout: 2 * time.Second}, func(_ context.Context, d Delivery) error {
+				if runs.Add(1); d.ReceiveCount() == 1 {
+					t.Errorf("%s: the job begins with its old lease", name)
 				}
 				return nil
 			})

@@ -51,6 +51,7 @@ func TestMisspelledFieldIsNotZero(t *testing.T) {
 	}
 	type order struct {
 		Owner
+		ID       string `json:"id"`
 		Lines    []line
 		ByName   map[string]*line
 		Note     string    `json:"gift_note,omitempty"`
@@ -59,7 +60,8 @@ func TestMisspelledFieldIsNotZero(t *testing.T) {
 	}
 	job := client.JSONJob(func(context.Context, client.Delivery, order) (int, error) { return 0, nil })
 	for body, missing := range map[string]string{
-		`{"user_id":1}`: "UserID",
+		`{"user_id":1}`:                                                            "UserID",
+		`{"id":"order-7","_id":{"$oid":"65f0"}}`:                                   "",
 		`{"lines":[{"amount_cents":1},{"amountCents":500}]}`:                       "amount_cents",
 		`{"byname":{"a":{"AmountCents":500}}}`:                                     "amount_cents",
 		`{"userid":1,"user_id":1,"giftNote":"","discountCents":1,"other":{"a":1}}`: "",

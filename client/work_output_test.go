@@ -43,10 +43,7 @@ func (q *progressQueue) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // work runs each job once. It fails the test if the worker reports an error, or leaves a message.
 func (q *progressQueue) work(t *testing.T, visibility time.Duration, job func(context.Context, Delivery) error) {
-	c, err := New(Config{URLs: []string{"http://127.0.0.1:1"}, APIKey: "key", Transport: handlerTransport{q}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := fakeClient(t, q)
 	jobs := len(q.messages)
 	o := WorkerOptions{Concurrency: jobs, Limit: jobs, VisibilityTimeout: visibility, OnError: func(err error) { t.Error(err) }}
 	if err := c.Work(t.Context(), "q", o, job); err != nil || len(q.left()) > 0 {

@@ -36,10 +36,7 @@ func orderOfJobs(t *testing.T, o WorkerOptions, counts ...int) (order string) {
 	node := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		queues[path.Base(r.URL.Path)].ServeHTTP(w, r)
 	})
-	c, err := New(Config{URLs: []string{"http://fake:1"}, APIKey: "key", Transport: handlerTransport{node}, Protocol: OnlyHTTP})
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := fakeClient(t, node)
 	ctx, stop := context.WithTimeout(t.Context(), 30*time.Second)
 	defer stop()
 	if err := c.WorkQueues(ctx, o, handlers...); err != nil {

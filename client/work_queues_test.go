@@ -166,9 +166,6 @@ func middlewareRunsAJobAgain(s *scene) {
 }
 
 func processIsListedOnce(s *scene) {
-	if strings.HasSuffix(s.q, "-http") {
-		return // such workers are not connected
-	}
 	var t tally
 	ctx, stop := context.WithCancel(s.ctx)
 	handlers, ended := s.handlers(client.QueueSettings{}, t.job, 0, 0), make(chan error)

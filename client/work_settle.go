@@ -82,6 +82,7 @@ func (w *worker) returnUnused(j *job) {
 	w.requestReturn(j, j.notBegun(nil), nil)
 	w.mu.Lock()
 	w.left++
+	w.source.creditChanged()
 	w.mu.Unlock()
 	w.settled()
 }

@@ -14,30 +14,27 @@ const (
 	longestReceivePause = 5 * time.Second
 	// unsubscribeTime is how long a worker that stops waits for the jobs that are on their way, to return them.
 	unsubscribeTime = 2 * time.Second
-	// settingsLife is how long a worker that uses HTTP relies on the settings of its queue.
-	settingsLife = time.Minute
 )
 
-// poller is what a worker knows while it receives with HTTP requests.
-type poller struct {
-	queue    QueueDetails
-	asked    time.Time // for queue
-	failures int       // attempts to open the stream, since the last success or error of a request
-}
-
-// receive gets jobs until ctx ends, the limit is reached or an error is final.
+// receive gets jobs until ctx ends or an error is final.
 func (w *worker) receive(ctx context.Context) error {
-	var p poller
-	s := w.c.streams
-	if s != nil {
-		s.watchLeases(w.o.VisibilityTimeout)
-		s = s.join()
-		defer s.leave()
-		s.watchLeases(w.o.VisibilityTimeout)
+	switch {
+	case w.queue == "":
+		return errors.New("no queue to work on: its name is empty")
+	case w.c.mustNotWrite(ctx):
+		return errReadOnly
 	}
-	for pause := firstPause; ; {
+	w.c.jobs.watchLeases(w.o.VisibilityTimeout)
+	s := w.c.jobs.join()
+	defer s.leave()
+	s.watchLeases(w.o.VisibilityTimeout)
+	for pause, hasConnected := firstPause, false; ; {
 		began := time.Now()
-		more, err := w.receiveSome(ctx, s, &p)
+		l, err := s.connect(ctx)
+		if err == nil {
+			hasConnected = true
+			err = w.subscribe(ctx, l)
+		}
 		if failed, ok := errors.AsType[heartbeatError](context.Cause(ctx)); ok {
 			err = failed.error
 		} else if ctx.Err() != nil {
@@ -46,8 +43,9 @@ func (w *worker) receive(ctx context.Context) error {
 		if err == nil || time.Since(began) > longestReceivePause {
 			pause = firstPause
 		}
+		isProxyBroken := hasConnected && hasCode(err, codeWebSocketRequired)
 		switch {
-		case isFinal(err):
+		case isFinal(err) && !isProxyBroken:
 			return fmt.Errorf("receive from %s: %w", w.queue, err)
 		case err != nil:
 			w.o.OnError(fmt.Errorf("receive from %s: %w", w.queue, err))
@@ -55,42 +53,8 @@ func (w *worker) receive(ctx context.Context) error {
 				<-ctx.Done()
 			}
 			pause = min(2*pause, longestReceivePause)
-		case !more:
-			return nil
 		}
 	}
-}
-
-// receiveSome gets the jobs of one subscription or one request. It returns false if the worker needs no more.
-func (w *worker) receiveSome(ctx context.Context, s *streams, p *poller) (more bool, err error) {
-	if s != nil && w.o.Limit == 0 && w.queue != "" && (p.failures < 2 || s.mayConnect()) {
-		l, err := s.connect(ctx)
-		if err == nil {
-			*p = poller{}
-			return true, w.subscribe(ctx, l)
-		}
-		if s.forced {
-			return true, err
-		}
-		p.failures++
-		if e, ok := errors.AsType[*Error](err); ok && isRefusal(e) && !e.foreign { // a proxy may only have lost its nodes
-			p.failures++
-		}
-	}
-	if p.failures == 1 || time.Since(p.asked) > settingsLife {
-		if p.queue, err = w.c.Queue(ctx, w.queue); err != nil {
-			*p = poller{}
-			return true, err
-		}
-		p.asked = time.Now()
-	}
-	if p.failures == 1 { // a node may have just come back
-		return true, nil
-	}
-	if more, err = w.poll(ctx, &p.queue); err != nil && p.failures > 0 && s.mayConnect() {
-		p.failures = 0
-	}
-	return more, err
 }
 
 // subscribe gets jobs from the stream, until ctx or the subscription ends.
@@ -157,7 +121,7 @@ func (w *worker) setSource(u *subscription) {
 func (w *worker) credit(u *subscription) (credit, ahead int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return u.got + w.need(), w.ahead()
+	return u.got + min(w.need(), w.left), w.ahead()
 }
 
 // need returns how many jobs to ask a node for, without those ahead. The caller holds the mutex.
@@ -169,9 +133,10 @@ func (w *worker) need() int {
 	return min(w.room(), w.offer.slots)
 }
 
-// ahead returns how many jobs can start within aheadTime. The caller holds the mutex.
+// ahead returns how many jobs can start within aheadTime. A worker with a Limit fetches none, because
+// a node can apply a lower number late. The caller holds the mutex.
 func (w *worker) ahead() int {
-	if w.jobTime == 0 || w.batches != nil || w.slots() < w.o.Concurrency {
+	if w.jobTime == 0 || w.batches != nil || w.o.Limit > 0 || w.slots() < w.o.Concurrency {
 		return 0
 	}
 	n := int(min(int64(w.o.Concurrency)*int64(aheadTime)/int64(w.jobTime), MaxBatch))
@@ -191,88 +156,10 @@ func (w *worker) forgetPace(now time.Time) {
 	}
 }
 
-// poll receives once with a request, as soon as jobs are needed. A receive counts as an attempt, so it fetches ahead only if attempts
-// have no limit. In a FIFO queue, it takes one message, because more would come from the same group.
-func (w *worker) poll(ctx context.Context, q *QueueDetails) (more bool, err error) {
-	isLimited := q.MaxAttempts > 0 || q.FIFO || q.MaxPerSecond > 0 || q.MaxLeasedPerGroup > 0 || q.MaxLeased > 0 && q.MaxLeased < noLeaseLimit ||
-		q.MaxPerPeriod > 0 || q.MaxPerPeriodPerGroup > 0 || q.LimitedBy != ""
-	most := w.awaitNeed(ctx, !isLimited)
-	if most == 0 {
-		return false, nil
-	}
-	if q.FIFO {
-		most = 1
-	}
-	w.mu.Lock()
-	held, left, wait := w.held, w.left, w.o.Wait
-	if most > w.o.Concurrency-len(w.running) {
-		wait = min(wait, time.Second) // see forgetPace
-	}
-	w.mu.Unlock()
-	asked := time.Now()
-	jobs, err := w.c.receiveJobs(ctx, w.queue, ReceiveOptions{
-		Max: most, Wait: wait, VisibilityTimeout: &w.o.VisibilityTimeout, SystemAttributes: true, Worker: w.name,
-		History: true,
-	})
-	w.add(nil, jobs, asked)
-	if err != nil || len(jobs) > 0 || w.o.Limit == 0 || wait < w.o.Wait {
-		return true, err
-	}
-	if q.FIFO && held > 0 { // its own jobs may hold up their groups
-		for w.heldMessages() == held && ctx.Err() == nil {
-			w.awaitChange(ctx)
-		}
-		return true, nil
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.left -= left // the queue is empty, so only messages that the worker returns are left
-	return true, nil
-}
-
-// noLeaseLimit is MaxLeased of a queue without a limit of its own.
-const noLeaseLimit = 1_000_000
-
-// awaitNeed returns how many messages to receive, as soon as jobs need more. 0 means that the worker needs no more, or that ctx has
-// ended.
-func (w *worker) awaitNeed(ctx context.Context, fetchAhead bool) int {
-	for ctx.Err() == nil {
-		w.mu.Lock()
-		ahead := 0
-		if fetchAhead {
-			ahead = w.ahead()
-		}
-		n := min(w.need()+ahead, w.left, MaxBatch)
-		isStocked := len(w.waiting) > ahead/2 && w.batches == nil // fewer and larger receives
-		isDone := w.left <= 0 && w.held == 0
-		w.mu.Unlock()
-		if isDone || n > 0 && !isStocked {
-			return max(n, 0)
-		}
-		w.awaitChange(ctx)
-	}
-	return 0
-}
-
-func (w *worker) awaitChange(ctx context.Context) {
-	select {
-	case <-w.changed:
-	case <-ctx.Done():
-	}
-}
-
 // wake tells the source of jobs that the worker may want more. The caller holds the mutex.
 func (w *worker) wake() {
 	if w.pool != nil {
 		w.pool.plan()
 	}
-	w.wakeSource()
-}
-
-func (w *worker) wakeSource() {
 	w.source.creditChanged()
-	select {
-	case w.changed <- struct{}{}:
-	default:
-	}
 }

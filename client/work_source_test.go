@@ -208,7 +208,7 @@ func TestEmptyQueueEndsWorkAfterAllJobs(t *testing.T) {
 	})
 }
 
-// TestJobsOfAFIFOQueueKeepTheirOrder receives many messages of each group together. Some jobs fail or take long.
+// TestJobsOfAFIFOQueueKeepTheirOrder has many messages in each group. Some jobs fail or take long.
 func TestJobsOfAFIFOQueueKeepTheirOrder(t *testing.T) {
 	const groups, each = 5, 40
 	synctest.Test(t, func(t *testing.T) {

@@ -8,7 +8,7 @@ import "slices"
 type suspension struct {
 	ReturnOptions
 	isStoppable bool
-	isParallel  bool            // of a call. See flow.isParallel
+	isParallel  bool            // The call has met another step, wait or call. See flow.isParallel.
 	body        string          // the new one, for a restart
 	rollback    rollbackOptions // of a call
 	replayMs    int64           // see StepEntry.ReplayMs

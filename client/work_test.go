@@ -24,6 +24,9 @@ import (
 type handlerTransport struct{ http.Handler }
 
 func (h handlerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Path == "/v1/stream" {
+		return openFakeStream(h.Handler, r)
+	}
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, r)
 	if err := r.Context().Err(); err != nil {
@@ -75,6 +78,17 @@ func (q *fakeQueue) left() (left []string) {
 	return left
 }
 
+func (q *fakeQueue) readyNow() (n int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, m := range q.messages {
+		if !m.deleted && !m.ready.After(time.Now()) {
+			n++
+		}
+	}
+	return n
+}
+
 func (q *fakeQueue) did(action string) (n int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -88,7 +102,7 @@ func (q *fakeQueue) did(action string) (n int) {
 
 func (q *fakeQueue) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method == http.MethodGet {
-		fmt.Fprintf(w, `{"name":"q","fifo":%t}`, q.fifo)
+		fmt.Fprintf(w, `{"name":"q","ready":%d,"leased":%d}`, q.readyNow(), len(q.leasedNow()))
 		return
 	}
 	var in message
@@ -203,6 +217,7 @@ func (q *fakeQueue) delete(handle string) bool {
 // receive waits in steps of virtual time.
 func (q *fakeQueue) receive(ctx context.Context, in *message) any {
 	var out struct {
+		Time          int64          `json:"Time"` // when the leases began
 		Messages      []Delivery     `json:"Messages"`
 		DeleteResults []deleteResult `json:"DeleteResults"`
 	}
@@ -212,10 +227,12 @@ func (q *fakeQueue) receive(ctx context.Context, in *message) any {
 	for end := time.Now().Add(time.Duration(in.WaitTimeSeconds) * time.Second); ; {
 		q.mu.Lock()
 		blocked := q.blocked()
+		out.Time = time.Now().UnixMilli()
 		for _, m := range q.messages {
 			if m.deleted || m.ready.After(time.Now()) || len(out.Messages) == in.MaxNumberOfMessages || blocked[m.group] {
 				continue
 			}
+			blocked[m.group] = q.fifo
 			m.count++
 			m.worker = in.Worker
 			m.handle = fmt.Sprintf("%s/%d", m.id, m.count)
@@ -244,10 +261,7 @@ func (q *fakeQueue) blocked() map[string]bool {
 // workOn runs a worker on a fake queue in virtual time until the check returns, then stops it.
 func workOn(t *testing.T, q *fakeQueue, o WorkerOptions, job func(context.Context, Delivery) error, check func()) error {
 	t.Helper()
-	c, err := New(Config{URLs: []string{"http://fake:1"}, APIKey: "key", Transport: handlerTransport{q}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := fakeClient(t, q)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	result := make(chan error, 1)
@@ -265,7 +279,7 @@ func TestFinishedMessageIsDeletedDuringAReceive(t *testing.T) {
 		q.add("a")
 		job := func(context.Context, Delivery) error { time.Sleep(time.Second); return nil }
 		err := workOn(t, q, WorkerOptions{Concurrency: 2}, job, func() {
-			time.Sleep(2 * time.Second) // the second receive waits for 20 s
+			time.Sleep(2 * time.Second)
 			if left := q.left(); len(left) != 0 {
 				t.Errorf("%v is not deleted while a receive waits", left)
 			}
@@ -482,7 +496,7 @@ func TestWorkEndsOnlyAfterPermanentErrors(t *testing.T) {
 				q := &fakeQueue{}
 				q.add("a", "b")
 				failures := 0
-				q.fail = func(action string) (int, string) { // the second receive, which carries a delete
+				q.fail = func(action string) (int, string) { // the request after the first receive
 					if failures++; failures == 2 || test.ends && failures > 2 {
 						return test.status, test.body
 					}
@@ -505,10 +519,7 @@ func TestLimitEndsWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := &fakeQueue{}
 		q.add("a", "b", "c", "d")
-		c, err := New(Config{URLs: []string{"http://fake:1"}, APIKey: "key", Transport: handlerTransport{q}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		c := fakeClient(t, q)
 		var runs atomic.Int64
 		count := func(context.Context, Delivery) error { runs.Add(1); return nil }
 		if err := c.Work(t.Context(), "q", WorkerOptions{Limit: 3, Concurrency: 2}, count); err != nil || runs.Load() != 3 {
@@ -518,6 +529,28 @@ func TestLimitEndsWork(t *testing.T) {
 			t.Errorf("error %v after %d messages, left %v, want all 4 and an end", err, runs.Load(), q.left())
 		}
 	})
+}
+
+func TestLimitedWorkerWaitsOnlyForAWhile(t *testing.T) {
+	for name, test := range map[string]struct {
+		wait, want time.Duration
+		isLeased   bool
+	}{
+		"an empty queue":            {},
+		"with a wait":               {wait: 5 * time.Second, want: 5 * time.Second},
+		"the job of another worker": {isLeased: true, want: 2 * time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			q, began := &fakeQueue{}, time.Now()
+			if test.isLeased {
+				q.messages = []*fakeMessage{{id: "a", ready: began.Add(time.Hour)}}
+			}
+			err := fakeClient(t, q).Work(t.Context(), "q", WorkerOptions{Limit: 1, Wait: test.wait}, succeed)
+			if took := time.Since(began).Truncate(time.Second); err != nil || took != test.want {
+				t.Errorf("%s: error %v after %s, want %s", name, err, took, test.want)
+			}
+		})
+	}
 }
 
 // After a lost response, the retry of a delete finds no message. The worker has nothing left to do.

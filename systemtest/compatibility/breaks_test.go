@@ -58,6 +58,7 @@ var intendedBreaks = []intendedBreak{
 	{changelog: "A new API key has no SQS credential"},
 	{changelog: "`Sync` returns no changes together with an error"},
 	{changelog: "A new queue from Go's `CreateQueue`"},
+	{changelog: "no longer poll over HTTP"},
 	{changelog: "A job's `retry()` takes only a failure"},
 	{changelog: "with a filter but no `--state` takes only failures"},
 	{changelog: "a stop is no longer a subclass of a failed step"},

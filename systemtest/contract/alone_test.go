@@ -17,9 +17,9 @@ import (
 func TestSystemLoneJobSharesTheProcess(t *testing.T) {
 	t.Parallel()
 	runChecks(t,
-		check{name: "beside a long job", run: loneJobsWaitForLongJob, applies: onStream},
-		check{name: "many", run: manyLoneJobsLetOthersRun, applies: onStream},
-		check{name: "overlapping jobs", run: loneJobRunsBetweenOverlappingJobs, applies: onStream},
+		check{name: "beside a long job", run: loneJobsWaitForLongJob},
+		check{name: "many", run: manyLoneJobsLetOthersRun},
+		check{name: "overlapping jobs", run: loneJobRunsBetweenOverlappingJobs},
 	)
 }
 

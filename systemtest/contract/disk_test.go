@@ -28,7 +28,7 @@ func TestSystemWorkerWaitsForDiskSpace(t *testing.T) {
 	jobs := []string{"step", "result", "follow-up"}
 	var all []*scene
 	for _, v := range variants() {
-		if !v.works() || !v.isLibrary {
+		if !v.isLibrary {
 			continue
 		}
 		s := newScene(t, c, v)

@@ -1,5 +1,4 @@
-// Package contract checks the worker contract (docs/worker-contract.md) for every kind of worker, with real nodes. Each case runs on the
-// stream, and also behind a proxy that does not upgrade if it holds over HTTP.
+// Package contract checks the worker contract (docs/worker-contract.md) for every kind of worker, with real nodes.
 //
 // # The program of a worker
 //

@@ -53,7 +53,7 @@ func onlyBegunJobsDie(s *scene, settings client.QueueSettings) {
 // Rule 2.
 func TestSystemJobFailsAlone(t *testing.T) {
 	t.Parallel()
-	runChecks(t, check{name: "a crash", run: crashKillsOneJob, applies: onStream})
+	runChecks(t, check{name: "a crash", run: crashKillsOneJob})
 }
 
 func panicFailsOneAttempt(s *scene) {
@@ -65,7 +65,7 @@ func panicFailsOneAttempt(s *scene) {
 	s.release()
 	s.leaves(2)
 	s.ranOnce("neighbour")
-	if streams, receives := s.proxy.streams.Load(), s.proxy.receives.Load(); (streams == 0) != s.overHTTP || (receives > 0) != s.overHTTP {
+	if streams, receives := s.proxy.streams.Load(), s.proxy.receives.Load(); streams == 0 || receives > 0 {
 		s.Errorf("the worker has opened %d streams and received with %d requests", streams, receives)
 	}
 }
@@ -128,9 +128,6 @@ func suspendedWorkerBeginsNoOldJob(s *scene) {
 	s.send("first ok")
 	suspended := s.start(options{slots: 2, visibility: 4})
 	s.leaves(0)
-	if s.overHTTP {
-		within(s.T, nodes.Timeout, "the worker receives again", func() bool { return s.proxy.receives.Load() >= 2 })
-	}
 	must(s.T, suspended.Signal(syscall.SIGSTOP))
 	s.send("old ok")
 	within(s.T, nodes.Timeout, "the job is leased", func() bool { return s.message("old").State == client.Leased })
@@ -237,13 +234,9 @@ func TestSystemJobIsTold(t *testing.T) {
 }
 
 func jobIsTold(s *scene, take func(client.Ref) error) {
-	visibility := 120
-	if s.overHTTP { // at the next renewal
-		visibility = 4
-	}
 	s.create(client.QueueSettings{})
 	s.send("long sleep 100", "next ok")
-	s.start(options{visibility: visibility})
+	s.start(options{visibility: 120})
 	s.begins("long")
 	must(s.T, take(client.ByID(s.ids["long"])))
 	s.prints(2*time.Second+margin, "told long")

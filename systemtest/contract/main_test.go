@@ -31,7 +31,6 @@ type kind struct {
 	hasProcesses bool   // each job has its own
 	hasChildren  bool   // its jobs run in reused child processes, which it kills if they do not end
 	isLibrary    bool   // it has follow-up jobs, several queues and the history of a job
-	needsStream  bool   // it does not fall back to HTTP
 	sharesLoop   bool   // all jobs run in one event loop, so one that blocks holds up the others
 	posts        bool   // its jobs run in a web application, which can report no progress
 	awaitsQueues bool   // like an App, it retries a job whose target queue is missing
@@ -46,13 +45,13 @@ var kinds = []kind{
 	{name: "post", panicked: "application_test.go:", posts: true, command: func(t testing.TB) []string {
 		return []string{"sh", "testdata/post_worker.sh", harness.Program(t)}
 	}},
-	{name: "python", command: python("thread"), panicked: "contract_worker.py", isLibrary: true, needsStream: true},
-	{name: "asyncio", command: python("async"), panicked: "contract_worker.py", isLibrary: true, needsStream: true, sharesLoop: true},
-	{name: "python-processes", command: python("process"), panicked: "contract_worker.py", isLibrary: true, needsStream: true, hasChildren: true},
-	{name: "typescript", command: typescript(), panicked: "contract-jobs.mjs", isLibrary: true, needsStream: true, sharesLoop: true},
-	{name: "typescript-processes", command: typescript("--processes"), panicked: "contract-jobs.mjs", isLibrary: true, needsStream: true,
+	{name: "python", command: python("thread"), panicked: "contract_worker.py", isLibrary: true},
+	{name: "asyncio", command: python("async"), panicked: "contract_worker.py", isLibrary: true, sharesLoop: true},
+	{name: "python-processes", command: python("process"), panicked: "contract_worker.py", isLibrary: true, hasChildren: true},
+	{name: "typescript", command: typescript(), panicked: "contract-jobs.mjs", isLibrary: true, sharesLoop: true},
+	{name: "typescript-processes", command: typescript("--processes"), panicked: "contract-jobs.mjs", isLibrary: true,
 		hasChildren: true, isSlow: true},
-	{name: "java", command: java, panicked: "ContractWorker.java:", isLibrary: true, needsStream: true,
+	{name: "java", command: java, panicked: "ContractWorker.java:", isLibrary: true,
 		awaitsQueues: true, isSlow: true},
 }
 
@@ -109,24 +108,24 @@ func startClusterOf(t *testing.T, program string, size int, flags ...string) *cl
 	return &cluster{c, harness.AdminClient(t, c)}
 }
 
-// variant is a kind of worker with a protocol.
+// variant is a kind of worker behind a proxy.
 type variant struct {
 	kind
-	overHTTP bool
+	noUpgrade bool // the proxy passes no WebSockets, so the worker can only say so
 }
 
 func (v variant) String() string {
-	if v.overHTTP {
+	if v.noUpgrade {
 		return v.name + "-http"
 	}
 	return v.name + "-stream"
 }
 
-// variants returns each kind with each protocol. Over HTTP, a kind that needs the stream can only say so.
+// variants returns each kind that the flags select.
 func variants() (all []variant) {
 	for _, k := range kinds {
 		if *onlyKinds == "" || slices.Contains(strings.Split(*onlyKinds, ","), k.name) {
-			all = append(all, variant{k, false}, variant{k, true})
+			all = append(all, variant{kind: k})
 		}
 	}
 	return all
@@ -136,13 +135,10 @@ func variants() (all []variant) {
 type check struct {
 	name    string
 	run     func(*scene)
-	applies func(variant) bool // nil: to all that work
-	refused bool               // it is for the variants that do not work instead
+	applies func(variant) bool // nil: to all
+	refused bool               // it runs behind a proxy without WebSockets
 }
 
-func (v variant) works() bool { return !v.overHTTP || !v.needsStream }
-
-func onStream(v variant) bool      { return !v.overHTTP }
 func withProcesses(v variant) bool { return v.hasProcesses }
 func withOneLoop(v variant) bool   { return v.sharesLoop }
 func withPosts(v variant) bool     { return v.posts }
@@ -162,7 +158,8 @@ func runChecksOn(t *testing.T, c *cluster, checks ...check) {
 				if v.isSlow && isQuick {
 					continue
 				}
-				if v.works() != check.refused && (check.applies == nil || check.applies(v)) {
+				v.noUpgrade = check.refused
+				if check.applies == nil || check.applies(v) {
 					if !isQuick { // quick tests have no slow variants, and share the CPUs with other steps
 						waitForCPU()
 					}

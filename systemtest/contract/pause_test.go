@@ -41,7 +41,7 @@ func TestSystemWorkerPauseOutlivesLeader(t *testing.T) {
 	c := startCluster(t, 3)
 	var all []paused
 	for _, v := range variants() {
-		if !v.works() || !v.isLibrary {
+		if !v.isLibrary {
 			continue
 		}
 		s := newScene(t, c, v)

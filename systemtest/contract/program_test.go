@@ -100,7 +100,7 @@ type programBatch struct {
 
 func runPrograms(t *testing.T, seed uint64, count int) {
 	// A worker with child processes would need a process for each of the many slots.
-	applies := func(v variant) bool { return v.isLibrary && !v.overHTTP && !v.hasChildren }
+	applies := func(v variant) bool { return v.isLibrary && !v.hasChildren }
 	runChecks(t, check{name: "programs", applies: applies, run: func(s *scene) {
 		b := &programBatch{scene: s, seen: map[situation]int{}, followUps: map[*program][]string{}}
 		b.run(seed, count)

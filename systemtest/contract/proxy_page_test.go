@@ -47,9 +47,7 @@ func TestSystemWorkerOutlivesPagesOfProxy(t *testing.T) {
 			s.send("next ok")
 			s.leaves(0)
 			s.ranOnce("long")
-			if !s.overHTTP {
-				within(s.T, nodes.Timeout, "the worker uses the stream again", func() bool { return s.proxy.usedStreams.Load() > 1 })
-			}
+			within(s.T, nodes.Timeout, "the worker uses the stream again", func() bool { return s.proxy.usedStreams.Load() > 1 })
 
 			must(s.T, s.admin.DeleteAPIKey(s.Context(), s.key.ID))
 			s.send("late ok")

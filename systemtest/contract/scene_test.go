@@ -42,7 +42,7 @@ var scenes atomic.Int64
 
 func newScene(t *testing.T, c *cluster, v variant) *scene {
 	s := &scene{T: t, variant: v, admin: c.admin, queue: fmt.Sprint("jobs-", scenes.Add(1)), dir: t.TempDir(), ids: map[string]string{}}
-	s.proxy = newProxy(t, c.Nodes, v.overHTTP)
+	s.proxy = newProxy(t, c.Nodes, v.noUpgrade)
 	s.urls = "http://" + s.proxy.address
 	var err error
 	s.key, err = s.admin.CreateAPIKey(t.Context(), s.queue, []string{"receive " + s.queue}, 0)

@@ -19,7 +19,7 @@ func TestSystemWorkerLeavesSilentNode(t *testing.T) {
 	t.Parallel()
 	runChecks(t,
 		check{name: "two addresses", run: func(s *scene) {
-			spare := newProxy(s.T, []*nodes.Node{{HTTP: s.proxy.nodes[0]}}, s.overHTTP)
+			spare := newProxy(s.T, []*nodes.Node{{HTTP: s.proxy.nodes[0]}}, false)
 			spare.stop()
 			s.urls += ",http://" + spare.address
 			keepsLease(s, func() {
@@ -59,7 +59,7 @@ func TestSystemWorkerStaysOnSlowLink(t *testing.T) {
 			keepsLease(s, func() { s.proxy.delay.Store(int64(shortLease / 4)) })
 			stays(s)
 		}},
-		check{name: "large frame", applies: onStream, run: func(s *scene) {
+		check{name: "large frame", run: func(s *scene) {
 			keepsLease(s, func() {
 				s.proxy.pause.Store(int64(shortLease / 20))
 				s.send("large ok\n" + strings.Repeat("x", 250<<10))

@@ -19,7 +19,7 @@ func TestSystemWorkerOutlivesTroubles(t *testing.T) {
 	const drainTime = time.Second
 	c := startCluster(t, 3, "--drain-time="+drainTime.String())
 	var all []*scene
-	for _, v := range slices.DeleteFunc(variants(), func(v variant) bool { return !v.works() }) {
+	for _, v := range variants() {
 		s := newScene(t, c, v)
 		s.create(client.QueueSettings{MaxAttempts: 1})
 		s.send(s.waiting("long"))

@@ -24,7 +24,7 @@ const (
 	feedPause = 500 * time.Millisecond // maximum time between two batches of jobs
 )
 
-// runHandlers runs client.Work for a while, and sends jobs for all such workers. Every fourth one uses HTTP.
+// runHandlers runs client.Work for a while, and sends jobs for all such workers. Every fourth one renews, deletes and returns over HTTP.
 func (w *worker) runHandlers(ctx context.Context) {
 	protocol, name := client.OnlyStream, fmt.Sprintf("worker %d (stream)", w.number)
 	if w.number%4 == 0 {
@@ -44,7 +44,7 @@ func (w *worker) runHandlers(ctx context.Context) {
 	api, err := client.New(config)
 	if err == nil {
 		defer api.Close()
-		o := client.WorkerOptions{Concurrency: h.slots, VisibilityTimeout: handledLease, Wait: longestWait, DrainTime: time.Second, OnError: func(error) {}}
+		o := client.WorkerOptions{Concurrency: h.slots, VisibilityTimeout: handledLease, DrainTime: time.Second, OnError: func(error) {}}
 		err = api.Work(ctx, handledQueue, o, h.run)
 	}
 	if err != nil {

@@ -31,7 +31,7 @@ type worker struct {
 
 	patience time.Duration // the worker cancels requests after a random time up to this; 0: never
 
-	repeatsSaves bool // it runs steps over HTTP, through a saveRepeater
+	repeatsSaves bool // it saves steps over HTTP, through a saveRepeater
 }
 
 func (w *worker) work(ctx context.Context) {
