@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/stream"
 )
 
 // DefaultTimeout limits one attempt at one node, in addition to the wait time of a receive.
@@ -92,9 +94,9 @@ type Client struct {
 	current  atomic.Uint32 // index into bases of the node that responded last
 	sessions *session
 	calls    coalescer
-	jobs     *streams // for the subscriptions of workers
-	streams  *streams // the same one for calls; nil: they use only HTTP
-	tracer   Tracer   // nil: none
+	jobs     *stream.Session // for the subscriptions of workers
+	streams  *stream.Session // the same one for calls; nil: they use only HTTP
+	tracer   Tracer          // nil: none
 	warnings warningLog
 	features string // of its workers, for featuresHeader
 
@@ -146,7 +148,7 @@ func New(c Config) (*Client, error) {
 		cl.features = featuresWithoutRollbacks
 	}
 	cl.calls = coalescer{send: cl.each, lines: map[operation]*line{}}
-	cl.jobs = newStreams(cl, c.Protocol == OnlyStream)
+	cl.jobs = cl.newStreamSession(c.Protocol == OnlyStream)
 	if c.Protocol == OnlyStream || c.Protocol == Automatic && c.Transport == nil {
 		cl.streams = cl.jobs
 	}
@@ -163,7 +165,7 @@ func doNotFollow(*http.Request, []*http.Request) error { return http.ErrUseLastR
 // Close closes the idle connections.
 func (c *Client) Close() {
 	if c.jobs != nil {
-		c.jobs.closeIdle()
+		c.jobs.CloseIdle()
 	}
 	c.http.CloseIdleConnections()
 	if c.lanes != nil {

@@ -190,7 +190,7 @@ func (s *coalescer) abandon(w *waiter) *Error {
 	if w.batch.left--; w.batch.left == 0 {
 		w.batch.cancel()
 	}
-	return &Error{Detail: "the call ended during its request", Outcome: Unknown, Err: w.ctx.Err()}
+	return endedDuringRequest(w.ctx)
 }
 
 // combine carries out an operation for one message, alone or together with concurrent calls.

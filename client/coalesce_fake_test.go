@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json"
+
+	"github.com/fastqueue/fastqueue/client/internal/retry"
 )
 
 const requestTime = 10 * time.Millisecond
@@ -73,7 +75,7 @@ func (s *bodyStore) RoundTrip(r *http.Request) (*http.Response, error) {
 	s.requests = append(s.requests, in)
 	number := len(s.requests)
 	s.mu.Unlock()
-	if !sleep(r.Context(), s.slow) {
+	if !retry.Sleep(r.Context(), s.slow) {
 		return nil, r.Context().Err()
 	}
 	return s.respond(number, &in)

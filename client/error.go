@@ -1,10 +1,13 @@
 package client
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/stream"
 )
 
 // Outcome tells whether a failed request had an effect.
@@ -84,7 +87,7 @@ func OutcomeOf(err error) Outcome {
 
 // responseError returns the Error for a response. Without an explicit outcome, only errors of the
 // server (5xx) may have had an effect.
-func responseError(status int, header http.Header, b *errorBody) *Error {
+func responseError(status int, header http.Header, b *stream.Problem) *Error {
 	e := &Error{Status: status, Code: b.Code, Detail: b.Detail, Right: b.Right, Outcome: Outcome(b.Outcome), RequestID: b.RequestID}
 	if e.Outcome != NotApplied && e.Outcome != Unknown {
 		e.Outcome = NotApplied
@@ -101,11 +104,12 @@ func responseError(status int, header http.Header, b *errorBody) *Error {
 	return e
 }
 
-// errorBody is the JSON of an error response.
-type errorBody struct {
-	Detail    string `json:"detail"`
-	Code      string `json:"code"`
-	Right     string `json:"right"`
-	RequestID string `json:"request_id"`
-	Outcome   string `json:"outcome"`
+// endedEarly is the error of a call whose context has ended before anything was sent.
+func endedEarly(ctx context.Context) *Error {
+	return &Error{Detail: "the call ended before its request began", Outcome: NotApplied, Err: ctx.Err()}
+}
+
+// endedDuringRequest is the error of a call whose context has ended before its result.
+func endedDuringRequest(ctx context.Context) *Error {
+	return &Error{Detail: "the call ended during its request", Outcome: Unknown, Err: ctx.Err()}
 }

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json"
+
+	"github.com/fastqueue/fastqueue/client/internal/retry"
 )
 
 // maxResponseBytes limits the size of a response. The largest are lists of all queues.
@@ -138,7 +140,7 @@ func (c *Client) retry(ctx context.Context, r *call, body []byte) error {
 	if !r.lastTry.IsZero() && r.lastTry.Before(end) {
 		end = r.lastTry
 	}
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+	for pause := retry.FirstPause; ; pause = min(2*pause, retry.LongestPause) {
 		err := c.tryNodes(ctx, r, body)
 		if !mayGoElsewhere(ctx, r, err) || isWrongAddress(err) {
 			return err
@@ -305,4 +307,12 @@ func (c *Client) reportIgnored(response *http.Response) {
 	if json.Unmarshal([]byte(list), &fields) == nil && len(fields) > 0 {
 		c.onIgnoredFields(fields)
 	}
+}
+
+// pauseAfter is retry.Pause, for d or the time in Retry-After.
+func pauseAfter(ctx context.Context, err error, d time.Duration) bool {
+	if e, ok := errors.AsType[*Error](err); ok {
+		d = max(d, e.RetryAfter)
+	}
+	return retry.Pause(ctx, d)
 }

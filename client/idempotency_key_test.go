@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json"
+
+	"github.com/fastqueue/fastqueue/client/internal/retry"
 )
 
 // forgetful is a cluster that carries out sends and deletes, remembers keys, and loses answers:
@@ -133,7 +135,7 @@ func newForgetful(t *testing.T, script ...fate) (*forgetful, *Client) {
 	first, second := httptest.NewServer(f), httptest.NewServer(f)
 	t.Cleanup(first.Close)
 	t.Cleanup(second.Close)
-	c, err := New(Config{URLs: []string{first.URL, second.URL}, Ordered: true, Token: "token", Protocol: OnlyHTTP, RetryTimeout: 2 * firstPause})
+	c, err := New(Config{URLs: []string{first.URL, second.URL}, Ordered: true, Token: "token", Protocol: OnlyHTTP, RetryTimeout: 2 * retry.FirstPause})
 	if err != nil {
 		t.Fatal(err)
 	}

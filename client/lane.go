@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/retry"
 )
 
 const (
@@ -70,7 +72,7 @@ func (l *lanes) beginWait(ctx context.Context, wanted int64) (wait int64, end fu
 	select {
 	case l.waits <- struct{}{}:
 		return wanted, func() { <-l.waits }
-	case <-time.After(firstPause + time.Duration(l.polling.Add(1))*pollStep):
+	case <-time.After(retry.FirstPause + time.Duration(l.polling.Add(1))*pollStep):
 	case <-ctx.Done():
 	}
 	return 0, func() {}

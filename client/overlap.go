@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"slices"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/retry"
 )
 
 // A worker cannot wait for the timeout of a silent node, because its leases may expire first. It cannot tell such a node from a slow
@@ -17,44 +19,6 @@ const (
 	// extraAttempts come on top of one for each address, because a load balancer can choose a silent node again.
 	extraAttempts = 3
 )
-
-// overlap makes attempts that can be under way together.
-type overlap[T any] struct {
-	first, step time.Duration // until the second attempt, and until each later one; 0: only after a failure
-	least, most int           // attempts; the first ones also begin after a failure
-	attempt     func(i int) T
-	decides     func(T) bool
-	discard     func(T) // gets the results after the one that decides
-}
-
-// run returns the results up to the one that decides, or all of them.
-func (o overlap[T]) run() (ended []T) {
-	results, begun := make(chan T, o.most), 0
-	var next <-chan time.Time
-	begin := func(wait time.Duration) {
-		go func(i int) { results <- o.attempt(i) }(begun)
-		if begun, next = begun+1, nil; wait > 0 && begun < o.most {
-			next = time.After(wait)
-		}
-	}
-	for begin(o.first); len(ended) < begun; {
-		select {
-		case <-next:
-			begin(o.step)
-		case r := <-results:
-			if ended = append(ended, r); o.decides(r) {
-				for range begun - len(ended) {
-					go func() { o.discard(<-results) }()
-				}
-				return ended
-			}
-			if begun < o.least {
-				begin(o.step)
-			}
-		}
-	}
-	return ended
-}
 
 // leaseKey is the context key for the length of the lease that depends on a request.
 type leaseKey struct{}
@@ -81,10 +45,10 @@ func (c *Client) roundTrip(r *call, base string, request *http.Request) (*http.R
 			r.response.Body.Close()
 		}
 	}
-	ended := overlap[result]{
-		first: 2 * step, step: step, most: len(c.bases) + extraAttempts, discard: discard,
-		decides: func(r result) bool { return r.i == 0 || r.err == nil && isResultOfNode(r.response) },
-		attempt: func(i int) (r result) {
+	ended := retry.Overlap[result]{
+		First: 2 * step, Step: step, Most: len(c.bases) + extraAttempts, Discard: discard,
+		Decides: func(r result) bool { return r.i == 0 || r.err == nil && isResultOfNode(r.response) },
+		Attempt: func(i int) (r result) {
 			if r.i = i; i == 0 {
 				r.response, r.err = pool.Do(request)
 			} else {
@@ -92,7 +56,7 @@ func (c *Client) roundTrip(r *call, base string, request *http.Request) (*http.R
 			}
 			return r
 		},
-	}.run()
+	}.Run()
 	last := ended[len(ended)-1]
 	for _, failed := range ended[:len(ended)-1] {
 		discard(failed)

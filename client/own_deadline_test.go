@@ -39,7 +39,7 @@ func TestCancelledCallLeavesASilentNode(t *testing.T) {
 				}
 				c, err := New(Config{URLs: urls, APIKey: "key", Protocol: protocol, Timeout: time.Minute, Ordered: true})
 				if err == nil && hasStream {
-					_, err = c.streams.connect(t.Context())
+					_, err = c.streams.Connect(t.Context())
 				}
 				if err != nil {
 					t.Fatal(err)
@@ -68,12 +68,12 @@ func TestCancelledWaitKeepsAStreamThatResponds(t *testing.T) {
 	}
 	defer c.Close()
 	_, _ = c.Wait(ctx, "q", ByID("1"), WaitOptions{})
-	for end := time.Now().Add(10 * time.Second); c.streams.isSuspect(); time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(10 * time.Second); c.streams.IsSuspect(); time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatal("calls still avoid the stream")
 		}
 	}
-	if _, err := c.streams.connect(t.Context()); err != nil || node.streams.Load() != 1 {
+	if _, err := c.streams.Connect(t.Context()); err != nil || node.streams.Load() != 1 {
 		t.Errorf("%d streams, error %v", node.streams.Load(), err)
 	}
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/fastqueue/fastqueue/client/internal/stream"
 )
 
 // longestProxyPause limits the Retry-After of a proxy, whose maintenance page can ask for hours.
@@ -40,8 +42,8 @@ func (c *Client) decode(r *call, to *url.URL, response *http.Response, body []by
 
 // failure returns the Error for an unwanted status.
 func (c *Client) failure(to *url.URL, response *http.Response, body []byte) *Error {
-	var b errorBody
-	if json.Unmarshal(body, &b) == nil && b.isOfAPI() {
+	var b stream.Problem
+	if json.Unmarshal(body, &b) == nil && isOfAPI(&b) {
 		c.noteNode()
 		return responseError(response.StatusCode, response.Header, &b)
 	}
@@ -62,7 +64,7 @@ func (c *Client) failure(to *url.URL, response *http.Response, body []byte) *Err
 }
 
 // isOfAPI reports whether a node has written the error, or a proxy that states the outcome like one.
-func (b *errorBody) isOfAPI() bool {
+func isOfAPI(b *stream.Problem) bool {
 	outcome := Outcome(b.Outcome)
 	return b.Code != "" && (outcome == NotApplied || outcome == Unknown || b.Detail != "" && b.RequestID != "")
 }
@@ -77,7 +79,7 @@ func (c *Client) noteNode() {
 // foreignError returns the Error for a response that does not come from a node (docs/producers.md).
 func (c *Client) foreignError(response *http.Response, why string) *Error {
 	e := responseError(response.StatusCode, response.Header,
-		&errorBody{Code: CodeBadResponse, Detail: "the response does not come from FastQueue: " + why})
+		&stream.Problem{Code: CodeBadResponse, Detail: "the response does not come from FastQueue: " + why})
 	e.foreign, e.RetryAfter = true, min(e.RetryAfter, longestProxyPause)
 	e.outage = meansLater(e.Status) || c.knowsNode.Load() && !meansTooLarge(e.Status)
 	return e

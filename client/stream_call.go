@@ -3,13 +3,24 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
-	"sync"
 	"time"
+	"unicode/utf8"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/fastqueue/fastqueue/client/internal/retry"
+	"github.com/fastqueue/fastqueue/client/internal/stream"
+	"github.com/fastqueue/fastqueue/internal/rawframe"
 )
 
 // freeMoves is how often a node can close the stream during a call, before that counts as a failed attempt.
 const freeMoves = 3
+
+// renewLease is the stream's form of changeVisibility.
+const renewLease = "RenewLease"
 
 // one carries out an operation for one message: on the stream if possible, and otherwise with a request.
 func (c *Client) one(ctx context.Context, o operation, key string, e entry) EntryResult {
@@ -22,12 +33,12 @@ func (c *Client) oneWithBody(ctx context.Context, o operation, key string, e ent
 		return EntryResult{Err: errReadOnly}
 	}
 	if c.streams != nil && o.queue != "" && len(e)+len(body) <= maxBatchBytes {
-		if result, ok := c.streams.call(ctx, o, key, e, body); ok {
+		if result, ok := c.callOnStream(ctx, o, key, e, body); ok {
 			return result
 		}
 	}
 	if body != "" {
-		e = e.appendWithBody(make([]byte, 0, len(e)+len(body)*5/4), body, nil)
+		e = stream.AppendWithBody(make([]byte, 0, len(e)+len(body)*5/4), e, body, nil)
 	}
 	if o.action == renewLease {
 		o.action = changeVisibility
@@ -42,7 +53,7 @@ func (c *Client) oneWithBody(ctx context.Context, o operation, key string, e ent
 func (c *Client) unbatched(ctx context.Context, o operation, e entry) error {
 	result, ok := EntryResult{}, false
 	if c.streams != nil && len(e) <= maxBatchBytes {
-		result, ok = c.streams.call(ctx, o, "", e, "")
+		result, ok = c.callOnStream(ctx, o, "", e, "")
 	}
 	if !ok {
 		if o.action == renewLease {
@@ -53,83 +64,85 @@ func (c *Client) unbatched(ctx context.Context, o operation, e entry) error {
 	return c.warnings.report(ctx, o.queue, Ref{}, result).Err
 }
 
-// waitingCall is a request whose caller waits.
-type waitingCall struct {
-	request
-	ready chan struct{}
-}
-
-var waitingCalls = sync.Pool{New: func() any {
-	w := &waitingCall{ready: make(chan struct{}, 1)}
-	w.done = func(*request) { w.ready <- struct{}{} }
-	return w
-}}
-
-// call carries out a write on the stream. It returns false if the write has had no effect and must use HTTP.
-func (s *streams) call(ctx context.Context, o operation, key string, e entry, body string) (result EntryResult, ok bool) {
-	w := waitingCalls.Get().(*waitingCall)
-	w.operation, w.fields, w.body = o, e, body
+// callOnStream carries out a write on the stream. It returns false if the write has had no effect and must use HTTP.
+func (c *Client) callOnStream(ctx context.Context, o operation, key string, e entry, body string) (result EntryResult, ok bool) {
+	w := stream.NewCall()
+	w.Queue, w.Action, w.Fields, w.Body = o.queue, o.action, e, body
 	if key != "" {
-		w.fields, _ = e.withText("IdempotencyKey", key) // sendOperation has checked the UTF-8
+		w.Fields, _ = e.withText("IdempotencyKey", key) // sendOperation has checked the UTF-8
 	}
-	ok, err := s.retry(ctx, w)
-	s.closeWrite(&w.request)
-	if e, known := errors.AsType[*Error](err); known && w.doubt {
+	ok, err := c.retryOnStream(ctx, w)
+	c.streams.CloseWrite(&w.Request)
+	if e, known := errors.AsType[*Error](err); known && w.Doubt {
 		e.Outcome = Unknown
-	} else if !known && err != nil && w.doubt {
+	} else if !known && err != nil && w.Doubt {
 		err = &Error{Detail: err.Error(), Outcome: Unknown, Err: err}
 	}
-	result = EntryResult{MessageID: w.result.MessageID, Duplicate: w.result.Duplicate, State: w.result.State,
-		Warnings: w.result.Warnings, Err: err}
-	if err == nil && ok { // otherwise a link can still list it
-		w.request = request{done: w.done}
-		waitingCalls.Put(w)
+	result = EntryResult{MessageID: w.Result.MessageID, Duplicate: w.Result.Duplicate, State: State(w.Result.State),
+		Warnings: warningsOf(&w.Result), Err: err}
+	if err == nil && ok {
+		w.Recycle()
 	}
 	return result, ok
 }
 
-// retry makes attempts until one has a result, or until all nodes were tried and the retry timeout is over.
-func (s *streams) retry(ctx context.Context, w *waitingCall) (ok bool, err error) {
+// warningsOf returns nil for a result without warnings. Unreadable ones do not fail a write that has succeeded.
+func warningsOf(r *stream.Result) *[]Warning {
+	if r.Warnings == nil {
+		return nil
+	}
+	warnings := new([]Warning)
+	_ = json.Unmarshal(r.Warnings, warnings)
+	return warnings
+}
+
+// retryOnStream makes attempts until one has a result, or until all nodes were tried and the retry timeout is over.
+func (c *Client) retryOnStream(ctx context.Context, w *stream.Call) (ok bool, err error) {
+	s := c.streams
 	var end time.Time
-	for attempts, moves, pause := 0, 0, firstPause; ; {
-		if ok, err = s.attempt(ctx, w); !ok || err == nil {
+	for attempts, moves, pause := 0, 0, retry.FirstPause; ; {
+		if ok, err = s.Attempt(ctx, w); !ok || err == nil {
 			return ok, err
 		}
+		if w.Doubt && err == ctx.Err() {
+			return true, endedDuringRequest(ctx)
+		}
+		err = streamError(ctx, err)
 		e, known := errors.AsType[*Error](err)
-		isMove := errors.Is(err, errClosedByNode) && !isOverloaded(err) ||
-			isUnauthorized(err) && w.number != 0 && !s.c.sessions.fixed
+		isMove := errors.Is(err, stream.ErrClosedByNode) && !isOverloaded(err) ||
+			isUnauthorized(err) && w.IsOpen() && !c.sessions.fixed
 		switch {
 		case !known:
 			return true, err
-		case !w.doubt && !s.forced && (e.Code == codeSessionExpired || e.Code == CodeLimitReached):
+		case !w.Doubt && !s.Forced && (e.Code == codeSessionExpired || e.Code == CodeLimitReached):
 			return false, nil
-		case e.Code == codeOutOfOrder && !w.doubt: // no failed attempt: the node has just stored another send of this client
-			s.renumber(w)
+		case e.Code == codeOutOfOrder && !w.Doubt: // no failed attempt: the node has just stored another send of this client
+			s.Renumber(w)
 			continue
-		case (isMove || e.Code == codeSessionExpired && !w.doubt) && moves < freeMoves:
+		case (isMove || e.Code == codeSessionExpired && !w.Doubt) && moves < freeMoves:
 			moves++
-			s.renumber(w)
+			s.Renumber(w)
 			continue
-		case ctx.Err() != nil, !isUnavailable(e) && !(w.doubt && isRefusal(err) && w.err == nil):
+		case ctx.Err() != nil, !isUnavailable(e) && !(w.Doubt && isRefusal(err) && w.Err == nil):
 			return true, err
 		case end.IsZero():
-			end = time.Now().Add(s.c.retryFor)
+			end = time.Now().Add(c.retryFor)
 		}
-		if w.doubt && w.action == sendMessage && time.Until(end) > keyLife {
+		if w.Doubt && w.Action == sendMessage && time.Until(end) > keyLife {
 			end = time.Now().Add(keyLife) // as over HTTP
 		}
-		s.renumber(w)
-		if attempts++; attempts < len(s.c.bases) && e.Asked == 0 && !isOverloaded(err) {
+		s.Renumber(w)
+		if attempts++; attempts < len(c.bases) && e.Asked == 0 && !isOverloaded(err) {
 			continue
 		}
-		again, early := s.pause(ctx, &w.request, err, pause, end)
+		again, early := s.Pause(ctx, &w.Request, max(pause, e.RetryAfter), end)
 		if early { // attempts stays, or calls could end each other's pauses without end
 			continue
 		}
 		if !again {
 			return true, err
 		}
-		attempts, pause = 0, min(2*pause, longestPause)
+		attempts, pause = 0, min(2*pause, retry.LongestPause)
 	}
 }
 
@@ -142,113 +155,42 @@ const (
 	codeWebSocketRequired = "websocket_required" // a proxy has removed the header Upgrade
 )
 
-// renumber lets the next attempt be a new write, unless an earlier one may have had an effect. The session may have stored its error.
-func (s *streams) renumber(w *waitingCall) {
-	if !w.doubt {
-		s.closeWrite(&w.request)
+// cutBody takes a large body out of a message, so that it stays unescaped until the connection is known.
+// It returns "" for others. The entry of the message then has an empty one in its place.
+func cutBody(m *Message) (body string) {
+	if len(m.Body) >= rawframe.MinBodyBytes && utf8.ValidString(m.Body) {
+		body, m.Body = m.Body, ""
 	}
+	return body
 }
 
-// closeWrite records that a write will not be repeated.
-func (s *streams) closeWrite(r *request) {
-	if r.number != 0 {
-		s.mu.Lock()
-		s.closeNumber(r.number)
-		s.stopAwaiting(r)
-		r.number = 0
-		s.mu.Unlock()
+// peekOnStream waits for a message on the stream. It returns false if the wait must use HTTP.
+func (c *Client) peekOnStream(ctx context.Context, queue string, in peekRequest) (messages []Peeked, ok bool, err error) {
+	s := c.streams
+	text, err := json.Marshal(in)
+	if err != nil {
+		return nil, true, fmt.Errorf("request: %w", err)
 	}
-}
-
-// attempt sends a write once and waits for its result. It returns false if there is no stream and HTTP will do.
-func (s *streams) attempt(ctx context.Context, w *waitingCall) (bool, error) {
-	if ctx.Err() != nil {
-		return true, endedEarly(ctx)
-	}
-	w.err = nil
-	l, full := s.submit(&w.request)
-	for l == nil {
-		switch {
-		case !w.doubt && !s.forced:
-			return false, nil
-		case full && !sleep(ctx, firstPause):
-			return true, endedEarly(ctx)
-		}
-		current, err := s.connect(ctx)
-		switch {
-		case err != nil:
-		case w.canUse(current):
-			l, full = s.submit(&w.request)
-		default:
-			l, err = s.repeatAsBefore(ctx, &w.request)
-		}
-		if err != nil {
-			return true, err
-		}
-		if l == nil && !full {
-			return true, &Error{Detail: "the stream has ended before its first operation", Outcome: NotApplied, Err: errClosedByNode}
-		}
-	}
-	select {
-	case <-w.ready:
-	case <-ctx.Done():
-		if s.abandon(l, &w.request) {
-			if w.doubt {
-				return true, &Error{Detail: "the call ended during its request", Outcome: Unknown, Err: ctx.Err()}
+	retries, cancel := context.WithTimeout(ctx, c.retryFor)
+	defer cancel()
+	for moves := 0; moves < freeMoves && s.MayConnect() && !s.IsSuspect(); {
+		var l *stream.Link
+		if l, err = s.Connect(ctx); err != nil {
+			err = streamError(ctx, err)
+			if e, known := errors.AsType[*Error](err); s.Forced && known && isUnavailable(e) && pauseAfter(retries, err, retry.LongestPause/2) {
+				continue
 			}
-			return true, endedEarly(ctx)
+			break
 		}
-		<-w.ready
-	}
-	if w.err == nil {
-		return true, nil
-	}
-	if w.err.Status == http.StatusUnauthorized { // the node is closing the stream
-		s.mu.Lock()
-		l.retire()
-		s.mu.Unlock()
-	}
-	return true, w.err
-}
-
-// submit queues a write and returns its link. It returns nil without a connection that the write can use, or if too many numbers are open.
-func (s *streams) submit(r *request) (l *link, full bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.link != nil && time.Since(s.link.heard) > staleLink {
-		s.link.retire()
-	}
-	switch {
-	case s.link == nil:
-		if !s.forced && !r.doubt { // otherwise the call connects by itself
-			s.connectSoon()
+		moves++
+		var found jsontext.Value
+		if found, err = l.Peek(ctx, queue, text[1:len(text)-1], in.Wait); found != nil {
+			err = json.Unmarshal(found, &messages)
 		}
-		return nil, false
-	case !r.canUse(s.link), r.avoids(s.link):
-		return nil, false
-	case r.number == 0 && len(s.closed) >= maxOpenNumbers:
-		return nil, true
-	case r.number == 0:
-		r.number = s.nextNumber(true)
+		err = streamError(ctx, err)
+		if e, known := errors.AsType[*Error](err); !known || ctx.Err() != nil || e.Status != http.StatusUnauthorized && (!isUnavailable(e) || isOverloaded(err)) {
+			return messages, true, err
+		}
 	}
-	r.as, r.orphan = s.link.as, r.orphan || r.changesCaller(s.link)
-	s.link.add(r)
-	s.stopAwaiting(r)
-	return s.link, false
-}
-
-// abandon ends a write before its result. It returns false if the result has come.
-func (s *streams) abandon(l *link, r *request) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if l.pending[r.number] != r {
-		return false
-	}
-	delete(l.pending, r.number)
-	if r.sent {
-		r.doubt = true
-		l.suspect()
-	}
-	l.signal() // it may be retired
-	return true
+	return nil, s.Forced, err
 }

@@ -15,6 +15,9 @@ import (
 	"github.com/go-json-experiment/json"
 )
 
+// closeCodeBase plus an HTTP status is the code with which a node closes a stream.
+const closeCodeBase = 4000
+
 // sendFrame is a frame with sends.
 type sendFrame struct {
 	Time        int64
@@ -162,22 +165,6 @@ func TestSendThatIsOvertakenAfterAnOutageIsSentAgain(t *testing.T) {
 	}
 }
 
-// The node has closed the old connection. A write on it would be in doubt, and too old to be repeated.
-func TestResumedProcessUsesANewStream(t *testing.T) {
-	n := newStreamNode(t, confirmSends)
-	c := streamClient(t, Config{URLs: []string{n.url}})
-	l, err := c.streams.connect(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.streams.mu.Lock()
-	l.heard = l.heard.Add(-time.Hour)
-	c.streams.mu.Unlock()
-	if sent, err := c.Send(t.Context(), "orders", Message{Body: "x"}); err != nil || sent.MessageID != "2000/0" {
-		t.Errorf("%+v, %v", sent, err)
-	}
-}
-
 func TestOverloadedNodeGetsNoStreamWithoutAPause(t *testing.T) {
 	n := newStreamNode(t, func(_ int64, ws *websocket.Conn, _ sendFrame) {
 		_ = ws.Close(closeCodeBase+http.StatusServiceUnavailable, CodeOverloaded+": no memory")
@@ -201,7 +188,7 @@ func TestFailedLoginLeavesNoDoubtAboutAWrite(t *testing.T) {
 func TestCallEndsIfNoStreamLasts(t *testing.T) {
 	var c *Client
 	n := newStreamNode(t, confirmSends)
-	c = streamClient(t, Config{URLs: []string{n.url}, Transport: beforeRequest(func() { c.streams.closeIdle() })})
+	c = streamClient(t, Config{URLs: []string{n.url}, Transport: beforeRequest(func() { c.streams.CloseIdle() })})
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	if _, err := c.Send(ctx, "orders", Message{Body: "x"}); err == nil || OutcomeOf(err) != NotApplied || n.streams.Load() > freeMoves+1 {

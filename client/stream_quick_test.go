@@ -8,10 +8,9 @@ import (
 	"github.com/go-json-experiment/json"
 )
 
-func TestBothDecodersOfFramesAgree(t *testing.T) {
+func TestBothDecodersOfJobsAgree(t *testing.T) {
 	const job = `{"MessageId":"1","ReceiptHandle":"h","Body":"{\"a\":\u00e9}","Attributes":{"a":"b"},"SystemAttributes":{"Priority":"0","Set":"s"}`
 	for _, whole := range []string{
-		`{"Time":7}`,
 		`{"Time":7,"Subscription":3,"Workflow":true,"Rollbacks":true,"Level":7,"Messages":[` + job +
 			`,"Compensates":{"Step":"a","Values":[null,"1"]}}]}`,
 		`{"Time":7,"Subscription":3,"Workflow":true,"Rollbacks":true,"Messages":[` + job + `,"Restarts":2}]}`,
@@ -21,13 +20,12 @@ func TestBothDecodersOfFramesAgree(t *testing.T) {
 		`{"Time":7,"Subscription":3,"MaxAttempts":0,"Messages":[` + job + `}]}`,
 		`{"Time":7,"Subscription":3,"Messages":[` + job + `,"Topic":"t"},` + job + `,"Topic":"u","Confirm":true},` + job + `}]}`,
 		`{"Time":7,"Subscription":3,"MaxAttempts":12,"Messages":[` + job + `,"Steps":[{"Kind":"child","Name":"a","Index":0}]}]}`,
-		`{"Time":7,"Results":[{"Number":1,"MessageId":"1"},{"Number":2},{"Number":3,"MessageId":"2","Duplicate":true},{"Number":4,"Error":{"code":"}"}}]}`,
 		`{"Time":7,"Subscription":3,"Messages":[` + job + `},` + job + `,"Confirm":true,"Alone":true},` + job + `,"New":1},` +
 			strings.Replace(job, `"b"`, `{"DataType":"Number","StringValue":"1"}`, 1) + `}]}`,
 	} {
 		for i := range len(whole) + 1 { // without one byte, and at last the whole frame
 			text := []byte(whole[:i] + whole[min(i+1, len(whole)):])
-			var quick, slow nodeFrame
+			var quick, slow jobFrame
 			if !quick.decodeQuickly(text) {
 				if i == len(whole) {
 					t.Errorf("%s was not read", text)

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/retry"
 )
 
 // waitOutage is how long a wait goes on while no node can respond, once one has.
@@ -62,7 +64,7 @@ func await[T any](ctx context.Context, onProgress func(T), look func(wait int64)
 	var last T
 	var responded bool
 	var failing time.Time // since when no node has responded
-	for wait, pause := int64(1), firstPause; ; {
+	for wait, pause := int64(1), retry.FirstPause; ; {
 		began := time.Now()
 		value, isOver, err := look(wait)
 		switch {
@@ -71,12 +73,12 @@ func await[T any](ctx context.Context, onProgress func(T), look func(wait int64)
 		case ctx.Err() != nil:
 			return last, ctx.Err()
 		case err == nil:
-			if last, responded, failing, pause = value, true, (time.Time{}), firstPause; onProgress != nil {
+			if last, responded, failing, pause = value, true, (time.Time{}), retry.FirstPause; onProgress != nil {
 				onProgress(value)
 			} else {
 				wait = seconds(longestWait)
 			}
-			sleep(ctx, firstPause-time.Since(began)) // a node that is stopping responds at once
+			retry.Sleep(ctx, retry.FirstPause-time.Since(began)) // a node that is stopping responds at once
 			continue
 		case failing.IsZero():
 			failing = time.Now()
@@ -92,14 +94,14 @@ func await[T any](ctx context.Context, onProgress func(T), look func(wait int64)
 			<-ctx.Done() // its deadline is too close for another look
 			return last, ctx.Err()
 		}
-		pause = min(2*pause, longestPause)
+		pause = min(2*pause, retry.LongestPause)
 	}
 }
 
 // peekWaiting waits once for a message: on the stream if possible, and otherwise with a request.
 func (c *Client) peekWaiting(ctx context.Context, queue string, in peekRequest) (Peeked, error) {
 	if c.streams != nil && queue != "" {
-		if messages, ok, err := c.streams.peek(ctx, queue, in); ok {
+		if messages, ok, err := c.peekOnStream(ctx, queue, in); ok {
 			return onlyMessage(messages, err)
 		}
 	}

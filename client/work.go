@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fastqueue/fastqueue/client/internal/retry"
+	"github.com/fastqueue/fastqueue/client/internal/stream"
 	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
@@ -117,12 +119,12 @@ type worker struct {
 	received int         // messages so far
 	blocked  int         // jobs in running that wait for room for their follow-up messages
 	waiting  []*job
-	running  []*job        // one for each slot in use
-	held     int           // messages that are not yet deleted, returned or lost
-	starting bool          // a goroutine is about to take the next job
-	left     int           // messages until the limit of the worker
-	jobTime  time.Duration // moving average; 0: unknown
-	source   *subscription // nil: none
+	running  []*job               // one for each slot in use
+	held     int                  // messages that are not yet deleted, returned or lost
+	starting bool                 // a goroutine is about to take the next job
+	left     int                  // messages until the limit of the worker
+	jobTime  time.Duration        // moving average; 0: unknown
+	source   *stream.Subscription // nil: none
 
 	throttled bool // Throttle has taken slots since the latest check
 	pausing   int  // requests for a pause that the node has not answered
@@ -199,10 +201,10 @@ func (w *worker) work(ctx context.Context, onFailure func()) error {
 		}
 		defer time.AfterFunc(w.o.DrainTime, endRetries).Stop()
 		for again := true; again; again = w.retries.Err() == nil && w.runsJobs() { // a last delete has found a full queue
-			for w.runsJobs() && sleep(w.retries, watchStep) {
+			for w.runsJobs() && retry.Sleep(w.retries, watchStep) {
 			}
 			w.drain()
-			sleep(w.requests, w.c.timeout)
+			retry.Sleep(w.requests, w.c.timeout)
 		}
 		endRequests()
 	})

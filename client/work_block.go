@@ -1,5 +1,7 @@
 package client
 
+import "github.com/fastqueue/fastqueue/client/internal/retry"
+
 // block lets other queues run their jobs in place of one that waits for room. It keeps a slot of its own queue.
 func (w *worker) block(j *job) {
 	process.leave(j)
@@ -36,7 +38,7 @@ func (w *worker) blockStep(j *job) (resume func()) {
 			defer w.pool.resuming.Unlock()
 		}
 		w.countBlockedSave(j, -1)
-		for w.isPoolOverfull() && sleep(j.ctx, watchStep) {
+		for w.isPoolOverfull() && retry.Sleep(j.ctx, watchStep) {
 		}
 	}
 }

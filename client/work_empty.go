@@ -3,6 +3,8 @@ package client
 import (
 	"fmt"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/retry"
 )
 
 // longestEmptyPause limits the time between two looks at the queues of a worker with UntilEmpty.
@@ -21,7 +23,7 @@ func stopWhenEmpty(workers []*worker) (wait func()) {
 	}
 	go func() {
 		defer close(ended)
-		for pause := watchStep; sleep(first.receiving, pause); {
+		for pause := watchStep; retry.Sleep(first.receiving, pause); {
 			first.mu.Lock()
 			received, isIdle := activity(workers)
 			first.mu.Unlock()
@@ -81,7 +83,7 @@ func (w *worker) isQueueEmpty() (isEmpty, isKnown bool) {
 // stopWithoutJobs ends a worker with a Limit when it has asked for a job in vain.
 func (w *worker) stopWithoutJobs() {
 	var waited time.Duration // It grows in steps, so a stall of the cluster does not count.
-	for before := 0; sleep(w.receiving, watchStep); {
+	for before := 0; retry.Sleep(w.receiving, watchStep); {
 		w.mu.Lock()
 		received, isAsking := w.received, w.held == 0 && w.source != nil && w.slots() > 0
 		w.mu.Unlock()
@@ -94,7 +96,7 @@ func (w *worker) stopWithoutJobs() {
 		}
 		if isEmpty, isKnown := w.isQueueEmpty(); !isKnown {
 			waited = w.o.Wait
-			sleep(w.receiving, longestEmptyPause)
+			retry.Sleep(w.receiving, longestEmptyPause)
 		} else if isEmpty || waited > w.o.Wait+heldBackTime {
 			stopUnlessActive([]*worker{w}, received)
 		}

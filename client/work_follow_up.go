@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/retry"
 )
 
 // waitLogPause is the time between two reports of a job that waits for room.
@@ -177,14 +179,14 @@ func (w *worker) awaitRoom(ctx context.Context, j *job, e *ending, full error) e
 	}
 	var renewed time.Time
 	longest := min(longestReceivePause, w.o.VisibilityTimeout/5)
-	for pause, doubt := firstPause, false; ; pause = min(2*pause, longest) {
+	for pause, doubt := retry.FirstPause, false; ; pause = min(2*pause, longest) {
 		if asked := time.Now(); asked.Sub(renewed) >= w.o.VisibilityTimeout/4 && w.renew(ctx, j, 0) == nil {
 			renewed = asked
 		}
 		if left := lateTargetTime - time.Since(e.rejected); left > 0 {
 			pause = min(pause, left)
 		}
-		if !sleep(ctx, pause) {
+		if !retry.Sleep(ctx, pause) {
 			return ErrDrained
 		}
 		switch err := w.deleteTraced(j, e); {

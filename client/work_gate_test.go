@@ -8,11 +8,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/retry"
 )
 
 // pushAlone offers a lone job until it has run for a second, as a node and a worker with the default lease do.
 func pushAlone(ctx context.Context, g *gate, w *worker, id string, pushes *atomic.Int64, run func()) {
-	for pause := time.Minute; sleep(ctx, pause); {
+	for pause := time.Minute; retry.Sleep(ctx, pause); {
 		if pause = time.Second; !g.wantsJobs(w) {
 			continue
 		}
@@ -54,10 +56,10 @@ func TestLoneJobsLeaveNineTenthsOfTheTime(t *testing.T) {
 			for slot := range time.Duration(3) {
 				all.Go(func() {
 					w := &worker{mu: new(sync.Mutex)}
-					for sleep(ctx, slot*c.jobTime/3); sleep(ctx, watchStep); {
+					for retry.Sleep(ctx, slot*c.jobTime/3); retry.Sleep(ctx, watchStep); {
 						if j := (&job{arrived: time.Now()}); g.enter(w, j) {
 							running.Add(1)
-							sleep(ctx, c.jobTime+slot*watchStep)
+							retry.Sleep(ctx, c.jobTime+slot*watchStep)
 							running.Add(-1)
 							g.leave(j)
 						}
@@ -76,7 +78,7 @@ func TestLoneJobsLeaveNineTenthsOfTheTime(t *testing.T) {
 					})
 				})
 			}
-			for began, closed := time.Now(), time.Duration(0); int(ran.Load()) < c.lone && sleep(ctx, watchStep); {
+			for began, closed := time.Now(), time.Duration(0); int(ran.Load()) < c.lone && retry.Sleep(ctx, watchStep); {
 				if g.check(time.Now()) {
 					closed += watchStep
 				}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client/internal/batchcall"
+	"github.com/fastqueue/fastqueue/client/internal/retry"
+	"github.com/fastqueue/fastqueue/client/internal/stream"
 )
 
 // job is a message that a worker holds. The mutex of the worker guards the fields after made.
@@ -51,7 +53,7 @@ const signalDelay = 300 * time.Millisecond
 var errNotBegun = errors.New("the job has waited too long")
 
 // add takes received messages whose leases have begun at a time or later.
-func (w *worker) add(u *subscription, messages []pushedJob, leased time.Time) {
+func (w *worker) add(got *int, messages []pushedJob, leased time.Time) {
 	now := time.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -76,7 +78,7 @@ func (w *worker) add(u *subscription, messages []pushedJob, leased time.Time) {
 	w.held += len(messages)
 	w.left -= len(messages)
 	w.received += len(messages)
-	u.got += len(messages)
+	*got += len(messages)
 	if w.pool != nil {
 		w.pool.delivered(w, len(messages))
 	}
@@ -213,7 +215,7 @@ func (w *worker) begin(j *job) (begins, isLeased bool) {
 
 // isHalfOver reports whether a lease is too old for its job to begin. The caller holds the mutex.
 func (w *worker) isHalfOver(j *job, now time.Time) bool {
-	return elapsed(j.leased, now) > w.o.VisibilityTimeout/2
+	return stream.Elapsed(j.leased, now) > w.o.VisibilityTimeout/2
 }
 
 // verify renews the lease of a job that has waited for its batch, and may have been cancelled meanwhile. If the renewal is late, too,
@@ -359,7 +361,7 @@ func (w *worker) isSharedStop(err error) bool {
 		return false
 	}
 	if code := child.ExitCode(); code == -1 || code > 128 { // a signal, which this process may not have noticed yet
-		sleep(w.receiving, signalDelay)
+		retry.Sleep(w.receiving, signalDelay)
 	}
 	if w.receiving.Err() == nil {
 		return false

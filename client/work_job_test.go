@@ -15,6 +15,8 @@ import (
 	"testing/synctest"
 	"time"
 	"weak"
+
+	"github.com/fastqueue/fastqueue/client/internal/retry"
 )
 
 func fakeClient(t *testing.T, q http.Handler) *Client {
@@ -115,7 +117,7 @@ func TestSlowOnErrorDoesNotProlongAJobWithoutALease(t *testing.T) {
 		}
 		o := WorkerOptions{Limit: 1, OnError: func(error) { time.Sleep(time.Minute) }}
 		err := fakeClient(t, q).Work(t.Context(), "q", o, func(ctx context.Context, _ Delivery) error {
-			if sleep(ctx, DefaultVisibility) {
+			if retry.Sleep(ctx, DefaultVisibility) {
 				t.Error("the job was not told")
 			}
 			return ctx.Err()

@@ -7,6 +7,9 @@ import (
 	"net/http"
 	"slices"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/retry"
+	"github.com/fastqueue/fastqueue/client/internal/stream"
 )
 
 const (
@@ -100,7 +103,7 @@ func (w *worker) returnWaitingIf(matches func(*job) bool) {
 		j.over = matches(j)
 		if j.over {
 			go w.returnUnused(j)
-			w.source.creditChanged()
+			w.source.CreditChanged()
 		}
 		return j.over
 	})
@@ -233,7 +236,7 @@ func (w *worker) heartbeat(now time.Time, isDue bool) bool {
 		for i, j := range some {
 			handles[i] = j.ReceiptHandle
 		}
-		u.heartbeat(handles, func(lost []int, err *Error) { w.heard(some, lost, err) })
+		u.Heartbeat(handles, func(lost []int, err *stream.Error) { w.heard(some, lost, err) })
 		jobs = jobs[len(some):]
 	}
 	return true
@@ -243,10 +246,10 @@ func (w *worker) heartbeat(now time.Time, isDue bool) bool {
 type heartbeatError struct{ error }
 
 // heard handles the result of a heartbeat.
-func (w *worker) heard(jobs []*job, lost []int, err *Error) {
+func (w *worker) heard(jobs []*job, lost []int, err *stream.Error) {
 	isFinal := err != nil && (err.Code == CodeForbidden || err.Code == CodeQueueNotFound)
 	if isFinal {
-		w.stop(heartbeatError{err})
+		w.stop(heartbeatError{streamError(w.values, err)})
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -254,7 +257,7 @@ func (w *worker) heard(jobs []*job, lost []int, err *Error) {
 		w.held++ // Work waits for OnError
 		go func() {
 			defer w.settled()
-			w.o.OnError(fmt.Errorf("heartbeat for %s, will connect again: %w", w.queue, err))
+			w.o.OnError(fmt.Errorf("heartbeat for %s, will connect again: %w", w.queue, streamError(w.values, err)))
 		}()
 	}
 	for _, i := range lost {
@@ -264,7 +267,7 @@ func (w *worker) heard(jobs []*job, lost []int, err *Error) {
 	}
 	for _, j := range jobs {
 		if isFinal && err.Code == CodeQueueNotFound {
-			w.lose(j, err)
+			w.lose(j, streamError(w.values, err))
 		}
 	}
 }
@@ -298,6 +301,6 @@ func (w *worker) drain() {
 		}
 		anyLeft = slices.ContainsFunc(w.running, func(j *job) bool { return !j.over })
 		w.mu.Unlock()
-		anyLeft = anyLeft && sleep(w.requests, watchStep)
+		anyLeft = anyLeft && retry.Sleep(w.requests, watchStep)
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/retry"
 )
 
 // progressQueue is a fakeQueue that records the progress of renewals, and can reject it.
@@ -59,7 +61,7 @@ func reportOften(ctx context.Context, d Delivery) error {
 		}
 		time.Sleep(time.Millisecond)
 	}
-	sleep(ctx, 10*time.Second)
+	retry.Sleep(ctx, 10*time.Second)
 	return context.Cause(ctx)
 }
 

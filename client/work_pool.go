@@ -228,7 +228,7 @@ func (p *pool) makeOffer(w *worker, now time.Time) {
 	}
 	if total := w.received + o.slots; total != o.told {
 		o.told = total
-		w.source.creditChanged()
+		w.source.CreditChanged()
 	}
 }
 

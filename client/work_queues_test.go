@@ -166,6 +166,9 @@ func middlewareRunsAJobAgain(s *scene) {
 }
 
 func processIsListedOnce(s *scene) {
+	if strings.HasSuffix(s.q, "-http") {
+		return // the other variant counts the slots of this process at the same time
+	}
 	var t tally
 	ctx, stop := context.WithCancel(s.ctx)
 	handlers, ended := s.handlers(client.QueueSettings{}, t.job, 0, 0), make(chan error)

@@ -17,7 +17,7 @@ func TestRestEnds(t *testing.T) {
 		want           time.Duration
 	}{
 		{"at the second of the heartbeat", nothing, nothing, idleHeartbeat},
-		{"with a delivery", nothing, func(w *worker) { w.add(&subscription{}, nil, time.Now()) }, time.Second},
+		{"with a delivery", nothing, func(w *worker) { w.add(new(int), nil, time.Now()) }, time.Second},
 		{"with another worker's lone job", nothing, lone, time.Second},
 		{"at once beside a lone job", lone, nothing, 0},
 		{"at once with a job", func(w *worker) { w.held++ }, nothing, 0},

@@ -4,20 +4,23 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/retry"
+	"github.com/fastqueue/fastqueue/client/internal/stream"
 )
 
 // deleteSoon deletes the message of a job that succeeded, and does not wait. On the stream, this needs no goroutine.
 func (w *worker) deleteSoon(j *job, result string) {
 	if s := w.c.streams; s != nil && j.unreadSignals() == nil {
 		fields, _ := deleteEntry(j.ReceiptHandle, result) // both are UTF-8
-		l, _ := s.submit(&request{operation: operation{queue: w.queue, action: deleteMessage}, fields: fields, done: func(r *request) {
-			s.closeWrite(r)
+		l, _ := s.Submit(&stream.Request{Queue: w.queue, Action: deleteMessage, Fields: fields, Done: func(r *stream.Request) {
+			s.CloseWrite(r)
 			switch {
-			case r.err != nil:
-				go w.finish(j, result, nil, r.doubt)
-			case r.result.Warnings != nil:
+			case r.Err != nil:
+				go w.finish(j, result, nil, r.Doubt)
+			case r.Result.Warnings != nil:
 				go func() { // a logger can block
-					w.reportWarnings(j.MessageID, *r.result.Warnings...)
+					w.reportWarnings(j.MessageID, *warningsOf(&r.Result)...)
 					w.settled()
 				}()
 			default:
@@ -82,7 +85,7 @@ func (w *worker) returnUnused(j *job) {
 	w.requestReturn(j, j.notBegun(nil), nil)
 	w.mu.Lock()
 	w.left++
-	w.source.creditChanged()
+	w.source.CreditChanged()
 	w.mu.Unlock()
 	w.settled()
 }
@@ -108,7 +111,7 @@ func (w *worker) requestReturn(j *job, o ReturnOptions, more entry) {
 // error, which OnError has got. With doubt, an earlier attempt may have been applied.
 func (w *worker) retry(what string, doubt bool, request func() error) error {
 	finished := time.Now()
-	for pause := firstPause; ; pause = min(2*pause, longestReceivePause) {
+	for pause := retry.FirstPause; ; pause = min(2*pause, longestReceivePause) {
 		err := request()
 		if isDeleted(err, doubt) {
 			return nil

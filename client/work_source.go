@@ -7,6 +7,9 @@ import (
 	"net/http"
 	"slices"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/retry"
+	"github.com/fastqueue/fastqueue/client/internal/stream"
 )
 
 const (
@@ -24,24 +27,25 @@ func (w *worker) receive(ctx context.Context) error {
 	case w.c.mustNotWrite(ctx):
 		return errReadOnly
 	}
-	w.c.jobs.watchLeases(w.o.VisibilityTimeout)
-	s := w.c.jobs.join()
-	defer s.leave()
-	s.watchLeases(w.o.VisibilityTimeout)
-	for pause, hasConnected := firstPause, false; ; {
+	w.c.jobs.ReactWithin(w.o.VisibilityTimeout / stepsPerLease)
+	s := w.c.jobs.Join()
+	defer s.Leave()
+	s.ReactWithin(w.o.VisibilityTimeout / stepsPerLease)
+	for pause, hasConnected := retry.FirstPause, false; ; {
 		began := time.Now()
-		l, err := s.connect(ctx)
+		l, err := s.Connect(ctx)
 		if err == nil {
 			hasConnected = true
 			err = w.subscribe(ctx, l)
 		}
+		err = streamError(ctx, err)
 		if failed, ok := errors.AsType[heartbeatError](context.Cause(ctx)); ok {
 			err = failed.error
 		} else if ctx.Err() != nil {
 			return nil
 		}
 		if err == nil || time.Since(began) > longestReceivePause {
-			pause = firstPause
+			pause = retry.FirstPause
 		}
 		isProxyBroken := hasConnected && hasCode(err, codeWebSocketRequired)
 		switch {
@@ -58,8 +62,21 @@ func (w *worker) receive(ctx context.Context) error {
 }
 
 // subscribe gets jobs from the stream, until ctx or the subscription ends.
-func (w *worker) subscribe(ctx context.Context, l *link) error {
-	u := &subscription{deliver: w.deliver, credit: w.credit}
+func (w *worker) subscribe(ctx context.Context, l *stream.Link) error {
+	u := &stream.Subscription{}
+	var frame jobFrame
+	got := 0 // The mutex of the worker guards this count of jobs.
+	u.Credit = func() (int, int) { return w.credit(&got) }
+	u.Deliver = func(jobs stream.Jobs, leased time.Time) error {
+		if err := frame.decode(jobs); err != nil {
+			return err
+		}
+		defer clear(frame.Messages)
+		if w.add(&got, frame.Messages, leased); time.Since(leased) > w.o.VisibilityTimeout/2 {
+			u.Unsubscribe() // the jobs return, and the next subscription corrects the clock of the link if it is wrong
+		}
+		return nil
+	}
 	fields, err := newEntry("Worker", w.name)
 	if err != nil {
 		return err
@@ -70,58 +87,51 @@ func (w *worker) subscribe(ctx context.Context, l *link) error {
 		fields, _ = fields.withText("Pool", w.pool.name) // a number
 		fields = fields.withNumber("PoolSlots", int64(min(w.pool.size, maxSlots)))
 	}
-	if !l.subscribe(u, w.queue, fields) {
+	if !l.Subscribe(u, w.queue, fields) {
 		return nil
 	}
 	w.setSource(u)
 	defer w.setSource(nil)
-	u.creditChanged() // a job may have ended before setSource
+	u.CreditChanged() // a job may have ended before setSource
 	began := time.Now()
 	select {
-	case failed := <-u.ended:
+	case failed := <-u.Ended:
 		if failed == nil {
 			return nil
 		}
 		if failed.Status == http.StatusUnauthorized || failed.Code == codeMove {
-			u.forget()
-			sleep(ctx, firstPause-time.Since(began)) // the next attempt to connect renews the token, or has the final error
+			u.Forget()
+			retry.Sleep(ctx, retry.FirstPause-time.Since(began)) // the next attempt to connect renews the token, or has the final error
 			return nil
 		}
 		return failed
 	case <-ctx.Done():
 	}
-	u.unsubscribe()
+	u.Unsubscribe()
 	timer := time.NewTimer(unsubscribeTime)
 	defer timer.Stop()
 	select {
-	case <-u.ended:
+	case <-u.Ended:
 	case <-timer.C:
-		u.forget()
+		u.Forget()
 	}
 	return nil
-}
-
-// deliver takes the jobs of a subscription.
-func (w *worker) deliver(u *subscription, messages []pushedJob, leased time.Time) {
-	if w.add(u, messages, leased); time.Since(leased) > w.o.VisibilityTimeout/2 {
-		u.unsubscribe() // the jobs return, and the next subscription corrects the clock of the link if it is wrong
-	}
 }
 
 // maxSlots is the largest number that a subscription can announce.
 const maxSlots = 100_000
 
-func (w *worker) setSource(u *subscription) {
+func (w *worker) setSource(u *stream.Subscription) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.source = u
 }
 
 // credit returns how many jobs a subscription may push in all for the free slots, and how many more the worker can begin soon.
-func (w *worker) credit(u *subscription) (credit, ahead int) {
+func (w *worker) credit(got *int) (credit, ahead int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return u.got + min(w.need(), w.left), w.ahead()
+	return *got + min(w.need(), w.left), w.ahead()
 }
 
 // need returns how many jobs to ask a node for, without those ahead. The caller holds the mutex.
@@ -161,5 +171,5 @@ func (w *worker) wake() {
 	if w.pool != nil {
 		w.pool.plan()
 	}
-	w.source.creditChanged()
+	w.source.CreditChanged()
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strconv"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/retry"
 )
 
 // facts implements stepHost.
@@ -156,14 +158,14 @@ func (j *job) store(verb, step string, renew func(operation) error) error {
 func (j *job) saveWhenRoom(step string, renew func(operation) error) (asked time.Time, err error) {
 	w := j.worker
 	var reported time.Time
-	for pause := firstPause; ; pause = min(2*pause, longestReceivePause) {
+	for pause := retry.FirstPause; ; pause = min(2*pause, longestReceivePause) {
 		asked = time.Now()
 		err = renew(operation{w.queue, renewLease, true})
 		if lacksRoom(err) && time.Since(reported) >= waitLogPause {
 			reported = time.Now()
 			w.o.OnError(fmt.Errorf("job of message %s keeps its lease, and is waiting for room for its step %q: %w", j.MessageID, step, err))
 		}
-		if !lacksRoom(err) || !sleep(j.ctx, pause) {
+		if !lacksRoom(err) || !retry.Sleep(j.ctx, pause) {
 			return asked, err
 		}
 	}

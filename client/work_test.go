@@ -18,13 +18,16 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json"
+
+	"github.com/fastqueue/fastqueue/client/internal/retry"
+	"github.com/fastqueue/fastqueue/client/internal/stream"
 )
 
 // handlerTransport answers requests without a network, so that virtual time passes while they wait.
 type handlerTransport struct{ http.Handler }
 
 func (h handlerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	if r.URL.Path == "/v1/stream" {
+	if q, _ := h.Handler.(*fakeQueue); r.URL.Path == "/v1/stream" && (q == nil || !q.isRevoked.Load()) {
 		return openFakeStream(h.Handler, r)
 	}
 	w := httptest.NewRecorder()
@@ -56,6 +59,8 @@ type fakeQueue struct {
 	fifo     bool
 	fail     func(action string) (status int, body string)
 	slow     time.Duration // of each request
+
+	isRevoked atomic.Bool // it has answered 401, and opens no more streams
 }
 
 func (q *fakeQueue) add(ids ...string) {
@@ -101,6 +106,10 @@ func (q *fakeQueue) did(action string) (n int) {
 }
 
 func (q *fakeQueue) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if q.isRevoked.Load() {
+		says(http.StatusUnauthorized, `{"code":"unauthenticated","outcome":"not_applied"}`)(w, r)
+		return
+	}
 	if r.Method == http.MethodGet {
 		fmt.Fprintf(w, `{"name":"q","ready":%d,"leased":%d}`, q.readyNow(), len(q.leasedNow()))
 		return
@@ -126,6 +135,7 @@ func (q *fakeQueue) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	q.mu.Unlock()
 	if status != 0 {
+		q.isRevoked.Store(status == http.StatusUnauthorized)
 		w.WriteHeader(status)
 		_, _ = io.WriteString(w, text) // the recorder does not fail
 		return
@@ -147,7 +157,7 @@ func (q *fakeQueue) act(ctx context.Context, in *message) (any, int) {
 		return q.receive(ctx, in), http.StatusOK
 	case deleteMessage, changeVisibility, returnMessage:
 		if !q.change(in.Action, &single) {
-			return errorBody{Code: CodeReceiptSuperseded, Outcome: string(NotApplied)}, http.StatusNotFound
+			return stream.Problem{Code: CodeReceiptSuperseded, Outcome: string(NotApplied)}, http.StatusNotFound
 		}
 		q.mu.Lock()
 		defer q.mu.Unlock()
@@ -241,7 +251,7 @@ func (q *fakeQueue) receive(ctx context.Context, in *message) any {
 				SystemAttributes: map[string]string{"ApproximateReceiveCount": strconv.Itoa(m.count), "MessageGroupId": m.group}})
 		}
 		q.mu.Unlock()
-		if len(out.Messages) > 0 || !time.Now().Before(end) || !sleep(ctx, 10*time.Millisecond) {
+		if len(out.Messages) > 0 || !time.Now().Before(end) || !retry.Sleep(ctx, 10*time.Millisecond) {
 			return out
 		}
 	}

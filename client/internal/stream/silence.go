@@ -1,4 +1,4 @@
-package client
+package stream
 
 import (
 	"context"
@@ -6,6 +6,8 @@ import (
 	"os"
 	"sync/atomic"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/retry"
 )
 
 // vigil is the state with which a link leaves a silent node in time for the leases of its workers (docs/stream.md#a-silent-node).
@@ -18,17 +20,24 @@ type vigil struct {
 	slackUntil time.Time
 }
 
-// watchLeases makes all links react in time for leases of this length.
-func (s *streams) watchLeases(length time.Duration) {
+// ReactWithin makes all links react to silence in steps of at most this time.
+func (s *Session) ReactWithin(step time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if step := length / stepsPerLease; s.step == 0 || step < s.step {
+	if s.step == 0 || step < s.step {
 		s.step = step
 	}
 }
 
+// Step returns the shortest time that ReactWithin has got, or 0.
+func (s *Session) Step() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.step
+}
+
 // hear records that the node is not silent. The caller holds the mutex.
-func (l *link) hear() {
+func (l *Link) hear() {
 	if l.silent, l.probed = 0, false; l.endSearch != nil {
 		l.endSearch()
 		l.endSearch = nil
@@ -37,7 +46,7 @@ func (l *link) hear() {
 
 // checkSilence first asks for a response that needs neither a disk nor the leader, and then looks for another node. The caller holds
 // the mutex.
-func (l *link) checkSilence() {
+func (l *Link) checkSilence() {
 	step := l.s.step
 	if step == 0 || l.silent < step || !l.owesResult() {
 		return
@@ -59,16 +68,16 @@ func (l *link) checkSilence() {
 }
 
 // probe asks the node for a frame. The caller holds the mutex.
-func (l *link) probe() {
-	l.add(&request{operation: operation{action: heartbeat}, number: l.s.nextNumber(false), done: func(*request) {}})
+func (l *Link) probe() {
+	l.add(&Request{Action: heartbeat, number: l.s.nextNumber(false), Done: func(*Request) {}})
 }
 
 // replace ends l as soon as another connection is open, unless ctx ends first.
-func (l *link) replace(ctx context.Context, step, slack time.Duration) {
+func (l *Link) replace(ctx context.Context, step, slack time.Duration) {
 	s := l.s
-	next, err := s.dialAsUser(ctx)
-	for ; err != nil; next, err = s.dialAsUser(ctx) {
-		if !sleep(ctx, step) {
+	next, err := s.Dial(ctx, s, "")
+	for ; err != nil; next, err = s.Dial(ctx, s, "") {
+		if !retry.Sleep(ctx, step) {
 			return
 		}
 	}
@@ -81,7 +90,7 @@ func (l *link) replace(ctx context.Context, step, slack time.Duration) {
 		s.link, next.slack, next.slackUntil = next, slack, time.Now().Add(3*slack)
 		next.start()
 	} else {
-		go next.ws.CloseNow()
+		go next.Discard()
 	}
 	s.mu.Unlock()
 	if isSilent {

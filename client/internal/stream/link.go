@@ -1,14 +1,11 @@
-package client
+package stream
 
 import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"net/http"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/coder/websocket"
@@ -19,6 +16,7 @@ import (
 const (
 	// A frame has at most this many operations and bytes, but always one operation.
 	maxFrameOperations = 900 // the node allows 1,000, and the rest is for credits
+	maxFrameCredits    = 100
 	maxFrameBytes      = 48 << 10
 	// idleLink is how long a connection stays without operations. A node closes it after 50 s.
 	idleLink = 40 * time.Second
@@ -28,9 +26,9 @@ const (
 	closeCodeBase = 4000
 )
 
-// The operations that only the stream has.
+// The operations that have rules of their own.
 const (
-	renewLease  = "RenewLease"
+	sendMessage = "SendMessage"
 	subscribe   = "Subscribe"
 	unsubscribe = "Unsubscribe"
 	heartbeat   = "Heartbeat"
@@ -38,11 +36,13 @@ const (
 )
 
 // frameOrder has all operations, in the order in which a frame lists them.
-var frameOrder = []string{sendMessage, renewLease, changeVisibility, returnMessage, deleteMessage, peekMessage, subscribe, unsubscribe, heartbeat}
+var frameOrder = []string{
+	sendMessage, "RenewLease", "ChangeMessageVisibility", "ReturnMessage", "DeleteMessage", peekMessage, subscribe, unsubscribe, heartbeat,
+}
 
-// link is one connection of the stream. One goroutine reads it and one writes it. The mutex of streams guards the fields after wake.
-type link struct {
-	s        *streams
+// Link is one connection of the stream. One goroutine reads it and one writes it. The mutex of the session guards the fields after wake.
+type Link struct {
+	s        *Session
 	ws       *websocket.Conn
 	node     uint32 // index of its address
 	id       string // request ID for the log of the node
@@ -54,9 +54,9 @@ type link struct {
 	wake     chan struct{} // holds a token if there may be something to write, or the link has ended
 
 	time          int64 // of the latest frame of the node
-	unsent        []*request
-	pending       map[uint64]*request // by number, sent or not
-	subscriptions map[uint64]*subscription
+	unsent        []*Request
+	pending       map[uint64]*Request // by number, sent or not
+	subscriptions map[uint64]*Subscription
 	heard         time.Time     // when the latest frame came, by the wall clock, which goes on while the machine sleeps
 	silent        time.Duration // for how long the node has owed a frame
 	idle          time.Duration // for how long there has been no operation
@@ -68,76 +68,73 @@ type link struct {
 	vigil
 }
 
-// request is an operation on a link.
-type request struct {
-	operation
-	fields entry
-	body   string // see cutBody
+// Request is an operation on a link.
+type Request struct {
+	Queue, Action string
+	Fields        []byte // JSON without braces
+	Body          string // see AppendWithBody
+
 	number uint64
 	time   int64 // Time of the frame with the first attempt of a write
-	doubt  bool  // an earlier attempt may have had an effect
+	Doubt  bool  // an earlier attempt may have had an effect
 	sent   bool  // on the current link
 
 	as     *identity // of the latest attempt of a write
 	orphan bool      // an attempt of another caller may have had an effect, which no later error rules out
 
-	result nodeResult
-	err    *Error
-	// done gets the request once, with its result or error. It runs on the reading goroutine, and must not block.
-	done func(*request)
+	Result Result
+	Err    *Error
+	// Done gets the request once, with its result or error. It runs on the reading goroutine, and must not block.
+	Done func(*Request)
 }
 
-// nodeFrame is a frame of a node.
-type nodeFrame struct {
-	Time         int64        `json:"Time"`
-	RawBodies    bool         `json:"RawBodies"` // only in the first frame
-	Results      []nodeResult `json:"Results"`
-	Subscription uint64       `json:"Subscription"`
-	MaxAttempts  *int         `json:"MaxAttempts"`
-	SkippedMs    int64        `json:"Skipped"`
-	Level        int          `json:"Level"`
-	Messages     []pushedJob  `json:"Messages"`
+// Handshake describes how a WebSocket was opened.
+type Handshake struct {
+	Node          uint32 // index of its address
+	RequestID     string
+	Token, Caller string // Two tokens have the same Caller if the cluster shares their sessions.
+	Began         time.Time
 }
 
-type nodeResult struct {
-	Number    uint64   `json:"Number"`
-	MessageID string   `json:"MessageId"`
-	Duplicate bool     `json:"Duplicate"`
-	State     State    `json:"State"`
-	Lost      []int    `json:"Lost"`
-	Messages  []Peeked `json:"Messages"`
-	Error     *struct {
-		Status     int `json:"status"`
-		RetryAfter int `json:"retry_after"`
-		errorBody
-	} `json:"Error"`
-	Warnings *[]Warning `json:"Warnings"`
+// Open reads the first frame of a connection. It closes the connection if that fails.
+func (s *Session) Open(ctx context.Context, ws *websocket.Conn, h Handshake) (*Link, error) {
+	l := &Link{s: s, ws: ws, node: h.Node, id: h.RequestID, as: &identity{token: h.Token, caller: h.Caller},
+		wake: make(chan struct{}, 1), heard: time.Now().Round(0),
+		pending: map[uint64]*Request{}, subscriptions: map[uint64]*Subscription{}}
+	var hello nodeFrame
+	if err := l.readFrame(ctx, &hello); err != nil {
+		l.Discard()
+		return nil, err
+	}
+	l.time, l.clock = hello.Time, linkClock{h.Began, hello.Time}
+	if hello.RawBodies {
+		l.raw = &rawframe.Writer[string]{}
+	}
+	return l, nil
 }
 
-func newLink(s *streams, ws *websocket.Conn, node uint32, id string) *link {
-	return &link{s: s, ws: ws, node: node, id: id, wake: make(chan struct{}, 1), heard: time.Now().Round(0),
-		pending: map[uint64]*request{}, subscriptions: map[uint64]*subscription{}}
-}
+// Discard closes a link that the session does not use.
+func (l *Link) Discard() { _ = l.ws.CloseNow() }
 
 // start begins to read and write. The caller holds the mutex.
-func (l *link) start() {
+func (l *Link) start() {
 	l.watchdog = time.AfterFunc(l.watchStep(), l.watch)
 	go l.read()
 	go l.write()
 }
 
-func (l *link) isIdle() bool { return len(l.pending) == 0 && len(l.subscriptions) == 0 }
+func (l *Link) isIdle() bool { return len(l.pending) == 0 && len(l.subscriptions) == 0 }
 
-func (l *link) signal() {
+func (l *Link) signal() {
 	select {
 	case l.wake <- struct{}{}:
 	default:
 	}
 }
 
-// add queues an operation. Without done, it has no result. The caller holds the mutex.
-func (l *link) add(r *request) {
-	if r.sent, r.err = false, nil; r.done != nil {
+// add queues an operation. Without Done, it has no result. The caller holds the mutex.
+func (l *Link) add(r *Request) {
+	if r.sent, r.Err = false, nil; r.Done != nil {
 		l.pending[r.number], l.idle = r, 0
 	}
 	l.unsent = append(l.unsent, r)
@@ -146,30 +143,30 @@ func (l *link) add(r *request) {
 }
 
 // retire makes new operations use another connection. The caller holds the mutex.
-func (l *link) retire() {
+func (l *Link) retire() {
 	if l.s.link == l {
 		l.s.link = nil
 	}
 	if !l.retired {
 		l.retired = true
 		for _, u := range l.subscriptions {
-			l.add(&request{operation: operation{action: unsubscribe}, number: u.number})
+			l.add(&Request{Action: unsubscribe, number: u.number})
 		}
 		l.signal()
 	}
 }
 
 // leaveNode makes the client begin with another node than that of l.
-func (l *link) leaveNode() {
-	l.s.c.current.CompareAndSwap(l.node, (l.node+1)%uint32(len(l.s.c.bases)))
+func (l *Link) leaveNode() {
+	l.s.Current.CompareAndSwap(l.node, (l.node+1)%uint32(len(l.s.Bases)))
 }
 
-func (l *link) watchStep() time.Duration {
-	return min(time.Second, l.s.c.timeout/4, cmp.Or(l.s.step/2, time.Second))
+func (l *Link) watchStep() time.Duration {
+	return min(time.Second, l.s.Timeout/4, cmp.Or(l.s.step/2, time.Second))
 }
 
 // watch ends a link whose node does not respond, and one that is not used. It replaces a timer for each call.
-func (l *link) watch() {
+func (l *Link) watch() {
 	l.s.mu.Lock()
 	if l.silent += l.watchStep(); l.reader.arrived.Swap(false) || !l.owesResult() && !l.abandoned && !l.retired {
 		l.hear()
@@ -178,7 +175,7 @@ func (l *link) watch() {
 	if l.idle += l.watchStep(); !l.isIdle() {
 		l.idle = 0
 	}
-	isSilent := l.silent > l.s.c.timeout
+	isSilent := l.silent > l.s.Timeout
 	if l.idle > idleLink || l.idle > 0 && l != l.s.link { // see repeatAsBefore
 		l.retire()
 	}
@@ -191,7 +188,7 @@ func (l *link) watch() {
 	}
 }
 
-func (l *link) readFrame(ctx context.Context, f *nodeFrame) error {
+func (l *Link) readFrame(ctx context.Context, f *nodeFrame) error {
 	kind, r, err := l.ws.Reader(ctx)
 	if err != nil {
 		return err
@@ -207,12 +204,11 @@ func (l *link) readFrame(ctx context.Context, f *nodeFrame) error {
 }
 
 // read hands out results and jobs until the link ends.
-func (l *link) read() {
+func (l *Link) read() {
 	var f nodeFrame
-	var finished []*request
+	var finished []*Request
 	for {
-		clear(f.Messages)
-		f = nodeFrame{Results: f.Results[:0], Messages: f.Messages[:0]}
+		f = nodeFrame{Results: f.Results[:0]}
 		if err := l.readFrame(context.Background(), &f); err != nil {
 			l.end(err)
 			return
@@ -230,47 +226,44 @@ func (l *link) read() {
 			l.signal()
 		}
 		l.s.mu.Unlock()
-		if u != nil {
-			for i := range f.Messages {
-				f.Messages[i].skippedMs = f.SkippedMs
-				f.Messages[i].MaxAttempts, f.Messages[i].level = f.MaxAttempts, f.Level
-			}
-			u.deliver(u, f.Messages, l.clock.leased(f.Time, u.since))
-		}
 		for _, r := range finished {
-			r.done(r)
+			r.Done(r)
 		}
 		clear(finished)
 		finished = finished[:0]
+		if u == nil {
+			continue
+		}
+		if err := u.Deliver(f.jobs, l.clock.leased(f.Time, u.since)); err != nil {
+			l.end(err)
+			return
+		}
 	}
 }
 
 // finish gives a result to its operation, and returns that. It returns nil for a subscription, and if the call has ended. The caller
 // holds the mutex.
-func (l *link) finish(result *nodeResult) *request {
-	var err *Error
-	if e := result.Error; e != nil {
-		err = responseError(e.Status, nil, &e.errorBody)
-		if err.RetryAfter = time.Duration(e.RetryAfter) * time.Second; isUnavailable(err) && !isOverloaded(err) {
-			l.leaveNode()
-			defer l.retire()
-		}
+func (l *Link) finish(result *Result) *Request {
+	err := result.Error
+	if err != nil && err.needsOtherNode() {
+		l.leaveNode()
+		defer l.retire()
 	}
 	if u := l.subscriptions[result.Number]; u != nil {
 		delete(l.subscriptions, u.number)
-		u.ended <- err
+		u.Ended <- err
 	}
 	r := l.pending[result.Number]
 	if r != nil {
 		delete(l.pending, r.number)
-		r.result, r.err = *result, err
-		r.doubt = err != nil && (err.Outcome == Unknown || r.orphan)
+		r.Result, r.Err = *result, err
+		r.Doubt = err != nil && (err.mayHaveEffect() || r.orphan)
 	}
 	return r
 }
 
 // end fails all operations of a link.
-func (l *link) end(cause error) {
+func (l *Link) end(cause error) {
 	err := l.errorOf(cause)
 	l.s.mu.Lock()
 	if l.ended {
@@ -287,37 +280,23 @@ func (l *link) end(cause error) {
 	l.watchdog.Stop()
 	l.hear() // ends the search
 	for _, r := range pending {
-		r.err, r.doubt = new(*err), r.doubt || r.sent && err.Outcome == Unknown
-		if r.err.Outcome = NotApplied; r.doubt {
-			r.err.Outcome = Unknown
+		r.Err, r.Doubt = new(*err), r.Doubt || r.sent && err.mayHaveEffect()
+		if r.Err.Outcome = notApplied; r.Doubt {
+			r.Err.Outcome = unknown
 		}
-		if r.isRepeatedSend() && !isOverloaded(err) {
+		if r.isRepeatedSend() && !err.isOverload() {
 			l.s.await(r)
 		}
 	}
 	l.s.mu.Unlock()
 	go l.ws.CloseNow() // with TLS, it can wait for a node that hangs
 	for _, r := range pending {
-		r.done(r)
+		r.Done(r)
 	}
 	for _, u := range subscriptions {
-		u.ended <- new(*err)
+		u.Ended <- err
 	}
 }
 
-// errClosedByNode marks the errors of operations that a node has not taken, because it was closing the stream.
-var errClosedByNode = errors.New("the node has closed the stream")
-
-// errorOf explains the end of a link.
-func (l *link) errorOf(cause error) *Error {
-	if closed, ok := errors.AsType[websocket.CloseError](cause); ok && closed.Code > closeCodeBase {
-		code, detail, _ := strings.Cut(closed.Reason, ": ")
-		return &Error{Status: int(closed.Code) - closeCodeBase, Code: code, Detail: detail, Outcome: NotApplied, RequestID: l.id, Err: errClosedByNode}
-	}
-	node := strings.TrimSuffix(l.s.c.bases[l.node], "/v1")
-	detail := fmt.Sprintf("no response from %s: the stream has ended: %v", node, cause)
-	if errors.Is(cause, os.ErrDeadlineExceeded) {
-		detail = fmt.Sprintf("no response from %s in time", node)
-	}
-	return &Error{Detail: detail, Outcome: Unknown, RequestID: l.id, Err: cause}
-}
+// IsOpen reports whether a write has a number, under which the cluster may know it.
+func (r *Request) IsOpen() bool { return r.number != 0 }

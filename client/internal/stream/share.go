@@ -1,10 +1,10 @@
-package client
+package stream
 
 // maxStreamWorkers is how many workers subscribe on one connection. A node allows 1,000.
 const maxStreamWorkers = 500
 
-// join returns the streams for the subscriptions of a worker, which must call leave. All writes use the first ones.
-func (s *streams) join() *streams {
+// Join returns the session for the subscriptions of a worker, which must call Leave. All writes use the first one.
+func (s *Session) Join() *Session {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.workers < maxStreamWorkers {
@@ -12,12 +12,13 @@ func (s *streams) join() *streams {
 		return s
 	}
 	if s.more == nil {
-		s.more = newStreams(s.c, s.forced)
+		s.more = NewSession(s.Config)
 	}
-	return s.more.join()
+	return s.more.Join()
 }
 
-func (s *streams) leave() {
+// Leave undoes Join.
+func (s *Session) Leave() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.workers--

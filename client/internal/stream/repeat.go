@@ -1,4 +1,4 @@
-package client
+package stream
 
 import (
 	"cmp"
@@ -6,6 +6,8 @@ import (
 	"errors"
 	"slices"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/retry"
 )
 
 // Each call repeats its own send after a broken link, so the repeats reach the next link in any
@@ -16,7 +18,7 @@ var errReconnected = errors.New("another call has connected")
 
 // orderRepeats sorts the unsent operations, or returns false if a repeat is still missing. The
 // caller holds the mutex.
-func (l *link) orderRepeats() bool {
+func (l *Link) orderRepeats() bool {
 	if l == l.s.link && len(l.s.repeats) > 0 {
 		for _, endPause := range l.s.repeats {
 			endPause(errReconnected)
@@ -25,15 +27,15 @@ func (l *link) orderRepeats() bool {
 	}
 	if l.hasRepeats {
 		l.hasRepeats = false
-		slices.SortStableFunc(l.unsent, func(a, b *request) int { return cmp.Compare(a.rank(), b.rank()) })
+		slices.SortStableFunc(l.unsent, func(a, b *Request) int { return cmp.Compare(a.rank(), b.rank()) })
 	}
 	return true
 }
 
-func (r *request) isRepeatedSend() bool { return r.doubt && r.action == sendMessage }
+func (r *Request) isRepeatedSend() bool { return r.Doubt && r.Action == sendMessage }
 
 // rank puts repeated sends first.
-func (r *request) rank() uint64 {
+func (r *Request) rank() uint64 {
 	if r.isRepeatedSend() {
 		return r.number
 	}
@@ -41,15 +43,15 @@ func (r *request) rank() uint64 {
 }
 
 // await makes the next link wait for a send. The caller holds the mutex.
-func (s *streams) await(r *request) {
+func (s *Session) await(r *Request) {
 	if s.repeats == nil {
-		s.repeats = map[*request]context.CancelCauseFunc{}
+		s.repeats = map[*Request]context.CancelCauseFunc{}
 	}
 	s.repeats[r] = func(error) {}
 }
 
 // stopAwaiting lets the link continue without a write. The caller holds the mutex.
-func (s *streams) stopAwaiting(r *request) {
+func (s *Session) stopAwaiting(r *Request) {
 	if s.repeats[r] != nil {
 		delete(s.repeats, r)
 		if len(s.repeats) == 0 && s.link != nil {
@@ -58,8 +60,8 @@ func (s *streams) stopAwaiting(r *request) {
 	}
 }
 
-// pause is pauseAfter with a deadline. It ends early if a link waits for the write.
-func (s *streams) pause(ctx context.Context, r *request, err error, d time.Duration, end time.Time) (again, early bool) {
+// Pause is retry.Pause with a deadline. It ends early if a link waits for the write.
+func (s *Session) Pause(ctx context.Context, r *Request, d time.Duration, end time.Time) (again, early bool) {
 	ctx, cancel := context.WithDeadline(ctx, end)
 	defer cancel()
 	ctx, endPause := context.WithCancelCause(ctx)
@@ -72,6 +74,6 @@ func (s *streams) pause(ctx context.Context, r *request, err error, d time.Durat
 		}
 	}
 	s.mu.Unlock()
-	again = pauseAfter(ctx, err, d)
+	again = retry.Pause(ctx, d)
 	return again, context.Cause(ctx) == errReconnected
 }

@@ -1,9 +1,9 @@
-package client
+package stream
 
 import "time"
 
-// elapsed returns the time between two moments. It also asks the wall clock, because the monotonic one stops while a machine sleeps.
-func elapsed(from, to time.Time) time.Duration { return max(to.Sub(from), to.Round(0).Sub(from)) }
+// Elapsed returns the time between two moments. It also asks the wall clock, because the monotonic one stops while a machine sleeps.
+func Elapsed(from, to time.Time) time.Duration { return max(to.Sub(from), to.Round(0).Sub(from)) }
 
 // linkClock converts the times of a link's frames to the clock of this machine. It relies on the moments at which the client has asked,
 // because any frame can arrive late, also the first one.
@@ -16,8 +16,8 @@ type linkClock struct {
 // clock has jumped or that connecting was slow, and corrects the clock for later frames.
 func (c *linkClock) leased(frameTime int64, subscribed time.Time) time.Time {
 	now := time.Now()
-	age := elapsed(c.at, now) - time.Duration(frameTime-c.time)*time.Millisecond
-	if possible := min(max(age, 0), elapsed(subscribed, now)); possible != age {
+	age := Elapsed(c.at, now) - time.Duration(frameTime-c.time)*time.Millisecond
+	if possible := min(max(age, 0), Elapsed(subscribed, now)); possible != age {
 		c.at, c.time = now.Add(-possible), frameTime
 	}
 	return now.Add(-max(age, 0))

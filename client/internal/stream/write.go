@@ -1,4 +1,4 @@
-package client
+package stream
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 )
 
 // write writes all that has gathered during its last write, until the link ends.
-func (l *link) write() {
+func (l *Link) write() {
 	var frame []byte
 	for range l.wake {
 		runtime.Gosched() // calls often come in bursts, and the rest of this one can join the frame
@@ -34,13 +34,13 @@ func (l *link) write() {
 	}
 }
 
-func (l *link) writeFrame(frame []byte) error {
+func (l *Link) writeFrame(frame []byte) error {
 	kind, message := rawframe.Message(frame)
 	return l.ws.Write(context.Background(), kind, message)
 }
 
 // nextFrame appends a frame with the first unsent operations, or nothing if there are none. The caller holds the mutex.
-func (l *link) nextFrame(b []byte) []byte {
+func (l *Link) nextFrame(b []byte) []byte {
 	if !l.orderRepeats() {
 		return b
 	}
@@ -54,7 +54,7 @@ func (l *link) nextFrame(b []byte) []byte {
 	for _, action := range frameOrder {
 		list := listOf{name: action}
 		for _, r := range l.unsent[:count] {
-			if r.action == action && (r.done == nil || l.pending[r.number] == r) { // its call may have ended
+			if r.Action == action && (r.Done == nil || l.pending[r.number] == r) { // its call may have ended
 				b = l.appendRequest(list.next(b, r.number), r)
 			}
 		}
@@ -71,20 +71,20 @@ func (l *link) nextFrame(b []byte) []byte {
 	return l.raw.End(append(b, '}'))
 }
 
-func (r *request) size() int { return len(r.fields) + len(r.body) }
+func (r *Request) size() int { return len(r.Fields) + len(r.Body) }
 
 // appendRequest appends the fields after Number.
-func (l *link) appendRequest(b []byte, r *request) []byte {
-	if r.sent = true; r.doubt {
+func (l *Link) appendRequest(b []byte, r *Request) []byte {
+	if r.sent = true; r.Doubt {
 		b = strconv.AppendInt(append(b, `,"Repeat":`...), r.time, 10)
 	} else {
 		r.time = l.time
 	}
-	if r.queue != "" {
-		b, _ = jsontext.AppendQuote(append(b, `,"QueueName":`...), r.queue) // no queue has a name with invalid UTF-8
+	if r.Queue != "" {
+		b, _ = jsontext.AppendQuote(append(b, `,"QueueName":`...), r.Queue) // no queue has a name with invalid UTF-8
 	}
-	if len(r.fields) > 0 {
-		b = r.fields.appendWithBody(append(b, ','), r.body, l.raw)
+	if len(r.Fields) > 0 {
+		b = AppendWithBody(append(b, ','), r.Fields, r.Body, l.raw)
 	}
 	return append(b, '}')
 }

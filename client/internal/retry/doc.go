@@ -1,0 +1,2 @@
+// Package retry times repeated attempts: the pauses between them, and attempts that overlap.
+package retry
