@@ -1,7 +1,6 @@
 package client
 
 import (
-	"context"
 	"net/http"
 	"net/url"
 	"slices"
@@ -20,16 +19,9 @@ const (
 	extraAttempts = 3
 )
 
-// leaseKey is the context key for the length of the lease that depends on a request.
-type leaseKey struct{}
-
-func withLease(ctx context.Context, length time.Duration) context.Context {
-	return context.WithValue(ctx, leaseKey{}, length)
-}
-
 // roundTrip sends a request to the node at base. If a lease depends on it and the node is silent, the next nodes get it, too.
 func (c *Client) roundTrip(r *call, base string, request *http.Request) (*http.Response, error) {
-	lease, _ := request.Context().Value(leaseKey{}).(time.Duration)
+	lease := retry.LeaseOf(request.Context())
 	pool := c.httpFor(r)
 	if lease == 0 || !r.repeatable {
 		return pool.Do(request)

@@ -150,7 +150,6 @@ func (c *Client) retryOnStream(ctx context.Context, w *stream.Call) (ok bool, er
 const (
 	codeSessionExpired = "session_expired" // the first attempt of a write is too long ago
 	codeOutOfOrder     = "out_of_order"    // a later send to the FIFO group was faster. Concurrent calls have no order
-	codeMove           = "move"            // the node wants the client to connect again
 
 	codeWebSocketRequired = "websocket_required" // a proxy has removed the header Upgrade
 )

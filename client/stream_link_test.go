@@ -149,7 +149,7 @@ func TestSendThatIsOvertakenAfterAnOutageIsSentAgain(t *testing.T) {
 	n := newStreamNode(t, func(stream int64, ws *websocket.Conn, f sendFrame) {
 		switch {
 		case stream <= freeMoves:
-			_ = ws.Close(closeCodeBase+http.StatusServiceUnavailable, codeMove+": connect again")
+			_ = ws.Close(closeCodeBase+http.StatusServiceUnavailable, "move: connect again")
 		case stream == freeMoves+1:
 			_ = ws.CloseNow()
 		case len(f.SendMessage) > 0 && f.SendMessage[0].Repeat != 0:

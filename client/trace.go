@@ -117,7 +117,7 @@ func (c *Client) batchWithTrace(ctx context.Context, queue string, messages []Me
 }
 
 // deleteTraced is requestEnd. The follow-up messages or children of the job get its trace context, unless the cluster then rejects them.
-func (w *worker) deleteTraced(j *job, e *ending) error {
+func (w *consumer) deleteTraced(j *job, e *ending) error {
 	if len(j.trace) > 0 && len(e.followUps) > 0 {
 		traced := *e
 		traced.followUps = slices.Clone(e.followUps)

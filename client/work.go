@@ -3,15 +3,10 @@ package client
 import (
 	"cmp"
 	"context"
-	"errors"
-	"math"
-	"net/http"
-	"slices"
-	"sync"
 	"time"
 
-	"github.com/fastqueue/fastqueue/client/internal/retry"
-	"github.com/fastqueue/fastqueue/client/internal/stream"
+	"github.com/fastqueue/fastqueue/client/internal/apphook"
+	"github.com/fastqueue/fastqueue/client/internal/worker"
 	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
@@ -27,11 +22,11 @@ const (
 var (
 	// ErrLeaseLost is the cause with which the context of a job ends if another consumer may
 	// receive its message.
-	ErrLeaseLost = errors.New("the lease of the message was lost")
+	ErrLeaseLost = worker.ErrLeaseLost
 	// ErrDrained is the cause with which the context of a job ends after the drain time.
-	ErrDrained = errors.New("the worker is stopping, and the job took too long")
+	ErrDrained = worker.ErrDrained
 	// ErrTimeLimit is the cause with which the context of a job ends after WorkerOptions.TimeLimit.
-	ErrTimeLimit = errors.New("the job has reached its time limit")
+	ErrTimeLimit = worker.ErrTimeLimit
 )
 
 // WorkerOptions are the options of Work. The zero value runs one job at a time.
@@ -88,50 +83,6 @@ func (o WorkerOptions) withDefaults() WorkerOptions {
 	return o
 }
 
-// worker is one call of Work, or one queue of WorkQueues.
-// One goroutine gets jobs (work_source.go), one watches their times (work_lease.go), and each running
-// job has one (work_job.go).
-type worker struct {
-	c     *Client
-	queue string
-	name  string
-	o     WorkerOptions
-	job   func(context.Context, Delivery) error
-
-	startedAt string // FILE:LINE
-
-	receiving context.Context         // ends when no more jobs may begin
-	values    context.Context         // of the context of Work, for the jobs; it never ends
-	retries   context.Context         // ends with the drain time
-	requests  context.Context         // for deleting and returning messages; ends later
-	stop      context.CancelCauseFunc // ends receiving
-
-	changed   chan struct{} // holds a token after held has fallen
-	roused    chan struct{} // see rest
-	stopped   chan struct{} // closed when the context of Work has ended
-	stoppedAt time.Time     // set before that
-
-	pool    *pool    // nil: the worker has its slots to itself
-	batches *batcher // nil: each job runs by itself
-
-	mu       *sync.Mutex // the workers of a pool share it
-	offer    offer       // of the pool
-	received int         // messages so far
-	blocked  int         // jobs in running that wait for room for their follow-up messages
-	waiting  []*job
-	running  []*job               // one for each slot in use
-	held     int                  // messages that are not yet deleted, returned or lost
-	starting bool                 // a goroutine is about to take the next job
-	left     int                  // messages until the limit of the worker
-	jobTime  time.Duration        // moving average; 0: unknown
-	source   *stream.Subscription // nil: none
-
-	throttled bool // Throttle has taken slots since the latest check
-	pausing   int  // requests for a pause that the node has not answered
-
-	pauseLogged time.Time // when a pause was last logged
-}
-
 // Work receives messages and calls job for each one, in up to Concurrency goroutines. If job
 // returns nil, Work deletes the message. If it returns an error or panics, Work returns the message with
 // the reason, and the settings of the queue decide when the next attempt begins and how many there are.
@@ -159,133 +110,5 @@ func (c *Client) Work(ctx context.Context, queue string, o WorkerOptions, job fu
 	if err := retired.CheckEdition(int64(o.Edition)); err != nil {
 		return err
 	}
-	w := c.newWorker(ctx, queue, o.withDefaults(), job, new(sync.Mutex))
-	defer stopWhenEmpty([]*worker{w})()
-	return w.work(ctx, func() {})
-}
-
-func (c *Client) newWorker(ctx context.Context, queue string, o WorkerOptions, job func(context.Context, Delivery) error, mu *sync.Mutex) *worker {
-	if o.OnError == nil {
-		o.OnError = func(err error) { c.warnings.log().Warn("fastqueue: worker", "queue", queue, "error", err) }
-	}
-	w := &worker{
-		c: c, queue: queue, name: workerName(), o: o, job: o.Middleware.around(queue, job), mu: mu, startedAt: userPlace(),
-		values: context.WithoutCancel(ctx), changed: make(chan struct{}, 1), left: math.MaxInt, stopped: make(chan struct{}),
-		roused: make(chan struct{}, 1),
-	}
-	if o.Limit > 0 {
-		w.left = o.Limit
-	}
-	w.receiving, w.stop = context.WithCancelCause(ctx)
-	return w
-}
-
-// work returns when the worker has ended. If the cause is an error, it calls onFailure before it waits for the jobs.
-func (w *worker) work(ctx context.Context, onFailure func()) error {
-	var endRetries, endRequests context.CancelFunc
-	w.requests, endRequests = context.WithCancel(withLease(w.values, w.o.VisibilityTimeout))
-	w.retries, endRetries = context.WithCancel(w.requests)
-	defer endRetries()
-	var helpers sync.WaitGroup
-	helpers.Go(w.watch)
-	if w.o.Limit > 0 {
-		helpers.Go(w.stopWithoutJobs)
-	}
-	helpers.Go(func() {
-		select {
-		case <-ctx.Done():
-			w.stoppedAt = time.Now()
-			close(w.stopped)
-		case <-w.requests.Done():
-			return
-		}
-		defer time.AfterFunc(w.o.DrainTime, endRetries).Stop()
-		for again := true; again; again = w.retries.Err() == nil && w.runsJobs() { // a last delete has found a full queue
-			for w.runsJobs() && retry.Sleep(w.retries, watchStep) {
-			}
-			w.drain()
-			retry.Sleep(w.requests, w.c.timeout)
-		}
-		endRequests()
-	})
-	context.AfterFunc(w.receiving, w.startNoMore)
-	err := w.receive(w.receiving)
-	w.stop(nil)
-	if ctx.Err() != nil {
-		err = nil
-	} else if err != nil {
-		onFailure()
-	}
-	w.awaitSettled()
-	endRequests()
-	helpers.Wait()
-	return err
-}
-
-// awaitSettled waits until all messages are deleted, returned or lost.
-func (w *worker) awaitSettled() {
-	for w.heldMessages() > 0 {
-		<-w.changed
-	}
-}
-
-// slots returns how many jobs may run now. The caller holds the mutex.
-func (w *worker) slots() int {
-	if !process.wantsJobs(w) {
-		return 0
-	}
-	return w.ownSlots()
-}
-
-// room returns how many more jobs the worker needs for its slots. The caller holds the mutex.
-func (w *worker) room() int {
-	if w.batches != nil && w.slots() > 0 {
-		return w.batches.room()
-	}
-	return w.slots() - len(w.running) - len(w.waiting)
-}
-
-// ownSlots is like slots, but ignores jobs that must run alone.
-func (w *worker) ownSlots() int {
-	if w.pausing > 0 {
-		return 0
-	}
-	if w.o.Throttle == nil {
-		return w.o.Concurrency
-	}
-	n := min(max(w.o.Throttle(), 0), w.o.Concurrency)
-	w.throttled = w.throttled || n < w.o.Concurrency
-	return n
-}
-
-func (w *worker) runsJobs() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	hasOpenBatch := w.batches != nil && len(w.waiting) > 0
-	return hasOpenBatch || slices.ContainsFunc(w.running, func(j *job) bool { return !j.over || j.blocked })
-}
-
-func (w *worker) heldMessages() int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.held
-}
-
-// isFinal reports whether a retry would fail again.
-func isFinal(err error) bool {
-	if err == nil {
-		return false
-	}
-	e, ok := errors.AsType[*Error](err)
-	if !ok {
-		return true // the request was never sent
-	}
-	switch e.Status {
-	case http.StatusRequestTimeout, http.StatusConflict, http.StatusTooManyRequests:
-		return false
-	}
-	if e.outage || e.foreign && e.Status == http.StatusNotFound { // a proxy that knows no node at the moment
-		return false
-	}
-	return e.Status >= 300 && e.Status < 500
+	return c.newConsumer(ctx, queue, o.withDefaults(), job, apphook.Batch{}).Work(ctx)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
 )
@@ -44,29 +43,14 @@ func sendWith(ctx context.Context, client any, queue string, message any, store 
 }
 
 // isOfApp reports whether package app has started the worker.
-func (w *worker) isOfApp() bool {
-	queues, _ := w.values.Value(apphook.Queues{}).([]string)
+func (w *consumer) isOfApp() bool {
+	queues, _ := w.Values.Value(apphook.Queues{}).([]string)
 	return slices.Contains(queues, w.queue)
 }
 
-// shareSlotsOfApp applies the common limit of an App's worker. Without one, and for batches, each
-// queue has its own slots.
-func shareSlotsOfApp(workers []*worker, o WorkerOptions) {
-	o.Concurrency, _ = workers[0].values.Value(apphook.SharedSlots{}).(int)
-	single := slices.DeleteFunc(slices.Clone(workers), func(w *worker) bool { return w.batches != nil })
-	if o.Concurrency > 0 && len(single) > 1 {
-		shareSlots(single, o)
-	}
-}
-
-// warnIfLong warns once about a long run in an App. The caller holds the mutex.
-func (w *worker) warnIfLong(j *job, now time.Time) {
-	if j.isLong || now.Sub(j.began) < 10*time.Minute {
-		return
-	}
-	j.isLong = true
+// NoteLongJob implements worker.Host.
+func (w *consumer) NoteLongJob(id string) {
 	if w.isOfApp() {
-		go w.c.warnings.log().Warn("fastqueue: a job has run for ten minutes; see TimeLimit",
-			"queue", w.queue, "id", j.MessageID)
+		w.c.warnings.log().Warn("fastqueue: a job has run for ten minutes; see TimeLimit", "queue", w.queue, "id", id)
 	}
 }

@@ -101,7 +101,7 @@ func (e *ending) rejection(err error) error {
 
 // missingTarget returns the error of an App's job that sends to a missing queue, and otherwise nil.
 // Only the attempt fails, because another part of the application may be deployed later.
-func (w *worker) missingTarget(e *ending, err error) error {
+func (w *consumer) missingTarget(e *ending, err error) error {
 	if !hasCode(err, CodeQueueNotFound) || !w.isOfApp() {
 		return nil
 	}
@@ -129,8 +129,8 @@ func (e *ending) obstacle(err error) (queue string, why error) {
 
 // finishAndSend deletes the message of a job that succeeded, and sends its follow-up messages. If the cluster
 // rejects them, the job must not run again.
-func (w *worker) finishAndSend(j *job, e *ending) {
-	switch err := w.sendWhenRoom(w.retries, j, e); {
+func (w *consumer) finishAndSend(j *job, e *ending) {
+	switch err := w.sendWhenRoom(w.Retries, j, e); {
 	case err == ErrDrained:
 		w.o.OnError(fmt.Errorf("job of message %s will run again: the worker is stopping, and %s %s its %s",
 			j.MessageID, e.full, e.obstruction, e.sends()))
@@ -148,13 +148,13 @@ func (w *worker) finishAndSend(j *job, e *ending) {
 		w.o.OnError(fmt.Errorf("job of message %s %s: %w", j.MessageID, fate, why))
 		w.returnMessage(j, ReturnOptions{Error: reason(why), Dead: true}, nil)
 	default:
-		w.settled()
+		w.Settled()
 	}
 }
 
 // sendWhenRoom repeats the request of an ending until the cluster has accepted or finally rejected it.
 // It returns ErrDrained if ctx ends during a wait for room.
-func (w *worker) sendWhenRoom(ctx context.Context, j *job, e *ending) error {
+func (w *consumer) sendWhenRoom(ctx context.Context, j *job, e *ending) error {
 	var err error
 	_ = w.retry(e.request(j), false, func() error {
 		if err = w.deleteTraced(j, e); lacksRoom(err) || isUnfit(err) {
@@ -170,17 +170,19 @@ func (w *worker) sendWhenRoom(ctx context.Context, j *job, e *ending) error {
 }
 
 // awaitRoom keeps the lease of a job and repeats its request. It returns ErrDrained when ctx ends.
-func (w *worker) awaitRoom(ctx context.Context, j *job, e *ending, full error) error {
+func (w *consumer) awaitRoom(ctx context.Context, j *job, e *ending, full error) error {
 	w.reportWait(j, e, full)
 	if e.step == nil {
-		w.block(j)
+		j.lease.Block()
 	} else {
-		defer w.blockStep(j)()
+		defer j.flow().pauses.begin()() // after the time limit, the step would run again
+		defer j.lease.BlockSave()()
+		defer j.made.clearStatus()
 	}
 	var renewed time.Time
 	longest := min(longestReceivePause, w.o.VisibilityTimeout/5)
 	for pause, doubt := retry.FirstPause, false; ; pause = min(2*pause, longest) {
-		if asked := time.Now(); asked.Sub(renewed) >= w.o.VisibilityTimeout/4 && w.renew(ctx, j, 0) == nil {
+		if asked := time.Now(); asked.Sub(renewed) >= w.o.VisibilityTimeout/4 && j.lease.Renew(ctx) == nil {
 			renewed = asked
 		}
 		if left := lateTargetTime - time.Since(e.rejected); left > 0 {
@@ -209,7 +211,7 @@ func (w *worker) awaitRoom(ctx context.Context, j *job, e *ending, full error) e
 }
 
 // reportWait tells OnError and the job's progress what it waits for, if that is another queue or waitLogPause is over.
-func (w *worker) reportWait(j *job, e *ending, full error) {
+func (w *consumer) reportWait(j *job, e *ending, full error) {
 	queue, why := e.obstacle(full)
 	e.obstruction = "does not accept"
 	if lacksRoom(full) {

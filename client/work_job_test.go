@@ -17,6 +17,7 @@ import (
 	"weak"
 
 	"github.com/fastqueue/fastqueue/client/internal/retry"
+	"github.com/fastqueue/fastqueue/client/internal/worker"
 )
 
 func fakeClient(t *testing.T, q http.Handler) *Client {
@@ -24,7 +25,10 @@ func fakeClient(t *testing.T, q http.Handler) *Client {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(c.Close)
+	t.Cleanup(func() {
+		synctest.Wait() // a stream stays open until its last heartbeat has a result
+		c.Close()
+	})
 	return c
 }
 
@@ -166,7 +170,7 @@ func TestTimeLimitEndsAJobThatHangs(t *testing.T) {
 		began := time.Now()
 		err := fakeClient(t, q).Work(t.Context(), "q", WorkerOptions{Limit: 2, TimeLimit: time.Minute}, job)
 		want := []string{fmt.Sprintf("%v, and has not returned", ErrTimeLimit)}
-		if took := time.Since(began).Truncate(time.Second); err != nil || took != time.Minute+limitHangTime || !slices.Equal(q.messages[0].errors, want) {
+		if took := time.Since(began).Truncate(time.Second); err != nil || took != time.Minute+worker.LimitHangTime || !slices.Equal(q.messages[0].errors, want) {
 			t.Errorf("error %v after %s, failures %q", err, took, q.messages[0].errors)
 		}
 		if !q.messages[1].deleted {

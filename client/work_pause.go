@@ -41,46 +41,46 @@ func longestPauseIn(err error, scope PauseScope) (longest *jobError) {
 	return longest
 }
 
-// pause implements stepHost. The worker begins and fetches no job until the node has answered. It
-// returns its prefetched jobs only then, because other workers would otherwise get them.
+// pause implements stepHost.
 func (j *job) pause(err error) {
 	queue, group := longestPauseIn(err, ScopeQueue), longestPauseIn(err, ScopeGroup)
-	if queue == nil && group == nil || !j.hold() {
+	if queue == nil && group == nil || !j.lease.Hold() {
 		return
 	}
 	w := j.worker
-	defer w.settled()
-	defer w.resume()
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	defer w.Settled()
 	for _, e := range []*jobError{queue, group} {
-		if e == nil || slices.Contains(j.sentPauses, e) { // a handler returns the error of its step
+		isNew, isLogDue := j.notePause(e)
+		if !isNew {
 			continue
 		}
-		isAffected := func(other *job) bool {
-			return e == queue || j.Group() != "" && other.Group() == j.Group()
-		}
-		j.sentPauses = append(j.sentPauses, e)
-		w.cancelNotBegun(isAffected)
-		w.pausing++
-		isLogDue := time.Since(w.pauseLogged) >= time.Minute
-		if isLogDue {
-			w.pauseLogged = time.Now()
-		}
-		w.mu.Unlock()
-		w.requestPause(j, Pause{e.pause, e.wait})
+		isAffected := func(other string) bool { return e == queue || other != "" && other == j.Group() }
+		w.Pause(isAffected, func() { w.requestPause(j, Pause{e.pause, e.wait}) })
 		if isLogDue {
 			w.c.warnings.log().Info("fastqueue: a job has asked for a pause of its "+string(e.pause),
 				"queue", w.queue, "group", j.Group(), "seconds", seconds(e.wait))
 		}
-		w.mu.Lock()
-		w.pausing--
-		w.returnWaitingIf(isAffected)
 	}
 }
 
+// notePause reports whether a pause must be sent, and whether it must be logged. e can be nil.
+func (j *job) notePause(e *jobError) (isNew, isLogDue bool) {
+	w := j.worker
+	w.pauseMu.Lock()
+	defer w.pauseMu.Unlock()
+	if e == nil || slices.Contains(j.sentPauses, e) { // a handler returns the error of its step
+		return false, false
+	}
+	j.sentPauses = append(j.sentPauses, e)
+	isLogDue = time.Since(w.pauseLogged) >= time.Minute
+	if isLogDue {
+		w.pauseLogged = time.Now()
+	}
+	return true, isLogDue
+}
+
 // requestPause uses a renewal, so that the return or save that follows does not depend on it.
-func (w *worker) requestPause(j *job, p Pause) {
+func (w *consumer) requestPause(j *job, p Pause) {
 	what := fmt.Sprintf("pause the %s of message %s", p.Scope, j.MessageID)
 	fields, _ := newEntry("ReceiptHandle", j.ReceiptHandle) // it is ASCII
 	fields = fields.withNumber("VisibilityTimeout", seconds(w.o.VisibilityTimeout)).withPause(p)

@@ -8,10 +8,10 @@ import (
 	"math"
 	"runtime/debug"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
+	"github.com/fastqueue/fastqueue/client/internal/worker"
 	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
@@ -49,29 +49,17 @@ func (c *Client) WorkQueues(ctx context.Context, o WorkerOptions, handlers ...Ha
 	o = o.withDefaults()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	workers, mu := make([]*worker, len(handlers)), new(sync.Mutex)
+	workers, slots := make([]*worker.Worker, len(handlers)), o.Concurrency
 	for i, h := range handlers {
 		own := o
 		own.Concurrency, own.TimeLimit = min(cmp.Or(h.Concurrency, o.Concurrency), o.Concurrency), cmp.Or(h.TimeLimit, o.TimeLimit)
-		workers[i] = c.newWorker(ctx, h.Queue, own, h.Job, mu)
-		if b, ok := ctx.Value(apphook.BatchOf(h.Queue)).(apphook.Batch); ok {
-			workers[i].batches = newBatcher(workers[i], b)
-			workers[i].job = h.Job // without middleware
+		batch, _ := ctx.Value(apphook.BatchOf(h.Queue)).(apphook.Batch)
+		w := c.newConsumer(ctx, h.Queue, own, h.Job, batch)
+		if workers[i] = w.Worker; i == 0 && w.isOfApp() {
+			slots, _ = ctx.Value(apphook.SharedSlots{}).(int) // without a common limit, each queue has its own slots
 		}
 	}
-	if workers[0].isOfApp() {
-		shareSlotsOfApp(workers, o)
-	} else if len(workers) > 1 {
-		shareSlots(workers, o)
-	}
-	defer stopWhenEmpty(workers)()
-	errs := make([]error, len(workers))
-	var running sync.WaitGroup
-	for i, w := range workers {
-		running.Go(func() { errs[i] = w.work(ctx, stop) })
-	}
-	running.Wait()
-	return errors.Join(errs...)
+	return worker.WorkTogether(ctx, stop, workers, slots, o.InOrder)
 }
 
 func checkHandlers(o WorkerOptions, handlers []Handler) error {

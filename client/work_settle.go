@@ -10,7 +10,7 @@ import (
 )
 
 // deleteSoon deletes the message of a job that succeeded, and does not wait. On the stream, this needs no goroutine.
-func (w *worker) deleteSoon(j *job, result string) {
+func (w *consumer) deleteSoon(j *job, result string) {
 	if s := w.c.streams; s != nil && j.unreadSignals() == nil {
 		fields, _ := deleteEntry(j.ReceiptHandle, result) // both are UTF-8
 		l, _ := s.Submit(&stream.Request{Queue: w.queue, Action: deleteMessage, Fields: fields, Done: func(r *stream.Request) {
@@ -21,10 +21,10 @@ func (w *worker) deleteSoon(j *job, result string) {
 			case r.Result.Warnings != nil:
 				go func() { // a logger can block
 					w.reportWarnings(j.MessageID, *warningsOf(&r.Result)...)
-					w.settled()
+					w.Settled()
 				}()
 			default:
-				w.settled()
+				w.Settled()
 			}
 		}})
 		if l != nil {
@@ -36,7 +36,7 @@ func (w *worker) deleteSoon(j *job, result string) {
 
 // finish deletes the message of a job that succeeded, and sends its follow-up messages. With doubt, an earlier delete may have
 // been applied.
-func (w *worker) finish(j *job, result string, followUps []FollowUp, doubt bool) {
+func (w *consumer) finish(j *job, result string, followUps []FollowUp, doubt bool) {
 	e := &ending{result: result, followUps: followUps, unread: j.unreadSignals(), overflow: true}
 	if len(followUps) > 0 {
 		w.finishAndSend(j, e)
@@ -53,7 +53,7 @@ func (w *worker) finish(j *job, result string, followUps []FollowUp, doubt bool)
 		w.finishAndSend(j, e)
 		return
 	}
-	w.settled()
+	w.Settled()
 }
 
 func deleteOf(j *job) string {
@@ -67,7 +67,7 @@ func isDeleted(err error, doubt bool) bool {
 
 // returnMessage returns a message whose job has failed. cause is the job's error, or nil if
 // the worker returns the message for a reason of its own.
-func (w *worker) returnMessage(j *job, o ReturnOptions, cause error) {
+func (w *consumer) returnMessage(j *job, o ReturnOptions, cause error) {
 	var more entry
 	if o.Error != "" || o.Dead {
 		more = more.withFlag("RollBack", rollsBack(cause) && j.flowIfAny().hasCompensation())
@@ -77,26 +77,16 @@ func (w *worker) returnMessage(j *job, o ReturnOptions, cause error) {
 		}
 	}
 	w.requestReturn(j, o, more)
-	w.settled()
+	w.Settled()
 }
 
-// returnUnused returns a message whose job has not begun. A worker with a limit can then receive it again.
-func (w *worker) returnUnused(j *job) {
-	w.requestReturn(j, j.notBegun(nil), nil)
-	w.mu.Lock()
-	w.left++
-	w.source.CreditChanged()
-	w.mu.Unlock()
-	w.settled()
-}
-
-// notBegun returns the options for a job that has not begun.
-func (j *job) notBegun(delay *time.Duration) ReturnOptions {
-	return ReturnOptions{Delay: delay, NotBegun: true}
+// ReturnUnused implements worker.Runner.
+func (j *job) ReturnUnused(delay *time.Duration) {
+	j.worker.requestReturn(j, ReturnOptions{Delay: delay, NotBegun: true}, nil)
 }
 
 // requestReturn can add more fields, each of which begins with a comma.
-func (w *worker) requestReturn(j *job, o ReturnOptions, more entry) {
+func (w *consumer) requestReturn(j *job, o ReturnOptions, more entry) {
 	_ = w.retry("return message "+j.MessageID+", which is ready again when its lease expires", false, func() error {
 		if len(more) > 0 {
 			fields, _ := returnEntry(ByReceipt(j.ReceiptHandle), o) // its texts are UTF-8
@@ -109,7 +99,7 @@ func (w *worker) requestReturn(j *job, o ReturnOptions, more entry) {
 
 // retry repeats the last request for a message until the lease may have expired or the drain time is over. It returns the last
 // error, which OnError has got. With doubt, an earlier attempt may have been applied.
-func (w *worker) retry(what string, doubt bool, request func() error) error {
+func (w *consumer) retry(what string, doubt bool, request func() error) error {
 	finished := time.Now()
 	for pause := retry.FirstPause; ; pause = min(2*pause, longestReceivePause) {
 		err := request()
@@ -117,7 +107,7 @@ func (w *worker) retry(what string, doubt bool, request func() error) error {
 			return nil
 		}
 		w.o.OnError(fmt.Errorf("%s: %w", what, err))
-		if isFinal(err) || isGone(err) || time.Since(finished) > w.o.VisibilityTimeout || !pauseAfter(w.retries, err, pause) {
+		if isFinal(err) || isGone(err) || time.Since(finished) > w.o.VisibilityTimeout || !pauseAfter(w.Retries, err, pause) {
 			return err
 		}
 		doubt = doubt || OutcomeOf(err) == Unknown

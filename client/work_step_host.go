@@ -14,7 +14,7 @@ func (j *job) facts() runFacts {
 	return runFacts{
 		queue: j.worker.queue, warnings: &j.worker.c.warnings, tries: j.Tries, skippedMs: j.skippedMs,
 		isTooOld: j.level < stepsLevel, countsJobAttempts: j.Uncounted, startedAt: j.worker.startedAt,
-		began: j.began, runCtx: j.ctx,
+		began: j.lease.Began(), runCtx: j.lease.Context(),
 	}
 }
 
@@ -24,8 +24,8 @@ func (j *job) restarts() (int64, error) {
 		return j.Restarts, nil
 	}
 	w := j.worker
-	m, err := w.c.PeekOne(w.requests, w.queue, ByID(j.MessageID))
-	if err == nil && (m.State != Leased || m.Worker != w.name || context.Cause(j.ctx) == ErrLeaseLost) {
+	m, err := w.c.PeekOne(w.Requests, w.queue, ByID(j.MessageID))
+	if err == nil && (m.State != Leased || m.Worker != w.name || context.Cause(j.lease.Context()) == ErrLeaseLost) {
 		err = ErrLeaseLost // another run may have restarted the job
 	}
 	return m.Restarts, err
@@ -33,10 +33,10 @@ func (j *job) restarts() (int64, error) {
 
 // mayBeginStep implements stepHost.
 func (j *job) mayBeginStep(string) error {
-	if cause := context.Cause(j.ctx); cause != nil {
+	if cause := context.Cause(j.lease.Context()); cause != nil {
 		return cause
 	}
-	if j.worker.receiving.Err() != nil {
+	if j.worker.Receiving.Err() != nil {
 		return errStepAfterStop
 	}
 	return nil
@@ -46,9 +46,9 @@ func (j *job) mayBeginStep(string) error {
 // compensate.
 func (j *job) interruption(err error) error {
 	switch {
-	case j.ctx.Err() != nil:
+	case j.lease.Context().Err() != nil:
 		return err
-	case j.worker.isSharedStop(err):
+	case j.worker.IsSharedStop(err):
 		return errStepAfterStop
 	}
 	return nil
@@ -68,15 +68,15 @@ func (j *job) saveStep(s stepOutcome, sends []FollowUp) error {
 // saveAndSend saves a step or a try with its messages, which get the same care as follow-up messages.
 func (j *job) saveAndSend(e *ending) error {
 	w := j.worker
-	if !j.hold() {
+	if !j.lease.Hold() {
 		return ErrLeaseLost
 	}
-	defer w.settled()
-	switch err := w.sendWhenRoom(j.ctx, j, e); {
+	defer w.Settled()
+	switch err := w.sendWhenRoom(j.lease.Context(), j, e); {
 	case err == nil:
 		return nil
 	case err == ErrDrained:
-		return context.Cause(j.ctx)
+		return context.Cause(j.lease.Context())
 	case hasCode(err, codeJobStopped):
 		return errJobStopped
 	case isUnfit(err):
@@ -85,23 +85,11 @@ func (j *job) saveAndSend(e *ending) error {
 		}
 		return fatal(e.rejection(err))
 	case isGone(err):
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		w.lose(j, err)
+		j.lease.Lose(err)
 		return ErrLeaseLost
 	default:
 		return fmt.Errorf("step %q was not saved: %w", e.step.Name, err)
 	}
-}
-
-// hold lets Work wait for a save and its OnError, until settled. It returns false if the job is over.
-func (j *job) hold() bool {
-	j.worker.mu.Lock()
-	defer j.worker.mu.Unlock()
-	if !j.over {
-		j.worker.held++
-	}
-	return !j.over
 }
 
 // saveTry implements stepHost.
@@ -119,10 +107,10 @@ func (j *job) saveTry(t stepTry, options rollbackOptions) error {
 // store repeats a renewal that carries the outcome or the counter of a step. verb is for the log.
 func (j *job) store(verb, step string, renew func(operation) error) error {
 	w, what := j.worker, verb+" step "+strconv.Quote(step)+" of message "+j.MessageID
-	if !j.hold() {
+	if !j.lease.Hold() {
 		return ErrLeaseLost
 	}
-	defer w.settled()
+	defer w.Settled()
 	var asked time.Time
 	var err error
 	_ = w.retry(what, false, func() error {
@@ -132,19 +120,15 @@ func (j *job) store(verb, step string, renew func(operation) error) error {
 		}
 		return err
 	})
-	w.mu.Lock()
-	defer w.mu.Unlock()
 	switch {
 	case err == nil:
-		if asked.After(j.leased) {
-			j.leased, j.renewAt = asked, asked.Add(w.o.VisibilityTimeout/2)
-		}
+		j.lease.NoteRenewal(asked)
 		return nil
 	case isGone(err):
-		w.lose(j, err)
+		j.lease.Lose(err)
 		return ErrLeaseLost
 	case lacksRoom(err):
-		return context.Cause(j.ctx)
+		return context.Cause(j.lease.Context())
 	case hasCode(err, codeJobStopped):
 		return errJobStopped
 	case isInvalidStep(err):
@@ -165,7 +149,7 @@ func (j *job) saveWhenRoom(step string, renew func(operation) error) (asked time
 			reported = time.Now()
 			w.o.OnError(fmt.Errorf("job of message %s keeps its lease, and is waiting for room for its step %q: %w", j.MessageID, step, err))
 		}
-		if !lacksRoom(err) || !retry.Sleep(j.ctx, pause) {
+		if !lacksRoom(err) || !retry.Sleep(j.lease.Context(), pause) {
 			return asked, err
 		}
 	}

@@ -1,11 +1,12 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/worker"
 )
 
 // ErrStepTimeout is the cause with which the context of a step ends after its Timeout.
@@ -36,7 +37,7 @@ func (f *flow) callWithTimeout(ctx context.Context, s *stepRun, run func(context
 	ctx, cancel := context.WithDeadlineCause(ctx, deadline, ErrStepTimeout)
 	defer cancel()
 	context.AfterFunc(ctx, f.pauses.begin())
-	hang := time.AfterFunc(time.Until(deadline.Add(limitHangTime)), func() {
+	hang := time.AfterFunc(time.Until(deadline.Add(worker.LimitHangTime)), func() {
 		f.warnings.log().Warn("fastqueue: a step has not ended after its timeout, and the worker waits for it. "+
 			"Let its function return when its context ends", "queue", f.queue, "job", f.jobID, "step", s.Name)
 	})
@@ -89,16 +90,4 @@ func (p *limitPauses) total(now time.Time) time.Duration {
 		return p.past
 	}
 	return p.past + now.Sub(p.since)
-}
-
-// timeUsed returns how much of its time limit a job has used. The caller holds the worker's mutex.
-func (j *job) timeUsed(now time.Time) time.Duration {
-	if j.batch != nil {
-		return now.Sub(*cmp.Or(j.batch.Began.Load(), new(now)))
-	}
-	used := now.Sub(j.began)
-	if f := j.begunFlow(); f != nil {
-		used -= f.pauses.total(now)
-	}
-	return used
 }

@@ -22,7 +22,7 @@ func newSuspension(kind StepKind, name string) *suspension {
 func (s *suspension) is(kind StepKind) bool { return s != nil && s.Wait.Kind == kind }
 
 // suspend returns a job whose run has ended with a suspension. Its children get the same care as follow-up messages.
-func (w *worker) suspend(j *job, o *suspension) {
+func (w *consumer) suspend(j *job, o *suspension) {
 	e := &ending{wait: o, rollback: o.rollback, overflow: true}
 	if o.is(KindRestart) {
 		e.followUps, e.unread = j.made.unsentFollowUps(), j.unreadSignals()
@@ -34,7 +34,7 @@ func (w *worker) suspend(j *job, o *suspension) {
 }
 
 // requestEnd sends the request of an ending.
-func (w *worker) requestEnd(j *job, e *ending) error {
+func (w *consumer) requestEnd(j *job, e *ending) error {
 	switch {
 	case e.try != nil:
 		o := operation{w.queue, renewLease, true}
@@ -73,7 +73,7 @@ func (w *worker) requestEnd(j *job, e *ending) error {
 }
 
 // waitOptions returns the fields of a wait that only a worker sends.
-func (w *worker) waitOptions(j *job, e *ending) (fields entry) {
+func (w *consumer) waitOptions(j *job, e *ending) (fields entry) {
 	// Progress stays during a wait, so the worker's own "waiting for room" must be replaced.
 	if text, isSet := j.made.ownProgress(); isSet || e.full != "" {
 		progress, _ := newEntry("Progress", text) // SetProgress has checked it
@@ -91,7 +91,7 @@ func (w *worker) waitOptions(j *job, e *ending) (fields entry) {
 
 // requestRestart sends a restart. It cannot carry a progress, and the stored one stays. So the
 // handler's progress is stored first, and the worker's "waiting for room" only between two requests.
-func (w *worker) requestRestart(j *job, e *ending) error {
+func (w *consumer) requestRestart(j *job, e *ending) error {
 	restart, err := newEntry("MessageBody", e.wait.body)
 	if err == nil && len(e.followUps) > 0 {
 		restart, err = restart.withFollowUps(e.followUps)
@@ -103,18 +103,18 @@ func (w *worker) requestRestart(j *job, e *ending) error {
 		j.made.clearStatus()
 	}
 	if j.made.unsent() != nil {
-		_ = w.renew(w.retries, j, 0) // the restart matters more than its progress
+		_ = j.lease.Renew(w.Retries) // the restart matters more than its progress
 	}
 	err = w.returnWith(j, slices.Concat(entry(`,"Restart":{`), restart.withUnread(e.unread), entry("}")))
 	if err != nil && e.status != "" {
 		j.made.showStatus(e.status)
-		_ = w.renew(w.retries, j, 0)
+		_ = j.lease.Renew(w.Retries)
 	}
 	return err
 }
 
 // returnWith returns a job with a field that begins with a comma.
-func (w *worker) returnWith(j *job, field entry) error {
+func (w *consumer) returnWith(j *job, field entry) error {
 	receipt, err := newEntry("ReceiptHandle", j.ReceiptHandle)
 	if err != nil {
 		return err

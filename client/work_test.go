@@ -21,6 +21,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client/internal/retry"
 	"github.com/fastqueue/fastqueue/client/internal/stream"
+	"github.com/fastqueue/fastqueue/client/internal/worker"
 )
 
 // handlerTransport answers requests without a network, so that virtual time passes while they wait.
@@ -567,7 +568,7 @@ func TestLimitedWorkerWaitsOnlyForAWhile(t *testing.T) {
 func TestWorkerAcceptsThatAMessageHasLeft(t *testing.T) {
 	for outcome, wantErrors := range map[Outcome]int{Unknown: 0, NotApplied: 1} {
 		reported := 0
-		w := &worker{o: WorkerOptions{OnError: func(error) { reported++ }}}
+		w := &consumer{Worker: &worker.Worker{}, o: WorkerOptions{OnError: func(error) { reported++ }}}
 		err := w.retry("delete", false, func() error {
 			return &Error{Status: http.StatusNotFound, Code: CodeMessageNotFound, Outcome: outcome}
 		})

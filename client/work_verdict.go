@@ -117,3 +117,6 @@ func reason(err error) string {
 	}
 	return text
 }
+
+// batchError hides a GiveUp for several jobs, of which only one may be at fault.
+type batchError struct{ error }

@@ -55,19 +55,19 @@ func (f *flow) warnOfUnreadEnds() {
 }
 
 // reportWarnings logs the node's warnings about the delete or return of a job.
-func (w *worker) reportWarnings(jobID string, warnings ...Warning) {
-	w.c.warnings.report(w.values, w.queue, ByID(jobID), EntryResult{Warnings: &warnings})
+func (w *consumer) reportWarnings(jobID string, warnings ...Warning) {
+	w.c.warnings.report(w.Values, w.queue, ByID(jobID), EntryResult{Warnings: &warnings})
 }
 
 // endContext returns the context for the delete or return of a job. Its warnings name the job.
 func (j *job) endContext() context.Context {
 	w, id := j.worker, j.MessageID // a context can outlive its request, and must not keep the body
-	return WithWarnings(w.requests, func(warning Warning) { w.reportWarnings(id, warning) })
+	return WithWarnings(w.Requests, func(warning Warning) { w.reportWarnings(id, warning) })
 }
 
 // saveContext is endContext for the save of a step or try, whose warning of a stop ends the run.
 func (j *job) saveContext() context.Context {
-	return WithWarnings(j.worker.requests, func(warning Warning) {
+	return WithWarnings(j.worker.Requests, func(warning Warning) {
 		if warning.Code == codeJobStopped {
 			_ = j.flow().endLocking(errJobStopped)
 		}

@@ -12,6 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coder/websocket"
+	"github.com/coder/websocket/wsjson"
+
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/fsm"
@@ -44,11 +47,33 @@ func TestErrorNamesTheLineThatIsNotText(t *testing.T) {
 	}
 }
 
+// pushOneJob is a node whose stream gives a job to each subscription, and confirms its delete.
+func pushOneJob(w http.ResponseWriter, r *http.Request) {
+	ws, err := websocket.Accept(w, r, &websocket.AcceptOptions{Subprotocols: []string{"fastqueue.v1"}})
+	if err != nil {
+		return
+	}
+	defer ws.CloseNow()
+	say := func(format string, values ...any) {
+		_ = ws.Write(r.Context(), websocket.MessageText, fmt.Appendf(nil, format, values...)) // the next read fails, too
+	}
+	for say(`{"Time":1}`); ; {
+		var frame struct{ Subscribe, DeleteMessage, Unsubscribe []struct{ Number int } }
+		if wsjson.Read(r.Context(), ws, &frame) != nil {
+			return
+		}
+		for _, o := range frame.Subscribe {
+			say(`{"Time":1,"Subscription":%d,"Messages":[{"MessageId":"m1","Body":"b","Attributes":{}}]}`, o.Number)
+		}
+		for _, o := range append(frame.DeleteMessage, frame.Unsubscribe...) {
+			say(`{"Time":1,"Results":[{"Number":%d}]}`, o.Number)
+		}
+	}
+}
+
 // TestJobsDoNotGetTheWorkersCredentials lets a job print its environment.
 func TestJobsDoNotGetTheWorkersCredentials(t *testing.T) {
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = io.WriteString(w, `{"Messages":[{"MessageId":"m1","Body":"b","Attributes":{}}],"Successful":[{"Id":"0"}]}`)
-	}))
+	node := httptest.NewServer(http.HandlerFunc(pushOneJob))
 	defer node.Close()
 	fixture.WithoutCredentials(t)
 	for _, name := range []string{"TOKEN", "API_KEY", "PASSWORD", "NEW_PASSWORD", "ADMIN_PASSWORD", "JOIN_TOKEN"} {

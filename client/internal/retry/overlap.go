@@ -1,6 +1,9 @@
 package retry
 
-import "time"
+import (
+	"context"
+	"time"
+)
 
 // Overlap makes attempts that can be under way together.
 type Overlap[T any] struct {
@@ -38,4 +41,18 @@ func (o Overlap[T]) Run() (ended []T) {
 		}
 	}
 	return ended
+}
+
+// leaseKey is the context key for the length of the lease that depends on a request.
+type leaseKey struct{}
+
+// WithLease returns a context whose requests overlap in time for a lease of this length.
+func WithLease(ctx context.Context, length time.Duration) context.Context {
+	return context.WithValue(ctx, leaseKey{}, length)
+}
+
+// LeaseOf returns the length that WithLease has got, or 0.
+func LeaseOf(ctx context.Context) time.Duration {
+	length, _ := ctx.Value(leaseKey{}).(time.Duration)
+	return length
 }

@@ -13,6 +13,9 @@ import (
 // ErrClosedByNode marks the errors of operations that a node has not taken, because it was closing the stream.
 var ErrClosedByNode = errors.New("the node has closed the stream")
 
+// CodeMove is the code with which a node asks the client to connect again.
+const CodeMove = "move"
+
 // Problem is the JSON of an error, in a result and in an HTTP response.
 type Problem struct {
 	Detail    string `json:"detail"`

@@ -1,9 +1,10 @@
-package client
+package worker
 
 import "github.com/fastqueue/fastqueue/client/internal/retry"
 
-// block lets other queues run their jobs in place of one that waits for room. It keeps a slot of its own queue.
-func (w *worker) block(j *job) {
+// Block lets other queues run their jobs in place of one that waits for room. It keeps a slot of its own queue.
+func (j *Job) Block() {
+	w := j.worker
 	process.leave(j)
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -11,7 +12,7 @@ func (w *worker) block(j *job) {
 }
 
 // setBlocked lends the slot of a job to the other queues, or takes it back. The caller holds the mutex.
-func (w *worker) setBlocked(j *job, isBlocked bool) {
+func (w *Worker) setBlocked(j *Job, isBlocked bool) {
 	if j.slot < 0 || j.blocked == isBlocked {
 		return
 	}
@@ -25,14 +26,12 @@ func (w *worker) setBlocked(j *job, isBlocked bool) {
 	w.startNext()
 }
 
-// blockStep is block for the save of a step. It also pauses the time limit, after which the step
-// would run again. The handler goes on after resume, which therefore waits for a slot of the pool.
-func (w *worker) blockStep(j *job) (resume func()) {
-	endPause := j.flow().pauses.begin()
+// BlockSave is Block for the save of a step. The handler goes on after resume, which therefore
+// waits for a slot of the pool.
+func (j *Job) BlockSave() (resume func()) {
+	w := j.worker
 	w.countBlockedSave(j, 1)
 	return func() {
-		defer endPause()
-		j.made.clearStatus()
 		if w.pool != nil {
 			w.pool.resuming.Lock()
 			defer w.pool.resuming.Unlock()
@@ -43,7 +42,7 @@ func (w *worker) blockStep(j *job) (resume func()) {
 	}
 }
 
-func (w *worker) countBlockedSave(j *job, change int16) {
+func (w *Worker) countBlockedSave(j *Job, change int16) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	j.blockedSaves += change
@@ -51,7 +50,7 @@ func (w *worker) countBlockedSave(j *job, change int16) {
 }
 
 // isPoolOverfull reports whether more jobs use slots than the pool has.
-func (w *worker) isPoolOverfull() bool {
+func (w *Worker) isPoolOverfull() bool {
 	if w.pool == nil {
 		return false
 	}

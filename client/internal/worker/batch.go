@@ -1,4 +1,4 @@
-package client
+package worker
 
 import (
 	"slices"
@@ -11,7 +11,7 @@ import (
 // batcher starts the waiting jobs of a worker in batches. Its callers hold the worker's mutex.
 type batcher struct {
 	apphook.Batch
-	w       *worker
+	w       *Worker
 	running map[*batchcall.Call]*runningBatch
 	sizes   batchSizes
 }
@@ -28,26 +28,23 @@ type batchKind struct {
 	group   string // only with ByGroup
 }
 
-func newBatcher(w *worker, b apphook.Batch) *batcher {
+func newBatcher(w *Worker, b apphook.Batch) *batcher {
 	return &batcher{Batch: b, w: w, running: map[*batchcall.Call]*runningBatch{}, sizes: batchSizes{full: b.Size}}
 }
-
-// batchError hides a GiveUp for several jobs, of which only one may be at fault.
-type batchError struct{ error }
 
 // room includes one further batch, which fills while the others run.
 func (b *batcher) room() int {
 	return (b.Concurrency-len(b.running)+1)*b.Size - len(b.w.waiting)
 }
 
-func (b *batcher) kindOf(j *job) batchKind {
-	retries := max(j.ReceiveCount()-1, 0)
+func (b *batcher) kindOf(j *Job) batchKind {
+	retries := max(j.Runner.ReceiveCount()-1, 0)
 	kind := batchKind{size: b.sizes.of(retries), isRetry: retries > 0 && b.Size > 1}
-	if retries > 0 && j.LastAttempt {
+	if retries > 0 && j.Runner.IsLastAttempt() {
 		kind.size = 1
 	}
 	if b.ByGroup {
-		kind.group = j.Group()
+		kind.group = j.Runner.Group()
 	}
 	return kind
 }
@@ -56,9 +53,9 @@ func (b *batcher) kindOf(j *job) batchKind {
 // count a last attempt, so such a job begins after a quarter of its lease, or returns after half.
 func (b *batcher) advance() {
 	w, now := b.w, time.Now()
-	isStopping, isHeldUp := w.receiving.Err() != nil, !process.wantsJobs(w)
-	w.returnWaitingIf(func(j *job) bool { return isHeldUp || j.lost || j.Confirm && w.isHalfOver(j, now) })
-	byKind := map[batchKind][]*job{}
+	isStopping, isHeldUp := w.Receiving.Err() != nil, !process.wantsJobs(w)
+	w.returnWaitingIf(func(j *Job) bool { return isHeldUp || j.lost || j.Confirm && w.isHalfOver(j, now) })
+	byKind := map[batchKind][]*Job{}
 	for _, j := range w.waiting {
 		kind := b.kindOf(j)
 		byKind[kind] = append(byKind[kind], j)
@@ -76,9 +73,9 @@ func (b *batcher) advance() {
 			w.checkLease(j, now)
 		}
 	}
-	w.waiting = slices.DeleteFunc(w.waiting, func(j *job) bool { return j.batch != nil })
+	w.waiting = slices.DeleteFunc(w.waiting, func(j *Job) bool { return j.batch != nil })
 	places := map[batchKind]int{} // other workers get the jobs beyond the next batch of each kind
-	w.returnWaitingIf(func(j *job) bool {
+	w.returnWaitingIf(func(j *Job) bool {
 		kind := b.kindOf(j)
 		if len(b.running) >= b.Concurrency { // a busy worker must not keep a batch of every group
 			kind.group = ""
@@ -89,9 +86,9 @@ func (b *batcher) advance() {
 }
 
 // start returns how many of the jobs the gate has let in.
-func (b *batcher) start(jobs []*job, now time.Time) int {
-	call := &batchcall.Call{Context: b.w.values}
-	batch := &runningBatch{batchOutcome: batchOutcome{isRetry: jobs[0].ReceiveCount() > 1}}
+func (b *batcher) start(jobs []*Job, now time.Time) int {
+	call := &batchcall.Call{Context: b.w.Values}
+	batch := &runningBatch{batchOutcome: batchOutcome{isRetry: jobs[0].Runner.ReceiveCount() > 1}}
 	for _, j := range jobs {
 		j.hasWaited, j.arrived = j.hasWaited || now.Sub(j.arrived) >= longestAhead, now
 		if !process.enter(b.w, j) {
@@ -110,23 +107,23 @@ func (b *batcher) start(jobs []*job, now time.Time) int {
 	return batch.slots
 }
 
-// noteEnd counts the outcome of a job that still has its slot. returned is empty after a success.
-func (b *batcher) noteEnd(j *job, returned ReturnOptions) {
+// noteEnd counts the outcome of a job that still has its slot.
+func (b *batcher) noteEnd(j *Job, o Outcome) {
 	batch := b.running[j.batch]
-	batch.ended = time.Now().Add(time.Duration(j.skippedMs) * time.Millisecond)
+	batch.ended = time.Now().Add(time.Duration(j.SkippedMs) * time.Millisecond)
 	switch {
-	case returned.Error == "" && returned.Delay == nil:
+	case !o.HasFailed && o.Delay == nil:
 		batch.done++
-	case returned.Error == "":
+	case !o.HasFailed:
 		batch.snoozed++
-		batch.delay = max(batch.delay, *returned.Delay)
+		batch.delay = max(batch.delay, *o.Delay)
 	default:
 		batch.failed++
 	}
 }
 
 // release frees the slot of a batch with that of its last job.
-func (b *batcher) release(j *job) {
+func (b *batcher) release(j *Job) {
 	batch := b.running[j.batch]
 	batch.slots--
 	if batch.slots == 0 {

@@ -1,11 +1,11 @@
-package client
+package worker
 
 import "time"
 
 // rest sleeps until the next heartbeat if the worker is idle, and reports whether it has slept that
 // long. It returns early if a job arrives. It also does so if a suspected poison job must run in
 // isolation, because all workers of the process must then stop fetching.
-func (w *worker) rest(tick *time.Ticker, heartbeat time.Time) bool {
+func (w *Worker) rest(tick *time.Ticker, heartbeat time.Time) bool {
 	w.mu.Lock()
 	isIdle := w.held == 0 && len(w.running) == 0 && w.jobTime == 0 && w.o.Throttle == nil
 	w.mu.Unlock()
@@ -24,13 +24,13 @@ func (w *worker) rest(tick *time.Ticker, heartbeat time.Time) bool {
 	case <-tick.C:
 		return true
 	case <-w.roused:
-	case <-w.requests.Done():
+	case <-w.Requests.Done():
 	}
 	return false
 }
 
 // rouse ends the current or the next rest.
-func (w *worker) rouse() {
+func (w *Worker) rouse() {
 	select {
 	case w.roused <- struct{}{}:
 	default:

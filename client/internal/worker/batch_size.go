@@ -1,4 +1,4 @@
-package client
+package worker
 
 import (
 	"math/bits"

@@ -1,4 +1,4 @@
-package client
+package worker
 
 import (
 	"slices"
@@ -37,7 +37,7 @@ type pool struct {
 	// It is locked before mu.
 	resuming sync.Mutex
 
-	order    []*worker // the first one gets the next slot
+	order    []*Worker // the first one gets the next slot
 	patience time.Duration
 	jobTime  time.Duration // moving average; 0: unknown
 	lastEnd  time.Time     // of a job
@@ -59,10 +59,10 @@ type offer struct {
 func (o *offer) seemsEmpty() bool { return !o.emptyAt.IsZero() }
 
 // shareSlots joins workers that have one mutex.
-func shareSlots(workers []*worker, o WorkerOptions) {
+func shareSlots(workers []*Worker, size int, inOrder bool) {
 	p := &pool{
-		name: strconv.FormatInt(pools.Add(1), 10), size: o.Concurrency, inOrder: o.InOrder, mu: workers[0].mu,
-		order: slices.Clone(workers), patience: firstPatience,
+		name: strconv.FormatInt(pools.Add(1), 10), size: size, inOrder: inOrder, mu: workers[0].mu,
+		order: workers, patience: firstPatience,
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -82,9 +82,9 @@ func (p *pool) free() (slots, waiting int) {
 }
 
 // chosen returns the worker whose job can begin now, or nil.
-func (p *pool) chosen() *worker {
+func (p *pool) chosen() *Worker {
 	if slots, waiting := p.free(); slots > 0 && waiting > 0 {
-		if i := slices.IndexFunc(p.order, (*worker).canStart); i >= 0 {
+		if i := slices.IndexFunc(p.order, (*Worker).canStart); i >= 0 {
 			return p.order[i]
 		}
 	}
@@ -92,7 +92,7 @@ func (p *pool) chosen() *worker {
 }
 
 // served ends the turn of a worker whose job has got a slot.
-func (p *pool) served(w *worker) {
+func (p *pool) served(w *Worker) {
 	if !p.inOrder {
 		i := slices.Index(p.order, w)
 		p.order = append(slices.Delete(p.order, i, i+1), w)
@@ -108,7 +108,7 @@ func (p *pool) ended(took time.Duration) {
 }
 
 // asked records that a worker is about to tell a node of its offer.
-func (p *pool) asked(w *worker) {
+func (p *pool) asked(w *Worker) {
 	if due := time.Now().Add(p.patience); due.Before(w.offer.due) {
 		w.offer.due = due
 		p.planAt(due)
@@ -116,7 +116,7 @@ func (p *pool) asked(w *worker) {
 }
 
 // delivered records that a worker has got jobs.
-func (p *pool) delivered(w *worker, jobs int) {
+func (p *pool) delivered(w *Worker, jobs int) {
 	o := &w.offer
 	if o.slots, o.owed = o.slots-jobs, o.owed-jobs; jobs > 0 && o.owed <= 0 {
 		if time.Until(o.due) > p.patience/2 {
@@ -155,7 +155,7 @@ func (p *pool) plan() {
 }
 
 // checkOffer notes a queue that has not filled its offer in time.
-func (p *pool) checkOffer(w *worker, now time.Time) {
+func (p *pool) checkOffer(w *Worker, now time.Time) {
 	if w.offer.due.IsZero() || now.Before(w.offer.due) {
 		return
 	}
@@ -187,7 +187,7 @@ func (p *pool) planFast(soon, wanted int) {
 func (p *pool) planSlow(now time.Time) {
 	free, waiting := p.free()
 	free -= waiting
-	take := func(w *worker, most int) {
+	take := func(w *Worker, most int) {
 		n := max(0, min(most, w.room()-w.offer.planned, free))
 		w.offer.planned, free = w.offer.planned+n, free-n
 	}
@@ -211,7 +211,7 @@ func (p *pool) planSlow(now time.Time) {
 }
 
 // makeOffer tells a worker what is planned for it.
-func (p *pool) makeOffer(w *worker, now time.Time) {
+func (p *pool) makeOffer(w *Worker, now time.Time) {
 	o := &w.offer
 	switch o.slots = o.planned; {
 	case o.slots <= 0:

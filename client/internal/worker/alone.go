@@ -1,4 +1,4 @@
-package client
+package worker
 
 import (
 	"fmt"
@@ -6,7 +6,7 @@ import (
 )
 
 // addAlone takes a job that must run alone. It needs no free slot, because all are free when it begins. The caller holds the mutex.
-func (w *worker) addAlone(j *job) {
+func (w *Worker) addAlone(j *Job) {
 	w.giveSlot(j)
 	j.turn = make(chan time.Duration, 1)
 	isNew, wait := process.enterAlone(j, j.arrived)
@@ -30,22 +30,22 @@ func (w *worker) addAlone(j *job) {
 			if j.cancel(nil); isNew {
 				w.explainAlone(j, "it waits in the queue while this process has other jobs")
 			}
-			w.returnMessage(j, j.notBegun(&delay), nil)
+			w.returnUnused(j, &delay)
 		}
 	}()
 }
 
-func (w *worker) explainAlone(j *job, effect string) {
+func (w *Worker) explainAlone(j *Job, effect string) {
 	attempt := "this attempt"
 	if j.Confirm {
 		attempt = "the last attempt"
 	}
 	w.o.OnError(fmt.Errorf("%s of message %s must run alone, because an earlier lease has expired; %s",
-		attempt, j.MessageID, effect))
+		attempt, j.ID, effect))
 }
 
 // resume begins and fetches the jobs that the gate has held up.
-func (w *worker) resume() {
+func (w *Worker) resume() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.startNext()

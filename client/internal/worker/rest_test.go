@@ -1,7 +1,6 @@
-package client
+package worker
 
 import (
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,24 +8,24 @@ import (
 
 func TestRestEnds(t *testing.T) {
 	defer func() { process = gate{} }()
-	lone := func(*worker) { process.enterAlone(&job{turn: make(chan time.Duration, 1)}, time.Now()) }
-	nothing := func(*worker) {}
+	lone := func(*Worker) { process.enterAlone(&Job{turn: make(chan time.Duration, 1)}, time.Now()) }
+	nothing := func(*Worker) {}
 	for _, test := range []struct {
 		name           string
-		before, during func(*worker)
+		before, during func(*Worker)
 		want           time.Duration
 	}{
 		{"at the second of the heartbeat", nothing, nothing, idleHeartbeat},
-		{"with a delivery", nothing, func(w *worker) { w.add(new(int), nil, time.Now()) }, time.Second},
+		{"with a delivery", nothing, func(w *Worker) { w.add(new(int), nil, time.Now()) }, time.Second},
 		{"with another worker's lone job", nothing, lone, time.Second},
 		{"at once beside a lone job", lone, nothing, 0},
-		{"at once with a job", func(w *worker) { w.held++ }, nothing, 0},
-		{"at once with Throttle", func(w *worker) { w.o.Throttle = func() int { return 1 } }, nothing, 0},
+		{"at once with a job", func(w *Worker) { w.held++ }, nothing, 0},
+		{"at once with Throttle", func(w *Worker) { w.o.Throttle = func() int { return 1 } }, nothing, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			process = gate{}
-			w := (&Client{}).newWorker(t.Context(), "q", WorkerOptions{Concurrency: 1}, nil, new(sync.Mutex))
-			w.requests = t.Context()
+			w := New(t.Context(), nil, Options{Concurrency: 1})
+			w.Requests = t.Context()
 			test.before(w)
 			began := time.Now()
 			time.AfterFunc(time.Second, func() { test.during(w) })

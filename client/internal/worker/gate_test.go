@@ -1,4 +1,4 @@
-package client
+package worker
 
 import (
 	"context"
@@ -12,19 +12,21 @@ import (
 	"github.com/fastqueue/fastqueue/client/internal/retry"
 )
 
+const defaultLease = 30 * time.Second
+
 // pushAlone offers a lone job until it has run for a second, as a node and a worker with the default lease do.
-func pushAlone(ctx context.Context, g *gate, w *worker, id string, pushes *atomic.Int64, run func()) {
+func pushAlone(ctx context.Context, g *gate, w *Worker, id string, pushes *atomic.Int64, run func()) {
 	for pause := time.Minute; retry.Sleep(ctx, pause); {
 		if pause = time.Second; !g.wantsJobs(w) {
 			continue
 		}
-		j := &job{turn: make(chan time.Duration, 1)}
-		j.MessageID = id
+		j := &Job{turn: make(chan time.Duration, 1)}
+		j.ID = id
 		pushes.Add(1)
 		g.enterAlone(j, time.Now())
 		select {
 		case pause = <-j.turn:
-		case <-time.After(DefaultVisibility / 2):
+		case <-time.After(defaultLease / 2):
 		}
 		if pause == 0 {
 			run()
@@ -55,9 +57,9 @@ func TestLoneJobsLeaveNineTenthsOfTheTime(t *testing.T) {
 			)
 			for slot := range time.Duration(3) {
 				all.Go(func() {
-					w := &worker{mu: new(sync.Mutex)}
+					w := &Worker{mu: new(sync.Mutex)}
 					for retry.Sleep(ctx, slot*c.jobTime/3); retry.Sleep(ctx, watchStep); {
-						if j := (&job{arrived: time.Now()}); g.enter(w, j) {
+						if j := (&Job{arrived: time.Now()}); g.enter(w, j) {
 							running.Add(1)
 							retry.Sleep(ctx, c.jobTime+slot*watchStep)
 							running.Add(-1)
@@ -68,7 +70,7 @@ func TestLoneJobsLeaveNineTenthsOfTheTime(t *testing.T) {
 			}
 			for i := range c.lone {
 				all.Go(func() {
-					pushAlone(ctx, &g, &worker{mu: new(sync.Mutex)}, strconv.Itoa(i), &pushes, func() {
+					pushAlone(ctx, &g, &Worker{mu: new(sync.Mutex)}, strconv.Itoa(i), &pushes, func() {
 						if ctx.Err() == nil {
 							ran.Add(1)
 						}

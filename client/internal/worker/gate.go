@@ -1,4 +1,4 @@
-package client
+package worker
 
 import (
 	"slices"
@@ -17,18 +17,18 @@ type gate struct {
 	resting sync.Map    // workers that must be roused when it closes
 
 	mu         sync.Mutex
-	running    []*job
-	line       []*job // lone jobs that wait
+	running    []*Job
+	line       []*Job // lone jobs that wait
 	emptySince time.Time
 	closedAt   time.Time
 	until      time.Time // when lone jobs have used their time
 	hasRun     bool      // a lone job has entered since closedAt
-	heldUp     map[*worker]bool
+	heldUp     map[*Worker]bool
 	budget     aloneBudget
 }
 
 // enter reports whether an ordinary job can run. If not, its worker is resumed later.
-func (g *gate) enter(w *worker, j *job) bool {
+func (g *gate) enter(w *Worker, j *Job) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.closed.Load() {
@@ -39,10 +39,10 @@ func (g *gate) enter(w *worker, j *job) bool {
 	return true
 }
 
-func (g *gate) add(j *job) { j.inGate, g.running = len(g.running), append(g.running, j) }
+func (g *gate) add(j *Job) { j.inGate, g.running = len(g.running), append(g.running, j) }
 
 // wantsJobs reports whether a worker should fetch jobs. If not, it is resumed later. An empty process must fetch its lone job again.
-func (g *gate) wantsJobs(w *worker) bool {
+func (g *gate) wantsJobs(w *Worker) bool {
 	if !g.closed.Load() {
 		return true
 	}
@@ -57,28 +57,28 @@ func (g *gate) wantsJobs(w *worker) bool {
 
 // enterAlone sends the decision to j.turn, now or later. It reports whether the job is new to the process, and how long the gate has
 // closed for running jobs.
-func (g *gate) enterAlone(j *job, now time.Time) (isNew bool, wait time.Duration) {
+func (g *gate) enterAlone(j *Job, now time.Time) (isNew bool, wait time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.advance(now)
-	isNew = g.budget.note(j.MessageID, now)
+	isNew = g.budget.note(j.ID, now)
 	if !g.closed.Load() {
 		busy, idle := time.Duration(0), now.Sub(g.emptySince)
 		for _, other := range g.running {
 			busy, idle = max(busy, now.Sub(other.arrived), 1), 0
 		}
-		granted := g.budget.grant(j.MessageID, now, busy, idle)
+		granted := g.budget.grant(j.ID, now, busy, idle)
 		if granted == 0 {
-			j.turn <- g.budget.delay(j.MessageID, now)
+			j.turn <- g.budget.delay(j.ID, now)
 			return isNew, 0
 		}
 		if busy > 0 {
 			wait = granted
 		}
-		g.closedAt, g.until, g.hasRun, g.heldUp = now, now.Add(granted), false, map[*worker]bool{}
+		g.closedAt, g.until, g.hasRun, g.heldUp = now, now.Add(granted), false, map[*Worker]bool{}
 		g.closed.Store(true)
 		for w := range g.resting.Range {
-			w.(*worker).rouse()
+			w.(*Worker).rouse()
 		}
 	}
 	g.line = append(g.line, j)
@@ -87,12 +87,12 @@ func (g *gate) enterAlone(j *job, now time.Time) (isNew bool, wait time.Duration
 }
 
 // leave ends the run or the wait of a job.
-func (g *gate) leave(j *job) {
+func (g *gate) leave(j *Job) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	last := len(g.running) - 1
 	if j.inGate > last || g.running[j.inGate] != j {
-		g.line = slices.DeleteFunc(g.line, func(other *job) bool { return other == j })
+		g.line = slices.DeleteFunc(g.line, func(other *Job) bool { return other == j })
 		return
 	}
 	g.running[j.inGate], g.running[last].inGate = g.running[last], j.inGate
@@ -118,7 +118,7 @@ func (g *gate) advance(now time.Time) {
 	isOver := !now.Before(g.until)
 	if isOver {
 		for _, j := range g.line {
-			j.turn <- g.budget.delay(j.MessageID, now)
+			j.turn <- g.budget.delay(j.ID, now)
 		}
 		g.line = nil
 	}
@@ -129,7 +129,7 @@ func (g *gate) advance(now time.Time) {
 	case len(g.line) > 0:
 		j := g.line[0]
 		g.line, g.hasRun = slices.Delete(g.line, 0, 1), true
-		delete(g.budget.seen, j.MessageID)
+		delete(g.budget.seen, j.ID)
 		g.add(j)
 		j.turn <- 0
 	case g.hasRun:

@@ -1,10 +1,10 @@
-package client
+package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
@@ -28,12 +28,12 @@ const (
 	idleHeartbeat = 20 * time.Second
 
 	// The worker waits this long for a job whose context has ended, after its time limit or a lost lease, and after the drain time.
-	limitHangTime   = 2 * time.Second
+	LimitHangTime   = 2 * time.Second
 	drainedHangTime = 15 * time.Second
 )
 
 // watch renews leases, ends jobs and sends heartbeats, until the requests of the worker end.
-func (w *worker) watch() {
+func (w *Worker) watch() {
 	tick := time.NewTicker(watchStep)
 	defer tick.Stop()
 	lastBeat := time.Now()
@@ -41,7 +41,7 @@ func (w *worker) watch() {
 		if !w.rest(tick, lastBeat.Add(idleHeartbeat-time.Second/2)) {
 			select {
 			case <-tick.C:
-			case <-w.requests.Done():
+			case <-w.Requests.Done():
 				return
 			}
 		}
@@ -56,10 +56,10 @@ func (w *worker) watch() {
 	}
 }
 
-func (w *worker) checkJobs(now time.Time) {
+func (w *Worker) checkJobs(now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	late := slices.IndexFunc(w.waiting, func(j *job) bool { return now.Sub(j.arrived) < longestAhead })
+	late := slices.IndexFunc(w.waiting, func(j *Job) bool { return now.Sub(j.arrived) < longestAhead })
 	if late < 0 {
 		late = len(w.waiting)
 	}
@@ -81,12 +81,12 @@ func (w *worker) checkJobs(now time.Time) {
 }
 
 // returnWaiting returns the first n jobs that wait. The caller holds the mutex.
-func (w *worker) returnWaiting(n int) {
+func (w *Worker) returnWaiting(n int) {
 	if n == 0 {
 		return
 	}
 	for _, j := range w.waiting[:n] {
-		go w.returnUnused(j)
+		go w.returnUnused(j, nil)
 	}
 	clear(w.waiting[:n])
 	w.waiting = w.waiting[n:]
@@ -98,11 +98,11 @@ func (w *worker) returnWaiting(n int) {
 }
 
 // returnWaitingIf returns the waiting jobs that match. The caller holds the mutex.
-func (w *worker) returnWaitingIf(matches func(*job) bool) {
-	w.waiting = slices.DeleteFunc(w.waiting, func(j *job) bool {
+func (w *Worker) returnWaitingIf(matches func(*Job) bool) {
+	w.waiting = slices.DeleteFunc(w.waiting, func(j *Job) bool {
 		j.over = matches(j)
 		if j.over {
-			go w.returnUnused(j)
+			go w.returnUnused(j, nil)
 			w.source.CreditChanged()
 		}
 		return j.over
@@ -110,92 +110,113 @@ func (w *worker) returnWaitingIf(matches func(*job) bool) {
 }
 
 // check does what is due for a job with a slot. The caller holds the mutex.
-func (w *worker) check(j *job, now time.Time) {
+func (w *Worker) check(j *Job, now time.Time) {
 	switch {
-	case j.over, j.verifying:
+	case j.over:
 	case j.began.IsZero(): // it waits to run alone, or for its confirmation
-		if now.Sub(j.arrived) >= w.o.VisibilityTimeout/2 || !j.Confirm && !j.Alone && now.Sub(j.arrived) >= longestAhead {
+		mayWait := j.Confirm || j.Alone || j.hasWaited
+		if waited := now.Sub(j.arrived); waited >= w.o.VisibilityTimeout/2 || !mayWait && waited >= longestAhead {
 			j.cancel(errNotBegun)
 		}
 	case !j.giveUpAt.IsZero() && now.After(j.giveUpAt):
 		j.over = true
 		if j.batch != nil {
-			w.batches.noteEnd(j, ReturnOptions{Error: "it has not returned"})
+			w.batches.noteEnd(j, Outcome{HasFailed: true})
 		}
 		w.freeSlot(j)
 		process.leave(j)
-		go w.abandon(j)
+		go j.Runner.Abandon(context.Cause(j.ctx))
 	default:
 		if limit := w.o.TimeLimit; limit > 0 && j.timeUsed(now) >= limit {
-			j.end(ErrTimeLimit, now.Add(limitHangTime))
+			j.end(ErrTimeLimit, now.Add(LimitHangTime))
 		}
-		w.warnIfLong(j, now)
+		if !j.isLong && now.Sub(j.began) >= 10*time.Minute {
+			j.isLong = true
+			go w.host.NoteLongJob(j.ID)
+		}
 		w.checkLease(j, now)
 	}
 }
 
+// timeUsed returns how much of its time limit a job has used. The caller holds the mutex.
+func (j *Job) timeUsed(now time.Time) time.Duration {
+	if j.batch != nil {
+		return now.Sub(*cmp.Or(j.batch.Began.Load(), new(now)))
+	}
+	return now.Sub(j.began) - j.Runner.PausedTime(now)
+}
+
 // end ends the context of a job. The worker waits for it until a time. The caller holds the mutex.
-func (j *job) end(cause error, giveUpAt time.Time) {
+func (j *Job) end(cause error, giveUpAt time.Time) {
 	if j.cancel(cause); j.giveUpAt.IsZero() || giveUpAt.Before(j.giveUpAt) {
 		j.giveUpAt = giveUpAt
 	}
 }
 
 // checkLease renews a lease after half of its time or for new progress, and ends the job just before it expires. The caller holds the mutex.
-func (w *worker) checkLease(j *job, now time.Time) {
+func (w *Worker) checkLease(j *Job, now time.Time) {
 	over := j.leased.Add(w.o.VisibilityTimeout)
 	switch {
 	case j.lost:
 	case now.Add(watchStep).After(over):
 		w.lose(j, errors.New("no node has confirmed the renewal in time"))
 	case j.renewAt.IsZero():
-	case now.After(j.renewAt), now.Sub(j.reported) >= progressPause && j.made.unsent() != nil:
+	case now.After(j.renewAt), now.Sub(j.reported) >= progressPause && j.Runner.HasNewProgress():
 		j.renewAt, j.reported = time.Time{}, now
 		go func() {
-			ctx, cancel := context.WithDeadline(w.requests, over)
+			ctx, cancel := context.WithDeadline(w.Requests, over)
 			defer cancel()
-			w.renewed(j, w.renew(ctx, j, 0))
+			w.renewed(j, j.Renew(ctx))
 		}()
 	}
 }
 
 // lose ends a job whose message another worker can get. The caller holds the mutex.
-func (w *worker) lose(j *job, why error) {
+func (w *Worker) lose(j *Job, why error) {
 	if !j.lost && !j.over {
 		j.lost = true
 		if w.o.KeepSlot {
 			j.cancel(ErrLeaseLost)
 		} else {
-			j.end(ErrLeaseLost, time.Now().Add(limitHangTime))
+			j.end(ErrLeaseLost, time.Now().Add(LimitHangTime))
 		}
 		w.held++ // Work waits for OnError
 		go func() {
-			defer w.settled()
-			w.o.OnError(fmt.Errorf("extend lease of message %s: %w", j.MessageID, why))
+			defer w.Settled()
+			w.o.OnError(fmt.Errorf("extend lease of message %s: %w", j.ID, why))
 		}()
 	}
 }
 
-// renew extends the lease of a job, and stores its progress. With extra, the lease begins that much later.
-func (w *worker) renew(ctx context.Context, j *job, extra time.Duration) error {
-	asked, o, progress := time.Now(), operation{w.queue, renewLease, true}, j.made.unsent()
-	err := w.c.changeLease(ctx, o, j.ReceiptHandle, w.o.VisibilityTimeout+extra, progress)
-	if progress != nil && isInvalid(err) {
-		err = w.c.changeLease(ctx, o, j.ReceiptHandle, w.o.VisibilityTimeout+extra, nil)
-	}
+// Lose ends a job whose message the cluster no longer leases to the worker.
+func (j *Job) Lose(why error) {
+	j.worker.mu.Lock()
+	defer j.worker.mu.Unlock()
+	j.worker.lose(j, why)
+}
+
+// Renew extends the lease of a job now.
+func (j *Job) Renew(ctx context.Context) error {
+	asked := time.Now()
+	err := j.Runner.Renew(ctx)
 	if err == nil {
-		j.made.sent(progress)
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		j.leased, j.renewAt = asked.Add(extra), asked.Add(extra+w.o.VisibilityTimeout/2)
+		j.NoteRenewal(asked)
 	}
 	return err
 }
 
+// NoteRenewal records that a request has extended the lease, as the save of a step also does.
+func (j *Job) NoteRenewal(asked time.Time) {
+	j.worker.mu.Lock()
+	defer j.worker.mu.Unlock()
+	j.leased = later(j.leased, asked)
+	j.renewAt = j.leased.Add(j.worker.o.VisibilityTimeout / 2)
+}
+
 // renewed handles the result of a renewal while the job runs.
-func (w *worker) renewed(j *job, err error) {
+func (w *Worker) renewed(j *Job, err error) {
 	w.mu.Lock()
-	if isGone(err) {
+	if w.host.IsGone(err) {
 		w.lose(j, err)
 	}
 	again := err != nil && !j.over && !j.lost
@@ -205,22 +226,16 @@ func (w *worker) renewed(j *job, err error) {
 	}
 	w.mu.Unlock()
 	if again {
-		w.o.OnError(fmt.Errorf("extend lease of message %s, will retry: %w", j.MessageID, err))
-		w.settled()
+		w.o.OnError(fmt.Errorf("extend lease of message %s, will retry: %w", j.ID, err))
+		w.Settled()
 	}
 }
 
-// isGone reports whether the worker no longer has the message.
-func isGone(err error) bool {
-	e, ok := errors.AsType[*Error](err)
-	return ok && (e.Status == http.StatusNotFound && !e.foreign || e.Code == CodeMessageNotLeased)
-}
-
 // heartbeat asks the node which jobs are cancelled. It reports whether it has sent anything.
-func (w *worker) heartbeat(now time.Time, isDue bool) bool {
+func (w *Worker) heartbeat(now time.Time, isDue bool) bool {
 	w.mu.Lock()
 	u := w.source
-	var jobs []*job
+	var jobs []*Job
 	for _, j := range w.running {
 		if !j.began.IsZero() && !j.over && !j.lost && now.Sub(j.began) >= busyHeartbeat/2 {
 			jobs = append(jobs, j)
@@ -231,10 +246,10 @@ func (w *worker) heartbeat(now time.Time, isDue bool) bool {
 		return false
 	}
 	for first := true; first || len(jobs) > 0; first = false {
-		some := jobs[:min(len(jobs), MaxBatch)]
+		some := jobs[:min(len(jobs), maxBatch)]
 		handles := make([]string, len(some))
 		for i, j := range some {
-			handles[i] = j.ReceiptHandle
+			handles[i] = j.Receipt
 		}
 		u.Heartbeat(handles, func(lost []int, err *stream.Error) { w.heard(some, lost, err) })
 		jobs = jobs[len(some):]
@@ -242,22 +257,22 @@ func (w *worker) heartbeat(now time.Time, isDue bool) bool {
 	return true
 }
 
-// heartbeatError is the cause with which a heartbeat ends receiving. The caller's own cause can be an *Error, too.
+// heartbeatError is the cause with which a heartbeat ends receiving. The caller's own cause can be an error of the API, too.
 type heartbeatError struct{ error }
 
 // heard handles the result of a heartbeat.
-func (w *worker) heard(jobs []*job, lost []int, err *stream.Error) {
-	isFinal := err != nil && (err.Code == CodeForbidden || err.Code == CodeQueueNotFound)
+func (w *Worker) heard(jobs []*Job, lost []int, err *stream.Error) {
+	isFinal := err != nil && (err.Code == "forbidden" || err.Code == "queue_not_found")
 	if isFinal {
-		w.stop(heartbeatError{streamError(w.values, err)})
+		w.stop(heartbeatError{w.host.Explain(err)})
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if err != nil && err.Code == CodeNoLeader && w.source != nil { // the subscription then ends without an error
+	if err != nil && err.Code == "no_leader" && w.source != nil { // the subscription then ends without an error
 		w.held++ // Work waits for OnError
 		go func() {
-			defer w.settled()
-			w.o.OnError(fmt.Errorf("heartbeat for %s, will connect again: %w", w.queue, streamError(w.values, err)))
+			defer w.Settled()
+			w.o.OnError(fmt.Errorf("heartbeat for %s, will connect again: %w", w.o.Queue, w.host.Explain(err)))
 		}()
 	}
 	for _, i := range lost {
@@ -266,25 +281,41 @@ func (w *worker) heard(jobs []*job, lost []int, err *stream.Error) {
 		}
 	}
 	for _, j := range jobs {
-		if isFinal && err.Code == CodeQueueNotFound {
-			w.lose(j, streamError(w.values, err))
+		if isFinal && err.Code == "queue_not_found" {
+			w.lose(j, w.host.Explain(err))
 		}
 	}
 }
 
 // startNoMore returns the jobs that have not begun, except for the batches that have a free slot.
-func (w *worker) startNoMore() {
+func (w *Worker) startNoMore() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.batches != nil {
 		w.batches.advance()
 	}
 	w.returnWaiting(len(w.waiting))
-	w.cancelNotBegun(func(j *job) bool { return j.batch == nil })
+	w.cancelNotBegun(func(j *Job) bool { return j.batch == nil })
+}
+
+// Pause begins and fetches no job while a request for a pause runs. It returns the prefetched jobs
+// of the affected groups only afterwards, because other workers would otherwise get them.
+func (w *Worker) Pause(affects func(group string) bool, request func()) {
+	isAffected := func(j *Job) bool { return affects(j.Runner.Group()) }
+	defer w.resume()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.cancelNotBegun(isAffected)
+	w.pausing++
+	w.mu.Unlock()
+	request()
+	w.mu.Lock()
+	w.pausing--
+	w.returnWaitingIf(isAffected)
 }
 
 // cancelNotBegun is returnWaitingIf for the jobs that already have a slot.
-func (w *worker) cancelNotBegun(matches func(*job) bool) {
+func (w *Worker) cancelNotBegun(matches func(*Job) bool) {
 	for _, j := range w.running {
 		if j.began.IsZero() && matches(j) {
 			j.cancel(errNotBegun)
@@ -293,14 +324,14 @@ func (w *worker) cancelNotBegun(matches func(*job) bool) {
 }
 
 // drain ends the jobs after the drain time. It returns when they have returned, or the worker has given up on them.
-func (w *worker) drain() {
+func (w *Worker) drain() {
 	for giveUpAt, anyLeft := time.Now().Add(drainedHangTime), true; anyLeft; {
 		w.mu.Lock()
 		for _, j := range w.running {
 			j.end(ErrDrained, giveUpAt)
 		}
-		anyLeft = slices.ContainsFunc(w.running, func(j *job) bool { return !j.over })
+		anyLeft = slices.ContainsFunc(w.running, func(j *Job) bool { return !j.over })
 		w.mu.Unlock()
-		anyLeft = anyLeft && retry.Sleep(w.requests, watchStep)
+		anyLeft = anyLeft && retry.Sleep(w.Requests, watchStep)
 	}
 }

@@ -1,7 +1,6 @@
-package client
+package worker
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client/internal/retry"
@@ -16,14 +15,14 @@ const heldBackTime = 2 * time.Second
 
 // stopWhenEmpty watches the queues of workers with UntilEmpty, which have one mutex. It returns a function that waits
 // for its end, which comes with that of the first worker.
-func stopWhenEmpty(workers []*worker) (wait func()) {
+func stopWhenEmpty(workers []*Worker) (wait func()) {
 	first, ended := workers[0], make(chan struct{})
 	if !first.o.UntilEmpty {
 		return func() {}
 	}
 	go func() {
 		defer close(ended)
-		for pause := watchStep; retry.Sleep(first.receiving, pause); {
+		for pause := watchStep; retry.Sleep(first.Receiving, pause); {
 			first.mu.Lock()
 			received, isIdle := activity(workers)
 			first.mu.Unlock()
@@ -42,7 +41,7 @@ func stopWhenEmpty(workers []*worker) (wait func()) {
 }
 
 // activity returns how many jobs workers have got so far, and whether they hold none. The caller holds their mutex.
-func activity(workers []*worker) (received int, isIdle bool) {
+func activity(workers []*Worker) (received int, isIdle bool) {
 	held := 0
 	for _, w := range workers {
 		received, held = received+w.received, held+w.held
@@ -51,7 +50,7 @@ func activity(workers []*worker) (received int, isIdle bool) {
 }
 
 // stopUnlessActive stops workers that have got no more jobs, and so have sent no follow-up jobs.
-func stopUnlessActive(workers []*worker, received int) {
+func stopUnlessActive(workers []*Worker, received int) {
 	workers[0].mu.Lock()
 	defer workers[0].mu.Unlock()
 	if now, _ := activity(workers); now == received {
@@ -62,28 +61,19 @@ func stopUnlessActive(workers []*worker, received int) {
 }
 
 // areEmpty reports whether the cluster confirms that no queue has a job to wait for.
-func areEmpty(workers []*worker) bool {
+func areEmpty(workers []*Worker) bool {
 	for _, w := range workers {
-		if isEmpty, _ := w.isQueueEmpty(); !isEmpty {
+		if isEmpty, _ := w.host.IsQueueEmpty(w.Receiving); !isEmpty {
 			return false
 		}
 	}
 	return true
 }
 
-// isQueueEmpty reports whether the queue has no job to wait for, and whether the cluster has answered.
-func (w *worker) isQueueEmpty() (isEmpty, isKnown bool) {
-	q, err := w.c.Queue(w.receiving, w.queue)
-	if err != nil && w.receiving.Err() == nil && !isFinal(err) { // a final one ends the worker
-		w.o.OnError(fmt.Errorf("check whether %s is empty: %w", w.queue, err))
-	}
-	return err == nil && (q.Paused || q.Ready+q.Leased == 0), err == nil
-}
-
 // stopWithoutJobs ends a worker with a Limit when it has asked for a job in vain.
-func (w *worker) stopWithoutJobs() {
+func (w *Worker) stopWithoutJobs() {
 	var waited time.Duration // It grows in steps, so a stall of the cluster does not count.
-	for before := 0; retry.Sleep(w.receiving, watchStep); {
+	for before := 0; retry.Sleep(w.Receiving, watchStep); {
 		w.mu.Lock()
 		received, isAsking := w.received, w.held == 0 && w.source != nil && w.slots() > 0
 		w.mu.Unlock()
@@ -94,11 +84,11 @@ func (w *worker) stopWithoutJobs() {
 		if !isAsking || waited < w.o.Wait {
 			continue
 		}
-		if isEmpty, isKnown := w.isQueueEmpty(); !isKnown {
+		if isEmpty, isKnown := w.host.IsQueueEmpty(w.Receiving); !isKnown {
 			waited = w.o.Wait
-			retry.Sleep(w.receiving, longestEmptyPause)
+			retry.Sleep(w.Receiving, longestEmptyPause)
 		} else if isEmpty || waited > w.o.Wait+heldBackTime {
-			stopUnlessActive([]*worker{w}, received)
+			stopUnlessActive([]*Worker{w}, received)
 		}
 	}
 }
