@@ -67,7 +67,8 @@
 // A Client is safe for concurrent use and keeps its connections open.
 package client
 
-// For contributors: stream*.go has the stream, and work*.go the worker. ensure.go creates queues
-// and sets that may exist, and caller.go makes a retry come from the same caller.
+// For contributors: internal/stream has the WebSocket, and internal/worker decides when jobs run.
+// stream*.go and work*.go connect them to the types of the API, and work_step*.go has the steps.
+// ensure.go creates queues and sets that may exist, and caller.go makes a retry come from the same caller.
 // Package clienttest runs a job through internal/dryrun.
 // sdk/README.md maps the worker's files to those of the other libraries.

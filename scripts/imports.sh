@@ -36,6 +36,11 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
       parts["wire"] = "apierror decode quota"
       parts["stream"] = "apierror decode metrics quota traffic wire"
 
+      # package below client/internal -> the others there that it may import
+      hidden["apphook"] = hidden["batchcall"] = hidden["dryrun"] = hidden["retry"] = ""
+      hidden["stream"] = "retry"
+      hidden["worker"] = "apphook batchcall retry stream"
+
       # package -> other imports that it must not have
       forbidden["fsm"] = "^(net|net/.*|os|os/.*|math/rand.*|crypto/rand|github.com/gin-gonic/gin)$"
       forbidden["fsm/store"] = "^(net|net/.*|os/.*|math/rand.*|crypto/rand|github.com/gin-gonic/gin)$"
@@ -70,6 +75,15 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
           to = $2
           sub(".*/httpd/internal/", "", to)
           if (index(" " parts[part] " ", " " to " ") == 0) reject($1 " must not import " $2)
+        }
+      }
+      if (from ~ "^client/internal/") {
+        part = substr(from, length("client/internal/") + 1)
+        if (!(part in hidden)) reject(from " has no rule in scripts/imports.sh")
+        else if (index($2, module "/client") == 1) {
+          to = $2
+          sub(".*/client/internal/", "", to)
+          if (index(" " hidden[part] " ", " " to " ") == 0) reject($1 " must not import " $2)
         }
       }
       if (from in forbidden && $2 ~ forbidden[from]) reject($1 " must not import " $2)

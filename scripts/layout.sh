@@ -35,7 +35,7 @@ for package in cmd/fastqueue cmd/fastqueue/*/; do
   ((lines < limit)) || violation "$package: $lines source lines, and it must have fewer than $limit"
 done
 
-for package in cmd/fastqueue cmd/fastqueue/{cli,node,job,schedule,queue,worker,admin,dev} httpd httpd/internal/* httpd/port httpd/console auth cluster cluster/replica cluster/transport cluster/logstore fsm fsm/store internal/input; do
+for package in cmd/fastqueue cmd/fastqueue/{cli,node,job,schedule,queue,worker,admin,dev} httpd httpd/internal/* httpd/port httpd/console auth cluster cluster/replica cluster/transport cluster/logstore fsm fsm/store internal/input client/internal/*; do
   for file in $(source_files "$package"); do
     lines=$(wc -l <"$file")
     ((lines <= 400)) || violation "$file: $lines lines, and files have at most 400"
