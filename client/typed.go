@@ -5,6 +5,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"runtime"
+
+	"github.com/fastqueue/fastqueue/client/internal/jsoncheck"
 )
 
 // Typed jobs have JSON as their bodies and results. They use encoding/json, because that is what the types of callers are written for.
@@ -25,7 +28,7 @@ func JSONJob[In, Out any](job func(ctx context.Context, d Delivery, in In) (Out,
 		var in In
 		err := json.Unmarshal([]byte(d.Body), &in)
 		if err == nil {
-			err = checkSpelling(d, &in)
+			err = jsoncheck.Spelling(d.Body, &in)
 		}
 		if err != nil {
 			return fatal(fmt.Errorf("invalid payload: %w", err))
@@ -69,4 +72,24 @@ func JSONResult[Out any](ctx context.Context, c *Client, queue string, m Ref) (o
 func canBeMissing(t reflect.Type) bool {
 	kind := t.Kind()
 	return kind == reflect.Pointer || kind == reflect.Interface || kind == reflect.Map || kind == reflect.Slice || t.Size() == 0
+}
+
+// marshalValue is json.Marshal, but warns once if a reader with the same type would get another value.
+// handler is the function that has returned the value, or nil.
+func marshalValue(value, handler any) ([]byte, error) {
+	text, err := json.Marshal(value)
+	if err != nil || !jsoncheck.MayHaveLoss(text) {
+		return text, err
+	}
+	t, at := reflect.TypeOf(value), ""
+	if loss := jsoncheck.Loss(value, false); loss != "" {
+		if handler != nil {
+			pc := reflect.ValueOf(handler).Pointer()
+			file, line := runtime.FuncForPC(pc).FileLine(pc)
+			at = fmt.Sprintf("%s:%d", file, line)
+		}
+		subject := fmt.Sprintf("%p %s", t, loss)
+		err = processWarnings.mistake("value_changes", subject, at, "JSON changes "+loss, "type", t)
+	}
+	return text, err
 }

@@ -17,7 +17,6 @@ func init() {
 			output.isInBatch = true
 		}
 	}
-	apphook.CheckSpelling = func(d, into any) error { return checkSpelling(d.(Delivery), into) }
 	apphook.PausesGroup = func(err error) bool { return longestPauseIn(err, ScopeGroup) != nil }
 	apphook.ShareError = func(err error, jobs int) error {
 		if jobs > 1 && returnAfter(err).Dead {

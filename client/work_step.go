@@ -10,6 +10,8 @@ import (
 	"runtime/debug"
 	"slices"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/jsoncheck"
 )
 
 // StepOption changes how a step runs. CallWith also takes all but Attempts.
@@ -80,7 +82,7 @@ func Step[T any](ctx context.Context, d Delivery, name string, run func(context.
 			return "", unsavable{err}
 		}
 		if !reflect.DeepEqual(&value, &saved) {
-			if loss := lossIn(reflect.ValueOf(&value), true, false, maxLossDepth); loss != "" {
+			if loss := jsoncheck.Loss(&value, true); loss != "" {
 				mistake = f.warnLocking("step_value_changes", name, "JSON changes %s (step %q, type %T)", loss, name, value)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
+	"github.com/fastqueue/fastqueue/client/internal/jsoncheck"
 )
 
 // Job is a job type with the payload In and the result Out.
@@ -53,7 +54,7 @@ func (j *Job[In, Out]) Run(ctx context.Context, d client.Delivery) error {
 		*untyped, err = d.Body, nil // the job may have died because its body is not JSON
 	}
 	if err == nil {
-		err = apphook.CheckSpelling(d, body)
+		err = jsoncheck.Spelling(d.Body, body)
 	}
 	if err == nil {
 		err = validate(&in)

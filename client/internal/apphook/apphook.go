@@ -60,8 +60,6 @@ var (
 	ForbidSteps func(any)
 	// ShareError returns the error for each job of a batch whose function has failed.
 	ShareError func(err error, jobs int) error
-	// CheckSpelling fails if the body of a client.Delivery misspells a field of its payload.
-	CheckSpelling func(d, payload any) error
 	// PausesGroup reports whether an error has a client.PauseGroup.
 	PausesGroup func(error) bool
 	// NeedsReplay reports whether a client.Peeked has a wait or an entry that a replay must reach.

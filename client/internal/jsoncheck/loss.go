@@ -1,11 +1,9 @@
-package client
+package jsoncheck
 
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"reflect"
-	"runtime"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -19,31 +17,11 @@ const maxExactInteger = 1 << 53
 // maxLossDepth ends the search in a cycle through a field that JSON leaves out.
 const maxLossDepth = 16
 
-// marshalValue is json.Marshal, but warns once if a reader with the same type would get another value.
-// handler is the function that has returned the value, or nil.
-func marshalValue(value, handler any) ([]byte, error) {
-	text, err := json.Marshal(value)
-	if err != nil || !mayHaveLoss(text) {
-		return text, err
-	}
-	v, at := reflect.ValueOf(value), ""
-	if loss := lossIn(v, false, false, maxLossDepth); loss != "" {
-		if handler != nil {
-			pc := reflect.ValueOf(handler).Pointer()
-			file, line := runtime.FuncForPC(pc).FileLine(pc)
-			at = fmt.Sprintf("%s:%d", file, line)
-		}
-		subject := fmt.Sprintf("%p %s", v.Type(), loss)
-		err = processWarnings.mistake("value_changes", subject, at, "JSON changes "+loss, "type", v.Type())
-	}
-	return text, err
-}
-
 // typesOfAny are the types that JSON decodes into an interface.
 var typesOfAny = []string{"bool", "float64", "string", "[]interface {}", "map[string]interface {}"}
 
-// mayHaveLoss looks for the traces of a loss, so that most values need no reflection.
-func mayHaveLoss(text []byte) bool {
+// MayHaveLoss looks for the traces of a loss, so that most values need no reflection.
+func MayHaveLoss(text []byte) bool {
 	digits := 0
 	for _, b := range text {
 		digits++
@@ -56,8 +34,13 @@ func mayHaveLoss(text []byte) bool {
 	return bytes.Contains(text, []byte(`\ufffd`)) || bytes.Contains(text, []byte("{}"))
 }
 
-// lossIn describes the first part of a value that JSON changes, or returns "". Inside an interface,
-// a reader decodes all numbers as float64. Only for a step is it certain that the reader has an interface.
+// Loss describes the first part of a value that JSON changes, or returns "". Only for a step is it
+// certain that the reader has the same type.
+func Loss(value any, isStep bool) string {
+	return lossIn(reflect.ValueOf(value), isStep, false, maxLossDepth)
+}
+
+// lossIn is Loss for a part. Inside an interface, a reader decodes all numbers as float64.
 func lossIn(v reflect.Value, isStep, inInterface bool, depth int) (loss string) {
 	if depth == 0 || !v.IsValid() || v.IsZero() || hasOwnJSON(v.Type()) {
 		return ""

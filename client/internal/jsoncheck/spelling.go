@@ -1,4 +1,4 @@
-package client
+package jsoncheck
 
 import (
 	"cmp"
@@ -11,14 +11,14 @@ import (
 	"sync"
 )
 
-// checkSpelling finds a payload that has "amountCents" for the field "amount_cents", which
+// Spelling finds a payload that has "amountCents" for the field "amount_cents", which
 // encoding/json silently leaves at zero. into points to the decoded body.
 //
 // A decoder that ignores underscores is no substitute: it reads an unknown "_id" over the field "id".
-func checkSpelling(d Delivery, into any) error {
+func Spelling(body string, into any) error {
 	t := reflect.TypeOf(into).Elem()
 	var given any
-	if t.Kind() == reflect.Interface || !strings.Contains(d.Body, "{") || json.Unmarshal([]byte(d.Body), &given) != nil {
+	if t.Kind() == reflect.Interface || !strings.Contains(body, "{") || json.Unmarshal([]byte(body), &given) != nil {
 		return nil
 	}
 	missing, twin := misspelledField(t, given)
