@@ -4,7 +4,6 @@ package contract
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
