@@ -30,7 +30,7 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
       commands["dev"] = "node relay"
 
       # package below httpd/internal -> the others there that it may import
-      parts["apierror"] = parts["cert"] = parts["quota"] = parts["streamtest"] = parts["traffic"] = ""
+      parts["apierror"] = parts["cert"] = parts["quota"] = parts["sample"] = parts["streamtest"] = parts["traffic"] = ""
       parts["decode"] = "apierror"
       parts["metrics"] = "apierror traffic"
       parts["wire"] = "apierror decode quota"
