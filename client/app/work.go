@@ -100,7 +100,7 @@ func (a *App) Work(ctx context.Context, options ...WorkOptions) error {
 		defer server.Close()
 		go server.Serve(listener)
 	}
-	changes, err := a.deployWhenReachable(ctx, d)
+	changes, err := a.deployWhenReachable(ctx, c, d)
 	for _, name := range d.Needs {
 		if err == nil {
 			err = a.find(name).checkBatch(ctx)
@@ -115,9 +115,13 @@ func (a *App) Work(ctx context.Context, options ...WorkOptions) error {
 }
 
 // deployWhenReachable waits for nodes that are down or not yet upgraded, until ctx ends.
-func (a *App) deployWhenReachable(ctx context.Context, d deployment) (changes []string, err error) {
-	slow := time.AfterFunc(2*time.Second, func() { // the client's own retries are silent
-		a.log().Info(`fastqueue: waiting for the cluster; check FASTQUEUE_URL, or start a node with "fastqueue dev"`)
+func (a *App) deployWhenReachable(ctx context.Context, c *client.Client, d deployment) (changes []string, err error) {
+	slow := time.AfterFunc(time.Second, func() { // the client's own retries are silent
+		brief, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		if _, err := c.Cluster(brief); isOutage(err) && ctx.Err() == nil {
+			a.log().Warn("fastqueue: waiting for the cluster", "error", advise(err))
+		}
 	})
 	defer slow.Stop()
 	for pause := 250 * time.Millisecond; ; pause = min(2*pause, 2*time.Second) {
