@@ -22,6 +22,7 @@ func badExpression(format string, values ...any) error {
 var (
 	word       = regexp.MustCompile(`[A-Za-z]+`)
 	year       = regexp.MustCompile(`^\d{4}`)
+	awsCall    = regexp.MustCompile(`^\s*cron\((.*)\)\s*$`)
 	zonePrefix = regexp.MustCompile(`(?i)^(?:CRON_)?TZ=(.+)`)
 	// wholeSteps are the steps that are as long as their field, and the one value that they select.
 	wholeSteps = [len(fields)]struct{ step, value string }{{"*/60", "0"}, {"*/24", "0"}, {}, {"*/12", "1"}}
@@ -37,14 +38,14 @@ func Normalize(expression, zone string) (string, string, error) {
 	if _, err := Parse(expression, time.UTC); err == nil || len(expression) > maxExpressionBytes {
 		return expression, zone, nil
 	}
-	given, named := cutZone(strings.Fields(expression))
+	given, named := cutZone(strings.Fields(awsCall.ReplaceAllString(expression, "$1")))
 	if named != "" {
 		if zone != "" && zone != "UTC" && zone != named {
 			return "", "", badExpression("not name the zone %s while time_zone is %.60s: remove one of them", named, zone)
 		}
 		zone = named
 	}
-	given, err := cutSeconds(given)
+	given, err := cutSeconds(given, named)
 	if err != nil {
 		return "", "", err
 	}
@@ -77,8 +78,9 @@ func cutZone(given []string) (rest []string, zone string) {
 }
 
 // cutSeconds turns six fields that begin with the second 0 into five. It refuses the forms to which
-// the schedulers with six or seven fields give different meanings.
-func cutSeconds(given []string) ([]string, error) {
+// the schedulers with six or seven fields give different meanings. Its advice keeps the zone
+// that the expression has named.
+func cutSeconds(given []string, zone string) ([]string, error) {
 	if len(given) != 6 && len(given) != 7 || given[0][0] == '@' {
 		return given, nil
 	}
@@ -91,6 +93,14 @@ func cutSeconds(given []string) ([]string, error) {
 	five = five[:5]
 	hasYear := isAWS || len(given) == 7
 	days, weekdays, short := five[2], five[4], strings.Join(five, " ")
+	prefix := ""
+	if zone != "" {
+		prefix = "CRON_TZ=" + zone + " "
+	}
+	// Other schedulers put the year or the seconds last. These would be strange with seconds first:
+	// every day of some months, and every hour of Sunday.
+	mayBeLast := !hasYear && (given[3] == "*" && given[4] != "*" && given[5] == "*" || given[2] == "*" && given[5] == "0")
+	short = prefix + short
 	isNumbered := strings.ContainsAny(weekdays, "01234567")
 	switch {
 	case strings.Contains(weekdays, "/"), isNumbered && (hasYear || given[3] == "?"):
@@ -101,6 +111,9 @@ func cutSeconds(given []string) ([]string, error) {
 			"because schedulers with seconds combine them differently; %q follows the rules of crontab", short)
 	case hasYear:
 		return nil, badExpression("have no field for the year; write %q for every year", short)
+	case mayBeLast:
+		return nil, badExpression("have five fields, because these six have two meanings; "+
+			"write %q if the first one is for seconds, and %q otherwise", short, prefix+strings.Join(given[:5], " "))
 	case strings.Trim(given[0], "0") != "":
 		return nil, badExpression("have 0 in its first field, for seconds, because a schedule runs at whole minutes; "+
 			"it has %s. Write %q", given[0], short)
