@@ -50,7 +50,7 @@ func ReadPEM(path string) ([]byte, error) {
 	case blocks > 0:
 		return []byte(text), nil
 	case textErr != nil:
-		return nil, fmt.Errorf("%s is %w; convert a binary file (DER or PKCS #12) to PEM format with openssl", path, ErrNotUTF8)
+		return nil, fmt.Errorf("%s is binary (convert DER or PKCS #12 to PEM format with openssl), or %w", path, ErrNotUTF8)
 	}
 	return nil, fmt.Errorf("%s has no certificate in PEM format, and no key", path)
 }

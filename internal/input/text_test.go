@@ -138,7 +138,7 @@ func TestReadPEM(t *testing.T) {
 		}
 		return all, err
 	}, allGive(one+one, forms...), map[string]string{
-		"": "ca.pem has no certificate", "\x30\x82\x01\x0a": "DER", asUTF16(one, binary.BigEndian): "ca.pem is not UTF-8",
+		"": "ca.pem has no certificate", "\x30\x82\x01\x0a": "DER", asUTF16(one, binary.BigEndian): "ca.pem is binary (convert DER or PKCS #12 to PEM format with openssl), or not UTF-8",
 		one[:80]: broken, one + one[:80]: broken, one + strings.TrimSpace(one) + one: broken,
 		one + strings.ReplaceAll("\n"+one, "\n", "\n  "): broken,
 	})

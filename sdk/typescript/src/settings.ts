@@ -112,7 +112,7 @@ function readPem(option: string, path: string, content: string, parse: (pem: str
     parse(pem);
     return pem;
   } catch (error) {
-    const layout = "Put each BEGIN and END marker on its own line, without indentation.";
+    const layout = "Put each BEGIN and END marker on its own line, without indentation. Convert DER to PEM.";
     throw invalid(`${option} ${path} must have ${content} in the PEM format (${(error as Error).message}). ${encodingAdvice} ${layout}`);
   }
 }

@@ -174,7 +174,7 @@ def _load_pem(file: str | os.PathLike[str], purpose: str, load: Callable[[str], 
             return load(os.fspath(file))
         problem = f"it is larger than {_MAX_PEM_BYTES >> 20} MiB. Check that it is the right file."
     except ssl.SSLError as error:
-        problem = f"{error}. {_SAVE_AS_UTF_8} Each BEGIN and END marker needs its own line, without indentation."
+        problem = f"{error}. {_SAVE_AS_UTF_8} Each BEGIN and END marker needs its own line, without indentation. Convert DER to PEM."
     except OSError as error:
         problem = str(error)
     raise invalid(f"Cannot use {file} as {purpose}: {problem}", "certificate")
