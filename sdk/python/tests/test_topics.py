@@ -57,6 +57,7 @@ def test_create_fails_if_jobs_would_be_lost(connect, key_with, caplog):
         with pytest.raises(ConflictError, match="topic: false, which cannot change"):
             creator.queue("jobs").create(topic=True)
     assert client.queue("jobs").create(topics=["a"]).details()["topics"] == ["a", "b"]
+    assert 'topics: ["a", "b"] -> ["a"]' in caplog.text
 
 
 def test_mistakes_are_explained(fastqueue_client):
