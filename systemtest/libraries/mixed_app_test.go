@@ -71,12 +71,16 @@ func (m mixedApp) compareExports(t *testing.T) {
 	for _, language := range appLanguages {
 		text := finish(t, m.command(t, language, "same", "export"))
 		text = strings.ReplaceAll(text, `"same/`+language+`"`, `"same/LANGUAGE"`)
-		var file map[string][]map[string]any
+		var file struct {
+			Queues    []map[string]any `json:"queues"`
+			Schedules []map[string]any `json:"schedules"`
+			Remote    []string         `json:"remote"`
+		}
 		must(t, json.Unmarshal([]byte(text), &file))
-		if len(file["queues"]) != 7 || len(file["schedules"]) != 2 {
+		if len(file.Queues) != 7 || len(file.Schedules) != 2 {
 			t.Fatalf("%s does not export 7 queues and 2 schedules:\n%s", language, text)
 		}
-		for _, entry := range file["queues"] {
+		for _, entry := range file.Queues {
 			if fmt.Sprint(entry["topics"]) == "[]" {
 				delete(entry, "topics") // apply treats it like a missing field
 			}
