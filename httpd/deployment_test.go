@@ -217,6 +217,15 @@ func TestWorkerAddsOnlyLimitsThatAQueueHasNeverHad(t *testing.T) {
 	a.queueHas("shop.pay", `{"max_per_second":2}`)
 }
 
+func TestWorkerAddsNoRateWithAnotherPeriod(t *testing.T) {
+	a := newStateAPI(t)
+	a.deploy("sync", "", jobType("pay", `,"max_per_period":5000,"rate_period":3600`))
+	for _, one := range [][2]string{{`,"rate_period":1`, "0"}, {"", "0"}, {`,"rate_period":3600`, "2"}} {
+		a.deploy("work", `,"needs":["shop.pay"]`, jobType("pay", `,"max_per_period":100,"max_per_period_per_group":2`+one[0]))
+		a.queueHas("shop.pay", `{"max_per_period":5000,"rate_period":3600,"max_per_period_per_group":`+one[1]+`}`)
+	}
+}
+
 func TestOldCodeRestoresNothingThatSyncHasStopped(t *testing.T) {
 	a := newStateAPI(t)
 	topic, more := jobType("paid", `,"topic":true`), cronOf("report", "0 2 * * *")+`,"needs":["shop.paid","shop.report"]`

@@ -129,7 +129,7 @@ func (p *planner) match(q *Queue, have *LiveQueue) *update {
 			}
 		}
 	}
-	if longest := (setting{name: "max_retry_delay"}); u.fields["retry_delay"] != nil && (p.IsFile || q.isWhole() || q.Settings[longest.name] != nil) {
+	if longest := settingNamed("max_retry_delay"); u.fields["retry_delay"] != nil && (p.IsFile || q.isWhole() || q.Settings[longest.name] != nil) {
 		u.fields[longest.name] = longest.in(wanted) // or the node would choose it
 	}
 	if p.IsFile {
@@ -223,7 +223,7 @@ func (p *planner) addLimits(q *Queue, have *LiveQueue) {
 	u, isRecorded := newUpdate(have), have.hasTag(stateTag)
 	if q.App != "" && p.mayManage(q.Name) {
 		for _, s := range settings {
-			if value := q.Settings[s.name]; value != nil && isRecorded && s.isLimit && !have.hasTag(settingTag+s.name) && have.lacks(s) {
+			if value := q.Settings[s.name]; value != nil && isRecorded && s.isLimit && have.canAdd(q, s) {
 				u.set(s, value)
 			}
 		}
@@ -255,12 +255,20 @@ func (p *planner) addLimits(q *Queue, have *LiveQueue) {
 	p.Notes = append(p.Notes, text)
 }
 
-// lacks reports whether a worker can add a limit without changing one that the queue has.
-func (q *LiveQueue) lacks(s setting) bool {
-	if s.name == "rate_period" { // it belongs to the rates
-		return q.number("max_per_period")+q.number("max_per_period_per_group") == 0 && s.in(q.Settings) == s.initial
+// canAdd reports whether a queue has never had a limit, and can get it as q declares it without a change of another one.
+func (q *LiveQueue) canAdd(declared *Queue, s setting) bool {
+	if q.hasTag(settingTag+s.name) || s.in(q.Settings) != s.initial {
+		return false
 	}
-	return s.in(q.Settings) == s.initial && (s.name != "on_dead" || q.deathTarget() == "")
+	switch period := settingNamed("rate_period"); s.name {
+	case "on_dead":
+		return q.deathTarget() == ""
+	case period.name:
+		return q.number("max_per_period")+q.number("max_per_period_per_group") == 0
+	case "max_per_period", "max_per_period_per_group":
+		return period.in(q.Settings) == period.in(declared.wanted()) || q.canAdd(declared, period)
+	}
+	return true
 }
 
 func without(names, others []string) []string {

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json"
@@ -65,6 +66,10 @@ var settings = func() (all []setting) {
 	return append(all, setting{name: "dead_letter_queue", initial: ""},
 		setting{name: "on_dead", initial: "", isLimit: true}, setting{name: "limited_by", initial: "", isLimit: true})
 }()
+
+func settingNamed(name string) setting {
+	return settings[slices.IndexFunc(settings, func(s setting) bool { return s.name == name })]
+}
 
 // in returns the value among some fields, or the default of the API.
 func (s setting) in(fields Fields) any {
