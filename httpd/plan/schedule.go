@@ -27,7 +27,7 @@ func (p *planner) schedules() {
 	for _, name := range slices.Sorted(maps.Keys(p.cluster.Schedules)) {
 		s := p.cluster.Schedules[name]
 		switch q := p.declared[s.Queue]; {
-		case isDeclared[name] || q == nil || q.App == "" || !s.isRunningForCode():
+		case isDeclared[name] || q == nil || q.App == "" || s.Paused || !s.IsOfCode():
 		case p.Mode == Work:
 			p.note("The code no longer has the schedule %s. Run sync to pause it.", name)
 		default:
@@ -108,10 +108,10 @@ func (s *Schedule) pausedTag() string {
 	return pausedTag + "." + s.Name
 }
 
-// isRunningForCode tells the schedules of App and Spring by their keys from those of an operator.
-func (s *Schedule) isRunningForCode() bool {
+// IsOfCode tells the schedules of App and Spring by their keys from those of an operator.
+func (s *Schedule) IsOfCode() bool {
 	key := s.message().GetKey()
-	return !s.Paused && (key == "cron" && s.Name == s.Queue || key == "schedule:"+s.Name)
+	return key == "cron" && s.Name == s.Queue || key == "schedule:"+s.Name
 }
 
 // message returns the message as the cluster stores it, because its JSON has several spellings.

@@ -32,7 +32,7 @@ func (p *planner) undeclared() {
 	}
 	running := map[string][]*Schedule{}
 	for _, name := range slices.Sorted(maps.Keys(p.cluster.Schedules)) {
-		if s := p.cluster.Schedules[name]; s.isRunningForCode() && !slices.ContainsFunc(p.Schedules, func(d Schedule) bool { return d.Name == name }) {
+		if s := p.cluster.Schedules[name]; !s.Paused && s.IsOfCode() && !slices.ContainsFunc(p.Schedules, func(d Schedule) bool { return d.Name == name }) {
 			running[s.Queue] = append(running[s.Queue], s)
 		}
 	}
@@ -53,7 +53,7 @@ func (p *planner) abandon(q *LiveQueue, schedules []*Schedule) {
 	if open > 0 && q.Tags[stateTag] != removed && p.Mode != Work && p.Mode != Prune {
 		if added := p.addedJobType(q.Tags[appTag]); added != "" {
 			p.refuse(added, "name", apierror.CodeStrandsJobs, "the code adds %s, and no longer has %s, whose %d open jobs would never run. "+
-				"After a rename, keep the old name, or keep the old declaration until its queue is empty. To leave those jobs, run this with prune",
+				"Keep that name, or declare it as well until its queue is empty. To leave those jobs, run this with prune",
 				added, q.Name, open)
 		}
 	}

@@ -39,3 +39,16 @@ func TestApplyAnExportOfAnApp(t *testing.T) {
 	a.rejects(renamed, harness.ExitUsage, "no longer has shop.mail")
 	a.apply(renamed+"\nremote: [shop.mail]", "", "create queue shop.send_mail")
 }
+
+func TestApplyPrunesNoScheduleOfAnotherPart(t *testing.T) {
+	t.Parallel()
+	a := newApplier(t)
+	a.OK("apply", "-f", a.File("python.json", appExport))
+	a.apply("{queues: [{name: shop.stock, app: shop/go}], schedules: []}", "--prune", "create queue shop.stock",
+		"The schedule shop.mail is not in the file, but stays")
+	a.apply("{queues: [{name: shop.other, app: shop/python}], schedules: []}", "--prune", `create queue shop.other
+update schedule shop.mail
+  paused: false -> true
+update queue shop.mail
+  topics: ["shop.paid"] -> []`)
+}

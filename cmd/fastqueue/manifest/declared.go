@@ -40,7 +40,7 @@ func (p *planner) planDeclared() {
 		c.Queues[q.text("name")] = as[plan.LiveQueue](q)
 	}
 	for _, s := range p.lists[schedules] {
-		if name := s.text("name"); !p.Prune || p.byName[schedules] == nil || p.byName[schedules][name] != nil { // or it is deleted
+		if name := s.text("name"); !p.Prune || p.byName[schedules] == nil || p.byName[schedules][name] != nil || p.isOfApp(s) { // or it is deleted
 			c.Schedules[name] = as[plan.Schedule](s)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd"
+	"github.com/fastqueue/fastqueue/httpd/plan"
 )
 
 func scheduleKind() *kind {
@@ -86,9 +87,17 @@ func (p *planner) checkMessage(e *entry) {
 func pruneSchedule(p *planner, s object) {
 	if name := s.text("name"); p.isForeign(s.text("queue")) {
 		p.foreign = append(p.foreign, name)
+	} else if p.isOfApp(s) {
+		p.note(name, "is not in the file, but stays, because it belongs to an App")
 	} else if p.requireForPrune(name, s.text("queue")) {
 		p.remove(name, client.CodeScheduleNotFound, nil, func(ctx context.Context) error { return p.api.DeleteSchedule(ctx, name) })
 	}
+}
+
+// isOfApp reports whether only the declarations of an App may stop a schedule. A file that lists its queue like any other has taken it over.
+func (p *planner) isOfApp(s object) bool {
+	e := p.byName[queues][s.text("queue")]
+	return as[plan.Schedule](s).IsOfCode() && p.find(queues, s.text("queue")).inner("tags").text(plan.AppTag) != "" && (e == nil || e.text("app") != "")
 }
 
 func exportSchedule(x *exporter, s object) object {
