@@ -105,7 +105,7 @@ func cutSeconds(given []string, zone string) ([]string, error) {
 	switch {
 	case strings.Contains(weekdays, "/"), isNumbered && (hasYear || given[3] == "?"):
 		return nil, badExpression("have five fields, or only names such as mon-fri for the days of the week, "+
-			"because schedulers with more fields number them differently; it has %s", weekdays)
+			"because schedulers with more fields number them differently; its day of the week is %s", weekdays)
 	case days != "*" && weekdays != "*":
 		return nil, badExpression("have five fields if it has days of the month and of the week, "+
 			"because schedulers with seconds combine them differently; %q follows the rules of crontab", short)
