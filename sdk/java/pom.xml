@@ -172,6 +172,8 @@
             <configuration>
               <doclint>all,-missing</doclint>
               <quiet>true</quiet>
+              <!-- On the module path, Gson would hide the internal package that RecordAdapter uses. -->
+              <legacyMode>true</legacyMode>
             </configuration>
             <executions>
               <execution>
