@@ -259,7 +259,9 @@ func (d *deployment) view(p *plan.Plan, steps []plan.Step, live *plan.Cluster) d
 		}
 	}
 	for _, q := range d.declared.Queues {
-		if !d.unready[q.Name] {
+		have := live.Queues[q.Name] // a listener of Spring can name a topic by mistake
+		isOtherKind := have != nil && have.Settings["topic"] == true && q.Settings["topic"] != true
+		if !d.unready[q.Name] && !isOtherKind {
 			out.Ready = append(out.Ready, q.Name)
 		}
 	}

@@ -311,6 +311,8 @@ func TestSpringKeepsWhatOthersHaveSetUp(t *testing.T) {
 		return a.must("POST", deploymentsPath, `{"mode":"`+mode+`","app":"shop/java","needs":["orders"],"queues":[{"name":"orders","app":"shop/java"`+settings+`}]`+more+`}`)
 	}
 	a.lists(listener("work", "", ""), "notes")
+	both := `{"mode":"work","needs":["news","orders"],"queues":[{"name":"news"},{"name":"orders"}]}`
+	a.lists(a.must("POST", deploymentsPath, both), "ready", "orders") // a topic has no jobs for a worker
 	a.lists(listener("prune", "", ""), "changes")
 	a.queueHas("orders", `{"max_attempts":3,"topics":["news"]}`)
 

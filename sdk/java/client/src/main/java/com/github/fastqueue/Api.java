@@ -2,6 +2,7 @@ package com.github.fastqueue;
 
 import java.time.Duration;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -37,6 +38,9 @@ final class Api {
 
   /** The settings that creates have given, by the name of the queue. */
   final Map<String, Map<String, Object>> declared = new ConcurrentHashMap<>();
+
+  /** The queues that a {@link Deployment} has set up, and whose workers have yet to start. */
+  final Set<String> readyForWorker = ConcurrentHashMap.newKeySet();
 
   private final Semaphore calls = new Semaphore(LANE_WIDTH, true);
   private final Semaphore waits = new Semaphore(LANE_WIDTH, true);

@@ -62,10 +62,16 @@ public final class Deployment {
     request.put("needs", jobTypes);
     request.put("schedules", schedules.values());
     request.put("skip_schedules", true); // the next request also updates them
-    Planner.deploy(api, request).forEach(Log::info);
+    Planner.deploy(request, this::callAndRecordReady).forEach(Log::info);
     if (!schedules.isEmpty()) {
       Schedules.put(api, List.copyOf(schedules.values())).forEach(Log::info);
     }
+  }
+
+  private Fields callAndRecordReady(Request request) {
+    Fields response = api.call(request);
+    api.readyForWorker.addAll(response.texts("ready"));
+    return response;
   }
 
   /**

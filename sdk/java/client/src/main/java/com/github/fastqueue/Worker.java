@@ -233,6 +233,9 @@ public final class Worker implements AutoCloseable {
   private void checkQueues() throws InterruptedException {
     for (Shift.Assignment one : assignments) {
       JobQueue<?, ?> queue = one.queue();
+      if (queue.client.api.readyForWorker.remove(queue.name())) {
+        continue;
+      }
       try {
         if (Boolean.TRUE.equals(queue.details().get("topic"))) {
           throw Errors.invalid(queue.name() + " is a topic. Use a queue that subscribes to it.");
