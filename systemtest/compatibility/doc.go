@@ -13,6 +13,9 @@
 //   - upgrade*_test.go upgrade a cluster under load, with the workers and senders of worker_test.go
 //     and workflow_test.go. app_test.go upgrades an App.
 //
+// deploy*_test.go deploy one App from all four languages, also beside programs of the latest
+// release, and require the same queues and schedules.
+//
 // breaks_test.go has the only list of exceptions.
 //
 // Tests whose names begin with TestSystemQuick run with every change, and build no release.
