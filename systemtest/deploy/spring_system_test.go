@@ -178,9 +178,9 @@ func runSpringGuide(t *testing.T, maven, pom, database string) {
 	shop.prints(codeOf(t, "docs/spring.md", "sh")[0], codeOf(t, "docs/spring.md", "text")[0])
 	shop.prints(`fastqueue wait shop.invoice "$(fastqueue send shop.invoice '"17"')"`, `"invoice-17"`)
 	shop.run("fastqueue queue update resize --max-attempts 8")
-	shop.prints(codeOf(t, "docs/spring.md", "sh")[1], "max_attempts: 8 -> 5")
+	shop.prints(codeOf(t, "docs/spring.md", "sh")[1], "update queue resize: max_attempts: 8 -> 5")
 	shop.run("fastqueue queue update resize --max-attempts 9")
-	shop.prints(codeOf(t, "docs/spring.md", "sh")[2], "max_attempts: 9 -> 5")
+	shop.prints(codeOf(t, "docs/spring.md", "sh")[2], "update queue resize", "  max_attempts: 9 -> 5")
 	shop.prints(codeOf(t, "docs/spring.md", "sh")[3], "resize: checked 0 of 0 jobs that have begun, and 0 failed.",
 		"The check has passed.")
 	shop.run("fastqueue schedule run reports")
