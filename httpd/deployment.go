@@ -247,6 +247,9 @@ func (d *deployment) view(p *plan.Plan, steps []plan.Step, live *plan.Cluster) d
 	for _, step := range steps {
 		out.Changes, d.unready[step.Queue] = append(out.Changes, linesOf(step)...), true
 	}
+	for _, name := range p.Unready {
+		d.unready[name] = true
+	}
 	for _, problem := range p.Problems {
 		out.Notes, d.unready[problem.Queue] = append(out.Notes, sentenceOf(errorOfProblem(problem)).Error()), true
 	}

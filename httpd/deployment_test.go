@@ -267,9 +267,7 @@ func TestSenderFailsOnlyForWhatItNeeds(t *testing.T) {
 	queues := []string{jobType("paid", `,"topic":true`), jobType("mail", ""), jobType("ship", `,"topics":["shop.paid"]`)}
 	a.deploy("sync", "", queues[:2]...)
 	a.as(a.keyWith("send shop.*"), func() {
-		r := a.deploy("send", `,"needs":["shop.mail"]`, queues...)
-		a.lists(r, "ready", "shop.mail")
-		a.notes(r, "Cannot set up the queue shop.ship")
+		a.lists(a.deploy("send", `,"needs":["shop.mail"]`, queues...), "ready", "shop.mail")
 		for _, mode := range []string{"send", "work"} {
 			a.rejectsWith(a.do("POST", deploymentsPath, declarations(mode, `,"needs":["shop.paid"]`, queues...)), 403, "forbidden", `"manage shop.ship"`)
 		}
@@ -279,6 +277,42 @@ func TestSenderFailsOnlyForWhatItNeeds(t *testing.T) {
 		a.notes(r, "may not read the subscriber shop.ship")
 		a.rejectsWith(a.do("POST", deploymentsPath, declarations("work", `,"needs":["shop.mail"]`, queues...)), 403, "forbidden", `"receive shop.mail"`)
 	})
+}
+
+func TestSendToAnExistingQueueChangesNothing(t *testing.T) {
+	a := newStateAPI(t)
+	a.deploy("sync", "", jobType("paid", `,"topic":true`), jobType("mail", ""))
+	queues := []string{jobType("paid", `,"topic":true`), jobType("mail", `,"topics":["shop.paid","billing.later"]`), jobType("deleted", "")}
+	for _, right := range []string{"send shop.*", "manage *"} {
+		a.as(a.keyWith(right), func() {
+			a.shows(a.deploy("send", `,"needs":["shop.mail"]`, queues...), `{"changes":[],"notes":[],"ready":["shop.mail"]}`)
+		})
+	}
+}
+
+func TestSyncPausesNoScheduleOfOthers(t *testing.T) {
+	a := newStateAPI(t)
+	a.deploy("sync", "", jobType("report", ""))
+	for name, key := range map[string]string{"acme": "schedule:acme", "shop.report": "cron"} {
+		a.must("POST", "/v1/schedules", `{"name":"`+name+`","queue":"shop.report","cron":"0 1 * * *","message":{"MessageBody":"7","MessageDeduplicationId":"`+key+`"}}`)
+	}
+	a.lists(a.deploy("prune", "", jobType("report", "")), "changes")
+	a.lists(a.deploy("prune", ""), "changes")
+}
+
+func TestRecordLeavesRoomForAllTags(t *testing.T) {
+	a := newStateAPI(t)
+	tagged := func(name string, n int) string {
+		var tags []string
+		for i := range n {
+			tags = append(tags, fmt.Sprintf(`"t%d":""`, i))
+		}
+		return jobType(name, `,"max_per_second":5,"delay":1,"tags":{`+strings.Join(tags, ",")+`}`)
+	}
+	a.deploy("sync", "", tagged("old", 1))
+	for _, mode := range []string{"sync", "work", "sync"} {
+		a.lists(a.deploy(mode, "", tagged("old", fsm.MaxTags-1), tagged("new", fsm.MaxTags-1)), "notes")
+	}
 }
 
 func TestDeploymentKeepsTheGuards(t *testing.T) {

@@ -130,7 +130,9 @@ func (q *Queue) wanted() Fields {
 
 // isWhole reports whether a declaration also decides what it leaves out: the defaults, the kind and the subscriptions.
 // Plain clients and Spring's listeners can name any queue, also one that somebody else has set up.
-func (q *Queue) isWhole() bool { return q.App != "" && !strings.HasSuffix(q.App, "/java") }
+func (q *Queue) isWhole() bool { return q.App != "" && !isSpring(q.App) }
+
+func isSpring(app string) bool { return strings.HasSuffix(app, "/java") }
 
 func (q *Queue) wantedTags() map[string]string {
 	tags := map[string]string{}

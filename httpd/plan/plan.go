@@ -68,6 +68,7 @@ type Plan struct {
 	Problems   []Problem
 	Notes      []string // sentences about differences that stay
 	Undeclared []Undeclared
+	Unready    []string // queues that need another plan before a send, although this one has no step for them
 }
 
 type planner struct {
@@ -86,8 +87,12 @@ func Make(d *Declarations, c *Cluster) *Plan {
 		p.declared[d.Queues[i].Name] = &d.Queues[i]
 	}
 	p.findNeeded()
+	plan := p.queue
+	if p.canSend() {
+		plan = p.inspect
+	}
 	for i := range d.Queues {
-		p.queue(&d.Queues[i])
+		plan(&d.Queues[i])
 	}
 	if d.Mode != Create && d.Mode != Send {
 		p.schedules()
@@ -95,6 +100,14 @@ func Make(d *Declarations, c *Cluster) *Plan {
 	}
 	slices.SortStableFunc(p.Steps, func(a, b Step) int { return a.Wave - b.Wave })
 	return &p.Plan
+}
+
+// canSend reports whether a sender needs no change. It then makes none, so that its start restores nothing that an operator has removed.
+func (p *planner) canSend() bool {
+	return p.Mode == Send && !slices.ContainsFunc(p.Needs, func(name string) bool {
+		q := p.declared[name]
+		return q == nil || q.on("topic") || p.cluster.Queues[name] == nil && !p.cluster.Hidden[name]
+	})
 }
 
 // findNeeded finds the queues without which a sender or a worker must not go on.
@@ -148,6 +161,7 @@ func (p *planner) add(s Step) {
 }
 
 func (p *planner) addUpdate(u *update, wave int, isOptional bool) {
+	u.dropRecordWithoutRoom()
 	if fields := u.request(); fields != nil {
 		p.add(Step{Kind: OfQueue, Name: u.have.Name, Queue: u.have.Name, Fields: fields, Lines: u.lines, Wave: wave, IsOptional: isOptional})
 	}

@@ -32,6 +32,18 @@ func (p *planner) queue(q *Queue) {
 	}
 }
 
+// inspect finds out which later sends will need a plan.
+func (p *planner) inspect(q *Queue) {
+	switch have := p.cluster.Queues[q.Name]; {
+	case p.cluster.Hidden[q.Name]:
+		p.Unready = append(p.Unready, q.Topics...)
+	case have == nil:
+		p.Unready = append(append(p.Unready, q.Name), q.Topics...)
+	case p.fits(q, have):
+		p.Unready = append(p.Unready, without(have.notEnded(q.Topics), have.Topics)...)
+	}
+}
+
 // hidden lets a sender or worker skip the queues that its API key cannot see, because an operator may have set them up.
 func (p *planner) hidden(q *Queue) {
 	switch {
@@ -50,6 +62,9 @@ func (p *planner) create(q *Queue) {
 		maps.Copy(tags, q.record(fields))
 		if tags[stateTag] = synced; p.onlyAdds() {
 			tags[stateTag] = created
+		}
+		if !haveRoom(tags) {
+			tags = q.wantedTags()
 		}
 	}
 	fields["tags"] = tags

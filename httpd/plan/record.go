@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/fastqueue/fastqueue/fsm"
 )
 
 // These tags of a queue record what earlier plans have done. Programs of the previous release know the first three.
@@ -87,6 +89,30 @@ func (u *update) untag(name string) {
 	if u.have.hasTag(name) {
 		u.removeTags = append(u.removeTags, name)
 	}
+}
+
+// dropRecordWithoutRoom gives up the record of the settings if the queue needs the room for other tags.
+func (u *update) dropRecordWithoutRoom() {
+	after := map[string]string{}
+	maps.Copy(after, u.have.Tags)
+	maps.DeleteFunc(after, func(name, _ string) bool { return slices.Contains(u.removeTags, name) })
+	if maps.Copy(after, u.tags); haveRoom(after) {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(after)) {
+		if name == stateTag || strings.HasPrefix(name, settingTag) {
+			delete(u.tags, name)
+			u.untag(name)
+		}
+	}
+}
+
+func haveRoom(tags map[string]string) bool {
+	size := 0
+	for name, value := range tags {
+		size += len(name) + len(value)
+	}
+	return len(tags) <= fsm.MaxTags && size <= fsm.MaxTagBytes
 }
 
 // after returns the settings that the queue will have.

@@ -27,7 +27,7 @@ func (p *planner) schedules() {
 	for _, name := range slices.Sorted(maps.Keys(p.cluster.Schedules)) {
 		s := p.cluster.Schedules[name]
 		switch q := p.declared[s.Queue]; {
-		case isDeclared[name] || q == nil || q.App == "" || s.Paused || !s.IsOfCode():
+		case isDeclared[name] || q == nil || s.Paused || !s.IsOf(q.App):
 		case p.Mode == Work:
 			p.note("The code no longer has the schedule %s. Run sync to pause it.", name)
 		default:
@@ -108,10 +108,14 @@ func (s *Schedule) pausedTag() string {
 	return pausedTag + "." + s.Name
 }
 
-// IsOfCode tells the schedules of App and Spring by their keys from those of an operator.
-func (s *Schedule) IsOfCode() bool {
-	key := s.message().GetKey()
-	return key == "cron" && s.Name == s.Queue || key == "schedule:"+s.Name
+// IsOf tells the schedules that an App has declared from others by their messages.
+func (s *Schedule) IsOf(app string) bool {
+	var message struct{ MessageBody, MessageDeduplicationId string }
+	_ = json.Unmarshal(s.Message, &message) // it comes from the cluster
+	if isSpring(app) {
+		return message.MessageDeduplicationId == "schedule:"+s.Name
+	}
+	return app != "" && s.Name == s.Queue && message.MessageDeduplicationId == "cron" && message.MessageBody == "null"
 }
 
 // message returns the message as the cluster stores it, because its JSON has several spellings.

@@ -32,7 +32,8 @@ func (p *planner) undeclared() {
 	}
 	running := map[string][]*Schedule{}
 	for _, name := range slices.Sorted(maps.Keys(p.cluster.Schedules)) {
-		if s := p.cluster.Schedules[name]; !s.Paused && s.IsOfCode() && !slices.ContainsFunc(p.Schedules, func(d Schedule) bool { return d.Name == name }) {
+		s := p.cluster.Schedules[name]
+		if q := p.cluster.Queues[s.Queue]; q != nil && !s.Paused && s.IsOf(q.Tags[appTag]) && !slices.ContainsFunc(p.Schedules, func(d Schedule) bool { return d.Name == name }) {
 			running[s.Queue] = append(running[s.Queue], s)
 		}
 	}

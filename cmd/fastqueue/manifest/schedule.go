@@ -97,7 +97,7 @@ func pruneSchedule(p *planner, s object) {
 // isOfApp reports whether only the declarations of an App may stop a schedule. A file that lists its queue like any other has taken it over.
 func (p *planner) isOfApp(s object) bool {
 	e := p.byName[queues][s.text("queue")]
-	return as[plan.Schedule](s).IsOfCode() && p.find(queues, s.text("queue")).inner("tags").text(plan.AppTag) != "" && (e == nil || e.text("app") != "")
+	return as[plan.Schedule](s).IsOf(p.find(queues, s.text("queue")).inner("tags").text(plan.AppTag)) && (e == nil || e.text("app") != "")
 }
 
 func exportSchedule(x *exporter, s object) object {
