@@ -127,7 +127,7 @@ var intendedBreaks = []intendedBreak{
 	{changelog: "The time filters refuse an age with a sign"},
 	{changelog: "would delete waiting messages fails"},
 	{changelog: "refuse a queue that holds compensations"},
-	{changelog: "`apply --prune` keeps the queues of an `App`"},
+	{changelog: "`apply --prune` keeps the queues and `cron` schedules of an `App`"},
 	{changelog: "takes copies up to ten times"},
 	{changelog: "The hidden commands and flags from 0.1 are gone"},
 	{changelog: "`config show -o json` no longer has `verbs`"},
