@@ -95,7 +95,7 @@ func testBatchInALimiter(s scene) {
 
 func testWrongLimiter(s scene) {
 	member := func(limitedBy app.Limiter) (*app.App, *app.Job[doc, doc]) {
-		a := s.app("wrong")
+		a := s.app("unfit")
 		return a, app.Define[doc, doc](a, "job", options{LimitedBy: limitedBy}).Handle(echo)
 	}
 	fails := func(a *app.App, job *app.Job[doc, doc], parts ...string) {
@@ -109,12 +109,12 @@ func testWrongLimiter(s scene) {
 
 	must(s.Client.CreateQueue(s.ctx, "apis.foreign", client.QueueSettings{Limiter: true}))
 	a, job = member("apis.foreign")
-	s.restrict(a, "manage wrong.*")
+	s.restrict(a, "manage unfit.*")
 	fails(a, job, "forbidden", "apis.foreign")
 
-	must(s.Client.CreateQueue(s.ctx, "wrong.plain", client.QueueSettings{}))
-	a, job = member("wrong.plain")
-	fails(a, job, "wrong.plain", "limiter")
+	must(s.Client.CreateQueue(s.ctx, "unfit.plain", client.QueueSettings{}))
+	a, job = member("unfit.plain")
+	fails(a, job, "unfit.plain", "limiter")
 	app.DefineLimiter(a, "plain", app.LimiterOptions{})
-	fails(a, job, "wrong.plain", "limiter: false")
+	fails(a, job, "unfit.plain", "limiter: false")
 }
