@@ -47,7 +47,7 @@ The command creates a queue, sends messages to it, and deletes it at the end. Ea
 --rate, operations start on a schedule, and their latency includes the delay after the scheduled start. Without --rate, each
 caller starts its next operation after the last one. The bodies are random letters, which the nodes cannot compress.
 
-The callers share a Go client for each node. It uses the stream, or HTTP if the cluster or a proxy offers none. To be sure what
+The callers share a Go client for each node. It sends over the stream, or over HTTP if a proxy offers none. To be sure what
 you measure, set --stream. Over HTTP, the client sends the messages of concurrent callers in one request. With --http, each caller
 has its own connection instead, and sends a request for each message.
 

@@ -1,10 +1,12 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/fastqueue/fastqueue/client"
 )
@@ -58,20 +60,22 @@ func (b *bench) startWorkers(ctx context.Context, callers []*caller) (stop func(
 		b.repeats.Store(true)
 		b.rememberError(err)
 	}}
+	handle := func(_ context.Context, d client.Delivery) error {
+		m, ok := parseLabel(d.Body)
+		if !ok || !b.ledger.receive(m, nil) {
+			return fmt.Errorf("a message that was never sent: %.40q", d.Body)
+		}
+		select {
+		case callers[m.sender].handled <- m.number:
+		default: // received twice
+		}
+		return nil
+	}
 	for _, c := range b.nodes {
 		running.Go(func() {
-			err := c.Work(ctx, b.queue, o, func(_ context.Context, d client.Delivery) error {
-				m, ok := parseLabel(d.Body)
-				if !ok || !b.ledger.receive(m, nil) {
-					return fmt.Errorf("a message that was never sent: %.40q", d.Body)
-				}
-				select {
-				case callers[m.sender].handled <- m.number:
-				default: // received twice
-				}
-				return nil
-			})
-			if err != nil {
+			if b.o.Protocol == client.OnlyHTTP { // a worker would use the stream
+				b.poll(ctx, c, o, handle)
+			} else if err := c.Work(ctx, b.queue, o, handle); err != nil {
 				o.OnError(err)
 			}
 		})
@@ -79,5 +83,24 @@ func (b *bench) startWorkers(ctx context.Context, callers []*caller) (stop func(
 	return func() {
 		cancel()
 		running.Wait()
+	}
+}
+
+// poll receives and deletes messages with requests, until ctx ends or a request fails.
+func (b *bench) poll(ctx context.Context, c *client.Client, o client.WorkerOptions, handle func(context.Context, client.Delivery) error) {
+	options := client.ReceiveOptions{Max: min(o.Concurrency, client.MaxBatch), Wait: time.Second, VisibilityTimeout: &o.VisibilityTimeout}
+	for ctx.Err() == nil {
+		deliveries, err := c.Receive(ctx, b.queue, options)
+		var receipts []string
+		for _, d := range deliveries {
+			err, receipts = cmp.Or(handle(ctx, d), err), append(receipts, d.ReceiptHandle)
+		}
+		if err == nil && receipts != nil {
+			_, err = c.DeleteBatch(context.WithoutCancel(ctx), b.queue, receipts)
+		}
+		if err != nil && ctx.Err() == nil {
+			o.OnError(err)
+			return
+		}
 	}
 }

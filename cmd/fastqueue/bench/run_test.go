@@ -32,7 +32,7 @@ func benchClient(t *testing.T, o *Options) *client.Client {
 }
 
 func TestBenchPassesForACorrectQueue(t *testing.T) {
-	for _, o := range []Options{{Mode: ModeSend}, {Mode: ModeLoop}, {Mode: ModeSend, HTTP: true}, {Mode: ModeLoop, HTTP: true}} {
+	for _, o := range []Options{{Mode: ModeSend}, {Mode: ModeLoop, Protocol: client.OnlyHTTP}, {Mode: ModeSend, HTTP: true}, {Mode: ModeLoop, HTTP: true}} {
 		t.Run(fmt.Sprintf("%s, http %t", o.Mode, o.HTTP), func(t *testing.T) {
 			o.Callers = 4
 			out, err := testBench(t, &fakeQueue{}, &o)
