@@ -37,7 +37,7 @@ var openAPI = sync.OnceValues(func() (page, error) {
 	if err != nil {
 		return page{}, fmt.Errorf("convert openapi.yaml: %w", err)
 	}
-	return page{contentType: "application/json", body: text}, nil
+	return page{contentType: "application/json", body: append(text, '\n')}, nil
 })
 
 // encodeNode writes YAML as JSON. A Go map would lose the order in which the page shows paths and fields.

@@ -52,7 +52,7 @@ func Error(err error, body []byte, into any) error {
 	var semantic *json.SemanticError
 	var field *FieldError
 	switch {
-	case bytes.IndexByte(body[:min(len(body), 4)], 0) >= 0: // JSON begins with ASCII, which has a NUL byte in UTF-16
+	case len(body) >= 4 && bytes.IndexByte(body[:4], 0) >= 0: // JSON begins with ASCII, which has a NUL byte in UTF-16
 		return &fsm.Error{Code: apierror.CodeInvalidJSON, Detail: "The body is " + input.ErrNotUTF8.Error() + "."}
 	case errors.As(err, &syntactic) && syntactic.ByteOffset == 0 && errors.Is(err, io.ErrUnexpectedEOF):
 		return &fsm.Error{Code: apierror.CodeInvalidJSON, Detail: "The body must be a JSON object; it is empty."}
