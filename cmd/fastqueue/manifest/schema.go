@@ -46,8 +46,10 @@ func (f field) schema(helps map[string]string) object {
 	switch f.form {
 	case number:
 		return object{"type": "integer", "minimum": f.min, "maximum": f.max}
-	case seconds, size, sizeLimit:
-		return object{"type": []string{"integer", "string"}, "minimum": f.min, "maximum": f.max, "pattern": `^[0-9.Pp]`}
+	case seconds:
+		return object{"type": []string{"integer", "string"}, "minimum": f.min, "maximum": f.max}
+	case size, sizeLimit:
+		return object{"type": []string{"integer", "string"}, "minimum": f.min, "maximum": f.max, "pattern": `^[0-9.]`}
 	case toggle:
 		return object{"type": "boolean"}
 	case rights:
