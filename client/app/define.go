@@ -59,7 +59,7 @@ func Define[In, Out any](a *App, name string, options ...Options[In]) *Job[In, O
 	if len(tags) > 0 {
 		j.settings["tags"] = tags
 	}
-	if o.IfExists != "" {
+	if o.IfExists != "" && o.Debounce == 0 { // Debounce implies one
 		j.settings["if_exists"] = o.IfExists
 	}
 	var topics []string
