@@ -127,6 +127,9 @@ func (d *deployment) decode() error {
 			valid = append(valid, q)
 		case in.CanSkip(&q):
 			d.notes, in.Remote = append(d.notes, sentenceOf(err).Error()), append(in.Remote, q.Name)
+			for _, topic := range q.Topics {
+				d.unready[topic] = true
+			}
 		default:
 			return err
 		}

@@ -151,6 +151,10 @@ func TestMistakeOfAnotherJobTypeStopsNoSenderOrWorker(t *testing.T) {
 		a.lists(r, "ready", "shop.good", "shop.report")
 		a.expectError(a.do("POST", deploymentsPath, declarations(mode, `,"needs":["shop.bad"]`, queues...)), 400, "invalid")
 	}
+	queues = []string{jobType("good", ""), jobType("paid", `,"topic":true`), jobType("bad", `,"max_attempts":1001,"topics":["shop.paid"]`)}
+	a.deploy("sync", "", queues[:2]...)
+	a.lists(a.deploy("send", `,"needs":["shop.good"]`, queues...), "ready", "shop.good")
+	a.expectError(a.do("POST", deploymentsPath, declarations("send", `,"needs":["shop.paid"]`, queues...)), 400, "invalid")
 }
 
 func TestErrorListsEarlierChanges(t *testing.T) {

@@ -81,7 +81,9 @@ type Schedule struct {
 
 // CanSkip reports whether a mistake in the declaration of a job type does not concern a sender or worker.
 func (d *Declarations) CanSkip(q *Queue) bool {
-	return d.onlyAdds() && q.isJobType() && len(q.Topics) == 0 && !slices.Contains(d.Needs, q.Name)
+	isNeeded := func(name string) bool { return slices.Contains(d.Needs, name) }
+	mayMiss := len(q.Topics) > 0 && (d.Mode == Work || slices.ContainsFunc(q.Topics, isNeeded))
+	return d.onlyAdds() && q.isJobType() && !isNeeded(q.Name) && !mayMiss
 }
 
 // Covers reports whether a plan compares a schedule.

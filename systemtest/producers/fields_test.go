@@ -34,6 +34,7 @@ func TestSystemQuickLibrariesHaveEveryField(t *testing.T) {
 	}
 	schemas := fixture.Documents[api](t, "httpd/openapi.yaml")[0].Components.Schemas
 	settings := samples(t, schemas, "NewQueue")
+	delete(settings, "defaults") // each library chooses them
 	options := map[string]fields{"send": samples(t, schemas, "SendMessage"), "batch": samples(t, schemas, "SendEntry")}
 	for _, all := range options {
 		delete(all, "Continues") // the handlers of the libraries have follow-up jobs instead
@@ -107,7 +108,7 @@ func inUTC(value any) any {
 func startRecorder(t *testing.T) (url string, received chan fields) {
 	received = make(chan fields, 1)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodGet { // create looks for the dead-letter queue
+		if r.Method == http.MethodGet { // create can read the queue afterwards
 			fmt.Fprintf(w, `{"name": %q}`, path.Base(r.URL.Path))
 			return
 		}
@@ -118,8 +119,11 @@ func startRecorder(t *testing.T) (url string, received chan fields) {
 		if entries, ok := in["Entries"].([]any); ok {
 			in = entries[0].(fields)
 		}
+		if queues, ok := in["queues"].([]any); ok {
+			in = queues[0].(fields)
+		}
 		received <- in
-		fmt.Fprintf(w, `{"name": "jobs", "MessageId": "1", "Successful": [{"Id": "%v", "MessageId": "1"}]}`, in["Id"])
+		fmt.Fprintf(w, `{"changes": [], "notes": [], "ready": [], "undeclared": [], "name": "jobs", "MessageId": "1", "Successful": [{"Id": "%v", "MessageId": "1"}]}`, in["Id"])
 	}))
 	t.Cleanup(server.Close)
 	return server.URL, received

@@ -72,6 +72,15 @@ def test_each_kind_of_queue_gets_its_defaults(fastqueue_client):
     assert found == [(20, 86400), (20, 86400), (20, 0), (0, 0)]
 
 
+def test_worker_of_a_test_subscribes_an_existing_queue():
+    old = App("a")
+    old.job(nothing, name="mail")
+    old.sync()
+    app, _, mail = declare()
+    with testing.working(app, only=["mail"]):
+        assert mail.queue.details()["topics"] == ["a.ready"]
+
+
 def test_worker_starts_with_one_request_that_also_serves_its_sends(requests):
     app = App("a")
     jobs = [app.job(nothing, name=f"job{i}") for i in range(200)]

@@ -62,8 +62,9 @@ class Deployment:
             if has_entered:
                 lane.leave()
 
-    def for_send(self, api: Api, names: Sequence[str]) -> Call[None]:
-        response = yield from self._request(api, "send", needs=names)
+    def for_send(self, api: Api, names: Sequence[str], mode: str = "send") -> Call[None]:
+        """With the mode "work", it sets up what a worker needs, except for schedules."""
+        response = yield from self._request(api, mode, needs=names, skip_schedules=True)
         for change in response["changes"]:
             log.info("%s", change)
         for note in response["notes"]:

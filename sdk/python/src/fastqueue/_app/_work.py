@@ -138,7 +138,7 @@ class WorkerForTests(AppWorker):
 
     def __init__(self, app: "App", only: Sequence[str] | None, overrides: WorkOptions) -> None:
         super().__init__(app, only, None, overrides)
-        app._api().run(app._deployment.for_send(app._api(), self._names))
+        app._api().run(app._deployment.for_send(app._api(), self._names, "work"))
 
     async def _keep_setting_up(self) -> None:
         pass
@@ -146,7 +146,7 @@ class WorkerForTests(AppWorker):
 
 def prepare_fake(job: JobType[Any, Any], handler: Callable[..., Any]) -> Callable[..., Any]:
     """Creates the queue of a job for which a test has its own handler, and returns what the worker runs."""
-    job._api.run(job._app._deployment.for_send(job._api, [] if job._is_remote else [job.name]))
+    job._api.run(job._app._deployment.for_send(job._api, [] if job._is_remote else [job.name], "work"))
     if job._is_remote:
         job._api.run(job._create({}, defaults="job"))
     if not isinstance(job._payloads, DeadPayloads):
