@@ -19,7 +19,7 @@ func TestSystemManualInPython(t *testing.T) {
 	t.Parallel()
 	withBothLibraries(t, func(r *reader) {
 		t := r.T
-		path := []string{installed(t, "python", ".venv/bin"), filepath.Dir(r.Binary), os.Getenv("PATH")}
+		path := []string{filepath.Dir(r.Binary), installed(t, "python", ".venv/bin"), os.Getenv("PATH")}
 		r.Env = append(r.Env, "PATH="+strings.Join(path, ":"))
 		r.Env = append(r.Env, pythonEnvironment(t, r.source)...)
 		r.prints(`python -c 'import fastqueue; print(fastqueue.__path__[0])'`, r.source+"/sdk/python/src/fastqueue")
