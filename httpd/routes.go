@@ -91,7 +91,6 @@ func routes() []route {
 		{http.MethodGet, "/v1/workers", user, read, http.StatusOK, (*Server).listProcesses},
 		{http.MethodGet, "/v1/jobs", user, read, http.StatusOK, (*Server).findJobs},
 		{http.MethodGet, "/v1/history", user, read, http.StatusOK, (*Server).showHistory},
-
 		{http.MethodPost, deploymentsPath, user, write, http.StatusOK, (*Server).deploy},
 
 		{http.MethodGet, "/v1/quotas", user, read, http.StatusOK, (*Server).listQuotas},
