@@ -34,7 +34,7 @@ func TestQueuesKeepJobsInProportionToTheirSends(t *testing.T) {
 	if err := a.Export(&file); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{`"max_finished":666`, `"max_finished":333`, `"keep_finished":86400`} {
+	for _, want := range []string{`"max_finished":666`, `"max_finished":333`, `"app":"shop/go"`} { // an App keeps its jobs
 		if !strings.Contains(file.String(), want) {
 			t.Errorf("%s lacks %s", &file, want)
 		}
