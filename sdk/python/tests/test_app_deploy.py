@@ -77,7 +77,7 @@ def test_worker_of_a_test_subscribes_an_existing_queue():
     old.job(nothing, name="mail")
     old.sync()
     app, _, mail = declare()
-    with testing.working(app, only=["mail"]):
+    with testing.working(app):
         assert mail.queue.details()["topics"] == ["a.ready"]
 
 
