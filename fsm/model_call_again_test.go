@@ -110,6 +110,9 @@ func (m *model) callAgain(c modelCall, void *fsmpb.Step) *fsmpb.Error {
 		return err
 	}
 	x, e, items, revived := c.parent, c.record(), inStoredOrder(c.Children, void.Hashes), 0
+	if !m.hasRoom(x, 0, len(e.Meta)-len(void.Meta)) {
+		e.Meta = ""
+	}
 	e.Children, e.Hashes, e.RepeatedAfter = void.Children, void.Hashes, uint32(len(x.entries))
 	m.note("a repeated call has its items in another order", !slices.Equal(items, c.Children))
 	m.note("a repeated call in which some children had succeeded", len(retries) < len(items))

@@ -24,7 +24,7 @@ type modelCall struct {
 }
 
 func (c modelCall) record() *fsmpb.Step {
-	return &fsmpb.Step{Kind: callEntry, Name: c.Name, By: c.parent.worker, Queue: c.Queue, ReplayMs: min(c.ReplayMs, dayMS), Parallel: c.Parallel}
+	return &fsmpb.Step{Kind: callEntry, Name: c.Name, By: c.parent.worker, Queue: c.Queue, ReplayMs: min(c.ReplayMs, dayMS), Parallel: c.Parallel, Meta: c.Meta}
 }
 
 // call sends the children that have not succeeded before, or none.
@@ -56,7 +56,7 @@ func (m *model) call(by *modelCaller, q *modelQueue, x *modelMessage, w *fsmpb.W
 // appendCall makes a first call.
 func (m *model) appendCall(c modelCall) *fsmpb.Error {
 	x, e, n := c.parent, c.record(), len(c.Children)
-	if !m.hasRoom(x, 1+n, len(c.Name)+n*(len(c.Name)+512)) {
+	if !m.hasRoom(x, 1+n, len(c.Name+c.Meta)+n*(len(c.Name)+512)) {
 		return &fsmpb.Error{Code: invalidStep}
 	}
 	if err := m.cannotCall(c, n); err != nil {

@@ -30,13 +30,14 @@ func (s *speaker) addReplayTime(t *rapid.T, o *fsmpb.Operation) {
 	}
 	ms := one(t, "replay time", []uint32{3_000, math.MaxUint32})
 	if step := o.Change.GetStep(); step != nil {
-		step.ReplayMs, step.Parallel = ms, ms == 3_000
+		step.ReplayMs, step.Parallel, step.Meta = ms, ms == 3_000, "types"
 	}
 	if try := o.Change.GetTry(); try != nil {
 		try.ReplayMs = ms - 1
 	}
 	if wait := o.Return.GetWait(); wait != nil {
 		wait.ReplayMs, wait.Parallel = ms-2, ms == 3_000
+		wait.Meta, wait.Read = "columns", 1+ms%2
 	}
 }
 

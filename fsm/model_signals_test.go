@@ -101,6 +101,9 @@ func (m *model) addSignal(q *modelQueue, x *modelMessage, e *fsmpb.Step) {
 	if x.wait.endsWith(e) {
 		m.note("another name ends a wait", e.Name != x.wait.name)
 		m.note("a send ends a wait", wasSent(e))
+		if m.level >= 7 {
+			e.ReadAfter = uint32(len(x.entries))
+		}
 		m.wakeJob(q, x, m.now)
 	}
 }

@@ -79,7 +79,7 @@ func (x *modelMessage) isReplaced() bool { return x.replacedBy != 0 && !x.hasSte
 func (x *modelMessage) isEndless() bool { return x.wait != nil && x.wait.endless }
 
 func recordBytes(e *fsmpb.Step) int {
-	return len(e.Name+e.Value+e.Error+e.GetLateValue()+strings.Join(e.OtherNames, "")) + len(e.Job)
+	return len(e.Name+e.Value+e.Error+e.Meta+e.GetLateValue()+strings.Join(e.OtherNames, "")) + len(e.Job)
 }
 
 // used returns the number and the size of a job's signals, or of its other entries.
@@ -136,6 +136,7 @@ func (m *model) addEntry(x *modelMessage, e *fsmpb.Step) {
 	}
 	x.kept = x.kept || wasSent(e)
 	e = m.stamped(x, e)
+	e.ReadAfter = 0
 	x.entries = append(x.entries, e)
 	if e.Kind == signalEntry && x.stop != nil && (x.wait == nil || x.wait.kind != signalEntry) {
 		x.held = append(x.held, e)
@@ -202,7 +203,7 @@ func (m *model) save(by *modelCaller, q *modelQueue, x *modelMessage, c *fsmpb.V
 	case x.commits() && x.commit().Name == step.Name && step.Error != "" && !step.NoEffect:
 		m.note("the failure of a commit cannot be saved", true)
 		return &fsmpb.Error{Code: invalidStep}
-	case !m.hasRoom(x, 1, len(step.Name+step.Value+step.Error)):
+	case !m.hasRoom(x, 1, len(step.Name+step.Value+step.Error+step.Meta)):
 		return &fsmpb.Error{Code: invalidStep}
 	}
 	sent, err := m.sendInRun(by, q, x, c.Send, x.entries)
@@ -214,7 +215,7 @@ func (m *model) save(by *modelCaller, q *modelQueue, x *modelMessage, c *fsmpb.V
 	m.mayStall(q)
 	m.addEntry(x, &fsmpb.Step{
 		Name: step.Name, Value: step.Value, Error: step.Error, By: x.worker, Sent: uint32(len(sent)),
-		Technical: step.Technical && step.Error != "", ReplayMs: min(step.ReplayMs, dayMS), Parallel: step.Parallel,
+		Technical: step.Technical && step.Error != "", ReplayMs: min(step.ReplayMs, dayMS), Parallel: step.Parallel, Meta: step.Meta,
 	})
 	x.dropTries(step.Name)
 	m.stepEnds(x, step)
@@ -278,6 +279,9 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 	}
 	if r.Wait.Progress != nil || x.postponed > 0 {
 		x.output = r.Wait.GetProgress()
+	}
+	if at := int(r.Wait.Read); at > 0 && at <= len(before) && before[at-1].Kind == signalEntry && before[at-1].ReadAfter == 0 {
+		before[at-1].ReadAfter = uint32(len(before))
 	}
 	m.saveOptions(q, x, options, before, x.tries)
 	m.reviewCommit(x)

@@ -23,7 +23,7 @@ func (s *scenario) stepCommand(verb string, args []string, a arguments) string {
 	case "save":
 		step := &fsmpb.Step{Name: name, Value: value, Error: a.options["error"], NoEffect: a.options["no-effect"] == "true"}
 		step.Technical, step.ReplayMs = a.options["technical"] == "true", replayMS
-		step.Parallel = a.options["parallel"] == "true"
+		step.Parallel, step.Meta = a.options["parallel"] == "true", a.options["meta"]
 		return s.save(queue, &fsmpb.VisibilityChange{Receipt: job, VisibilityTimeoutS: 30, Renewal: true, Step: step, Send: s.sendsOf(a), Pause: s.pauseOf(a)})
 	case "try":
 		try := &fsmpb.Try{Name: name, Count: uint32(s.number(a, "count", 1)), Error: a.options["error"], ReplayMs: replayMS}
@@ -50,6 +50,7 @@ func (s *scenario) stepCommand(verb string, args []string, a arguments) string {
 		w.Progress = &progress
 	}
 	w.Postpone, w.Parallel = a.options["postpone"] == "true", a.options["parallel"] == "true"
+	w.Meta, w.Read = a.options["meta"], uint32(s.number(a, "read", 0))
 	w.OtherNames, w.Stoppable = splitList(a.options["or"]), a.options["stoppable"] == "true"
 	w.HasTimeout = verb == "call" && a.options["delay"] != ""
 	items := splitList(a.options["items"])
@@ -136,6 +137,12 @@ func (s *scenario) stepLine(e *fsmpb.Step) string {
 	}
 	if e.Parallel {
 		line += " parallel"
+	}
+	if e.Meta != "" {
+		line += " meta=" + e.Meta
+	}
+	if e.ReadAfter != 0 {
+		line += fmt.Sprint(" read-after=", e.ReadAfter)
 	}
 	if e.Technical {
 		line += " technical"

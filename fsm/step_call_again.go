@@ -125,6 +125,9 @@ func (s *state) callAgain(c *call, position uint16, earlier *fsmpb.Step) *fsmpb.
 	}
 	e, hashes := c.record(earlier.Children), c.hashes()
 	e.Hashes, e.RepeatedAfter = earlier.Hashes, uint32(c.parent.entries)
+	if s.noRoomForSteps(c.parent, 0, len(e.Meta)-len(earlier.Meta)) != nil {
+		e.Meta = ""
+	}
 	order, open, revived := matchItems(earlier.Hashes, hashes), 0, 0
 	for _, f := range failed {
 		i := int(f.outcome.Index)

@@ -4398,6 +4398,11 @@ components:
           description: |
             The entry belongs to a parallel branch. Until a replay asks for it, it holds anything new that comes before a newer entry.
             A later failure, timeout or stop removes this mark, and so does the retry of an earlier entry.
+        Awaited:
+          type: boolean
+          enum: [true]
+          description: A wait has got this signal, and the job has saved nothing since. Until a replay gets it, it holds a new wait for a signal.
+        Meta: {$ref: '#/components/schemas/StepMeta'}
         Voided:
           type: string
           format: date-time
@@ -4657,6 +4662,12 @@ components:
         Technical: {type: boolean, description: 'Only with `Error`: the step has failed without deciding to give up.'}
         Parallel: {$ref: '#/components/schemas/Parallel'}
         ReplayMs: {$ref: '#/components/schemas/ReplayMs'}
+        Meta: {$ref: '#/components/schemas/StepMeta'}
+    StepMeta:
+      type: string
+      description: |
+        What a library knows of a step's value or of a call's items beyond their JSON, such as their types. The resulting entry
+        of `Steps` keeps it. It can have 262,144 bytes, which count towards the size of the job's steps. It needs a delivery with `Level`.
     Parallel:
       type: boolean
       description: |
@@ -4692,6 +4703,14 @@ components:
         Commit: {$ref: '#/components/schemas/Commit'}
         Parallel: {$ref: '#/components/schemas/Parallel'}
         ReplayMs: {$ref: '#/components/schemas/ReplayMs'}
+        Meta: {$ref: '#/components/schemas/StepMeta'}
+        Read:
+          type: integer
+          minimum: 1
+          maximum: 2100
+          description: |
+            The position in `Steps`, from 1, of the signal that this run has got last, if it has got or saved no step or call since.
+            That signal becomes `Awaited`. It needs a delivery with `Level`.
     Child:
       type: object
       additionalProperties: false

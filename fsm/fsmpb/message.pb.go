@@ -1465,6 +1465,8 @@ type Wait struct {
 	Rollback      *RollbackOptions       `protobuf:"bytes,10,opt,name=rollback,proto3" json:"rollback,omitempty"`                       // of a call
 	ReplayMs      uint32                 `protobuf:"varint,11,opt,name=replay_ms,json=replayMs,proto3" json:"replay_ms,omitempty"`      // as in Step
 	Parallel      bool                   `protobuf:"varint,12,opt,name=parallel,proto3" json:"parallel,omitempty"`                      // of a call, as in Step
+	Meta          string                 `protobuf:"bytes,20,opt,name=meta,proto3" json:"meta,omitempty"`                               // likewise
+	Read          uint32                 `protobuf:"varint,21,opt,name=read,proto3" json:"read,omitempty"`                              // position plus 1 of a signal that the run has got last; 0: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1581,6 +1583,20 @@ func (x *Wait) GetParallel() bool {
 		return x.Parallel
 	}
 	return false
+}
+
+func (x *Wait) GetMeta() string {
+	if x != nil {
+		return x.Meta
+	}
+	return ""
+}
+
+func (x *Wait) GetRead() uint32 {
+	if x != nil {
+		return x.Read
+	}
+	return 0
 }
 
 // RollbackOptions are those of a step or a call. See fsm/step_commit.go.
@@ -5477,7 +5493,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"onlyFailedB\n" +
 	"\n" +
 	"\b_delay_sB\a\n" +
-	"\x05_body\"\xbf\x03\n" +
+	"\x05_body\"\xf3\x03\n" +
 	"\x04Wait\x12+\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x17.fastqueue.fsm.StepKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -5493,7 +5509,9 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\brollback\x18\n" +
 	" \x01(\v2\x1e.fastqueue.fsm.RollbackOptionsR\brollback\x12!\n" +
 	"\treplay_ms\x18\v \x01(\rB\x04\x88\xb5\x18\aR\breplayMs\x12 \n" +
-	"\bparallel\x18\f \x01(\bB\x04\x88\xb5\x18\aR\bparallelB\v\n" +
+	"\bparallel\x18\f \x01(\bB\x04\x88\xb5\x18\aR\bparallel\x12\x18\n" +
+	"\x04meta\x18\x14 \x01(\tB\x04\x88\xb5\x18\aR\x04meta\x12\x18\n" +
+	"\x04read\x18\x15 \x01(\rB\x04\x88\xb5\x18\aR\x04readB\v\n" +
 	"\t_progress\"h\n" +
 	"\x0fRollbackOptions\x12=\n" +
 	"\von_rollback\x18\x01 \x01(\v2\x1c.fastqueue.fsm.QueuedMessageR\n" +

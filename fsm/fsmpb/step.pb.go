@@ -189,7 +189,11 @@ type Step struct {
 	ReplayMs uint32 `protobuf:"varint,31,opt,name=replay_ms,json=replayMs,proto3" json:"replay_ms,omitempty"`
 	// The handler has asked for this step or call beside another step, wait or call, so no later entry
 	// proves that a replay has passed this one.
-	Parallel      bool `protobuf:"varint,32,opt,name=parallel,proto3" json:"parallel,omitempty"`
+	Parallel bool `protobuf:"varint,32,opt,name=parallel,proto3" json:"parallel,omitempty"`
+	// What a library knows of a step's value or a call's items beyond their JSON, such as types. Nodes never read it.
+	Meta string `protobuf:"bytes,40,opt,name=meta,proto3" json:"meta,omitempty"`
+	// Of a signal that a wait is known to have got: the entries that its job had then.
+	ReadAfter     uint32 `protobuf:"varint,41,opt,name=read_after,json=readAfter,proto3" json:"read_after,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -446,6 +450,20 @@ func (x *Step) GetParallel() bool {
 		return x.Parallel
 	}
 	return false
+}
+
+func (x *Step) GetMeta() string {
+	if x != nil {
+		return x.Meta
+	}
+	return ""
+}
+
+func (x *Step) GetReadAfter() uint32 {
+	if x != nil {
+		return x.ReadAfter
+	}
+	return 0
 }
 
 // Parent is the job that waits for a child.
@@ -1150,7 +1168,7 @@ var File_fsm_fsmpb_step_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"\n" +
-	"\x14fsm/fsmpb/step.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\"\xff\x06\n" +
+	"\x14fsm/fsmpb/step.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\"\xbe\a\n" +
 	"\x04Step\x12+\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x17.fastqueue.fsm.StepKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -1186,7 +1204,10 @@ const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"\tno_effect\x18\x1d \x01(\bR\bnoEffect\x12\x1c\n" +
 	"\ttechnical\x18\x1e \x01(\bR\ttechnical\x12!\n" +
 	"\treplay_ms\x18\x1f \x01(\rB\x04\x88\xb5\x18\aR\breplayMs\x12 \n" +
-	"\bparallel\x18  \x01(\bB\x04\x88\xb5\x18\aR\bparallelB\r\n" +
+	"\bparallel\x18  \x01(\bB\x04\x88\xb5\x18\aR\bparallel\x12\x18\n" +
+	"\x04meta\x18( \x01(\tB\x04\x88\xb5\x18\aR\x04meta\x12#\n" +
+	"\n" +
+	"read_after\x18) \x01(\rB\x04\x88\xb5\x18\aR\treadAfterB\r\n" +
 	"\v_late_valueB\t\n" +
 	"\a_sender\"`\n" +
 	"\x06Parent\x12\x14\n" +

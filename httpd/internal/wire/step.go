@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -19,6 +20,7 @@ type SavedStep struct {
 	Name  string           `json:"Name"`
 	Value *string          `json:"Value"`
 	Error *decode.FreeText `json:"Error"`
+	Meta  string           `json:"Meta"` // what its library knows of the value beyond its JSON
 
 	NoEffect  bool `json:"NoEffect"`  // no try of this commit had an effect
 	Technical bool `json:"Technical"` // the step has not decided to give up
@@ -40,7 +42,7 @@ func (in replayTime) encodeReplayMs(prefix string) (uint32, error) {
 
 // encode validates the step. prefix precedes field names in error messages.
 func (in *SavedStep) encode(prefix string) (*fsmpb.Step, error) {
-	out := &fsmpb.Step{Name: in.Name, NoEffect: in.NoEffect, Technical: in.Technical, Parallel: in.Parallel}
+	out := &fsmpb.Step{Name: in.Name, NoEffect: in.NoEffect, Technical: in.Technical, Parallel: in.Parallel, Meta: in.Meta}
 	if err := checkStepName(prefix+"Name", in.Name); err != nil {
 		return nil, err
 	}
@@ -66,7 +68,7 @@ func (in *SavedStep) encode(prefix string) (*fsmpb.Step, error) {
 	case in.Error != nil && in.Value == nil && out.Error == "":
 		return nil, apierror.Invalid(prefix+"Error", "not be empty, because the step would then count as successful")
 	}
-	return out, checkStepValue(prefix+"Value", out.Value)
+	return out, cmp.Or(checkStepValue(prefix+"Value", out.Value), checkStepValue(prefix+"Meta", out.Meta))
 }
 
 // checkStepName validates the name of a step, a wait or a signal.
@@ -100,6 +102,8 @@ type StepView struct {
 	Technical bool   `json:"Technical,omitzero"` // of a failure
 	ReplayMs  uint32 `json:"ReplayMs,omitzero"`  // see replayTime
 	Parallel  bool   `json:"Parallel,omitzero"`  // see parallelEntries
+	Awaited   bool   `json:"Awaited,omitzero"`   // see awaitedSignal
+	Meta      string `json:"Meta,omitempty"`     // see SavedStep
 
 	SavedIn string `json:"SavedIn,omitempty"` // a queue; only if the job has moved
 	Sent    uint32 `json:"Sent,omitzero"`     // the jobs of a step, or 1 for a signal that was a send
@@ -133,13 +137,13 @@ func StepsOf(all []*fsmpb.Step) []StepView {
 	if len(all) == 0 {
 		return nil
 	}
-	out, isParallel := make([]StepView, len(all)), parallelEntries(all)
+	out, isParallel, awaited := make([]StepView, len(all)), parallelEntries(all), awaitedSignal(all)
 	for i, e := range all {
 		out[i] = StepView{
 			Kind: stepKindNames[e.Kind], Name: e.Name, Time: TimestampOf(e.AtMs), Value: e.Value, Error: e.Error,
 			Voided: TimestampOrNull(e.VoidMs), Began: TimestampOrNull(e.BeganMs), By: e.By, Queue: e.Queue, SavedIn: e.SavedIn,
 			Sent: e.Sent, OtherNames: e.OtherNames, ID: idOrNothing(e.Child), Technical: e.Technical, RepeatedAfter: e.RepeatedAfter,
-			ReplayMs: e.ReplayMs, Parallel: isParallel[i],
+			ReplayMs: e.ReplayMs, Parallel: isParallel[i], Awaited: e == awaited, Meta: e.Meta,
 		}
 		if e.Kind == fsmpb.StepKind_STOP {
 			out[i].Ends = stepKindNames[e.Ends]

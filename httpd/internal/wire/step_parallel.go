@@ -43,3 +43,22 @@ func overtakenSteps(all []*fsmpb.Step) map[string]bool {
 func isOption(e *fsmpb.Step) bool {
 	return e.Kind == fsmpb.StepKind_COMPENSATION || e.Kind == fsmpb.StepKind_COMMIT
 }
+
+// awaitedSignal returns the signal that a wait has got last, or nil if the job has saved something
+// newer. Until a replay has got this signal, too, it must not wait for another one.
+func awaitedSignal(all []*fsmpb.Step) (awaited *fsmpb.Step) {
+	var newest uint32 // the entries that the job had with its newest other record
+	for i, e := range all {
+		switch {
+		case e.VoidMs != 0 || e.Kind == fsmpb.StepKind_SLEEP || e.Kind == fsmpb.StepKind_CHILD:
+		case e.Kind != fsmpb.StepKind_SIGNAL:
+			newest = max(newest, uint32(i+1), e.RepeatedAfter+1)
+		case e.ReadAfter > awaited.GetReadAfter():
+			awaited = e
+		}
+	}
+	if awaited.GetReadAfter() < newest {
+		return nil
+	}
+	return awaited
+}

@@ -40,3 +40,34 @@ func TestWhichEntriesAReplayMustReach(t *testing.T) {
 		}
 	}
 }
+
+func TestWhichSignalAReplayMustGet(t *testing.T) {
+	type entry = fsmpb.Step
+	signal := func(name string, readAfter uint32) *entry {
+		return &entry{Name: name, Kind: fsmpb.StepKind_SIGNAL, ReadAfter: readAfter}
+	}
+	for name, test := range map[string]struct {
+		entries []*entry
+		want    string
+	}{
+		"it has ended a wait":    {[]*entry{{Name: "charge"}, signal("a", 2)}, "a"},
+		"it is unread":           {[]*entry{{Name: "charge"}, signal("a", 0)}, ""},
+		"it has come early":      {[]*entry{signal("a", 2), {Name: "charge"}, {Kind: fsmpb.StepKind_SLEEP}}, "a"},
+		"a step follows":         {[]*entry{signal("a", 1), {Name: "ship"}}, ""},
+		"a timeout follows":      {[]*entry{signal("a", 1), {Kind: fsmpb.StepKind_TIMEOUT}}, ""},
+		"a void step follows":    {[]*entry{signal("a", 1), {Name: "ship", VoidMs: 1}}, "a"},
+		"another one follows":    {[]*entry{signal("a", 1), signal("b", 2), signal("c", 0)}, "b"},
+		"a call was repeated":    {[]*entry{{Kind: fsmpb.StepKind_CALL, RepeatedAfter: 2}, signal("a", 2)}, ""},
+		"a retry has dropped it": {[]*entry{{Kind: fsmpb.StepKind_SIGNAL, Name: "a", ReadAfter: 1, VoidMs: 1}}, ""},
+	} {
+		got := ""
+		for _, e := range StepsOf(test.entries) {
+			if e.Awaited {
+				got += e.Name
+			}
+		}
+		if got != test.want {
+			t.Errorf("%s: a replay must get %q, want %q", name, got, test.want)
+		}
+	}
+}

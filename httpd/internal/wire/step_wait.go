@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -25,6 +26,8 @@ type JobWait struct {
 	OtherNames decode.BoundedList[string] `json:"OtherNames"` // of signals
 	Stoppable  bool                       `json:"Stoppable"`
 	Parallel   bool                       `json:"Parallel"` // as in SavedStep. Only a call keeps it
+	Meta       string                     `json:"Meta"`     // likewise
+	Read       decode.Integer             `json:"Read"`     // the position of the signal that the run has got last, from 1
 	RollbackOptions
 	replayTime
 }
@@ -85,9 +88,11 @@ func (m *MessageReturn) addSteps(out *fsmpb.MessageReturn, field func(name strin
 func (w *JobWait) encode(delayS *uint32, field func(name string) string, clock Clock) (*fsmpb.Wait, error) {
 	out := &fsmpb.Wait{Kind: fsmpb.StepKind(slices.Index(stepKindNames, w.Kind)), Name: w.Name, Queue: w.Queue, Parallel: w.Parallel}
 	out.Postpone, out.Progress, out.OtherNames, out.Stoppable = w.Postpone, w.Progress, w.OtherNames, w.Stoppable
-	if err := checkProgress(field, "Wait.Progress", w.Progress); err != nil {
+	read, err := w.Read.Between(field("Wait.Read"), 1, fsm.MaxDeadLetterSteps+fsm.MaxSteps, 0)
+	if err := cmp.Or(err, checkProgress(field, "Wait.Progress", w.Progress), checkStepValue(field("Wait.Meta"), w.Meta)); err != nil {
 		return nil, err
 	}
+	out.Meta, out.Read = w.Meta, uint32(read)
 	isCall := out.Kind == fsmpb.StepKind_CALL
 	switch {
 	case !isCall && out.Kind != fsmpb.StepKind_SLEEP && out.Kind != fsmpb.StepKind_SIGNAL:
@@ -131,7 +136,7 @@ func (w *JobWait) encode(delayS *uint32, field func(name string) string, clock C
 			return nil, err
 		}
 	}
-	_, err := all.Seal(nil, "", clock)
+	_, err = all.Seal(nil, "", clock)
 	out.Children = all.Messages
 	return out, err
 }
