@@ -33,7 +33,7 @@ func (s *speaker) addReplayTime(t *rapid.T, o *fsmpb.Operation) {
 		step.ReplayMs, step.Parallel, step.Meta = ms, ms == 3_000, "types"
 	}
 	if try := o.Change.GetTry(); try != nil {
-		try.ReplayMs = ms - 1
+		try.ReplayMs, try.Cancelled = ms-1, ms == 3_000
 	}
 	if wait := o.Return.GetWait(); wait != nil {
 		wait.ReplayMs, wait.Parallel = ms-2, ms == 3_000

@@ -87,7 +87,7 @@ func (s *state) setTry(q *queue, m *message, c *fsmpb.Try) *fsmpb.Error {
 	} else if c.Count > t.Count {
 		t.RaisedIn = m.deliveries
 	}
-	t.Count, t.Error = c.Count, c.Error
+	t.Count, t.Error, t.Cancelled = c.Count, c.Error, c.Cancelled
 	m.handled = m.source != "" // the step may undo the job, even if it is never saved
 	if m.triesBytes > maxTriesBytes {
 		t.Error = shorten(t.Error, shortTryErrorBytes)

@@ -4515,6 +4515,7 @@ components:
         Name: {$ref: '#/components/schemas/StepName'}
         Count: {type: integer, minimum: 0, description: 'The number of this try. It is required if there is only `Name`, and 0 removes the counter.'}
         Error: {type: string, maxLength: 4096, description: 'The last failure of the step, if it cannot be saved yet.'}
+        Cancelled: {type: boolean, description: 'The handler has cancelled the step, and has gone on without it. It needs a delivery with `Level`.'}
         OnRollback: {$ref: '#/components/schemas/OnRollback'}
         Commit: {$ref: '#/components/schemas/Commit'}
         ReplayMs: {$ref: '#/components/schemas/ReplayMs'}
@@ -4526,6 +4527,7 @@ components:
         Name: {type: string}
         Count: {type: integer, description: How often the step has begun.}
         Error: {type: string, description: The last failure of the step. The step must not run again.}
+        Cancelled: {type: boolean, description: 'The handler has cancelled the step, so a replay need not ask for it.'}
 
     Redo:
       type: array

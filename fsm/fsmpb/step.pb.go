@@ -868,6 +868,7 @@ type Try struct {
 	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`                        // its last failure, which waits for other steps
 	RaisedIn      uint32                 `protobuf:"varint,4,opt,name=raised_in,json=raisedIn,proto3" json:"raised_in,omitempty"` // the delivery whose try may still run; 0: none
 	ReplayMs      uint32                 `protobuf:"varint,5,opt,name=replay_ms,json=replayMs,proto3" json:"replay_ms,omitempty"` // only in a command: for the entries of its options, as in Step
+	Cancelled     bool                   `protobuf:"varint,6,opt,name=cancelled,proto3" json:"cancelled,omitempty"`               // the handler has gone on without the step, so a replay may skip it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -935,6 +936,13 @@ func (x *Try) GetReplayMs() uint32 {
 		return x.ReplayMs
 	}
 	return 0
+}
+
+func (x *Try) GetCancelled() bool {
+	if x != nil {
+		return x.Cancelled
+	}
+	return false
 }
 
 type Tries struct {
@@ -1247,13 +1255,14 @@ const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"deliveries\x18\x04 \x01(\rR\n" +
 	"deliveries\x12\x14\n" +
 	"\x05began\x18\x05 \x01(\bR\x05began\x12\x14\n" +
-	"\x05bound\x18\x06 \x01(\bR\x05bound\"\x85\x01\n" +
+	"\x05bound\x18\x06 \x01(\bR\x05bound\"\xa9\x01\n" +
 	"\x03Try\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x14\n" +
 	"\x05error\x18\x03 \x01(\tR\x05error\x12\x1b\n" +
 	"\traised_in\x18\x04 \x01(\rR\braisedIn\x12!\n" +
-	"\treplay_ms\x18\x05 \x01(\rB\x04\x88\xb5\x18\aR\breplayMs\"1\n" +
+	"\treplay_ms\x18\x05 \x01(\rB\x04\x88\xb5\x18\aR\breplayMs\x12\"\n" +
+	"\tcancelled\x18\x06 \x01(\bB\x04\x88\xb5\x18\aR\tcancelled\"1\n" +
 	"\x05Tries\x12(\n" +
 	"\x05tries\x18\x01 \x03(\v2\x12.fastqueue.fsm.TryR\x05tries\"I\n" +
 	"\aWarning\x12\x12\n" +

@@ -32,6 +32,8 @@ type NewTry struct {
 	Name  string          `json:"Name"`
 	Count decode.Integer  `json:"Count"`
 	Error decode.FreeText `json:"Error"`
+
+	Cancelled bool `json:"Cancelled"` // the handler has gone on without the step
 	RollbackOptions
 	replayTime
 }
@@ -53,7 +55,7 @@ func (in *NewTry) encode(prefix string) (*fsmpb.Try, error) {
 		return nil, err
 	}
 	reason, err := in.Error.Within(prefix+"Error", fsm.MaxErrorBytes)
-	return &fsmpb.Try{Name: in.Name, Count: uint32(count), Error: reason, ReplayMs: replayMs}, err
+	return &fsmpb.Try{Name: in.Name, Count: uint32(count), Error: reason, ReplayMs: replayMs, Cancelled: in.Cancelled}, err
 }
 
 // TryView is the JSON of a counter in a delivery.
@@ -61,12 +63,14 @@ type TryView struct {
 	Name  string `json:"Name"`
 	Count uint32 `json:"Count"`
 	Error string `json:"Error,omitempty"`
+
+	Cancelled bool `json:"Cancelled,omitzero"`
 }
 
 // TriesOf returns the counters of a delivery.
 func TriesOf(d *fsmpb.Delivery) (out []TryView) {
 	for _, t := range d.GetTries() {
-		out = append(out, TryView{t.Name, t.Count, t.Error})
+		out = append(out, TryView{t.Name, t.Count, t.Error, t.Cancelled})
 	}
 	return out
 }
