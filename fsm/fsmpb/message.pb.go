@@ -1269,6 +1269,7 @@ type MessageReturn struct {
 	Body          *string `protobuf:"bytes,19,opt,name=body,proto3,oneof" json:"body,omitempty"`                          // replaces that of the job. Absent: it stays
 	Rerun         bool    `protobuf:"varint,20,opt,name=rerun,proto3" json:"rerun,omitempty"`                             // makes a new job of a finished one, and has no other option
 	OnlyFailed    bool    `protobuf:"varint,30,opt,name=only_failed,json=onlyFailed,proto3" json:"only_failed,omitempty"` // rejects a job that is no failure. See fsm/version.go
+	Force         bool    `protobuf:"varint,31,opt,name=force,proto3" json:"force,omitempty"`                             // only with an ID or a key: retries a job although that may repeat or undo work
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1446,6 +1447,13 @@ func (x *MessageReturn) GetRerun() bool {
 func (x *MessageReturn) GetOnlyFailed() bool {
 	if x != nil {
 		return x.OnlyFailed
+	}
+	return false
+}
+
+func (x *MessageReturn) GetForce() bool {
+	if x != nil {
+		return x.Force
 	}
 	return false
 }
@@ -3559,6 +3567,7 @@ type Queue struct {
 	TurnsLeft       uint64           `protobuf:"varint,50,opt,name=turns_left,json=turnsLeft,proto3" json:"turns_left,omitempty"`                    // how many more turns of groups this member can get. See fsm/limiter_reserve.go
 	ClaimedGroup    uint64           `protobuf:"varint,51,opt,name=claimed_group,json=claimedGroup,proto3" json:"claimed_group,omitempty"`           // the hash of the group that is reserved even for a busy worker; 0: none
 	FullTargetWatch *FullTargetWatch `protobuf:"bytes,52,opt,name=full_target_watch,json=fullTargetWatch,proto3" json:"full_target_watch,omitempty"` // absent: no look since the latest write to a full target
+	PlainPause      *JobPause        `protobuf:"bytes,60,opt,name=plain_pause,json=plainPause,proto3" json:"plain_pause,omitempty"`                  // of the messages without a group. Absent: none
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -3946,6 +3955,13 @@ func (x *Queue) GetClaimedGroup() uint64 {
 func (x *Queue) GetFullTargetWatch() *FullTargetWatch {
 	if x != nil {
 		return x.FullTargetWatch
+	}
+	return nil
+}
+
+func (x *Queue) GetPlainPause() *JobPause {
+	if x != nil {
+		return x.PlainPause
 	}
 	return nil
 }
@@ -5464,7 +5480,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\rReturnMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x126\n" +
 	"\areturns\x18\x02 \x03(\v2\x1c.fastqueue.fsm.MessageReturnR\areturns\x12F\n" +
-	"\x0fidempotency_key\x18\x03 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\"\xdc\x05\n" +
+	"\x0fidempotency_key\x18\x03 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\"\xf8\x05\n" +
 	"\rMessageReturn\x120\n" +
 	"\areceipt\x18\x01 \x01(\v2\x16.fastqueue.fsm.ReceiptR\areceipt\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1c\n" +
@@ -5490,7 +5506,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x04body\x18\x13 \x01(\tH\x01R\x04body\x88\x01\x01\x12\x14\n" +
 	"\x05rerun\x18\x14 \x01(\bR\x05rerun\x12%\n" +
 	"\vonly_failed\x18\x1e \x01(\bB\x04\x88\xb5\x18\aR\n" +
-	"onlyFailedB\n" +
+	"onlyFailed\x12\x1a\n" +
+	"\x05force\x18\x1f \x01(\bB\x04\x88\xb5\x18\aR\x05forceB\n" +
 	"\n" +
 	"\b_delay_sB\a\n" +
 	"\x05_body\"\xf3\x03\n" +
@@ -5697,7 +5714,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"limited_by\x18\" \x01(\tR\tlimitedBy\"/\n" +
 	"\x03Tag\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xcb\x0e\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\x8b\x0f\n" +
 	"\x05Queue\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x128\n" +
@@ -5761,7 +5778,9 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\n" +
 	"turns_left\x182 \x01(\x04B\x04\x88\xb5\x18\aR\tturnsLeft\x12)\n" +
 	"\rclaimed_group\x183 \x01(\x04B\x04\x88\xb5\x18\aR\fclaimedGroup\x12P\n" +
-	"\x11full_target_watch\x184 \x01(\v2\x1e.fastqueue.fsm.FullTargetWatchB\x04\x88\xb5\x18\aR\x0ffullTargetWatch\"G\n" +
+	"\x11full_target_watch\x184 \x01(\v2\x1e.fastqueue.fsm.FullTargetWatchB\x04\x88\xb5\x18\aR\x0ffullTargetWatch\x12>\n" +
+	"\vplain_pause\x18< \x01(\v2\x17.fastqueue.fsm.JobPauseB\x04\x88\xb5\x18\aR\n" +
+	"plainPause\"G\n" +
 	"\x0fFullTargetWatch\x12\x18\n" +
 	"\x04jobs\x18\x01 \x01(\x04B\x04\x88\xb5\x18\aR\x04jobs\x12\x1a\n" +
 	"\x05stuck\x18\x02 \x01(\bB\x04\x88\xb5\x18\aR\x05stuck\"b\n" +
@@ -6059,20 +6078,21 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	20, // 63: fastqueue.fsm.Queue.pause:type_name -> fastqueue.fsm.JobPause
 	41, // 64: fastqueue.fsm.Queue.limiter:type_name -> fastqueue.fsm.Limiter
 	40, // 65: fastqueue.fsm.Queue.full_target_watch:type_name -> fastqueue.fsm.FullTargetWatch
-	42, // 66: fastqueue.fsm.Limiter.line:type_name -> fastqueue.fsm.Ticket
-	49, // 67: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
-	20, // 68: fastqueue.fsm.GroupRate.pause:type_name -> fastqueue.fsm.JobPause
-	42, // 69: fastqueue.fsm.GroupRate.line:type_name -> fastqueue.fsm.Ticket
-	63, // 70: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
-	53, // 71: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
-	57, // 72: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
-	55, // 73: fastqueue.fsm.Content.compensates:type_name -> fastqueue.fsm.Compensated
-	56, // 74: fastqueue.fsm.Compensated.values:type_name -> fastqueue.fsm.SavedValue
-	75, // [75:75] is the sub-list for method output_type
-	75, // [75:75] is the sub-list for method input_type
-	75, // [75:75] is the sub-list for extension type_name
-	75, // [75:75] is the sub-list for extension extendee
-	0,  // [0:75] is the sub-list for field type_name
+	20, // 66: fastqueue.fsm.Queue.plain_pause:type_name -> fastqueue.fsm.JobPause
+	42, // 67: fastqueue.fsm.Limiter.line:type_name -> fastqueue.fsm.Ticket
+	49, // 68: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
+	20, // 69: fastqueue.fsm.GroupRate.pause:type_name -> fastqueue.fsm.JobPause
+	42, // 70: fastqueue.fsm.GroupRate.line:type_name -> fastqueue.fsm.Ticket
+	63, // 71: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
+	53, // 72: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
+	57, // 73: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
+	55, // 74: fastqueue.fsm.Content.compensates:type_name -> fastqueue.fsm.Compensated
+	56, // 75: fastqueue.fsm.Compensated.values:type_name -> fastqueue.fsm.SavedValue
+	76, // [76:76] is the sub-list for method output_type
+	76, // [76:76] is the sub-list for method input_type
+	76, // [76:76] is the sub-list for extension type_name
+	76, // [76:76] is the sub-list for extension extendee
+	0,  // [0:76] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_message_proto_init() }

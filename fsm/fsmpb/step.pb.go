@@ -182,7 +182,7 @@ type Step struct {
 	Shared     bool     `protobuf:"varint,26,opt,name=shared,proto3" json:"shared,omitempty"`                          // of a signal. See fsm/step_signal_shared.go
 	OtherNames []string `protobuf:"bytes,27,rep,name=other_names,json=otherNames,proto3" json:"other_names,omitempty"` // of a timeout or a stop: as in Waiting
 	Job        []byte   `protobuf:"bytes,28,opt,name=job,proto3" json:"job,omitempty"`                                 // of a compensation: a NewMessage without its body
-	NoEffect   bool     `protobuf:"varint,29,opt,name=no_effect,json=noEffect,proto3" json:"no_effect,omitempty"`      // only in a command: no try of this failed step had an effect
+	NoEffect   bool     `protobuf:"varint,29,opt,name=no_effect,json=noEffect,proto3" json:"no_effect,omitempty"`      // in a command: no try of this failed step had an effect. Of a child of a commit: it was never delivered
 	Technical  bool     `protobuf:"varint,30,opt,name=technical,proto3" json:"technical,omitempty"`                    // of a failed step or child: nobody has decided to give up
 	// How long the run had lasted when its handler asked for this step, call or wait. A replay needs
 	// no longer to get there, so a worker waits accordingly before it concludes that the code has changed.
@@ -725,8 +725,9 @@ func (x *Waiting) GetOtherNames() []string {
 // Family says where a job with links to children is. See fsm/step_link.go.
 type Family struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Queue         uint64                 `protobuf:"varint,1,opt,name=queue,proto3" json:"queue,omitempty"` // Queue.id; 0: the job has ended, and a timer releases its children
-	Next          uint64                 `protobuf:"varint,2,opt,name=next,proto3" json:"next,omitempty"`   // the number of the child with which that timer continues
+	Queue         uint64                 `protobuf:"varint,1,opt,name=queue,proto3" json:"queue,omitempty"`                             // Queue.id; 0: the job has ended, and a timer releases its children
+	Next          uint64                 `protobuf:"varint,2,opt,name=next,proto3" json:"next,omitempty"`                               // the number of the child with which that timer continues
+	RolledBack    bool                   `protobuf:"varint,3,opt,name=rolled_back,json=rolledBack,proto3" json:"rolled_back,omitempty"` // the job has ended with a rollback
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -773,6 +774,13 @@ func (x *Family) GetNext() uint64 {
 		return x.Next
 	}
 	return 0
+}
+
+func (x *Family) GetRolledBack() bool {
+	if x != nil {
+		return x.RolledBack
+	}
+	return false
 }
 
 // Link leads from a parent to a child that has not succeeded.
@@ -869,6 +877,7 @@ type Try struct {
 	RaisedIn      uint32                 `protobuf:"varint,4,opt,name=raised_in,json=raisedIn,proto3" json:"raised_in,omitempty"` // the delivery whose try may still run; 0: none
 	ReplayMs      uint32                 `protobuf:"varint,5,opt,name=replay_ms,json=replayMs,proto3" json:"replay_ms,omitempty"` // only in a command: for the entries of its options, as in Step
 	Cancelled     bool                   `protobuf:"varint,6,opt,name=cancelled,proto3" json:"cancelled,omitempty"`               // the handler has gone on without the step, so a replay may skip it
+	Attempts      uint32                 `protobuf:"varint,7,opt,name=attempts,proto3" json:"attempts,omitempty"`                 // the most tries that the step gets; 0: unknown
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -943,6 +952,13 @@ func (x *Try) GetCancelled() bool {
 		return x.Cancelled
 	}
 	return false
+}
+
+func (x *Try) GetAttempts() uint32 {
+	if x != nil {
+		return x.Attempts
+	}
+	return 0
 }
 
 type Tries struct {
@@ -1243,10 +1259,12 @@ const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"\bchildren\x18\x03 \x01(\rR\bchildren\x12\x12\n" +
 	"\x04open\x18\x04 \x01(\rR\x04open\x12\x1f\n" +
 	"\vother_names\x18\x05 \x03(\tR\n" +
-	"otherNames\"2\n" +
+	"otherNames\"Y\n" +
 	"\x06Family\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\x04R\x05queue\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\x04R\x04next\"\xa1\x01\n" +
+	"\x04next\x18\x02 \x01(\x04R\x04next\x12%\n" +
+	"\vrolled_back\x18\x03 \x01(\bB\x04\x88\xb5\x18\aR\n" +
+	"rolledBack\"\xa1\x01\n" +
 	"\x04Link\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\x04R\x05queue\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\rR\bposition\x12\x1b\n" +
@@ -1255,14 +1273,15 @@ const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"deliveries\x18\x04 \x01(\rR\n" +
 	"deliveries\x12\x14\n" +
 	"\x05began\x18\x05 \x01(\bR\x05began\x12\x14\n" +
-	"\x05bound\x18\x06 \x01(\bR\x05bound\"\xa9\x01\n" +
+	"\x05bound\x18\x06 \x01(\bR\x05bound\"\xcb\x01\n" +
 	"\x03Try\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x14\n" +
 	"\x05error\x18\x03 \x01(\tR\x05error\x12\x1b\n" +
 	"\traised_in\x18\x04 \x01(\rR\braisedIn\x12!\n" +
 	"\treplay_ms\x18\x05 \x01(\rB\x04\x88\xb5\x18\aR\breplayMs\x12\"\n" +
-	"\tcancelled\x18\x06 \x01(\bB\x04\x88\xb5\x18\aR\tcancelled\"1\n" +
+	"\tcancelled\x18\x06 \x01(\bB\x04\x88\xb5\x18\aR\tcancelled\x12 \n" +
+	"\battempts\x18\a \x01(\rB\x04\x88\xb5\x18\aR\battempts\"1\n" +
 	"\x05Tries\x12(\n" +
 	"\x05tries\x18\x01 \x03(\v2\x12.fastqueue.fsm.TryR\x05tries\"I\n" +
 	"\aWarning\x12\x12\n" +
