@@ -35,7 +35,9 @@ updates:
       - /scripts/compare/libraries
       - /sdk/typescript
       - /systemtest/libraries/testdata
+      - /systemtest/relay/testdata/databases
       - /systemtest/relay/testdata/express
+      - /systemtest/relay/testdata/nestjs
       - /systemtest/sdk/node
     schedule: {interval: monthly}
     versioning-strategy: increase-if-necessary

@@ -1,6 +1,6 @@
 // Converts the output of tsc for loaders that cannot require an ES module, such as Jest. The thread stays an ES module.
 
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { buildSync } from "esbuild";
 
 buildSync({
@@ -11,6 +11,15 @@ buildSync({
   // In those folders, this URL is dist/commonjs/. So a path that begins with "../" finds the same ES module in both builds.
   define: { "import.meta.url": "original.url" },
   banner: { js: `"use strict";\nconst original = { get url() { return require("node:url").pathToFileURL(__dirname + "/../"); } };` },
+});
+// superjson is only an ES module, so this build contains it, with its license.
+buildSync({
+  entryPoints: ["dist/values/superjson.js"],
+  outdir: "dist/commonjs/values",
+  format: "cjs",
+  platform: "node",
+  bundle: true,
+  banner: { js: `/*\n${readFileSync("node_modules/superjson/LICENSE", "utf8")}*/` },
 });
 writeFileSync("dist/commonjs/package.json", '{ "type": "commonjs" }\n');
 

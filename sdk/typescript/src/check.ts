@@ -23,7 +23,7 @@ export function withoutRetired<T extends object>(options: T): T {
 
 export function checkNumber(name: string, value: number, least: number, most: number): number {
   if (typeof value !== "number" || !(value >= least && value <= most)) {
-    throw invalid(`${name} must be a number from ${least} to ${most}, but is ${String(value)}.`);
+    throw invalid(`${name} must be a number from ${least} to ${most}, but is ${inspect(value, { depth: 0 })}.`);
   }
   return value;
 }

@@ -7,6 +7,7 @@ import { type FoundJob, membersOf } from "./search.js";
 import { awaited, type SetCounts } from "./set-members.js";
 import type { Logger } from "./settings.js";
 import { type WaitOptions, waitFor } from "./wait.js";
+import { log } from "./warnings.js";
 
 export interface SetStatus extends SetCounts {
   queue: string;
@@ -58,7 +59,7 @@ export class JobSet {
       if (existOk) this.#own = await this.#resume(body, error);
     }
     if (!this.#own?.sealed) return;
-    logger.warn(`fastqueue: set ${this.name} is sealed already, so members that are sent again are skipped.`);
+    log(logger, `set ${this.name} is sealed already, so members that are sent again are skipped.`);
     this.#http.sealedSets.add(this.name);
   }
 

@@ -98,8 +98,20 @@ export interface RetryAfterOptions {
 /** JavaScript can give any object as a reason, such as a response with a method pause. */
 const isOptions = (value: unknown): value is RetryAfterOptions => Object.hasOwn(Object(value), "pause") && !("message" in Object(value));
 
+/** Returns the time that a header names, in milliseconds. Date.parse alone would find a date in almost any text. */
+function timeInHeader(text: string): number {
+  const httpDate = /^[a-z]{3,9},? (\d\d?[ -][a-z]{3}[ -]\d+ [\d:]{8}( [a-z]+| [+-]\d{4})?|[a-z]{3} +\d+ [\d:]{8} \d{4})/i.exec(text)?.[0];
+  if (httpDate) return Date.parse(/:\d\d( \d{4})?$/.test(httpDate) ? `${httpDate} GMT` : httpDate);
+  const first = text.replace(/\s*,.*/s, "");
+  if (/^\d{4}-\d\d-\d\d[T ]\d\d:/i.test(first)) return Date.parse(/(Z|[+-]\d\d:?\d\d)$/i.test(first) ? first : `${first}Z`);
+  return Number.NaN;
+}
+
 function secondsInHeader(text: string): number {
-  const seconds = /^[\d. ]+$/.test(text) ? Number(text) : (Date.parse(text) - Date.now()) / 1000;
+  const number = Number(/^\d+(\.\d+)?(?=\s*(,|$))/.exec(text)?.[0]);
+  if (number <= 1e9) return Math.min(number, 315_360_000);
+  const time = number > 1e12 ? number : 1000 * number || timeInHeader(text);
+  const seconds = (time - Date.now()) / 1000;
   return Number.isNaN(seconds) ? 30 : Math.min(seconds, 315_360_000);
 }
 
@@ -117,7 +129,7 @@ export class RetryAfter extends Error {
     super(`retry after ${given} s`);
     if (isOptions(reason)) options = reason;
     else this.reason = reason;
-    const seconds = options?.pause && !Number.isFinite(given) ? secondsInHeader(String(given)) : (given as number);
+    const seconds = options?.pause && !Number.isFinite(given) ? secondsInHeader(String(given).trim()) : (given as number);
     this.seconds = Math.max(0, Math.ceil(checkNumber("The seconds of RetryAfter", seconds, -Infinity, 315_360_000)));
     if (options?.pause === undefined) return;
     checkOptions(options, ["pause"]);

@@ -15,10 +15,21 @@ export interface WireWarning {
 const maxRemembered = 10_000;
 const given = new WeakMap<object, Set<string>>();
 
+/** Escapes control and direction characters, and indents further lines, so that foreign text cannot forge a record of the log. */
+function printable(text: string): string {
+  const escaped = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return text.replace(/(?![\n\t])[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu, escaped).replace(/\n(?! {2})/g, "\n  ");
+}
+
+/** Gives one ordinary line to the logger. */
+export function log(logger: Logger, text: string): void {
+  logger.warn(`fastqueue: ${printable(text)}`);
+}
+
 /** Returns a function that gives each text about a queue to the logger once. */
 export function warnOnce(logger: Logger = console, queue?: string): Warn {
   return (text, once = text) => {
-    if (isFirst(logger, `${queue} ${once}`)) logger.warn(queue ? `fastqueue: queue ${queue}: ${text}` : `fastqueue: ${text}`);
+    if (isFirst(logger, `${queue} ${once}`)) log(logger, queue ? `queue ${queue}: ${text}` : text);
   };
 }
 
@@ -27,7 +38,7 @@ export const warnConsole: Warn = (text, once) => warnOnce()(text, once);
 /** Reports whether the logger has taken the text. console.info would write into the program's own output. */
 export function logInfo(logger: Logger, text: string): boolean {
   if (logger === console || typeof logger.info !== "function") return false;
-  logger.info(text);
+  logger.info(`fastqueue: ${printable(text)}`);
   return true;
 }
 

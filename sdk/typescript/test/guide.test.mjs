@@ -23,7 +23,7 @@ function install(folder) {
     encoding: "utf8",
   });
   execFileSync("tar", ["-xzf", join(folder, tarball.trim()), "--strip-components=1", "-C", join(modules, "fastqueue")]);
-  for (const name of ["ws", "zod", "vitest", "@types"]) symlinkSync(join(root, "node_modules", name), join(modules, name));
+  for (const name of ["superjson", "ws", "zod", "vitest", "@types"]) symlinkSync(join(root, "node_modules", name), join(modules, name));
 }
 
 test("the examples have correct types and print what the guide shows", async (t) => {

@@ -113,3 +113,14 @@ test("a pause takes the header as it is", ({ expect }) => {
   expect(["7", " 2.5 ", "0", "Sun, 06 Nov 1994 08:49:37 GMT", null, "", "soon", NaN].map(secondsOf)).toEqual([7, 3, 1, 1, 30, 30, 30, 30]);
   expect(secondsOf(new Date(Date.now() + 3_600_000).toUTCString())).toBeCloseTo(3600, -3);
 });
+
+test("a header can name a time in each usual form, or be doubled", ({ expect }) => {
+  const secondsOf = (header) => new RetryAfter(header, { pause: "queue" }).seconds;
+  const time = new Date(Date.now() + 3_600_000);
+  const [day, date, month, year, clock] = time.toUTCString().split(/,? /);
+  const [iso, http, asctime] = [time.toISOString(), time.toUTCString(), `${day} ${month} ${date} ${clock} ${year}`];
+  for (const header of [`${+time}`, `${Math.floor(time / 1000)}`, iso, iso.slice(0, -1), http, `${http}, ${http}`, asctime]) {
+    expect(secondsOf(header), header).toBeCloseTo(3600, -3);
+  }
+  expect(["5, 5", "5s", "in 2050", "-5", "1e3", "1.2.3"].map(secondsOf)).toEqual([5, 30, 30, 30, 30, 30]);
+});

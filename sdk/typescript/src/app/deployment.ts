@@ -3,7 +3,7 @@ import { isDryRun } from "../net/dry-run.js";
 import { type Plan, type PlanRequest, requestPlan } from "../net/planner.js";
 import type { Connection } from "../queue.js";
 import type { Logger } from "../settings.js";
-import { isFirst, logInfo } from "../warnings.js";
+import { isFirst, log, logInfo } from "../warnings.js";
 import { checkLimitersOfBatches } from "./batches.js";
 import type { Declared } from "./declared.js";
 import { exportOf, partOf } from "./settings.js";
@@ -24,7 +24,7 @@ export class Deployment {
 
   /** Sets up what the `needed` declarations lack, and returns a line for each change. */
   async run(mode: "work" | "sync" | "prune", needed: readonly Declared[], logger: Logger, skipSchedules = false): Promise<string[]> {
-    const warn = (text: string) => logger.warn(`fastqueue: ${text}`);
+    const warn = (text: string) => log(logger, text);
     const needs = needed.filter(({ kind }) => kind !== "remote").map(({ name }) => name);
     const { changes } = await this.#request({ mode, needs, skip_schedules: skipSchedules }, warn);
     await checkLimitersOfBatches(this, needed, warn);
@@ -51,11 +51,11 @@ export class Deployment {
 
   async #prepareSend(name: string): Promise<void> {
     const { logger } = this.connection;
-    const warn = (text: string) => isFirst(logger, text) && logger.warn(`fastqueue: ${text}`);
+    const warn = (text: string) => isFirst(logger, text) && log(logger, text);
     let plan: Plan | undefined;
     try {
       plan = await this.#request({ mode: "send", needs: [name] }, warn);
-      for (const line of plan.changes) logInfo(logger, `fastqueue: ${line}`);
+      for (const line of plan.changes) logInfo(logger, line);
     } finally {
       if (!plan?.ready.includes(name)) this.#ready.delete(name);
     }

@@ -10,7 +10,7 @@ import { mistake } from "../mistakes.js";
 import { importFunction, isModule, moduleUrl } from "../module.js";
 import { Http } from "../net/http.js";
 import type { Logger, Settings } from "../settings.js";
-import { logInfo, warnOnce } from "../warnings.js";
+import { log, logInfo, warnOnce } from "../warnings.js";
 import { checkWorkerOptions, runOptionNames } from "../work-options.js";
 import { boundClient } from "./binding.js";
 import { checked, suggest } from "./checks.js";
@@ -59,7 +59,7 @@ export async function workApp(deployment: Deployment, lifespan: SharedLifespan, 
   const syncs = Boolean(reload) && connection.settings.urls.every((url) => loopback.test(url));
   const deploy = async () => {
     for (const line of await setUp(deployment, jobs, logger, syncs)) {
-      if (!logInfo(logger, `fastqueue: ${line}`)) logger.warn(`fastqueue: ${line}`);
+      if (!logInfo(logger, line)) log(logger, line);
     }
   };
 
@@ -79,7 +79,7 @@ export async function workApp(deployment: Deployment, lifespan: SharedLifespan, 
     const ended = lifespan.during(async () => {
       if (stop.signal.aborted) return;
       isOpen = true;
-      logger.warn(`fastqueue: working on ${[...unsubscribed].join(", ")}`);
+      log(logger, `working on ${[...unsubscribed].join(", ")}`);
       await work(assignments, options, { subscribed: (queue) => unsubscribed.delete(queue), stopping });
       ignoreSignals?.(); // another signal ends a process whose lifespan does not close
     });
@@ -112,7 +112,7 @@ async function setUp(deployment: Deployment, jobs: Declared[], logger: Logger, s
     if (syncs) return await deployment.run("sync", jobs, logger, skipSchedules);
   } catch (error) {
     if (!(error instanceof FastQueueError) || isWorthRetrying(error)) throw error;
-    logger.warn(`fastqueue: the worker starts without a sync: ${error.message}`);
+    log(logger, `the worker starts without a sync: ${error.message}`);
   }
   return deployment.run("work", jobs, logger, skipSchedules);
 }
@@ -133,7 +133,7 @@ async function whenReachable(deploy: () => Promise<void>, settings: Settings, lo
       if (!(error instanceof FastQueueError && isWorthRetrying(error))) throw error;
       const outage = `no node answers at ${settings.urls.join(", ")}, will try again. ${noNodeAdvice}`;
       const text = error instanceof UpgradeError ? "the cluster is too old, will try again." : outage;
-      if (failures % 120 === 0) logger.warn(`fastqueue: ${text} (${error.message})`);
+      if (failures % 120 === 0) log(logger, `${text} (${error.message})`);
       await sleep(500);
     }
   }

@@ -1,6 +1,6 @@
 import { performance } from "../clock.js";
 import type { Logger } from "../settings.js";
-import { logInfo } from "../warnings.js";
+import { log, logInfo } from "../warnings.js";
 import type { Pause, Pushed } from "./protocol.js";
 
 const quietMs = 60_000;
@@ -14,7 +14,7 @@ export function pauseLog(logger: Logger, queue: string): PauseLog {
     if (performance.now() < quietUntil) return;
     quietUntil = performance.now() + quietMs;
     const target = Scope === "group" && MessageGroupId ? `the group ${MessageGroupId}` : `its ${Scope}`;
-    const text = `fastqueue: queue ${queue}: job ${MessageId} asks to pause ${target} for ${Seconds} s`;
-    if (!logInfo(logger, text)) logger.warn(text);
+    const text = `queue ${queue}: job ${MessageId} asks to pause ${target} for ${Seconds} s`;
+    if (!logInfo(logger, text)) log(logger, text);
   };
 }

@@ -8,7 +8,7 @@ import { type Middleware, wrap } from "../middleware.js";
 import { importFunction, isModule, moduleUrl } from "../module.js";
 import type { Connection } from "../queue.js";
 import type { Codec } from "../values/codec.js";
-import { warnOnce } from "../warnings.js";
+import { log, warnOnce } from "../warnings.js";
 import {
   checkWorkerOptions,
   type HandlerOptions,
@@ -167,14 +167,14 @@ class Run {
     const runner = new Runner(++workers, task, plan, shared);
     const { logger = connection.logger } = this.#options;
     const warn = warnOnce(logger, queue);
-    const log = AsyncResource.bind((text: string, once?: string, isRepeat?: boolean) => {
+    const logOfQueue = AsyncResource.bind((text: string, once?: string, isRepeat?: boolean) => {
       if (isRepeat && logger === console) return;
       if (once) warn(text, once);
-      else logger.warn(`fastqueue: queue ${queue}: ${text}`);
+      else log(logger, `queue ${queue}: ${text}`);
     });
     runner.logPause = AsyncResource.bind(pauseLog(logger, queue));
     shared?.runners.push(runner);
-    this.#members.push({ runner, connection, log, observer: this.#observer });
+    this.#members.push({ runner, connection, log: logOfQueue, observer: this.#observer });
   }
 
   #childrenOf(members: Omit<Member, "finish">[], sharedSlots: number, assignments: Assignment[]): Children {

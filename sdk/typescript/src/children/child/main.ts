@@ -16,7 +16,7 @@ import type { Queue } from "../../queue.js";
 import { Trace } from "../../trace.js";
 import { Codec } from "../../values/codec.js";
 import { fatal } from "../../verdict.js";
-import { warnOnce } from "../../warnings.js";
+import { log, warnOnce } from "../../warnings.js";
 import {
   childKey,
   childVariable,
@@ -59,7 +59,7 @@ process.on("exit", () => {
   if (unsent && process.connected) writeFileSync(lastWordsFd, JSON.stringify(unsent));
 });
 process.on("disconnect", async () => {
-  if (closeLifespan) await closeLifespan().catch((error) => console.warn(`fastqueue: ${error.message}`));
+  if (closeLifespan) await closeLifespan().catch((error) => log(console, error.message));
   setTimeout(exit, retireMs).unref();
   Trace.flush();
 });
