@@ -42,21 +42,14 @@ def mistake(code: str, text: str, topic: Hashable = None, *, at: object = None, 
         if job and job._flow:
             job._flow.end(error)
         raise error
-    _log_in_worker(job, warning)
+    warn_once(*warning)
     return None
 
 
 def warn(code: str, text: str, job: RunningJob, at: object) -> None:
     """Logs the mistake of a job's sender once for each queue. It is no error even in strict mode."""
     if not _is_silenced(code):
-        _log_in_worker(job, (f"{text} [{code} at {_place_of(at)}]", (code, job.queue)))
-
-
-def _log_in_worker(job: RunningJob | None, warning: tuple[str, Hashable]) -> None:
-    if job and (link := job._link) and not job._is_test:
-        link("warning", warning)  # the worker remembers it for all its child processes
-    else:
-        warn_once(*warning)
+        warn_once(f"{text} [{code} at {_place_of(at)}]", (code, job.queue))
 
 
 def is_strict(code: str) -> bool:
@@ -88,7 +81,9 @@ def _place_of(at: Any) -> str:
 def warn_once(text: str, topic: Hashable = None) -> None:
     """Logs only the first warning about a topic, which by default is the text."""
     topic = text if topic is None else topic
-    if topic not in _given:
+    if (job := current_job.get()) and job._link and not job._is_test:
+        job._link("warning", (text, topic))  # The worker remembers it for all its child processes.
+    elif topic not in _given:
         if len(_given) >= _MAX_REMEMBERED:
             _given.clear()
         _given.add(topic)
