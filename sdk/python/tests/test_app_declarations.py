@@ -7,6 +7,7 @@ import re
 import subprocess
 import sys
 from dataclasses import dataclass
+from datetime import UTC
 from pathlib import Path
 from uuid import UUID
 from zoneinfo import ZoneInfo
@@ -120,7 +121,8 @@ def test_time_zone_is_a_name_or_a_zone_info():
     app = App("docs", time_zone=ZoneInfo("Asia/Tokyo"))
     app.job(lambda job: None, name="a", cron="0 2 * * *")
     app.job(lambda job: None, name="b", cron="0 2 * * *", time_zone="Europe/Berlin")
-    assert [one["time_zone"] for one in app.export()["schedules"]] == ["Asia/Tokyo", "Europe/Berlin"]
+    app.job(lambda job: None, name="c", cron="0 2 * * *", time_zone=UTC)
+    assert [one["time_zone"] for one in app.export()["schedules"]] == ["Asia/Tokyo", "Europe/Berlin", "UTC"]
 
 
 def test_declared_options_apply_to_follow_ups_and_steps():

@@ -3,6 +3,7 @@
 import asyncio
 import pickle
 import time
+from datetime import UTC, datetime
 from email.utils import formatdate
 
 import pytest
@@ -124,3 +125,10 @@ def test_pause_takes_the_header_as_it_is():
     headers = ["7", " 2.5 ", "0", "Sun, 06 Nov 1994 08:49:37 GMT", None, "", "soon", "nan"]
     assert [RetryAfter(one, pause="queue").delay for one in headers] == [7, 2.5, 1, 1, 30, 30, 30, 30]
     assert 3000 < RetryAfter(formatdate(time.time() + 3600, usegmt=True), pause="group").delay <= 3600
+
+
+def test_header_can_be_a_unix_time_an_iso_time_or_doubled():
+    soon = time.time() + 3600
+    date, iso = formatdate(soon, usegmt=True), datetime.fromtimestamp(soon, UTC).isoformat()
+    for header in (str(int(soon)), str(int(soon * 1000)), iso, iso.replace("+00:00", "Z"), f"{date}, {date}", "3600, 5"):
+        assert 3000 < RetryAfter(header, pause="queue").delay <= 3600, header

@@ -4,7 +4,7 @@ import pickle
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime, timedelta, timezone
 from zoneinfo import ZoneInfo
 
 import pytest
@@ -124,7 +124,9 @@ def test_schedule_is_created_and_updated(connect, queue, fastqueue_client):
     shown = api.run(api.request("GET", "/v1/schedules/nightly"))
     assert (shown["cron"], shown["time_zone"], shown["message"]) == ("0 3 * * *", "Europe/Berlin", {"MessageBody": '{"a":2}'})
     with pytest.raises(InvalidError, match="time_zone must be a name"):
-        producer.schedule("nightly", "0 3 * * *", None, time_zone=UTC)
+        producer.schedule("nightly", "0 3 * * *", None, time_zone=timezone(timedelta(hours=1)))
+    producer.schedule("nightly", "0 3 * * *", None, time_zone=UTC)
+    assert api.run(api.request("GET", "/v1/schedules/nightly"))["time_zone"] == "UTC"
     assert (producer.unschedule("nightly"), producer.unschedule("nightly")) == (True, False)
 
 

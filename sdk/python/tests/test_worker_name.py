@@ -11,7 +11,7 @@ from fastqueue.testing import working
 @pytest.mark.parametrize("host", ["h" * 255, "é" * 100 + "\udcff"], ids=["ascii", "other"])
 def test_a_long_host_leaves_room_for_the_release(queue, as_admin, monkeypatch, host):
     monkeypatch.setattr("socket.gethostname", lambda: host)
-    monkeypatch.setenv("FASTQUEUE_RELEASE", "r" * 41)
+    monkeypatch.setenv("FASTQUEUE_RELEASE", "é" + "r" * 39 + "2")
 
     def names():
         return [worker["name"] for worker in as_admin("GET", "/v1/queues/jobs/workers", None)["workers"]]
@@ -19,5 +19,5 @@ def test_a_long_host_leaves_room_for_the_release(queue, as_admin, monkeypatch, h
     with working(queue, print):
         eventually(names)
         (name,) = names()
-    assert name.endswith(f"{host[0]}/{os.getpid()}@{'r' * 40}")
+    assert name.endswith(f"{host[0]}/{os.getpid()}@{'r' * 39}2")
     assert len(name.encode()) in (127, 128)

@@ -2,9 +2,9 @@
 
 import inspect
 from collections.abc import AsyncIterator, Iterable, Sequence
+from datetime import tzinfo
 from functools import update_wrapper
 from typing import TYPE_CHECKING, Any, Literal, Self, Unpack, overload
-from zoneinfo import ZoneInfo
 
 from ._awaiting import WatchedSend, dropped_sends
 from ._databases._outbox import TABLE
@@ -186,7 +186,7 @@ class AsyncQueue(QueueCalls[In, Out]):
         """
         return AsyncJobHandle(self, id, False, key, group, ended)
 
-    async def schedule(self, name: str, cron: str, data: In, *, time_zone: str | ZoneInfo = "UTC", **options: Unpack[SendOptions]) -> None:
+    async def schedule(self, name: str, cron: str, data: In, *, time_zone: str | tzinfo = "UTC", **options: Unpack[SendOptions]) -> None:
         """Creates or updates a schedule, which sends the job at the times of `cron`, such as "15 2 * * *".
 
         `time_zone` is a ZoneInfo, or a name such as "Europe/Berlin". The default is UTC, and not the zone of this machine.

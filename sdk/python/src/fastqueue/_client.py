@@ -1,8 +1,8 @@
 """The client for code that can block."""
 
 from collections.abc import Iterable, Iterator, Sequence
+from datetime import tzinfo
 from typing import Any, Literal, Self, Unpack, overload
-from zoneinfo import ZoneInfo
 
 from ._databases._outbox import TABLE
 from ._message import Message, SendOptions
@@ -169,7 +169,7 @@ class Queue(QueueCalls[In, Out]):
         """
         return JobHandle(self, id, False, key, group, ended)
 
-    def schedule(self, name: str, cron: str, data: In, *, time_zone: str | ZoneInfo = "UTC", **options: Unpack[SendOptions]) -> None:
+    def schedule(self, name: str, cron: str, data: In, *, time_zone: str | tzinfo = "UTC", **options: Unpack[SendOptions]) -> None:
         """Creates or updates a schedule, which sends the job at the times of `cron`, such as "15 2 * * *".
 
         `time_zone` is a ZoneInfo, or a name such as "Europe/Berlin". The default is UTC, and not the zone of this machine.

@@ -1,7 +1,7 @@
 """The exceptions that leave a handler, and the causes for which a job must end."""
 
 from contextlib import suppress
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from email.utils import mktime_tz, parsedate_tz
 from typing import Any, Literal
 
@@ -18,11 +18,16 @@ DRAINED = "the worker is stopping, and the job took too long"
 
 
 def _seconds_in_header(text: str) -> float:
+    """Besides the standard's seconds and HTTP dates, some APIs send a Unix time or an ISO time, and some proxies double the header."""
+    first = text.partition(",")[0].strip()
     with suppress(ValueError, OverflowError):
-        if text.strip().replace(".", "", 1).isdigit():
-            return float(text)
-        if date := parsedate_tz(text):
+        if first.replace(".", "", 1).isdigit():
+            number = float(first)
+            return number / (1000 if number > 1e12 else 1) - _clock.time() if number > 1e9 else number
+        if date := parsedate_tz(",".join(text.split(",")[:2])):
             return mktime_tz(date) - _clock.time()
+        moment = datetime.fromisoformat(first)
+        return moment.replace(tzinfo=moment.tzinfo or UTC).timestamp() - _clock.time()
     return _UNKNOWN_PAUSE_SECONDS
 
 

@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Mapping
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta, tzinfo
 from typing import Any, Generic, Literal, Protocol, TypedDict, TypeVar, Unpack, get_args
 from zoneinfo import ZoneInfo
 
@@ -68,10 +68,10 @@ class Message(Generic[In]):
         self.options = options
 
 
-def zone_name(zone: str | ZoneInfo) -> str:
-    name = zone.key if isinstance(zone, ZoneInfo) else zone
+def zone_name(zone: str | tzinfo) -> str:
+    name = zone.key if isinstance(zone, ZoneInfo) else "UTC" if zone == UTC else zone
     if not isinstance(name, str):
-        raise invalid(f'time_zone must be a name such as "Europe/Berlin", or the ZoneInfo of such a name, but is {zone!r}.')
+        raise invalid(f'time_zone must be a name such as "Europe/Berlin", the ZoneInfo of such a name, or UTC, but is {zone!r}.')
     return name
 
 

@@ -14,7 +14,7 @@ def worker_name() -> str:
     release = _UNPRINTABLE.sub("", os.environ.get("FASTQUEUE_RELEASE", "")).strip()
     suffix = f"/{os.getpid()}"
     if release:
-        suffix += "@" + _cut(release, _RELEASE_BYTES)
+        suffix += "@" + release.encode()[-_RELEASE_BYTES:].decode(errors="ignore")  # Releases differ at their end.
     return _cut(socket.gethostname(), min(_HOST_BYTES, _NAME_BYTES - len(suffix.encode()))) + suffix
 
 

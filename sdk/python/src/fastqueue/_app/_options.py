@@ -1,11 +1,11 @@
 """The options of a declaration, and their checks."""
 
 from collections.abc import Callable, Collection, Mapping, Sequence
+from datetime import tzinfo
 from difflib import get_close_matches
 from types import UnionType
 from typing import Any, Literal, TypedDict, Union, get_args, get_origin
 from uuid import UUID
-from zoneinfo import ZoneInfo
 
 from .._errors import invalid
 from .._message import IfExists, Named, seconds
@@ -44,7 +44,7 @@ class TopicOptions(KeyOptions, QueueSettings, total=False):
 
 
 class JobDefaults(WorkOptions, QueueSettings, total=False):  # type: ignore[misc]  # both have visibility_timeout and edition
-    time_zone: str | ZoneInfo
+    time_zone: str | tzinfo
     """The time zone of `cron`: a ZoneInfo, or a name such as "Europe/Berlin". Default: UTC."""
 
 
