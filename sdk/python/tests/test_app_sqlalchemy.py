@@ -3,6 +3,7 @@ import json
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import nullcontext
 
 import pytest
 from conftest import PATIENCE
@@ -10,7 +11,7 @@ from sqlalchemy import create_engine, event, select, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column, scoped_session, sessionmaker
 
-from fastqueue import App, InvalidError, testing
+from fastqueue import App, GiveUp, InTransactionError, InvalidError, immediately, testing
 
 receipt = App("mail").remote("receipt", int)
 
@@ -22,15 +23,6 @@ class Base(DeclarativeBase):
 class Order(Base):
     __tablename__ = "orders"
     id: Mapped[int] = mapped_column(primary_key=True)
-
-
-@pytest.fixture
-def listeners(monkeypatch):
-    """Lets strict mode add its listeners. They stay after its end, and then cause warnings."""
-    monkeypatch.setattr("fastqueue._databases._sessions._is_watching", False)
-    with monkeypatch.context() as strict:
-        strict.setenv("FASTQUEUE_STRICT", "1")
-        testing.run(App("a").job(lambda job: 1, name="b"), None)
 
 
 @pytest.fixture
@@ -97,7 +89,7 @@ def test_bad_input_fails_before_the_commit(engine):
 
 @pytest.mark.parametrize("in_test_transaction", [False, True])
 @pytest.mark.parametrize(
-    ("step", "warns"),
+    ("step", "is_refused"),
     [
         (lambda session: session.add(Order()), True),
         (lambda session: session.add(Order()) or session.flush(), True),
@@ -106,26 +98,33 @@ def test_bad_input_fails_before_the_commit(engine):
         (lambda session: session.add(Order()) or session.commit() or session.scalar(select(Order.id)), False),
     ],
 )
-@pytest.mark.usefixtures("listeners")
-def test_step_with_uncommitted_writes(engine, warnings, step, warns, in_test_transaction):
+def test_step_with_uncommitted_writes(engine, step, is_refused, in_test_transaction):
     def handle(job):
         with Session(connection if in_test_transaction else engine) as session:
             job.step("create", step, session)
 
     with engine.begin() as connection:
-        assert testing.run(handle, 1).error is None
-    assert len(warnings("step_in_transaction")) == warns
+        run = testing.run(handle, 1)
+    assert (isinstance(run.error, GiveUp) and "step_in_transaction" in str(run.error), len(run.steps)) == (is_refused, 1 - is_refused)
 
 
-def test_step_that_changes_a_loaded_object(engine, monkeypatch):
+def test_step_beside_uncommitted_writes_of_the_handler(engine):
+    def handle(job):
+        with Session(engine) as session, session.begin():
+            session.execute(text("DELETE FROM orders"))
+            return job.step("charge", lambda: 7)
+
+    assert testing.run(handle, 1).result == 7
+
+
+def test_step_that_changes_a_loaded_object(engine):
     def renumber(session):
         session.scalar(select(Order)).id = 7
 
-    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
     with Session(engine) as session:
         session.execute(text("INSERT INTO orders VALUES (1)"))
         session.commit()
-        assert testing.run(lambda job: job.step("s", renumber, session), 1).error.code == "step_in_transaction"
+        assert "step_in_transaction" in str(testing.run(lambda job: job.step("s", renumber, session), 1).error)
 
 
 def python(program, *arguments):
@@ -133,8 +132,7 @@ def python(program, *arguments):
     return subprocess.check_output(command, text=True, timeout=3 * PATIENCE)
 
 
-def test_first_step_of_a_process_does_not_disturb_a_commit(fastqueue_client, monkeypatch):
-    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
+def test_first_step_of_a_process_does_not_disturb_a_commit(fastqueue_client):
     program = """
 import fastqueue
 from sqlalchemy import event, orm
@@ -163,54 +161,89 @@ with sqlalchemy.create_engine(sys.argv[1]).begin() as connection:
     assert python(program, str(engine.url)) == "0\n"
 
 
+def test_listeners_harm_no_query():
+    program = """
+from sqlalchemy import create_engine, event, orm
+from fastqueue import testing
+engine = create_engine("sqlite://")
+event.listen(engine, "do_execute", lambda cursor, sql, *_: bool(cursor.execute(sql.decode())))
+def query():
+    with engine.connect() as connection:
+        return connection.exec_driver_sql(b"SELECT 7").scalar()
+print(testing.run(lambda job: job.step("query", query), None).result)
+print(bool(orm.Session().dispatch.do_orm_execute))  # it breaks yield_per before SQLAlchemy 2.0.50
+"""
+    assert python(program) == "7\nFalse\n"
+
+
+def refused_if(is_refused):
+    return pytest.raises(InTransactionError, match=r"outbox.*immediately") if is_refused else nullcontext()
+
+
+@pytest.mark.parametrize("mode", ["conditional_savepoint", "create_savepoint", "control_fully"])
+@pytest.mark.parametrize("has_flushed", [False, True])
 @pytest.mark.parametrize("has_outer", [False, True])
-def test_send_before_an_outer_commit_warns(engine, fastqueue_client, warnings, monkeypatch, has_outer):
+def test_send_before_an_outer_commit_is_refused(engine, fastqueue_client, monkeypatch, has_outer, has_flushed, mode):
     monkeypatch.delenv("PYTEST_FASTQUEUE")
-    receipt.queue.create()
-    with engine.begin() if has_outer else engine.connect() as connection, Session(connection) as session:
+    queue, is_refused = fastqueue_client.queue("plain").create(), has_outer and mode != "control_fully"
+    with engine.connect() as connection, Session(connection, join_transaction_mode=mode) as session:
+        if has_outer:
+            connection.begin()
         session.add(Order())
-        receipt.send_on_commit(1, session)
+        if has_flushed:
+            session.flush()
+        with refused_if(is_refused):
+            queue.send_on_commit(1, session)
         session.commit()
-    assert len(warnings("send_in_transaction")) == has_outer
+    assert queue.details()["ready"] == 1 - is_refused
 
 
 @pytest.mark.parametrize("level", ["SERIALIZABLE", "AUTOCOMMIT"])
-@pytest.mark.usefixtures("listeners")
-def test_send_warns_only_between_a_write_and_its_commit(engine, fastqueue_client, warnings, monkeypatch, level):
-    receipt.queue.create()
+@pytest.mark.parametrize(
+    "write",
+    [lambda session: session.add(Order()) or session.flush(), lambda session: session.execute(text("DELETE FROM orders"))],
+    ids=["flush", "statement"],
+)
+def test_send_is_refused_only_between_a_write_and_its_commit(engine, fastqueue_client, level, write):
+    queue, is_refused = fastqueue_client.queue("plain").create(), level != "AUTOCOMMIT"
     with Session(engine.execution_options(isolation_level=level)) as session:
-        event.listen(session, "after_commit", lambda _: receipt.send(1))
-        session.add(Order())
-        session.flush()
-        receipt.send(2)  # the row can be a fixture of a test
-        monkeypatch.delenv("PYTEST_FASTQUEUE")
+        event.listen(session, "after_commit", lambda _: queue.send(1))
+        write(session)
         session.commit()
         session.scalar(select(Order.id))
-        receipt.send(3)
-        assert not warnings()
-        session.add(Order())
-        session.flush()
-        receipt.send(4)
+        queue.send(2)
+        write(session)
+        with refused_if(is_refused):
+            queue.send(3)
+        with immediately():
+            queue.send(4)
         session.rollback()
-        receipt.send(5)
-    assert len(warnings("send_in_transaction")) == (level != "AUTOCOMMIT")
+        queue.send(5)
+    assert queue.details()["ready"] == 5 - is_refused
 
 
-@pytest.mark.usefixtures("listeners")
-def test_strict_mode_fails_a_cancel_after_a_write(engine, fastqueue_client, monkeypatch):
-    remind = App("mail").job(lambda job: None, name="remind", key=str, if_exists="once")
-    remind.send(1)
-    monkeypatch.delenv("PYTEST_FASTQUEUE")
-    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
-    with Session(engine) as session:
+def test_cancel_before_a_flush_is_refused_also_in_a_recording(engine):
+    with testing.recording() as sent, Session(engine) as session:
         session.add(Order())
-        session.flush()
-        with pytest.raises(InvalidError, match="send_in_transaction"):
-            remind.job(1).cancel()
+        with refused_if(True):
+            receipt.job(1).cancel()
+    assert sent.actions == []
 
 
-@pytest.mark.usefixtures("listeners")
-def test_send_warns_only_in_the_task_that_has_written(engine, fastqueue_client, warnings, monkeypatch):
+def test_transaction_of_a_test_and_of_a_worker_s_starter_refuse_nothing(engine, fastqueue_client):
+    queue = fastqueue_client.queue("plain").create()
+    forward = App("a").job(lambda job: bool(queue.send(1)), name="forward")
+    handle = forward.send()
+    with engine.begin() as connection, Session(connection) as session:
+        session.add(Order())
+        session.commit()
+        queue.send(2)
+        session.add(Order())
+        with testing.working(forward):
+            assert handle.result(PATIENCE)
+
+
+def test_send_is_refused_only_in_the_task_that_has_written(engine, fastqueue_client):
     async def other_request(flushed):
         await flushed.wait()
         await receipt.send_async(1)
@@ -223,13 +256,13 @@ def test_send_warns_only_in_the_task_that_has_written(engine, fastqueue_client, 
             await session.flush()
             flushed.set()
             await other
-            await receipt.send_async(2)
+            with refused_if(True):
+                await receipt.send_async(2)
         await async_engine.dispose()
 
-    monkeypatch.delenv("PYTEST_FASTQUEUE")
     receipt.queue.create()
     asyncio.run(order())
-    assert len(warnings("send_in_transaction")) == 1
+    assert receipt.queue.details()["ready"] == 1
 
 
 @pytest.mark.parametrize("of_factory", [False, True])
@@ -263,7 +296,6 @@ def test_job_is_declared_while_another_thread_runs_a_hook(engine, monkeypatch):
             threads.submit(App("late").remote, "mail").result()
 
     monkeypatch.setattr("fastqueue._databases._sessions._is_watching", False)
-    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
     factory = sessionmaker(engine)
     event.listen(factory, "after_flush", declare_elsewhere)
     with factory() as session:
@@ -272,8 +304,7 @@ def test_job_is_declared_while_another_thread_runs_a_hook(engine, monkeypatch):
         assert session.scalars(select(Order.id)).all() == [1]
 
 
-def test_worker_starts_while_another_thread_runs_a_hook(fastqueue_client, monkeypatch):
-    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
+def test_worker_starts_while_another_thread_runs_a_hook(fastqueue_client):
     program = """
 import fastqueue
 from concurrent.futures import ThreadPoolExecutor

@@ -27,54 +27,6 @@ def python(program):
     return subprocess.check_output([sys.executable, "-c", program], text=True, timeout=3 * PATIENCE)
 
 
-@pytest.mark.parametrize(
-    ("strict", "silence", "listens"),
-    [("", "", False), ("1", "", True), ("1", "step_in_transaction,send_in_transaction", False)],
-)
-def test_sqlalchemy_gets_listeners_only_in_strict_mode(monkeypatch, strict, silence, listens):
-    monkeypatch.setenv("FASTQUEUE_STRICT", strict)
-    monkeypatch.setenv("FASTQUEUE_SILENCE", silence)
-    events = python("""
-from sqlalchemy import create_engine, orm
-from fastqueue import App, testing
-testing.run(App("a").job(lambda job: 1, name="b"), None)
-for events in orm.Session().dispatch, create_engine("sqlite://").dispatch:
-    print(*(name for name in events._event_names if getattr(events, name)))
-""").split()
-    assert bool(events) == listens
-    assert "do_orm_execute" not in events  # it breaks yield_per before SQLAlchemy 2.0.50
-
-
-def test_statement_of_a_driver_need_not_be_a_string(monkeypatch):
-    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
-    program = """
-from sqlalchemy import create_engine, event
-from fastqueue import testing
-engine = create_engine("sqlite://")
-event.listen(engine, "do_execute", lambda cursor, sql, *_: bool(cursor.execute(sql.decode())))
-def query():
-    with engine.connect() as connection:
-        return connection.exec_driver_sql(b"SELECT 7").scalar()
-print(testing.run(lambda job: job.step("query", query), None).result)
-"""
-    assert python(program) == "7\n"
-
-
-def test_follow_up_adds_no_commit_hook_to_django():
-    program = """
-from django.conf import settings
-settings.configure(DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}})
-from django.db import connection, transaction
-from fastqueue import testing
-@transaction.atomic
-def handle(job):
-    job.send("mail", 1)
-    return len(connection.run_on_commit)
-print(testing.run(handle, None).result)
-"""
-    assert python(program) == "0\n"
-
-
 class Patch(BaseModel):
     name: str = ""
 

@@ -118,18 +118,3 @@ def test_recorded_action_still_reaches_a_bound_node(fastqueue_client):
     with testing.recording() as sent:
         job.cancel()
     assert job.status().state == "cancelled" and len(sent.actions) == 1
-
-
-def test_strict_mode_rejects_an_action_after_a_flush(engine, fastqueue_client, monkeypatch):
-    monkeypatch.setattr("fastqueue._databases._sessions._is_watching", False)
-    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
-    job_type = App("shop").remote("review")  # a declaration adds the listeners
-    job_type.queue.create()
-    monkeypatch.delenv("PYTEST_FASTQUEUE")
-    with Session(engine) as session:
-        session.add(Order())
-        session.flush()
-        with pytest.raises(InvalidError, match=r"via_outbox\(using=session\).cancel"):
-            job_type.job(7).cancel()
-        session.commit()
-        assert job_type.job(7).cancel() is False

@@ -12,12 +12,14 @@ from ._app._limiter import Limiter
 from ._app._types import Dead
 from ._async_client import AsyncClient, AsyncJobHandle, AsyncJobSet, AsyncQueue
 from ._client import Client, JobHandle, JobSet, Queue
+from ._databases._transactions import immediately
 from ._endings import ChildFailed, GiveUp, JobCancelled, RetryAfter, RunEnded, SignalTimeout, StepFailed, Stopped
 from ._errors import (
     AuthError,
     BatchError,
     ConflictError,
     FastQueueError,
+    InTransactionError,
     InvalidError,
     JobFailedError,
     NotFoundError,
@@ -57,6 +59,7 @@ __all__ = [
     "FastQueueError",
     "FoundJob",
     "GiveUp",
+    "InTransactionError",
     "InvalidError",
     "Job",
     "JobCancelled",
@@ -96,4 +99,5 @@ __all__ = [
     "__version__",
     "add_job_fields",
     "add_job_to_logs",
+    "immediately",
 ]

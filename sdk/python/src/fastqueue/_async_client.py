@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Literal, Self, Unpack, overload
 
 from ._awaiting import WatchedSend, dropped_sends
 from ._databases._outbox import TABLE
+from ._databases._sessions import watch_sessions
 from ._message import Message, SendOptions
 from ._net._calls import Api
 from ._newest_last import newest_last
@@ -243,6 +244,7 @@ class AsyncClient:
         `payload` and `result` are types, such as dataclasses, which producers and workers check. By default, any JSON fits.
         With `text`, both are plain strings instead of JSON, like the bodies of "fastqueue send".
         """
+        watch_sessions()
         return AsyncQueue(self._api, name, payload, result, text)
 
     def set(self, name: str) -> AsyncJobSet:

@@ -5,6 +5,7 @@ from datetime import tzinfo
 from typing import Any, Literal, Self, Unpack, overload
 
 from ._databases._outbox import TABLE
+from ._databases._sessions import watch_sessions
 from ._message import Message, SendOptions
 from ._net._calls import Api
 from ._operations import In, JobCalls, Out, QueueCalls, Timeout
@@ -226,6 +227,7 @@ class Client:
         `payload` and `result` are types, such as dataclasses, which producers and workers check. By default, any JSON fits.
         With `text`, both are plain strings instead of JSON, like the bodies of "fastqueue send".
         """
+        watch_sessions()
         return Queue(self._api, name, payload, result, text)
 
     def set(self, name: str) -> JobSet:

@@ -91,6 +91,13 @@ class WaitTimeoutError(FastQueueError, TimeoutError):
     """The time of a wait is over. The job goes on."""
 
 
+class InTransactionError(Exception):
+    """A send, signal, stop or cancel would not wait for the database transaction around it, so it was not made.
+
+    It is a bug of the program and no FastQueueError, so code that handles outages does not hide it.
+    """
+
+
 def invalid(detail: str, code: str = "invalid") -> InvalidError:
     return InvalidError(detail, code=code)
 

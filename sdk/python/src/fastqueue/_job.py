@@ -68,6 +68,7 @@ class Job(Generic[In]):
         "_is_final",
         "_is_stopped",
         "_link",
+        "_manual_transactions",
         "_message",
         "_paused_by",
         "_payloads",
@@ -106,6 +107,7 @@ class Job(Generic[In]):
         self._run_clock: RunClock | None = None
         self._batch: Job[Any] | None = None  # while it runs in one
         self._flow: Flow | None = None
+        self._manual_transactions: dict[Any, int] | None = None  # connections used without autocommit, with their rollbacks until then
         self._decided: Outcome | None = None  # by its steps; it also holds if the handler then hangs or crashes
         self._link: Callable[[str, Any], Any] | None = None  # to a worker in another process, or to a test
 

@@ -11,6 +11,7 @@ class RunningJob(Protocol):
 
     queue: str
     _flow: Any
+    _manual_transactions: dict[Any, int] | None
     _handler: object
     _is_test: bool
     _link: Callable[[str, Any], Any] | None
@@ -26,6 +27,8 @@ class RunningJob(Protocol):
 _NO_JOB = dict.fromkeys(("job_id", "job_queue", "job_attempt", "job_group"), "-")
 
 current_job: ContextVar[RunningJob | None] = ContextVar("fastqueue_job", default=None)
+inside = ContextVar[Any]("fastqueue_step", default=None)
+"""The step whose function runs."""
 is_in_logs = False
 
 

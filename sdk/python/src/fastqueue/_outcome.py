@@ -110,8 +110,6 @@ def after_return(job: "Job[Any]", value: object, results: Codec) -> Outcome:
     """Raises GiveUp for a result that cannot be stored, because another attempt would do the work again for nothing."""
     if isinstance(value, (GiveUp, RetryAfter)):  # returned instead of raised
         raise value
-    if job._sends:
-        job._sends.check_committed(job.queue)
     job._has_returned = True
     fields = closing_fields(job) if job._sends or "Steps" in job._message else {}
     if (value is not None or results.has_type) and job._system("KeepSeconds"):

@@ -1,12 +1,11 @@
 """The jobs of job.send, until a delete, a restart or the save of a step sends them."""
 
-from functools import partial
+from collections.abc import Callable
 from typing import Any
 
-from ._databases._transactions import atomic
+from ._databases._transactions import watch_rollback
 from ._errors import invalid
 from ._message import MAX_MESSAGE_BYTES, size
-from ._warnings import is_strict, mistake
 
 _MAX_SENDS = 500
 
@@ -14,30 +13,25 @@ _MAX_SENDS = 500
 class Sends:
     """The jobs of one write. The sender is "job" or "step"."""
 
-    __slots__ = ("_bytes", "_sender", "_uncommitted", "jobs")
+    __slots__ = ("_bytes", "_jobs", "_sender")
 
     def __init__(self, sender: str) -> None:
-        self.jobs: list[dict[str, Any]] = []
+        self._jobs: list[tuple[dict[str, Any], Callable[[], bool] | None]] = []
         self._sender = sender
         self._bytes = 0
-        self._uncommitted: list[Any] = []  # a connection of Django for each job, until its commit
+
+    @property
+    def jobs(self) -> list[dict[str, Any]]:
+        """A rollback of the transaction around job.send drops its job."""
+        return [fields for fields, is_dropped in self._jobs if not (is_dropped and is_dropped())]
 
     def add(self, fields: dict[str, Any]) -> None:
         total = self._bytes + size(fields)
-        if len(self.jobs) == _MAX_SENDS or total > MAX_MESSAGE_BYTES:
+        if len(self._jobs) == _MAX_SENDS or total > MAX_MESSAGE_BYTES:
             limit = f"A {self._sender} can have {_MAX_SENDS} follow-up jobs with 1 MiB together."
             raise invalid(f"{limit} Send more with queue.send_many.")
-        self.jobs.append(fields)
+        self._jobs.append((fields, watch_rollback()))
         self._bytes = total
-        for connection in atomic():
-            if is_strict("send_in_transaction") and connection not in atomic(of_test=True):
-                self._uncommitted.append(connection)
-                connection.on_commit(partial(self._uncommitted.remove, connection))
-
-    def check_committed(self, queue: str) -> None:
-        if self._uncommitted and not atomic():
-            problem = "the transaction around job.send was rolled back, but its job is still sent"
-            mistake("send_in_transaction", f"Queue {queue}: {problem}. Call job.send after the atomic block.")
 
 
 def queues_of(fields: dict[str, Any]) -> str:

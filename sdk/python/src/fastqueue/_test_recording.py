@@ -8,7 +8,7 @@ from datetime import datetime
 from typing import Any, Literal, NoReturn
 from uuid import uuid4
 
-from ._databases._on_commit import PendingSend
+from ._databases._backlog import PendingSend
 from ._databases._transactions import atomic
 from ._errors import invalid
 from ._message import _FIELDS

@@ -3,7 +3,7 @@
 import asyncio
 import json
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, TypedDict, Unpack, cast
 from uuid import UUID
@@ -11,6 +11,8 @@ from uuid import UUID
 from . import _clock as time
 from ._awaiting import explain_surplus_await
 from ._databases import _django, _django_tests
+from ._databases._sessions import watch_sessions
+from ._databases._transactions import watch_rollback
 from ._endings import fatal
 from ._engine._batch import Batch, BatchHandling
 from ._engine._handler import Handler, Handling, Middleware, TypedHandler, Wait, checked_middleware, handling_for
@@ -27,7 +29,7 @@ from ._settings import check_names
 from ._status import Compensates, StepEntry
 from ._steps._flow import REQUIRED_LEVEL, invalid_step
 from ._steps._rollback import RollbackOptions, payloads_of
-from ._steps._step_run import Step, watch_transactions
+from ._steps._step_run import Step
 from ._test_rollback import as_delivered, saved_values
 from ._test_steps import Rehearsal, Signals
 from ._threads import to_thread
@@ -126,8 +128,7 @@ class _TestJob(Job[Any]):
     def __init__(self, queue: str, message: dict[str, Any], run: Run, host: Rehearsal) -> None:
         super().__init__(queue, message)
         self.run = run
-        self.follow_ups: list[FollowUp] = []
-        self.step_sends: list[tuple[Step, FollowUp]] = []
+        self._sent: list[tuple[Step | None, FollowUp, Callable[[], bool] | None]] = []
         self._host = host
         self._link = self._record
 
@@ -138,11 +139,15 @@ class _TestJob(Job[Any]):
     def _add_follow_up(self, step: Step | None, fields: dict[str, Any], codec: Codec, options: SendOptions) -> bool:
         is_in_step = super()._add_follow_up(step, fields, codec, options)
         follow_up = FollowUp(fields["Queue"], codec.decode(fields["MessageBody"]), options)
-        if step and is_in_step:
-            self.step_sends.append((step, follow_up))
-        else:
-            self.follow_ups.append(follow_up)
+        self._sent.append((step if is_in_step else None, follow_up, watch_rollback()))
         return is_in_step
+
+    def _committed_sends(self) -> list[tuple[Step | None, FollowUp]]:
+        return [(step, sent) for step, sent, is_dropped in self._sent if not (is_dropped and is_dropped())]
+
+    @property
+    def follow_ups(self) -> list[FollowUp]:
+        return [sent for step, sent in self._committed_sends() if not step]
 
     def play(self, handling: Handling, wait: Wait) -> Any:
         """Runs the handler once, and returns the fields of its outcome."""
@@ -152,7 +157,7 @@ class _TestJob(Job[Any]):
         finally:
             self._handler = None
             current_job.reset(before)
-            self.run.follow_ups += [sent for step, sent in self.step_sends if step.has_succeeded]
+            self.run.follow_ups += [sent for step, sent in self._committed_sends() if step and step.has_succeeded]
 
 
 def _message(body: str, options: RunOptions) -> dict[str, Any]:
@@ -214,7 +219,7 @@ def _run_batch(declared: Any, payloads: Sequence[object], options: RunOptions, w
 def _run(handler: Handler[In, Out], data: object, options: RunOptions, wait: Wait) -> Run:
     check_names(options, RunOptions)
     check_retired(options)
-    watch_transactions()
+    watch_sessions()
     queue = options.get("queue") or (handler if isinstance(handler, QueueCalls) else None)
     options = _with_declared(queue, data, options) if queue else options
     payloads, results = (queue._payloads, queue._results) if queue else (Codec("payload"), Codec("result"))

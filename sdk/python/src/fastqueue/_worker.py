@@ -14,6 +14,7 @@ from . import _clock as time
 from ._children import _program
 from ._children._pool import Pool
 from ._databases import _django
+from ._databases._sessions import watch_sessions
 from ._engine._batch import BatchHandling
 from ._engine._batch_slots import BatchSlots
 from ._engine._event_loop import run_worker
@@ -34,7 +35,6 @@ from ._net._stream import MAX_SUBSCRIBERS, Stream
 from ._operations import In, Out, QueueCalls
 from ._retired_options import check_retired
 from ._settings import Settings, check_names
-from ._steps._step_run import watch_transactions
 from ._temporary_queues import check_consumer
 from ._warnings import is_strict, mistake, warn_once
 from ._work_options import WorkerOptions, check_batch, count, pool_of, switch
@@ -232,7 +232,7 @@ class Worker:
         if _program.is_loading:
             raise invalid(f"The program starts a worker while a child process imports it. {_program.ADVICE}")
         restore_log()
-        watch_transactions()
+        watch_sessions()
         _django.watch()
         _django.in_async_thread(_django.watch)
         self._hub = current_hub()

@@ -7,16 +7,16 @@ from typing import TYPE_CHECKING, Any, Unpack, cast
 from .._async_client import AsyncJobHandle, AsyncQueue
 from .._awaiting import watched
 from .._client import JobHandle, Queue
-from .._databases._on_commit import database_of, send_on_commit
+from .._databases._on_commit import database_of
 from .._databases._outbox import TABLE, insert_async, send_to_outbox
-from .._databases._sessions import check_flushed, watch_sessions
+from .._databases._sessions import watch_sessions
 from .._engine._batch import BatchHandling
 from .._engine._handler import Handling, Middleware, TypedHandler
 from .._errors import FastQueueError, NotFoundError, invalid, missing_remote
 from .._job import Job
 from .._message import Message, SendOptions
 from .._net._calls import Api, Call
-from .._operations import In, Out, QueueCalls, Sent, checked_name
+from .._operations import _NO_PAYLOAD, In, Out, QueueCalls, Sent, checked_name
 from .._values._codec import Codec
 from .._warnings import is_strict, mistake
 from ._fit import warn_of_unset_fields
@@ -25,8 +25,6 @@ from ._types import DEAD_ATTRIBUTES, AppHandling, Dead, payload_codec
 
 if TYPE_CHECKING:
     from ._app import App
-
-_NO_PAYLOAD: Any = None
 
 
 def _text(what: str, value: object) -> str:
@@ -98,19 +96,16 @@ class Declared(QueueCalls[In, Out]):
             options["attributes"] = {**(given.get("attributes") or {}), **notice}
         return options  # type: ignore[no-any-return]
 
-    def _check_transactions(self, action: str | None = None) -> None:
-        super()._check_transactions(action)
-        if self._recording is None:
-            check_flushed(self.name, action)
-
-    def _send_batch(self, entries: list[dict[str, Any]], before: int | None = None) -> Call[list[Sent | FastQueueError]]:
+    def _send_batch(
+        self, entries: list[dict[str, Any]], before: int | None = None, key: str | None = None
+    ) -> Call[list[Sent | FastQueueError]]:
         deployment = self._app._deployment
         if isinstance(self, Topic):
             self._app._import_jobs()  # a subscriber without a queue would miss the message
         if not self._is_remote and self.name not in deployment.ready():
             yield from deployment.before_send(self._api, self.name)
         try:
-            return (yield from super()._send_batch(entries, before))
+            return (yield from super()._send_batch(entries, before, key))
         except NotFoundError as error:
             if error.code != "queue_not_found" or error.outcome == "unknown":
                 raise
@@ -118,7 +113,7 @@ class Declared(QueueCalls[In, Out]):
             raise missing_remote(self.name)
         deployment.ready().discard(self.name)
         yield from deployment.before_send(self._api, self.name)
-        return (yield from super()._send_batch(entries, before))
+        return (yield from super()._send_batch(entries, before, key))
 
     def send(self, data: In = _NO_PAYLOAD, **options: Unpack[SendOptions]) -> JobHandle[Out]:
         """Like Queue.send, but it creates missing queues. SendOptions override the declared ones."""
@@ -137,14 +132,6 @@ class Declared(QueueCalls[In, Out]):
     async def send_many_async(self, items: Iterable[In | Message[In]], **options: Unpack[SendOptions]) -> list[AsyncJobHandle[Out]]:
         """Like send_many, in any event loop."""
         return await self._api.run_async(self._send_many(items, options, lambda sent: AsyncJobHandle(self, *sent)))
-
-    def send_on_commit(self, data: In = _NO_PAYLOAD, using: object = None, **options: Unpack[SendOptions]) -> None:
-        """Checks the job and its SendOptions now, and sends it after the commit, but not after a rollback.
-
-        `using` is a database alias of Django, by default "default", or a Session or AsyncSession of
-        SQLAlchemy. A failure after the commit is logged and loses the job, which send_to_outbox avoids.
-        """
-        send_on_commit(self, self._entry(data, options), database_of(using))
 
     def send_to_outbox(self, data: In = _NO_PAYLOAD, using: object = None, table: str = TABLE, **options: Unpack[SendOptions]) -> None:
         """Inserts the job into the outbox `table` in your transaction. "fastqueue relay" then sends it.

@@ -28,6 +28,7 @@ from typing import Any, NamedTuple
 
 from .. import _clock as time
 from .._databases import _django, _django_tests
+from .._databases._sessions import watch_sessions
 from .._engine._handler import Handling
 from .._engine._lifespans import Lifespans
 from .._engine._runners import _await
@@ -37,7 +38,6 @@ from .._log_context import add_job_to_logs
 from .._net._calls import restore_log
 from .._reason import headline
 from .._steps._step_host import Refusal, Saved
-from .._steps._step_run import watch_transactions
 from . import _program
 from ._channel import Receiver, Sender
 
@@ -148,7 +148,7 @@ class _Child:
                 self._loop = self._runner.get_loop()
                 stack.enter_context(lifespans.in_task(self._loop, self._context))
             restore_log()
-            watch_transactions()
+            watch_sessions()
             _django.watch()
             _django.in_async_thread(_django.watch)
             return stack.pop_all()

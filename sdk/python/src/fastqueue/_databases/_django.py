@@ -14,17 +14,17 @@ from weakref import WeakKeyDictionary
 
 from .._log_context import current_job
 from .._net._calls import log
-from .._warnings import mistake, warn_once
+from .._warnings import warn_once
 
 T = TypeVar("T")
 
 _TRUSTED_SECONDS = 1  # for which a connection without a sign of trouble needs no test query
 
 has_set_up = False  # by this library, and not by the program
-has_pool = False
 recycles = False  # pooled connections after each job. A program without App.discover may rely on their session state
 _exhausted_pools: set[str] = set()  # by the alias of their database
 app_modules: dict[str, object] = {}  # for each module that declares jobs, the module of their App
+rollbacks = WeakKeyDictionary[Any, int]()  # for each connection, the transactions that jobs have left open
 _by_thread = WeakKeyDictionary[threading.Thread, list[Any]]()  # Django's own lookup is slow
 
 
@@ -81,7 +81,20 @@ def _is_usable(connection: Any) -> bool:
     return False
 
 
-def _has_manual_transaction(connection: Any) -> bool:
+def without_autocommit() -> list[Any]:
+    """Returns the connections for which the program has turned autocommit off."""
+    opened = (one for one in connections() if one.connection and one.settings_dict["AUTOCOMMIT"])
+    return [one for one in opened if not one.autocommit and not one.in_atomic_block]
+
+
+def note_rollback(connection: Any) -> bool:
+    """Call it before a rollback or a close. Reports whether that drops a transaction."""
+    if is_open := has_manual_transaction(connection):
+        rollbacks[connection] = rollbacks.get(connection, 0) + 1
+    return is_open
+
+
+def has_manual_transaction(connection: Any) -> bool:
     """Only the drivers of PostgreSQL and SQLite tell whether a transaction has begun."""
     if connection.autocommit or connection.in_atomic_block or not (driver := connection.connection):
         return False
@@ -100,7 +113,6 @@ class _HealthCheck:
         self._connection = connection
         self._jobs = [job] if (job := current_job.get()) else []  # async jobs share a connection
         self._checked = time.monotonic()
-        self._had_autocommit = bool(job and connection.autocommit)  # when a job first used it
 
     def __call__(self) -> None:
         connection, job = self._connection, current_job.get()
@@ -110,15 +122,19 @@ class _HealthCheck:
             if is_open and not connection.in_atomic_block and self._must_close():
                 with suppress(Exception):
                     connection.close()
-            if self._had_autocommit and is_open and not job._is_test and _has_manual_transaction(connection):
-                problem = "An earlier job has left autocommit off and a transaction open, so the writes of other jobs can be lost"
-                mistake("autocommit_off", f"{problem}. Use transaction.atomic, or restore autocommit in a finally block.")
-            self._had_autocommit |= connection.autocommit
+        is_manual = not connection.autocommit and not connection.in_atomic_block and connection.settings_dict["AUTOCOMMIT"]
+        if job and is_manual and sys._getframe(1).f_code.co_name != "set_autocommit":  # as at the end of an atomic block
+            job._manual_transactions = {connection: rollbacks.get(connection, 0)} | (job._manual_transactions or {})
         type(connection).close_if_health_check_failed(connection)
 
     @property
     def has_served_job(self) -> bool:
         return bool(self._jobs)
+
+    @property
+    def is_idle(self) -> bool:
+        """Reports whether jobs have used the connection, and all of them have ended."""
+        return self.has_served_job and not any(job._handler for job in self._jobs)
 
     def _must_close(self) -> bool:
         connection, now = self._connection, time.monotonic()
@@ -148,9 +164,9 @@ def _count_kept(alias: str) -> int:
 
 
 def _must_return(connection: Any) -> bool:
-    """Reports whether a connection goes back to its pool after a job."""
-    if not (connection.connection and _is_pooled(connection)):
-        return False
+    """Reports whether a connection is closed after a job, or goes back to its pool."""
+    if not _is_pooled(connection):
+        return bool(connection.settings_dict["CONN_MAX_AGE"] == 0)
     if recycles or connection.alias in _exhausted_pools:
         return True
     stats = connection.pool.get_stats()
@@ -187,7 +203,6 @@ def _connected(connection: Any, **_: object) -> None:
 
 def watch() -> None:
     """Notes the connections of this thread, and all that any thread opens later."""
-    global has_pool
     handler = getattr(sys.modules.get("django.db"), "connections", None)
     if handler is None or sys.modules["django"].VERSION < (4, 1):
         return
@@ -200,7 +215,6 @@ def watch() -> None:
         for connection in own:
             check = vars(connection).setdefault("close_if_health_check_failed", _HealthCheck(connection))
             check.established = connection.connection
-            has_pool |= _is_pooled(connection)
 
 
 def connections() -> Sequence[Any]:
@@ -214,12 +228,25 @@ def connections() -> Sequence[Any]:
     return _by_thread.get(thread, ())
 
 
-def release(*, only_pooled: bool = False) -> None:
+def release(applies: Callable[[Any], bool] = lambda _: True) -> None:
     """Closes the connections of this thread, which returns pooled ones to their pool."""
     for connection in connections():
         with suppress(Exception):  # only psycopg's pool has statistics
-            if not connection.in_atomic_block and (not only_pooled or _must_return(connection)):
+            if connection.connection and not connection.in_atomic_block and applies(connection):
+                note_rollback(connection)
                 connection.close()
+
+
+def after_job() -> None:
+    """Closes what Django would close after a request, so that a tenant or role does not reach the next job."""
+    if "django.db" in sys.modules:
+        if not asyncio._get_running_loop():
+            release(_must_return)
+        in_async_thread(partial(release, _is_left_by_async_jobs))
+
+
+def _is_left_by_async_jobs(connection: Any) -> bool:
+    return connection.close_if_health_check_failed.is_idle and not _is_pooled(connection) and _must_return(connection)
 
 
 def in_async_thread(function: Callable[[], None]) -> None:

@@ -3,50 +3,19 @@
 import asyncio
 import os
 import sys
-from contextvars import ContextVar
-from typing import Any
+from typing import TYPE_CHECKING, Any
 from weakref import WeakKeyDictionary
 
-from .. import _clock
-from .._errors import UnavailableError, invalid, is_temporary
-from .._net._calls import Call, log
-from .._operations import QueueCalls
-from .._warnings import mistake
+from .._errors import invalid
+from ._backlog import PendingSend, is_behind
 from ._django import connections
-from ._sessions import raise_if_aborted, running_hooks
-from ._transactions import check_send
+from ._sessions import has_outer_transaction, raise_if_aborted, running_hooks
+from ._transactions import check_send, is_immediate, refuse
 
-_waiting = WeakKeyDictionary[Any, list["PendingSend"]]()  # by SQLAlchemy's transaction or savepoint
-_outage = ContextVar[tuple[object, float] | None]("outage", default=None)  # the latest: its client and time
+if TYPE_CHECKING:
+    from .._operations import QueueCalls
 
-
-class PendingSend:
-    """It logs its error, because an exception would skip the other hooks of the commit."""
-
-    def __init__(self, queue: QueueCalls[Any, Any], fields: dict[str, Any]) -> None:
-        self.api, self.recording = queue._api, queue._recording
-        self._queue, self._fields = queue, fields
-        self._has_run = False
-        self._earlier_outage = _outage.get()
-
-    def __call__(self) -> None:
-        if not self._has_run:  # both a recording and its test can run the hooks
-            self._has_run = True
-            self.api.run(self.send())
-
-    def send(self) -> Call[None]:
-        outage = _outage.get()
-        try:
-            # If each send of a commit waited in turn, the web server would kill the request.
-            if outage and outage is not self._earlier_outage and outage[0] is self.api and _clock.monotonic() < outage[1] + 1:
-                raise UnavailableError("The cluster was unavailable for the previous job.", code="no_response")
-            yield from self._queue._send_entry(self._fields, self.recording)
-        except Exception as error:
-            if isinstance(error, UnavailableError) and is_temporary(error):
-                _outage.set((self.api, _clock.monotonic()))
-            problem = "The transaction is committed, but its job for %s with the payload %.200s was not sent: %s"
-            advice = "Nothing retries it. With send_to_outbox, such a job cannot be lost."
-            log.exception(f"{problem} {advice}", self._queue.name, self._fields["MessageBody"], error)
+_waiting = WeakKeyDictionary[Any, list[PendingSend]]()  # by SQLAlchemy's transaction or savepoint
 
 
 def database_of(using: Any) -> Any:
@@ -61,16 +30,23 @@ def database_of(using: Any) -> Any:
     raise invalid(f"using must be a Session of SQLAlchemy or an alias in Django's DATABASES, but is {using!r:.100}.")
 
 
-def send_on_commit(queue: QueueCalls[Any, Any], fields: dict[str, Any], database: Any) -> None:
+def in_transaction(alias: str) -> Any:
+    """Returns Django's connection if its writes wait for a commit, or else None."""
+    for one in (*connections(), sys.modules["django.db"].connections[alias]):
+        if one.alias == alias and (one.in_atomic_block or (one.connection and not one.autocommit)):
+            return one
+    return None
+
+
+def send_on_commit(queue: "QueueCalls[Any, Any]", fields: dict[str, Any], database: Any) -> None:
+    send = PendingSend(queue, fields)
     if not isinstance(database, str):
-        _add_to_session(getattr(database, "sync_session", database), PendingSend(queue, fields))
-        return
-    for one in (*connections(), sys.modules["django.db"].connections[database]):
-        if one.alias == database and (one.in_atomic_block or (one.connection and not one.autocommit)):
-            one.on_commit(PendingSend(queue, fields))
-            return
-    check_send(queue.name, fields.get("Action"))
-    queue._api.run(queue._send_entry(fields, queue._recording))
+        _add_to_session(getattr(database, "sync_session", database), send)
+    elif connection := in_transaction(database):
+        connection.on_commit(send)
+    else:
+        check_send(queue.name, fields.get("Action"))  # the transaction can be that of another database
+        send.api.run(send.send() if is_behind(queue) else send.attempt())
 
 
 def _add_to_session(session: Any, send: PendingSend) -> None:
@@ -78,6 +54,10 @@ def _add_to_session(session: Any, send: PendingSend) -> None:
 
     if not isinstance(session, orm.Session):
         raise invalid("A Connection does not report its commit. Use a Session, or send_to_outbox.")
+    is_test = send.recording is not None or "PYTEST_FASTQUEUE" in os.environ  # tests wrap their sessions in a transaction
+    if not is_test and not is_immediate.get() and has_outer_transaction(session):
+        problem = "send_on_commit would send at the session's commit, but its connection has an outer transaction"
+        refuse(send.queue.name, f"{problem}, which can still roll back. Use send_to_outbox")
     transaction = session.get_nested_transaction() or session.get_transaction() or session.begin()
     _waiting.setdefault(transaction, []).append(send)
     running = running_hooks(session)
@@ -105,20 +85,11 @@ def _committed(session: Any) -> None:
     if transaction.nested:
         _waiting.setdefault(transaction.parent, []).extend(sends)
         return
-    if any(send.recording is None for send in sends):
-        _warn_of_outer_transaction(session.bind)
     if (extension := sys.modules.get("sqlalchemy.ext.asyncio")) and extension.async_session(session):
         sys.modules["sqlalchemy.util"].await_only(asyncio.shield(_send_all(sends)))
     else:
         for send in sends:
             send()
-
-
-def _warn_of_outer_transaction(bind: Any) -> None:
-    """Tests often wrap their sessions in a transaction, so a bound test node turns this off."""
-    if hasattr(bind, "in_transaction") and bind.in_transaction() and "PYTEST_FASTQUEUE" not in os.environ:
-        problem = "send_on_commit sends at the session's commit, but its connection has an outer transaction"
-        mistake("send_in_transaction", f"{problem}, which can still roll back. Use send_to_outbox.", can_raise=False)
 
 
 async def _send_all(sends: list[PendingSend]) -> None:

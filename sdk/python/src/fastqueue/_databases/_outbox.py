@@ -11,7 +11,7 @@ from .. import _tracing
 from .._errors import invalid
 from .._net._calls import Api
 from .._operations import QueueCalls
-from ._on_commit import send_on_commit
+from ._on_commit import in_transaction, send_on_commit
 from ._transactions import check_send
 
 TABLE = "fastqueue_outbox"
@@ -31,7 +31,7 @@ def send_to_outbox(queue: QueueCalls[Any, Any], fields: dict[str, Any], database
     if Api.instead_of_write:  # the command check only replays jobs
         return
     if queue._recording is None:
-        if isinstance(database, str) and not sys.modules["django.db"].connections[database].in_atomic_block:
+        if isinstance(database, str) and not in_transaction(database):
             check_send(queue.name, fields.get("Action"))  # the transaction can be that of another database
         _insert(queue.name, fields, database, table.replace(".", '"."'))
     elif hasattr(database, "dialect"):  # a Connection does not report its commit

@@ -1,19 +1,34 @@
 """Finds the open transactions that a send or a step would overtake."""
 
-import re
 import sys
 import traceback
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from contextvars import ContextVar
-from functools import cache
-from typing import Any
+from functools import partial
+from typing import Any, NoReturn
 
-from .._warnings import mistake
-from ._django import connections
+from .._endings import fatal
+from .._errors import InTransactionError
+from .._log_context import current_job
+from ._django import connections, has_manual_transaction, without_autocommit
+from ._sessions import context_has_writes, watch_sessions
 
-_WRITE = re.compile(r"\s*(INSERT|UPDATE|DELETE|MERGE)\b", re.IGNORECASE)
 _COMMIT_HOOKS = ("run_and_clear_commit_hooks", "captureOnCommitCallbacks")
+is_immediate = ContextVar("fastqueue_immediately", default=False)
+
+
+@contextmanager
+def immediately() -> Iterator[None]:
+    """Allows sends, signals, stops and cancels inside a database transaction, during a `with` block.
+
+    They do not wait for the commit, and a rollback does not undo them. A rollback also keeps a job.send of this block.
+    """
+    token = is_immediate.set(True)
+    try:
+        yield
+    finally:
+        is_immediate.reset(token)
 
 
 def atomic(*, of_test: bool = False) -> list[Any]:
@@ -22,53 +37,51 @@ def atomic(*, of_test: bool = False) -> list[Any]:
     return opened and [one for one in opened if any(block._from_testcase == of_test for block in one.atomic_blocks)]
 
 
-def warn_of_action(queue: str, action: str, using: str) -> None:
-    """The action is "signal", "stop" or "cancel"."""
-    problem = f"a {action} inside a transaction takes effect before the commit, and stays after a rollback"
-    advice = f"Use via_outbox(using={using}).{action} of a handle with a key."
-    mistake("send_in_transaction", f"Queue {queue}: {problem}. {advice}")
+def django_transactions() -> list[Any]:
+    """Returns the connections in a transaction that the program has begun, with atomic or by turning autocommit off."""
+    if "django.db" not in sys.modules:
+        return []
+    return [*atomic(), *filter(has_manual_transaction, without_autocommit())]
 
 
 def check_send(queue: str, action: str | None = None) -> None:
-    """A commit hook is correct, even if the transaction of another database is still open."""
-    if "django.db" not in sys.modules or not atomic():
+    """The action is "signal", "stop" or "cancel". A commit hook is correct, even if another database has yet to commit."""
+    watch_sessions()
+    if is_immediate.get():
         return
-    if any(frame.f_code.co_name in _COMMIT_HOOKS for frame, _ in traceback.walk_stack(sys._getframe())):
-        return
-    if action:
-        warn_of_action(queue, action, f'"{atomic()[0].alias}"')
+    frames = (frame for frame, _ in traceback.walk_stack(sys._getframe()))
+    if (opened := django_transactions()) and not any(frame.f_code.co_name in _COMMIT_HOOKS for frame in frames):
+        using = f'"{opened[0].alias}"'
+    elif context_has_writes():
+        using = "session"
     else:
-        problem = "a job is sent inside a transaction, so it can run before the commit, or after a rollback"
-        advice = f'Use send_on_commit or send_to_outbox of a job type, or transaction.on_commit, with using="{atomic()[0].alias}".'
-        advice += " If this transaction empties your own outbox, keep the send, and set FASTQUEUE_SILENCE."
-        mistake("send_in_transaction", f"Queue {queue}: {problem}. {advice}")
+        return
+    advice = f"Use send_on_commit or send_to_outbox, with using={using}"
+    if action:
+        advice = f"Call it after the commit, as send_on_commit does for a job, or use via_outbox(using={using}).{action}"
+    refuse(queue, f"a {action or 'send'} inside a transaction would take effect before the commit, and stay after a rollback. {advice}")
 
 
-@cache
-def watch_sqlalchemy(current_step: ContextVar[Any]) -> None:
-    """Fills Step.uncommitted. An open transaction alone means nothing, because any read begins one."""
-    from sqlalchemy import engine, event, orm
+def refuse(queue: str, problem: str) -> NoReturn:
+    """In a job, this makes the job dead, and holds its compensations. Another attempt would make the same mistake."""
+    text = f'send_in_transaction: Queue {queue}: {problem}. If it must not wait, put it inside "with fastqueue.immediately():".'
+    job = current_job.get()
+    if job and (flow := job._flow):  # a saved failure of a step could make the handler undo the job
+        flow.is_spoiled |= flow.current_step() is not None
+        flow.end(fatal(text))
+    elif job:
+        raise InTransactionError(text) from fatal(text)
+    raise InTransactionError(text)
 
-    def note(owner: object, is_uncommitted: Callable[[], object]) -> None:
-        if step := current_step.get():
-            step.uncommitted[owner] = is_uncommitted
 
-    def executed(connection: Any, cursor: object, statement: str, *_: object) -> None:
-        with suppress(Exception):  # a driver can take statements that are no str
-            if current_step.get() and _WRITE.match(statement) and not connection._is_autocommit_isolation():
-                transaction = connection.get_transaction()
-                note(connection, lambda: transaction and transaction.is_active)
-
-    def used(session: Any, *_: object) -> None:
-        note(session, lambda: session.new or session.deleted or any(map(session.is_modified, session.dirty)))
-
-    def committed(session: Any) -> None:
-        if not session.in_nested_transaction():  # a test binds its sessions to its own transaction
-            note(session.bind, lambda: False)
-
-    if hasattr(engine.Connection, "_is_autocommit_isolation"):  # since version 1.4
-        event.listen(engine.Engine, "after_cursor_execute", executed)
-        event.listen(orm.Session, "after_attach", used)
-        # Any listener for do_orm_execute would break yield_per before SQLAlchemy 2.0.50.
-        event.listen(orm.Session, "loaded_as_persistent", used)
-        event.listen(orm.Session, "after_commit", committed)
+def watch_rollback() -> Callable[[], bool] | None:
+    """Inside Django's atomic blocks, returns a function that reports whether one of them has been rolled back."""
+    if is_immediate.get() or not (opened := atomic()):
+        return None
+    hooks: dict[Any, Callable[[], object]] = {}  # by connection, until its commit
+    for connection in opened:
+        hooks[connection] = partial(hooks.pop, connection, None)
+        connection.on_commit(hooks[connection])
+        if connection not in atomic(of_test=True):  # first, because a hook that fails skips the later ones
+            connection.run_on_commit.insert(0, connection.run_on_commit.pop())
+    return lambda: any(all(entry[1] is not hook for entry in one.run_on_commit) for one, hook in list(hooks.items()))

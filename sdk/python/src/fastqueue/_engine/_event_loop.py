@@ -87,8 +87,7 @@ class _DaemonExecutor(ThreadPoolExecutor):
                 return False
             self._running.add(call := self._waiting.popleft())
         call.run()
-        if _django.has_pool:
-            _django.release(only_pooled=True)
+        _django.after_job()
         with self._changed:
             if call in self._abandoned:  # another thread has taken the place of this one
                 self._abandoned.remove(call)

@@ -95,8 +95,7 @@ class Handling:
         finally:
             job._handler = None
             current_job.reset(before)
-            if _django.has_pool:
-                _django.release(only_pooled=True)
+            _django.after_job()
 
     def attempt(self, job: Job[Any], wait: Wait) -> Outcome:
         """Raises the error of the job. If its steps have ended the run, they decide, whatever the handler has done."""

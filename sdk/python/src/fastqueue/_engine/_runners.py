@@ -12,6 +12,7 @@ from .. import _tracing
 from .._awaiting import UNFINISHED, finished
 from .._clock import unfreeze_loop
 from .._databases import _django
+from .._databases._autocommit import restoring_autocommit_async
 from .._endings import DRAINED
 from .._forks import EndsForks
 from .._job import Job
@@ -32,7 +33,7 @@ async def _await(job: Job[Any], value: Awaitable[Any], *, in_own_loop: bool = Fa
         cancel_when_told(job, task)
     try:
         with EndsForks():
-            result = await finished(await value)
+            result = await finished(await restoring_autocommit_async(job, value))
         if job._flow:
             job._flow.check_awaited()
         return result
@@ -150,7 +151,7 @@ class TaskRunner:
             with _tracing.processing(job.queue, job._message):
                 try:
                     with EndsForks():
-                        value = await self._handling.start(self._handling.decode(job))
+                        value = await restoring_autocommit_async(job, self._handling.start(self._handling.decode(job)))
                         if isinstance(value, UNFINISHED):
                             value = await finished(value)
                     if job._flow:
@@ -171,3 +172,4 @@ class TaskRunner:
             return after_error(job, error)
         finally:
             job._interrupt = job._handler = None
+            _django.after_job()

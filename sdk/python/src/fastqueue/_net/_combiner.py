@@ -26,10 +26,10 @@ _MAX_SEND_BYTES = 16 << 10
 _MAX_BATCH_BYTES = 120 << 10  # JSON can need six bytes for one, and many proxies take only 1 MB
 
 
-def request_send(api: Api, queue: str, entries: list[Fields], shared: Shared | None = None) -> Call[Fields]:
+def request_send(api: Api, queue: str, entries: list[Fields], shared: Shared | None = None, key: str | None = None) -> Call[Fields]:
     """Single messages are batches, too, so that all sends have one kind of response."""
     fields = {"Action": "SendMessageBatch", "Entries": [{"Id": str(i), **one} for i, one in enumerate(entries)]}
-    key = shared.key if shared else None
+    key = shared.key if shared else key
     return api.request("POST", f"/v1/queue/{queue}", fields, effect="keyed", idempotency_key=key, expect="Successful", shared=shared)
 
 

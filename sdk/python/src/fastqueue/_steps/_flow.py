@@ -7,13 +7,12 @@ import threading
 from collections import defaultdict, deque
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
-from contextvars import ContextVar
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from .._endings import ChildFailed, GiveUp, JobCancelled, RunEnded, SignalTimeout, StepFailed, Stopped, fatal
 from .._errors import InvalidError
-from .._log_context import current_job
+from .._log_context import current_job, inside
 from .._net._calls import log
 from .._outcome import RESTART, STOPPED, Outcome, failure, technical, with_unread_signals
 from .._reason import causes, decision_of, describe, user_gives_up
@@ -43,9 +42,6 @@ _MAX_NAME_BYTES = 128
 _NO_CALL = Codec("payload"), Codec("result")
 _OLD_CLUSTER = "the cluster is too old for steps, waits and calls. Finish the upgrade of the cluster (docs/upgrading.md)."
 _AWAIT_UPGRADE = Outcome("ReturnMessage", ',"DelaySeconds":60')  # failures would use up the attempts before the level rises
-
-inside: ContextVar["Step | None"] = ContextVar("fastqueue_step", default=None)
-"""The step whose function runs."""
 
 
 def invalid_step(reason: str) -> GiveUp:

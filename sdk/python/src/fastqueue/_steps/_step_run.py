@@ -3,22 +3,22 @@
 import asyncio
 import inspect
 import json
-import sys
 import threading
 from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Generator
 from concurrent.futures import Future
-from contextlib import nullcontext, suppress
+from contextlib import nullcontext
 from functools import partial
 from typing import Any
 
 from .. import _tracing
 from .._awaiting import check_sends
-from .._databases._autocommit import restoring_autocommit
-from .._databases._sessions import can_add_listeners
-from .._databases._transactions import atomic, watch_sqlalchemy
+from .._databases._autocommit import restoring_autocommit, restoring_autocommit_async
+from .._databases._sessions import has_writes
+from .._databases._transactions import django_transactions
 from .._endings import LEASE_LOST, GiveUp, JobCancelled, RunEnded, StepFailed, fatal
 from .._errors import InvalidError
 from .._forks import EndsForks
+from .._log_context import inside
 from .._message import timeout_seconds
 from .._net._calls import log
 from .._outcome import STOPPED, UNUSED, Failed, shortened
@@ -27,8 +27,8 @@ from .._sends import Sends
 from .._step import StepOptions
 from .._values._codec import utf8_size
 from .._values._unsaved import unsaved_text
-from .._warnings import Mistake, is_strict
-from ._flow import End, Entry, Flow, inside, invalid_step, waker
+from .._warnings import Mistake
+from ._flow import End, Entry, Flow, invalid_step, waker
 from ._rollback import RollbackOptions, rollback_fields
 from ._step_host import Refusal
 from ._step_timeout import StepTimeout, TimedOut, cancel_after_thread
@@ -61,6 +61,11 @@ def _uses_no_attempt(end: End) -> bool:
     return end is UNUSED
 
 
+def _in_transaction(name: str, problem: str) -> GiveUp:
+    danger = "so a wait, a failure or a crash could roll its rows back while it stays saved"
+    return fatal(f'step_in_transaction: step "{name}" {problem}, {danger}. Begin and commit the transaction inside the step')
+
+
 def _repeat_cancel(task: asyncio.Task[Any]) -> None:
     """asyncio.timeout takes its cancel back at the end of its block."""
     if task.cancelling():
@@ -89,7 +94,7 @@ class Step:
         "_tries",
         "is_cancelled",
         "timeout",
-        "uncommitted",
+        "writers",
     )
 
     def __init__(self, flow: Flow, name: str, function: Callable[..., Any], options: StepOptions, task: asyncio.Task[Any] | None) -> None:
@@ -118,6 +123,8 @@ class Step:
                 self.timeout = None if timeout is None else StepTimeout(flow.job, name, timeout_seconds(timeout))
             except InvalidError as error:
                 flow.reject(f'step "{name}" cannot begin: {error}')
+            if django_transactions():
+                flow.leave(_in_transaction(name, "is inside a transaction"))
             replay_fields = flow.changes.replay_fields()
             self._entry |= replay_fields
             if try_fields := rollback_fields(flow, "step", name):
@@ -133,17 +140,11 @@ class Step:
         if attempts and 0 < (limit := flow.max_attempts) < attempts and not flow.job._is_test:
             problem = f'step "{name}" has attempts={attempts}, but the queue allows only {limit}'
             flow.warn("step_attempts", name, f"{problem}. Raise max_attempts of the queue")
-        self.uncommitted: dict[object, Callable[[], object]] = {}  # a test for each session that it uses
-        if atomic():
-            self._warn_of_transaction()
+        self.writers: set[Any] = set()  # the sessions and transactions of SQLAlchemy that it has used
         if (end := self._obstacle()) is not None:
             flow.end(end)
             flow.remove(self)
             flow.leave()
-
-    def _warn_of_transaction(self) -> Mistake | None:
-        problem = f'step "{self._name}" is inside a transaction, so a wait or a failure can roll back its rows while it stays saved'
-        return self._flow.warn("step_in_transaction", "", f"{problem}. Begin and commit the transaction inside the step")
 
     def add_send(self, fields: dict[str, Any]) -> bool:
         """Returns False if the job comes too late for the save, from a task that the function has left behind."""
@@ -278,7 +279,7 @@ class Step:
                 if inspect.isawaitable(value := self._function(*arguments)):
                     if self.timeout:
                         value = self.timeout.limit(value)
-                    value = await value
+                    value = await restoring_autocommit_async(self._flow.job, value)
         except asyncio.CancelledError:
             inside.reset(token)
             raise
@@ -427,7 +428,7 @@ class Step:
         elif flow.is_parallel:
             self._entry["Parallel"] = True
         fields = f'"Step":{json.dumps(self._entry)}'
-        if self._sends and failure is None:
+        if self._sends and self._sends.jobs and failure is None:
             fields += f',"Send":{json.dumps(self._sends.jobs)}'
         flow.write(fields, is_unexpected, saved)
 
@@ -437,10 +438,10 @@ class Step:
         if inspect.iscoroutine(value):
             value.close()
             return invalid_step(f'the function of step "{self._name}" is async. Use await job.step_async(...)')
+        if has_writes(list(self.writers)) or django_transactions():
+            return _in_transaction(self._name, "has returned before the commit of its writes")
         try:
             check_sends()
-            if self._sends:
-                self._sends.check_committed(self._flow.job.queue)
             text, problem = self._encode(value)
             size = utf8_size(text, "value")
         except Mistake as error:
@@ -467,10 +468,6 @@ class Step:
         return text, None
 
     def _warn_of_value(self, value: object, text: str, problem: str | None) -> Mistake | None:
-        if self.uncommitted:
-            with suppress(Exception):  # another branch may be using the session
-                if any(test() for test in self.uncommitted.values()) and (error := self._warn_of_transaction()):
-                    return error
         if change := problem or self._codec.untyped_change(value, text):
             advice = "Give the step its type with result=, or return only JSON types"
             error = self._flow.warn("step_value_changes", "", f'in step "{self._name}", {change}. {advice}')
@@ -523,9 +520,3 @@ def start_async(
     flow.order.unbegun += 1
     flow.coroutines.append((name, coroutine := step_async()))
     return coroutine
-
-
-def watch_transactions() -> None:
-    """Call it before any job runs, because a new listener breaks a commit that is under way."""
-    if is_strict("step_in_transaction") and "sqlalchemy" in sys.modules and can_add_listeners():
-        watch_sqlalchemy(inside)

@@ -15,8 +15,11 @@ from django.tasks.exceptions import InvalidTask, TaskResultDoesNotExist
 from django.tasks.signals import task_enqueued
 from django.utils import timezone
 
+from .._client import Queue
+from .._databases._backlog import PendingSend
 from .._errors import AuthError, FastQueueError, InvalidError, NotFoundError
 from .._message import SendOptions
+from .._net._calls import Call
 from ._cluster import Cluster
 from ._history import fill, update
 from ._message import LONGEST_NAME, ResultId, body_of, ready_result, result_of
@@ -60,15 +63,16 @@ class Backend(BaseTaskBackend):
             attributes={"task": task.module_path},
         )
 
-        def send() -> None:
+        fields = queue._entry(body, options)  # a task that is too large must fail while the transaction can still roll back
+
+        def send(idempotency_key: str | None = None) -> None:
             now = timezone.now()
-            job = self.cluster.creating(queue, partial(queue.send, body, **options))
+            job = self.cluster.creating(queue, lambda: queue._api.run(queue._send_entry(fields, queue._recording, idempotency_key)))
             update(result, id=str(id if transactions else id._replace(message=job.id)), enqueued_at=now)
             task_enqueued.send_robust(type(self), task_result=result)
 
         if transactions:
-            queue._entry(body, options)  # a task that is too large must fail while the transaction can still roll back
-            _after_commits(transactions, send)
+            _after_commits(transactions, _PendingTask(queue, fields, send))
         else:
             send()
         return result
@@ -126,6 +130,16 @@ class Backend(BaseTaskBackend):
         if not apps.is_installed("fastqueue.django"):
             hint = 'Add "fastqueue.django" to INSTALLED_APPS.'
             yield checks.Warning("The command fastqueue_worker is missing.", hint=hint, obj=where, id="fastqueue.W001")
+
+
+class _PendingTask(PendingSend):
+    def __init__(self, queue: Queue[Any, Any], fields: dict[str, Any], send: Callable[[str], None]) -> None:
+        super().__init__(queue, fields)
+        self._send = send
+
+    def attempt(self) -> Call[None]:
+        self._send(self.idempotency_key)
+        yield from ()
 
 
 def _after_commits(databases: list[Any], call: Callable[[], None]) -> None:

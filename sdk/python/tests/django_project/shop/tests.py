@@ -1,9 +1,10 @@
-"""test_app_django.py runs these in strict mode, so a false warning fails them."""
+"""test_app_django.py runs these."""
 
 import asyncio
 import json
 import os
 import uuid
+from contextlib import suppress
 from unittest import mock
 
 from asgiref.sync import async_to_sync, sync_to_async
@@ -11,7 +12,20 @@ from django.db import connection, connections, transaction
 from django.test import TestCase, TransactionTestCase
 from site_jobs import paid
 
-from fastqueue import App, Client, InvalidError, JobFailedError, UnavailableError, WaitTimeoutError, testing
+from fastqueue import (
+    App,
+    Client,
+    FastQueueError,
+    GiveUp,
+    InTransactionError,
+    InvalidError,
+    JobFailedError,
+    StepFailed,
+    WaitTimeoutError,
+    immediately,
+    testing,
+)
+from fastqueue._reason import decision_of
 from shop.models import Order
 
 receipt = App("mail").remote("receipt", int, key=str, if_exists="once", group=lambda _: "ada")
@@ -51,7 +65,8 @@ class InTestTransaction(TestCase):
                 receipt.send_on_commit(5)
         assert sent.of(receipt) == [1, 2, 3, 5]
 
-    def test_each_kind_of_send_is_reported(self):
+    def test_each_kind_of_send_is_refused(self):
+        advice = "send_on_commit or send_to_outbox.*immediately"
         for send in (
             lambda: receipt.send(1),
             lambda: receipt.send_many([1]),
@@ -60,15 +75,54 @@ class InTestTransaction(TestCase):
             lambda: asyncio.run(receipt.send_async(1)),
             lambda: async_to_sync(receipt.send_async)(1),
         ):
-            with testing.recording() as sent, transaction.atomic(), self.assertRaisesRegex(InvalidError, "send_in_transaction"):
+            with testing.recording() as sent, transaction.atomic(), self.assertRaisesRegex(InTransactionError, advice):
                 send()
             assert sent == []
+            with testing.recording() as sent, transaction.atomic(), immediately():
+                send()
+            assert len(sent) == 1
+        assert not issubclass(InTransactionError, FastQueueError)
+
+    def test_refused_send_undoes_nothing(self):
+        @transaction.atomic
+        def save():
+            receipt.send(1)
+
+        def in_step(job):
+            job.step("charge", int, on_rollback=("refund", 1))
+            try:
+                job.step("save", save, attempts=1)
+            except StepFailed:
+                raise AssertionError("the handler would undo the order") from None
+
+        with testing.recording() as sent:
+            run = testing.run(in_step, 1)
+            assert decision_of(testing.run(lambda job: save(), 1).error).delay is None
+        assert isinstance(run.error, GiveUp) and "send_in_transaction" in str(run.error)
+        assert not run.rolled_back and sent == [] and "save" not in [step.name for step in run.steps]
+
+    def test_follow_up_goes_with_its_transaction(self):
+        def send_all(job):
+            with transaction.atomic():
+                job.send(receipt, 1)
+                with transaction.atomic():
+                    job.send(receipt, 2)
+                    with immediately():
+                        job.send(receipt, 3)
+                    transaction.set_rollback(True)
+
+        for handler in send_all, lambda job: job.step("send", send_all, job):
+            assert [one.data for one in testing.run(handler, 1).follow_ups] == [1, 3]
 
     def test_transaction_belongs_inside_a_step(self):
         def create():
             return Order.objects.create().pk
 
-        assert testing.run(transaction.atomic(lambda job: job.step("create", create)), 1).error.code == "step_in_transaction"
+        def around(job):
+            with transaction.atomic():
+                job.step("create", self.fail)
+
+        assert "step_in_transaction" in str(testing.run(around, 1).error)
         assert testing.run(lambda job: job.step("create", transaction.atomic(create)), 1).result == Order.objects.get().pk
 
     def test_outbox_row(self):
@@ -89,14 +143,14 @@ class InTestTransaction(TestCase):
         assert first == second and first[:5] == ("mail.receipt", "refund", None, None, None)
         assert json.loads(first[5]) == {"fastqueue.options": {"MessageDeduplicationId": "7", "Action": "stop"}}
 
-    def test_each_direct_action_is_reported(self):
+    def test_each_direct_action_is_refused(self):
         app = App("mail")
         remote, own = app.remote("receipt", key=str, if_exists="once"), app.job(lambda job: None, name="own", key=str, if_exists="once")
         blocking = [(handle, lambda method: method) for handle in (remote.job(1), own.job(1), own.queue.job(key="1"))]
         for handle, call in *blocking, (remote.job_async(1), async_to_sync):
             for action, arguments in ACTIONS.items():
-                advice = rf'via_outbox\(using="default"\).{action} .*send_in_transaction'
-                with testing.recording() as sent, transaction.atomic(), self.assertRaisesRegex(InvalidError, advice):
+                advice = rf'via_outbox\(using="default"\).{action}.*immediately'
+                with testing.recording() as sent, transaction.atomic(), self.assertRaisesRegex(InTransactionError, advice):
                     call(getattr(handle, action))(*arguments)
                 assert sent.actions == []
 
@@ -135,22 +189,30 @@ class WithCommits(TransactionTestCase):
             Order.objects.create()
             getattr(transaction, job.data, int)()
 
-        job = App("a").job(write, concurrency=1, max_attempts=1)
-        with testing.working(job):
-            for end in "commit", "rollback":
-                job.send(end).result(60)
-            with self.assertRaisesRegex(JobFailedError, "autocommit_off"):
-                job.send("nothing").result(60)
-        assert Order.objects.count() == 1
+        async def in_loop(job):
+            await sync_to_async(write)(job)
 
-    def test_a_commit_waits_only_once_for_an_outage(self):
-        down = UnavailableError("down", code="unreachable")
-        with mock.patch.object(type(receipt), "_send_entry", side_effect=down) as send:
-            for commits in 1, 2:
-                with self.assertLogs("fastqueue", "ERROR") as logs, transaction.atomic():
-                    receipt.send_on_commit(1)
-                    receipt.send_on_commit(2)
-                assert (send.call_count, len(logs.output)) == (commits, 2)
+        async def in_step(job):
+            await job.step_async("write", in_loop, job)
+
+        for commits, handler in enumerate([write, in_loop, in_step], 1):
+            job = App("a").job(handler, name=handler.__name__, concurrency=1, max_attempts=1)
+            with testing.working(job):
+                with self.assertRaisesRegex(JobFailedError, "autocommit_off"):
+                    job.send("nothing").result(60)
+                for end in "commit", "rollback":
+                    job.send(end).result(60)
+            assert Order.objects.count() == commits
+
+    def test_transaction_without_atomic_refuses_a_send_until_its_commit(self):
+        transaction.set_autocommit(False)
+        self.addCleanup(transaction.set_autocommit, True)
+        with testing.recording() as sent:
+            Order.objects.create()
+            self.assertRaises(InTransactionError, receipt.send, 1)
+            transaction.commit()
+            receipt.send(2)
+        assert sent.of(receipt) == [2]
 
     def test_publish_discovers_its_subscribers(self):
         paid.send(1)
@@ -159,21 +221,28 @@ class WithCommits(TransactionTestCase):
     def test_failed_send_skips_no_other(self):
         works = App("a").job(lambda job: None, name="works")
         with self.assertLogs("fastqueue", "ERROR") as logs, transaction.atomic():
-            receipt.send_on_commit(77)
+            works.send_on_commit(77, key="late", if_exists="once", set="absent")
             works.send_on_commit(1)
             transaction.on_commit(lambda: works.send(2))
         works.send_on_commit(3)
-        self.assertRegex(logs.output[0], "mail.receipt with the payload 77 .*send_to_outbox")
+        self.assertRegex(logs.output[0], "a.works with the key 'late' was not sent")
         assert works.queue.details()["ready"] == 3
 
-    def test_follow_up_of_a_rollback_is_reported(self):
-        @transaction.atomic
+    def test_rollback_drops_a_follow_up(self):
         def handle(job):
-            job.send(receipt, 1)
-            transaction.set_rollback(job.data)
+            with suppress(ZeroDivisionError), transaction.atomic():
+                transaction.on_commit(lambda: 1 / 0)
+                job.send(mails, job.data)
+                transaction.set_rollback(job.data)
 
-        assert testing.run(handle, False).error is None
-        assert testing.run(handle, True).error.code == "send_in_transaction"
+        mails = Client().queue("mails").create()
+        job = App("a").job(handle, name="handle")
+        with testing.working(job):
+            for rolls_back in True, False:
+                job.send(rolls_back).result(60)
+        sent = []
+        mails.work(lambda job: sent.append(job.data), until_empty=True)
+        assert sent == [False]
 
     def test_only_broken_and_aged_connections_are_replaced(self):
         def query(job):
@@ -181,7 +250,10 @@ class WithCommits(TransactionTestCase):
             used.append(connection.connection)
             if job.data == "break":
                 connection.connection.close()
-            connections["default"].settings_dict = connection.settings_dict | {"CONN_MAX_AGE": int(job.data == "age")}
+            connections["default"].settings_dict = connection.settings_dict | {"CONN_MAX_AGE": ages.get(job.data)}
+            connection.close_at = 1
+
+        ages = {"age": 1, "close": 0}
 
         async def in_loop(job):
             await sync_to_async(query)(job)
@@ -191,6 +263,6 @@ class WithCommits(TransactionTestCase):
             used = []
             job = App("a").job(handler, name=uuid.uuid4().hex, concurrency=1, max_attempts=1)
             with testing.working(job):
-                for action in "keep", "break", "age", "keep":
+                for action in "keep", "break", "age", "keep", "close", "keep":
                     job.send(action).result(60)
-            assert [used.index(one) for one in used] == [0, 0, 2, 3]
+            assert [used.index(one) for one in used] == [0, 0, 2, 3, 3, 5]
