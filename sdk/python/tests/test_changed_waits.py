@@ -55,10 +55,9 @@ def test_removed_wait_holds_the_job(wait, records):
 
 @pytest.mark.parametrize("wait", [approval, lambda job: job.wait("pack", 1), lambda job: job.call("pack", "q", 1)])
 @pytest.mark.parametrize("records", [[STOP], [record("call", "old"), record("stop", "old", Ends="call")]])
-def test_removed_wait_before_the_newest_record_is_reported(wait, records, warnings):
+def test_removed_wait_before_the_newest_record_holds_nothing(wait, records):
     fields, events = replay(order(wait), *records, CHARGE)
     assert "Wait" in fields and not events
-    assert warnings(f'its stop at "{records[-1]["Name"]}"') and warnings("on_rollback")
 
 
 def widened(job, **options):
@@ -95,17 +94,6 @@ def test_order_of_names_does_not_matter():
     assert (fields["FailedStep"], events) == ("no", ["Step refund"])
     handler = order(lambda job: job.wait_any(["no", "yes"], 1), before=lambda job: job.wait_any(["yes", "no"], 1))
     assert replay(handler, CHARGE, SIGNAL, TIMEOUT_OF_TWO)[1] == ["Step refund"]
-
-
-@pytest.mark.parametrize("end", [STOP, TIMEOUT_OF_TWO])
-def test_unread_end_is_reported(end, warnings):
-    assert replay(lambda job: None, end, CHARGE)[0] == {} and warnings(f"no wait has read its {end['Kind']}")
-
-
-@pytest.mark.parametrize("end", [STOP_OF_TWO, TIMEOUT_OF_TWO])
-def test_dropped_follow_up_is_reported(end, warnings):
-    fields, _ = replay(lambda job: (job.send("refunds", 1), job.wait_for("no", 1)), end)
-    assert "Send" not in fields and warnings("job.send are dropped")
 
 
 @pytest.mark.parametrize(("items", "direction"), [([0, 1, 2], 1), ([2, 1, 0], -1), ([9, 0, 1], 1)])

@@ -132,16 +132,6 @@ def test_time_that_the_handler_converts_back(monkeypatch, value):
     assert (run.error, run.result) == (None, True)
 
 
-@pytest.mark.parametrize(("later", "code"), [("ba", "call_order"), ("xy", "call_iterator")])
-def test_items_that_may_be_harmless_only_warn(monkeypatch, warnings, later, code):
-    def handle(job):
-        job.call_many("all", "children", iter(later if job.has("all") else "ab"))
-
-    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
-    assert testing.run(handle, 1, children={"all": [1, 2]}).error is None
-    assert warnings(code)
-
-
 class Aliased(BaseModel):
     title: str = Field(validation_alias="name")
 

@@ -45,15 +45,6 @@ def test_returned_coroutine_is_awaited(queue, middleware):
     assert job.result(0) == testing.run(handle, 1, middleware=middleware).result == ["sent"]
 
 
-def test_returned_task_stays_in_the_background(queue, caplog):
-    async def handle(job):
-        return asyncio.create_task(asyncio.sleep(600))
-
-    queue.send(1, keep=0)
-    queue.work(handle, until_empty=True, time_limit=5)
-    assert queue.details()["dead"] == 0 and "has returned a task" in caplog.text
-
-
 def test_surplus_await_is_explained(queue):
     async def sends(job):
         await job.send(queue, 1)

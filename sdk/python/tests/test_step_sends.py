@@ -41,13 +41,12 @@ def test_only_saved_steps_send_even_if_the_job_dies(queue, mails):
 
 
 @pytest.mark.parametrize("in_step", [False, True])
-def test_wait_warns_of_unsent_jobs(in_step, warnings):
+def test_job_that_is_sent_before_a_sleep_is_sent_once(in_step):
     def handle(job):
         job.step("ask", job.send, "mails", 1) if in_step else job.send("mails", 1)
         job.wait("nap", 1)
 
     assert len(testing.run(handle, 1).follow_ups) == 1
-    assert len(warnings("follow-up jobs of job.send")) == (not in_step)
 
 
 def test_lost_result_of_a_save_sends_once(queue, mails, lossy):

@@ -177,9 +177,8 @@ async def crash_beside_a_wait(job):
         return error.reason
 
 
-def test_crash_counts_and_wins_over_a_wait(queue, tmp_path, warnings):
+def test_crash_counts_and_wins_over_a_wait(queue, tmp_path):
     job = queue.update(max_attempts=5, max_retry_delay=1).send(str(tmp_path / "runs"))
     with working(queue, crash_beside_a_wait, processes=1):
         assert job.result(PATIENCE).startswith("process_died: ")
     assert (tmp_path / "runs").read_text() == "xx"
-    assert len(warnings('step "load" has attempts=9, but the queue allows only 5')) == 1

@@ -33,9 +33,9 @@ def test_run_replays_after_each_step_and_skips_waits():
     def fulfil(job):
         ran.append("outside")
         payment = job.step("charge", lambda id: ran.append("charge") or Payment(id), job.data, result=Payment)
-        job.send("mails", "paid")
         job.wait("delivery", datetime.now(UTC) + timedelta(days=7))
         votes = [job.wait_for("vote", None), job.wait_for("vote", 1, result=Payment).id]
+        job.send("mails", "paid")
         good, bad = job.call_many("labels", printing, [payment, Message(Payment(8), priority=1)], return_errors=True)
         return [*votes, good.id, bad.index, bad.reason, job.step("last", Payment, 9)]
 

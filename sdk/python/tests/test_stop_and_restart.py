@@ -47,7 +47,6 @@ def test_uncaught_stop_cancels_after_a_wait_that_is_not_stoppable(connect, queue
         try:
             job.wait("second", 3600)
         except Stopped as stop:
-            job.send(queue, "dropped")
             raise RuntimeError("no order") from stop
 
     assert testing.run(handle, 1, stop_at="first", signals={"first": 1}).error.__cause__.name == "second"

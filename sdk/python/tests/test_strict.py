@@ -5,7 +5,6 @@ import enum
 import re
 import subprocess
 import sys
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from decimal import Decimal
 
@@ -50,8 +49,6 @@ def test_error_comes_each_time_before_the_send_unless_silenced(monkeypatch, warn
         lambda job: job.call("call", cart, {1: 1}),
         lambda job: job.step("ask", job.send, cart, {1: 1}, attempts=1),
         lambda job: job.step("price", Decimal),
-        lambda job: job.step("load", int, attempts=9),
-        lambda job: [job.send(cart, {}), job.wait("pause", 1)],
     ],
 )
 def test_error_uses_all_attempts_and_rolls_nothing_back(fastqueue_client, monkeypatch, err):
@@ -140,18 +137,6 @@ def test_middleware_that_swallows_a_retry(is_async, error, is_last, fails):
     run = testing.run(handle_async if is_async else handle, 1, middleware=swallow, last_attempt=is_last)
     assert run.pause == ("queue" if isinstance(error, RetryAfter) else None)
     assert str(run.error).startswith("swallowed_retry: ") if fails else run.error is None
-
-
-@pytest.mark.parametrize("is_branch", [False, True])
-def test_send_in_another_thread_while_a_step_runs(warnings, is_branch):
-    def handle(job):
-        with ThreadPoolExecutor(1) as pool:
-            if is_branch:
-                pool.submit(job.step, "first", int).result()
-            job.step("fan out", lambda: pool.submit(job.send, cart, {}).result())
-
-    assert testing.run(handle, 1).error is None
-    assert len(warnings("send_beside_step")) == (not is_branch)
 
 
 def test_forks_that_share_a_temporary_subscriber(fastqueue_client):

@@ -21,44 +21,20 @@ def give_up(*_):
 
 
 @pytest.mark.parametrize(
-    ("later", "results", "warns"),
+    ("later", "results"),
     [
-        (["b", "a", "a"], ["failed 0", 1, 3], False),
-        (["a", "x", "y"], [1, "failed 1", 3], False),
-        ([object()] * 3, [1, "failed 1", 3], False),
-        (None, [1, "failed 1", 3], False),
-        ([], [1, "failed 1", 3], True),
+        (["b", "a", "a"], ["failed 0", 1, 3]),
+        ([object()] * 3, [1, "failed 1", 3]),
+        (None, [1, "failed 1", 3]),
+        ([], [1, "failed 1", 3]),
     ],
 )
-def test_items_change_between_runs(later, results, warns, warnings):
+def test_items_change_between_runs(later, results):
     def handle(job):
         ends = job.call_many("all", "children", later if job.has("all") else list("aba"), return_errors=True)
         return [f"failed {one.index}" if isinstance(one, ChildFailed) else one for one in ends]
 
     assert testing.run(handle, 1, children={"all": [1, OSError(), 3]}).result == results
-    assert len(warnings("save the list in a step")) == warns
-
-
-@pytest.mark.parametrize(
-    ("later", "problem"),
-    [
-        (lambda: list("ab"), None),
-        (lambda: iter("ab"), None),
-        (lambda: list("xy"), "none of the items"),
-        (lambda: list("ba"), "another order"),
-        (lambda: iter("ba"), "another order"),
-        (lambda: (item for item in "xy"), "yielded other items"),
-        (lambda: map(str.upper, "ab"), "yielded other items"),
-    ],
-)
-def test_replay_warns_once_of_another_order_or_of_dropped_items(later, problem, warnings):
-    def handle(job):
-        for name in "page-1", "page-2":
-            job.call_many(name, "children", later() if job.has(name) else list("ab"))
-
-    for _ in range(2):
-        assert testing.run(handle, 1, children={"page-1": [1, 2], "page-2": [3, 4]}).error is None
-    assert [problem in line and '"page-1"' in line for line in warnings()] == ([True] if problem else [])
 
 
 def test_reordered_items_keep_their_results_through_a_retry(queue, children):
@@ -81,7 +57,7 @@ def test_reordered_items_keep_their_results_through_a_retry(queue, children):
 @pytest.mark.parametrize(("first", "later", "is_dead"), [("ab", "xa", True), ("a", "xa", True), ("a", "ax", False), ("a", "aa", False)])
 def test_shifted_item_makes_a_workflow_dead(queue, children, first, later, is_dead):
     job = queue.send(1)
-    work_off(queue, lambda job: job.call_many("all", children, list(later if job.has("all") else first)), children, str)
+    work_off(queue, lambda job: job.call_many("all", children, list(later if job.has("all") else first)), children, lambda job: None)
     status = job.status()
     assert status.state == ("dead" if is_dead else "done")
     if is_dead:

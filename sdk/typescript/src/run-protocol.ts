@@ -31,8 +31,6 @@ export interface Pushed {
   Tries?: Try[];
   /** One of its attempts has failed in a worker that did not count tries. */
   Uncounted?: boolean;
-  /** testing.run has made up its MaxAttempts. */
-  InTest?: true;
 }
 
 export interface ReplayTime {
@@ -64,6 +62,8 @@ export interface Try extends RollbackFields, ReplayTime {
   Name: string;
   Count?: number;
   Error?: string;
+  /** A handler in another language has cancelled the step. */
+  Cancelled?: true;
 }
 
 export type StepWrite = { Step: StepOutcome; Send?: { Queue: string }[] } | { Try: Try; Send?: never };
@@ -135,6 +135,10 @@ export interface Wait extends RollbackFields, ReplayTime {
   Postpone?: true;
   /** Of a call, as in StepOutcome. */
   Parallel?: true;
+  /** Of callMany. See steps/call-items.ts. */
+  Meta?: string;
+  /** The position of the signal that the run has got last, from 1. */
+  Read?: number;
 }
 
 /** The write that ends an attempt. An unexpected error can come from a stop signal that has ended a child process. */

@@ -271,7 +271,6 @@ function messageOf(Body: string, options: Omit<TestRunOptions, "queue">): Pushed
     Confirm: options.lastAttempt,
     MaxAttempts: options.lastAttempt ? 1 : 0,
     Level: clusterLevel,
-    InTest: true,
     Uncounted: attempt > 1,
     Failures: failures.map((text) => ({ Error: text, Worker: "test", Received: now.toISOString(), Failed: now.toISOString() })),
     SystemAttributes: {

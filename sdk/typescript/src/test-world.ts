@@ -75,6 +75,7 @@ export class World {
     } else {
       const { Parallel: _, ...outcome } = write.Step; // the code of a test never changes between its runs
       this.entries.push({ Kind: "step", Time: new Date().toISOString(), ...outcome, Sent: write.Send?.length });
+      this.tries.delete(outcome.Name);
       this.rollback.end(write.Step);
       this.send(write.Send);
     }
@@ -142,7 +143,7 @@ export class World {
     const end = this.mustRollBack ? { Stopped: true as const } : this.#mark(Wait.Name, Wait);
     if (end || isStopped) return end;
     if (Wait.Kind === "call") {
-      await this.#endCall({ ...entry, Queue: Wait.Queue }, Wait.Children as Outgoing[], DelaySeconds > 0);
+      await this.#endCall({ ...entry, Queue: Wait.Queue, Meta: Wait.Meta }, Wait.Children as Outgoing[], DelaySeconds > 0);
       const failed = Wait.Commit && this.entries.find((one) => one.Name === Wait.Name && one.Error);
       if (failed) return { Error: `Child ${failed.Index} of call "${Wait.Name}" has failed: ${failed.Error}`, Dead: true };
       this.rollback.end(Wait);

@@ -31,14 +31,6 @@ test("a dead job has sent only the jobs of its successful steps", async ({ expec
   expect([state, payloads(followUps)]).toEqual(["dead", ["good"]]);
 });
 
-test("a wait with unsent follow-up jobs is logged", async ({ expect }) => {
-  const { log } = await deliver((job) => {
-    job.send("mails", 1);
-    return job.waitFor("answer", 1);
-  });
-  expect(log).toMatch(/follow-up.*job.send inside a step/);
-});
-
 test.for([
   [(job) => job.waitAny([], 1), "1 to 16 names"],
   [(job) => job.waitAny("approve", 1), "1 to 16 names"],
@@ -68,7 +60,7 @@ test("waitAny takes the oldest signal, and only the timeouts and stops of its fi
   };
   const { Wait } = await deliver(handler, { Steps });
   expect(seen).toEqual(["b1", "signal_timeout", "a2", "job_stopped", "b3"]);
-  expect(Wait).toEqual({ Kind: "signal", Name: "a", OtherNames: ["b"], Stoppable: true });
+  expect(Wait).toEqual({ Kind: "signal", Name: "a", OtherNames: ["b"], Stoppable: true, Read: 8 });
 });
 
 test("a stop comes after running steps, needs no room, and cancels even if it is wrapped", async ({ expect }) => {

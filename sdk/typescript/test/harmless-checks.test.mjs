@@ -62,19 +62,6 @@ test("strict mode accepts a Date from a step", async ({ expect }) => {
   expect(result).toBe(7);
 });
 
-test.for([
-  ["call_order", "ba"],
-  ["call_iterator", "xy"],
-])("%s only warns in strict mode", async ([code, later], { expect }) => {
-  vi.stubEnv("FASTQUEUE_STRICT", "1");
-  const toConsole = vi.spyOn(console, "warn");
-  const items = (job) => [...(job.has("all") ? later : "ab")].map((data) => ({ data })).values();
-  const handle = (job) => job.callMany("all", "children", items(job));
-  const { error } = await run(handle, 1, { children: { all: [1, 2] } });
-  expect(error).toBeUndefined();
-  expect(toConsole).toHaveBeenCalledWith(expect.stringContaining(code));
-});
-
 test("warnings about steps, signals and the values of an App go to the given logger", async ({ expect }) => {
   const [logs, toConsole] = [[], vi.spyOn(console, "warn")];
   const client = newClient({ logger: { warn: (text) => logs.push(text) } });

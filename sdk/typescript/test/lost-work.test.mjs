@@ -1,6 +1,5 @@
 // Work that a job would lose or repeat without a notice. These tests change the environment or the console, so they run in turn.
 
-import { randomUUID } from "node:crypto";
 import { afterEach, beforeEach, test as concurrent, vi } from "vitest";
 import { z } from "zod";
 import { RetryAfter } from "../dist/index.js";
@@ -77,20 +76,6 @@ test("that check runs no code of the value", async ({ expect }) => {
   const values = [{ execute: true }, Object.defineProperty({}, "subscribe", { get }), new Proxy({}, { getOwnPropertyDescriptor: get })];
   for (const value of values) expect((await deliver(() => value)).log).toBe("");
   expect(get).not.toHaveBeenCalled();
-});
-
-test.for([
-  [(next) => [next(), next()], 1],
-  [(next) => [0, next()], 0],
-  [(next) => [next()], 0],
-])("a replayed call warns only if several items have all changed, and even in strict mode goes on: %#", async ([items, count], t) => {
-  vi.stubEnv("FASTQUEUE_STRICT", "1");
-  let last = 0;
-  const children = () => items(() => ++last).map((data) => ({ data }));
-  const queue = client.queue(randomUUID());
-  const { state } = await run((job) => job.callMany("c", "q", children()), 1, { queue, children: { c: items(() => 1) } });
-  t.expect(state).toBe("done");
-  t.expect(console.warn.mock.calls.filter(([text]) => text.includes("[call_items_changed"))).toHaveLength(count);
 });
 
 test("the notice of onDead gets an integer above 2^53 as a string", async ({ expect }) => {

@@ -72,22 +72,22 @@ test("saved steps return in the order of their entries", async ({ expect }) => {
   expect((await run(race, 0)).result).toBe(7);
 });
 
-test("items get their own results, and a changed list is reported", async ({ expect }) => {
+test("items get their own results, and a shifted list is refused", async ({ expect }) => {
   const advice = expect.stringContaining("save the list in a step");
   const Steps = called("aba");
-  for (const [letters, Result, log] of [
-    ["baa", '"102"', expect.stringContaining("in another order")],
-    ["axy", '"012"', ""],
-    [["b", 1n, "a"], '"012"', ""],
-    ["abab", '"012"', advice],
-    ["", '"012"', advice],
+  for (const [letters, Result] of [
+    ["baa", '"102"'],
+    ["axy", '"012"'],
+    [["b", 1n, "a"], '"012"'],
+    ["abab", '"012"'],
+    ["", '"012"'],
   ]) {
-    expect(await deliver(call(letters), { Steps }), String(letters)).toMatchObject({ Result, log });
+    expect(await deliver(call(letters), { Steps }), String(letters)).toMatchObject({ Result, log: "" });
   }
   for (const entries of [Steps, called("a"), called("aba", { Voided: "now" })]) {
     expect(await deliver(call("xab"), { Steps: entries })).toMatchObject({ Dead: true, Error: advice });
   }
-  expect(await deliver(call("b"), { Steps: called("ab", { Hashes: undefined }) })).toMatchObject({ Result: '"01"', log: advice });
+  expect(await deliver(call("b"), { Steps: called("ab", { Hashes: undefined }) })).toMatchObject({ Result: '"01"' });
 });
 
 test("a test run matches items, too, and a failure has its present index", async ({ expect }) => {
@@ -123,12 +123,8 @@ test("a wait carries the progress, and a delete the unread signals", async ({ ex
   expect((await deliver(() => {}, { Steps })).UnreadSignals).toEqual([1]);
 });
 
-test("likely mistakes get a warning with the name of the step", async ({ expect }) => {
+test("a record from another queue is logged", async ({ expect }) => {
   const logOf = async (...given) => (await deliver(...given)).log;
-  expect(await logOf(pay(fail, 10))).toMatch(/"pay".*max_attempts of the queue is 9/);
-  expect(await logOf(pay(fail, 10), { MaxAttempts: 0 })).toBe("");
-  expect(await logOf((job) => Promise.race([job.wait("a", 1), job.call("b", "q", 1)]))).toMatch(/call "b": Another wait/);
-  expect(await logOf((job) => Promise.race([job.step("slow", () => sleep(5)), 1]))).toMatch(/"slow": It still runs/);
   expect(await logOf(pay(fail), { Steps: [{ ...saved("pay"), SavedIn: "orders" }] })).toMatch(/"pay".*queue orders/);
   expect(await logOf(pay(fail), { Steps: [{ ...saved("pay"), SavedIn: "q" }] })).toBe("");
 });

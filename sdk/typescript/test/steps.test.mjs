@@ -18,9 +18,9 @@ test("run skips waits, takes signals and children, and replays after each step",
   const effects = [];
   const handler = async ({ step, wait, waitFor, callMany, send }) => {
     effects.push("outside");
-    send("mails", "once");
     await step("charge", () => void effects.push("inside"));
     const votes = [await waitFor("vote", 60), await waitFor("vote", Infinity), await waitFor("vote", 60).catch(isFailure)];
+    send("mails", "once");
     const labels = await callMany("labels", printing, [{ data: "a" }, { data: "b", priority: 2 }], { returnErrors: true, priority: 1 });
     await wait("delivery", new Date(Date.now() + 3_600_000));
     return [votes, labels[0], labels[1] instanceof ChildFailedError && labels[1].reason];

@@ -60,13 +60,11 @@ test.for([
 });
 
 test.for([
-  [order(pack), atOld, "pack", /stopped at "old".*app.check.*onRollback/],
-  [order(nothing), atOld, "ship end", /without reading its stop/],
-  [order(nothing), timeout("a"), "ship end", /without reading its timeout/],
-])("an unread outcome before the newest record gets a warning: $3", async ([handler, outcome, expected, log], { expect }) => {
-  const ending = await deliver(handler, { Steps: [outcome, charged] });
-  expect(summary(ending)).toBe(expected);
-  expect(ending.log).toMatch(log);
+  [order(pack), atOld, "pack"],
+  [order(nothing), atOld, "ship end"],
+  [order(nothing), timeout("a"), "ship end"],
+])("an unread outcome before the newest record holds nothing: %#", async ([handler, outcome, expected], { expect }) => {
+  expect(summary(await deliver(handler, { Steps: [outcome, charged] }))).toBe(expected);
 });
 
 test("a wait with an added name uses the stop up, but not in a dead letter", async ({ expect }) => {
@@ -94,11 +92,6 @@ test("a stopped call has its results, even one that does not fit", async ({ expe
   const { Result } = await deliver(trip, { Steps: [call, ...ends, stop("call", "old")] });
   expect(JSON.parse(Result)).toMatchObject(["HOTEL", { code: "child_failed", index: 1 }, 7]);
   expect((await deliver(trip, { Steps: [stop("call", "old")] })).Result).toBe("[]");
-});
-
-test.for([stop("signal", "a"), timeout("a")])("a send that is dropped after a $Kind is logged", async (record, { expect }) => {
-  const { log } = await deliver((job) => job.waitFor("a", 1).finally(() => job.send("refunds", 1)), { Steps: [record] });
-  expect(log).toMatch(/job.send are dropped.*onRollback/);
 });
 
 test("options that stop applying are logged", async ({ expect }) => {

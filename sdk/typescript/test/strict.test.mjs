@@ -1,6 +1,5 @@
 // These tests change the environment or the console, so they run in turn.
 
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { afterEach, beforeEach, test as concurrent, vi } from "vitest";
 import { z } from "zod";
 import { App, InvalidError, RetryAfter, Worker } from "../dist/index.js";
@@ -46,9 +45,6 @@ test.for([
   ["schema_changes_value", (job) => job.send(cents, 1)],
   ["schema_changes_value", (job) => job.call("c", cents, 1)],
   ["step_value_changes", (job) => job.step("s", () => new URL("file:///a"))],
-  ["unsent_follow_ups", (job) => job.send("q", 1) ?? job.wait("w", 1)],
-  ["second_wait", (job) => Promise.all([job.wait("a", 1), job.wait("b", 1)])],
-  ["not_awaited", (job) => Promise.race([job.step("s", () => nextTurn()), 1])],
 ])("%s fails only the attempt, without a rollback", async ([code, handler], { expect }) => {
   const declared = new App("a").job("b", async (job) => {
     await job.step("charge", nothing, undo);
@@ -67,16 +63,6 @@ test("a mistake inside a step uses none of its tries, and one in its value does 
   }
   const ending = await deliver((job) => job.step("s", () => /a/));
   expect(ending).toMatchObject({ Error: expect.stringMatching(/^value_changes/), writes: [{ Step: { Name: "s" } }] });
-});
-
-test("an unread outcome fails an attempt that finishes or restarts", async ({ expect }) => {
-  for (const handler of [nothing, (job) => job.restart(1)]) {
-    const Steps = [
-      { Kind: "stop", Name: "gone" },
-      { Kind: "step", Name: "later" },
-    ];
-    expect((await deliver((job) => job.step("later", nothing).then(() => handler(job)), { Steps })).Error).toMatch(/^unread_outcome/);
-  }
 });
 
 test("a correct last attempt passes", async ({ expect }) => {

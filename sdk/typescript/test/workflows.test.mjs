@@ -18,24 +18,22 @@ test("a last failure stays while another step fails its attempts", async (t) => 
   t.expect([payments, mails]).toEqual([1, 3]);
 });
 
-test("a crash of a child process counts, also beside a wait, and its late warning arrives", async (t) => {
+test("a crash of a child process counts, also beside a wait", async (t) => {
   const queue = await newQueue({ maxAttempts: 3, retryDelay: 0 });
-  const { logs } = startWorker(t, queue, module);
+  startWorker(t, queue, module);
   t.expect(await (await queue.send("crash")).result()).toEqual([t.expect.stringMatching(/^process_died/), 2]);
   t.expect((await failure((await queue.send("crashBesideWait")).result())).reason).toMatch(/^process_died/);
-  await queue.send("late");
-  await until(() => logs.join().includes('step "forgotten": It does not begin'));
 });
 
-test("unread signals are logged for each job, and other warnings once", async (t) => {
+test("unread signals are logged for each job", async (t) => {
   const queue = await newQueue({ maxAttempts: 3 });
   const jobs = await queue.sendMany([{ data: 1 }, { data: 2 }]);
   for (const job of jobs) await job.signal("vote");
-  const { logs, stop } = startWorker(t, queue, (job) => job.step("pay", () => {}, { attempts: 4 }));
+  const { logs, stop } = startWorker(t, queue, (job) => job.step("pay", () => {}));
   for (const job of jobs) await job.result();
   await stop();
   const count = (pattern) => logs.filter((line) => pattern.test(line)).length;
-  t.expect([count(/unread_signals.*vote/), count(/max_attempts/)]).toEqual([2, 1]);
+  t.expect(count(/unread_signals.*vote/)).toBe(2);
 });
 
 test("a call keeps its progress, and its items match the hashes of the node", async (t) => {
@@ -49,24 +47,6 @@ test("a call keeps its progress, and its items match the hashes of the node", as
   t.expect((await waiting(parent)).progress).toBe("billing");
   startWorker(t, children, (job) => job.data);
   t.expect(await parent.result()).toEqual(["ä", "b"]);
-});
-
-test.for([
-  ["a", (items) => items.values(), 0],
-  ["x", (items) => items, 0],
-  ["x", (items) => items.values(), 1],
-  ["xy", (items) => items.values(), 1],
-])("a replay warns once if an iterator yields other items: %#", async ([later, wrap, warnings], t) => {
-  const [parents, children] = [await newQueue(), await newQueue()];
-  const itemsOf = (text) => wrap([...text].map((data) => ({ data })));
-  const { logs, stop } = startWorker(t, parents, async (job) => {
-    for (const name of ["page-1", "page-2"])
-      await job.callMany(name, children, itemsOf(job.has(name) ? later : "ab".slice(0, later.length)));
-  });
-  startWorker(t, children, (job) => job.data);
-  await (await parents.send(0)).result();
-  await stop();
-  t.expect(logs.filter((line) => /page-/.test(line))).toEqual(Array(warnings).fill(t.expect.stringMatching(/page-1.*yielded other items/)));
 });
 
 test.for([

@@ -13,7 +13,6 @@ from types import CoroutineType
 from typing import Any, TypeVar, cast
 
 from ._endings import fatal
-from ._warnings import mistake
 
 Method = TypeVar("Method")
 
@@ -27,13 +26,12 @@ _AWAITED_METHOD = re.compile(r"await\s+(\w+)\.(send|progress|check|sleep|has|ste
 _ASYNC_FORMS = {"step": "job.step_async", "sleep": "asyncio.sleep"}
 
 
-async def finished(value: Any) -> Any:
-    """Awaits what an async handler has returned without `await`, as in `return deliver(mail)`."""
+async def finished(value: Any, job: Any = None) -> Any:
+    """Awaits what an async handler has returned without `await`, as in `return deliver(mail)`, and the branches of its job."""
     while isinstance(value, UNFINISHED):
-        if isinstance(value, asyncio.Task):  # it runs by itself, and may be meant for the background
-            mistake("not_awaited", "A handler has returned a task, and its job does not wait for that task. Use `return await`.")
-            break
         value = await value
+    if job and job._flow:
+        await job._flow.join_branches()
     return value
 
 

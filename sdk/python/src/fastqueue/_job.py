@@ -24,6 +24,7 @@ from ._sets import note_follow_up
 from ._status import Compensates, SetCounts
 from ._step import OnRollback, StepOptions
 from ._steps import _waits
+from ._steps._call_items import OneItem
 from ._steps._flow import Flow
 from ._steps._rollback import RollbackOptions
 from ._steps._step_host import StepHost
@@ -334,7 +335,7 @@ class Job(Generic[In]):
         A handler that returns without having awaited it makes the job dead.
 
         asyncio.gather runs several at a time, and StepFailed comes only when the others have ended. A step that the
-        handler cancels saves nothing, uses one of its `attempts` and logs a warning, so give it a `timeout` instead.
+        handler cancels saves nothing and can run again, so give it a `timeout` instead.
         """
         return start_async(self._steps(), name, function, args, options)
 
@@ -408,7 +409,7 @@ class Job(Generic[In]):
         `on_rollback` and `commit` are as in StepOptions. If the child of a commit fails, this job is dead.
         """
         result: Value = self.call_many(
-            name, queue, [data], timeout=timeout, stoppable=stoppable, on_rollback=on_rollback, commit=commit, **options
+            name, queue, OneItem([data]), timeout=timeout, stoppable=stoppable, on_rollback=on_rollback, commit=commit, **options
         )[0]
         return result
 
@@ -478,7 +479,7 @@ class Job(Generic[In]):
 
         It keeps a new step away from jobs that are already past its place. Ask for both the new step
         and the next one: if job.has("discount") or not job.has("ship").
-        A step with on_rollback or commit counts as soon as it has begun.
+        A step with attempts, on_rollback or commit counts as soon as it has begun.
         """
         return name in self._steps().names
 
@@ -510,6 +511,11 @@ class Job(Generic[In]):
                 self._sends = self._sends or Sends("job")
         self._sends.add(fields)
         return False
+
+    def _send_with(self, step: Step, first: int) -> None:
+        """Gives a step the follow-up jobs from a position on."""
+        for fields in self._sends.since(first) if self._sends else ():
+            step.add_send(fields)
 
     def _system(self, name: str) -> str | None:
         value: str | None = self._message["SystemAttributes"].get(name)

@@ -33,6 +33,7 @@ class Outcome(NamedTuple):
     follow_ups: str = ""  # the queue of each one, with spaces between them
     is_unexpected: bool = False  # an error that a stop signal can have caused, by ending a child process
     wait: str = ""  # the wait or call that it begins, for messages. The children of a call count as follow-up jobs
+    is_commit: bool = False  # of that call
 
     @property
     def begins_wait(self) -> bool:
@@ -124,8 +125,6 @@ def after_return(job: "Job[Any]", value: object, results: Codec) -> Outcome:
     if job._flow:
         job._flow.changes.check_return()
         job._flow.outcome()
-        job._flow.warn_of_unread("it is done", "stop", "timeout")
-        job._flow.outcome()  # raises in strict mode
     if not fields:
         return DELETE
     return Outcome("DeleteMessage", as_fields(fields), queues_of(fields))
@@ -141,10 +140,6 @@ def after_error(job: "Job[Any]", error: BaseException) -> Outcome | None:
     outcome = _failed_outcome(job, flow, error)
     if is_technical(flow, error):
         outcome = technical(outcome)
-    is_dead = '"Dead":true' in outcome.fields or (job.last_attempt and outcome.fields.startswith(',"Error":'))
-    if flow and job._sends and job._sends.jobs and (is_dead or outcome is STOPPED):
-        problem = "the follow-up jobs of job.send are dropped, because the job was stopped or has failed"
-        flow.warn("dropped_follow_ups", "", f"{problem}. To undo a step, give it on_rollback, or send inside a step")
     return with_unread_signals(job, outcome)
 
 

@@ -22,8 +22,15 @@ class Sends:
 
     @property
     def jobs(self) -> list[dict[str, Any]]:
+        return self.since(0)
+
+    @property
+    def count(self) -> int:
+        return len(self._jobs)
+
+    def since(self, count: int) -> list[dict[str, Any]]:
         """A rollback of the transaction around job.send drops its job."""
-        return [fields for fields, is_dropped in self._jobs if not (is_dropped and is_dropped())]
+        return [fields for fields, is_dropped in self._jobs[count:] if not (is_dropped and is_dropped())]
 
     def add(self, fields: dict[str, Any]) -> None:
         total = self._bytes + size(fields)

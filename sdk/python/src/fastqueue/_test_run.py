@@ -103,7 +103,7 @@ class FollowUp:
 class Run:
     """What a handler has done: its `result` or its `error`, each text of its `progress`, and its `follow_ups`.
 
-    After an error, `follow_ups` has only the jobs that saved steps and restarts have sent, as in a worker.
+    After an error, `follow_ups` has only the jobs of saved steps, restarts and a clean-up, as in a worker.
     `restarts` has the payload of each restart, and `steps` the entries of the steps, waits and calls since
     the last one. `children` has the jobs that its calls have sent, without their options.
     `compensations` has the jobs of on_rollback: sent if the job has `rolled_back`, and otherwise still held.
@@ -148,6 +148,10 @@ class _TestJob(Job[Any]):
     @property
     def follow_ups(self) -> list[FollowUp]:
         return [sent for step, sent in self._committed_sends() if not step]
+
+    def _send_with(self, step: Step, first: int) -> None:
+        super()._send_with(step, first)
+        self._sent += [(step, sent, is_dropped) for owner, sent, is_dropped in self._sent if not owner][first:]
 
     def play(self, handling: Handling, wait: Wait) -> Any:
         """Runs the handler once, and returns the fields of its outcome."""

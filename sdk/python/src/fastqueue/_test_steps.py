@@ -157,7 +157,7 @@ class Rehearsal:
         if not isinstance(ends, list | tuple) or len(ends) != count:
             raise invalid(f'The call "{name}" has {count} children. Give a result or an exception for each: children={{"{name}": [...]}}.')
         ids = [f"00000000-0000-0000-0001-{len(self.entries) + i:012}" for i in range(count)]
-        self._add("call", Name=name, Queue=call["Queue"], Children=ids, Hashes=hashes, **replay_time(call))
+        self._add("call", Name=name, Queue=call["Queue"], Children=ids, Hashes=hashes, Meta=call.get("Meta"), **replay_time(call))
         for i, end in enumerate(ends):
             if end is TIMED_OUT:
                 if not has_timeout:

@@ -5,7 +5,7 @@ import { clearTimeout, nextTurn, performance, setTimeout } from "../clock.js";
 import { Attempt, type Task } from "../engine/attempt.js";
 import { toOutgoing } from "../outgoing.js";
 import type { Pushed, Wait } from "../run-protocol.js";
-import { newestRecord } from "../steps/code-guard.js";
+import { CodeGuard } from "../steps/code-guard.js";
 import type { Observer } from "../steps/flow.js";
 import type { Marks } from "../steps/rollback.js";
 import type { WireEntry } from "../steps/step-entry.js";
@@ -54,7 +54,7 @@ class ReplayTimer {
 
 /** Returns why a job that is at no wait would fail with code_changed. The replay ends at the newest record, because no run has gone further. */
 export async function findChangedCode(task: Task, message: Pushed): Promise<string | undefined> {
-  if (!newestRecord(message, task.queue)) return undefined;
+  if (!new CodeGuard(message, { queue: task.queue, attempt: 1 }, 0).isBehind) return undefined;
   const timer: ReplayTimer = new ReplayTimer(() => attempt.flow?.remainingHoldMs ?? 0);
   const finishIn = (ms: number): Promise<never> => {
     timer.endIn(ms);

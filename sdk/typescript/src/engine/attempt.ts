@@ -10,7 +10,7 @@ import { collectFollowUps, type Destination, destinationOf, type FollowUp, maxOu
 import { findErrors, reasonOf } from "../reason.js";
 import { noteFollowUp, type SetCounts } from "../set-members.js";
 import { decodeOrKeep } from "../steps/call-results.js";
-import { findUnread, isSend, unreadSignals } from "../steps/entries.js";
+import { isSend, unreadSignals } from "../steps/entries.js";
 import { Flow, type Observer } from "../steps/flow.js";
 import { type End, technicalMark } from "../steps/run-end.js";
 import { failuresIn, isStop } from "../steps/step-errors.js";
@@ -334,7 +334,6 @@ export class Attempt implements Job {
       if (value instanceof GiveUp || value instanceof RetryAfter) throw value; // returned instead of thrown
       this.#hasReturned = true;
       if (this.#flow && (await this.#flow.close())) return await this.#endSteps(this.#flow, undefined);
-      this.#warnOfUnread();
       const lazy = describeLazy(value);
       if (lazy) this.#warn("not_executed", lazy, { once: this.queue });
       const hasResult = (value !== undefined || this.#task.result.hasSchema) && this.#message.SystemAttributes.KeepSeconds !== undefined;
@@ -352,9 +351,8 @@ export class Attempt implements Job {
       this.#hasReturned = true;
       if (!this.#flow) return this.#fail(thrown, hasGivenUp);
       this.#flow.endHoldWith(thrown);
-      const ending = await this.#endSteps(this.#flow, thrown, hasGivenUp);
-      this.#warnOfDroppedSends(ending.fields);
-      return ending;
+      await this.#flow.sendCleanUp(thrown);
+      return await this.#endSteps(this.#flow, thrown, hasGivenUp);
     } finally {
       trace?.end();
     }
@@ -397,23 +395,7 @@ export class Attempt implements Job {
     mistake(log, code, `job ${this.id}: ${text}`, { once: "", scope: this.#task.context, origin: this.#task.origin, ...options });
   }
 
-  #warnOfUnread(fail?: MistakeOptions["fail"]): void {
-    if (!this.#message.Steps || this.#flow?.isStopped) return;
-    const end = findUnread(this.#message, "stop") ?? findUnread(this.#message, "timeout");
-    const advice = "Run app.check before a deploy, and clean up with onRollback.";
-    if (end) this.#warn("unread_outcome", `It has finished without reading its ${end.Kind} at "${end.Name}". ${advice}`, { fail });
-  }
-
-  #warnOfDroppedSends({ Stopped, Dead, Error: reason }: ReturnFields): void {
-    const isFinal = Stopped || Dead || (reason && this.lastAttempt);
-    if (!isFinal || (this.#followUps?.length ?? 0) <= (this.#flow?.sendsAtFailure ?? Infinity)) return;
-    const advice = "To clean up, use onRollback, or call job.send inside a step.";
-    const text = `The follow-up jobs of job.send are dropped, because the job has not succeeded. ${advice}`;
-    this.#warn("dropped_follow_ups", text, { fail: () => {} });
-  }
-
   #return(end: End): Return {
-    if ("fields" in end && end.fields.Restart) this.#warnOfUnread((error) => (end = { error }));
     const fields = this.#fieldsOf(end);
     if ("fields" in end) return { action: "ReturnMessage", fields };
     this.#thrown = end.error;

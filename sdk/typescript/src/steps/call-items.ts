@@ -5,6 +5,7 @@ import { invalid } from "../errors.js";
 import type { Message, SendOptions } from "../message.js";
 import { maxOutgoing } from "../outgoing.js";
 import type { Codec } from "../values/codec.js";
+import { untyped } from "../values/json.js";
 import { fewerChildren } from "./entries.js";
 import type { WireEntry } from "./step-entry.js";
 
@@ -13,27 +14,12 @@ type Items = Iterable<Message<unknown>>;
 export interface Match {
   /** For each item, its index in the stored call. Without it, results go by position. */
   order?: number[];
-  /** How the list has changed, with advice. */
+  /** Why an item could get the result of another one, with advice. */
   change?: string;
-  /** A known item would get the result of another one. */
-  isShifted?: boolean;
-  /** What is harmless in some programs, and repeats or loses work in others. */
-  risk?: keyof typeof risks;
 }
 
 const advice = "Each run must give the same items, so save the list in a step.";
-
-export const risks = {
-  call_order:
-    "It has its items in another order than in an earlier run, and its results follow the new order. " +
-    "A step that is named by position can then repeat or skip an item, so sort the items.",
-  call_iterator:
-    "Each run reads its iterator, which has yielded other items than those that were sent. " +
-    "They are dropped, so if reading them has an effect, make the list in a step.",
-  call_items_changed:
-    "None of its items equals one that was sent, and its results go by position. " +
-    "That is harmless if only a time or a signature differs. Otherwise, save the list in a step.",
-};
+const maxColumns = 32;
 
 export function checkChildren(children: Items, options: SendOptions, freeEntries: number): Message<unknown>[] {
   const all = Symbol.iterator in Object(children) ? [...children] : [undefined];
@@ -59,29 +45,49 @@ export function hashOf(body: string): string {
   return createHash("sha256").update(body).digest("hex").slice(0, 16);
 }
 
-export function matchItems({ Children, Hashes = [] }: WireEntry, children: Items, payload: Codec): Match {
-  const items = unlessThrown(() => [...children]);
-  if (!items || !Children) return {};
-  const hasSameCount = items.length === Children.length;
-  const isIterator = "next" in Object(children);
-  if (hasSameCount && items.length === 1 && !isIterator) return {};
-  const plain = payload.withoutSchema(); // a schema never changes the text
-  const hashAll = () => items.map(({ data }) => hashOf(plain.encode(data) as string));
-  const hashes = Hashes.length > 0 ? unlessThrown(hashAll) : undefined;
-  const order = hasSameCount && hashes && orderOf(hashes, Hashes);
-  if (order) return order.some((index, i) => index !== i) ? { order, risk: "call_order" } : { order };
+/** `ends` are the records of the children that are not void. So the items that a retry repeats may differ. */
+export function matchItems({ Hashes = [], Meta = "" }: WireEntry, ends: WireEntry[], children: Items, payload: Codec): Match {
+  const bodies = bodiesOf(children, payload);
+  if (!bodies?.length || Hashes.length === 0) return {};
+  const hashes = bodies.map(hashOf);
+  const hasSameCount = hashes.length === Hashes.length;
+  const order = hasSameCount && orderOf(hashes, Hashes);
+  if (order) return { order };
+  const shifted = firstShifted(hashes, Hashes);
+  if (shifted >= 0) return { change: `Its list has changed, and item ${shifted} had another position when the call was made. ${advice}` };
 
-  const shifted = hashes ? firstShifted(hashes, Hashes) : -1;
-  const isShifted = shifted >= 0;
-  if (hasSameCount && !isShifted) {
-    if (!hashes) return {};
-    if (isIterator) return { risk: "call_iterator" };
-    return hashes.some((hash, i) => hash === Hashes[i]) ? {} : { risk: "call_items_changed" };
-  }
-  const what = hasSameCount
-    ? `Its list has changed, and item ${shifted} had another position when the call was made.`
-    : `It has ${items.length} items, but had ${Children.length} when the call was made.`;
-  return { change: `${what} ${advice}`, isShifted };
+  const recorded = unlessThrown(() => new Set<unknown>([...JSON.parse(Meta).columns]));
+  const hasResults = ends.some(({ Value }) => Value && Value !== "null");
+  const hasChanged = !hasSameCount || ends.some(({ Index = 0 }) => hashes[Index] !== Hashes[Index]);
+  if (!recorded || !hasResults || !hasChanged || columnsOf(bodies).some((one) => recorded.has(one))) return {};
+  return { change: `Its items have changed since the call was made, so they would get the results of others. ${advice}` };
+}
+
+/** Returns the field Meta of callMany. */
+export function metaOf(children: Items, payload: Codec): string | undefined {
+  const bodies = bodiesOf(children, payload);
+  return bodies && JSON.stringify({ columns: columnsOf(bodies).slice(0, maxColumns) });
+}
+
+function bodiesOf(children: Items, payload: Codec): string[] | undefined {
+  const plain = payload.withoutSchema(); // a schema never changes the text
+  return unlessThrown(() => Array.from(children, ({ data }) => plain.encode(data) as string));
+}
+
+/**
+ * Returns a digest of the whole list, and one of each field that tells the items apart, with the shortest paths first.
+ * So if the IDs of [{ id: 1, at: 17 }, { id: 2, at: 17 }] stay, a replay recognizes the items despite their new times.
+ */
+function columnsOf(bodies: string[]): string[] {
+  const columns = new Map<string, unknown[]>();
+  const visit = (value: unknown, path: string): void => {
+    if (value && typeof value === "object") for (const [key, inner] of Object.entries(value)) visit(inner, `${path}/${key}`);
+    else if (columns.has(path)) columns.get(path)?.push(value);
+    else columns.set(path, [value]);
+  };
+  for (const body of bodies) visit(untyped(body), "");
+  const telling = [...columns].filter(([, values]) => new Set(values).size === bodies.length).sort(([a], [b]) => a.length - b.length);
+  return [bodies, ...telling].map((one) => hashOf(JSON.stringify(one)));
 }
 
 /** Returns the stored index of each hash, if all have one. Equal hashes keep their order. */

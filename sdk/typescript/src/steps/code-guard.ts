@@ -4,6 +4,10 @@
 // can skip such a record. A renamed step takes the place of its record, so that record holds only what the
 // handler asks for before it has got a newer one.
 //
+// A step with a counted try and no record has begun, too, so it counts as a parallel record that is newer
+// than all others. The signal that a wait has got last holds only a new wait for a signal, because unchanged
+// code may skip a wait once its cause is gone.
+//
 // Another branch of unchanged code may still be on its way to that record, and nothing shows whether
 // a handler has branches. So the guard holds what is new, and fails the run only at the later of two times:
 //
@@ -14,6 +18,7 @@
 
 import { clearTimeout, performance, setTimeout } from "../clock.js";
 import type { Pushed } from "../run-protocol.js";
+import { triedSteps } from "./entries.js";
 import type { WireEntry } from "./step-entry.js";
 
 const catchUpMs = 2000;
@@ -28,14 +33,14 @@ const countedKinds: WireEntry["Kind"][] = ["step", "call", "timeout", "stop", ..
 const waitKinds: WireEntry["Kind"][] = ["sleep", "signal", "timeout", "stop"];
 
 const remedies =
-  "A renamed step must keep its old name where job.has finds that name. Leave a stub only for a step that you have removed. " +
+  "A renamed step or wait must keep its old name where job.has finds that name. Leave a stub only for a step that you have removed. " +
   "Guard a new step so that older jobs skip it. For a loop, sort the items, or save them and its condition in a step. " +
   "Take a lock inside a step, and not around it.";
 
 const isValidIn = (queue: string, { Voided, SavedIn = queue }: WireEntry): boolean => !Voided && SavedIn === queue;
 
 /** Returns the record that a replay must reach. Those of a dead letter were meant for another handler. */
-export function newestRecord({ Steps = [], SystemAttributes }: Pushed, queue: string): WireEntry | undefined {
+function newestRecord({ Steps = [], SystemAttributes }: Pushed, queue: string): WireEntry | undefined {
   if (SystemAttributes.DeadLetterQueueSource) return undefined;
   let newest: WireEntry | undefined;
   let highest = 0;
@@ -53,11 +58,16 @@ const isOptionOf = (record: WireEntry, name: string): boolean => optionKinds.inc
 
 /** Keeps the new steps, waits, calls and restarts of one run from beginning too early. */
 export class CodeGuard {
+  /** The position of the signal that this run has got last, unless a step or call has followed. */
+  read: number | undefined;
   readonly #message: Pushed;
   /** Undefined once the replay has reached it. */
   #newest: WireEntry | undefined;
   /** The parallel records that the replay has not reached. */
   #parallel: WireEntry[];
+  /** The signal that an earlier run has got last, until the replay has got it. */
+  #signal: WireEntry | undefined;
+  #isSignalDue = false;
   readonly #runBegan: number;
   /** How long the replay may pass no record. */
   readonly #quietMs: number;
@@ -71,18 +81,25 @@ export class CodeGuard {
   constructor(message: Pushed, job: { queue: string; attempt: number }, runBegan: number) {
     this.#message = message;
     this.#newest = newestRecord(message, job.queue);
-    this.#parallel = (this.#newest && message.Steps?.filter((entry) => entry.Parallel && isValidIn(job.queue, entry))) ?? [];
+    const records = message.SystemAttributes.DeadLetterQueueSource ? [] : (message.Steps ?? []).filter((one) => isValidIn(job.queue, one));
+    this.#parallel = records.filter(({ Parallel }) => Parallel);
+    this.#signal = records.find(({ Awaited }) => Awaited);
+    // After a failure, timeout or stop, unchanged code can leave out the branch of a tried step.
+    const hasTurned = this.#newest?.Error || this.#newest?.Kind === "timeout" || this.#newest?.Kind === "stop";
+    if (!hasTurned && !message.SystemAttributes.DeadLetterQueueSource) {
+      for (const Name of triedSteps(message)) this.#parallel.push({ Kind: "step", Name, Time: "" });
+    }
     this.#runBegan = runBegan;
     this.#quietMs = Math.min(catchUpMs * job.attempt, maxQuietMs);
   }
 
   /** Undefined once the guard is lifted. */
   get #record(): WireEntry | undefined {
-    return this.#newest ?? this.#parallel[0];
+    return this.#newest ?? this.#parallel[0] ?? (this.#isSignalDue ? this.#signal : undefined);
   }
 
   get isBehind(): boolean {
-    return this.#record !== undefined;
+    return (this.#record ?? this.#signal) !== undefined;
   }
 
   /** Returns the field ReplayMs for a step, wait or call that the handler asks for now. */
@@ -101,7 +118,7 @@ export class CodeGuard {
 
   /** Something new waits in `inTurn` for the newest record. */
   get isHolding(): boolean {
-    return this.isBehind && this.#waiting > 0;
+    return this.#record !== undefined && this.#waiting > 0;
   }
 
   /** The newest record is a stop that the run has not reached, so a success would ignore that stop. */
@@ -111,14 +128,15 @@ export class CodeGuard {
 
   /** Learns that the handler asks for a step, wait or call. After a redo, it may rightly take another path than that to the record. */
   enter(noun: string, name: string): void {
-    if (!this.#record) return;
-    const saved = Date.parse(this.#record.Time);
+    const record = this.#record ?? this.#signal;
+    if (!record) return;
+    const saved = Date.parse(record.Time);
     const isRedone = ({ Name, Voided }: WireEntry) => Name === name && Voided && Date.parse(Voided) >= saved;
     const isWork = noun === "step" || noun === "call";
-    const isRecord = isWork && isOptionOf(this.#record, name);
+    const isRecord = isWork && isOptionOf(record, name);
     if (isWork) this.#parallel = this.#parallel.filter(({ Name }) => Name !== name);
     const isOnNewPath = this.#message.Steps?.some(isRedone);
-    if (isOnNewPath) this.#parallel = [];
+    if (isOnNewPath) [this.#parallel, this.#signal] = [[], undefined];
     if (!this.#newest || isRecord || isOnNewPath) this.#passNewest();
   }
 
@@ -139,12 +157,22 @@ export class CodeGuard {
   /** The new record is newer than all others. */
   noteSave(): void {
     if (this.#quietSince === undefined) this.#parallel = [];
+    this.#signal = this.read = undefined;
     this.#passNewest();
+  }
+
+  /** Learns that a new wait for a signal is about to begin. That can start another hold. */
+  expectSignal(): void {
+    if (this.#signal && !this.#record) this.#caughtUp = undefined;
+    this.#isSignalDue = true;
   }
 
   reach(entry: WireEntry): void {
     if (this.#quietSince !== undefined) this.#quietSince = performance.now();
-    if (entry === this.#newest) this.#passNewest();
+    if (entry.Kind === "signal") this.read = (this.#message.Steps ?? []).indexOf(entry) + 1;
+    if (entry.Kind === "step" || entry.Kind === "call") this.read = undefined;
+    if (entry === this.#signal) this.#signal = undefined;
+    if (entry === this.#newest || !this.#newest) this.#passNewest();
   }
 
   /** Lifts the guard, unless a parallel record is left. */
@@ -192,7 +220,7 @@ export class CodeGuard {
   explain(event: string): string | undefined {
     if (!this.#record) return undefined;
     const { Kind, Name } = this.#record;
-    const which = this.#newest ? "the job's newest record" : "a record of a parallel branch";
+    const which = this.#record.Parallel && !this.#newest ? "a record of a parallel branch" : "the job's newest record";
     return `${event}, but the code has not reached ${which}, the ${Kind} "${Name}". ${remedies}`;
   }
 }

@@ -26,16 +26,21 @@ export function isSend({ Kind, Sent }: WireEntry): boolean {
   return Kind === "signal" && Boolean(Sent);
 }
 
-/** Returns a stop or timeout that the run has not taken. Those of a dead letter were meant for another handler. */
-export function findUnread({ Steps, SystemAttributes }: Pushed, kind: "stop" | "timeout"): WireEntry | undefined {
+/** Returns the stop if the run has not taken it. That of a dead letter was meant for another handler. */
+export function unreadStop({ Steps, SystemAttributes }: Pushed): WireEntry | undefined {
   if (SystemAttributes.DeadLetterQueueSource) return undefined;
-  return Steps?.find((entry) => entry.Kind === kind && !entry.Voided && !taken.has(entry));
+  return Steps?.find((entry) => entry.Kind === "stop" && !entry.Voided && !taken.has(entry));
+}
+
+/** Returns the names of the steps that have begun a counted try, and have no record. */
+export function triedSteps({ Tries = [] }: Pushed): string[] {
+  return Tries.filter(({ Count, Cancelled }) => Count && !Cancelled).map(({ Name }) => Name);
 }
 
 /** The entries of a delivery by name, and the room that the job has left. */
 export class Entries {
-  /** The names of all entries that are not void. */
-  readonly names = new Set<string>();
+  /** The names of all entries that are not void, and of the tried steps. */
+  readonly names: Set<string>;
   /** Spares the waits of other jobs the search for an unread stop. */
   readonly hasStop: boolean;
   /** The newest step or call, which can be void. */
@@ -48,7 +53,9 @@ export class Entries {
   #count = 0;
   #bytes = 0;
 
-  constructor({ Steps: entries = [], SystemAttributes }: Pushed) {
+  constructor(message: Pushed) {
+    const { Steps: entries = [], SystemAttributes } = message;
+    this.names = new Set(triedSteps(message));
     this.#limits = SystemAttributes.DeadLetterQueueSource ? deadLetterLimits : usualLimits;
     this.#all = entries;
     this.hasStop = entries.some(({ Kind }) => Kind === "stop");

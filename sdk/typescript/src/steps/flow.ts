@@ -10,10 +10,10 @@ import { clusterLevel, type Restart, type ReturnFields, type StepOutcome, type W
 import { Codec } from "../values/codec.js";
 import type { Schema } from "../values/schema.js";
 import { Watched } from "../watched.js";
-import { checkChildren, matchItems, risks } from "./call-items.js";
+import { checkChildren, matchItems, metaOf } from "./call-items.js";
 import { decode, failureOf, resultsAtStop } from "./call-results.js";
 import { CodeGuard } from "./code-guard.js";
-import { Entries, fewerChildren, findUnread, unreadSignals } from "./entries.js";
+import { Entries, fewerChildren, unreadSignals, unreadStop } from "./entries.js";
 import { ReplayOrder } from "./replay-order.js";
 import { type Marks, marksOf, Rollback } from "./rollback.js";
 import { awaitUpgrade, type End, invalidStep, isWait, noStepsInBatch, notAwaited, Severity, severityOf } from "./run-end.js";
@@ -25,7 +25,7 @@ import { type RunningStep, type StepHost, StepRunner } from "./step-runner.js";
 import { unsavedValue } from "./unsaved-value.js";
 import { callSeconds, checkNames, type Names, sleepSeconds, timeoutSeconds } from "./wait-arguments.js";
 
-const awaitAll = "Await all branches first, for example with Promise.allSettled.";
+const maxNameBytes = 128;
 
 /** Follows a replay in which nothing may begin. */
 export interface Observer {
@@ -67,8 +67,6 @@ export class Flow {
   begun = 0;
   /** The handler has returned, and `close` waits for the steps that it has left behind. */
   isClosing = false;
-  /** How many follow-up jobs there were at the first failure or stop. Later ones can be clean-up. */
-  sendsAtFailure: number | undefined;
   readonly rollback: Rollback;
   readonly siblings = new Siblings();
   readonly #host: Host;
@@ -84,6 +82,11 @@ export class Flow {
   readonly #unawaited = new Map<Promise<unknown>, string>();
   /** The names of the failed steps and calls that neither a decision nor a deadline has ended. */
   readonly #technical = new Set<string>();
+  /** For each failure or stop of this run, the number of follow-up jobs before it. */
+  readonly #raised = new WeakMap<object, number>();
+  /** By name, the steps with onRollback whose outcomes the handler has not got yet. */
+  readonly #undoable = new Map<string, Promise<unknown>>();
+  #isCallingCommit = false;
   #end: End | undefined;
   /** The latest step, wait or call has met another one. So it is also true at the end of each step that had company. */
   #isParallel = false;
@@ -139,32 +142,20 @@ export class Flow {
 
   readonly has = (name: string): boolean => this.#entries.names.has(name) || Boolean(this.#host.observer?.expects(name));
 
-  readonly step = (name: string, run: () => unknown, options: StepOptions & { result?: Schema } = {}): Promise<unknown> =>
-    this.#enter("step", name, async () => {
-      checkOptions(options, ["attempts", "result", "timeout", "onRollback", "commit"]);
-      if (typeof run !== "function") throw invalid("A step needs a function, such as () => charge(order).");
-      const attempts = checkNumber("attempts", options.attempts ?? Infinity, 1, Infinity);
-      const seconds = options.timeout ?? Infinity;
-      if (seconds !== Infinity) checkNumber("timeout", seconds, 0.001, longestTimer);
-      const codec = new Codec("value", false, options.result, (text, once) => this.#host.channel({ type: "log", text, once }));
-      const marks = marksOf(options, this.#host.payload);
-      this.#host.observer?.reach(name, marks);
-      const entry = this.#entries.take("step", name);
-      let saved: StepOutcome;
-      if (entry) {
-        this.#compare("step", entry, marks);
-        const turn = this.#replay("step", entry);
-        if (turn) await turn;
-        saved = entry;
-      } else {
-        const step = this.#runner.newStep(name, seconds, marks, this.#guard.replayMs());
-        saved = await this.#beginNew("step", [name], () => this.#runStep(step, run, attempts, codec));
+  readonly step = (name: string, run: () => unknown, options: StepOptions & { result?: Schema } = {}): Promise<unknown> => {
+    if (this.#isCallingCommit && options?.onRollback && !this.has(name)) {
+      this.#leave("step", name, invalid("It has onRollback, but comes after a call with commit. Await the step before that call."));
+    }
+    return this.#enter("step", name, () => {
+      const outcome = this.#step(name, run, options);
+      if (options?.onRollback) {
+        const forget = () => this.#undoable.delete(name);
+        this.#undoable.set(name, outcome);
+        outcome.then(forget, forget);
       }
-      if (!saved.Error) return unsavedValue(name, saved.Value) ?? decode(codec, saved);
-      if (saved.Technical) this.#technical.add(name);
-      await this.siblings.allEnded();
-      throw this.#end ? new RunEnded() : new StepFailedError(name, saved.Error);
+      return outcome;
     });
+  };
 
   readonly wait = (name: string, until: number | Date, options: StopOptions = {}): Promise<void> =>
     this.#enter("wait", name, async () => {
@@ -191,7 +182,7 @@ export class Flow {
     });
 
   readonly call = (name: string, queue: string | Destination, data: unknown, options?: CallOptions): Promise<unknown> =>
-    this.#enter("call", name, async () => (await this.#call(name, queue, [{ data }], options ?? {}, false))[0]);
+    this.#enter("call", name, async () => (await this.#call(name, queue, [{ data }], options ?? {}))[0]);
 
   readonly callMany = (
     name: string,
@@ -201,7 +192,7 @@ export class Flow {
   ): Promise<unknown[]> =>
     this.#enter("call", name, async () => {
       const { returnErrors = false, ...others } = options ?? {};
-      return this.#call(name, queue, children, others, returnErrors);
+      return this.#call(name, queue, children, others, { returnErrors });
     });
 
   /** The handler has ended or is told to, so what is held fails now instead of waiting for other branches. */
@@ -232,9 +223,6 @@ export class Flow {
   async close(): Promise<End | undefined> {
     this.isClosing = true;
     this.endHold();
-    for (const name of this.#end ? [] : this.siblings.names()) {
-      this.#warn("not_awaited", "step", name, `It still runs, but the handler has returned. ${awaitAll}`, this.#failLater);
-    }
     do {
       await this.outcome();
       await nextTurn(); // code that was left behind shows itself with its next step
@@ -250,6 +238,64 @@ export class Flow {
   /** Reports whether a decision or a deadline has caused a failure that the handler has got. */
   isDecided({ code, step }: { code: string; step: string }): boolean {
     return code === "signal_timeout" || !this.#technical.has(step);
+  }
+
+  /**
+   * If the handler has thrown a failure or stop again, a step sends the follow-up jobs from in between.
+   * Its record keeps a retry from sending them twice, or from going on.
+   */
+  async sendCleanUp(thrown: unknown): Promise<void> {
+    const failure = failuresIn(thrown).find((one) => this.#raised.has(one));
+    const followUps = failure && this.#host.followUps()?.slice(this.#raised.get(failure));
+    if (!failure || !followUps?.length || (await this.outcome())) return;
+    const bytes = Buffer.alloc(maxNameBytes);
+    const name = bytes.toString("utf8", 0, bytes.write(`fastqueue:after:${failure.step}`));
+    const send = () => void this.currentStep?.followUps.push(...followUps);
+    this.#guard.enter("step", name);
+    await this.#step(name, send, {}).catch((error) => this.#leave("step", name, error));
+  }
+
+  async #step(name: string, run: () => unknown, options: StepOptions & { result?: Schema }): Promise<unknown> {
+    checkOptions(options, ["attempts", "result", "timeout", "onRollback", "commit"]);
+    if (typeof run !== "function") throw invalid("A step needs a function, such as () => charge(order).");
+    const attempts = checkNumber("attempts", options.attempts ?? Infinity, 1, Infinity);
+    const seconds = options.timeout ?? Infinity;
+    if (seconds !== Infinity) checkNumber("timeout", seconds, 0.001, longestTimer);
+    const codec = new Codec("value", false, options.result, (text, once) => this.#host.channel({ type: "log", text, once }));
+    const marks = marksOf(options, this.#host.payload);
+    this.#host.observer?.reach(name, marks);
+    const entry = this.#entries.take("step", name);
+    let saved: StepOutcome;
+    if (entry) {
+      this.#compare("step", entry, marks);
+      const turn = this.#replay("step", entry);
+      if (turn) await turn;
+      saved = entry;
+    } else {
+      const step = this.#runner.newStep(name, seconds, marks, this.#guard.replayMs());
+      const begin = () => this.#runStep(step, run, attempts, codec);
+      const isNewCommit = marks?.commit && !this.has(name);
+      saved = await this.#beginNew("step", [name], isNewCommit ? () => this.#beforeCommit("step", name, begin) : begin);
+    }
+    if (!saved.Error) return unsavedValue(name, saved.Value) ?? decode(codec, saved);
+    if (saved.Technical) this.#technical.add(name);
+    await this.siblings.allEnded();
+    throw this.#end ? new RunEnded() : new StepFailedError(name, saved.Error);
+  }
+
+  /** A commit waits for the steps with onRollback, and throws their failure. It counts as busy, so that a wait does not put it off. */
+  #beforeCommit<T>(noun: Noun, name: string, begin: () => Promise<T>): Promise<T> {
+    const others = () => [...this.#undoable].flatMap(([other, outcome]) => (other === name ? [] : outcome));
+    const inTurn = async () => {
+      await Promise.resolve(); // The later steps of a Promise.all begin first.
+      while (others().length > 0) {
+        await Promise.all(others());
+        await nextTurn(); // Their branches can have further steps.
+      }
+      if (this.#end && !(noun === "step" && isWait(this.#end))) throw new RunEnded();
+      return begin();
+    };
+    return this.#track(noun, name, inTurn());
   }
 
   #runStep(step: RunningStep, run: () => unknown, attempts: number, codec: Codec): Promise<StepOutcome> {
@@ -289,14 +335,16 @@ export class Flow {
   }
 
   #compare(noun: Noun, entry: WireEntry, marks: Marks | undefined): void {
-    const change = !this.#host.job.diedIn && this.rollback.describeChange(entry, marks);
-    if (change && this.#host.observer) this.#host.observer.changed(`${labelOf(noun, entry.Name)}: ${change}`);
-    else if (change) this.#warn("step_options_changed", noun, entry.Name, change);
+    const change = this.#host.observer && !this.#host.job.diedIn && this.rollback.describeChange(entry, marks);
+    if (change) this.#host.observer?.changed(`${labelOf(noun, entry.Name)}: ${change}`);
   }
 
   /** Checks the rules that hold with and without an entry. The body begins at once, so the order of the calls counts. */
   #enter<T>(noun: Noun, name: string, body: () => Promise<T>): Promise<T> {
-    this.#warnIfLate(noun, name);
+    if (this.#host.job.hasReturned && !this.#host.hasThrown() && !this.isClosing && !this.#end) {
+      const text = "It comes too late, because the handler has returned. Await all branches, as Promise.allSettled does.";
+      return this.#watch(labelOf(noun, name), Promise.reject(invalid(`${labelOf(noun, name)}: ${text}`)));
+    }
     this.#isParallel = this.#busy.size > 0 || this.#end !== undefined;
     if (this.isClosing && (!this.#end || severityOf(this.#end) === Severity.dead) && !this.#spoil()) {
       this.#finish(notAwaited(labelOf(noun, name)));
@@ -324,22 +372,12 @@ export class Flow {
     this.#host.report(code, `${label}: ${text}`, { once: label, ...options });
   }
 
-  #warnIfLate(noun: Noun, name: string): void {
-    const hasSucceeded = this.isClosing || (this.#host.job.hasReturned && !this.#host.hasThrown());
-    if (hasSucceeded && !this.#end) {
-      this.#warn("not_awaited", noun, name, `It does not begin, because the handler has returned. ${awaitAll}`, this.#failLater);
-    } else if (noun !== "step" && isWait(this.#end)) {
-      const rule = "A job has one wait or call at a time, so they run in turn, and Promise.race waits for all.";
-      const advice = "For the first of several signals, use job.waitAny.";
-      this.#warn("second_wait", noun, name, `Another wait or call has already ended this run. ${rule} ${advice}`, this.#failLater);
-    }
-  }
-
   /** Resolves when the handler may get an entry. A wait or call lines up only behind steps. */
   #replay(noun: Noun, entry: WireEntry): Promise<void> | undefined {
     if (entry.SavedIn && entry.SavedIn !== this.#host.job.queue) {
-      const advice = "If it should run in this queue, too, give it another name.";
-      this.#warn("foreign_step", noun, entry.Name, `It takes the record that was saved in queue ${entry.SavedIn}. ${advice}`);
+      const label = labelOf(noun, entry.Name);
+      const text = `${label} takes the record that was saved in queue ${entry.SavedIn}. To run it here, too, give it another name.`;
+      this.#host.channel({ type: "log", text, once: label });
     }
     this.#guard.reach(entry);
     const parked = this.#host.observer?.replay?.(entry);
@@ -373,7 +411,7 @@ export class Flow {
   #leave(noun: Noun, name: string, error: unknown, blame: ReturnFields = {}): unknown {
     if (error instanceof RunEnded) return error;
     if ([StepFailedError, SignalTimeoutError, ChildFailedError, StoppedError].some((type) => error instanceof type)) {
-      this.sendsAtFailure ??= this.#host.followUps()?.length ?? 0;
+      this.#noteRaised(error as Error);
       return error;
     }
     if (error instanceof MistakeError) return this.#finish({ error });
@@ -381,6 +419,10 @@ export class Flow {
     if (!(error instanceof InvalidError)) return this.#finish({ error, step: label });
     const advice = blame.FailedSignal ? "\nA retry drops this signal, unless it has keepSignals (--keep-signals)." : "";
     return this.#finish({ error: invalidStep(`${label}: ${error.message.replace(/^invalid\w*: /, "")}${advice}`), blame });
+  }
+
+  #noteRaised(failure: Error): void {
+    if (!this.#raised.has(failure)) this.#raised.set(failure, this.#host.followUps()?.length ?? 0);
   }
 
   /** The first end holds, unless a later one is more severe. */
@@ -424,7 +466,7 @@ export class Flow {
   }
 
   get #unreadStop(): WireEntry | undefined {
-    return this.#entries.hasStop ? findUnread(this.#host.message, "stop") : undefined;
+    return this.#entries.hasStop ? unreadStop(this.#host.message) : undefined;
   }
 
   /** Returns an unread stop whose wait has gained a name in newer code, unless the wait has an older end. */
@@ -475,6 +517,13 @@ export class Flow {
     const isStoppable = checkSwitch("stoppable", options.stoppable ?? true);
     const entry = this.#entries.takeWait(Kind, names);
     if (entry) return entry;
+    if (Kind === "signal") {
+      if (this.#host.followUps()?.length && DelaySeconds !== 0) {
+        const advice = "To send it now, call job.send inside a step. Otherwise move job.send below the wait.";
+        throw invalid(`It comes after job.send, whose job would be sent only when this job is done. ${advice}`);
+      }
+      this.#guard.expectSignal();
+    }
     const replayMs = this.#guard.replayMs();
     return this.#beginNew("wait", names, () => {
       const Wait = this.#newWait(Kind, name, isStoppable, replayMs);
@@ -486,29 +535,20 @@ export class Flow {
   }
 
   #newWait(Kind: Wait["Kind"], Name: string, isStoppable: boolean, replayMs: number | undefined): Wait {
-    const noun = Kind === "call" ? "call" : "wait";
-    const stop = this.#unreadStop;
-    if (stop) {
-      const risk = `The job was stopped at "${stop.Name}", which this run has not reached, so it may miss its stop.`;
-      this.#warn("unread_outcome", noun, Name, `${risk} Run app.check before a deploy, and clean up with onRollback.`, { once: "" });
-    }
-    if (this.#host.followUps()?.length) {
-      const rule = "The follow-up jobs of job.send are sent only when the job ends.";
-      const advice = "To send them before this wait, call job.send inside a step.";
-      this.#warn("unsent_follow_ups", noun, Name, `${rule} ${advice}`);
-    }
     const wait: Wait = { Kind, Name };
     if (isStoppable) wait.Stoppable = true;
     if (replayMs) wait.ReplayMs = replayMs;
+    if (this.#guard.read) wait.Read = this.#guard.read;
     return wait;
   }
 
+  /** Only callMany gives `many`. The item of a single call can get no other result, so it may differ between runs. */
   async #call(
     name: string,
     queue: string | Destination,
     children: Iterable<Message<unknown>>,
     { timeout, stoppable, onRollback, commit, ...options }: CallOptions,
-    returnErrors: boolean,
+    many?: { returnErrors: boolean },
   ): Promise<unknown[]> {
     const target = destinationOf(queue, this.#host.payload);
     const seconds = callSeconds(timeout);
@@ -526,12 +566,14 @@ export class Flow {
     }
     const stop = this.#entries.takeStop("call", name);
     if (stop) {
-      const order = made && matchItems(made, children, target.payload).order;
+      const order = made && matchItems(made, ends, children, target.payload).order;
       return this.#throwStop("call", stop, made && resultsAtStop(made, order, target.result, this.#entries));
     }
     if (!entry) {
       const messages = checkChildren(children, options, this.#entries.free);
       const replayMs = this.#guard.replayMs();
+      if (marks?.commit && !this.has(name) && this.#undoable.size > 0) await this.#beforeCommit("call", name, async () => {});
+      if (this.#end) throw new RunEnded();
       const voided = made;
       if (voided) this.#match(voided, messages, target);
       if (voided && messages.length === 0) {
@@ -550,6 +592,7 @@ export class Flow {
       return this.#beginNew("call", [name], () => {
         this.#entries.reserve(name, voided ? 0 : 1 + messages.length - ends.length, fewerChildren);
         const wait = { ...this.#newWait("call", name, isStoppable, replayMs), Queue: target.name };
+        if (many) wait.Meta = metaOf(messages, target.payload);
         return this.#host.observer?.park(wait) ?? this.#track("call", name, this.#beginCall(wait, seconds, target, messages, marks));
       });
     }
@@ -559,21 +602,18 @@ export class Flow {
     const results = [];
     for (const [index, end] of ordered.entries()) {
       const failure = failureOf(end, index, this.#entries);
-      if (failure && !returnErrors) throw failure;
+      if (failure) this.#noteRaised(failure);
+      if (failure && !many?.returnErrors) throw failure;
       results.push(failure || (await decode(target.result, end)));
     }
     return results;
   }
 
-  /** Returns the stored index of each item if the items are the same, and reports a changed list. */
+  /** Returns the stored index of each item if the items are the same, and refuses a changed list. */
   #match(call: WireEntry, children: Iterable<Message<unknown>>, target: Destination): number[] | undefined {
-    const { order, change, isShifted, risk } = matchItems(call, children, target.payload);
-    // A correct program can get this warning, so it comes once for a queue, whatever its calls are named.
-    if (risk) this.#warn(risk, "call", call.Name, risks[risk], { once: risk });
-    if (!change) return order;
-    if (isShifted) throw invalid(change);
-    this.#warn("call_items", "call", call.Name, `${change} The results go by position.`);
-    return undefined;
+    const { order, change } = matchItems(call, this.#entries.children(call.Name), children, target.payload);
+    if (change) throw invalid(change);
+    return order;
   }
 
   /** Schemas can be slow, so the run ends before its children are encoded. */
@@ -585,6 +625,7 @@ export class Flow {
     marks?: Marks,
   ): Promise<never> {
     this.#end = { fields: { Wait, DelaySeconds } };
+    this.#isCallingCommit = Boolean(marks?.commit);
     this.endHold();
     const encoded = await Promise.all(messages.map(({ data, ...options }) => toOutgoing(target, data, options, true)));
     if (marks) Object.assign(Wait, await this.rollback.encode(Wait.Name, marks, this.#host.trace));

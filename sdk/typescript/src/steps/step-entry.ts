@@ -55,6 +55,8 @@ export interface WireEntry {
   Technical?: true;
   ReplayMs?: number;
   Parallel?: true;
+  Awaited?: true;
+  Meta?: string;
 }
 
 /** @internal Leaves out the newer kinds, because programs rely on the list of kinds being complete. */

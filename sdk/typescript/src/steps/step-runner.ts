@@ -85,10 +85,6 @@ export class StepRunner {
     const { name } = step;
     const obstacle = this.#obstacle(await this.#host.channel({ type: "isStopping", step: name }));
     if (obstacle) throw this.#owner.finish(obstacle);
-    const most = this.#host.message.MaxAttempts;
-    if (most && attempts > most && attempts < Infinity && !this.#host.message.InTest) {
-      this.#owner.warn("step_attempts", name, `It has ${attempts} attempts, but max_attempts of the queue is ${most}. Raise that setting.`);
-    }
     const tries = new Tries(name, attempts, this.#host, this.#write);
     const earlier = tries.earlierFailure();
     if (!earlier && (tries.areCounted || step.marks)) await this.#beginTry(step, tries);

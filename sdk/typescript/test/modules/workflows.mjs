@@ -7,7 +7,6 @@ const reasonOf = (error) => (isFailure(error) ? error.reason : Promise.reject(er
 const workflows = {
   crash: async (job) => [await job.step("pay", crash, { attempts: 2 }).catch(reasonOf), job.failures.length],
   crashBesideWait: (job) => Promise.all([job.step("pay", crash), job.waitFor("approval", 600)]),
-  late: (job) => void sleep(50).then(() => job.step("forgotten", () => 1).catch(() => {})),
 };
 
 export default (job) => workflows[job.data](job);

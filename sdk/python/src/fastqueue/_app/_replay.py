@@ -61,7 +61,7 @@ class _ChangeObserver(ChangeGuard):
     def release(self) -> None:
         """The code after the newest record may have effects, unless it leads to the wait in which the job is."""
         super().release()
-        if "Waiting" not in self._flow.job._message:
+        if "Waiting" not in self._flow.job._message and not self.signal:
             self._flow.ended = UNUSED
             self._flow.leave()
 
@@ -181,7 +181,7 @@ def _replay(handling: Handling, queue: dict[str, Any], peeked: dict[str, Any], w
     job = Job[Any](queue["name"], _delivery(peeked, queue))
     job._host = job._flow = flow = _Replay(job, queue.get("max_attempts") or 0)
     flow.changes = _ChangeObserver(flow)
-    if "Waiting" not in peeked and not flow.changes.record:
+    if "Waiting" not in peeked and not (flow.changes.record or flow.changes.signal):
         return Findings(None, [], None)
     if has_present_wait:
         flow.names.add(peeked["Waiting"]["Name"])

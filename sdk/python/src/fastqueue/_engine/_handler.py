@@ -19,6 +19,7 @@ from .._log_context import current_job
 from .._operations import In, Out
 from .._outcome import Failed, Outcome, after_error, after_return
 from .._reason import decision_of
+from .._steps._step_run import send_clean_up
 from .._values._codec import Codec
 from .._warnings import _is_silenced
 from ._shape import can_be_middleware, takes_a_job
@@ -108,7 +109,7 @@ class Handling:
                 job._flow.check_awaited()
         except BaseException as error:
             job._request_pauses(error)
-            if not (job._flow and job._flow.close()):
+            if not (job._flow and (job._flow.close() or send_clean_up(job._flow, error))):
                 raise
             value = None
         finally:
@@ -157,7 +158,7 @@ class Handling:
                     stack.enter_context(manager)
             try:
                 with EndsForks():
-                    value = await finished(await self._handler(job))
+                    value = await finished(await self._handler(job), job)
             except BaseException as error:
                 job._request_pauses(error)
                 if job._flow:

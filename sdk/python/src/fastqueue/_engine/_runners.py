@@ -18,6 +18,7 @@ from .._forks import EndsForks
 from .._job import Job
 from .._log_context import current_job
 from .._outcome import Outcome, after_error, after_return
+from .._steps._step_run import send_clean_up
 from .._threads import to_thread
 from ._event_loop import run_job
 from ._gate import gate
@@ -33,7 +34,7 @@ async def _await(job: Job[Any], value: Awaitable[Any], *, in_own_loop: bool = Fa
         cancel_when_told(job, task)
     try:
         with EndsForks():
-            result = await finished(await restoring_autocommit_async(job, value))
+            result = await finished(await restoring_autocommit_async(job, value), job)
         if job._flow:
             job._flow.check_awaited()
         return result
@@ -152,13 +153,14 @@ class TaskRunner:
                 try:
                     with EndsForks():
                         value = await restoring_autocommit_async(job, self._handling.start(self._handling.decode(job)))
-                        if isinstance(value, UNFINISHED):
-                            value = await finished(value)
+                        if job._flow or isinstance(value, UNFINISHED):
+                            value = await finished(value, job)
                     if job._flow:
                         job._flow.check_awaited()
                 except BaseException as error:
                     job._request_pauses(error)
-                    if not (job._flow and await job._flow.close_async()):
+                    flow = job._flow
+                    if not (flow and (await flow.close_async() or (job._sends and await to_thread(send_clean_up, flow, error)))):
                         raise
                     value = None
                 ended = job._flow and await job._flow.close_async() and job._flow.outcome()

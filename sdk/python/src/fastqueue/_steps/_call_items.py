@@ -1,8 +1,10 @@
 """Matches the items of a call with those that an earlier run has sent."""
 
 import hashlib
+import json
 from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from typing import Any
 
 from .._errors import invalid
@@ -11,6 +13,11 @@ from .._values._codec import Codec
 from ._flow import Entry, Flow
 
 _ADVICE = "Results then go to the wrong items, so save the list in a step"
+_MAX_COLUMNS = 32
+
+
+class OneItem(list[Any]):
+    """The item of job.call. No other item can get its result, so it may differ between runs."""
 
 
 def as_messages(items: Iterable[Any]) -> list[Message[Any]]:
@@ -26,19 +33,48 @@ def item_hash(body: str) -> str:
     return hashlib.sha256(body.encode()).hexdigest()[:16]
 
 
+def _scalars(value: Any, path: tuple[object, ...] = ()) -> Iterator[tuple[tuple[object, ...], object]]:
+    if isinstance(value, dict | list):
+        for key, inner in value.items() if isinstance(value, dict) else enumerate(value):
+            yield from _scalars(inner, (*path, key))
+    else:
+        yield path, value
+
+
+def _columns(bodies: list[str]) -> list[str]:
+    """Returns a digest of the whole list, and one of each field that tells the items apart, with the shortest paths first.
+
+    So if the IDs of [{"id": 1, "at": 17}, {"id": 2, "at": 17}] stay, a replay recognizes the items despite their new times.
+    """
+    columns: dict[tuple[object, ...], list[object]] = defaultdict(list)
+    with suppress(ValueError):  # The queue takes text.
+        for body in bodies:
+            for path, value in _scalars(json.loads(body)):
+                columns[path].append(value)
+    telling = [[path, columns[path]] for path in sorted(columns, key=len) if len(set(columns[path])) == len(bodies)]
+    return [item_hash(json.dumps(one)) for one in (bodies, *telling)]
+
+
+def meta_of(bodies: list[str]) -> str:
+    return json.dumps({"columns": _columns(bodies)[:_MAX_COLUMNS]})
+
+
+def _recorded_columns(call: Entry) -> set[str] | None:
+    try:
+        return set(json.loads(call["Meta"])["columns"])
+    except (KeyError, TypeError, ValueError):
+        return None
+
+
 def match_items(flow: Flow, call: Entry, items: Iterable[Any], payloads: Codec, *, is_stopped: bool = False) -> list[int] | None:
-    """Like match_hashes. A replay needs no items, so they may be unusable by now."""
+    """Like match_bodies. A replay needs no items, so they may be unusable by now."""
     try:
-        messages = as_messages(items)
+        bodies = [payloads.encode(one.data) for one in as_messages(items)]
     except Exception:
         return None
-    try:
-        hashes = [item_hash(payloads.encode(one.data)) for one in messages if "Hashes" in call]
-    except Exception:
-        hashes = []
-    if is_stopped and sorted(hashes) != sorted(call.get("Hashes", ())):  # changed items must not prevent the clean-up
+    if is_stopped and sorted(map(item_hash, bodies)) != sorted(call.get("Hashes", ())):  # changed items must not prevent the clean-up
         return None
-    return match_hashes(flow, call, len(messages), hashes, is_iterator=isinstance(items, Iterator))
+    return match_bodies(flow, call, bodies)
 
 
 def _has_shifted(recorded: Sequence[str], hashes: Sequence[str]) -> bool:
@@ -48,31 +84,24 @@ def _has_shifted(recorded: Sequence[str], hashes: Sequence[str]) -> bool:
     return any(old != new and (new in known or old in appended) for old, new in pairs)
 
 
-def match_hashes(flow: Flow, call: Entry, count: int, hashes: Sequence[str], *, is_iterator: bool = False) -> list[int] | None:
+def match_bodies(flow: Flow, call: Entry, bodies: list[str]) -> list[int] | None:
     """Returns the present position of each recorded item, or None to match them by position.
 
-    It reports a list that has changed. Payloads that merely differ, as by a timestamp, pass, with a warning if several do and none stays.
-    A correct program can get that warning and those of an order or an iterator.
-    So each comes once for a queue, whatever its calls are named.
+    It makes the job dead if an item could get the result of another one. The items that a retry repeats may differ.
     """
-    name, recorded = call["Name"], call.get("Hashes") or []
-    if hashes != recorded and sorted(hashes) == sorted(recorded):
-        problem = f'call "{name}" has its items in another order than in an earlier run, and its results follow the new order'
-        flow.warn("call_order", "", f"{problem}. A step that is named by position can then repeat or skip an item, so sort the items")
+    name, recorded, hashes = call["Name"], call.get("Hashes"), list(map(item_hash, bodies))
+    if not (recorded and hashes) or hashes == recorded:
+        return None
+    if sorted(hashes) == sorted(recorded):
         positions: dict[str, deque[int]] = defaultdict(deque)
         for position, one in enumerate(hashes):
             positions[one].append(position)
         return [positions[one].popleft() for one in recorded]
-    count_before = len(call.get("Children", ()))
     if _has_shifted(recorded, hashes):
         flow.reject(f'the items of call "{name}" have changed and shifted since an earlier run. {_ADVICE}')
-    if count_before and count != count_before:
-        problem = f'call "{name}" has {count} items, but had {count_before} in an earlier run'
-        flow.warn("call_items", name, f"{problem}. {_ADVICE}")
-    elif is_iterator and hashes and hashes != recorded:
-        problem = f'each run reads the iterator of call "{name}", and it has yielded other items than those that were sent'
-        flow.warn("call_iterator", "", f"{problem}. They are dropped, so if reading them has an effect, make the list in a step")
-    elif len(hashes) > 1 and recorded and set(hashes).isdisjoint(recorded):
-        problem = f'none of the items of call "{name}" is the same as in an earlier run'
-        flow.warn("call_items_changed", "", f"{problem}. Results go by position, so unless only a detail differs, save the list in a step")
+    ends, columns = flow.children[name], _recorded_columns(call)
+    has_results = any(end.get("Value") not in (None, "", "null") for end in ends)
+    has_changed = len(hashes) != len(recorded) or any(hashes[end["Index"]] != recorded[end["Index"]] for end in ends)
+    if has_results and has_changed and columns is not None and columns.isdisjoint(_columns(bodies)):
+        flow.reject(f'the items of call "{name}" have changed since an earlier run. {_ADVICE}')
     return None

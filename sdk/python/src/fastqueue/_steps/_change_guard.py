@@ -8,6 +8,9 @@ The newest record says nothing about other branches, so a missing record with th
 code can skip such a record. A renamed step takes the place of its record, so that record holds only what the handler asks for
 before it has got a newer one.
 
+A step with a counted try and no record has begun, too, so it counts as a parallel record that is newer than all others. The signal
+that a wait has got last holds only a new wait for a signal, because unchanged code may skip a wait once its cause is gone.
+
 Unchanged code can be slow, so each record has ReplayMs: how long its run had lasted when the handler asked for it. If a branch
 slept 3 seconds and then saved the newest record, a replay has 2 + 2 * 3 = 8 seconds to get there.
 """
@@ -34,7 +37,7 @@ _MIN_REPLAY_MS = 1000  # _CATCH_UP_SECONDS covers a shorter time
 _SIBLING_SECONDS = 0.1  # in all, for threads that began together and are a moment late
 _MIN_POLL_SECONDS, _MAX_POLL_SECONDS = 0.005, 0.25
 _REMEDIES = (
-    "A renamed step must keep its old name where job.has finds that name. Leave a stub only for a step that you have removed. "
+    "A renamed step or wait must keep its old name where job.has finds that name. Leave a stub only for a step that you have removed. "
     "Guard a new step so that older jobs skip it. In a loop, sort the items, or save them and the condition in a step. "
     "Take a lock inside a step, and not around it"
 )
@@ -70,6 +73,17 @@ def _newest(records: Iterable[Entry], queue: str) -> Entry | None:
     return newest
 
 
+def is_counted(counter: Entry) -> bool:
+    """Reports whether a step has begun a try that the handler has not cancelled."""
+    return bool(counter.get("Count")) and not counter.get("Cancelled")
+
+
+def _tried_steps(tries: Iterable[Entry], newest: Entry) -> list[Entry]:
+    """After a failure, timeout or stop, unchanged code can leave out the branch of such a step."""
+    has_turned = newest.get("Error") or newest.get("Kind") in ("timeout", "stop")
+    return [{"Kind": "step", "Name": one["Name"]} for one in tries if is_counted(one) and not has_turned]
+
+
 def _is_foreign(thread: threading.Thread) -> bool:
     return thread is not threading.main_thread() and not thread.name.startswith("fastqueue-")
 
@@ -97,16 +111,22 @@ class ChangeGuard:
         job = flow.job
         records = () if job.died_in else job._message.get("Steps", ())
         self._newest = _newest(records, job.queue)  # until the replay has reached it
-        self._ranks = {id(one): one.get("RepeatedAfter", count) for count, one in enumerate(records, 1)}
-        self._parallel = [one for one in records if one.get("Parallel") and _is_valid_in(job.queue, one)]
+        tried = [] if job.died_in else _tried_steps(flow.tries.values(), self._newest or {})
+        self._ranks = {id(one): one.get("RepeatedAfter", count) for count, one in enumerate([*records, *tried], 1)}
+        self._parallel = [one for one in records if one.get("Parallel") and _is_valid_in(job.queue, one)] + tried
+        self.signal = next((one for one in records if one.get("Awaited") and _is_valid_in(job.queue, one)), None)
+        """The signal that an earlier run has got last, until the replay has got it."""
+        self._is_signal_due = False
+        self.read: int | None = None
+        """The position of the signal that this run has got last, unless a step or call has followed."""
         self._passed = 0  # the highest rank of a record that the handler has got
         self._passed_before: dict[tuple[str, str], int] = {}  # that rank for each early thing, by noun and name
         self._pause_left = _SIBLING_SECONDS
-        self.record = self._newest
-        """The newest record, and then a parallel one, until the replay has reached them all."""
+        self.record = self._next_record()
+        """The newest record, then a parallel one, and then the signal, until the replay has reached them all."""
         self.held: set[object] = set()
         """The new steps that wait for that. They count as running, so that a wait does not put them off."""
-        saved = _moment(self.record or {}, "Time")
+        saved = _moment(self._newest or self.signal or {}, "Time")
         # After an operator's redo, a job may rightly take another path than that to its newest record.
         self._redone = {one["Name"] for one in records if "Voided" in one and _moment(one, "Voided") >= saved}
         self._known = {one["Name"] for one in records if one["Kind"] in _WORK}
@@ -125,7 +145,7 @@ class ChangeGuard:
 
     def enter(self, noun: str, name: str) -> None:
         """Learns that the handler asks for a step, wait or call."""
-        if not self.record:
+        if not (self.record or self.signal):
             return
         if self._deferred_in and self._deferred_in is _current_branch():  # it has caught RunEnded
             self._flow.leave()
@@ -134,8 +154,8 @@ class ChangeGuard:
         if noun in _WORK:
             self._parallel = [one for one in self._parallel if one["Name"] != name]
         if name in self._redone:
-            self._newest, self._parallel = None, []
-        elif noun in _WORK and self.record["Kind"] in (noun, *_OPTIONS) and self.record["Name"] == name:
+            self._newest, self._parallel, self.signal = None, [], None
+        elif noun in _WORK and self._newest and self._newest["Kind"] in (noun, *_OPTIONS) and self._newest["Name"] == name:
             self._newest = None
         self._find_record()
 
@@ -145,10 +165,14 @@ class ChangeGuard:
 
     def take(self, entry: Entry) -> None:
         """Learns that the handler gets a record. This may release the lock for a moment."""
-        if not self.record:
+        if entry["Kind"] in ("signal", "step", "call"):
+            self.read = self._ranks.get(id(entry)) if entry["Kind"] == "signal" else None
+        if not (self.record or self.signal):
             return
         with self._flow.lock:
             self._last_passed = time.monotonic()
+            if entry is self.signal:
+                self.signal = None
             if entry is self._newest:
                 self._newest = None
             if self.is_ahead(entry) and not _current_task() and _may_have_branches():
@@ -160,8 +184,17 @@ class ChangeGuard:
 
     def note_save(self) -> None:
         """The new record is newer than all others."""
-        self._newest, self._passed = None, len(self._ranks)
-        self._find_record()
+        self._newest, self.signal, self.read, self._passed = None, None, None, len(self._ranks)
+        if self.record:
+            self._find_record()
+
+    def expect_signal(self) -> None:
+        """Learns that a new wait for a signal is about to begin."""
+        self._is_signal_due = True
+        self.record = self._next_record()
+
+    def _next_record(self) -> Entry | None:
+        return self._newest or next(iter(self._parallel), self.signal if self._is_signal_due else None)
 
     def note_cancel(self, name: str) -> None:
         """A held step that the handler has cancelled needs no record any more."""
@@ -170,11 +203,9 @@ class ChangeGuard:
                 self._find_record()
 
     def _find_record(self) -> None:
-        if not self.record:
-            return
         excused = min(self._passed_before.values(), default=self._passed)
         self._parallel = [one for one in self._parallel if self._ranks[id(one)] > excused]
-        self.record = self._newest or next(iter(self._parallel), None)
+        self.record = self._next_record()
         with self._reached:
             self._reached.notify_all()
         if not self.record:
@@ -216,7 +247,7 @@ class ChangeGuard:
     def problem(self) -> str | None:
         if self._blocked or not (self.record and self._first_new):
             return self._blocked
-        which = "the job's newest record" if self._newest else "a record of a parallel branch"
+        which = "a record of a parallel branch" if self.record.get("Parallel") and not self._newest else "the job's newest record"
         record = f'{self.record["Kind"]} "{self.record["Name"]}"'
         return f"code_changed: {self._first_new}, but the replay has not reached {which}, the {record}. {_REMEDIES}"
 

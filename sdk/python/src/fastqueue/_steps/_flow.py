@@ -8,18 +8,18 @@ from collections import defaultdict, deque
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from functools import lru_cache
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
 from .._endings import ChildFailed, GiveUp, JobCancelled, RunEnded, SignalTimeout, StepFailed, Stopped, fatal
-from .._errors import InvalidError
+from .._errors import InvalidError, invalid
 from .._log_context import current_job, inside
 from .._net._calls import log
 from .._outcome import RESTART, STOPPED, Outcome, failure, technical, with_unread_signals
 from .._reason import causes, decision_of, describe, user_gives_up
 from .._values._codec import Codec
 from .._values._unsaved import unsaved_in
-from .._warnings import Mistake, mistake
-from ._change_guard import ChangeGuard
+from .._warnings import Mistake, mistake, warn_once
+from ._change_guard import ChangeGuard, is_counted
 from ._replay_order import ReplayOrder
 from ._rollback import Rollback
 from ._step_host import SAVED_BUT_STOPPED, Refusal, Saved
@@ -30,15 +30,19 @@ if TYPE_CHECKING:
 
 Entry = dict[str, Any]  # as in a delivery
 End = Outcome | BaseException  # a return that uses no attempt, or what takes the place of the handler's error
+Error = TypeVar("Error", bound=Exception)
 
 REQUIRED_LEVEL = 7
 """The level that the cluster must have for steps, waits and calls."""
+
+CLEAN_UP = "fastqueue:after:"
+"""Begins the name of the step that sends the follow-up jobs of an except block."""
 
 FEWER_CHILDREN = "Put several items into one child, let children make calls in turn, or use a set. A loop can also use job.restart"
 
 _MAX_ENTRIES = 1000
 _MAX_DEAD_LETTER_ENTRIES = 1100
-_MAX_NAME_BYTES = 128
+MAX_NAME_BYTES = 128
 _NO_CALL = Codec("payload"), Codec("result")
 _OLD_CLUSTER = "the cluster is too old for steps, waits and calls. Finish the upgrade of the cluster (docs/upgrading.md)."
 _AWAIT_UPGRADE = Outcome("ReturnMessage", ',"DelaySeconds":60')  # failures would use up the attempts before the level rises
@@ -93,7 +97,8 @@ class Flow:
         self.stop: tuple[int, Entry] | None = None  # its record, with the position
         self.timeout_names: dict[str, str] = {}  # of the records, by the first names of the waits that took them
         self.children: dict[str, list[Entry]] = defaultdict(list)
-        self.names: set[str] = set()  # of the entries that are not void
+        self.names = {name for name, one in self.tries.items() if is_counted(one)}  # and those of the entries that are not void
+        self.raised: dict[object, int] = {}  # for each failure or stop of this run, the number of follow-up jobs before it
         self.given_up: set[str] = set()  # the steps and calls with a failure that is not technical
         self.count = 0  # towards max_entries, with the running steps
         self.running: dict[Step, asyncio.Task[Any] | None] = {}  # steps, until their saves have results
@@ -101,7 +106,8 @@ class Flow:
         self.failing: set[object] = set()  # the running steps that have failed for good, and have only to save that
         self.cancelled: set[str] = set()  # the steps whose cancellation this run records
         self.coroutines: list[tuple[str, Coroutine[Any, Any, Any]]] = []  # of step_async, with the names
-        self.tasks: dict[asyncio.Task[Any], str] = {}  # the latest async step of each task
+        self.tasks: set[asyncio.Task[Any]] = set()  # those that have run a step
+        self.undoable: set[Step] = set()  # the steps with on_rollback whose outcomes the handler has not got yet
         self.has_saved = False
         self.is_parallel = False
         """The latest step, wait or call has met another one. So it is also true at the end of each step that had company."""
@@ -167,11 +173,10 @@ class Flow:
                 found.append((position, entry))
         return found
 
-    def warn_of_unread(self, event: str, *kinds: str) -> None:
-        for _, end in () if self.job.died_in else self._unread(*kinds):
-            problem = f'{event}, but no wait has read its {end["Kind"]} at "{end["Name"]}"'
-            advice = 'Run "python -m fastqueue check" before you change waits, and undo steps with on_rollback'
-            self.warn("unread_outcome", end["Name"], f"{problem}. {advice}")
+    def noted(self, error: Error) -> Error:
+        """Returns a failure or stop that the handler is about to get."""
+        self.raised[error] = self.job._sends.count if self.job._sends else 0
+        return error
 
     def current_step(self) -> "Step | None":
         """Returns the step of this run whose function has called this, or has started its task."""
@@ -181,20 +186,20 @@ class Flow:
     def check_send_outside(self) -> None:
         """If the handler runs branches in threads, a send between two of their steps is correct."""
         if self.running and current_job.get() is None and not self._has_branch_threads:
-            problem = "a step runs, but job.send is in another thread, so it is not saved with that step"
-            if error := self.warn("send_beside_step", "", f"{problem}. Call it in the step's thread"):
-                raise error
+            self.is_spoiled = True
+            problem = "job.send is in another thread than the running step, so a replay would lose its job"
+            self.reject(f"{problem}. Call it in the step's thread, or run its thread with contextvars.copy_context().run")
 
     def enter(self, noun: str, name: str) -> Entry | None:
         """Checks the rules for a step, wait or call. Returns the entry of a step or call that need not run again."""
         self.is_parallel = bool(self.ended) or any(not step.is_cancelled for step in self.running)
         if inside.get() in self.running:
             self.check_outside(f"{noun} {name!r}")
-        if self.ended or self._is_closed or self.job._has_returned:
+        if self.ended or self.job._has_returned or (self._is_closed and not str(name).startswith(CLEAN_UP)):
             self.check_open(noun, name)
         self.check_level()
-        if not (isinstance(name, str) and 0 < len(text := name.encode(errors="ignore")) <= _MAX_NAME_BYTES and text.decode() == name):
-            self.reject(f"the name of a {noun} must be a str of 1 to {_MAX_NAME_BYTES} bytes, but is {name!r:.200}")
+        if not (isinstance(name, str) and 0 < len(text := name.encode(errors="ignore")) <= MAX_NAME_BYTES and text.decode() == name):
+            self.reject(f"the name of a {noun} must be a str of 1 to {MAX_NAME_BYTES} bytes, but is {name!r:.200}")
         self.changes.enter(noun, name)
         if noun == "wait":
             return None
@@ -221,20 +226,19 @@ class Flow:
 
     def check_open(self, noun: str, name: str) -> None:
         """Leaves the handler if the run has ended."""
-        if noun != "step" and (first := self._wait()):
-            problem = f'{noun} "{name}" does not begin until {first} has ended'
-            advice = "For one of several signals, use job.wait_any"
-            self.warn("second_wait", name, f"{problem}, because a job waits for one thing at a time. {advice}")
-        elif self.job._has_returned or (self._is_closed and self._has_returned and not self.ended):
-            problem = f'{noun} "{name}" comes too late, because the handler has returned'
-            self.warn("not_awaited", f"late {name}", f"{problem}. Wait for the task or thread that calls it")
+        if not self.ended and (self.job._has_returned or (self._is_closed and self._has_returned)):
+            problem = f'{noun} "{name}" comes too late, because the handler has returned. Wait for the task or thread that calls it'
+            if self.job._has_returned:
+                raise invalid(f"The {problem}.")
+            self.reject(problem)
         if self.ended or self._is_closed:
             self.leave()
 
     def check_origin(self, noun: str, entry: Entry) -> None:
         if (queue := entry.get("SavedIn")) and queue != self.job.queue:
             problem = f'{noun} "{entry["Name"]}" is skipped, because it finds a record from the queue {queue}'
-            self.warn("foreign_step", entry["Name"], f"{problem}. If it is another {noun}, give it another name")
+            text = f"Job {self.job.id} in {self.job.queue}: {problem}. If it is another {noun}, give it another name."
+            warn_once(text, (self.job.queue, noun, entry["Name"]))
 
     def check_outside(self, what: str) -> None:
         if inside.get() in self.running:
@@ -248,21 +252,16 @@ class Flow:
             if not self.ended and inspect.getcoroutinestate(coroutine) == inspect.CORO_CREATED:
                 self.end(invalid_step(f'step "{name}" was not awaited. Use await job.step_async(...) in an async handler'))
         self._has_returned = True
-        if not self.ended and (self.running or self.tasks):
-            self._warn_of_leftovers()
 
-    def _warn_of_leftovers(self) -> None:
-        own = asyncio.current_task() if asyncio._get_running_loop() else None
-        with self.lock:
-            left = {step._name: "step" for step in self.running if step._name not in self.cancelled}
-            tasks, self.tasks = self.tasks, {}
-        for task, name in list(tasks.items()):
-            if task is not own and not task.done() and not task.cancelling():
-                left.setdefault(f"{name}", "the task of step")
-        for name, what in left.items():
-            problem = f'the handler has returned while {what} "{name}" runs, so later steps may never run'
-            advice = "Wait for all branches, as asyncio.gather(..., return_exceptions=True) does"
-            self.warn("not_awaited", name, f"{problem}. {advice}")
+    async def join_branches(self) -> None:
+        """Waits for the tasks that the handler has left behind after their first step, because they may have more."""
+        own = asyncio.current_task()
+        loop = asyncio.get_running_loop()
+        while not self.ended:
+            left = [task for task in self.tasks.copy() if task.get_loop() is loop and not (task is own or task.done() or task.cancelling())]
+            if not left:
+                break
+            await asyncio.wait(left, return_when=asyncio.FIRST_COMPLETED)
 
     @property
     def max_entries(self) -> int:
@@ -324,6 +323,12 @@ class Flow:
     def _wait(self) -> str:
         """Names the wait or call that has ended the run, if one has."""
         return self.ended.wait if isinstance(self.ended, Outcome) else ""
+
+    def is_waiting(self) -> bool:
+        return bool(self._wait())
+
+    def is_calling_commit(self) -> bool:
+        return isinstance(self.ended, Outcome) and self.ended.is_commit
 
     def is_restarting(self) -> bool:
         return self._wait() == RESTART

@@ -4,12 +4,13 @@ import asyncio
 import inspect
 import json
 import threading
-from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Generator
+from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Generator, Iterable
 from concurrent.futures import Future
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from functools import partial
 from typing import Any
 
+from .. import _clock as time
 from .. import _tracing
 from .._awaiting import check_sends
 from .._databases._autocommit import restoring_autocommit, restoring_autocommit_async
@@ -22,16 +23,16 @@ from .._log_context import inside
 from .._message import timeout_seconds
 from .._net._calls import log
 from .._outcome import STOPPED, UNUSED, Failed, shortened
-from .._reason import decision_of, describe, gives_up_alone, user_gives_up
+from .._reason import causes, decision_of, describe, gives_up_alone, user_gives_up
 from .._sends import Sends
 from .._step import StepOptions
 from .._values._codec import utf8_size
 from .._values._unsaved import unsaved_text
 from .._warnings import Mistake
-from ._flow import End, Entry, Flow, invalid_step, waker
+from ._flow import CLEAN_UP, MAX_NAME_BYTES, End, Entry, Flow, invalid_step, waker
 from ._rollback import RollbackOptions, rollback_fields
 from ._step_host import Refusal
-from ._step_timeout import StepTimeout, TimedOut, cancel_after_thread
+from ._step_timeout import POLL_SECONDS, StepTimeout, TimedOut, delaying_cancel
 from ._tries import Done, TryCounter
 
 _MAX_VALUE_BYTES = 256 << 10
@@ -102,6 +103,8 @@ class Step:
         self.is_cancelled = False
         attempts = options.get("attempts")
         with flow.lock:
+            if options.get("on_rollback") and flow.is_calling_commit() and name not in flow.names:
+                flow.reject(f'step "{name}" has on_rollback, but comes after a call with commit. Await the step before that call')
             entry = flow.enter("step", name)
             for option in options:
                 if option not in StepOptions.__annotations__:
@@ -112,6 +115,8 @@ class Step:
             self._is_saved = entry is not None
             self._is_new_failure = False  # the function has used its last try in this run, without GiveUp
             self._entry: Entry = entry or {"Name": name}
+            if options.get("on_rollback"):
+                flow.undoable.add(self)
             if entry:
                 return
             if attempts is not None and (type(attempts) is not int or attempts < 0):
@@ -137,9 +142,6 @@ class Step:
         self._has_begun = self._has_value = self._is_logged = False
         self._sends: Sends | None = None
         self._tries = TryCounter(flow, name, attempts, try_fields) if attempts or try_fields or name in flow.tries else None
-        if attempts and 0 < (limit := flow.max_attempts) < attempts and not flow.job._is_test:
-            problem = f'step "{name}" has attempts={attempts}, but the queue allows only {limit}'
-            flow.warn("step_attempts", name, f"{problem}. Raise max_attempts of the queue")
         self.writers: set[Any] = set()  # the sessions and transactions of SQLAlchemy that it has used
         if (end := self._obstacle()) is not None:
             flow.end(end)
@@ -177,6 +179,24 @@ class Step:
             flow.changes.held.discard(self)
         return flow.ended if flow.changes.record and flow.ended else self._obstacle()
 
+    def _is_new_commit(self) -> bool:
+        return self._flow.rollback.options[self._name].commit and self._name not in self._flow.names
+
+    def _must_wait_to_commit(self) -> bool:
+        """A commit counts as running meanwhile, so that the wait of another branch does not put it off."""
+        others = self._flow.undoable - {self}
+        return not (first_failed(others) or self._flow.job._cause or others.isdisjoint(self._flow.running.copy()))
+
+    def _before_commit(self) -> "tuple[End | None, Step | None]":
+        """Returns why the commit must not begin: the end of the run, or a failed step. That step saves its failure when no other runs."""
+        flow = self._flow
+        if failed := first_failed(flow.undoable - {self}):
+            flow.remove(self)
+            return None, failed
+        if self._must_wait_to_commit():
+            return invalid_step(f'the commit "{self._name}" blocks the steps that it must wait for. Use await job.step_async(...)'), None
+        return flow.ended if flow.ended and not flow.is_waiting() else self._obstacle(), None
+
     def run(self, arguments: tuple[Any, ...]) -> Any:
         flow = self._flow
         if self._is_saved:
@@ -186,6 +206,12 @@ class Step:
             if self in flow.changes.held:
                 flow.changes.catch_up()
                 end = self._after_catch_up()
+            if end is None and self._is_new_commit():
+                while self._must_wait_to_commit() and not flow.blocks_a_step():
+                    time.sleep(POLL_SECONDS)
+                end, failed = self._before_commit()
+                if failed:
+                    failed.raise_failure()
             if end is None and self._tries:
                 end, failure = self._earlier_failure(self._tries)
                 if failure is None and self._tries.must_count():
@@ -211,9 +237,16 @@ class Step:
             (saved := threading.Lock()).acquire()
             self._finish(end, failure, saved.release)
             saved.acquire()
-        if self._has_failed() and not flow.blocks_a_step():
-            flow.wait_for_steps()
+        if self._has_failed():
+            self.raise_failure()
         return self._value()
+
+    def raise_failure(self) -> None:
+        if not self._flow.blocks_a_step():
+            self._flow.wait_for_steps()
+        elif not self._is_saved:
+            self._flow.leave(self._in_the_way())
+        self._value()
 
     async def _return_in_turn(self) -> None:
         """The step is saved, so a timeout around it must not replace its value. A cancel that still applies comes afterwards."""
@@ -232,19 +265,24 @@ class Step:
             flow.changes.take(self._entry)
         else:
             try:
-                end, failure = None, None
+                end, failure, failed = None, None, None
                 if self in flow.changes.held:
                     await flow.changes.hold_async()
                     end = self._after_catch_up()
-                if end is None and self._tries:
+                if end is None and self._is_new_commit():
+                    await flow.order.let_branches_begin()
+                    while self._must_wait_to_commit():
+                        await asyncio.sleep(POLL_SECONDS)
+                    end, failed = self._before_commit()
+                if end is None and self._tries and not failed:
                     end, failure = self._earlier_failure(self._tries)
                     if failure is None and self._tries.must_count():
                         await _wait_async(self._tries.count)
                         end = self._obstacle()
-                if end is None and failure is None:
-                    call = self._call_async(arguments)
-                    if any(flow.rollback.options[self._name]):
-                        call = cancel_after_thread(flow.job, call)
+                if end is None and failure is None and not failed:
+                    call, has_options = self._call_async(arguments), any(flow.rollback.options[self._name])
+                    if has_options or asyncio.current_task() is not flow.job._task:
+                        call = delaying_cancel(flow, call, has_options)
                     value, failure = await call
                     end = self._note_value(value) if failure is None else self._note_failure(failure)
                 if end is None and failure is not None:
@@ -255,7 +293,12 @@ class Step:
             except GeneratorExit:  # its event loop is gone
                 flow.remove(self)
                 raise
+            if failed:
+                await flow.wait_for_steps_async()
+                return failed._value()
             self._finish(end, failure, waker(saved := asyncio.Event()))
+            if flow.is_waiting() and (task := asyncio.current_task()):
+                _repeat_cancel(task)
             flow.resuming[self] = asyncio.get_running_loop()
             try:
                 await saved.wait()
@@ -298,17 +341,11 @@ class Step:
             if is_held:
                 flow.changes.judge()
             flow.end(error)
-        elif not is_held:
-            advice = "Put a timeout inside its function, or give the step the option timeout"
-            if flow.ended:
-                advice = "A TaskGroup does that when another branch waits or fails, so use asyncio.gather"
-            problem = f'the handler has cancelled step "{name}", which is not saved and can run again'
-            flow.warn("step_cancelled", name, f"{problem}. {advice}")
         remove = partial(flow.remove, self)
         if self._tries:
             flow.running[self] = None  # its task goes on without it
             counts = self._has_begun and flow.job.cancelled  # the failure of a sibling must not use a try
-            self._tries.after_write(remove if counts else partial(self._tries.take_back, remove))
+            self._tries.after_write(remove if counts else partial(self._tries.take_back, remove, is_cancelled=True))
         elif self._has_begun and not flow.ended:
             flow.running[self] = None
             flow.cancelled.add(name)
@@ -363,6 +400,8 @@ class Step:
             return self._after_refusal(self._tries.refusal)
         if not decision_of(failure) and job._host.is_stopping(job):
             return UNUSED
+        if self in self._flow.undoable and self._flow.is_calling_commit():
+            return None
         return self._failure_beside_restart() or self._flow.ended
 
     def _failure_beside_restart(self) -> End | None:
@@ -383,10 +422,11 @@ class Step:
         return self._is_saved and bool(self._entry.get("Error"))
 
     def _value(self) -> Any:
+        self._flow.undoable.discard(self)
         if not self._is_saved or (self._has_failed() and self._flow.ended):
             self._flow.leave(self._failure_beside_restart())
         if reason := self._entry.get("Error"):
-            raise StepFailed(self._name, reason)
+            raise self._flow.noted(StepFailed(self._name, reason))
         return self._flow.decode(self._entry, self._codec)
 
     def _end(self, end: End, done: Done) -> None:
@@ -415,6 +455,8 @@ class Step:
                 self._entry["Kind"], self._is_saved = "step", True
                 if "NoEffect" in self._entry:
                     flow.rollback.commit = None
+                if failure is not None and self in flow.undoable and flow.is_calling_commit():
+                    flow.end(UNUSED)  # The call is dropped, and raises this failure in the next run.
                 flow.note_failure(self._entry)
                 flow.note_save(self._name, failure is not None)
                 done()  # first, so that the next step of this branch begins before a failing step looks again
@@ -506,6 +548,24 @@ class Step:
         return invalid_step(reason) if refusal.kind == "invalid" else Failed(reason)
 
 
+def first_failed(steps: Iterable[Step]) -> Step | None:
+    return next((step for step in steps if step._entry.get("Error")), None)
+
+
+def send_clean_up(flow: Flow, error: BaseException) -> bool:
+    """If the handler has raised a failure or stop again, a step sends the follow-up jobs from in between.
+
+    Returns True if that has ended the run in another way. The record keeps a retry from sending them twice, or from going on.
+    """
+    failure: Any = next((one for one in causes(error) if any(one is known for known in flow.raised)), None)
+    if failure and flow.job._sends and flow.job._sends.since(flow.raised[failure]):
+        name = (CLEAN_UP + failure.name).encode()[:MAX_NAME_BYTES].decode(errors="ignore")
+        with suppress(RunEnded, JobCancelled):
+            step = Step(flow, name, lambda: flow.job._send_with(step, flow.raised[failure]), {}, None)
+            step.run(())
+    return flow.ended is not None
+
+
 def start_async(
     flow: Flow, name: str, function: Callable[..., Any], arguments: tuple[Any, ...], options: StepOptions
 ) -> Coroutine[Any, Any, Any]:
@@ -514,8 +574,12 @@ def start_async(
     async def step_async() -> Any:
         flow.order.unbegun -= 1
         if task := asyncio.current_task():
-            flow.tasks[task] = name
-        return await Step(flow, name, function, options, task).run_async(arguments)
+            flow.tasks.add(task)
+        step = Step(flow, name, function, options, task)
+        try:
+            return await step.run_async(arguments)
+        finally:
+            flow.undoable.discard(step)
 
     flow.order.unbegun += 1
     flow.coroutines.append((name, coroutine := step_async()))

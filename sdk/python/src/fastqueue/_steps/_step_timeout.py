@@ -14,8 +14,9 @@ from .._reason import decision_of, describe
 
 if TYPE_CHECKING:
     from .._job import Job
+    from ._flow import Flow
 
-_THREAD_POLL_SECONDS = 0.01
+POLL_SECONDS = 0.01
 
 
 def _awaits_thread(value: object) -> bool:
@@ -27,16 +28,20 @@ def _awaits_thread(value: object) -> bool:
     return False
 
 
-async def cancel_after_thread(job: "Job[Any]", call: Coroutine[Any, Any, Any]) -> Any:
-    """Delays the handler's cancellation during asyncio.to_thread, or a compensation could overtake the thread."""
+async def delaying_cancel(flow: "Flow", call: Coroutine[Any, Any, Any], has_options: bool) -> Any:
+    """Lets a step finish if its branch is cancelled because another branch waits, as a TaskGroup does.
+
+    With on_rollback or commit, it also delays a cancellation during asyncio.to_thread, or a compensation could overtake the thread.
+    """
     task = asyncio.create_task(call)
     try:
         return await asyncio.shield(task)
     except asyncio.CancelledError as error:
-        while _awaits_thread(call) and not job._cause:
+        is_spared = flow.is_waiting()
+        while not (task.done() or flow.job._cause) and (is_spared or (has_options and _awaits_thread(call))):
             with suppress(asyncio.CancelledError):
-                await asyncio.wait([task], timeout=_THREAD_POLL_SECONDS)
-        if not task.cancel(*error.args[:1]):
+                await asyncio.wait([task], timeout=POLL_SECONDS)
+        if not task.cancel(*error.args[:1]) and not is_spared:
             raise
     return await task
 
@@ -90,7 +95,7 @@ class StepTimeout:
             nonlocal timer, is_cancelled
             self._deadline = -math.inf  # an event loop can be slightly early
             if _awaits_thread(value):
-                timer = loop.call_later(_THREAD_POLL_SECONDS, expire)
+                timer = loop.call_later(POLL_SECONDS, expire)
             else:
                 is_cancelled = task.cancel()
 

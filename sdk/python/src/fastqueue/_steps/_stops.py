@@ -20,7 +20,7 @@ def raise_stop(flow: Flow, name: str, stop: Entry, results: Sequence[Any] = ()) 
     flow.has_raised_stop = True
     error = Stopped(name, stop.get("Value", ""))
     error.results = list(results)
-    raise error
+    raise flow.noted(error)
 
 
 def stop_of_fewer_names(flow: Flow, names: set[str]) -> tuple[int, Entry] | None:

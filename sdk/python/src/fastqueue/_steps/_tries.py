@@ -68,19 +68,19 @@ class TryCounter:
             self._is_raised = True
         self._store(done, **self._options)
 
-    def take_back(self, done: Done) -> None:
+    def take_back(self, done: Done, is_cancelled: bool = False) -> None:
         """Undoes count, unless the try has left a last failure."""
         if not self._is_raised or self.error:
             done()
             return
         self._count -= 1
         self._is_raised = False
-        self._store(done)
+        self._store(done, is_cancelled=is_cancelled and self._count > 0)
 
     def record_cancel(self, done: Done) -> None:
         """Stores a try that the handler has cancelled, so that a later run does not take the step for a new one."""
         self._count = 1
-        self._store(done)
+        self._store(done, is_cancelled=True)
 
     def hold(self, error: str, is_unexpected: bool, is_technical: bool, done: Done) -> None:
         """Keeps a last failure that cannot be saved yet, so that no later run repeats the step.
@@ -103,7 +103,7 @@ class TryCounter:
         else:
             done()
 
-    def _store(self, done: Done, error: str | None = None, is_unexpected: bool = False, **options: Any) -> None:
+    def _store(self, done: Done, error: str | None = None, is_unexpected: bool = False, is_cancelled: bool = False, **options: Any) -> None:
         write = self._write = Future()
 
         def written(refusal: Refusal | None) -> None:
@@ -115,6 +115,8 @@ class TryCounter:
             done()
 
         fields = {"Name": self._name, "Count": self._count, **({"Error": error} if error else {})}
+        if is_cancelled:
+            fields["Cancelled"] = True
         if options and not self._attempts:
             del fields["Count"]
         self._flow.write(f'"Try":{json.dumps(fields | options)}', is_unexpected, written)

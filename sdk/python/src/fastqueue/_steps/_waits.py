@@ -16,10 +16,10 @@ from .._outcome import RESTART, Outcome, as_fields, closing_fields
 from .._sends import queues_of, targets_of
 from .._sets import note_follow_up
 from .._values._codec import Codec
-from ._call_items import as_messages, item_hash, match_hashes, match_items
+from ._call_items import OneItem, as_messages, match_bodies, match_items, meta_of
 from ._flow import FEWER_CHILDREN, Entry, Flow
 from ._rollback import RollbackOptions, rollback_fields
-from ._step_run import Step
+from ._step_run import Step, first_failed
 from ._stops import names_of, raise_stop, stop_of_fewer_names
 
 _MAX_CHILDREN = 500
@@ -42,25 +42,26 @@ def _begin(
     wait = fields["Wait"]
     name = wait["Name"]
     wait |= flow.changes.replay_fields()
+    if flow.changes.read:
+        wait["Read"] = flow.changes.read
     if stoppable:
         wait["Stoppable"] = True
     if flow.job._progress is not None:
         wait["Progress"] = flow.job._progress
     if method := awaited_method():
-        problem = f'job.{method} takes no await, so the job will fail after {noun} "{name}"'
-        flow.warn("needless_await", name, f"{problem}. It never blocks, so remove the await")
+        flow.reject(f'job.{method} takes no await, so the job would fail after {noun} "{name}". It never blocks, so remove the await')
     with flow.lock:
         flow.check_open(noun, name)
         flow.check_room(noun, name, entries)
-        if not (is_early := flow.changes.is_early(noun, name)):
-            flow.warn_of_unread(f'{noun} "{name}" begins', "stop")
-        if flow.job._sends:
-            problem = f'{noun} "{name}" begins, but the follow-up jobs of job.send are sent only when the job is done'
-            advice = 'To send one now, do it inside a step: job.step("ask", job.send, queue, data)'
-            flow.warn("unsent_follow_ups", name, f"{problem}. {advice}")
+        if wait["Kind"] == "signal":
+            if flow.job._sends and flow.job._sends.jobs and fields.get("DelaySeconds") != 0:
+                problem = f'wait "{name}" comes after job.send, whose job would be sent only when this job is done'
+                flow.reject(f'{problem}. To send it now, use job.step("ask", job.send, queue, data). Otherwise move it below the wait')
+            flow.changes.expect_signal()
         if codecs:
             flow.codecs = codecs
-        _leave(flow, Outcome("ReturnMessage", as_fields(fields), targets_of(wait), wait=f'{noun} "{name}"'), is_early)
+        end = Outcome("ReturnMessage", as_fields(fields), targets_of(wait), wait=f'{noun} "{name}"', is_commit="Commit" in wait)
+        _leave(flow, end, flow.changes.is_early(noun, name))
 
 
 def _leave(flow: Flow, end: Outcome, is_early: bool) -> NoReturn:
@@ -109,7 +110,7 @@ def wait_for(flow: Flow, names: Sequence[str], timeout: object, result: object, 
     end = wait(flow, "signal", names[0], timeout, stoppable, names[1:])
     if end["Kind"] == "timeout":
         flow.timeout_names[names[0]] = end["Name"]
-        raise SignalTimeout(names[0])
+        raise flow.noted(SignalTimeout(names[0]))
     return end["Name"], flow.decode(end, codec)
 
 
@@ -154,6 +155,12 @@ def call(
 ) -> list[Any]:
     """Returns a result or a ChildFailed for each item."""
     payloads, results = (queue._payloads, queue._results) if isinstance(queue, QueueCalls) else (Codec("payload"), Codec("result"))
+    is_single = isinstance(items, OneItem)
+    if rollback.commit and name not in flow.names and (undoable := flow.undoable.copy()):
+        if not flow.blocks_a_step():
+            flow.wait_for_steps()
+        if failed := first_failed(step for step in undoable if step not in flow.running):
+            failed.raise_failure()
     if rollback.commit and flow.named.get(name, {}).get("Kind") != "call":
         try:
             items = as_messages(items)
@@ -178,14 +185,17 @@ def call(
         deadline = {} if timeout is None else {"DelaySeconds": math.ceil(timeout_seconds(timeout))}
     except InvalidError as error:
         flow.reject(f'call "{name}" cannot begin: {error}')
+    bodies = [one["MessageBody"] for one in children]
     is_repeated = flow.named.get(name, {}).get("Kind") == "call"
     if is_repeated:
-        match_hashes(flow, flow.named[name], len(children), [item_hash(one["MessageBody"]) for one in children])
+        match_bodies(flow, flow.named[name], bodies)
     if not children:
         if is_repeated:
             flow.reject(f'call "{name}" has no items, but had some before the retry. Compute the items in a step')
         return []
     wait: dict[str, Any] = {"Kind": "call", "Name": name, "Queue": to, "Children": children, **rollback_fields(flow, "call", name)}
+    if not is_single:
+        wait["Meta"] = meta_of(bodies)
     if not flow.job._host.until_empty:
         wait["Postpone"] = True
     entries = 0 if is_repeated else 1 + len(children) - len(flow.children[name])
@@ -195,7 +205,7 @@ def call(
 def _results(flow: Flow, name: str, positions: list[int] | None, codec: Codec, is_stopped: bool = False) -> list[Any]:
     def result(index: int, end: Entry) -> Any:
         if end.get("Error"):
-            return ChildFailed(name, index, end["MessageId"], end["Error"])
+            return flow.noted(ChildFailed(name, index, end["MessageId"], end["Error"]))
         if not is_stopped:
             return flow.decode(end, codec)
         try:
