@@ -250,6 +250,6 @@ func (p *page) addTasks(d *searchPage, id string) error {
 	if found.isIncomplete {
 		d.Notes = append(d.Notes, "The search for a Celery task is incomplete.")
 	}
-	d.Notes = append(d.Notes, "A Celery task is found while it waits or is dead, and with acks_late also while it runs.")
+	d.Notes = append(d.Notes, "A Celery task is found while it waits, runs or is dead.")
 	return nil
 }

@@ -76,6 +76,17 @@ def make(prefix, **settings):
         while not os.path.exists(path):
             time.sleep(0.02)
 
+    @app.task(shared=False, name="until_once")
+    def until_once(path):
+        with open(path + ".runs", "a") as runs:
+            runs.write("x")
+        while not os.path.exists(path):
+            time.sleep(0.02)
+
+    @app.task(shared=False, name="requeues_early")
+    def requeues_early():
+        raise Reject("later", requeue=True)
+
     @app.task(shared=False, name="until_then", bind=True, acks_late=True)
     def until_then(self, path, how):
         with open(path + ".runs", "a") as runs:

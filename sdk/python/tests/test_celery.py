@@ -120,17 +120,6 @@ def test_consumer_without_room_gets_a_turn_to_acknowledge(node):
         assert len(received) == 1
 
 
-def test_task_that_fails_after_its_message_has_returned_gets_no_copy(node):
-    with make("returned") as app:
-        app.tasks["now"].delay()
-        with app.connection_for_read() as connection:
-            received = []
-            with app.amqp.TaskConsumer(connection, on_message=received.append):
-                connection.drain_events(timeout=PATIENCE)
-        received[0].consumer.note_failure(received[0], "ValueError: late", is_expected=False)
-    assert node.client().queue("returned.celery").details()["message_count"] == 1
-
-
 @pytest.mark.parametrize("name", ["read", "read_late"])
 def test_failed_task_is_a_dead_letter_that_can_be_retried(app, node, name, tmp_path):
     result = app.tasks[name].delay(str(tmp_path / "file"))
@@ -282,6 +271,21 @@ def test_what_cannot_work_says_so(node, no_node):
 def test_wrong_list_of_nodes_is_explained(nodes):
     with make("list", result_backend=f"fastqueue://{nodes}") as app, pytest.raises(InvalidError, match="n1;fastqueue://n2"):
         app.AsyncResult("id").forget()
+
+
+def test_settings_can_be_text(node):
+    options = {"lease_time": "2", "retry_timeout": "1.5", "redis_priorities": "False", "keep_failed": "false"}
+    settings = {"result_expires": "3600", "broker_transport_options": options, "result_backend_transport_options": {"trim_results": "0"}}
+    with make("text", **settings) as app:
+        failing = app.tasks["add"].apply_async((1, "x"), priority=5)
+        assert action(node, "text.celery", Action="PeekMessage", Filter={"State": "ready"})["Messages"][0]["Priority"] == 5
+        with worker(node, "text", "--pool", "solo", SETTINGS=json.dumps(settings)):
+            assert isinstance(failing.get(PATIENCE, propagate=False), TypeError)
+            eventually(lambda: node.client().queue("text.celery").details()["message_count"] == 0)
+    results = node.client().queue("text.celery.results").details()
+    assert (results["retention"], results["delayed"]) == (3600, 1)
+    with make("text", broker_transport_options={"keep_failed": "maybe"}) as app, pytest.raises(InvalidError, match="True or False"):
+        app.tasks["now"].delay()
 
 
 def test_query_of_a_redis_url_is_explained():

@@ -70,7 +70,61 @@ def test_task_in_the_pipe_of_a_process_is_not_sent_again_by_a_stop(node, tmp_pat
         eventually((tmp_path / "runs").exists)
         os.kill(child, signal.SIGKILL)  # it would wait 30 s for Celery to read its result
         process.wait(PATIENCE)
+    assert (queue.details()["dead"], queue.details()["message_count"]) == (1, 1)
+
+
+@pytest.mark.parametrize(("pool", "stop"), [("prefork", signal.SIGKILL), ("threads", signal.SIGKILL), ("prefork", signal.SIGQUIT)])
+def test_task_that_loses_its_worker_is_a_dead_letter_and_prefetched_ones_run(node, tmp_path, pool, stop):
+    prefix = f"lost{pool}{stop}"
+    queue, flags = node.client().queue(f"{prefix}.celery"), ("--concurrency", "1", "--pool", pool)
+    with make(prefix) as app:
+        running = app.tasks["until_once"].delay(str(tmp_path / "go"))
+        prefetched = [app.tasks["add"].delay(1, b) for b in range(3)]
+        with worker(node, prefix, *flags) as process:
+            eventually(lambda: (tmp_path / "go.runs").exists() and queue.details()["leased"] == 4)
+            if stop == signal.SIGQUIT:
+                process.send_signal(stop)
+                process.wait(PATIENCE)
+        with worker(node, prefix, *flags):
+            assert [one.get(PATIENCE) for one in prefetched] == [1, 2, 3]
+            eventually(lambda: queue.details()["dead"] == queue.details()["message_count"] == 1)
+            (dead,) = action(node, queue.name, Action="PeekMessage", Filter={"State": "dead"})["Messages"]
+            assert dead["Failures"][-1]["Error"].startswith("worker_lost: ") and (tmp_path / "go.runs").read_text() == "x"
+            (tmp_path / "go").touch()
+            queue.job(dead["MessageId"]).retry()
+            running.get(PATIENCE)
+    assert (tmp_path / "go.runs").read_text() == "xx"
+
+
+@pytest.mark.parametrize("pool", ["prefork", "threads", "solo"])
+def test_warm_shutdown_finishes_a_running_task(node, tmp_path, pool):
+    queue, log = node.client().queue(f"warm{pool}.celery"), tmp_path / "log"
+    with make(f"warm{pool}") as app, worker(node, f"warm{pool}", "--concurrency", "1", "--pool", pool, "--logfile", log) as process:
+        running = app.tasks["until_once"].delay(str(tmp_path / "go"))
+        eventually((tmp_path / "go.runs").exists)
+        process.terminate()
+        renewed = {"Action": "PeekMessage", "Filter": {"State": "leased"}}
+        for _ in range(3):  # the lease lasts during the shutdown
+            before = action(node, queue.name, **renewed)["Messages"][0]["Until"]
+            eventually(lambda before=before: action(node, queue.name, **renewed)["Messages"][0]["Until"] != before)
+        (tmp_path / "go").touch()
+        assert process.wait(PATIENCE) == 0
+        running.get(PATIENCE)
     assert queue.details()["message_count"] == 0
+
+
+def test_each_end_of_a_task_without_acks_late_frees_its_message(node, tmp_path):
+    queue = node.client().queue("ends.celery")
+    with make("ends") as app, worker(node, "ends", "--concurrency", "1"):
+        terminated = app.tasks["until_once"].delay(str(tmp_path / "never"))
+        eventually(lambda: any((app.control.inspect(limit=1).active() or {}).values()))
+        terminated.revoke(terminate=True)
+        app.tasks["now"].apply_async(expires=-1)
+        app.tasks["until_once"].apply_async([str(tmp_path / "never")], time_limit=1)
+        app.tasks["requeues_early"].delay()
+        eventually(lambda: queue.details()["dead"] == queue.details()["message_count"] == 2)
+    dead = action(node, queue.name, Action="PeekMessage", Filter={"State": "dead"}, MaxNumberOfMessages=10)["Messages"]
+    assert sorted(one["Failures"][-1]["Error"].partition(":")[0] for one in dead) == ["Reject", "TimeLimitExceeded"]
 
 
 def test_task_is_acknowledged_although_its_retry_arrives_before_it_ends(node, tmp_path):

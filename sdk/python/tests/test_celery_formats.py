@@ -80,7 +80,8 @@ def test_countdown_retry_chain_and_failure_of_an_sqs_producer(app, node):
     assert app.AsyncResult(send_like_sqs(node, app.tasks["now"].s(), countdown=1)).get(PATIENCE) >= sent + 1
     assert app.AsyncResult(send_like_sqs(node, app.tasks["third_time"].s())).get(PATIENCE) == 2
     assert app.AsyncResult(send_like_sqs(node, chain(add.s(1, 2), add.s(3)))).get(PATIENCE) == 6
-    failed = {"State": "dead", "Error": "TypeError", "Attributes": {"id": send_like_sqs(node, add.s(1, "x"), serializer="pickle")}}
+    send_like_sqs(node, add.s(1, "x"), serializer="pickle")
+    failed = {"State": "dead", "Error": "TypeError"}
     eventually(lambda: action(node, "mixed.celery", Action="PeekMessage", Filter=failed)["Messages"])
 
 

@@ -9,6 +9,7 @@ from conftest import PATIENCE, eventually
 from kombu import Queue
 from test_celery import action, node, worker  # noqa: F401
 
+from fastqueue import InvalidError
 from fastqueue._net._calls import Api
 
 # ruff: noqa: F811
@@ -25,10 +26,9 @@ def send_with_group(node, group, is_on=True, fifo=False):
     return message.get("MessageGroupId")
 
 
-@pytest.mark.parametrize(("is_on", "warned"), [(None, 1), (False, 0)])
-def test_group_is_ignored_without_the_option(node, warnings, is_on, warned):
-    assert not send_with_group(node, "a", is_on)
-    assert len(warnings("message_groups")) == warned
+@pytest.mark.parametrize(("is_on", "group"), [(None, "a"), (False, None)])
+def test_group_counts_unless_the_option_is_off(node, is_on, group):
+    assert (send_with_group(node, "a", is_on) or None) == group
 
 
 def test_fifo_queue_gets_the_group_without_the_option(node):
@@ -36,31 +36,23 @@ def test_fifo_queue_gets_the_group_without_the_option(node):
 
 
 @pytest.mark.parametrize("group", ["Acme Inc", "ü" * 64, 0, 17, uuid.UUID(int=1)], ids=ascii)
-def test_group_is_passed_on_as_text(node, warnings, group):
+def test_group_is_passed_on_as_text(node, group):
     assert send_with_group(node, group) == str(group)
-    assert not warnings("MessageGroupId")
 
 
 @pytest.mark.parametrize("group", ["ü" * 65, "two\nlines", "\ud800"], ids=ascii)
-def test_task_is_sent_without_a_group_that_cannot_be_stored(node, warnings, group):
-    assert not send_with_group(node, group)
-    assert len(warnings("MessageGroupId")) == 1
+def test_group_that_cannot_be_stored_is_rejected(node, group):
+    with pytest.raises(InvalidError, match="MessageGroupId must be printable"):
+        send_with_group(node, group)
+    assert not send_with_group(node, group, is_on=False)
 
 
-def test_task_is_sent_without_a_group_that_only_the_cluster_rejects(node, warnings):
-    with patch("fastqueue.celery._envelope.group_of", return_value="two\nlines"):
-        assert not send_with_group(node, "any")
-        for is_on in True, False:
-            assert send_with_group(node, "any", is_on, fifo=True) == "default"
-    assert len(warnings("MessageGroupId")) == 1
-
-
-def test_deduplication_id_drops_no_task(node, warnings):
-    with make("twice") as app:
-        for _ in range(2):
+def test_deduplication_id_is_rejected_but_breaks_no_chain(node):
+    with make("twice") as app, worker(node, "twice", "--pool", "solo"):
+        with pytest.raises(InvalidError, match="MessageDeduplicationId has no effect"):
             app.tasks["now"].apply_async(MessageDeduplicationId="same")
-    assert node.client().queue("twice.celery").details()["ready"] == 2
-    assert len(warnings("MessageDeduplicationId")) == 1
+        add = app.tasks["add"]
+        assert (add.s(1, 2) | add.s(3).set(MessageDeduplicationId="same")).delay().get(PATIENCE) == 6
 
 
 def test_fifo_queue_takes_retries_countdowns_and_dead_letters(node):
@@ -73,14 +65,16 @@ def test_fifo_queue_takes_retries_countdowns_and_dead_letters(node):
         eventually(lambda: queue.details()["dead"] == 1)
 
 
-def test_fifo_queue_without_acks_late_warns(node, tmp_path):
-    node.client().queue("early.celery").create(fifo=True)
-    log = tmp_path / "log"
-    with make("early") as app, worker(node, "early", "--pool", "threads", "--concurrency", "2", "--logfile", log):
-        app.tasks["read_late"].delay(str(log)).get(PATIENCE)
-        app.tasks["add"].delay(1, 2)
-        eventually(lambda: "fifo_without_acks_late" in log.read_text())
-    assert "while add still runs" in log.read_text()
+def test_fifo_queue_keeps_its_order_without_acks_late(node, tmp_path):
+    queue = node.client().queue("early.celery").create(fifo=True)
+    with make("early") as app, worker(node, "early", "--pool", "threads", "--concurrency", "3"):
+        app.tasks["until_once"].apply_async([str(tmp_path / "go")], MessageGroupId="a")
+        eventually((tmp_path / "go.runs").exists)
+        second = app.tasks["now"].apply_async(MessageGroupId="a")
+        app.tasks["now"].apply_async(MessageGroupId="b").get(PATIENCE)
+        assert second.state == "PENDING" and queue.details()["ready"] == 1
+        (tmp_path / "go").touch()
+        second.get(PATIENCE)
 
 
 def test_declaration_reports_the_length_of_a_queue(node, key_with):

@@ -79,17 +79,17 @@ def played():
 
 def test_task_outlasts_two_outages_and_is_claimed_again_as_under_a_rate_limit(played):
     lease = played.deliver("first")
-    assert played.slots.claim(lease, deletes=False).result()
+    assert played.slots.claim(lease).result()
     for receipt in ("second", "third"):
         played.expire()
         assert played.deliver(receipt) is None
-    assert played.slots.claim(lease, deletes=False).result()
+    assert played.slots.claim(lease).result()
     played.slots.finish(lease, DELETE, takes_next=False)
     assert (played.deleted(), played.slots.held, played.slots.room()[0]) == (["third"], 1, 4)
 
 
 def test_task_that_outlasts_two_outages_frees_its_thread_once(played):
-    assert played.slots.claim(played.deliver("first"), deletes=False).result()
+    assert played.slots.claim(played.deliver("first")).result()
     for receipt in ("second", "third"):
         played.expire()
         played.slots.check(time.monotonic() + 60)
@@ -99,7 +99,7 @@ def test_task_that_outlasts_two_outages_frees_its_thread_once(played):
 
 def test_delivery_that_overtakes_the_acknowledgement_does_not_run(played):
     lease = played.deliver("first")
-    assert played.slots.claim(lease, deletes=False).result()
+    assert played.slots.claim(lease).result()
     played.slots.finish(lease, DELETE, takes_next=False)
     assert played.deliver("second") is None
     assert played.deleted() == ["first", "second"]
@@ -108,14 +108,14 @@ def test_delivery_that_overtakes_the_acknowledgement_does_not_run(played):
 def test_task_that_has_not_begun_is_replaced_by_its_next_delivery(played):
     lease = played.deliver("first")
     played.expire()
-    assert played.slots.claim(played.deliver("second"), deletes=False).result()
-    assert not played.slots.claim(lease, deletes=False).result()
+    assert played.slots.claim(played.deliver("second")).result()
+    assert not played.slots.claim(lease).result()
 
 
 @pytest.mark.parametrize("is_noticed", [False, True])
 def test_running_task_that_an_operator_retries_runs_again(played, is_noticed):
     lease = played.deliver("first")
-    assert played.slots.claim(lease, deletes=False).result()
+    assert played.slots.claim(lease).result()
     if is_noticed:
         played.slots._heard([lease], {"Lost": [0]})
     assert played.deliver("second")

@@ -1,4 +1,4 @@
-"""A busy Celery worker saves writes to the log: it fetches tasks in batches, and defers late acknowledgements."""
+"""A busy Celery worker saves writes to the log: it fetches tasks in batches, and defers acknowledgements."""
 
 import math
 import time
@@ -7,8 +7,8 @@ from contextlib import closing
 from unittest.mock import Mock
 
 import pytest
-from celery import Celery
 
+from fastqueue._outcome import DELETE
 from fastqueue.celery._prefetch import PrefetchSlots
 
 PREFETCH = 8
@@ -33,7 +33,7 @@ def run_tasks(slots: PrefetchSlots, steps: int, tasks_per_step: int) -> list[int
             while lease := slots.take(is_woken=False):
                 buffer.append(lease)
             assert len(buffer) == PREFETCH
-            slots.claim(buffer.pop(0), deletes=True)
+            slots.finish(buffer.pop(0), DELETE, takes_next=False)
         slots.check(0)  # ends the step, at a time when nothing is due
     return receives
 
@@ -48,19 +48,5 @@ def test_slow_tasks_are_replaced_at_once_and_not_fetched_ahead(slots: PrefetchSl
     assert run_tasks(slots, steps=10, tasks_per_step=1) == [PREFETCH] + [1] * 9
 
 
-@pytest.mark.parametrize(
-    ("setting", "own_option", "is_deferred"),
-    [(True, {}, True), (True, {"acks_late": False}, False), (False, {}, False)],
-)
-def test_acknowledgements_are_deferred_only_if_no_task_waits_for_one(
-    monkeypatch: pytest.MonkeyPatch, setting: bool, own_option: dict[str, bool], is_deferred: bool
-) -> None:
-    monkeypatch.setattr(PrefetchSlots, "_app", None)
-    app = Celery(set_as_current=False, task_acks_late=setting)
-    PrefetchSlots.note_worker(Mock(app=app))
-
-    @app.task(shared=False, **own_option)
-    def one() -> None: ...
-
-    with closing(PrefetchSlots(Mock(), "celery", PREFETCH, 3600, math.inf, Mock(), lambda: False)) as slots:
-        assert ('"Patient":true' in slots.subscription) == is_deferred
+def test_acknowledgements_are_deferred(slots: PrefetchSlots) -> None:
+    assert '"Patient":true' in slots.subscription

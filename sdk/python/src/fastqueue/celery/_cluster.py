@@ -7,6 +7,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any, cast
 from urllib.parse import unquote, urlsplit
 
+from celery.utils.serialization import strtobool
+
 from .. import _clock as time
 from .._client import Queue
 from .._errors import AuthError, FastQueueError, InvalidError, invalid
@@ -18,6 +20,8 @@ from . import _envelope
 
 SCHEMES = {"fastqueue": "http", "fastqueues": "https"}
 
+_SWITCHES = ("keep_failed", "message_groups", "redis_priorities", "sqs_workers", "trim_results")
+_NUMBERS = ("lease_time", "retry_timeout", "timeout")
 _MAX_LENGTH = 100_000_000  # the largest that a queue allows; applications for Redis expect no limit
 _WORKER_RETRY_SECONDS = 120
 _CONNECT_SECONDS = 3  # then Celery logs the error, looks for a signal to stop, and tries again
@@ -51,6 +55,19 @@ def _warn_once(text: str, *values: str) -> None:
     if text % values not in _warned:
         _warned.add(text % values)
         log.warning(text, *values)
+
+
+def typed_options(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Converts the switches and numbers that are text, as from an environment variable."""
+    typed = dict(options)
+    for name, value in options.items():
+        if isinstance(value, str) and name in _SWITCHES + _NUMBERS:
+            try:
+                typed[name] = float(value) if name in _NUMBERS else bool(value and strtobool(value.strip()))
+            except (TypeError, ValueError):
+                wanted = "a number of seconds" if name in _NUMBERS else "True or False"
+                raise invalid(f'The transport option "{name}" must be {wanted}, but is {value!r:.100}.') from None
+    return typed
 
 
 def warn_of_options(options: Mapping[str, Any], known: set[str]) -> None:
@@ -233,13 +250,13 @@ def send_if_exists(queue: Queue[str, str], entry: dict[str, Any]) -> bool:
     return True
 
 
-def _send(queue: Queue[str, str], entry: dict[str, Any], has_tried_group: bool = False) -> Sent:
+def _send(queue: Queue[str, str], entry: dict[str, Any]) -> Sent:
     try:
         (sent,) = queue._api.run(queue._send_batch([entry]))
         if isinstance(sent, FastQueueError):
             raise sent
         return sent
     except InvalidError as error:
-        if not (other := _envelope.after_rejection(entry, error, has_tried_group)):
+        if not (other := _envelope.after_rejection(entry, error)):
             raise
-    return _send(queue, other, has_tried_group or "MessageGroupId" in entry)
+    return _send(queue, other)

@@ -12,18 +12,15 @@ from typing import Any
 from celery.utils.time import maybe_iso8601, maybe_make_aware
 from kombu.utils import json
 
-from .._errors import InvalidError
+from .._errors import InvalidError, invalid
 from .._message import MAX_MESSAGE_BYTES, entry, size
-from .._warnings import mistake
 
 LONGEST_DELAY = 3650 * 86400
-HIGHEST_PRIORITY = 9
 
 _LONGEST_COPY = 4096  # of a binary body. A larger copy would nearly double what a backlog takes of its quota
 _SHOWN = {"task": "task", "argsrepr": "args", "kwargsrepr": "kwargs", "id": "id"}  # headers, and their names in the body
 _BASE64 = re.compile(r"[A-Za-z0-9+/]*={0,2}")
 _ESCAPES = re.compile(r"(?:\\u[0-9a-f]{4}|\\\\)+")
-_BAD_GROUP = "A task is sent without its MessageGroupId, because a group must be printable text of up to 128 bytes."
 
 
 def wrap(message: Mapping[str, Any]) -> dict[str, Any]:
@@ -76,7 +73,7 @@ def to_entry(
     return entry(body, {"priority": priority or None, "delay": delay, "attributes": attributes, "group": group})
 
 
-def after_rejection(rejected: dict[str, Any], error: InvalidError, has_tried_group: bool) -> dict[str, Any] | None:
+def after_rejection(rejected: dict[str, Any], error: InvalidError) -> dict[str, Any] | None:
     """Returns another entry for the same task, if the cluster and the settings of its queue may accept that one."""
     try:
         envelope = read(rejected["MessageBody"])
@@ -89,20 +86,23 @@ def after_rejection(rejected: dict[str, Any], error: InvalidError, has_tried_gro
             other["MessageBody"] = text
     elif "FIFO queue" in error.detail:  # like sqs://. The worker waits for an ETA itself
         other = {name: value for name, value in other.items() if name not in ("Priority", "DelaySeconds")}
-        group = None if has_tried_group else group_of(envelope)
-        other.setdefault("MessageGroupId", group or "default")
-    elif "group" in error.detail.lower() and other.pop("MessageGroupId", None):
-        mistake("ignored_argument", f"{_BAD_GROUP} {error.detail}", _BAD_GROUP, can_raise=False)
+        other.setdefault("MessageGroupId", group_of(envelope["properties"]) or "default")
     return None if other == rejected else other
 
 
-def group_of(envelope: Mapping[str, Any]) -> str | None:
-    given = envelope["properties"].get("MessageGroupId")
+def group_of(properties: Mapping[str, Any]) -> str | None:
+    """Returns None also for a group that the cluster cannot store."""
+    given = properties.get("MessageGroupId")
     group = "" if given is None else str(given)
-    if group.isprintable() and len(group.encode()) <= 128:
-        return group or None
-    mistake("ignored_argument", f"{_BAD_GROUP} It is {group[:200]!r}.", _BAD_GROUP, can_raise=False)
-    return None
+    return group if group and group.isprintable() and len(group.encode()) <= 128 else None
+
+
+def check_sqs_options(properties: Mapping[str, Any], has_groups: bool) -> None:
+    """Rejects the options of sqs:// that would have no effect."""
+    if properties.get("MessageDeduplicationId"):
+        raise invalid("MessageDeduplicationId has no effect with fastqueue://, so each task that you send would run. Remove it.")
+    if has_groups and (group := properties.get("MessageGroupId")) not in (None, "") and not group_of(properties):
+        raise invalid(f"MessageGroupId must be printable text of up to 128 bytes, but is {group!r:.200}. Use a hash of it.")
 
 
 def _text_within(envelope: Mapping[str, Any], room_bytes: int, longest_copy: int = 0) -> str:

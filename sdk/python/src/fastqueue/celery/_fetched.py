@@ -14,7 +14,7 @@ from .._errors import FastQueueError
 from .._job import Job
 from .._outcome import DELETE, UNUSED, Outcome, failure
 from . import _envelope
-from ._consumer import end_of_copy, end_of_foreign_message
+from ._consumer import end_of_foreign_message, end_without_run
 from ._listener import take_unread
 
 _FIRST_LEASE_SECONDS = 30  # short, because the response to a receive can be lost
@@ -47,7 +47,7 @@ class Fetched:
             job, tag = Job[str](queue.name, received), received["ReceiptHandle"]
             try:
                 message = as_message(channel, received)
-                outcome = end_of_copy(queue, job, _envelope.read(received["Body"]))
+                outcome = end_without_run(queue, job, _envelope.read(received["Body"]))
             except Exception as error:
                 outcome = end_of_foreign_message(job, error)
             if outcome:

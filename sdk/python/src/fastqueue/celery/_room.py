@@ -1,6 +1,6 @@
 """Keeps quotas, max_length and low disks from destroying the tasks that a worker has begun.
 
-Celery has usually deleted a task's message before it sends the retry, the next task or the result.
+A task has done its work when Celery sends its retry, the next task or the result, so it must not run again.
 If a limit rejects such a send, the worker repeats it with the option Continues, which has more room.
 Beyond that room, the worker waits.
 
@@ -20,7 +20,6 @@ import sys
 import threading
 import traceback
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext, suppress
 from typing import Any, TypeVar
 
@@ -53,8 +52,6 @@ _CONTINUING_FUNCTIONS = {
 
 _latest_queue = ""  # for what the main process stores outside a task, such as the state REVOKED
 _overflows_until: dict[str, float] = {}  # by queue, so that only one send of a group has to stall
-_background = ThreadPoolExecutor(1, "fastqueue-room")  # Python waits for it before it exits
-_background_slots = threading.Semaphore(1000)
 
 
 def lacks_room(error: FastQueueError) -> bool:
@@ -90,7 +87,7 @@ def _callers() -> list[tuple[str, str]]:
     return [(frame.f_globals.get("__name__", ""), frame.f_code.co_name) for frame, _ in frames]
 
 
-def is_sent_by_celery(_: FastQueueError) -> bool:
+def is_sent_by_celery(_: object = None) -> bool:
     """Tells a retry, chain link or callback from a task's own `delay`, whose message looks the same.
 
     The latter is new work, so a limit must be able to stop it.
@@ -234,29 +231,6 @@ def send_or_wait(
             raise
     with _stall.waiting() if get_current_worker_task() else nullcontext():
         return _wait_for_room(target, send, _task_queue())
-
-
-def send_back(queue: Queue[str, str], entry: dict[str, Any], on_error: Callable[[Exception], None]) -> None:
-    """Sends a task to its own queue. A thread waits for room, because the event loop has to make it."""
-
-    def send(more: dict[str, Any]) -> None:
-        _cluster.send(queue, entry | more, {})
-
-    def wait() -> None:
-        try:
-            _wait_for_room(queue, send, queue.name)
-        except Exception as error:
-            on_error(error)
-        finally:
-            _background_slots.release()
-
-    try:
-        send_now(queue, send)
-    except FastQueueError as error:
-        if not lacks_room(error):
-            raise
-        _background_slots.acquire()
-        _background.submit(wait)
 
 
 def _blocks_dispatch() -> bool:

@@ -33,6 +33,7 @@ class Transport(virtual.Transport):
     connection_errors = (*virtual.Transport.connection_errors, UnavailableError)
 
     def __init__(self, client: Any, **options: Any) -> None:
+        client.transport_options = _cluster.typed_options(client.transport_options)
         super().__init__(client, **options)
         self.delivered = 0
         self._cluster: _cluster.Cluster | None = None
