@@ -2,6 +2,7 @@ import json
 import signal
 import subprocess
 from pathlib import Path
+from unittest import mock
 
 import pytest
 from conftest import PATIENCE, ended, eventually, notes
@@ -11,7 +12,8 @@ from django.tasks import task
 from django.tasks.exceptions import InvalidTask
 from django.test import modify_settings, override_settings
 
-from fastqueue import AuthError, JobFailedError
+from fastqueue import AuthError, JobFailedError, QueueFullError
+from fastqueue.django._cluster import Cluster
 
 
 def fastqueue(*arguments):
@@ -205,10 +207,12 @@ def test_wrong_settings_and_flags(site, cases):
     assert "'other' doesn't exist" in site.failure_of("fastqueue_worker", "--backend", "other")
 
 
-def test_failed_send_after_a_commit_raises(site, cases):
-    with site.using(api_key="wrong"), pytest.raises(AuthError), transaction.atomic():
+def test_task_of_a_commit_waits_for_room(site, cases):
+    site.worker()
+    full = QueueFullError("full", code="queue_full")
+    with mock.patch.object(Cluster, "creating", side_effect=full), transaction.atomic():
         result = cases.welcome.enqueue(cases.User.objects.create_user("committed").pk)
-    assert cases.User.objects.filter(username="committed").exists() and notes(result.id) == []
+    eventually(lambda: notes(result.id))
 
 
 def test_last_attempt_pauses_the_queue(site, cases):

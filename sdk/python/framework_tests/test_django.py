@@ -84,7 +84,6 @@ def test_wired_by_hand(site, check_shop):
 
 def test_tests_of_the_guide_pass_and_find_mistakes(site):
     site.run(MIGRATE)
-    del site.env["FASTQUEUE_STRICT"]  # the guide's command must set it
     assert "Ran 3 tests" in site.run(TEST)
 
     site.replace("shop/views.py", "send_on_commit", "send")
@@ -92,7 +91,7 @@ def test_tests_of_the_guide_pass_and_find_mistakes(site):
     site.replace("shop/tests.py", "testing.bound(), ", "")
     output = site.run(TEST, exit_code=1)
     assert "FAILED (failures=1, errors=2)" in output
-    assert "[send_in_transaction at " in output
-    assert "[step_in_transaction at " in output
+    assert "InTransactionError: send_in_transaction: " in output
+    assert "step_in_transaction: " in output
     assert "[real_cluster_in_test at " in output
     assert "mysite." not in site.run("fastqueue queue list")
