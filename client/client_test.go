@@ -299,7 +299,7 @@ func TestRequestsOfMessages(t *testing.T) {
 func TestBatchResultsAreInOrder(t *testing.T) {
 	n := newFakeNode(t, says(200, `{"Successful":[{"Id":"2","MessageId":"m2"},{"Id":"0","MessageId":"m0"}],"Failed":[{"Id":"1","Code":"queue_full","Message":"full"}]}`))
 	got, err := newTestClient(t, n.URL).SendBatch(t.Context(), "q", []Message{{Body: "a"}, {Body: "b"}, {Body: "c"}, {Body: "d"}})
-	if err != nil || len(got) != 4 {
+	if OutcomeOf(err) != Unknown || len(got) != 4 {
 		t.Fatalf("%v, %v", got, err)
 	}
 	var full, missing *Error

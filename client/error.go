@@ -79,6 +79,9 @@ func (e *Error) Unavailable() bool { return isUnavailable(e) }
 // OutcomeOf returns the outcome of a call that returned err. Errors of other types mean that the
 // request was never sent. The error of a wait says nothing about the send of its job.
 func OutcomeOf(err error) Outcome {
+	if errors.Is(err, errPartlySent) {
+		return Unknown
+	}
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Outcome
 	}

@@ -162,7 +162,7 @@ func TestSendIsRetriedAfterALostResponse(t *testing.T) {
 			}
 			f.next(false, script...)
 			results, err := c.SendBatch(t.Context(), "q", []Message{{Body: "b"}, {Body: "c"}})
-			if err != nil || results[0].MessageID != "m1" || OutcomeOf(results[1].Err) != NotApplied {
+			if len(results) != 2 || !errors.Is(err, results[1].Err) || results[0].MessageID != "m1" || OutcomeOf(results[1].Err) != NotApplied {
 				t.Errorf("batch: %+v, %v", results, err)
 			}
 			if all, stored := f.sends(); stored != 2 || len(slices.Compact(all)) != 2 {

@@ -3,7 +3,6 @@ package client
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"log"
 	"math"
 	"math/rand/v2"
@@ -75,26 +74,18 @@ func generate(r *rand.Rand, depth int) generated {
 	return g
 }
 
-func TestValueArrivesUnchangedOrTheSenderIsTold(t *testing.T) {
-	lines, outcomes := recordLog(t), map[string]int{}
+func TestValueArrivesUnchangedOrIsRejected(t *testing.T) {
+	rejected := 0
 	for seed := range uint64(1000) {
 		sent := generate(rand.New(rand.NewPCG(seed, 0)), int(seed%3))
-		// The log names each type once, so each seed has its own.
-		wrapper := reflect.New(reflect.StructOf([]reflect.StructField{
-			{Name: "Value", Type: reflect.TypeOf(sent), Tag: reflect.StructTag(fmt.Sprint(seed, rand.Int()))},
-		})).Elem()
-		wrapper.Field(0).Set(reflect.ValueOf(sent))
-		lines.Reset()
-		m, err := JSONMessage(wrapper.Interface())
+		m, err := JSONMessage(sent)
 		if err != nil {
-			outcomes["rejected"]++
+			rejected++
 			continue
 		}
-		err = JSONJob(func(_ context.Context, _ Delivery, in struct{ Value generated }) (int, error) {
-			isSame := reflect.DeepEqual(in.Value, sent)
-			outcomes[fmt.Sprint("same: ", isSame)]++
-			if isSame == (lines.Len() > 0) {
-				t.Errorf("seed %d: %+v arrives as %+v, and the log has %q", seed, sent, in.Value, lines)
+		err = JSONJob(func(_ context.Context, _ Delivery, in generated) (int, error) {
+			if !reflect.DeepEqual(in, sent) {
+				t.Errorf("seed %d: %+v arrives as %+v", seed, sent, in)
 			}
 			return 0, nil
 		})(t.Context(), Delivery{Body: m.Body})
@@ -102,7 +93,7 @@ func TestValueArrivesUnchangedOrTheSenderIsTold(t *testing.T) {
 			t.Errorf("seed %d: %v", seed, err)
 		}
 	}
-	if outcomes["same: true"] < 500 || outcomes["same: false"] < 50 || outcomes["rejected"] < 10 {
-		t.Errorf("outcomes: %v", outcomes)
+	if rejected < 60 || rejected > 500 {
+		t.Errorf("%d of 1000 values are rejected", rejected)
 	}
 }

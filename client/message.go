@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -96,7 +95,7 @@ func (c *Client) Send(ctx context.Context, queue string, m Message, options ...S
 func (c *Client) send(ctx context.Context, o operation, key string, m Message) (Sent, error) {
 	body := cutBody(&m)
 	e, err := newSendEntry(m)
-	if err = cmp.Or(err, c.warnings.checkSignal(o.queue, &m)); err != nil {
+	if err != nil {
 		return Sent{}, err
 	}
 	r := c.oneWithBody(ctx, o, key, e, body)

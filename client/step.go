@@ -68,6 +68,11 @@ type StepEntry struct {
 	// Parallel says that the entry belongs to a parallel branch. Until a replay reaches it,
 	// it holds anything new that the handler has asked for before it got a newer entry.
 	Parallel bool `json:"Parallel,omitzero"`
+	// Awaited says that a wait has got this signal, and that the job has saved nothing since. Until
+	// a replay gets it, it holds a new wait for a signal.
+	Awaited bool `json:"Awaited,omitzero"`
+	// Meta is what the library knows of a step's value or a call's items beyond their JSON.
+	Meta string `json:"Meta,omitempty"`
 	// Sent counts the messages that a step has sent. It is 1 for a signal from IfExistsSignal.
 	Sent int `json:"Sent,omitzero"`
 	// Ends is what a stop has ended: KindSleep, KindSignal, KindCall or KindRestart.
@@ -215,7 +220,7 @@ func (c *Client) saveTry(ctx context.Context, o operation, receiptHandle string,
 	if try, err = try.withRollback(options); err != nil {
 		return err
 	}
-	if options.isSet() {
+	if try = try.withFlag("Cancelled", t.Cancelled); options.isSet() {
 		try = try.withReplayMs(t.replayMs)
 	}
 	e = append(e.withNumber("VisibilityTimeout", seconds(visibility)), `,"Try":{`...)

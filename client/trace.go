@@ -81,11 +81,7 @@ func (c *Client) sendBatchTraced(ctx context.Context, o operation, key string, m
 		messages = c.batchWithTrace(ctx, o.queue, messages, trace)
 	}
 	results, err := c.sendBatch(ctx, o, key, messages)
-	if i := slices.IndexFunc(results, func(r EntryResult) bool { return r.Err != nil }); i >= 0 {
-		end("", results[i].Err)
-	} else {
-		end("", err)
-	}
+	end("", err)
 	return results, err
 }
 

@@ -25,10 +25,7 @@ const maxLoggedWarnings = 1000
 // codeJobStopped is the warning or error with which a worker learns that its job rolls back.
 const codeJobStopped = "job_stopped"
 
-var loggedForEachJob = []string{
-	"unread_signals", "signal_dropped", "sends_dropped", "not_committed", "child_not_cleaned_up",
-	"already_stopped", "stop_ignored", "stop_skips_call", "stop_after_commit", "rollback_blocked",
-}
+var loggedForEachJob = []string{"unread_signals", "sends_dropped", "already_stopped", "stop_ignored", "stop_after_commit"}
 
 type warningHandlerKey struct{}
 
@@ -58,8 +55,6 @@ func (l *warningLog) report(ctx context.Context, queue string, m Ref, r EntryRes
 	for _, w := range *r.Warnings {
 		if handle != nil {
 			handle(w)
-		} else if isSilenced(w.Code) {
-			continue
 		} else if slices.Contains(loggedForEachJob, w.Code) || w.Code != codeJobStopped && l.isFirst(queue, w.Code) {
 			attributes := []any{"code", w.Code, "queue", queue}
 			if m.field == idField || m.field == keyField { // a receipt handle does not belong in a log
@@ -69,22 +64,6 @@ func (l *warningLog) report(ctx context.Context, queue string, m Ref, r EntryRes
 		}
 	}
 	return r
-}
-
-// checkSignal warns of the options that do not apply if a message becomes a signal.
-func (l *warningLog) checkSignal(queue string, m *Message) (err error) {
-	if m.IfExists != IfExistsSignal {
-		return nil
-	}
-	if m.Delay > 0 || !m.ReadyAt.IsZero() {
-		err = l.mistake("signal_ignores_delay", queue, "", "with IfExistsSignal, an open job gets the message "+
-			"without its delay. Let a delayed job send it, or give the wait a timeout", "queue", queue)
-	}
-	if m.Set != "" && err == nil {
-		err = l.mistake("signal_ignores_set", queue, "", "with IfExistsSignal, a message for an open job "+
-			"does not join its set, which can then complete too early", "queue", queue)
-	}
-	return err
 }
 
 func (l *warningLog) isFirst(queue, code string) bool {

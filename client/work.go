@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"os"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
@@ -107,8 +108,16 @@ func (o WorkerOptions) withDefaults() WorkerOptions {
 //
 // Jobs always come over the stream, so a proxy or a Config.Transport must pass WebSockets.
 func (c *Client) Work(ctx context.Context, queue string, o WorkerOptions, job func(ctx context.Context, d Delivery) error) error {
-	if err := retired.CheckEdition(int64(o.Edition)); err != nil {
+	if err := o.checkRetired(); err != nil {
 		return err
 	}
 	return c.newConsumer(ctx, queue, o.withDefaults(), job, apphook.Batch{}).Work(ctx)
+}
+
+// checkRetired rejects a worker that asks for rules which no longer exist.
+func (o WorkerOptions) checkRetired() error {
+	if err := retired.CheckSilence(os.Getenv("FASTQUEUE_SILENCE")); err != nil && o.Middleware != nil {
+		return err
+	}
+	return retired.CheckEdition(int64(o.Edition))
 }

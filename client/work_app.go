@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -9,8 +8,7 @@ import (
 )
 
 func init() {
-	apphook.Fatal, apphook.Mistake, apphook.Suspicion = fatal, processWarnings.mistake, processWarnings.suspicion
-	apphook.Marshal, apphook.SendWith = marshalValue, sendWith
+	apphook.Fatal, apphook.SendWith = fatal, sendWith
 	apphook.BadCompensation = func(err error) any { return StepOption(func(o *stepOptions) { o.mistake = err }) }
 	apphook.ForbidSteps = func(d any) {
 		if output := d.(Delivery).output; output != nil {
@@ -35,7 +33,7 @@ func sendWith(ctx context.Context, client any, queue string, message any, store 
 		m, _ = m.withTrace(trace, maxBatchBytes)
 	}
 	fields, err := m.MarshalJSON()
-	if err = cmp.Or(err, processWarnings.checkSignal(queue, &m)); err != nil {
+	if err != nil {
 		return err
 	}
 	return store(fields)

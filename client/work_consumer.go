@@ -26,8 +26,6 @@ type consumer struct {
 	o     WorkerOptions
 	job   func(context.Context, Delivery) error
 
-	startedAt string // FILE:LINE
-
 	pauseMu     sync.Mutex // also guards the sentPauses of the jobs
 	pauseLogged time.Time  // when a pause was last logged
 }
@@ -41,7 +39,7 @@ func (c *Client) newConsumer(
 	if batch.Size == 0 {
 		job = o.Middleware.around(queue, job)
 	}
-	w := &consumer{c: c, queue: queue, name: workerName(), o: o, job: job, startedAt: userPlace()}
+	w := &consumer{c: c, queue: queue, name: workerName(), o: o, job: job}
 	w.Worker = worker.New(ctx, w, worker.Options{
 		Queue: queue, Name: w.name, Concurrency: o.Concurrency, Limit: o.Limit, UntilEmpty: o.UntilEmpty, KeepSlot: o.KeepSlot,
 		Wait: o.Wait, VisibilityTimeout: o.VisibilityTimeout, DrainTime: o.DrainTime, TimeLimit: o.TimeLimit,

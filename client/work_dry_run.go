@@ -26,7 +26,6 @@ func dryRun(ctx context.Context, attempt *dryAttempt, d Delivery, run func(conte
 	j.Delivery, j.made.history, j.made.host = d, progress, host
 	j.output = &j.made
 	returned := withoutPanic(run)(j.withLabel(ctx, ""), j.Delivery)
-	j.made.succeeded.Store(returned == nil)
 	host.pause(returned)
 	wait, err := j.flowIfAny().outcome(returned)
 	unread := j.unreadSignals()
@@ -56,7 +55,7 @@ func dryRun(ctx context.Context, attempt *dryAttempt, d Delivery, run func(conte
 		}
 		if err == nil {
 			o.Again, o.Return, o.Hashes = true, wait.ReturnOptions, hashItems(wait.Wait.Children)
-			o.Stoppable, o.ReplayMs = wait.isStoppable, wait.replayMs
+			o.Stoppable, o.ReplayMs, o.Meta = wait.isStoppable, wait.replayMs, itemsMeta(wait.Wait.Children)
 			return o
 		}
 	case err != nil:

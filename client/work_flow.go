@@ -40,7 +40,6 @@ type runFacts struct {
 	runCtx    context.Context // ends with this run, whichever context the handler gives to a step
 	skippedMs int64           // how far the clock of a test node is ahead
 	queue     string          // empty in a dry run
-	startedAt string          // where the program has started the worker
 	warnings  *warningLog
 	isTooOld  bool // the cluster lacks stepsLevel
 	tries     []stepTry
@@ -85,10 +84,13 @@ type flow struct {
 	unfinished []unfinishedStep
 	newest     *StepEntry        // until the run has reached it; then nil
 	parallel   []int             // the indexes in delivered of the parallel entries that the run has not reached
+	tried      []StepEntry       // the steps that have used a try, have no entry, and that the run has not reached
+	awaited    *StepEntry        // see StepEntry.Awaited; nil once the run has got it
+	lastRead   int               // the position, from 1, of the signal that the handler has got last; 0: it has got a step since
 	passed     int               // the number of delivered entries up to the newest one that the handler has got
 	paused     time.Duration     // towards siblingTime
 	holds      []*hold           // also those that are over
-	unreached  *StepEntry        // one of these two kinds, while nothing new may begin; otherwise nil
+	unreached  *StepEntry        // one of newest, parallel and tried, while nothing new may begin; otherwise nil
 	lastPassed time.Time         // when the run last asked for an entry
 	firstHeld  string            // describes the first new step, wait or call that came too early
 	early      int               // goroutines in awaitCatchUp
@@ -100,6 +102,7 @@ type flow struct {
 	spoiled    bool              // a running step has done what a replay would skip, so it must not be saved
 
 	outboxes  map[string]*outbox // of the running steps, by goroutineID
+	raised    map[string]int     // the number of follow-up messages when the handler got each failure or stop
 	isStopped bool               // the handler has got a *StoppedError
 
 	stoppedChildren []*StepEntry // of the call that the stop has ended, in the order of its items
@@ -107,6 +110,9 @@ type flow struct {
 	compensated   []string // the steps and calls whose compensations the cluster has saved
 	committing    string   // the step or call whose commit has begun
 	isRollbackDue bool     // the run has got errJobStopped
+
+	undoable       []string // the new steps with a compensation that have not returned
+	undoableErrors []error  // the failures that such steps have returned
 }
 
 // unfinishedStep is a step that has no outcome yet.
@@ -150,8 +156,8 @@ func newFlow(d *Delivery) *flow {
 		host: d.output.host, delivered: d.Steps, failures: d.Failures, attempt: d.ReceiveCount(),
 		named: map[string]*StepEntry{}, waits: map[waitKey][]int{}, children: map[string][]*StepEntry{},
 		names: map[string]bool{}, used: map[string]bool{}, failedWith: map[string]string{},
-		technical: map[string]bool{},
-		runFacts:  d.output.host.facts(), jobID: d.MessageID, output: d.output, outboxes: map[string]*outbox{},
+		technical: map[string]bool{}, raised: map[string]int{},
+		runFacts: d.output.host.facts(), jobID: d.MessageID, output: d.output, outboxes: map[string]*outbox{},
 		maxEntries: MaxSteps, maxBytes: maxStepsBytes, stopIndex: -1, isDeadLetter: d.DiedIn() != "",
 	}
 	if d.MaxAttempts != nil {
@@ -229,11 +235,6 @@ func (f *flow) enter(ctx context.Context, kind StepKind, name string) error {
 	case f.running > 0 && (ctx.Value(insideStep{}) == f || isCalledByStep()):
 		return f.rejectNested(kind, name)
 	case f.ended != nil:
-		if first := f.ended.wait; first != nil && kind != KindStep && !f.isRollbackDue {
-			f.warn("second_wait", name, "%s cannot begin, because the job already waits for %q. "+
-				"Waits and calls run in turn, and cannot race. For the first of several signals, use WaitAny",
-				describe(kind, name), first.Wait.Name)
-		}
 		return f.ended
 	case name == "" || len(name) > MaxStepNameBytes || !utf8.ValidString(name):
 		return f.end(invalidStep("the name of a %s must be 1 to %d bytes of UTF-8, and %.200q has %d", noun, MaxStepNameBytes, name, len(name)))
@@ -315,15 +316,7 @@ func (f *flow) outcome(err error) (*suspension, error) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if err == nil && f.ended == nil {
-		for _, s := range f.unfinished {
-			f.warn("not_awaited", s.name, "the handler has returned while step %q runs. "+
-				"Wait for all steps before you return or compensate", s.name)
-		}
-	}
-	for f.running > 0 {
-		f.left.Wait()
-	}
+	f.awaitSteps(err == nil)
 	if f.check != nil {
 		f.ended = cmp.Or(f.check.ended, f.ended)
 	}
@@ -334,26 +327,38 @@ func (f *flow) outcome(err error) (*suspension, error) {
 		if f.ended.wait.is(KindCall) {
 			f.ended.wait.isParallel = f.isParallel.Load()
 		}
+		if f.ended.wait != nil {
+			f.ended.wait.read = f.lastRead
+		}
 		return f.ended.wait, f.ended.err
 	}
 	var stopped *suspension
 	name, ok := failedEntry(err)
 	// A failure that is joined to the stop wins, so that a failed clean-up does not go unnoticed.
 	if stop, isStop := errors.AsType[*StoppedError](err); isStop && f.isStopped && !ok {
-		stopped, err = newSuspension(KindStop, stop.Name), nil
+		stopped, name, err = newSuspension(KindStop, stop.Name), stop.Name, nil
 	}
 	if decided, isDecided := errors.AsType[*jobError](err); ok && f.names[name] && !(isDecided && decided.step != "") {
 		isTechnical := !isDecision(err) && !slices.ContainsFunc(joined(err), f.isDecidedFailure)
 		err = &jobError{err: err, dead: true, rollsBack: true, isTechnical: isTechnical,
 			step: cmp.Or(f.failedWith[name], name)}
 	}
-	if stopped != nil || err != nil && rollsBack(err) {
-		f.warnOfDroppedSends()
-	} else if err == nil {
-		f.warnOfUnreadEnds()
-	}
-	if f.ended != nil { // by strict mode
-		return nil, f.ended.err
+	if (stopped != nil || ok) && f.sendAfterFailure(name) != nil {
+		return f.ended.wait, f.ended.err
 	}
 	return stopped, err
+}
+
+// awaitSteps returns when no step runs. If the handler has succeeded without waiting for a goroutine,
+// that goroutine also gets a moment to begin its next step. The caller holds the mutex.
+func (f *flow) awaitSteps(hasSucceeded bool) {
+	for f.running > 0 {
+		mayGoOn := hasSucceeded && slices.ContainsFunc(f.unfinished, unfinishedStep.isWanted)
+		f.left.Wait()
+		if mayGoOn && f.running == 0 && f.ended == nil {
+			f.mu.Unlock()
+			time.Sleep(siblingTime)
+			f.mu.Lock()
+		}
+	}
 }

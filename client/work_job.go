@@ -53,7 +53,6 @@ var errGoexit = errors.New("the job has called runtime.Goexit")
 
 // ended handles the result of a job, unless the worker has given up on it.
 func (w *consumer) ended(j *job, err error) {
-	j.made.succeeded.Store(err == nil)
 	if err != nil {
 		j.pause(err)
 	}

@@ -20,7 +20,7 @@ func wantText(t testing.TB, what string, got any, part string) {
 }
 
 func TestStepWithoutJSONIsDone(t *testing.T) {
-	log, effects := collectLog(t), 0
+	effects := 0
 	var value any
 	untyped := func(ctx context.Context, d client.Delivery) (err error) {
 		value, err = client.Step(ctx, d, "post", func(context.Context) (any, error) { effects++; return make(chan int), nil })
@@ -31,15 +31,15 @@ func TestStepWithoutJSONIsDone(t *testing.T) {
 		return err
 	}
 	a := clienttest.Run(t.Context(), client.Delivery{}, untyped)
-	wantEqual(t, "outcome", fmt.Sprint(a.Err, effects, log.logged("step_value_changes")), "<nil> 1 1")
-	wantEqual(t, "record", a.Steps[0].Value, `{"$unsaved":"chan int"}`)
+	wantEqual(t, "outcome", fmt.Sprint(a.Err, effects), "<nil> 1")
+	wantText(t, "record", a.Steps[0].Value, `{"$unsaved":"chan int`)
 
 	saved := client.Delivery{Steps: a.Steps, Compensates: &client.Compensated{Value: &a.Steps[0].Value}}
 	wantEqual(t, "replay", clienttest.Run(t.Context(), saved, untyped).Err, nil)
 	_, ofEncoding := json.Marshal(value)
 	_, _, ofCompensation := client.CompensatedValue[any](saved)
 	for _, err := range []error{ofEncoding, ofCompensation, clienttest.Run(t.Context(), saved, typed).Err} {
-		wantText(t, "read", err, "its value (chan int) was not saved")
+		wantText(t, "read", err, "its value was not saved (chan int")
 	}
 	wantText(t, "typed", clienttest.Run(t.Context(), client.Delivery{}, typed).Err, "invalid_step")
 }
@@ -86,25 +86,7 @@ func TestSwallowedRetryFailsTheAttempt(t *testing.T) {
 		s.work(s.queue, client.WorkerOptions{Middleware: swallow}, snooze)
 		s.ends(client.Dead, "swallowed_retry")
 		s.Setenv("FASTQUEUE_SILENCE", "swallowed_retry")
-		s.id = s.send(s.queue)
-		s.ends(client.Done, "")
+		wantText(s, "start", s.c.Work(s.Context(), s.queue, client.WorkerOptions{Middleware: swallow}, snooze), "can no longer allow")
+		s.Setenv("FASTQUEUE_SILENCE", "")
 	})
-}
-
-func TestCallWarnsIfAllItemsHaveChanged(t *testing.T) {
-	t.Setenv("FASTQUEUE_STRICT", "1")
-	for warnings, outcomes := range [][]any{{1}, {1, 2}} {
-		log, next := collectLog(t), 0
-		a := clienttest.Run(t.Context(), client.Delivery{}, func(ctx context.Context, d client.Delivery) error {
-			var items []client.Message
-			for range outcomes {
-				next++
-				items = append(items, client.Message{Body: fmt.Sprint(next)})
-			}
-			_, err := client.CallMany[int](ctx, d, "summarize", "documents", items)
-			return err
-		}, clienttest.WithChildren("summarize", outcomes...))
-		wantEqual(t, "error", a.Err, nil)
-		wantEqual(t, "warnings", log.logged("call_items_changed"), warnings)
-	}
 }

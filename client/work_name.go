@@ -30,7 +30,8 @@ func nameOfProcess(host string, pid int, release string) string {
 	}, release)
 	suffix := "/" + strconv.Itoa(pid)
 	if release = strings.TrimSpace(release); release != "" {
-		suffix += "@" + firstBytes(release, maxReleaseBytes)
+		// The end of a name, such as the tag of an image, tells releases apart.
+		suffix += "@" + strings.ToValidUTF8(release[max(0, len(release)-maxReleaseBytes):], "")
 	}
 	return firstBytes(host, MaxWorkerBytes-len(suffix)) + suffix
 }

@@ -8,7 +8,7 @@ import (
 func TestLongHostLeavesRoomForTheRelease(t *testing.T) {
 	release := strings.Repeat("r", 40)
 	want := strings.Repeat("é", 39) + "/4194304@" + release
-	if got := nameOfProcess(strings.Repeat("é", 100), 4194304, release+"more"); got != want {
+	if got := nameOfProcess(strings.Repeat("é", 100), 4194304, "registry/image:"+release); got != want {
 		t.Errorf("the name is %q, want %q", got, want)
 	}
 }

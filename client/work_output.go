@@ -20,9 +20,10 @@ type jobOutput struct {
 	host stepHost             // nil: a test has created the delivery
 	flow atomic.Pointer[flow] // nil: the job has not used steps
 
-	succeeded  atomic.Bool // the handler has returned nil
 	wantsRetry atomic.Bool // the middleware's latest call of next has returned a RetryAfter
 	isInBatch  bool
+
+	ofMiddleware int // the followUps from before the handler; guarded by mu
 }
 
 // write changes the output of a job. method is the name of the caller.
@@ -40,7 +41,8 @@ func (d *Delivery) write(method, otherwise string, change func(*jobOutput)) {
 
 // Send adds a follow-up message to a job of Work, at most MaxFanOut. If the job returns nil, the
 // cluster sends it in the same step in which it deletes the message of the job. So both happen, or
-// neither.
+// neither. If the job returns the failure or stop of a step, wait or call, it sends the messages that it has added since
+// it got that error, such as a refund, and drops the others.
 //
 // Follow-up messages may fill a queue to twice its MaxLength. Beyond that, the worker keeps the lease and waits for
 // room, so the job does not run again unless the worker stops. If the cluster rejects one for another reason, or its queue
@@ -135,6 +137,23 @@ func (o *jobOutput) unsentFollowUps() []FollowUp {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.followUps
+}
+
+// hasOwnFollowUps reports whether the handler has sent messages outside its steps.
+func (o *jobOutput) hasOwnFollowUps() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return len(o.followUps) > o.ofMiddleware
+}
+
+// takeFollowUps removes and returns the follow-up messages after the first count.
+func (o *jobOutput) takeFollowUps(count int) []FollowUp {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	count = min(count, len(o.followUps))
+	taken := o.followUps[count:]
+	o.followUps = o.followUps[:count:count]
+	return taken
 }
 
 // unsent returns the progress that the cluster does not have, or nil.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
 	"github.com/fastqueue/fastqueue/client/internal/worker"
-	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
 // Handler is a queue of WorkQueues, and the function for its jobs.
@@ -79,7 +78,7 @@ func checkHandlers(o WorkerOptions, handlers []Handler) error {
 			return fmt.Errorf("queue %q has two handlers: give each queue only one", h.Queue)
 		}
 	}
-	return retired.CheckEdition(int64(o.Edition))
+	return o.checkRetired()
 }
 
 // around returns a job within the middleware, which can be nil.
@@ -108,13 +107,13 @@ func (m Middleware) around(queue string, job func(context.Context, Delivery) err
 		err := m(ctx, queue, d, func(ctx context.Context, inner Delivery) error {
 			d.output.mu.Lock()
 			kept = min(kept, len(d.output.followUps))
-			d.output.followUps = d.output.followUps[:kept]
+			d.output.followUps, d.output.ofMiddleware = d.output.followUps[:kept], kept
 			d.output.mu.Unlock()
 			err := next(ctx, inner)
 			d.output.wantsRetry.Store(wantsRetry(err, d.LastAttempt))
 			return err
 		})
-		if err == nil && d.output.wantsRetry.Load() && !isSilenced("swallowed_retry") {
+		if err == nil && d.output.wantsRetry.Load() {
 			return d.failSwallowedRetry()
 		}
 		return err
@@ -137,7 +136,7 @@ func (d *Delivery) failSwallowedRetry() error {
 		}
 	}
 	return errors.New("swallowed_retry: middleware has dropped a RetryAfter, so the job would count as " +
-		"done. Return the error of next, or add swallowed_retry to FASTQUEUE_SILENCE")
+		"done. Return the error of next")
 }
 
 // withoutPanic returns a job that returns a *PanicError instead.

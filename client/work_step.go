@@ -1,10 +1,10 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"reflect"
 	"runtime"
 	"runtime/debug"
@@ -54,15 +54,15 @@ func Attempts(n int) StepOption { return func(o *stepOptions) { o.attempts = n }
 // goroutines to get there, until ctx ends. If none does, the code has changed, and the attempt fails
 // with "code_changed". See Has. A loop must keep its order, so sort the keys of a map first.
 //
-// If T is any, a step whose value is not JSON is saved as done. Step then returns a placeholder that
-// cannot be used.
+// If JSON would change the value, as it does with an unexported field, the step is saved as done, and
+// the job is dead. If T is any, Step returns a placeholder instead, also for a value that is not JSON.
+// A value in an any comes back as json.Unmarshal reads it, so a number is a float64.
 //
 // The messages that run gives to d.Send are sent with the save, exactly once.
 //
 // Step panics outside a job of Work or clienttest.Run.
 func Step[T any](ctx context.Context, d Delivery, name string, run func(context.Context) (T, error), options ...StepOption) (T, error) {
 	var value, saved T
-	var mistake error // as the failure of the step, it could repeat its effect or cause a rollback
 	f := d.flow()
 	text, err := f.step(ctx, name, options, func(ctx context.Context) (string, error) {
 		value, err := run(ctx)
@@ -73,23 +73,19 @@ func Step[T any](ctx context.Context, d Delivery, name string, run func(context.
 		if err == nil {
 			err = json.Unmarshal(text, &saved) // once it is saved, no run could go on
 		}
-		if err != nil && canSkipValue[T]() {
-			mistake = f.warnLocking("step_value_changes", name, "step %q is saved without its value, which "+
-				"cannot pass through JSON: %v. Use d.Do, or return only the data that you need", name, err)
-			return unsavedText(value), nil
-		}
-		if err != nil {
+		if err != nil && !canSkipValue[T]() {
 			return "", unsavable{err}
 		}
-		if !reflect.DeepEqual(&value, &saved) {
-			if loss := jsoncheck.Loss(&value, true); loss != "" {
-				mistake = f.warnLocking("step_value_changes", name, "JSON changes %s (step %q, type %T)", loss, name, value)
-			}
+		if err == nil && !reflect.DeepEqual(&value, &saved) {
+			err = jsoncheck.StepLoss(&value)
+		}
+		if err != nil { // the step is done, and must not repeat its effect
+			return unsavedText(fmt.Sprintf("%T: %v", value, err)), nil
 		}
 		return string(text), nil
 	})
-	if err = cmp.Or(err, mistake); err == nil {
-		err = f.decodeStep(text, &value, name)
+	if err == nil {
+		err = f.decode(text, &value, "the value of step", name)
 	}
 	return value, err
 }
@@ -103,7 +99,7 @@ func (d *Delivery) Do(ctx context.Context, name string, run func(context.Context
 // Has reports whether the job has a step, a finished wait, a signal or a call with a name. It keeps a new step away
 // from jobs that are already past its place. Ask for both the new step and the next one:
 // d.Has("discount") || !d.Has("ship"). An early signal counts, so ask for the name of a step if you can.
-// A step with OnRollback or Commit counts as soon as it has begun.
+// A step with Attempts, OnRollback or Commit counts as soon as it has begun.
 func (d *Delivery) Has(name string) bool {
 	f := d.flow()
 	f.mu.Lock()
@@ -122,13 +118,19 @@ func (f *flow) step(ctx context.Context, name string, options []StepOption, run 
 	if known != nil {
 		saved.Value, saved.Error = known.Value, known.Error
 	} else if err == nil {
+		ctx, release := f.outlastWaits(ctx)
+		defer release()
 		saved, err = f.runStep(ctx, f.newStepRun(name, o, replayMs), run)
 	}
-	switch {
-	case err != nil:
+	if err == nil && saved.Error != "" {
+		err = &StepFailedError{Name: name, Reason: saved.Error}
+		f.noteRaised(name)
+	}
+	if o.onRollback != nil {
+		f.leaveUndoable(name, err)
+	}
+	if err != nil {
 		return "", err
-	case saved.Error != "":
-		return "", &StepFailedError{Name: name, Reason: saved.Error}
 	}
 	return saved.Value, nil
 }
@@ -142,17 +144,19 @@ func (f *flow) beginStep(ctx context.Context, name string, o rollbackOptions) (*
 	}
 	f.check.reach(name, o)
 	if e := f.named[name]; e != nil && e.Voided == nil {
-		return e, f.warnIfForeign(e)
+		f.noteForeign(e)
+		f.lastRead = 0
+		return e, nil
 	}
+	failures := f.beginUndoable(name, o)
 	if err := f.checkChange(ctx, KindStep, name); err != nil {
 		return nil, err
 	}
 	if f.check != nil {
 		return nil, f.check.haltAtStep(name)
 	}
-	if f.output.succeeded.Load() {
-		f.warn("not_awaited", name, "step %q tries to begin after its handler has returned. "+
-			"Wait for all steps before you return or compensate", name)
+	if err := f.awaitUndoable(ctx, name, o, failures); err != nil {
+		return nil, err
 	}
 	entries, err := f.checkRollback(KindStep, name, o)
 	if err != nil {
@@ -176,7 +180,7 @@ func (f *flow) newStepRun(name string, o stepOptions, replayMs int64) *stepRun {
 	if i := slices.IndexFunc(f.tries, func(t stepTry) bool { return t.Name == name }); i >= 0 {
 		try.stepTry = f.tries[i]
 	}
-	try.replayMs = replayMs
+	try.replayMs, try.Cancelled = replayMs, false
 	return try
 }
 
@@ -232,7 +236,7 @@ func (f *flow) save(s stepOutcome, sends []FollowUp) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.attempt, f.names[s.Name], f.technical[s.Name] = 1, true, s.isTechnical
-	f.newest, f.passed = nil, len(f.delivered)
+	f.newest, f.awaited, f.tried, f.lastRead, f.passed = nil, nil, nil, 0, len(f.delivered)
 	f.findUnreached()
 	return nil
 }
@@ -294,7 +298,7 @@ func (f *flow) decode(text string, into any, what, name string) error {
 	if text == "" {
 		return nil
 	}
-	if err := json.Unmarshal([]byte(text), into); err != nil {
+	if err := decodeSaved(text, into); err != nil {
 		return f.endLocking(invalidStep("%s %q does not fit its type: %v", what, name, err))
 	}
 	return nil

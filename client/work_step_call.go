@@ -40,9 +40,8 @@ func onlyChild[T any](values []T, err error) (value T, _ error) {
 // CallMany is Call for up to MaxChildren messages. It waits until all children have ended, and returns their results in
 // order. If some have failed, it returns the other results, too, and the error joins a *ChildFailedError for each.
 //
-// Every run must give the same messages, so compute them in a step. If their order differs, the results follow it, and
-// the worker warns. If a list changes otherwise, results go by position. The worker then warns of another count, and a
-// body that has shifted makes the job dead.
+// Every run must give the same messages, so compute them in a step. If their order differs, the results follow it. If
+// the list changes otherwise, the job is dead, unless a field that identifies each item is unchanged.
 func CallMany[T any](ctx context.Context, d Delivery, name, queue string, children []Message) ([]T, error) {
 	return CallManyWithin[T](ctx, d, name, queue, children, Forever)
 }
@@ -83,6 +82,9 @@ func callMany[T any](ctx context.Context, f *flow, name, queue string, children 
 			return nil, err
 		}
 	}
+	if failures != nil {
+		f.noteRaised(name)
+	}
 	return values, errors.Join(failures...)
 }
 
@@ -116,7 +118,9 @@ func (f *flow) call(ctx context.Context, w *JobWait, o stepOptions) ([]*StepEntr
 			return nil, err
 		}
 		if e.Voided == nil {
-			return inItemOrder(ends, positions), f.warnIfForeign(e)
+			f.noteForeign(e)
+			f.lastRead = 0
+			return inItemOrder(ends, positions), nil
 		}
 	}
 	switch {

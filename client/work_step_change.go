@@ -81,10 +81,28 @@ func (f *flow) expectEntries(queue string) {
 	for i := range f.delivered {
 		if e := &f.delivered[i]; e.Parallel && e.isValidIn(queue) {
 			f.parallel = append(f.parallel, i)
+		} else if e.Awaited && e.isValidIn(queue) && !slices.ContainsFunc(f.delivered, e.isOlderThanRedo) {
+			f.awaited = e
 		}
 	}
 	f.newest = newestEntry(f.delivered, queue)
-	f.unreached = f.newest
+	// A failure, timeout or stop can cancel the other branches, sooner in a replay than at first.
+	mayCancel := f.newest != nil && (f.newest.Error != "" || f.newest.Kind == KindTimeout || f.newest.Kind == KindStop)
+	for _, t := range f.tries {
+		if t.Count > 0 && !t.Cancelled && !f.names[t.Name] {
+			if f.names[t.Name] = true; !mayCancel {
+				f.tried = append(f.tried, StepEntry{Kind: KindStep, Name: t.Name})
+			}
+		}
+	}
+	if f.unreached = f.newest; f.newest == nil && len(f.tried) > 0 {
+		f.unreached = &f.tried[0]
+	}
+}
+
+// isOlderThanRedo reports whether a retry has made other void since e was saved.
+func (e *StepEntry) isOlderThanRedo(other StepEntry) bool {
+	return other.Voided != nil && !other.Voided.Before(e.Time)
 }
 
 // isOption reports whether an entry is saved before its step begins, whose effect may have happened.
@@ -103,9 +121,7 @@ func (f *flow) reachName(kind StepKind, name string) error {
 	if f.check.hasHaltedBranch() {
 		return nil
 	}
-	isRedone := func(e StepEntry) bool {
-		return e.Name == name && e.Voided != nil && !e.Voided.Before(f.newest.Time)
-	}
+	isRedone := func(e StepEntry) bool { return e.Name == name && f.newest.isOlderThanRedo(e) }
 	if f.newest != nil && slices.ContainsFunc(f.delivered, isRedone) {
 		f.newest, f.parallel = nil, nil
 	}
@@ -113,6 +129,7 @@ func (f *flow) reachName(kind StepKind, name string) error {
 		return f.reach(nil)
 	}
 	f.parallel = slices.DeleteFunc(f.parallel, func(i int) bool { return f.delivered[i].Name == name })
+	f.tried = slices.DeleteFunc(slices.Clone(f.tried), func(e StepEntry) bool { return e.Name == name })
 	if f.newest != nil && isOption(*f.newest) && f.newest.Name == name {
 		f.newest = nil
 	}
@@ -170,6 +187,8 @@ func (f *flow) findUnreached() {
 	f.parallel = slices.DeleteFunc(f.parallel, func(i int) bool { return i < excused })
 	if f.unreached = f.newest; f.newest == nil && len(f.parallel) > 0 {
 		f.unreached = &f.delivered[f.parallel[0]]
+	} else if f.newest == nil && len(f.tried) > 0 {
+		f.unreached = &f.tried[0]
 	}
 	if f.unreached == nil && f.check != nil {
 		f.check.change.Store(nil)
@@ -281,8 +300,10 @@ func (f *flow) checkReturn(err error) {
 
 func (f *flow) codeChanged(event string) error {
 	which := "the job's newest record"
-	if f.newest == nil {
+	if f.newest == nil && len(f.parallel) > 0 {
 		which = "a record of a parallel branch"
+	} else if f.newest == nil {
+		which = "a step that has used a try"
 	}
 	return fmt.Errorf("code_changed: %s, but this run has not reached %s, its %s %q. "+
 		"A renamed step must keep its old name where d.Has (job.has) finds that name. Leave a stub only for a step that you "+

@@ -21,10 +21,6 @@ func (f *flow) judgeError(ctx context.Context, s *stepRun, err error) (string, e
 	if isCancelled && !verdict.Dead {
 		ended = f.endThatCaused(ctx.Err()) // not every library wraps the error of its context
 	}
-	if isCancelled && !errors.Is(ended, errReplay) {
-		f.warnLocking("step_cancelled", s.Name, "the handler has cancelled step %q, which may have had its "+
-			"effect and can run again. Let running steps end", s.Name)
-	}
 	if ctx.Err() != nil && interrupted == nil {
 		f.recordCancelled(s)
 	}
@@ -51,6 +47,33 @@ func (f *flow) judgeError(ctx context.Context, s *stepRun, err error) (string, e
 	}
 	s.isNewFailure, s.hasGivenUp = !verdict.Dead, rollsBack(err) && !wasCutOff
 	return verdict.Error, nil
+}
+
+// outlastWaits returns the context for a step. It ends with ctx, except if the run has ended with a
+// wait: an errgroup then cancels the steps beside that wait, and they would repeat their effects.
+func (f *flow) outlastWaits(ctx context.Context) (_ context.Context, release func()) {
+	if ctx.Done() == f.runCtx.Done() || ctx.Err() != nil {
+		return ctx, func() {}
+	}
+	own, endDeadline := context.WithoutCancel(ctx), func() {}
+	if deadline, ok := ctx.Deadline(); ok {
+		own, endDeadline = context.WithDeadline(own, deadline)
+	}
+	own, cancel := context.WithCancelCause(own)
+	stopRun := context.AfterFunc(f.runCtx, func() { cancel(context.Cause(f.runCtx)) })
+	stopHandler := context.AfterFunc(ctx, func() {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		if ctx.Err() == context.Canceled && (f.ended == nil || f.ended.wait == nil || f.isRollbackDue) {
+			cancel(context.Cause(ctx))
+		}
+	})
+	return own, func() {
+		stopRun()
+		stopHandler()
+		cancel(nil)
+		endDeadline()
+	}
 }
 
 func isWait(err error) bool {

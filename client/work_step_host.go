@@ -13,7 +13,7 @@ import (
 func (j *job) facts() runFacts {
 	return runFacts{
 		queue: j.worker.queue, warnings: &j.worker.c.warnings, tries: j.Tries, skippedMs: j.skippedMs,
-		isTooOld: j.level < stepsLevel, countsJobAttempts: j.Uncounted, startedAt: j.worker.startedAt,
+		isTooOld: j.level < stepsLevel, countsJobAttempts: j.Uncounted,
 		began: j.lease.Began(), runCtx: j.lease.Context(),
 	}
 }

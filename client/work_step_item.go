@@ -3,8 +3,17 @@ package client
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"maps"
 	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
 )
+
+// maxColumns limits the size of a call's StepEntry.Meta.
+const maxColumns = 32
 
 // adviceForItems is the remedy for a call whose items change between runs.
 const adviceForItems = "Results are matched by position, so save the list in a step"
@@ -13,45 +22,80 @@ const adviceForItems = "Results are matched by position, so save the list in a s
 func hashItems(items []Message) []string {
 	hashes := make([]string, len(items))
 	for i, item := range items {
-		sum := sha256.Sum256([]byte(item.Body))
-		hashes[i] = hex.EncodeToString(sum[:8])
+		hashes[i] = shortHash(item.Body)
 	}
 	return hashes
+}
+
+func shortHash(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return hex.EncodeToString(sum[:8])
+}
+
+// itemsMeta returns the StepEntry.Meta of a call, with which a replay recognizes its items.
+func itemsMeta(items []Message) string {
+	if len(items) < 2 {
+		return ""
+	}
+	text, _ := json.Marshal(callMeta{columnsOf(items)}) // strings cannot fail
+	return string(text)
+}
+
+type callMeta struct {
+	Columns []string `json:"columns"`
+}
+
+// columnsOf returns a digest for each field that has a different value in each item, such as an ID.
+// While such a field stays the same, the others can change, as a timestamp does.
+func columnsOf(items []Message) []string {
+	columns := map[jsontext.Pointer][]string{}
+	for i, item := range items {
+		d := jsontext.NewDecoder(strings.NewReader(item.Body))
+		for token, err := d.ReadToken(); err == nil; token, err = d.ReadToken() {
+			container, position := d.StackIndex(d.StackDepth())
+			isName := container == '{' && position%2 == 1
+			if kind := token.Kind(); !isName && (kind == '"' || kind == '0') {
+				if path := d.StackPointer(); len(columns[path]) == i {
+					columns[path] = append(columns[path], token.String())
+				}
+			}
+		}
+	}
+	digests := []string{}
+	for _, path := range slices.Sorted(maps.Keys(columns)) {
+		values := columns[path]
+		if len(digests) < maxColumns && len(slices.Compact(slices.Sorted(slices.Values(values)))) == len(items) {
+			digests = append(digests, shortHash(fmt.Sprintf("%q%q", path, values)))
+		}
+	}
+	return digests
 }
 
 // matchItems compares the items of a call with its entry. If they are the same in any order, it
 // returns the saved position of each. Otherwise it returns nil, and results go by position. The
 // caller holds the mutex.
 func (f *flow) matchItems(call *StepEntry, items []Message) ([]int, error) {
-	if len(call.Hashes) > 0 {
-		hashes := hashItems(items)
-		if positions := savedPositions(call.Hashes, hashes); positions != nil {
-			// A correct program can get this warning, so it comes once for a queue, whatever its
-			// calls are named.
-			if !slices.IsSorted(positions) {
-				return positions, f.warn("call_order", "", "call %q has its items in another order than in an earlier run, "+
-					"and its results follow the new order. A step that is named by position can then "+
-					"repeat or skip an item, so sort the items", call.Name)
-			}
-			return positions, nil
-		}
-		if i := shiftedItem(call.Hashes, hashes); i >= 0 {
-			return nil, f.end(invalidStep("the items of call %q have changed since an earlier run, "+
-				"and item %d had another position. "+adviceForItems, call.Name, i))
-		}
-		isSaved := func(hash string) bool { return slices.Contains(call.Hashes, hash) }
-		if len(hashes) > 1 && len(hashes) == len(call.Hashes) && !slices.ContainsFunc(hashes, isSaved) {
-			// Timestamps change every item, too. So like call_order, this comes once for a queue.
-			return nil, f.warn("call_items_changed", "", "none of the items of call %q is the same as in an "+
-				"earlier run, but they still get the results by position. Unless only a detail such as a "+
-				"timestamp differs, compute the items in a step", call.Name)
-		}
+	hashes := hashItems(items)
+	if positions := savedPositions(call.Hashes, hashes); positions != nil {
+		return positions, nil
 	}
-	if saved := max(len(call.Children), len(f.children[call.Name])); saved != len(items) {
-		return nil, f.warn("call_items", call.Name, "call %q has %d items, but had %d in an earlier run. "+adviceForItems,
-			call.Name, len(items), saved)
+	if i := shiftedItem(call.Hashes, hashes); i >= 0 {
+		return nil, f.end(invalidStep("the items of call %q have changed since an earlier run, "+
+			"and item %d had another position. "+adviceForItems, call.Name, i))
 	}
-	return nil, nil
+	isForOtherItem := func(child *StepEntry) bool {
+		hasResult := child.Value != "" && child.Value != "null"
+		return hasResult && (len(hashes) != len(call.Hashes) || hashes[*child.Index] != call.Hashes[*child.Index])
+	}
+	var saved callMeta
+	isComparable := json.Unmarshal([]byte(call.Meta), &saved) == nil || len(call.Hashes) == 1 && len(items) > 1
+	if len(items) == 0 || !isComparable || !slices.ContainsFunc(f.children[call.Name], isForOtherItem) {
+		return nil, nil
+	}
+	if slices.ContainsFunc(columnsOf(items), func(digest string) bool { return slices.Contains(saved.Columns, digest) }) {
+		return nil, nil
+	}
+	return nil, f.end(invalidStep("call %q has other items than in an earlier run. "+adviceForItems, call.Name))
 }
 
 // savedPositions returns where each hash is in saved, or nil if the lists differ in more than

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"unicode/utf8"
+
+	"github.com/fastqueue/fastqueue/client/internal/jsoncheck"
 )
 
 // restartName is the name of a restart in errors, and in the entry of a stop that ends it.
@@ -39,7 +41,7 @@ func (d *Delivery) Restart(ctx context.Context, body string) error {
 
 // JSONRestart is Delivery.Restart with the JSON of a value, for a job of JSONJob.
 func JSONRestart(ctx context.Context, d Delivery, value any) error {
-	body, err := marshalValue(value, nil)
+	body, err := jsoncheck.Marshal(value)
 	if err != nil {
 		return d.flow().endLocking(invalidStep("the body of a restart cannot pass through JSON: %w", err))
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"errors"
 	"slices"
 )
@@ -27,11 +28,53 @@ func OnRollback(queue string, m Message) StepOption {
 }
 
 // Commit marks the first step or call that cannot be undone, or else the last one. From its first
-// try, nothing rolls back, and its success drops the compensations.
+// try, nothing rolls back, and its success drops the compensations. It first waits for the running
+// steps with OnRollback. If one of them fails, the commit returns that error, and does not begin.
 //
 // GiveUp from the step's function says that no try has had an effect, so the job can roll back
 // again. Any other last failure, also of a child, makes the job dead with "commit_unknown".
 func Commit() StepOption { return func(o *stepOptions) { o.commit = true } }
+
+// A commit must not begin beside a charge that may still be declined. So it waits for the steps
+// with a compensation for which the handler has asked, and fails with the first of them that fails.
+
+// beginUndoable notes a new step or call, and returns how many steps with a compensation have failed
+// so far. The handler knows those. The caller holds the mutex.
+func (f *flow) beginUndoable(name string, o rollbackOptions) (failures int) {
+	if o.onRollback != nil && !o.commit {
+		f.undoable = append(f.undoable, name)
+	}
+	return len(f.undoableErrors)
+}
+
+// leaveUndoable notes that a step with a compensation returns err to the handler.
+func (f *flow) leaveUndoable(name string, err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.undoable = slices.DeleteFunc(f.undoable, func(other string) bool { return other == name })
+	if _, hasFailed := failedEntry(err); hasFailed {
+		f.undoableErrors = append(f.undoableErrors, err)
+	}
+	f.left.Broadcast()
+}
+
+// awaitUndoable returns why a commit must not begin, or nil. failures comes from beginUndoable. The
+// caller holds the mutex, which awaitUndoable unlocks while it waits.
+func (f *flow) awaitUndoable(ctx context.Context, name string, o rollbackOptions, failures int) error {
+	if !o.commit || f.committing == name {
+		return nil
+	}
+	for len(f.undoable) > 0 && f.ended == nil {
+		f.left.Wait()
+	}
+	switch {
+	case f.ended != nil:
+		return f.ended
+	case len(f.undoableErrors) > failures:
+		return f.undoableErrors[failures]
+	}
+	return context.Cause(ctx)
+}
 
 // rollbackOptions are the options that the cluster must store before a step or call has an effect.
 type rollbackOptions struct {

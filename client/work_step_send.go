@@ -20,11 +20,6 @@ type outboxKey struct{ flow *flow }
 // the context of that function, which must wait for the goroutine. With any other context,
 // SendContext is the same as Send.
 func (d *Delivery) SendContext(ctx context.Context, queue string, m Message) {
-	if d.output != nil && d.output.host != nil {
-		if err := d.output.host.facts().warnings.checkSignal(queue, &m); err != nil {
-			_ = d.flow().endLocking(err)
-		}
-	}
 	if f := d.begunFlow(); f != nil && f.takeSend(ctx, FollowUp{queue, m}) {
 		return
 	}
@@ -95,4 +90,34 @@ func goroutineID() string {
 	text := string(trace[:runtime.Stack(trace[:], false)])
 	id, _, _ := strings.Cut(strings.TrimPrefix(text, "goroutine "), " ")
 	return id
+}
+
+// afterFailurePrefix begins the name of the step that sends what a handler has sent after a failure or stop.
+const afterFailurePrefix = "fastqueue:after:"
+
+// noteRaised notes that the handler gets the failure of a step, wait or call.
+func (f *flow) noteRaised(name string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.raised[name] = len(f.output.unsentFollowUps())
+}
+
+// sendAfterFailure is for a handler that returns the failure or stop with a name. It sends the messages
+// that the handler has added since it got that error. They are saved as a step, so that a retry
+// can neither send them again, nor ship what they have refunded. The caller holds the mutex.
+func (f *flow) sendAfterFailure(name string) error {
+	count, isRaised := f.raised[name]
+	if !isRaised || f.check != nil {
+		return nil
+	}
+	sends, step := f.output.takeFollowUps(count), firstBytes(afterFailurePrefix+name, MaxStepNameBytes)
+	if len(sends) == 0 || f.names[step] {
+		return nil
+	}
+	if err := f.checkRoom(KindStep, step, 1); err != nil {
+		return err
+	}
+	f.mu.Unlock()
+	defer f.mu.Lock()
+	return f.save(stepOutcome{StepOutcome: StepOutcome{Name: step, Value: "null"}}, sends)
 }

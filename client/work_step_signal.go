@@ -13,7 +13,8 @@ import (
 type Text string
 
 // WaitFor returns the value of a signal (see Client.Signal), or a *SignalTimeoutError. If the job has neither yet, it
-// waits as in Delivery.Wait. The timeout can be Forever, and 0 only looks for a signal that has come.
+// waits as in Delivery.Wait. The timeout can be Forever, and 0 only looks for a signal that has come. A wait
+// after Delivery.Send makes the job dead, because that message would not go out before the signal.
 //
 // The nth WaitFor with a name gets the nth signal or timeout, so a late signal goes to the next one. A signal without
 // a value gives the zero value. One whose JSON does not fit T makes the job dead, and a retry of the job
@@ -46,6 +47,7 @@ func WaitAny[T any](ctx context.Context, d Delivery, names []string, timeout tim
 	case err != nil:
 		return "", value, err
 	case e.Kind == KindTimeout:
+		f.noteRaised(e.Name)
 		return "", value, &SignalTimeoutError{Name: e.Name}
 	}
 	if err := decodeSignal(e, &value); err != nil {

@@ -2,14 +2,14 @@ package client
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 )
 
 // StoppedError is the error of the wait, call or restart that Client.Stop has ended. Every later
 // run gets it at the same place, and later steps and waits work, so the job can clean up. If the
-// job returns this error, also wrapped, it is Cancelled and sends no follow-up messages.
+// job returns this error, also wrapped, it is Cancelled. It then sends only the follow-up messages
+// that it has added since it got the error.
 type StoppedError struct {
 	Name   string // of the wait or call, or "restart"
 	Reason string // can be empty
@@ -37,7 +37,7 @@ func StoppedResults[T any](d Delivery) (results []T, failures []error) {
 		if e.Error != "" {
 			failures[i] = f.childFailure(e, i)
 		} else if e.Value != "" {
-			failures[i] = json.Unmarshal([]byte(e.Value), &results[i])
+			failures[i] = decodeSaved(e.Value, &results[i])
 		}
 	}
 	return results, failures
@@ -63,7 +63,7 @@ func (f *flow) stoppedBy(stop *StepEntry) error {
 	if f.ended != nil {
 		return f.ended
 	}
-	f.isStopped = true
+	f.isStopped, f.raised[stop.Name] = true, len(f.output.unsentFollowUps())
 	return &StoppedError{Name: stop.Name, Reason: stop.Value}
 }
 

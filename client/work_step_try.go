@@ -21,6 +21,8 @@ type stepTry struct {
 	Count int    `json:"Count"`
 	Error string `json:"Error"` // the step's last failure, which could not be saved yet
 
+	Cancelled bool `json:"Cancelled"` // the handler has cancelled the step, so a replay may skip it
+
 	replayMs int64 // the replay time that the entries of OnRollback and Commit store
 }
 
@@ -76,14 +78,6 @@ func (f *flow) isLastFailure(s *stepRun) bool {
 // counts, too, and likewise OnRollback and Commit.
 // It returns the end of the run if the function must not run after all.
 func (f *flow) countTry(ctx context.Context, s *stepRun) error {
-	// A dry run has no queue, and derives its limit from LastAttempt.
-	if limit := f.maxAttempts; limit > 0 && s.attempts > limit && f.queue != "" {
-		err := f.warnLocking("step_attempts", s.Name, "step %q has %d attempts, but max_attempts of the queue "+
-			"allows only %d. Raise max_attempts", s.Name, s.attempts, limit)
-		if err != nil {
-			return err
-		}
-	}
 	try := stepTry{Name: s.Name, replayMs: s.replayMs}
 	if s.attempts > 0 {
 		s.Count++
@@ -117,7 +111,7 @@ func (f *flow) takeBackTry(s *stepRun) {
 // recordCancelled stores that a step has begun, unless its try or its options say so. The handler may
 // have gone on without the step, and a replay must not take the step for changed code.
 func (f *flow) recordCancelled(s *stepRun) {
-	if s.attempts <= 0 && !s.isSet() && s.Count == 0 {
+	if s.Cancelled = true; s.attempts <= 0 && !s.isSet() && s.Count == 0 {
 		s.Count = 1 // the cluster drops a counter of 0
 		// OnError has the error. Without the record, a replay holds the step until it is cancelled again.
 		_ = f.host.saveTry(s.stepTry, rollbackOptions{})

@@ -10,14 +10,13 @@ import (
 // unsavedKey is the only field of the object that all libraries save for a value without JSON.
 const unsavedKey = "$unsaved"
 
-// unsavedValue is what a step of the type any returns instead of a value that it could not save.
+// unsavedValue is what a reader of the type any gets instead of a value that was not saved.
 // So a handler that ignores the value continues, and one that asserts its type or encodes it fails.
 type unsavedValue struct{ what string }
 
 // Error says why there is no value.
 func (v unsavedValue) Error() string {
-	return fmt.Sprintf("the step has succeeded, but its value (%s) was not saved, because it is not JSON. "+
-		"Let the step return only the data that you need", v.what)
+	return fmt.Sprintf("the work has succeeded, but its value was not saved (%s). Return only the data that you need", v.what)
 }
 
 // MarshalJSON fails.
@@ -29,12 +28,12 @@ func canSkipValue[T any]() bool {
 }
 
 // unsavedText returns what a step saves instead of a value.
-func unsavedText(value any) string {
-	text, _ := json.Marshal(map[string]string{unsavedKey: fmt.Sprintf("%T", value)}) // strings cannot fail
+func unsavedText(what string) string {
+	text, _ := json.Marshal(map[string]string{unsavedKey: what}) // strings cannot fail
 	return string(text)
 }
 
-// findUnsaved reports whether the saved text of a step comes from unsavedText.
+// findUnsaved reports whether a saved text comes from unsavedText.
 func findUnsaved(text string) (unsavedValue, bool) {
 	var fields map[string]string
 	if !strings.Contains(text, unsavedKey) || json.Unmarshal([]byte(text), &fields) != nil {
@@ -44,15 +43,23 @@ func findUnsaved(text string) (unsavedValue, bool) {
 	return unsavedValue{what}, ok && len(fields) == 1
 }
 
-// decodeStep is decode for the value of a step.
-func (f *flow) decodeStep(text string, into any, name string) error {
+// decodeSaved is json.Unmarshal for the value of a step, or the result of a job. A reader without
+// room for data, such as a struct{}, does not miss an unsaved value.
+func decodeSaved(text string, into any) error {
 	unsaved, ok := findUnsaved(text)
 	if !ok {
-		return f.decode(text, into, "the value of step", name)
+		return json.Unmarshal([]byte(text), into)
 	}
 	if untyped, ok := into.(*any); ok {
 		*untyped = unsaved
 		return nil
 	}
-	return f.endLocking(invalidStep("the value of step %q cannot be read: %v", name, unsaved))
+	t := reflect.TypeOf(into)
+	for t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if t.Size() == 0 {
+		return nil
+	}
+	return unsaved
 }

@@ -133,7 +133,13 @@ func (f *flow) takeAt(oldest int) *StepEntry {
 	key := waitKeyOf(e)
 	at := slices.Index(f.waits[key], oldest)
 	f.waits[key] = slices.Delete(f.waits[key], at, at+1)
-	f.warnIfForeign(e)
+	f.noteForeign(e)
+	if e == f.awaited {
+		f.awaited = nil
+	}
+	if e.Kind == KindSignal {
+		f.lastRead = oldest + 1
+	}
 	return e
 }
 
@@ -143,7 +149,17 @@ func (f *flow) isUnread(i int) bool { return slices.Contains(f.waits[waitKeyOf(&
 // beginWait ends the run with a wait that needs a number of entries. The caller holds the mutex.
 func (f *flow) beginWait(ctx context.Context, o ReturnOptions, rollback rollbackOptions, entries int) error {
 	kind, name, replayMs := o.Wait.Kind, o.Wait.Name, f.replayMs()
-	if err := f.checkChange(ctx, kind, append([]string{name}, o.Wait.OtherNames...)...); err != nil {
+	names, failures := append([]string{name}, o.Wait.OtherNames...), len(f.undoableErrors)
+	if err := f.checkChange(ctx, kind, names...); err != nil {
+		return err
+	}
+	if kind == KindSignal && f.awaited != nil && f.unreached == nil {
+		f.newest, f.unreached = f.awaited, f.awaited
+		if err := f.checkChange(ctx, kind, names...); err != nil {
+			return err
+		}
+	}
+	if err := f.awaitUndoable(ctx, name, rollback, failures); err != nil {
 		return err
 	}
 	more, err := f.checkRollback(kind, name, rollback)
@@ -153,16 +169,9 @@ func (f *flow) beginWait(ctx context.Context, o ReturnOptions, rollback rollback
 	if err := f.checkRoom(kind, name, entries+more); err != nil {
 		return err
 	}
-	if stop := f.unreadStop(); stop != nil {
-		f.warn("unread_outcome", stop.Name, "%s begins, but the job has not read its stop at %q. "+
-			adviceForUnreadEnd, describe(kind, name), stop.Name)
-	}
-	if len(f.output.unsentFollowUps()) > 0 {
-		f.warn("unsent_follow_ups", name, "%s %q begins with unsent follow-up jobs, because d.Send (job.send) "+
-			"waits for the end of the job. To send them now, send inside a step", nounOf(kind), name)
-	}
-	if f.ended != nil { // by strict mode
-		return f.ended
+	if kind == KindSignal && f.check == nil && (o.Delay == nil || *o.Delay > 0) && f.output.hasOwnFollowUps() {
+		return f.end(invalidStep("wait %q would begin with unsent follow-up jobs, because Send waits for the end of the job. "+
+			"If they must go out before the wait, send them inside a step. Otherwise move the Send below the wait", name))
 	}
 	end := &runEnded{wait: &suspension{
 		ReturnOptions: o, rollback: rollback, replayMs: replayMs, isStoppable: ctx.Value(withoutStopKey{}) == nil,

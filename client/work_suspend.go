@@ -12,6 +12,7 @@ type suspension struct {
 	body        string          // the new one, for a restart
 	rollback    rollbackOptions // of a call
 	replayMs    int64           // see StepEntry.ReplayMs
+	read        int             // see flow.lastRead
 }
 
 func newSuspension(kind StepKind, name string) *suspension {
@@ -86,6 +87,10 @@ func (w *consumer) waitOptions(j *job, e *ending) (fields entry) {
 	if e.wait.Wait.Kind == KindCall && !w.o.UntilEmpty && w.o.Limit == 0 {
 		fields = append(fields, `,"Postpone":true`...)
 	}
+	if e.wait.read > 0 {
+		fields = fields.withNumber("Read", int64(e.wait.read))
+	}
+	fields, _ = fields.withText("Meta", itemsMeta(e.wait.Wait.Children)) // it is ASCII
 	return fields.withFlag("Parallel", e.wait.isParallel).withReplayMs(e.wait.replayMs)
 }
 

@@ -45,12 +45,7 @@ func RetryAfter(wait time.Duration, err error) error { return &jobError{err: err
 func GiveUp(err error) error { return &jobError{err: err, dead: true, rollsBack: true} }
 
 // fatal is GiveUp for a mistake that the library has found. The job keeps its compensations.
-func fatal(err error) error {
-	if errors.Is(err, errStrict) {
-		return err
-	}
-	return &jobError{err: err, dead: true}
-}
+func fatal(err error) error { return &jobError{err: err, dead: true} }
 
 // returnAfter returns the options for the message of a job that returned err. Among joined errors, GiveUp wins, and then the
 // longest wait. The attempt counts if any of them is a failure.

@@ -20,7 +20,7 @@ type Batch struct {
 	Wait time.Duration // for more jobs after the first, up to a minute, or Off; default: 500 ms
 
 	// ByGroup gives each batch the jobs of only one group, such as a tenant. Jobs without a group
-	// form batches of their own. Use it if the function returns client.PauseGroup as its own error.
+	// form batches of their own. A worker also does so once the function has returned client.PauseGroup.
 	ByGroup bool
 
 	SkipMiddleware bool // required with WorkOptions.Middleware, which can wrap only a single job
@@ -56,14 +56,13 @@ func (j *Job[In, Out]) HandleBatch(b Batch, f BatchFunc[In, Out]) *Job[In, Out] 
 		n, _ := j.settings[name].(int)
 		fillsInTime := name == "max_per_second" && float64(n)*wait.Seconds() >= float64(b.Size)
 		if !fillsInTime && n > 0 && n < b.Size && (name != "max_attempts" || n == 1) {
-			err := apphook.Mistake("batch_limited", j.name, "", fmt.Sprintf("%s is %d, so raise it or lower Size: a batch of %d "+
-				"needs that many jobs to fill, and retries to survive a bad job", name, n, b.Size), "queue", j.name)
-			require(err == nil, j.name, "%v", err)
+			j.app.log().Warn("fastqueue: a setting keeps batches from filling, or from surviving a bad job, so raise it or lower Size",
+				"queue", j.name, name, n, "size", b.Size)
 		}
 	}
-	j.Handle(f.withGroupCheck(j.name).join)
+	j.Handle(f.join)
 	j.batch = apphook.Batch{Size: b.Size, Wait: max(wait, 0), Concurrency: concurrency, ByGroup: b.ByGroup}
-	j.handler.Concurrency, j.skipsMiddleware, j.declared = b.Size*(concurrency+1), b.SkipMiddleware, f
+	j.handler.Concurrency, j.skipsMiddleware = b.Size*(concurrency+1), b.SkipMiddleware
 	return j
 }
 
@@ -100,6 +99,9 @@ func (f BatchFunc[In, Out]) call(ctx context.Context, items []*batchItem[In, Out
 	switch zero := any(all.Value); {
 	case err != nil:
 		all.Err = apphook.ShareError(err, len(jobs))
+		if apphook.PausesGroup(err) { // or one tenant would starve all that share its batches
+			batchcall.SplitByGroup(ctx)
+		}
 	case !slices.EqualFunc(jobs, items, isSame):
 		all.Err = errors.New("invalid_result: the batch handler has reordered its jobs: sort or filter a copy")
 	case results == nil && (zero == nil || zero == None(nil)):
@@ -111,20 +113,5 @@ func (f BatchFunc[In, Out]) call(ctx context.Context, items []*batchItem[In, Out
 		for i, result := range results {
 			items[i].result = &result
 		}
-	}
-}
-
-// withGroupCheck warns if the function pauses all groups of a batch because of one.
-func (f BatchFunc[In, Out]) withGroupCheck(queue string) BatchFunc[In, Out] {
-	return func(ctx context.Context, jobs []BatchJob[In]) ([]BatchResult[Out], error) {
-		results, err := f(ctx, jobs)
-		isOtherGroup := func(j BatchJob[In]) bool { return j.Group() != jobs[0].Group() }
-		if apphook.PausesGroup(err) && slices.ContainsFunc(jobs, isOtherGroup) {
-			// A correct program can get this warning, so it is no error in strict mode either.
-			_ = apphook.Mistake("pause_mixed_groups", queue, "", "a PauseGroup for a whole batch pauses "+
-				"the groups of all its jobs, so one tenant can starve others. Set Batch.ByGroup, or put the "+
-				"pause into the results of the affected jobs", "queue", queue)
-		}
-		return results, err
 	}
 }

@@ -80,16 +80,21 @@ func testBatchByGroup(s *batchScene) {
 }
 
 func testPauseOfMixedGroups(s scene) {
-	log, a := captureLog(s), s.app("mixed")
+	log, a, batches := captureLog(s), s.app("mixed"), make(chan int, 3)
 	job := app.Define[doc, app.None](a, "job", options{Group: customer})
-	job.HandleBatch(app.Batch{Size: 2}, func(context.Context, []app.BatchJob[doc]) ([]app.BatchResult[app.None], error) {
+	job.HandleBatch(app.Batch{Size: 2}, func(_ context.Context, jobs []app.BatchJob[doc]) ([]app.BatchResult[app.None], error) {
+		batches <- len(jobs)
 		return nil, client.PauseGroup(time.Hour, nil)
 	})
-	for warnings, customers := range [][]doc{{{Customer: "a"}, {Customer: "a"}}, {{Customer: "b"}, {Customer: "c"}}} {
-		must(job.SendBatch(s.ctx, customers))
-		equal(s, s.drain(a), nil)
-		equal(s, strings.Count(log.String(), "pause_mixed_groups"), warnings)
+	must(job.SendBatch(s.ctx, []doc{{Customer: "a"}, {Customer: "b"}}))
+	s.WorkApp(s, a)
+	equal(s, <-batches, 2)
+	for s.queue(job.Queue()).Leased > 0 {
+		time.Sleep(10 * time.Millisecond)
 	}
-	says(s, log, "INFO fastqueue: a job has asked for a pause of its group queue=mixed.job group=a seconds=3600")
-	equal(s, strings.Count(log.String(), "asked for a pause"), 2) // once for each worker
+	must(job.SendBatch(s.ctx, []doc{{Customer: "c"}, {Customer: "d"}}))
+	equal(s, <-batches, 1)
+	equal(s, <-batches, 1)
+	says(s, log, "INFO fastqueue: a job has asked for a pause of its group queue=mixed.job")
+	equal(s, strings.Count(log.String(), "asked for a pause"), 1) // once for each worker
 }

@@ -77,20 +77,20 @@ func TestBatchWithoutResults(t *testing.T) {
 }
 
 func TestBatchDeclarations(t *testing.T) {
-	t.Setenv("FASTQUEUE_STRICT", "1")
-	captureLog(t)
+	log := captureLog(t)
+	app.Define[int, int](app.New("slow"), "rate", intOptions{MaxPerSecond: 8}).HandleBatch(app.Batch{Size: 9}, doubleAll)
+	app.Define[int, int](app.New("slow"), "once", intOptions{MaxAttempts: 1}).HandleBatch(app.Batch{Size: 9}, doubleAll)
+	says(t, log, "queue=slow.rate max_per_second=8", "queue=slow.once max_attempts=1")
 	for text, c := range map[string]struct {
 		b app.Batch
 		o intOptions
 	}{
-		"Size is 0":         {},
-		"Size is 1001":      {b: app.Batch{Size: 1001}},
-		"Wait is 5ns":       {b: app.Batch{Size: 9, Wait: 5}},
-		"Wait is 1h":        {b: app.Batch{Size: 9, Wait: time.Hour}},
-		"above 100000":      {app.Batch{Size: 1000}, intOptions{Concurrency: 100}},
-		"FIFO excludes":     {app.Batch{Size: 9}, intOptions{FIFO: true}},
-		"[batch_limited":    {app.Batch{Size: 9}, intOptions{MaxPerSecond: 8}},
-		"max_attempts is 1": {app.Batch{Size: 9}, intOptions{MaxAttempts: 1}},
+		"Size is 0":     {},
+		"Size is 1001":  {b: app.Batch{Size: 1001}},
+		"Wait is 5ns":   {b: app.Batch{Size: 9, Wait: 5}},
+		"Wait is 1h":    {b: app.Batch{Size: 9, Wait: time.Hour}},
+		"above 100000":  {app.Batch{Size: 1000}, intOptions{Concurrency: 100}},
+		"FIFO excludes": {app.Batch{Size: 9}, intOptions{FIFO: true}},
 	} {
 		func() {
 			defer func() { says(t, recover(), text) }()

@@ -84,7 +84,6 @@ func TestOtherEditionsAreRejected(t *testing.T) {
 }
 
 func testEdition(s scene) {
-	s.Setenv("FASTQUEUE_STRICT", "1")
 	for _, edition := range []int{2, 0, 2} {
 		a := s.app("edition", app.Defaults{Edition: edition})
 		app.DefineTopic[doc](a, "paid")

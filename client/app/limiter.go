@@ -2,13 +2,10 @@ package app
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"math"
 	"strings"
 	"time"
-
-	"github.com/fastqueue/fastqueue/client/internal/apphook"
 )
 
 // Limiter is the full name of a limiter, whose limits apply to several job types together.
@@ -66,8 +63,9 @@ func (q *queue) checkBatch(ctx context.Context) error {
 			jobs = min(jobs*max(batch.Wait.Seconds(), 1), math.Ceil(jobs/8)*float64(batch.Wait/(time.Second/10)+1))
 		}
 		if jobs > 0 && jobs < float64(batch.Size) && (batch.ByGroup || !strings.HasSuffix(setting, "_group")) {
-			return apphook.Mistake("batch_limited", q.name+" "+name, "", fmt.Sprintf("%s of the limiter %s lets a batch collect only "+
-				"%d of %d jobs, and other members can wait meanwhile, so lower Size", setting, name, int(jobs), batch.Size), "queue", q.name)
+			q.app.log().Warn("fastqueue: the limiter keeps batches from filling, and other members can wait meanwhile, so lower Size",
+				"queue", q.name, "limiter", name, "setting", setting, "jobs", int(jobs), "size", batch.Size)
+			break
 		}
 	}
 	return nil

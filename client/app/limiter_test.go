@@ -89,8 +89,8 @@ func testBatchInALimiter(s scene) {
 	define("mixed", groups, app.Batch{Size: 20})
 	define("patient", rate, app.Batch{Size: 20, Wait: time.Second})
 	must(a.Sync(s.ctx))
-	says(s, log, "max_leased of the limiter apis.narrow", "max_leased_per_group of", "max_per_second of")
-	equal(s, strings.Count(log.String(), "batch_limited"), 3)
+	says(s, log, "limiter=apis.narrow setting=max_leased ", "setting=max_leased_per_group", "setting=max_per_second")
+	equal(s, strings.Count(log.String(), "keeps batches from filling"), 3)
 }
 
 func testWrongLimiter(s scene) {

@@ -11,36 +11,30 @@ import (
 )
 
 func testLateHandler(s scene) {
-	s.Setenv("FASTQUEUE_STRICT", "1")
 	a := s.app("late")
 	app.Define[int, int](a, "first").Handle(echo)
 	equal(s, s.drain(a), nil)
 	second := app.Define[int, int](a, "second").Handle(echo) // no worker runs
 	s.WorkApp(s, a)
 	must(must(second.Send(s.ctx, 1)).Result(s.ctx))
-	defer func() { says(s, recover(), "late.third", "[declared_late at ", "mistake_test.go:") }()
+	defer func() { says(s, recover(), "late.third", "call Define and Handle first") }()
 	app.Define[int, int](a, "third").Handle(echo)
 }
 
-func TestStrictModeFailsOnlyTheAttemptOfAJobType(t *testing.T) {
-	t.Setenv("FASTQUEUE_STRICT", "1")
-	captureLog(t)
-	a := app.New("strict")
-	child := app.Define[doc, string](a, "child", options{Key: docID, IfExists: "once"})
+func TestAValueThatJSONChangesIsRefused(t *testing.T) {
+	a := app.New("values")
+	undo := app.Define[doc, string](a, "undo")
 	job := app.Define[string, string](a, "job")
-	job.Handle(func(ctx context.Context, d client.Delivery, mistake string) (string, error) {
-		switch mistake {
-		case "call":
-			return child.Call(ctx, d, "x", doc{ID: "1"})
-		case "undo":
-			return "", d.Do(ctx, "x", func(context.Context) error { return nil }, child.OnRollback(doc{ID: "\xff"}))
+	job.Handle(func(ctx context.Context, d client.Delivery, place string) (string, error) {
+		if place == "compensation" {
+			return "", d.Do(ctx, "x", func(context.Context) error { panic("the step has run") }, undo.OnRollback(doc{ID: "\xff"}))
 		}
 		return "\xff", nil
 	})
-	for mistake, code := range map[string]string{"call": "once_in_child", "undo": "value_changes", "result": "value_changes"} {
-		_, attempt := clienttest.RunJob(t.Context(), job, mistake)
-		says(t, attempt.Err, "["+code+" at ", "mistake_test.go:")
-		equal(t, attempt.Dead, false)
+	for _, place := range []string{"compensation", "result"} {
+		_, attempt := clienttest.RunJob(t.Context(), job, place)
+		says(t, attempt.Err, "not UTF-8")
+		equal(t, attempt.Dead, true)
 	}
 }
 

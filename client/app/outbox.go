@@ -46,7 +46,7 @@ func (s sender[In]) SendToOutbox(ctx context.Context, tx Tx, in In, o ...SendOpt
 	case m.Set != "":
 		return errors.New("a job of the outbox cannot join a set, which could complete before it: use Send")
 	}
-	if err := s.warnOfPool(tx); err != nil {
+	if err := checkTx(tx); err != nil {
 		return err
 	}
 	if recorder := s.app.recorder(); recorder != nil {

@@ -2,24 +2,17 @@ package app
 
 import (
 	"database/sql"
+	"errors"
 	"reflect"
 	"runtime"
 	"strings"
-
-	"github.com/fastqueue/fastqueue/client/internal/apphook"
 )
 
-// warnOfPool warns if tx commits each row by itself. A single connection gets no warning, because
-// the program may have sent BEGIN on it.
-func (q *queue) warnOfPool(tx Tx) error {
-	const text = "the outbox has got a pool in place of a transaction, so its row stays after a rollback. " +
-		"Pass the result of Begin"
+// checkTx rejects a pool, which commits each row by itself. A single connection passes, because the program
+// may have sent BEGIN on it. So does a type that embeds a pool, which can take a transaction from the context.
+func checkTx(tx Tx) error {
 	if isPool(tx) {
-		return apphook.Mistake("outbox_without_transaction", q.name, "", text, "queue", q.name)
-	}
-	// A type that embeds a pool can be correct, because it can take a transaction from the context.
-	if _, embedsPool := tx.(interface{ Stats() sql.DBStats }); embedsPool {
-		apphook.Suspicion("outbox_without_transaction", q.name, text, "queue", q.name)
+		return errors.New("the outbox has got a pool instead of a transaction, so its row would stay after a rollback. Pass the result of Begin")
 	}
 	return nil
 }

@@ -59,7 +59,7 @@ func (r OutboxRef) insert(ctx context.Context, a apphook.Action) error {
 	if err := checkAction(a); err != nil || apphook.IsReplay(ctx) {
 		return err
 	}
-	if err := r.queue.warnOfPool(r.tx); err != nil {
+	if err := checkTx(r.tx); err != nil {
 		return err
 	}
 	if recorder := r.queue.app.recorder(); recorder != nil {

@@ -3,8 +3,6 @@ package app_test
 import (
 	"context"
 	"database/sql"
-	"database/sql/driver"
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -47,39 +45,17 @@ func TestViaOutboxRejectsBadInput(t *testing.T) {
 	equal(t, len(rows), 0)
 }
 
-type noDatabase struct{ driver.Connector }
-
-func (noDatabase) Connect(context.Context) (driver.Conn, error) {
-	return nil, errors.New("no database")
-}
-
-func TestOutboxWarnsOfPool(t *testing.T) {
-	db := sql.OpenDB(noDatabase{})
-	defer db.Close()
+func TestOutboxRejectsAPool(t *testing.T) {
+	db := new(sql.DB)
 	ctx, a := t.Context(), app.New("pool")
-	job, logged := app.Define[doc, doc](a, "job"), captureLog(t)
-	t.Setenv("FASTQUEUE_STRICT", "")
-	says(t, job.SendToOutbox(ctx, db, doc{}), "no database") // the insert still takes place
-	says(t, logged, "outbox_without_transaction", "outbox_ref_test.go")
-
-	t.Setenv("FASTQUEUE_STRICT", "1")
+	job := app.Define[doc, doc](a, "job")
 	clienttest.Record(t, a)
 	for _, pool := range []app.Tx{db, app.Outbox(db.ExecContext)} {
-		says(t, job.SendToOutbox(ctx, pool, doc{}), "outbox_without_transaction")
-		says(t, job.ByKey("7").ViaOutbox(pool).Cancel(ctx), "outbox_without_transaction")
+		says(t, job.SendToOutbox(ctx, pool, doc{}), "a pool instead of a transaction")
+		says(t, job.ByKey("7").ViaOutbox(pool).Cancel(ctx), "a pool instead of a transaction")
 	}
-	for _, tx := range []app.Tx{new(sql.Tx), new(sql.Conn), app.Outbox(new(sql.Tx).ExecContext)} {
+	// A type that embeds a pool can take its transaction from the context.
+	for _, tx := range []app.Tx{struct{ *sql.DB }{}, new(sql.Tx), new(sql.Conn), app.Outbox(new(sql.Tx).ExecContext)} {
 		equal(t, job.SendToOutbox(ctx, tx, doc{}), nil)
 	}
-}
-
-// A type that embeds a pool can take its transaction from the context, so its program can be correct.
-func TestStrictModeOnlyWarnsOfWrappedPool(t *testing.T) {
-	t.Setenv("FASTQUEUE_STRICT", "1")
-	a, wrapped := app.New("wrapped"), struct{ *sql.DB }{}
-	job, logged := app.Define[doc, doc](a, "job"), captureLog(t)
-	clienttest.Record(t, a)
-	equal(t, job.SendToOutbox(t.Context(), wrapped, doc{}), nil)
-	equal(t, job.ByKey("7").ViaOutbox(wrapped).Cancel(t.Context()), nil)
-	says(t, logged, "outbox_without_transaction", "outbox_ref_test.go")
 }

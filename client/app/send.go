@@ -143,14 +143,7 @@ func (q *queue) post(ctx context.Context, c *client.Client, m []client.Message) 
 		sent, err := c.Send(ctx, q.name, m[0])
 		return []client.EntryResult{{MessageID: sent.MessageID, Duplicate: sent.Duplicate}}, err
 	}
-	results, err := c.SendBatch(ctx, q.name, m)
-	errs := []error{err}
-	for i, result := range results {
-		if result.Err != nil {
-			errs = append(errs, fmt.Errorf("item %d: %w", i, result.Err))
-		}
-	}
-	return results, errors.Join(errs...)
+	return c.SendBatch(ctx, q.name, m)
 }
 
 // Topic gives a copy of each message to the job types that have it in Options.On.

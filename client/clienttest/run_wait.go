@@ -69,7 +69,7 @@ func (w *world) endWait(o client.ReturnOptions, run dryrun.Outcome) ([]client.St
 		e.OtherNames, e.ReplayMs = append(e.OtherNames, names[1:]...), run.ReplayMs
 		return []client.StepEntry{e}, nil
 	case e.Kind == client.KindCall:
-		e.Hashes = run.Hashes
+		e.Hashes, e.Meta = run.Hashes, run.Meta
 		return w.endCall(e, o)
 	case e.Kind == client.KindSignal && next >= 0 && w.signals[next].value != ErrTimeout:
 		s := w.signals[next]

@@ -42,12 +42,12 @@ func (o *order) part(name string, err error) func(context.Context) error {
 
 func (o *order) fulfil(ctx context.Context, d client.Delivery) error {
 	o.runs["outside"]++
-	d.Send("receipts", client.Message{Body: "receipt"})
 	if err := d.Do(ctx, "charge", o.part("charge", nil)); err != nil {
 		return err
 	}
 	var labels []int
 	by, err := client.WaitFor[string](ctx, d, "approval", time.Hour)
+	d.Send("receipts", client.Message{Body: "receipt"})
 	if err == nil {
 		labels, err = client.CallMany[int](ctx, d, "labels", "printing", []client.Message{{Body: "a"}, {Body: "b"}})
 	}

@@ -98,9 +98,9 @@ func (f fieldTest) droppedCompensations() {
 }
 
 func TestVariablesOfTheLibrariesAreKnown(t *testing.T) {
-	environment := []string{"FASTQUEUE_STRICT=1", "FASTQUEUE_SILENCE=shared_key", "FASTQUEUE_STRIKT=1"}
+	environment := []string{"FASTQUEUE_RELEASE=1", "FASTQUEUE_RELAESE=1"}
 	got := cli.UnknownVariables(environment, cli.SettingNames(newRootCommand()))
-	if len(got) != 1 || !strings.Contains(got[0], "did you mean FASTQUEUE_STRICT?") {
+	if len(got) != 1 || !strings.Contains(got[0], "did you mean FASTQUEUE_RELEASE?") {
 		t.Errorf("warnings %q, want only one for the misspelt variable", got)
 	}
 }

@@ -1,10 +1,11 @@
 // Package retired checks the options edition and workflow. Programs and files may name them, but
-// every queue and worker has the rules of edition 2, which include those of workflow.
+// every queue and worker has the rules of edition 2, which include those of workflow. It also checks FASTQUEUE_SILENCE.
 package retired
 
 import (
 	"errors"
 	"fmt"
+	"strings"
 )
 
 // Edition is the only edition.
@@ -30,6 +31,16 @@ func CheckEdition(edition int64) error {
 func CheckWorkflow(workflow bool) error {
 	if !workflow {
 		return errors.New("workflow can no longer be false: " + remedy)
+	}
+	return nil
+}
+
+// CheckSilence rejects a value of FASTQUEUE_SILENCE that lets middleware drop a RetryAfter, because
+// such a program would otherwise fail its jobs in production.
+func CheckSilence(codes string) error {
+	if strings.Contains(codes, "swallowed_retry") {
+		return errors.New("FASTQUEUE_SILENCE can no longer allow swallowed_retry: let the middleware return the RetryAfter, " +
+			"or catch it in the handler, and remove the variable")
 	}
 	return nil
 }

@@ -83,14 +83,13 @@ func TestSystemRelayInGoTestNode(t *testing.T) {
 
 // TestSystemRelayGoRecognizesPgxPool is here because the tests of the library must not import pgx.
 func TestSystemRelayGoRecognizesPgxPool(t *testing.T) {
-	// Runs alone, because it sets FASTQUEUE_STRICT.
-	t.Setenv("FASTQUEUE_STRICT", "1")
+	t.Parallel()
 	shop := app.New("shop")
 	review := app.Remote[int, app.None](shop, "review", reviewOptions)
 	clienttest.Record(t, shop)
 	must(t, review.SendToOutbox(t.Context(), app.Outbox(new(pgxpool.Tx).Exec), 7))
 	err := review.SendToOutbox(t.Context(), app.Outbox(new(pgxpool.Pool).Exec), 7)
-	if err == nil || !strings.Contains(err.Error(), "outbox_without_transaction") {
+	if err == nil || !strings.Contains(err.Error(), "a pool instead of a transaction") {
 		t.Errorf("a pool gives the error %v", err)
 	}
 }

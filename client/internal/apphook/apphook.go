@@ -72,12 +72,6 @@ var (
 	Deploy func(ctx context.Context, c, request any) (Deployed, error)
 	// ReadOnly returns a copy of a *client.Client that rejects all writes.
 	ReadOnly func(any) any
-	// Mistake reports a likely mistake in the user's program. Only strict mode returns an error.
-	Mistake func(code, subject, at, text string, attributes ...any) error
-	// Suspicion logs what may be a mistake, but can also be correct. Strict mode does not fail it.
-	Suspicion func(code, subject, text string, attributes ...any)
-	// Marshal encodes a result, and blames the handler for what JSON changes.
-	Marshal func(value, handler any) ([]byte, error)
 	// SendWith checks and traces a client.Message, and gives its JSON to store. c can be a nil pointer.
 	SendWith func(ctx context.Context, c any, queue string, m any, store func([]byte) error) error
 )

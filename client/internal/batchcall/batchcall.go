@@ -13,6 +13,7 @@ import (
 type Call struct {
 	Context context.Context           // the parent of the function's context
 	Began   atomic.Pointer[time.Time] // nil until the function runs
+	ByGroup atomic.Bool               // see SplitByGroup
 
 	members  []*member
 	expected sync.WaitGroup
@@ -27,6 +28,15 @@ type member struct {
 }
 
 type memberKey struct{}
+
+type callKey struct{}
+
+// SplitByGroup asks the worker to give each later batch only one group. ctx is that of the function.
+func SplitByGroup(ctx context.Context) {
+	if c, ok := ctx.Value(callKey{}).(*Call); ok {
+		c.ByGroup.Store(true)
+	}
+}
 
 // Add returns the context for one more job, and a function to call when that job has ended.
 // The function runs as soon as all jobs so far have joined or left.
@@ -59,7 +69,7 @@ func run[T any](c *Call, f func(context.Context, []T)) {
 			items, contexts = append(items, m.item.(T)), append(contexts, m.ctx)
 		}
 	}
-	ctx, cancel := context.WithCancelCause(c.Context)
+	ctx, cancel := context.WithCancelCause(context.WithValue(c.Context, callKey{}, c))
 	defer cancel(nil)
 	var ended atomic.Int64
 	for _, job := range contexts {

@@ -13,6 +13,7 @@ type Outcome struct {
 	Again     bool     // the run has ended with a saved step or a wait
 	Saved     any      // []client.StepEntry
 	Hashes    []string // of the children of a call
+	Meta      string   // likewise
 	Result    string
 	Progress  []string
 	FollowUps any // []client.FollowUp

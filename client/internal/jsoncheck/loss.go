@@ -3,9 +3,9 @@ package jsoncheck
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"reflect"
 	"runtime/debug"
-	"slices"
 	"strings"
 	"sync"
 	"unicode/utf8"
@@ -17,11 +17,17 @@ const maxExactInteger = 1 << 53
 // maxLossDepth ends the search in a cycle through a field that JSON leaves out.
 const maxLossDepth = 16
 
-// typesOfAny are the types that JSON decodes into an interface.
-var typesOfAny = []string{"bool", "float64", "string", "[]interface {}", "map[string]interface {}"}
+// Marshal is json.Marshal, but fails if a reader would get another value.
+func Marshal(value any) ([]byte, error) {
+	text, err := json.Marshal(value)
+	if err != nil || !mayHaveLoss(text) {
+		return text, err
+	}
+	return text, lossOf(value, false)
+}
 
-// MayHaveLoss looks for the traces of a loss, so that most values need no reflection.
-func MayHaveLoss(text []byte) bool {
+// mayHaveLoss looks for the traces of a loss, so that most values need no reflection.
+func mayHaveLoss(text []byte) bool {
 	digits := 0
 	for _, b := range text {
 		digits++
@@ -34,13 +40,18 @@ func MayHaveLoss(text []byte) bool {
 	return bytes.Contains(text, []byte(`\ufffd`)) || bytes.Contains(text, []byte("{}"))
 }
 
-// Loss describes the first part of a value that JSON changes, or returns "". Only for a step is it
-// certain that the reader has the same type.
-func Loss(value any, isStep bool) string {
-	return lossIn(reflect.ValueOf(value), isStep, false, maxLossDepth)
+// StepLoss returns an error if JSON changes the value of a step, whose reader has the same type.
+func StepLoss(value any) error { return lossOf(value, true) }
+
+func lossOf(value any, isStep bool) error {
+	if loss := lossIn(reflect.ValueOf(value), isStep, false, maxLossDepth); loss != "" {
+		return errors.New("JSON changes " + loss)
+	}
+	return nil
 }
 
-// lossIn is Loss for a part. Inside an interface, a reader decodes all numbers as float64.
+// lossIn describes the first part of a value that JSON changes, or returns "".
+// Inside an interface, a reader decodes all numbers as float64.
 func lossIn(v reflect.Value, isStep, inInterface bool, depth int) (loss string) {
 	if depth == 0 || !v.IsValid() || v.IsZero() || hasOwnJSON(v.Type()) {
 		return ""
@@ -53,9 +64,6 @@ func lossIn(v reflect.Value, isStep, inInterface bool, depth int) (loss string) 
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:
 		visit(v.Elem())
-		if t := v.Elem().Type().String(); loss == "" && isStep && v.Kind() == reflect.Interface && !slices.Contains(typesOfAny, t) {
-			return "the type of a value in an any, which was " + t + ": use a concrete type, such as a struct"
-		}
 	case reflect.Map, reflect.Slice, reflect.Array:
 		if v.Kind() != reflect.Map && v.Type().Elem().Kind() == reflect.Uint8 {
 			break
@@ -85,7 +93,7 @@ func lossIn(v reflect.Value, isStep, inInterface bool, depth int) (loss string) 
 	isHuge := v.CanInt() && (v.Int() > maxExactInteger || v.Int() < -maxExactInteger) ||
 		v.CanUint() && v.Uint() > maxExactInteger
 	if isHuge && inInterface {
-		return "an integer above 2^53 for a reader that decodes it as any: use a field of type int64, or a string"
+		return "an integer above 2^53 in an any, which a reader rounds: use a field of type int64, a json.Number or a string"
 	}
 	return loss
 }

@@ -110,6 +110,7 @@ func (b *batcher) start(jobs []*Job, now time.Time) int {
 // noteEnd counts the outcome of a job that still has its slot.
 func (b *batcher) noteEnd(j *Job, o Outcome) {
 	batch := b.running[j.batch]
+	b.ByGroup = b.ByGroup || j.batch.ByGroup.Load()
 	batch.ended = time.Now().Add(time.Duration(j.SkippedMs) * time.Millisecond)
 	switch {
 	case !o.HasFailed && o.Delay == nil:

@@ -62,7 +62,7 @@ func SecretVariables() (names []string) {
 // FASTQUEUE_SERVICE_HOST for a service with the name fastqueue.
 func UnknownVariables(environment []string, settings map[string]bool) []string {
 	known := append(SecretVariables(), ConfigVariable)
-	known = append(known, VariablePrefix+"STRICT", VariablePrefix+"SILENCE", VariablePrefix+"RELEASE") // the libraries read these
+	known = append(known, VariablePrefix+"RELEASE") // the libraries read it
 	for name := range maps.Keys(settings) {
 		known = append(known, VariableName(name))
 	}

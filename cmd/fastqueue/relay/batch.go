@@ -132,7 +132,7 @@ func (b *batch) request(ctx context.Context, candidates []*row) error {
 	}
 	results, err := b.cluster.SendBatch(ctx, b.queue.Name, messages, client.IdempotencyKey(key))
 	switch reason := rejectionOf(err); {
-	case err == nil:
+	case results != nil:
 		return b.note(rows, results)
 	case cli.HasCode(err, client.CodeKeyReused): // the row was sent, and has been edited since
 		rows[0].confirmed = true

@@ -61,7 +61,7 @@ func (w *worker) feed(ctx context.Context) {
 		jobs[0].Keep = longestWait
 		var sent []client.EntryResult
 		_, err := w.request(ctx, func(ctx context.Context) (err error) {
-			if sent, err = w.api.SendBatch(ctx, handledQueue, jobs); err != nil {
+			if sent, err = sendBatch(ctx, w.api, handledQueue, jobs); err != nil {
 				return err
 			}
 			return sent[0].Err

@@ -218,7 +218,7 @@ func (m *member) refill(ctx context.Context) {
 		return
 	}
 	m.confirms(ctx, "send to "+m.queue, nil, func(ctx context.Context) error {
-		results, err := m.allNodes.SendBatch(ctx, m.queue, jobs)
+		results, err := sendBatch(ctx, m.allNodes, m.queue, jobs)
 		for i, r := range results {
 			if err == nil && r.Err == nil {
 				m.backlog[jobs[i].Body] = jobs[i].Group

@@ -113,7 +113,7 @@ func (p *pipeline) fill(ctx context.Context) {
 		jobs[i].Body = fmt.Sprint(p.bodies.Add(1))
 	}
 	p.succeeds(ctx, nil, func(ctx context.Context, api *client.Client) error {
-		results, err := api.SendBatch(ctx, pipelineStages[0].queue, jobs)
+		results, err := sendBatch(ctx, api, pipelineStages[0].queue, jobs)
 		for i, r := range results {
 			if err == nil && r.Err == nil {
 				p.record.Accepted = append(p.record.Accepted, jobs[i].Body)

@@ -100,7 +100,7 @@ func removeQueue(name string) call {
 // send returns a request that sends messages to the queue.
 func (s *scenario) send(messages ...client.Message) call {
 	return func(ctx context.Context, api *client.Client) error {
-		results, err := api.SendBatch(ctx, s.name, messages)
+		results, err := sendBatch(ctx, api, s.name, messages)
 		for _, r := range results {
 			err = errors.Join(err, r.Err)
 		}

@@ -115,7 +115,7 @@ func (w *worker) sendLabelled(ctx context.Context, queue string, n int, label st
 	}
 	var results []client.EntryResult
 	span, err := w.request(ctx, func(ctx context.Context) (err error) {
-		results, err = w.api.SendBatch(ctx, queue, messages, w.how...)
+		results, err = sendBatch(ctx, w.api, queue, messages, w.how...)
 		return err
 	})
 	for i, s := range sends {
@@ -194,4 +194,13 @@ func (w *worker) sendAgain(ctx context.Context, k keyedSend) {
 	if outcome, _ := w.outcomeOf("repeat send", err, nil); outcome == history.OK && again.MessageID != k.MessageID {
 		w.history.AddFinding(history.Duplicate, fmt.Sprintf("%s was sent %s, but the same idempotency key %s returned %s", k.MessageID, k.Span, again.Span, again.MessageID))
 	}
+}
+
+// sendBatch returns an error only for the whole batch, because the history needs the outcome of each message.
+func sendBatch(ctx context.Context, api *client.Client, queue string, all []client.Message, options ...client.SendOption) ([]client.EntryResult, error) {
+	results, err := api.SendBatch(ctx, queue, all, options...)
+	if results != nil {
+		return results, nil
+	}
+	return nil, err
 }

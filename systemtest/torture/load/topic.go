@@ -128,7 +128,7 @@ func (w *worker) tryPublish(ctx context.Context, all []*history.Publish, keyed b
 		if len(all) == 1 {
 			_, err = w.api.Send(ctx, newsTopic, messages[0], how...)
 		} else {
-			results, err = w.api.SendBatch(ctx, newsTopic, messages, how...)
+			results, err = sendBatch(ctx, w.api, newsTopic, messages, how...)
 		}
 		return err
 	})
@@ -147,7 +147,7 @@ func (w *worker) publishFollowUps(ctx context.Context) {
 	var got []client.Delivery
 	_, err := w.request(ctx, func(ctx context.Context) (err error) {
 		if got, err = w.api.Receive(ctx, draftsQueue, client.ReceiveOptions{}); err == nil && len(got) == 0 {
-			_, err = w.api.SendBatch(ctx, draftsQueue, slices.Repeat([]client.Message{{Body: w.secret}}, smallBatch))
+			_, err = sendBatch(ctx, w.api, draftsQueue, slices.Repeat([]client.Message{{Body: w.secret}}, smallBatch))
 		}
 		return err
 	})
