@@ -12,11 +12,11 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
-// runPython runs Python with the library of this checkout, in strict mode.
+// runPython runs Python with the library of this checkout.
 func runPython(t *testing.T, databaseURL string, args ...string) error {
 	const script = `../../sdk/python/check.sh install && exec ../../sdk/python/.venv/bin/python -B "$@"`
 	cmd := exec.CommandContext(t.Context(), "bash", append([]string{"-c", script, "python"}, args...)...)
-	cmd.Env = append(os.Environ(), "DATABASE_URL="+databaseURL, "FASTQUEUE_STRICT=1")
+	cmd.Env = append(os.Environ(), "DATABASE_URL="+databaseURL)
 	if output, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("python: %w\n%s", err, output)
 	}

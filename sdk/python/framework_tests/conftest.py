@@ -31,7 +31,6 @@ def project(tmp_path, postgres, fastqueue_node, fastqueue_client):
         "HOME": str(tmp_path),
         "PYTHONUNBUFFERED": "1",
         "FASTQUEUE_CONFIG": os.devnull,
-        "FASTQUEUE_STRICT": "1",
     }
     with closing(Project(tmp_path, env | postgres.env | fastqueue_node.env)) as project:
         yield project

@@ -93,5 +93,5 @@ def test_tests_of_the_guide_pass_and_find_mistakes(site):
     assert "FAILED (failures=1, errors=2)" in output
     assert "InTransactionError: send_in_transaction: " in output
     assert "step_in_transaction: " in output
-    assert "[real_cluster_in_test at " in output
+    assert "which can be a real cluster" in output
     assert "mysite." not in site.run("fastqueue queue list")

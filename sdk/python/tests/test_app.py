@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from conftest import PATIENCE, eventually
 
-from fastqueue import App, Client, Dead, GiveUp, InvalidError, Job, JobFailedError, JobHandle, Message, NotFoundError
+from fastqueue import App, Client, Dead, GiveUp, InvalidError, Job, JobFailedError, Message, NotFoundError
 from fastqueue.testing import working
 
 pytestmark = pytest.mark.usefixtures("fastqueue_client")
@@ -60,12 +60,12 @@ def test_async_senders_race_to_create_queues_in_several_loops():
 
 
 def test_wrong_payload_fails_the_send_or_one_attempt(fastqueue_client):
-    with pytest.raises(InvalidError, match="payload must be an object"):
+    with pytest.raises(InvalidError, match="payload: Input should be an object"):
         ready.send("a")
     with working(mail):
         sent = fastqueue_client.queue("docs.mail").send({})
         eventually(lambda: sent.status().reason)
-    assert sent.status().state != "dead" and "invalid_payload: payload.id is missing" in sent.status().reason
+    assert sent.status().state != "dead" and "invalid_payload: payload.id: Field required" in sent.status().reason
 
 
 def test_children_get_the_group_but_no_key():
@@ -126,22 +126,6 @@ def test_untyped_notice_takes_text(fastqueue_client, notice):
             fastqueue_client.queue("a.fail", text=True).send(body)
         eventually(lambda: len(seen) == 2)
     assert set(seen) == {"{oops", 1}
-
-
-def test_result_that_cannot_be_stored(warnings):
-    app = App("a")
-    untyped = app.job(lambda job: object(), name="untyped")
-    parent = app.job(lambda job: job.call("c", untyped, None), name="parent")
-
-    @app.job
-    def typed(job) -> str:
-        return object()
-
-    with working(app):
-        assert untyped.send().result(PATIENCE) is None and warnings("result is dropped")
-        for job in typed, parent:
-            with pytest.raises(JobFailedError, match="invalid_result"):
-                job.send().result(PATIENCE)
 
 
 def test_slots_and_long_runs(monkeypatch, warnings):
@@ -234,16 +218,3 @@ def test_death_by_a_wrong_payload_is_logged(fastqueue_client, caplog):
     with working(once), pytest.raises(JobFailedError):
         fastqueue_client.queue("a.once").send({}).result(PATIENCE)
     assert "is dead: invalid_payload" in caplog.text
-
-
-def test_dropping_a_result_does_not_block_the_loop(monkeypatch):
-    loops, status = [], JobHandle.status
-    monkeypatch.setattr(JobHandle, "status", lambda job: loops.append(asyncio._get_running_loop()) or status(job))
-
-    @App("a").job
-    async def untyped(job):
-        return object()
-
-    with working(untyped):
-        assert untyped.send().result(PATIENCE) is None
-    assert loops == [None]

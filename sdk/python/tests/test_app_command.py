@@ -31,7 +31,6 @@ def slow(job):
 @pytest.fixture(autouse=True)
 def folder(fastqueue_client, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
     Path("jobs.py").write_text(JOBS)
 
 

@@ -223,19 +223,6 @@ def test_model_that_cannot_read_its_usual_form():
     assert testing.run(measure, Page(id="a", words='["b"]')).result == 1
 
 
-@pytest.mark.parametrize(("sent", "fits"), [(Doc, True), (Page, True), (dict, True), (Doc | None, True), (Folder, False), (str, False)])
-def test_types_that_cannot_fit(sent, fits, warnings):
-    def report(job: Job[Dead[Doc]]): ...
-    def dying(job): ...
-
-    dying.__annotations__ = {"job": Job[sent]}
-    app = App("a")
-    app.job(handle, on=[app.topic("t", sent)])
-    app.job(dying, on_dead=app.job(report))
-    app.export()
-    assert len(warnings("cannot fit")) == (0 if fits else 2)
-
-
 TYPED = """
 from fastqueue import App, Job, testing
 app = App("a", max_attempts=3)

@@ -85,7 +85,7 @@ def test_worker_starts_with_one_request_that_also_serves_its_sends(requests):
     app = App("a")
     jobs = [app.job(nothing, name=f"job{i}") for i in range(200)]
     worker = app.worker(handle_signals=False)
-    app._api().run(worker._set_up(app._api()))
+    app._api().run(worker._set_up(app._api(), worker._names))
     jobs[-1].send()
     assert requests == ["work"]
 

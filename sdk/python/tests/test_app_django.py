@@ -13,7 +13,6 @@ from conftest import PATIENCE
 def project(fastqueue_client, tmp_path, monkeypatch):
     monkeypatch.chdir(shutil.copytree(Path(__file__).with_name("django_project"), tmp_path / "project"))
     monkeypatch.setenv("DJANGO_SETTINGS_MODULE", "settings")
-    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
 
 
 def python(*arguments):

@@ -122,5 +122,5 @@ def test_child_process(fastqueue_client, tmp_path, flags):
         finally:
             worker.terminate()
             print(log := worker.communicate(timeout=PATIENCE)[1])
-    assert (log.count("closed True"), log.count("entry_not_imported")) == (2, not flags)
+    assert (log.count("closed True"), log.count("do not import")) == (2, not flags)
     assert f"{job.id} a.render 1 ada rendering" in log and "own - - - starting" in log

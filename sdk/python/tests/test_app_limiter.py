@@ -92,4 +92,4 @@ def test_batch_that_cannot_fill(fastqueue_client, warnings, limits, batch, warns
     for name, limiter in ("one", own), ("two", foreign):
         app.batch(size=20, name=name, limited_by=limiter, **batch)(lambda jobs: None)
     app.work(until_empty=True)
-    assert len(warnings("batch_limited")) == 2 * warns
+    assert len(warnings("Lower the size")) == 2 * warns

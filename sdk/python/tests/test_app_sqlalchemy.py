@@ -76,7 +76,7 @@ def test_async_session(engine, fastqueue_client):
 def test_bad_input_fails_before_the_commit(engine):
     with testing.recording(), Session(engine) as session:
         for advice, call in {
-            "whole number": lambda: receipt.send_on_commit("1", session),
+            "valid integer": lambda: receipt.send_on_commit("1", session),
             "using must be": lambda: receipt.send_on_commit(1, engine),
             "Use a Session": lambda: receipt.send_on_commit(1, session.connection()),
             "cannot join a set": lambda: receipt.send_to_outbox(1, session, set="all"),

@@ -1,19 +1,21 @@
+import json
+import math
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from datetime import date, datetime
+from datetime import datetime
 from decimal import Decimal
 from typing import Annotated, Any, TypedDict
-from uuid import UUID, uuid4
+from uuid import UUID
 from zoneinfo import ZoneInfo
 
 import pytest
 from conftest import PATIENCE
 from pydantic import AfterValidator, BaseModel, Field, PlainSerializer, SecretStr, create_model
 
-from fastqueue import Client, InvalidError, JobFailedError
+from fastqueue import App, InvalidError, JobFailedError
 from fastqueue._values._codec import Codec
-from fastqueue.testing import run, working
+from fastqueue.testing import working
 
 ID = UUID(int=7)
 
@@ -63,28 +65,17 @@ def in_model(hint, value):
         (*in_model(Decimal | str, "00710"), "payload.x would arrive as Decimal"),
         (Open, Open(token=SecretStr("hush")), "payload.token would arrive as asterisks"),
         (list[Row], [{"id": ID, "code": "00710"}], "payload[0].code would arrive as Decimal"),
-        (dict, {"id": ID, "a": in_model(SecretStr, "hush")[1]}, "have a secret arrive as asterisks"),
-        (dict[str, Decimal | str], {1: "00710"}, "payload[1] would arrive as Decimal"),
+        (dict, {"id": ID, "a": in_model(SecretStr, "hush")[1]}, "payload.id would arrive as str"),
+        (dict[str, Decimal | str], {1: "00710"}, "payload[1] would not arrive"),
         (dict, {1: "a", "1": "b"}, "payload[1] would not arrive"),
         (Row, {"more": 1, "id": ID, "code": "00710"}, "payload.code would arrive as Decimal"),
-    ],
-)
-def test_changed_value_is_rejected(kind, value, reason):
-    with pytest.raises(InvalidError, match=re.escape(reason)) as rejected:
-        Codec("payload", kind).encode(value)
-    assert "hush" not in str(rejected.value)
-
-
-@pytest.mark.parametrize(
-    ("kind", "value", "reason"),
-    [
         (*in_model(Any, b"hush"), "payload.x would arrive as str"),
-        (*in_model(User, Admin(name="a", level=1)), "payload.x.level would not arrive"),
         (*in_model(Annotated[int, AfterValidator(lambda n: n * 100)], 1), "payload.x would arrive with another value"),
-        (Row, {"id": ID, "code": "x", "more": 1}, "payload.more would not arrive"),
+        (*in_model(float | None, math.nan), "payload.x would not arrive"),
+        (float | None, math.inf, "cannot be JSON"),
+        (list[int], iter(["a"]), "payload would not arrive"),
+        (set[str], [SecretStr("hush")], "payload would arrive as asterisks"),
         (str | UUID, ID, "payload would arrive as str"),
-        (datetime | date, date(2030, 1, 1), "payload would arrive as datetime"),
-        (Mail, Reply("a", 1), "payload.thread would not arrive"),
         (Mail | dict, {"to": "a"}, "payload would arrive as Mail"),
         (dict, {"a": [Mail("a")]}, "payload.a[0] would arrive as dict"),
         (dict, {1: "a"}, "payload[1] would not arrive"),
@@ -95,18 +86,35 @@ def test_changed_value_is_rejected(kind, value, reason):
         (UUID | str, ID.hex, "payload would arrive as UUID"),
     ],
 )
-def test_conversion_gets_one_warning_but_no_step_takes_it(kind, value, reason, caplog):
-    name = uuid4().hex
-    for _ in range(2):
-        assert run(lambda job: None, value, queue=Client().queue(name, payload=kind)).error is None
-    assert len(caplog.records) == 1 and reason in caplog.text and "hush" not in caplog.text
-    with pytest.raises(InvalidError, match=re.escape(reason.replace("payload", "value"))):
-        Codec("value", kind).encode(value)
+def test_changed_value_is_rejected(kind, value, reason):
+    with pytest.raises(InvalidError, match=re.escape(reason)) as rejected:
+        Codec("payload", kind).encode(value)
+    assert "hush" not in str(rejected.value)
+
+
+@pytest.mark.parametrize(
+    ("kind", "value"),
+    [
+        (Mail, Reply("a", 710)),
+        (Mail | None, {"to": "a", "thread": 710}),
+        (list[User], [Admin(name="a", level=710)]),
+        (User, {"name": "a", "level": 710}),
+        (Row, {"id": ID, "code": "x", "more": 710}),
+    ],
+)
+def test_only_a_remote_job_gets_undeclared_fields(kind, value):
+    assert "710" not in Codec("payload", kind).encode(value)
+    assert "710" in App("a").remote("other", kind)._payloads.encode(value)
 
 
 def test_decimal_can_be_a_number_of_another_language():
     read = Codec("payload", list[Decimal]).decode("[19.90, 7, 0.12345678901234567890123]")
     assert list(map(str, read)) == ["19.90", "7", "0.12345678901234567890123"]
+    model, _ = in_model(dict[int, tuple[Decimal, float]], {})
+    assert (
+        repr(Codec("payload", model).decode('{"x": {"1": [0.12345678901234567890, 1.50]}}').x[1])
+        == "(Decimal('0.12345678901234567890'), 1.5)"
+    )
     assert repr(Codec("payload", Decimal | float).decode("1.5")) == "1.5"
 
 
@@ -126,7 +134,7 @@ def test_decimal_can_be_a_number_of_another_language():
     ],
 )
 def test_equal_value_or_conversion_to_the_declared_type_passes(kind, value):
-    assert Codec("payload", kind).encode(value) == Codec("payload").encode(value)
+    assert json.loads(Codec("payload", kind).encode(value)) == json.loads(Codec("payload").encode(value))
 
 
 @pytest.mark.parametrize("kind", [int | float, float | int])
@@ -139,12 +147,12 @@ def test_result_has_its_declared_type(queue, fastqueue_client):
     typed, optional = (fastqueue_client.queue("jobs", result=kind) for kind in (str, str | None))
     with working(typed, lambda job: job.data):
         assert typed.send("").result(PATIENCE) == ""
-        with pytest.raises(JobFailedError, match="invalid_result: result must be a string"):
+        with pytest.raises(JobFailedError, match="invalid_result: result: Input should be a valid string"):
             typed.send(None).result(PATIENCE)
     with working(optional, lambda job: None):
         job = optional.send(1)
         assert job.result(PATIENCE) is None
-    with pytest.raises(InvalidError, match="result must be a string"):
+    with pytest.raises(InvalidError, match="result: Input should be a valid string"):
         typed.job(job.id).result(0)
 
 

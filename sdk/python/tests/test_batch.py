@@ -186,14 +186,14 @@ def test_function_must_take_a_list():
 @pytest.mark.parametrize("name", ["max_leased", "max_per_second", "max_attempts"])
 def test_low_limit_is_reported(warnings, name):
     App("a").batch(name="a", size=2, **{name: 1})(lambda jobs: None)
-    assert name in warnings("batch_limited")[0]
+    assert name in warnings()[0]
 
 
-def test_rate_that_fills_a_batch_within_its_wait(monkeypatch):
-    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
+def test_rate_that_fills_a_batch_within_its_wait(warnings):
     App("a").batch(name="a", size=20, wait=4, max_per_second=5)(lambda jobs: None)
-    with pytest.raises(InvalidError, match="batch_limited"):
-        App("a").batch(name="a", size=20, wait=3, max_per_second=5)(lambda jobs: None)
+    assert not warnings()
+    App("a").batch(name="a", size=20, wait=3, max_per_second=5)(lambda jobs: None)
+    assert warnings("cannot fill")
 
 
 def test_columns_of_a_table_are_no_results():

@@ -4,8 +4,9 @@ from unittest.mock import Mock
 
 import pytest
 import test_slots
+from conftest import PATIENCE
 
-from fastqueue import App, Message, RetryAfter
+from fastqueue import App, Message, RetryAfter, testing
 from fastqueue._engine import _batch_slots, _pauses, _slots
 from fastqueue._engine._runners import waiting_in
 
@@ -121,7 +122,7 @@ def test_many_groups_neither_wait_for_room_nor_pile_up(backlog):
 
 
 @pytest.mark.parametrize(("by_group", "served"), [(False, "a"), (True, "ac")])
-def test_group_pause_spares_the_other_groups(fastqueue_client, warnings, by_group, served):
+def test_group_pause_spares_the_other_groups(fastqueue_client, by_group, served):
     app, done = App("shop"), set()
 
     @app.batch(size=3, wait=0.2, by_group=by_group)
@@ -133,7 +134,22 @@ def test_group_pause_spares_the_other_groups(fastqueue_client, warnings, by_grou
 
     export.send_many([Message(1, group=group) for group in "abc"])
     app.work(until_empty=True)
-    assert done == set(served) and len(warnings("pause_mixed_groups")) == (not by_group)
+    assert done == set(served)
+
+
+def test_batches_form_by_group_after_a_pause_of_several_groups(fastqueue_client):
+    app, batches = App("shop"), []
+
+    @app.batch(size=3, wait=0.2)
+    def export(jobs):
+        batches.append({job.group for job in jobs})
+        if "b" in batches[-1]:
+            raise RetryAfter(1, pause="group")
+
+    first, _, last = export.send_many([Message(1, group=group) for group in "abc"])
+    with testing.working(app):
+        first.result(PATIENCE), last.result(PATIENCE)
+    assert batches[0] == set("abc") and {"c"} in batches
 
 
 def test_pauses_are_logged_once_a_minute(backlog, process, monkeypatch, caplog):

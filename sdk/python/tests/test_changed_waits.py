@@ -117,15 +117,3 @@ def test_answer_comes_after_the_reminder():
         return ["reminder", approval(job)]
 
     assert testing.run(review, 1, signals=[("yes", testing.TIMED_OUT), ("yes", "ada")]).result == ["reminder", "ada"]
-
-
-def test_options_without_an_effect_are_reported(warnings):
-    def handle(job):
-        job.send("carts", 1, key="ada", if_exists="signal", delay=900)
-        job.send(cart, 1, set="import")
-        job.call("pay", pay, 1)
-
-    app = App("a")
-    cart, pay = app.remote("cart", key=str, if_exists="signal"), app.remote("pay", key=str, if_exists="once")
-    testing.run(handle, 1, children={"pay": [1]})
-    assert [len(warnings(text)) for text in ("without its delay", "does not count it", '"once" does not apply')] == [1, 1, 1]

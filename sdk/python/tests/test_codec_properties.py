@@ -1,16 +1,19 @@
-"""A generated value of a generated type arrives unchanged, or its sender is told."""
+"""A random value of a random type passes through a payload, a step and a result unchanged, or is refused before the effect."""
 
 import enum
 import math
+import os
 import random
 import struct
 from collections import Counter
 from dataclasses import make_dataclass
 from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
+from functools import partial
 from typing import Any, TypedDict
 from uuid import UUID
 
+import pytest
 from pydantic import ConfigDict, create_model
 
 from fastqueue import Client, InvalidError, testing
@@ -33,6 +36,8 @@ SCALARS = {
     UUID: lambda r: UUID(int=r.getrandbits(128)),
     date: lambda r: moment(r).date(),
     datetime: moment,
+    timedelta: lambda r: timedelta(microseconds=r.getrandbits(50) - 2**49),
+    bytes: lambda r: r.randbytes(r.randrange(5)),
     Size: lambda r: r.choice(list(Size)),
 }
 
@@ -43,7 +48,7 @@ def generate(r, depth):
         kind = r.choice(list(SCALARS))
         return kind, SCALARS[kind](r)
     (a, x), (b, y) = generate(r, depth - 1), generate(r, r.randrange(depth))
-    match r.randrange(8):
+    match r.randrange(11):
         case 0:
             return list[a | None], [x, None]
         case 1:
@@ -55,7 +60,12 @@ def generate(r, depth):
         case 4:
             return list[a | b], [x, y]
         case 5:
-            return TypedDict("Row", {"x": a}), r.choice([{"x": x}, {"x": x, "y": y}])
+            return TypedDict("Row", {"x": a}), {"x": x}
+        case 7:
+            return tuple[a, b], (x, y)
+        case 8:
+            key, one = generate(r, 0)
+            return r.choice([(dict[key, a], {one: x}), (set[key], {one})])
         case 6 if depth == 1:
             kind = create_model("Model", __config__=ConfigDict(strict=True), x=(a, ...), y=(b | a, ...))
             return kind, kind.model_construct(x=x, y=y)
@@ -63,17 +73,42 @@ def generate(r, depth):
     return kind, kind(x, y)
 
 
-def test_value_arrives_unchanged_or_the_sender_is_told(caplog):
-    client, outcomes, arrived = Client(), Counter(), []
-    for seed in range(1000):
-        kind, value = generate(random.Random(seed), seed % 4)
-        caplog.clear()
+def cases():
+    first = int(os.environ.get("CHECK_SEED", "1")) * 1000
+    return ((seed, *generate(random.Random(seed), seed % 4)) for seed in range(first, first + 500))
+
+
+def test_typed_value_comes_back_equal_or_is_not_sent():
+    client, outcomes, seen = Client(), Counter(), []
+
+    def handle(job, kind):
+        seen[:] = job.data, job.step("typed", lambda: job.data, result=kind)
+        return seen[1]
+
+    for seed, kind, value in cases():
         try:
-            run = testing.run(lambda job: arrived.append(job.data), value, queue=client.queue(f"seed-{seed}", payload=kind))
+            run = testing.run(partial(handle, kind=kind), value, queue=client.queue("jobs", payload=kind, result=kind))
         except InvalidError:
-            outcomes["rejected"] += 1
+            outcomes["refused"] += 1
             continue
-        assert run.error is None, seed
-        assert caplog.records or repr(arrived[-1]) == repr(value) or arrived[-1] == value, (seed, kind)
-        outcomes["warned" if caplog.records else "unchanged"] += 1
-    assert outcomes["unchanged"] > 600 and outcomes["warned"] > 50 and outcomes["rejected"] > 10, outcomes
+        assert run.error is None and [*seen, run.result] == [value] * 3, (seed, kind)
+        outcomes["equal"] += 1
+    assert outcomes["equal"] > 300 and outcomes["refused"] > 10, outcomes
+
+
+@pytest.mark.parametrize("has_hint", [False, True])
+def test_step_value_comes_back_equal_or_cannot_be_read(has_hint):
+    outcomes, seen = Counter(), []
+    for seed, kind, value in cases():
+
+        def load(value=value):
+            return value
+
+        load.__annotations__ = {"return": kind} if has_hint else {}
+        assert testing.run(lambda job, load=load: seen.append(job.step("s", load)), None).error is None
+        try:
+            assert seen[-1] == value, (seed, kind)
+            outcomes["equal"] += 1
+        except InvalidError:
+            outcomes["unreadable"] += 1
+    assert outcomes["equal"] > (350 if has_hint else 200) and outcomes["unreadable"] > 10, outcomes

@@ -9,7 +9,6 @@ from conftest import PATIENCE
 
 
 def test_programs_of_the_guide(fastqueue_client, tmp_path, monkeypatch):
-    monkeypatch.setenv("FASTQUEUE_STRICT", "1")
     guide = (Path(__file__).parents[3] / "docs/python-reference.md").read_text()
     guide = re.sub(r"(?s)## Inside a web server.*?\n## ", "## ", guide)  # systemtest/libraries runs those
     programs = re.findall(r"```python\n(# (\w+\.py)\n.*?)```(?:\n```text\n(.*?)```)?", guide, re.DOTALL)

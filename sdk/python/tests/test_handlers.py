@@ -1,6 +1,8 @@
 """Middleware, and tests without a node."""
 
 import asyncio
+import subprocess
+import sys
 import threading
 from contextlib import asynccontextmanager, contextmanager, nullcontext
 from dataclasses import dataclass
@@ -78,17 +80,11 @@ def test_handler_must_take_a_job():
 def test_failures_that_middleware_misses_are_logged_as_errors(queue, caplog):
     release = threading.Event()
     jobs = queue.send_many(["result", "hang"])
-    with testing.working(queue, lambda job: release.wait() if job.data == "hang" else object(), time_limit=0.1):
+    with testing.working(queue, lambda job: release.wait() if job.data == "hang" else (one for one in "ab"), time_limit=0.1):
         eventually(lambda: "has not returned" in caplog.text)
         release.set()
     errors = "\n".join(one.getMessage() for one in caplog.records if one.levelname == "ERROR")
     assert "invalid_result" in errors and all(job.id in errors for job in jobs)
-
-
-def test_time_limit_of_zero_means_none_and_gets_a_warning(queue, caplog):
-    job = queue.send(1)
-    queue.work(lambda job: job.sleep(0.3), time_limit=0, until_empty=True)
-    assert job.status().state == "done" and "time_limit=0 means no limit" in caplog.text
 
 
 def test_run_takes_the_history_of_a_job():
@@ -127,7 +123,7 @@ def test_run_passes_values_through_json(styled, no_node):  # noqa: F811
 def test_run_returns_the_error_and_drops_follow_ups():
     failed = testing.run(lambda job: job.send("mails", 1) or 1 / 0, None)
     assert isinstance(failed.error, ZeroDivisionError) and failed.follow_ups == []
-    assert isinstance(testing.run(lambda job: object(), None).error, GiveUp)
+    assert isinstance(testing.run(lambda job: (one for one in "ab"), None).error, GiveUp)
     assert "500 follow-up jobs" in str(testing.run(lambda job: [job.send("mails", i) for i in range(501)], None).error)
 
 
@@ -141,3 +137,31 @@ def test_run_async_uses_the_current_event_loop():
         return await testing.run_async(handle, None)
 
     assert asyncio.run(main()).result is True
+
+
+LATE_HINTS = """
+from contextlib import contextmanager
+from fastqueue import App, Job, testing
+
+@contextmanager
+def timed(job) -> Iterator[None]:
+    yield
+
+def plain(job) -> Decimal | None:
+    return job.step("load", load)
+
+def load() -> Unknown:
+    return HTTPStatus.OK
+
+@App("shop").job
+def declared(job: Job[int], rate: Decimal | None = None) -> int:
+    return job.data
+
+from http import HTTPStatus
+print(testing.run(plain, 1, middleware=[timed]).result, testing.run(declared, 1).result)
+"""
+
+
+def test_hints_can_name_what_only_the_type_checker_imports():
+    future = "from __future__ import annotations" if sys.version_info < (3, 14) else ""
+    assert subprocess.check_output([sys.executable, "-c", future + LATE_HINTS], text=True).split() == ["200", "1"]

@@ -13,8 +13,8 @@ from test_changed_waits import record
 from fastqueue import App, GiveUp, InvalidError, Job, RetryAfter, testing
 
 
-@pytest.mark.parametrize("value", [object(), {"body": b"ok"}, float("nan"), "\ud800"], ids=["object", "bytes", "nan", "surrogate"])
-def test_step_with_an_unusable_value_is_done(value, warnings):
+@pytest.mark.parametrize("value", [object(), {"body": object()}, float("nan"), "\ud800"], ids=["object", "nested", "nan", "surrogate"])
+def test_step_with_an_unusable_value_is_done(value):
     def handle(job):
         job.step("credit", lambda: effects.append(1) or value)
         return job.step("mail", int)
@@ -22,7 +22,6 @@ def test_step_with_an_unusable_value_is_done(value, warnings):
     effects = []
     run = testing.run(handle, 1)
     assert (run.result, effects, run.steps[0].value) == (0, [1], {"$unsaved": type(value).__name__})
-    assert warnings("is not saved")
 
 
 @pytest.mark.parametrize("read", [str, bool, len, list, lambda value: value.id, lambda value: value[0], lambda value: value == 1])
@@ -85,8 +84,6 @@ def test_swallowed_retry_fails_the_attempt(is_async, monkeypatch):
         return testing.run(handle_async if is_async else handle, 1, middleware=[careless]).error
 
     assert str(error()).startswith("swallowed_retry: ")
-    monkeypatch.setenv("FASTQUEUE_SILENCE", "swallowed_retry")
-    assert error() is None
 
 
 DJANGO = """

@@ -6,30 +6,14 @@ from contextlib import nullcontext
 from dataclasses import dataclass
 
 import pytest
+from conftest import PATIENCE
 
-from fastqueue import AsyncClient, Job, Message, WaitTimeoutError, Worker, testing
+from fastqueue import App, AsyncClient, InvalidError, Job, Message, WaitTimeoutError, Worker, testing
 
 
 @dataclass
 class Doc:
     name: str
-
-
-def test_second_handler_of_a_queue_gets_a_warning(queue, caplog):
-    worker = Worker().add(queue, print).add(queue, print)
-    assert not caplog.records
-    worker.add(AsyncClient().queue("jobs"), repr)
-    assert "Queue jobs has two handlers" in caplog.text
-
-
-def test_annotation_without_a_type_of_the_queue_gets_a_warning(queue, fastqueue_client, caplog):
-    def handle(job: "Job[list[Doc]]"):
-        pass
-
-    Worker().add(fastqueue_client.queue("jobs", payload=list[Doc]), handle)
-    assert not caplog.records
-    Worker().add(queue, handle)
-    assert "expects a Doc" in caplog.text
 
 
 @pytest.mark.parametrize("middleware", [[], [nullcontext]])
@@ -89,6 +73,67 @@ def test_one_key_for_many_jobs_gets_a_warning(fastqueue_client, caplog):
     assert "gives its key to all jobs" in caplog.text
 
 
-def test_progress_that_is_no_text_gets_a_warning(caplog):
-    testing.run(lambda job: job.progress({"done": 1}), 1)
-    assert "Use json.dumps" in caplog.text
+def test_second_handler_of_a_queue_is_refused(queue):
+    worker = Worker().add(queue, print).add(queue, print)
+    with pytest.raises(InvalidError, match="Queue jobs has two handlers"):
+        worker.add(AsyncClient().queue("jobs"), repr)
+
+
+def test_time_limit_of_zero_is_refused(queue):
+    with pytest.raises(InvalidError, match="time_limit must be above 0"):
+        Worker().add(queue, print, time_limit=0)
+
+
+def test_queue_without_a_type_takes_that_of_the_hint(queue):
+    def handle(job: "Job[list[Doc]]"):
+        return job.data[0].name
+
+    job = queue.send([{"name": "a"}])
+    queue.work(handle, until_empty=True)
+    assert job.result(0) == testing.run(handle, [Doc("a")]).result == "a"
+
+
+def test_hint_that_needs_no_conversion_checks_nothing():
+    def sloppy(job: Job[dict[str, str]]):
+        return job.data
+
+    def unknown(job: "Job[OnlyForTheTypeChecker]"):  # noqa: F821
+        return job.data
+
+    assert testing.run(sloppy, {"a": 1}).result == testing.run(unknown, {"a": 1}).result == {"a": 1}
+
+
+def test_progress_that_is_no_text_becomes_json():
+    assert testing.run(lambda job: job.progress({"done": True}), 1).progress == ['{"done": true}']
+
+
+@pytest.mark.parametrize("code", ["send_in_transaction", "swallowed_retry"])
+def test_program_that_silences_what_is_now_an_error_does_not_start(monkeypatch, code):
+    monkeypatch.setenv("FASTQUEUE_SILENCE", "call_order")
+    assert App("a").name == "a" and AsyncClient()
+    monkeypatch.setenv("FASTQUEUE_SILENCE", f"call_order,{code}")
+    for start in AsyncClient, lambda: App("a"):
+        with pytest.raises(InvalidError, match=f"{code}.*remove the variable"):
+            start()
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_running_worker_adds_a_job_type_that_is_declared_late(fastqueue_client, is_async):
+    async def double(job):
+        return 2 * job.data
+
+    app = App("a")
+    early = app.job(lambda job: 1, name="early")
+    with testing.working(app):
+        assert early.send().result(PATIENCE) == 1
+        late = app.job(double if is_async else lambda job: 2 * job.data, name="late")
+        assert late.send(2).result(PATIENCE) == 4
+
+
+def test_worker_with_only_adds_no_job_type(fastqueue_client):
+    app = App("a")
+    early = app.job(lambda job: 1, name="early")
+    worker, late = app.worker(only=["early"], until_empty=True), app.job(lambda job: 2, name="late")
+    jobs = early.send(), late.send()
+    worker.run()
+    assert [job.status().state for job in jobs] == ["done", "ready"]

@@ -71,7 +71,7 @@ PROGRAMS = {
     "return": (lambda job: None, "held", "not_committed"),
     "restart": (lambda job: job.restart(1), "held", "not_committed"),
     "caught refusal": (lambda job: careless(job, GiveUp("no")), "held", "not_committed"),
-    "bad result": (lambda job: object(), "held", "invalid_result"),
+    "bad result": (lambda job: (one for one in "ab"), "held", "invalid_result"),
     "bad send": (lambda job: job.send("parts", 1, priority="high"), "held", "priority"),
     "bad step": (lambda job: job.step("", str), "held", "invalid_step"),
     "commit fails": (lambda job: careless(job, OSError()), "held", "commit_unknown"),
@@ -127,7 +127,7 @@ def test_stop_without_a_node(stop, effects, refunds):
     [
         ("refunds", "and a payload"),
         ((print, 1), "declared job or a queue"),
-        ((App("a").remote("refund", int), "text"), "whole number"),
+        ((App("a").remote("refund", int), "text"), "valid integer"),
         (("refunds", "x" * 300_000), "limit"),
         (("refunds", Message(1, key="k")), "no key"),
     ],

@@ -118,4 +118,5 @@ def test_handle_is_saved_as_its_id(kind):
         return job.step("ask", lambda: {"jobs": [Client().queue("mails").job(**job.data)]}, result=kind)
 
     assert testing.run(handle, {"id": "17"}).result == {"jobs": ["17"]}
-    assert ("has no ID" if kind else "its value was not saved") in testing.run(handle, {"key": "k"}).error.reason
+    run = testing.run(handle, {"key": "k"})
+    assert "has no ID" in run.error.reason if kind else "its value was not saved" in repr(run.result)

@@ -77,7 +77,7 @@ def test_step_that_was_cut_off_keeps_to_its_attempts(error):
     ("handler", "reason"),
     [
         (lambda job: job.step("a", asyncio.sleep, 0), "step_async"),
-        (lambda job: job.step("a", str, result=Payment), "must be an object"),
+        (lambda job: job.step("a", str, result=Payment), "should be an object"),
         (lambda job: job.step("a", str, result=[]), "must be a type"),
         (lambda job: job.step("a", str, attempts="3"), "attempts"),
         (lambda job: job.step("a", dict, amount=5), 'no option "amount"'),
@@ -86,7 +86,7 @@ def test_step_that_was_cut_off_keeps_to_its_attempts(error):
         (lambda job: job.step(str, "a"), "must be a str"),
         (lambda job: job.wait("a", datetime(2000, 1, 1)), "time zone"),
         (lambda job: job.wait("a", None), "number of seconds"),
-        (lambda job: job.wait_for("go", 1, result=int), "whole number"),
+        (lambda job: job.wait_for("go", 1, result=int), "valid integer"),
         (lambda job: job.call("a", "q", 1, key="k"), "key"),
         (lambda job: job.call_many("a", "q", "text"), "list of payloads"),
     ],

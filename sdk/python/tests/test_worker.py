@@ -73,8 +73,8 @@ def test_job_decides_on_its_next_attempt(fastqueue_client, styled):
     ]
 
 
-def test_result_that_is_not_json_is_dead_at_once(fastqueue_client):
-    queue = fastqueue_client.queue("jobs").create()
+def test_declared_result_that_is_not_json_is_dead_at_once(fastqueue_client):
+    queue = fastqueue_client.queue("jobs", result=object).create()
     plain, kept = queue.send(1), queue.send(2, keep=60)
     with working(queue, lambda job: object()):
         assert reason_of(kept) == "invalid_result: The result cannot be JSON: JSON has no object"

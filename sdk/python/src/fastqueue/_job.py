@@ -6,6 +6,7 @@ import math
 import os
 import threading
 from collections.abc import Callable, Coroutine, Iterable
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Any, Generic, Literal, NoReturn, TypeVar, TypeVarTuple, Unpack, overload
@@ -31,7 +32,7 @@ from ._steps._step_host import StepHost
 from ._steps._step_run import Step, start_async
 from ._steps._step_timeout import StepTimeout
 from ._values._codec import Codec
-from ._warnings import Mistake, mistake, warn_of_signal_options
+from ._values._notes import META_ATTRIBUTE, with_notes
 
 In = TypeVar("In")
 Next = TypeVar("Next")
@@ -128,7 +129,7 @@ class Job(Generic[In]):
     @property
     def attributes(self) -> dict[str, str]:
         """Attributes with a type, which other producers can send, appear as their text or base64."""
-        given = self._message.get("Attributes") or {}
+        given = {name: value for name, value in (self._message.get("Attributes") or {}).items() if name != META_ATTRIBUTE}
         return {name: v if isinstance(v, str) else v.get("StringValue") or v.get("BinaryValue", "") for name, v in given.items()}
 
     @property
@@ -221,8 +222,8 @@ class Job(Generic[In]):
     def progress(self, text: str) -> None:
         """Shows the first 1,024 bytes of a text in the status of the job. It does not block, so call it as often as you like."""
         if isinstance(text, (dict, list, tuple)):
-            problem = "job.progress takes a text, and stores Python's repr of other values"
-            mistake("value_changes", f"Queue {self.queue}: {problem}. Use json.dumps.")
+            with suppress(TypeError, ValueError):
+                text = json.dumps(text, ensure_ascii=False, default=str)
         self._progress = str(text).encode(errors="replace")[:_MAX_PROGRESS_BYTES].decode(errors="ignore")
         if self._link:
             self._link("progress", self._progress)
@@ -248,14 +249,11 @@ class Job(Generic[In]):
                 own = getattr(self, "_payloads", None) if queue == self.queue else None
                 codec = own if own and (isinstance(data, str) or not own.is_text) else Codec("payload")
                 fields = {"Queue": checked_name("queue", queue), **entry(codec.encode(data), options)}
-                warn_of_signal_options(queue, fields)
             else:
                 codec, options = queue._payloads, queue._options(data, options)
                 fields = {"Queue": queue.name, **queue._entry(data, options)}
             _tracing.inject([fields])
             self._add_follow_up(step, fields, codec, options)
-        except Mistake:
-            raise
         except InvalidError as error:  # unless the handler catches it, a retry would only repeat its work
             raise error from fatal(f"follow_up_rejected: {error}")
 
@@ -298,7 +296,7 @@ class Job(Generic[In]):
 
         `on_rollback=(refund, key)` is a job that undoes the step if this job rolls back before the step with `commit=True`.
 
-        The value is JSON of up to 256 KiB, or the job is dead. `result` is its type. Without it, a dataclass returns as a dict.
+        The value is JSON of up to 256 KiB, or the job is dead. It keeps its types, and its classes come from `result` or the return hint.
         These StepOptions are the only keywords. Give the function its own with functools.partial or a lambda.
         """
         return Step(self._steps(), name, function, options, None).run(args)
@@ -516,6 +514,10 @@ class Job(Generic[In]):
         """Gives a step the follow-up jobs from a position on."""
         for fields in self._sends.since(first) if self._sends else ():
             step.add_send(fields)
+
+    def _body(self) -> str:
+        unset = (self._message.get("Attributes") or {}).get(META_ATTRIBUTE)
+        return with_notes(self._message["Body"], unset)
 
     def _system(self, name: str) -> str | None:
         value: str | None = self._message["SystemAttributes"].get(name)

@@ -9,10 +9,12 @@ from zoneinfo import ZoneInfo
 from ._errors import invalid
 from ._settings import check_names
 from ._values._codec import utf8_size
+from ._values._notes import META_ATTRIBUTE, Noted
 
 In = TypeVar("In")
 
 MAX_MESSAGE_BYTES = 1 << 20  # also of all messages of one request
+MAX_ATTRIBUTES = 10
 
 IfExists = Literal["ignore", "replace", "update", "once", "signal"]
 
@@ -97,6 +99,10 @@ def entry(body: str, options: SendOptions) -> dict[str, Any]:
     for name, value in options.items():
         if value is not None:
             fields[_FIELDS[name]] = _value(name, value)
+    if isinstance(body, Noted):
+        if len(attributes := fields.get("MessageAttributes", {})) >= MAX_ATTRIBUTES:
+            raise invalid(f"A model with unset fields needs one of the {MAX_ATTRIBUTES} attributes for their names. Send fewer attributes.")
+        fields["MessageAttributes"] = attributes | {META_ATTRIBUTE: body.packed()}
     if fields.get("IfExists", "ignore") not in ("ignore", "once") and "MessageDeduplicationId" not in fields:  # FIFO queues can make keys
         raise invalid("if_exists needs a key, which names the older job.")
     if size(fields) > MAX_MESSAGE_BYTES:

@@ -13,7 +13,7 @@ from ._net._calls import log
 from ._reason import MAX_REASON_BYTES, decision_of, describe, user_gives_up
 from ._sends import queues_of
 from ._values._codec import Codec, utf8_size
-from ._warnings import Mistake, mistake
+from ._values._unsaved import NOT_RUN, unsaved_text
 
 if TYPE_CHECKING:
     from ._job import Job
@@ -95,16 +95,17 @@ def with_unread_signals(job: "Job[Any]", outcome: Outcome) -> Outcome:
 
 
 def _result_text(value: object, results: Codec) -> str:
+    """Without a type, nothing has promised a result, and most callers read none. So the job is done, and only a reader gets the error."""
     try:
         text = results.encode(value)
-        size = utf8_size(text, "result")
-    except Mistake:
-        raise
+        if (size := utf8_size(text, "result")) <= _MAX_RESULT_BYTES:
+            return text
+        reason = f"result too large: it has {size} bytes, and the limit is {_MAX_RESULT_BYTES}"
     except InvalidError as error:
-        raise fatal(f"invalid_result: {error}") from None
-    if size > _MAX_RESULT_BYTES:
-        raise fatal(f"result too large: it has {size} bytes, and the limit is {_MAX_RESULT_BYTES}")
-    return text
+        reason = f"invalid_result: {error}"
+    if results.has_type or isinstance(value, NOT_RUN):
+        raise fatal(reason)
+    return unsaved_text(reason)
 
 
 def after_return(job: "Job[Any]", value: object, results: Codec) -> Outcome:
@@ -114,14 +115,9 @@ def after_return(job: "Job[Any]", value: object, results: Codec) -> Outcome:
     job._has_returned = True
     fields = closing_fields(job) if job._sends or "Steps" in job._message else {}
     if (value is not None or results.has_type) and job._system("KeepSeconds"):
-        try:
-            text = _result_text(value, results)
-            if value is not None:
-                fields["Result"] = text
-        except GiveUp as error:
-            if not results.can_drop(job):
-                raise
-            mistake("result_dropped", f"Queue {job.queue}: a job is done, but its result is dropped: {error}", job.queue)
+        text = _result_text(value, results)
+        if value is not None:
+            fields["Result"] = text
     if job._flow:
         job._flow.changes.check_return()
         job._flow.outcome()

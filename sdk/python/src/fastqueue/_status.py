@@ -16,6 +16,11 @@ def _time(text: str | None) -> datetime | None:
     return datetime.fromisoformat(text) if text else None
 
 
+def _saved(step: str | None, text: str | None) -> Any:
+    """Reads the value of a step, or without one, the result of a child job."""
+    return _value(text) if (unsaved := unsaved_in(step, text or "")) is None else unsaved
+
+
 def _value(text: str | None) -> Any:
     try:
         return json.loads(text) if text else None
@@ -137,15 +142,14 @@ class Compensates:
     def _of(cls, message: Mapping[str, Any]) -> Self | None:
         if not (shown := message.get("Compensates")):
             return None
-        unsaved = None if "Values" in shown else unsaved_in(shown["Step"], shown.get("Value", ""))
         return cls(
             queue=shown["Queue"],
             job_id=shown["MessageId"],
             step=shown["Step"],
             reason=shown["Reason"],
             has_value="Value" in shown,
-            value=_value(shown.get("Value")) if unsaved is None else unsaved,
-            values=[_value(text) for text in shown["Values"]] if "Values" in shown else None,
+            value=_saved(None if "Values" in shown else shown["Step"], shown.get("Value")),
+            values=[_saved(None, text) for text in shown["Values"]] if "Values" in shown else None,
         )
 
 

@@ -19,7 +19,8 @@ class StepOptions(TypedDict, total=False):
     """Seconds for each try, which do not count for the time limit of the worker. A child process
     is killed if the function still runs two seconds later. Default: none."""
     result: object
-    """The type of the value. One that does not fit makes the job dead. Default: any JSON, so a dataclass returns as a dict."""
+    """The type of the value. One that does not fit makes the job dead. Default: the types that the value has,
+    with the classes of the function's return hint."""
     on_rollback: OnRollback | None
     """A declared job or a queue, and a payload or Message. The cluster saves this compensation before
     the first try, and sends it after a stop or an uncaught failure. The job then needs a commit. Default: none."""

@@ -4,7 +4,7 @@ import os
 from mmap import mmap
 from weakref import WeakKeyDictionary
 
-from ._warnings import mistake
+from ._warnings import warn_once
 
 _consumers = WeakKeyDictionary[object, mmap]()  # by queue: a process ID, in memory that forks share
 
@@ -25,4 +25,4 @@ def check_consumer(queue: object, name: str) -> None:
     except OSError:  # this process replaces one that has exited
         return
     problem = f"Forked processes share the temporary queue {name}, so only one gets each event"
-    mistake("forked_subscriber", f"{problem}. Name and create the queue after the fork.")
+    warn_once(f"{problem}. Name and create the queue after the fork.")

@@ -16,6 +16,7 @@ from ._net._calls import Api
 from ._operations import In, QueueCalls, Sent
 from ._settings import Settings
 from ._test_run import FollowUp
+from ._values._notes import META_ATTRIBUTE
 
 
 class _NoNode(Api):
@@ -86,6 +87,8 @@ class Recording(Sequence[FollowUp]):
             self._actions.append(_action_of(queue.name, fields))
             return Sent("", False, None, None)
         options: Any = {name: fields[field] for name, field in _FIELDS.items() if field in fields}
+        if attributes := {name: text for name, text in options.pop("attributes", {}).items() if name != META_ATTRIBUTE}:
+            options["attributes"] = attributes
         if "at" in options:
             options["at"] = datetime.fromisoformat(options["at"])
         self._sends.append(FollowUp(queue.name, queue._payloads.decode(fields["MessageBody"]), options))

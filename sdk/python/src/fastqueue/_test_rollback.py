@@ -28,7 +28,7 @@ def as_delivered(given: Compensates) -> dict[str, Any]:
     encode = Codec("value").encode
     fields: dict[str, Any] = {"Queue": given.queue, "MessageId": given.job_id, "Step": given.step, "Reason": given.reason}
     if given.has_value or given.value is not None:
-        fields["Value"] = unsaved_text(given.value) if isinstance(given.value, Unsaved) else encode(given.value)
+        fields["Value"] = unsaved_text("object") if isinstance(given.value, Unsaved) else encode(given.value)
     if given.values is not None:
         fields["Values"] = list(map(encode, given.values))
     return fields

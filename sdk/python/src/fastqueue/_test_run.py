@@ -230,7 +230,7 @@ def _run(handler: Handler[In, Out], data: object, options: RunOptions, wait: Wai
     handling = handling_for(handler, checked_middleware(options.get("middleware", ())), payloads, results)
     if isinstance(handling, BatchHandling):
         return _run_batch(handler, [data], options, wait)[0]
-    message, run = _message(payloads.encode(data), options), Run()
+    message, run = _message(handling._payloads.encode(data), options), Run()
     host = Rehearsal(
         int(options.get("last_attempt", False)),
         options.get("signals", ()),

@@ -5,7 +5,7 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any
 
 from ._endings import Stopped
-from ._message import MAX_MESSAGE_BYTES, size
+from ._message import MAX_ATTRIBUTES, MAX_MESSAGE_BYTES, size
 from ._net._calls import log
 from ._reason import causes, decision_of
 
@@ -32,7 +32,6 @@ except Exception as failure:
     log.warning("Jobs are not traced. Check the variables OTEL_*: %r", failure)
     _tracer = None
 
-_MAX_ATTRIBUTES = 10
 LARGEST_CONTEXT = 600  # bytes
 _nothing = nullcontext()
 
@@ -61,7 +60,7 @@ def inject(entries: Sequence[dict[str, Any]], span: "trace.Span | None" = None) 
     for fields in entries if "traceparent" in carrier else ():
         attributes = fields.setdefault("MessageAttributes", {})
         for name in () if "traceparent" in attributes else ("traceparent", "tracestate"):
-            if carrier.get(name) and len(attributes) < _MAX_ATTRIBUTES and size(fields) + LARGEST_CONTEXT <= MAX_MESSAGE_BYTES:
+            if carrier.get(name) and len(attributes) < MAX_ATTRIBUTES and size(fields) + LARGEST_CONTEXT <= MAX_MESSAGE_BYTES:
                 attributes.setdefault(name, carrier[name])
 
 

@@ -23,7 +23,6 @@ from ._engine._handler import Handler as Handler
 from ._engine._handler import checked_middleware, handling_for
 from ._engine._lifespans import Lifespans
 from ._engine._runners import TaskRunner, ThreadRunner, waiting_in
-from ._engine._shape import annotated_record
 from ._engine._share import Share
 from ._engine._signals import has_postponed_handler, stop_signals
 from ._engine._slots import STEP, Runner, Slots
@@ -36,7 +35,7 @@ from ._operations import In, Out, QueueCalls
 from ._retired_options import check_retired
 from ._settings import Settings, check_names
 from ._temporary_queues import check_consumer
-from ._warnings import is_strict, mistake, warn_once
+from ._warnings import warn_once
 from ._work_options import WorkerOptions, check_batch, count, pool_of, switch
 from ._work_options import WorkOptions as WorkOptions
 
@@ -77,6 +76,7 @@ class Worker:
         self._pool = pool_of(options)
         shared = self._pool.size if self._pool else options.get("concurrency")
         self._shared = None if shared is None else count("concurrency", shared)
+        self._share_size = self._shared  # An App has shared slots that do not limit its jobs with a concurrency of their own.
         if (order := options.get("order", "turns")) not in ("turns", "added"):
             raise invalid(f'order must be "turns" or "added", but is {order!r}.')
         if order == "added" and not self._shared:
@@ -91,7 +91,6 @@ class Worker:
         self._error: FastQueueError | None = None
         self._has_run = False
         self._lifespans = Lifespans()
-        self._topic = object()  # each worker reports its own mistakes
         self._hub: Any = None  # of gevent
         self._handles_signals = True
         self._hang_seconds: float = _DRAINED_HANG_TIME
@@ -105,6 +104,10 @@ class Worker:
         check_retired(options)
         if not isinstance(queue, QueueCalls) or self._has_run:
             raise invalid("Add queues from client.queue(name), before the worker runs.")
+        self._assign(queue, handler, options)
+        return self
+
+    def _assign(self, queue: QueueCalls[In, Out], handler: Handler[In, Out], options: WorkOptions) -> None:
         middleware = self._middleware + checked_middleware(options.get("middleware", ()))
         handling = handling_for(handler, middleware, queue._payloads, queue._results)
         if (own_pool := pool_of(options)) and self._pool:
@@ -112,20 +115,23 @@ class Worker:
         concurrency = own_pool.size if own_pool else count("concurrency", options.get("concurrency", self._shared or 1))
         if not 2 <= (visibility := math.ceil(seconds("visibility_timeout", options.get("visibility_timeout", 30)))) <= 43_200:
             raise invalid(f"visibility_timeout must be from 2 to 43,200 seconds, but is {visibility}.")
-        time_limit = seconds("time_limit", limit) if (limit := options.get("time_limit")) else math.inf
-        if not limit and limit is not None:
-            text = f"Queue {queue.name}: time_limit=0 means no limit. Give None for that, or seconds above 0."
-            mistake("ignored_argument", text, (self._topic, queue.name), at=handler if queue._is_of_app else None)
+        time_limit = math.inf if (limit := options.get("time_limit")) is None else seconds("time_limit", limit)
+        if not time_limit:
+            raise invalid(f"Queue {queue.name}: time_limit must be above 0. For no limit, leave it out.")
         drain_time = seconds("drain_time", options.get("drain_time", 30))
         keep_slot = switch("keep_slot", options.get("keep_slot", False))
         self._handles_signals &= switch("handle_signals", options.get("handle_signals", True))
         self._until_empty |= switch("until_empty", options.get("until_empty", False))
-        self._warn_of_mistakes(queue, handler)
+        check_consumer(queue, queue.name)
+        if self._handlers.setdefault((queue.name, *queue._api.settings.addresses), handler) != handler:
+            raise invalid(f"Queue {queue.name} has two handlers, so chance would choose. Give each type of job its own queue.")
         pool = own_pool or self._pool
         slots_type: Callable[..., Slots] = Slots
         if isinstance(handling, BatchHandling):
             check_batch(queue.name, handling.size, concurrency, pool)
             slots_type = partial(BatchSlots, handling)
+        if own_pool and self._has_run:
+            own_pool.prepare()
         in_child = partial(pool.run, pool.add(handling)) if pool else None
 
         def runner(slots: Slots, loop: asyncio.AbstractEventLoop | None) -> Runner:
@@ -148,19 +154,6 @@ class Worker:
         self._assignments[-1].has_own_slots = slots_type is not Slots
         if handling.lifespan:
             self._lifespans.functions.append(handling.lifespan)
-        return self
-
-    def _warn_of_mistakes(self, queue: QueueCalls[Any, Any], handler: object) -> None:
-        check_consumer(queue, queue.name)
-        first = self._handlers.setdefault((queue.name, *queue._api.settings.addresses), handler)
-        has_own_eq = any(hasattr(type(one).__eq__, "__code__") for one in (first, handler))
-        if (is_strict("two_handlers") or not has_own_eq) and first != handler:
-            problem = f"Queue {queue.name} has two handlers, and each job goes to either one"
-            mistake("two_handlers", f"{problem}. Give each type of job its own queue.", (self._topic, queue.name))
-        if not (queue._payloads.has_type or queue._is_of_app) and (record := annotated_record(handler)):
-            advice = "Give the type to the queue: client.queue(name, payload=...)."
-            problem = f"the handler expects a {record.__name__}, but an annotation converts no JSON"
-            mistake("untyped_handler", f"Queue {queue.name}: {problem}. {advice}", (self._topic, queue.name))
 
     def run(self) -> None:
         """Runs jobs until stop, or in the main thread until SIGTERM or Ctrl-C. A second signal ends the drain time.
@@ -259,37 +252,36 @@ class Worker:
     async def _serve(self, loop: asyncio.AbstractEventLoop | None) -> None:
         time.unfreeze_loop()
         streams: list[Stream] = []
-        latest: dict[Settings, Stream] = {}
-        all_slots = []
+        all_slots: list[Slots] = []
 
         def wake() -> None:
             for stream in streams:
                 stream.wake()
 
-        share = Share(self._shared, self._takes_turns, wake) if self._shared else None
-        for one in self._assignments:
-            settings = one.queue._api.settings
-            if not (stream := latest.get(settings)) or len(stream.subscribers) == MAX_SUBSCRIBERS:
-                stream = latest[settings] = Stream(
-                    settings, runs_steps=one.slots is Slots or one.queue._is_of_app
-                )  # unlike Celery and Django
-                streams.append(stream)
-            fail = partial(self._fail, queue=one.queue.name)
-            shared = None if one.has_own_slots else share
-            slots = one.slots(stream, one.queue.name, one.concurrency, one.visibility, one.time_limit, fail, self._is_stopped, shared)
-            slots.runner = one.runner(slots, loop)
-            slots.keep_slot = one.keep_slot
-            slots.saves.until_empty = self._until_empty
-            slots.saves.is_of_app = one.queue._is_of_app
-            stream.add(slots, one.visibility)
-            all_slots.append(slots)
+        share = Share(self._share_size, self._takes_turns, wake) if self._share_size else None
+
+        def join() -> list[Stream]:
+            """Gives slots to the assignments that have none, and returns their new streams."""
+            latest: dict[Settings, Stream] = {}
+            known = len(streams)
+            for one in self._assignments[len(all_slots) :]:
+                settings = one.queue._api.settings
+                if not (stream := latest.get(settings)) or len(stream.subscribers) == MAX_SUBSCRIBERS:
+                    runs_steps = one.slots is Slots or one.queue._is_of_app  # unlike Celery and Django
+                    streams.append(stream := Stream(settings, runs_steps=runs_steps))
+                    latest[settings] = stream
+                all_slots.append(self._slots_for(one, stream, share, loop))
+            return streams[known:]
+
         try:
-            await self._start_children(all_slots, share)
+            join()
+            await self._start_children(share)
             if self._pools() and self._is_stopped():
                 streams.clear()
             tasks = [asyncio.create_task(self._connect(stream)) for stream in streams]
             if self._until_empty:
                 tasks.append(asyncio.create_task(self._stop_when_empty(all_slots)))
+            tasks.append(asyncio.create_task(self._add_late_queues(join, tasks)))
             await self._watch(all_slots, streams, tasks)
         finally:
             for slots in all_slots:
@@ -300,19 +292,32 @@ class Worker:
         if self._error:
             raise self._error
 
-    async def _start_children(self, all_slots: list[Slots], share: Share | None) -> None:
+    def _slots_for(self, one: Assignment, stream: Stream, share: Share | None, loop: asyncio.AbstractEventLoop | None) -> Slots:
+        fail = partial(self._fail, queue=one.queue.name)
+        shared = None if one.has_own_slots else share
+        slots = one.slots(stream, one.queue.name, one.concurrency, one.visibility, one.time_limit, fail, self._is_stopped, shared)
+        slots.runner = one.runner(slots, loop)
+        slots.keep_slot = one.keep_slot
+        slots.saves.until_empty = self._until_empty
+        slots.saves.is_of_app = one.queue._is_of_app
+        stream.add(slots, one.visibility)
+        if one.pool:
+            one.pool.open(slots.resize, self._fail)
+        return slots
+
+    async def _add_late_queues(self, join: Callable[[], list[Stream]], tasks: list[asyncio.Task[None]]) -> None:
+        """Only the worker of an App can get further queues while it runs."""
+
+    async def _start_children(self, share: Share | None) -> None:
         """No queue gets a job before all children have started, so a program that they cannot import uses no attempt."""
         if self._pool and share:
             self._pool.open(share.resize, self._fail)
-        for slots, one in zip(all_slots, self._assignments, strict=True):
-            if one.pool:
-                one.pool.open(slots.resize, self._fail)
         while not (self._is_stopped() or all(pool.is_ready for pool in self._pools())):
             await asyncio.sleep(STEP / 5)
 
     async def _stop_when_empty(self, all_slots: list[Slots]) -> None:
         try:
-            await wait_until_empty([one.queue for one in self._assignments], all_slots)
+            await wait_until_empty(lambda: [one.queue for one in self._assignments], all_slots)
         except FastQueueError as error:
             self._fail(error)
         self.stop()

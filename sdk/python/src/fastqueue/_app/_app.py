@@ -19,12 +19,11 @@ from .._errors import InvalidError, invalid
 from .._job import Job
 from .._net._calls import Api
 from .._operations import In, Out, checked_name
-from .._warnings import mistake
+from .._retired_options import check_silenced
 from .._worker import Worker, WorkOptions
 from . import _options
 from ._declared import Declared, JobType, Topic
 from ._deployment import Deployment
-from ._fit import asks_for_unset_fields, warn_of_misfit
 from ._limiter import Limiter, LimiterOptions
 from ._options import JobDefaults, JobOptions, RemoteOptions, TopicOptions, check_combination, check_types, queue_fields
 from ._types import DeadPayloads, hinted_types, is_bare_wrapper
@@ -65,6 +64,7 @@ class App:
         self.name = checked_name("queue or app", name)
         if "." in name:
             raise invalid(f'The name of an app has no dot, but is {name!r}. Use "-" or "_".')
+        check_silenced()
         check_types(f"App {name}", defaults, _options.OF_APP)
         if not isinstance(client, Client | AsyncClient | None):
             raise invalid(f"client must be a Client or an AsyncClient, but is a {type(client).__name__}.")
@@ -77,7 +77,6 @@ class App:
         self._declared: dict[str, Declared[Any, Any]] = {}
         self._deployment = Deployment(self)
         self._origins: dict[str, tuple[object, object]] = {}  # the name and code of each declaring module
-        self._workers: list[Worker] = []  # those for all jobs
         self._discovers = False  # The modules of discover() still have to be imported.
         self._module = _running_module()[0]
         _django.watch()
@@ -125,7 +124,6 @@ class App:
         job = JobType[Any, Any](self, name, given, partial(hinted_types, name, function, bool(batch)))
         update_wrapper(job, function, updated=())
         job._function = function
-        job._asks_for_unset_fields = asks_for_unset_fields(function)
         try:
             _check_hints(job)
             job._handling(())  # checks the shapes of the function and its middleware
@@ -240,8 +238,8 @@ class App:
 
     def _check_test_node(self, url: str) -> None:
         if url not in App._test_nodes and "PYTEST_FASTQUEUE" not in os.environ:
-            problem = f"In a test, the app {self.name} uses FASTQUEUE_URL ({url}), which can be a real cluster"
-            mistake("real_cluster_in_test", f"{problem}. Use testing.recording() or testing.bound().")
+            problem = f"In a test, the app {self.name} does not use FASTQUEUE_URL ({url}), which can be a real cluster"
+            raise invalid(f"{problem}. Use testing.recording() or testing.bound(), give the App a client, or set PYTEST_FASTQUEUE=1.")
 
     def _import_jobs(self) -> None:
         if self._discovers:
@@ -250,17 +248,12 @@ class App:
             self._discovers = False
 
     def _own(self) -> list[Declared[Any, Any]]:
-        return [one for one in self._declared.values() if not one._is_remote]
+        return [one for one in list(self._declared.values()) if not one._is_remote]
 
     def _check(self) -> None:
         self._import_jobs()
         for one in self._declared.values():
             _check_hints(one)
-            for topic in one._given.get("on", ()):
-                if isinstance(topic, Topic):
-                    warn_of_misfit(topic._payloads, one._payloads, one._function)
-            if target := one._given.get("on_dead"):
-                warn_of_misfit(one._payloads, target._payloads, target._function)
 
     def _own_name(self, name: str) -> str:
         if not isinstance(name, str) or not re.fullmatch(r"[A-Za-z0-9_-]+", name):
@@ -276,12 +269,6 @@ class App:
             earlier_module, earlier_code = self._origins[one.name]
             if module != earlier_module or code is earlier_code:
                 raise invalid(f"{one.name} is declared twice. Give one of them another name, as in @app.job(name=...).")
-            if not _django.has_set_up:  # which repeats the import that has failed without it
-                problem = f"{one.name} is declared twice, because its module has run again"
-                mistake("declared_twice", f"{problem}. The new declaration counts. Restart running workers.")
-        elif one._function and not all(worker._is_stopped() for worker in self._workers):
-            problem = f"{one.name} is declared after its worker was created, so it does not run there"
-            mistake("declared_late", f"{problem}. Import its module first.")
         self._declared[one.name], self._origins[one.name] = one, (module, code)
         self._deployment.forget()
         _django.app_modules[str(module)] = self._module

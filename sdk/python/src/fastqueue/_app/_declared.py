@@ -18,8 +18,7 @@ from .._message import Message, SendOptions
 from .._net._calls import Api, Call
 from .._operations import _NO_PAYLOAD, In, Out, QueueCalls, Sent, checked_name
 from .._values._codec import Codec
-from .._warnings import is_strict, mistake
-from ._fit import warn_of_unset_fields
+from .._warnings import mistake
 from ._options import NEEDS_IF_EXISTS, Key
 from ._types import DEAD_ATTRIBUTES, AppHandling, Dead, payload_codec
 
@@ -45,7 +44,6 @@ class _PlainQueue(Queue[In, Out]):
 
 class Declared(QueueCalls[In, Out]):
     _function: Callable[[Job[In]], Any] | None = None
-    _asks_for_unset_fields = False
     _is_remote = False
 
     def __init__(self, app: "App", name: str, given: Mapping[str, Any], types: Callable[[], tuple[object, object]]) -> None:
@@ -62,7 +60,9 @@ class Declared(QueueCalls[In, Out]):
 
     @cached_property
     def _payloads(self) -> Codec:  # type: ignore[override]
-        return payload_codec(self.name, self._types()[0])
+        codec = payload_codec(self.name, self._types()[0])
+        codec.keeps_undeclared = self._is_remote
+        return codec
 
     @cached_property
     def _results(self) -> Codec:  # type: ignore[override]
@@ -70,8 +70,6 @@ class Declared(QueueCalls[In, Out]):
 
     def _options(self, data: In, given: SendOptions, *, is_child: bool = False) -> SendOptions:
         options: Any = dict(given)
-        if self._asks_for_unset_fields and is_strict("unset_fields") and hasattr(data, "model_fields_set"):
-            warn_of_unset_fields(self._payloads, data)
         if is_child and self._given.get("if_exists") == "once":
             problem = 'if_exists="once" does not apply to a child job or a compensation, which has no key'
             mistake("once_in_child", f"Queue {self.name}: {problem}. Make its handler idempotent.")

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, TypedDict
 from .._client import Queue
 from .._errors import FastQueueError
 from .._net._calls import Api, Call
-from .._warnings import mistake
+from .._warnings import warn_once
 
 if TYPE_CHECKING:
     from ._declared import Declared
@@ -42,7 +42,7 @@ def check_batches(api: Api, declared: Mapping[str, "Declared[Any, Any]"], names:
     for job in [declared[name] for name in names]:
         if "batch" in job._given and (limiter := job._settings.get("limited_by")):
             limits = declared[limiter]._settings if limiter in declared else (yield from _read_limits(api, limiter))
-            _warn_of_batch(job.name, job._given["batch"], limiter, limits, job._function)
+            _warn_of_batch(job.name, job._given["batch"], limiter, limits)
 
 
 def _read_limits(api: Api, limiter: str) -> Call[Any]:
@@ -54,7 +54,7 @@ def _read_limits(api: Api, limiter: str) -> Call[Any]:
         return {}
 
 
-def _warn_of_batch(owner: str, batch: tuple[int, float, bool], limiter: str, limits: Mapping[str, Any], at: object) -> None:
+def _warn_of_batch(owner: str, batch: tuple[int, float, bool], limiter: str, limits: Mapping[str, Any]) -> None:
     """Warns if a limiter keeps a batch from filling. The waiting jobs would hold the slots of all members."""
     size, wait, by_group = batch
     per_group = ("max_leased_per_group", "max_per_period_per_group") if by_group else ()
@@ -64,4 +64,4 @@ def _warn_of_batch(owner: str, batch: tuple[int, float, bool], limiter: str, lim
             jobs = min(int(jobs * max(wait, 1)), math.ceil(jobs / 8) * int(10 * wait + 1))
         if 0 < jobs < size:
             problem = f"{name} of the limiter {limiter} lets a batch collect only {jobs} of {size} jobs"
-            mistake("batch_limited", f"Queue {owner}: {problem}, and other members can wait meanwhile. Lower the size.", at=at)
+            warn_once(f"Queue {owner}: {problem}, and other members can wait meanwhile. Lower the size.")

@@ -13,7 +13,7 @@ from .._operations import Timeout
 from .._queue_settings import QueueSettings
 from .._queue_setup import api_fields
 from .._retired_options import check_retired
-from .._warnings import mistake
+from .._warnings import warn_once
 from .._work_options import WorkOptions, check_batch, count, pool_of, switch
 
 Key = str | int | UUID
@@ -122,9 +122,9 @@ def for_batches(owner: str, given: Mapping[str, Any], own: Mapping[str, Any], si
         raise invalid(f"{owner}: a batch handler cannot keep the order of fifo. Use fifo=False, or use @app.job.")
     for name in ("max_leased", "max_per_second", "max_per_period"):
         if 0 < given.get(name, 0) * (max(options["batch"][1], 1) if name == "max_per_second" else 1) < size:
-            mistake("batch_limited", f"Queue {owner}: {name}={given[name]} counts jobs, so a batch of {size} cannot fill. Lower the size.")
+            warn_once(f"Queue {owner}: {name}={given[name]} counts jobs, so a batch of {size} cannot fill. Lower the size.")
     if given.get("max_attempts") == 1 and size > 1:
-        mistake("batch_limited", f"Queue {owner}: with max_attempts=1, one bad job makes its whole batch dead. Raise it.")
+        warn_once(f"Queue {owner}: with max_attempts=1, one bad job makes its whole batch dead. Raise it.")
     return options
 
 

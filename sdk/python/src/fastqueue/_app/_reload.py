@@ -25,13 +25,13 @@ class ReloadedWorker(AppWorker):
 
     _watcher_pid = os.getppid()
 
-    def _set_up(self, api: Api) -> Call[None]:
+    def _set_up(self, api: Api, names: list[str]) -> Call[None]:
         is_local = all(re.fullmatch(r"localhost|::1|127(\.\d+){3}", one.host) for one in api.settings.addresses)
         if not is_local:
             log.info(_NO_SYNC)
         elif (yield from self._sync(api)):
             return
-        yield from super()._set_up(api)
+        yield from super()._set_up(api, names)
 
     def _sync(self, api: Api) -> Call[bool]:
         """Returns False if the node refuses, because the worker may still be able to run its jobs."""

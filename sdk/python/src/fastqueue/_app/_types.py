@@ -1,17 +1,14 @@
 """Reads the types of a job from its hints, and applies them to deliveries."""
 
-import asyncio
-import inspect
-import re
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
-from functools import partial
-from types import SimpleNamespace, UnionType
-from typing import TYPE_CHECKING, Any, Generic, Never, NoReturn, Union, get_args, get_origin, get_type_hints
+from types import UnionType
+from typing import TYPE_CHECKING, Annotated, Any, Generic, Never, NoReturn, Union, get_args, get_origin
 
 from .._endings import fatal
 from .._engine._handler import Handling, Middleware, checked_middleware
 from .._errors import InvalidError, invalid
+from .._hints import evaluated, job_annotation, signature_of
 from .._job import Job
 from .._operations import In
 from .._outcome import Failed
@@ -40,25 +37,20 @@ class Dead(Generic[In]):
 def is_bare_wrapper(function: Callable[..., Any]) -> bool:
     """Recognizes what a decorator without functools.wraps returns."""
     is_nested = "<locals>" in getattr(function, "__qualname__", "")
-    return is_nested and str(inspect.signature(function)).startswith("(*")
+    return is_nested and str(signature_of(function)).startswith("(*")
 
 
 def hinted_types(name: str, function: Callable[..., Any], is_batch: bool = False) -> tuple[object, object]:
     """Returns the types of the payload and the result. None means any JSON."""
-    inner = function.func if isinstance(function, partial) else function
-    inner = inspect.unwrap(inner if inspect.isroutine(inner) else type(inner).__call__)
+    signature = signature_of(function)
+    given = [one.annotation for one in signature.parameters.values()] or [None]
     try:
-        signature = inspect.signature(function)
-        given = [one.annotation for one in signature.parameters.values()] or [None]
-        # A decorator can put its own arguments first. The types of those may exist only for the type checker.
-        own = next((hint for hint in given if re.search(r"\bJob\b", str(hint))), given[0])
-        raw = {key: hint for key, hint in (("job", own), ("return", signature.return_annotation)) if hint is not signature.empty}
-        # Without localns, Job["Doc"] would keep the class of the first module that has this hint.
-        hints = get_type_hints(SimpleNamespace(__annotations__=raw), getattr(inner, "__globals__", {}), localns={})
+        hints = evaluated(function, job_annotation(signature)), evaluated(function, signature.return_annotation)
     except (NameError, AttributeError) as error:
         advice = "Define or import the type at the top level of the module, and not under TYPE_CHECKING."
         raise invalid(f"Cannot read the hints of {name}: {error}. {advice}") from None
-    hint, result = (_item_type(hints.get(key)) if is_batch else hints.get(key) for key in ("job", "return"))
+    hint, result = map(_item_type, hints) if is_batch else hints
+    hint = get_args(hint)[0] if get_origin(hint) is Annotated else hint
     job = hint if (get_origin(hint) or hint) in (Job, Any) else None
     if job is None and signature.empty not in given:
         wanted = "a list, such as jobs: list[Job[Doc]]" if is_batch else "a Job, such as job: Job[Doc]"
@@ -80,7 +72,7 @@ def _item_type(hint: Any, is_item: bool = False) -> Any:
 class DeadPayloads(Codec):
     """The body of a notice is the payload of the dead job. The other fields are attributes."""
 
-    def encode(self, value: object) -> str:
+    def encode(self, value: object, *, is_exact: bool = False) -> str:
         if not isinstance(value, Dead):
             raise invalid(f"The payload of {self.queue} must be a Dead, such as Dead(doc, error=...).", "invalid_payload")
         return super().encode(value.payload)
@@ -101,23 +93,10 @@ def payload_codec(queue: str, kind: object) -> Codec:
     return Codec("payload", kind, queue=queue)
 
 
-class _UntypedResults(Codec):
-    def __init__(self, declared: "JobType[Any, Any]") -> None:
-        super().__init__("result", queue=declared.name)
-        self._declared = declared
-
-    def can_drop(self, job: Job[Any]) -> bool:
-        """A delivery does not say whether a parent waits for it, so this asks the cluster."""
-        if asyncio._get_running_loop():
-            raise BlockingIOError
-        return job._is_test or self._declared.job(id=job.id).status().parent is None
-
-
 class AppHandling(Handling):
     def __init__(self, declared: "JobType[Any, Any]", outer: tuple[Middleware, ...]) -> None:
-        results = declared._results if declared._results.has_type else _UntypedResults(declared)
         middleware = outer + checked_middleware(declared._given["middleware"])
-        super().__init__(declared._handler(), middleware, declared._payloads, results)
+        super().__init__(declared._handler(), middleware, declared._payloads, declared._results)
         self._arguments = (declared, outer)
         self.lifespan = declared._app._lifespan
         # The other modes suit child jobs and compensations, which look like sends without a key.
@@ -143,7 +122,7 @@ class AppHandling(Handling):
             self._warn_of_missing_key(job)
         self._prepare(job)
         try:
-            job.data = self._payloads.decode(job._message["Body"])
+            job.data = self._payloads.decode(job._body())
         except InvalidError as error:  # during a deploy, a newer worker may understand it
             raise (fatal if job.last_attempt else Failed)(f"invalid_payload: {error}") from None
         if type(self._payloads) is DeadPayloads:

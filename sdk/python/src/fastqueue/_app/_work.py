@@ -14,6 +14,8 @@ from .._engine._slots import STEP, Slots
 from .._errors import FastQueueError, UpgradeError, invalid, is_temporary
 from .._net._calls import Api, Call, log
 from .._net._stream import Stream
+from .._retired_options import check_retired
+from .._settings import check_names
 from .._steps._flow import waker
 from .._warnings import warn_once
 from .._work_options import WorkOptions, count
@@ -33,40 +35,61 @@ _BLOCKED_SECONDS = 60
 class AppWorker(Worker):
     def __init__(self, app: "App", only: Sequence[str] | None, health_port: int | None, overrides: WorkOptions) -> None:
         super().__init__()
+        check_names(overrides, WorkOptions)
+        check_retired(overrides)
         app._check()
         self._app, self._is_ready, self._is_blocked = app, False, False
         self._port = None if health_port is None else count("health_port", health_port, 65_535)
-        jobs = {one.name: one for one in app._own() if isinstance(one, JobType)}
+        self._overrides, self._runs_all, self._share_size = overrides, only is None, _SLOTS
+        jobs = self._jobs()
         names = jobs if only is None else [only] if isinstance(only, str) else only
-        self._names = list(dict.fromkeys(map(app._full_name, names)))
-        if not self._names:
-            raise invalid(f"The app {app.name} has no job to run. Import the modules with @app.job first.")
-        for name in self._names:
+        self._names: list[str] = []
+        for name in dict.fromkeys(map(app._full_name, names)):
             if not (job := jobs.get(name)):
                 raise invalid(f"There is no function for {name}. {suggestion(name, jobs)}")
-            options: Any = {key: job._given[key] for key in WorkOptions.__annotations__ if key in job._given}
-            options |= {"middleware": (), **overrides}  # the job brings its own middleware
-            own_slots = options.get("processes") or options.get("concurrency")
-            self.add(job, job, **{"concurrency": own_slots or _SLOTS, **options})
-            self._assignments[-1].has_own_slots = bool(own_slots) or self._assignments[-1].is_async
-        self._shared = _SLOTS
-        if only is None:
-            app._workers = [self, *(one for one in app._workers if not one._is_stopped())]
+            self._add_job(job)
+        if not self._names:
+            raise invalid(f"The app {app.name} has no job to run. Import the modules with @app.job first.")
+
+    def _jobs(self) -> dict[str, JobType[Any, Any]]:
+        return {one.name: one for one in self._app._own() if isinstance(one, JobType)}
+
+    def _add_job(self, job: JobType[Any, Any]) -> None:
+        options: Any = {key: job._given[key] for key in WorkOptions.__annotations__ if key in job._given}
+        options |= {"middleware": (), **self._overrides}  # the job brings its own middleware
+        own_slots = options.get("processes") or options.get("concurrency")
+        self._assign(job, job, {"concurrency": own_slots or _SLOTS} | options)
+        self._assignments[-1].has_own_slots = bool(own_slots) or self._assignments[-1].is_async
+        self._names.append(job.name)
+
+    async def _add_late_queues(self, join: Callable[[], list[Stream]], tasks: list[asyncio.Task[None]]) -> None:
+        """A job that imports a module can declare further jobs. Their hints can be unreadable until that import has ended."""
+        while self._runs_all and not self._is_stopped():
+            for name in self._jobs().keys() - set(self._names):
+                try:
+                    await self._keep_setting_up([name])
+                    self._add_job(self._jobs()[name])
+                    tasks += [asyncio.create_task(self._connect(stream)) for stream in join()]
+                    log.info("Also working on %s", name)
+                except FastQueueError as error:
+                    warn_once(f"The worker cannot run {name} yet: {error}")
+                    await asyncio.sleep(1)
+            await asyncio.sleep(STEP)
 
     def run(self) -> None:
         if not log.hasHandlers():
             logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
         super().run()
 
-    def _set_up(self, api: Api) -> Call[None]:
-        return self._app._deployment.for_worker(api, self._names)
+    def _set_up(self, api: Api, names: list[str]) -> Call[None]:
+        return self._app._deployment.for_worker(api, names)
 
-    async def _keep_setting_up(self) -> None:
+    async def _keep_setting_up(self, names: list[str]) -> None:
         api = Api(copy.copy(self._app._api().settings))
         api.settings.retry_timeout = 0  # so that the first failure is reported at once
         for failures in itertools.count():
             try:
-                await api.run_async(self._set_up(api))
+                await api.run_async(self._set_up(api, names))
                 break
             except FastQueueError as error:
                 if not (is_temporary(error) or isinstance(error, UpgradeError)):
@@ -86,7 +109,7 @@ class AppWorker(Worker):
                     stack.callback((await asyncio.start_server(self._answer_probe, port=self._port)).close)
             except OSError as error:
                 raise invalid(f"Cannot open the health port {self._port}: {error}. Choose another one.") from None
-            setup = asyncio.create_task(self._keep_setting_up())
+            setup = asyncio.create_task(self._keep_setting_up(self._names))
             while not (await asyncio.wait([setup], timeout=STEP))[0]:
                 if self._is_stopped():
                     return
@@ -109,7 +132,8 @@ class AppWorker(Worker):
             await asyncio.sleep(1)
 
     async def _watch(self, all_slots: list[Slots], streams: list[Stream], tasks: list[asyncio.Task[None]]) -> None:
-        await super()._watch(all_slots, streams, [*tasks, asyncio.create_task(self._report(all_slots, streams))])
+        tasks.append(asyncio.create_task(self._report(all_slots, streams)))
+        await super()._watch(all_slots, streams, tasks)
 
     async def _report(self, all_slots: list[Slots], streams: list[Stream]) -> None:
         while not (streams and all(stream.is_subscribed() for stream in streams)):
@@ -140,8 +164,9 @@ class WorkerForTests(AppWorker):
         super().__init__(app, only, None, overrides)
         app._api().run(app._deployment.for_send(app._api(), self._names, "work"))
 
-    async def _keep_setting_up(self) -> None:
-        pass
+    async def _keep_setting_up(self, names: list[str]) -> None:
+        if names is not self._names:
+            await super()._keep_setting_up(names)
 
 
 def prepare_fake(job: JobType[Any, Any], handler: Callable[..., Any]) -> Callable[..., Any]:

@@ -172,7 +172,7 @@ class _Child:
         try:
             handlings = _django.importing(lambda: [pickle.loads(one) for one in start.handlings])
         except AttributeError as error:
-            if "get attribute" not in str(error):  # it comes from the code of a module
+            if any(frame.f_code.co_name == "<module>" for frame, _ in traceback.walk_tb(error.__traceback__)):
                 raise
             raise ImportError(f"{error}. {_WHERE}") from None
         _django.recycles |= start.recycles_connections

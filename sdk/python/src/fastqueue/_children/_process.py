@@ -59,8 +59,9 @@ class Process:
         kind, value = self._reports.receive()
         if kind == "ready":
             self._group, skips_entry = value
-            if not (value := skips_entry and warn_of_skipped_entry()):
-                return None
+            if skips_entry:
+                warn_of_skipped_entry()
+            return None
         self.kill()
         end = self.wait()
         return str(value or f"it {end}")

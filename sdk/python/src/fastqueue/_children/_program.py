@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from .._errors import invalid
-from .._warnings import Mistake, mistake
+from .._warnings import warn_once
 
 ADVICE = 'Move the call of work or run, and all else that must happen only once, under if __name__ == "__main__":'
 
@@ -24,14 +24,14 @@ entry_module: str | None = None
 imports_entry = False
 
 
-def warn_of_skipped_entry() -> Mistake | None:
+def warn_of_skipped_entry() -> None:
     file = sys.modules[entry_module or ""].__file__
     with suppress(OSError, SyntaxError, ValueError):
         if not any(map(_can_set_up, ast.parse(Path(file or "").read_bytes()).body)):
-            return None
+            return
     problem = f"Child processes do not import {entry_module}, so their jobs run without what it sets up"
     advice = "Add --import-in-children, or move the setup to the lifespan of the App."
-    return mistake("entry_not_imported", f"{problem}. {advice}", at=f"{file}:1", can_raise=False)
+    warn_once(f"{problem}. {advice}")
 
 
 def _can_set_up(statement: ast.stmt) -> bool:

@@ -12,7 +12,6 @@ from .._forks import EndsForks
 from .._job import NO_STEPS, Job
 from .._outcome import DELETE, Failed, Outcome, after_error, after_return
 from .._reason import decision_of, describe
-from .._warnings import mistake
 from ._handler import Handling, Wait
 
 
@@ -36,13 +35,9 @@ class Batch(Job[list[Job[Any]]]):
         for job in self.data:
             job._request_pauses(error)
 
-    def warn_of_mixed_groups(self) -> None:
-        """The same batch would form again after the pause, so its other groups might never be served."""
+    def pauses_several_groups(self) -> bool:
         pauses_groups = any(vars(one)["_pause_scope"] == "group" for one in self.data[0]._paused_by)
-        if pauses_groups and len({job.group for job in self.data}) > 1:
-            problem = f'Queue {self.queue}: RetryAfter with pause="group" pauses all the different groups of a batch'
-            advice = "Use by_group=True, or return the error as the result of one group's jobs"
-            mistake("pause_mixed_groups", f"{problem}. {advice}.", self.queue, at=self._handler)
+        return pauses_groups and len({job.group for job in self.data}) > 1
 
 
 class BatchHandling(Handling):
@@ -89,7 +84,7 @@ class BatchHandling(Handling):
         except BaseException as error:
             batch.results |= dict.fromkeys(batch.data, error)
             batch._request_pauses(error)
-            batch.warn_of_mixed_groups()
+            self.by_group |= batch.pauses_several_groups()  # The same batch would form again, and starve its other groups.
             if len(batch.data) > 1 and (decision := decision_of(error)) and decision.delay is None:
                 raise Failed(describe(decision.reason)) from None  # smaller batches find the job that it means
             raise

@@ -22,6 +22,7 @@ class BatchSlots(Slots):
     def __init__(self, handling: BatchHandling, *arguments: Any) -> None:
         self._handling, self._jobs_per_slot = handling, handling.size
         self._lines: dict[tuple[int, bool, str | None], dict[Lease, None]] = {}  # jobs without a slot, by _kind
+        self._by_group = handling.by_group  # as in _lines, while a handler can change that of the handling
         self._sizes = BatchSizes(handling.size)
         self._batches: list[list[Lease]] = []  # all that have a slot
         self._unbegun: list[list[Lease]] = []
@@ -32,7 +33,7 @@ class BatchSlots(Slots):
         """Returns the size of the job's batch, such as 100, 25, 6 and 1, whether it needs a confirmation, and its only group."""
         retries = lease.job.attempt - 1
         size = 1 if retries and lease.is_last else max(self._jobs_per_slot >> 2 * retries, 1)
-        return size, lease.is_last, lease.job.group if self._handling.by_group else None
+        return size, lease.is_last, lease.job.group if self._by_group else None
 
     def _sized_lines(self) -> list[tuple[int, dict[Lease, None]]]:
         return [(self._sizes.adapt(size, is_last), line) for (size, is_last, _), line in self._lines.items()]
@@ -68,7 +69,7 @@ class BatchSlots(Slots):
 
     def _fill_slots(self, now: float) -> None:
         while not gate.is_closed and self._own_free() > 0:
-            cannot_fill = self._handling.by_group and self.own_room()[0] <= 0  # many groups share the room
+            cannot_fill = self._by_group and self.own_room()[0] <= 0  # many groups share the room
             batches = [list(islice(line, size)) for size, line in self._sized_lines() if cannot_fill or self._is_due(line, size, now)]
             if not batches:
                 return
@@ -139,6 +140,10 @@ class BatchSlots(Slots):
         began, ended = first.began + skipped, time.monotonic() + skipped
         with gate.lock:
             self._sizes.note([own, *outcomes], first.job.attempt > 1, began, ended)
+            if self._handling.by_group and not self._by_group:
+                waiting, self._lines, self._by_group = self._without_slot(), {}, True
+                for lease in waiting:
+                    self._lines.setdefault(self._kind(lease), {})[lease] = None
         for lease, outcome in zip(self._others.pop(first), outcomes, strict=True):
             self.finish(lease, outcome, takes_next=True)
         return own

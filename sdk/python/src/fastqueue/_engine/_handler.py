@@ -2,9 +2,10 @@
 
 import asyncio
 import inspect
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, AsyncExitStack, ExitStack, suppress
-from typing import Any, TypeAlias
+from types import UnionType
+from typing import Any, TypeAlias, get_args, get_origin
 
 from .. import _clock as time
 from .. import _tracing
@@ -14,6 +15,7 @@ from .._databases._autocommit import restoring_autocommit
 from .._endings import fatal
 from .._errors import InvalidError, invalid
 from .._forks import EndsForks
+from .._hints import classes_in, evaluated, job_annotation, signature_of
 from .._job import Job
 from .._log_context import current_job
 from .._operations import In, Out
@@ -21,7 +23,6 @@ from .._outcome import Failed, Outcome, after_error, after_return
 from .._reason import decision_of
 from .._steps._step_run import send_clean_up
 from .._values._codec import Codec
-from .._warnings import _is_silenced
 from ._shape import can_be_middleware, takes_a_job
 
 Handler: TypeAlias = Callable[[Job[In]], Out] | Callable[[Job[In]], Awaitable[Out]]
@@ -29,6 +30,8 @@ Middleware: TypeAlias = Callable[[Job[Any]], AbstractContextManager[Any] | Abstr
 Wait: TypeAlias = Callable[[Job[Any], Awaitable[Any]], Any]  # runs a coroutine for a thread, and returns its value
 
 _ASYNC_MIDDLEWARE = "Async middleware needs a handler with async def. Use @contextmanager for the others."
+_SWALLOWED_RETRY = "swallowed_retry: middleware has caught the job's RetryAfter, so the job has not done its work. Raise the error again"
+_JSON_CLASSES = {str, int, float, bool, type(None), list, dict, object, Any, UnionType, Mapping, Sequence}
 
 
 def checked_middleware(given: object) -> tuple[Middleware, ...]:
@@ -81,7 +84,7 @@ class Handling:
     def decode(self, job: Job[Any]) -> Job[Any]:
         self._prepare(job)
         try:
-            job.data = self._payloads.decode(job._message["Body"])
+            job.data = self._payloads.decode(job._body())
         except InvalidError as error:
             raise fatal(f"invalid_payload: {error}") from None
         return job
@@ -144,7 +147,7 @@ class Handling:
                 value = None
             return _for_middleware(job, value)
         if wants_retry:
-            _fail_swallowed_retry()
+            raise Failed(_SWALLOWED_RETRY)
         return None  # middleware has suppressed an error
 
     async def _await_inside_middleware(self, job: Job[Any]) -> Any:
@@ -169,7 +172,7 @@ class Handling:
                 value = None
             return _for_middleware(job, value)
         if wants_retry:
-            _fail_swallowed_retry()
+            raise Failed(_SWALLOWED_RETRY)
         return None
 
 
@@ -183,7 +186,18 @@ class TypedHandler:
 def handling_for(handler: Callable[[Job[Any]], Any], middleware: tuple[Middleware, ...], payloads: Codec, results: Codec) -> Handling:
     if isinstance(handler, TypedHandler):
         return handler._handling(middleware)
+    if not (payloads.has_type or payloads.is_text) and (kind := _hinted_payload(handler)):
+        payloads = Codec("payload", kind, queue=payloads.queue)
     return Handling(handler, middleware, payloads, results)
+
+
+def _hinted_payload(handler: Any) -> object:
+    """Returns Doc for Job[Doc]. A hint that plain JSON can already meet, such as Job[dict[str, int]], asks for no conversion."""
+    with suppress(Exception):  # Hints can name what only a type checker imports.
+        hint = evaluated(handler, job_annotation(signature_of(handler)))
+        if get_origin(hint) is Job and any(not hasattr(one, "__required_keys__") for one in classes_in(get_args(hint)[0]) - _JSON_CLASSES):
+            return get_args(hint)[0]
+    return None
 
 
 def _wants_retry(job: Job[Any], error: BaseException) -> bool:
@@ -192,11 +206,6 @@ def _wants_retry(job: Job[Any], error: BaseException) -> bool:
     if decision is None or decision.delay is None:
         return False
     return not (decision.is_failure and job.last_attempt)
-
-
-def _fail_swallowed_retry() -> None:
-    if not _is_silenced("swallowed_retry"):
-        raise Failed("swallowed_retry: middleware has caught the job's RetryAfter, so the job has not done its work. Raise the error again")
 
 
 def _for_middleware(job: Job[Any], value: Any) -> Any:

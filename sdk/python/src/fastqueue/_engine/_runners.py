@@ -164,10 +164,7 @@ class TaskRunner:
                         raise
                     value = None
                 ended = job._flow and await job._flow.close_async() and job._flow.outcome()
-                try:
-                    return ended or after_return(job, value, self._handling.results)
-                except BlockingIOError:  # see Codec.can_drop
-                    return await to_thread(after_return, job, value, self._handling.results)
+                return ended or after_return(job, value, self._handling.results)
         except BaseException as error:
             if isinstance(error, asyncio.CancelledError) and task.cancelling():
                 job._cause = job._cause or DRAINED  # the event loop is shutting down

@@ -1,15 +1,12 @@
 """Recognizes handlers and middleware that would fail every job, without calling them. If in doubt, they pass."""
 
-import dataclasses
 import dis
 import inspect
-import re
-import typing
 from contextlib import AsyncContextDecorator, ContextDecorator, asynccontextmanager, contextmanager
 from itertools import pairwise
 from typing import Any
 
-from .._warnings import is_strict
+from .._hints import signature_of
 
 _DECORATED = [decorator(iter).__code__ for decorator in list[Any]([contextmanager, asynccontextmanager])]
 
@@ -17,7 +14,7 @@ _DECORATED = [decorator(iter).__code__ for decorator in list[Any]([contextmanage
 def takes_a_job(function: Any) -> bool:
     """It does not look through decorators, because they can add arguments."""
     try:
-        signature = inspect.signature(function, follow_wrapped=False)
+        signature = signature_of(function, follow_wrapped=False)
     except (TypeError, ValueError):  # some built-in functions have none
         return callable(function)
     try:
@@ -25,24 +22,6 @@ def takes_a_job(function: Any) -> bool:
     except TypeError:
         return False
     return True
-
-
-def annotated_record(handler: Any) -> type | None:
-    """Returns the dataclass or model in a handler's annotation, such as Doc for Job[Doc] or Job[list[Doc]]."""
-    try:
-        signature = inspect.signature(handler, eval_str=is_strict("untyped_handler"))
-        annotation = next(iter(signature.parameters.values())).annotation
-        hints = list(typing.get_args(annotation))
-        if isinstance(annotation, str):  # evaluating it could run any code
-            hints = [handler.__globals__.get(name) for name in re.findall(r"\[([\w.]+)", annotation)]
-    except Exception:  # annotations can name what only a type checker imports
-        return None
-    while hints:
-        hint = hints.pop()
-        if isinstance(hint, type) and (dataclasses.is_dataclass(hint) or hasattr(hint, "model_fields")):
-            return hint
-        hints += typing.get_args(hint)
-    return None
 
 
 def can_be_middleware(one: Any) -> bool:
@@ -66,7 +45,9 @@ def _can_return_a_value(function: Any) -> bool:
     if not (inspect.isfunction(function) or inspect.ismethod(function)) or not hasattr(function, "__code__"):
         return True
     for before, one in pairwise(dis.get_instructions(function.__code__)):
-        is_none = before.opname == "LOAD_CONST" and before.argval is None and not one.is_jump_target
-        if (one.opname == "RETURN_VALUE" and not is_none) or (one.opname == "RETURN_CONST" and one.argval is not None):
+        # Each version of Python has other instructions for a constant. Only they have an argument whose value is None.
+        loaded = before if one.arg is None else one
+        is_none = loaded.arg is not None and loaded.argval is None and (loaded is one or not one.is_jump_target)
+        if one.opname.startswith("RETURN") and not is_none:
             return True
     return False

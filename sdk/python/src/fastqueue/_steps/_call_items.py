@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import Any
 
-from .._errors import invalid
+from .._errors import InvalidError, invalid
 from .._message import Message
 from .._values._codec import Codec
 from ._flow import Entry, Flow
@@ -66,10 +66,19 @@ def _recorded_columns(call: Entry) -> set[str] | None:
         return None
 
 
+def item_body(payloads: Codec, data: object, call: Entry) -> str:
+    """A call that began before Pydantic wrote typed items has the hashes of their plain JSON, as with "+00:00" instead of "Z"."""
+    body, recorded = payloads.encode(data), call.get("Hashes", ())
+    if recorded and payloads.has_type and item_hash(body) not in recorded:
+        with suppress(InvalidError):
+            return plain if item_hash(plain := Codec("payload").encode(data)) in recorded else body
+    return body
+
+
 def match_items(flow: Flow, call: Entry, items: Iterable[Any], payloads: Codec, *, is_stopped: bool = False) -> list[int] | None:
     """Like match_bodies. A replay needs no items, so they may be unusable by now."""
     try:
-        bodies = [payloads.encode(one.data) for one in as_messages(items)]
+        bodies = [item_body(payloads, one.data, call) for one in as_messages(items)]
     except Exception:
         return None
     if is_stopped and sorted(map(item_hash, bodies)) != sorted(call.get("Hashes", ())):  # changed items must not prevent the clean-up

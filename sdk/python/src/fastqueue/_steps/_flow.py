@@ -7,7 +7,6 @@ import threading
 from collections import defaultdict, deque
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
-from functools import lru_cache
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
 from .._endings import ChildFailed, GiveUp, JobCancelled, RunEnded, SignalTimeout, StepFailed, Stopped, fatal
@@ -17,8 +16,10 @@ from .._net._calls import log
 from .._outcome import RESTART, STOPPED, Outcome, failure, technical, with_unread_signals
 from .._reason import causes, decision_of, describe, user_gives_up
 from .._values._codec import Codec
+from .._values._notes import Noted, with_notes
+from .._values._step_value import restore_step_value
 from .._values._unsaved import unsaved_in
-from .._warnings import Mistake, mistake, warn_once
+from .._warnings import warn_once
 from ._change_guard import ChangeGuard, is_counted
 from ._replay_order import ReplayOrder
 from ._rollback import Rollback
@@ -53,11 +54,6 @@ def invalid_step(reason: str) -> GiveUp:
     return fatal(f"invalid_step: {reason}")
 
 
-@lru_cache(256)
-def value_codec(kind: object) -> Codec:
-    return Codec("value", kind)
-
-
 def waker(event: asyncio.Event) -> Callable[[], None]:
     """Returns a function with which any thread can set an event of the running loop."""
     loop = asyncio.get_running_loop()
@@ -74,8 +70,6 @@ def _severity(end: End) -> int:
         return 3
     if isinstance(end, Outcome):
         return -1 if end.wait else 0
-    if isinstance(end, Mistake):  # it holds against the rejection that it causes as an InvalidError
-        return 2
     decision = decision_of(end)
     return 2 if decision and decision.delay is None else int(not decision or decision.is_failure)
 
@@ -217,13 +211,6 @@ class Flow:
             self.changes.take(known)
         return known
 
-    def warn(self, code: str, name: str, text: str) -> Mistake | None:
-        """Reports a mistake once for each queue and name. In strict mode, that ends the run."""
-        job = self.job
-        if error := mistake(code, f"Job {job.id} in {job.queue}: {text}.", (job.queue, f"{name}"), can_raise=False):
-            self.end(error)
-        return error
-
     def check_open(self, noun: str, name: str) -> None:
         """Leaves the handler if the run has ended."""
         if not self.ended and (self.job._has_returned or (self._is_closed and self._has_returned)):
@@ -280,17 +267,19 @@ class Flow:
 
     def codec(self, noun: str, name: str, kind: Any) -> Codec:
         try:
-            return value_codec(kind)
-        except (InvalidError, TypeError) as error:
+            return Codec("value", kind)
+        except InvalidError as error:
             self.reject(f'the result of {noun} "{name}" must be a type: {error}')
 
-    def decode(self, entry: Entry, codec: Codec) -> Any:
-        text = entry.get("Value", "")
+    def decode(self, entry: Entry, codec: Codec, function: object = None) -> Any:
+        text = with_notes(entry.get("Value", ""), entry.get("Meta"))
         if entry["Kind"] == "step" and (unsaved := unsaved_in(entry["Name"], text)) is not None:
             return unsaved
         if entry["Kind"] == "signal" and entry.get("Sent") and self.job._payloads.is_text:
             text = json.dumps(text)
         try:
+            if isinstance(text, Noted) and not codec.has_type:
+                return restore_step_value(entry["Name"], text, function)
             return codec.decode(text) if text else codec.missing()
         except InvalidError as error:
             advice = ". To keep it for corrected code, retry the job with keep_signals=True" if entry["Kind"] == "signal" else ""

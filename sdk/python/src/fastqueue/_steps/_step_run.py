@@ -4,8 +4,7 @@ import asyncio
 import inspect
 import json
 import threading
-from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Generator, Iterable
-from concurrent.futures import Future
+from collections.abc import Callable, Coroutine, Iterable
 from contextlib import nullcontext, suppress
 from functools import partial
 from typing import Any
@@ -27,8 +26,9 @@ from .._reason import causes, decision_of, describe, gives_up_alone, user_gives_
 from .._sends import Sends
 from .._step import StepOptions
 from .._values._codec import utf8_size
-from .._values._unsaved import unsaved_text
-from .._warnings import Mistake
+from .._values._notes import Noted
+from .._values._step_value import encode_step_value
+from .._values._unsaved import NOT_RUN
 from ._flow import CLEAN_UP, MAX_NAME_BYTES, End, Entry, Flow, invalid_step, waker
 from ._rollback import RollbackOptions, rollback_fields
 from ._step_host import Refusal
@@ -37,7 +37,6 @@ from ._tries import Done, TryCounter
 
 _MAX_VALUE_BYTES = 256 << 10
 _NO_TIMEOUT = nullcontext()
-_UNFINISHED = (Awaitable, Future, Generator, AsyncGenerator)  # a step that returns one has not done its work
 
 
 def _wait(write: Callable[[Done], None]) -> None:
@@ -53,8 +52,6 @@ async def _wait_async(write: Callable[[Done], None]) -> None:
 
 def _uses_no_attempt(end: End) -> bool:
     if isinstance(end, RunEnded):  # of another step, which this one has awaited
-        return True
-    if isinstance(end, Mistake):  # a step without tries left would roll the job back
         return True
     if isinstance(end, BaseException):
         decision = decision_of(end)
@@ -166,7 +163,7 @@ class Step:
         job = self._flow.job
         if self._tries and self._tries.refusal:
             return self._after_refusal(self._tries.refusal)
-        if self._flow.ended is STOPPED or isinstance(self._flow.ended, Mistake):
+        if self._flow.ended is STOPPED:
             return self._flow.ended
         if job._cause:
             return JobCancelled(job._cause)
@@ -427,7 +424,7 @@ class Step:
             self._flow.leave(self._failure_beside_restart())
         if reason := self._entry.get("Error"):
             raise self._flow.noted(StepFailed(self._name, reason))
-        return self._flow.decode(self._entry, self._codec)
+        return self._flow.decode(self._entry, self._codec, self._function)
 
     def _end(self, end: End, done: Done) -> None:
         def remove() -> None:
@@ -484,10 +481,9 @@ class Step:
             return _in_transaction(self._name, "has returned before the commit of its writes")
         try:
             check_sends()
-            text, problem = self._encode(value)
+            has_own_types = not (self._codec.has_type or isinstance(value, NOT_RUN))
+            text = encode_step_value(value, self._function) if has_own_types else self._codec.encode(value)
             size = utf8_size(text, "value")
-        except Mistake as error:
-            return error
         except Exception as error:  # also from the validators of a type
             return invalid_step(
                 f'step "{self._name}" cannot be saved: {error if isinstance(error, InvalidError | GiveUp) else repr(error)}'
@@ -497,30 +493,13 @@ class Step:
             return invalid_step(f'the value of step "{self._name}" has {size} bytes, and the limit is {_MAX_VALUE_BYTES}. {advice}')
         if value is not None:
             self._entry["Value"] = text
-        return self._warn_of_value(value, text, problem)
-
-    def _encode(self, value: object) -> tuple[str, str | None]:
-        """Returns the text to save, and why that is not the value."""
-        try:
-            utf8_size(text := self._codec.encode(value), "value")
-        except Exception as error:
-            if self._codec.has_type or isinstance(value, _UNFINISHED):
-                raise
-            return unsaved_text(value), f"the value is not saved, so reading it fails: {error}".removesuffix(".")
-        return text, None
-
-    def _warn_of_value(self, value: object, text: str, problem: str | None) -> Mistake | None:
-        if change := problem or self._codec.untyped_change(value, text):
-            advice = "Give the step its type with result=, or return only JSON types"
-            error = self._flow.warn("step_value_changes", "", f'in step "{self._name}", {change}. {advice}')
-            return None if self._tries else error  # a step that limits its tries must not run again
+        if isinstance(text, Noted):
+            self._entry["Meta"] = text.packed()
         return None
 
     def _note_failure(self, error: BaseException) -> End | None:
         """After the time limit, no step could undo anything, so that is no saved failure."""
         self._flow.job._request_pauses(error)
-        if isinstance(self._flow.ended, Mistake):
-            return self._flow.ended
         job, decision = self._flow.job, decision_of(error)
         if not (decision and decision.delay is None):
             is_last = job.last_attempt or (self._tries and self._tries.is_last())

@@ -16,7 +16,7 @@ from .._outcome import RESTART, Outcome, as_fields, closing_fields
 from .._sends import queues_of, targets_of
 from .._sets import note_follow_up
 from .._values._codec import Codec
-from ._call_items import OneItem, as_messages, match_bodies, match_items, meta_of
+from ._call_items import OneItem, as_messages, item_body, match_bodies, match_items, meta_of
 from ._flow import FEWER_CHILDREN, Entry, Flow
 from ._rollback import RollbackOptions, rollback_fields
 from ._step_run import Step, first_failed
@@ -135,7 +135,7 @@ def restart(flow: Flow, data: object) -> NoReturn:
         flow.check_level()
         if not (stop := _take(flow, "restart", "restart")):
             try:
-                fields = entry(flow.job._payloads.encode(data), {}) | closing_fields(flow.job)
+                fields = entry(str(flow.job._payloads.encode(data)), {}) | closing_fields(flow.job)
             except InvalidError as error:
                 flow.reject(f"the job cannot restart: {error}")
             end = Outcome("ReturnMessage", as_fields({"Restart": fields}), queues_of(fields), wait=RESTART)
@@ -181,7 +181,7 @@ def call(
         return _results(flow, name, match_items(flow, saved, items, payloads), results)
     try:
         to = queue.name if isinstance(queue, QueueCalls) else checked_name("queue", queue)
-        children = _children(flow, queue, payloads, items, options)
+        children = _children(flow, name, queue, payloads, items, options)
         deadline = {} if timeout is None else {"DelaySeconds": math.ceil(timeout_seconds(timeout))}
     except InvalidError as error:
         flow.reject(f'call "{name}" cannot begin: {error}')
@@ -230,7 +230,7 @@ def _explain_size(flow: Flow) -> str:
     return f". {problem}. Store the results elsewhere, and return their addresses"
 
 
-def _children(flow: Flow, queue: object, payloads: Codec, items: Iterable[Any], options: SendOptions) -> list[dict[str, Any]]:
+def _children(flow: Flow, name: str, queue: object, payloads: Codec, items: Iterable[Any], options: SendOptions) -> list[dict[str, Any]]:
     messages = as_messages(items)
     if (count := len(messages)) > _MAX_CHILDREN:
         advice = "Split it into several calls"
@@ -242,7 +242,7 @@ def _children(flow: Flow, queue: object, payloads: Codec, items: Iterable[Any], 
         own = options | one.options
         if isinstance(queue, QueueCalls):
             own = queue._options(one.data, own, is_child=True)
-        children.append(entry(payloads.encode(one.data), own))
+        children.append(entry(item_body(payloads, one.data, flow.named.get(name, {})), own))
     for child in children:
         if "MessageDeduplicationId" in child or "IfExists" in child:
             raise invalid("A child takes neither key nor if_exists.")

@@ -104,7 +104,7 @@ def _storable(job: Job[Any], value: object) -> object:
         raise fatal(TypeError(f"The return value cannot be JSON: {error}")) from None
     try:
         check_sends()
-        after_return(job, value, Codec("result"))
+        after_return(job, value, Codec("result", object))
     except GiveUp as error:
         raise fatal(ValueError(error.reason)) from None
     return value

@@ -174,7 +174,7 @@ class InTestTransaction(TestCase):
                     receipt.send(1).result(0)
                 assert node.client().queue(receipt.name).details()["ready"] == 1
             assert os.environ == before
-            with self.assertRaisesRegex(InvalidError, "real_cluster_in_test at .*tests.py"):
+            with self.assertRaisesRegex(InvalidError, "can be a real cluster"):
                 receipt.send(1)
 
 

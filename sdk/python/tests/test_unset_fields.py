@@ -1,0 +1,66 @@
+"""A Pydantic model arrives with the fields unset that its sender has not set."""
+
+from uuid import UUID, uuid4
+
+import pytest
+from conftest import PATIENCE
+from pydantic import BaseModel, Field
+
+from fastqueue import App, InvalidError, Job, testing
+
+
+class Patch(BaseModel):
+    id: UUID = Field(default_factory=uuid4)
+    name: str | None = None
+    email: str | None = None
+
+
+def declare():
+    app = App("a")
+
+    @app.job
+    def update(job: Job[list[Patch]]):
+        return [[str(one.id), one.model_dump(exclude_unset=True), job.attributes] for one in job.data]
+
+    return app, update
+
+
+@pytest.mark.parametrize("count", [1, 500])
+def test_payload_keeps_unset_fields_and_generated_defaults(fastqueue_client, count):
+    app, update = declare()
+    parent = app.job(lambda job: job.call("update", update, patches), name="parent")
+    patches = [Patch(name="Ada"), Patch(email=None)] * count
+    expected = [[str(patches[0].id), {"name": "Ada"}, {}], [str(patches[1].id), {"email": None}, {}]] * count
+    with testing.working(app):
+        assert update.send(patches).result(PATIENCE) == parent.send().result(PATIENCE) == expected
+    assert testing.run(update, patches).result == expected
+
+
+def test_dict_sets_only_its_keys():
+    assert testing.run(declare()[1], [{"name": "Ada"}]).result[0][1] == {"name": "Ada"}
+
+
+def test_names_of_another_body_count_for_nothing(fastqueue_client):
+    app, update = declare()
+    stale = {"fastqueue.meta": update._payloads.encode([Patch()]).packed()}
+    with testing.working(app):
+        for attributes in stale, {"fastqueue.meta": "superjson?"}, {"fastqueue.meta": "{}"}:
+            job = fastqueue_client.queue("a.update").send([{"email": "a@example.org"}], attributes=attributes)
+            assert job.result(PATIENCE)[0][1] == {"email": "a@example.org"}
+
+
+def test_recording_shows_only_the_senders_attributes():
+    _, update = declare()
+    with testing.recording() as sent:
+        update.send([Patch(name="Ada")])
+        with pytest.raises(InvalidError, match="Send fewer attributes"):
+            update.send([Patch()], attributes={f"a{i}": "x" for i in range(10)})
+    assert sent[0].options == {} and sent[0].data[0].model_fields_set == {"name"}
+
+
+@pytest.mark.parametrize("result", [Patch, None])
+def test_step_keeps_unset_fields(result):
+    def load() -> Patch:
+        return Patch(name="Ada")
+
+    assert testing.run(lambda job: job.step("load", load, result=result).model_dump(exclude_unset=True), 1).result == {"name": "Ada"}
