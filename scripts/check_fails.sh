@@ -215,6 +215,10 @@ mistake_site() { mistake_links; }
 cases+=(airflow)
 expected[airflow]='No such transport: fastqueue'
 mistake_airflow() { sed -i '/^export CELERY_LOADER=/d' docs/celery-applications.md; }
+# Only the newest Python evaluates annotations in a signature.
+cases+=(python_versions)
+expected[python_versions]='FAILED .*test_hints_can_name'
+mistake_python_versions() { sed -i 's/, \*\*_LAZY)/)/' sdk/python/src/fastqueue/_hints.py; }
 # The known inputs pass, so only a search finds the mistake.
 mistake_fuzz() {
   delete_tests

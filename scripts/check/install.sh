@@ -134,6 +134,13 @@ python_for_django() {
   from_conda 'Python 3.12 or newer' "$prefix" python=3.12 && echo "$prefix/bin/python"
 }
 
+# Prints a Python of one version, such as 3.15, from conda-forge.
+python_of_version() {
+  local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/fastqueue/python$1
+  [[ -x $prefix/bin/python ]] || from_conda "Python $1" "$prefix" "python=$1" || return
+  echo "$prefix/bin/python"
+}
+
 need_chromium() { command -v google-chrome >/dev/null || need chromium; }
 
 need_protoc() { need protoc:protobuf-compiler,libprotobuf-dev; }

@@ -34,6 +34,22 @@ test_installed_python() {
   PATH=$venv/bin:$PATH pytest --quiet "$folder"
 }
 
+# Runs the library's tests on the oldest and the newest Python that it supports.
+step_python_versions() {
+  local version python venv
+  locked need openssl
+  venv=$(mktemp -d)
+  # shellcheck disable=SC2064 # the variable is local
+  trap "rm -rf '$venv'" EXIT # of the subshell of this step
+  for version in 3.11 3.15; do
+    python=$(locked python_of_version "$version")
+    "$python" -m venv --clear "$venv"
+    "$venv/bin/pip" install --quiet --disable-pip-version-check --requirement sdk/python/requirements-dev.txt --editable sdk/python
+    go run -exec 'cp -f' ./cmd/fastqueue "$venv/bin/fastqueue"
+    (cd sdk/python && PATH=$venv/bin:$PATH pytest --quiet --numprocesses 3 --dist loadfile) || return
+  done
+}
+
 # Runs the project of docs/django.md with three nodes.
 step_django() { test_installed_python django_tests; }
 
