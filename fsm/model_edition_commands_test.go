@@ -39,6 +39,9 @@ func (s *speaker) addReplayTime(t *rapid.T, o *fsmpb.Operation) {
 		wait.ReplayMs, wait.Parallel = ms-2, ms == 3_000
 		wait.Meta, wait.Read = "columns", 1+ms%2
 	}
+	if restart := o.Return.GetRestart(); restart != nil {
+		restart.Meta = "types"
+	}
 }
 
 // pickEdition mostly selects edition 2.

@@ -284,6 +284,9 @@ func (m *model) release(parent *modelMessage, number uint64) {
 func (m *model) beginAgain(by *modelCaller, q *modelQueue, x *modelMessage, r *fsmpb.Restart) *fsmpb.Error {
 	content, limit := contentOf(x.content), int(q.settings.MaxMessageBytes)
 	content.Body = r.Body
+	if m.level >= safeRulesLevel {
+		content.Attributes = withMeta(content.Attributes, r.Meta)
+	}
 	switch {
 	case x.source != "":
 		return &fsmpb.Error{Code: invalidStep}

@@ -131,6 +131,11 @@ func historyMarks(d *fsmpb.Delivery) (marks string) {
 	if d.Restarts > 0 {
 		marks += fmt.Sprintf(" restarts=%d", d.Restarts)
 	}
+	for _, a := range contentOf(d.Message.GetContent()).Attributes {
+		if a.Name == metaAttribute {
+			marks += " meta=" + a.GetStringValue()
+		}
+	}
 	if d.Last {
 		marks += " last"
 	}

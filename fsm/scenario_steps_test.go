@@ -33,7 +33,7 @@ func (s *scenario) stepCommand(verb string, args []string, a arguments) string {
 		stop.Force, stop.BeforeCommit = a.options["force"] == "true", a.options["before-commit"] == "true"
 		return s.signal(stop, a.options["key"])
 	case "restart":
-		restart := &fsmpb.Restart{Body: name, Send: s.sendsOf(a), UnreadSignals: unreadOf(a)}
+		restart := &fsmpb.Restart{Body: name, Meta: a.options["meta"], Send: s.sendsOf(a), UnreadSignals: unreadOf(a)}
 		restart.Unreported = a.options["unread"] == "unknown"
 		c := returnJobs(queue, &fsmpb.MessageReturn{Receipt: job, Restart: restart})
 		c.Principal = s.caller

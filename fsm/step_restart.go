@@ -1,10 +1,30 @@
 package fsm
 
-import "github.com/fastqueue/fastqueue/fsm/fsmpb"
+import (
+	"slices"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
 
 // A restart begins a job again with a new payload and no entries, so a loop can run forever under
 // one ID. It deletes the old entries and links at once, which counts for maxMovedBytes. So nothing
 // of an earlier turn is left that a later one could mistake for its own.
+
+// metaAttribute has what a library knows of a body beyond its JSON, such as types.
+const metaAttribute = "fastqueue.meta"
+
+// withMeta replaces the attribute that describes the body. An empty meta only removes it.
+func withMeta(attributes []*fsmpb.Attribute, meta string) []*fsmpb.Attribute {
+	attributes = slices.DeleteFunc(attributes, func(a *fsmpb.Attribute) bool { return a.Name == metaAttribute })
+	if meta == "" {
+		return attributes
+	}
+	i := slices.IndexFunc(attributes, func(a *fsmpb.Attribute) bool { return a.Name > metaAttribute })
+	if i < 0 {
+		i = len(attributes)
+	}
+	return slices.Insert(attributes, i, &fsmpb.Attribute{Name: metaAttribute, Value: &fsmpb.Attribute_StringValue{StringValue: meta}})
+}
 
 // restartJob applies the restart of a worker. With an error, nothing changes.
 func (s *state) restartJob(by *caller, q *queue, m *message, r *fsmpb.Restart) *fsmpb.Error {
@@ -21,6 +41,9 @@ func (s *state) restartJob(by *caller, q *queue, m *message, r *fsmpb.Restart) *
 	content := contentOf(stored.Content)
 	keepsInput := s.hasLevel(repairsLevel) && m.hasWholeInput() && content.Body == r.Body
 	content.Body = r.Body
+	if s.hasLevel(safeRulesLevel) {
+		content.Attributes = withMeta(content.Attributes, r.Meta)
+	}
 	stored.Content = s.encode(content)
 	if err := tooLong(stored.Content, q.rec.Settings.GetMaxMessageBytes()); err != nil {
 		return err

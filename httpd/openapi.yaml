@@ -4497,6 +4497,7 @@ components:
       description: Begins the job again with a new body and no steps. Only with `ReceiptHandle`, and not in a batch.
       properties:
         MessageBody: {type: string, minLength: 1}
+        Meta: {type: string, description: 'The new value of the attribute `fastqueue.meta`, in which a library describes the body. Without it, the job loses that attribute.'}
         Send: {$ref: '#/components/schemas/SendsOfRun'}
         UnreadSignals: {type: array, maxItems: 1000, items: {type: integer}, description: As in `DeleteMessage`. The job keeps these signals.}
 

@@ -1871,6 +1871,7 @@ type Restart struct {
 	Send          []*QueuedMessage       `protobuf:"bytes,2,rep,name=send,proto3" json:"send,omitempty"`
 	UnreadSignals []uint32               `protobuf:"varint,3,rep,packed,name=unread_signals,json=unreadSignals,proto3" json:"unread_signals,omitempty"` // as in DeleteMessage
 	Unreported    bool                   `protobuf:"varint,4,opt,name=unreported,proto3" json:"unreported,omitempty"`                                   // the worker has not said which signals it has read
+	Meta          string                 `protobuf:"bytes,5,opt,name=meta,proto3" json:"meta,omitempty"`                                                // the new value of the attribute fastqueue.meta; empty: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1931,6 +1932,13 @@ func (x *Restart) GetUnreported() bool {
 		return x.Unreported
 	}
 	return false
+}
+
+func (x *Restart) GetMeta() string {
+	if x != nil {
+		return x.Meta
+	}
+	return ""
 }
 
 // SignalMessage appends a signal to a job.
@@ -5544,14 +5552,15 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x05force\x18\x01 \x01(\bR\x05force\x12!\n" +
 	"\fkeep_signals\x18\x02 \x01(\bR\vkeepSignals\"-\n" +
 	"\rUnreadSignals\x12\x1c\n" +
-	"\tpositions\x18\x01 \x03(\rR\tpositions\"\x96\x01\n" +
+	"\tpositions\x18\x01 \x03(\rR\tpositions\"\xb0\x01\n" +
 	"\aRestart\x12\x12\n" +
 	"\x04body\x18\x01 \x01(\tR\x04body\x120\n" +
 	"\x04send\x18\x02 \x03(\v2\x1c.fastqueue.fsm.QueuedMessageR\x04send\x12%\n" +
 	"\x0eunread_signals\x18\x03 \x03(\rR\runreadSignals\x12\x1e\n" +
 	"\n" +
 	"unreported\x18\x04 \x01(\bR\n" +
-	"unreported\"\x90\x02\n" +
+	"unreported\x12\x18\n" +
+	"\x04meta\x18\x05 \x01(\tB\x04\x88\xb5\x18\aR\x04meta\"\x90\x02\n" +
 	"\rSignalMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12(\n" +
 	"\x03job\x18\x02 \x01(\v2\x16.fastqueue.fsm.ReceiptR\x03job\x12\x12\n" +

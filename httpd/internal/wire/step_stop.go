@@ -83,6 +83,7 @@ func stopOf(s *fsmpb.Stop) *StopView {
 // Restart is the new beginning of a job.
 type Restart struct {
 	Body   string    `json:"MessageBody"`
+	Meta   string    `json:"Meta"` // what its library knows of the body beyond its JSON
 	Send   FollowUps `json:"Send"`
 	Unread Positions `json:"UnreadSignals"`
 }
@@ -105,14 +106,14 @@ func (m *MessageReturn) addEnd(out *fsmpb.MessageReturn, field func(name string)
 	case m.Restart.Body == "":
 		return apierror.Invalid(field("Restart.MessageBody"), "be a string of at least 1 byte")
 	}
-	size := len(m.Restart.Body)
+	size := len(m.Restart.Body) + len(m.Restart.Meta)
 	for i := range m.Restart.Send {
 		size += m.Restart.Send[i].Size()
 	}
 	if err := CheckSize(size); err != nil {
 		return err
 	}
-	out.Restart = &fsmpb.Restart{Body: m.Restart.Body, UnreadSignals: m.Restart.Unread}
+	out.Restart = &fsmpb.Restart{Body: m.Restart.Body, Meta: m.Restart.Meta, UnreadSignals: m.Restart.Unread}
 	out.Restart.Unreported = len(m.Restart.Unread) == 0 && !m.Restart.Unread.IsEmptyList()
 	out.Restart.Send, err = m.Restart.Send.encodeAll(clock)
 	return err
