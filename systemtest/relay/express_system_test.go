@@ -22,7 +22,7 @@ func TestSystemRelayExpressGuide(t *testing.T) {
 	host, port, err := net.SplitHostPort(address)
 	must(t, err)
 	r.Env = append(r.Env, "DATABASE_URL="+db.URL(), "HOST="+host, "PORT="+port,
-		"FASTQUEUE_STRICT=1", "PATH="+db.Bin+":"+os.Getenv("PATH"))
+		"PATH="+db.Bin+":"+os.Getenv("PATH"))
 	inProject := "cd '" + dir + "'\n"
 
 	var commands [][]string

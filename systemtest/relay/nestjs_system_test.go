@@ -90,7 +90,7 @@ func openGuideProject(t *testing.T, dir string) *guideProject {
 	p := &guideProject{harness.NewReader(t), dir, fixture.FreeAddress(t), map[string]string{}}
 	host, port, err := net.SplitHostPort(p.address)
 	must(t, err)
-	p.Env = append(p.Env, "HOST="+host, "PORT="+port, "FASTQUEUE_STRICT=1")
+	p.Env = append(p.Env, "HOST="+host, "PORT="+port)
 	for _, block := range harness.BlocksOf(t, "docs/app-nestjs.md") {
 		name := block.Language
 		if name == "ts" {

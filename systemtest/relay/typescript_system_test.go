@@ -35,7 +35,7 @@ func transactionsInTypeScript(t *testing.T, databaseURL string) error {
 	if err != nil {
 		return err
 	}
-	return runInProject(dir, databaseURL, "cp '"+program+"' . && FASTQUEUE_STRICT=1 node transactions.mjs")
+	return runInProject(dir, databaseURL, "cp '"+program+"' . && node transactions.mjs")
 }
 
 func runInProject(dir, databaseURL, script string) error {

@@ -3,7 +3,7 @@
 import { checkStepName, checkSwitch, checkText } from "./check.js";
 import { invalid } from "./errors.js";
 import { Codec } from "./values/codec.js";
-import type { Warn } from "./warnings.js";
+import type { Stored } from "./values/types.js";
 
 const maxStopReasonBytes = 256;
 
@@ -17,9 +17,9 @@ export interface Action {
 }
 
 /** @internal */
-export function signalAction(name: string, value: unknown, warn: Warn): Action {
-  const codec = new Codec("value", false, undefined, warn);
-  return { Action: "signal", Name: checkStepName(name), body: codec.encode(value) as string };
+export function signalAction(name: string, value: unknown): Action {
+  const codec = new Codec("value", false, undefined, { hasTypes: false });
+  return { Action: "signal", Name: checkStepName(name), body: (codec.encode(value) as Stored).text };
 }
 
 /** @internal */

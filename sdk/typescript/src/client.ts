@@ -4,6 +4,8 @@ import { Http } from "./net/http.js";
 import { type Connection, Queue, type QueueOptions } from "./queue.js";
 import { type FoundJob, find } from "./search.js";
 import { type ClientOptions, readSettings } from "./settings.js";
+import type { Saved } from "./steps/step.js";
+import { rejectSilence } from "./warnings.js";
 
 let clients = 0;
 
@@ -18,6 +20,7 @@ export class Client {
   constructor(first?: ClientOptions | ClientOptions["url"], second?: ClientOptions) {
     const isUrl = first === undefined || typeof first === "string" || Array.isArray(first) || first instanceof URL;
     const options = (isUrl ? { url: first, ...second } : first) as ClientOptions;
+    rejectSilence();
     const settings = readSettings(options);
     const http = new Http(settings);
     this.#connection = { id: ++clients, http, combiner: new Combiner(http), settings, logger: options.logger ?? console };
@@ -31,6 +34,8 @@ export class Client {
       text: true;
     },
   ): Queue<In, Out, Sent, Returned>;
+  /** Returns a queue without schemas and without a request. Its results are JSON, in which a Date is a string. */
+  queue<In = unknown, Out = unknown>(name: string): Queue<In, Saved<Out>, In, Out>;
   /** Returns a queue whose payloads and results are JSON, without a request. Call `create` if it may not exist. */
   queue<In = unknown, Out = unknown, Sent = In, Returned = Out>(
     name: string,

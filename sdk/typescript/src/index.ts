@@ -50,6 +50,7 @@ export type {
   CallManyOptions,
   CallOptions,
   ChildOptions,
+  Kept,
   RollbackOptions,
   Saved,
   SignalOptions,

@@ -2,12 +2,12 @@ import { type Action, cancelAction, signalAction, stopAction } from "./actions.j
 import { checkIdempotencyKey, checkOptions, checkStepName, checkSwitch } from "./check.js";
 import { type Compensated, compensatedOf, type WireCompensated } from "./compensated.js";
 import { hasCode, invalid, JobFailedError } from "./errors.js";
-import { mistake } from "./mistakes.js";
 import type { Http } from "./net/http.js";
 import { OutboxHandle } from "./outbox-handle.js";
 import type { TableOption } from "./outbox-table.js";
 import type { OutboxTransaction } from "./outbox-transaction.js";
 import { entriesOf, type StepEntry, type WireEntry } from "./steps/step-entry.js";
+import { unsavedReason } from "./steps/unsaved-value.js";
 import type { Codec } from "./values/codec.js";
 import { untyped } from "./values/json.js";
 import { checkWorker, type WaitOptions, waitFor } from "./wait.js";
@@ -56,9 +56,11 @@ export interface CancelOptions {
   keepSignals?: boolean | undefined;
 }
 
-/** @internal As a callback, cancel can get any value. Such a value must neither fail nor force it. */
+/** @internal As a callback, cancel can get an event or an error. Such a value must neither fail nor force it. */
 export function cancelOptionsOf(given: CancelOptions | undefined): CancelOptions | undefined {
-  return Object.keys(given ?? {}).every((key) => key === "force" || key === "keepSignals") ? given : undefined;
+  const names = ["force", "keepSignals"];
+  if (given?.constructor === Object) checkOptions(given, names);
+  return Object.keys(given ?? {}).every((key) => names.includes(key)) ? given : undefined;
 }
 
 /** @internal */
@@ -187,6 +189,8 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
       return job.State === "done" ? job : undefined;
     };
     const done = await waitFor(this.#source.http.waits, this.id ? `Job ${this.id}` : "The job", options, look, () => advice);
+    const reason = unsavedReason(done.Result);
+    if (reason !== undefined) throw invalid(`Job ${done.MessageId} is done, but its result was not saved. ${reason}`, "invalid_result");
     return (done.Result ? this.#source.result.decode(done.Result) : this.#source.result.decodeMissing()) as Out;
   }
 
@@ -196,9 +200,6 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
   cancel(): Promise<boolean>;
   async cancel(given?: CancelOptions): Promise<boolean> {
     const options = cancelOptionsOf(given);
-    if (!options && given?.constructor === Object) {
-      mistake(this.#source.warn, "ignored_argument", "cancel ignores its argument, because it has other keys than force and keepSignals.");
-    }
     if (this.#source.intercept?.(cancelAction)) return true;
     const Force = flagOf("force", options?.force);
     const KeepSignals = flagOf("keepSignals", options?.keepSignals);
@@ -242,7 +243,7 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
       idempotencyKey?: string | undefined;
     } = {},
   ): Promise<void> {
-    const signal = signalAction(name, value, this.#source.warn);
+    const signal = signalAction(name, value);
     checkOptions(options, ["idempotencyKey"]);
     if (this.#source.intercept?.(signal)) return;
     await this.#tell({ Action: "SignalMessage", Name: signal.Name, Value: signal.body || undefined }, options);
@@ -285,8 +286,7 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
       throw invalid("viaOutbox needs the handle of a key, but this handle has an ID. Write jobType.job(key).viaOutbox(tx).");
     }
     checkOptions(options, ["table"]);
-    const { queue, warn } = this.#source;
-    const outbox = { db, table: options.table, queue, method: "viaOutbox", warn } as const;
+    const outbox = { db, table: options.table, queue: this.#source.queue, method: "viaOutbox" } as const;
     return new OutboxHandle(outbox, this.#name.MessageDeduplicationId, this.#name.MessageGroupId);
   }
 

@@ -3,7 +3,9 @@ import type { Compensated } from "./compensated.js";
 import { invalid } from "./errors.js";
 import type { SendOptions } from "./message.js";
 import type { SetCounts } from "./set-members.js";
-import type { SignalOptions, Steps } from "./steps/step.js";
+import type { Saved, SignalOptions, Steps, StopOptions, ValueOptions } from "./steps/step.js";
+
+type Named<Value> = { name: string; value: Value };
 
 /** One attempt of a job, as its handler gets it. */
 export interface Job<In = unknown, Sent = In> extends Steps {
@@ -53,11 +55,13 @@ export interface Job<In = unknown, Sent = In> extends Steps {
    */
   send<Data>(queue: string | Target<Data>, data: NoInfer<Data>, options?: SendOptions): void;
 
+  /** Like the form without a schema, and returns the output of the schema. */
+  waitAny<Out>(names: readonly string[], timeout: number, options: StopOptions & ValueOptions<unknown, Out>): Promise<Named<Out>>;
   /**
    * Like `waitFor` for the oldest signal with one of 1 to 16 names. Other signals stay.
    * SignalTimeoutError and StoppedError have the first name.
    */
-  waitAny<Out = unknown>(names: readonly string[], timeout: number, options?: SignalOptions<Out>): Promise<{ name: string; value: Out }>;
+  waitAny<Out = unknown>(names: readonly string[], timeout: number, options?: SignalOptions<Out>): Promise<Named<Saved<Out>>>;
 
   /**
    * Ends this run like a wait, sends its follow-up jobs, and begins the job again with a new payload

@@ -1,10 +1,16 @@
 import { checkKey, checkName, checkNumber, checkOptions, checkText } from "./check.js";
 import { invalid } from "./errors.js";
+import { restore, type Stored, write } from "./values/types.js";
 
-type Encoder = { encode(value: unknown): string | Promise<string> };
+interface Encoder {
+  hasSchema: boolean;
+  encode(value: unknown): Stored | Promise<Stored>;
+}
 
 export const maxMessageBytes = 1 << 20;
 export const maxAttributes = 10;
+/** @internal This attribute has the types of a payload. */
+export const typesAttribute = "fastqueue.meta";
 
 export type IfExists = "ignore" | "replace" | "update" | "once" | "signal";
 
@@ -106,14 +112,23 @@ export function encodeEntry(codec: Encoder, data: unknown, options: SendOptions)
   if (keep != null) entry.KeepSeconds = Math.ceil(checkNumber("keep", keep, 0, 2_592_000));
   if (set != null) entry.Set = checkName("set", typeof set === "object" ? set.name : set);
   if (attributes != null) entry.MessageAttributes = checkAttributes(attributes);
-  const finish = (body: string) =>
-    withBody(entry, attributes instanceof DeadAttributes ? JSON.stringify(Object(data).payload ?? null) : body);
-  const body = codec.encode(data);
-  return typeof body === "string" ? finish(body) : body.then(finish);
+  const finish = (stored: Stored) => {
+    if (ifExists === "signal" && stored.beyondJson && !codec.hasSchema) {
+      throw invalid(`The payload contains ${stored.beyondJson}, which it would lose as a signal. Give the job and its wait a schema.`);
+    }
+    if (!(attributes instanceof DeadAttributes)) return withBody(entry, stored);
+    return withBody(entry, write(Object(restore(stored) ?? JSON.parse(stored.text)).payload ?? null));
+  };
+  const stored = codec.encode(data);
+  return stored instanceof Promise ? stored.then(finish) : finish(stored);
 }
 
-function withBody(entry: Entry, body: string): Entry {
-  entry.MessageBody = body;
+function withBody(entry: Entry, { text, types }: Stored): Entry {
+  entry.MessageBody = text;
+  if (types) entry.MessageAttributes = { ...entry.MessageAttributes, [typesAttribute]: types };
+  if (types && Object.keys(entry.MessageAttributes ?? {}).length > maxAttributes) {
+    throw invalid(`The types of the payload, such as a Date, need one of the ${maxAttributes} attributes. Remove an attribute.`);
+  }
   const size = sizeOf(entry);
   if (size > maxMessageBytes) {
     throw invalid(`The message has ${size} bytes, and the limit is ${maxMessageBytes}. Store the data elsewhere.`, "message_too_long");

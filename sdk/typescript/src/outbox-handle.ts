@@ -24,7 +24,7 @@ export class OutboxHandle {
 
   /** Gives a value to `job.waitFor(name)`. If the key has no job by then, the relay marks the row as rejected. */
   async signal(name: string, value?: unknown): Promise<void> {
-    const signal = signalAction(name, value, this.#outbox.warn);
+    const signal = signalAction(name, value);
     // A node checks this for a direct call, but would see the row only after the commit.
     const size = Buffer.byteLength(signal.body);
     if (size > maxSignalBytes) throw invalid(`The value of the signal has ${size} bytes, and the limit is ${maxSignalBytes}.`);

@@ -2,9 +2,7 @@
 
 import { invalid } from "./errors.js";
 import type { Entry } from "./message.js";
-import { mistake } from "./mistakes.js";
 import { driverOf, type OutboxTransaction } from "./outbox-transaction.js";
-import type { Warn } from "./warnings.js";
 
 const optionsName = "fastqueue.options";
 const columns = "(queue, body, message_group, priority, delay_seconds, attributes)";
@@ -21,7 +19,6 @@ export interface Outbox extends TableOption {
   queue: string;
   /** The user's call, which errors name. */
   method: "sendToOutbox" | "viaOutbox";
-  warn: Warn;
 }
 
 /** @internal */
@@ -32,7 +29,7 @@ export interface Row extends Pick<Entry, "MessageBody" | "MessageGroupId" | "Pri
 
 /** @internal Checks a row, and returns the function that inserts it. */
 export function prepareRow(outbox: Outbox, row: Row): () => PromiseLike<unknown> {
-  const { db, table = "fastqueue_outbox", queue, method, warn } = outbox;
+  const { db, table = "fastqueue_outbox", queue, method } = outbox;
   const { MessageBody, MessageGroupId = null, Priority = null, DelaySeconds = null, MessageAttributes = {}, options } = row;
   const call = `${method} of ${queue}`;
   const driver = driverOf(db);
@@ -45,16 +42,13 @@ export function prepareRow(outbox: Outbox, row: Row): () => PromiseLike<unknown>
   const longest = Math.max(...labels.map((label) => Buffer.byteLength(label ?? "")));
   const rules: [isBroken: unknown, text: string][] = [
     ["idleCount" in db, "a pool would insert outside your transaction. Give the client from pool.connect()"],
+    [driver.remedy, `it got no transaction, so a rollback would not undo the row. Pass ${driver.remedy}`],
     [typeof table !== "string" || !/^[^.]+(\.[^.]+)?$/.test(table), "table must be TABLE or SCHEMA.TABLE"],
     [options.Set, "a row cannot join a set, which could end before the row is sent. Use send"],
     [longest > maxLabelBytes, `a key or group has ${longest} bytes, and the limit is ${maxLabelBytes}`],
     [optionsName in MessageAttributes, `the attribute ${optionsName} is reserved. Choose another name`],
   ];
   for (const [isBroken, text] of rules) if (isBroken) throw invalid(`${call}: ${text}.`);
-  if (driver.remedy) {
-    const text = `${call} got no transaction, so a rollback will not undo the row. Pass ${driver.remedy}.`;
-    mistake(warn, "outbox_without_transaction", text, { onlyWarns: driver.isUncertain });
-  }
 
   const typed = Object.entries(MessageAttributes).map(([name, StringValue]) => [name, { DataType: "String", StringValue }]);
   const attributes = JSON.stringify({ ...Object.fromEntries(typed), [optionsName]: options });

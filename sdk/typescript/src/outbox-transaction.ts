@@ -25,43 +25,36 @@ interface PrismaTransaction {
   $executeRawUnsafe(text: string, ...values: Values): PromiseLike<unknown>;
 }
 
+interface Prisma8Transaction {
+  readonly raw: { sql(parts: never, ...values: never[]): { affectedCount(): { build(): unknown } } };
+  execute(plan: never): PromiseLike<unknown>;
+}
+
 /** A PostgreSQL transaction of pg, Kysely, Drizzle, postgres.js, TypeORM or Prisma. */
-export type OutboxTransaction = OutboxConnection | KyselyTransaction | DrizzleTransaction | PostgresJsTransaction | PrismaTransaction;
+export type OutboxTransaction =
+  OutboxConnection | KyselyTransaction | DrizzleTransaction | PostgresJsTransaction | PrismaTransaction | Prisma8Transaction;
 
 /** @internal */
 export interface Driver {
   execute(text: string, values: Values): PromiseLike<unknown>;
   /** What to pass instead, if the object shows no transaction. */
-  remedy: string | undefined;
-  /** The object may be in a transaction all the same. */
-  isUncertain?: boolean;
+  remedy?: string | undefined;
 }
 
 /** @internal Returns undefined for an object of no known library. */
 export function driverOf(db: OutboxTransaction): Driver | undefined {
-  if (has<OutboxConnection>(db, "query")) return queryDriver(db);
   if (has<KyselyTransaction>(db, "executeQuery") && "isTransaction" in db) return kyselyDriver(db);
   if (has<DrizzleTransaction>(db, "execute") && "$with" in db) return drizzleDriver(db);
   if (has<PostgresJsTransaction>(db, "unsafe")) return postgresJsDriver(db);
   if (has<PrismaTransaction>(db, "$executeRawUnsafe")) return prismaDriver(db);
+  if (has<Prisma8Transaction>(db, "execute") && typeof db.raw?.sql === "function") return prisma8Driver(db);
+  // Neither pg nor TypeORM shows for certain whether a transaction is open.
+  if (has<OutboxConnection>(db, "query")) return { execute: (text, values) => db.query(text, values) };
   return undefined;
 }
 
 function has<T>(db: unknown, method: keyof T): db is T {
   return typeof Object(db)[method] === "function";
-}
-
-/** Serves pg and TypeORM. A DataSource, QueryRunner or Repository of TypeORM has an EntityManager. */
-function queryDriver(db: OutboxConnection): Driver {
-  const manager = Object(db).manager ?? db;
-  const isTypeOrm = manager["@instanceof"] === Symbol.for("EntityManager");
-  const isOutside = isTypeOrm && !manager.queryRunner?.isTransactionActive;
-  return {
-    execute: (text, values) => db.query(text, values),
-    remedy: isOutside ? "the manager of dataSource.transaction(async (manager) => ...)" : undefined,
-    // TypeORM does not notice a raw BEGIN, and typeorm-transactional routes the queries of a DataSource to a transaction.
-    isUncertain: true,
-  };
 }
 
 function kyselyDriver(db: KyselyTransaction): Driver {
@@ -94,5 +87,17 @@ function prismaDriver(db: PrismaTransaction): Driver {
   return {
     execute: (text, values) => db.$executeRawUnsafe(text, ...values),
     remedy: Object(db).$connect ? "the tx of prisma.$transaction(async (tx) => ...)" : undefined,
+  };
+}
+
+function prisma8Driver(db: Prisma8Transaction): Driver {
+  return {
+    // Prisma takes the parts of a template, and no null as a parameter. Only the table's name has quotes.
+    execute(text, values) {
+      const withNulls = text.replace(/\$(\d)(?!.*")/g, (parameter, number) => (values[number - 1] === null ? "NULL" : parameter));
+      const statement = db.raw.sql(withNulls.split(/\$\d(?!.*")/) as never, ...(values.filter((value) => value !== null) as never[]));
+      return db.execute(statement.affectedCount().build() as never);
+    },
+    remedy: "runtime" in db ? "the tx of db.transaction(async (tx) => ...)" : undefined,
   };
 }

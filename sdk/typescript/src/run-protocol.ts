@@ -42,6 +42,8 @@ export interface ReplayTime {
 export interface StepOutcome extends ReplayTime {
   Name: string;
   Value?: string;
+  /** The types of the value. */
+  Meta?: string | undefined;
   Error?: string;
   /** The function of a commit has given up, so the job can roll back again. */
   NoEffect?: true;
@@ -93,9 +95,8 @@ export type Call =
   | { type: "pauseDeliveries"; pause: Pause }
   | { type: "decided"; ending: Ending }
   | { type: "save"; fields: StepWrite; isUnexpected: boolean }
-  | { type: "hasParent"; id: string }
-  | { type: "decode"; text: string }
-  | { type: "checkResult"; ending: Ending & { action: "DeleteMessage" }; isMissing: boolean };
+  | { type: "decode" | "encode"; text: string; types: string | undefined }
+  | { type: "checkResult"; ending: Ending & { action: "DeleteMessage" }; types: string | undefined; isMissing: boolean };
 
 export interface ReturnFields {
   Error?: string;
@@ -119,6 +120,8 @@ export interface ReturnFields {
 
 export interface Restart {
   MessageBody: string;
+  /** The types of the payload. */
+  Meta?: string | undefined;
   Send?: { Queue: string }[];
   UnreadSignals?: number[];
 }

@@ -8,14 +8,16 @@ import { BatchCall } from "./engine/batch-call.js";
 import type { Ending, Pushed } from "./engine/protocol.js";
 import { invalid } from "./errors.js";
 import type { Job } from "./job.js";
-import { toEntry } from "./message.js";
+import { toEntry, typesAttribute } from "./message.js";
 import { type Middleware, wrap } from "./middleware.js";
 import { functionOf } from "./module.js";
 import type { Queue } from "./queue.js";
 import type { RetiredSettings } from "./queue-settings.js";
 import { clusterLevel } from "./run-protocol.js";
 import { invalidStep } from "./steps/run-end.js";
+import type { Saved } from "./steps/step.js";
 import { entriesOf, type StepEntry } from "./steps/step-entry.js";
+import { unsavedValue } from "./steps/unsaved-value.js";
 import type { TestSend } from "./test-send.js";
 import { testId, World } from "./test-world.js";
 import { Codec } from "./values/codec.js";
@@ -121,13 +123,13 @@ export function run<In, Out, Sent>(
   options?: Omit<TestRunOptions, "queue">,
 ): Promise<TestRun<Out>>;
 /**
- * Runs a handler once, without a node. Values pass through JSON, as in production.
+ * Runs a handler once, without a node. Values are stored and read as in production.
  * It throws only if a send would reject the data, or an option does not fit. An error of the handler is in the field `error`.
  *
  * It skips waits, and runs the handler again from its first line after each step and wait. So an effect outside a step
  * happens several times. A step that throws ends the attempt.
  */
-export function run<In, Returned, Out = Awaited<Returned>, Sent = In>(
+export function run<In, Returned, Out = Saved<Awaited<Returned>>, Sent = In>(
   handler: (job: Job<In, NoInfer<Sent>>) => Returned | PromiseLike<Returned>,
   data: NoInfer<Sent>,
   options?: TestRunOptions<In, Out, Sent, Returned>,
@@ -160,14 +162,13 @@ async function runJob(first: unknown, data: unknown, given: TestRunOptions, join
   const plain = { queue: "test", payload: new Codec("payload", false), result: new Codec("result", false) };
   const { queue, payload, result } = (declared ?? options.queue)?.parts ?? plain;
   const { attributes, group, key, set } = options;
-  const { MessageBody } = await toEntry(payload, data, { attributes, group, key, set });
+  const { MessageBody, MessageAttributes } = await toEntry(payload, data, { attributes, group, key, set });
   const wrapped = join ?? wrap(handler as (job: Job) => unknown, declared?.batch ? undefined : options.middleware);
-  const app = declared && { ...declared.parts.app, hasParent: async () => false };
-  const origin = declared?.origin ?? new Error();
-  const task = { queue, payload, result, app, origin, handler: wrapped, context: new AsyncResource("fastqueue.work") };
+  const app = declared?.parts.app;
+  const task = { queue, payload, result, app, handler: wrapped, context: new AsyncResource("fastqueue.work") };
   const world = new World(options);
   const warn = warnOnce(options.queue?.parts.connection?.logger, queue);
-  const message = messageOf(MessageBody, options);
+  const message = messageOf(MessageBody, { ...options, attributes: MessageAttributes });
   const attempt = () => replay(task, message, world, warn, options.signal);
   const { ending, error, progress } = await (declared?.owner.lifespan.during(attempt) ?? attempt());
   const { followUps, restarts, sent: children } = world;
@@ -190,7 +191,7 @@ async function runJob(first: unknown, data: unknown, given: TestRunOptions, join
   }
   const text = ending?.fields.Result;
   world.send(ending?.fields.Send);
-  const value = await (text ? result.decode(text) : result.decodeMissing());
+  const value = unsavedValue(queue, text, "job") ?? (await (text ? result.decode(text) : result.decodeMissing()));
   return { state: "done", result: value, ...done };
 }
 
@@ -250,7 +251,8 @@ async function replay(task: Task, message: Pushed, world: World, warn: Warn, sig
       return { ending: { action: "ReturnMessage", fields: { Dead: true } }, error, progress };
     }
     if (Restart && world.restart(Restart)) {
-      message = { ...message, Body: Restart.MessageBody, Failures: [], Uncounted: false };
+      const Attributes = { ...message.Attributes, [typesAttribute]: Restart.Meta ?? "" };
+      message = { ...message, Body: Restart.MessageBody, Attributes, Failures: [], Uncounted: false };
     }
     const fields = await world.endWait(end.fields);
     if (fields) return { ending: { action: "ReturnMessage", fields }, error: fields.Error && fatal(fields.Error), progress };

@@ -1,5 +1,5 @@
 import type { Compensated } from "./compensated.js";
-import type { SendOptions } from "./message.js";
+import { type SendOptions, typesAttribute } from "./message.js";
 import { type Outgoing, origin } from "./outgoing.js";
 
 /** A job that a handler has sent in a test run, with its options. */
@@ -17,8 +17,8 @@ export interface TestSend extends SendOptions {
 }
 
 /** @internal */
-export function describeSent({ MessageBody, [origin]: { target, options } }: Outgoing): TestSend {
-  const data = target.payload.withoutSchema().decode(MessageBody);
+export function describeSent({ MessageBody, MessageAttributes, [origin]: { target, options } }: Outgoing): TestSend {
+  const data = target.payload.withoutSchema().decode(MessageBody, MessageAttributes?.[typesAttribute]);
   const { ifExists, ...sent } = { queue: target.name, data, ...options };
   if (ifExists === "once") return { ...sent, once: true };
   if (ifExists === "signal") return { ...sent, asSignal: true };

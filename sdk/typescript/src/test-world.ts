@@ -1,3 +1,4 @@
+import { signalAction } from "./actions.js";
 import { checkNumber, checkOptions, checkStepName } from "./check.js";
 import type { Restart, ReturnFields, RollbackFields, StepWrite, Try, Unsaved, Wait } from "./engine/protocol.js";
 import { invalid } from "./errors.js";
@@ -7,7 +8,6 @@ import type { WireEntry } from "./steps/step-entry.js";
 import { FakeRollback } from "./test-rollback.js";
 import { describeSent, type TestSend } from "./test-send.js";
 import { timedOut } from "./timed-out.js";
-import { Codec } from "./values/codec.js";
 import { isUsersGiveUp } from "./verdict.js";
 
 type Lists = Record<string, readonly unknown[]>;
@@ -136,7 +136,7 @@ export class World {
     };
     const signal = Wait.Kind === "signal" ? this.#takeSignal(Wait) : undefined;
     if (signal && signal.value !== timedOut) {
-      this.entries.push({ ...entry, Name: signal.name, Value: await new Codec("value", false).encode(signal.value) });
+      this.entries.push({ ...entry, Name: signal.name, Value: signalAction(signal.name, signal.value).body });
       return;
     }
     const isStopped = !signal && this.#recordStop(Wait.Kind, Wait, Wait.Stoppable === true);
@@ -184,7 +184,7 @@ export class World {
 async function endOf(child: Outgoing, outcome: unknown): Promise<Partial<WireEntry>> {
   if (outcome === timedOut) return { Error: "timeout" };
   if (outcome instanceof Error) return { Error: `dead: ${outcome.message}`, Technical: isUsersGiveUp(outcome) ? undefined : true };
-  return { Value: await child[origin].target.result.encode(outcome) };
+  return { Value: (await child[origin].target.result.encode(outcome)).text };
 }
 
 export function testId(number: number): string {

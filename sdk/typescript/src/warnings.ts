@@ -1,5 +1,6 @@
 // Logs warnings without repeating them for each job.
 
+import { invalid } from "./errors.js";
 import type { Logger } from "./settings.js";
 
 /** Of the texts with the same `once`, only the first is logged. */
@@ -33,8 +34,6 @@ export function warnOnce(logger: Logger = console, queue?: string): Warn {
   };
 }
 
-export const warnConsole: Warn = (text, once) => warnOnce()(text, once);
-
 /** Reports whether the logger has taken the text. console.info would write into the program's own output. */
 export function logInfo(logger: Logger, text: string): boolean {
   if (logger === console || typeof logger.info !== "function") return false;
@@ -50,19 +49,17 @@ export function isFirst(scope: object, key: string): boolean {
   return true;
 }
 
-export const isSilenced = (code: string): boolean => (process.env.FASTQUEUE_SILENCE ?? "").split(/[\s,]+/).includes(code);
-
-/** These codes report lost data, or a job that needs attention, so they are logged for each job. */
-const aboutOneJob = [
-  ...["unread_signals", "signal_dropped", "sends_dropped", "key_has_two_jobs"],
-  ...["not_committed", "rollback_blocked", "child_not_cleaned_up", "dead_children_cancelled", "compensation_dropped"],
-  ...["already_stopped", "stop_after_commit", "stop_ignored", "stop_skips_call"],
-];
+/** A program that relies on this setting would otherwise fail later, in production. */
+export function rejectSilence(): void {
+  if (!/\bswallowed_retry\b/.test(process.env.FASTQUEUE_SILENCE ?? "")) return;
+  throw invalid(
+    "FASTQUEUE_SILENCE cannot allow swallowed_retry. Let your middleware throw each RetryAfter again, and remove the variable.",
+  );
+}
 
 export function logWarnings(job: string, warnings: WireWarning[] | undefined, warn: Warn): void {
   for (const { Code, Detail, Names = [] } of warnings ?? []) {
-    if (Code === "job_stopped" || isSilenced(Code)) continue; // a rollback is no mistake
     const names = Names.length > 0 ? ` (${Names.join(", ")})` : "";
-    warn(`job ${job}: ${Code}${names}: ${Detail}`, aboutOneJob.includes(Code) ? undefined : Code);
+    if (Code !== "job_stopped") warn(`job ${job}: ${Code}${names}: ${Detail}`, Code); // that code is a part of the worker's protocol
   }
 }

@@ -2,10 +2,8 @@ import { checkOptions, withoutRetired } from "./check.js";
 import { type Assignment, assign, work } from "./engine/work.js";
 import { invalid } from "./errors.js";
 import type { Job } from "./job.js";
-import { mistake } from "./mistakes.js";
 import type { Module } from "./module.js";
 import type { Queue } from "./queue.js";
-import { warnOnce } from "./warnings.js";
 import { checkWorkerOptions, type HandlerOptions, handlerOptionNames, runOptionNames, type WorkerOptions } from "./work-options.js";
 
 /** Runs the jobs of several queues, which can share slots and stop together. For one queue, `queue.work` is shorter. */
@@ -32,9 +30,7 @@ export class Worker {
     checkOptions(options, handlerOptionNames);
     const added = assign(queue.parts, handler, options, this.#options);
     if (this.#assignments.some((other) => areRivals(added, other))) {
-      const { logger = added.connection.logger } = this.#options;
-      const text = `queue ${queue.name} has two handlers, and each job goes to either one. Give each type of job its own queue`;
-      mistake(warnOnce(logger), "two_handlers", text, { once: queue.name });
+      throw invalid(`Queue ${queue.name} has two handlers, and each job would go to either one. Give each type of job its own queue.`);
     }
     this.#assignments.push(added);
     return this;

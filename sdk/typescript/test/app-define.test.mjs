@@ -14,7 +14,6 @@ test("a sender needs no handler, and a running worker follows a replacement", as
   price.handle((job) => 3 * job.data.id);
   t.expect(await (await price.send(doc)).result()).toBe(3);
   t.expect((await run(price, doc)).result).toBe(3);
-  t.expect(app.log).not.toContain("two_handlers");
 });
 
 test("what needs the handler names the job type that lacks it", async ({ expect }) => {
@@ -31,10 +30,10 @@ test("what needs the handler names the job type that lacks it", async ({ expect 
   expect(await job.result()).toBe("sent");
 });
 
-test("outside tests, a second handler is a mistake", async (t) => {
+test("outside tests, a second handler is refused", async (t) => {
   const code = `for (const name of ["VITEST", "NODE_ENV"]) delete process.env[name];
     new (require("fastqueue").App)("a").define("b").handle(() => 1).handle(() => 2);`;
   const program = startProcess(t, ["-e", code]);
-  await program.succeeds();
-  t.expect(program.stderr).toContain("two_handlers");
+  t.expect(await program.exit).toBe(1);
+  t.expect(program.stderr).toContain("has a handler already");
 });

@@ -60,7 +60,7 @@ export async function freeUrl(t) {
 
 export function shop(name, clientOptions) {
   const app = newApp(name, clientOptions);
-  const report = app.job("report", () => 1n);
+  const report = app.job("report", () => 1);
   const paid = app.topic("paid");
   const mail = app.job("mail", { on: [paid], onDead: report, cron }, nothing);
   const order = app.job("order", { key: String, ifExists: "once" }, nothing);

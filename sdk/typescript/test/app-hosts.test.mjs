@@ -33,7 +33,7 @@ test("other test runners and Bun are recognized", async (t) => {
     process.versions.bun = "1";
     ["/a/b.test.ts", "/a/b.ts"].forEach(start);
     new Client().queue("q").work(String).catch((error) => console.log(error.message));`;
-  const program = startProcess(t, ["-e", code], { env: { FASTQUEUE_STRICT: "1", NODE_ENV: "test" } });
+  const program = startProcess(t, ["-e", code], { env: { NODE_ENV: "test" } });
   await program.succeeds();
-  t.expect(program.stdout).toMatch(/^(real_cluster_in_test\n){2}ok\ninvalid\nok\n.*Workers need Node.js/);
+  t.expect(program.stdout).toMatch(/^(invalid\n){2}ok\ninvalid\nok\n.*Workers need Node.js/);
 });

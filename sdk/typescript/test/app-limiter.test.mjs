@@ -88,5 +88,5 @@ test.for([
   app.batch("one", { size: 20, limitedBy: app.limiter("api", limits), ...batch }, nothing);
   app.batch("two", { size: 20, limitedBy: foreign.name, ...batch }, nothing);
   await app.drain();
-  expect(app.log.split("batch_limited").length - 1).toBe(count);
+  expect(app.log.split("lets a batch collect only").length - 1).toBe(count);
 });

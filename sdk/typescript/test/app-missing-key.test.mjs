@@ -1,15 +1,13 @@
 // These tests change the environment, so they run in turn.
 
-import { test, vi } from "vitest";
+import { test } from "vitest";
 import { GiveUp } from "../dist/index.js";
 import { newApp, nothing, working } from "./app-helpers.mjs";
 import { until } from "./helpers.mjs";
 
 const once = { key: String, ifExists: "once" };
 
-test.sequential.for(["", "missing_key"])("a remote without the key warns once, unless silenced: %j", async (silenced, t) => {
-  vi.stubEnv("FASTQUEUE_STRICT", "1").stubEnv("FASTQUEUE_SILENCE", silenced);
-  t.onTestFinished(() => vi.unstubAllEnvs());
+test.sequential("a remote without the key warns once", async (t) => {
   const app = newApp();
   const jobs = [app.job("one", once, nothing), app.batch("many", { ...once, size: 2 }, nothing)];
   const stop = await working(t, app);
@@ -18,7 +16,7 @@ test.sequential.for(["", "missing_key"])("a remote without the key warns once, u
     for (const sent of await remote.sendMany([{ data: 1 }, { data: 1 }])) await sent.result();
   }
   await stop();
-  t.expect(app.log.match(/\[missing_key at .*app-missing-key.test.mjs:/g) ?? []).toHaveLength(silenced ? 0 : 2);
+  t.expect(app.log.match(/has no key/g)).toHaveLength(2);
 });
 
 test.sequential("jobs that need no key cause no warning", async (t) => {
@@ -36,5 +34,5 @@ test.sequential("jobs that need no key cause no warning", async (t) => {
   await Promise.all([order.send(1), dying.send(), topic.send()]);
   await until(() => runs === 3);
   await stop();
-  t.expect(app.log).not.toContain("missing_key");
+  t.expect(app.log).not.toContain("has no key");
 });

@@ -74,7 +74,7 @@ test("sends create the queues, and workers run children, topics and onDead", asy
   await t.expect(embed.send({ ...doc, id: "" })).rejects.toThrow("must be an integer or a string");
 });
 
-test.for([handler, module])("a wrong payload is retried, and an unneeded result is dropped: %#", async (given, t) => {
+test.for([handler, module])("a wrong payload is retried, and a result without a JSON form is not saved: %#", async (given, t) => {
   const app = newApp();
   const next = app.job("next", (job) => job.data);
   const first = app.job("first", { payload: Doc, retryDelay: 7200 }, given);
@@ -83,10 +83,9 @@ test.for([handler, module])("a wrong payload is retried, and an unneeded result 
   const wrong = await client.queue(first.name).send({ id: "x" });
   await until(async () => (await wrong.status()).reason);
   t.expect(await wrong.status()).toMatchObject({ state: "delayed", reason: t.expect.stringContaining("schema: id") });
-  t.expect(await (await first.send(doc)).result()).toBe(undefined);
+  await t.expect((await first.send(doc)).result()).rejects.toThrow("is done, but its result was not saved");
   t.expect(await next.job(1).result()).toBe(1);
-  t.expect(app.log).toContain("its result is dropped");
-  await t.expect((await parent.send()).result()).rejects.toThrow("cannot be written as JSON");
+  await t.expect((await parent.send()).result()).rejects.toThrow("contains a BigInt");
 });
 
 test("a module that cannot be imported ends the worker, and its job stays", async (t) => {

@@ -2,7 +2,7 @@
 
 import { test } from "vitest";
 import { z } from "zod";
-import { client, failure, newClient, newQueue, startWorker } from "./helpers.mjs";
+import { client, failure, newQueue, startWorker } from "./helpers.mjs";
 
 test("the empty text is a result", async (t) => {
   const queue = await newQueue({}, { text: true });
@@ -20,25 +20,6 @@ test("a missing result must match the schema", async (t) => {
   const job = await optional.send(1);
   t.expect(await job.result()).toBe(undefined);
   t.expect((await failure(client.queue(optional.name, { result: z.string() }).job(job.id).result())).code).toBe("invalid_result");
-});
-
-test("destroyed content is rejected", async (t) => {
-  const queue = await newQueue();
-  for (const value of [{ a: new Map([[1, 2]]) }, new Set([1]), [Promise.resolve(), null]]) {
-    t.expect((await failure(queue.send(value))).code).toBe("invalid_payload");
-  }
-});
-
-test("the usual conversions to null get one warning", async (t) => {
-  const logs = [];
-  const queue = newClient({ logger: { warn: (text) => logs.push(text) } }).queue((await newQueue()).name);
-  startWorker(t, queue, ({ data }) => ({ data, mean: NaN }));
-  await (await queue.send([null, {}, new Date(0), { hidden: NaN, toJSON: () => 1 }])).result();
-  t.expect(logs).toEqual([t.expect.stringContaining("The result contains NaN")]);
-  for (const value of [NaN, -Infinity, { toJSON: () => NaN }, new Date("x")]) {
-    t.expect(await (await queue.send([value])).result()).toEqual({ data: [null], mean: null });
-  }
-  t.expect(logs).toHaveLength(4);
 });
 
 test("numbers of other languages keep their digits, or the job is dead", async (t) => {

@@ -35,11 +35,11 @@ test("the producer rejects a payload that JSON or the schema cannot take", async
   const queue = await newQueue();
   const circular = {};
   circular.self = circular;
-  for (const data of [1n, circular, undefined, () => {}]) {
+  for (const data of [NaN, circular, undefined, () => {}]) {
     expect(await failure(queue.send(data))).toMatchObject({ name: "InvalidError", code: "invalid_payload" });
   }
   const checked = client.queue(queue.name, { payload: z.object({ when: z.date() }) });
-  expect((await failure(checked.send({ when: new Date() }))).message).toMatch(/^invalid_payload: .*when: /);
+  expect((await failure(checked.send({ when: "soon" }))).message).toMatch(/^invalid_payload: .*when: /);
   const text = client.queue(queue.name, { text: true });
   expect((await failure(text.send({}))).message).toMatch("must be a string");
   expect((await failure(text.sendMany([{ data: "fine" }, { data: "\ud800" }]))).message).toMatch("surrogate");

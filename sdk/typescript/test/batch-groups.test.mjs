@@ -16,7 +16,6 @@ test("with byGroup, each batch has one group, and a paused group holds up no oth
   await until(async () => (await type.queue.details()).finished === 30);
   t.expect(calls.filter((groups) => new Set(groups).size > 1)).toEqual([]);
   t.expect(Math.max(...calls.map((groups) => groups.length))).toBeGreaterThan(1);
-  t.expect(app.log).not.toContain("pause_mixed_groups");
 });
 
 test("many small groups neither wait for jobs that cannot arrive, nor lease more jobs", async (t) => {
@@ -31,11 +30,17 @@ test("many small groups neither wait for jobs that cannot arrive, nor lease more
   t.expect(leased[0]).toBe(6); // later counts include jobs whose acknowledgement is on its way
 });
 
-test("a pause for a batch with several groups gets a warning", async (t) => {
+test("after a pause for a batch with several groups, one limited group holds up no other", async (t) => {
   const app = appWith();
-  const type = app.batch("b", { size: 2, wait: 60 }, () => new RetryAfter(600, { pause: "group" }));
-  await type.sendMany(inGroups(2, ["a", "b"]));
-  await working(t, app, {}, "[pause_mixed_groups");
-  await until(async () => (await type.queue.details()).pausedGroups === 2);
+  const batches = [];
+  const type = app.batch("b", { size: 2, wait: 1, concurrency: 1 }, (jobs) => {
+    const groups = jobs.map(({ group }) => group);
+    batches.push(groups.toSorted().join());
+    if (groups.includes("a")) throw new RetryAfter(1, { pause: "group" });
+  });
+  const [, other] = await type.sendMany(inGroups(2, ["a", "b"]));
+  await working(t, app);
+  await other.result({ timeout: 60 });
+  t.expect(batches.filter((groups) => groups === "a,b")).toHaveLength(1);
   t.expect(() => app.batch("c", { size: 2, byGroup: 1 }, () => {})).toThrow("byGroup must be true or false");
 });

@@ -180,7 +180,7 @@ test("low limits get a warning, and middleware is never skipped silently", async
   app.batch("a", { size: 9, maxLeased: 9, maxPerSecond: 0 }, nothing);
   expect(app.log).toBe("");
   app.batch("b", { size: 9, maxPerSecond: 8, maxAttempts: 1 }, nothing);
-  expect(app.log).toMatch(/maxPerSecond.*batch_limited.*\n.*maxAttempts.*batch_limited/);
+  expect(app.log).toMatch(/maxPerSecond counts jobs.*\n.*With maxAttempts: 1/);
   await expect(app.work({ middleware: nothing })).rejects.toThrow("Declare middleware: []");
 });
 

@@ -162,7 +162,7 @@ test("a running worker outlasts imports that fail", async (t) => {
 });
 
 test("queues that share slots share children, and keep their own modules and schemas", async (t) => {
-  const queues = [await newQueue(), await newQueue({}, { payload: z.number().transform((n) => n + 1) }), await newQueue()];
+  const queues = [await newQueue(), await newQueue({}, { payload: z.number().transform((n) => `${n + 1}`) }), await newQueue()];
   const [worker, jobs] = [new Worker({ concurrency: 2, untilEmpty: true }), []];
   for (const [i, queue] of queues.entries()) {
     worker.add(queue, write(t, "own.mjs", `export default (job) => [process.pid, ${i}, job.data];`));

@@ -40,7 +40,7 @@ test.for([
   [(job) => job.call("c", "q", 1, { timeout: 0 }), "above 0"],
   [(job) => job.step("s", () => 1, { timeout: 0 }), "timeout must be"],
   [(job) => job.step("s", () => job.restart(1)), "inside a step"],
-  [(job) => job.step("s", () => job.send("q", 1n)), "JSON"],
+  [(job) => job.step("s", () => job.send("q", NaN)), "JSON"],
   [(job, half = "x".repeat(1 << 19)) => job.send("q", half) ?? job.restart(half), "new payload and"],
   [(job) => job.restart(), "JSON"],
   [(job) => void job.restart(1), "not awaited"],

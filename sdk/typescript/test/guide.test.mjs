@@ -38,11 +38,10 @@ test("the examples have correct types and print what the guide shows", async (t)
   await startProcess(t, [join(root, "node_modules/typescript/bin/tsc")], { cwd }).succeeds();
 
   const workers = [];
-  const env = { FASTQUEUE_STRICT: "1" };
   const run = async ({ name, code, output }) => {
     const file = `out/${name}.mjs`;
-    if (name.endsWith(".test")) return startProcess(t, ["node_modules/vitest/vitest.mjs", "run", file], { cwd, env }).succeeds();
-    const program = startProcess(t, [file], { cwd, env });
+    if (name.endsWith(".test")) return startProcess(t, ["node_modules/vitest/vitest.mjs", "run", file], { cwd }).succeeds();
+    const program = startProcess(t, [file], { cwd });
     await program.prints(output);
     if (code.includes(".work(")) workers.push(program);
     else await program.succeeds();
@@ -55,8 +54,8 @@ test("the examples have correct types and print what the guide shows", async (t)
   await run(examples[0]); // the worker of the next one
   await Promise.all(examples.slice(1).map(run));
   await stopWorkers();
-  await startProcess(t, ["out/main.mjs", "sync", "--prune"], { cwd, env }).succeeds();
-  const typo = startProcess(t, ["out/main.mjs", "snyc"], { cwd, env });
+  await startProcess(t, ["out/main.mjs", "sync", "--prune"], { cwd }).succeeds();
+  const typo = startProcess(t, ["out/main.mjs", "snyc"], { cwd });
   t.expect(await typo.exit).toBe(1);
   t.expect(typo.stderr).toContain("unknown arguments: snyc");
 });

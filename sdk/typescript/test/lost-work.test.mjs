@@ -2,9 +2,8 @@
 
 import { afterEach, beforeEach, test as concurrent, vi } from "vitest";
 import { z } from "zod";
-import { RetryAfter } from "../dist/index.js";
 import { run } from "../dist/testing.js";
-import { appWith, fail, nothing } from "./app-helpers.mjs";
+import { appWith, nothing } from "./app-helpers.mjs";
 import { deliver } from "./deliver.mjs";
 import { client } from "./helpers.mjs";
 
@@ -16,17 +15,16 @@ const circular = {};
 circular.self = circular;
 
 test.for([
-  ["a BigInt", [{ rows: 1n }]],
+  ["NaN", [{ rows: NaN }]],
   ["a circle", circular],
-  ["a Map", new Map([[1, 2]])],
-  ["a Set", { seen: new Set() }],
+  ["a RegExp", /a/],
+  ["an object that becomes a string", { toJSON: () => "9.50" }],
   ["a Response", new Response()],
   ["a function", nothing],
 ])("a step that returns %s is saved, but its value cannot be read", async ([, value], { expect }) => {
   const ignore = async (job) => void (await job.step("a", () => value));
-  const { writes, log, Error: error } = await deliver(ignore);
+  const { writes, Error: error } = await deliver(ignore);
   expect([error, JSON.parse(writes[0].Step.Value)]).toEqual([undefined, { $unsaved: expect.any(String) }]);
-  expect(log).toContain("[step_value_changes");
 
   const Steps = [{ Kind: "step", ...writes[0].Step }];
   for (const use of [(saved) => saved.rows, (saved) => ({ ...saved }), String]) {
@@ -38,7 +36,7 @@ test.for([
 });
 
 test.for([
-  ["a schema", 1n, { result: z.any() }],
+  ["a schema", NaN, { result: z.any() }],
   ["too many bytes", "x".repeat(300_000)],
   ["a promise that was not awaited", [Promise.resolve()]],
 ])("a value with %s still makes the job dead", async ([, value, options], { expect }) => {
@@ -50,31 +48,33 @@ test("a value that only resembles the marker is readable", async ({ expect }) =>
   expect((await run((job) => job.step("a", () => value), 1)).result).toEqual(value);
 });
 
-test("a swallowed RetryAfter fails the attempt, unless it is silenced", async ({ expect }) => {
-  const swallow = () => run(fail(new RetryAfter(9)), 1, { middleware: (_, next) => next().catch(nothing) });
-  expect(await swallow()).toMatchObject({ state: "retry", error: { code: "swallowed_retry" } });
-  vi.stubEnv("FASTQUEUE_SILENCE", "swallowed_retry");
-  expect((await swallow()).state).toBe("done");
-});
-
 class Observable {
   subscribe() {
     throw new Error("called");
   }
 }
 
-test.for([new Observable(), { execute: nothing }])("work that nobody has started gets a warning: %#", async (value, { expect }) => {
-  vi.stubEnv("FASTQUEUE_STRICT", "1"); // the work may have been started, so this is no error
+class Query {
+  parts = [];
+  execute() {}
+  getQuery() {}
+}
+
+test.for([new Observable(), { execute: nothing }, new Query()])("work that nobody has started makes the job dead: %#", async (value, t) => {
   for (const handler of [() => value, async (job) => void (await job.step("a", () => value))]) {
-    const { log, Error: error } = await deliver(handler);
-    expect([log, error]).toEqual([expect.stringContaining("[not_executed"), undefined]);
+    const dead = { Dead: true, Technical: true, writes: [], Error: t.expect.stringContaining("which FastQueue never calls") };
+    t.expect(await deliver(handler)).toMatchObject(dead);
   }
+});
+
+test("an entity can have such a method", async ({ expect }) => {
+  expect((await deliver(() => Object.assign(new Observable(), { id: 1 }))).Result).toBe('{"id":1}');
 });
 
 test("that check runs no code of the value", async ({ expect }) => {
   const get = vi.fn(() => nothing);
   const values = [{ execute: true }, Object.defineProperty({}, "subscribe", { get }), new Proxy({}, { getOwnPropertyDescriptor: get })];
-  for (const value of values) expect((await deliver(() => value)).log).toBe("");
+  for (const value of values) expect((await deliver(() => value, { attributes: { KeepSeconds: undefined } })).Error).toBeUndefined();
   expect(get).not.toHaveBeenCalled();
 });
 

@@ -10,12 +10,10 @@ async function withLogs() {
   return { logs, queue: newClient({ logger: { warn: (text) => logs.push(text) } }).queue((await newQueue()).name) };
 }
 
-test("a second handler of a queue gets a warning", async (t) => {
-  const { logs, queue } = await withLogs();
+test("a second handler of a queue is refused, unless it is the same", async (t) => {
+  const queue = await newQueue();
   const worker = new Worker().add(queue, String).add(queue, String);
-  t.expect(logs).toEqual([]);
-  worker.add(queue, Boolean);
-  t.expect(logs.join()).toMatch(`${queue.name} has two handlers`);
+  t.expect(() => worker.add(queue, Boolean)).toThrow(`${queue.name} has two handlers`);
 });
 
 test("one key for many jobs gets a warning", async (t) => {

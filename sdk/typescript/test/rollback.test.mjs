@@ -138,7 +138,6 @@ test("a retry and a cancel can keep confirmed sends", async (t) => {
   await cart.send(300, { delay: 900 });
   await cart.job("ada").cancel({ keepSignals: true });
   t.expect(await cart.job("ada").result()).toBe(320);
-  t.expect(app.log).toContain("ignores its delay");
 });
 
 test("a retry repeats a successful call, and keeps the turnId of a restart", async (t) => {
@@ -159,11 +158,10 @@ test("a retry repeats a successful call, and keeps the turnId of a restart", asy
 test("cancel works as a callback, whose argument cannot force it", async ({ expect }) => {
   const { app, refund } = newShop();
   const order = app.job("order", (job) => job.step("charge", nothing, { onRollback: [refund, 1] }));
-  const event = { type: "closed", force: true };
+  const event = Object.assign(new Event("closed"), { code: 1, force: true });
   for (const argument of [event, new Error("no"), "SIGINT", null]) {
     expect(await (await order.send()).cancel(argument)).toBe(true);
   }
-  expect(app.log).toContain("cancel ignores its argument");
   const handle = await order.send();
   await app.work({ only: [order], untilEmpty: true });
   await expect(handle.cancel(event)).rejects.toThrow(ConflictError);

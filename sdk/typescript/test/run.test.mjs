@@ -6,7 +6,7 @@ import { run } from "../dist/testing.js";
 
 const client = new Client();
 
-test("run returns what a handler has done, after a trip through JSON", async ({ expect }) => {
+test("run returns what a handler has done, with the values that a cluster would give", async ({ expect }) => {
   const handler = (job) => {
     job.progress("half");
     job.send("mails", { at: new Date(0) }, { delay: 5 });
@@ -16,11 +16,11 @@ test("run returns what a handler has done, after a trip through JSON", async ({ 
   const epoch = new Date(0).toJSON();
   expect(await run(handler, new Date(), { failures: ["earlier"] })).toEqual({
     state: "done",
-    result: ["string", 2, "earlier", epoch],
+    result: ["object", 2, "earlier", epoch],
     error: undefined,
     progress: ["half"],
     followUps: [
-      { queue: "mails", data: { at: epoch }, delay: 5 },
+      { queue: "mails", data: { at: new Date(0) }, delay: 5 },
       { queue: "lines", data: "1" },
     ],
     steps: [],

@@ -78,7 +78,7 @@ test("items get their own results, and a shifted list is refused", async ({ expe
   for (const [letters, Result] of [
     ["baa", '"102"'],
     ["axy", '"012"'],
-    [["b", 1n, "a"], '"012"'],
+    [["b", NaN, "a"], '"012"'],
     ["abab", '"012"'],
     ["", '"012"'],
   ]) {

@@ -97,8 +97,6 @@ test("a stopped call has its results, even one that does not fit", async ({ expe
 test("options that stop applying are logged", async ({ expect }) => {
   const pay = new App("a").remote("pay", { key: String, ifExists: "once" });
   expect((await deliver((job) => job.call("c", pay, 1))).log).toMatch(/"once", but a child/);
-  const { log } = await deliver((job) => job.send("q", 1, { key: "k", ifExists: "signal", delay: 1, set: "s" }));
-  expect(log).toMatch(/ignores its delay.*\n.*does not join its set/);
 });
 
 test("a test run can answer after a timeout", async ({ expect }) => {

@@ -47,8 +47,11 @@ type Tree = { name: string; at: Date; below: Tree[] };
 
 export async function steps(job: Job, tree: Tree, anything: ReturnType<typeof JSON.parse>): Promise<[string, Date, number, number[]]> {
   const saved = await job.step("tree", async () => tree, { attempts: 3 });
-  // @ts-expect-error: a Date is a string after JSON
   saved.at.getTime();
+  const kept = await job.step("kept", () => ({ ids: new Set([1n]), sums: new Map([["a", { toJSON: () => "9.50" }]]) }));
+  kept satisfies { ids: Set<bigint>; sums: Map<string, string> };
+  (await job.waitFor<{ at: Date }>("json", 1)).at satisfies string;
+  (await job.waitFor("schema", 1, { result: z.date() })) satisfies Date;
   (await job.step("any", () => anything)).field;
   const date = await job.step("date", () => new Date(), { result: z.coerce.date() });
   (await job.waitFor<{ by: string }>("approval", Infinity)).by.toUpperCase();
@@ -64,7 +67,7 @@ export async function steps(job: Job, tree: Tree, anything: ReturnType<typeof JS
     if (!isFailure(one)) one.toFixed();
   }
   const many = await job.callMany("many", typed, [{ data: { image: "a" }, priority: 1 }]);
-  return [saved.below[0].at, date, await job.call("one", checked, { when: "2030-01-01" }), many];
+  return [saved.below[0].at.toJSON(), date, await job.call("one", checked, { when: "2030-01-01" }), many];
 }
 
 await checked.work(async (job) => {

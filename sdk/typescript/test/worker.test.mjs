@@ -108,7 +108,7 @@ test("a result that cannot be stored makes only a kept job dead", async (t) => {
   const circular = [];
   circular.push(circular);
   const cases = [
-    [1n, "BigInt"],
+    [NaN, "NaN"],
     [circular, "circular"],
     ["ü".repeat(2 ** 17), "result too large"],
     [17, "schema"],

@@ -4,10 +4,9 @@ import { BatchCall, type BatchHandler } from "../engine/batch-call.js";
 import { invalid, UnavailableError } from "../errors.js";
 import type { Job } from "../job.js";
 import { SharedLifespan } from "../lifespan.js";
-import { mistake, placeOf } from "../mistakes.js";
 import { isModule, type Module } from "../module.js";
 import type { Saved } from "../steps/step.js";
-import { type Warn, warnOnce } from "../warnings.js";
+import { rejectSilence, type Warn, warnOnce } from "../warnings.js";
 import { planOf } from "../work-options.js";
 import { batchPlanOf } from "./batches.js";
 import { boundClient, defaultClient } from "./binding.js";
@@ -44,10 +43,12 @@ export class App {
   readonly #all: Declared[] = [];
   #client: Client | undefined;
   #deployment: Deployment | undefined;
-  readonly #workers = new Set<AppWorkOptions>();
+  /** How each running worker learns of a job type. */
+  readonly #workers = new Set<(job: Declared) => void>();
   readonly #owner: Owner;
 
   constructor(name: string, options: AppOptions = {}) {
+    rejectSilence();
     this.name = checkQueueName(name);
     const { client, lifespan, ...defaults } = checked("App", withoutRetired(options), optionNames.app);
     this.#client = client;
@@ -57,6 +58,9 @@ export class App {
       warn: (text, once) => this.#warner()(text, once),
       client: () => this.client,
       hasOwnClient: client !== undefined,
+      offer: (job) => {
+        for (const addJob of this.#workers) addJob(job);
+      },
       whenReady: (queue, outdated) => this.#currentDeployment().whenReady(queue, outdated),
     };
   }
@@ -134,7 +138,9 @@ export class App {
 
   #addJob(queue: string, given: JobOptions, handler: unknown): AppJob {
     const options = this.#jobOptions(queue, given, handler);
-    return this.#add(Object.assign(new AppJob(this.#owner, "job", queue, options), { handler }));
+    const added = this.#add(Object.assign(new AppJob(this.#owner, "job", queue, options), { handler }));
+    this.#owner.offer(added);
+    return added;
   }
 
   #jobOptions(queue: string, given: JobOptions, handler: unknown): JobOptions {
@@ -170,7 +176,7 @@ export class App {
   }
 
   /** Declares a job that another program creates and runs. A name with a dot is a full queue name. */
-  remote<In = None, Returned = unknown, Sent = In, Out = Returned>(
+  remote<In = None, Returned = unknown, Sent = In, Out = Saved<Returned>>(
     name: string,
     options: RemoteOptions<In, Returned, Sent, Out> = {},
   ): AppJob<In, Out, Sent> {
@@ -182,10 +188,7 @@ export class App {
 
   /** Creates what is missing, and runs jobs until SIGTERM, SIGINT or options.signal. */
   async work(options: AppWorkOptions = {}): Promise<void> {
-    const deployment = this.#currentDeployment();
-    const worker = { ...options };
-    this.#workers.add(worker);
-    await workApp(deployment, this.#owner.lifespan, options).finally(() => this.#workers.delete(worker));
+    await workApp({ deployment: () => this.#currentDeployment(), lifespan: this.#owner.lifespan, workers: this.#workers }, options);
   }
 
   /** Creates and updates queues and schedules, and returns a line for each change. It deletes nothing. */
@@ -224,30 +227,21 @@ export class App {
   #add<T extends Declared>(added: T): T {
     added.settings = settingsOf(added);
     const old = this.#all.find((one) => one.name === added.name);
-    const worker = [...this.#workers].find(({ only, signal }) => !only && !signal?.aborted);
-    if (worker && !old && added.kind === "job") {
-      const text = `${added.name} is declared after app.work, so that worker does not run it. Import all jobs first.`;
-      mistake(this.#warner(worker), "declared_late", text, { once: added.name });
-    }
     if (old) this.#replace(old, added);
     else this.#all.push(added);
     this.#deployment = undefined;
     return added;
   }
 
-  /** A development server evaluates an edited file again, which must also work in strict mode. */
+  /** A development server evaluates an edited file again. */
   #replace(old: Declared, added: Declared): void {
-    const text = `${added.name} is declared twice. Give each job and topic its own name.`;
-    if (process.env.NODE_ENV !== "development") throw invalid(text);
-    const [before, now] = [old, added].map(({ origin }) => placeOf(origin)?.replace(/\d+$/, ""));
-    const effect = "After a hot reload, sends use the new declaration, but a running worker needs a restart.";
-    mistake(this.#warner(), "declared_twice", `${text} ${effect}`, { once: added.name, fail: before === now ? () => {} : undefined });
+    if (process.env.NODE_ENV !== "development") throw invalid(`${added.name} is declared twice. Give each job and topic its own name.`);
     added.takesDead ||= old.takesDead;
     this.#all[this.#all.indexOf(old)] = added;
   }
 
-  #warner(worker?: AppWorkOptions): Warn {
-    return warnOnce(worker?.logger ?? this.#client?.queue(this.name).parts.connection.logger);
+  #warner(): Warn {
+    return warnOnce(this.#client?.queue(this.name).parts.connection.logger);
   }
 
   #currentDeployment(): Deployment {

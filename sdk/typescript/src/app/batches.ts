@@ -1,7 +1,6 @@
 import { checkNumber } from "../check.js";
 import type { BatchPlan } from "../engine/protocol.js";
 import { invalid } from "../errors.js";
-import { mistake } from "../mistakes.js";
 import type { QueueSettings } from "../queue-settings.js";
 import type { Warn } from "../warnings.js";
 import type { Declared } from "./declared.js";
@@ -19,7 +18,7 @@ export function batchPlanOf(queue: string, options: BatchOptions & JobOptions, w
   checkNumber(`${queue}: concurrency for the size ${size}`, concurrency, 1, Math.floor(maxSlots / size) - 1);
   if (options.fifo) throw invalid(`${queue}: a batch handler excludes fifo. Use app.job.`);
   if (!Array.isArray(middleware) || middleware.length > 0) throw invalid(`${queue}: the middleware of a batch can only be [].`);
-  const report = (text: string) => mistake(warn, "batch_limited", `${queue}: ${text}`, { once: queue + text });
+  const report = (text: string) => warn(`${queue}: ${text}`);
   const limit = limits.find((name) => (options[name] || size) * (name === "maxPerSecond" ? Math.max(wait, 1) : 1) < size);
   if (limit) report(`${limit} counts jobs, and is below the size ${size}. Raise it, or lower the size.`);
   if (options.maxAttempts === 1 && size > 1) report("With maxAttempts: 1, one bad job kills its whole batch. Allow at least 2.");
@@ -47,7 +46,6 @@ function checkLimiter(job: Declared, { size, waitMs, byGroup }: BatchPlan, limit
     if (name === "maxPerSecond") jobs = Math.min(jobs * Math.max(waitMs / 1000, 1), Math.ceil(jobs / 8) * Math.floor(waitMs / 100 + 1));
     if (jobs === 0 || jobs >= size) continue;
     const problem = `${name} of the limiter ${job.settings.limitedBy} lets a batch collect only ${Math.floor(jobs)} of ${size} jobs`;
-    const text = `${job.name}: ${problem}, and other members can wait meanwhile. Lower the size.`;
-    mistake(warn, "batch_limited", text, { once: text, origin: job.origin });
+    warn(`${job.name}: ${problem}, and other members can wait meanwhile. Lower the size.`);
   }
 }

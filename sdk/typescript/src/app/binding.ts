@@ -2,8 +2,6 @@
 
 import { Client } from "../client.js";
 import { invalid } from "../errors.js";
-import { mistake } from "../mistakes.js";
-import { warnConsole } from "../warnings.js";
 
 /** An environment variable also reaches child processes and other copies of this module. */
 const variable = "FASTQUEUE_TEST_BINDING";
@@ -55,12 +53,8 @@ export function recordingUsesUrl(): boolean {
 /** @internal */
 export function defaultClient(): Client {
   const advice = 'Call bindApps(await startNode()) of "fastqueue/testing", or give the App a client.';
-  if (isCertainTest()) {
+  if (isUnderTestRunner() && !recordingUsesUrl()) {
     throw invalid(`In a test, an App ignores FASTQUEUE_URL, which could be a real cluster. ${advice}`);
-  }
-  // Other runners are only guessed, so they get a warning.
-  if (isUnderTestRunner() && !testUrls.has(process.env.FASTQUEUE_URL)) {
-    mistake(warnConsole, "real_cluster_in_test", `This test uses FASTQUEUE_URL, which could be a real cluster. ${advice}`);
   }
   return new Client();
 }

@@ -6,17 +6,16 @@ import { hasCode, invalid } from "../errors.js";
 import type { JobHandle } from "../job-handle.js";
 import type { SharedLifespan } from "../lifespan.js";
 import { checkMessage, encodeEntry, type Message, type SendOptions } from "../message.js";
-import { checkSignalSend, mistake } from "../mistakes.js";
 import { isDryRun } from "../net/dry-run.js";
 import { prepareRow } from "../outbox-table.js";
 import type { OutboxTransaction } from "../outbox-transaction.js";
-import { type Outgoing, origin, toOutgoing } from "../outgoing.js";
+import { origin, toOutgoing } from "../outgoing.js";
 import type { Queue } from "../queue.js";
 import type { QueueSettings } from "../queue-settings.js";
 import { Trace } from "../trace.js";
 import { Codec } from "../values/codec.js";
 import type { Schema } from "../values/schema.js";
-import { isCompared, readsChange } from "../values/schema-changes.js";
+import type { Stored } from "../values/types.js";
 import type { Warn } from "../warnings.js";
 import { attributesOf, type Dead } from "./dead.js";
 import { handleOfKey, type KeyHandle } from "./key-handle.js";
@@ -30,11 +29,13 @@ export interface Owner {
   warn: Warn;
   client(): Client;
   hasOwnClient: boolean;
+  /** Tells the running workers that a job type has got its handler. */
+  offer(job: Declared): void;
   whenReady(queue: string, outdated?: Promise<void>): Promise<void>;
 }
 
 class PayloadCodec extends Codec {
-  override encode(value: unknown): string | Promise<string> {
+  override encode(value: unknown): Stored | Promise<Stored> {
     return super.encode(value ?? null);
   }
 }
@@ -59,8 +60,6 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
   batch: { plan: BatchPlan; handler: BatchHandler; skipsMiddleware: boolean } | undefined;
   /** @internal It has a schema from deadOf, or is the target of an onDead. */
   takesDead: boolean;
-  /** @internal Its stack shows the declaration. */
-  readonly origin = new Error();
   /** @internal */
   readonly owner: Owner;
   #link: { client: Client; queue: Queue } | undefined;
@@ -72,21 +71,23 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
     this.name = name;
     this.options = options;
     this.takesDead = "isDead" in Object(options.payload);
-    this.payload = new PayloadCodec("payload", false, options.payload, owner.warn);
-    this.result = new Codec("result", false, options.result, owner.warn);
+    this.payload = new PayloadCodec("payload", false, options.payload, { isPartial: kind === "remote" });
+    this.result = new Codec("result", false, options.result);
   }
 
   /** The plain queue, which applies no key or group. `queue.job(id)` finds a job by its ID. */
   get queue(): Queue<In, Out, Sent> {
     const client = this.owner.client();
-    const { payload, result } = this.options;
-    if (this.#link?.client !== client) this.#link = { client, queue: client.queue(this.name, { payload, result }) };
+    if (this.#link?.client !== client) {
+      this.#link = { client, queue: client.queue(this.name, { result: this.options.result }) };
+      this.#link.queue.payload = this.payload;
+    }
     return this.#link.queue as Queue<In, Out, Sent>;
   }
 
   /** Sends a job, and creates the App's queues if they are missing. Options override declared ones. */
   async send(data: Sent, options: SendOptions = {}): Promise<JobHandle<Out>> {
-    if (recordings.size > 0) return record(await this.#encode(data, options));
+    if (recordings.size > 0) return record(await toOutgoing(this, data, options));
     const all = this.optionsFor(data, options);
     return await this.#sendWith((queue) => queue.send((data ?? null) as Sent, all));
   }
@@ -97,7 +98,7 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
       const { data = null as Sent, ...own } = checkMessage(message);
       return { data, ...this.optionsFor(data, { ...options, ...own }) };
     });
-    if (recordings.size > 0) return (await Promise.all(all.map(({ data, ...own }) => this.#encode(data, own)))).map(record<Out>);
+    if (recordings.size > 0) return (await Promise.all(all.map(({ data, ...own }) => toOutgoing(this, data, own)))).map(record<Out>);
     return await this.#sendWith((queue) => queue.sendMany(all, options));
   }
 
@@ -114,19 +115,11 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
           `sendToOutbox of ${this.name} needs a synchronous schema, or the row could outlast a rollback. Make asynchronous checks first.`,
         );
       }
-      checkSignalSend(entry, (code, text) => mistake(this.owner.warn, code, text));
       trace?.inject(entry);
-      const insert = prepareRow({ db, table, queue: this.name, method: "sendToOutbox", warn: this.owner.warn }, rowOf(entry));
+      const insert = prepareRow({ db, table, queue: this.name, method: "sendToOutbox" }, rowOf(entry));
       if (recordings.size > 0) record({ ...entry, [origin]: { target: this, options: all } });
       else if (!isDryRun()) await insert();
     });
-  }
-
-  /** Makes the checks of a send without a client. */
-  async #encode(data: Sent, options: SendOptions): Promise<Outgoing> {
-    const entry = await toOutgoing(this, data, options);
-    checkSignalSend(entry, (code, text) => mistake(this.owner.warn, code, text));
-    return entry;
   }
 
   /** @internal Adds the declared options to those of a send. */
@@ -157,24 +150,18 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
 
   /** @internal It has no connection, because tests and child processes need none. */
   get parts(): Omit<QueueParts, "connection"> {
-    const hasParent = async (id: string) => "parent" in (await this.queue.job(id).status());
     return {
       queue: this.name,
       payload: this.payload,
       result: this.result,
-      origin: this.origin,
-      app: { hasParent, batchHandler: this.batch?.handler },
+      app: { batchHandler: this.batch?.handler },
     };
   }
 
   #label(option: "key" | "group", data: unknown): string {
-    const { payload, [option]: label } = this.options;
-    if (payload && label && isCompared() && readsChange(payload, label, data)) {
-      const problem = `The ${option} of ${this.name} depends on a default or a change of its schema, but gets the original payload.`;
-      mistake(this.owner.warn, "schema_changes_value", `${problem} Set the field in the sender.`);
-    }
+    const input = this.payload.inputOf(data); // a forwarded payload keeps its key
     try {
-      return labelOf(`The ${option} of ${this.name}`, this.options[option]?.(data ?? null));
+      return labelOf(`The ${option} of ${this.name}`, this.options[option]?.((input instanceof Promise ? data : input) ?? null));
     } catch (error) {
       // A wrong payload is the likelier cause, so a synchronous schema throws its error first.
       Promise.resolve(this.payload.encode(data)).catch(() => {});

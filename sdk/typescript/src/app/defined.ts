@@ -1,6 +1,5 @@
 import { invalid } from "../errors.js";
 import type { Job } from "../job.js";
-import { mistake } from "../mistakes.js";
 import { isUnderTestRunner } from "./binding.js";
 import { AppJob } from "./declared.js";
 
@@ -13,11 +12,12 @@ export class DefinedJob<In = unknown, Out = unknown, Sent = In, Returned = Out> 
     if (typeof handler !== "function") throw invalid(`${this.name}: handle takes a function. Give a module to app.job instead.`);
     const mayReplace = isUnderTestRunner() || ["test", "development"].includes(process.env.NODE_ENV ?? "");
     if (this.#current && this.#current !== handler && !mayReplace) {
-      mistake(this.owner.warn, "two_handlers", `${this.name} gets a second handler, which replaces the first. Call handle only once.`);
+      throw invalid(`${this.name} has a handler already, and the order of imports would choose one. Call handle only once.`);
     }
     this.#current = handler;
     // A running worker keeps this function, and so follows a replacement.
     this.handler ??= (job: Job<In, Sent>) => this.#current?.call(undefined, job);
+    this.owner.offer(this);
     return this;
   }
 }

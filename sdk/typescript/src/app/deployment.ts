@@ -3,7 +3,7 @@ import { isDryRun } from "../net/dry-run.js";
 import { type Plan, type PlanRequest, requestPlan } from "../net/planner.js";
 import type { Connection } from "../queue.js";
 import type { Logger } from "../settings.js";
-import { isFirst, log, logInfo } from "../warnings.js";
+import { log, logInfo, warnOnce } from "../warnings.js";
 import { checkLimitersOfBatches } from "./batches.js";
 import type { Declared } from "./declared.js";
 import { exportOf, partOf } from "./settings.js";
@@ -27,7 +27,7 @@ export class Deployment {
     const warn = (text: string) => log(logger, text);
     const needs = needed.filter(({ kind }) => kind !== "remote").map(({ name }) => name);
     const { changes } = await this.#request({ mode, needs, skip_schedules: skipSchedules }, warn);
-    await checkLimitersOfBatches(this, needed, warn);
+    await checkLimitersOfBatches(this, needed, warnOnce(logger));
     return changes;
   }
 
@@ -51,7 +51,7 @@ export class Deployment {
 
   async #prepareSend(name: string): Promise<void> {
     const { logger } = this.connection;
-    const warn = (text: string) => isFirst(logger, text) && log(logger, text);
+    const warn = warnOnce(logger);
     let plan: Plan | undefined;
     try {
       plan = await this.#request({ mode: "send", needs: [name] }, warn);

@@ -1,6 +1,5 @@
 import type { Pushed } from "../engine/protocol.js";
-import { type Origin, placeOf } from "../mistakes.js";
-import { isSilenced, type Warn } from "../warnings.js";
+import type { Warn } from "../warnings.js";
 
 const advice =
   "Give each sender the key and ifExists, also in app.remote. " +
@@ -10,19 +9,12 @@ const advice =
  * Warns of the first job that "once" cannot protect. The other modes get no warning: they suit
  * child jobs and compensations, whose deliveries look like those of a send without a key.
  */
-export function keyChecker(log: Warn, origin: Origin | undefined): (message: Pushed) => void {
-  let hasWarned = false;
-  // The mistake is the sender's, so strict mode does not apply.
-  const warn = (code: string, text: string) => {
-    hasWarned = true;
-    const place = placeOf(origin);
-    if (!isSilenced(code)) log(`${text} [${code}${place ? ` at ${place}` : ""}]`, code);
-  };
+export function keyChecker(log: Warn): (message: Pushed) => void {
   return ({ MessageId, Topic, Attributes, SystemAttributes: system }) => {
-    if (hasWarned || system.MessageDeduplicationId) return;
+    if (system.MessageDeduplicationId) return;
     // Schedules and notices of onDead have no sender.
     if (!system.SenderId || Topic || system.DeadLetterQueueSource || Attributes?.["fastqueue.set"]) return;
     const job = `job ${MessageId} of sender ${system.SenderId}`;
-    warn("missing_key", `${job} has no key, so "once" does not apply, and duplicates can run. ${advice}`);
+    log(`${job} has no key, so "once" does not apply, and duplicates can run. ${advice}`, advice);
   };
 }

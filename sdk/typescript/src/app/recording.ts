@@ -3,15 +3,15 @@ import { type Action, actionRecordings, type RecordedAction, recordAction } from
 import { invalid } from "../errors.js";
 import { JobHandle, type JobSource } from "../job-handle.js";
 import { type Outgoing, origin } from "../outgoing.js";
-import type { Saved } from "../steps/step.js";
+import type { Kept } from "../steps/step.js";
 import { describeSent, type TestSend } from "../test-send.js";
-import { warnConsole } from "../warnings.js";
+import { warnOnce } from "../warnings.js";
 import type { Declared } from "./declared.js";
 
 /** The recorded sends in their order. */
 export interface Recording extends Array<TestSend> {
   /** Returns the payloads of one job type or topic. */
-  of<In, Out, Sent>(target: Declared<In, Out, Sent>): Saved<Sent>[];
+  of<In, Out, Sent>(target: Declared<In, Out, Sent>): Kept<Sent>[];
 }
 
 /** The recorded signals, stops and cancels. */
@@ -51,6 +51,6 @@ export function record<Out>(job: Outgoing): JobHandle<Out> {
   for (const sent of recordings) sent.push(describeSent(job));
   const id = randomUUID();
   const intercept = (action: Action) => recordAction({ queue: job[origin].target.name, id }, action);
-  const source = Object.assign(Object.create(noNode), { warn: warnConsole, intercept });
+  const source = Object.assign(Object.create(noNode), { warn: warnOnce(), intercept });
   return new JobHandle(source, { MessageId: id });
 }

@@ -1,12 +1,12 @@
 import { once } from "node:events";
 import { onAbort } from "../abort.js";
 import { rejectInChild } from "../children/children.js";
-import { sleep } from "../clock.js";
+import { nextTurn, sleep } from "../clock.js";
+import type { SharedSlots } from "../engine/dispatcher.js";
 import { onStopSignal } from "../engine/signals.js";
-import { assign, runningWorkers, work } from "../engine/work.js";
+import { assign, runningWorkers, slotsOf, work } from "../engine/work.js";
 import { FastQueueError, invalid, UnavailableError, UpgradeError } from "../errors.js";
 import type { SharedLifespan } from "../lifespan.js";
-import { mistake } from "../mistakes.js";
 import { importFunction, isModule, moduleUrl } from "../module.js";
 import { Http } from "../net/http.js";
 import type { Logger, Settings } from "../settings.js";
@@ -23,12 +23,55 @@ import type { AppWorkOptions } from "./options.js";
 const loopback = /^https?:\/\/(localhost|127(\.\d+){3}|\[::1\])([:/]|$)/;
 export const noNodeAdvice = "Set FASTQUEUE_URL to your cluster, or start a node with `fastqueue dev`.";
 
-/** Sets up the queues of an App, and runs its jobs until a stop. */
-export async function workApp(deployment: Deployment, lifespan: SharedLifespan, given: AppWorkOptions): Promise<void> {
+/** What a worker needs of its App. */
+interface Source {
+  deployment(): Deployment;
+  lifespan: SharedLifespan;
+  workers: Set<(job: Declared) => void>;
+}
+
+/** What the first job types of a worker share with those that are declared later. */
+interface Crew {
+  lifespan: SharedLifespan;
+  slots: SharedSlots | undefined;
+  isStopping: boolean;
+}
+
+/** Runs the jobs of an App until a stop. Without the option only, that includes job types that get their handler later. */
+export async function workApp({ deployment, lifespan, workers }: Source, given: AppWorkOptions): Promise<void> {
   rejectInChild();
-  const workerNames = ["concurrency", "order", ...runOptionNames];
-  const { only, healthPort, reload, ...options } = checked("app.work", given, ["only", "healthPort", "reload"], workerNames);
+  const options = checked("app.work", given, ["only", "healthPort", "reload"], ["concurrency", "order", ...runOptionNames]);
   checkWorkerOptions(options);
+  const first = deployment();
+  const stop = new AbortController();
+  const crew = { lifespan, slots: slotsOf(options), isStopping: false };
+  const errors: unknown[] = [];
+  const fail = (error: unknown) => {
+    errors.push(error);
+    stop.abort();
+  };
+  const ignoreAbort = options.signal && onAbort(options.signal, () => stop.abort());
+  if (options.signal?.aborted) stop.abort();
+  const parts = [workJobs(first, crew, { ...options, signal: stop.signal }).catch(fail)];
+  const names = new Set(first.all.map(({ name }) => name));
+  const workLate = async (name: string) => {
+    await nextTurn(); // the declaration is not complete yet
+    if (!crew.isStopping) await workJobs(deployment(), crew, { ...options, only: [name], healthPort: undefined, signal: stop.signal });
+  };
+  const addJob = ({ name }: Declared) => {
+    if (!options.only && !names.has(name)) parts.push(workLate(name).catch(fail));
+    names.add(name);
+  };
+  workers.add(addJob);
+  for (const part of parts) await part;
+  workers.delete(addJob);
+  ignoreAbort?.();
+  if (errors.length > 0) throw errors[0];
+}
+
+/** Sets up the queues of some job types, and runs their jobs. */
+async function workJobs(deployment: Deployment, crew: Crew, { only, healthPort, reload, ...options }: AppWorkOptions): Promise<void> {
+  const { lifespan } = crew;
   if (reload) options.drainTime = 0;
   const { connection } = deployment;
   const { logger = connection.logger, signal, handleSignals = true } = options;
@@ -39,7 +82,7 @@ export async function workApp(deployment: Deployment, lifespan: SharedLifespan, 
     if (batch && options.middleware && !batch.skipsMiddleware) {
       throw invalid(`${name}: middleware wraps one job, so it cannot wrap a batch. Declare middleware: [] to run without it.`);
     }
-    if (parts.app && own.ifExists === "once") parts.app.checkKey = keyChecker(warnOnce(logger, name), parts.origin);
+    if (parts.app && own.ifExists === "once") parts.app.checkKey = keyChecker(warnOnce(logger, name));
     const assignment = assign({ ...parts, connection }, handler, own, batch ? { ...options, concurrency: undefined } : options);
     assignment.plan.batch = batch?.plan;
     return assignment;
@@ -53,7 +96,7 @@ export async function workApp(deployment: Deployment, lifespan: SharedLifespan, 
     if (plan.children && isModule(lifespan.given)) plan.children.lifespan = moduleUrl(lifespan.given);
     else if (plan.children && lifespan.given) {
       const text = "Its child processes skip the lifespan, which is a function. Give a module that exports it as default.";
-      mistake(warnOnce(logger, plan.queue), "entry_not_imported", text);
+      warnOnce(logger, plan.queue)(text);
     }
   }
   const syncs = Boolean(reload) && connection.settings.urls.every((url) => loopback.test(url));
@@ -65,7 +108,10 @@ export async function workApp(deployment: Deployment, lifespan: SharedLifespan, 
 
   const unsubscribed = new Set(jobs.map((job) => job.name));
   const stop = new AbortController();
-  const stopping = () => stop.abort();
+  const stopping = () => {
+    crew.isStopping = true;
+    stop.abort();
+  };
   const isReady = () => unsubscribed.size === 0 && !stop.signal.aborted;
   const closeHealth = healthPort === undefined ? undefined : await serveHealth(healthPort, isReady);
   const ignoreSignals = handleSignals ? onStopSignal(stopping) : undefined;
@@ -80,7 +126,7 @@ export async function workApp(deployment: Deployment, lifespan: SharedLifespan, 
       if (stop.signal.aborted) return;
       isOpen = true;
       log(logger, `working on ${[...unsubscribed].join(", ")}`);
-      await work(assignments, options, { subscribed: (queue) => unsubscribed.delete(queue), stopping });
+      await work(assignments, options, { subscribed: (queue) => unsubscribed.delete(queue), stopping }, crew.slots);
       ignoreSignals?.(); // another signal ends a process whose lifespan does not close
     });
     // A stop does not wait for a lifespan that has not opened, because it may hang.

@@ -215,9 +215,9 @@ export class Child {
 
   async #serve(call: Call): Promise<unknown> {
     if (!this.#current) return undefined;
-    const { payload, result, app } = this.#current.codecs;
-    if (call.type === "hasParent") return app?.hasParent(call.id);
-    if (call.type === "decode") return checkCopy(await payload.decode(call.text));
+    const { payload, result } = this.#current.codecs;
+    if (call.type === "decode") return checkCopy(await payload.decode(call.text, call.types));
+    if (call.type === "encode") return payload.encode(payload.withoutSchema().decode(call.text, call.types));
     if (call.type === "decided") this.#current.decided = call.ending;
     if (call.type === "stepTimeout") {
       this.#current.timedSteps ??= new Set();
@@ -225,10 +225,14 @@ export class Child {
       else this.#current.timedSteps.add(call.step);
     }
     if (call.type !== "checkResult") return this.#current.channel(call);
-    const check = async () => (call.isMissing ? result.encode(undefined) : result.decode(call.ending.fields.Result as string));
-    const checked = check().then(() => call.ending);
+    const { ending, types, isMissing } = call;
+    const check = async () => {
+      const { text } = await result.encode(isMissing ? undefined : result.withoutSchema().decode(ending.fields.Result as string, types));
+      return { ...ending, fields: { ...ending.fields, Result: text } };
+    };
+    const checked = check();
     this.#current.checked = checked.catch(() => undefined);
-    await checked;
+    return checked;
   }
 
   #readLastWords(text: string): void {

@@ -1,11 +1,10 @@
 import { AsyncResource } from "node:async_hooks";
 import { performance } from "../clock.js";
 import { type Compensated, compensatedOf } from "../compensated.js";
-import { FastQueueError, InvalidError, invalid } from "../errors.js";
+import { FastQueueError, hasCode, InvalidError, invalid } from "../errors.js";
 import { GiveUp, type Job, type JobFailure, RetryAfter } from "../job.js";
 import { withLogFields } from "../log-fields.js";
-import type { SendOptions } from "../message.js";
-import { checkSignalSend, MistakeError, type MistakeOptions, mistake, type Origin } from "../mistakes.js";
+import { type SendOptions, typesAttribute } from "../message.js";
 import { collectFollowUps, type Destination, destinationOf, type FollowUp, maxOutgoing, toOutgoing } from "../outgoing.js";
 import { findErrors, reasonOf } from "../reason.js";
 import { noteFollowUp, type SetCounts } from "../set-members.js";
@@ -14,11 +13,13 @@ import { isSend, unreadSignals } from "../steps/entries.js";
 import { Flow, type Observer } from "../steps/flow.js";
 import { type End, technicalMark } from "../steps/run-end.js";
 import { failuresIn, isStop } from "../steps/step-errors.js";
+import { markerOf, unencodableReason } from "../steps/unsaved-value.js";
 import { Trace } from "../trace.js";
 import type { Codec } from "../values/codec.js";
 import { describeLazy } from "../values/lazy.js";
+import type { Stored } from "../values/types.js";
 import { asksForPause, fatal, isUsersGiveUp, verdictOf } from "../verdict.js";
-import { type AppRules, bodyOf } from "./app-rules.js";
+import { type AppRules, payloadOf } from "./app-rules.js";
 import { cutProgress, progressText } from "./progress.js";
 import { type Call, type Cause, type Ending, leaseLost, type Pushed, type ReturnFields } from "./protocol.js";
 
@@ -33,13 +34,12 @@ const explanations: Record<Cause, string> = {
 /** What a worker does with the jobs of a queue. */
 export interface Task {
   queue: string;
-  payload: Pick<Codec, "decode" | "encode" | "withoutSchema">;
+  payload: Pick<Codec, "decode" | "encode" | "withoutSchema" | "hasSchema">;
   result: Pick<Codec, "encode" | "hasSchema">;
   /** In a child process, the worker applies the schema of the result. */
   isCheckedByWorker?: boolean;
   app?: AppRules | undefined;
   observer?: Observer;
-  origin?: Origin | undefined;
   handler: (job: Job) => unknown;
   /** The values of each AsyncLocalStorage at the call of work. */
   context: AsyncResource;
@@ -92,10 +92,9 @@ export class Attempt implements Job {
 
   get attributes(): Record<string, string> {
     this.#attributes ??= Object.fromEntries(
-      Object.entries(this.#message.Attributes ?? {}).map(([name, value]) => [
-        name,
-        typeof value === "string" ? value : (value.StringValue ?? value.BinaryValue ?? ""),
-      ]),
+      Object.entries(this.#message.Attributes ?? {})
+        .filter(([name]) => name !== typesAttribute)
+        .map(([name, value]) => [name, typeof value === "string" ? value : (value.StringValue ?? value.BinaryValue ?? "")]),
     );
     return this.#attributes;
   }
@@ -231,8 +230,6 @@ export class Attempt implements Job {
       payload: this.#task.payload,
       trace: this.#trace,
       channel: this.#channel,
-      origin: this.#task.origin,
-      report: (code, text, options) => this.#warn(code, text, options),
       followUps: () => this.#followUps,
       told: () => this.#told,
       hasThrown: () => this.#hasThrown,
@@ -261,10 +258,7 @@ export class Attempt implements Job {
     }
     const set = typeof options?.set === "object" ? options.set?.name : options?.set;
     if (set && set !== this.set) noteFollowUp(step ?? this, set);
-    const followUp = toOutgoing(target, data, options).then((entry) => {
-      checkSignalSend(entry, (code, text) => this.#warn(code, `job.send to ${target.name}: ${text}`, { once: target.name }));
-      return { ...entry, Queue: target.name };
-    });
+    const followUp = toOutgoing(target, data, options).then((entry) => ({ ...entry, Queue: target.name }));
     followUp.catch(() => {}); // its error fails the attempt when the step or the handler has returned
     followUps.push(followUp);
     if (!step) this.#followUps = followUps;
@@ -300,14 +294,8 @@ export class Attempt implements Job {
     if (!(verdict instanceof RetryAfter) || (verdict.reason && this.lastAttempt)) return;
     this.#flow?.endHoldWith(thrown);
     if (await this.#flow?.outcome()) return; // the retry of a step holds
-    const text = "middleware has caught its RetryAfter, so the attempt fails. Throw the error again.";
-    this.#warn("swallowed_retry", text, { once: this.queue, isError: true });
-  }
-
-  warnOfMixedGroups(): void {
-    const problem = "Its batch has jobs of several groups, and a RetryAfter for the whole batch pauses them all.";
-    const advice = "Give app.batch the option byGroup, or return the RetryAfter only for the jobs of the limited group.";
-    this.#warn("pause_mixed_groups", `${problem} ${advice}`, { once: this.queue });
+    const detail = "Middleware has caught a RetryAfter, so the job has not done its work. Throw the error again.";
+    throw new FastQueueError({ code: "swallowed_retry", detail });
   }
 
   /** Never rejects. It returns undefined for a success with nothing to store. */
@@ -322,7 +310,8 @@ export class Attempt implements Job {
     try {
       trace = this.#trace = Trace.ofJob(this);
       try {
-        const data = payload.decode(app ? bodyOf(this.#message) : this.#message.Body);
+        const { text, types } = payloadOf(this.#message, app !== undefined);
+        const data = payload.decode(text, types);
         this.data = data instanceof Promise ? await data : data;
       } catch (error) {
         throw app ? retriable(error) : final(error);
@@ -335,15 +324,15 @@ export class Attempt implements Job {
       this.#hasReturned = true;
       if (this.#flow && (await this.#flow.close())) return await this.#endSteps(this.#flow, undefined);
       const lazy = describeLazy(value);
-      if (lazy) this.#warn("not_executed", lazy, { once: this.queue });
+      if (lazy) throw fatal(`not_executed: ${lazy}`);
       const hasResult = (value !== undefined || this.#task.result.hasSchema) && this.#message.SystemAttributes.KeepSeconds !== undefined;
       const unread = this.#message.Steps && unreadSignals(this.#message.Steps);
       if (!hasResult && !this.#followUps && !unread?.UnreadSignals) return undefined;
-      const Result = hasResult ? await this.#encodeResult(value) : undefined;
+      const result = hasResult ? await this.#encodeResult(value) : undefined;
       const Send = await this.#encodeFollowUps();
-      const ending: Ending = { action: "DeleteMessage", fields: { Result, Send, ...unread } };
-      if (hasResult && this.#task.isCheckedByWorker) await this.#channel({ type: "checkResult", ending, isMissing: value === undefined });
-      return ending;
+      const ending: Ending = { action: "DeleteMessage", fields: { Result: result?.text, Send, ...unread } };
+      if (!result || !this.#task.isCheckedByWorker) return ending;
+      return (await this.#channel({ type: "checkResult", ending, types: result.types, isMissing: value === undefined })) as Ending;
     } catch (thrown) {
       this.sendPauses(thrown);
       const hasGivenUp = hasBegun && !this.#hasReturned && isUsersGiveUp(thrown);
@@ -390,11 +379,6 @@ export class Attempt implements Job {
     return Steps?.some(isSend) ? unreadSignals(Steps) : {};
   }
 
-  #warn(code: string, text: string, options?: MistakeOptions): void {
-    const log = (text: string, once?: string) => void this.#channel({ type: "log", text, once });
-    mistake(log, code, `job ${this.id}: ${text}`, { once: "", scope: this.#task.context, origin: this.#task.origin, ...options });
-  }
-
   #return(end: End): Return {
     const fields = this.#fieldsOf(end);
     if ("fields" in end) return { action: "ReturnMessage", fields };
@@ -417,17 +401,16 @@ export class Attempt implements Job {
     return { ...fields, Wait: { ...fields.Wait, Progress: cutProgress(this.#progress) } };
   }
 
-  async #encodeResult(value: unknown): Promise<string> {
+  async #encodeResult(value: unknown): Promise<Stored> {
     try {
-      const text = await this.#task.result.encode(value, { origin: this.#task.origin });
-      const size = Buffer.byteLength(text);
-      if (size <= maxResultBytes) return text;
+      const stored = await this.#task.result.encode(value);
+      const size = Buffer.byteLength(stored.text);
+      if (size <= maxResultBytes) return stored;
       throw invalid(`result too large: it has ${size} bytes, and the limit is ${maxResultBytes}. Store it elsewhere.`, "invalid_result");
     } catch (error) {
-      const { app, result } = this.#task;
-      if (!app || result.hasSchema || error instanceof MistakeError || (await app.hasParent(this.id))) throw final(error);
-      this.#warn("result_dropped", `its result is dropped: ${(error as Error).message}`, { once: this.queue });
-      return "";
+      const reason = hasCode(error, "invalid_result") && unencodableReason(error);
+      if (!reason || this.#task.result.hasSchema) throw final(error);
+      return { text: markerOf(reason) };
     }
   }
 
@@ -462,5 +445,5 @@ function retriable(error: unknown): unknown {
 
 /** Another attempt cannot repair an invalid payload, result or follow-up job. An exception inside a schema is an ordinary failure. */
 export function final(error: unknown): unknown {
-  return error instanceof InvalidError && !(error instanceof MistakeError) ? fatal(error.message) : error;
+  return error instanceof InvalidError ? fatal(error.message) : error;
 }

@@ -27,6 +27,8 @@ export class BatchCall {
   readonly #endings: (Ending | undefined)[] = [];
   /** Gets the endings of all attempts, in any order. */
   onEnd: ((endings: (Ending | undefined)[]) => void) | undefined;
+  /** A RetryAfter for the whole batch has paused several groups. */
+  hasPausedGroups = false;
   #beginIfComplete = () => {};
 
   constructor(handler: BatchHandler, count: number) {
@@ -35,7 +37,7 @@ export class BatchCall {
     });
     this.#results = complete.then(() => {
       const jobs = Array.from({ length: count }, (_, index) => this.#jobs.get(index) ?? []).flat();
-      return jobs.length > 0 ? callHandler(handler, jobs) : new Map();
+      return jobs.length > 0 ? callHandler(handler, jobs, this) : new Map();
     });
   }
 
@@ -76,7 +78,7 @@ export class BatchCall {
   }
 }
 
-async function callHandler(handler: BatchHandler, jobs: Attempt[]): Promise<Map<Job, unknown>> {
+async function callHandler(handler: BatchHandler, jobs: Attempt[], call: BatchCall): Promise<Map<Job, unknown>> {
   try {
     const given = [...jobs];
     const results = (await handler(given)) ?? Array(jobs.length);
@@ -92,7 +94,7 @@ async function callHandler(handler: BatchHandler, jobs: Attempt[]): Promise<Map<
   } catch (error) {
     for (const job of jobs) job.sendPauses(error);
     const pausesGroups = findErrors(error, asksForPause).some(({ pause }) => pause === "group");
-    if (pausesGroups && new Set(jobs.map(({ group }) => group)).size > 1) jobs[0]?.warnOfMixedGroups();
+    call.hasPausedGroups = pausesGroups && new Set(jobs.map(({ group }) => group)).size > 1;
     if (error instanceof RunEnded) throw `invalid_step: ${noStepsInBatch}`;
     // Nobody knows which job a thrown GiveUp means.
     throw jobs.length > 1 && verdictOf(error) instanceof GiveUp ? reasonOf(error) : error;

@@ -13,7 +13,7 @@ interface Owner {
   hasSlot(offer: Offer): boolean;
   /** Gives the job a slot, and confirms a last attempt. */
   admit(offer: Offer): void;
-  begin(offers: Offer[], onEnd: (endings: (Ending | undefined)[]) => void): void;
+  begin(offers: Offer[], onEnd: (endings: (Ending | undefined)[], hasPausedGroups: boolean) => void): void;
 }
 
 /** Forms batches from the waiting jobs of one queue. A batch has its slot while any of its jobs has one. */
@@ -21,6 +21,8 @@ export class Batcher {
   /** How many jobs have arrived in all. */
   arrived = 0;
   readonly #sizes: BatchSizes;
+  /** Becomes true after a pause for a whole batch, so that one limited group does not keep pausing the others. */
+  #byGroup: boolean;
   #withSlot: Offer[][] = [];
   /** A batch with a slot whose last attempts are not all confirmed yet. */
   #starting: Offer[] | undefined;
@@ -33,6 +35,7 @@ export class Batcher {
     readonly owner: Owner,
   ) {
     this.#sizes = new BatchSizes(plan.size);
+    this.#byGroup = plan.byGroup;
   }
 
   /** One batch begins in each turn, so that its results or its pause go out before the next can block. */
@@ -75,7 +78,7 @@ export class Batcher {
   #nextBatch(waitMs: number): { offers: Offer[]; due: number } | undefined {
     const byLine = new Map<string, { offers: Offer[]; due: number }>();
     // Many groups can take up all room before any batch is full, and then no further job would come.
-    const isCrowded = this.plan.byGroup && this.#room() <= 0;
+    const isCrowded = this.#byGroup && this.#room() <= 0;
     for (const offer of this.runner.waiting) {
       const { size, line } = this.#placeOf(offer);
       const batch = byLine.get(line) ?? { offers: [], due: offer.arrived + (isCrowded ? 0 : waitMs) };
@@ -90,7 +93,7 @@ export class Batcher {
   /** Only jobs with the same line share a batch. */
   #placeOf({ message }: Offer): { size: number; line: string } {
     const size = this.#sizes.sizeFor(message);
-    const group = this.plan.byGroup ? message.SystemAttributes.MessageGroupId : undefined;
+    const group = this.#byGroup ? message.SystemAttributes.MessageGroupId : undefined;
     return { size, line: `${size} ${group ?? ""}` };
   }
 
@@ -98,7 +101,10 @@ export class Batcher {
     const messages = offers.map(({ message }) => message);
     const now = () => performance.now() + (messages[0]?.Skipped ?? 0);
     const began = now();
-    this.owner.begin(offers, (endings) => this.#sizes.note(messages, endings, began, now()));
+    this.owner.begin(offers, (endings, hasPausedGroups) => {
+      this.#byGroup ||= hasPausedGroups;
+      this.#sizes.note(messages, endings, began, now());
+    });
   }
 
   /** Other workers get the jobs beyond the next batch of each line. */

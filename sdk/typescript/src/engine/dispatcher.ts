@@ -165,7 +165,7 @@ export class Dispatcher {
       begin: (offers, onEnd) => {
         const { app, context } = runner.task;
         const batch = context.runInAsyncScope(() => new BatchCall(app?.batchHandler as BatchHandler, offers.length));
-        batch.onEnd = onEnd;
+        batch.onEnd = (endings) => onEnd(endings, batch.hasPausedGroups);
         for (const offer of offers) this.#begin(offer, performance.now(), batch);
       },
     });

@@ -37,8 +37,6 @@ export interface QueueParts {
   payload: Codec;
   result: Codec;
   app?: AppRules;
-  /** Its stack shows where the handler was registered. */
-  origin?: Error;
 }
 
 /** @internal Learns when a worker asks a node for the jobs of a queue, and when it begins to stop. */
@@ -70,7 +68,7 @@ export const runningWorkers = new Map<Assignment[], WorkerOptions>();
 /** @internal */
 export function assign(parts: QueueParts, handler: unknown, options: HandlerOptions, worker: WorkerOptions): Assignment {
   if (process.versions.bun) throw invalid("Workers need Node.js 20 or newer, so start this one with node. Bun can only send jobs.");
-  return { origin: new Error(), ...parts, handler, plan: planOf(parts.queue, handler, options, worker) };
+  return { ...parts, handler, plan: planOf(parts.queue, handler, options, worker) };
 }
 
 /** @internal */
@@ -81,8 +79,18 @@ export async function workOn(parts: QueueParts, handler: unknown, options: WorkO
   return work([assign(parts, handler, options, worker)], worker);
 }
 
+/** @internal Returns the slots that all queues of a worker share, if it has the option concurrency. */
+export function slotsOf({ concurrency, order }: WorkerOptions): SharedSlots | undefined {
+  return concurrency ? { id: ++workers, slots: Math.floor(concurrency), isOrdered: order === "added", inUse: 0, runners: [] } : undefined;
+}
+
 /** @internal */
-export async function work(assignments: Assignment[], options: WorkerOptions, observer?: Observer): Promise<void> {
+export async function work(
+  assignments: Assignment[],
+  options: WorkerOptions,
+  observer?: Observer,
+  shared = slotsOf(options),
+): Promise<void> {
   rejectInChild();
   const { signal, handleSignals = true } = options;
   if (signal?.aborted) return;
@@ -93,7 +101,7 @@ export async function work(assignments: Assignment[], options: WorkerOptions, ob
   const ignoreSignals = handleSignals ? onStopSignal((isRepeated) => run.stop(isRepeated ? 0 : drainMs, true)) : undefined;
   try {
     runningWorkers.set(assignments, options);
-    await run.start(assignments);
+    await run.start(assignments, shared);
   } finally {
     runningWorkers.delete(assignments);
     ignoreSignals?.();
@@ -115,8 +123,7 @@ class Run {
     this.#options = options;
   }
 
-  async start(assignments: Assignment[]): Promise<void> {
-    const { concurrency, order } = this.#options;
+  async start(assignments: Assignment[], shared: SharedSlots | undefined): Promise<void> {
     const { signal } = this.#stopped;
     const stopped = new Promise<undefined>((resolve) => signal.addEventListener("abort", () => resolve(undefined)));
     let { middleware } = this.#options;
@@ -125,8 +132,6 @@ class Run {
       middleware = isNeeded ? (await Promise.race([importFunction<Middleware>(moduleUrl(middleware)), stopped]))?.default : undefined;
     }
     if (signal.aborted) return;
-    const sharing = concurrency ? { id: ++workers, slots: Math.floor(concurrency), isOrdered: order === "added" } : undefined;
-    const shared = sharing && { ...sharing, inUse: 0, runners: [] };
     for (const assignment of assignments) {
       if (assignment.plan.batch) this.#add(assignment, undefined, undefined);
       else this.#add(assignment, middleware, shared);
@@ -160,10 +165,10 @@ class Run {
   }
 
   #add(assignment: Assignment, middleware: Middleware | undefined, shared: SharedSlots | undefined): void {
-    const { queue, connection, payload, result, app, origin, plan } = assignment;
+    const { queue, connection, payload, result, app, plan } = assignment;
     const handler = wrap(assignment.handler as Task["handler"], middleware);
     const context = new AsyncResource("fastqueue.work");
-    const task = { queue, payload, result, app, origin, handler, context };
+    const task = { queue, payload, result, app, handler, context };
     const runner = new Runner(++workers, task, plan, shared);
     const { logger = connection.logger } = this.#options;
     const warn = warnOnce(logger, queue);

@@ -6,6 +6,7 @@ import type { Message, SendOptions } from "../message.js";
 import { maxOutgoing } from "../outgoing.js";
 import type { Codec } from "../values/codec.js";
 import { untyped } from "../values/json.js";
+import type { Stored } from "../values/types.js";
 import { fewerChildren } from "./entries.js";
 import type { WireEntry } from "./step-entry.js";
 
@@ -46,7 +47,9 @@ export function hashOf(body: string): string {
 }
 
 /** `ends` are the records of the children that are not void. So the items that a retry repeats may differ. */
-export function matchItems({ Hashes = [], Meta = "" }: WireEntry, ends: WireEntry[], children: Items, payload: Codec): Match {
+export function matchItems(call: WireEntry, ends: WireEntry[], children: Items, payload: Codec): Match {
+  const { Meta = "" } = call;
+  const Hashes = unlessThrown<string[]>(() => [...JSON.parse(Meta).items]) ?? call.Hashes ?? [];
   const bodies = bodiesOf(children, payload);
   if (!bodies?.length || Hashes.length === 0) return {};
   const hashes = bodies.map(hashOf);
@@ -63,15 +66,16 @@ export function matchItems({ Hashes = [], Meta = "" }: WireEntry, ends: WireEntr
   return { change: `Its items have changed since the call was made, so they would get the results of others. ${advice}` };
 }
 
-/** Returns the field Meta of callMany. */
+/** Returns the field Meta of callMany. A schema can change the bodies, and then the node has other hashes than the items. */
 export function metaOf(children: Items, payload: Codec): string | undefined {
   const bodies = bodiesOf(children, payload);
-  return bodies && JSON.stringify({ columns: columnsOf(bodies).slice(0, maxColumns) });
+  const items = payload.hasSchema ? bodies?.map(hashOf) : undefined;
+  return bodies && JSON.stringify({ columns: columnsOf(bodies).slice(0, maxColumns), items });
 }
 
 function bodiesOf(children: Items, payload: Codec): string[] | undefined {
-  const plain = payload.withoutSchema(); // a schema never changes the text
-  return unlessThrown(() => Array.from(children, ({ data }) => plain.encode(data) as string));
+  const plain = payload.withoutSchema(); // the items count as they are given
+  return unlessThrown(() => Array.from(children, ({ data }) => (plain.encode(data) as Stored).text));
 }
 
 /**

@@ -8,8 +8,12 @@ import type { WireEntry } from "./step-entry.js";
 import { ChildFailedError } from "./step-errors.js";
 import { unsavedValue } from "./unsaved-value.js";
 
-export function decode(codec: Codec, { Value }: StepOutcome): unknown {
-  return Value ? codec.decode(Value) : codec.decodeMissing();
+export function decode(codec: Codec, { Value, Meta }: StepOutcome): unknown {
+  return Value ? codec.decode(Value, Meta) : codec.decodeMissing();
+}
+
+export function resultOf(codec: Codec, end: WireEntry): unknown {
+  return unsavedValue(end.Name, end.Value, "call") ?? decode(codec, end);
 }
 
 /** Reads a value for a compensation, which must run even if a child's result is no JSON. */
@@ -35,7 +39,7 @@ export function resultsAtStop(call: WireEntry, order: number[] | undefined, code
     const end = ends.get(stored); // a retry has voided the records of failed children
     if (!end) return new ChildFailedError(Name, index, ids[stored] ?? "", "cancelled");
     try {
-      return failureOf(end, index, entries) ?? (await decode(codec, end));
+      return failureOf(end, index, entries) ?? (await resultOf(codec, end));
     } catch {
       return end.Value && untyped(end.Value);
     }

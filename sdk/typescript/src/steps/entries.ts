@@ -202,6 +202,6 @@ export class Entries {
   }
 }
 
-function sizeOf({ Name, Value = "", Error: reason = "" }: StepOutcome): number {
-  return Buffer.byteLength(Name) + Buffer.byteLength(Value) + Buffer.byteLength(reason);
+function sizeOf({ Name, Value = "", Meta = "", Error: reason = "" }: StepOutcome): number {
+  return Buffer.byteLength(Name) + Buffer.byteLength(Value) + Buffer.byteLength(Meta) + Buffer.byteLength(reason);
 }

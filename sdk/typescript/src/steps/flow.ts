@@ -3,15 +3,14 @@
 import { checkNumber, checkOptions, checkStepName, checkSwitch, longestTimer } from "../check.js";
 import { nextTurn } from "../clock.js";
 import { FastQueueError, InvalidError, invalid } from "../errors.js";
-import { type Message, toEntry } from "../message.js";
-import { MistakeError, type MistakeOptions, type Origin, type Report } from "../mistakes.js";
+import { type Message, toEntry, typesAttribute } from "../message.js";
 import { collectFollowUps, type Destination, destinationOf, type FollowUp, fitTogether, toOutgoing } from "../outgoing.js";
 import { clusterLevel, type Restart, type ReturnFields, type StepOutcome, type Wait } from "../run-protocol.js";
 import { Codec } from "../values/codec.js";
 import type { Schema } from "../values/schema.js";
 import { Watched } from "../watched.js";
 import { checkChildren, matchItems, metaOf } from "./call-items.js";
-import { decode, failureOf, resultsAtStop } from "./call-results.js";
+import { decode, failureOf, resultOf, resultsAtStop } from "./call-results.js";
 import { CodeGuard } from "./code-guard.js";
 import { Entries, fewerChildren, unreadSignals, unreadStop } from "./entries.js";
 import { ReplayOrder } from "./replay-order.js";
@@ -47,9 +46,7 @@ export interface Host extends StepHost {
   isInBatch: boolean;
   /** When the handler was called, by performance.now(). */
   runBegan: number;
-  origin: Origin | undefined;
-  report: Report;
-  payload: Pick<Codec, "encode" | "withoutSchema">;
+  payload: Pick<Codec, "encode" | "withoutSchema" | "hasSchema">;
   /** The jobs of job.send outside steps. */
   followUps(): Promise<FollowUp>[] | undefined;
   hasThrown(): boolean;
@@ -90,13 +87,9 @@ export class Flow {
   #end: End | undefined;
   /** The latest step, wait or call has met another one. So it is also true at the end of each step that had company. */
   #isParallel = false;
-  /** An error of strict mode that could not be thrown. It fails the attempt when the handler ends. */
-  #mistake: End | undefined;
-  readonly #failLater: MistakeOptions;
 
   constructor(host: Host) {
     this.#host = host;
-    this.#failLater = { origin: host.origin, fail: (error) => (this.#mistake ??= { error }) };
     this.#entries = new Entries(host.message);
     this.rollback = new Rollback(this.#entries, host.message.Steps);
     this.#order = new ReplayOrder(host.message.Steps ?? [], {
@@ -112,8 +105,6 @@ export class Flow {
       end: () => this.#end,
       isParallel: () => this.#isParallel,
       finish: (end) => this.#finish(end),
-      warn: (code, name, text, options) => this.#warn(code, "step", name, text, options),
-      failLater: this.#failLater,
     });
   }
 
@@ -213,7 +204,6 @@ export class Flow {
   /** Waits for the running steps, and returns the end that holds whatever the handler has done. */
   async outcome(): Promise<End | undefined> {
     while (this.#busy.size > 0) await Promise.allSettled(this.#busy);
-    if (this.#mistake && !this.isClosing) this.#finish(this.#mistake);
     const wait = this.#end && "fields" in this.#end ? this.#end.fields.Wait : undefined;
     if (wait?.Kind === "call" && this.#isParallel) wait.Parallel = true;
     return this.#end;
@@ -230,7 +220,6 @@ export class Flow {
     this.isClosing = false;
     const [label] = this.#unawaited.values();
     if (label) this.#finish(notAwaited(label));
-    if (this.#mistake) this.#finish(this.#mistake);
     if (!this.#end && this.#guard.awaitsStop) this.#holdIfChanged("The handler returns");
     return this.#end;
   }
@@ -261,7 +250,7 @@ export class Flow {
     const attempts = checkNumber("attempts", options.attempts ?? Infinity, 1, Infinity);
     const seconds = options.timeout ?? Infinity;
     if (seconds !== Infinity) checkNumber("timeout", seconds, 0.001, longestTimer);
-    const codec = new Codec("value", false, options.result, (text, once) => this.#host.channel({ type: "log", text, once }));
+    const codec = new Codec("value", false, options.result);
     const marks = marksOf(options, this.#host.payload);
     this.#host.observer?.reach(name, marks);
     const entry = this.#entries.take("step", name);
@@ -366,12 +355,6 @@ export class Flow {
     return this.#watch(labelOf(noun, name), entered());
   }
 
-  /** The worker logs each kind of warning once for a queue and a name, or each time if `once` is empty. */
-  #warn(code: string, noun: Noun, name: string, text: string, options?: MistakeOptions): void {
-    const label = labelOf(noun, name);
-    this.#host.report(code, `${label}: ${text}`, { once: label, ...options });
-  }
-
   /** Resolves when the handler may get an entry. A wait or call lines up only behind steps. */
   #replay(noun: Noun, entry: WireEntry): Promise<void> | undefined {
     if (entry.SavedIn && entry.SavedIn !== this.#host.job.queue) {
@@ -414,7 +397,6 @@ export class Flow {
       this.#noteRaised(error as Error);
       return error;
     }
-    if (error instanceof MistakeError) return this.#finish({ error });
     const label = labelOf(noun, name);
     if (!(error instanceof InvalidError)) return this.#finish({ error, step: label });
     const advice = blame.FailedSignal ? "\nA retry drops this signal, unless it has keepSignals (--keep-signals)." : "";
@@ -570,12 +552,15 @@ export class Flow {
       return this.#throwStop("call", stop, made && resultsAtStop(made, order, target.result, this.#entries));
     }
     if (!entry) {
-      const messages = checkChildren(children, options, this.#entries.free);
+      const given = checkChildren(children, options, this.#entries.free);
       const replayMs = this.#guard.replayMs();
       if (marks?.commit && !this.has(name) && this.#undoable.size > 0) await this.#beforeCommit("call", name, async () => {});
       if (this.#end) throw new RunEnded();
       const voided = made;
-      if (voided) this.#match(voided, messages, target);
+      // A node cannot recognize the items that their schema has changed, so a repeated call keeps its first order.
+      const messages = [...given];
+      for (const [index, stored] of (voided && this.#match(voided, given, target))?.entries() ?? [])
+        messages[stored] = given[index] as Message<unknown>;
       if (voided && messages.length === 0) {
         throw invalid("It has no items, but had some before the retry. Compute the items in a step.");
       }
@@ -587,7 +572,7 @@ export class Flow {
       }
       if (target.options?.ifExists === "once") {
         const text = `${target.name} is declared with ifExists "once", but a child has no key, so each call runs it again.`;
-        this.#warn("once_in_child", "call", name, text, { once: target.name });
+        this.#host.channel({ type: "log", text, once: text });
       }
       return this.#beginNew("call", [name], () => {
         this.#entries.reserve(name, voided ? 0 : 1 + messages.length - ends.length, fewerChildren);
@@ -604,7 +589,7 @@ export class Flow {
       const failure = failureOf(end, index, this.#entries);
       if (failure) this.#noteRaised(failure);
       if (failure && !many?.returnErrors) throw failure;
-      results.push(failure || (await decode(target.result, end)));
+      results.push(failure || (await resultOf(target.result, end)));
     }
     return results;
   }
@@ -639,7 +624,8 @@ export class Flow {
     const Restart: Restart = { MessageBody: "", ...unreadSignals(message.Steps) };
     this.#end = { fields: { Restart } };
     const followUps = this.#host.followUps()?.slice();
-    Restart.MessageBody = (await toEntry(payload, data, {})).MessageBody;
+    const { MessageBody, MessageAttributes } = await toEntry(payload, data, {});
+    Object.assign(Restart, { MessageBody, Meta: MessageAttributes?.[typesAttribute] });
     Restart.Send = await collectFollowUps(followUps, trace, Buffer.byteLength(Restart.MessageBody));
     throw new RunEnded();
   }

@@ -1,8 +1,6 @@
 import { AsyncLocalStorage } from "node:async_hooks";
-import { types } from "node:util";
-import { type FastQueueError, toError } from "../errors.js";
+import { type FastQueueError, invalid, toError } from "../errors.js";
 import { GiveUp, type Job } from "../job.js";
-import { MistakeError, type MistakeOptions } from "../mistakes.js";
 import { collectFollowUps, type FollowUp } from "../outgoing.js";
 import { reasonOf } from "../reason.js";
 import type { Call, Pushed, StepOutcome, StepWrite, Unsaved } from "../run-protocol.js";
@@ -17,7 +15,7 @@ import type { Siblings } from "./siblings.js";
 import { RunEnded } from "./step-errors.js";
 import { StepTimeout } from "./step-timeout.js";
 import { Tries } from "./tries.js";
-import { markerOf, unencodableReason } from "./unsaved-value.js";
+import { encodeValue } from "./unsaved-value.js";
 
 /** What a step needs of its attempt. */
 export interface StepHost {
@@ -34,9 +32,6 @@ interface Owner {
   end(): End | undefined;
   isParallel(): boolean;
   finish(end: End): RunEnded;
-  warn(code: string, name: string, text: string, options?: MistakeOptions): void;
-  /** For a mistake in a value: the step has had its effect, so strict mode still saves it. */
-  failLater: MistakeOptions;
 }
 
 /** The function of a step. It is spoiled if it has done what a replay would skip, and is then not saved. */
@@ -100,18 +95,11 @@ export class StepRunner {
       if (this.#owner.rollback.commit === name) outcome.NoEffect = true;
     } else {
       const lazy = describeLazy(result.value);
-      if (lazy) this.#owner.warn("not_executed", name, lazy);
-      outcome.Value = (await this.#encode(name, result.value, codec)) || undefined;
-      if (typeof result.value === "object" && !types.isDate(result.value) && outcome.Value?.[0] === '"' && !codec.hasSchema) {
-        const text = "It returns an object, such as a URL, but you get a string. Return a string, or convert it with the option result.";
-        this.#owner.warn("step_value_changes", name, text, this.#owner.failLater);
-      }
-      try {
-        if (step.followUps.length > 0) write.Send = await collectFollowUps(step.followUps, this.#host.trace);
-      } catch (error) {
-        if (error instanceof MistakeError) await tries.takeBack();
-        throw error;
-      }
+      if (lazy) throw invalid(lazy);
+      const { text, types } = await encodeValue(codec, result.value);
+      outcome.Value = text || undefined;
+      if (types) outcome.Meta = types;
+      if (step.followUps.length > 0) write.Send = await collectFollowUps(step.followUps, this.#host.trace);
       this.#siblings.run(step);
       if (this.#owner.isParallel()) outcome.Parallel = true;
     }
@@ -120,18 +108,6 @@ export class StepRunner {
     this.hasSaved = true;
     this.#entries.names.add(name);
     return outcome;
-  }
-
-  async #encode(name: string, value: unknown, codec: Codec): Promise<string> {
-    try {
-      return await codec.encode(value, this.#owner.failLater);
-    } catch (error) {
-      const reason = unencodableReason(error);
-      if (!reason || codec.hasSchema) throw error;
-      const text = `It is saved as done, but reading its value fails (${reason}). Return nothing, or only what the job needs.`;
-      this.#owner.warn("step_value_changes", name, text, this.#owner.failLater);
-      return markerOf(reason);
-    }
   }
 
   readonly #write = async (fields: StepWrite, isUnexpected = false): Promise<void> => {
@@ -193,8 +169,8 @@ export class StepRunner {
       throw error;
     }
     const verdict = verdictOf(error);
-    // A snooze uses no try. Nor does strict mode, which must not cause a rollback.
-    const usesNoTry = severityOf({ error }) === Severity.unused || error instanceof MistakeError;
+    // A snooze uses no try.
+    const usesNoTry = severityOf({ error }) === Severity.unused;
     // After a stop or the time limit, no step could undo anything.
     const isLast = verdict instanceof GiveUp || (tries.areUsed && !usesNoTry && !this.#host.told());
     if (!isLast) {

@@ -5,16 +5,33 @@ import type { ChildFailedError } from "./step-errors.js";
 
 type Json = string | number | boolean | null | undefined | readonly Json[] | { readonly [name: string]: Json };
 
-/** The type of a value after JSON, in which a Date is a string. */
+/** The type of a result or a signal without a schema. It is JSON, in which a Date is a string. */
 export type Saved<T> = 0 extends 1 & T
   ? T
   : T extends Json
     ? T
     : T extends { toJSON(): infer Plain }
-      ? Plain
-      : T extends object
-        ? { [Key in keyof T]: Saved<T[Key]> }
-        : T;
+      ? Saved<Plain>
+      : T extends bigint | ArrayBufferView | ReadonlyMap<unknown, unknown> | ReadonlySet<unknown>
+        ? never
+        : T extends object
+          ? { [Key in keyof T]: Saved<T[Key]> }
+          : T;
+
+/** The type of a payload or of a step's value when it comes back. An instance of another class is its fields, or its toJSON value. */
+export type Kept<T> = 0 extends 1 & T
+  ? T
+  : T extends Json | Date | ArrayBufferView | { searchParams: unknown; toJSON(): string }
+    ? T
+    : T extends { toJSON(): infer Plain }
+      ? Kept<Plain>
+      : T extends ReadonlyMap<infer Key, infer Value>
+        ? Map<Kept<Key>, Kept<Value>>
+        : T extends ReadonlySet<infer Item>
+          ? Set<Kept<Item>>
+          : T extends object
+            ? { [Key in keyof T]: Kept<T[Key]> }
+            : T;
 
 /** The options of steps and calls that make a job commit or roll back. */
 export interface RollbackOptions<Undo = unknown> {
@@ -60,7 +77,7 @@ export interface SignalOptions<Out = unknown> extends StopOptions, Partial<Value
 
 /** Checks and converts the value of a step or a signal. */
 export interface ValueOptions<Given, Out> {
-  /** A schema for the value after JSON, which every run applies. A value that does not fit makes the job dead. */
+  /** A schema for the value, which every run applies. A value that does not fit makes the job dead. */
   result: Schema<Given, Out>;
 }
 
@@ -99,8 +116,8 @@ export interface Steps {
   /** Like the form without a schema, and returns the output of the schema. */
   step<Out, Undo = unknown>(name: string, run: () => unknown, options: StepOptions<Undo> & ValueOptions<unknown, Out>): Promise<Out>;
   /**
-   * Returns the value that the job has saved under the name. Without one, it calls `run`, and first saves the value as
-   * JSON of up to 256 KiB. A step can still run twice, if the worker dies before the save.
+   * Returns the value that the job has saved under the name. Without one, it calls `run`, and first saves the value with its
+   * types, in up to 256 KiB. A step can still run twice, if the worker dies before the save.
    *
    * If `run` throws, the attempt fails. In the last attempt, or with GiveUp, the failure is saved instead, and the step
    * throws StepFailedError in this and all later runs. Each save gives the job all its attempts again.
@@ -109,7 +126,7 @@ export interface Steps {
    * A missing await or a repeated name makes the job dead, as does a step or wait inside `run`.
    * A `job.send` inside `run` is sent exactly once, with the save.
    */
-  step<T, Undo = unknown>(name: string, run: () => T, options?: StepOptions<Undo>): Promise<Saved<Awaited<T>>>;
+  step<T, Undo = unknown>(name: string, run: () => T, options?: StepOptions<Undo>): Promise<Kept<Awaited<T>>>;
 
   /**
    * Continues after some seconds or at a Date, rounded up to whole seconds. The job frees its worker, and uses no attempt.
@@ -117,12 +134,14 @@ export interface Steps {
    */
   wait(name: string, until: number | Date, options?: StopOptions): Promise<void>;
 
+  /** Like the form without a schema, and returns the output of the schema. */
+  waitFor<Out>(name: string, timeout: number, options: StopOptions & ValueOptions<unknown, Out>): Promise<Out>;
   /**
    * Waits for `handle.signal(name, value)`, and returns the value. It throws SignalTimeoutError after `timeout` seconds,
    * which can be Infinity. An early signal is kept, and a late one goes to the next wait for its name.
    * A job has one wait at a time, so Promise.race cannot choose between two. Use `waitAny` for that.
    */
-  waitFor<Out = unknown>(name: string, timeout: number, options?: SignalOptions<Out>): Promise<Out>;
+  waitFor<Out = unknown>(name: string, timeout: number, options?: SignalOptions<Out>): Promise<Saved<Out>>;
 
   /**
    * Sends a child job, waits for it, and returns its result or throws ChildFailedError. The worker needs the right send

@@ -1,130 +1,172 @@
+import { isDeepStrictEqual } from "node:util";
 import { checkText } from "../check.js";
 import { hasCode, invalid } from "../errors.js";
-import { type MistakeOptions, mistake } from "../mistakes.js";
 import { fatal } from "../verdict.js";
-import { type Warn, warnConsole } from "../warnings.js";
-import { changedNumbers, guardNumbers, type Loss, lostInText } from "./json.js";
-import type { Schema, Validated } from "./schema.js";
-import { type Change, changesOf, effects, findUnstable, isCompared, isSecret } from "./schema-changes.js";
+import { choicesFor } from "./declared-fields.js";
+import { changedNumbers, guardNumbers } from "./json.js";
+import { Revival } from "./revival.js";
+import { type Issue, namesOf, type Schema, type Validated } from "./schema.js";
+import { LossError, restore, type Stored, write } from "./types.js";
 
 type What = "payload" | "result" | "value";
+type Maybe<T> = T | Promise<T>;
+
+interface Traits {
+  /** The cluster has a place for the types of these values. Default: true, except for results. */
+  hasTypes?: boolean;
+  /** The reader can have a schema with more fields. */
+  isPartial?: boolean;
+}
 
 /** Unlike await, this stays synchronous if it can, so that concurrent sends keep their order. */
-function after<T, U>(value: T | Promise<T>, next: (value: T) => U | Promise<U>): U | Promise<U> {
+function after<T, U>(value: Maybe<T>, next: (value: T) => Maybe<U>): Maybe<U> {
   return value instanceof Promise ? value.then(next) : next(value);
 }
+
+/** What each output of a schema was read from. */
+const sources = new WeakMap<object, Stored>();
 
 /** Converts payloads, results or the values of steps and signals to text and back. Only a schema can make its methods return promises. */
 export class Codec {
   readonly #what: What;
-  readonly #isText: boolean;
   readonly #schema: Schema | undefined;
-  readonly #warn: Warn;
+  readonly #traits: Traits;
+  readonly isText: boolean;
 
-  constructor(what: What, isText: boolean, schema?: Schema, warn: Warn = warnConsole) {
+  constructor(what: What, isText: boolean, schema?: Schema, traits: Traits = {}) {
     if (schema !== undefined && typeof schema?.["~standard"]?.validate !== "function") {
       throw invalid(`The option ${what === "value" ? "result" : what} must be a Standard Schema, such as one of Zod or Valibot.`);
     }
     this.#what = what;
-    this.#isText = isText;
+    this.isText = isText;
     this.#schema = schema;
-    this.#warn = warn;
+    this.#traits = { hasTypes: what !== "result", ...traits };
   }
 
   get hasSchema(): boolean {
     return this.#schema !== undefined;
   }
 
-  get isText(): boolean {
-    return this.#isText;
-  }
-
   withoutSchema(): Codec {
-    return new Codec(this.#what, this.#isText, undefined, this.#warn);
+    return new Codec(this.#what, this.isText);
   }
 
-  /** The schema checks what the reader will get, so a Date that JSON turns into a string fails here and not there. */
-  encode(value: unknown, options?: MistakeOptions): string | Promise<string> {
-    const isMissing = value === undefined && this.#what !== "payload";
-    const text = isMissing ? "" : this.#stringify(value, options);
-    if (!this.#schema) return text;
-    const checked = isMissing ? this.#validate(undefined) : this.decode(text);
-    if (isMissing || !isCompared()) return after(checked, () => text);
-    const change = after(checked, (output) => this.#findChange(text, output));
-    return after(change, (found) => {
-      if (!found) return text;
-      const what = `The schema of the ${this.#what} ${found.kind} ${found.path ? `the field ${found.path}` : "the value"}`;
-      mistake(this.#warn, "schema_changes_value", `${what}, ${effects[found.kind]}`, options);
-      return text;
+  /** The schema checks what the reader will get, so a wrong value fails here and not there. */
+  encode(value: unknown): Maybe<Stored> {
+    if (value === undefined && this.#what !== "payload") return after(this.#check(undefined), () => ({ text: "" }));
+    if (!this.#schema) return this.#checkTypes(this.#write(value));
+    return after(this.inputOf(value), (given) => {
+      const stored = this.#write(given);
+      const input = this.#inputIn(stored);
+      return after(this.#check(input, stored), (output) => {
+        const choices = choicesFor(input, output, !this.#traits.isPartial);
+        return after(this.#checkRepeatable(input, output), () =>
+          after(this.#firstWith(output, choices), (better) => this.#checkTypes(better ?? stored, output)),
+        );
+      });
     });
   }
 
-  /** The value is valid, so an error in a getter or in the second run of the schema must not reject it. */
-  #findChange(text: string, output: unknown): Change | undefined | Promise<Change | undefined> {
-    try {
-      const stored = this.#isText ? text : JSON.parse(text);
-      const changes = changesOf(stored, output);
-      const secret = changes.find(isSecret);
-      if (secret || changes.length === 0) return secret;
-      const found = after(
-        this.decode(text),
-        (again) => findUnstable(changes, changesOf(stored, again)) ?? this.#findRepeated(changes, output),
-      );
-      return found instanceof Promise ? found.catch(() => undefined) : found;
-    } catch {
-      return undefined;
-    }
+  /** Returns the input from which a forwarded value has come, if the schema would change the value itself once more. */
+  inputOf(value: unknown): Maybe<unknown> {
+    const source = this.#schema && sources.get(value as object);
+    if (!source) return value;
+    return after(this.#firstWith(value, [value, this.#inputIn(source)]), (stored) => (stored ? this.#inputIn(stored) : value));
   }
 
-  /** Finds what changes again in a forwarded value. The value of a step passes its schema only once. */
-  #findRepeated(changes: Change[], output: unknown): Change | undefined | Promise<Change | undefined> {
-    if (this.#what === "value" || !changes.some(({ kind }) => kind === "changes")) return undefined;
-    const forwarded = JSON.stringify(output);
-    const again = this.#validate(JSON.parse(forwarded));
-    return after(again, (value) => changesOf(JSON.parse(forwarded), value).find(({ kind }) => kind === "changes"));
-  }
-
-  decode(text: string): unknown {
-    return this.#validate(this.#isText ? text : this.#parse(text));
+  decode(text: string, types?: string): unknown {
+    const stored = { text, types };
+    const input = this.isText ? text : (restore(stored) ?? this.#parse(text));
+    if (!this.#schema) return input;
+    return after(this.#check(input, stored), (output) => {
+      if (typeof output === "object" && output !== null && !this.isText) sources.set(output, stored);
+      return output;
+    });
   }
 
   /** The cluster stores the empty text like no result. It means "" in a text queue, unless the schema rejects that. */
   async decodeMissing(): Promise<unknown> {
-    if (!this.#isText) return this.#validate(undefined);
+    if (!this.isText) return this.#check(undefined);
     try {
-      return await this.#validate("");
+      return await this.#check("");
     } catch {
-      return this.#validate(undefined);
+      return this.#check(undefined);
     }
   }
 
-  #validate(value: unknown): unknown {
-    if (!this.#schema) return value;
-    const validated = this.#schema["~standard"].validate(value);
-    return "then" in validated ? Promise.resolve(validated).then((v) => this.#accept(v)) : this.#accept(validated);
+  #inputIn(stored: Stored): unknown {
+    return this.isText ? stored.text : (restore(stored) ?? JSON.parse(stored.text));
   }
 
-  #stringify(value: unknown, options?: MistakeOptions): string {
-    let text: string | undefined;
+  #validate(value: unknown): Maybe<Validated<unknown>> {
+    const validated = this.#schema?.["~standard"].validate(value) ?? { value };
+    return "then" in validated ? Promise.resolve(validated) : validated;
+  }
+
+  /** Returns the output of the schema. If that rejects the input, it gets the plain JSON, with the types that it asks for. */
+  #check(input: unknown, stored?: Stored): Maybe<unknown> {
+    return after(this.#validate(input), (first) => {
+      if (!first.issues) return first.value;
+      const { issues } = first;
+      if (!stored || this.isText) throw this.#mismatch(issues);
+      const revival = new Revival(this.#parse(stored.text));
+      const next = (validated: Validated<unknown>): unknown => {
+        if (!validated.issues && revival.isConfirmedBy(validated.value)) return validated.value;
+        if (!validated.issues || !revival.advance(validated.issues)) throw this.#mismatch(issues);
+        return after(this.#validate(revival.value), next);
+      };
+      return stored.types ? after(this.#validate(revival.value), next) : next(first);
+    });
+  }
+
+  /** Writes the first input for which a reader would get the output. */
+  #firstWith(output: unknown, [input, ...others]: unknown[]): Maybe<Stored | undefined> {
+    if (input === undefined) return undefined;
+    const next = () => this.#firstWith(output, others);
     try {
-      text = this.#isText ? checkText(`With the option text, the ${this.#what}`, value) : JSON.stringify(value);
+      const stored = this.#write(input);
+      const read = this.#check(this.#inputIn(stored), stored);
+      const compare = (again: unknown) => (isDeepStrictEqual(again, output) ? stored : next());
+      return read instanceof Promise ? read.then(compare, next) : compare(read);
+    } catch {
+      return next();
+    }
+  }
+
+  /** A forwarded number or string looks like any other, so nothing could keep the schema from changing it again. */
+  #checkRepeatable(input: unknown, output: unknown): Maybe<void> {
+    if (this.#what !== "payload" || typeof output === "object" || typeof output !== typeof input || output === input) return;
+    return after(this.#validate(output), (again) => {
+      if (again.issues || again.value === output) return;
+      throw this.#invalid(
+        "The schema would change a forwarded payload once more. Put the value into an object, or change it in your code.",
+      );
+    });
+  }
+
+  /** Without a place for the types, only the reader's schema can restore them. */
+  #checkTypes(stored: Stored, output?: unknown): Maybe<Stored> {
+    const { text, types, beyondJson } = stored;
+    if (!types || this.#traits.hasTypes) return stored;
+    return after(this.decode(text), (read) => {
+      if (!beyondJson || (this.#schema && isDeepStrictEqual(read, output))) return { text };
+      const advice = this.#what === "result" ? "Declare that type in the schema of the option result" : "Use a string or an array";
+      throw this.#invalid(`The ${this.#what} contains ${beyondJson}, which JSON does not have. ${advice}.`);
+    });
+  }
+
+  #write(value: unknown): Stored {
+    let stored: Stored;
+    try {
+      stored = this.isText ? { text: checkText(`With the option text, the ${this.#what}`, value) } : write(value);
     } catch (error) {
       if (hasCode(error, "invalid_payload")) throw error; // of a number that the job has received
+      if (error instanceof LossError) throw this.#invalid(`The ${this.#what} ${error.message}`);
       const why = error instanceof Error ? error.message : "toJSON has failed";
-      throw this.#invalid(this.#isText ? why.replace("invalid: ", "") : `The ${this.#what} cannot be written as JSON: ${why}`);
+      throw this.#invalid(this.isText ? why.replace("invalid: ", "") : `The ${this.#what} cannot be written as JSON: ${why}`);
     }
-    if (text === undefined) throw this.#invalid(`The ${this.#what} has the type ${typeof value}, which JSON does not have. Use null.`);
-    if (!this.#isText) for (const loss of lostInText(value, text, this.#what === "value")) this.#report(loss, options);
-    return text;
-  }
-
-  #report({ name, isRejected }: Loss, options?: MistakeOptions): void {
-    let advice = ", which JSON does not have. Use null, a string or an array.";
-    if (name === "a Promise") advice = ". Add await, or await Promise.all for a list.";
-    if (name === "a Response") advice = ". Use its status, or await its json() or text().";
-    const text = `The ${this.#what} contains ${name}${advice}`;
-    if (isRejected) throw this.#invalid(text);
-    mistake(this.#warn, "value_changes", `${text} It arrives as null or as a plain object.`, { ...options, once: text });
+    if (stored.text !== undefined) return stored;
+    throw this.#invalid(`The ${this.#what} has the type ${typeof value}, which JSON does not have. Use null.`);
   }
 
   #parse(text: string): unknown {
@@ -147,13 +189,11 @@ export class Codec {
     throw error;
   }
 
-  #accept(validated: Validated<unknown>): unknown {
-    if (!validated.issues) return validated.value;
-    const issues = validated.issues.slice(0, 10).map(({ path, message }) => {
-      const names = Array.from(path ?? [], (part) => String(typeof part === "object" ? part.key : part));
-      return names.length > 0 ? `${names.join(".")}: ${message}` : message;
-    });
-    throw this.#invalid(`The ${this.#what} does not match its schema: ${issues.join("; ")}`);
+  #mismatch(issues: readonly Issue[]): Error {
+    const lines = issues
+      .slice(0, 10)
+      .map((issue) => (issue.path?.length ? `${namesOf(issue).join(".")}: ${issue.message}` : issue.message));
+    return this.#invalid(`The ${this.#what} does not match its schema: ${lines.join("; ")}`);
   }
 
   #invalid(detail: string): Error {

@@ -8,7 +8,12 @@ export interface Schema<Input = unknown, Output = Input> {
 
 export type Validated<T> = { readonly value: T; readonly issues?: undefined } | { readonly issues: readonly Issue[] };
 
-interface Issue {
+export interface Issue {
   readonly message: string;
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+}
+
+/** @internal Returns the path of an issue. */
+export function namesOf({ path = [] }: Issue): string[] {
+  return Array.from(path, (part) => String(typeof part === "object" ? part?.key : part));
 }

@@ -35,7 +35,7 @@ export const cases = {
   "a restart": ["not_committed", (job) => job.restart("a commit")],
   "a repeated name": ["invalid_step", (job) => job.step("charge", nothing)],
   "a bad send": ["invalid", (job) => job.send("", 1)],
-  "a bad follow-up job": ["invalid_payload", (job) => job.send("q", 1n)],
+  "a bad follow-up job": ["invalid_payload", (job) => job.send("q", NaN)],
   "a second commit": ["invalid_step", (job) => ship(job).then(() => job.step("again", giveUp, commit))],
   "GiveUp after the commit": ["no_stock", (job) => ship(job).then(giveUp)],
 };

@@ -96,7 +96,7 @@ const actions = {
   },
 };
 
-const specials = { "not-json": 1n, lossy: new Date() };
+const specials = { "not-json": Number.NaN, lossy: new Date() };
 const kinds = { StepFailedError: "step", SignalTimeoutError: "timeout", ChildFailedError: "child" };
 
 const listOf = (results) => `[${results.map((result) => (isFailure(result) ? "failed" : result || "null"))}]`;

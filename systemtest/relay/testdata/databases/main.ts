@@ -7,8 +7,7 @@ import { bindApps, startNode } from "fastqueue/testing";
 import { pool, pools, transactions } from "./libraries.js";
 
 const table = "jobs.outbox";
-const warnings: string[] = [];
-const client = new Client({ apiKey: "unused", logger: { warn: (text) => void warnings.push(text) } });
+const client = new Client({ apiKey: "unused" });
 const app = new App("shop", { client });
 const review = app.define<string, unknown>("review", { key: String, ifExists: "once" });
 const text = `"é" 'it' $1 \\ ?`;
@@ -24,7 +23,6 @@ async function insertRows(tx: OutboxTransaction, name: string): Promise<void> {
   await review.job(`${name} cancelled`).viaOutbox(tx, { table }).cancel();
 }
 
-process.env.FASTQUEUE_STRICT = "1";
 for (const [name, transact] of Object.entries(transactions)) {
   const before = await countRows();
   let hasInserted = false;
@@ -41,19 +39,14 @@ for (const [name, transact] of Object.entries(transactions)) {
 
 for (const [name, db] of Object.entries(pools)) {
   const before = await countRows();
-  const other = new App("other", { client }).remote(`pools.${name}`); // each job type warns once
-  const outbox = other.job("none").viaOutbox(db, { table });
-  process.env.FASTQUEUE_STRICT = "1";
-  // TypeORM can have a transaction that its objects do not show, so even strict mode only warns.
-  if (!name.startsWith("typeorm")) {
-    await assert.rejects(review.sendToOutbox(db, name, { table }), /outbox_without_transaction/, name);
-    await assert.rejects(outbox.cancel(), /outbox_without_transaction/, name);
-    process.env.FASTQUEUE_STRICT = "0";
+  const cancel = () => review.job("none").viaOutbox(db, { table }).cancel();
+  // TypeORM can have a transaction that its objects do not show.
+  if (name.startsWith("typeorm")) await cancel();
+  else {
+    await assert.rejects(review.sendToOutbox(db, name, { table }), /got no transaction/, name);
+    await assert.rejects(cancel(), /got no transaction/, name);
   }
-  await outbox.cancel();
-  assert.match(warnings.pop() ?? "", /got no transaction/, name);
-  assert.equal(await countRows(), before + 1, `${name} after a warning`);
-  await pool.query(`DELETE FROM ${table} WHERE queue = $1`, [other.name]);
+  assert.equal(await countRows(), before + Number(name.startsWith("typeorm")), name);
 }
 await assert.rejects(review.sendToOutbox(pool, "pg", { table }), /pool\.connect/);
 

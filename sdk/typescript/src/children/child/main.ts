@@ -3,6 +3,7 @@
 import { AsyncResource } from "node:async_hooks";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
+import { isDeepStrictEqual } from "node:util";
 import { clearTimeout, setTimeout } from "../../clock.js";
 import { Attempt, type Task } from "../../engine/attempt.js";
 import { Progress } from "../../engine/progress.js";
@@ -15,8 +16,9 @@ import { importFunction } from "../../module.js";
 import type { Queue } from "../../queue.js";
 import { Trace } from "../../trace.js";
 import { Codec } from "../../values/codec.js";
+import type { Stored } from "../../values/types.js";
 import { fatal } from "../../verdict.js";
-import { log, warnOnce } from "../../warnings.js";
+import { log } from "../../warnings.js";
 import {
   childKey,
   childVariable,
@@ -99,18 +101,23 @@ function errorOf(thrown: PortableError): unknown {
 
 /** Schemas cannot pass between processes, so the worker applies them. */
 function codecsOfWorker(setup: QueueSetup): Pick<Task, "payload" | "result" | "isCheckedByWorker"> {
-  const warn = warnOnce(console, setup.queue);
-  const payload = new Codec("payload", setup.isText, undefined, warn);
-  const result = new Codec("result", setup.isText, undefined, warn);
-  const decode = (text: string) => ask({ type: "decode", text });
+  const payload = new Codec("payload", setup.isText);
+  const result = new Codec("result", setup.isText, undefined, { hasTypes: setup.hasResultSchema });
+  let source: Stored | undefined;
+  const read = ({ text, types }: Stored) => ask({ type: "decode", text, types });
+  const decode = (text: string, types?: string) => {
+    source = { text, types };
+    return read(source);
+  };
+  // A restart with the job's own data stores that payload again, so that the schema does not change it twice.
   const encode = async (value: unknown) => {
-    const text = await payload.encode(value);
-    await decode(text);
-    return text;
+    if (source && isDeepStrictEqual(value, await read(source))) return source;
+    const { text, types } = await payload.encode(value);
+    return (await ask({ type: "encode", text, types })) as Stored;
   };
   return {
-    payload: setup.hasPayloadSchema ? { decode, encode, withoutSchema: () => payload } : payload,
-    result: setup.hasResultSchema ? { hasSchema: true, encode: (value, options) => result.encode(value, options) } : result,
+    payload: setup.hasPayloadSchema ? { hasSchema: true, decode, encode, withoutSchema: () => payload } : payload,
+    result: setup.hasResultSchema ? { hasSchema: true, encode: (value) => result.encode(value) } : result,
     isCheckedByWorker: setup.hasResultSchema,
   };
 }
@@ -122,9 +129,9 @@ async function load(one: QueueSetup): Promise<Task> {
   const codecs: ReturnType<typeof codecsOfWorker> = (queue?.name === one.queue && queue.parts) || codecsOfWorker(one);
   const { payload, result, isCheckedByWorker = false } = codecs;
   const handler = withOrigin(wrap(module.default, middleware?.default));
-  const app = one.isOfApp ? { hasParent: (id: string) => ask({ type: "hasParent", id }) as Promise<boolean> } : undefined;
+  const app = one.isOfApp ? {} : undefined;
   const context = new AsyncResource("fastqueue.work");
-  return { queue: one.queue, payload, result, app, isCheckedByWorker, handler, origin: `${one.module}:1`, context };
+  return { queue: one.queue, payload, result, app, isCheckedByWorker, handler, context };
 }
 
 async function start(): Promise<Task[]> {

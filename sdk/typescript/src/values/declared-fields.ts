@@ -1,0 +1,68 @@
+// The cluster stores the input of a schema, and readers get its output. This file lets the input
+// follow the output where they differ in their fields.
+
+import { inspect } from "node:util";
+
+type Fields = Record<string, unknown>;
+
+interface Rules {
+  /** Fields that the output lacks are left out. */
+  drops: boolean;
+  /** Selects the fields of the output to add. */
+  fills: (value: unknown) => boolean;
+}
+
+function isObject(value: unknown): value is Fields {
+  return typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype;
+}
+
+/** Two runs of a schema can read the same time from the clock, so they cannot prove that such a default is constant. */
+const mayBeTime = (value: unknown) => /\d{10}|\d{4}-\d\d-\d\d/.test(inspect(value, { depth: 8 }));
+
+/**
+ * Returns what could be stored instead of the input, best first: without undeclared fields, and with the defaults that
+ * another run would not repeat. A transform can look like either, so the caller must check that a choice gives the same output.
+ */
+export function choicesFor(input: unknown, output: unknown, drops: boolean): unknown[] {
+  const always = () => true;
+  if (merge(input, output, { drops, fills: always }) === input) return [];
+  return [...new Set([drops, false])].flatMap((drops) => [mayBeTime, always].map((fills) => merge(input, output, { drops, fills })));
+}
+
+/** Copies only the parts that change. */
+function merge(input: unknown, output: unknown, rules: Rules): unknown {
+  if (input === output || typeof input !== "object") return input;
+  if (Array.isArray(input) && Array.isArray(output)) {
+    let items = input;
+    for (let i = 0; i < input.length; i++) {
+      const item = merge(input[i], output[i], rules);
+      if (item === input[i]) continue;
+      if (items === input) items = [...input];
+      items[i] = item;
+    }
+    return items;
+  }
+  if (isObject(input) && isObject(output)) return mergeFields(input, output, rules);
+  if (!(input instanceof Map && output instanceof Map) && !(input instanceof Set && output instanceof Set)) return input;
+  const members = [...input];
+  const merged = merge(members, [...output], rules);
+  return merged === members ? input : Reflect.construct(input.constructor, [merged]);
+}
+
+function mergeFields(input: Fields, output: Fields, rules: Rules): Fields {
+  let copy: Fields | undefined;
+  let count = 0;
+  for (const name in input) {
+    const given = input[name];
+    const read = output[name];
+    const isKept = given === read || Object.hasOwn(output, name);
+    const field = isKept ? merge(given, read, rules) : rules.drops ? undefined : given;
+    if (isKept) count++;
+    if (field === given) continue;
+    copy ??= { ...input };
+    copy[name] = field;
+  }
+  if (Object.keys(output).length === count) return copy ?? input;
+  const added = Object.entries(output).filter(([name, value]) => !Object.hasOwn(input, name) && rules.fills(value));
+  return added.length > 0 ? { ...(copy ?? input), ...Object.fromEntries(added) } : (copy ?? input);
+}

@@ -1,0 +1,156 @@
+// Writes a value as plain JSON, and its types as a text beside it.
+
+import { types as kinds } from "node:util";
+import { deflateRawSync, inflateRawSync } from "node:zlib";
+import { SuperJSON } from "./superjson.js";
+
+/** A value as the cluster stores it. */
+export interface Stored {
+  text: string;
+  /** The paths and types of the parts that JSON.parse would not return. */
+  types?: string | undefined;
+  /** Names a part that has no JSON form of its own, such as "a Map". */
+  beyondJson?: string | undefined;
+}
+
+const [plainPrefix, packedPrefix] = ["superjson:", "superjson+deflate:"];
+const maxPlainTypes = 1000;
+const maxUnpackedBytes = 16 << 20;
+/** Deeper values take the slow way, which notices a circle. */
+const maxQuickDepth = 50;
+
+/** superjson refuses these names, so they get one more $ while it runs. */
+const reservedName = /^\$*(__proto__|constructor|prototype)$/;
+const escapedName = /(?<=[{,]")\$(?=\$*(__proto__|constructor|prototype)":)/g;
+// In a for-in loop, this is much faster than getOwnPropertyDescriptor.
+const { __lookupGetter__: getterOf } = Object(Object.prototype);
+
+/** superjson needs quadratic time to restore the members of a Set or Map, so it gets marked arrays instead. */
+const marks = new WeakMap<object, string>();
+const superjson = new SuperJSON();
+register("Set", (items: unknown[]) => new Set(items));
+register("Map", (pairs: [unknown, unknown][]) => new Map(pairs));
+register("bytes", (text: string) => new Uint8Array(Buffer.from(text, "base64")));
+register("Buffer", (json: Buffer) => Buffer.from(json));
+
+function register<Json>(name: string, deserialize: (json: Json) => unknown): void {
+  const serialize = (part: object) => (name === "bytes" ? String(part) : part);
+  superjson.registerCustom({ isApplicable: (part: object) => marks.get(part) === name, serialize, deserialize } as never, name);
+}
+
+function marked(name: string, part: object): object {
+  marks.set(part, name);
+  return part;
+}
+
+/** Throws if a part of the value would be lost. The text is undefined where that of JSON.stringify is. */
+export function write(value: unknown): Stored {
+  if (isPlain(value, 0)) return { text: JSON.stringify(value) };
+  const copier = new Copier();
+  const copy = copier.copy(value, "");
+  if (copy === undefined) return write(undefined);
+  const { json, meta } = superjson.serialize(copy as never);
+  const text = JSON.stringify(json).replace(escapedName, "");
+  if (!meta?.values) return { text };
+  const tree = JSON.stringify(meta.values);
+  if (/[".]\$+(__proto__|constructor|prototype)[".]/.test(tree)) {
+    throw new LossError("has a Date or a similar value in a field named constructor, prototype or __proto__. Rename that field.");
+  }
+  const types = tree.length > maxPlainTypes ? packedPrefix + deflateRawSync(tree).toString("base64") : plainPrefix + tree;
+  return { text, types, beyondJson: copier.beyondJson };
+}
+
+/** Returns undefined if the types are those of another library or another text, as after an operator has edited a payload. */
+export function restore({ text, types = "" }: Stored): unknown {
+  if (!types.startsWith("superjson")) return undefined;
+  try {
+    const tree = types.slice(types.indexOf(":") + 1);
+    const isPacked = types.startsWith(packedPrefix);
+    const values = JSON.parse(isPacked ? String(inflateRawSync(Buffer.from(tree, "base64"), { maxOutputLength: maxUnpackedBytes })) : tree);
+    const value = superjson.deserialize({ json: JSON.parse(text), meta: { values, v: 1 } }, { inPlace: true });
+    const again = write(value).text;
+    return again === text || again === text.replace(/("(?:[^"\\]|\\.)*")|\s+/g, "$1") ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Reports whether JSON.stringify loses nothing. It runs none of the user's getters, proxies and methods. */
+function isPlain(part: unknown, depth: number): boolean {
+  if (typeof part === "string") return true;
+  if (typeof part !== "object") return typeof part === "number" ? Number.isFinite(part) : typeof part !== "bigint";
+  if (part === null) return true;
+  if (depth === maxQuickDepth || kinds.isProxy(part)) return false;
+  if (Array.isArray(part)) {
+    for (let i = 0; i < part.length; i++) if (part[i] === undefined || !isPlain(part[i], depth + 1)) return false;
+    return true;
+  }
+  if (part.constructor !== Object || "toJSON" in part || Symbol.toStringTag in part) return false;
+  for (const name in part) if (getterOf.call(part, name) || !isPlain(part[name as never], depth + 1)) return false;
+  return true;
+}
+
+/** Its message continues a sentence that begins with the name of the value. */
+export class LossError extends Error {}
+
+function lose(name: string, advice = ", which JSON does not have. Use null, a string or a plain object."): never {
+  throw new LossError(`contains ${name}${advice}`);
+}
+
+/** Reads a value once, by the rules of JSON.stringify. superjson would neither call toJSON nor look into the instances of classes. */
+class Copier {
+  beyondJson: string | undefined;
+  readonly #parents = new Set<object>();
+
+  copy(part: unknown, name: string): unknown {
+    const { toJSON } = Object(part);
+    if (typeof toJSON !== "function") return this.#copyJson(part);
+    if (Buffer.isBuffer(part)) return marked("Buffer", part.toJSON());
+    const json = toJSON.call(part, name);
+    if (part instanceof URL) return new URL(part);
+    if (!kinds.isDate(part)) return this.#copyJson(json);
+    const date = new Date(+part);
+    if (Number.isNaN(+date)) lose("an invalid Date");
+    return date.toJSON() === json ? date : this.#copyJson(json);
+  }
+
+  #copyJson(part: unknown): unknown {
+    if (typeof part === "number") return Number.isFinite(part) ? part + 0 : lose(String(part)); // the sum turns -0 into 0
+    if (typeof part === "bigint") this.beyondJson = "a BigInt";
+    if (typeof part === "function" || typeof part === "symbol") return undefined;
+    if (typeof part !== "object" || part === null) return part;
+    if (this.#parents.has(part)) lose("itself, in a circular structure", ". Pass only the fields that the reader needs.");
+    this.#parents.add(part);
+    const copy = this.#copyObject(part);
+    this.#parents.delete(part);
+    return copy;
+  }
+
+  #copyObject(part: object): unknown {
+    const copyItems = (items: Iterable<unknown>) => Array.from(items, (item, index) => this.copy(item, String(index)));
+    if (Array.isArray(part)) return copyItems(part);
+    const kind = kinds.isProxy(part) ? kindOfProxy(part) : Object.prototype.toString.call(part).slice(8, -1);
+    if (["Number", "Boolean", "String"].includes(kind)) return this.#copyJson(part.valueOf());
+    if (kind === "Promise") lose("a Promise", ". Add await, or await Promise.all for a list.");
+    if (kind === "Response") lose("a Response", ". Use its status, or await its json() or text().");
+    if (kind === "Map" || kind === "Set" || kinds.isTypedArray(part)) {
+      this.beyondJson = `a ${kind}`;
+      if (kinds.isUint8Array(part)) return marked("bytes", Object(Buffer.from(part).toString("base64")));
+      return kinds.isTypedArray(part) ? part : marked(kind, copyItems(part as Iterable<unknown>));
+    }
+    const names = Object.keys(part);
+    if (kind !== "Object" && names.length === 0) lose(`an instance of ${kind}`);
+    const copy: Record<string, unknown> = {};
+    for (const name of names) {
+      const field = this.copy(part[name as never], name);
+      if (field !== undefined) copy[reservedName.test(name) ? `$${name}` : name] = field;
+    }
+    return copy;
+  }
+}
+
+/** A proxy may take only strings as names, so it is not asked for its Symbol.toStringTag. */
+function kindOfProxy(part: object): string {
+  if (part instanceof Map) return "Map";
+  return part instanceof Set ? "Set" : "Object";
+}

@@ -1,0 +1,117 @@
+// Values keep their types, and other readers get plain JSON.
+
+import { test, vi } from "vitest";
+import { z } from "zod";
+import { App } from "../dist/index.js";
+import { hashOf } from "../dist/steps/call-items.js";
+import { run } from "../dist/testing.js";
+import { appWith, fail, nothing } from "./app-helpers.mjs";
+import { deliver } from "./deliver.mjs";
+import { client, newQueue, request } from "./helpers.mjs";
+
+const at = new Date(7);
+const typed = { at, id: 2n ** 70n, tags: new Set([at]), sums: new Map([[1, 2n]]), bytes: Uint8Array.of(1, 2), list: [undefined] };
+const iso = at.toISOString();
+const plain = { at: iso, id: `${2n ** 70n}`, tags: [iso], sums: [[1, "2"]], bytes: "AQI=", list: [null] };
+const send = (data, options) => run((job) => job.send("q", data, options), 1);
+
+test("a payload keeps its types through a restart, a step, a call and onDead", async ({ expect }) => {
+  const app = appWith({ maxAttempts: 1 });
+  const seen = [];
+  const alert = app.job("alert", (job) => void seen.push(job.data.payload));
+  const child = app.job("child", { onDead: alert }, fail(new Error("no")));
+  const parent = app.job("parent", async (job) => {
+    if (job.data instanceof Date) return job.restart(typed);
+    const value = await job.step("s", () => job.data);
+    await job.callMany("c", child, [{ data: value }], { returnErrors: true });
+    seen.push(value);
+    return job.attributes;
+  });
+  const sent = await parent.send(at, { attributes: { a: "b" } });
+  await vi.waitUntil(() => app.drain().then(() => seen.length === 2), 60_000);
+  expect([await sent.result(), ...seen]).toEqual([{ a: "b" }, typed, typed]);
+});
+
+test("other readers see plain JSON", async ({ expect }) => {
+  const queue = await newQueue();
+  const { id } = await queue.send(typed);
+  const { Messages } = await request("POST", `/queue/${queue.name}`, { Action: "PeekMessage", MessageId: id });
+  expect(JSON.parse(Messages[0].Body)).toEqual(plain);
+  expect(JSON.parse((await deliver((job) => job.step("s", () => typed))).writes[0].Step.Value)).toEqual(plain);
+});
+
+test("a record without its types, and an edited payload, are read as JSON", async ({ expect }) => {
+  const read = vi.fn();
+  for (const Meta of [undefined, '{"python":1}', "superjson:["]) {
+    await deliver(async (job) => read(await job.step("s", nothing)), { Steps: [{ Kind: "step", Name: "s", Value: `"${iso}"`, Meta }] });
+    expect(read).toHaveBeenLastCalledWith(iso);
+  }
+  const { MessageAttributes: Attributes } = (await deliver((job) => job.send("q", { at }))).Send[0];
+  await deliver((job) => read(job.data), { Body: '{"at":null}', Attributes });
+  expect(read).toHaveBeenLastCalledWith({ at: null });
+  await deliver((job) => read(job.data), { Body: `{ "at": "${iso}", "note": "a b" }`, Attributes });
+  expect(read).toHaveBeenLastCalledWith({ at, note: "a b" });
+});
+
+test("the items of a call have the hashes of JSON.stringify", async ({ expect }) => {
+  const items = [{ at, gone: undefined, list: [undefined, -0], constructor: "a" }, Buffer.of(1), new URL("file:///a")];
+  const call = { Kind: "call", Name: "c", Children: ["a", "b", "c"], Hashes: items.map((item) => hashOf(JSON.stringify(item))) };
+  const ends = items.map((_, Index) => ({ Kind: "child", Name: "c", Index, Value: `${Index}` }));
+  const children = items.toReversed().map((data) => ({ data }));
+  expect((await deliver((job) => job.callMany("c", "q", children), { Steps: [call, ...ends] })).Result).toBe("[2,1,0]");
+});
+
+test("items in another order get their own results, although their schema has changed them", async ({ expect }) => {
+  const child = new App("a").define("b", { payload: z.object({ n: z.number(), id: z.number().default(Math.random) }) });
+  const items = (job) => (job.has("c") ? [2, 1] : [1, 2]).map((n) => ({ data: { n, secret: "s" } }));
+  expect((await run((job) => job.callMany("c", child, items(job)), 1, { children: { c: [1, 2] } })).result).toEqual([2, 1]);
+});
+
+test("the types of many rows fit beside them, also in an instance of a class", async ({ expect }) => {
+  class Row {
+    at = at;
+  }
+  const rows = Array.from({ length: 7000 }, () => new Row());
+  const { writes, Result } = await deliver(async (job) => (await job.step("s", () => rows)).every((row) => row.at.getTime() === 7));
+  expect(Result).toBe("true");
+  expect(writes[0].Step.Meta.length).toBeLessThan(writes[0].Step.Value.length / 5);
+});
+
+test.for([
+  ["NaN", { a: NaN }],
+  ["Infinity", { toJSON: () => [Infinity] }],
+  ["an invalid Date", new Date("x")],
+  ["an instance of RegExp", [/a/]],
+  ["an instance of Error", [new Error("a")]],
+  ["a Promise", [Promise.resolve()]],
+  ["Rename that field", { constructor: at }],
+  ["one of the 10 attributes", at, { attributes: Object.fromEntries([..."abcdefghij"].map((name) => [name, name])) }],
+  ["lose as a signal", 1n, { key: "k", ifExists: "signal" }],
+])("a send refuses what no reader would get back: %s", async ([text, data, options], { expect }) => {
+  await expect(client.queue("q").send(data, options)).rejects.toThrow(text);
+});
+
+test("a send calls toJSON, getters and proxies once, and finds the types behind them", async ({ expect }) => {
+  const [toJSON, get, trap] = [vi.fn(() => ({ at })), vi.fn(() => 1n), vi.fn((fields, name) => fields[name.toLowerCase()])];
+  const data = Object.defineProperty({}, "a", { get, enumerable: true });
+  const { followUps } = await send([data, { toJSON }, new Proxy({ tags: new Set([1]) }, { get: trap })]);
+  expect(followUps[0].data).toEqual([{ a: 1n }, { at }, { tags: new Set([1]) }]);
+  for (const one of [toJSON, get]) expect(one).toHaveBeenCalledOnce();
+  expect(trap.mock.calls.map(([, name]) => name)).toEqual(["toJSON", "tags"]);
+});
+
+test.for([
+  ["x".repeat(300_000), "result too large"],
+  [{ rows: 1n }, "contains a BigInt"],
+  [NaN, "contains NaN"],
+])("a job with a result that cannot be stored is done, and only reading fails: %#", async ([value, reason], { expect }) => {
+  const app = appWith();
+  const child = app.job("child", () => value);
+  const ignores = app.job("ignores", async (job) => void (await job.call("c", child)));
+  const reads = app.job("reads", async (job) => (await job.call("c", child)).rows);
+  const jobs = [await child.send(), await ignores.send(), await reads.send()];
+  const states = async () => (await Promise.all(jobs.map((job) => job.status()))).map(({ state }) => state);
+  await vi.waitUntil(async () => !(await app.drain().then(states)).some((state) => state === "delayed" || state === "ready"), 60_000);
+  expect(await states()).toEqual(["done", "done", "dead"]);
+  for (const job of [jobs[0], jobs[2]]) await expect(job.result()).rejects.toThrow(reason);
+});
