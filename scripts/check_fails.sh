@@ -215,6 +215,12 @@ mistake_site() { mistake_links; }
 cases+=(airflow)
 expected[airflow]='No such transport: fastqueue'
 mistake_airflow() { sed -i '/^export CELERY_LOADER=/d' docs/celery-applications.md; }
+cases+=(node_versions)
+expected[node_versions]='FAIL .*mistake'
+mistake_node_versions() {
+  mistake_typescript:test
+  sed -i 's/expect(1).toBe(2)/expect(process.version).toMatch("v20.")/' sdk/typescript/test/mistake.test.mjs
+}
 # Only the newest Python evaluates annotations in a signature.
 cases+=(python_versions)
 expected[python_versions]='FAILED .*test_hints_can_name'

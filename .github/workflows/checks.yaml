@@ -67,7 +67,7 @@ jobs:
       - if: matrix.step == 'airflow'
         uses: actions/setup-python@v6
         with: {python-version: '3.11'} # the version for which Airflow's dependencies are pinned
-      - uses: mamba-org/setup-micromamba@v3 # for the S3 server of the tests, and the step python_versions
+      - uses: mamba-org/setup-micromamba@v3 # for the S3 server of the tests, and the steps node_versions and python_versions
       # Some tests mount file systems and create network namespaces, which needs root.
       - run: |
           sudo git config --system --add safe.directory "$PWD"

@@ -141,6 +141,13 @@ python_of_version() {
   echo "$prefix/bin/python"
 }
 
+# Prints the folder of a Node.js of one major version, such as 26, from conda-forge.
+node_of_version() {
+  local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/fastqueue/node$1
+  [[ -x $prefix/bin/node ]] || from_conda "Node.js $1" "$prefix" "nodejs=$1" || return
+  echo "$prefix/bin"
+}
+
 need_chromium() { command -v google-chrome >/dev/null || need chromium; }
 
 need_protoc() { need protoc:protobuf-compiler,libprotobuf-dev; }

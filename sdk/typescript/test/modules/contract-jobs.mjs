@@ -111,7 +111,7 @@ const durable = {
     };
     const onRollback = op.queue && [op.queue, op.name];
     const value = await job.step(op.name, run, { attempts: op.attempts, timeout: op.seconds, onRollback, commit: op.commit });
-    if (op.special) return typeof value === "string";
+    if (op.special) return value instanceof Date;
     return op.size ? value.length : JSON.stringify(value ?? null);
   },
   wait: async (job, _name, op) => (await job.wait(op.name, op.seconds)) ?? null,
