@@ -13,7 +13,7 @@ const (
 	CodeMessageNotFound    = "message_not_found"      // it is deleted, or in another queue
 	CodeReceiptSuperseded  = "receipt_superseded"     // another consumer has received the message since
 	CodeMessageNotLeased   = "message_not_leased"     // the message was returned or is dead, so its lease cannot be renewed
-	CodeKeyTaken           = "key_taken"              // return only: another message has the Key now
+	CodeKeyTaken           = "key_taken"              // another job has the Key, too
 	CodeInvalidStep        = "invalid_step"           // a step, wait or call breaks a limit or repeats a name
 	CodeJobWaits           = "job_waits"              // the job waits for children, so it cannot be returned
 	CodeHasParent          = "has_parent"             // retry the parent of this dead child instead

@@ -14,7 +14,7 @@ const MaxRedo = 100
 // Redo retries a dead job or a dead letter, by its ID or key, and lets it run the named steps again
 // even if later steps have succeeded. A name can also be that of a call, whose failed children then
 // run again. For a child whose parent has finished, give the name in Parent.Call. Of the options,
-// only Delay, Queue, KeepSignals and RedoCalls are allowed.
+// only Delay, Queue, Force, KeepSignals and RedoCalls are allowed.
 //
 // Redo fails with CodeJobNotDead for any other job, and with CodeInvalidStep if the job has nothing
 // to repeat under one of the names. The job then stays as it is.

@@ -9,7 +9,7 @@ import (
 
 // Edit retries a job with a corrected body, by its ID or key. It stays the same job, with its key,
 // its saved steps and its TurnID, so nothing that it has done happens again. redo names steps that
-// do run again, as in Redo. Of the options, only Delay, Queue, KeepSignals and RedoCalls are allowed.
+// do run again, as in Redo. Of the options, only Delay, Queue, Force, KeepSignals and RedoCalls are allowed.
 // Without Delay or Queue, a job that is delayed without a failure keeps its time.
 //
 // Edit fails with CodeWrongState while the job runs or waits, and for a body that a send would not

@@ -123,6 +123,8 @@ type ReturnOptions struct {
 	// OnlyFailed makes the return a retry. It fails with CodeWrongState unless the job is dead, an idle
 	// dead letter, or in its retry delay. It needs an ID or a key.
 	OnlyFailed bool
+	// Force retries a dead job although that may repeat or undo work, as after CodeKeyTaken.
+	Force bool
 	// KeepSignals lets the retry of a dead job keep the signal of which it has died.
 	KeepSignals bool
 	// RedoCalls names calls of a dead job whose children all run again, also the successful ones. The
@@ -142,8 +144,8 @@ const MaxErrorBytes = 4 << 10
 //
 // By its ID or key, a message returns from every state and gets all its attempts again. If a worker holds
 // it, the worker loses its lease. Only the worker itself can give an Error. A message in a dead-letter
-// queue goes back to the queue in which it died. If another message has taken its Key, the error has
-// CodeKeyTaken and the message stays as it is.
+// queue goes back to the queue in which it died. If another job with its Key is open or has done its work,
+// the error has CodeKeyTaken and the message stays as it is.
 //
 // If a job waits for a time or a signal, a return by its ID or key ends the wait now, or after Delay. A job that waits for
 // children has CodeJobWaits, and a dead child whose parent exists has CodeHasParent. A failed step stays failed if a later step
@@ -179,6 +181,7 @@ func returnEntry(m Ref, o ReturnOptions) (entry, error) {
 		e = e.withNumber("DelaySeconds", seconds(*o.Delay))
 	}
 	e = e.withFlag("Dead", o.Dead).withFlag("NotBegun", o.NotBegun).withFlag("KeepSignals", o.KeepSignals).withFlag("OnlyFailed", o.OnlyFailed)
+	e = e.withFlag("Force", o.Force)
 	if o.RedoCalls != nil {
 		names, err := json.Marshal(o.RedoCalls)
 		if err != nil {

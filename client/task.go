@@ -20,7 +20,7 @@ type TaskOptions struct {
 	Queue string        // move the messages to this queue; empty: as in Return
 
 	OnlyFailed  bool      // ReturnAll selects only failures, as in ReturnOptions
-	Force       bool      // DeleteAll also takes jobs that hold compensations, as in CancelOptions
+	Force       bool      // as in ReturnOptions and CancelOptions
 	KeepSignals bool      // as in ReturnOptions and CancelOptions
 	RedoCalls   *[]string // as in ReturnOptions
 }
@@ -92,7 +92,7 @@ func (c *Client) ReturnAll(ctx context.Context, queue string, f Filter, o TaskOp
 func returnTask(f Filter, o TaskOptions) taskRequest {
 	return taskRequest{
 		Action: "ReturnMessage", Filter: f, PerSecond: o.PerSecond, Max: o.Max, Delay: seconds(o.Delay), Dead: o.Dead, Queue: o.Queue,
-		KeepSignals: o.KeepSignals, RedoCalls: o.RedoCalls, OnlyFailed: o.OnlyFailed,
+		KeepSignals: o.KeepSignals, RedoCalls: o.RedoCalls, OnlyFailed: o.OnlyFailed, Force: o.Force,
 	}
 }
 

@@ -7,11 +7,14 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
-// Some rules of keys and sets can lose or repeat work. Programs rely on them, so the request that
-// meets one only gets a warning. Nothing here changes the state.
+// Below keysLevel, some rules of keys and sets can lose or repeat work, and the request that meets
+// one gets a warning. From then on, only adviseNewerJob remains. Nothing here changes the state.
 
 // adviseFollowUps looks at the results of the jobs that sender has sent.
 func (s *state) adviseFollowUps(sender *message, jobs []*fsmpb.QueuedMessage, sent []*fsmpb.SendResult) {
+	if s.hasLevel(keysLevel) {
+		return
+	}
 	for i, f := range jobs {
 		s.adviseMissingSet(sender, f.Message.GetSet())
 		if len(sent[i].GetExceptions()) == 0 || f.Message.GetIfExists() == fsmpb.IfExists_AS_SIGNAL {
@@ -41,10 +44,9 @@ func isAloneInQueue(jobs []*fsmpb.QueuedMessage, i int) bool {
 	return true
 }
 
-// adviseMissingSet warns if a follow-up or child job names a set that does not exist. The members
-// of a deleted set still pass on its name, which is no mistake.
+// adviseMissingSet warns if a follow-up or child job names a set that does not exist.
 func (s *state) adviseMissingSet(sender *message, name string) {
-	if name != "" && s.sets.byName[name] == nil && (sender.set == 0 || s.sets.byID[sender.set] != nil) {
+	if name != "" && s.sets.byName[name] == nil && !s.hasLostSet(sender) {
 		s.warn(WarnSetMissing, name)
 	}
 }

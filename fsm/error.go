@@ -89,6 +89,8 @@ const (
 	CodeAlreadyRerun       = "wrong_state.rerun"
 	CodeInputLost          = "wrong_state.input"
 	CodeKeyHasNewerJob     = "key_taken.rerun"
+	CodeKeyHasRival        = "key_taken.retry"
+	CodeKeyHasTwoJobs      = "key_taken.signal" // holder is the replacement, and queue the ID of the older job
 	CodeKeyIsReserved      = "key_taken.compensation"
 	CodeNotStoppable       = "invalid.stoppable" // its receive has not said that the worker knows stops
 	CodeRestartOfLetter    = "invalid_step.restart"
@@ -246,7 +248,7 @@ func ErrorOf(e *fsmpb.Error) error {
 		known.Names = []string{e.Queue}
 	}
 	if e.Holder != 0 {
-		known.Names = []string{MessageID(e.Holder)}
+		known.Names = append([]string{MessageID(e.Holder)}, known.Names...)
 	}
 	return known
 }

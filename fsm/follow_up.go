@@ -93,6 +93,7 @@ func (s *state) replace(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Res
 	if slices.ContainsFunc(c.Send, func(f *fsmpb.QueuedMessage) bool { return f.Message.GetIfExists() == fsmpb.IfExists_ONCE }) {
 		s.ending = s.ownKey(q, &m)
 	}
+	s.continueSender(q, &m, c.Send, true)
 	room := &followUpRoom{from: q, ending: m.number, freed: q.freedByEnd(&m), overflow: c.Overflow}
 	if i, err := s.checkFollowUps(by, &m, c.Send, room); err != nil {
 		if !isID(receipt) {

@@ -94,7 +94,7 @@ func (s *state) takeOver(q *queue, m *message, how fsmpb.IfExists, a admission, 
 	}
 	if m.waitsFor == 0 {
 		if mayAwaitKey && how <= fsmpb.IfExists_UPDATE && s.mustAwaitKey(q, m) {
-			return s.awaitKey(m, readyAt)
+			return s.awaitKey(q, m, readyAt)
 		}
 		return readyAt
 	}

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"iter"
 	"math"
 
 	"github.com/fastqueue/fastqueue/fsm/store"
@@ -45,6 +46,16 @@ func (s *state) newestBefore(q *queue, e indexEntry, job uint64) uint64 {
 		return older[0]
 	}
 	return 0
+}
+
+// jobsWithKey yields up to maxSharedKeys open or ended jobs with a key, from newest to oldest.
+func (s *state) jobsWithKey(q *queue, e indexEntry) iter.Seq[uint64] {
+	return func(yield func(uint64) bool) {
+		number := s.newestWithKey(q, e, 0)
+		for left := maxSharedKeys; left > 0 && number != 0 && yield(number); left-- {
+			number = s.newestBefore(q, e, number)
+		}
+	}
 }
 
 // scanIndex returns some jobs with a key, from a number downwards.

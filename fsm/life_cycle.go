@@ -24,7 +24,7 @@ func (c *change) moves() bool { return c.to != c.from }
 // jobChanges tells all features about a change. The job has left the list of its old state, which
 // m.state still names, and its records are still in the old queue.
 func (s *state) jobChanges(m *message, c *change) {
-	if m.set != 0 {
+	if m.set != 0 || m.guestOf != "" {
 		s.memberChanges(m, c)
 	}
 	if m.child != noChild {
@@ -47,6 +47,12 @@ func (s *state) jobChanges(m *message, c *change) {
 	}
 	if m.once && m.freesOnceKey(c.outcome) {
 		s.forgetOnce(c.from, m)
+	}
+	if (m.kept || m.isSaga()) && s.hasLevel(keysLevel) {
+		s.holderChanges(m, c)
+	}
+	if c.outcome == done {
+		s.supersede(c.from, m)
 	}
 	s.keyChanges(m, c)
 	if c.dies() && m.state != dead && c.from.rec.Settings.GetOnDead() != "" {

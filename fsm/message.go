@@ -81,7 +81,9 @@ func (s *state) deleteMessage(q *queue, r *fsmpb.Receipt, result string, c *fsmp
 	if names := s.unreadNames(q, &m, r, c.GetUnreadSignals()); names != nil {
 		s.warn(WarnUnreadSignals, names...)
 	}
-	if isKey(given) {
+	if isKey(given) && s.hasLevel(keysLevel) {
+		return s.cancelByKey(q, &m, keyText(q.rec.Settings, given.Group, given.Key), result, c.GetCancel())
+	} else if isKey(given) {
 		s.adviseOtherJob(q, &m, given)
 	}
 	if isID(r) && m.hasSends {

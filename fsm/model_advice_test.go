@@ -12,6 +12,9 @@ import (
 // These rules report what keys, sets and stops would lose silently.
 
 func (m *model) adviseFollowUps(x *modelMessage, jobs []*fsmpb.QueuedMessage, sent []*fsmpb.SendResult) {
+	if m.level >= keysLevel {
+		return
+	}
 	perQueue := map[string]int{}
 	for _, f := range jobs {
 		perQueue[f.Queue]++
@@ -30,8 +33,7 @@ func (m *model) adviseFollowUps(x *modelMessage, jobs []*fsmpb.QueuedMessage, se
 }
 
 func (m *model) adviseMissingSet(x *modelMessage, name string) {
-	hasLostSet := x.member != nil && m.sets[x.member.Name] != x.member
-	m.advise(name != "" && m.sets[name] == nil && !hasLostSet, WarnSetMissing, name)
+	m.advise(name != "" && m.sets[name] == nil && !m.hasLostSet(x), WarnSetMissing, name)
 }
 
 func (m *model) adviseNewerJob(q, to *modelQueue, x *modelMessage) {
@@ -83,6 +85,9 @@ func (c *comparison) makeMistakes(t *rapid.T) {
 	}
 	next := sendWithKey(queue, one(t, "key", []string{"j5", "j6"}), byWindow).GetSendMessage().Messages[0]
 	next.Set = one(t, "set", setNames)
+	if rarely(t, "delayed", 2) {
+		next.DelayS = new(uint32(1))
+	}
 	c.say(t, createSet(next.Set, queue))
 	c.say(t, &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: &fsmpb.DeleteMessage{
 		Queue: in, Receipts: []*fsmpb.Receipt{r}, Send: []*fsmpb.QueuedMessage{{Queue: queue, Message: next}},

@@ -98,7 +98,7 @@ func (w *editionWitness) review() {
 	w.refunds = nil
 	peek := &fsmpb.PeekMessages{Queue: "refunds", Filter: &fsmpb.MessageFilter{}, Limit: 1_000}
 	for _, p := range (&driver{fsm: w.f}).query(&fsmpb.Query{Op: &fsmpb.Query_PeekMessages{PeekMessages: peek}}).GetPeek().GetMessages() {
-		if p.State == dead {
+		if p.State == dead && w.f.Level() < keysLevel {
 			continue
 		}
 		w.refunds = append(w.refunds, p.Number)

@@ -53,6 +53,10 @@ func (m *model) finish(q *modelQueue, x *modelMessage, how, result string) {
 	if x.once && how != "done" && x.stop == nil {
 		m.forgetRun(q, x)
 	}
+	if how == "done" {
+		m.supersede(q, x)
+	}
+	m.reviewHolder(q, nil, x, false)
 	m.freeUnique(q, x.number)
 	q.messages = slices.DeleteFunc(q.messages, func(o *modelMessage) bool { return o == x })
 	m.endWait(q, x)
@@ -72,11 +76,13 @@ func (m *model) finish(q *modelQueue, x *modelMessage, how, result string) {
 	} else {
 		m.childEnds(q, x, "", how)
 	}
-	m.changeMember(x.member, func() {
-		if x.end == "" && x.place == "dead" && how != "done" {
-			x.end = "dead"
+	m.changeMemberships(x, func() {
+		for _, member := range x.memberships() {
+			if member.end == "" && x.place == "dead" && how != "done" {
+				member.end = "dead"
+			}
+			member.end = cmp.Or(member.end, how)
 		}
-		x.end = cmp.Or(x.end, how)
 	})
 	if seconds := q.keeps(x); seconds > 0 {
 		m.keep(q, *x, how, result)
@@ -88,6 +94,7 @@ func (m *model) finish(q *modelQueue, x *modelMessage, how, result string) {
 
 // keep stores a finished job or a note until the next full second after its time.
 func (m *model) keep(q *modelQueue, x modelMessage, how, output string) {
+	x.rival = 0
 	x.keepS, x.position, x.waitsFor, x.dueMS = new(q.keeps(&x)), 0, 0, 0
 	x.place, x.output, x.sinceMS, x.atMS = how, output, m.now, m.now+int64(*x.keepS)*1000
 	for x.atMS%1000 != 0 {

@@ -28,6 +28,7 @@ func (m *model) deleteAndSend(by *modelCaller, q *modelQueue, c *fsmpb.DeleteMes
 			result := &fsmpb.DeleteResult{Errors: []*fsmpb.Error{{}}, Warnings: m.takeWarnings()}
 			return &fsmpb.Result{Value: &fsmpb.Result_Delete{Delete: result}}, true
 		}
+		m.continueSender(q, x, c.Send, true)
 		m.endingIn = m.home(q, x)
 		m.endingKey = m.endingIn.inGroup(x.group, x.key)
 		if i, err := m.cannotSend(by, q, x, x, c); err != nil {

@@ -142,13 +142,16 @@ func (m *model) deleteReceiver(q *modelQueue, x *modelMessage, c *fsmpb.DeleteMe
 // bequeath passes on the unread signals of a job that has ended, and returns the lost ones.
 // A follow-up job with the same key, whose number is above last, gets all of them.
 // Any other job with that key gets only the signals that came from sends.
-// If there are such signals and that job is a waiting replacement, the job that it waits for gets them, and the rest are lost.
+// If there are such signals and that job is a waiting replacement, the job that it waits for gets them, and the rest are lost
+// below keysLevel.
 func (m *model) bequeath(q *modelQueue, x *modelMessage, last uint64, unread []*fsmpb.Step) (lost []*fsmpb.Step) {
 	if len(unread) == 0 || x.key == "" {
 		return unread
 	}
 	heir := m.openWith(q, q.inGroup(x.group, x.key), nil)
 	getsAll := heir != nil && heir.number > last && m.cannotTake(heir, unread...) == nil
+	successor := heir
+	getsNamed := getsAll && m.level >= keysLevel
 	if heir != nil && q.find(heir.waitsFor) != nil && slices.ContainsFunc(unread, wasSent) {
 		heir, getsAll = q.find(heir.waitsFor), false
 	}
@@ -175,7 +178,18 @@ func (m *model) bequeath(q *modelQueue, x *modelMessage, last uint64, unread []*
 	for _, e := range passed {
 		m.addSignal(q, heir, e)
 	}
-	return lost
+	for _, member := range x.memberships() {
+		if slices.ContainsFunc(unread, wasSent) {
+			m.addGuest(member.member, heir)
+		}
+	}
+	if !getsNamed {
+		return lost
+	}
+	for _, e := range lost {
+		m.addSignal(q, successor, proto.CloneOf(e))
+	}
+	return nil
 }
 
 func (m *model) warnOfLost(signals []*fsmpb.Step) {

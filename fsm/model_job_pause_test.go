@@ -10,7 +10,7 @@ import (
 )
 
 func (q *modelQueue) isPaused(group string) bool {
-	return q.groupRates[group] != nil && q.groupRates[group].pause != nil
+	return q.groupRates[group] != nil && (q.groupRates[group].pause != nil || len(q.groupRates[group].holders) > 0)
 }
 
 // pauseBy follows a successful write with a receipt. c can be nil.
@@ -63,8 +63,8 @@ func (m *model) liftPauses(q *modelQueue) {
 }
 
 func (q *modelQueue) pausedGroups() (groups, ready uint64) {
-	for group := range q.groupRates {
-		if q.isPaused(group) {
+	for _, r := range q.groupRates {
+		if r.pause != nil {
 			groups++
 		}
 	}

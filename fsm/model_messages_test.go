@@ -35,12 +35,14 @@ func (m *model) send(by *modelCaller, q *modelQueue, messages []*fsmpb.NewMessag
 				signal := sentSignal(by, n)
 				signal.Sender = new(by.id)
 				m.addSignal(q, x, signal)
+				m.joinAsGuest(by, x, n, parent)
 			}
 			result.Exceptions = append(result.Exceptions, e)
 			continue
 		}
 		first, older := m.existing(q, n, nil)
 		if first != 0 {
+			m.joinAsGuest(by, q.find(first), n, parent)
 			result.Exceptions = append(result.Exceptions, &fsmpb.SendException{Index: uint32(i), Duplicate: first})
 			continue
 		}
@@ -92,6 +94,9 @@ func (m *model) pushWithKey(sender uint64, q *modelQueue, n *fsmpb.NewMessage, s
 func (m *model) push(sender uint64, q *modelQueue, n *fsmpb.NewMessage, key string, set *modelSet, older *modelMessage) *modelMessage {
 	m.sent++
 	x := &modelMessage{number: m.sent, content: n.Content, key: key, sentMS: m.now, group: n.Group, priority: n.Priority, sender: sender, keepS: n.KeepS, sentKeepS: n.KeepS}
+	if m.level >= keysLevel && sender != 0 && (n.IfExists == fsmpb.IfExists_IGNORE || isReplacement(n)) {
+		x.ifExists = n.IfExists
+	}
 	if set != nil {
 		m.join(set, x)
 	}
@@ -105,7 +110,7 @@ func (m *model) push(sender uint64, q *modelQueue, n *fsmpb.NewMessage, key stri
 	}
 	late := false
 	if mayAwaitKey && key != "" && m.findsKeyInUse(q, x, n) {
-		x.dueMS, x.output, wait = m.now+wait, awaitsKeyText, 60_000
+		x.dueMS, x.output, wait = m.now+wait, m.whyKeyIsInUse(q, q.keyOf(n)), 60_000
 	} else {
 		wait, late = q.inOrder(m.now, wait)
 	}
@@ -219,8 +224,8 @@ func (m *model) clear(q *modelQueue) {
 	for _, t := range m.setsByID() {
 		m.changeMember(t, func() {
 			for _, x := range q.messages {
-				if x.member == t && x.place != "dead" {
-					x.end = "cancelled"
+				if member := x.in(t); member != nil && x.place != "dead" {
+					member.end = "cancelled"
 				}
 			}
 		})
@@ -325,6 +330,8 @@ func (m *model) deleteAll(q *modelQueue, c *fsmpb.DeleteMessage) *fsmpb.DeleteRe
 		case x == nil:
 		case m.resistsDelete(x, r, c.Cancel):
 			code = m.deleteTooEarly(q, x, r, c)
+		case r.Key != "" && m.level >= keysLevel:
+			code = m.cancelByKey(q, x, q.inGroup(r.Group, r.Key), c.Cancel, result)
 		case how != "done":
 			m.adviseOtherJob(q, x, r)
 			m.cancel(q, x, c.Cancel, result)

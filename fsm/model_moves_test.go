@@ -69,6 +69,7 @@ func (m *model) move(from, to *modelQueue, x *modelMessage, died bool) {
 		x.stopsRunning()
 		m.adviseAbandoned(x)
 	}
+	m.reviewHolder(from, to, x, died)
 	if from == to {
 		return
 	}
@@ -80,7 +81,10 @@ func (m *model) move(from, to *modelQueue, x *modelMessage, died bool) {
 	canBeOld := from.settings.RetentionS == 0 || x.diedMS != 0
 	x.source, x.joined, x.diedMS, x.outlived = "", false, 0, false
 	x.name, x.position, x.handled = m.nameIn(to, x), 0, false
-	x.reserves = modelReservation{}
+	if !x.countsAsOpen() || m.level < keysLevel || !m.hasQueue(x.reserves.queue) {
+		x.reserves = modelReservation{}
+	}
+	m.noteReservation(to, x)
 	if died && (to.settings.Fifo != 0 || m.level >= 7 && canBeOld) {
 		x.diedMS = m.now
 	}
@@ -152,9 +156,14 @@ func (m *model) returnByID(by *modelCaller, q *modelQueue, x *modelMessage, r *f
 	if !died && to.settings.DeduplicationWindowS == 0 && (to == q && x.place == "dead" && !stays || to != q && name != q.settings.DeadLetterQueue) {
 		key = to.inGroup(x.group, x.key)
 	}
-	if holder := to.takenBy(m, key); holder == 0 {
+	holder := to.takenBy(m, key)
+	if x.hasDied() && x.wait == nil && !died && !r.Force && m.hasRival(q, to, x) {
+		m.metRival = true
+		return nil, CodeKeyTaken
+	}
+	if holder == 0 {
 		m.takeKey(to, key, x.number, 0)
-	} else if holder != x.number && (to != q || q.successorOf(x) == nil) {
+	} else if holder != x.number && !r.Force && (to != q || q.successorOf(x) == nil) {
 		return nil, CodeKeyTaken
 	}
 	x.content, x.edited = content, x.edited || r.Body != nil
@@ -208,12 +217,15 @@ func (m *model) settle(from, to *modelQueue, x *modelMessage, died bool, wait in
 	if died && from != to && to.settings.FreshAttempts != 0 {
 		x.attempts, x.firstMS = 0, 0
 	}
-	m.changeMember(x.member, func() {
+	m.changeMemberships(x, func() {
 		switch {
 		case died && from == to:
 			m.put(from, x, "dead", m.now)
 		case died:
-			x.member, x.end = nil, "dead"
+			for _, member := range x.memberships() {
+				member.member, member.end = nil, "dead"
+			}
+			x.guests = nil
 			m.delay(to, x, 0)
 		default:
 			m.delay(to, x, wait)

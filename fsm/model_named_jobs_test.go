@@ -154,7 +154,7 @@ func (q *modelQueue) jobLines() (lines []string) {
 			lines = append(lines, fmt.Sprintf(nameOfJob, q.id, x.number, x.name, !x.countsAsOpen()))
 		}
 		if x.reserves.queue != 0 {
-			lines = append(lines, fmt.Sprintf(nameOfJob, q.id, x.number, x.reserves.stored(), !x.isOpen()))
+			lines = append(lines, fmt.Sprintf(nameOfJob, q.id, x.number, x.reserves.stored(), !x.countsAsOpen()))
 		}
 		if x.position+x.replacedBy+x.waitsFor != 0 || x.awaitsKey() {
 			lines = append(lines, fmt.Sprintf(replacementOfJob, q.id, x.number, x.position, x.replacedBy, x.waitsFor, x.dueMS))

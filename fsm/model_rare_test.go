@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -100,9 +99,9 @@ func TestCancelOfAJobWithSendsKeepsItsResult(t *testing.T) {
 }
 
 // A job finishes with three follow-up jobs that have its own deduplication key, and the last one waits to replace the first.
-// The first one gets the job's unread payload. The unread signal "y" is dropped with a warning.
+// The first one gets the job's unread payload. The last one gets the unread signal "y".
 func TestSuccessorWaitsToReplaceItsSibling(t *testing.T) {
-	compareScript(t, func(t *rapid.T, _ *comparison, say func(*fsmpb.Command) *fsmpb.Result) {
+	compareScript(t, func(t *rapid.T, c *comparison, say func(*fsmpb.Command) *fsmpb.Result) {
 		create := createQueue("q")
 		create.GetCreateQueue().Settings.Workflow = 1
 		say(create)
@@ -115,8 +114,9 @@ func TestSuccessorWaitsToReplaceItsSibling(t *testing.T) {
 			next := &fsmpb.QueuedMessage{Queue: "q", Message: messageWithKey("k", how)}
 			finish.GetDeleteMessage().Send = append(finish.GetDeleteMessage().Send, next)
 		}
-		if w := only(say(finish).GetDelete().GetWarnings()); w.Code != WarnUnreadSignals || !slices.Equal(w.Names, []string{"y"}) {
-			t.Fatalf("the warning is %v", w)
+		warnings := say(finish).GetDelete().GetWarnings()
+		if entries := c.model.queues["q"].find(c.model.sent).entries; len(warnings) > 0 || only(entries).GetName() != "y" {
+			t.Fatalf("the successor has %v, and the warnings are %v", entries, warnings)
 		}
 	})
 }

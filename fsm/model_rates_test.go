@@ -52,6 +52,7 @@ type modelGroupRate struct {
 	dueMS      int64 // of the next look
 	pause      *fsmpb.JobPause
 	lifted     bool
+	holders    map[uint64]*modelQueue
 	tickets    []*modelTicket // of a limiter
 }
 
@@ -115,6 +116,8 @@ func (m *model) lookAtGroup(q *modelQueue, group string) {
 	switch r.limited = limit > 0 && used >= int(limit); {
 	case r.pause != nil:
 		r.dueMS = r.pause.UntilMs
+	case (limit == 0 || used == 0) && len(r.holders) > 0:
+		r.dueMS = m.now + 60_000
 	case (limit == 0 || used == 0) && len(r.tickets) > 0:
 		r.dueMS = lineDue
 	case limit == 0 || used == 0:
@@ -124,6 +127,9 @@ func (m *model) lookAtGroup(q *modelQueue, group string) {
 		r.dueMS = r.deliveries.below(limit, m.now, period)
 	case r.dueMS <= m.now || r.dueMS > idle:
 		r.dueMS = idle
+	}
+	if len(r.holders) > 0 {
+		r.dueMS = min(r.dueMS, m.now+60_000)
 	}
 	if len(r.tickets) > 0 {
 		r.dueMS = min(r.dueMS, lineDue, cmp.Or(m.nextChange(q, group), lineDue))
@@ -163,6 +169,7 @@ func (m *model) groupRatesDue(q *modelQueue) (work int, more bool) {
 			return work, true
 		}
 		m.lookAtGroup(q, first)
+		m.forgetPurgedHolders(modelGroup{q, first})
 	}
 	return work, false
 }

@@ -1,9 +1,11 @@
 package fsm
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
 // In edition 2, a key stays in use until the work of its job is done or undone.
@@ -33,7 +35,8 @@ func (q *modelQueue) hasWindow(x *modelMessage) bool {
 // leaveKey frees the key of a job that dies or moves, unless the job keeps it.
 func (m *model) leaveKey(q *modelQueue, x *modelMessage, stays bool) {
 	hasKey := x.key != "" && x.countsAsOpen() && (x.name != "" || !q.hasWindow(x))
-	x.keepsKey = stays && hasKey && q.keepsKeyOf(x)
+	isReserving := x.reserves.queue != 0 && x.countsAsOpen() && m.level >= keysLevel
+	x.keepsKey = stays && (hasKey && q.keepsKeyOf(x) || isReserving)
 	m.note("a dead job keeps its key", x.keepsKey)
 	if !x.keepsKey {
 		m.freeUnique(q, x.number)
@@ -69,10 +72,31 @@ func (m *model) isKeyInUse(q *modelQueue, x *modelMessage, text string) bool {
 		return true
 	}
 	isReserved := slices.ContainsFunc(m.jobs(), func(o *modelMessage) bool {
-		return o.isOpen() && o.reserves == modelReservation{q.id, text}
+		return o.countsAsOpen() && o.reserves == modelReservation{q.id, text}
 	})
 	m.note("a job waits behind a compensation", isReserved)
 	return isReserved
+}
+
+func (m *model) hasQueue(id uint64) bool { return m.queueOf(store.Due{Owner: id}) != nil }
+
+// whyKeyIsInUse names the newest dead compensation in the first queue that has one.
+func (m *model) whyKeyIsInUse(q *modelQueue, text string) string {
+	for _, in := range q.reserving {
+		for _, o := range slices.Backward(in.messages) {
+			if m.hasQueue(in.id) && o.countsAsOpen() && o.reserves == (modelReservation{q.id, text}) && o.hasDied() {
+				return fmt.Sprintf(deadCompensationText, MessageID(o.number), m.nameOf(in))
+			}
+		}
+	}
+	return awaitsKeyText
+}
+
+// noteReservation records that the queue in has got a compensation.
+func (m *model) noteReservation(in *modelQueue, x *modelMessage) {
+	if home := m.queueOf(store.Due{Owner: x.reserves.queue}); home != nil && !slices.Contains(home.reserving, in) {
+		home.reserving = append(home.reserving, in)
+	}
 }
 
 // lookAtKey lets a job that awaits its key go on, or wait for another minute.
@@ -85,7 +109,7 @@ func (m *model) lookAtKey(q *modelQueue, x *modelMessage) {
 	}
 	if m.isKeyInUse(q, x, text) {
 		m.note("a replacement goes on to await its key", x.output == "")
-		x.dueMS, x.output = max(x.dueMS, m.now), awaitsKeyText
+		x.dueMS, x.output = max(x.dueMS, m.now), m.whyKeyIsInUse(q, text)
 		m.hold(q, x, "delayed", 60_000)
 		return
 	}
@@ -120,7 +144,7 @@ func (m *model) makeWay(q *modelQueue, x *modelMessage) {
 		m.hold(q, waiter, "delayed", 0)
 	}
 	for _, home := range m.queues {
-		if home.id != x.reserves.queue || !x.isOpen() {
+		if home.id != x.reserves.queue || !x.countsAsOpen() {
 			continue
 		}
 		if waiter := home.waiterFor(x.reserves.key); waiter != nil {

@@ -300,7 +300,8 @@ func (m *model) rollBack(q *modelQueue, x *modelMessage) {
 	if m.cannotMove(x) {
 		m.note("a rollback waits for the next entry", true)
 		x.receivedMS = 0
-		m.changeMember(x.member, func() { m.hold(q, x, "delayed", 0) })
+		m.reviewHolder(q, q, x, false)
+		m.changeMemberships(x, func() { m.hold(q, x, "delayed", 0) })
 		return
 	}
 	m.moved += m.moveCost(x)
@@ -323,11 +324,14 @@ func (m *model) rollBack(q *modelQueue, x *modelMessage) {
 		m.note("a compensation goes to a full queue", uint64(len(to.messages)) >= to.settings.MaxLength)
 		n := jobOfCompensation(e)
 		n.Content = encode(&fsmpb.Content{Body: e.Value, Compensates: m.undone(q, x, e.Name)})
+		holds := m.groupToHold(q, to, x, n)
 		sent := m.push(*e.Sender, to, n, "", nil, nil)
+		sent.holds = holds
 		m.protect(to, m.now)
 		sent.kept, e.Child = true, sent.number
 		if q.isEdition2() && x.key != "" {
 			sent.reserves = modelReservation{q.id, q.inGroup(x.group, x.key)}
+			m.noteReservation(to, sent)
 		}
 	}
 	x.place, x.rolledBack = place, true

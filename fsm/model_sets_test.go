@@ -28,7 +28,7 @@ func (x *modelMessage) inSet() string {
 	switch {
 	case x.end != "":
 		return x.end
-	case x.place == "dead":
+	case cmp.Or(x.host, x).place == "dead":
 		return "dead"
 	}
 	return "open"
@@ -61,7 +61,7 @@ func (t *modelSet) open() (n int) {
 // openIn returns the number of these members in one queue.
 func (t *modelSet) openIn(q *modelQueue) (n uint64) {
 	for _, x := range q.messages {
-		if x.member == t && t.final == nil && x.place != "dead" {
+		if x.in(t) != nil && t.final == nil && x.place != "dead" {
 			n++
 		}
 	}
@@ -204,6 +204,8 @@ func (m *model) setToJoin(by *modelCaller, name string, parent *modelMessage) (*
 	t, err := m.setOf(by, name)
 	inherits := t != nil && parent != nil && parent.member == t
 	switch {
+	case name != "" && t == nil && parent != nil && m.level >= keysLevel && !m.hasLostSet(parent):
+		return nil, err.Error
 	case name == "", parent != nil && (t == nil || t.hasExpired()), inherits && t.EndedMs != 0,
 		parent != nil && parent.set == name && m.hasLostName(parent):
 		return nil, nil
@@ -220,6 +222,54 @@ func (m *model) setToJoin(by *modelCaller, name string, parent *modelMessage) (*
 func (m *model) join(set *modelSet, x *modelMessage) {
 	x.set, x.setID, x.member, x.end = set.Name, set.Id, set, ""
 	set.members, set.JoinedMs, set.Error, set.FailingMs = append(set.members, x), m.now, nil, 0
+}
+
+func (m *model) hasLostSet(x *modelMessage) bool {
+	return x.member != nil && m.sets[x.member.Name] != x.member
+}
+
+// memberships returns a job, and what stands for it in the sets whose guest it is.
+func (x *modelMessage) memberships() []*modelMessage {
+	return append([]*modelMessage{x}, x.guests...)
+}
+
+// in returns what stands for a job in a set, or nil.
+func (x *modelMessage) in(t *modelSet) *modelMessage {
+	for _, member := range x.memberships() {
+		if member.member == t {
+			return member
+		}
+	}
+	return nil
+}
+
+// joinAsGuest lets the set of a send count the job x instead, which can be nil.
+func (m *model) joinAsGuest(by *modelCaller, x *modelMessage, n *fsmpb.NewMessage, parent *modelMessage) {
+	if t, _ := m.setToJoin(by, n.Set, parent); x != nil && x != parent {
+		m.addGuest(t, x)
+	}
+}
+
+// addGuest lets a set, which can be nil, count a job.
+func (m *model) addGuest(t *modelSet, x *modelMessage) {
+	if t == nil || m.level < keysLevel || m.sets[t.Name] != t || t.final != nil || x.in(t) != nil {
+		return
+	}
+	guest := &modelMessage{host: x}
+	m.join(t, guest)
+	x.guests = append(x.guests, guest)
+	if t.open() == 0 {
+		m.emptied = append(m.emptied, t)
+	}
+}
+
+// changeMemberships is changeMember for all sets of a job.
+func (m *model) changeMemberships(x *modelMessage, change func()) {
+	for _, member := range x.memberships() {
+		t, inner := member.member, change
+		change = func() { m.changeMember(t, inner) }
+	}
+	change()
 }
 
 // idOfSet returns the ID of the set that has a name, or 0.

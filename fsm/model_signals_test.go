@@ -82,6 +82,9 @@ func (m *model) signal(by *modelCaller, named *modelQueue, c *fsmpb.SignalMessag
 		}
 		return again(result, fsmpb.Replayed_BY_IDEMPOTENCY_KEY), false
 	}
+	if e.Shared && m.level >= keysLevel {
+		return coded(CodeKeyTaken), false
+	}
 	if n, size := x.used(true); n == m.budget.steps || size+len(c.Name+c.Value) > m.budget.signalsBytes {
 		return coded(CodeLimitReached), false
 	}

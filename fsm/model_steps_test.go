@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
@@ -206,7 +208,9 @@ func (m *model) save(by *modelCaller, q *modelQueue, x *modelMessage, c *fsmpb.V
 	case !m.hasRoom(x, 1, len(step.Name+step.Value+step.Error+step.Meta)):
 		return &fsmpb.Error{Code: invalidStep}
 	}
-	sent, err := m.sendInRun(by, q, x, c.Send, x.entries)
+	jobs := proto.CloneOf(c).Send
+	m.continueSender(q, x, jobs, false)
+	sent, err := m.sendInRun(by, q, x, jobs, x.entries)
 	if err != nil {
 		return err
 	}

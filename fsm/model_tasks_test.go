@@ -230,7 +230,11 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 	if len(t.Can) > 0 {
 		by = &modelCaller{can: t.Can, queues: m.queues}
 	}
+	m.metRival = false
 	returned := m.returnOne(by, q, r)
+	if m.metRival {
+		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnKeyTaken}), t.Warned+1
+	}
 	if returned.Error.GetCode() == CodeForbidden {
 		return "skipped"
 	}

@@ -13,10 +13,12 @@ import (
 // model is a simple version of the state machine, without regard to speed, memory or disks. It
 // knows the codes of errors but not their texts.
 type model struct {
-	budget budgets
-	reach  reach
-	now    int64
-	level  uint32 // of the cluster
+	budget   budgets
+	reach    reach
+	now      int64
+	metRival bool // the last return has failed because of one
+
+	level uint32 // of the cluster
 
 	sights map[string]string // what each version that a peek has shown stands for
 
@@ -69,6 +71,8 @@ type model struct {
 }
 
 type modelQueue struct {
+	reserving []*modelQueue // those that have had a compensation with one of its keys
+
 	selfRegistered bool
 
 	protectedMS int64 // when it last got a compensation, or until when it has a once key
@@ -155,6 +159,12 @@ type modelMessage struct {
 
 	keepsKey bool             // while it is dead
 	reserves modelReservation // of a compensation
+
+	ifExists fsmpb.IfExists  // if it can be the rival of a dead job
+	rival    uint64          // the job that has done its work since it died
+	holds    modelGroup      // of a compensation
+	guests   []*modelMessage // they stand for it in further sets
+	host     *modelMessage   // of such a guest
 
 	rerunAs   uint64  // the job that its rerun has made, if it has no key
 	lostInput bool    // a restart has changed its body or dropped a send

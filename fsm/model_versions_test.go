@@ -60,5 +60,6 @@ func (m *model) unmetCondition(x *modelMessage, version string, onlyFailed bool)
 func (m *model) addConditions(t *rapid.T, x *modelMessage, r *fsmpb.MessageReturn) {
 	if m.level >= versionsLevel && rarely(t, "with conditions", 2) {
 		r.Receipt.Version, r.OnlyFailed = x.seenVersion, !r.Rerun && rapid.Bool().Draw(t, "only a failure")
+		r.Force = !r.Rerun && rarely(t, "force", 3)
 	}
 }

@@ -57,7 +57,8 @@ func (s *state) pauseGroup(q *queue, hash uint64, pause *fsmpb.JobPause) {
 	q.rec.GroupRates = cmp.Or(q.rec.GroupRates, &fsmpb.GroupRates{})
 	r, lifts := cmp.Or(s.groupRate(q, hash), &fsmpb.GroupRate{}), q.rec.GroupRates.Lifts
 	if r.Pause == nil {
-		s.markPaused(q, hash, 1)
+		q.rec.GroupRates.Paused++
+		s.blockGroup(q, hash, true)
 	}
 	if r.Lifts != lifts || pause.UntilMs > r.Pause.GetUntilMs() {
 		r.Pause, r.Lifts = pause, lifts
@@ -69,16 +70,19 @@ func (s *state) pauseGroup(q *queue, hash uint64, pause *fsmpb.JobPause) {
 func (s *state) reviewPause(q *queue, hash uint64, r *fsmpb.GroupRate) {
 	if r.Pause != nil && (r.Pause.UntilMs <= s.now || r.Lifts != q.rec.GroupRates.Lifts) {
 		r.Pause, r.Lifts = nil, 0
-		s.markPaused(q, hash, -1)
+		q.rec.GroupRates.Paused--
+		s.blockGroup(q, hash, len(r.Holders) > 0)
 	}
 }
 
-// markPaused counts the beginning (1) or the end (-1) of a group's pause.
-func (s *state) markPaused(q *queue, hash uint64, n int) {
-	q.rec.GroupRates.Paused += uint64(n)
-	if g := s.group(q, hash); g.rec.Ready+g.rec.Held > 0 {
-		g.rec.Paused = n > 0
-		q.rec.PausedReady += uint64(n) * g.rec.Ready
+// blockGroup records whether a group has a pause or holders (group_hold.go).
+func (s *state) blockGroup(q *queue, hash uint64, isBlocked bool) {
+	if g := s.group(q, hash); g.rec.Ready+g.rec.Held > 0 && g.rec.Paused != isBlocked {
+		if g.rec.Paused = isBlocked; isBlocked {
+			q.rec.PausedReady += g.rec.Ready
+		} else {
+			q.rec.PausedReady -= g.rec.Ready
+		}
 		q.change(g)
 	}
 }

@@ -21,7 +21,7 @@ func TestOnlyLongQueuesAreDeletedWithRangeDeletions(t *testing.T) {
 		{"a purge of 600 messages", "create-queue q\nrepeat 0..600 send q a", "purge-queue q", 17},
 		{"a purge of 600 messages, then of one", "create-queue q\nrepeat 0..600 send q a", "purge-queue q\nsend q a\npurge-queue q", 17},
 		{"a purge of keys", "create-queue q deduplication_window=60\nsend q a name=k\nreceive q\ndelete q r1", "purge-queue q", 0},
-		{"a purge of 600 keys", "create-queue q deduplication_window=60\nrepeat 0..600 send q a name=%\nrepeat 0..600 delete q name:%", "purge-queue q", 18},
+		{"a purge of 600 keys", "create-queue q deduplication_window=60 retention=1\nrepeat 0..600 send q a name=%\nrepeat 0..5 tick 2s", "purge-queue q", 18},
 		{"a user", "register ann", "delete-user ann", 0},
 		{"a user with logins", "register ann\nlogin ann\nlogin ann", "delete-user ann", 0},
 		{"a user with idempotency keys", "register ann\ncreate-queue q\nsend q a key=k as=ann\nsend q b key=l as=ann", "delete-user ann", 0},

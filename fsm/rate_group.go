@@ -71,6 +71,9 @@ func (s *state) reviewGroup(q *queue, hash uint64, r *fsmpb.GroupRate) {
 	if s.reviewPause(q, hash, r); r.Pause != nil {
 		due = r.Pause.UntilMs
 	}
+	if len(r.Holders) > 0 {
+		due = earliest(due, s.now+keyRecheck.Milliseconds())
+	}
 	due = earliest(due, s.groupLineDue(q, r))
 	if limited != r.Limited {
 		if g := s.group(q, hash); g.rec.Ready+g.rec.Held > 0 {
@@ -145,6 +148,7 @@ func (s *state) groupRatesDue(q *queue) (handled int, more bool) {
 			return handled, true
 		}
 		s.reviewGroup(q, first.number, s.groupRate(q, first.number))
+		s.releaseGroup(q, first.number, s.isPurged)
 	}
 }
 

@@ -236,7 +236,7 @@ func (s *scenario) returnMessages(queue string, names []string, a arguments) str
 		if body, ok := a.options["body"]; ok {
 			r.Body = &body
 		}
-		r.OnlyFailed = a.options["only-failed"] == "true"
+		r.OnlyFailed, r.Force = a.options["only-failed"] == "true", a.options["force"] == "true"
 		r.RedoCalls = splitList(a.options["redo-calls"])
 		r.Redo = append(r.Redo, r.RedoCalls...)
 		if a.options["unread"] != "" {

@@ -192,11 +192,12 @@ func unreadOf(a arguments) (positions []uint32) {
 	return positions
 }
 
-// rollbackOf returns the options on-rollback=QUEUE:BODY and commit=true, or nil.
+// rollbackOf returns the options on-rollback=QUEUE:BODY, undo-group=GROUP and commit=true, or nil.
 func (s *scenario) rollbackOf(a arguments) *fsmpb.RollbackOptions {
 	o := &fsmpb.RollbackOptions{Commit: a.options["commit"] == "true"}
 	if to, body, ok := strings.Cut(a.options["on-rollback"], ":"); ok {
 		o.OnRollback = &fsmpb.QueuedMessage{Queue: to, Message: s.message(body, arguments{})}
+		o.OnRollback.Message.Group = a.options["undo-group"]
 	} else if !o.Commit {
 		return nil
 	}

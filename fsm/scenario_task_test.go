@@ -40,6 +40,7 @@ func (s *scenario) createTask(args []string, a arguments) string {
 	if args[0] == "return" {
 		c.Return = &fsmpb.MessageReturn{DelayS: s.seconds(a, "delay"), Dead: a.options["dead"] == "true", Queue: a.options["to"]}
 		c.Return.Redo, c.Return.OnlyFailed = splitList(a.options["redo"]), a.options["only-failed"] == "true"
+		c.Return.Force = a.options["force"] == "true"
 	}
 	if args[0] == "rerun" {
 		c.Return = &fsmpb.MessageReturn{Rerun: true}

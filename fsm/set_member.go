@@ -16,7 +16,7 @@ func OpenMembers(t *fsmpb.Set) uint64 {
 }
 
 // setToJoin returns the set that a new message joins, or nil. parent is the job that the message follows, or nil. A follow-up job does
-// not fail because its set is over, since its parent could then never finish.
+// not fail because its set is over, since its parent could then never finish. It fails if its set is missing, as after a typo.
 func (s *state) setToJoin(by *caller, name string, parent *message) (*set, *fsmpb.Error) {
 	if name == "" {
 		return nil, nil
@@ -24,6 +24,8 @@ func (s *state) setToJoin(by *caller, name string, parent *message) (*set, *fsmp
 	t, err := s.setFor(by, name)
 	followsMember := t != nil && parent != nil && parent.set == t.rec.Id
 	switch {
+	case parent != nil && t == nil && s.hasLevel(keysLevel) && !s.hasLostSet(parent):
+		return nil, err
 	case parent != nil && (t == nil || hasExpired(t.rec)), followsMember && t.rec.EndedMs != 0:
 		return nil, nil
 	case err != nil:
@@ -36,6 +38,9 @@ func (s *state) setToJoin(by *caller, name string, parent *message) (*set, *fsmp
 	return t, nil
 }
 
+// hasLostSet reports whether the set of a job was deleted. The job still passes on its name, which is no mistake.
+func (s *state) hasLostSet(m *message) bool { return m.set != 0 && s.sets.byID[m.set] == nil }
+
 // join counts a new member in a queue.
 func (s *state) join(t *set, q *queue) {
 	t.rec.Total++
@@ -43,31 +48,32 @@ func (s *state) join(t *set, q *queue) {
 	s.countOpen(t, q, 1)
 }
 
-// counting returns the set that counts a message, or nil. The counts of a set that has sent its message never change.
-func (s *state) counting(m *message) *set {
-	if m.set == 0 {
-		return nil
-	}
-	if t := s.sets.byID[m.set]; t != nil && (t.rec.EndedMs == 0 || hasExpired(t.rec)) {
+// counting returns the set with an ID if it still counts its members, or nil. The counts of a set that has sent its message never change.
+func (s *state) counting(id uint64) *set {
+	if t := s.sets.byID[id]; t != nil && (t.rec.EndedMs == 0 || hasExpired(t.rec)) {
 		return t
 	}
 	return nil
 }
 
 func (s *state) memberChanges(m *message, c *change) {
-	if c.ends() {
-		s.memberEnds(c.from, m, c.outcome)
-	} else {
-		s.memberReturns(c.from, c.to, m, c.dies())
+	for _, t := range s.setsOf(m) {
+		if c.ends() {
+			s.memberEnds(t, c.from, m, c.outcome)
+		} else {
+			s.memberReturns(t, c.from, c.to, m, c.dies())
+		}
+	}
+	if c.dies() && c.moves() { // in a dead-letter queue, it is no member
+		m.set, m.guestOf = 0, ""
 	}
 }
 
 // memberEnds counts a message that is about to be done, cancelled or expired. A dead member has ended before, and counts again only if
 // its worker has finished it after all.
-func (s *state) memberEnds(q *queue, m *message, how fsmpb.MessageState) {
-	t := s.counting(m)
+func (s *state) memberEnds(t *set, q *queue, m *message, how fsmpb.MessageState) {
 	switch {
-	case t == nil, m.state == dead && how != done:
+	case m.state == dead && how != done:
 		return
 	case m.state == dead:
 		s.sets.touch(t)
@@ -85,13 +91,10 @@ func (s *state) memberEnds(q *queue, m *message, how fsmpb.MessageState) {
 	}
 }
 
-// memberReturns counts a message that has left its state in q, and continues in the queue to. In a dead-letter queue, it is no member.
-func (s *state) memberReturns(q, to *queue, m *message, died bool) {
-	t, wasDead := s.counting(m), m.state == dead
-	if died && to != q {
-		m.set = 0
-	}
-	if t == nil || wasDead == died && (died || to == q) {
+// memberReturns counts a message that has left its state in q, and continues in the queue to.
+func (s *state) memberReturns(t *set, q, to *queue, m *message, died bool) {
+	wasDead := m.state == dead
+	if wasDead == died && (died || to == q) {
 		return
 	}
 	if died {

@@ -197,7 +197,7 @@ func (s *state) revive(c *call, f *failedItem, n *fsmpb.NewMessage) {
 	}
 	content := s.content(q, m.number)
 	content.Parent = c.parentOf(int(f.outcome.Index))
-	if set, _ := s.setToJoin(c.by, n.Set, c.parent); set != nil && s.counting(m) == nil {
+	if set, _ := s.setToJoin(c.by, n.Set, c.parent); set != nil && s.counting(m.set) == nil {
 		m.set, content.SetId, content.Set = set.rec.Id, set.rec.Id, set.rec.Name
 		s.join(set, q)
 	}

@@ -67,7 +67,7 @@ func (s *state) restartJob(by *caller, q *queue, m *message, r *fsmpb.Restart) *
 	if newer, ok := s.stored(q, m.replacedBy); isGivenUp || isAwaited || ok && newer.waitsFor == m.number {
 		s.finish(q, m, cancelled, "")
 		m.state = cancelled
-		s.warnOfUnread(s.passOn(q, handover{stored, s.nextNumber, unread}))
+		s.warnOfUnread(s.passOn(q, handover{stored, s.nextNumber, unread, s.setsOf(m)}))
 		return nil
 	}
 	s.jobMayGrow(q)

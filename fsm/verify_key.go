@@ -23,7 +23,8 @@ func (v *queueVerifier) indexed(m *message) {
 		v.index.open++
 	}
 	isListed := v.has(&v.reached.index, store.IndexKey(v.id, e.text, e.ended, m.number), nil)
-	mayKeepKey := m.state == dead && m.isSaga()
+	_, _, isReservation := e.reservation()
+	mayKeepKey := m.state == dead && (m.isSaga() || isReservation)
 	v.must(isListed && (e.ended == (m.state >= dead) || mayKeepKey) && m.number <= v.q.rec.KeyIndex.Highest, m, "is missing or wrong in the index of keys")
 }
 

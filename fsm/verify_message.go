@@ -82,9 +82,11 @@ func (v *queueVerifier) unfinished(m *message) {
 		v.must(v.has(&v.reached.keys, key, takenKey{number: m.number}.encode()), m, "has lost its deduplication key")
 	}
 	v.replacement(m)
-	if m.state != dead && v.s.counting(m) != nil {
-		v.members++
-		v.open[setInQueue{m.set, v.id}]++
+	for _, t := range v.s.setsOf(m) {
+		if m.state != dead {
+			v.members++
+			v.open[setInQueue{t.rec.Id, v.id}]++
+		}
 	}
 }
 

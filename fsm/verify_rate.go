@@ -15,7 +15,7 @@ func (v *queueVerifier) groupRates() {
 		}
 		if r.Pause != nil {
 			paused++
-		} else if len(r.Recent) == 0 && len(r.Line) == 0 {
+		} else if len(r.Recent)+len(r.Line)+len(r.Holders) == 0 {
 			v.damaged(key)
 		}
 		if !v.has(&v.reached.timeline, store.TimelineKey(v.id, byte(rated), r.DueMs, store.Number(key)), nil) {
@@ -43,7 +43,7 @@ func (v *queueVerifier) limitOfGroup(name string, g *group) {
 			return // groupRates reports it
 		}
 	}
-	if g.rec.Paused != (r.Pause != nil) {
+	if g.rec.Paused != (r.Pause != nil || len(r.Holders) > 0) {
 		v.report("%s has two records that disagree about its pause", name)
 	}
 	if g.rec.Limited && !r.Limited {

@@ -93,6 +93,8 @@ func (v *View) blocker(q *fsmpb.Queue, g *fsmpb.Group, m *message, job *fsmpb.Pe
 		return reason(BlockedByQueuePause, 0, 0)
 	case q.Pause != nil:
 		return reason(BlockedByJobPause, q.Pause.UntilMs, q.Pause.Job)
+	case len(groupRate.GetHolders()) > 0:
+		return reason(BlockedByFIFO, 0, groupRate.Holders[0].Number)
 	case g.GetPaused():
 		return reason(BlockedByGroupPause, groupRate.GetPause().GetUntilMs(), groupRate.GetPause().GetJob())
 	case roomBesideTargets(q) == 0:

@@ -20,6 +20,25 @@ func TestReturnOfAMessageWhoseKeyIsTaken(t *testing.T) {
 	a.wantIn("GET", "/v1/queues/q", "", 200, `"dead":1`)
 }
 
+func TestRetryBesideARivalNeedsForce(t *testing.T) {
+	a := newStateAPI(t)
+	a.must("POST", "/v1/queues", `{"name":"q"}`)
+	const send = `{"Action":"SendMessage","MessageBody":"x","MessageDeduplicationId":"k","IfExists":"ignore"}`
+	retry := `{"Action":"ReturnMessage","MessageId":"` + a.must("POST", "/v1/queue/q", send).text("MessageId") + `"`
+	a.must("POST", "/v1/queue/q", retry+`,"Dead":true}`)
+	rival := a.must("POST", "/v1/queue/q", send).text("MessageId")
+	a.wantIn("POST", "/v1/queue/q", retry+`}`, 409, `"code":"key_taken"`, rival, "with force")
+	a.wantIn("POST", "/v1/queue/q", retry+`,"Force":true,"Dead":true}`, 400, "Force must")
+	a.wantIn("POST", "/v1/queue/q", retry+`,"Force":true}`, 200, `"State":"ready"`)
+}
+
+func TestSignalThatTwoJobsCouldGetNamesBoth(t *testing.T) {
+	c := newCheckout(t)
+	newer := c.sendUnique("y", "replace")
+	const signal = `{"Action":"SignalMessage","MessageDeduplicationId":"k","Name":"approval"}`
+	c.wantIn("POST", "/v1/queue/q", signal, 409, `"code":"key_taken"`, "running job "+c.id, "replacement "+newer)
+}
+
 func TestScheduleShowsASkippedDuplicate(t *testing.T) {
 	a := newStateAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q"}`)

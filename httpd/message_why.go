@@ -191,7 +191,7 @@ func aboutBlocker(job *fsmpb.PeekedMessage, r *fsmpb.WaitReason, now time.Time) 
 	case fsm.BlockedByGroupPause:
 		return fmt.Sprintf("A job has paused its group %q for another %s.", group, left)
 	case fsm.BlockedByFIFO:
-		return fmt.Sprintf("Its FIFO group %q waits for %s.", group, aboutOtherJob(r, "an earlier job"))
+		return fmt.Sprintf("Its FIFO group %q waits for %s.", group, aboutOtherJob(r, "an earlier job, or for the compensations of one"))
 	case fsm.BlockedByQuota:
 		return "Its queue is over its quota, and first has to finish " + aboutOtherJob(r, "the jobs that have begun") + "."
 	case fsm.BlockedByGroupLeases:

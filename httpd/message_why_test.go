@@ -54,7 +54,7 @@ func TestWhyHidesTheJobsOfOthers(t *testing.T) {
 	var id string
 	a.as(a.user("producer", "send q"), func() {
 		id = a.sendTo("q", `,"MessageGroupId":"g","MessageDeduplicationId":"b"`)
-		a.showsJob(a.explain(id), `"Why":{"Cause":"fifo","MessageId":null,"Detail":"Its FIFO group \"g\" waits for an earlier job."}`)
+		a.showsJob(a.explain(id), `"Why":{"Cause":"fifo","MessageId":null,"Detail":"Its FIFO group \"g\" waits for an earlier job, or for the compensations of one."}`)
 		a.expectError(a.explain(head), 403, "forbidden")
 	})
 	if got := a.showsJob(a.explain(id), `"Why":{"MessageId":"`+head+`"}`); !strings.Contains(got.body, "delayed after the error") {

@@ -1711,12 +1711,12 @@ paths:
           response: DeletedMessage
           codes:
             [disk_low, idempotency_key_reused, key_taken, limit_reached, message_not_found, message_too_long, queue_full, receipt_superseded,
-             compensations_held, invalid_step, job_changed, set_sealed, task_running]
+             compensations_held, invalid_step, job_changed, set_not_found, set_sealed, task_running]
         ChangeMessageVisibility:
           response: DeletedMessage
           codes:
             [busy, disk_low, invalid_step, key_taken, limit_reached, message_not_found, message_not_leased, message_too_long, queue_full,
-             job_stopped, receipt_superseded, set_sealed]
+             job_stopped, receipt_superseded, set_not_found, set_sealed]
         SendMessageBatch: {response: BatchResult, codes: [disk_low, idempotency_key_reused, message_too_long]}
         DeleteMessageBatch: {response: BatchResult, codes: [disk_low]}
         ChangeMessageVisibilityBatch: {response: BatchResult, codes: [disk_low]}
@@ -1728,7 +1728,7 @@ paths:
         ReturnMessageBatch: {response: BatchResult, codes: [disk_low, message_too_long]}
         PeekMessage: {response: PeekedMessages, codes: [limit_reached, message_not_found]}
         SampleMessages: {response: SampledMessages, codes: [limit_reached]}
-        SignalMessage: {response: SignalledMessage, codes: [disk_low, idempotency_key_reused, job_changed, limit_reached, message_not_found, queue_full]}
+        SignalMessage: {response: SignalledMessage, codes: [disk_low, idempotency_key_reused, job_changed, key_taken, limit_reached, message_not_found, queue_full]}
         StopMessage:
           response: SignalledMessage
           codes: [idempotency_key_reused, job_changed, job_not_dead, limit_reached, message_not_found, stop_too_late, task_running]
@@ -1830,7 +1830,7 @@ paths:
           description: |
             - `idempotency_key_reused`: The `Idempotency-Key` belongs to another request. Use a new one.
             - `message_not_leased`: The message was returned or is dead. Receive the message again.
-            - `key_taken`: Another message has taken the `MessageDeduplicationId` of the message to return. It stays as it is.
+            - `key_taken`: Another job has the same `MessageDeduplicationId`, so the message is not returned or rerun, or the signal is not sent. The detail names that job.
               Or the job to replace has steps or signals. Or the key of the job to rerun is in use.
             - `job_waits`: The job waits for its children, so it cannot be returned or moved.
             - `has_parent`: The job is a child whose parent knows that it has failed. Retry the parent, or use `Redo`.
@@ -3925,6 +3925,11 @@ components:
       description: |
         Makes the return a retry, which takes only a dead job, a dead letter that neither runs nor waits, or a job in its retry delay.
         It fails with `wrong_state` for any other job, and a `Filter` selects no other. Not with `ReceiptHandle`.
+    ForcedRetry:
+      type: boolean
+      description: |
+        Retries a dead job although that may repeat or undo work. Without it, the retry fails with `key_taken` if a newer job with the
+        same `MessageDeduplicationId` and an `IfExists` is open or done, and a `Filter` skips the job. Not with `ReceiptHandle` or `Dead`.
     GroupOfKey:
       type: string
       pattern: '^[^\x00-\x1f\x7f]{0,128}$'
@@ -3971,6 +3976,7 @@ components:
         Ended: {$ref: '#/components/schemas/Ended'}
         IfVersion: {$ref: '#/components/schemas/IfVersion'}
         OnlyFailed: {$ref: '#/components/schemas/OnlyFailed'}
+        Force: {$ref: '#/components/schemas/ForcedRetry'}
         Error: {$ref: '#/components/schemas/FailureReason'}
         DelaySeconds: {$ref: '#/components/schemas/ReturnDelay'}
         Dead: {$ref: '#/components/schemas/Dead'}
@@ -4124,6 +4130,7 @@ components:
         Ended: {$ref: '#/components/schemas/Ended'}
         IfVersion: {$ref: '#/components/schemas/IfVersion'}
         OnlyFailed: {$ref: '#/components/schemas/OnlyFailed'}
+        Force: {$ref: '#/components/schemas/ForcedRetry'}
         Error: {$ref: '#/components/schemas/FailureReason'}
         DelaySeconds: {$ref: '#/components/schemas/ReturnDelay'}
         Dead: {$ref: '#/components/schemas/Dead'}

@@ -120,7 +120,8 @@ func TestInvalidRequestsForSetsChangeNothing(t *testing.T) {
 	_, h := a.startJob("q", "")
 	const followUp = `"ReceiptHandle":%q,"Send":[{"Queue":"q","MessageBody":"y","Set":%q}]`
 	a.rejectsWith(a.action("q", "DeleteMessage", followUp, h, "s"), 409, fsm.CodeSetSealed, "Send[0]")
-	a.shows(a.action("q", "DeleteMessage", followUp, h, "gone"), `{}`)
+	a.rejectsWith(a.action("q", "DeleteMessage", followUp, h, "gone"), 404, fsm.CodeSetNotFound, "Send[0]")
+	a.shows(a.action("q", "DeleteMessage", followUp, h, "idle"), `{}`)
 	a.showsJob(a.action("q", "PeekMessage", `"Filter":{"State":"any"}`), `"Body":"y","Set":null`)
 }
 

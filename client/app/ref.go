@@ -102,6 +102,7 @@ type RetryOptions struct {
 	Redo        []string // saved steps that run again, or calls whose failed children do
 	RedoCalls   []string // calls whose children all run again
 	KeepSignals bool     // keep the signal of which the job has died
+	Force       bool     // retry although that may repeat or undo work, as after client.CodeKeyTaken
 }
 
 // Retry makes a job ready again that is dead or in its retry delay. For any other job, it fails with
@@ -112,7 +113,7 @@ func (r Ref[Out]) Retry(ctx context.Context, options ...RetryOptions) error {
 		return err
 	}
 	o := optional(options)
-	returned := client.ReturnOptions{OnlyFailed: true, KeepSignals: o.KeepSignals}
+	returned := client.ReturnOptions{OnlyFailed: true, KeepSignals: o.KeepSignals, Force: o.Force}
 	if len(o.RedoCalls) > 0 {
 		returned.RedoCalls = &o.RedoCalls
 	}

@@ -4458,6 +4458,7 @@ type GroupRate struct {
 	Pause         *JobPause              `protobuf:"bytes,4,opt,name=pause,proto3" json:"pause,omitempty"`               // due_ms is then its end. Absent: none
 	Lifts         uint64                 `protobuf:"varint,5,opt,name=lifts,proto3" json:"lifts,omitempty"`              // GroupRates.lifts when the pause began
 	Line          []*Ticket              `protobuf:"bytes,6,rep,name=line,proto3" json:"line,omitempty"`                 // in a limiter: the members that wait for this group
+	Holders       []*Receipt             `protobuf:"bytes,7,rep,name=holders,proto3" json:"holders,omitempty"`           // queues and numbers. See fsm/group_hold.go
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4530,6 +4531,13 @@ func (x *GroupRate) GetLifts() uint64 {
 func (x *GroupRate) GetLine() []*Ticket {
 	if x != nil {
 		return x.Line
+	}
+	return nil
+}
+
+func (x *GroupRate) GetHolders() []*Receipt {
+	if x != nil {
+		return x.Holders
 	}
 	return nil
 }
@@ -4695,7 +4703,7 @@ type Group struct {
 	First         []uint64 `protobuf:"varint,7,rep,packed,name=first,proto3" json:"first,omitempty"`
 	Details       []uint64 `protobuf:"varint,8,rep,packed,name=details,proto3" json:"details,omitempty"`
 	Limited       bool     `protobuf:"varint,10,opt,name=limited,proto3" json:"limited,omitempty"` // as in GroupRate
-	Paused        bool     `protobuf:"varint,11,opt,name=paused,proto3" json:"paused,omitempty"`   // its GroupRate has a pause
+	Paused        bool     `protobuf:"varint,11,opt,name=paused,proto3" json:"paused,omitempty"`   // its GroupRate has a pause or holders
 	Waits         bool     `protobuf:"varint,12,opt,name=waits,proto3" json:"waits,omitempty"`     // its ticket in the line of a limiter waits for a turn
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4825,12 +4833,14 @@ type Message struct {
 	Priority int32                  `protobuf:"zigzag32,5,opt,name=priority,proto3" json:"priority,omitempty"`
 	Sender   uint64                 `protobuf:"varint,6,opt,name=sender,proto3" json:"sender,omitempty"` // User.id or APIKey.id; 0: a schedule
 	// When the message died and moved to this queue, if its retention counts from then (retention.go). 0: from sent_ms.
-	DeadLetterMs  int64   `protobuf:"varint,7,opt,name=dead_letter_ms,json=deadLetterMs,proto3" json:"dead_letter_ms,omitempty"`
-	KeepS         *uint32 `protobuf:"varint,8,opt,name=keep_s,json=keepS,proto3,oneof" json:"keep_s,omitempty"` // as in NewMessage
-	Set           string  `protobuf:"bytes,9,opt,name=set,proto3" json:"set,omitempty"`                         // Set.name of the set that it has joined
-	SetId         uint64  `protobuf:"varint,10,opt,name=set_id,json=setId,proto3" json:"set_id,omitempty"`
-	Parent        *Parent `protobuf:"bytes,11,opt,name=parent,proto3" json:"parent,omitempty"` // absent: it is no child
-	Topic         string  `protobuf:"bytes,12,opt,name=topic,proto3" json:"topic,omitempty"`   // from which it is a copy
+	DeadLetterMs  int64       `protobuf:"varint,7,opt,name=dead_letter_ms,json=deadLetterMs,proto3" json:"dead_letter_ms,omitempty"`
+	KeepS         *uint32     `protobuf:"varint,8,opt,name=keep_s,json=keepS,proto3,oneof" json:"keep_s,omitempty"` // as in NewMessage
+	Set           string      `protobuf:"bytes,9,opt,name=set,proto3" json:"set,omitempty"`                         // Set.name of the set that it has joined
+	SetId         uint64      `protobuf:"varint,10,opt,name=set_id,json=setId,proto3" json:"set_id,omitempty"`
+	Parent        *Parent     `protobuf:"bytes,11,opt,name=parent,proto3" json:"parent,omitempty"`                                                  // absent: it is no child
+	Topic         string      `protobuf:"bytes,12,opt,name=topic,proto3" json:"topic,omitempty"`                                                    // from which it is a copy
+	IfExists      IfExists    `protobuf:"varint,20,opt,name=if_exists,json=ifExists,proto3,enum=fastqueue.fsm.IfExists" json:"if_exists,omitempty"` // only IGNORE, REPLACE or UPDATE. See fsm/key_retry.go
+	Holds         *QueueGroup `protobuf:"bytes,21,opt,name=holds,proto3" json:"holds,omitempty"`                                                    // of a compensation. See fsm/group_hold.go
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4949,6 +4959,72 @@ func (x *Message) GetTopic() string {
 	return ""
 }
 
+func (x *Message) GetIfExists() IfExists {
+	if x != nil {
+		return x.IfExists
+	}
+	return IfExists_BY_WINDOW
+}
+
+func (x *Message) GetHolds() *QueueGroup {
+	if x != nil {
+		return x.Holds
+	}
+	return nil
+}
+
+type QueueGroup struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Queue         uint64                 `protobuf:"varint,1,opt,name=queue,proto3" json:"queue,omitempty"` // Queue.id
+	Hash          uint64                 `protobuf:"varint,2,opt,name=hash,proto3" json:"hash,omitempty"`   // of the group's name
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QueueGroup) Reset() {
+	*x = QueueGroup{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QueueGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QueueGroup) ProtoMessage() {}
+
+func (x *QueueGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QueueGroup.ProtoReflect.Descriptor instead.
+func (*QueueGroup) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{49}
+}
+
+func (x *QueueGroup) GetQueue() uint64 {
+	if x != nil {
+		return x.Queue
+	}
+	return 0
+}
+
+func (x *QueueGroup) GetHash() uint64 {
+	if x != nil {
+		return x.Hash
+	}
+	return 0
+}
+
 // Failures are the last failed attempts of a message, from oldest to newest.
 type Failures struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4959,7 +5035,7 @@ type Failures struct {
 
 func (x *Failures) Reset() {
 	*x = Failures{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4971,7 +5047,7 @@ func (x *Failures) String() string {
 func (*Failures) ProtoMessage() {}
 
 func (x *Failures) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4984,7 +5060,7 @@ func (x *Failures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failures.ProtoReflect.Descriptor instead.
 func (*Failures) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{49}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Failures) GetFailures() []*Failure {
@@ -5010,7 +5086,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5022,7 +5098,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5035,7 +5111,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{50}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Failure) GetDelivery() uint32 {
@@ -5108,7 +5184,7 @@ type Content struct {
 
 func (x *Content) Reset() {
 	*x = Content{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5120,7 +5196,7 @@ func (x *Content) String() string {
 func (*Content) ProtoMessage() {}
 
 func (x *Content) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5133,7 +5209,7 @@ func (x *Content) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Content.ProtoReflect.Descriptor instead.
 func (*Content) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{51}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Content) GetBody() string {
@@ -5179,7 +5255,7 @@ type Compensated struct {
 
 func (x *Compensated) Reset() {
 	*x = Compensated{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5191,7 +5267,7 @@ func (x *Compensated) String() string {
 func (*Compensated) ProtoMessage() {}
 
 func (x *Compensated) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5204,7 +5280,7 @@ func (x *Compensated) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Compensated.ProtoReflect.Descriptor instead.
 func (*Compensated) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{52}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Compensated) GetQueue() string {
@@ -5258,7 +5334,7 @@ type SavedValue struct {
 
 func (x *SavedValue) Reset() {
 	*x = SavedValue{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5270,7 +5346,7 @@ func (x *SavedValue) String() string {
 func (*SavedValue) ProtoMessage() {}
 
 func (x *SavedValue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5283,7 +5359,7 @@ func (x *SavedValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SavedValue.ProtoReflect.Descriptor instead.
 func (*SavedValue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{53}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SavedValue) GetValue() string {
@@ -5308,7 +5384,7 @@ type Attribute struct {
 
 func (x *Attribute) Reset() {
 	*x = Attribute{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5320,7 +5396,7 @@ func (x *Attribute) String() string {
 func (*Attribute) ProtoMessage() {}
 
 func (x *Attribute) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5333,7 +5409,7 @@ func (x *Attribute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attribute.ProtoReflect.Descriptor instead.
 func (*Attribute) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{54}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Attribute) GetName() string {
@@ -5825,14 +5901,15 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"reviewFrom\x12\x16\n" +
 	"\x06paused\x18\x04 \x01(\x04R\x06paused\x12\x14\n" +
 	"\x05lifts\x18\x05 \x01(\x04R\x05lifts\x12\x14\n" +
-	"\x05lines\x18\x06 \x01(\x04R\x05lines\"\xda\x01\n" +
+	"\x05lines\x18\x06 \x01(\x04R\x05lines\"\x92\x02\n" +
 	"\tGroupRate\x12,\n" +
 	"\x06recent\x18\x01 \x03(\v2\x14.fastqueue.fsm.BurstR\x06recent\x12\x18\n" +
 	"\alimited\x18\x02 \x01(\bR\alimited\x12\x15\n" +
 	"\x06due_ms\x18\x03 \x01(\x03R\x05dueMs\x12-\n" +
 	"\x05pause\x18\x04 \x01(\v2\x17.fastqueue.fsm.JobPauseR\x05pause\x12\x14\n" +
 	"\x05lifts\x18\x05 \x01(\x04R\x05lifts\x12)\n" +
-	"\x04line\x18\x06 \x03(\v2\x15.fastqueue.fsm.TicketR\x04line\"\xb3\x01\n" +
+	"\x04line\x18\x06 \x03(\v2\x15.fastqueue.fsm.TicketR\x04line\x126\n" +
+	"\aholders\x18\a \x03(\v2\x16.fastqueue.fsm.ReceiptB\x04\x88\xb5\x18\aR\aholders\"\xb3\x01\n" +
 	"\fFinishedJobs\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x14\n" +
 	"\x05notes\x18\x02 \x01(\x04R\x05notes\x12\x14\n" +
@@ -5857,7 +5934,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\alimited\x18\n" +
 	" \x01(\bR\alimited\x12\x16\n" +
 	"\x06paused\x18\v \x01(\bR\x06paused\x12\x14\n" +
-	"\x05waits\x18\f \x01(\bR\x05waits\"\xd3\x02\n" +
+	"\x05waits\x18\f \x01(\bR\x05waits\"\xc6\x03\n" +
 	"\aMessage\x12\x17\n" +
 	"\asent_ms\x18\x01 \x01(\x03R\x06sentMs\x12\x18\n" +
 	"\acontent\x18\x02 \x01(\fR\acontent\x12\x14\n" +
@@ -5871,8 +5948,14 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06set_id\x18\n" +
 	" \x01(\x04R\x05setId\x12-\n" +
 	"\x06parent\x18\v \x01(\v2\x15.fastqueue.fsm.ParentR\x06parent\x12\x14\n" +
-	"\x05topic\x18\f \x01(\tR\x05topicB\t\n" +
-	"\a_keep_s\">\n" +
+	"\x05topic\x18\f \x01(\tR\x05topic\x12:\n" +
+	"\tif_exists\x18\x14 \x01(\x0e2\x17.fastqueue.fsm.IfExistsB\x04\x88\xb5\x18\aR\bifExists\x125\n" +
+	"\x05holds\x18\x15 \x01(\v2\x19.fastqueue.fsm.QueueGroupB\x04\x88\xb5\x18\aR\x05holdsB\t\n" +
+	"\a_keep_s\"B\n" +
+	"\n" +
+	"QueueGroup\x12\x1a\n" +
+	"\x05queue\x18\x01 \x01(\x04B\x04\x88\xb5\x18\aR\x05queue\x12\x18\n" +
+	"\x04hash\x18\x02 \x01(\x04B\x04\x88\xb5\x18\aR\x04hash\">\n" +
 	"\bFailures\x122\n" +
 	"\bfailures\x18\x01 \x03(\v2\x16.fastqueue.fsm.FailureR\bfailures\"\xe3\x01\n" +
 	"\aFailure\x12\x1a\n" +
@@ -5953,7 +6036,7 @@ func file_fsm_fsmpb_message_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_message_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
+var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
 var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(Verb)(0),                // 0: fastqueue.fsm.Verb
 	(IfExists)(0),            // 1: fastqueue.fsm.IfExists
@@ -6007,18 +6090,19 @@ var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(*Burst)(nil),            // 49: fastqueue.fsm.Burst
 	(*Group)(nil),            // 50: fastqueue.fsm.Group
 	(*Message)(nil),          // 51: fastqueue.fsm.Message
-	(*Failures)(nil),         // 52: fastqueue.fsm.Failures
-	(*Failure)(nil),          // 53: fastqueue.fsm.Failure
-	(*Content)(nil),          // 54: fastqueue.fsm.Content
-	(*Compensated)(nil),      // 55: fastqueue.fsm.Compensated
-	(*SavedValue)(nil),       // 56: fastqueue.fsm.SavedValue
-	(*Attribute)(nil),        // 57: fastqueue.fsm.Attribute
-	(*Step)(nil),             // 58: fastqueue.fsm.Step
-	(*Try)(nil),              // 59: fastqueue.fsm.Try
-	(StepKind)(0),            // 60: fastqueue.fsm.StepKind
-	(*Warning)(nil),          // 61: fastqueue.fsm.Warning
-	(*QueueSteps)(nil),       // 62: fastqueue.fsm.QueueSteps
-	(*Parent)(nil),           // 63: fastqueue.fsm.Parent
+	(*QueueGroup)(nil),       // 52: fastqueue.fsm.QueueGroup
+	(*Failures)(nil),         // 53: fastqueue.fsm.Failures
+	(*Failure)(nil),          // 54: fastqueue.fsm.Failure
+	(*Content)(nil),          // 55: fastqueue.fsm.Content
+	(*Compensated)(nil),      // 56: fastqueue.fsm.Compensated
+	(*SavedValue)(nil),       // 57: fastqueue.fsm.SavedValue
+	(*Attribute)(nil),        // 58: fastqueue.fsm.Attribute
+	(*Step)(nil),             // 59: fastqueue.fsm.Step
+	(*Try)(nil),              // 60: fastqueue.fsm.Try
+	(StepKind)(0),            // 61: fastqueue.fsm.StepKind
+	(*Warning)(nil),          // 62: fastqueue.fsm.Warning
+	(*QueueSteps)(nil),       // 63: fastqueue.fsm.QueueSteps
+	(*Parent)(nil),           // 64: fastqueue.fsm.Parent
 }
 var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	4,  // 0: fastqueue.fsm.Principal.subject:type_name -> fastqueue.fsm.Subject
@@ -6035,8 +6119,8 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	21, // 11: fastqueue.fsm.DeleteMessage.cancel:type_name -> fastqueue.fsm.Cancel
 	14, // 12: fastqueue.fsm.ChangeVisibility.changes:type_name -> fastqueue.fsm.VisibilityChange
 	25, // 13: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
-	58, // 14: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
-	59, // 15: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
+	59, // 14: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
+	60, // 15: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
 	10, // 16: fastqueue.fsm.VisibilityChange.send:type_name -> fastqueue.fsm.QueuedMessage
 	18, // 17: fastqueue.fsm.VisibilityChange.rollback:type_name -> fastqueue.fsm.RollbackOptions
 	19, // 18: fastqueue.fsm.VisibilityChange.pause:type_name -> fastqueue.fsm.PauseRequest
@@ -6047,7 +6131,7 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	23, // 23: fastqueue.fsm.MessageReturn.restart:type_name -> fastqueue.fsm.Restart
 	22, // 24: fastqueue.fsm.MessageReturn.unread:type_name -> fastqueue.fsm.UnreadSignals
 	19, // 25: fastqueue.fsm.MessageReturn.pause:type_name -> fastqueue.fsm.PauseRequest
-	60, // 26: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
+	61, // 26: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
 	8,  // 27: fastqueue.fsm.Wait.children:type_name -> fastqueue.fsm.NewMessage
 	18, // 28: fastqueue.fsm.Wait.rollback:type_name -> fastqueue.fsm.RollbackOptions
 	10, // 29: fastqueue.fsm.RollbackOptions.on_rollback:type_name -> fastqueue.fsm.QueuedMessage
@@ -6061,16 +6145,16 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	30, // 37: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
 	26, // 38: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
 	51, // 39: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
-	53, // 40: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
-	58, // 41: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
-	59, // 42: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
+	54, // 40: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
+	59, // 41: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
+	60, // 42: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
 	26, // 43: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
 	27, // 44: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
-	61, // 45: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
+	62, // 45: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
 	33, // 46: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
 	26, // 47: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
 	2,  // 48: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
-	61, // 49: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
+	62, // 49: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
 	36, // 50: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
 	38, // 51: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
 	38, // 52: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
@@ -6081,7 +6165,7 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	49, // 57: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
 	46, // 58: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
 	45, // 59: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
-	62, // 60: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
+	63, // 60: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
 	44, // 61: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
 	43, // 62: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
 	20, // 63: fastqueue.fsm.Queue.pause:type_name -> fastqueue.fsm.JobPause
@@ -6092,16 +6176,19 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	49, // 68: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
 	20, // 69: fastqueue.fsm.GroupRate.pause:type_name -> fastqueue.fsm.JobPause
 	42, // 70: fastqueue.fsm.GroupRate.line:type_name -> fastqueue.fsm.Ticket
-	63, // 71: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
-	53, // 72: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
-	57, // 73: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
-	55, // 74: fastqueue.fsm.Content.compensates:type_name -> fastqueue.fsm.Compensated
-	56, // 75: fastqueue.fsm.Compensated.values:type_name -> fastqueue.fsm.SavedValue
-	76, // [76:76] is the sub-list for method output_type
-	76, // [76:76] is the sub-list for method input_type
-	76, // [76:76] is the sub-list for extension type_name
-	76, // [76:76] is the sub-list for extension extendee
-	0,  // [0:76] is the sub-list for field type_name
+	25, // 71: fastqueue.fsm.GroupRate.holders:type_name -> fastqueue.fsm.Receipt
+	64, // 72: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
+	1,  // 73: fastqueue.fsm.Message.if_exists:type_name -> fastqueue.fsm.IfExists
+	52, // 74: fastqueue.fsm.Message.holds:type_name -> fastqueue.fsm.QueueGroup
+	54, // 75: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
+	58, // 76: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
+	56, // 77: fastqueue.fsm.Content.compensates:type_name -> fastqueue.fsm.Compensated
+	57, // 78: fastqueue.fsm.Compensated.values:type_name -> fastqueue.fsm.SavedValue
+	79, // [79:79] is the sub-list for method output_type
+	79, // [79:79] is the sub-list for method input_type
+	79, // [79:79] is the sub-list for extension type_name
+	79, // [79:79] is the sub-list for extension extendee
+	0,  // [0:79] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_message_proto_init() }
@@ -6118,8 +6205,8 @@ func file_fsm_fsmpb_message_proto_init() {
 	file_fsm_fsmpb_message_proto_msgTypes[14].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[26].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[48].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[53].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[54].OneofWrappers = []any{
+	file_fsm_fsmpb_message_proto_msgTypes[54].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[55].OneofWrappers = []any{
 		(*Attribute_StringValue)(nil),
 		(*Attribute_BinaryValue)(nil),
 	}
@@ -6129,7 +6216,7 @@ func file_fsm_fsmpb_message_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_message_proto_rawDesc), len(file_fsm_fsmpb_message_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   55,
+			NumMessages:   56,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -174,10 +174,11 @@ func (c *change) askToKeepSignals(a *action, drop, keep string) {
 
 // adaptRetry adds to a retry or redo what only dead letters and jobs with steps need.
 func (c *change) adaptRetry(a *action, q *queue) {
-	mayHaveSignals := true
+	mayHaveSignals, mayHaveKey := true, true
 	if a.in.Has("only") {
 		m, _ := q.message(a.jobID()) // the retry itself reports a missing job
 		mayHaveSignals = m != nil && m.CanRedo() && slices.ContainsFunc(m.Steps, isSignal)
+		mayHaveKey = m != nil && m.CanRedo() && m.Message.GetKey() != ""
 		if m != nil && m.IsCommitUnknown() {
 			a.Text += " The commit " + m.commitName() + " runs again, although an earlier try may have taken effect."
 		}
@@ -190,6 +191,10 @@ func (c *change) adaptRetry(a *action, q *queue) {
 	}
 	if mayHaveSignals || a.in.Has("signals") {
 		c.askToKeepSignals(a, "If a job has died of a signal, drop that signal", "Keep it, because the handler can now read it")
+	}
+	choices := []pair{{"skip", "If another job with the same key is open or done, leave the job dead"}, {"force", "Run it anyway, although that may repeat work"}}
+	if mayHaveKey && a.page.Cluster.Level >= versionLevel && a.ask(field{Name: "rival", Label: "Keys", Value: "skip", Choices: choices}) == "force" {
+		c.fields["Force"], c.command = true, append(c.command, "--force")
 	}
 }
 

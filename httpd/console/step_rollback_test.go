@@ -103,11 +103,13 @@ func TestOnlyAnInformedUserForces(t *testing.T) {
 		{"READY COMMITTED", "cancel-job&typed=force", "", "has moved on"},
 		{"READY COMMITTED", "cancel-job", "delete q 2f", ""},
 		{"DEAD HELD", "retry&only=yes&signals=keep", "retry q 2f --keep-signals", ""},
+		{"DEAD HELD", "retry&rival=force", "retry q 2f --force", ""},
 		{"DEAD HELD", "retry&only=yes", "retry q 2f", ""},
 		{"READY HELD", "signal&name=go", "signal q 2f go", ""},
 	} {
 		p, command := pageOfJob(checkout(c.job), fsmpb.Verb_MANAGE), ""
 		p.Node, p.ctx, p.response = fakeNode{}, t.Context(), &Response{Header: http.Header{}}
+		p.Cluster.Level = versionLevel
 		p.Form, _ = url.ParseQuery("queue=q&id=2f&confirmed=yes&do=" + c.form)
 		p.API = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			command = strings.Join(p.Action.calls[0].command, " ")

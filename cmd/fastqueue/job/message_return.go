@@ -26,6 +26,7 @@ type returnOptions struct {
 	redo, redoCalls []string
 	keepSignals     bool
 	onlyFailed      bool
+	force           bool
 
 	body, bodyFile string
 }
@@ -85,6 +86,7 @@ code is 3, or 7 if it returned some of the messages.`,
 	f.StringArrayVar(&o.redoCalls, "redo-call", nil,
 		"name of a call whose children a dead job all runs again, also the successful ones; can be given several times")
 	f.BoolVar(&o.keepSignals, "keep-signals", false, "let a dead job read the signal of which it has died again, instead of dropping it")
+	f.BoolVar(&o.force, "force", false, "retry a dead job although that may repeat or undo work, as when a newer job with its key is open or done")
 	f.StringVar(&o.body, "body", "", "corrected body with which one job is retried")
 	f.StringVar(&o.bodyFile, "body-file", "", "file with that body, or - for standard input")
 	cli.IgnoreSetting(f, "body") // a variable for "fastqueue send" must not replace a job's body
@@ -173,7 +175,7 @@ func (o *returnOptions) returnMessages(c *cobra.Command, api *client.Client, arg
 		}
 	}
 	options := client.ReturnOptions{Error: o.reason, Delay: o.delay.Pointer(), Dead: o.dead, Queue: o.to,
-		KeepSignals: o.keepSignals, RedoCalls: o.calls(), OnlyFailed: o.onlyFailed}
+		KeepSignals: o.keepSignals, RedoCalls: o.calls(), OnlyFailed: o.onlyFailed, Force: o.force}
 	results := forEach(c.Context(), messages, func(ctx context.Context, m client.Ref) (r client.EntryResult) {
 		if o.body != "" {
 			r.State, r.Err = api.Edit(ctx, queue, m, o.body, o.redo, options)
@@ -194,7 +196,7 @@ func (o *returnOptions) returnMessages(c *cobra.Command, api *client.Client, arg
 func (o *returnOptions) startTask(ctx context.Context, api *client.Client, queue string) (client.Task, error) {
 	options := client.TaskOptions{
 		PerSecond: o.perSecond, Max: o.max, Delay: o.delay.Value, Dead: o.dead, Queue: o.to,
-		KeepSignals: o.keepSignals, RedoCalls: o.calls(), OnlyFailed: o.onlyFailed,
+		KeepSignals: o.keepSignals, RedoCalls: o.calls(), OnlyFailed: o.onlyFailed, Force: o.force,
 	}
 	if len(o.redo) > 0 {
 		return api.RedoAll(ctx, queue, o.filter, o.redo, options)

@@ -40,6 +40,7 @@ type MessageReturn struct {
 	Pause *PauseRequest `json:"Pause"`
 
 	OnlyFailed bool `json:"OnlyFailed"` // rejects a job that is neither dead nor in its back-off
+	Force      bool `json:"Force"`      // retries a job although that may repeat or undo work
 
 	Body  *string `json:"MessageBody"` // replaces that of the job
 	Rerun bool    `json:"Rerun"`       // makes a new job of a finished one
@@ -74,6 +75,8 @@ func (m *MessageReturn) addRepairs(out *fsmpb.MessageReturn, field func(name str
 		return apierror.Invalid(field("Technical"), "be given only with ReceiptHandle and Dead")
 	case m.OnlyFailed && isWorker:
 		return apierror.Invalid(field("OnlyFailed"), "not be given with ReceiptHandle, because it is for the retry of a job that has failed")
+	case m.Force && (isWorker || m.Dead):
+		return apierror.Invalid(field("Force"), "not be given with ReceiptHandle or Dead, because it is for the retry of a dead job")
 	case m.Unread != nil && !isWorker:
 		return apierror.Invalid(field("UnreadSignals"), "be given only with ReceiptHandle")
 	case (m.KeepSignals || len(m.RedoCalls) > 0) && (isWorker || m.Dead):
@@ -87,7 +90,7 @@ func (m *MessageReturn) addRepairs(out *fsmpb.MessageReturn, field func(name str
 		}
 	}
 	out.RollBack, out.Technical, out.KeepSignals, out.OnlyFailed = m.RollBack, m.Technical, m.KeepSignals, m.OnlyFailed
-	out.Redo, out.RedoCalls = slices.Concat(m.Redo, m.RedoCalls), m.RedoCalls
+	out.Redo, out.RedoCalls, out.Force = slices.Concat(m.Redo, m.RedoCalls), m.RedoCalls, m.Force
 	if m.Unread != nil {
 		out.Unread = &fsmpb.UnreadSignals{Positions: m.Unread}
 	}

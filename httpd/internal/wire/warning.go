@@ -70,22 +70,19 @@ var WarningTexts = map[string]string{
 	fsm.WarnDeadChildrenEnd: "The dead children {names} have saved steps, and are cancelled because their parent has ended or restarted. " +
 		"To undo such steps, use on_rollback.",
 	fsm.WarnKeyHasTwoJobs: "The key names two jobs. This request has reached the older one, and its replacement {names} begins afterwards. " +
-		"To replace a job that has steps, stop it before you send the new one. " +
-		"If the older job has no steps yet and ends without waiting for a signal, the replacement gets that signal.",
+		"To replace a job that has steps, stop it before you send the new one.",
 	fsm.WarnSignalDropped: "The retry has dropped the signal {names}, which the handler could not read. Peek at the job to see its value. " +
 		"If corrected code can read such a signal, retry with --keep-signals.",
 	fsm.WarnSendsDropped: "The cancel or stop has dropped confirmed sends that the job had got as signals and left unread: {count}. " +
 		"After a cancel with --keep-signals, such sends start a new job.",
-	fsm.WarnOwnKeyDropped: "The job has sent its own deduplication key to {names}, so the new job is dropped as a duplicate. " +
-		"To continue a chain, send it outside of steps and with if_exists, or give it another key.",
+	fsm.WarnOwnKeyDropped: "The job that was sent to {names} is dropped as a duplicate of its sender.",
+	fsm.WarnKeyTaken: "The job was not retried, because another job with its deduplication key is open or done. " +
+		"Delete it, or retry it with force if its work must run, too.",
 	fsm.WarnNewerJobHasKey: "The job runs again, although the newer job {names} has the same deduplication key. " +
 		"If the old payload must not run last, cancel the retried job or send the newest payload again.",
-	fsm.WarnKeyHasMoreJobs: "The cancel has removed one job, but {names} has the same deduplication key and is still open. " +
-		"Cancel it, too. To have only one job for each key, send with if_exists.",
-	fsm.WarnSetMissing: "The set {names} does not exist, so the new jobs were sent without it, and no callback waits for them. " +
-		"Create the set first, or correct its name.",
-	fsm.WarnDuplicateOutsideSet: "A job for the set {names} is a duplicate of an open job outside that set, so the set can " +
-		"complete before the work is done. Put the set's name into the deduplication key.",
+	fsm.WarnKeyHasMoreJobs:      "The cancel has left the open job {names}, which has the same deduplication key.",
+	fsm.WarnSetMissing:          "The set {names} does not exist, so the new jobs were sent without it.",
+	fsm.WarnDuplicateOutsideSet: "The set {names} does not wait for the job of which a new one is a duplicate.",
 	fsm.WarnDeadLetterTried: "The dead letter returns to {names} and continues after its saved steps, although a dead-letter handler " +
 		"has received it. If that handler may have undone a step, as with a refund, cancel the job.",
 	fsm.WarnStepsHidden: "A dead-letter handler in {names} cannot see the job's steps, because whoever set dead_letter_queue could not " +

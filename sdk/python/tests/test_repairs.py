@@ -5,7 +5,7 @@ from contextlib import suppress
 import pytest
 from conftest import PATIENCE
 
-from fastqueue import App, GiveUp, JobFailedError, SignalTimeout
+from fastqueue import App, ConflictError, GiveUp, JobFailedError, SignalTimeout
 from fastqueue.testing import working
 
 
@@ -109,3 +109,19 @@ def test_handle_logs_the_warnings_of_a_stop_and_a_signal(queue, warnings):
         queue.work(review, until_empty=True)
     queue.job(key="letter").signal("reminder")
     assert warnings("key_has_two_jobs")
+
+
+def test_retry_after_a_resend_needs_force(queue):
+    def give_up(job):
+        raise GiveUp("out_of_stock")
+
+    shipped = []
+    first = queue.send("first", key="order", if_exists="ignore")
+    queue.work(give_up, until_empty=True)
+    queue.send("second", key="order", if_exists="ignore")
+    queue.work(lambda job: shipped.append(job.data), until_empty=True)
+    with pytest.raises(ConflictError, match="key_taken"):
+        first.retry()
+    first.retry(force=True)
+    queue.work(lambda job: shipped.append(job.data), until_empty=True)
+    assert shipped == ["second", "first"]

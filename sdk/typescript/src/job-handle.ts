@@ -218,14 +218,17 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
       redoCalls?: readonly string[] | undefined;
       /** The job gets the signal of which it has died once more. Default: false, so that signal is dropped. */
       keepSignals?: boolean | undefined;
+      /** Retries although that may repeat or undo work, as when a newer job with the key is open or done. Default: false. */
+      force?: boolean | undefined;
     } = {},
   ): Promise<void> {
-    checkOptions(options, ["redo", "redoCalls", "keepSignals"]);
+    checkOptions(options, ["redo", "redoCalls", "keepSignals", "force"]);
     const Redo = checkRedo("redo", options.redo);
     const RedoCalls = checkRedo("redoCalls", options.redoCalls);
     const KeepSignals = flagOf("keepSignals", options.keepSignals);
+    const Force = flagOf("force", options.force);
     const { http, path } = this.#source;
-    const body = { Action: "ReturnMessage", ...checked(this.#name), OnlyFailed: true, Redo, RedoCalls, KeepSignals };
+    const body = { Action: "ReturnMessage", ...checked(this.#name), OnlyFailed: true, Redo, RedoCalls, KeepSignals, Force };
     const once = { hasIdempotencyKey: true, keyHeader: "Return-Idempotency-Key" } as const;
     this.#logWarnings(await http.call({ method: "POST", path, body, expect: "State", ...once }));
   }

@@ -18,7 +18,7 @@ const raceSpread = 20 * time.Millisecond
 // raceOperators lets an operator's action race against a worker or another operator (I44).
 func (w *worker) raceOperators(ctx context.Context) {
 	s := w.newScenario(ctx, "raced-")
-	races := []func(){s.raceRemoval, s.raceEdits, s.raceRetry}
+	races := []func(){s.raceRemoval, s.raceEdits, s.raceRetry, s.raceResend}
 	s.withQueue(client.QueueSettings{}, func() {
 		s.do(s.send(client.Message{Body: "first", Key: "k"}))
 		races[w.random.IntN(len(races))]()
@@ -46,7 +46,7 @@ func (s *scenario) race(first, second call) (succeeded [2]bool) {
 			both.Go(func() {
 				nodes.Pause(ctx, pause)
 				err := c(ctx, api)
-				succeeded[i], isRefused[i] = err == nil, hasCode(err, client.CodeJobChanged) || hasCode(err, client.CodeWrongState)
+				succeeded[i], isRefused[i] = err == nil, hasCode(err, client.CodeJobChanged) || hasCode(err, client.CodeWrongState) || hasCode(err, client.CodeKeyTaken)
 				errs[i] = ignoreIf(isRefused[i], err)
 			})
 		}
@@ -124,4 +124,27 @@ func (s *scenario) raceRetry() {
 	if len(taken) > 0 {
 		s.expect(string(s.peekJob().State), string(client.Leased), history.StaleAction)
 	}
+}
+
+// raceResend lets an operator retry a dead job while a customer sends it again. Only one job may run.
+func (s *scenario) raceResend() {
+	s.do(func(ctx context.Context, api *client.Client) error { return api.Cancel(ctx, s.name, client.ByKey("k")) })
+	order := client.Message{Body: "order", Key: "order", IfExists: client.IfExistsIgnore}
+	s.do(s.send(order))
+	dead := s.take(s.name)
+	s.do(func(ctx context.Context, api *client.Client) error {
+		_, err := api.Return(ctx, s.name, client.ByReceipt(dead.ReceiptHandle), client.ReturnOptions{Dead: true})
+		return err
+	})
+	s.race(s.send(order), func(ctx context.Context, api *client.Client) error {
+		_, err := api.Return(ctx, s.name, client.ByID(dead.MessageID), client.ReturnOptions{OnlyFailed: true})
+		return err
+	})
+	s.do(func(ctx context.Context, api *client.Client) error {
+		jobs, err := api.Receive(ctx, s.name, client.ReceiveOptions{Max: 3})
+		if len(jobs) > 1 {
+			s.expect("two orders", "one order", history.StaleAction)
+		}
+		return err
+	})
 }

@@ -47,14 +47,17 @@ class AsyncJobHandle(JobCalls[Out]):
         """
         await self._queue._api.run_async(self._signal(name, value, idempotency_key))
 
-    async def retry(self, *, redo: str | Sequence[str] = (), redo_calls: str | Sequence[str] = (), keep_signals: bool = False) -> None:
+    async def retry(
+        self, *, redo: str | Sequence[str] = (), redo_calls: str | Sequence[str] = (), keep_signals: bool = False, force: bool = False
+    ) -> None:
         """Makes a job ready again that is dead or in its retry delay, or raises ConflictError. It needs the right manage.
 
         By default, saved steps stay, except for a failure of which the job has just died. `redo` names up to 100 steps that
         run again, or calls whose failed children do. It raises ConflictError unless the job is dead or an idle dead letter.
         `redo_calls` repeats all children of calls. `keep_signals` keeps a signal that did not fit, for corrected code.
+        `force` retries although that may repeat or undo work, as when a newer job with the key is open or done.
         """
-        await self._queue._api.run_async(self._retry(redo, redo_calls, keep_signals))
+        await self._queue._api.run_async(self._retry(redo, redo_calls, keep_signals, force))
 
     async def cancel(self, *, force: bool = False, keep_signals: bool = False) -> bool:
         """Cancels the job, also if it is running. Returns False if it has already finished.

@@ -43,14 +43,17 @@ class JobHandle(JobCalls[Out]):
         """
         self._queue._api.run(self._signal(name, value, idempotency_key))
 
-    def retry(self, *, redo: str | Sequence[str] = (), redo_calls: str | Sequence[str] = (), keep_signals: bool = False) -> None:
+    def retry(
+        self, *, redo: str | Sequence[str] = (), redo_calls: str | Sequence[str] = (), keep_signals: bool = False, force: bool = False
+    ) -> None:
         """Makes a job ready again that is dead or in its retry delay, or raises ConflictError. It needs the right manage.
 
         By default, saved steps stay, except for a failure of which the job has just died. `redo` names up to 100 steps that
         run again, or calls whose failed children do. It raises ConflictError unless the job is dead or an idle dead letter.
         `redo_calls` repeats all children of calls. `keep_signals` keeps a signal that did not fit, for corrected code.
+        `force` retries although that may repeat or undo work, as when a newer job with the key is open or done.
         """
-        self._queue._api.run(self._retry(redo, redo_calls, keep_signals))
+        self._queue._api.run(self._retry(redo, redo_calls, keep_signals, force))
 
     def cancel(self, *, force: bool = False, keep_signals: bool = False) -> bool:
         """Cancels the job, also if it is running. Returns False if it has already finished.

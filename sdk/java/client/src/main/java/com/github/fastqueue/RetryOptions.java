@@ -26,6 +26,12 @@ public final class RetryOptions {
     return this;
   }
 
+  /** Retries although that may repeat or undo work, as when a newer job has the key. */
+  public RetryOptions force() {
+    fields.put("Force", true);
+    return this;
+  }
+
   private RetryOptions put(String field, String[] names) {
     if (names.length > 0) {
       fields.put(

@@ -1,0 +1,80 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// The next job of a FIFO group must not begin while an earlier one can still be undone, or a late
+// compensation would remove what the newer job has created. So, as with a key (key_reservation.go),
+// two kinds of jobs hold a group: one that is dead with compensations or in its commit, and a
+// compensation that has not finished. A held group delivers nothing, like a paused one.
+//
+// A compensation in that very group holds it only while it is dead. Otherwise it is first in line.
+
+// undoPriority puts a compensation before the other jobs of its FIFO group, which have no priority.
+const undoPriority = 1
+
+// groupToHold returns the group that a compensation of m will hold, or nil. It holds none if it has
+// to wait in another held group, because the two groups could then wait for each other.
+func (s *state) groupToHold(q *queue, m *message, c heldJob) *fsmpb.QueueGroup {
+	switch {
+	case !q.isFIFO() || !s.hasLevel(keysLevel):
+		return nil
+	case c.to == q && c.job.Group == m.group:
+		c.job.Priority = undoPriority
+	case len(s.groupRate(c.to, hashOfGroup(c.job.Group)).GetHolders()) > 0:
+		return nil
+	default:
+		s.holdGroup(q, hashOfGroup(m.group), s.nextNumber, c.to)
+	}
+	return &fsmpb.QueueGroup{Queue: q.rec.Id, Hash: hashOfGroup(m.group)}
+}
+
+// holderChanges is the part of jobChanges for a compensation, or a job that can have some.
+func (s *state) holderChanges(m *message, c *change) {
+	home, hash, mayHold := c.from, hashOfGroup(m.group), c.dies() && m.isUnsettled()
+	if m.kept {
+		if g := s.content(c.from, m.number).Holds; g != nil {
+			home, hash, mayHold = s.byID[g.Queue], g.Hash, !c.ends()
+		}
+	}
+	if home == nil || !home.isFIFO() {
+		return
+	}
+	isInLine := c.to == home && hashOfGroup(m.group) == hash && (c.moves() || !c.dies())
+	if mayHold && !isInLine {
+		s.holdGroup(home, hash, m.number, c.to)
+	} else {
+		s.releaseGroup(home, hash, func(h *fsmpb.Receipt) bool { return h.Number == m.number })
+	}
+}
+
+// holdGroup lets a job in the queue in hold a group of q.
+func (s *state) holdGroup(q *queue, hash, number uint64, in *queue) {
+	s.touch(q)
+	q.rec.GroupRates = cmp.Or(q.rec.GroupRates, &fsmpb.GroupRates{})
+	r := cmp.Or(s.groupRate(q, hash), &fsmpb.GroupRate{})
+	r.Holders = slices.DeleteFunc(r.Holders, func(h *fsmpb.Receipt) bool { return h.Number == number })
+	r.Holders = append(r.Holders, &fsmpb.Receipt{Queue: in.rec.Id, Number: number})
+	s.blockGroup(q, hash, true)
+	s.reviewGroup(q, hash, r)
+}
+
+// releaseGroup removes some holders of a group.
+func (s *state) releaseGroup(q *queue, hash uint64, these func(*fsmpb.Receipt) bool) {
+	if r := s.groupRate(q, hash); slices.ContainsFunc(r.GetHolders(), these) {
+		s.touch(q)
+		r.Holders = slices.DeleteFunc(r.Holders, these)
+		s.blockGroup(q, hash, r.Pause != nil || len(r.Holders) > 0)
+		s.reviewGroup(q, hash, r)
+	}
+}
+
+// isPurged reports whether a holder is gone. A timer asks, because a purge does not read its jobs.
+func (s *state) isPurged(h *fsmpb.Receipt) bool {
+	in, _ := s.locate(s.byID[h.Queue], h.Number)
+	return in == nil
+}

@@ -1,0 +1,61 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// The deduplication window drops repeated sends. Two sends are no repeats, although they have a key
+// that is taken: the one after a cancel by that key, and the next run that a poller sends itself.
+
+// cancelByKey cancels the job that a key names and its other open jobs, and ends the window. If m is
+// a replacement, the job for which it waits goes on.
+func (s *state) cancelByKey(q *queue, m *message, text, result string, how *fsmpb.Cancel) *fsmpb.Error {
+	var others []uint64
+	for number := range s.jobsWithKey(q, indexEntry{text: text}) {
+		other, _ := s.find(q, number)
+		isAwaited := number == m.waitsFor || m.awaitsKey() && (other.hasSteps() || other.stop != noStop)
+		if number == m.number || isAwaited || other.hasDied() {
+			continue
+		}
+		if other.cannotFinish() && !how.GetForce() {
+			return reject(CodeCompensationsHeld)
+		}
+		others = append(others, number)
+	}
+	s.cancel(q, m, how, result)
+	s.countEnd(q, m, &q.activity.Deleted)
+	for _, number := range others {
+		if other, ok := s.find(q, number); ok {
+			s.cancel(q, &other, how, result)
+			s.countEnd(q, &other, &q.activity.Deleted)
+		}
+	}
+	if k := s.takenKey(q, text); k.until != 0 && !m.once { // see freesOnceKey
+		s.endWindow(q, k.moment(), text)
+	}
+	return noError
+}
+
+// continueSender lets a job's only follow-up job in its own queue take over its key, if that job is
+// delayed. This tells a poller from a crawler, which wants the link to the page itself dropped.
+// During a run, the new job waits for the end of its sender.
+func (s *state) continueSender(q *queue, m *message, jobs []*fsmpb.QueuedMessage, ends bool) {
+	isOwn := func(f *fsmpb.QueuedMessage) bool { return f.Queue == q.rec.Name }
+	i := slices.IndexFunc(jobs, isOwn)
+	if i < 0 || slices.ContainsFunc(jobs[i+1:], isOwn) || !s.hasLevel(keysLevel) {
+		return
+	}
+	n := jobs[i].Message
+	if q.keyOf(n) == "" || q.delayOf(n) == 0 || n.IfExists > fsmpb.IfExists_IGNORE {
+		return
+	}
+	switch {
+	case s.namedByKey(q, keyText(q.rec.Settings, n.Group, q.keyOf(n)), false) != m.number:
+	case ends && !m.hasSteps(): // see handOver
+		n.IfExists = fsmpb.IfExists_IGNORE
+	case !ends && !q.isFIFO():
+		n.IfExists = fsmpb.IfExists_REPLACE
+	}
+}

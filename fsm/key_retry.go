@@ -1,0 +1,74 @@
+package fsm
+
+import (
+	"cmp"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// With IGNORE, REPLACE and UPDATE, all sends with one key ask for the same work. A job that dies
+// frees its key, so a customer can send the order again. A retry of the dead job would then ship
+// twice, or let the old payload win. It needs force if a rival is open or done.
+//
+// A dead job outlasts the record of a finished one, so a rival that is done notes that in the dead job.
+
+// rivalry returns the value for Message.if_exists. The runs of a schedule share a key, but not their work.
+func (s *state) rivalry(sender uint64, n *fsmpb.NewMessage) fsmpb.IfExists {
+	if s.hasLevel(keysLevel) && sender != 0 && n.IfExists <= fsmpb.IfExists_UPDATE {
+		return n.IfExists
+	}
+	return byWindow
+}
+
+// isRival reports whether a job that was sent in some way does the work of a dead one with its key.
+// With IGNORE, that includes an older job, because a bulk retry would otherwise revive both.
+func isRival(how fsmpb.IfExists, job, deadJob uint64) bool {
+	return how == fsmpb.IfExists_IGNORE || how != byWindow && job > deadJob
+}
+
+// supersede runs when a job is done, before its key is freed. Its search stops at a job that is done
+// or superseded, because the older ones were handled then.
+func (s *state) supersede(q *queue, m *message) {
+	if q.rec.Dead == 0 && q.rec.Settings.GetDeadLetterQueue() == "" || !s.hasLevel(keysLevel) || s.awaitedKey(q, m) == "" {
+		return
+	}
+	job := s.content(q, m.number)
+	if job.IfExists == byWindow {
+		return
+	}
+	for _, in := range s.placesOf(q) {
+		for _, ended := range [...]bool{false, true} {
+			for number := range s.jobsWithKey(in, indexEntry{keyText(in.rec.Settings, m.group, job.Key), ended}) {
+				other, ok := s.stored(in, number)
+				diedHere := ok && number != m.number && (in == q && other.state == dead || other.source == q.rec.Name)
+				if in == q && other.state == done || diedHere && other.rerunAs != 0 {
+					break
+				}
+				if diedHere && isRival(job.IfExists, m.number, number) {
+					other.rerunAs = m.number
+					s.storeState(in, &other)
+				}
+			}
+		}
+	}
+}
+
+// rejectsRetry returns an error if a return would revive a job beside its rival in the queue to.
+func (s *state) rejectsRetry(q, to *queue, m *message, r *fsmpb.MessageReturn) *fsmpb.Error {
+	revives := m.hasDied() && m.waitsOn == noWait && !dies(q, m, r) && to.rec.Name == cmp.Or(m.source, q.rec.Name)
+	if !revives || r.Force || !s.hasLevel(keysLevel) {
+		return nil
+	}
+	if m.rerunAs != 0 {
+		return &fsmpb.Error{Code: CodeKeyHasRival, Holder: m.rerunAs}
+	}
+	key := s.content(q, m.number).Key
+	if key == "" || s.keySuccessor(q, m) != 0 { // such a job has not begun
+		return nil
+	}
+	other := s.openJob(to, keyText(to.rec.Settings, m.group, key), m.number)
+	if other != nil && isRival(s.content(to, other.number).IfExists, other.number, m.number) {
+		return &fsmpb.Error{Code: CodeKeyHasRival, Holder: other.number}
+	}
+	return nil
+}
