@@ -245,6 +245,8 @@ type JobWait struct {
 	Children []Message
 	// OtherNames are more signals that end a wait of KindSignal, up to MaxWaitNames with Name.
 	OtherNames []string
+
+	meta string // see StepEntry.Meta
 }
 
 // withWait adds the wait of a return. w can be nil.

@@ -55,7 +55,7 @@ func dryRun(ctx context.Context, attempt *dryAttempt, d Delivery, run func(conte
 		}
 		if err == nil {
 			o.Again, o.Return, o.Hashes = true, wait.ReturnOptions, hashItems(wait.Wait.Children)
-			o.Stoppable, o.ReplayMs, o.Meta = wait.isStoppable, wait.replayMs, itemsMeta(wait.Wait.Children)
+			o.Stoppable, o.ReplayMs, o.Meta = wait.isStoppable, wait.replayMs, wait.Wait.meta
 			return o
 		}
 	case err != nil:

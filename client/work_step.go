@@ -20,6 +20,7 @@ type StepOption func(*stepOptions)
 type stepOptions struct {
 	attempts int
 	timeout  time.Duration
+	isSingle bool // the call has no list, so its result cannot reach another item
 	rollbackOptions
 }
 

@@ -19,13 +19,15 @@ func Call[T any](ctx context.Context, d Delivery, name, queue string, child Mess
 
 // CallWithin is Call with a timeout, as in CallManyWithin.
 func CallWithin[T any](ctx context.Context, d Delivery, name, queue string, child Message, timeout time.Duration) (value T, err error) {
-	return onlyChild(CallManyWithin[T](ctx, d, name, queue, []Message{child}, timeout))
+	return onlyChild(callMany[T](ctx, d.flow(), name, queue, []Message{child}, stepOptions{timeout: timeout, isSingle: true}))
 }
 
 // CallWith is Call with options, as in CallManyWith.
 func CallWith[T any](ctx context.Context, d Delivery, name, queue string, child Message, options ...StepOption) (T, error) {
-	return onlyChild(CallManyWith[T](ctx, d, name, queue, []Message{child}, options...))
+	return onlyChild(CallManyWith[T](ctx, d, name, queue, []Message{child}, append(slices.Clip(options), singleCall)...))
 }
+
+func singleCall(o *stepOptions) { o.isSingle = true }
 
 func onlyChild[T any](values []T, err error) (value T, _ error) {
 	if len(values) > 0 {
@@ -137,7 +139,9 @@ func (f *flow) call(ctx context.Context, w *JobWait, o stepOptions) ([]*StepEntr
 	if isKnown {
 		entries = 0 // the cluster overwrites the void ones
 	}
-	w.Children = slices.Clone(w.Children)
+	if w.Children = slices.Clone(w.Children); !o.isSingle {
+		w.meta = itemsMeta(w.Children)
+	}
 	return nil, f.beginWait(ctx, ReturnOptions{Wait: w, Delay: deadlineAfter(o.timeout)}, o.rollbackOptions, entries)
 }
 

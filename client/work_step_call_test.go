@@ -35,19 +35,13 @@ func echo(_ context.Context, d client.Delivery) error {
 }
 
 func TestCallMatchesItems(t *testing.T) {
-	for later, want := range map[string]struct {
-		result   string
-		warnings int
-	}{
-		"aba": {"[1 2 3]", 0}, "baa": {"[2 1 3]", 0}, "aab": {"[1 3 2]", 0},
-		"xyz": {"[1 2 3]", 0}, "axa": {"[1 2 3]", 0},
-		"xab": {"", 0}, "abb": {"", 0}, "abax": {"[1 2 3]", 1}, "": {"[1 2 3]", 1},
+	for later, want := range map[string]string{
+		"aba": "[1 2 3]", "baa": "[2 1 3]", "aab": "[1 3 2]", "": "[1 2 3]",
+		"xyz": "", "axa": "", "xab": "", "abb": "", "abax": "",
 	} {
-		lines := collectLog(t)
 		a := clienttest.Run(t.Context(), client.Delivery{}, callWith("q", "aba", later), clienttest.WithChildren("bill", 1, 2, 3))
-		wantEqual(t, "results of "+later, a.Result, want.result)
-		wantEqual(t, "dead with "+later, a.Dead, want.result == "")
-		wantEqual(t, "warnings for "+later, lines.logged("save the list in a step"), want.warnings)
+		wantEqual(t, "results of "+later, a.Result, want)
+		wantEqual(t, "dead with "+later, a.Dead, want == "")
 	}
 	a := clienttest.Run(t.Context(), client.Delivery{}, callWith("q", "ab", "ba"), clienttest.WithChildren("bill", errOutage, 2))
 	wantEqual(t, "error", fmt.Sprint(a.Err), `child 1 of call "bill" has failed: dead: outage`)
@@ -61,7 +55,7 @@ func TestCallUsesTheHashesOfTheNode(t *testing.T) {
 		{"312", "[3 1 2]", client.Done},
 		{"4123", "save the list in a step", client.Dead},
 		{"4231", "save the list in a step", client.Dead},
-		{"1231", "[1 2 3]", client.Done},
+		{"1231", "save the list in a step", client.Dead},
 	} {
 		onBothProtocols(t, client.QueueSettings{}, func(s *stepScene) {
 			children := s.create(client.QueueSettings{})

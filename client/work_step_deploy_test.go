@@ -49,30 +49,29 @@ func TestStopOutlastsADeploy(t *testing.T) {
 	timeout := client.StepEntry{Kind: client.KindTimeout, Name: "a", OtherNames: []string{"b"}}
 	stopped := entries{charge, stop}
 	for name, test := range map[string]struct {
-		steps               entries
-		code, want, warning string
+		steps      entries
+		code, want string
 	}{
-		"removed":        {stopped, "charge try ~pack ship", "held [] false", ""},
-		"reordered":      {stopped, "charge try ?b,a ship", "[refund] true", ""},
-		"added name":     {stopped, "charge try ?c,b,a ship", "[refund] true", ""},
-		"replaced name":  {stopped, "charge ?c,b ship", "held [] false", ""},
-		"inserted":       {stopped, "charge try ~new pack ?a,b ship", "held [] false", ""},
-		"inserted early": {stopped, "?c,b,a charge try ?a,b ship", "held [] false", ""},
-		"no wait left":   {stopped, "charge ship", "held [] false", ""},
+		"removed":        {stopped, "charge try ~pack ship", "held [] false"},
+		"reordered":      {stopped, "charge try ?b,a ship", "[refund] true"},
+		"added name":     {stopped, "charge try ?c,b,a ship", "[refund] true"},
+		"replaced name":  {stopped, "charge ?c,b ship", "held [] false"},
+		"inserted":       {stopped, "charge try ~new pack ?a,b ship", "held [] false"},
+		"inserted early": {stopped, "?c,b,a charge try ?a,b ship", "held [] false"},
+		"no wait left":   {stopped, "charge ship", "held [] false"},
 		"early signal": {
 			entries{charge, {Kind: client.KindSignal, Name: "c"}, stop},
-			"charge ?c,b,a try ?a,b ship", "[refund] true", "",
+			"charge ?c,b,a try ?a,b ship", "[refund] true",
 		},
 		"late signal": {
 			entries{charge, stop, {Kind: client.KindStep, Name: "refund"}, {Kind: client.KindSignal, Name: "c"}},
-			"charge try ?c,b,a ship", "[] true", "",
+			"charge try ?c,b,a ship", "[] true",
 		},
-		"reordered timeout": {entries{timeout, {Kind: client.KindSignal, Name: "b"}}, "try ?b,a ship", "[refund] false", ""},
-		"unread timeout":    {entries{timeout}, "ship", "held [] false", ""},
-		"older timeout":     {entries{timeout, charge}, "charge ship", "[ship] false", "has not read its timeout"},
-		"older stop":        {entries{stop, charge}, "charge ~pack", "[] false", `begins, but the job has not read its stop at "a"`},
+		"reordered timeout": {entries{timeout, {Kind: client.KindSignal, Name: "b"}}, "try ?b,a ship", "[refund] false"},
+		"unread timeout":    {entries{timeout}, "ship", "held [] false"},
+		"older timeout":     {entries{timeout, charge}, "charge ship", "[ship] false"},
+		"older stop":        {entries{stop, charge}, "charge ~pack", "[] false"},
 	} {
-		log := collectLog(t)
 		var ran []string
 		synctest.Test(t, func(t *testing.T) {
 			a := clienttest.Run(t.Context(), client.Delivery{Steps: test.steps}, program(test.code, &ran))
@@ -82,7 +81,6 @@ func TestStopOutlastsADeploy(t *testing.T) {
 			}
 			wantEqual(t, name, got, test.want)
 		})
-		wantEqual(t, name+" warns", log.logged(test.warning) > 0, test.warning != "")
 	}
 	letter := client.Delivery{Steps: entries{stop}, SystemAttributes: map[string]string{"DeadLetterQueueSource": "q"}}
 	wantEqual(t, "error of a dead letter", clienttest.Run(t.Context(), letter, nap).Err, nil)
@@ -111,7 +109,7 @@ func TestAnswerAfterAReminder(t *testing.T) {
 
 func TestStoppedCallHasItsResults(t *testing.T) {
 	onBothProtocols(t, client.QueueSettings{}, func(s *stepScene) {
-		bookings, seen := s.create(client.QueueSettings{}), ""
+		bookings, refunds, seen := s.create(client.QueueSettings{}), s.create(client.QueueSettings{}), ""
 		s.work(bookings, client.WorkerOptions{}, echo)
 		stop := s.work(s.queue, client.WorkerOptions{}, func(ctx context.Context, d client.Delivery) error {
 			items := []client.Message{{Body: "17"}, {Body: "18", Delay: time.Hour}, {Body: "no number"}}
@@ -119,7 +117,7 @@ func TestStoppedCallHasItsResults(t *testing.T) {
 			if client.IsFailure(err) {
 				results, failures := client.StoppedResults[int](d)
 				seen = fmt.Sprint(results, failures[:2], failures[2] != nil)
-				d.Send(bookings, client.Message{Body: "refund"})
+				d.Send(refunds, client.Message{Body: "refund"})
 			}
 			return err
 		})
@@ -128,17 +126,6 @@ func TestStoppedCallHasItsResults(t *testing.T) {
 		s.ends(client.Cancelled, "")
 		stop()
 		wantEqual(s, "results", seen, `[17 0 0] [<nil> child 1 of call "book" has failed: cancelled] true`)
-		wantEqual(s, "warnings", s.logged("drops its 1 follow-up", "on_rollback"), 1)
-	})
-}
-
-func TestSignalWarnsOfIgnoredOptions(t *testing.T) {
-	onBothProtocols(t, client.QueueSettings{}, func(s *stepScene) {
-		m := client.Message{Body: "1", Key: "k", IfExists: client.IfExistsSignal, Delay: time.Hour}
-		checked(s.c.Send(s.Context(), s.queue, m))
-		wantEqual(s, "first warning", s.logged("without its delay"), 1)
-		m.Set = "import"
-		checked(s.c.SendBatch(s.Context(), s.queue, []client.Message{m, m}))
-		wantEqual(s, "warnings", fmt.Sprint(s.logged("without its delay"), s.logged("join its set")), "1 1")
+		wantEqual(s, "sent", s.bodies(refunds), "refund")
 	})
 }

@@ -32,11 +32,8 @@ func shortHash(text string) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// itemsMeta returns the StepEntry.Meta of a call, with which a replay recognizes its items.
+// itemsMeta returns the StepEntry.Meta of the call of a list, with which a replay recognizes its items.
 func itemsMeta(items []Message) string {
-	if len(items) < 2 {
-		return ""
-	}
 	text, _ := json.Marshal(callMeta{columnsOf(items)}) // strings cannot fail
 	return string(text)
 }
@@ -88,8 +85,7 @@ func (f *flow) matchItems(call *StepEntry, items []Message) ([]int, error) {
 		return hasResult && (len(hashes) != len(call.Hashes) || hashes[*child.Index] != call.Hashes[*child.Index])
 	}
 	var saved callMeta
-	isComparable := json.Unmarshal([]byte(call.Meta), &saved) == nil || len(call.Hashes) == 1 && len(items) > 1
-	if len(items) == 0 || !isComparable || !slices.ContainsFunc(f.children[call.Name], isForOtherItem) {
+	if len(items) == 0 || json.Unmarshal([]byte(call.Meta), &saved) != nil || !slices.ContainsFunc(f.children[call.Name], isForOtherItem) {
 		return nil, nil
 	}
 	if slices.ContainsFunc(columnsOf(items), func(digest string) bool { return slices.Contains(saved.Columns, digest) }) {

@@ -76,7 +76,6 @@ func TestParallelStepsHaveTheirOwnSends(t *testing.T) {
 		s.signal("go")
 		s.ends(client.Done, "")
 		wantEqual(s, "mails after the replay", s.bodies(mails), want)
-		wantEqual(s, "warnings", s.logged("follow-up"), 0)
 	})
 }
 

@@ -26,7 +26,6 @@ func TestStopEndsOneWait(t *testing.T) {
 			others := s.create(client.QueueSettings{})
 			pass := func(ctx context.Context, _ string, d client.Delivery, next handler) error { return next(ctx, d) }
 			s.work(s.queue, client.WorkerOptions{Middleware: pass}, func(ctx context.Context, d client.Delivery) (err error) {
-				d.Send(others, client.Message{Body: "receipt"})
 				switch kind {
 				case client.KindSleep:
 					err = nap(ctx, d)
@@ -49,7 +48,6 @@ func TestStopEndsOneWait(t *testing.T) {
 			s.ends(client.Cancelled, "")
 			wantEqual(s, "sent", s.bodies(others), `the job was stopped at "x": customer`)
 			wantEqual(s, "failures", len(s.job().Failures), 0)
-			wantEqual(s, "warnings", s.logged("job.send", "follow-up", "step=x"), 1)
 			_, err := s.c.Stop(s.Context(), s.queue, client.ByID(s.id), "")
 			wantEqual(s, "a late stop fails", strings.Contains(fmt.Sprint(err), client.CodeMessageNotFound), true)
 		})

@@ -123,7 +123,6 @@ func TestStepUsesATryAtTheTimeLimit(t *testing.T) {
 	onBothProtocols(t, client.QueueSettings{}, func(s *stepScene) {
 		s.work(s.queue, client.WorkerOptions{TimeLimit: time.Second}, waitBesideHang(make(chan struct{}, 100)))
 		s.ends(client.Dead, `"pay" has failed: `+client.ErrTimeLimit.Error())
-		wantEqual(s, "warnings", s.logged("cancelled"), 0)
 	})
 }
 

@@ -90,7 +90,7 @@ func (w *consumer) waitOptions(j *job, e *ending) (fields entry) {
 	if e.wait.read > 0 {
 		fields = fields.withNumber("Read", int64(e.wait.read))
 	}
-	fields, _ = fields.withText("Meta", itemsMeta(e.wait.Wait.Children)) // it is ASCII
+	fields, _ = fields.withText("Meta", e.wait.Wait.meta) // it is ASCII
 	return fields.withFlag("Parallel", e.wait.isParallel).withReplayMs(e.wait.replayMs)
 }
 

@@ -117,7 +117,7 @@ func TestCallKeepsResultsWithTheirItems(t *testing.T) {
 		"other IDs":       {`{"id":1,"k":0} {"id":2,"k":0}`, `{"id":3,"k":0} {"id":4,"k":0}`, []any{1, 2}, held},
 		"another order":   {`"ada" "bob"`, `"bob" "ada"`, []any{1, 2}, "[2 1]"},
 		"timestamps":      {`{"u":{"id":1},"at":5} {"u":{"id":2},"at":6}`, `{"at":7,"u":{"id":1}} {"at":8,"u":{"id":2}}`, []any{1, 2}, "[1 2]"},
-		"a single call":   {`"at-5"`, `"at-6"`, []any{1}, "[1]"},
+		"the only item":   {`"ada"`, `"eve"`, []any{1}, held},
 		"nothing is left": {`"ada" "bob"`, ``, []any{1, 2}, "[1 2]"},
 		"no results":      {`"ada" "bob"`, `"eve" "tom"`, []any{nil, nil}, "[0 0]"},
 	} {
@@ -136,6 +136,14 @@ func TestCallKeepsResultsWithTheirItems(t *testing.T) {
 		wantText(t, name, fmt.Sprint(got, a.Err), c.want)
 		wantEqual(t, name+" is dead", a.Dead, c.want == held)
 	}
+}
+
+func TestSingleCallCanChangeItsPayload(t *testing.T) {
+	a := clienttest.Run(t.Context(), client.Delivery{}, func(ctx context.Context, d client.Delivery) error {
+		_, err := client.CallWith[int](ctx, d, "bill", "bills", client.Message{Body: fmt.Sprint(d.Has("bill"))})
+		return err
+	}, clienttest.WithChildren("bill", 1))
+	wantEqual(t, "error", a.Err, nil)
 }
 
 func TestCommitWaitsForARunningCharge(t *testing.T) {

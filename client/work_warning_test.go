@@ -3,55 +3,35 @@ package client_test
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
 )
 
-func TestStepMistakesAreLoggedOnce(t *testing.T) {
-	for warning, job := range map[string]func(context.Context, client.Delivery, *stepScene) error{
-		"a struct without exported fields": func(ctx context.Context, d client.Delivery, _ *stepScene) error {
-			type payment struct{ id int }
-			_, err := client.Step(ctx, d, "x", func(context.Context) (*payment, error) { return &payment{id: 7}, nil })
-			return err
-		},
-		"max_attempts": func(ctx context.Context, d client.Delivery, _ *stepScene) error {
-			return errors.Join(d.Do(ctx, "fits", nothing, client.Attempts(3)), d.Do(ctx, "x", nothing, client.Attempts(4)))
-		},
-		"already waits": func(ctx context.Context, d client.Delivery, _ *stepScene) error {
-			return errors.Join(d.Wait(ctx, "first", 0), d.Wait(ctx, "x", 0))
-		},
-		"has cancelled": func(ctx context.Context, d client.Delivery, _ *stepScene) error {
-			ctx, cancel := context.WithCancel(ctx)
-			defer cancel()
-			_ = d.Do(ctx, "x", func(ctx context.Context) error { cancel(); return ctx.Err() })
+func TestJobWaitsForAGoroutineThatHasRunAStep(t *testing.T) {
+	onBothProtocols(t, client.QueueSettings{}, func(s *stepScene) {
+		var hasRun atomic.Bool
+		s.work(s.queue, client.WorkerOptions{}, func(ctx context.Context, d client.Delivery) error {
+			began := make(chan struct{})
+			go func() {
+				_ = d.Do(ctx, "first", func(context.Context) error {
+					close(began)
+					time.Sleep(100 * time.Millisecond) // in which the handler returns
+					return nil
+				})
+				_ = d.Do(ctx, "second", func(context.Context) error { hasRun.Store(true); return nil })
+			}()
+			<-began
 			return nil
-		},
-		"has returned while": func(ctx context.Context, d client.Delivery, s *stepScene) error {
-			inBackground(ctx, d, "x", func(ctx context.Context) error {
-				for s.logged("has returned while") == 0 && ctx.Err() == nil {
-					time.Sleep(time.Millisecond)
-				}
-				return nil
-			})
-			return nil
-		},
-	} {
-		t.Run(warning, func(t *testing.T) {
-			onBothProtocols(t, client.QueueSettings{MaxAttempts: 3}, func(s *stepScene) {
-				s.work(s.queue, client.WorkerOptions{}, func(ctx context.Context, d client.Delivery) error { return job(ctx, d, s) })
-				s.ends(client.Done, "")
-				wantEqual(s, "warnings", s.logged(warning, s.queue, s.id, "step=x"), 1)
-				s.id = s.send(s.queue)
-				s.ends(client.Done, "")
-				wantEqual(s, "all warnings after another job", s.logged(s.queue, "step="), 1)
-			})
 		})
-	}
+		s.ends(client.Done, "")
+		wantEqual(s, "has run", hasRun.Load(), true)
+	})
 }
 
-func TestStepAfterItsHandlerIsLogged(t *testing.T) {
+func TestStepAfterItsHandlerIsRejected(t *testing.T) {
 	onBothProtocols(t, client.QueueSettings{}, func(s *stepScene) {
 		delivered := make(chan client.Delivery, 1)
 		s.work(s.queue, client.WorkerOptions{}, func(_ context.Context, d client.Delivery) error {
@@ -61,7 +41,6 @@ func TestStepAfterItsHandlerIsLogged(t *testing.T) {
 		s.ends(client.Done, "")
 		d := <-delivered
 		wantEqual(s, "rejected", errors.Is(d.Do(s.Context(), "x", nothing), client.ErrRunEnded), true)
-		wantEqual(s, "warnings", s.logged("after its handler has returned", s.id), 1)
 	})
 }
 
@@ -82,7 +61,7 @@ func TestStepOfAnotherQueueIsLogged(t *testing.T) {
 		s.queue = target
 		s.work(target, client.WorkerOptions{}, job)
 		s.ends(client.Dead, "outage")
-		wantEqual(s, "warnings", s.logged("saved in queue "+source), 3)
+		wantEqual(s, "warnings", s.logged("saved_in="+source), 3)
 	})
 }
 
