@@ -64,13 +64,17 @@ func ExampleClient_Send() {
 	// order-4712 is sent; messages: 2
 }
 
-// A batch can succeed in part, so check the result of each message.
+// A batch can succeed in part. Its error then comes with the result of each message.
 func ExampleClient_SendBatch() {
 	ctx, c, done := connect("labels", client.QueueSettings{MaxLength: 2})
 	defer done()
 
 	labels := []client.Message{{Body: "parcel 1"}, {Body: "parcel 2"}, {Body: "parcel 3"}}
-	for i, result := range checked(c.SendBatch(ctx, "labels", labels)) {
+	results, err := c.SendBatch(ctx, "labels", labels)
+	if results == nil {
+		log.Fatal(err)
+	}
+	for i, result := range results {
 		if e, failed := errors.AsType[*client.Error](result.Err); failed {
 			fmt.Println(labels[i].Body, "has failed:", e.Code)
 		} else {

@@ -92,7 +92,7 @@
 //	wait_any   wait forever for one of the signals "items", and print "got NAME SIGNAL VALUE"
 //	has        print "has NAME STEP BOOLEAN" for "name"
 //	try        run "do". After a failed step, a timeout or a failed child, print "caught NAME KIND STEP" and run "else".
-//	           KIND is step, timeout or child
+//	           KIND is step, timeout or child. With "errors", the error then passes up
 //	swallow    run "do", and ignore every error
 //	start      run "do" in the background, ignore its errors, and go on after 300 ms, or at once if "seconds" is 0
 //	race       run "do" in the background for "seconds". If it has not ended by then, cancel it without waiting for

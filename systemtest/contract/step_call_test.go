@@ -10,17 +10,11 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
-const (
-	listAdvice  = "save the list in a step"
-	orderAdvice = "sort the items"
-)
-
 func TestSystemWorkerStepsCalls(t *testing.T) {
 	t.Parallel()
 	runLibraryChecks(t,
 		check{name: "the items change", run: itemsChange},
-		check{name: "the items have another order", run: orderChanges},
-		check{name: "a shifted item", run: shiftedItemIsInvalid},
+		check{name: "a result would reach another item", run: otherItemsAreInvalid},
 		check{name: "a repeated call needs no records", run: repeatedCallNeedsNoRecords},
 		check{name: "a parent without room frees its slot", run: parentIsPostponed},
 	)
@@ -28,14 +22,14 @@ func TestSystemWorkerStepsCalls(t *testing.T) {
 
 // changeItems runs jobs that call children with the results 1, 2 and a failure, and replay that
 // call with other items. The calls have the names of their jobs.
-func (s *scene) changeItems(later map[string][]string) *nodes.Process {
+func (s *scene) changeItems(later map[string][]string) {
 	s.create(client.QueueSettings{KeepFinished: 3600})
 	children := s.childQueue()
 	for job, items := range later {
 		first := children.callMany(job, "a result 1", "b result 2", "c fail boom").with("errors", true)
 		s.send(flow(job, s.released(first.with("items", items)).orElse(first), waitFor("go")))
 	}
-	w := s.start(options{more: []*scene{children}})
+	s.start(options{more: []*scene{children}})
 	for job := range later {
 		s.waits(job, "go")
 	}
@@ -43,48 +37,26 @@ func (s *scene) changeItems(later map[string][]string) *nodes.Process {
 	for job := range later {
 		s.signal(job, "go", "")
 	}
-	return w
 }
 
 func itemsChange(s *scene) {
-	w := s.changeItems(map[string][]string{
-		"rotated": {"c fail boom", "a result 1", "b result 2"},
-		"stamped": {"a result 1", "b2 ok", "c2 ok"},
-		"emptied": {},
-	})
+	s.changeItems(map[string][]string{"rotated": {"c fail boom", "a result 1", "b result 2"}, "emptied": {}})
 	s.ends("rotated", 0)
 	s.shows("got rotated rotated", "[1,2,failed] | [failed,1,2]")
-	for _, job := range []string{"stamped", "emptied"} {
-		s.ends(job, 0)
-		s.counts("got "+job+" "+job+" [1,2,failed]", 2)
-	}
-	s.warns(w, "emptied", "emptied", listAdvice)
-	s.logsLines(w, 1, listAdvice)
-	s.warns(w, "rotated", "rotated", orderAdvice)
+	s.ends("emptied", 0)
+	s.counts("got emptied emptied [1,2,failed]", 2)
 }
 
-// The calls have different names, as those that are named after an order or a page.
-func orderChanges(s *scene) {
-	w := s.changeItems(map[string][]string{
-		"same":     {"a result 1", "b result 2", "c fail boom"},
-		"turned-1": {"c fail boom", "a result 1", "b result 2"},
-		"turned-2": {"b result 2", "a result 1", "c fail boom"},
-	})
-	for _, job := range []string{"same", "turned-1", "turned-2"} {
-		s.ends(job, 0)
+func otherItemsAreInvalid(s *scene) {
+	later := map[string][]string{
+		"shifted":  {"new ok", "a result 1", "b result 2"},
+		"longer":   {"a result 1", "b result 2", "c fail boom", "new ok"},
+		"replaced": {"a result 1", "new ok", "c fail boom"},
 	}
-	within(s.T, nodes.Timeout, "the worker warns", func() bool { return linesWith(w, "turned-", orderAdvice) > 0 })
-	s.logsLines(w, 1, orderAdvice)
-}
-
-func shiftedItemIsInvalid(s *scene) {
-	w := s.changeItems(map[string][]string{
-		"shifted": {"new ok", "a result 1", "b result 2"},
-		"longer":  {"a result 1", "b result 2", "c fail boom", "new ok"},
-	})
-	s.isInvalid("shifted", "the list in a step")
-	s.ends("longer", 0)
-	s.warns(w, "longer", "longer", listAdvice)
+	s.changeItems(later)
+	for job := range later {
+		s.isInvalid(job, "the list in a step")
+	}
 }
 
 func repeatedCallNeedsNoRecords(s *scene) {

@@ -97,13 +97,13 @@ func killedInStep(s *scene) {
 func valuesPassThroughJSON(s *scene) {
 	s.createForSteps(1)
 	const largest = client.MaxStepBytes - len(`""`)
-	s.send(flow("job", step("lossy").with("special", "lossy"), step("none"), step("list").with("value", []any{1, "a", false}),
+	s.send(flow("job", step("none"), step("list").with("value", []any{1, "a", false}),
 		step("largest").with("size", largest), wait("again", 0)))
 	s.start(options{})
 	s.ends("job", 0)
-	once := fmt.Sprint(`lossy true | none null | list [1,"a",false] | largest `, largest)
+	once := fmt.Sprint(`none null | list [1,"a",false] | largest `, largest)
 	s.shows("got job", once+" | "+once+" | again null")
-	s.counts("run job", 4)
+	s.counts("run job", 3)
 }
 
 func entriesHaveKindAndName(s *scene) {

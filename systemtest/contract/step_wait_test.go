@@ -82,11 +82,11 @@ func lateSignalIsKept(s *scene) {
 func followUpsWaitForTheEnd(s *scene) {
 	s.createForSteps(1)
 	target := s.childQueue()
-	s.send(flow("job", "send "+target.queue+" 1", waitFor("go")))
+	s.send(flow("job", "send "+target.queue+" 1", wait("go", 3600)))
 	s.start(options{})
 	s.waits("job", "go")
 	early := target.details().MessageCount
-	s.signal("job", "go", "")
+	s.retry("job") // ends its sleep
 	s.ends("job", 0)
 	if sent := target.details().MessageCount; early != 0 || sent != 1 {
 		s.Errorf("%d follow-up jobs during the wait, and %d after the end", early, sent)

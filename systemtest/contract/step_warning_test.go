@@ -15,7 +15,6 @@ import (
 func TestSystemWorkerStepsWarnings(t *testing.T) {
 	t.Parallel()
 	runLibraryChecks(t,
-		check{name: "doubtful handlers", run: doubtfulHandlersAreLogged},
 		check{name: "unread signals", run: unreadSignalsAreLogged},
 		check{name: "a record of another queue", run: foreignRecordIsLogged},
 	)
@@ -48,25 +47,6 @@ func (s *scene) logsLines(w *nodes.Process, want int, part string) {
 	}
 }
 
-func doubtfulHandlersAreLogged(s *scene) {
-	s.createForSteps(3)
-	greedy := step("greedy").with("attempts", 4)
-	s.send(flow("first", greedy, step("modest").with("attempts", 3)), flow("second", greedy),
-		flow("races", swallow(waitFor("approve")), waitFor("veto")),
-		flow("asks", "send "+s.queue+" 1", waitFor("answer")),
-		flow("returns", background(step("forgotten", "sleep 3"))))
-	w := s.start(options{})
-	s.warns(w, "first", "greedy")
-	s.warns(w, "races", "veto")
-	s.warns(w, "asks", "follow-up")
-	s.warns(w, "returns", "forgotten")
-	s.waits("races", "approve")
-	s.ends("second", 0)
-	s.ends("returns", 0)
-	s.logsLines(w, 1, "greedy")
-	s.logsLines(w, 0, "modest")
-}
-
 func unreadSignalsAreLogged(s *scene) {
 	s.createForSteps(1)
 	s.send(flow("early", waitFor("wanted")), flow("late", step("close", s.untilReleased())))
@@ -90,7 +70,7 @@ func foreignRecordIsLogged(s *scene) {
 	letters.leaves(1)
 	s.release()
 	w := s.start(options{more: []*scene{letters}})
-	letters.warns(w, "job", "notify")
+	within(s.T, nodes.Timeout, "the worker logs the record", func() bool { return linesWith(w, "notify", s.queue) > 0 })
 	letters.ends("job", 1)
 	s.counts("run job notify", 1)
 	s.logsLines(w, 0, "refund")

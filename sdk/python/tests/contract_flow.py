@@ -100,6 +100,8 @@ class Flow:
         except tuple(KINDS) as error:
             self.say("caught", KINDS[type(error)], error.name)
             await self.run(op.get("else"))
+            if op.get("errors"):
+                raise
 
     async def op_swallow(self, op):
         with contextlib.suppress(BaseException):

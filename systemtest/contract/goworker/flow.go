@@ -199,5 +199,8 @@ func (f flow) try(ctx context.Context, o operation) error {
 	} else if e, ok := errors.AsType[*client.ChildFailedError](err); ok {
 		fmt.Println("caught", f.name, "child", e.Name)
 	}
-	return f.run(ctx, o.Else)
+	if failed := f.run(ctx, o.Else); failed != nil || !o.Errors {
+		return failed
+	}
+	return err
 }

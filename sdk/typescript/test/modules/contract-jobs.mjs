@@ -136,6 +136,7 @@ const others = {
       if (!isFailure(error)) throw error;
       print(`caught ${name} ${kinds[error.name]} ${error.step}`);
       await runAll(job, name, op.else);
+      if (op.errors) throw error;
     }
   },
   swallow: (job, name, op) => runAll(job, name, op.do).catch(() => {}),

@@ -267,6 +267,9 @@ final class ContractWorker {
               e instanceof StepFailed ? "step" : e instanceof SignalTimeout ? "timeout" : "child",
               e.name());
           run(op.value("else"));
+          if (op.flag("errors")) {
+            throw e;
+          }
         }
       }
       case "swallow" -> swallow(op);
