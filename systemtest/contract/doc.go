@@ -82,7 +82,7 @@
 //
 //	step       a step with "name", and perhaps "attempts". Its function prints "run NAME STEP LAST", where LAST says whether
 //	           this is the job's last attempt, and runs the operations "do". It returns "value", or null, or "size" times
-//	           "x". With "special", it returns what JSON cannot encode ("not-json") or what JSON changes ("lossy").
+//	           "x". With "special", it returns what JSON cannot encode.
 //	           "seconds" is its timeout. "queue" sets on_rollback: a job for that queue, with the step's name as its body.
 //	           "commit" sets the option commit
 //	wait       wait under "name" for "seconds"
@@ -100,8 +100,8 @@
 //	together   run the operations "do" concurrently; only for a kind with sharesLoop
 //	if         run "do" if "file" exists, and otherwise "else"
 //
-// The first five then print "got NAME STEP VALUE" with compact JSON. A step with "size" prints the length, and a lossy
-// one whether its value has changed. Calls print a list such as [7,null,failed].
+// The first five then print "got NAME STEP VALUE" with compact JSON. A step with "size" prints the length, and one with
+// "special" prints false. Calls print a list such as [7,null,failed].
 //
 // # Random programs
 //

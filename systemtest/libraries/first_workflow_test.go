@@ -88,7 +88,6 @@ func TestSystemReadmeNeedsNoOptionInPython(t *testing.T) {
 	pipInstall(t, dir, released(t, wheelName))
 	must(t, os.WriteFile(filepath.Join(dir, "first.py"), []byte(firstJob), 0o644))
 	runBoth := func(t *testing.T, c *devCluster) {
-		c.export += "\nunset FASTQUEUE_STRICT"
 		if got := finish(t, c.paste(t, dir, "python first.py")); withoutStartLog(got) != "Hello, Ada!" {
 			t.Errorf("the first job printed %q", got)
 		}

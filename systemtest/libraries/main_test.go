@@ -33,14 +33,13 @@ func TestMain(m *testing.M) {
 }
 
 // command prepares a program that sees none of the developer's settings for FastQueue, OpenTelemetry and module paths.
-// It runs in strict mode, so that a likely mistake in an example fails its test.
 func command(dir string, line ...string) *exec.Cmd {
 	cmd := exec.Command(line[0], line[1:]...)
 	cmd.Dir = dir
 	cmd.Env = slices.DeleteFunc(cmd.Environ(), func(entry string) bool {
 		return slices.ContainsFunc([]string{"FASTQUEUE_", "OTEL_", "PYTHONPATH=", "NODE_PATH="}, func(p string) bool { return strings.HasPrefix(entry, p) })
 	})
-	cmd.Env = append(cmd.Env, "FASTQUEUE_CONFIG="+os.DevNull, "FASTQUEUE_STRICT=1")
+	cmd.Env = append(cmd.Env, "FASTQUEUE_CONFIG="+os.DevNull)
 	return cmd
 }
 

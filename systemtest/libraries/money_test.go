@@ -54,19 +54,16 @@ func requireBalance(t *testing.T, l shopLanguage) {
 	}
 }
 
-// The same audit must find the refunds that programs lose if they clean up in an except block.
-func TestSystemMoneyIsLostByPythonExceptBlocks(t *testing.T) {
+// Programs that clean up in an except block lose no refund either. The last one shows that the audit would find a loss.
+func TestSystemMoneyInPythonExceptBlocks(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"send_after_stop", "call_after_failure", "child_times_out"} {
+	for _, name := range []string{"send_after_stop", "call_after_failure", "child_times_out", "forgets_the_refund"} {
 		t.Run(name, func(t *testing.T) {
 			p := pythonShop.build(t, fmt.Sprintf("from except_blocks import app, %s\napp.job(%[1]s, name='checkout')\n", name))
-			p.line = append([]string{"env", "-u", "FASTQUEUE_STRICT"}, p.line...) // wrong on purpose
 			d := startBadDay(t, shopVersions{first: p, second: p})
 			d.run(300)
-			if found := d.audit(); found.vanished == 0 {
-				t.Errorf("no refund is lost: %+v", found)
-			} else {
-				t.Logf("%d refunds are lost", found.vanished)
+			if found := d.audit(); found.vanished > 0 != (name == "forgets_the_refund") {
+				t.Errorf("%d refunds are lost: %+v", found.vanished, found)
 			}
 		})
 	}

@@ -51,7 +51,7 @@ func newSecretProject(t *testing.T) secretProject {
 	tools, err := filepath.Abs("../../sdk/python/.venv/bin")
 	must(t, err)
 	p.Env = append(p.Env, "PATH="+tools+":"+filepath.Dir(p.Binary)+":"+os.Getenv("PATH"),
-		"PYTHONPATH="+p.dir, "SHARED_FOLDER="+t.TempDir(), "FASTQUEUE_STRICT=1")
+		"PYTHONPATH="+p.dir, "SHARED_FOLDER="+t.TempDir())
 	return p
 }
 

@@ -57,7 +57,7 @@ class Flow:
             self.say("run", op["name"], compact(self.job.last_attempt))
             await self.run(op.get("do"))
             if "special" in op:
-                return {"not-json": object(), "lossy": (1, 2)}[op["special"]]
+                return object()
             return "x" * op["size"] if "size" in op else op.get("value")
 
         options = {"attempts": op.get("attempts"), "timeout": op.get("seconds"), "commit": op.get("commit", False)}
@@ -67,7 +67,7 @@ class Flow:
             value = await self.job.step_async(op["name"], function, **options)
         else:
             value = self.job.step(op["name"], lambda: at_once(function()), **options)
-        self.say("got", op["name"], compact(len(value) if "size" in op else isinstance(value, list) if "special" in op else value))
+        self.say("got", op["name"], compact(len(value) if "size" in op else False if "special" in op else value))
 
     async def op_wait(self, op):
         self.say("got", op["name"], compact(self.job.wait(op["name"], op["seconds"])))

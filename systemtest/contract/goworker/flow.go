@@ -135,8 +135,6 @@ func (f flow) step(ctx context.Context, o operation) error {
 			return strings.Repeat("x", o.Size), nil
 		case o.Special == "not-json":
 			return make(chan int), nil
-		case o.Special == "lossy":
-			return time.Now(), nil
 		}
 		return o.Value, nil
 	}, options...)

@@ -96,7 +96,7 @@ const actions = {
   },
 };
 
-const specials = { "not-json": Number.NaN, lossy: new Date() };
+const specials = { "not-json": Number.NaN };
 const kinds = { StepFailedError: "step", SignalTimeoutError: "timeout", ChildFailedError: "child" };
 
 const listOf = (results) => `[${results.map((result) => (isFailure(result) ? "failed" : result || "null"))}]`;
@@ -111,7 +111,7 @@ const durable = {
     };
     const onRollback = op.queue && [op.queue, op.name];
     const value = await job.step(op.name, run, { attempts: op.attempts, timeout: op.seconds, onRollback, commit: op.commit });
-    if (op.special) return value instanceof Date;
+    if (op.special) return false;
     return op.size ? value.length : JSON.stringify(value ?? null);
   },
   wait: async (job, _name, op) => (await job.wait(op.name, op.seconds)) ?? null,

@@ -1,4 +1,4 @@
-"""Checkouts that look right, but lose refunds."""
+"""Checkouts that refund in an except block."""
 
 from fastqueue import App, ChildFailed, Job, SignalTimeout, StepFailed, Stopped
 from services import bank, carrier
@@ -12,7 +12,7 @@ def refund(job: Job[str]) -> None:
 
 
 def send_after_stop(job: Job[str]) -> None:
-    """A cancelled job sends no follow-up jobs."""
+    """The job is cancelled, and must still send its refund."""
     job.step("charge", bank.charge, job.data, job.id)
     try:
         job.wait_for("approval", 3)
@@ -23,7 +23,7 @@ def send_after_stop(job: Job[str]) -> None:
 
 
 def call_after_failure(job: Job[str]) -> None:
-    """A stop during the retries of a step ends the call of the refund."""
+    """A stop during the retries of a step must not end the call of the refund."""
     try:
         job.step("charge", bank.charge, job.data, job.id)
         job.wait_for("approval", 3)
@@ -42,9 +42,15 @@ def fulfil(job: Job[str]) -> None:
 
 
 def child_times_out(job: Job[str]) -> str:
-    """The timeout cancels a child that waits for its retry."""
+    """The timeout must not cancel a child that waits for its retry."""
     try:
         job.call("fulfil", fulfil, job.data, timeout=2)
     except ChildFailed:
         return "failed"
     return "fulfilled"
+
+
+def forgets_the_refund(job: Job[str]) -> None:
+    job.step("charge", bank.charge, job.data, job.id)
+    job.wait_for("approval", 3)
+    job.step("ship", carrier.ship, job.data, job.id)
