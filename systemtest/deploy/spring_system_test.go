@@ -79,7 +79,7 @@ class OutboxTest extends ImagesTest {
 }`
 
 // TestSystemSpringGuide installs the jars of a release, and runs the first job of the README and the project of docs/spring.md
-// outside the checkout, in strict mode.
+// outside the checkout.
 func TestSystemSpringGuide(t *testing.T) {
 	t.Parallel()
 	dist, maven := t.TempDir(), mavenWithoutFastQueue(t)
@@ -144,7 +144,7 @@ func mavenProject(t *testing.T, pom string, sources ...string) string {
 
 func runSpringGuide(t *testing.T, maven, pom, database string) {
 	r, db := harness.NewReader(t), harness.StartPostgres(t)
-	env := append(r.Env, "FASTQUEUE_STRICT=1",
+	env := append(r.Env,
 		"SPRING_DATASOURCE_URL=jdbc:postgresql://"+db.Address+"/postgres",
 		"SPRING_DATASOURCE_USERNAME=shop", "SPRING_DATASOURCE_PASSWORD="+harness.PostgresPassword)
 	in := func(dir string) terminal {

@@ -7,6 +7,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Callable;
 
 /** A batch handler with its queue. Workers and tests call it. */
 record BatchHandling<I>(
@@ -68,7 +69,7 @@ record BatchHandling<I>(
   }
 
   private void warn(String text) {
-    queue.client.settings.mistakes.report("batch_limited", text, text);
+    queue.client.settings.once.warn("batch", text, text);
   }
 
   /** An ending is null if the worker no longer has the message. */
@@ -116,19 +117,26 @@ record BatchHandling<I>(
 
   /** Returns one result or error for each job. */
   private List<?> call(List<I> data, List<Job> jobs) {
+    Host host = jobs.get(0).host;
     Cancellation cancellation = Cancellation.afterAll(jobs);
     cancellation.enter();
     try {
-      List<?> results = handler.handle(Collections.unmodifiableList(data), List.copyOf(jobs));
+      Callable<Object> run =
+          () -> handler.handle(Collections.unmodifiableList(data), List.copyOf(jobs));
+      var results = (List<?>) host.callHandler(jobs, run);
       cancellation.checkReturn();
-      StepWarnings.checkLateReturn(jobs.get(0), "its batch", cancellation.cause());
+      Handling.logLateReturn(jobs.get(0), "its batch", cancellation.cause());
       if (results != null && results.size() != jobs.size()) {
         String text = "invalid_result: The handler has returned %s results for %s jobs.";
         throw new IllegalStateException(text.formatted(results.size(), jobs.size()));
       }
       return results == null ? Collections.nCopies(jobs.size(), null) : new ArrayList<>(results);
     } catch (Throwable error) {
-      StepWarnings.checkGroupPause(jobs, error);
+      boolean pausesGroup =
+          Reason.pauses(error).stream().anyMatch(p -> p.pauseScope.equals("group"));
+      if (pausesGroup && jobs.stream().map(Job::group).distinct().count() > 1) {
+        host.separateGroups();
+      }
       jobs.stream().filter(job -> !job.cancelled()).skip(1).forEach(job -> job.logsStack = false);
       return Collections.nCopies(jobs.size(), jobs.size() == 1 ? error : shared(error));
     } finally {

@@ -13,6 +13,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 
 /**
  * Compares the items of a replayed call with those that the call has sent. A HashSet, for example,
@@ -20,8 +21,6 @@ import java.util.List;
  */
 final class CallItems {
   private static final int HASH_BYTES = 8;
-  private static final String ADVICE =
-      ". To give each item its own result, save the list in a step";
 
   private CallItems() {}
 
@@ -37,40 +36,49 @@ final class CallItems {
 
   /**
    * Returns the recorded position of each item. The list is empty if the items are not the recorded
-   * ones, as with a timestamp in each payload. Results then go by position.
+   * ones, as with a timestamp in each payload. Results then go by position, unless an item could
+   * get the result of another one, which ends the run.
    */
   static <I> List<Integer> match(
       Flow flow, Fields call, Format<I> format, Collection<Message<I>> items, boolean isStopped) {
     List<String> recorded = call.texts("Hashes");
-    int recordedCount = call.texts("Children").size();
-    int count = recordedCount;
-    List<String> present = List.of();
+    List<String> bodies = List.of();
     try {
-      count = items.size();
       if (!recorded.isEmpty()) {
-        present = items.stream().map(item -> hash(format.encode(item.data()))).toList();
+        bodies = items.stream().map(item -> format.encode(item.data())).toList();
       }
     } catch (RuntimeException e) {
       Log.debug(flow.job + " cannot compare the items of a call: " + Reason.message(e));
     }
+    List<String> present = bodies.stream().map(CallItems::hash).toList();
     List<Integer> positions = positions(recorded, present);
-    String name = call.text("Name");
-    if (positions.isEmpty() && hasShifted(recorded, present)) {
-      String problem =
-          "the items of call \"" + name + "\" have changed, and some have other positions" + ADVICE;
-      if (!isStopped) {
-        throw flow.reject(problem);
-      }
-      StepWarnings.changedItems(flow.job, name, problem);
-    } else if (!positions.isEmpty() && !present.equals(recorded)) {
-      StepWarnings.changedOrder(flow.job, name);
-    } else if (count != recordedCount) {
-      String problem = "call \"%s\" has %s items, but had %s".formatted(name, count, recordedCount);
-      StepWarnings.changedItems(flow.job, name, problem + ADVICE);
-    } else if (present.size() > 1 && Collections.disjoint(present, new HashSet<>(recorded))) {
-      StepWarnings.otherItems(flow.job, name);
+    if (isStopped || present.isEmpty() || !positions.isEmpty()) {
+      return positions;
+    }
+    if (hasShifted(recorded, present)
+        || (hasOtherItems(call, bodies) && misplacesResult(flow, call, present))) {
+      throw flow.reject(
+          "the items of %s have changed since it began. To give each item its own result, save the list in a step"
+              .formatted(Flow.label("call", call.text("Name"))));
     }
     return positions;
+  }
+
+  /** Reports whether the call has recorded its columns, and none of them is unchanged. */
+  private static boolean hasOtherItems(Fields call, List<String> bodies) {
+    return Json.untyped(call.text("Meta")) instanceof Map<?, ?> meta
+        && meta.get("columns") instanceof List<?> columns
+        && Collections.disjoint(columns, ItemColumns.digests(bodies));
+  }
+
+  /** A retry can correct the items that have failed, because those have no result yet. */
+  private static boolean misplacesResult(Flow flow, Fields call, List<String> present) {
+    List<String> recorded = call.texts("Hashes");
+    boolean isRepeated = call.has("Voided") && recorded.size() == present.size();
+    return flow.children(call.text("Name")).stream()
+        .filter(end -> !end.optional("Value").orElse("null").equals("null"))
+        .map(end -> end.count("Index"))
+        .anyMatch(index -> !isRepeated || !recorded.get(index).equals(present.get(index)));
   }
 
   private static List<Integer> positions(List<String> recorded, List<String> present) {

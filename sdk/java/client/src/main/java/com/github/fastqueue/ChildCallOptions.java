@@ -6,6 +6,7 @@ import java.util.function.Consumer;
 /** The options of a call, which apply to all its children together. */
 public final class ChildCallOptions {
   boolean isStoppable = true;
+  boolean isSingle; // of job.call, whose one result cannot reach another item
   Duration timeout;
   final RollbackOptions rollback = new RollbackOptions();
 

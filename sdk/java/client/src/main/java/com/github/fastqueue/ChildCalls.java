@@ -48,7 +48,6 @@ final class ChildCalls {
           try {
             children = children(flow, to, messages);
           } catch (FastQueueException e) {
-            Mistakes.rethrow(e);
             throw flow.reject("call \"" + name + "\" cannot begin: " + e.getMessage());
           }
           if (children.isEmpty()) {
@@ -75,6 +74,10 @@ final class ChildCalls {
     flow.called = children;
     flow.callOptions = options.rollback;
     wait.put("Children", children.stream().map(Outgoing::fields).toList());
+    if (!options.isSingle) {
+      List<String> bodies = children.stream().map(child -> child.body).toList();
+      wait.put("Meta", Json.write(Map.of("columns", ItemColumns.digests(bodies))));
+    }
     if (flow.job.host.canPostpone()) {
       wait.put("Postpone", true);
     }
@@ -107,7 +110,9 @@ final class ChildCalls {
       if (reason.isEmpty()) {
         try {
           O value =
-              isStopped ? to.results.decodeStored(end.text("Value")) : flow.decode(end, to.results);
+              isStopped
+                  ? UnsavedValue.decode("The result", end.text("Value"), to.results)
+                  : flow.decode(end, to.results);
           results.add(new ChildResult<>(value, null));
         } catch (FastQueueException e) {
           reason = "invalid_result: " + e.getMessage();
@@ -118,7 +123,7 @@ final class ChildCalls {
         String advice = reason.equals(TOO_LARGE) ? roomAdvice : "";
         var failure = new ChildFailed(name, index, end.text("MessageId"), reason, advice);
         failure.isTechnical = isTechnical;
-        results.add(new ChildResult<>(null, failure));
+        results.add(new ChildResult<>(null, flow.failureSends.raise(name, failure)));
       }
     }
     return List.copyOf(results);

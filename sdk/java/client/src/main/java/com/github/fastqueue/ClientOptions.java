@@ -17,8 +17,6 @@ public final class ClientOptions {
   Duration retryTimeout;
   Codec codec;
   Tracer tracer;
-  Runnable beforeSend;
-  Runnable beforeStopOrCancel;
   Consumer<Runnable> aroundCreate;
 
   ClientOptions() {}
@@ -121,18 +119,6 @@ public final class ClientOptions {
    */
   public ClientOptions aroundCreate(Consumer<Runnable> runner) {
     this.aroundCreate = runner;
-    return this;
-  }
-
-  /** A framework's check before each immediate send or signal, in the caller's thread. */
-  public ClientOptions beforeSend(Runnable check) {
-    this.beforeSend = check;
-    return this;
-  }
-
-  /** Like {@link #beforeSend}, for each stop or cancel through a {@link JobHandle}. */
-  public ClientOptions beforeStopOrCancel(Runnable check) {
-    this.beforeStopOrCancel = check;
     return this;
   }
 }

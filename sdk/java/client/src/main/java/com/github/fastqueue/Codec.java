@@ -40,8 +40,8 @@ public interface Codec {
   }
 
   /**
-   * Returns a codec that reads back each value that the given one writes. If a value would arrive
-   * changed, it logs one warning with the type and the field. The value is sent all the same.
+   * Returns a codec that reads back each value that the given one writes. It rejects a value that
+   * would arrive changed, and names the field.
    *
    * @param codec must write the same JSON for equal values, and have no side effects
    */

@@ -22,7 +22,7 @@ public final class DeployCheck implements AutoCloseable {
 
   /** Begins to drop writes. The check passes each line of its report to {@code report}. */
   public DeployCheck(Consumer<String> report) {
-    this.report = report;
+    this.report = line -> report.accept(Log.escape(line));
     OPEN_CHECKS.incrementAndGet();
   }
 

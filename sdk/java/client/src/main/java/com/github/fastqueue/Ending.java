@@ -51,7 +51,6 @@ record Ending(
   static Ending afterReturn(Job job, Object value, Format<?> results) {
     if (job.message.has("Steps") && job.diedIn().isEmpty()) {
       job.flow().guard.checkReturn();
-      StepWarnings.checkUnreadEnds(job);
     }
     List<Outgoing> followUps = job.followUps.list();
     boolean hasResult = value != null && job.system("KeepSeconds").isPresent();
@@ -81,7 +80,6 @@ record Ending(
       return null;
     }
     if (isStop(job, error)) {
-      StepWarnings.droppedFollowUps(job);
       return STOPPED;
     }
     if (isHandlersFailure(job, error)) {
@@ -132,7 +130,6 @@ record Ending(
   }
 
   private static Ending afterHandlersFailure(Job job, Throwable error) {
-    StepWarnings.droppedFollowUps(job);
     boolean rollsBack = job.flow().rollback.canRollBack();
     boolean isDecided = isDecided(job, error);
     String fate = job + (rollsBack && isDecided ? " rolls back" : " is dead");
@@ -200,22 +197,25 @@ record Ending(
     return job.message.list("Steps").stream().anyMatch(WaitRecords::isSentSignal);
   }
 
+  /** Nobody may be waiting for an untyped result, so the job is done even without it. */
   private static String result(Object value, Format<?> results) {
-    String text;
+    String problem;
+    boolean isOptional = results.type() == Object.class;
     try {
-      text = results.encode(value);
+      String text = results.encode(value);
+      if (Text.size(text) <= MAX_VALUE_BYTES) {
+        return text;
+      }
+      problem =
+          "result too large: it has %s bytes, and the limit is %s"
+              .formatted(Text.size(text), MAX_VALUE_BYTES);
     } catch (FastQueueException e) {
-      Mistakes.rethrow(e);
-      throw new GiveUp("invalid_result: " + e.getMessage()).fromLibrary();
+      problem = "invalid_result: " + e.getMessage();
+      isOptional |= e.getCause() instanceof CheckedCodec.Changes; // any listener has a return type
     }
-    if (Text.size(text) > MAX_VALUE_BYTES) {
-      throw new GiveUp(
-              "result too large: it has "
-                  + Text.size(text)
-                  + " bytes, and the limit is "
-                  + MAX_VALUE_BYTES)
-          .fromLibrary();
+    if (!isOptional) {
+      throw new GiveUp(problem).fromLibrary();
     }
-    return text;
+    return UnsavedValue.marker(problem);
   }
 }

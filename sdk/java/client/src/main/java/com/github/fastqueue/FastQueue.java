@@ -6,6 +6,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /**
  * The access to a cluster. Create one, and share it between threads. It need not be closed.
@@ -14,12 +15,20 @@ import java.util.function.Consumer;
  * retry never stores a job twice.
  */
 public final class FastQueue {
+  private static final ThreadLocal<Boolean> IS_IMMEDIATE = ThreadLocal.withInitial(() -> false);
+
   final Settings settings;
   final Api api;
   final Combiner combiner;
 
   /** The sets that a retried handler has found sealed, until it repeats the seal. */
   final Set<String> sealedSets = ConcurrentHashMap.newKeySet();
+
+  /** The names of the queues that have a handler in this program. */
+  final Set<String> handled = ConcurrentHashMap.newKeySet();
+
+  final Map<String, CommittedSends> committedSends = new ConcurrentHashMap<>(); // by queue
+  volatile Framework framework; // or null
 
   private FastQueue(ClientOptions options) {
     settings = new Settings(options, System.getenv());
@@ -37,6 +46,29 @@ public final class FastQueue {
     var given = new ClientOptions();
     options.accept(given);
     return new FastQueue(given);
+  }
+
+  /**
+   * Lets the sends, signals, stops and cancels of some code happen inside an open transaction. They
+   * do not wait for its commit, and a rollback does not undo them.
+   */
+  public static <T> T immediately(Supplier<T> calls) {
+    boolean before = IS_IMMEDIATE.get();
+    IS_IMMEDIATE.set(true);
+    try {
+      return calls.get();
+    } finally {
+      IS_IMMEDIATE.set(before);
+    }
+  }
+
+  /** Like {@link #immediately(Supplier)}, for code without a value. */
+  public static void immediately(Runnable calls) {
+    immediately(
+        () -> {
+          calls.run();
+          return null;
+        });
   }
 
   /**
@@ -107,6 +139,26 @@ public final class FastQueue {
   public void recordCreates() {
     api.declared.clear();
     api.recordsCreates = true;
+  }
+
+  /** Lets the client and its workers follow an application's transactions. It is for frameworks. */
+  public void join(Framework framework) {
+    this.framework = framework;
+  }
+
+  /**
+   * Gives the jobs of {@link JobQueue#sendOnCommit} that still wait the retry timeout to arrive. A
+   * framework calls it when the application ends.
+   */
+  public void flush() {
+    double deadline = Clock.now() + settings.retryTimeout;
+    committedSends.values().forEach(sends -> sends.flush(deadline));
+  }
+
+  void checkNoTransaction() {
+    if (framework != null && !IS_IMMEDIATE.get() && framework.isInTransaction()) {
+      throw new InTransactionException();
+    }
   }
 
   private <I, O> JobQueue<I, O> typed(

@@ -17,7 +17,6 @@ public class FastQueueException extends RuntimeException {
   String detail;
   String code;
   int status;
-  transient boolean isMistake; // a warning that strict mode has made an error
   Outcome outcome = Outcome.NOT_APPLIED;
   String requestId = "";
   double retryAfter; // seconds

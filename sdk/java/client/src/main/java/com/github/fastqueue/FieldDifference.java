@@ -2,6 +2,7 @@ package com.github.fastqueue;
 
 import java.lang.reflect.Field;
 import java.lang.reflect.Modifier;
+import java.time.OffsetDateTime;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
@@ -46,8 +47,13 @@ final class FieldDifference {
       return sent == null || sent.equals(Optional.empty()) ? null : "";
     }
     boolean isSameClass = sent.getClass() == got.getClass(); // false for most untyped values
+    if (sent instanceof OffsetDateTime time && got instanceof OffsetDateTime copy) {
+      return time.isEqual(copy) ? null : ""; // a mapper with a time zone converts on purpose
+    }
     if (isScalar(sent)) {
-      return isSameClass && !sent.equals(got) ? "" : null;
+      boolean isLostNumber =
+          sent instanceof Number && got instanceof String text && text.matches("NaN|-?Infinity");
+      return isLostNumber || (isSameClass && !sent.equals(got)) ? "" : null;
     }
     if (!seen.add(sent)) {
       return null;

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.Condition;
@@ -56,14 +57,22 @@ final class Flow {
   /** The step whose function runs in this thread. */
   static final ThreadLocal<Step<?>> INSIDE = new ThreadLocal<>();
 
-  private static final int MAX_NAME_BYTES = 128;
+  static final int MAX_NAME_BYTES = 128;
+
+  private static final long BRANCH_PAUSE_MILLIS = 1000;
+  private static final long SIBLINGS_MILLIS = 10_000;
 
   final Job job;
   final int maxAttempts;
   final WaitRecords waits;
   final ReplayGuard guard;
   final RollbackRecords rollback = new RollbackRecords();
+  final FailureSends failureSends = new FailureSends(this);
   final ReentrantLock lock = new ReentrantLock();
+
+  /** The steps with onRollback whose outcomes the handler has asked for, and has not got. */
+  final Set<Step<?>> unfinishedUndoable = ConcurrentHashMap.newKeySet();
+
   volatile boolean hasSaved;
 
   /**
@@ -87,6 +96,9 @@ final class Flow {
   /** What a wait, call or restart has thrown for the job's stop, or null. */
   volatile Stopped stopped;
 
+  /** The signal that a wait has returned after the run's latest step or call, or null. */
+  volatile Fields lastSignal;
+
   private final int maxEntries;
   private final Map<String, Fields> counters = new HashMap<>(); // of tries, as they were delivered
   private final Condition stepEnded = lock.newCondition();
@@ -99,6 +111,7 @@ final class Flow {
   private final Set<Step<?>> failing = new HashSet<>(); // those that have only to save a failure
   private final Set<Step<?>> suspended = new HashSet<>(); // while their threads run other steps
   private final Map<String, String> retryFrom = new HashMap<>(); // the first failure of each row
+  private final Set<Thread> branches = ConcurrentHashMap.newKeySet(); // have asked for a step
   private int count; // towards maxEntries, with the running steps
   private Step<?> turn; // the failing step that saves now
   private String firstFailure; // of those that are being saved in a row
@@ -120,6 +133,7 @@ final class Flow {
     this.waits = new WaitRecords(entries);
     this.guard = new ReplayGuard(this, job, entries);
     job.message.list("Tries").forEach(counter -> counters.put(counter.text("Name"), counter));
+    ReplayGuard.countedTries(job).forEach(counter -> names.add(counter.text("Name")));
     entries.forEach(entry -> index(entry, entry.text("Kind"), entry.text("Name")));
   }
 
@@ -164,6 +178,7 @@ final class Flow {
           what + " is inside a step, where a replay would skip it. Move it out of the step");
     }
     checkOpen(noun, name);
+    branches.add(Thread.currentThread());
     guard.enter(noun, name);
     stepEnded.signalAll(); // another thread may wait for the replay to get here
     if (job.isInBatch) {
@@ -198,9 +213,22 @@ final class Flow {
     if (known == null || known.has("Voided")) {
       return null;
     }
-    StepWarnings.checkOrigin(job, noun, known);
+    logOrigin(noun, known);
+    lastSignal = null;
     guard.pass(known);
     return known;
+  }
+
+  /** Logs that a step, wait or call takes a record that the handler of another queue has saved. */
+  void logOrigin(String noun, Fields entry) {
+    String origin = entry.optional("SavedIn").orElse(job.queue());
+    if (!origin.equals(job.queue())) {
+      String what = label(noun, entry.text("Name"));
+      String text =
+          "%s: %s takes a record that was saved in the queue %s."
+              + " If it should run here, give it another name";
+      job.settings.once.warn("origin", job.queue() + what, text.formatted(job, what, origin));
+    }
   }
 
   static String label(String noun, String name) {
@@ -213,9 +241,8 @@ final class Flow {
   void checkOpen(String noun, String name) {
     if (!isOpen()) {
       if (ended == null && hasReturned) {
-        StepWarnings.tooLate(job, label(noun, name));
-      } else if (ended != null && ended.isWait() && !noun.equals("step")) {
-        StepWarnings.secondWait(job, label(noun, name), ended.ending().waitName());
+        String text = "%s: %s does not begin, because the handler has returned. Wait for all steps";
+        Log.error(text.formatted(job, label(noun, name)));
       }
       throw leave(null);
     }
@@ -299,13 +326,18 @@ final class Flow {
   /** Returns where a job.send of the current code belongs. */
   FollowUps currentSends() {
     Step<?> step = currentStep();
-    if (step == null) {
-      if (hasRunningStep && !job.cancellation.hasCurrentThread()) {
-        StepWarnings.sendBesideStep(job);
-      }
-      return job.followUps;
+    if (step != null) {
+      return step.sends;
     }
-    return step.sends;
+    boolean isBranch =
+        job.cancellation.hasCurrentThread() || branches.contains(Thread.currentThread());
+    if (hasRunningStep && !isBranch) {
+      isSpoiled = true;
+      throw reject(
+          "job.send is called in another thread while a step runs, so a replay would skip it."
+              + " Call it in the step's own thread, or after the step");
+    }
+    return job.followUps;
   }
 
   /** Failures would use up the attempts before the level rises. */
@@ -349,9 +381,13 @@ final class Flow {
 
   <T> T decode(Fields entry, Format<T> format) {
     try {
-      return entry.text("Kind").equals("step")
-          ? UnsavedValue.decode(entry.text("Name"), entry.text("Value"), format)
-          : format.decodeStored(entry.text("Value"));
+      String text = entry.text("Value");
+      String name = entry.text("Name");
+      return switch (entry.text("Kind")) {
+        case "step" -> UnsavedValue.decode("The value of " + label("step", name), text, format);
+        case "child" -> UnsavedValue.decode("A result of " + label("call", name), text, format);
+        default -> format.decodeStored(text);
+      };
     } catch (FastQueueException e) {
       String kind = entry.text("Kind");
       boolean isDropped = kind.equals("signal") && misfit == null && !wasFurther();
@@ -482,6 +518,9 @@ final class Flow {
       return null;
     }
     Ending ending = end.ending();
+    if (end.isWait() && lastSignal != null) {
+      ending = ending.withWaitField("Read", entries.indexOf(lastSignal) + 1);
+    }
     if (end.isWait() && isParallel && callOptions != null) {
       ending = ending.withWaitField("Parallel", true);
     }
@@ -494,6 +533,7 @@ final class Flow {
     try {
       if (saved != null) {
         hasSaved = true;
+        lastSignal = null;
         names.add(saved);
         firstFailure = isFailure ? Objects.requireNonNullElse(firstFailure, saved) : null;
         retryFrom.put(saved, Objects.requireNonNullElse(firstFailure, saved));
@@ -572,15 +612,63 @@ final class Flow {
         });
   }
 
+  /**
+   * Lets the threads whose steps still run when the handler returns go on to their next steps. The
+   * thread of a pool does not end with its task, so a second without a step counts as its end.
+   */
+  void awaitBranches() {
+    lock.lock();
+    try {
+      boolean goesOn = !running.isEmpty();
+      while (goesOn && !awaitSteps()) {
+        int seen = used.size();
+        awaitUntil(() -> used.size() > seen || ended != null, BRANCH_PAUSE_MILLIS);
+        goesOn = used.size() > seen;
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * Lets running steps finish before a wait leaves its thread, because an executor cancels the
+   * other tasks when one throws. The time is limited, because a step may be waiting for this
+   * thread. Needs the lock.
+   */
+  void awaitSiblings() {
+    if (INSIDE.get() == null && !running.isEmpty()) {
+      awaitUntil(running::isEmpty, SIBLINGS_MILLIS);
+    }
+  }
+
+  /**
+   * Keeps a commit from beginning while a step with onRollback runs. Throws the failure of such a
+   * step, unless the handler had already got it. Needs the lock.
+   */
+  void awaitUndoable(String noun, String name) {
+    var awaited = new HashSet<>(unfinishedUndoable);
+    while (running.stream().anyMatch(unfinishedUndoable::contains)) {
+      if (INSIDE.get() != null) {
+        throw replay(); // this thread may have suspended that step
+      }
+      awaited.addAll(unfinishedUndoable);
+      stepEnded.awaitUninterruptibly();
+    }
+    checkOpen(noun, name);
+    for (Step<?> step : awaited) {
+      if (step.hasFailed()) {
+        used.remove(name); // the handler may try the commit again after a fallback
+        throw step.awaitFailure();
+      }
+    }
+  }
+
   /** Lets no more steps begin, and waits for the running ones. */
   boolean close(boolean hasReturned) {
     return locked(
         () -> {
           isClosed = true;
           this.hasReturned = hasReturned;
-          if (hasReturned && ended == null) {
-            running.forEach(step -> StepWarnings.stillRunning(job, step.name));
-          }
           return awaitSteps();
         });
   }

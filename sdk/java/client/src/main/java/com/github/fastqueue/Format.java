@@ -8,8 +8,10 @@ import java.lang.reflect.TypeVariable;
 import java.lang.reflect.WildcardType;
 import java.util.Arrays;
 import java.util.HashSet;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -18,6 +20,8 @@ import java.util.stream.Stream;
  * @param what names the values in errors
  */
 record Format<T>(String what, Type type, Codec codec) {
+  private static final Pattern UNTYPED =
+      Pattern.compile("(java.util.List<|java.util.Map<java.lang.\\w+, )*java.lang.Object>*");
   private static final String NAME_IT =
       " does not say what it contains, so records would arrive as maps."
           + " Name the whole type, such as List<Image> or Map<String, Object>.";
@@ -95,12 +99,20 @@ record Format<T>(String what, Type type, Codec codec) {
     try {
       text = codec == null ? (String) value : codec.encode(value, type);
     } catch (Exception | StackOverflowError e) {
-      Mistakes.rethrow(e);
       String advice = isLazyEntity(e) ? " Use an ID or a record instead of an entity." : "";
       throw misfit(
           "cannot be JSON of " + type.getTypeName() + ": " + Reason.message(e) + advice, e);
     }
     Text.checkedSize(what, text);
+    return text;
+  }
+
+  /** Like {@link #encode}, but it also rejects what Object would bring back as another class. */
+  String encodeExactly(Object value) {
+    String text = encode(value);
+    if (UNTYPED.matcher(type.getTypeName()).matches() && !Objects.equals(decode(text), value)) {
+      throw misfit("would come back changed. Declare its own type instead of Object.", null);
+    }
     return text;
   }
 

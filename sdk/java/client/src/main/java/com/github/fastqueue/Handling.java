@@ -10,8 +10,6 @@ final class Handling<I, O> {
   private final Handler<I, O> handler;
   private final List<Middleware> outer; // the worker can still add some until it starts
   private final List<Middleware> inner;
-  private final Mistakes mistakes = new Mistakes();
-  private final String origin = Mistakes.place("");
 
   Handling(
       JobQueue<I, O> queue, Handler<I, O> handler, List<Middleware> outer, List<Middleware> inner) {
@@ -38,17 +36,14 @@ final class Handling<I, O> {
   /** Throws the error of the job. If its steps have ended the run, they decide. */
   Ending attempt(Job job) throws Exception {
     Object value = null;
-    job.origin = origin;
     job.beganAt = Clock.now();
     job.cancellation.enter();
     try {
-      value = call(job, payload(queue, job), 0);
+      I data = payload(queue, job);
+      value = job.host.callHandler(List.of(job), () -> call(job, data, 0));
     } catch (Throwable error) {
       job.host.pauseFor(Map.of(job, error));
-      if (!job.close(false)) {
-        if (job.usedFlow() != null) {
-          job.usedFlow().guard.checkFailure(error);
-        }
+      if (!job.close(false) && endsWith(job, error)) {
         throw error;
       }
     } finally {
@@ -59,18 +54,38 @@ final class Handling<I, O> {
     if (job.close(true)) {
       return job.usedFlow().ending();
     }
-    StepWarnings.checkLateReturn(job, "the handler", job.cancellation.cause());
-    if (job.wantsRetry && !Mistakes.isSilenced("swallowed_retry")) {
+    logLateReturn(job, "the handler", job.cancellation.cause());
+    if (job.wantsRetry) {
       throw new IllegalStateException(
           "swallowed_retry: middleware has caught the job's RetryAfter. Throw the error again.");
     }
-    if (Unfinished.hasOpenWork(value)) {
-      String text =
-          " counts as done, but its handler or middleware has returned work that may not"
-              + " be done, such as a list of futures. Wait for each with join() or block().";
-      mistakes.report("not_awaited", "", job + text, origin, Mistakes::rethrow);
-    }
+    checkFinished(value); // middleware can replace the value
     return Ending.afterReturn(job, value, queue.results);
+  }
+
+  /** Reports whether the handler's error ends the run. Otherwise, its steps have ended it. */
+  private static boolean endsWith(Job job, Throwable error) {
+    GiveUp death = InTransactionException.asDeath(error);
+    if (death != null) {
+      throw death;
+    }
+    Flow flow = job.usedFlow();
+    if (flow == null) {
+      return true;
+    }
+    flow.guard.checkFailure(error);
+    flow.failureSends.save(error);
+    return !flow.hasEnded();
+  }
+
+  /** Only the user's code knows whether it has finished, so this names each such job. */
+  static void logLateReturn(Job job, String what, String cause) {
+    if (cause != null && !cause.equals(JobCancelled.LEASE_LOST)) {
+      String text =
+          "%s: %s has returned after an interrupt (%s), which counts as a success."
+              + " If its work is not done, let the InterruptedException pass";
+      Log.warn(text.formatted(job, what, cause));
+    }
   }
 
   static <I> I payload(JobQueue<I, ?> queue, Job job) {

@@ -28,8 +28,8 @@ interface Host {
   /** Learns that a replay has got to the job's newest record. It has the lock of the flow. */
   default void reachedNewest(Job job) {}
 
-  /** Warns if the queue allows a step fewer attempts than the step asks for. */
-  default void checkAttempts(Job job, String step, int attempts) {}
+  /** Learns that a batch with several groups has paused them all. */
+  default void separateGroups() {}
 
   /** Reports whether the cluster may delay a job whose children have no room. */
   default boolean canPostpone() {
@@ -38,6 +38,10 @@ interface Host {
 
   /** Stores the pauses that the errors of jobs ask for, and waits for that. */
   default void pauseFor(Map<Job, Throwable> errors) {}
+
+  default Object callHandler(List<Job> jobs, Callable<Object> handler) throws Exception {
+    return handler.call();
+  }
 
   default void beforeStep() {}
 

@@ -56,7 +56,6 @@ public final class Job {
   final Delivery delivery;
   final Settings settings;
   final Format<?> payloads;
-  String origin = ""; // where its handler was registered, for warnings
   boolean wantsRetry; // the handler's latest call has thrown a RetryAfter that would run it again
   final FollowUps followUps = new FollowUps();
   final Pauses pauses = new Pauses();
@@ -235,7 +234,9 @@ public final class Job {
    * still missing then, the attempt fails.
    *
    * <p>In the thread of a step, the job is instead sent with the save of that step, exactly once. A
-   * step that fails sends nothing.
+   * step that fails sends nothing. If you catch a {@link FlowFailure} or {@link Stopped}, send jobs
+   * and throw it again, those jobs are sent, too. A wait for a signal with unsent follow-up jobs
+   * makes the job dead.
    */
   public <I> void send(JobQueue<I, ?> to, I data) {
     send(to, data, o -> {});
@@ -248,7 +249,6 @@ public final class Job {
     try {
       next = to.outgoing(data, options).to(to);
     } catch (FastQueueException.Invalid e) {
-      Mistakes.rethrow(e);
       throw new GiveUp(e).fromLibrary(); // a retry would only repeat the handler's work
     }
     JobSet.noteFollowUp(this, next);
@@ -436,7 +436,8 @@ public final class Job {
       I data,
       Consumer<SendOptions> options,
       Consumer<ChildCallOptions> callOptions) {
-    return callEach(name, to, List.of(new Message<>(data, options)), callOptions).get(0).get();
+    Consumer<ChildCallOptions> single = callOptions.andThen(c -> c.isSingle = true);
+    return callEach(name, to, List.of(new Message<>(data, options)), single).get(0).get();
   }
 
   /**
@@ -489,8 +490,8 @@ public final class Job {
 
   /**
    * Reports whether the job has a step, a finished wait, a call or a signal with a name. It keeps a
-   * new step away from jobs that are already past its place. A step with onRollback or commit
-   * counts as soon as it has begun.
+   * new step away from jobs that are already past its place. A step with attempts, onRollback or
+   * commit counts as soon as it has begun.
    */
   public boolean has(String name) {
     return flow().has(name);
@@ -512,6 +513,9 @@ public final class Job {
 
   /** Ends the run, and waits for its steps. Returns false if the handler decides the outcome. */
   boolean close(boolean hasReturned) {
+    if (hasReturned && flow != null) {
+      flow.awaitBranches();
+    }
     synchronized (lock) {
       isClosed = true;
       this.hasReturned = hasReturned;

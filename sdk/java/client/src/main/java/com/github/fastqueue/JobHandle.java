@@ -68,6 +68,7 @@ public final class JobHandle<O> {
    * Waits for the end of a {@linkplain SendOptions#keep kept} job, and returns its result.
    *
    * @throws FastQueueException.JobFailed if it is dead, cancelled or expired
+   * @throws FastQueueException.Invalid if it is done, but its result could not be stored
    * @throws FastQueueException.WaitTimeout after the timeout; the job goes on
    */
   public O result(Duration timeout) {
@@ -91,7 +92,7 @@ public final class JobHandle<O> {
     if (status.state() != JobStatus.State.DONE) {
       throw new FastQueueException.JobFailed(status);
     }
-    return queue.results.decodeStored(peeked.text("Result"));
+    return UnsavedValue.decodeNow("The result of " + this, peeked.text("Result"), queue.results);
   }
 
   /**
@@ -119,7 +120,7 @@ public final class JobHandle<O> {
               + idempotencyKey
               + "\".");
     }
-    api.settings.beforeSend.run();
+    queue.client.checkNoTransaction();
     var format = new Format<Object>("value", Object.class, queue.client.settings.codec);
     var fields =
         Map.<String, Object>of(
@@ -157,7 +158,7 @@ public final class JobHandle<O> {
 
   /** Like {@link #cancel}, with options. */
   public boolean cancelWith(Consumer<CancelOptions> given) {
-    api.settings.beforeStopOrCancel.run();
+    queue.client.checkNoTransaction();
     var options = new CancelOptions();
     given.accept(options);
     return Api.deleted(() -> sendCancel(options), "message_not_found");
@@ -172,7 +173,7 @@ public final class JobHandle<O> {
    * @return false if the job has already finished
    */
   public boolean stop(String reason) {
-    api.settings.beforeStopOrCancel.run();
+    queue.client.checkNoTransaction();
     return Api.deleted(
         () -> byIdOrKey("stop", byKey -> sendStop(reason, byKey, Map.of())), "message_not_found");
   }
@@ -183,7 +184,7 @@ public final class JobHandle<O> {
    * @throws FastQueueException.Conflict with the code "stop_too_late" in that case
    */
   public boolean stopBeforeCommit(String reason) {
-    api.settings.beforeStopOrCancel.run();
+    queue.client.checkNoTransaction();
     Map<String, Object> options = Map.of("BeforeCommit", true);
     return Api.deleted(
         () -> byIdOrKey("stop", byKey -> sendStop(reason, byKey, options)), "message_not_found");
@@ -196,7 +197,7 @@ public final class JobHandle<O> {
    * @throws FastQueueException.Conflict if the job is still trying to commit
    */
   public boolean forceStop(String reason) {
-    api.settings.beforeStopOrCancel.run();
+    queue.client.checkNoTransaction();
     return Api.deleted(() -> sendStop(reason, false, Map.of("Force", true)), "message_not_found");
   }
 

@@ -96,6 +96,38 @@ public final class JobQueue<I, O> {
   }
 
   /**
+   * Sends a job once the open transaction of Spring has committed, or now if there is none. If the
+   * cluster cannot take the job then, the client repeats the send in the background. <b>A crash
+   * before that loses the job,</b> which the outbox prevents.
+   *
+   * @throws FastQueueException.Unavailable if too many such jobs still wait
+   */
+  public void sendOnCommit(I data) {
+    sendOnCommit(data, o -> {});
+  }
+
+  /** Sends a job with options once the open transaction has committed. */
+  public void sendOnCommit(I data, Consumer<SendOptions> options) {
+    Framework framework = client.framework;
+    if (framework == null && client.api.recording == null) {
+      throw new IllegalStateException(
+          "Only a FastQueue that is a bean of Spring sees transactions. Use send after the commit.");
+    }
+    Outgoing message = outgoing(data, options);
+    message.checkRanges();
+    var sends = client.committedSends.computeIfAbsent(name, unused -> new CommittedSends(this));
+    sends.checkRoom();
+    Runnable send =
+        () -> {
+          client.settings.tracing.inject(List.of(message));
+          sends.send(message);
+        };
+    if (framework == null || !framework.afterCommit(send)) {
+      new Sender<>(this).one(message);
+    }
+  }
+
+  /**
    * Sends any number of jobs in their order, with few requests.
    *
    * @throws FastQueueException.Batch if only some are stored
@@ -114,7 +146,7 @@ public final class JobQueue<I, O> {
       String text =
           "sendMany gives all jobs the same key, so the queue %s keeps only one of them."
               + " Use sendMessages to give each job its own key.";
-      client.settings.mistakes.report("shared_key", name, text.formatted(name));
+      client.settings.once.warn("shared key", name, text.formatted(name));
     }
     return new Sender<>(this).many(messages);
   }
@@ -220,17 +252,8 @@ public final class JobQueue<I, O> {
 
   Outgoing outgoing(I data, Consumer<SendOptions> options) {
     var message = new Outgoing(payloads.encode(data), options);
-    if ("signal".equals(message.option("IfExists"))) {
-      String start = "If a send to " + name + " with IfExists.SIGNAL finds a job with its key, ";
-      boolean hasDelay = message.option("DelaySeconds") instanceof Long delay && delay > 0;
-      if (hasDelay || message.option("ReadyAt") != null) {
-        String text = start + "it arrives without its delay. Let the job wait.";
-        client.settings.mistakes.report("signal_ignores_delay", name, text);
-      }
-      if (message.option("Set") != null) {
-        String text = start + "its set does not count it, and can end early.";
-        client.settings.mistakes.report("signal_ignores_set", name, text);
-      }
+    if (client.handled.contains(name) && payloads.codec() instanceof CheckedCodec) {
+      payloads.decode(message.body); // only here is it known that the reader has the same codec
     }
     return message;
   }

@@ -1,34 +1,65 @@
 package com.github.fastqueue;
 
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.lang.System.Logger.Level;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /** Writes to the logger "fastqueue" of the JDK, which logging libraries can take over. */
 final class Log {
   private static final System.Logger LOGGER = System.getLogger("fastqueue");
+  private static final Pattern UNSAFE =
+      Pattern.compile("[\\p{Cc}\\p{Zl}\\p{Zp}\\u061c\\u200e\\u200f\\u202a-\\u202e\\u2066-\\u2069]");
 
   private Log() {}
 
   static void debug(String text) {
-    LOGGER.log(Level.DEBUG, text);
+    LOGGER.log(Level.DEBUG, escape(text));
   }
 
   static void info(String text) {
-    LOGGER.log(Level.INFO, text);
+    LOGGER.log(Level.INFO, escape(text));
   }
 
   static void warn(String text) {
-    LOGGER.log(Level.WARNING, text);
+    LOGGER.log(Level.WARNING, escape(text));
   }
 
   static void error(String text) {
-    LOGGER.log(Level.ERROR, text);
+    LOGGER.log(Level.ERROR, escape(text));
   }
 
+  /** A logger prints an error as it is, so one with an unsafe message becomes part of the text. */
   static void error(String text, Throwable error) {
     try {
-      LOGGER.log(Level.ERROR, text, error);
+      if (Reason.chain(error).stream().allMatch(Log::isSafe)) {
+        LOGGER.log(Level.ERROR, escape(text), error);
+        return;
+      }
+      var stack = new StringWriter();
+      error.printStackTrace(new PrintWriter(stack));
+      error(text + "\n" + stack.toString().strip());
     } catch (RuntimeException broken) { // such as a getMessage that throws
-      LOGGER.log(Level.ERROR, text + ": " + error.getClass().getName());
+      error(text + ": " + error.getClass().getName());
     }
+  }
+
+  /** Keeps the text of a producer from controlling a terminal, or from forging a log record. */
+  static String escape(String text) {
+    return UNSAFE
+        .matcher(text)
+        .replaceAll(
+            found ->
+                switch (found.group()) {
+                  case "\n" -> "\n    ";
+                  case "\t" -> "\t";
+                  default -> "\\\\u%04x".formatted((int) found.group().charAt(0));
+                });
+  }
+
+  private static boolean isSafe(Throwable error) {
+    return Stream.concat(Stream.of(error), Stream.of(error.getSuppressed()))
+        .noneMatch(one -> UNSAFE.matcher(one.toString()).find());
   }
 }

@@ -28,8 +28,7 @@ final class NodeWarnings {
       String names = warning.has("Names") ? " " + warning.texts("Names") : "";
       String text =
           "Job %s in %s: %s%s: %s".formatted(job, queue, code, names, warning.text("Detail"));
-      boolean isWanted = !isStop(warning) && !Mistakes.isSilenced(code);
-      if (isWanted && (FOR_EACH_JOB.contains(code) || settings.mistakes.isNew(code, queue))) {
+      if (!isStop(warning) && (FOR_EACH_JOB.contains(code) || settings.once.isNew(code, queue))) {
         Log.warn(text);
       }
     }

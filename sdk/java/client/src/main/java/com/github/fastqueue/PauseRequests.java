@@ -71,7 +71,7 @@ final class PauseRequests {
       unanswered--;
       slots.resume();
     }
-    if (error != null && job.settings.mistakes.isNew("pause " + error.code, job.queue())) {
+    if (error != null && job.settings.once.isNew("pause " + error.code, job.queue())) {
       Log.error(job + " cannot pause its " + scope + ". " + error.getMessage());
     }
   }

@@ -144,7 +144,7 @@ final class Rehearsal implements Host {
     } else if (kind.equals("sleep")) {
       add("sleep", name, Map.of());
     } else if (kind.equals("call")) {
-      endCall(name, flow.called, request.has("DelaySeconds"));
+      endCall(name, wait.text("Meta"), flow.called, request.has("DelaySeconds"));
     } else {
       endSignalWait(names);
     }
@@ -281,7 +281,7 @@ final class Rehearsal implements Host {
     add("timeout", names.get(0), Map.of("OtherNames", names.subList(1, names.size())));
   }
 
-  private void endCall(String name, List<Outgoing> called, boolean hasTimeout) {
+  private void endCall(String name, String meta, List<Outgoing> called, boolean hasTimeout) {
     List<?> given = ends.getOrDefault(name, List.of());
     if (given.size() != called.size()) {
       throw Errors.invalid(
@@ -301,7 +301,10 @@ final class Rehearsal implements Host {
             .mapToObj(i -> new UUID(1, (long) entries.size() + i).toString())
             .toList();
     List<String> hashes = called.stream().map(child -> CallItems.hash(child.body)).toList();
-    add("call", name, Map.of("Queue", queue.name(), "Children", ids, "Hashes", hashes));
+    add(
+        "call",
+        name,
+        Map.of("Queue", queue.name(), "Children", ids, "Hashes", hashes, "Meta", meta));
     for (int i = 0; i < ids.size(); i++) {
       var end = new HashMap<String, Object>(Map.of("Index", i, "MessageId", ids.get(i)));
       if (TestRun.TIMEOUT.equals(given.get(i))) {

@@ -22,6 +22,10 @@ import java.util.function.BooleanSupplier;
  * the place of its record, so that record holds only what comes before the handler has got a newer
  * one.
  *
+ * <p>A step with a counted try must be asked for like the newest record. A signal that the job has
+ * just read holds only a new wait for a signal, because correct code can skip a wait that it no
+ * longer needs.
+ *
  * <p>Another thread may still be on its way to that record, so something new is first held. If the
  * handler once needed 3 seconds to get to the record, the hold lasts until second 2 + 2 * 3 of the
  * run. It also lasts while the replay advances, with pauses of up to 2 seconds for each attempt.
@@ -32,7 +36,12 @@ final class ReplayGuard {
     private CodeChanged(String problem, String which, Fields record) {
       super(
           "code_changed: %s, but the replay has not reached %s, %s \"%s\". %s"
-              .formatted(problem, which, record.text("Kind"), record.text("Name"), REMEDIES));
+              .formatted(
+                  problem,
+                  which,
+                  record.optional("Kind").orElse("step"),
+                  record.text("Name"),
+                  REMEDIES));
     }
   }
 
@@ -56,11 +65,15 @@ final class ReplayGuard {
   private final Job job;
   private final List<Fields> entries;
   private final Fields newest; // null if there is nothing to reach
+  private final Fields awaited; // the signal that a replay must read again, or null
+  private final List<Fields> tried =
+      new ArrayList<>(); // the tries of steps that nobody has asked for
   private final TreeMap<Integer, Fields> parallel = new TreeMap<>(); // unreached, by position
   private final List<Integer> passedBeforeHolds = new ArrayList<>(); // in rising order
   private int passed; // the handler has got a record that is no older than this many
   private long pauseMillis = 100; // what the run has left for threads that are a moment late
   private boolean hasEnteredRedone;
+  private boolean holdsSignalWait;
   private double advancedAt; // when the replay has last passed a record, or begun a hold
   private String firstHeld; // the label of the first new thing that came early, or null
 
@@ -69,6 +82,15 @@ final class ReplayGuard {
     this.job = job;
     this.entries = entries;
     this.newest = job.diedIn().isEmpty() ? newestLandmark(entries, job.queue()) : null;
+    this.awaited =
+        entries.stream()
+            .filter(
+                one -> one.flag("Awaited") && job.diedIn().isEmpty() && isValidIn(job.queue(), one))
+            .findFirst()
+            .orElse(null);
+    if (job.diedIn().isEmpty() && !endsInFailure()) {
+      tried.addAll(countedTries(job));
+    }
     for (int position = 0; position < entries.size(); position++) {
       Fields one = entries.get(position);
       if (newest != null && one.flag("Parallel") && isValidIn(job.queue(), one)) {
@@ -77,13 +99,30 @@ final class ReplayGuard {
     }
   }
 
+  /** Returns the tries of the steps that have begun, and that the handler has not cancelled. */
+  static List<Fields> countedTries(Job job) {
+    return job.message.list("Tries").stream()
+        .filter(one -> one.count("Count") > 0 && !one.flag("Cancelled"))
+        .toList();
+  }
+
+  /** After a failure, the handler may rightly leave a step of another branch unfinished. */
+  private boolean endsInFailure() {
+    if (newest != null && newest.text("Kind").equals("call")) {
+      return entries.stream()
+          .anyMatch(one -> one.has("Error") && one.text("Name").equals(newest.text("Name")));
+    }
+    return newest != null && (newest.has("Error") || !WORK.contains(newest.text("Kind")));
+  }
+
   /**
    * Learns that the handler asks for a step, wait or call. After a redo, the job may rightly take
    * another path than that to its newest record. Needs the lock.
    */
   void enter(String noun, String name) {
-    if (isBehind()) {
+    if (isBehind(true)) {
       hasEnteredRedone |= isRedone(name);
+      tried.removeIf(one -> noun.equals("step") && one.text("Name").equals(name));
       parallel
           .values()
           .removeIf(
@@ -92,14 +131,15 @@ final class ReplayGuard {
         advancedAt = Clock.now();
       }
     }
-    if (newest != null && parallel.isEmpty() && (!isBehind() || newest.text("Name").equals(name))) {
+    boolean isAtNewest = !isBehind() || (newest != null && newest.text("Name").equals(name));
+    if (hasNewest() && isAtNewest && parallel.isEmpty() && !isBeforeSignal()) {
       job.host.reachedNewest(job);
     }
   }
 
   /** Learns that the handler gets a record. Needs the lock, and may release it for a moment. */
   void pass(Fields record) {
-    if (parallel.isEmpty()) {
+    if (parallel.isEmpty() && !record.equals(awaited)) {
       return;
     }
     int count = Math.max(record.count("RepeatedAfter"), entries.indexOf(record) + 1);
@@ -110,7 +150,7 @@ final class ReplayGuard {
       pauseMillis = Math.min(pauseMillis, Math.round(1000 * (deadline - Clock.now())));
     }
     passed = Math.max(passed, count);
-    if (!isBehind()) {
+    if (!isBehind(true)) {
       job.host.reachedNewest(job);
     }
   }
@@ -123,18 +163,18 @@ final class ReplayGuard {
 
   /** Reports whether something new waits for the replay. Needs the lock. */
   boolean isHolding() {
-    return firstHeld != null && isBehind();
+    return firstHeld != null && isBehind(holdsSignalWait);
   }
 
   /** Reports whether the job has a record that a replay must reach. */
   boolean hasNewest() {
-    return newest != null;
+    return newest != null || awaited != null;
   }
 
   /** Ends the run if a step or call has left no trace, and comes too early. Needs the lock. */
   void checkWork(String noun, String name) {
     if (isBehind() && !hasBegun(name)) {
-      checkNew(noun, name);
+      checkNew(noun, name, false);
     }
   }
 
@@ -142,22 +182,23 @@ final class ReplayGuard {
    * Holds something new until the replay has reached the newest record, and ends the run if that
    * takes too long. Needs the lock.
    */
-  void checkNew(String noun, String name) {
-    if (!isBehind()) {
+  void checkNew(String noun, String name, boolean isSignalWait) {
+    if (!isBehind(isSignalWait)) {
       return;
     }
+    holdsSignalWait |= isSignalWait;
     if (firstHeld == null) {
       firstHeld = Flow.label(noun, name);
     }
     Integer passedBefore = passed;
     passedBeforeHolds.add(passedBefore);
     try {
-      hold(noun, name);
+      hold(noun, name, isSignalWait);
     } catch (CancellationException e) {
       passedBeforeHolds.remove(passedBefore);
       throw e;
     }
-    if (isBehind()) {
+    if (isBehind(isSignalWait)) {
       throw flow.leave(Flow.End.of(changed(firstHeld + " is new")));
     }
   }
@@ -167,10 +208,10 @@ final class ReplayGuard {
    *
    * @throws CancellationException if the handler interrupts the held thread
    */
-  void hold(String noun, String name) {
+  void hold(String noun, String name, boolean isSignalWait) {
     advancedAt = Clock.now();
-    while (isBehind() && flow.isOpen() && !mustEnd() && Clock.now() < deadline()) {
-      flow.awaitUntil(() -> !isBehind(), POLL_MILLIS);
+    while (isBehind(isSignalWait) && flow.isOpen() && !mustEnd() && Clock.now() < deadline()) {
+      flow.awaitUntil(() -> !isBehind(isSignalWait), POLL_MILLIS);
       // The handler can interrupt this thread and reach the record before the thread wakes up.
       if (Thread.currentThread().isInterrupted() && !mustEnd()) {
         throw new CancellationException(
@@ -213,13 +254,26 @@ final class ReplayGuard {
   }
 
   private CodeChanged changed(String problem) {
-    String which = isBeforeNewest() ? "the job's newest record" : "a record of a parallel branch";
+    String which;
+    if (isBeforeNewest()) {
+      which = "the job's newest record";
+    } else if (!parallel.isEmpty()) {
+      which = "a record of a parallel branch";
+    } else {
+      which = isBeforeTry() ? "a step that has begun" : "the signal that the job has read";
+    }
     return new CodeChanged(problem, which, unreached());
   }
 
-  /** Returns the next record that a replay which is behind must reach. */
+  /** Returns the next record or try that a replay which is behind must reach. */
   private Fields unreached() {
-    return isBeforeNewest() ? newest : parallel.values().iterator().next();
+    if (isBeforeNewest()) {
+      return newest;
+    }
+    if (!parallel.isEmpty()) {
+      return parallel.firstEntry().getValue();
+    }
+    return isBeforeTry() ? tried.get(0) : awaited;
   }
 
   private boolean mustEnd() {
@@ -236,7 +290,19 @@ final class ReplayGuard {
   private boolean isBehind() {
     passed = flow.hasSaved ? entries.size() : passed;
     parallel.headMap(passedBeforeHolds.isEmpty() ? passed : passedBeforeHolds.get(0)).clear();
-    return isBeforeNewest() || !parallel.isEmpty();
+    return isBeforeNewest() || !parallel.isEmpty() || isBeforeTry();
+  }
+
+  private boolean isBehind(boolean isSignalWait) {
+    return isBehind() || (isSignalWait && isBeforeSignal());
+  }
+
+  private boolean isBeforeTry() {
+    return !tried.isEmpty() && !flow.hasSaved && !hasEnteredRedone;
+  }
+
+  private boolean isBeforeSignal() {
+    return awaited != null && !flow.hasSaved && !hasEnteredRedone && flow.waits.isUnread(awaited);
   }
 
   private boolean isBeforeNewest() {
@@ -255,7 +321,8 @@ final class ReplayGuard {
   }
 
   private boolean isRedone(String name) {
-    Instant saved = newest.time("Time").orElse(Instant.MIN);
+    Instant saved =
+        Optional.ofNullable(newest).flatMap(one -> one.time("Time")).orElse(Instant.MIN);
     return entries.stream()
         .filter(one -> one.text("Name").equals(name))
         .flatMap(one -> one.time("Voided").stream())
@@ -273,7 +340,8 @@ final class ReplayGuard {
     for (int position = 0; position < entries.size(); position++) {
       Fields one = entries.get(position);
       int rank = Math.max(one.count("RepeatedAfter"), position + 1);
-      if (LANDMARKS.contains(one.text("Kind")) && isValidIn(queue, one) && rank > highest) {
+      boolean isLandmark = LANDMARKS.contains(one.text("Kind")) && !FailureSends.owns(one);
+      if (isLandmark && isValidIn(queue, one) && rank > highest) {
         newest = one;
         highest = rank;
       }

@@ -1,5 +1,8 @@
 package com.github.fastqueue;
 
+import java.util.List;
+import java.util.Map;
+
 /** Checks the options that programs can name, but that have only one value. */
 final class RetiredOptions {
   private static final String UPGRADE_STEP =
@@ -19,6 +22,17 @@ final class RetiredOptions {
   static void checkSwitch(String name, boolean isOn) {
     if (!isOn) {
       throw Errors.invalid(name + "(false)" + UPGRADE_STEP);
+    }
+  }
+
+  /** A program that has silenced one of these would otherwise fail only when it gets there. */
+  static void checkSilence(Map<String, String> env) {
+    String codes = System.getProperty("fastqueue.silence", env.get("FASTQUEUE_SILENCE"));
+    for (String code : List.of("send_in_transaction", "swallowed_retry")) {
+      if (codes != null && codes.contains(code)) {
+        throw Errors.invalid(
+            code + " is now always an error, and FASTQUEUE_SILENCE" + UPGRADE_STEP);
+      }
     }
   }
 }

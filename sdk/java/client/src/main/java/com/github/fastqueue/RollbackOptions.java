@@ -17,8 +17,11 @@ final class RollbackOptions {
     return commits || onRollback != null;
   }
 
-  /** Checks the options before a step or call has any effect. Needs the lock of the flow. */
+  /** Applies the options before a step or call has any effect. Needs the lock of the flow. */
   void prepare(Flow flow, String noun, String name) {
+    if (commits) {
+      flow.awaitUndoable(noun, name);
+    }
     if (onRollback == null) {
       return;
     }
@@ -32,7 +35,6 @@ final class RollbackOptions {
         throw Errors.invalid("A compensation takes no key, ifExists, set or at.");
       }
     } catch (FastQueueException e) {
-      Mistakes.rethrow(e);
       throw flow.reject(
           "onRollback of %s \"%s\" is invalid: %s".formatted(noun, name, e.getMessage()));
     }

@@ -81,11 +81,13 @@ final class Saves implements Host {
   }
 
   @Override
-  public void checkAttempts(Job job, String step, int attempts) {
-    int most = maxAttempts;
-    if (most > 0 && attempts > most) {
-      StepWarnings.tooManyAttempts(job, step, attempts, most);
-    }
+  public void separateGroups() {
+    options.byGroup = true;
+  }
+
+  @Override
+  public Object callHandler(List<Job> jobs, Callable<Object> handler) throws Exception {
+    return options.framework == null ? handler.call() : options.framework.aroundJobs(jobs, handler);
   }
 
   /** A worker that ends when no job is ready would leave a postponed job behind. */
@@ -208,7 +210,7 @@ final class Saves implements Host {
   }
 
   /** Unlike a sleep, this ignores interrupts. */
-  private static void pause(double seconds) {
+  static void pause(double seconds) {
     new CompletableFuture<Void>()
         .completeOnTimeout(null, Clock.nanos(seconds), TimeUnit.NANOSECONDS)
         .join();

@@ -35,7 +35,13 @@ final class Search {
     Function<String, Object> data = queue.payloads.codec() == null ? text -> text : Json::untyped;
     return ENDED.stream()
         .flatMap(state -> members(api, set, queue.name(), state))
-        .map(job -> found(queue.name(), job, data, queue.results::decodeStored));
+        .map(
+            job ->
+                found(
+                    queue.name(),
+                    job,
+                    data,
+                    text -> UnsavedValue.decode("A result", text, queue.results)));
   }
 
   /** A set does not record the queues of its members. */

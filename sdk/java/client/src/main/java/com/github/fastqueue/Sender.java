@@ -20,7 +20,7 @@ final class Sender<O> {
   }
 
   JobHandle<O> one(Outgoing message) {
-    client.settings.beforeSend.run();
+    client.checkNoTransaction();
     return client.settings.tracing.send(
         queue.name(),
         List.of(message),
@@ -34,7 +34,7 @@ final class Sender<O> {
   }
 
   List<JobHandle<O>> many(List<Outgoing> messages) {
-    client.settings.beforeSend.run();
+    client.checkNoTransaction();
     return client.settings.tracing.send(
         queue.name(),
         messages,

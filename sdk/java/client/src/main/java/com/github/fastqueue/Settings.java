@@ -21,9 +21,7 @@ final class Settings {
   final Codec codec;
   final Tracing tracing;
   final Transport transport = new Transport(this::newHttpClient);
-  final Mistakes mistakes = new Mistakes();
-  final Runnable beforeSend;
-  final Runnable beforeStopOrCancel;
+  final LogOnce once = new LogOnce();
   final Consumer<Runnable> aroundCreate;
 
   private final SSLContext sslContext;
@@ -31,6 +29,7 @@ final class Settings {
   private final Path certFile;
 
   Settings(ClientOptions options, Map<String, String> env) {
+    RetiredOptions.checkSilence(env);
     String urls = first(options.url, env.get("FASTQUEUE_URL"), "http://127.0.0.1:9080");
     addresses = Arrays.stream(urls.split(",", -1)).map(Settings::address).toList();
     timeout = options.timeout == null ? 10 : Checks.seconds("timeout", options.timeout);
@@ -47,8 +46,6 @@ final class Settings {
                 file(null, env.get("FASTQUEUE_API_KEY_FILE")));
     codec = Objects.requireNonNullElseGet(options.codec, Codec::standard);
     tracing = new Tracing(options.tracer);
-    beforeSend = Objects.requireNonNullElse(options.beforeSend, () -> {});
-    beforeStopOrCancel = Objects.requireNonNullElse(options.beforeStopOrCancel, () -> {});
     aroundCreate = Objects.requireNonNullElse(options.aroundCreate, Runnable::run);
     sslContext = options.sslContext;
     caFile = file(options.caFile, env.get("FASTQUEUE_CA_FILE"));

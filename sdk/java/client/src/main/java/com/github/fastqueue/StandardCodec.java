@@ -21,9 +21,8 @@ import java.util.Optional;
 final class StandardCodec implements Codec {
   static final Codec INSTANCE = new StandardCodec();
 
-  private static final String ADVICE = "Declare its own class, and no superclass.";
+  private static final String ADVICE = "Declare its own class instead of Object or a superclass.";
 
-  private final Mistakes mistakes = new Mistakes();
   private final Gson gson =
       new GsonBuilder()
           .disableHtmlEscaping()
@@ -49,15 +48,10 @@ final class StandardCodec implements Codec {
   private void checkArrival(String json, Type type) throws IOException {
     String arrived = gson.toJson(decode(json, type));
     Optional<String> path = JsonDifference.find(json, arrived);
-    if (path.isEmpty()) {
-      return;
-    }
-    if (arrived.length() != json.length()) {
+    if (path.isPresent()) {
       throw new IllegalArgumentException(
           "it would arrive changed. " + ADVICE + " The change is at " + path.get() + ".");
     }
-    // A change of the same length, such as a last digit, is only reported.
-    CheckedCodec.reportChange(mistakes, type, path.get(), ADVICE);
   }
 
   @Override

@@ -79,16 +79,18 @@ final class Step<T> {
   }
 
   T run(Callable<T> function) {
-    if (below == null) {
-      return valueOf(function);
+    if (below != null) {
+      below.flow.setSuspended(below, true);
+      below.timer.suspend();
     }
-    below.flow.setSuspended(below, true);
-    below.timer.suspend();
     try {
       return valueOf(function);
     } finally {
-      below.flow.setSuspended(below, false);
-      below.timer.resume();
+      flow.unfinishedUndoable.remove(this);
+      if (below != null) {
+        below.flow.setSuspended(below, false);
+        below.timer.resume();
+      }
     }
   }
 
@@ -109,7 +111,7 @@ final class Step<T> {
         if (lastFailure != null && flow.restarts()) { // that would erase the failure
           flow.end(Flow.End.of(insteadOfRestart()));
         }
-        flow.remove(this, isSaved ? name : null, fields.containsKey("Error"));
+        flow.remove(this, isSaved ? name : null, hasFailed());
       }
       if (!isSaved || flow.rollsBack()) {
         throw flow.leave(null);
@@ -120,12 +122,21 @@ final class Step<T> {
     if (entry.optional("Error").isEmpty()) {
       return flow.decode(entry, format);
     }
+    throw awaitFailure();
+  }
+
+  /** Call it after the step has ended, like the next method. */
+  boolean hasFailed() {
+    return fields.containsKey("Error");
+  }
+
+  StepFailed awaitFailure() {
     if (flow.awaitOthers()) {
       throw flow.leave(null);
     }
-    var failure = new StepFailed(name, entry.text("Error"));
-    failure.isTechnical = entry.flag("Technical");
-    throw failure;
+    var failure = new StepFailed(name, (String) fields.get("Error"));
+    failure.isTechnical = Objects.equals(fields.get("Technical"), true);
+    return flow.failureSends.raise(name, failure);
   }
 
   /** The next run gets a new failure. An older one is a GiveUp, or the runs might never end. */
@@ -140,7 +151,7 @@ final class Step<T> {
     Fields saved = flow.enter("step", name);
     if (saved == null) {
       if (tries.wasCancelled()) { // the handler will probably go on to its saved fallback again
-        flow.guard.hold("step", name);
+        flow.guard.hold("step", name, false);
       }
       flow.guard.checkWork("step", name);
       if (attempts < 0) {
@@ -151,8 +162,12 @@ final class Step<T> {
       rollback.prepare(flow, "step", name);
       int records = 1 + flow.rollback.missing(name, rollback);
       flow.checkRoom("step", name, records);
-      job.host.checkAttempts(job, name, attempts);
       flow.add(this, records);
+    } else if (saved.optional("Error").isPresent()) {
+      fields.putAll(Map.of("Error", saved.text("Error"), "Technical", saved.flag("Technical")));
+    }
+    if (rollback.onRollback != null) {
+      flow.unfinishedUndoable.add(this);
     }
     return saved;
   }
@@ -251,8 +266,7 @@ final class Step<T> {
       try {
         text = encode(value);
       } catch (FastQueueException e) {
-        String reason = "step \"" + name + "\" cannot be saved: " + e.getMessage();
-        return Mistakes.isStrictError(e) ? fail(e) : Flow.End.invalid(reason);
+        return Flow.End.invalid("step \"" + name + "\" cannot be saved: " + e.getMessage());
       }
       if (Text.size(text) > Ending.MAX_VALUE_BYTES) {
         return Flow.End.invalid(
@@ -272,21 +286,16 @@ final class Step<T> {
     return job.host.save(job, fields, sends.list(), false);
   }
 
-  /** A retry would repeat the step's effect, so an untyped value that is no JSON is left out. */
+  /** A retry would repeat the step's effect, so an untyped value that JSON changes is left out. */
   private String encode(Object value) {
-    String text;
     try {
-      text = format.encode(value);
+      return format.encodeExactly(value);
     } catch (FastQueueException e) {
-      Mistakes.rethrow(e);
       if (format.type() != Object.class) {
         throw e;
       }
-      StepWarnings.unsavedValue(job, name, e.getMessage());
-      return UnsavedValue.marker(value);
+      return UnsavedValue.marker(value.getClass().getName());
     }
-    StepWarnings.checkValue(job, name, format, value, text);
-    return text;
   }
 
   /** After the time limit, no step could undo anything, so that is no saved failure. */
@@ -298,7 +307,11 @@ final class Step<T> {
               + name
               + "\", where a replay would skip it. Move it out of the step");
     }
-    if (Reason.isSnooze(error) || chain.stream().anyMatch(Mistakes::isStrictError)) {
+    GiveUp death = InTransactionException.asDeath(error);
+    if (death != null) {
+      return withoutTry(Flow.End.of(death));
+    }
+    if (Reason.isSnooze(error)) {
       return withoutTry(Flow.End.of(error));
     }
     if (flow.hasFirmEnd() && chain.stream().anyMatch(RunEnded.class::isInstance)) {
@@ -324,7 +337,6 @@ final class Step<T> {
    * the interrupt itself fails the attempt, as with a timeout, the job's attempts end the step.
    */
   private Flow.End cancelledByHandler(Throwable error) {
-    StepWarnings.cancelled(job, name);
     if (flow.hasFirmEnd()) {
       return withoutTry(flow.ended());
     }

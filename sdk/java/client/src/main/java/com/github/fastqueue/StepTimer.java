@@ -40,9 +40,7 @@ final class StepTimer {
   /** Call it after a success. */
   void warnIfLate() {
     String cause = cancellation.cause() != null ? cancellation.cause() : job.cancellation.cause();
-    if (cause != null) {
-      StepWarnings.checkLateReturn(job, "step \"" + name + "\"", cause);
-    }
+    Handling.logLateReturn(job, "step \"" + name + "\"", cause);
   }
 
   /** Marks an error if the timeout has come before it. */

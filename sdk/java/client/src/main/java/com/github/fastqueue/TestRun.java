@@ -267,7 +267,8 @@ public final class TestRun<I, O> {
     if (error != null) {
       return host.failed(job, error);
     }
-    O result = queue.results.decodeStored((String) end.fields().getOrDefault("Result", ""));
+    var text = (String) end.fields().getOrDefault("Result", "");
+    O result = UnsavedValue.decode("The result", text, queue.results);
     return host.result(result, null, job.followUps.list());
   }
 

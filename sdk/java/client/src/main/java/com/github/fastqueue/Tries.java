@@ -77,16 +77,12 @@ final class Tries {
     return writeCount();
   }
 
-  /**
-   * Keeps a later run from taking a cancelled step for a new one. A step with attempts gets no such
-   * counter, because the cancel would use a try.
-   */
+  /** Keeps a later run from taking a cancelled step for a new one, or from waiting for it. */
   Flow.End recordCancel() {
-    if (needsCounter()) {
-      return null;
-    }
-    count = 1;
-    return writeCount();
+    count = needsCounter() ? count : 1;
+    return count == 0
+        ? null
+        : job.host.saveTry(job, Map.of("Name", name, "Count", count, "Cancelled", true), false);
   }
 
   boolean wasCancelled() {

@@ -36,14 +36,14 @@ final class Unfinished extends ClassValue<Boolean> {
     if (OUTCOMES.contains(value.getClass().getName()) && value.toString().startsWith("Failure(")) {
       return " has returned " + value + ". Throw the error instead, with get() or getOrThrow().";
     }
-    return CLASSES.get(value.getClass())
+    return CLASSES.get(value.getClass()) || hasOpenWork(value)
         ? " has returned a future, publisher, stream or lambda, whose work may not be done."
             + " Wait for it with join() or block(), or run it."
         : null;
   }
 
   /** Reports whether a value is open work, or has some in a collection, map, array or Optional. */
-  static boolean hasOpenWork(Object value) {
+  private static boolean hasOpenWork(Object value) {
     try {
       return hasOpenWork(value, SEARCHED_LEVELS);
     } catch (RuntimeException e) {

@@ -5,48 +5,60 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Stands for the value of a step that is done, but whose value could not be encoded. It is a map
- * like any untyped JSON object, so that printing, comparing and encoding it all fail.
+ * Stands for the value of a step or job that is done, but whose value could not be stored. It is a
+ * map like any untyped JSON object, so that printing, comparing and encoding it all fail.
  */
 final class UnsavedValue extends AbstractMap<String, Object> {
   private static final String MARKER = "$unsaved";
 
-  private final String step;
-  private final String type;
+  private final String problem;
 
-  private UnsavedValue(String step, String type) {
-    this.step = step;
-    this.type = type;
+  private UnsavedValue(String what, String reason) {
+    String text =
+        "%s was not saved, because JSON cannot hold it as it is (%s)."
+            + " Declare its type, or return only what is needed, such as an ID.";
+    problem = text.formatted(what, reason);
   }
 
   /** Returns the text that is saved instead of a value. All libraries recognize it. */
-  static String marker(Object value) {
-    return Json.write(Map.of(MARKER, value.getClass().getName()));
+  static String marker(String reason) {
+    return Json.write(Map.of(MARKER, Text.cut(reason, 300)));
   }
 
-  /** Decodes the saved text of a step. A marker fits only the type Object. */
+  /** Decodes a saved text. A marker fits only the type Object, and then fails when it is read. */
   @SuppressWarnings("unchecked")
-  static <T> T decode(String step, String text, Format<T> format) {
+  static <T> T decode(String what, String text, Format<T> format) {
+    UnsavedValue unsaved = format.type() == Object.class ? of(what, text) : null;
+    return unsaved == null ? decodeNow(what, text, format) : (T) unsaved;
+  }
+
+  /** Decodes a saved text for a caller who has asked for the value, so that a marker fails. */
+  static <T> T decodeNow(String what, String text, Format<T> format) {
+    UnsavedValue unsaved = of(what, text);
+    if (unsaved != null) {
+      throw new FastQueueException.Invalid("invalid_" + format.what(), unsaved.problem);
+    }
+    return format.decodeStored(text);
+  }
+
+  private static UnsavedValue of(String what, String text) {
     Fields saved = text.contains(MARKER) ? Fields.parse(text) : null;
-    if (saved == null || !saved.names().equals(Set.of(MARKER))) {
-      return format.decodeStored(text);
-    }
-    var unsaved = new UnsavedValue(step, saved.text(MARKER));
-    if (format.type() != Object.class) {
-      throw new FastQueueException.Invalid("invalid_value", unsaved.problem());
-    }
-    return (T) unsaved;
+    boolean isMarker = saved != null && saved.names().equals(Set.of(MARKER));
+    return isMarker ? new UnsavedValue(what, saved.text(MARKER)) : null;
   }
 
   @Override
   public Set<Entry<String, Object>> entrySet() {
-    throw new GiveUp("invalid_step: " + problem()).fromLibrary();
+    throw new GiveUp("invalid_step: " + problem).fromLibrary();
   }
 
-  private String problem() {
-    String text =
-        "The value of step \"%s\" was not saved, because it cannot be JSON (%s)."
-            + " Return only what the job needs, such as an ID.";
-    return text.formatted(step, type);
+  @Override
+  public boolean equals(Object other) {
+    return entrySet().equals(other); // a map would answer false without reading itself
+  }
+
+  @Override
+  public int hashCode() {
+    return entrySet().hashCode();
   }
 }

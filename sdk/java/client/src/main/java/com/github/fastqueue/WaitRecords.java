@@ -73,6 +73,10 @@ final class WaitRecords {
     return ends.stream().map(entries::get).toList();
   }
 
+  synchronized boolean isUnread(Fields signal) {
+    return signals.get(signal.text("Name")).contains(entries.indexOf(signal));
+  }
+
   /** Returns the positions of the signals that no wait has taken, from 1. */
   synchronized List<Integer> unreadSignals() {
     return signals.values().stream().flatMap(Deque::stream).map(i -> i + 1).sorted().toList();

@@ -54,7 +54,7 @@ final class Waits {
         () -> {
           flow.enter("restart", "restart");
           take(flow, "restart", List.of("restart"), List::of);
-          flow.guard.checkNew("restart", "restart");
+          flow.guard.checkNew("restart", "restart", false);
           var restart = new LinkedHashMap<String, Object>();
           restart.put("MessageBody", payload(flow, data));
           restart.put("UnreadSignals", flow.waits.unreadSignals());
@@ -80,7 +80,10 @@ final class Waits {
     if (end == null) {
       return null;
     }
-    StepWarnings.checkOrigin(flow.job, kind.equals("call") ? kind : "wait", end);
+    flow.logOrigin(kind.equals("call") ? kind : "wait", end);
+    if (end.text("Kind").equals("signal")) {
+      flow.lastSignal = end;
+    }
     flow.guard.pass(end);
     if (!end.text("Kind").equals("stop")) {
       return end;
@@ -89,7 +92,7 @@ final class Waits {
       throw flow.leave(null);
     }
     flow.stopped = new Stopped(end.text("Name"), end.text("Value"), resultsAtStop.get());
-    throw flow.stopped;
+    throw flow.failureSends.raise(end.text("Name"), flow.stopped);
   }
 
   /** Ends the run with a wait or a call, whose delay can be null. Needs the lock. */
@@ -103,24 +106,13 @@ final class Waits {
     if (delay != null) {
       fields.put("DelaySeconds", delay.isNegative() ? 0 : Checks.wholeSeconds("delay", delay));
     }
-    Fields stop = unreadStop(flow);
-    if (stop != null) {
-      StepWarnings.unreadStop(flow.job, stop.text("Name"), what);
-    }
-    if (!flow.job.followUps.list().isEmpty()) {
-      StepWarnings.unsentFollowUps(flow.job, what);
-    }
     return endRun(flow, new Ending("ReturnMessage", fields, sends, false, what));
-  }
-
-  /** The stop of a dead letter belongs to the handler of another queue. */
-  private static Fields unreadStop(Flow flow) {
-    return flow.job.diedIn().isEmpty() ? flow.waits.unreadStop() : null;
   }
 
   /** Reports whether a wait for signals is the stopped one, to which a deploy has added names. */
   private static boolean extendsStoppedWait(Flow flow, List<String> names) {
-    Fields stop = unreadStop(flow);
+    // The stop of a dead letter belongs to the handler of another queue.
+    Fields stop = flow.job.diedIn().isEmpty() ? flow.waits.unreadStop() : null;
     return stop != null
         && stop.text("Ends").equals("signal")
         && names.containsAll(WaitRecords.names(stop))
@@ -137,7 +129,15 @@ final class Waits {
     }
     String name = names.get(0);
     Map<String, Object> replayTime = flow.guard.replayTime();
-    flow.guard.checkNew("wait", name);
+    flow.guard.checkNew("wait", name, kind.equals("signal"));
+    boolean suspends = delay == null || delay.compareTo(Duration.ZERO) > 0;
+    if (kind.equals("signal") && suspends && !flow.job.followUps.list().isEmpty()) {
+      throw flow.reject(
+          Flow.label("wait", name)
+              + " would begin with follow-up jobs, which job.send sends only when the job is done."
+              + " To send them before the wait, call job.send inside a step."
+              + " Otherwise, move it below the wait");
+    }
     if (delay == null && kind.equals("sleep")) {
       throw flow.reject("wait \"" + name + "\" needs a delay");
     }
@@ -152,7 +152,7 @@ final class Waits {
 
   private static <T> T value(Flow flow, Fields end, Format<T> format) {
     if (end.text("Kind").equals("timeout")) {
-      throw new SignalTimeout(end.text("Name"));
+      throw flow.failureSends.raise(end.text("Name"), new SignalTimeout(end.text("Name")));
     }
     boolean isText = WaitRecords.isSentSignal(end) && flow.job.payloads.codec() == null;
     boolean takesText =
@@ -170,13 +170,13 @@ final class Waits {
       flow.job.payloads.decode(body);
       return body;
     } catch (FastQueueException e) {
-      Mistakes.rethrow(e);
       throw flow.reject("job.restart cannot begin: " + e.getMessage());
     }
   }
 
   private static Error endRun(Flow flow, Ending ending) {
     flow.waitExit = flow.leave(new Flow.End(ending, null));
+    flow.awaitSiblings();
     return flow.waitExit;
   }
 }

@@ -15,7 +15,8 @@ public final class WorkOptions {
   double drainTime = 30;
   boolean untilEmpty;
   boolean keepSlot;
-  boolean byGroup;
+  volatile boolean byGroup;
+  Framework framework; // or null
   ThreadFactory threadFactory;
   Runnable beforeStep = () -> {};
   Middleware aroundStep = (job, next) -> next.call();
@@ -81,7 +82,7 @@ public final class WorkOptions {
 
   /**
    * Gives each batch of {@link Worker#addBatch} the jobs of only one group. Jobs without a group
-   * form batches of their own. Default: groups are mixed.
+   * form batches of their own. Default: groups are mixed until a whole batch pauses its groups.
    */
   public WorkOptions byGroup() {
     byGroup = true;

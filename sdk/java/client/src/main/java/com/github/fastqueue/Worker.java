@@ -119,7 +119,12 @@ public final class Worker implements AutoCloseable {
       }
     }
     var given = new WorkOptions();
+    given.framework = queue.client.framework;
+    if (given.framework != null) {
+      given.framework.configure(given);
+    }
     options.accept(given);
+    queue.client.handled.add(queue.name());
     untilEmpty |= given.untilEmpty;
     return given;
   }

@@ -12,8 +12,13 @@ final class WorkerName {
     String printable = release.replaceAll("[\\p{Cc}\\p{Cs}\\x{FFFD}]", "").strip();
     String suffix = "/" + pid;
     if (!printable.isEmpty()) {
-      suffix += "@" + Text.cut(printable, MAX_RELEASE_BYTES);
+      // The names of images differ in their ends.
+      suffix += "@" + reversed(Text.cut(reversed(printable), MAX_RELEASE_BYTES));
     }
     return Text.cut(host, Math.min(MAX_HOST_BYTES, MAX_BYTES - Text.size(suffix))) + suffix;
+  }
+
+  private static String reversed(String text) {
+    return new StringBuilder(text).reverse().toString();
   }
 }

@@ -159,7 +159,7 @@ class BatchHandlerTest {
     var limited = client.textQueue("limited").create(s -> s.maxAttempts(1).maxLeased(5));
     try (var warnings = new Warnings()) {
       new Worker().addBatch(limited, 6, SHORT, (data, jobs) -> null, o -> {}).start().close();
-      assertEquals(2, warnings.with("batch_limited").size());
+      assertEquals(2, warnings.with("of the queue limited").size());
     }
   }
 

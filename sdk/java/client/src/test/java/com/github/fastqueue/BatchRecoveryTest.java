@@ -103,7 +103,7 @@ class BatchRecoveryTest extends WorkflowFixture {
   }
 
   @Test
-  void pauseOfMixedGroupsWarnsAndIsLoggedOnce() {
+  void pauseOfMixedGroupsIsLoggedOnce() {
     sendGroups("a", "b");
     Logger logger = Logger.getLogger("fastqueue");
     logger.setFilter(line -> !line.getLevel().equals(Level.INFO) || events.add(line.getMessage()));
@@ -117,8 +117,22 @@ class BatchRecoveryTest extends WorkflowFixture {
     } finally {
       logger.setFilter(null);
     }
-    assertEquals(1, warnings.with("pause_mixed_groups").size());
     assertEquals(1, events.size());
     assertContains(events.get(0), " in jobs pauses the group ", " for 3600 s");
+  }
+
+  @Test
+  void pauseOfMixedGroupsSeparatesTheLaterBatches() throws InterruptedException {
+    sendGroups("a", "b");
+    BatchHandler<String> handler =
+        (data, all) -> {
+          if (data.contains("a")) {
+            throw new RetryAfter(Duration.ofSeconds(1)).pauseGroup();
+          }
+          runs.addAndGet(data.size());
+          return null;
+        };
+    worker.addBatch(jobs, 8, Duration.ofMillis(200), handler, o -> {}).start();
+    until("the group without a limit is done", () -> runs.get() == 4);
   }
 }

@@ -5,6 +5,7 @@ import static com.github.fastqueue.Support.assertContains;
 import static com.github.fastqueue.Support.deathOf;
 import static com.github.fastqueue.Support.until;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
@@ -281,5 +282,64 @@ class ChangedCodeTest extends WorkflowFixture {
             });
     until("it has run there", () -> Fields.of(dead.details()).number("finished") > 0);
     assertEquals("told", dead.job(sent.id()).result(PATIENCE));
+  }
+
+  private String approved(Job job, String approval) {
+    job.waitFor(approval, String.class, DAY);
+    return job.waitFor("packed", String.class, DAY);
+  }
+
+  @Test
+  void renamedWaitHoldsAJobThatHasItsSignal() throws InterruptedException {
+    code = (data, job) -> approved(job, "approval");
+    var sent = waitingAt("approval");
+    code = (data, job) -> approved(job, "review");
+    sent.signal("approval", "");
+    assertContains(deathOf(sent), "code_changed: wait \"review\" is new", "signal \"approval\"");
+    code = (data, job) -> approved(job, "approval");
+    sent.retry();
+    untilWaiting(sent, "packed");
+  }
+
+  @Test
+  void earlySignalCountsOnceItWasRead() throws InterruptedException {
+    jobs.update(s -> s.maxAttempts(1));
+    var sent = jobs.send("a", Support::keep);
+    sent.signal("approval", "");
+    Support.drain(jobs, (data, job) -> approved(job, "approval"));
+    untilWaiting(sent, "packed");
+    try (var check = new DeployCheck(events::add)) {
+      assertTrue(check.passes(new Worker().add(jobs, (data, job) -> approved(job, "approval")), 9));
+      assertFalse(check.passes(new Worker().add(jobs, (data, job) -> approved(job, "review")), 9));
+    }
+    assertContains(events.toString(), "code_changed: wait \"review\" is new");
+  }
+
+  @Test
+  void codeCanSkipAWaitThatItNoLongerNeeds() throws InterruptedException {
+    code = (data, job) -> job.waitFor("paid", String.class, DAY);
+    var sent = waitingAt("paid");
+    code = (data, job) -> job.step("ship", String.class, () -> "shipped");
+    sent.signal("paid", "");
+    assertEquals("shipped", sent.result(PATIENCE));
+  }
+
+  @Test
+  void renamedStepWithACountedTryHoldsTheJob() {
+    jobs.update(s -> s.maxAttempts(2));
+    Job.Action pay =
+        () -> {
+          events.add("pay");
+          throw new IllegalStateException("no response");
+        };
+    var sent =
+        run(
+            (data, job) -> {
+              events.add("has " + job.has("charge"));
+              job.step(job.attempt() == 1 ? "charge" : "pay", pay, 2);
+              return "";
+            });
+    assertContains(deathOf(sent), "code_changed: step \"pay\" is new", "step \"charge\"");
+    assertEquals(List.of("has false", "pay", "has true"), events);
   }
 }

@@ -5,13 +5,13 @@ import static com.github.fastqueue.Support.assertContains;
 import static com.github.fastqueue.Support.deathOf;
 import static com.github.fastqueue.Support.until;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -44,7 +44,6 @@ class ChildCallsTest {
   void reorderedItemsGetTheirOwnResults() {
     var sent = run(calling(echo(), List.of("a", "é", "c"), List.of("c", "a", "é")));
     assertEquals("[c, a, é]", sent.result(PATIENCE));
-    assertEquals(List.of(), warnings.with("save the list in a step"));
   }
 
   @Test
@@ -56,30 +55,30 @@ class ChildCallsTest {
   }
 
   @Test
-  void changedItemsGoByPosition() {
-    Map<List<String>, Integer> expectedWarnings =
-        Map.of(
-            List.of("x", "y"),
-            0,
-            List.of("a", "\ud800"),
-            0,
-            List.of("a", "b", "c"),
-            1,
-            List.of(),
-            1);
-    expectedWarnings.forEach(
-        (later, expected) -> {
-          var queue = FastQueue.create().textQueue("jobs");
-          var test = TestRun.of(queue, calling(queue, List.of("a", "b"), later));
-          try (var logged = new Warnings()) {
-            assertEquals("[1, 2]", test.children("all", List.of("1", "2")).run("a").result());
-            assertEquals(expected, logged.with("save the list in a step").size(), later.toString());
-          }
-        });
+  void changedItemsKeepTheirResultsOnlyIfAFieldIdentifiesThem() {
+    List<String> first = List.of("{\"id\":1,\"at\":10}", "{\"id\":2,\"at\":11}");
+    List<String> later = List.of("{\"id\":1,\"at\":20}", "{\"id\":2,\"at\":21}");
+    List<String> others = List.of("{\"id\":3,\"at\":20}", "{\"id\":4,\"at\":21}");
+    List<String> results = List.of("1", "2");
+    assertEquals("[1, 2]", replayed(first, later, results).result());
+    assertEquals("[1, 2]", replayed(first, List.of(), results).result());
+    assertTrue(replayed(List.of("a"), List.of("b"), List.of("1")).error().isPresent());
+    var single =
+        TestRun.of(jobs, (text, job) -> job.call("one", jobs, "" + runs.incrementAndGet()));
+    assertEquals("1", single.children("one", List.of("1")).run("a").result());
+    assertEquals(Optional.empty(), replayed(first, others, List.of("", "")).error());
+    for (List<String> changed : List.of(others, later.subList(0, 1), List.of("x", "y"))) {
+      Throwable error = replayed(first, changed, results).error().orElseThrow();
+      assertContains(error.getMessage(), "invalid_step:", "save the list in a step");
+    }
+  }
+
+  private TestRun.Result<String> replayed(List<String> first, List<String> later, List<?> ends) {
+    return TestRun.of(jobs, calling(jobs, first, later)).children("all", ends).run("a");
   }
 
   @Test
-  void shiftedItemMakesTheJobDead() {
+  void otherItemsMakeTheJobDead() {
     var children = echo();
     worker
         .add(
@@ -88,12 +87,9 @@ class ChildCallsTest {
                 calling(children, List.of("a", "b"), List.of(text.split(" ", -1)))
                     .handle(text, job))
         .start();
-    for (String shifted : List.of("x a", "b", "a x b")) {
+    for (String shifted : List.of("x a", "b", "a x b", "x y", "a b x", "a b a")) {
       assertContains(
           deathOf(jobs.send(shifted, Support::keep)), "invalid_step:", "save the list in a step");
-    }
-    for (String other : List.of("x y", "a b x", "a b a")) {
-      assertEquals("[a, b]", jobs.send(other, Support::keep).result(PATIENCE));
     }
   }
 

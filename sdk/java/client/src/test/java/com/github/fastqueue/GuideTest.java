@@ -89,7 +89,6 @@ class GuideTest {
     builder
         .environment()
         .putAll(Map.of("FASTQUEUE_URL", node.url(), "FASTQUEUE_API_KEY", node.apiKey()));
-    builder.environment().put("FASTQUEUE_STRICT", "1");
     Process process = builder.start();
     started.add(process);
     return process;

@@ -14,6 +14,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.FutureTask;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -343,5 +345,38 @@ class RollbackTest extends WorkflowFixture {
     Support.until("the child has failed", () -> !order.status().errors().isEmpty());
     trip.cancel();
     assertRefunded(order, "");
+  }
+
+  /** The commit is asked for while the charge runs. */
+  private String shipBesideCharge(String outcome, Job job) throws InterruptedException {
+    Thread handler = Thread.currentThread();
+    var began = new CountDownLatch(1);
+    Job.Action charge =
+        () -> {
+          began.countDown();
+          Support.until(
+              "the commit waits",
+              () -> job.usedFlow().isParallel && handler.getState() == Thread.State.WAITING);
+          events.add(outcome);
+          if (outcome.equals("declined")) {
+            throw new GiveUp("declined");
+          }
+        };
+    Runnable branch = () -> job.step("charge", charge, o -> o.onRollback(mails, "refund"));
+    Threads.start("charge", new FutureTask<Void>(branch, null));
+    began.await();
+    step(job, "ship", StepOptions::commit);
+    return "shipped";
+  }
+
+  @Test
+  void commitWaitsForTheStepsThatCanBeUndone() throws InterruptedException {
+    var orders = client.textQueue("orders").create();
+    var sent = orders.sendMany(List.of("paid", "declined"), Support::keep);
+    Support.drain(orders, this::shipBesideCharge);
+    assertEquals("shipped", sent.get(0).result(PATIENCE));
+    assertEquals(List.of("paid", "ship", "declined"), events);
+    assertEquals(
+        "rollback", endOf(sent.get(1)).steps().stream().reduce((a, b) -> b).orElseThrow().kind());
   }
 }

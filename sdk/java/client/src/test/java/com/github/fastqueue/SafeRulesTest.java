@@ -8,6 +8,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import com.github.fastqueue.FastQueueException.Invalid;
 import com.github.fastqueue.FastQueueException.NotFound;
+import java.math.BigDecimal;
+import java.time.DayOfWeek;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -57,7 +59,6 @@ class SafeRulesTest extends WorkflowFixture {
         };
     assertEquals("done", run(handler).result(PATIENCE));
     assertEquals(1, runs.get());
-    assertEquals(1, warnings.with("is saved without its value").size());
     var reader = jobs.send("read", Support::keep);
     assertContains(deathOf(reader), "invalid_step: The value of step \"credit\" was not saved");
     assertEquals(Map.of("$unsaved", "java.lang.Object"), reader.status().steps().get(0).value());
@@ -75,7 +76,7 @@ class SafeRulesTest extends WorkflowFixture {
   }
 
   @Test
-  void swallowedRetryFailsTheAttemptUnlessItIsSilenced() {
+  void swallowedRetryFailsTheAttemptAndCannotBeSilenced() {
     Handler<String, String> snoozes =
         (data, job) -> {
           throw new RetryAfter(DAY);
@@ -90,26 +91,50 @@ class SafeRulesTest extends WorkflowFixture {
         };
     var run = TestRun.of(jobs, snoozes).middleware(swallows);
     assertContains(run.run("a").error().orElseThrow().getMessage(), "swallowed_retry: ");
-    System.setProperty("fastqueue.silence", "swallowed_retry");
-    assertEquals("swallowed", run.run("a").result());
+    for (String code : List.of("swallowed_retry", "send_in_transaction")) {
+      System.setProperty("fastqueue.silence", "call_order, " + code);
+      assertFails(Invalid.class, FastQueue::create, code, "Upgrade from 0.7");
+    }
+    System.setProperty("fastqueue.silence", "call_order");
+    FastQueue.create();
   }
 
   @Test
-  void callWithOnlyOtherItemsWarnsOnceAlsoInStrictMode() {
-    System.setProperty("fastqueue.strict", "1");
-    Handler<String, String> handler =
-        (data, job) -> {
-          int run = runs.incrementAndGet();
-          job.call("one", mails, "only " + run);
-          events.addAll(warnings.with("call \"one\""));
-          return String.join("", job.callMany("two", mails, List.of("a" + run, "b" + run)));
-        };
-    var run = TestRun.of(jobs, handler).children("one", List.of("0"));
-    run.children("two", List.of("1", "2"));
-    assertEquals("12", run.run("a").result());
-    assertEquals("12", run.run("a").result());
-    assertEquals(List.of(), events);
-    assertEquals(1, warnings.with("call_items_changed").size());
+  void untypedStepNeverReturnsAnotherValue() {
+    Object plain = Map.of("a", List.of("b", 1L, true));
+    var same =
+        TestRun.of(jobs, (d, job) -> "" + job.step("s", Object.class, () -> plain).equals(plain));
+    assertEquals("true", same.run("a").result());
+    for (Object value : List.of(DayOfWeek.MONDAY, Map.of(7, "a"), BigDecimal.TEN, Double.NaN)) {
+      var reads =
+          TestRun.of(jobs, (d, job) -> "" + job.step("s", Object.class, () -> value).equals(value));
+      var run = reads.run("a");
+      assertContains(run.error().orElseThrow().getMessage(), "was not saved", "Declare its type");
+      assertEquals(1, run.steps().size());
+    }
+    var type = new TypeRef<Map<String, Object>>() {};
+    var inMap =
+        TestRun.of(jobs, (d, job) -> "" + job.step("s", type, () -> Map.of("a", BigDecimal.TEN)));
+    assertContains(inMap.run("a").error().orElseThrow().getMessage(), "would come back changed");
+  }
+
+  @Test
+  void untypedResultThatCannotBeStoredFailsOnlyItsReaders() {
+    var reports = client.queue("reports", String.class).create();
+    worker.add(reports, (kind, job) -> kind.equals("large") ? "x".repeat(300_000) : unencodable());
+    var ignoring =
+        run(
+            (data, job) -> {
+              Object report = job.call("report", reports, "large");
+              return data.equals("read") ? "got " + report : "done";
+            });
+    assertEquals("done", ignoring.result(PATIENCE));
+    assertContains(deathOf(jobs.send("read", Support::keep)), "call \"report\" was not saved");
+    for (var why : Map.of("large", "too large", "odd", "cannot be JSON").entrySet()) {
+      var sent = reports.send(why.getKey(), Support::keep);
+      assertFails(Invalid.class, () -> sent.result(PATIENCE), "was not saved", why.getValue());
+      assertEquals(JobStatus.State.DONE, sent.status().state());
+    }
   }
 
   @Test

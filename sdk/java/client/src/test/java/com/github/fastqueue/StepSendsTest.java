@@ -5,10 +5,11 @@ import static com.github.fastqueue.Support.assertContains;
 import static com.github.fastqueue.Support.deathOf;
 import static com.github.fastqueue.Support.until;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Test;
 
 /** A send inside a step goes with the save of that step. */
@@ -32,7 +33,6 @@ class StepSendsTest extends WorkflowFixture {
     sent.signal("answer", "yes");
     assertEquals("yes", sent.result(PATIENCE));
     assertEquals(List.of(), takeMails());
-    assertEquals(List.of(), warnings.with("job.send"));
   }
 
   @Test
@@ -123,31 +123,107 @@ class StepSendsTest extends WorkflowFixture {
   }
 
   @Test
-  void testRunKeepsSendsOfStepsAndWarnsOfOthers() {
-    var result =
+  void waitForASignalWithUnsentJobsIsRefused() {
+    var test =
         TestRun.of(
-                jobs,
-                (text, job) -> {
-                  ask(text, job);
-                  job.send(mails, "never");
-                  return job.waitFor("answer", String.class, DAY);
-                })
-            .run("a");
-    assertInstanceOf(SignalTimeout.class, result.error().orElseThrow());
-    assertEquals(List.of("mail 1"), followUps(result));
-    assertEquals(1, warnings.with("follow-up jobs of job.send").size());
+            jobs,
+            (text, job) -> {
+              ask(text, job);
+              job.send(mails, "never");
+              job.wait("nap", DAY);
+              return text.equals("sleep") ? text : job.waitFor("answer", String.class, DAY);
+            });
+    var refused = test.run("wait");
+    assertContains(refused.error().orElseThrow().getMessage(), "invalid_step:", "inside a step");
+    assertEquals(List.of("mail 1"), followUps(refused));
+    assertEquals(List.of("mail 2", "never"), followUps(test.run("sleep")));
   }
 
   @Test
-  void sendInAnotherThreadGetsAWarning() {
-    TestRun.of(
-            jobs,
-            Handler.of(
-                (text, job) ->
-                    job.step(
-                        "ask", () -> Threads.start("send", () -> job.send(mails, text)).join())))
-        .run("a");
-    assertEquals(1, warnings.with("another thread").size());
+  void signalThatIsAlreadyThereSparesUnsentJobs() {
+    jobs.send("a").signal("answer", "yes");
+    Support.drain(
+        jobs,
+        (text, job) -> {
+          job.send(mails, "receipt");
+          return job.waitFor("answer", String.class, DAY);
+        });
+    assertEquals(List.of("receipt"), takeMails());
+  }
+
+  private String refundAfter(Job job, boolean rethrows) {
+    try {
+      job.step("ship", throwing(new GiveUp("no stock")));
+      return "shipped";
+    } catch (StepFailed e) {
+      job.send(mails, "refund");
+      throw rethrows ? new GiveUp(e) : new GiveUp("another failure");
+    }
+  }
+
+  @Test
+  void jobsBetweenAFailureAndItsRethrowGoOutOnce() {
+    var sent =
+        run(
+            (text, job) -> {
+              runs.incrementAndGet();
+              job.send(mails, "receipt");
+              return refundAfter(job, true);
+            });
+    deathOf(sent);
+    assertEquals(List.of("refund"), takeMails());
+    sent.retry();
+    assertContains(deathOf(sent), "no stock");
+    assertEquals(2, runs.get());
+    assertEquals(List.of(), takeMails());
+  }
+
+  @Test
+  void testRunShowsOnlyTheJobsOfARethrownFailure() {
+    var test = TestRun.of(jobs, (text, job) -> refundAfter(job, text.equals("same")));
+    assertEquals(List.of("refund"), followUps(test.run("same")));
+    assertEquals(List.of(), followUps(test.run("other")));
+  }
+
+  @Test
+  void sendInAThreadOfAStepIsRefused() {
+    Handler<String, String> handler =
+        Handler.of(
+            (text, job) ->
+                job.step(
+                    "ask",
+                    () ->
+                        CompletableFuture.runAsync(
+                                () -> job.send(mails, text), task -> Threads.start("send", task))
+                            .handle((value, error) -> text)
+                            .join()));
+    var run = TestRun.of(jobs, handler).run("a");
+    assertContains(run.error().orElseThrow().getMessage(), "invalid_step:", "another thread");
+    assertEquals(List.of(), run.steps());
+  }
+
+  @Test
+  void branchCanSendWhileAnotherStepRuns() {
+    run((text, job) -> {
+          var branch =
+              new FutureTask<Void>(
+                  () -> {
+                    job.step("first", () -> {});
+                    until("the other step runs", () -> runs.get() > 0);
+                    job.send(mails, "branch");
+                    return null;
+                  });
+          Threads.start("branch", branch);
+          job.step(
+              "other",
+              () -> {
+                runs.incrementAndGet();
+                branch.get();
+              });
+          return text;
+        })
+        .result(PATIENCE);
+    assertEquals(List.of("branch"), takeMails());
   }
 
   private String ask(String text, Job job) {

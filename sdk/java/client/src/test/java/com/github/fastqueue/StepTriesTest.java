@@ -75,12 +75,16 @@ class StepTriesTest {
     var sent =
         run(
             (text, job) -> {
-              for (int note = 0; note <= job.failures().size(); note++) {
-                job.step("note " + note, () -> {});
-              }
+              Runnable notes =
+                  () -> {
+                    for (int note = 0; note <= job.failures().size(); note++) {
+                      job.step("note " + note, () -> {});
+                    }
+                  };
               job.step(
                   "pay",
                   () -> {
+                    Threads.start("notes", notes).join();
                     if (runs.incrementAndGet() <= 2) {
                       job.cancellation.tell(JobCancelled.TIME_LIMIT);
                     }
@@ -151,12 +155,10 @@ class StepTriesTest {
   }
 
   @Test
-  void moreAttemptsThanTheQueueAllowsGetOneWarning() {
+  void lowerAttemptsOfTheQueueWin() {
     var sent = run(Handler.of((text, job) -> job.step("pay", this::decline, 10)));
     assertContains(deathOf(sent), "declined");
     assertEquals(5, runs.get());
-    assertEquals(1, warnings.with("max_attempts").size());
-    assertContains(warnings.with("max_attempts").get(0), sent.id(), "jobs", "pay");
   }
 
   @Test

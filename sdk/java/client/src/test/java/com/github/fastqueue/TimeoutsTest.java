@@ -42,7 +42,6 @@ class TimeoutsTest extends WorkflowFixture {
     assertTrue(sent.result(PATIENCE).startsWith("timeout: step \"pay\""));
     assertTrue(events.get(0).startsWith("timeout:"));
     assertEquals(2, runs.get());
-    assertEquals(List.of(), warnings.with("cancelled by an interrupt"));
   }
 
   @Test

@@ -104,34 +104,82 @@ class WaitsAndStepsTest {
   }
 
   @Test
-  void secondWaitGetsAWarning() {
-    run((text, job) -> {
-          try {
-            job.wait("one", Duration.ZERO);
-          } finally {
-            job.wait("two", Duration.ZERO);
-          }
-          return text;
-        })
-        .result(PATIENCE);
-    assertContains(warnings.with("already ended").toString(), "\"one\"", "\"two\"");
+  void twoWaitsHappenInTurn() {
+    var sent =
+        run(
+            (text, job) -> {
+              try {
+                job.wait("one", Duration.ZERO);
+              } finally {
+                job.wait("two", Duration.ZERO);
+              }
+              return text;
+            });
+    sent.result(PATIENCE);
+    assertEquals(
+        List.of("one", "two"), sent.status().steps().stream().map(StepEntry::name).toList());
   }
 
   @Test
-  void stepsThatOutliveTheHandlerGetWarnings() {
+  void branchThatOutlivesTheHandlerFinishesItsSteps() {
     var finished = new AtomicReference<Job>();
-    run((text, job) -> {
-          finished.set(job);
-          BackgroundSteps.start(
-              job,
-              "slow",
-              0,
-              () -> until("it warns", () -> !warnings.with("while step \"slow\" runs").isEmpty()));
-          return text;
-        })
-        .result(PATIENCE);
+    var began = new CountDownLatch(1);
+    var sent =
+        run(
+            (text, job) -> {
+              finished.set(job);
+              Thread handler = Thread.currentThread();
+              Job.Action outlast =
+                  () -> {
+                    began.countDown();
+                    until(
+                        "the handler has returned",
+                        () -> runs.get() > 0 && handler.getState() == Thread.State.WAITING);
+                  };
+              Threads.start(
+                  "branch",
+                  () -> {
+                    job.step("slow", outlast);
+                    job.step("next", () -> {});
+                  });
+              began.await();
+              return "run " + runs.incrementAndGet();
+            });
+    sent.result(PATIENCE);
+    assertEquals(
+        List.of("slow", "next"), sent.status().steps().stream().map(StepEntry::name).toList());
     assertFails(RunEnded.class, () -> finished.get().step("late", () -> {}));
-    assertEquals(1, warnings.with("step \"late\" does not begin").size());
+  }
+
+  @Test
+  void stepFinishesBeforeTheWaitOfASiblingCanCancelIt() {
+    var sent =
+        run(
+            (text, job) -> {
+              Thread handler = Thread.currentThread();
+              Thread ask =
+                  BackgroundSteps.start(
+                      job,
+                      "ask",
+                      0,
+                      () -> {
+                        runs.incrementAndGet();
+                        until(
+                            "the wait has begun",
+                            () ->
+                                job.usedFlow().hasEnded()
+                                    && handler.getState() == Thread.State.WAITING);
+                        Thread.sleep(1); // notices an interrupt
+                      });
+              try {
+                job.wait("nap", Duration.ZERO);
+              } finally {
+                ask.interrupt();
+              }
+              return text;
+            });
+    sent.result(PATIENCE);
+    assertEquals(1, runs.get());
   }
 
   @Test
@@ -157,7 +205,7 @@ class WaitsAndStepsTest {
   }
 
   @Test
-  void stepThatIsAlwaysCancelledGetsAWarningAndEnds() {
+  void stepThatIsAlwaysCancelledEnds() {
     var sent =
         run(
             (text, job) -> {
@@ -167,7 +215,6 @@ class WaitsAndStepsTest {
               return "saved " + job.has("slow");
             });
     assertEquals("saved true", sent.result(PATIENCE));
-    assertEquals(1, warnings.with("step \"slow\" was cancelled").size());
   }
 
   @Test

@@ -11,4 +11,10 @@ class WorkerNameTest {
         "é".repeat(39) + "/4194304@" + "r".repeat(40),
         WorkerName.of("é".repeat(100), 4194304, "r".repeat(41)));
   }
+
+  @Test
+  void longReleaseKeepsItsEnd() {
+    assertEquals(
+        "h/1@" + "😀".repeat(8) + ":1.42.0", WorkerName.of("h", 1, "😀".repeat(20) + ":1.42.0"));
+  }
 }

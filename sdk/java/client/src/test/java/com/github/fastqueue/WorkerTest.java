@@ -77,20 +77,20 @@ class WorkerTest {
   }
 
   @Test
-  void futureInAContainerOrFromMiddlewareGetsAWarning(FastQueue client) {
-    var jobs = client.queue("jobs", String.class).create(s -> s.keepFinished(Duration.ZERO));
+  void futureInAContainerOrFromMiddlewareIsNoSuccess(FastQueue client) {
+    var jobs = client.queue("jobs", String.class).create();
     var open = new CompletableFuture<String>();
-    try (var warnings = new Warnings()) {
-      var finished = List.of(CompletableFuture.completedFuture("a"));
-      for (Object value : List.of(List.of(open), Map.of("a", Optional.of(open)), finished)) {
-        jobs.sendMany(List.of("a", "b"));
-        drain(jobs, (text, running) -> value);
-      }
-      jobs.send("a");
-      jobs.work((text, running) -> text, o -> o.untilEmpty().middleware((running, next) -> open));
-      assertEquals(3, warnings.with("join()").size());
-      assertEquals(0L, jobs.details().get("message_count"));
+    for (Object value : List.of(List.of(open), Map.of("a", Optional.of(open)))) {
+      var job = jobs.send("a", Support::keep);
+      drain(jobs, (text, running) -> value);
+      assertContains(deathOf(job), "invalid_result:", "join()");
     }
+    var wrapped = jobs.send("a", Support::keep);
+    jobs.work((text, running) -> text, o -> o.untilEmpty().middleware((running, next) -> open));
+    assertContains(deathOf(wrapped), "invalid_result:", "join()");
+    var finished = jobs.send("a", Support::keep);
+    drain(jobs, (text, running) -> List.of(CompletableFuture.completedFuture("a")));
+    assertEquals(JobStatus.State.DONE, finished.status().state());
   }
 
   @Test

@@ -35,7 +35,6 @@ abstract class WorkflowFixture {
   void stop() {
     worker.close();
     warnings.close();
-    System.clearProperty("fastqueue.strict");
     System.clearProperty("fastqueue.silence");
   }
 

@@ -83,7 +83,7 @@ class WorkflowRepairTest extends WorkflowFixture {
   }
 
   @Test
-  void repeatedStopAndDroppedSendsAreLogged() throws Exception {
+  void repeatedStopIsLoggedAndARethrownStopSendsItsJobs() throws Exception {
     var sent =
         run(
             (text, job) -> {
@@ -102,7 +102,7 @@ class WorkflowRepairTest extends WorkflowFixture {
     assertEquals(1, warnings.with("already_stopped").size());
     sent.signal("reminder", "");
     endOf(sent);
-    assertEquals(1, warnings.with("job.send are dropped").size());
+    assertEquals(List.of("refund"), takeMails());
   }
 
   @Test
@@ -146,14 +146,6 @@ class WorkflowRepairTest extends WorkflowFixture {
     deathOf(bill);
     bill.retryWith(o -> o.redo("price").redoCalls("render"));
     assertEquals("invoice 2", bill.result(PATIENCE));
-  }
-
-  @Test
-  void optionsThatASignalIgnoresAreLoggedOnce() {
-    jobs.createSet("all", null);
-    jobs.sendMany(List.of("a", "b"), o -> asSignal(o.delay(Duration.ofHours(1)).set("all")));
-    assertEquals(1, warnings.with("without its delay").size());
-    assertEquals(1, warnings.with("its set does not count it").size());
   }
 
   @Test

@@ -6,7 +6,6 @@ import com.github.fastqueue.Deployment;
 import com.github.fastqueue.FastQueue;
 import com.github.fastqueue.JobQueue;
 import com.github.fastqueue.Middleware;
-import com.github.fastqueue.Mistakes;
 import com.github.fastqueue.TestNode;
 import com.github.fastqueue.Tracer;
 import com.github.fastqueue.WorkOptions;
@@ -21,8 +20,8 @@ import java.util.function.Consumer;
 import javax.sql.DataSource;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
-import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.beans.factory.config.DestructionAwareBeanPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
@@ -81,11 +80,6 @@ public final class FastQueueAutoConfiguration {
     return FastQueue.create(
         o -> {
           o.codec(codec).tracer(tracer).aroundCreate(setup::run);
-          if (Listener.HAS_TRANSACTIONS) {
-            var mistakes = new Mistakes();
-            o.beforeSend(() -> Transactions.checkSend(mistakes));
-            o.beforeStopOrCancel(() -> Transactions.checkSend(mistakes));
-          }
           o.timeout(properties.timeout()).retryTimeout(properties.retryTimeout());
           if (node != null) {
             o.url(node.url()).apiKey(node.apiKey());
@@ -132,6 +126,7 @@ public final class FastQueueAutoConfiguration {
       Environment environment,
       ConfigurableApplicationContext context) {
     ConfigurableListableBeanFactory beans = context.getBeanFactory();
+    client.join(new SpringFramework(beans)); // a very early bean misses the post-processors
     ThreadFactory threads = threads(environment, beans.getBeanClassLoader());
     return new Listeners(
         new LifecycleOrder(context, LISTENERS),
@@ -162,16 +157,27 @@ public final class FastQueueAutoConfiguration {
     return new DeployCommands(environment);
   }
 
-  /** The creates of beans declare the queues, also with the application's own client. */
+  /** Connects each client to the application, also one that the application has created. */
   @Bean
-  static BeanPostProcessor fastQueueDeclarations() {
-    return new BeanPostProcessor() {
+  static DestructionAwareBeanPostProcessor fastQueueClients(BeanFactory beans) {
+    return new DestructionAwareBeanPostProcessor() {
       @Override
       public Object postProcessBeforeInitialization(Object bean, String name) {
         if (bean instanceof FastQueue client) {
           client.recordCreates();
+          client.join(new SpringFramework(beans));
         }
         return bean;
+      }
+
+      @Override
+      public boolean requiresDestruction(Object bean) {
+        return bean instanceof FastQueue;
+      }
+
+      @Override
+      public void postProcessBeforeDestruction(Object bean, String name) {
+        ((FastQueue) bean).flush();
       }
     };
   }
@@ -223,8 +229,7 @@ public final class FastQueueAutoConfiguration {
     @ConditionalOnMissingBean
     @ConditionalOnBean(JsonMapper.class)
     Codec fastQueueJackson3Codec(JsonMapper jsonMapper) {
-      Codec codec = new Jackson3Codec(jsonMapper);
-      return Mistakes.isStrict() ? Codec.checked(codec) : codec;
+      return Codec.checked(new Jackson3Codec(jsonMapper));
     }
   }
 
@@ -236,8 +241,7 @@ public final class FastQueueAutoConfiguration {
     @ConditionalOnMissingBean(value = Codec.class, type = "tools.jackson.databind.json.JsonMapper")
     @ConditionalOnBean(ObjectMapper.class)
     Codec fastQueueJackson2Codec(ObjectMapper objectMapper) {
-      Codec codec = new Jackson2Codec(objectMapper);
-      return Mistakes.isStrict() ? Codec.checked(codec) : codec;
+      return Codec.checked(new Jackson2Codec(objectMapper));
     }
   }
 

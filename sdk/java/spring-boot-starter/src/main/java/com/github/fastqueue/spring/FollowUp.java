@@ -8,22 +8,29 @@ import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * Drops a follow-up job if the transaction around its {@code job.send} rolls back. It loads only if
- * the application has spring-tx.
+ * Drops a job if the transaction around its {@code job.send} or {@code sendOnCommit} rolls back. It
+ * loads only if the application has spring-tx.
  */
 final class FollowUp implements TransactionSynchronization {
   private final Runnable drop;
+  private final Runnable send;
   private final Set<Object> laterSavepoints = Collections.newSetFromMap(new IdentityHashMap<>());
+  private boolean isUndone;
 
-  private FollowUp(Runnable drop) {
+  private FollowUp(Runnable drop, Runnable send) {
     this.drop = drop;
+    this.send = send;
   }
 
   static void joinTransaction(Runnable drop) {
     if (TransactionSynchronizationManager.isActualTransactionActive()
         && TransactionSynchronizationManager.isSynchronizationActive()) {
-      TransactionSynchronizationManager.registerSynchronization(new FollowUp(drop));
+      TransactionSynchronizationManager.registerSynchronization(new FollowUp(drop, () -> {}));
     }
+  }
+
+  static void afterCommit(Runnable send) {
+    TransactionSynchronizationManager.registerSynchronization(new FollowUp(() -> {}, send));
   }
 
   /** Returns the actions that drop the follow-up jobs of the current transaction. */
@@ -42,15 +49,21 @@ final class FollowUp implements TransactionSynchronization {
   @Override
   public void savepointRollback(Object savepoint) {
     if (!laterSavepoints.contains(savepoint)) {
+      isUndone = true;
       drop.run();
     }
   }
 
-  /** An unknown outcome keeps the job, because the writes may have been committed. */
+  /**
+   * An unknown outcome keeps a follow-up job, because the writes may have been committed. Unlike
+   * afterCommit, this runs even if an earlier callback has thrown.
+   */
   @Override
   public void afterCompletion(int status) {
     if (status == STATUS_ROLLED_BACK) {
       drop.run();
+    } else if (status == STATUS_COMMITTED && !isUndone) {
+      send.run();
     }
   }
 }

@@ -16,20 +16,19 @@ final class JobScope implements AutoCloseable {
   private static final System.Logger LOG = System.getLogger("fastqueue");
   private static final ThreadLocal<JobScope> CURRENT = new ThreadLocal<>();
 
-  final String listener; // also the name of its own transaction; null in a plain Worker
+  String listener; // also the name of its own transaction; null in a plain Worker
   boolean hasCommittedAfterInterrupt;
 
   private final List<Job> jobs; // several in a batch
   private final JobScope outer = CURRENT.get();
   private final Deque<Transaction> transactions = new ArrayDeque<>(); // the innermost is first
 
-  private JobScope(String listener, List<Job> jobs) {
-    this.listener = listener;
+  private JobScope(List<Job> jobs) {
     this.jobs = jobs;
   }
 
-  static Object around(String listener, List<Job> jobs, Callable<Object> next) throws Exception {
-    try (var scope = new JobScope(listener, jobs)) {
+  static Object around(List<Job> jobs, Callable<Object> next) throws Exception {
+    try (var scope = new JobScope(jobs)) {
       CURRENT.set(scope);
       try {
         return next.call();

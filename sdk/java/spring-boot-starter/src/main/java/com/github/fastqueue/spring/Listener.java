@@ -19,18 +19,14 @@ import java.time.Duration;
 import java.time.ZoneId;
 import java.util.Collections;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
-import org.slf4j.MDC;
 import org.springframework.beans.factory.config.ConfigurableBeanFactory;
 import org.springframework.beans.factory.config.EmbeddedValueResolver;
 import org.springframework.boot.convert.DurationStyle;
 import org.springframework.core.annotation.AnnotatedElementUtils;
-import org.springframework.util.ClassUtils;
 
 /** An annotated method with its queue and schedule. Creating it checks them, without a request. */
 final class Listener {
@@ -42,12 +38,6 @@ final class Listener {
       List<JobQueue<?, ?>> queues,
       List<Middleware> middleware,
       Consumer<WorkOptions> options) {}
-
-  private static final boolean HAS_MDC =
-      ClassUtils.isPresent("org.slf4j.MDC", Listener.class.getClassLoader());
-  static final boolean HAS_TRANSACTIONS =
-      ClassUtils.isPresent(
-          "org.springframework.transaction.TransactionDefinition", Listener.class.getClassLoader());
 
   private final Shared shared;
   private final String name;
@@ -79,9 +69,6 @@ final class Listener {
     }
     method = new ListenerMethod(bean, type, annotated, isBatch);
     validation = new Validation(shared.beans(), bean, annotated);
-    if (HAS_TRANSACTIONS) {
-      RollbackRules.install(shared.beans());
-    }
     queue = annotation.text() ? textQueue() : jsonQueue();
     concurrency =
         parseCount("concurrency", resolveOr(annotation.concurrency(), isBatch ? "2" : "1"));
@@ -159,28 +146,10 @@ final class Listener {
     if (annotation.byGroup()) {
       options.byGroup();
     }
-    if (HAS_MDC && !isBatch) {
-      options.middleware((job, next) -> restoreMdc(next));
-    }
-    if (HAS_TRANSACTIONS && isBatch) {
-      options.afterFollowUp(FollowUp::joinTransaction);
-    } else if (HAS_TRANSACTIONS) {
-      FastQueueTransactions.follow(options, name);
-    }
     if (annotation.middleware()) {
       shared.middleware().forEach(options::middleware);
     }
     shared.options().accept(options);
-  }
-
-  /** The thread runs other jobs afterwards. The IDs of the trace stay until its span ends. */
-  private static Object restoreMdc(Callable<Object> next) throws Exception {
-    Map<String, String> before = MDC.getCopyOfContextMap();
-    try {
-      return next.call();
-    } finally {
-      MDC.setContextMap(requireNonNullElse(before, Map.of()));
-    }
   }
 
   private final class Batch implements BatchHandler<Object> {
@@ -191,9 +160,7 @@ final class Listener {
 
     @Override
     public List<?> handle(List<Object> payloads, List<Job> jobs) throws Exception {
-      Object[] arguments = method.arguments(payloads, jobs);
-      Callable<Object> call = () -> JobScope.around(name, jobs, () -> invoke(arguments));
-      return (List<?>) (HAS_MDC ? restoreMdc(call) : call.call());
+      return (List<?>) invoke(method.arguments(payloads, jobs));
     }
   }
 
@@ -211,6 +178,9 @@ final class Listener {
   }
 
   private Object invoke(Object[] arguments) throws Exception {
+    if (JobScope.current() != null) { // a check has no scope
+      JobScope.current().listener = name;
+    }
     threads.add(Thread.currentThread());
     try {
       return method.invoke(arguments);

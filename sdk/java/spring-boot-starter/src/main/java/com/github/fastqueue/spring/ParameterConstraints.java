@@ -1,6 +1,6 @@
 package com.github.fastqueue.spring;
 
-import com.github.fastqueue.Mistakes;
+import jakarta.validation.Constraint;
 import jakarta.validation.ConstraintDeclarationException;
 import jakarta.validation.ConstraintViolation;
 import jakarta.validation.Validator;
@@ -21,47 +21,55 @@ final class ParameterConstraints {
   private final Object target;
   private final Method method;
   private final Class<?>[] groups;
-  private volatile boolean isRejected;
 
   private ParameterConstraints(Validator validator, Object bean, Method method, Object[] hints) {
     this.validator = validator;
     this.target = Objects.requireNonNullElse(AopProxyUtils.getSingletonTarget(bean), bean);
     this.method = method;
     this.groups = Stream.of(hints).filter(Class.class::isInstance).toArray(Class<?>[]::new);
-    if (Modifier.isStatic(method.getModifiers())) {
-      String text =
-          "Bean Validation skips the static method %s,"
-              + " so only @Valid on the parameter itself checks fields. Remove static.";
-      new Mistakes().report("unchecked_payload", "", text.formatted(method));
-      isRejected = true;
-    }
   }
 
-  /** Returns null if the application has no validator. */
-  static ParameterConstraints of(BeanFactory beans, Object bean, Method method, Object[] hints) {
+  /**
+   * Returns null if the application has no validator, or if Spring's check of the payload's fields
+   * is all that a method needs which Bean Validation cannot check.
+   */
+  static ParameterConstraints of(
+      BeanFactory beans, Object bean, Method method, Object[] hints, boolean checksFields) {
     Validator validator = beans.getBeanProvider(Validator.class).getIfUnique();
-    return validator == null ? null : new ParameterConstraints(validator, bean, method, hints);
+    if (validator == null) {
+      return null;
+    }
+    var constraints = new ParameterConstraints(validator, bean, method, hints);
+    String obstacle = constraints.obstacle();
+    if (obstacle != null && (!checksFields || hasInnerConstraints(method))) {
+      throw new IllegalArgumentException("Bean Validation cannot check its payload. " + obstacle);
+    }
+    return obstacle == null ? constraints : null;
   }
 
   List<String> violations(Object[] arguments) {
-    if (isRejected) {
-      return List.of();
-    }
+    return validator.forExecutables().validateParameters(target, method, arguments, groups).stream()
+        .map(ParameterConstraints::describe)
+        .toList();
+  }
+
+  /** Returns why Bean Validation cannot check the method, or null. */
+  private String obstacle() {
     try {
-      return validator
-          .forExecutables()
-          .validateParameters(target, method, arguments, groups)
-          .stream()
-          .map(ParameterConstraints::describe)
-          .toList();
+      validator.getConstraintsForClass(target.getClass());
+      return Modifier.isStatic(method.getModifiers()) ? "Remove static" : null;
     } catch (ConstraintDeclarationException e) {
-      String text =
-          "Only the fields of the payload of %s are checked,"
-              + " because Bean Validation rejects its annotations: %s";
-      new Mistakes().report("unchecked_payload", "", text.formatted(method, e.getMessage()));
-      isRejected = true;
-      return List.of();
+      return e.getMessage();
     }
+  }
+
+  /** Looks for a constraint on a parameter, or for an annotation in the arguments of its type. */
+  private static boolean hasInnerConstraints(Method method) {
+    return Stream.of(method.getParameterAnnotations())
+            .flatMap(Stream::of)
+            .anyMatch(one -> one.annotationType().isAnnotationPresent(Constraint.class))
+        || Stream.of(method.getAnnotatedParameterTypes())
+            .anyMatch(type -> type.toString().matches(".*<.*@[\\w.]*\\.validat.*"));
   }
 
   private static String describe(ConstraintViolation<?> violation) {

@@ -1,6 +1,5 @@
 package com.github.fastqueue.spring;
 
-import com.github.fastqueue.Mistakes;
 import java.util.ArrayList;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -35,7 +34,6 @@ final class TransactionWatch implements BeanPostProcessor {
   private static final class Events implements TransactionExecutionListener {
     private final AbstractPlatformTransactionManager manager;
     private final Map<TransactionExecution, JobTransaction> committing = new ConcurrentHashMap<>();
-    private final Mistakes mistakes = new Mistakes();
 
     Events(AbstractPlatformTransactionManager manager) {
       this.manager = manager;
@@ -47,7 +45,7 @@ final class TransactionWatch implements BeanPostProcessor {
         return;
       }
       if (transaction.isNewTransaction()) {
-        register(transaction, Transactions.watchEnd(manager));
+        register(transaction, new Transactions.EndWatch(manager));
       }
       JobScope scope = JobScope.current();
       if (scope == null) {
@@ -91,22 +89,6 @@ final class TransactionWatch implements BeanPostProcessor {
     @Override
     public void afterRollback(TransactionExecution transaction, Throwable failure) {
       afterCommit(transaction, failure);
-    }
-
-    /**
-     * A Worker names its threads after its queues, and those of listeners are "fastqueue-job-N".
-     */
-    @Override
-    public void beforeBegin(TransactionExecution transaction) {
-      String thread = Thread.currentThread().getName();
-      boolean isOfWorker = thread.startsWith("fastqueue-") && !thread.startsWith("fastqueue-job-");
-      if (isOfWorker && JobScope.current() == null) {
-        String text =
-            "A Worker uses transactions without the rules that listeners have, so a job can be"
-                + " done without its writes. Pass its options to applyTo of the bean"
-                + " FastQueueTransactions.";
-        mistakes.report("worker_transactions", "", text);
-      }
     }
 
     private static void register(

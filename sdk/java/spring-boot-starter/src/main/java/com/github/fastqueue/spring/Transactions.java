@@ -1,8 +1,7 @@
 package com.github.fastqueue.spring;
 
-import com.github.fastqueue.Mistakes;
+import java.lang.reflect.Method;
 import java.util.Collections;
-import java.util.List;
 import java.util.Set;
 import java.util.WeakHashMap;
 import org.springframework.beans.BeanWrapperImpl;
@@ -10,6 +9,7 @@ import org.springframework.core.Ordered;
 import org.springframework.transaction.TransactionManager;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.util.ReflectionUtils;
 
 /**
  * Rejects uses of transactions in which a job and its writes would get different outcomes. It loads
@@ -23,6 +23,10 @@ final class Transactions {
   private static final ThreadLocal<Set<Object>> ENDED =
       ThreadLocal.withInitial(() -> Collections.newSetFromMap(new WeakHashMap<>()));
 
+  private static final Method IS_IN_TEST =
+      SpringFramework.findMethod(
+          "org.springframework.test.context.transaction.TestTransaction", "isActive");
+
   private Transactions() {}
 
   /** Returns the connection holder of the manager's data source in this thread, or null. */
@@ -33,26 +37,31 @@ final class Transactions {
     return source == null ? null : TransactionSynchronizationManager.getResource(source);
   }
 
-  /** Returns the callback that notes the end of a new transaction, before any other one runs. */
-  static TransactionSynchronization watchEnd(TransactionManager manager) {
-    Object holder = holderOf(manager);
-    ENDED.get().remove(holder);
-    return new TransactionSynchronization() {
-      @Override
-      public int getOrder() {
-        return Ordered.HIGHEST_PRECEDENCE;
-      }
+  /** Notes the end of a new transaction, before any other callback runs. */
+  static final class EndWatch implements TransactionSynchronization {
+    private final Object holder;
+    private boolean hasEnded;
 
-      @Override
-      public void afterCommit() {
-        afterCompletion(STATUS_COMMITTED);
-      }
+    EndWatch(TransactionManager manager) {
+      holder = holderOf(manager);
+      ENDED.get().remove(holder);
+    }
 
-      @Override
-      public void afterCompletion(int status) {
-        ENDED.get().add(holder);
-      }
-    };
+    @Override
+    public int getOrder() {
+      return Ordered.HIGHEST_PRECEDENCE;
+    }
+
+    @Override
+    public void afterCommit() {
+      afterCompletion(STATUS_COMMITTED);
+    }
+
+    @Override
+    public void afterCompletion(int status) {
+      hasEnded = true;
+      ENDED.get().add(holder);
+    }
   }
 
   /** Reports whether a commit can still follow. A connection stays bound for longer. */
@@ -62,21 +71,45 @@ final class Transactions {
         && !ENDED.get().contains(holder);
   }
 
-  /** Only the stack tells a test's own transaction, and callbacks after a commit, from the rest. */
-  static void checkSend(Mistakes mistakes) {
+  /**
+   * Reports whether a send would overtake writes. A transaction that only a test has opened does
+   * not count, because the same code runs without one in production.
+   */
+  static boolean canUndoWrites() {
     if (!TransactionSynchronizationManager.isActualTransactionActive()
-        || TransactionSynchronizationManager.isCurrentTransactionReadOnly()) {
-      return;
+        || TransactionSynchronizationManager.isCurrentTransactionReadOnly()
+        || hasEnded()) {
+      return false;
     }
-    List<String> calls = StackWalker.getInstance().walk(all -> all.map(Object::toString).toList());
-    if (calls.stream().noneMatch(call -> call.contains("SynchronizationUtils.invokeAfter"))
-        && calls.stream().anyMatch(call -> call.contains("org.springframework.transaction."))) {
-      String text =
-          "A send, signal, stop or cancel does not wait for the open transaction, and a rollback"
-              + " does not undo it. Use send or job(queue, key) of FastQueueOutbox, job.send in a"
-              + " listener, or make the call after the commit.";
-      mistakes.report("send_in_transaction", null, text);
+    boolean isInTest =
+        IS_IN_TEST != null && (Boolean) ReflectionUtils.invokeMethod(IS_IN_TEST, null);
+    return !isInTest || isCalledBy("org.springframework.transaction.");
+  }
+
+  static boolean afterCommit(Runnable action) {
+    if (!TransactionSynchronizationManager.isActualTransactionActive()) {
+      return false;
     }
+    if (hasEnded()) {
+      action.run();
+    } else {
+      FollowUp.afterCommit(action);
+    }
+    return true;
+  }
+
+  /** A transaction looks active in the callbacks after its end, which can also begin a new one. */
+  private static boolean hasEnded() {
+    boolean isWatched =
+        TransactionSynchronizationManager.isSynchronizationActive()
+            && TransactionSynchronizationManager.getSynchronizations().stream()
+                .anyMatch(one -> one instanceof EndWatch watch && !watch.hasEnded);
+    return !isWatched && isCalledBy("SynchronizationUtils.invokeAfter");
+  }
+
+  private static boolean isCalledBy(String part) {
+    return StackWalker.getInstance()
+        .walk(all -> all.anyMatch(call -> call.toString().contains(part)));
   }
 
   /** A step would stay saved after a rollback, so the retry would skip its writes. */

@@ -1,7 +1,6 @@
 package com.github.fastqueue.spring;
 
 import com.github.fastqueue.GiveUp;
-import com.github.fastqueue.Mistakes;
 import java.lang.reflect.Method;
 import java.util.Arrays;
 import java.util.Collection;
@@ -52,11 +51,11 @@ final class Validation {
     boolean isWanted = groups != null || declaresValid(method.getDeclaringClass(), method);
     constraints =
         isWanted && HAS_BEAN_VALIDATION
-            ? ParameterConstraints.of(beans, bean, method, nearestGroups)
+            ? ParameterConstraints.of(beans, bean, method, nearestGroups, validator != null)
             : null;
     if (isWanted && validator == null && constraints == null) {
-      String text = "Nothing checks @Valid in " + method + ". Add spring-boot-starter-validation.";
-      new Mistakes().report("unchecked_payload", "", text);
+      throw new IllegalArgumentException(
+          "nothing checks its @Valid. Add spring-boot-starter-validation");
     }
   }
 

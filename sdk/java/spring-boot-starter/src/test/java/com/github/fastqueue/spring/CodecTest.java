@@ -5,7 +5,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.github.fastqueue.Codec;
+import com.github.fastqueue.FastQueue;
+import com.github.fastqueue.Handler;
+import com.github.fastqueue.JobStatus;
 import com.github.fastqueue.TypeRef;
+import com.github.fastqueue.Worker;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.math.BigDecimal;
@@ -26,17 +30,17 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
-import org.junit.jupiter.api.AfterEach;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * A value arrives unchanged, or its sender is told. Boot's codec is Jackson 2 here, and Jackson 3
- * in the run with Boot 4. The system property fastqueue.seed chooses other values.
+ * in the run with Boot 4. The variable CHECK_SEED chooses other values.
  */
 class CodecTest extends Fixture {
-  private static final long SEED = Long.getLong("fastqueue.seed", 1);
+  private static final long SEED = Long.parseLong(System.getenv().getOrDefault("CHECK_SEED", "1"));
   private static final int ROUNDS = 200;
   private static final String RFC_3339 =
       "\"\\d{4}-\\d\\d-\\d\\dT\\d\\d:\\d\\d:\\d\\d(\\.\\d+)?(Z|[+-]\\d\\d:\\d\\d)\"";
@@ -44,21 +48,15 @@ class CodecTest extends Fixture {
   private static Codec ofBoot;
 
   private final RandomValues random = new RandomValues(SEED);
-  private final Warnings warnings = new Warnings();
 
   @Retention(RetentionPolicy.RUNTIME)
   @ParameterizedTest
   @ValueSource(strings = {"built-in", "Jackson"})
   @interface EachCodec {}
 
-  @AfterEach
-  void stopRecording() {
-    warnings.close();
-  }
-
   private Codec codec(String kind) {
     if (ofBoot == null) {
-      ofBoot = Codec.checked(start().getBean(Codec.class));
+      ofBoot = start().getBean(Codec.class);
     }
     return kind.equals("Jackson") ? ofBoot : Codec.standard();
   }
@@ -120,7 +118,6 @@ class CodecTest extends Fixture {
       Tree sent = tree(i % 10 == 0 ? 2 : 0);
       assertThat(passed(codec(kind), sent, Tree.class)).as("seed %d", SEED).isEqualTo(sent);
     }
-    assertThat(warnings.with("Tree")).isEmpty();
   }
 
   record Mail(Map<String, Object> model) {}
@@ -132,7 +129,6 @@ class CodecTest extends Fixture {
       Mail got = passed(codec(kind), new Mail(Map.of("total", total)), Mail.class);
       assertThat(new BigDecimal(got.model().get("total").toString())).isEqualByComparingTo(total);
     }
-    assertThat(warnings.with("Mail")).isEmpty();
   }
 
   static class Payment {
@@ -166,75 +162,104 @@ class CodecTest extends Fixture {
   record Ratio(double factor) {}
 
   @EachCodec
-  void senderLearnsOfEachChange(String kind) throws Exception {
+  void valueThatWouldChangeIsRejected(String kind) throws Exception {
     Codec codec = codec(kind);
     for (int i = 0; i < ROUNDS; i++) {
       var payment = new Payment();
       payment.isPaid = random.flag();
-      arrivesOrTells(codec, payment, "paid", Payment::isPaid);
+      arrivesOrFails(codec, payment, Payment::isPaid);
       var account = new Account();
       account.balance = random.integer();
-      arrivesOrTells(codec, account, "balance", one -> one.balance);
+      arrivesOrFails(codec, account, one -> one.balance);
       var dog = new Dog();
       dog.tricks = random.integer();
       var owner = new Owner(List.of(random.flag() ? dog : new Animal()));
-      arrivesOrTells(codec, owner, "tricks", one -> one.pets().get(0).getClass());
+      arrivesOrFails(codec, owner, one -> one.pets().get(0).getClass());
       ZoneId zone = ZoneId.of(random.oneOf(List.of("Europe/Berlin", "+02:00", "Z")));
-      arrivesOrTells(
-          codec, new Meeting(random.time().atZoneSameInstant(zone)), "begin", Meeting::begin);
+      arrivesOrFails(codec, new Meeting(random.time().atZoneSameInstant(zone)), Meeting::begin);
       var amount = random.flag() ? random.decimal() : new BigDecimal("0.30000000000000005");
-      arrivesOrTells(
+      arrivesOrFails(
           codec,
           new Measure(amount),
-          "amount",
           one -> new BigDecimal(one.amount().toString()).stripTrailingZeros());
-      arrivesOrTells(codec, new Ratio(random.real() / random.integer()), "factor", Ratio::factor);
+      arrivesOrFails(codec, new Ratio(random.real() / random.integer()), Ratio::factor);
     }
   }
 
   @SuppressWarnings("unchecked")
-  private <T> void arrivesOrTells(Codec codec, T sent, String field, Function<T, Object> content)
+  private <T> void arrivesOrFails(Codec codec, T sent, Function<T, Object> content)
       throws Exception {
     String json;
     try {
       json = codec.encode(sent, sent.getClass());
-    } catch (IllegalArgumentException told) {
-      assertThat(codec).as("Jackson only warns").isSameAs(Codec.standard());
+    } catch (IllegalArgumentException refused) {
       return;
     }
-    if (!content.apply((T) codec.decode(json, sent.getClass())).equals(content.apply(sent))) {
-      assertThat(warnings.with(sent.getClass().getName()))
-          .as("seed %d: %s", SEED, json)
-          .singleElement()
-          .asString()
-          .contains(field);
+    assertThat(content.apply((T) codec.decode(json, sent.getClass())))
+        .as("seed %d: %s", SEED, json)
+        .isEqualTo(content.apply(sent));
+  }
+
+  @EachCodec
+  void valuesSurviveAPayloadAStepAndAResult(String kind) {
+    Codec codec = codec(kind);
+    var client = FastQueue.create(o -> o.url(NODE.url()).apiKey(NODE.apiKey()).codec(codec));
+    var trees = client.queue(name, Tree.class, Tree.class);
+    Handler<Tree, Tree> handler =
+        (tree, job) -> {
+          Tree saved = job.step("copy", Tree.class, () -> tree);
+          job.wait("replay", Duration.ZERO);
+          return saved;
+        };
+    List<Tree> sent = Stream.generate(() -> tree(1)).limit(30).toList();
+    try (var worker = new Worker()) {
+      worker.add(trees, handler).start();
+      assertThat(trees.sendMany(sent).stream().map(job -> job.result(PATIENCE)))
+          .as("seed %d", SEED)
+          .containsExactlyElementsOf(sent);
     }
   }
 
-  static class Counting {
-    private int reads;
+  @EachCodec
+  void untypedNanIsRejected(String kind) {
+    for (Object value : List.of(new Measure(Double.NaN), Map.of("a", List.of(Double.NaN)))) {
+      assertThatThrownBy(() -> codec(kind).encode(value, Object.class))
+          .isInstanceOf(IllegalArgumentException.class);
+    }
+  }
 
-    public int getReads() {
-      return ++reads;
+  static class Unreadable {
+    public final int left;
+    public final int right;
+
+    Unreadable(long left, String right) {
+      this.left = (int) left;
+      this.right = right.length();
+    }
+
+    Unreadable(String left, long right) {
+      this(right, left);
     }
   }
 
   @Test
-  void valueIsNotReadBackOutsideStrictMode() throws Exception {
-    assertThat(start().getBean(Codec.class).encode(new Counting(), Counting.class)).contains("1");
-    assertThat(warnings.with("Counting")).isEmpty();
+  void unreadablePayloadIsRejectedOnlyForAHandlerOfTheSameProgram() {
+    var jobs = start().getBean(FastQueue.class).queue(name, Unreadable.class);
+    jobs.send(new Unreadable(1, "a"));
+    new Worker().add(jobs, (data, job) -> null);
+    assertThatThrownBy(() -> jobs.send(new Unreadable("a", 1)))
+        .hasMessageContaining("does not fit");
   }
 
   @Test
-  void valueIsReadBackInStrictMode() {
-    System.setProperty("fastqueue.strict", "1");
-    try {
-      Codec codec = start().getBean(Codec.class);
-      assertThatThrownBy(() -> codec.encode(new Counting(), Counting.class))
-          .hasMessageContaining("[value_changes");
-    } finally {
-      System.clearProperty("fastqueue.strict");
-    }
+  void resultThatWouldChangeFailsOnlyItsReader() {
+    var jobs = start().getBean(FastQueue.class).queue(name, String.class, Meeting.class);
+    var sent = jobs.send("a");
+    jobs.work(
+        (data, job) -> new Meeting(ZonedDateTime.now(ZoneId.of("Europe/Berlin"))),
+        o -> o.untilEmpty());
+    assertThat(sent.status().state()).isEqualTo(JobStatus.State.DONE);
+    assertThatThrownBy(sent::result).hasMessageContaining("$.begin");
   }
 
   static class Cached {
@@ -248,12 +273,11 @@ class CodecTest extends Fixture {
   }
 
   @Test
-  void ignoredAndComputedFieldsGetNoWarning() throws Exception {
+  void ignoredAndComputedFieldsPass() throws Exception {
     var sent = new Cached();
     sent.secret = "s";
     sent.hash = 7;
     assertThat(passed(codec("Jackson"), sent, Cached.class).secret).isNull();
-    assertThat(warnings.with("Cached")).isEmpty();
   }
 
   @EachCodec
@@ -312,6 +336,8 @@ class CodecTest extends Fixture {
     Codec codec = start().getBean(Codec.class);
     assertThat(codec.decode("\"2027-01-01T00:30:00+01:00\"", OffsetDateTime.class))
         .hasToString("2026-12-31T23:30Z");
+    var time = OffsetDateTime.parse("2027-01-01T00:30:00+01:00");
+    assertThat(passed(codec, time, OffsetDateTime.class)).isAtSameInstantAs(time);
   }
 
   /** A signal is written without a type, and read with the type of its wait. */

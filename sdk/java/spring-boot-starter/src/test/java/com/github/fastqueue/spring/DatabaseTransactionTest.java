@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import com.github.fastqueue.FastQueue;
 import com.github.fastqueue.Handler;
 import com.github.fastqueue.Job;
 import com.github.fastqueue.JobQueue;
@@ -319,16 +320,15 @@ class DatabaseTransactionTest extends Fixture {
   }
 
   @Test
-  void ownWorkerGetsTheRulesOrAWarning() {
+  void ownWorkerGetsTheRules() {
     launch(Jdbc.class);
     Handler<String, String> handler = Handler.of((what, job) -> transaction(this::catchSqlError));
     var checked = next.send("a");
     next.work(handler, o -> context.getBean(FastQueueTransactions.class).applyTo(o.untilEmpty()));
     assertThat(reasonOfDeath(checked)).contains("ON CONFLICT");
-    assertThat(warnings.with("FastQueueTransactions")).isEmpty();
-    next.sendMany(List.of("b", "c"));
-    next.work(handler, o -> o.untilEmpty());
-    assertThat(warnings.with("FastQueueTransactions")).hasSize(1);
+    var ofTheBean = next.send("b");
+    context.getBean(FastQueue.class).textQueue(next.name()).work(handler, o -> o.untilEmpty());
+    assertThat(reasonOfDeath(ofTheBean)).contains("ON CONFLICT");
   }
 
   @Test

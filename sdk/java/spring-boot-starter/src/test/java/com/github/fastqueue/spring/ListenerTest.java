@@ -8,7 +8,10 @@ import com.github.fastqueue.Job;
 import com.github.fastqueue.JobStatus;
 import com.github.fastqueue.Middleware;
 import java.io.IOException;
+import java.util.Arrays;
 import java.util.Collections;
+import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
@@ -17,7 +20,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.slf4j.MDC;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.i18n.LocaleContextHolder;
 import org.springframework.core.annotation.Order;
+import org.springframework.security.core.context.SecurityContextHolder;
 
 /** What a listener gets, and how its end decides the job. */
 class ListenerTest extends Fixture {
@@ -186,5 +191,24 @@ class ListenerTest extends Fixture {
     var jobs = queue.sendMany(Collections.nCopies(5, "0"));
     start(Tagger.class);
     assertThat(jobs).map(job -> job.result(PATIENCE)).containsOnly("2");
+  }
+
+  static class Tenants {
+    @FastQueueListener(queue = "${q}")
+    List<Object> switchTo(String user) {
+      var seen =
+          Arrays.asList(SecurityContextHolder.USER.get(), LocaleContextHolder.getLocaleContext());
+      SecurityContextHolder.USER.set(user);
+      LocaleContextHolder.setLocale(Locale.FRENCH);
+      return List.of(seen.toString());
+    }
+  }
+
+  @Test
+  void nextJobSeesNeitherTheUserNorTheLocale() {
+    start(Tenants.class);
+    for (int i = 0; i < 5; i++) {
+      assertThat(run("\"ada\"")).isEqualTo("[\"[null, null]\"]");
+    }
   }
 }

@@ -101,13 +101,24 @@ class ValidationTest extends Fixture {
     void take(List<@Valid Item> items) {}
   }
 
+  static class StaticItems {
+    @FastQueueListener(queue = "${q}")
+    static void take(@Valid List<List<@Valid Item>> items) {}
+  }
+
+  static class OverridingItems implements Consumer<List<Item>> {
+    @Override
+    @FastQueueListener(queue = "${q}")
+    public void accept(List<@Valid Item> items) {}
+  }
+
   @Test
-  void itemsWithoutAValidatorGetAWarning() {
-    try (var warnings = new Warnings()) {
-      start(Items.class);
-      assertThat(warnings.with("spring-boot-starter-validation")).hasSize(1);
-      assertThat(run("[{\"count\":0}]")).isEmpty();
-    }
+  void validationThatCannotRunPreventsTheStart() {
+    assertThat(startFails(Items.class)).contains("spring-boot-starter-validation");
+    assertThat(startFails(LocalValidatorFactoryBean.class, StaticItems.class))
+        .contains("Remove static");
+    assertThat(startFails(LocalValidatorFactoryBean.class, OverridingItems.class))
+        .contains("cannot check");
   }
 
   interface Draft {}
