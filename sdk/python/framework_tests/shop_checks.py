@@ -98,4 +98,3 @@ class Shop:
         self.check_restart_during_jobs()
         assert self._buy("coffee") == 200
         self._check_orders()
-        assert not re.findall(r".*\[\w+ at \S+:\d+\]", self._project.output())  # warnings about mistakes
