@@ -48,6 +48,9 @@ class FollowUpTest extends Fixture {
     }
 
     @Override
+    protected void doSetRollbackOnly(DefaultTransactionStatus status) {}
+
+    @Override
     protected Object doSuspend(Object transaction) {
       return transaction;
     }
