@@ -360,7 +360,7 @@ export class Flow {
     if (entry.SavedIn && entry.SavedIn !== this.#host.job.queue) {
       const label = labelOf(noun, entry.Name);
       const text = `${label} takes the record that was saved in queue ${entry.SavedIn}. To run it here, too, give it another name.`;
-      this.#host.channel({ type: "log", text, once: label });
+      this.#host.channel({ type: "log", text: `job ${this.#host.job.id}: ${text}`, once: label });
     }
     this.#guard.reach(entry);
     const parked = this.#host.observer?.replay?.(entry);
