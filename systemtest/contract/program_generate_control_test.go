@@ -44,6 +44,29 @@ func (g *generator) body(job *instruction, length int) {
 		job.Do = append(job.Do, g.add("stop", at))
 	}
 	job.Do = append(job.Do, g.block(at, length)...)
+	sendInSteps(job.Do, nil)
+}
+
+// sendInSteps turns each send that can precede a wait for a signal into a step, because that wait would
+// make the job dead. It takes and returns the sends so far.
+func sendInSteps(block, unsent []*instruction) []*instruction {
+	for _, in := range block {
+		switch in.Op {
+		case "send":
+			unsent = append(unsent, in)
+		case "signal":
+			for _, send := range unsent {
+				if !in.Timeout {
+					send.Op = "step"
+				}
+			}
+		case "loop":
+			unsent = sendInSteps(in.Do, sendInSteps(in.Do, unsent))
+		case "if", "try", "parallel", "branch":
+			unsent = sendInSteps(in.Else, sendInSteps(in.Do, unsent))
+		}
+	}
+	return unsent
 }
 
 // control returns an instruction with a stop, a message or the timeout of a call, or nil.
