@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"sync/atomic"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client/internal/worker"
@@ -20,6 +21,7 @@ type job struct {
 	made     jobOutput
 
 	sentPauses []*jobError
+	claim      atomic.Pointer[suspension] // It ends the run, whatever middleware returns.
 }
 
 func (w *consumer) newJob(m *pushedJob) *job {
@@ -56,7 +58,12 @@ func (w *consumer) ended(j *job, err error) {
 	if err != nil {
 		j.pause(err)
 	}
-	wait, err := j.flowIfAny().outcome(err)
+	wait := j.claim.Load()
+	if wait != nil {
+		err = nil
+	} else {
+		wait, err = j.flowIfAny().outcome(err)
+	}
 	cause := j.lease.EndContext()
 	followUps, result, unfit := j.final()
 	if err == nil && wait == nil {

@@ -9,7 +9,7 @@ type suspension struct {
 	ReturnOptions
 	isStoppable bool
 	isParallel  bool            // The call has met another step, wait or call. See flow.isParallel.
-	body        string          // the new one, for a restart
+	body        string          // the new one for a restart, or the fields of a claim
 	rollback    rollbackOptions // of a call
 	replayMs    int64           // see StepEntry.ReplayMs
 	read        int             // see flow.lastRead
@@ -47,6 +47,8 @@ func (w *consumer) requestEnd(j *job, e *ending) error {
 		return w.requestRestart(j, e)
 	case e.wait.is(KindStop):
 		return w.returnWith(j, entry(`,"Stopped":true`))
+	case e.wait.is(kindClaim):
+		return w.returnWith(j, entry(e.wait.body))
 	case e.wait == nil:
 		return w.c.delete(j.endContext(), w.queue, j.ReceiptHandle, e)
 	}

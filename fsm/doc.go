@@ -42,7 +42,7 @@
 // finished job (repair.go). To look at messages (peek.go) and learn why one waits (why.go), they need no log entry.
 //
 // A deduplication key prevents a job from being sent twice, and names the job until its end (key.go, key_index.go). A newer
-// job with the same key can replace it (if_exists.go).
+// job with the same key can replace it (if_exists.go). A worker can claim the key of a job that has none (key_claim.go).
 //
 // All features learn in one place what becomes of a job, and where it is (life_cycle.go). Only room.go and quota_*.go decide
 // whether a queue takes more jobs.
@@ -138,6 +138,7 @@
 //   - A "budget" limits the work of one log entry or the size of a record. Unlike the size of a
 //     cache, it changes results, so it must be the same on all replicas (budget.go).
 //   - A "claim" is the one group that a limiter reserves for a member with a busy worker (limiter_reserve.go).
+//     In key_claim.go, it is a worker's request for the deduplication key of a job.
 //   - A "due" is a timer in the store, which fires when the time in the log reaches it (timer.go).
 //   - An "entry" is usually a Raft log entry (fsm.go). In step*.go and message.entries, it is a
 //     step record: the saved outcome of a step, wait or child job, or a signal (step.go).

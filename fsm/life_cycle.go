@@ -66,6 +66,7 @@ func (s *state) stopsRunningIn(q *queue, m *message) {
 		s.endWait(q, m)
 	}
 	s.wakeKeyWaiter(q, m)
+	s.wakeDuplicate(q, m.number, s.nextNumber)
 	if m.triesBytes > 0 {
 		s.storeTries(q, m, nil)
 	}

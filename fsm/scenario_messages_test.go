@@ -236,6 +236,9 @@ func (s *scenario) returnMessages(queue string, names []string, a arguments) str
 		if body, ok := a.options["body"]; ok {
 			r.Body = &body
 		}
+		if key := a.options["claim"]; key != "" {
+			r.Claim = &fsmpb.Claim{Key: key, IfExists: ifExistsOf(a)}
+		}
 		r.OnlyFailed, r.Force = a.options["only-failed"] == "true", a.options["force"] == "true"
 		r.RedoCalls = splitList(a.options["redo-calls"])
 		r.Redo = append(r.Redo, r.RedoCalls...)

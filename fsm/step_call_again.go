@@ -135,7 +135,9 @@ func (s *state) callAgain(c *call, position uint16, earlier *fsmpb.Step) *fsmpb.
 		switch n := c.Children[order[i]]; {
 		case f.continues == nil:
 			e.Children[i] = s.nextNumber
-			s.push(c.by.id, c.to, n, s.admitChild(c, i, n))
+			a := s.admitChild(c, i, n)
+			a.claimed = s.hasLevel(claimsLevel) // An operator has asked for this child, so it is no duplicate.
+			s.push(c.by.id, c.to, n, a)
 			if f.in != nil {
 				s.discardChild(f.in, &f.child)
 			}

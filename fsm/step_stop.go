@@ -93,7 +93,7 @@ func (s *state) prepareStop(q *queue, m *message, c *fsmpb.SignalMessage) *fsmpb
 // stopJob stops an unfinished job, and stores its state.
 func (s *state) stopJob(q *queue, m *message, text string) {
 	isFirst := m.stop == noStop
-	if isFirst && m.state != leased && !m.began && !m.failed && !m.hasDied() { // nothing to undo
+	if isFirst && m.state != leased && !m.began && (!m.failed || m.dueMS != 0) && !m.hasDied() { // nothing to undo
 		if m.once { // see freesOnceKey
 			m.requestStop(text)
 		}

@@ -82,7 +82,9 @@ func (v *View) blocker(q *fsmpb.Queue, g *fsmpb.Group, m *message, job *fsmpb.Pe
 	case m.waitsFor != 0:
 		return reason(BlockedByKey, 0, m.waitsFor)
 	case m.awaitsKey():
-		return reason(BlockedByKey, 0, v.newestWithKey(q, indexEntry{text: m.uniqueKey}))
+		value, _ := v.get(store.IndexOfKey(q.Id, m.number))
+		own, _ := decodeIndexEntry(value)
+		return reason(BlockedByKey, 0, cmp.Or(own.firstJob(), v.newestWithKey(q, indexEntry{text: m.uniqueKey})))
 	case m.waitsOn != noWait:
 		return reason(BlockedByWait, job.UntilMs, 0)
 	case m.state == delayed && n > 0 && job.Failures[n-1].UntilMs == m.at:

@@ -3750,12 +3750,12 @@ components:
         Worker: {type: string, maxLength: 128, description: 'The name of the worker, which failures show.'}
         SystemAttributeNames:
           type: array
-          maxItems: 12
+          maxItems: 13
           description: The system attributes to return with each message.
           items:
             type: string
             enum: [All, ApproximateReceiveCount, ApproximateFirstReceiveTimestamp, SentTimestamp, DeadLetterQueueSource,
-              MessageGroupId, MessageDeduplicationId, Priority, SequenceNumber, SenderId, KeepSeconds, Set]
+              MessageGroupId, MessageDeduplicationId, Priority, SequenceNumber, SenderId, KeepSeconds, Set, Claimed]
         DeleteReceiptHandles:
           type: array
           maxItems: 1000
@@ -3807,6 +3807,7 @@ components:
           description: |
             The requested system attributes. Times are in milliseconds since 1970. Only kept jobs and children
             have `KeepSeconds`. `SenderId` is the ID of the user or API key that sent the message.
+            `Claimed` means that a job without a deduplication key needs no `Claim`.
           additionalProperties: {type: string}
         Steps: {$ref: '#/components/schemas/Steps'}
         Topic: {type: string, description: 'The topic from which the message is a copy, if any.'}
@@ -3992,6 +3993,7 @@ components:
         Redo: {$ref: '#/components/schemas/Redo'}
         Restart: {$ref: '#/components/schemas/Restart'}
         Stopped: {$ref: '#/components/schemas/Stopped'}
+        Claim: {$ref: '#/components/schemas/Claim'}
         RollBack: {$ref: '#/components/schemas/FailureRollsBack'}
         Technical: {$ref: '#/components/schemas/TechnicalDeath'}
         UnreadSignals: {$ref: '#/components/schemas/UnreadOfFailure'}
@@ -4143,6 +4145,7 @@ components:
         Redo: {$ref: '#/components/schemas/Redo'}
         Restart: {$ref: '#/components/schemas/Restart'}
         Stopped: {$ref: '#/components/schemas/Stopped'}
+        Claim: {$ref: '#/components/schemas/Claim'}
         RollBack: {$ref: '#/components/schemas/FailureRollsBack'}
         Technical: {$ref: '#/components/schemas/TechnicalDeath'}
         UnreadSignals: {$ref: '#/components/schemas/UnreadOfFailure'}
@@ -4496,6 +4499,18 @@ components:
     Stopped:
       type: boolean
       description: Ends the job as `cancelled`, because its handler has not caught a stop. Only with `ReceiptHandle`.
+
+    Claim:
+      type: object
+      additionalProperties: false
+      required: [IfExists]
+      description: |
+        Treats a job that has no deduplication key as if it had been sent with this one. Only with `ReceiptHandle`, and optionally
+        `DelaySeconds`, which applies to `replace` and `update`. The delivery counts as no attempt. If the job must run, a later delivery has
+        the key or the system attribute `Claimed`. A duplicate waits for the first job, and its next claim ends it with that job's result.
+      properties:
+        MessageDeduplicationId: {type: string, description: 'If it is empty, the job runs without a key. A key that a send would reject is replaced by its SHA-256 hash.'}
+        IfExists: {type: string, enum: [ignore, replace, update, once, signal], description: As in a send.}
 
     Restart:
       type: object

@@ -27,7 +27,7 @@ var requestTypes = map[string]any{
 	"NewSchedule": newSchedule{}, "ScheduleChange": scheduleFields{}, "ScheduledMessage": wire.MessageFields{}, "FollowUp": wire.FollowUp{},
 	"ReturnMessage": wire.ReturnRequest{}, "ReturnMessageBatch": wire.BatchOf[wire.ReturnEntry]{}, "ReturnEntry": wire.ReturnEntry{}, "NewSet": newSet{},
 	"NewIssuer": newIssuer{}, "SavedStep": wire.SavedStep{}, "Wait": wire.JobWait{}, "Child": wire.SendFields{}, "SignalMessage": wire.SignalRequest{},
-	"NewTry": wire.NewTry{}, "StopMessage": wire.StopRequest{}, "Restart": wire.Restart{}, "QuotaChange": quotaChange{},
+	"NewTry": wire.NewTry{}, "StopMessage": wire.StopRequest{}, "Restart": wire.Restart{}, "Claim": wire.Claim{}, "QuotaChange": quotaChange{},
 	"PauseRequest": wire.PauseRequest{}, "Declarations": plan.Declarations{},
 	"DeclaredQueue": object{{"name", ""}, {"app", ""}, {"defaults", ""}, {"if_exists", ""}}.target(), // the other fields are those of NewQueue
 }
@@ -59,7 +59,7 @@ func detailsType() any {
 	always := queueDetails{info: &fsmpb.QueueInfo{}}.object()
 	all := queueDetails{info: &fsmpb.QueueInfo{NeededBy: &fsmpb.QueueNeeds{}, LongPolls: new(uint32), PendingNotices: 1, BlockedBy: &fsmpb.Blocker{},
 		Pause: &fsmpb.JobPause{}, PausedGroups: 1, Hung: &fsmpb.HungJobs{}, FailingSinceMs: 1, Topics: &fsmpb.QueueTopics{}, Limiter: &fsmpb.LimiterInfo{},
-		SelfRegistered: true, Untrusted: true}}.object()
+		SelfRegistered: true, Untrusted: true, Keyless: true}}.object()
 	all = slices.DeleteFunc(all, func(m member) bool { return m.name == "missed" }) // a topic has it, too
 	all = append(all, viewOfTopics(&fsmpb.QueueInfo{Settings: &fsmpb.QueueSettings{Topic: 1}, Subscribers: []*fsmpb.Subscriber{{}}})...)
 	for i := range all {

@@ -19,7 +19,7 @@ func (k paymentKey) Validate() error {
 }
 
 func testCompensation(s scene) {
-	log, a := captureLog(s), s.app("undo")
+	a := s.app("undo")
 	once := app.Options[paymentKey]{Key: func(k paymentKey) string { return string(k) }, IfExists: client.IfExistsOnce}
 	pay := app.Define[paymentKey, paymentKey](a, "pay", once).Handle(echo)
 	refund := app.Define[paymentKey, app.None](a, "refund", once)
@@ -50,5 +50,4 @@ func testCompensation(s scene) {
 	refunds := must(s.Client.Receive(s.ctx, refund.Queue(), client.ReceiveOptions{Max: 10}))
 	equal(s, len(refunds), 1)
 	equal(s, refunds[0].Body, `"stopped"`)
-	says(s, log, `"once" does not apply`)
 }

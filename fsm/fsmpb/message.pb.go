@@ -1270,6 +1270,7 @@ type MessageReturn struct {
 	Rerun         bool    `protobuf:"varint,20,opt,name=rerun,proto3" json:"rerun,omitempty"`                             // makes a new job of a finished one, and has no other option
 	OnlyFailed    bool    `protobuf:"varint,30,opt,name=only_failed,json=onlyFailed,proto3" json:"only_failed,omitempty"` // rejects a job that is no failure. See fsm/version.go
 	Force         bool    `protobuf:"varint,31,opt,name=force,proto3" json:"force,omitempty"`                             // only with an ID or a key: retries a job although that may repeat or undo work
+	Claim         *Claim  `protobuf:"bytes,35,opt,name=claim,proto3" json:"claim,omitempty"`                              // only with the receipt of a delivery, and with no option but delay_s
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1458,6 +1459,66 @@ func (x *MessageReturn) GetForce() bool {
 	return false
 }
 
+func (x *MessageReturn) GetClaim() *Claim {
+	if x != nil {
+		return x.Claim
+	}
+	return nil
+}
+
+// Claim asks for the deduplication key of a job that was sent without one. See fsm/key_claim.go.
+type Claim struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"` // empty: the payload has none
+	IfExists      IfExists               `protobuf:"varint,2,opt,name=if_exists,json=ifExists,proto3,enum=fastqueue.fsm.IfExists" json:"if_exists,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Claim) Reset() {
+	*x = Claim{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Claim) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Claim) ProtoMessage() {}
+
+func (x *Claim) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Claim.ProtoReflect.Descriptor instead.
+func (*Claim) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *Claim) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Claim) GetIfExists() IfExists {
+	if x != nil {
+		return x.IfExists
+	}
+	return IfExists_BY_WINDOW
+}
+
 // Wait delays a job until the delay of its return ends, a signal comes, or its children have ended. See fsm/step_wait.go.
 type Wait struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1481,7 +1542,7 @@ type Wait struct {
 
 func (x *Wait) Reset() {
 	*x = Wait{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[14]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1493,7 +1554,7 @@ func (x *Wait) String() string {
 func (*Wait) ProtoMessage() {}
 
 func (x *Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[14]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1506,7 +1567,7 @@ func (x *Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wait.ProtoReflect.Descriptor instead.
 func (*Wait) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{14}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Wait) GetKind() StepKind {
@@ -1618,7 +1679,7 @@ type RollbackOptions struct {
 
 func (x *RollbackOptions) Reset() {
 	*x = RollbackOptions{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1630,7 +1691,7 @@ func (x *RollbackOptions) String() string {
 func (*RollbackOptions) ProtoMessage() {}
 
 func (x *RollbackOptions) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1643,7 +1704,7 @@ func (x *RollbackOptions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackOptions.ProtoReflect.Descriptor instead.
 func (*RollbackOptions) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{15}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RollbackOptions) GetOnRollback() *QueuedMessage {
@@ -1671,7 +1732,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1683,7 +1744,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1696,7 +1757,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{16}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *PauseRequest) GetGroup() bool {
@@ -1724,7 +1785,7 @@ type JobPause struct {
 
 func (x *JobPause) Reset() {
 	*x = JobPause{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1736,7 +1797,7 @@ func (x *JobPause) String() string {
 func (*JobPause) ProtoMessage() {}
 
 func (x *JobPause) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1749,7 +1810,7 @@ func (x *JobPause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobPause.ProtoReflect.Descriptor instead.
 func (*JobPause) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{17}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *JobPause) GetUntilMs() int64 {
@@ -1777,7 +1838,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1789,7 +1850,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1802,7 +1863,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{18}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Cancel) GetForce() bool {
@@ -1829,7 +1890,7 @@ type UnreadSignals struct {
 
 func (x *UnreadSignals) Reset() {
 	*x = UnreadSignals{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1841,7 +1902,7 @@ func (x *UnreadSignals) String() string {
 func (*UnreadSignals) ProtoMessage() {}
 
 func (x *UnreadSignals) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1854,7 +1915,7 @@ func (x *UnreadSignals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnreadSignals.ProtoReflect.Descriptor instead.
 func (*UnreadSignals) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{19}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *UnreadSignals) GetPositions() []uint32 {
@@ -1878,7 +1939,7 @@ type Restart struct {
 
 func (x *Restart) Reset() {
 	*x = Restart{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1890,7 +1951,7 @@ func (x *Restart) String() string {
 func (*Restart) ProtoMessage() {}
 
 func (x *Restart) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1903,7 +1964,7 @@ func (x *Restart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restart.ProtoReflect.Descriptor instead.
 func (*Restart) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{20}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Restart) GetBody() string {
@@ -1958,7 +2019,7 @@ type SignalMessage struct {
 
 func (x *SignalMessage) Reset() {
 	*x = SignalMessage{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1970,7 +2031,7 @@ func (x *SignalMessage) String() string {
 func (*SignalMessage) ProtoMessage() {}
 
 func (x *SignalMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1983,7 +2044,7 @@ func (x *SignalMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignalMessage.ProtoReflect.Descriptor instead.
 func (*SignalMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{21}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SignalMessage) GetQueue() string {
@@ -2061,7 +2122,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2073,7 +2134,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2086,7 +2147,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{22}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Receipt) GetQueue() uint64 {
@@ -2162,7 +2223,7 @@ type Error struct {
 
 func (x *Error) Reset() {
 	*x = Error{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2174,7 +2235,7 @@ func (x *Error) String() string {
 func (*Error) ProtoMessage() {}
 
 func (x *Error) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2187,7 +2248,7 @@ func (x *Error) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Error.ProtoReflect.Descriptor instead.
 func (*Error) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{23}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Error) GetCode() string {
@@ -2262,7 +2323,7 @@ type SendResult struct {
 
 func (x *SendResult) Reset() {
 	*x = SendResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2274,7 +2335,7 @@ func (x *SendResult) String() string {
 func (*SendResult) ProtoMessage() {}
 
 func (x *SendResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2287,7 +2348,7 @@ func (x *SendResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendResult.ProtoReflect.Descriptor instead.
 func (*SendResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{24}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SendResult) GetQueue() uint64 {
@@ -2344,7 +2405,7 @@ type SendException struct {
 
 func (x *SendException) Reset() {
 	*x = SendException{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2356,7 +2417,7 @@ func (x *SendException) String() string {
 func (*SendException) ProtoMessage() {}
 
 func (x *SendException) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2369,7 +2430,7 @@ func (x *SendException) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendException.ProtoReflect.Descriptor instead.
 func (*SendException) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{25}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SendException) GetIndex() uint32 {
@@ -2411,7 +2472,7 @@ type ReceiveResult struct {
 
 func (x *ReceiveResult) Reset() {
 	*x = ReceiveResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2423,7 +2484,7 @@ func (x *ReceiveResult) String() string {
 func (*ReceiveResult) ProtoMessage() {}
 
 func (x *ReceiveResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2436,7 +2497,7 @@ func (x *ReceiveResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReceiveResult.ProtoReflect.Descriptor instead.
 func (*ReceiveResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{26}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ReceiveResult) GetQueue() uint64 {
@@ -2542,7 +2603,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2554,7 +2615,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2567,7 +2628,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{27}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Delivery) GetNumber() uint64 {
@@ -2728,7 +2789,7 @@ type DeleteResult struct {
 
 func (x *DeleteResult) Reset() {
 	*x = DeleteResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2740,7 +2801,7 @@ func (x *DeleteResult) String() string {
 func (*DeleteResult) ProtoMessage() {}
 
 func (x *DeleteResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2753,7 +2814,7 @@ func (x *DeleteResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteResult.ProtoReflect.Descriptor instead.
 func (*DeleteResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{28}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *DeleteResult) GetErrors() []*Error {
@@ -2786,7 +2847,7 @@ type ReturnResult struct {
 
 func (x *ReturnResult) Reset() {
 	*x = ReturnResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2798,7 +2859,7 @@ func (x *ReturnResult) String() string {
 func (*ReturnResult) ProtoMessage() {}
 
 func (x *ReturnResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2811,7 +2872,7 @@ func (x *ReturnResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReturnResult.ProtoReflect.Descriptor instead.
 func (*ReturnResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{29}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ReturnResult) GetMessages() []*ReturnedMessage {
@@ -2836,7 +2897,7 @@ type ReturnedMessage struct {
 
 func (x *ReturnedMessage) Reset() {
 	*x = ReturnedMessage{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2848,7 +2909,7 @@ func (x *ReturnedMessage) String() string {
 func (*ReturnedMessage) ProtoMessage() {}
 
 func (x *ReturnedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2861,7 +2922,7 @@ func (x *ReturnedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReturnedMessage.ProtoReflect.Descriptor instead.
 func (*ReturnedMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{30}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ReturnedMessage) GetError() *Error {
@@ -2932,7 +2993,7 @@ type Scope struct {
 
 func (x *Scope) Reset() {
 	*x = Scope{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2944,7 +3005,7 @@ func (x *Scope) String() string {
 func (*Scope) ProtoMessage() {}
 
 func (x *Scope) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2957,7 +3018,7 @@ func (x *Scope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scope.ProtoReflect.Descriptor instead.
 func (*Scope) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{31}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Scope) GetId() uint64 {
@@ -3044,7 +3105,7 @@ type StoredResults struct {
 
 func (x *StoredResults) Reset() {
 	*x = StoredResults{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3056,7 +3117,7 @@ func (x *StoredResults) String() string {
 func (*StoredResults) ProtoMessage() {}
 
 func (x *StoredResults) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3069,7 +3130,7 @@ func (x *StoredResults) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredResults.ProtoReflect.Descriptor instead.
 func (*StoredResults) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{32}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *StoredResults) GetBornMs() int64 {
@@ -3105,7 +3166,7 @@ type StoredResult struct {
 
 func (x *StoredResult) Reset() {
 	*x = StoredResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3117,7 +3178,7 @@ func (x *StoredResult) String() string {
 func (*StoredResult) ProtoMessage() {}
 
 func (x *StoredResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3130,7 +3191,7 @@ func (x *StoredResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredResult.ProtoReflect.Descriptor instead.
 func (*StoredResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{33}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *StoredResult) GetNumber() uint64 {
@@ -3203,7 +3264,7 @@ type QueueSettings struct {
 
 func (x *QueueSettings) Reset() {
 	*x = QueueSettings{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3215,7 +3276,7 @@ func (x *QueueSettings) String() string {
 func (*QueueSettings) ProtoMessage() {}
 
 func (x *QueueSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3228,7 +3289,7 @@ func (x *QueueSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueSettings.ProtoReflect.Descriptor instead.
 func (*QueueSettings) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{34}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *QueueSettings) GetMaxLength() uint64 {
@@ -3479,7 +3540,7 @@ type Tag struct {
 
 func (x *Tag) Reset() {
 	*x = Tag{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3491,7 +3552,7 @@ func (x *Tag) String() string {
 func (*Tag) ProtoMessage() {}
 
 func (x *Tag) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3504,7 +3565,7 @@ func (x *Tag) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tag.ProtoReflect.Descriptor instead.
 func (*Tag) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{35}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Tag) GetName() string {
@@ -3582,7 +3643,7 @@ type Queue struct {
 
 func (x *Queue) Reset() {
 	*x = Queue{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3594,7 +3655,7 @@ func (x *Queue) String() string {
 func (*Queue) ProtoMessage() {}
 
 func (x *Queue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3607,7 +3668,7 @@ func (x *Queue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Queue.ProtoReflect.Descriptor instead.
 func (*Queue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{36}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Queue) GetId() uint64 {
@@ -3985,7 +4046,7 @@ type FullTargetWatch struct {
 
 func (x *FullTargetWatch) Reset() {
 	*x = FullTargetWatch{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3997,7 +4058,7 @@ func (x *FullTargetWatch) String() string {
 func (*FullTargetWatch) ProtoMessage() {}
 
 func (x *FullTargetWatch) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4010,7 +4071,7 @@ func (x *FullTargetWatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FullTargetWatch.ProtoReflect.Descriptor instead.
 func (*FullTargetWatch) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{37}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *FullTargetWatch) GetJobs() uint64 {
@@ -4039,7 +4100,7 @@ type Limiter struct {
 
 func (x *Limiter) Reset() {
 	*x = Limiter{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4051,7 +4112,7 @@ func (x *Limiter) String() string {
 func (*Limiter) ProtoMessage() {}
 
 func (x *Limiter) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4064,7 +4125,7 @@ func (x *Limiter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Limiter.ProtoReflect.Descriptor instead.
 func (*Limiter) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{38}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Limiter) GetLine() []*Ticket {
@@ -4101,7 +4162,7 @@ type Ticket struct {
 
 func (x *Ticket) Reset() {
 	*x = Ticket{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4113,7 +4174,7 @@ func (x *Ticket) String() string {
 func (*Ticket) ProtoMessage() {}
 
 func (x *Ticket) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4126,7 +4187,7 @@ func (x *Ticket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ticket.ProtoReflect.Descriptor instead.
 func (*Ticket) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{39}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Ticket) GetMember() uint64 {
@@ -4171,7 +4232,7 @@ type Notices struct {
 
 func (x *Notices) Reset() {
 	*x = Notices{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4183,7 +4244,7 @@ func (x *Notices) String() string {
 func (*Notices) ProtoMessage() {}
 
 func (x *Notices) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4196,7 +4257,7 @@ func (x *Notices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notices.ProtoReflect.Descriptor instead.
 func (*Notices) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{40}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Notices) GetFirst() uint64 {
@@ -4247,7 +4308,7 @@ type QueueTopics struct {
 
 func (x *QueueTopics) Reset() {
 	*x = QueueTopics{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4259,7 +4320,7 @@ func (x *QueueTopics) String() string {
 func (*QueueTopics) ProtoMessage() {}
 
 func (x *QueueTopics) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4272,7 +4333,7 @@ func (x *QueueTopics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueTopics.ProtoReflect.Descriptor instead.
 func (*QueueTopics) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{41}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *QueueTopics) GetBlocking() []string {
@@ -4305,17 +4366,18 @@ func (x *QueueTopics) GetUnheard() uint64 {
 
 // KeyIndex has the counters of the jobs that are found by their key, although they have not taken it. See fsm/key_index.go.
 type KeyIndex struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Open          uint64                 `protobuf:"varint,1,opt,name=open,proto3" json:"open,omitempty"`       // ready, delayed or leased
-	Ended         uint64                 `protobuf:"varint,2,opt,name=ended,proto3" json:"ended,omitempty"`     // dead or kept
-	Highest       uint64                 `protobuf:"varint,3,opt,name=highest,proto3" json:"highest,omitempty"` // no job in the index has a higher number
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Open           uint64                 `protobuf:"varint,1,opt,name=open,proto3" json:"open,omitempty"`                                           // ready, delayed or leased
+	Ended          uint64                 `protobuf:"varint,2,opt,name=ended,proto3" json:"ended,omitempty"`                                         // dead or kept
+	Highest        uint64                 `protobuf:"varint,3,opt,name=highest,proto3" json:"highest,omitempty"`                                     // no job in the index has a higher number
+	HighestAwaited uint64                 `protobuf:"varint,4,opt,name=highest_awaited,json=highestAwaited,proto3" json:"highest_awaited,omitempty"` // no duplicate waits for a job with a higher number
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *KeyIndex) Reset() {
 	*x = KeyIndex{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4327,7 +4389,7 @@ func (x *KeyIndex) String() string {
 func (*KeyIndex) ProtoMessage() {}
 
 func (x *KeyIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4340,7 +4402,7 @@ func (x *KeyIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyIndex.ProtoReflect.Descriptor instead.
 func (*KeyIndex) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{42}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *KeyIndex) GetOpen() uint64 {
@@ -4364,6 +4426,13 @@ func (x *KeyIndex) GetHighest() uint64 {
 	return 0
 }
 
+func (x *KeyIndex) GetHighestAwaited() uint64 {
+	if x != nil {
+		return x.HighestAwaited
+	}
+	return 0
+}
+
 // GroupRates has the counters for the records of type GroupRate. See fsm/rate_group.go.
 type GroupRates struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4379,7 +4448,7 @@ type GroupRates struct {
 
 func (x *GroupRates) Reset() {
 	*x = GroupRates{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4391,7 +4460,7 @@ func (x *GroupRates) String() string {
 func (*GroupRates) ProtoMessage() {}
 
 func (x *GroupRates) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4404,7 +4473,7 @@ func (x *GroupRates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRates.ProtoReflect.Descriptor instead.
 func (*GroupRates) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{43}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *GroupRates) GetCount() uint64 {
@@ -4465,7 +4534,7 @@ type GroupRate struct {
 
 func (x *GroupRate) Reset() {
 	*x = GroupRate{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4477,7 +4546,7 @@ func (x *GroupRate) String() string {
 func (*GroupRate) ProtoMessage() {}
 
 func (x *GroupRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4490,7 +4559,7 @@ func (x *GroupRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRate.ProtoReflect.Descriptor instead.
 func (*GroupRate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{44}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *GroupRate) GetRecent() []*Burst {
@@ -4558,7 +4627,7 @@ type FinishedJobs struct {
 
 func (x *FinishedJobs) Reset() {
 	*x = FinishedJobs{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4570,7 +4639,7 @@ func (x *FinishedJobs) String() string {
 func (*FinishedJobs) ProtoMessage() {}
 
 func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4583,7 +4652,7 @@ func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobs.ProtoReflect.Descriptor instead.
 func (*FinishedJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{45}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *FinishedJobs) GetCount() uint64 {
@@ -4646,7 +4715,7 @@ type Burst struct {
 
 func (x *Burst) Reset() {
 	*x = Burst{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4658,7 +4727,7 @@ func (x *Burst) String() string {
 func (*Burst) ProtoMessage() {}
 
 func (x *Burst) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4671,7 +4740,7 @@ func (x *Burst) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Burst.ProtoReflect.Descriptor instead.
 func (*Burst) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{46}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Burst) GetLastMs() int64 {
@@ -4711,7 +4780,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4723,7 +4792,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4736,7 +4805,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{47}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Group) GetName() string {
@@ -4839,6 +4908,7 @@ type Message struct {
 	SetId         uint64      `protobuf:"varint,10,opt,name=set_id,json=setId,proto3" json:"set_id,omitempty"`
 	Parent        *Parent     `protobuf:"bytes,11,opt,name=parent,proto3" json:"parent,omitempty"`                                                  // absent: it is no child
 	Topic         string      `protobuf:"bytes,12,opt,name=topic,proto3" json:"topic,omitempty"`                                                    // from which it is a copy
+	Claimed       bool        `protobuf:"varint,13,opt,name=claimed,proto3" json:"claimed,omitempty"`                                               // it runs without a key. See fsm/key_claim.go
 	IfExists      IfExists    `protobuf:"varint,20,opt,name=if_exists,json=ifExists,proto3,enum=fastqueue.fsm.IfExists" json:"if_exists,omitempty"` // only IGNORE, REPLACE or UPDATE. See fsm/key_retry.go
 	Holds         *QueueGroup `protobuf:"bytes,21,opt,name=holds,proto3" json:"holds,omitempty"`                                                    // of a compensation. See fsm/group_hold.go
 	unknownFields protoimpl.UnknownFields
@@ -4847,7 +4917,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4859,7 +4929,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4872,7 +4942,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{48}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Message) GetSentMs() int64 {
@@ -4959,6 +5029,13 @@ func (x *Message) GetTopic() string {
 	return ""
 }
 
+func (x *Message) GetClaimed() bool {
+	if x != nil {
+		return x.Claimed
+	}
+	return false
+}
+
 func (x *Message) GetIfExists() IfExists {
 	if x != nil {
 		return x.IfExists
@@ -4983,7 +5060,7 @@ type QueueGroup struct {
 
 func (x *QueueGroup) Reset() {
 	*x = QueueGroup{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4995,7 +5072,7 @@ func (x *QueueGroup) String() string {
 func (*QueueGroup) ProtoMessage() {}
 
 func (x *QueueGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5008,7 +5085,7 @@ func (x *QueueGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueGroup.ProtoReflect.Descriptor instead.
 func (*QueueGroup) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{49}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *QueueGroup) GetQueue() uint64 {
@@ -5035,7 +5112,7 @@ type Failures struct {
 
 func (x *Failures) Reset() {
 	*x = Failures{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5047,7 +5124,7 @@ func (x *Failures) String() string {
 func (*Failures) ProtoMessage() {}
 
 func (x *Failures) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5060,7 +5137,7 @@ func (x *Failures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failures.ProtoReflect.Descriptor instead.
 func (*Failures) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{50}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Failures) GetFailures() []*Failure {
@@ -5086,7 +5163,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5098,7 +5175,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5111,7 +5188,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{51}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Failure) GetDelivery() uint32 {
@@ -5184,7 +5261,7 @@ type Content struct {
 
 func (x *Content) Reset() {
 	*x = Content{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5196,7 +5273,7 @@ func (x *Content) String() string {
 func (*Content) ProtoMessage() {}
 
 func (x *Content) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5209,7 +5286,7 @@ func (x *Content) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Content.ProtoReflect.Descriptor instead.
 func (*Content) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{52}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Content) GetBody() string {
@@ -5255,7 +5332,7 @@ type Compensated struct {
 
 func (x *Compensated) Reset() {
 	*x = Compensated{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5267,7 +5344,7 @@ func (x *Compensated) String() string {
 func (*Compensated) ProtoMessage() {}
 
 func (x *Compensated) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5280,7 +5357,7 @@ func (x *Compensated) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Compensated.ProtoReflect.Descriptor instead.
 func (*Compensated) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{53}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Compensated) GetQueue() string {
@@ -5334,7 +5411,7 @@ type SavedValue struct {
 
 func (x *SavedValue) Reset() {
 	*x = SavedValue{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5346,7 +5423,7 @@ func (x *SavedValue) String() string {
 func (*SavedValue) ProtoMessage() {}
 
 func (x *SavedValue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5359,7 +5436,7 @@ func (x *SavedValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SavedValue.ProtoReflect.Descriptor instead.
 func (*SavedValue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{54}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *SavedValue) GetValue() string {
@@ -5384,7 +5461,7 @@ type Attribute struct {
 
 func (x *Attribute) Reset() {
 	*x = Attribute{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5396,7 +5473,7 @@ func (x *Attribute) String() string {
 func (*Attribute) ProtoMessage() {}
 
 func (x *Attribute) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5409,7 +5486,7 @@ func (x *Attribute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attribute.ProtoReflect.Descriptor instead.
 func (*Attribute) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{55}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Attribute) GetName() string {
@@ -5564,7 +5641,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\rReturnMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x126\n" +
 	"\areturns\x18\x02 \x03(\v2\x1c.fastqueue.fsm.MessageReturnR\areturns\x12F\n" +
-	"\x0fidempotency_key\x18\x03 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\"\xf8\x05\n" +
+	"\x0fidempotency_key\x18\x03 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\"\xaa\x06\n" +
 	"\rMessageReturn\x120\n" +
 	"\areceipt\x18\x01 \x01(\v2\x16.fastqueue.fsm.ReceiptR\areceipt\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1c\n" +
@@ -5591,10 +5668,14 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x05rerun\x18\x14 \x01(\bR\x05rerun\x12%\n" +
 	"\vonly_failed\x18\x1e \x01(\bB\x04\x88\xb5\x18\aR\n" +
 	"onlyFailed\x12\x1a\n" +
-	"\x05force\x18\x1f \x01(\bB\x04\x88\xb5\x18\aR\x05forceB\n" +
+	"\x05force\x18\x1f \x01(\bB\x04\x88\xb5\x18\aR\x05force\x120\n" +
+	"\x05claim\x18# \x01(\v2\x14.fastqueue.fsm.ClaimB\x04\x88\xb5\x18\aR\x05claimB\n" +
 	"\n" +
 	"\b_delay_sB\a\n" +
-	"\x05_body\"\xf3\x03\n" +
+	"\x05_body\"[\n" +
+	"\x05Claim\x12\x16\n" +
+	"\x03key\x18\x01 \x01(\tB\x04\x88\xb5\x18\aR\x03key\x12:\n" +
+	"\tif_exists\x18\x02 \x01(\x0e2\x17.fastqueue.fsm.IfExistsB\x04\x88\xb5\x18\aR\bifExists\"\xf3\x03\n" +
 	"\x04Wait\x12+\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x17.fastqueue.fsm.StepKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -5888,11 +5969,12 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\bblocking\x18\x01 \x03(\tR\bblocking\x12\x16\n" +
 	"\x06missed\x18\x02 \x01(\x04R\x06missed\x12\x1c\n" +
 	"\tpublished\x18\x03 \x01(\x04R\tpublished\x12\x18\n" +
-	"\aunheard\x18\x04 \x01(\x04R\aunheard\"N\n" +
+	"\aunheard\x18\x04 \x01(\x04R\aunheard\"}\n" +
 	"\bKeyIndex\x12\x12\n" +
 	"\x04open\x18\x01 \x01(\x04R\x04open\x12\x14\n" +
 	"\x05ended\x18\x02 \x01(\x04R\x05ended\x12\x18\n" +
-	"\ahighest\x18\x03 \x01(\x04R\ahighest\"\x9e\x01\n" +
+	"\ahighest\x18\x03 \x01(\x04R\ahighest\x12-\n" +
+	"\x0fhighest_awaited\x18\x04 \x01(\x04B\x04\x88\xb5\x18\aR\x0ehighestAwaited\"\x9e\x01\n" +
 	"\n" +
 	"GroupRates\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x15\n" +
@@ -5934,7 +6016,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\alimited\x18\n" +
 	" \x01(\bR\alimited\x12\x16\n" +
 	"\x06paused\x18\v \x01(\bR\x06paused\x12\x14\n" +
-	"\x05waits\x18\f \x01(\bR\x05waits\"\xc6\x03\n" +
+	"\x05waits\x18\f \x01(\bR\x05waits\"\xe6\x03\n" +
 	"\aMessage\x12\x17\n" +
 	"\asent_ms\x18\x01 \x01(\x03R\x06sentMs\x12\x18\n" +
 	"\acontent\x18\x02 \x01(\fR\acontent\x12\x14\n" +
@@ -5948,7 +6030,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06set_id\x18\n" +
 	" \x01(\x04R\x05setId\x12-\n" +
 	"\x06parent\x18\v \x01(\v2\x15.fastqueue.fsm.ParentR\x06parent\x12\x14\n" +
-	"\x05topic\x18\f \x01(\tR\x05topic\x12:\n" +
+	"\x05topic\x18\f \x01(\tR\x05topic\x12\x1e\n" +
+	"\aclaimed\x18\r \x01(\bB\x04\x88\xb5\x18\aR\aclaimed\x12:\n" +
 	"\tif_exists\x18\x14 \x01(\x0e2\x17.fastqueue.fsm.IfExistsB\x04\x88\xb5\x18\aR\bifExists\x125\n" +
 	"\x05holds\x18\x15 \x01(\v2\x19.fastqueue.fsm.QueueGroupB\x04\x88\xb5\x18\aR\x05holdsB\t\n" +
 	"\a_keep_s\"B\n" +
@@ -6036,7 +6119,7 @@ func file_fsm_fsmpb_message_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_message_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
+var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
 var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(Verb)(0),                // 0: fastqueue.fsm.Verb
 	(IfExists)(0),            // 1: fastqueue.fsm.IfExists
@@ -6055,54 +6138,55 @@ var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(*VisibilityChange)(nil), // 14: fastqueue.fsm.VisibilityChange
 	(*ReturnMessage)(nil),    // 15: fastqueue.fsm.ReturnMessage
 	(*MessageReturn)(nil),    // 16: fastqueue.fsm.MessageReturn
-	(*Wait)(nil),             // 17: fastqueue.fsm.Wait
-	(*RollbackOptions)(nil),  // 18: fastqueue.fsm.RollbackOptions
-	(*PauseRequest)(nil),     // 19: fastqueue.fsm.PauseRequest
-	(*JobPause)(nil),         // 20: fastqueue.fsm.JobPause
-	(*Cancel)(nil),           // 21: fastqueue.fsm.Cancel
-	(*UnreadSignals)(nil),    // 22: fastqueue.fsm.UnreadSignals
-	(*Restart)(nil),          // 23: fastqueue.fsm.Restart
-	(*SignalMessage)(nil),    // 24: fastqueue.fsm.SignalMessage
-	(*Receipt)(nil),          // 25: fastqueue.fsm.Receipt
-	(*Error)(nil),            // 26: fastqueue.fsm.Error
-	(*SendResult)(nil),       // 27: fastqueue.fsm.SendResult
-	(*SendException)(nil),    // 28: fastqueue.fsm.SendException
-	(*ReceiveResult)(nil),    // 29: fastqueue.fsm.ReceiveResult
-	(*Delivery)(nil),         // 30: fastqueue.fsm.Delivery
-	(*DeleteResult)(nil),     // 31: fastqueue.fsm.DeleteResult
-	(*ReturnResult)(nil),     // 32: fastqueue.fsm.ReturnResult
-	(*ReturnedMessage)(nil),  // 33: fastqueue.fsm.ReturnedMessage
-	(*Scope)(nil),            // 34: fastqueue.fsm.Scope
-	(*StoredResults)(nil),    // 35: fastqueue.fsm.StoredResults
-	(*StoredResult)(nil),     // 36: fastqueue.fsm.StoredResult
-	(*QueueSettings)(nil),    // 37: fastqueue.fsm.QueueSettings
-	(*Tag)(nil),              // 38: fastqueue.fsm.Tag
-	(*Queue)(nil),            // 39: fastqueue.fsm.Queue
-	(*FullTargetWatch)(nil),  // 40: fastqueue.fsm.FullTargetWatch
-	(*Limiter)(nil),          // 41: fastqueue.fsm.Limiter
-	(*Ticket)(nil),           // 42: fastqueue.fsm.Ticket
-	(*Notices)(nil),          // 43: fastqueue.fsm.Notices
-	(*QueueTopics)(nil),      // 44: fastqueue.fsm.QueueTopics
-	(*KeyIndex)(nil),         // 45: fastqueue.fsm.KeyIndex
-	(*GroupRates)(nil),       // 46: fastqueue.fsm.GroupRates
-	(*GroupRate)(nil),        // 47: fastqueue.fsm.GroupRate
-	(*FinishedJobs)(nil),     // 48: fastqueue.fsm.FinishedJobs
-	(*Burst)(nil),            // 49: fastqueue.fsm.Burst
-	(*Group)(nil),            // 50: fastqueue.fsm.Group
-	(*Message)(nil),          // 51: fastqueue.fsm.Message
-	(*QueueGroup)(nil),       // 52: fastqueue.fsm.QueueGroup
-	(*Failures)(nil),         // 53: fastqueue.fsm.Failures
-	(*Failure)(nil),          // 54: fastqueue.fsm.Failure
-	(*Content)(nil),          // 55: fastqueue.fsm.Content
-	(*Compensated)(nil),      // 56: fastqueue.fsm.Compensated
-	(*SavedValue)(nil),       // 57: fastqueue.fsm.SavedValue
-	(*Attribute)(nil),        // 58: fastqueue.fsm.Attribute
-	(*Step)(nil),             // 59: fastqueue.fsm.Step
-	(*Try)(nil),              // 60: fastqueue.fsm.Try
-	(StepKind)(0),            // 61: fastqueue.fsm.StepKind
-	(*Warning)(nil),          // 62: fastqueue.fsm.Warning
-	(*QueueSteps)(nil),       // 63: fastqueue.fsm.QueueSteps
-	(*Parent)(nil),           // 64: fastqueue.fsm.Parent
+	(*Claim)(nil),            // 17: fastqueue.fsm.Claim
+	(*Wait)(nil),             // 18: fastqueue.fsm.Wait
+	(*RollbackOptions)(nil),  // 19: fastqueue.fsm.RollbackOptions
+	(*PauseRequest)(nil),     // 20: fastqueue.fsm.PauseRequest
+	(*JobPause)(nil),         // 21: fastqueue.fsm.JobPause
+	(*Cancel)(nil),           // 22: fastqueue.fsm.Cancel
+	(*UnreadSignals)(nil),    // 23: fastqueue.fsm.UnreadSignals
+	(*Restart)(nil),          // 24: fastqueue.fsm.Restart
+	(*SignalMessage)(nil),    // 25: fastqueue.fsm.SignalMessage
+	(*Receipt)(nil),          // 26: fastqueue.fsm.Receipt
+	(*Error)(nil),            // 27: fastqueue.fsm.Error
+	(*SendResult)(nil),       // 28: fastqueue.fsm.SendResult
+	(*SendException)(nil),    // 29: fastqueue.fsm.SendException
+	(*ReceiveResult)(nil),    // 30: fastqueue.fsm.ReceiveResult
+	(*Delivery)(nil),         // 31: fastqueue.fsm.Delivery
+	(*DeleteResult)(nil),     // 32: fastqueue.fsm.DeleteResult
+	(*ReturnResult)(nil),     // 33: fastqueue.fsm.ReturnResult
+	(*ReturnedMessage)(nil),  // 34: fastqueue.fsm.ReturnedMessage
+	(*Scope)(nil),            // 35: fastqueue.fsm.Scope
+	(*StoredResults)(nil),    // 36: fastqueue.fsm.StoredResults
+	(*StoredResult)(nil),     // 37: fastqueue.fsm.StoredResult
+	(*QueueSettings)(nil),    // 38: fastqueue.fsm.QueueSettings
+	(*Tag)(nil),              // 39: fastqueue.fsm.Tag
+	(*Queue)(nil),            // 40: fastqueue.fsm.Queue
+	(*FullTargetWatch)(nil),  // 41: fastqueue.fsm.FullTargetWatch
+	(*Limiter)(nil),          // 42: fastqueue.fsm.Limiter
+	(*Ticket)(nil),           // 43: fastqueue.fsm.Ticket
+	(*Notices)(nil),          // 44: fastqueue.fsm.Notices
+	(*QueueTopics)(nil),      // 45: fastqueue.fsm.QueueTopics
+	(*KeyIndex)(nil),         // 46: fastqueue.fsm.KeyIndex
+	(*GroupRates)(nil),       // 47: fastqueue.fsm.GroupRates
+	(*GroupRate)(nil),        // 48: fastqueue.fsm.GroupRate
+	(*FinishedJobs)(nil),     // 49: fastqueue.fsm.FinishedJobs
+	(*Burst)(nil),            // 50: fastqueue.fsm.Burst
+	(*Group)(nil),            // 51: fastqueue.fsm.Group
+	(*Message)(nil),          // 52: fastqueue.fsm.Message
+	(*QueueGroup)(nil),       // 53: fastqueue.fsm.QueueGroup
+	(*Failures)(nil),         // 54: fastqueue.fsm.Failures
+	(*Failure)(nil),          // 55: fastqueue.fsm.Failure
+	(*Content)(nil),          // 56: fastqueue.fsm.Content
+	(*Compensated)(nil),      // 57: fastqueue.fsm.Compensated
+	(*SavedValue)(nil),       // 58: fastqueue.fsm.SavedValue
+	(*Attribute)(nil),        // 59: fastqueue.fsm.Attribute
+	(*Step)(nil),             // 60: fastqueue.fsm.Step
+	(*Try)(nil),              // 61: fastqueue.fsm.Try
+	(StepKind)(0),            // 62: fastqueue.fsm.StepKind
+	(*Warning)(nil),          // 63: fastqueue.fsm.Warning
+	(*QueueSteps)(nil),       // 64: fastqueue.fsm.QueueSteps
+	(*Parent)(nil),           // 65: fastqueue.fsm.Parent
 }
 var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	4,  // 0: fastqueue.fsm.Principal.subject:type_name -> fastqueue.fsm.Subject
@@ -6112,83 +6196,85 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	1,  // 4: fastqueue.fsm.NewMessage.if_exists:type_name -> fastqueue.fsm.IfExists
 	9,  // 5: fastqueue.fsm.NewMessage.omitted:type_name -> fastqueue.fsm.OmittedContent
 	8,  // 6: fastqueue.fsm.QueuedMessage.message:type_name -> fastqueue.fsm.NewMessage
-	25, // 7: fastqueue.fsm.ReceiveMessage.delete:type_name -> fastqueue.fsm.Receipt
-	25, // 8: fastqueue.fsm.DeleteMessage.receipts:type_name -> fastqueue.fsm.Receipt
+	26, // 7: fastqueue.fsm.ReceiveMessage.delete:type_name -> fastqueue.fsm.Receipt
+	26, // 8: fastqueue.fsm.DeleteMessage.receipts:type_name -> fastqueue.fsm.Receipt
 	10, // 9: fastqueue.fsm.DeleteMessage.send:type_name -> fastqueue.fsm.QueuedMessage
 	7,  // 10: fastqueue.fsm.DeleteMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	21, // 11: fastqueue.fsm.DeleteMessage.cancel:type_name -> fastqueue.fsm.Cancel
+	22, // 11: fastqueue.fsm.DeleteMessage.cancel:type_name -> fastqueue.fsm.Cancel
 	14, // 12: fastqueue.fsm.ChangeVisibility.changes:type_name -> fastqueue.fsm.VisibilityChange
-	25, // 13: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
-	59, // 14: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
-	60, // 15: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
+	26, // 13: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
+	60, // 14: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
+	61, // 15: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
 	10, // 16: fastqueue.fsm.VisibilityChange.send:type_name -> fastqueue.fsm.QueuedMessage
-	18, // 17: fastqueue.fsm.VisibilityChange.rollback:type_name -> fastqueue.fsm.RollbackOptions
-	19, // 18: fastqueue.fsm.VisibilityChange.pause:type_name -> fastqueue.fsm.PauseRequest
+	19, // 17: fastqueue.fsm.VisibilityChange.rollback:type_name -> fastqueue.fsm.RollbackOptions
+	20, // 18: fastqueue.fsm.VisibilityChange.pause:type_name -> fastqueue.fsm.PauseRequest
 	16, // 19: fastqueue.fsm.ReturnMessage.returns:type_name -> fastqueue.fsm.MessageReturn
 	7,  // 20: fastqueue.fsm.ReturnMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	25, // 21: fastqueue.fsm.MessageReturn.receipt:type_name -> fastqueue.fsm.Receipt
-	17, // 22: fastqueue.fsm.MessageReturn.wait:type_name -> fastqueue.fsm.Wait
-	23, // 23: fastqueue.fsm.MessageReturn.restart:type_name -> fastqueue.fsm.Restart
-	22, // 24: fastqueue.fsm.MessageReturn.unread:type_name -> fastqueue.fsm.UnreadSignals
-	19, // 25: fastqueue.fsm.MessageReturn.pause:type_name -> fastqueue.fsm.PauseRequest
-	61, // 26: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
-	8,  // 27: fastqueue.fsm.Wait.children:type_name -> fastqueue.fsm.NewMessage
-	18, // 28: fastqueue.fsm.Wait.rollback:type_name -> fastqueue.fsm.RollbackOptions
-	10, // 29: fastqueue.fsm.RollbackOptions.on_rollback:type_name -> fastqueue.fsm.QueuedMessage
-	10, // 30: fastqueue.fsm.Restart.send:type_name -> fastqueue.fsm.QueuedMessage
-	25, // 31: fastqueue.fsm.SignalMessage.job:type_name -> fastqueue.fsm.Receipt
-	7,  // 32: fastqueue.fsm.SignalMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	5,  // 33: fastqueue.fsm.Error.missing:type_name -> fastqueue.fsm.Right
-	26, // 34: fastqueue.fsm.SendResult.error:type_name -> fastqueue.fsm.Error
-	28, // 35: fastqueue.fsm.SendResult.exceptions:type_name -> fastqueue.fsm.SendException
-	26, // 36: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
-	30, // 37: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
-	26, // 38: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
-	51, // 39: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
-	54, // 40: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
-	59, // 41: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
-	60, // 42: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
-	26, // 43: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
-	27, // 44: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
-	62, // 45: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
-	33, // 46: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
-	26, // 47: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
-	2,  // 48: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
-	62, // 49: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
-	36, // 50: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
-	38, // 51: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
-	38, // 52: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
-	37, // 53: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
-	50, // 54: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
-	49, // 55: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
-	48, // 56: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
-	49, // 57: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
-	46, // 58: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
-	45, // 59: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
-	63, // 60: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
-	44, // 61: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
-	43, // 62: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
-	20, // 63: fastqueue.fsm.Queue.pause:type_name -> fastqueue.fsm.JobPause
-	41, // 64: fastqueue.fsm.Queue.limiter:type_name -> fastqueue.fsm.Limiter
-	40, // 65: fastqueue.fsm.Queue.full_target_watch:type_name -> fastqueue.fsm.FullTargetWatch
-	20, // 66: fastqueue.fsm.Queue.plain_pause:type_name -> fastqueue.fsm.JobPause
-	42, // 67: fastqueue.fsm.Limiter.line:type_name -> fastqueue.fsm.Ticket
-	49, // 68: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
-	20, // 69: fastqueue.fsm.GroupRate.pause:type_name -> fastqueue.fsm.JobPause
-	42, // 70: fastqueue.fsm.GroupRate.line:type_name -> fastqueue.fsm.Ticket
-	25, // 71: fastqueue.fsm.GroupRate.holders:type_name -> fastqueue.fsm.Receipt
-	64, // 72: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
-	1,  // 73: fastqueue.fsm.Message.if_exists:type_name -> fastqueue.fsm.IfExists
-	52, // 74: fastqueue.fsm.Message.holds:type_name -> fastqueue.fsm.QueueGroup
-	54, // 75: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
-	58, // 76: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
-	56, // 77: fastqueue.fsm.Content.compensates:type_name -> fastqueue.fsm.Compensated
-	57, // 78: fastqueue.fsm.Compensated.values:type_name -> fastqueue.fsm.SavedValue
-	79, // [79:79] is the sub-list for method output_type
-	79, // [79:79] is the sub-list for method input_type
-	79, // [79:79] is the sub-list for extension type_name
-	79, // [79:79] is the sub-list for extension extendee
-	0,  // [0:79] is the sub-list for field type_name
+	26, // 21: fastqueue.fsm.MessageReturn.receipt:type_name -> fastqueue.fsm.Receipt
+	18, // 22: fastqueue.fsm.MessageReturn.wait:type_name -> fastqueue.fsm.Wait
+	24, // 23: fastqueue.fsm.MessageReturn.restart:type_name -> fastqueue.fsm.Restart
+	23, // 24: fastqueue.fsm.MessageReturn.unread:type_name -> fastqueue.fsm.UnreadSignals
+	20, // 25: fastqueue.fsm.MessageReturn.pause:type_name -> fastqueue.fsm.PauseRequest
+	17, // 26: fastqueue.fsm.MessageReturn.claim:type_name -> fastqueue.fsm.Claim
+	1,  // 27: fastqueue.fsm.Claim.if_exists:type_name -> fastqueue.fsm.IfExists
+	62, // 28: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
+	8,  // 29: fastqueue.fsm.Wait.children:type_name -> fastqueue.fsm.NewMessage
+	19, // 30: fastqueue.fsm.Wait.rollback:type_name -> fastqueue.fsm.RollbackOptions
+	10, // 31: fastqueue.fsm.RollbackOptions.on_rollback:type_name -> fastqueue.fsm.QueuedMessage
+	10, // 32: fastqueue.fsm.Restart.send:type_name -> fastqueue.fsm.QueuedMessage
+	26, // 33: fastqueue.fsm.SignalMessage.job:type_name -> fastqueue.fsm.Receipt
+	7,  // 34: fastqueue.fsm.SignalMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
+	5,  // 35: fastqueue.fsm.Error.missing:type_name -> fastqueue.fsm.Right
+	27, // 36: fastqueue.fsm.SendResult.error:type_name -> fastqueue.fsm.Error
+	29, // 37: fastqueue.fsm.SendResult.exceptions:type_name -> fastqueue.fsm.SendException
+	27, // 38: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
+	31, // 39: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
+	27, // 40: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
+	52, // 41: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
+	55, // 42: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
+	60, // 43: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
+	61, // 44: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
+	27, // 45: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
+	28, // 46: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
+	63, // 47: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
+	34, // 48: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
+	27, // 49: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
+	2,  // 50: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
+	63, // 51: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
+	37, // 52: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
+	39, // 53: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
+	39, // 54: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
+	38, // 55: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
+	51, // 56: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
+	50, // 57: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
+	49, // 58: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
+	50, // 59: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
+	47, // 60: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
+	46, // 61: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
+	64, // 62: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
+	45, // 63: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
+	44, // 64: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
+	21, // 65: fastqueue.fsm.Queue.pause:type_name -> fastqueue.fsm.JobPause
+	42, // 66: fastqueue.fsm.Queue.limiter:type_name -> fastqueue.fsm.Limiter
+	41, // 67: fastqueue.fsm.Queue.full_target_watch:type_name -> fastqueue.fsm.FullTargetWatch
+	21, // 68: fastqueue.fsm.Queue.plain_pause:type_name -> fastqueue.fsm.JobPause
+	43, // 69: fastqueue.fsm.Limiter.line:type_name -> fastqueue.fsm.Ticket
+	50, // 70: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
+	21, // 71: fastqueue.fsm.GroupRate.pause:type_name -> fastqueue.fsm.JobPause
+	43, // 72: fastqueue.fsm.GroupRate.line:type_name -> fastqueue.fsm.Ticket
+	26, // 73: fastqueue.fsm.GroupRate.holders:type_name -> fastqueue.fsm.Receipt
+	65, // 74: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
+	1,  // 75: fastqueue.fsm.Message.if_exists:type_name -> fastqueue.fsm.IfExists
+	53, // 76: fastqueue.fsm.Message.holds:type_name -> fastqueue.fsm.QueueGroup
+	55, // 77: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
+	59, // 78: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
+	57, // 79: fastqueue.fsm.Content.compensates:type_name -> fastqueue.fsm.Compensated
+	58, // 80: fastqueue.fsm.Compensated.values:type_name -> fastqueue.fsm.SavedValue
+	81, // [81:81] is the sub-list for method output_type
+	81, // [81:81] is the sub-list for method input_type
+	81, // [81:81] is the sub-list for extension type_name
+	81, // [81:81] is the sub-list for extension extendee
+	0,  // [0:81] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_message_proto_init() }
@@ -6202,11 +6288,11 @@ func file_fsm_fsmpb_message_proto_init() {
 	file_fsm_fsmpb_message_proto_msgTypes[8].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[11].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[13].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[14].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[26].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[48].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[54].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[55].OneofWrappers = []any{
+	file_fsm_fsmpb_message_proto_msgTypes[15].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[27].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[49].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[55].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[56].OneofWrappers = []any{
 		(*Attribute_StringValue)(nil),
 		(*Attribute_BinaryValue)(nil),
 	}
@@ -6216,7 +6302,7 @@ func file_fsm_fsmpb_message_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_message_proto_rawDesc), len(file_fsm_fsmpb_message_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   56,
+			NumMessages:   57,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

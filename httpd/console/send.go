@@ -109,6 +109,10 @@ func formOf(queue string, m *message) url.Values {
 			form.Add("attribute", a.Name)
 			form.Add("value", a.Value)
 		}
+		if m.Message.Key != "" && !slices.Contains(form["attribute"], fsm.CopyAttribute) { // Otherwise its worker would claim that key.
+			form.Add("attribute", fsm.CopyAttribute)
+			form.Add("value", fsm.MessageID(m.Number))
+		}
 	}
 	return form
 }

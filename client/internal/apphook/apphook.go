@@ -56,6 +56,9 @@ var (
 	Fatal func(error) error
 	// BadCompensation returns a client.StepOption with which a new step or call is invalid.
 	BadCompensation func(error) any
+	// Claim ends the run of a client.Delivery without a key, and lets the cluster apply the declared one.
+	// It returns nil if the handler can run.
+	Claim func(d any, key func() string, ifExists string, debounce time.Duration) error
 	// ForbidSteps marks a client.Delivery as part of a batch.
 	ForbidSteps func(any)
 	// ShareError returns the error for each job of a batch whose function has failed.

@@ -164,11 +164,12 @@ const (
 	attributeSequence     = "SequenceNumber" // of the message. Later messages have higher numbers
 	attributeKeep         = "KeepSeconds"    // only in jobs that are kept
 	attributeSet          = "Set"            // only in members of a set
+	attributeClaimed      = "Claimed"        // only in jobs that need no claim, although they have no key
 	attributeAll          = "All"
 )
 
 // maxSystemAttributes limits the names in a request.
-const maxSystemAttributes = 12
+const maxSystemAttributes = 13
 
 // systemAttributeNames selects the system attributes of received messages.
 type systemAttributeNames []string
@@ -182,7 +183,7 @@ func (n *systemAttributeNames) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 func checkSystemAttributes(names []string) error {
 	known := []string{
 		attributeAll, attributeFirstReceive, attributeReceiveCount, attributeSource, attributeKey, attributeGroup, attributePriority,
-		attributeSender, attributeSent, attributeSequence, attributeKeep, attributeSet,
+		attributeSender, attributeSent, attributeSequence, attributeKeep, attributeSet, attributeClaimed,
 	}
 	for _, name := range names {
 		if !slices.Contains(known, name) {
@@ -227,6 +228,9 @@ func EachSystemAttribute(d *fsmpb.Delivery, f func(name, value string)) {
 	add(attributeSource, d.GetSource())
 	if d.GetKeepS() > 0 {
 		add(attributeKeep, strconv.FormatUint(uint64(d.GetKeepS()), 10))
+	}
+	if m.GetClaimed() {
+		add(attributeClaimed, "true")
 	}
 	if d.GetMember() {
 		add(attributeSet, m.GetSet())

@@ -30,6 +30,7 @@ type MessageReturn struct {
 	Redo    redoNames `json:"Redo"`
 	Restart *Restart  `json:"Restart"`
 	Stopped bool      `json:"Stopped"` // the handler has not caught its stop
+	Claim   *Claim    `json:"Claim"`
 
 	RollBack    bool      `json:"RollBack"`      // the failure is a reason for a rollback
 	Technical   bool      `json:"Technical"`     // no handler has decided to give up
@@ -188,6 +189,9 @@ func (m *MessageReturn) Options(field func(name string) string, clock Clock) (*f
 		out.DelayS = proto.Uint32(uint32(delay))
 	}
 	if err := m.addEnd(out, field, clock); err != nil {
+		return nil, err
+	}
+	if err := m.addClaim(out, field); err != nil {
 		return nil, err
 	}
 	if err := m.addSteps(out, field, clock); err != nil {

@@ -22,9 +22,8 @@ export interface Destination {
   name: string;
   payload: Codec;
   result: Codec;
-  /** Only the declarations of an App have a kind and options. */
+  /** Only the declarations of an App have a kind. */
   kind?: string;
-  options?: Pick<SendOptions, "ifExists">;
   /** A job of an App adds its declared key and group. */
   optionsFor?(data: unknown, given: SendOptions, isChild: boolean): SendOptions;
 }

@@ -109,6 +109,7 @@ export interface ReturnFields {
   NotBegun?: true;
   Wait?: Wait;
   Restart?: Restart;
+  Claim?: { MessageDeduplicationId: string; IfExists: string };
   /** The handler has not caught a stop, so the job is cancelled. */
   Stopped?: true;
   /** With Dead: this kind of failure sends the compensations. */

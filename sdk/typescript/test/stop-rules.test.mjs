@@ -94,11 +94,6 @@ test("a stopped call has its results, even one that does not fit", async ({ expe
   expect((await deliver(trip, { Steps: [stop("call", "old")] })).Result).toBe("[]");
 });
 
-test("options that stop applying are logged", async ({ expect }) => {
-  const pay = new App("a").remote("pay", { key: String, ifExists: "once" });
-  expect((await deliver((job) => job.call("c", pay, 1))).log).toMatch(/"once", but a child/);
-});
-
 test("a test run can answer after a timeout", async ({ expect }) => {
   const review = async (job) => [(await job.waitFor("a", 1).catch(caught)).code, await job.waitFor("a", 1)];
   expect((await run(review, 0, { signals: { a: [timedOut, "ada"] } })).result).toEqual(["signal_timeout", "ada"]);

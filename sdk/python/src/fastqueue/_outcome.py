@@ -2,6 +2,7 @@
 
 import json
 import math
+from datetime import timedelta
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ._awaiting import explain_surplus_await
@@ -43,6 +44,14 @@ class Outcome(NamedTuple):
 DELETE = Outcome("DeleteMessage")
 UNUSED = Outcome("ReturnMessage")  # the attempt does not count
 STOPPED = Outcome("ReturnMessage", ',"Stopped":true')
+
+
+class ClaimKey(RetryAfter):
+    """Returns a job before its handler runs, so that the cluster applies the key that its sender has left out."""
+
+    def __init__(self, key: str, if_exists: str, debounce: float | timedelta) -> None:
+        super().__init__(debounce)
+        self.fields = {"Claim": {"MessageDeduplicationId": key, "IfExists": if_exists}, "DelaySeconds": math.ceil(self.delay)}
 
 
 def not_begun(fields: str = "") -> Outcome:
@@ -132,6 +141,8 @@ def after_error(job: "Job[Any]", error: BaseException) -> Outcome | None:
     _django.prepare_retry(error)
     if job._cause == LEASE_LOST:
         return None
+    if isinstance(error, ClaimKey):
+        return Outcome("ReturnMessage", as_fields(error.fields))
     flow = job._steps() if "Steps" in job._message else job._flow
     outcome = _failed_outcome(job, flow, error)
     if is_technical(flow, error):

@@ -12,6 +12,7 @@ import type { OutboxTransaction } from "../outbox-transaction.js";
 import { origin, toOutgoing } from "../outgoing.js";
 import type { Queue } from "../queue.js";
 import type { QueueSettings } from "../queue-settings.js";
+import type { ReturnFields } from "../run-protocol.js";
 import { Trace } from "../trace.js";
 import { Codec } from "../values/codec.js";
 import type { Schema } from "../values/schema.js";
@@ -154,8 +155,19 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
       queue: this.name,
       payload: this.payload,
       result: this.result,
-      app: { batchHandler: this.batch?.handler },
+      app: { batchHandler: this.batch?.handler, claim: this.options.key && this.#claim.bind(this) },
     };
+  }
+
+  #claim(data: unknown): ReturnFields {
+    const { ifExists = "replace", debounce = 0 } = this.options;
+    const Claim = { MessageDeduplicationId: "", IfExists: ifExists };
+    try {
+      Claim.MessageDeduplicationId = this.#label("key", data);
+    } catch {
+      // A payload without a key has no duplicates.
+    }
+    return { Claim, DelaySeconds: Math.ceil(debounce) };
   }
 
   #label(option: "key" | "group", data: unknown): string {

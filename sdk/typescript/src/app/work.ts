@@ -17,7 +17,6 @@ import { checked, suggest } from "./checks.js";
 import type { Declared } from "./declared.js";
 import type { Deployment } from "./deployment.js";
 import { serveHealth } from "./health.js";
-import { keyChecker } from "./missing-key.js";
 import type { AppWorkOptions } from "./options.js";
 
 const loopback = /^https?:\/\/(localhost|127(\.\d+){3}|\[::1\])([:/]|$)/;
@@ -82,7 +81,6 @@ async function workJobs(deployment: Deployment, crew: Crew, { only, healthPort, 
     if (batch && options.middleware && !batch.skipsMiddleware) {
       throw invalid(`${name}: middleware wraps one job, so it cannot wrap a batch. Declare middleware: [] to run without it.`);
     }
-    if (parts.app && own.ifExists === "once") parts.app.checkKey = keyChecker(warnOnce(logger, name));
     const assignment = assign({ ...parts, connection }, handler, own, batch ? { ...options, concurrency: undefined } : options);
     assignment.plan.batch = batch?.plan;
     return assignment;

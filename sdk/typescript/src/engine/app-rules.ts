@@ -4,14 +4,19 @@ import { typesAttribute } from "../message.js";
 import { quoteChangedNumbers } from "../values/json.js";
 import { restore, type Stored, write } from "../values/types.js";
 import type { BatchHandler } from "./batch-call.js";
-import type { Pushed } from "./protocol.js";
+import type { Pushed, ReturnFields } from "./protocol.js";
 
 /** With these, a wrong payload fails only the attempt. */
 export interface AppRules {
   /** With it, the handler of the task runs a batch of one. */
   batchHandler?: BatchHandler | undefined;
-  /** Sees each delivery before its run, in the process of the worker. */
-  checkKey?(message: Pushed): void;
+  /** Only a job type with a key has it. It returns the fields with which the cluster applies that key to a job. */
+  claim?: ((data: unknown) => ReturnFields) | undefined;
+}
+
+/** Reports whether a job lacks its declared key. Jobs of schedules, tests and replays have no sender. */
+export function needsClaim(app: AppRules | undefined, { SystemAttributes: system, Level }: Pushed): boolean {
+  return Boolean(app?.claim && !system.MessageDeduplicationId && system.SenderId && !system.Claimed && Level);
 }
 
 function attributeOf({ Attributes }: Pushed, name: string): string | undefined {

@@ -19,7 +19,7 @@ import type { Codec } from "../values/codec.js";
 import { describeLazy } from "../values/lazy.js";
 import type { Stored } from "../values/types.js";
 import { asksForPause, fatal, isUsersGiveUp, verdictOf } from "../verdict.js";
-import { type AppRules, payloadOf } from "./app-rules.js";
+import { type AppRules, needsClaim, payloadOf } from "./app-rules.js";
 import { cutProgress, progressText } from "./progress.js";
 import { type Call, type Cause, type Ending, leaseLost, type Pushed, type ReturnFields } from "./protocol.js";
 
@@ -316,6 +316,7 @@ export class Attempt implements Job {
       } catch (error) {
         throw app ? retriable(error) : final(error);
       }
+      if (app?.claim && needsClaim(app, this.#message)) return { action: "ReturnMessage", fields: app.claim(this.data) };
       hasBegun = true;
       this.#runBegan = performance.now();
       if (this.#message.Steps?.length) this.#steps(); // the handler may have lost all its steps

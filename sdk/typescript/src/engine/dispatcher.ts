@@ -1,5 +1,6 @@
 import type { Children } from "../children/children.js";
 import { clearTimeout, nextTurn, performance, setTimeout } from "../clock.js";
+import { needsClaim } from "./app-rules.js";
 import { Attempt, type Channel, type Running, type Task } from "./attempt.js";
 import { BatchCall, type BatchHandler } from "./batch-call.js";
 import { Batcher } from "./batcher.js";
@@ -420,10 +421,10 @@ export class Dispatcher {
       }
       return progress.write(call.text);
     };
-    runner.task.app?.checkKey?.(message);
+    const children = needsClaim(runner.task.app, message) ? undefined : runner.children; // A claim runs no handler.
     const attempt =
       batch?.attempt(runner.task, message, channel) ??
-      runner.children?.attempt(runner.childQueue, message, offer, channel) ??
+      children?.attempt(runner.childQueue, message, offer, channel) ??
       new Attempt(runner.task, message, channel);
     runner.begun++;
     offer.attempt = attempt;

@@ -570,10 +570,6 @@ export class Flow {
         if (commit) await this.#beginNew("call", [name], save);
         return [];
       }
-      if (target.options?.ifExists === "once") {
-        const text = `${target.name} is declared with ifExists "once", but a child has no key, so each call runs it again.`;
-        this.#host.channel({ type: "log", text, once: text });
-      }
       return this.#beginNew("call", [name], () => {
         this.#entries.reserve(name, voided ? 0 : 1 + messages.length - ends.length, fewerChildren);
         const wait = { ...this.#newWait("call", name, isStoppable, replayMs), Queue: target.name };

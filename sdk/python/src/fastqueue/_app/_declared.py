@@ -18,7 +18,6 @@ from .._message import Message, SendOptions
 from .._net._calls import Api, Call
 from .._operations import _NO_PAYLOAD, In, Out, QueueCalls, Sent, checked_name
 from .._values._codec import Codec
-from .._warnings import mistake
 from ._options import NEEDS_IF_EXISTS, Key
 from ._types import DEAD_ATTRIBUTES, AppHandling, Dead, payload_codec
 
@@ -68,15 +67,15 @@ class Declared(QueueCalls[In, Out]):
     def _results(self) -> Codec:  # type: ignore[override]
         return Codec("result", self._types()[1], queue=self.name)
 
+    def _label(self, name: str, data: In) -> str:
+        return _text(f"{name} of {self.name}", self._given[name](data))
+
     def _options(self, data: In, given: SendOptions, *, is_child: bool = False) -> SendOptions:
         options: Any = dict(given)
-        if is_child and self._given.get("if_exists") == "once":
-            problem = 'if_exists="once" does not apply to a child job or a compensation, which has no key'
-            mistake("once_in_child", f"Queue {self.name}: {problem}. Make its handler idempotent.")
         for name in ("group",) if is_child else ("key", "group"):
             if name in self._given and options.get(name) is None:
                 try:
-                    options[name] = _text(f"{name} of {self.name}", self._given[name](data))
+                    options[name] = self._label(name, data)
                 except Exception:
                     self._payloads.encode(data)  # a wrong payload has the better error
                     raise

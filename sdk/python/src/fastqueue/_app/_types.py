@@ -1,6 +1,7 @@
 """Reads the types of a job from its hints, and applies them to deliveries."""
 
 from collections.abc import Callable, Collection, Iterable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from types import UnionType
 from typing import TYPE_CHECKING, Annotated, Any, Generic, Never, NoReturn, Union, get_args, get_origin
@@ -11,9 +12,8 @@ from .._errors import InvalidError, invalid
 from .._hints import evaluated, job_annotation, signature_of
 from .._job import Job
 from .._operations import In
-from .._outcome import Failed
+from .._outcome import ClaimKey, Failed
 from .._values._codec import Codec
-from .._warnings import warn
 
 if TYPE_CHECKING:
     from ._declared import JobType
@@ -99,27 +99,20 @@ class AppHandling(Handling):
         super().__init__(declared._handler(), middleware, declared._payloads, declared._results)
         self._arguments = (declared, outer)
         self.lifespan = declared._app._lifespan
-        # The other modes suit child jobs and compensations, which look like sends without a key.
-        self._expects_key = declared._given.get("if_exists") == "once"
+        self._has_key = "key" in declared._given
 
     def __reduce__(self) -> tuple[Any, ...]:
         return AppHandling, self._arguments
 
-    def _warn_of_missing_key(self, job: Job[Any]) -> None:
-        sender = job._system("SenderId")  # schedules, notices of on_dead and tests have none
-        if not sender or job.topic or job.died_in or "fastqueue.set" in job.attributes:
-            return
-        self._expects_key = False
-        text = (
-            f'Job {job.id} of sender {sender} in {job.queue} has no key, so "once" does not apply, '
-            "and duplicates can run. Give each sender the key and if_exists, also in app.remote. "
-            "A child job or compensation never has a key, and needs an idempotent handler."
-        )
-        warn("missing_key", text, job, self._arguments[0]._handler())
+    def _claim_key(self, job: Job[Any]) -> None:
+        """Ends the run of a job without its declared key. Jobs of schedules, tests and replays have no sender."""
+        if job._system("SenderId") and not job._system("Claimed") and "Level" in job._message:
+            given, key = self._arguments[0]._given, ""
+            with suppress(Exception):  # A payload without a key has no duplicates.
+                key = self._arguments[0]._label("key", job.data)
+            raise ClaimKey(key, given.get("if_exists") or "replace", given.get("debounce") or 0)
 
     def decode(self, job: Job[Any]) -> Job[Any]:
-        if self._expects_key and not job.key:
-            self._warn_of_missing_key(job)
         self._prepare(job)
         try:
             job.data = self._payloads.decode(job._body())
@@ -127,4 +120,6 @@ class AppHandling(Handling):
             raise (fatal if job.last_attempt else Failed)(f"invalid_payload: {error}") from None
         if type(self._payloads) is DeadPayloads:
             job.data = Dead(job.data, *(job.attributes.get(name, "") for name in DEAD_ATTRIBUTES.values()))
+        if self._has_key and not job.key:
+            self._claim_key(job)
         return job
