@@ -266,6 +266,28 @@ func TestSyncRefusesARenameThatStrandsJobs(t *testing.T) {
 	}
 }
 
+func TestSyncRefusesARenameThatLosesEvents(t *testing.T) {
+	paid, settled := jobType("paid", `,"topic":true`), jobType("settled", `,"topic":true`)
+	ship := func(topics string) string { return jobType("ship", `,"topics":[`+topics+`]`) }
+	for _, before := range []string{"plan", "send", "work"} { // new programs can start before the sync
+		for _, renamed := range [][]string{{settled, ship(`"shop.settled"`)}, {paid, settled, ship(`"shop.settled"`)}, {ship(`"billing.paid"`)}} {
+			a := newStateAPI(t)
+			a.must("POST", "/v1/queues", `{"name":"billing.paid","topic":true}`)
+			a.deploy("sync", "", paid, ship(`"shop.paid"`))
+			a.deploy(before, `,"needs":["shop.settled"]`, renamed...)
+			a.rejectsWith(a.do("POST", deploymentsPath, declarations("sync", "", renamed...)), 409, confirmationNeeded, "instead of shop.paid")
+			a.sendTo("shop.paid", "")
+			a.queueHas("shop.ship", `{"ready":1}`)
+
+			a.deploy("sync", "", paid, settled, ship(`"shop.paid","shop.settled","billing.paid"`))
+			a.deploy("sync", "", settled, ship(`"shop.settled"`))
+			a.deploy("sync", "", paid, settled, ship(`"shop.paid"`)) // both topics stay, so this is no rename
+			a.deploy("prune", "", ship(`"billing.paid"`))
+			a.queueHas("shop.ship", `{"topics":["billing.paid"]}`)
+		}
+	}
+}
+
 func TestSenderFailsOnlyForWhatItNeeds(t *testing.T) {
 	a := newStateAPI(t)
 	queues := []string{jobType("paid", `,"topic":true`), jobType("mail", ""), jobType("ship", `,"topics":["shop.paid"]`)}

@@ -19,6 +19,7 @@ const (
 	// It is empty if there is none, or if the setting has been reset since.
 	settingTag = "fastqueue.setting."
 	topicsTag  = settingTag + "topics"
+	addedTag   = settingTag + "added_topic" // A sender or worker has added this subscription since the last sync.
 )
 
 const (

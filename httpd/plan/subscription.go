@@ -1,8 +1,15 @@
 package plan
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+)
 
 func (u *update) addSubscriptions(topics []string) {
+	if added := without(u.have.notEnded(topics), u.have.Topics); len(added) > 0 && len(u.have.Topics) > 0 {
+		u.tag(addedTag, added[0])
+	}
 	u.setTopics(union(u.have.Topics, u.have.notEnded(topics)), u.have.nonblocking())
 }
 
@@ -25,12 +32,34 @@ func (p *planner) matchSubscriptions(q *Queue, u *update) {
 		topics = union(have.Topics, topics)
 		u.setTopics(topics, have.nonblocking())
 	}
+	if p.Mode == Sync || p.Mode == Preview {
+		p.refuseRenamedTopic(q.Name, have, topics)
+	}
+	u.untag(addedTag)
 	if q.App == "" && q.Tags[appTag] == "" {
 		return
 	}
 	u.recordEnded(topics)
 	for _, topic := range topics {
 		u.untag(endedTag + topic)
+	}
+}
+
+// refuseRenamedTopic refuses to exchange one topic of a queue for another, because senders with the old code still publish to the
+// old one. If both are declared and the new one has had its sync, the queue only chooses other events.
+func (p *planner) refuseRenamedTopic(queue string, have *LiveQueue, topics []string) {
+	before := without(have.Topics, []string{have.Tags[addedTag]})
+	for _, added := range without(topics, before) {
+		live := p.cluster.Queues[added]
+		isNew := p.declared[added] != nil && (live == nil || live.Tags[stateTag] == created)
+		for _, ended := range without(before, topics) {
+			if isNew || p.declared[ended] == nil && !slices.Contains(p.Remote, ended) {
+				p.refuse(queue, "topics", apierror.CodeStrandsJobs, "%s would subscribe to %s instead of %s, and miss the events of "+
+					"senders that still run the old code. Name both topics until the last of them has stopped. To give up those "+
+					"events, run this with prune", queue, added, ended)
+				return
+			}
+		}
 	}
 }
 
