@@ -70,7 +70,8 @@ func printAudit(t *tabwriter.Writer, records []client.AuditRecord, withTitle boo
 		fmt.Fprintf(t, line, "TIME", "BY", "ACTION", "TARGET", "FROM", "RESULT")
 	}
 	for _, r := range records {
-		fmt.Fprintf(t, line, cli.ShownTime(&r.Time), cmp.Or(r.By, "-"), r.Action, cmp.Or(r.Target, "-"), cmp.Or(r.From, "-"), auditResult(&r))
+		fmt.Fprintf(t, line, cli.ShownTime(&r.Time), cli.OneLine(cmp.Or(r.By, "-")), r.Action,
+			cli.OneLine(cmp.Or(r.Target, "-")), cmp.Or(r.From, "-"), cli.OneLine(auditResult(&r)))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -29,11 +30,24 @@ func (t Terminal) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// isControl reports whether a character can break a line, control a terminal, or change the direction of a text.
+func isControl(r rune) bool {
+	return unicode.In(r, unicode.Cc, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
+}
+
+// OneLine quotes a foreign text that could forge another line or column, also in a pipe.
+func OneLine(text string) string {
+	if strings.ContainsFunc(text, isControl) {
+		return strconv.Quote(text)
+	}
+	return text
+}
+
 func EscapeControls(p []byte) []byte {
 	out := make([]byte, 0, len(p))
 	for len(p) > 0 {
 		r, size := utf8.DecodeRune(p)
-		if unicode.IsControl(r) && r != '\n' && r != '\t' {
+		if isControl(r) && r != '\n' && r != '\t' {
 			out = fmt.Appendf(out, `\u%04x`, r)
 		} else {
 			out = append(out, p[:size]...)

@@ -95,7 +95,7 @@ func compensatesText(undone *client.Compensated) string {
 	if undone == nil {
 		return ""
 	}
-	text := fmt.Sprintf("undoes %s of job %s in queue %s\n", undone.Step, shortID(undone.JobID), undone.Queue)
+	text := fmt.Sprintf("undoes %s of job %s in queue %s\n", cli.OneLine(undone.Step), shortID(undone.JobID), undone.Queue)
 	if undone.Reason != "" {
 		text += Labelled("reason of the rollback", cell(undone.Reason, client.MaxStopReasonBytes))
 	}

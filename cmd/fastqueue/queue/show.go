@@ -119,7 +119,7 @@ func tableOfKind(q *client.QueueDetails) func(*tabwriter.Writer) {
 func specialSettings(q *client.QueueDetails) (settings [][2]string) {
 	add := func(name, value string, isSet bool) {
 		if isSet {
-			settings = append(settings, [2]string{name, value})
+			settings = append(settings, [2]string{name, cli.OneLine(value)})
 		}
 	}
 	number := func(name string, value, most int64) {

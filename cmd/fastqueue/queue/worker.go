@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"text/tabwriter"
 
@@ -93,10 +92,4 @@ func tellMissing(c *cobra.Command, nodes []client.MissingNode) {
 	}
 }
 
-// shownWorker quotes a name that could break its row of a table.
-func shownWorker(name string) string {
-	if strings.ContainsFunc(name, func(r rune) bool { return !strconv.IsPrint(r) }) {
-		return strconv.Quote(name)
-	}
-	return cmp.Or(name, "-")
-}
+func shownWorker(name string) string { return cli.OneLine(cmp.Or(name, "-")) }

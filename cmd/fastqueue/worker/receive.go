@@ -292,7 +292,7 @@ func (o *receiveOptions) show(c *cobra.Command, deliveries []client.Delivery) er
 		}
 		b.WriteString(job.Place(d.Group(), d.Key(), d.Priority()) + job.Labelled("set", d.Set()))
 		for _, name := range cli.SortedNames(d.Attributes) {
-			fmt.Fprintf(&b, "attribute %s=%s\n", name, cli.ShownAttribute(d.Attributes[name]))
+			b.WriteString(cli.ShownAttribute(name, d.Attributes[name]))
 		}
 		fmt.Fprintf(&b, "%s\n\n", d.Body)
 	}
