@@ -39,3 +39,13 @@ func testClaim(s scene) {
 	equal(s, must(called.Result(s.ctx)), "run 1")
 	equal(s, runs.Load(), 3)
 }
+
+func testSharedKey(s scene) {
+	mail := app.Define[doc, doc](s.app("shared"), "mail").Handle(echo)
+	same, different := []doc{{ID: "1"}, {ID: "1"}}, []doc{{ID: "1"}, {ID: "2"}}
+	must(mail.SendBatch(s.ctx, same, app.SendOptions{Key: "same", IfExists: "once"}))
+	must(mail.SendBatch(s.ctx, different, app.SendOptions{Key: "newest", IfExists: "replace"}))
+	_, err := mail.SendBatch(s.ctx, different, app.SendOptions{Key: "k", IfExists: "once"})
+	says(s, err, "one Key to different payloads")
+	equal(s, s.queue(mail.Queue()).Ready, 2)
+}

@@ -46,7 +46,7 @@ func TestWithNode(t *testing.T) {
 		"subscribers": testSubscribers, "cron": testCron,
 		"target": testMissingTarget, "unknown": testUnknownOutcome, "check": testCheck,
 		"compensation": testCompensation, "check of a saga": testCheckOfASaga,
-		"late": testLateHandler, "claim": testClaim,
+		"late": testLateHandler, "claim": testClaim, "shared key": testSharedKey,
 		"edition": testEdition, "check of a retry": testCheckOfARetry,
 		"mixed groups": testPauseOfMixedGroups, "replaced batch": testReplacedBatchHandler, "check of a removed step": testCheckOfARemovedStep,
 		"tags": testTagsAndDeadLetters, "retry": testRetryAndAttributes, "signal": testIdempotentSignal,

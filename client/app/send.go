@@ -98,6 +98,23 @@ func (s sender[In]) messages(items []In, options ...SendOptions) (all []client.M
 	return all, nil
 }
 
+// checkSharedKey refuses payloads that the cluster would drop, because SendOptions has given them the key of another one.
+func checkSharedKey(messages []client.Message, key string) error {
+	if key == "" {
+		return nil
+	}
+	bodies := map[string]string{}
+	for _, m := range messages {
+		isDeduplicated := m.IfExists == "" || m.IfExists == client.IfExistsIgnore || m.IfExists == client.IfExistsOnce
+		if first, ok := bodies[m.Group]; ok && first != m.Body && isDeduplicated {
+			return errors.New("SendBatch gives one Key to different payloads, so only the first would run: " +
+				"declare Options.Key, or send each with its own")
+		}
+		bodies[m.Group] = m.Body
+	}
+	return nil
+}
+
 // FollowUp sends exactly once: when the job d succeeds, or inside a step when that step is saved.
 func (s sender[In]) FollowUp(ctx context.Context, d client.Delivery, in In, o ...SendOptions) error {
 	m, err := s.Message(in, o...)
@@ -112,6 +129,7 @@ func (s sender[In]) send(ctx context.Context, items []In, o []SendOptions) ([]cl
 	link := s.app.link.Load()
 	c, noClient := link.client()
 	messages, err := s.messages(items, o...)
+	err = cmp.Or(err, checkSharedKey(messages, optional(o).Key))
 	if err == nil && link.recorder != nil {
 		return s.recordSends(ctx, link.recorder, messages...)
 	}

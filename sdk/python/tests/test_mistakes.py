@@ -8,7 +8,7 @@ from dataclasses import dataclass
 import pytest
 from conftest import PATIENCE
 
-from fastqueue import App, AsyncClient, InvalidError, Job, Message, WaitTimeoutError, Worker, testing
+from fastqueue import App, AsyncClient, InvalidError, Job, WaitTimeoutError, Worker, testing
 
 
 @dataclass
@@ -63,14 +63,6 @@ def test_short_wait_says_that_the_job_is_not_kept(queue):
     for keep, advice in (0, "not kept"), (60, "Check that a worker runs"):
         with pytest.raises(WaitTimeoutError, match=advice):
             queue.send(1, keep=keep).result(0.05)
-
-
-def test_one_key_for_many_jobs_gets_a_warning(fastqueue_client, caplog):
-    queue = fastqueue_client.queue("one-key").create()
-    queue.send_many([1, Message(2, key="own")], key="a")
-    assert not caplog.records
-    queue.send_many([1, 2], key="b")
-    assert "gives its key to all jobs" in caplog.text
 
 
 def test_second_handler_of_a_queue_is_refused(queue):

@@ -5,7 +5,7 @@ from contextlib import suppress
 import pytest
 from conftest import PATIENCE, eventually
 
-from fastqueue import SignalTimeout, testing
+from fastqueue import InvalidError, Message, SignalTimeout, testing
 from fastqueue.testing import working
 
 
@@ -62,7 +62,11 @@ def test_once_counts_a_job_that_is_done(queue):
     assert queue.send(2, key="order", if_exists="once").id == first.id
 
 
-@pytest.mark.parametrize(("if_exists", "warns"), [("signal", False), ("once", True)])
-def test_one_key_for_many_signals_is_no_mistake(queue, warnings, if_exists, warns):
-    queue.send_many([1, 2], key="cart", if_exists=if_exists)
-    assert len(warnings("duplicates of each other")) == warns
+def test_one_key_for_different_payloads_is_refused(queue):
+    for if_exists in (None, "ignore", "once"):
+        with pytest.raises(InvalidError, match="one key to different payloads"):
+            queue.send_many([1, 1, 2], key="k", if_exists=if_exists)
+    assert queue.details()["message_count"] == 0
+    for if_exists in ("replace", "update", "signal"):
+        queue.send_many([1, 2], key=if_exists, if_exists=if_exists)
+    queue.send_many([1, 1, Message(2, key="own"), Message(3, group="other")], key="k")

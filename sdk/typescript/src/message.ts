@@ -141,6 +141,18 @@ export function checkMessage<Data>(message: Message<Data>): Message<Data> {
   throw invalid("sendMany takes objects with the field data, such as [{ data: 1 }, { data: 2, delay: 60 }].");
 }
 
+/** Refuses payloads that the cluster would drop, because sendMany has given them the key of another one. */
+export function checkSharedKey(entries: Entry[], key: string | undefined): void {
+  const bodies = new Map<string | undefined, string>();
+  for (const { MessageDeduplicationId, IfExists = "ignore", MessageGroupId, MessageBody } of key ? entries : []) {
+    if (MessageDeduplicationId !== key || (IfExists !== "ignore" && IfExists !== "once")) continue;
+    if ((bodies.get(MessageGroupId) ?? MessageBody) !== MessageBody) {
+      throw invalid("sendMany gives one key to different payloads, so only the first would run. Give each job its own: { data, key }");
+    }
+    bodies.set(MessageGroupId, MessageBody);
+  }
+}
+
 function checkIfExists(value: IfExists, key: string | undefined): IfExists {
   if (value === "ignore" || value === "once") return value; // FIFO queues can make keys
   if (value !== "replace" && value !== "update" && value !== "signal") {

@@ -3,6 +3,7 @@
 import { test } from "vitest";
 import { z } from "zod";
 import { newApp, working } from "./app-helpers.mjs";
+import { newQueue } from "./helpers.mjs";
 
 const once = { key: String, ifExists: "once" };
 
@@ -33,4 +34,15 @@ test("the key comes from the payload as its sender has it, and a payload without
   const sent = await remote.sendMany([{ data: { id: "a" } }, { data: {} }, { data: {} }]);
   t.expect(await Promise.all(sent.map((job) => job.result()))).toEqual([first, sent[1].id, sent[2].id]);
   await stop();
+});
+
+test("one key for different payloads is refused", async (t) => {
+  const queue = await newQueue();
+  const two = [{ data: 1 }, { data: 2 }];
+  for (const ifExists of [undefined, "ignore", "once"]) {
+    await t.expect(queue.sendMany(two, { key: "k", ifExists })).rejects.toThrow("one key to different payloads");
+  }
+  t.expect((await queue.details()).messageCount).toBe(0);
+  for (const ifExists of ["replace", "update", "signal"]) await queue.sendMany(two, { key: ifExists, ifExists });
+  await queue.sendMany([{ data: 1 }, { data: 1 }, { data: 2, key: "own" }, { data: 3, group: "other" }], { key: "k" });
 });

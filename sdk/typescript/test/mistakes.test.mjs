@@ -3,26 +3,12 @@
 import { test } from "vitest";
 import { Worker } from "../dist/index.js";
 import { run } from "../dist/testing.js";
-import { failure, newClient, newQueue } from "./helpers.mjs";
-
-async function withLogs() {
-  const logs = [];
-  return { logs, queue: newClient({ logger: { warn: (text) => logs.push(text) } }).queue((await newQueue()).name) };
-}
+import { failure, newQueue } from "./helpers.mjs";
 
 test("a second handler of a queue is refused, unless it is the same", async (t) => {
   const queue = await newQueue();
   const worker = new Worker().add(queue, String).add(queue, String);
   t.expect(() => worker.add(queue, Boolean)).toThrow(`${queue.name} has two handlers`);
-});
-
-test("one key for many jobs gets a warning", async (t) => {
-  const { logs, queue } = await withLogs();
-  await queue.sendMany([{ data: 1 }, { data: 2, key: "own" }], { key: "a" });
-  await queue.sendMany([{ data: 1 }, { data: 2 }], { key: "cart", ifExists: "signal" });
-  t.expect(logs).toEqual([]);
-  await queue.sendMany([{ data: 1 }, { data: 2 }], { key: "b" });
-  t.expect(logs.join()).toMatch("gives its key to all jobs");
 });
 
 test("a short wait says that the job is not kept", async (t) => {

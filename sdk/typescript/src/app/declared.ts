@@ -5,7 +5,7 @@ import type { QueueParts } from "../engine/work.js";
 import { hasCode, invalid } from "../errors.js";
 import type { JobHandle } from "../job-handle.js";
 import type { SharedLifespan } from "../lifespan.js";
-import { checkMessage, encodeEntry, type Message, type SendOptions } from "../message.js";
+import { checkMessage, checkSharedKey, encodeEntry, type Message, type SendOptions } from "../message.js";
 import { isDryRun } from "../net/dry-run.js";
 import { prepareRow } from "../outbox-table.js";
 import type { OutboxTransaction } from "../outbox-transaction.js";
@@ -99,8 +99,10 @@ export class Declared<In = unknown, Out = unknown, Sent = In> {
       const { data = null as Sent, ...own } = checkMessage(message);
       return { data, ...this.optionsFor(data, { ...options, ...own }) };
     });
-    if (recordings.size > 0) return (await Promise.all(all.map(({ data, ...own }) => toOutgoing(this, data, own)))).map(record<Out>);
-    return await this.#sendWith((queue) => queue.sendMany(all, options));
+    if (recordings.size === 0) return await this.#sendWith((queue) => queue.sendMany(all, options));
+    const entries = await Promise.all(all.map(({ data, ...own }) => toOutgoing(this, data, own)));
+    checkSharedKey(entries, options?.key);
+    return entries.map(record<Out>);
   }
 
   /** Inserts a job in the PostgreSQL transaction of `db`, and `fastqueue relay` sends it after the commit. */
