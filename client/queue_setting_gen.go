@@ -68,6 +68,8 @@ type QueueDetails struct {
 	HeldBack      int64 `json:"held_back"`      // ready jobs that its quota does not let begin yet
 	Demand        int64 `json:"demand"`         // leased jobs, and ready ones that could start now
 
+	Keyless bool `json:"keyless,omitzero"` // it belongs to an App and has had jobs, but none with a key
+
 	// BlockedBy is nil unless a job waits for room.
 	BlockedBy *Blocker `json:"blocked_by,omitzero"`
 

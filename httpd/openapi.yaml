@@ -3505,6 +3505,7 @@ components:
         demand: {type: integer, description: 'The leased jobs, and the ready ones that pauses and limits allow to start. Autoscale workers on it.'}
         pause: {$ref: '#/components/schemas/JobPause'}
         paused_groups: {type: integer, description: The number of groups that jobs have paused. It is missing if there are none.}
+        keyless: {type: boolean, description: 'The queue belongs to an App and has had jobs, but none with a deduplication key. Otherwise it is missing.'}
         self_registered: {type: boolean, description: A self-registered user has created the queue. Otherwise it is missing.}
         refusal: {type: string, description: 'If the caller has no right on `@registered`: the error to report instead of adopting such a queue.'}
         hung:

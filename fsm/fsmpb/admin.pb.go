@@ -6171,6 +6171,7 @@ type QueueInfo struct {
 	Limiter        *LimiterInfo           `protobuf:"bytes,32,opt,name=limiter,proto3" json:"limiter,omitempty"`                                        // of a limiter, and of its members. Only queries set it
 	SelfRegistered bool                   `protobuf:"varint,33,opt,name=self_registered,json=selfRegistered,proto3" json:"self_registered,omitempty"`   // a self-registered user has created it. Only queries set it
 	Untrusted      bool                   `protobuf:"varint,34,opt,name=untrusted,proto3" json:"untrusted,omitempty"`                                   // the same, if the caller is no such user
+	Keyless        bool                   `protobuf:"varint,40,opt,name=keyless,proto3" json:"keyless,omitempty"`                                       // see isKeyless in fsm/key.go. Only GetQueue sets it
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -6439,6 +6440,13 @@ func (x *QueueInfo) GetSelfRegistered() bool {
 func (x *QueueInfo) GetUntrusted() bool {
 	if x != nil {
 		return x.Untrusted
+	}
+	return false
+}
+
+func (x *QueueInfo) GetKeyless() bool {
+	if x != nil {
+		return x.Keyless
 	}
 	return false
 }
@@ -9143,7 +9151,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\fsigning_keys\x18\x01 \x03(\v2\x1f.fastqueue.fsm.admin.SigningKeyR\vsigningKeys\x12\x1f\n" +
 	"\vreceipt_key\x18\x02 \x01(\fR\n" +
 	"receiptKey\x129\n" +
-	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\x90\n" +
+	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\xb0\n" +
 	"\n" +
 	"\tQueueInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
@@ -9186,7 +9194,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x10failing_since_ms\x18\x1f \x01(\x03R\x0efailingSinceMs\x12:\n" +
 	"\alimiter\x18  \x01(\v2 .fastqueue.fsm.admin.LimiterInfoR\alimiter\x12-\n" +
 	"\x0fself_registered\x18! \x01(\bB\x04\x88\xb5\x18\aR\x0eselfRegistered\x12\"\n" +
-	"\tuntrusted\x18\" \x01(\bB\x04\x88\xb5\x18\aR\tuntrustedB\r\n" +
+	"\tuntrusted\x18\" \x01(\bB\x04\x88\xb5\x18\aR\tuntrusted\x12\x1e\n" +
+	"\akeyless\x18( \x01(\bB\x04\x88\xb5\x18\aR\akeylessB\r\n" +
 	"\v_long_polls\"\xe5\x01\n" +
 	"\vLimiterInfo\x12\x16\n" +
 	"\x06leased\x18\x01 \x01(\x04R\x06leased\x12\x14\n" +

@@ -212,6 +212,56 @@ func (MessageState) EnumDescriptor() ([]byte, []int) {
 	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{2}
 }
 
+// KeyUse says whether the senders of a queue name their jobs. See fsm/key.go.
+type KeyUse int32
+
+const (
+	KeyUse_NO_JOB_YET KeyUse = 0
+	KeyUse_NO_KEYS    KeyUse = 1
+	KeyUse_SOME_KEYS  KeyUse = 2
+)
+
+// Enum value maps for KeyUse.
+var (
+	KeyUse_name = map[int32]string{
+		0: "NO_JOB_YET",
+		1: "NO_KEYS",
+		2: "SOME_KEYS",
+	}
+	KeyUse_value = map[string]int32{
+		"NO_JOB_YET": 0,
+		"NO_KEYS":    1,
+		"SOME_KEYS":  2,
+	}
+)
+
+func (x KeyUse) Enum() *KeyUse {
+	p := new(KeyUse)
+	*p = x
+	return p
+}
+
+func (x KeyUse) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (KeyUse) Descriptor() protoreflect.EnumDescriptor {
+	return file_fsm_fsmpb_message_proto_enumTypes[3].Descriptor()
+}
+
+func (KeyUse) Type() protoreflect.EnumType {
+	return &file_fsm_fsmpb_message_proto_enumTypes[3]
+}
+
+func (x KeyUse) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use KeyUse.Descriptor instead.
+func (KeyUse) EnumDescriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{3}
+}
+
 // Principal identifies a user by the content of an access token, or an API key by its hash.
 type Principal struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3637,6 +3687,7 @@ type Queue struct {
 	ClaimedGroup    uint64           `protobuf:"varint,51,opt,name=claimed_group,json=claimedGroup,proto3" json:"claimed_group,omitempty"`           // the hash of the group that is reserved even for a busy worker; 0: none
 	FullTargetWatch *FullTargetWatch `protobuf:"bytes,52,opt,name=full_target_watch,json=fullTargetWatch,proto3" json:"full_target_watch,omitempty"` // absent: no look since the latest write to a full target
 	PlainPause      *JobPause        `protobuf:"bytes,60,opt,name=plain_pause,json=plainPause,proto3" json:"plain_pause,omitempty"`                  // of the messages without a group. Absent: none
+	KeyUse          KeyUse           `protobuf:"varint,65,opt,name=key_use,json=keyUse,proto3,enum=fastqueue.fsm.KeyUse" json:"key_use,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -4033,6 +4084,13 @@ func (x *Queue) GetPlainPause() *JobPause {
 		return x.PlainPause
 	}
 	return nil
+}
+
+func (x *Queue) GetKeyUse() KeyUse {
+	if x != nil {
+		return x.KeyUse
+	}
+	return KeyUse_NO_JOB_YET
 }
 
 // FullTargetWatch is the result of the latest look at the full targets of a queue. See fsm/limiter_target.go.
@@ -5880,7 +5938,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"limited_by\x18\" \x01(\tR\tlimitedBy\"/\n" +
 	"\x03Tag\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\x8b\x0f\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xc1\x0f\n" +
 	"\x05Queue\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x128\n" +
@@ -5946,7 +6004,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\rclaimed_group\x183 \x01(\x04B\x04\x88\xb5\x18\aR\fclaimedGroup\x12P\n" +
 	"\x11full_target_watch\x184 \x01(\v2\x1e.fastqueue.fsm.FullTargetWatchB\x04\x88\xb5\x18\aR\x0ffullTargetWatch\x12>\n" +
 	"\vplain_pause\x18< \x01(\v2\x17.fastqueue.fsm.JobPauseB\x04\x88\xb5\x18\aR\n" +
-	"plainPause\"G\n" +
+	"plainPause\x124\n" +
+	"\akey_use\x18A \x01(\x0e2\x15.fastqueue.fsm.KeyUseB\x04\x88\xb5\x18\aR\x06keyUse\"G\n" +
 	"\x0fFullTargetWatch\x12\x18\n" +
 	"\x04jobs\x18\x01 \x01(\x04B\x04\x88\xb5\x18\aR\x04jobs\x12\x1a\n" +
 	"\x05stuck\x18\x02 \x01(\bB\x04\x88\xb5\x18\aR\x05stuck\"b\n" +
@@ -6104,7 +6163,12 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\tCANCELLED\x10\x05\x12\v\n" +
 	"\aEXPIRED\x10\x06\x12\t\n" +
 	"\x05MOVED\x10\a\x12\f\n" +
-	"\bFINISHED\x10\bB*Z(github.com/fastqueue/fastqueue/fsm/fsmpbb\x06proto3"
+	"\bFINISHED\x10\b*4\n" +
+	"\x06KeyUse\x12\x0e\n" +
+	"\n" +
+	"NO_JOB_YET\x10\x00\x12\v\n" +
+	"\aNO_KEYS\x10\x01\x12\r\n" +
+	"\tSOME_KEYS\x10\x02B*Z(github.com/fastqueue/fastqueue/fsm/fsmpbb\x06proto3"
 
 var (
 	file_fsm_fsmpb_message_proto_rawDescOnce sync.Once
@@ -6118,163 +6182,165 @@ func file_fsm_fsmpb_message_proto_rawDescGZIP() []byte {
 	return file_fsm_fsmpb_message_proto_rawDescData
 }
 
-var file_fsm_fsmpb_message_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_fsm_fsmpb_message_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
 var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
 var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(Verb)(0),                // 0: fastqueue.fsm.Verb
 	(IfExists)(0),            // 1: fastqueue.fsm.IfExists
 	(MessageState)(0),        // 2: fastqueue.fsm.MessageState
-	(*Principal)(nil),        // 3: fastqueue.fsm.Principal
-	(*Subject)(nil),          // 4: fastqueue.fsm.Subject
-	(*Right)(nil),            // 5: fastqueue.fsm.Right
-	(*SendMessage)(nil),      // 6: fastqueue.fsm.SendMessage
-	(*IdempotencyKey)(nil),   // 7: fastqueue.fsm.IdempotencyKey
-	(*NewMessage)(nil),       // 8: fastqueue.fsm.NewMessage
-	(*OmittedContent)(nil),   // 9: fastqueue.fsm.OmittedContent
-	(*QueuedMessage)(nil),    // 10: fastqueue.fsm.QueuedMessage
-	(*ReceiveMessage)(nil),   // 11: fastqueue.fsm.ReceiveMessage
-	(*DeleteMessage)(nil),    // 12: fastqueue.fsm.DeleteMessage
-	(*ChangeVisibility)(nil), // 13: fastqueue.fsm.ChangeVisibility
-	(*VisibilityChange)(nil), // 14: fastqueue.fsm.VisibilityChange
-	(*ReturnMessage)(nil),    // 15: fastqueue.fsm.ReturnMessage
-	(*MessageReturn)(nil),    // 16: fastqueue.fsm.MessageReturn
-	(*Claim)(nil),            // 17: fastqueue.fsm.Claim
-	(*Wait)(nil),             // 18: fastqueue.fsm.Wait
-	(*RollbackOptions)(nil),  // 19: fastqueue.fsm.RollbackOptions
-	(*PauseRequest)(nil),     // 20: fastqueue.fsm.PauseRequest
-	(*JobPause)(nil),         // 21: fastqueue.fsm.JobPause
-	(*Cancel)(nil),           // 22: fastqueue.fsm.Cancel
-	(*UnreadSignals)(nil),    // 23: fastqueue.fsm.UnreadSignals
-	(*Restart)(nil),          // 24: fastqueue.fsm.Restart
-	(*SignalMessage)(nil),    // 25: fastqueue.fsm.SignalMessage
-	(*Receipt)(nil),          // 26: fastqueue.fsm.Receipt
-	(*Error)(nil),            // 27: fastqueue.fsm.Error
-	(*SendResult)(nil),       // 28: fastqueue.fsm.SendResult
-	(*SendException)(nil),    // 29: fastqueue.fsm.SendException
-	(*ReceiveResult)(nil),    // 30: fastqueue.fsm.ReceiveResult
-	(*Delivery)(nil),         // 31: fastqueue.fsm.Delivery
-	(*DeleteResult)(nil),     // 32: fastqueue.fsm.DeleteResult
-	(*ReturnResult)(nil),     // 33: fastqueue.fsm.ReturnResult
-	(*ReturnedMessage)(nil),  // 34: fastqueue.fsm.ReturnedMessage
-	(*Scope)(nil),            // 35: fastqueue.fsm.Scope
-	(*StoredResults)(nil),    // 36: fastqueue.fsm.StoredResults
-	(*StoredResult)(nil),     // 37: fastqueue.fsm.StoredResult
-	(*QueueSettings)(nil),    // 38: fastqueue.fsm.QueueSettings
-	(*Tag)(nil),              // 39: fastqueue.fsm.Tag
-	(*Queue)(nil),            // 40: fastqueue.fsm.Queue
-	(*FullTargetWatch)(nil),  // 41: fastqueue.fsm.FullTargetWatch
-	(*Limiter)(nil),          // 42: fastqueue.fsm.Limiter
-	(*Ticket)(nil),           // 43: fastqueue.fsm.Ticket
-	(*Notices)(nil),          // 44: fastqueue.fsm.Notices
-	(*QueueTopics)(nil),      // 45: fastqueue.fsm.QueueTopics
-	(*KeyIndex)(nil),         // 46: fastqueue.fsm.KeyIndex
-	(*GroupRates)(nil),       // 47: fastqueue.fsm.GroupRates
-	(*GroupRate)(nil),        // 48: fastqueue.fsm.GroupRate
-	(*FinishedJobs)(nil),     // 49: fastqueue.fsm.FinishedJobs
-	(*Burst)(nil),            // 50: fastqueue.fsm.Burst
-	(*Group)(nil),            // 51: fastqueue.fsm.Group
-	(*Message)(nil),          // 52: fastqueue.fsm.Message
-	(*QueueGroup)(nil),       // 53: fastqueue.fsm.QueueGroup
-	(*Failures)(nil),         // 54: fastqueue.fsm.Failures
-	(*Failure)(nil),          // 55: fastqueue.fsm.Failure
-	(*Content)(nil),          // 56: fastqueue.fsm.Content
-	(*Compensated)(nil),      // 57: fastqueue.fsm.Compensated
-	(*SavedValue)(nil),       // 58: fastqueue.fsm.SavedValue
-	(*Attribute)(nil),        // 59: fastqueue.fsm.Attribute
-	(*Step)(nil),             // 60: fastqueue.fsm.Step
-	(*Try)(nil),              // 61: fastqueue.fsm.Try
-	(StepKind)(0),            // 62: fastqueue.fsm.StepKind
-	(*Warning)(nil),          // 63: fastqueue.fsm.Warning
-	(*QueueSteps)(nil),       // 64: fastqueue.fsm.QueueSteps
-	(*Parent)(nil),           // 65: fastqueue.fsm.Parent
+	(KeyUse)(0),              // 3: fastqueue.fsm.KeyUse
+	(*Principal)(nil),        // 4: fastqueue.fsm.Principal
+	(*Subject)(nil),          // 5: fastqueue.fsm.Subject
+	(*Right)(nil),            // 6: fastqueue.fsm.Right
+	(*SendMessage)(nil),      // 7: fastqueue.fsm.SendMessage
+	(*IdempotencyKey)(nil),   // 8: fastqueue.fsm.IdempotencyKey
+	(*NewMessage)(nil),       // 9: fastqueue.fsm.NewMessage
+	(*OmittedContent)(nil),   // 10: fastqueue.fsm.OmittedContent
+	(*QueuedMessage)(nil),    // 11: fastqueue.fsm.QueuedMessage
+	(*ReceiveMessage)(nil),   // 12: fastqueue.fsm.ReceiveMessage
+	(*DeleteMessage)(nil),    // 13: fastqueue.fsm.DeleteMessage
+	(*ChangeVisibility)(nil), // 14: fastqueue.fsm.ChangeVisibility
+	(*VisibilityChange)(nil), // 15: fastqueue.fsm.VisibilityChange
+	(*ReturnMessage)(nil),    // 16: fastqueue.fsm.ReturnMessage
+	(*MessageReturn)(nil),    // 17: fastqueue.fsm.MessageReturn
+	(*Claim)(nil),            // 18: fastqueue.fsm.Claim
+	(*Wait)(nil),             // 19: fastqueue.fsm.Wait
+	(*RollbackOptions)(nil),  // 20: fastqueue.fsm.RollbackOptions
+	(*PauseRequest)(nil),     // 21: fastqueue.fsm.PauseRequest
+	(*JobPause)(nil),         // 22: fastqueue.fsm.JobPause
+	(*Cancel)(nil),           // 23: fastqueue.fsm.Cancel
+	(*UnreadSignals)(nil),    // 24: fastqueue.fsm.UnreadSignals
+	(*Restart)(nil),          // 25: fastqueue.fsm.Restart
+	(*SignalMessage)(nil),    // 26: fastqueue.fsm.SignalMessage
+	(*Receipt)(nil),          // 27: fastqueue.fsm.Receipt
+	(*Error)(nil),            // 28: fastqueue.fsm.Error
+	(*SendResult)(nil),       // 29: fastqueue.fsm.SendResult
+	(*SendException)(nil),    // 30: fastqueue.fsm.SendException
+	(*ReceiveResult)(nil),    // 31: fastqueue.fsm.ReceiveResult
+	(*Delivery)(nil),         // 32: fastqueue.fsm.Delivery
+	(*DeleteResult)(nil),     // 33: fastqueue.fsm.DeleteResult
+	(*ReturnResult)(nil),     // 34: fastqueue.fsm.ReturnResult
+	(*ReturnedMessage)(nil),  // 35: fastqueue.fsm.ReturnedMessage
+	(*Scope)(nil),            // 36: fastqueue.fsm.Scope
+	(*StoredResults)(nil),    // 37: fastqueue.fsm.StoredResults
+	(*StoredResult)(nil),     // 38: fastqueue.fsm.StoredResult
+	(*QueueSettings)(nil),    // 39: fastqueue.fsm.QueueSettings
+	(*Tag)(nil),              // 40: fastqueue.fsm.Tag
+	(*Queue)(nil),            // 41: fastqueue.fsm.Queue
+	(*FullTargetWatch)(nil),  // 42: fastqueue.fsm.FullTargetWatch
+	(*Limiter)(nil),          // 43: fastqueue.fsm.Limiter
+	(*Ticket)(nil),           // 44: fastqueue.fsm.Ticket
+	(*Notices)(nil),          // 45: fastqueue.fsm.Notices
+	(*QueueTopics)(nil),      // 46: fastqueue.fsm.QueueTopics
+	(*KeyIndex)(nil),         // 47: fastqueue.fsm.KeyIndex
+	(*GroupRates)(nil),       // 48: fastqueue.fsm.GroupRates
+	(*GroupRate)(nil),        // 49: fastqueue.fsm.GroupRate
+	(*FinishedJobs)(nil),     // 50: fastqueue.fsm.FinishedJobs
+	(*Burst)(nil),            // 51: fastqueue.fsm.Burst
+	(*Group)(nil),            // 52: fastqueue.fsm.Group
+	(*Message)(nil),          // 53: fastqueue.fsm.Message
+	(*QueueGroup)(nil),       // 54: fastqueue.fsm.QueueGroup
+	(*Failures)(nil),         // 55: fastqueue.fsm.Failures
+	(*Failure)(nil),          // 56: fastqueue.fsm.Failure
+	(*Content)(nil),          // 57: fastqueue.fsm.Content
+	(*Compensated)(nil),      // 58: fastqueue.fsm.Compensated
+	(*SavedValue)(nil),       // 59: fastqueue.fsm.SavedValue
+	(*Attribute)(nil),        // 60: fastqueue.fsm.Attribute
+	(*Step)(nil),             // 61: fastqueue.fsm.Step
+	(*Try)(nil),              // 62: fastqueue.fsm.Try
+	(StepKind)(0),            // 63: fastqueue.fsm.StepKind
+	(*Warning)(nil),          // 64: fastqueue.fsm.Warning
+	(*QueueSteps)(nil),       // 65: fastqueue.fsm.QueueSteps
+	(*Parent)(nil),           // 66: fastqueue.fsm.Parent
 }
 var file_fsm_fsmpb_message_proto_depIdxs = []int32{
-	4,  // 0: fastqueue.fsm.Principal.subject:type_name -> fastqueue.fsm.Subject
+	5,  // 0: fastqueue.fsm.Principal.subject:type_name -> fastqueue.fsm.Subject
 	0,  // 1: fastqueue.fsm.Right.verb:type_name -> fastqueue.fsm.Verb
-	8,  // 2: fastqueue.fsm.SendMessage.messages:type_name -> fastqueue.fsm.NewMessage
-	7,  // 3: fastqueue.fsm.SendMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
+	9,  // 2: fastqueue.fsm.SendMessage.messages:type_name -> fastqueue.fsm.NewMessage
+	8,  // 3: fastqueue.fsm.SendMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
 	1,  // 4: fastqueue.fsm.NewMessage.if_exists:type_name -> fastqueue.fsm.IfExists
-	9,  // 5: fastqueue.fsm.NewMessage.omitted:type_name -> fastqueue.fsm.OmittedContent
-	8,  // 6: fastqueue.fsm.QueuedMessage.message:type_name -> fastqueue.fsm.NewMessage
-	26, // 7: fastqueue.fsm.ReceiveMessage.delete:type_name -> fastqueue.fsm.Receipt
-	26, // 8: fastqueue.fsm.DeleteMessage.receipts:type_name -> fastqueue.fsm.Receipt
-	10, // 9: fastqueue.fsm.DeleteMessage.send:type_name -> fastqueue.fsm.QueuedMessage
-	7,  // 10: fastqueue.fsm.DeleteMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	22, // 11: fastqueue.fsm.DeleteMessage.cancel:type_name -> fastqueue.fsm.Cancel
-	14, // 12: fastqueue.fsm.ChangeVisibility.changes:type_name -> fastqueue.fsm.VisibilityChange
-	26, // 13: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
-	60, // 14: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
-	61, // 15: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
-	10, // 16: fastqueue.fsm.VisibilityChange.send:type_name -> fastqueue.fsm.QueuedMessage
-	19, // 17: fastqueue.fsm.VisibilityChange.rollback:type_name -> fastqueue.fsm.RollbackOptions
-	20, // 18: fastqueue.fsm.VisibilityChange.pause:type_name -> fastqueue.fsm.PauseRequest
-	16, // 19: fastqueue.fsm.ReturnMessage.returns:type_name -> fastqueue.fsm.MessageReturn
-	7,  // 20: fastqueue.fsm.ReturnMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	26, // 21: fastqueue.fsm.MessageReturn.receipt:type_name -> fastqueue.fsm.Receipt
-	18, // 22: fastqueue.fsm.MessageReturn.wait:type_name -> fastqueue.fsm.Wait
-	24, // 23: fastqueue.fsm.MessageReturn.restart:type_name -> fastqueue.fsm.Restart
-	23, // 24: fastqueue.fsm.MessageReturn.unread:type_name -> fastqueue.fsm.UnreadSignals
-	20, // 25: fastqueue.fsm.MessageReturn.pause:type_name -> fastqueue.fsm.PauseRequest
-	17, // 26: fastqueue.fsm.MessageReturn.claim:type_name -> fastqueue.fsm.Claim
+	10, // 5: fastqueue.fsm.NewMessage.omitted:type_name -> fastqueue.fsm.OmittedContent
+	9,  // 6: fastqueue.fsm.QueuedMessage.message:type_name -> fastqueue.fsm.NewMessage
+	27, // 7: fastqueue.fsm.ReceiveMessage.delete:type_name -> fastqueue.fsm.Receipt
+	27, // 8: fastqueue.fsm.DeleteMessage.receipts:type_name -> fastqueue.fsm.Receipt
+	11, // 9: fastqueue.fsm.DeleteMessage.send:type_name -> fastqueue.fsm.QueuedMessage
+	8,  // 10: fastqueue.fsm.DeleteMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
+	23, // 11: fastqueue.fsm.DeleteMessage.cancel:type_name -> fastqueue.fsm.Cancel
+	15, // 12: fastqueue.fsm.ChangeVisibility.changes:type_name -> fastqueue.fsm.VisibilityChange
+	27, // 13: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
+	61, // 14: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
+	62, // 15: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
+	11, // 16: fastqueue.fsm.VisibilityChange.send:type_name -> fastqueue.fsm.QueuedMessage
+	20, // 17: fastqueue.fsm.VisibilityChange.rollback:type_name -> fastqueue.fsm.RollbackOptions
+	21, // 18: fastqueue.fsm.VisibilityChange.pause:type_name -> fastqueue.fsm.PauseRequest
+	17, // 19: fastqueue.fsm.ReturnMessage.returns:type_name -> fastqueue.fsm.MessageReturn
+	8,  // 20: fastqueue.fsm.ReturnMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
+	27, // 21: fastqueue.fsm.MessageReturn.receipt:type_name -> fastqueue.fsm.Receipt
+	19, // 22: fastqueue.fsm.MessageReturn.wait:type_name -> fastqueue.fsm.Wait
+	25, // 23: fastqueue.fsm.MessageReturn.restart:type_name -> fastqueue.fsm.Restart
+	24, // 24: fastqueue.fsm.MessageReturn.unread:type_name -> fastqueue.fsm.UnreadSignals
+	21, // 25: fastqueue.fsm.MessageReturn.pause:type_name -> fastqueue.fsm.PauseRequest
+	18, // 26: fastqueue.fsm.MessageReturn.claim:type_name -> fastqueue.fsm.Claim
 	1,  // 27: fastqueue.fsm.Claim.if_exists:type_name -> fastqueue.fsm.IfExists
-	62, // 28: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
-	8,  // 29: fastqueue.fsm.Wait.children:type_name -> fastqueue.fsm.NewMessage
-	19, // 30: fastqueue.fsm.Wait.rollback:type_name -> fastqueue.fsm.RollbackOptions
-	10, // 31: fastqueue.fsm.RollbackOptions.on_rollback:type_name -> fastqueue.fsm.QueuedMessage
-	10, // 32: fastqueue.fsm.Restart.send:type_name -> fastqueue.fsm.QueuedMessage
-	26, // 33: fastqueue.fsm.SignalMessage.job:type_name -> fastqueue.fsm.Receipt
-	7,  // 34: fastqueue.fsm.SignalMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	5,  // 35: fastqueue.fsm.Error.missing:type_name -> fastqueue.fsm.Right
-	27, // 36: fastqueue.fsm.SendResult.error:type_name -> fastqueue.fsm.Error
-	29, // 37: fastqueue.fsm.SendResult.exceptions:type_name -> fastqueue.fsm.SendException
-	27, // 38: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
-	31, // 39: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
-	27, // 40: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
-	52, // 41: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
-	55, // 42: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
-	60, // 43: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
-	61, // 44: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
-	27, // 45: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
-	28, // 46: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
-	63, // 47: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
-	34, // 48: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
-	27, // 49: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
+	63, // 28: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
+	9,  // 29: fastqueue.fsm.Wait.children:type_name -> fastqueue.fsm.NewMessage
+	20, // 30: fastqueue.fsm.Wait.rollback:type_name -> fastqueue.fsm.RollbackOptions
+	11, // 31: fastqueue.fsm.RollbackOptions.on_rollback:type_name -> fastqueue.fsm.QueuedMessage
+	11, // 32: fastqueue.fsm.Restart.send:type_name -> fastqueue.fsm.QueuedMessage
+	27, // 33: fastqueue.fsm.SignalMessage.job:type_name -> fastqueue.fsm.Receipt
+	8,  // 34: fastqueue.fsm.SignalMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
+	6,  // 35: fastqueue.fsm.Error.missing:type_name -> fastqueue.fsm.Right
+	28, // 36: fastqueue.fsm.SendResult.error:type_name -> fastqueue.fsm.Error
+	30, // 37: fastqueue.fsm.SendResult.exceptions:type_name -> fastqueue.fsm.SendException
+	28, // 38: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
+	32, // 39: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
+	28, // 40: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
+	53, // 41: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
+	56, // 42: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
+	61, // 43: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
+	62, // 44: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
+	28, // 45: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
+	29, // 46: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
+	64, // 47: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
+	35, // 48: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
+	28, // 49: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
 	2,  // 50: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
-	63, // 51: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
-	37, // 52: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
-	39, // 53: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
-	39, // 54: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
-	38, // 55: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
-	51, // 56: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
-	50, // 57: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
-	49, // 58: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
-	50, // 59: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
-	47, // 60: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
-	46, // 61: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
-	64, // 62: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
-	45, // 63: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
-	44, // 64: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
-	21, // 65: fastqueue.fsm.Queue.pause:type_name -> fastqueue.fsm.JobPause
-	42, // 66: fastqueue.fsm.Queue.limiter:type_name -> fastqueue.fsm.Limiter
-	41, // 67: fastqueue.fsm.Queue.full_target_watch:type_name -> fastqueue.fsm.FullTargetWatch
-	21, // 68: fastqueue.fsm.Queue.plain_pause:type_name -> fastqueue.fsm.JobPause
-	43, // 69: fastqueue.fsm.Limiter.line:type_name -> fastqueue.fsm.Ticket
-	50, // 70: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
-	21, // 71: fastqueue.fsm.GroupRate.pause:type_name -> fastqueue.fsm.JobPause
-	43, // 72: fastqueue.fsm.GroupRate.line:type_name -> fastqueue.fsm.Ticket
-	26, // 73: fastqueue.fsm.GroupRate.holders:type_name -> fastqueue.fsm.Receipt
-	65, // 74: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
-	1,  // 75: fastqueue.fsm.Message.if_exists:type_name -> fastqueue.fsm.IfExists
-	53, // 76: fastqueue.fsm.Message.holds:type_name -> fastqueue.fsm.QueueGroup
-	55, // 77: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
-	59, // 78: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
-	57, // 79: fastqueue.fsm.Content.compensates:type_name -> fastqueue.fsm.Compensated
-	58, // 80: fastqueue.fsm.Compensated.values:type_name -> fastqueue.fsm.SavedValue
-	81, // [81:81] is the sub-list for method output_type
-	81, // [81:81] is the sub-list for method input_type
-	81, // [81:81] is the sub-list for extension type_name
-	81, // [81:81] is the sub-list for extension extendee
-	0,  // [0:81] is the sub-list for field type_name
+	64, // 51: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
+	38, // 52: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
+	40, // 53: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
+	40, // 54: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
+	39, // 55: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
+	52, // 56: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
+	51, // 57: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
+	50, // 58: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
+	51, // 59: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
+	48, // 60: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
+	47, // 61: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
+	65, // 62: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
+	46, // 63: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
+	45, // 64: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
+	22, // 65: fastqueue.fsm.Queue.pause:type_name -> fastqueue.fsm.JobPause
+	43, // 66: fastqueue.fsm.Queue.limiter:type_name -> fastqueue.fsm.Limiter
+	42, // 67: fastqueue.fsm.Queue.full_target_watch:type_name -> fastqueue.fsm.FullTargetWatch
+	22, // 68: fastqueue.fsm.Queue.plain_pause:type_name -> fastqueue.fsm.JobPause
+	3,  // 69: fastqueue.fsm.Queue.key_use:type_name -> fastqueue.fsm.KeyUse
+	44, // 70: fastqueue.fsm.Limiter.line:type_name -> fastqueue.fsm.Ticket
+	51, // 71: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
+	22, // 72: fastqueue.fsm.GroupRate.pause:type_name -> fastqueue.fsm.JobPause
+	44, // 73: fastqueue.fsm.GroupRate.line:type_name -> fastqueue.fsm.Ticket
+	27, // 74: fastqueue.fsm.GroupRate.holders:type_name -> fastqueue.fsm.Receipt
+	66, // 75: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
+	1,  // 76: fastqueue.fsm.Message.if_exists:type_name -> fastqueue.fsm.IfExists
+	54, // 77: fastqueue.fsm.Message.holds:type_name -> fastqueue.fsm.QueueGroup
+	56, // 78: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
+	60, // 79: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
+	58, // 80: fastqueue.fsm.Content.compensates:type_name -> fastqueue.fsm.Compensated
+	59, // 81: fastqueue.fsm.Compensated.values:type_name -> fastqueue.fsm.SavedValue
+	82, // [82:82] is the sub-list for method output_type
+	82, // [82:82] is the sub-list for method input_type
+	82, // [82:82] is the sub-list for extension type_name
+	82, // [82:82] is the sub-list for extension extendee
+	0,  // [0:82] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_message_proto_init() }
@@ -6301,7 +6367,7 @@ func file_fsm_fsmpb_message_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_message_proto_rawDesc), len(file_fsm_fsmpb_message_proto_rawDesc)),
-			NumEnums:      3,
+			NumEnums:      4,
 			NumMessages:   57,
 			NumExtensions: 0,
 			NumServices:   0,

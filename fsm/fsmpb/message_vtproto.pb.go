@@ -3307,6 +3307,13 @@ func (m *Queue) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.KeyUse != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.KeyUse))
+		i--
+		dAtA[i] = 0x4
+		i--
+		dAtA[i] = 0x88
+	}
 	if m.PlainPause != nil {
 		size, err := m.PlainPause.MarshalToSizedBufferVT(dAtA[:i])
 		if err != nil {
@@ -6590,6 +6597,9 @@ func (m *Queue) SizeVT() (n int) {
 	if m.PlainPause != nil {
 		l = m.PlainPause.SizeVT()
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	if m.KeyUse != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.KeyUse))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -17114,6 +17124,25 @@ func (m *Queue) UnmarshalVT(dAtA []byte) error {
 				return err
 			}
 			iNdEx = postIndex
+		case 65:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field KeyUse", wireType)
+			}
+			m.KeyUse = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.KeyUse |= KeyUse(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

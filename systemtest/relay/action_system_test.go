@@ -70,6 +70,25 @@ func TestSystemRelayActions(t *testing.T) {
 	}
 }
 
+func TestSystemRelayRejectsACancelThatCannotFindAJob(t *testing.T) {
+	t.Parallel()
+	o := startOutbox(t, 1)
+	o.queue("jobs", client.QueueSettings{Tags: map[string]string{"fastqueue.app": "shop/python"}})
+	o.act("jobs", "order", cancelOf, "before any job")
+	o.ends(0, "sent_rows=1", "--once", "--allow-cancel")
+	o.Exec(`INSERT INTO fastqueue_outbox (queue, body, attributes) VALUES ('jobs', 'keyless', '{"fastqueue.options": {}}')`)
+	o.ends(0, "sent_rows=1", "--once")
+	o.act("jobs", "order", cancelOf, "cancel")
+	o.act("jobs", "other", stopOf, "stop")
+	o.ends(exitRowsLeft, "2 are rejected", "--once", "--allow-cancel")
+	o.rejected("cancel message_not_found, stop message_not_found")
+
+	o.insert("jobs", "named", "ignore", "with a key of its send")
+	o.ends(exitRowsLeft, "sent_rows=1", "--once")
+	o.Exec("UPDATE fastqueue_outbox SET error = NULL")
+	o.ends(0, "sent_rows=2", "--once", "--allow-cancel")
+}
+
 // An operator who retries a rejected send must not start a job that a later row has cancelled.
 func TestSystemRelayCancelAfterARejectedSend(t *testing.T) {
 	t.Parallel()

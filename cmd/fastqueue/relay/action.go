@@ -113,7 +113,7 @@ func (b *batch) actAll(ctx context.Context, actions []*row) error {
 		case r.unsentBefore != "": // it could reach an older job, and a retry of that row alone could start a cancelled one
 			r.reject(fmt.Sprintf("invalid: the earlier row %s has not sent the job: retry both rows, or delete that one", r.unsentBefore))
 		default:
-			requests.Go(func() error { return r.noteAction(b.act(ctx, r)) })
+			requests.Go(func() error { return r.noteAction(b.act(ctx, r), b.queue.Keyless) })
 		}
 	}
 	return requests.Wait()
@@ -136,11 +136,13 @@ func (b *batch) act(ctx context.Context, r *row) (err error) {
 }
 
 // noteAction gives an action its result, or returns the error if that is temporary.
-func (r *row) noteAction(err error) error {
+func (r *row) noteAction(err error, isKeyless bool) error {
 	e, _ := errors.AsType[*client.Error](err)
 	switch hasNoJob := cli.HasCode(err, client.CodeMessageNotFound); {
 	case hasNoJob && r.options.Action == actionSignal:
 		r.reject(e.Code + ": the key has no job, because it has finished or was never sent: delete this row, or send the job and retry the row")
+	case hasNoJob && isKeyless:
+		r.reject(e.Code + ": no job of this queue has ever had a key, so the job may still run: declare a key for the job type, and delete this row")
 	case err == nil, hasNoJob, cli.HasCode(err, client.CodeKeyReused):
 		r.confirmed = true
 	case rejectionOf(err) != "":

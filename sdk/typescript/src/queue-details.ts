@@ -30,6 +30,8 @@ export interface QueueDetails extends Required<QueueSettings> {
   stalled?: boolean;
   /** The ready jobs that the quota does not let begin yet. */
   heldBack?: number;
+  /** The queue belongs to an App and has had jobs, but none with a key. */
+  keyless?: boolean;
   /** A self-registered user has created the queue, so it is public. */
   selfRegistered?: boolean;
   /** Why this caller must not use the queue in place of one of its own. */
