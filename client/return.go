@@ -125,7 +125,7 @@ type ReturnOptions struct {
 	OnlyFailed bool
 	// Force retries a dead job although that may repeat or undo work, as after CodeKeyTaken.
 	Force bool
-	// KeepSignals lets the retry of a dead job keep the signal of which it has died.
+	// KeepSignals lets the retry of a dead job keep the signal of which it has died, even if a newer one has its name.
 	KeepSignals bool
 	// RedoCalls names calls of a dead job whose children all run again, also the successful ones. The
 	// pointer keeps the options comparable. Both options need an ID or a key.

@@ -214,6 +214,9 @@ func (c *Client) saveTry(ctx context.Context, o operation, receiptHandle string,
 	if t.Count > 0 || !options.isSet() {
 		try = try.withNumber("Count", int64(t.Count))
 	}
+	if t.limit > 0 {
+		try = try.withNumber("Attempts", int64(t.limit))
+	}
 	if try, err = try.withText("Error", t.Error); err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ func PauseQueue(wait time.Duration, err error) error {
 	return &jobError{err: err, wait: max(wait, time.Second), pause: ScopeQueue}
 }
 
-// PauseGroup is PauseQueue for the job's group. Without a group, it delays only the job.
+// PauseGroup is PauseQueue for the job's group. The jobs without a group count as one.
 func PauseGroup(wait time.Duration, err error) error {
 	return &jobError{err: err, wait: max(wait, time.Second), pause: ScopeGroup}
 }
@@ -54,7 +54,7 @@ func (j *job) pause(err error) {
 		if !isNew {
 			continue
 		}
-		isAffected := func(other string) bool { return e == queue || other != "" && other == j.Group() }
+		isAffected := func(other string) bool { return e == queue || other == j.Group() }
 		w.Pause(isAffected, func() { w.requestPause(j, Pause{e.pause, e.wait}) })
 		if isLogDue {
 			w.c.warnings.log().Info("fastqueue: a job has asked for a pause of its "+string(e.pause),

@@ -97,16 +97,18 @@ func TestPauseReturnsThePrefetchedJobsOfItsGroup(t *testing.T) {
 }
 
 func TestPauseWithBadInputWarns(t *testing.T) {
-	for code, err := range map[string]error{
-		"pause_shortened":     client.PauseQueue(400*24*time.Hour, nil),
-		"pause_without_group": client.PauseGroup(time.Hour, nil),
+	for scope, err := range map[string]error{
+		"queue": client.PauseQueue(400*24*time.Hour, nil),
+		"group": client.PauseGroup(400*24*time.Hour, nil),
 	} {
 		onBothProtocols(t, client.QueueSettings{}, func(s *stepScene) {
 			stop := s.work(s.queue, client.WorkerOptions{Limit: 1}, failsWith(err))
 			s.reaches(client.Delayed)
 			stop()
-			wantEqual(s, code, s.logged(code, s.id), 1)
-			wantEqual(s, "paused", s.isPaused(), code == "pause_shortened")
+			wantEqual(s, "notes", s.logged("pause_shortened", s.id), 1)
+			wantEqual(s, "paused", s.isPaused(), scope == "queue")
+			checked(s.c.Send(s.Context(), s.queue, client.Message{Body: "no group"}))
+			wantEqual(s, "deliveries", len(s.receiveNow()), 0)
 		})
 	}
 }

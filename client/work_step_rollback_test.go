@@ -176,9 +176,9 @@ func TestRepairsKeepConfirmedMessages(t *testing.T) {
 		stop := s.work(s.queue, client.WorkerOptions{}, func(ctx context.Context, d client.Delivery) error {
 			return errorOf(client.WaitFor[int](ctx, d, client.MessageSignal, 0))
 		})
-		s.ends(client.Dead, "--keep-signals")
+		s.ends(client.Dead, "--redo")
 		stop()
-		checked(s.c.Return(s.Context(), s.queue, client.ByID(s.id), client.ReturnOptions{KeepSignals: true}))
+		checked(s.c.Return(s.Context(), s.queue, client.ByID(s.id), client.ReturnOptions{}))
 		stop = s.work(s.queue, client.WorkerOptions{}, func(ctx context.Context, d client.Delivery) error {
 			count, _ := client.WaitFor[float64](ctx, d, client.MessageSignal, 0)
 			return client.GiveUp(fmt.Errorf("has read %v", count))

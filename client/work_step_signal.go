@@ -18,7 +18,7 @@ type Text string
 //
 // The nth WaitFor with a name gets the nth signal or timeout, so a late signal goes to the next one. A signal without
 // a value gives the zero value. One whose JSON does not fit T makes the job dead, and a retry of the job
-// skips that signal, unless it has ReturnOptions.KeepSignals.
+// reads it again, unless a newer signal corrects it or Client.Redo names it.
 //
 // A body from IfExistsSignal can also be plain text: a string gets it unchanged unless it is a JSON
 // string, and a Text always does.
@@ -94,7 +94,7 @@ func (f *flow) rejectSignal(signal *StepEntry, why error) error {
 	for i := range f.delivered {
 		if &f.delivered[i] == signal {
 			dead.step, dead.signal = signal.Name, i+1
-			dead.err = fmt.Errorf("%w. A retry drops the signal, unless it has KeepSignals (--keep-signals)", dead.err)
+			dead.err = fmt.Errorf("%w. A retry keeps this signal, unless a newer one corrects it. To drop it, retry with --redo and its name", dead.err)
 		}
 	}
 	return f.end(dead)

@@ -23,6 +23,7 @@ type stepTry struct {
 
 	Cancelled bool `json:"Cancelled"` // the handler has cancelled the step, so a replay may skip it
 
+	limit    int   // the step's attempts, so that a node can isolate its last try; 0: none
 	replayMs int64 // the replay time that the entries of OnRollback and Commit store
 }
 
@@ -82,7 +83,8 @@ func (f *flow) countTry(ctx context.Context, s *stepRun) error {
 	if s.attempts > 0 {
 		s.Count++
 		try = s.stepTry
-	} else if !s.isSet() {
+		try.limit = s.attempts
+	} else if !s.isSet() && !f.isDeadLetter { // a try keeps the retry of a dead letter in its queue
 		return nil
 	}
 	if err := f.host.saveTry(try, s.rollbackOptions); err != nil {

@@ -27,6 +27,9 @@ func (v *View) listGroups(by *caller, c *fsmpb.ListGroups) *fsmpb.QueryResult {
 				one.LimitedUntilMs = r.GetDueMs()
 			}
 		}
+		if g.Name == "" {
+			one.Pause = q.PlainPause
+		}
 		v.addLimiterState(q, one)
 		if g.Ready > 0 {
 			oldest.addGroup(hashOfGroup(g.Name), g)

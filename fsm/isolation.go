@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"slices"
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -18,17 +19,20 @@ const (
 )
 
 // isolatedUntil returns when the isolation of a delivered job ends, in ms. It returns 0 unless the
-// two attempts before this one have ended with an expired lease.
+// attempt before this one has ended with an expired lease. Either the one before that has, too, or
+// another crash would use the last try of a step.
 func (s *state) isolatedUntil(q *queue, m *message) int64 {
-	if m.attempts <= 2 || !s.isolatesEarly(q, m) {
+	if m.attempts <= 1 || !s.isolatesEarly(q, m) {
 		return 0
 	}
 	failures := s.earlierFailures(q, m)
-	if len(failures) < 2 {
+	n := len(failures)
+	if n == 0 || failures[n-1].Error != LeaseExpired {
 		return 0
 	}
-	earlier, last := failures[len(failures)-2], failures[len(failures)-1]
-	if earlier.Error != LeaseExpired || last.Error != LeaseExpired {
+	last, isSecond := failures[n-1], m.attempts > 2 && n > 1 && failures[n-2].Error == LeaseExpired
+	hasOneTryLeft := func(t *fsmpb.Try) bool { return t.Count+1 == t.Attempts && t.Error == "" }
+	if !isSecond && !slices.ContainsFunc(s.tries(q, m), hasOneTryLeft) {
 		return 0
 	}
 	spread := uint64((longestIsolation - shortestIsolation).Milliseconds())

@@ -57,12 +57,12 @@ func (m *model) adviseOtherJob(q *modelQueue, x *modelMessage, r *fsmpb.Receipt)
 	m.advise(r.Key != "" && other != 0 && other != x.waitsFor, WarnKeyHasMoreJobs, MessageID(other))
 }
 
-func (m *model) adviseSwallowedStop(x *modelMessage, w *fsmpb.Wait) {
+func (x *modelMessage) swallowsStop(w *fsmpb.Wait) bool {
 	stop := slices.Index(x.entries, x.newest(stopEntry, w.Name))
 	loops := stop >= 0 && slices.ContainsFunc(x.entries[stop:], func(e *fsmpb.Step) bool {
 		return e.Name == w.Name && (e.Kind == sleepEntry || e.Kind == timeoutEntry && e.VoidMs == 0)
 	})
-	m.advise(loops && w.Stoppable && x.source == "", WarnStopSwallowed, w.Name)
+	return loops && w.Stoppable && x.source == ""
 }
 
 // makeMistakes lets a job swallow its stop, or send a duplicate of itself or of another job.

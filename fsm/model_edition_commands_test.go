@@ -33,7 +33,7 @@ func (s *speaker) addReplayTime(t *rapid.T, o *fsmpb.Operation) {
 		step.ReplayMs, step.Parallel, step.Meta = ms, ms == 3_000, "types"
 	}
 	if try := o.Change.GetTry(); try != nil {
-		try.ReplayMs, try.Cancelled = ms-1, ms == 3_000
+		try.ReplayMs, try.Cancelled, try.Attempts = ms-1, ms == 3_000, 2
 	}
 	if wait := o.Return.GetWait(); wait != nil {
 		wait.ReplayMs, wait.Parallel = ms-2, ms == 3_000
@@ -209,6 +209,11 @@ func (c *comparison) expireLeases(t *rapid.T) {
 		pushed.GetReceiveMessage().Pushed, pushed.GetReceiveMessage().Tries = true, !rarely(t, "plain consumer", 5)
 		pushed.GetReceiveMessage().VisibilityTimeoutS = new(one(t, "visibility", []uint32{2, 2, 0}))
 		c.say(t, pushed)
+		if q, x := c.model.locate(number); x != nil && c.model.level >= 7 && rarely(t, "a step with two attempts", 4) {
+			try := tryWith(c.model.nameOf(q), &fsmpb.Receipt{Queue: q.id, Number: number, Delivery: x.deliveries}, "charge", nil)
+			try.GetChangeVisibility().Changes[0].Try = &fsmpb.Try{Name: "charge", Count: 1, Attempts: 2}
+			c.say(t, try)
+		}
 		switch one(t, "worker", []string{"crashes", "is busy", "crashes", "is late", "any", "edition"}) {
 		case "is busy":
 			c.work(t, number, &fsmpb.MessageReturn{NotBegun: true, DelayS: new(one(t, "delay", []uint32{900, 1}))})

@@ -19,7 +19,7 @@ func (m *model) giveSafeRules(q *modelQueue) {
 }
 
 // isolationEnd returns until when a delivered job runs alone. It returns 0 unless the two attempts
-// before this one have lost their leases.
+// before this one have lost their leases, or one has and a step has one try left.
 func (m *model) isolationEnd(q *modelQueue, x *modelMessage) int64 {
 	var inARow []*fsmpb.Failure
 	for _, f := range x.failures {
@@ -31,7 +31,9 @@ func (m *model) isolationEnd(q *modelQueue, x *modelMessage) int64 {
 			inARow = nil
 		}
 	}
-	if !q.isEdition2() || len(inARow) < 2 || x.attempts < 3 {
+	isLastTry := slices.ContainsFunc(x.tries, func(t *fsmpb.Try) bool { return t.Error == "" && t.Attempts-t.Count == 1 })
+	needed := map[bool]int{false: 2, true: 1}[isLastTry]
+	if !q.isEdition2() || len(inARow) < needed || int(x.attempts) <= needed {
 		return 0
 	}
 	if m.level >= 7 && !x.counted {

@@ -102,6 +102,7 @@ type modelReport struct {
 	value, reason string
 	ranIn         string // empty: it was purged
 	isLate        bool   // the child has reported its death before
+	isUnseen      bool   // it was never delivered
 	isTechnical   bool   // nobody has decided on its death
 }
 
@@ -111,7 +112,7 @@ func (m *model) childEnds(q *modelQueue, x *modelMessage, value, reason string) 
 	if x.parent == nil {
 		return
 	}
-	r := modelReport{x, value, reason[:min(len(reason), 512)], cmp.Or(x.source, m.nameOf(q)), x.parent.knows, false}
+	r := modelReport{x, value, reason[:min(len(reason), 512)], cmp.Or(x.source, m.nameOf(q)), x.parent.knows, m.level >= 7 && q != nil && x.deliveries == 0 && reason != "dead", false}
 	if !r.isLate || reason == "" && !x.cleanedUp {
 		m.reports = append(m.reports, r)
 	}
@@ -121,6 +122,9 @@ func (m *model) childEnds(q *modelQueue, x *modelMessage, value, reason string) 
 // childDies reports the death of a job, if that is a child.
 func (m *model) childDies(q *modelQueue, x *modelMessage, reason string, isTechnical bool) {
 	isAwaited := x.isAwaited()
+	if m.level >= 7 && isAwaited && x.givenUp && isTechnical {
+		reason, isTechnical = "cancelled", false
+	}
 	m.childEnds(q, x, "", reason)
 	if isAwaited {
 		m.note("a child dies without a decision", isTechnical)
@@ -165,6 +169,7 @@ func (m *model) tell(q *modelQueue, x *modelMessage, r modelReport) {
 	e := &fsmpb.Step{
 		Kind: childEntry, Name: x.wait.name, Index: r.child.parent.index, Child: r.child.number,
 		Value: r.value, Error: r.reason, Technical: r.isTechnical,
+		NoEffect: r.isUnseen && x.commits() && x.commit().Name == x.wait.name,
 	}
 	tie, fits := cmp.Or(x.ties[e.Child], &modelTie{}), false
 	if tie.record == nil {

@@ -133,7 +133,7 @@ func (m *model) deleteReceiver(q *modelQueue, x *modelMessage, c *fsmpb.DeleteMe
 		if dies {
 			x.receivedMS = 0
 		}
-		m.warnings = append(m.warnings, &fsmpb.Warning{Code: WarnSignalsUnreported})
+		m.warn(WarnSignalsUnreported)
 		return ""
 	}
 	return code

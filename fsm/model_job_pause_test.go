@@ -10,7 +10,7 @@ import (
 )
 
 func (q *modelQueue) isPaused(group string) bool {
-	return q.groupRates[group] != nil && (q.groupRates[group].pause != nil || len(q.groupRates[group].holders) > 0)
+	return group == "" && q.plainPause != nil || q.groupRates[group] != nil && (q.groupRates[group].pause != nil || len(q.groupRates[group].holders) > 0)
 }
 
 // pauseBy follows a successful write with a receipt. c can be nil.
@@ -18,7 +18,7 @@ func (m *model) pauseBy(q *modelQueue, x *modelMessage, c *fsmpb.PauseRequest) {
 	if c == nil {
 		return
 	}
-	noGroup := c.Group && x.group == ""
+	noGroup := c.Group && x.group == "" && m.level < 7
 	m.advise(noGroup, WarnPauseWithoutGroup)
 	m.advise(!noGroup && c.Seconds > 86_400, WarnPauseShortened)
 	m.advise(!c.Group && c.Seconds > 3_600 && c.Seconds <= 86_400, WarnLongPause, fmt.Sprint(c.Seconds/60))
@@ -31,7 +31,16 @@ func (m *model) pauseBy(q *modelQueue, x *modelMessage, c *fsmpb.PauseRequest) {
 		m.note("a shorter pause changes nothing", pause.UntilMs < q.pause.GetUntilMs())
 		if pause.UntilMs > q.pause.GetUntilMs() {
 			q.pause = pause
-			m.wakeBy(q, "rate", pause.UntilMs)
+			m.lookAtPause(q)
+		}
+		return
+	}
+	if x.group == "" {
+		for _, one := range m.selfOrMembers(q) {
+			if pause.UntilMs > one.plainPause.GetUntilMs() {
+				one.plainPause = pause
+				m.lookAtPause(one)
+			}
 		}
 		return
 	}
@@ -43,7 +52,19 @@ func (m *model) pauseBy(q *modelQueue, x *modelMessage, c *fsmpb.PauseRequest) {
 	}
 }
 
+func (m *model) selfOrMembers(q *modelQueue) []*modelQueue {
+	if q.settings.Limiter != 0 {
+		return m.membersOf(q)
+	}
+	return []*modelQueue{q}
+}
+
 func (m *model) lookAtPause(q *modelQueue) {
+	if q.plainPause.GetUntilMs() <= m.now {
+		q.plainPause = nil
+	} else {
+		m.wakeBy(q, "rate", q.plainPause.UntilMs)
+	}
 	if q.pause.GetUntilMs() <= m.now {
 		q.pause = nil
 	} else {
@@ -53,6 +74,9 @@ func (m *model) lookAtPause(q *modelQueue) {
 
 func (m *model) liftPauses(q *modelQueue) {
 	q.pause = nil
+	for _, one := range m.selfOrMembers(q) {
+		one.plainPause = nil
+	}
 	for _, r := range q.groupRates {
 		if r.pause != nil {
 			m.note("the pause of a group is lifted", true)
@@ -63,6 +87,9 @@ func (m *model) liftPauses(q *modelQueue) {
 }
 
 func (q *modelQueue) pausedGroups() (groups, ready uint64) {
+	if q.plainPause != nil {
+		groups++
+	}
 	for _, r := range q.groupRates {
 		if r.pause != nil {
 			groups++

@@ -118,7 +118,7 @@ func (m *model) cannotDieIn(name, next string, fifo uint32) bool {
 
 // returnByID ends the lease or delay of a message, and gives it all its attempts again.
 func (m *model) returnByID(by *modelCaller, q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn) (to *modelQueue, code string) {
-	if code = x.cannotRedo(r); code != "" {
+	if code = m.cannotRedo(x, r); code != "" {
 		return nil, code
 	}
 	if r.Body != nil && (x.mustRollBack() || x.isReplaced()) {
@@ -188,7 +188,7 @@ func (m *model) returnByID(by *modelCaller, q *modelQueue, x *modelMessage, r *f
 // restart is the part of returnByID that cannot fail.
 func (m *model) restart(q, to *modelQueue, x *modelMessage, r *fsmpb.MessageReturn, died bool) {
 	x.tries, x.resumes, x.overdue = nil, false, false
-	x.givenUp, x.returnedByID = false, true
+	x.givenUp, x.returnedByID, x.needsForce = false, true, false
 	x.forgetWorkerIfDead()
 	if x.wait == nil || died {
 		x.output = ""

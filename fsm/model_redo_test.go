@@ -40,13 +40,13 @@ func (x *modelMessage) canRedo() (names []string) {
 	return names
 }
 
-func (x *modelMessage) cannotRedo(r *fsmpb.MessageReturn) (code string) {
+func (m *model) cannotRedo(x *modelMessage, r *fsmpb.MessageReturn) (code string) {
 	if len(r.Redo) > 0 && (!x.hasDied() || x.place == "leased" || x.wait != nil) {
 		return CodeNotDead
 	}
 	for _, name := range r.Redo {
 		e, meansParent := x.lastNamed(name), x.parent != nil && x.parent.call == name
-		isKnown := slices.Contains(x.canRedo(), name)
+		isKnown := slices.Contains(x.canRedo(), name) || name != "" && name == m.diedOfSignal(x)
 		hadEffect := e != nil && e.Kind == stepEntry && e.Error == "" && !meansParent
 		if slices.Contains(r.RedoCalls, name) {
 			isKnown, hadEffect = e.GetKind() == callEntry, true
@@ -61,7 +61,7 @@ func (x *modelMessage) cannotRedo(r *fsmpb.MessageReturn) (code string) {
 // staysDeadLetter reports whether a retry repeats the handler of the dead-letter queue q.
 func (m *model) staysDeadLetter(q *modelQueue, x *modelMessage, redo []string) bool {
 	savedHere := func(name string) bool {
-		return cmp.Or(x.lastNamed(name), x.lastTimeout(name)).GetSavedIn() == m.nameOf(q)
+		return cmp.Or(x.lastNamed(name), x.lastTimeout(name)).GetSavedIn() == m.nameOf(q) || name == m.diedOfSignal(x)
 	}
 	return x.handled && (len(redo) == 0 && m.queues[x.source].isWorkflow() || slices.ContainsFunc(redo, savedHere))
 }
@@ -91,6 +91,9 @@ func (m *model) cannotRetryChild(x *modelMessage, r *fsmpb.MessageReturn, moves 
 func (m *model) retry(q, to *modelQueue, x *modelMessage, r *fsmpb.MessageReturn) {
 	repeatsNothing := x.cause == nil && len(r.Redo) == 0
 	cause := x.cause.GetName()
+	if slices.Contains(r.Redo, m.diedOfSignal(x)) {
+		x.cause.VoidMs, x.cause = m.now, nil
+	}
 	if x.cause.GetKind() == signalEntry && r.KeepSignals {
 		m.note("a retry keeps a signal", true)
 		x.cause = nil
@@ -206,7 +209,7 @@ func (m *model) isOfSource(q *modelQueue, x *modelMessage, e *fsmpb.Step) bool {
 
 // redoesSource reports whether a valid redo names something that the handler of q has not saved.
 func (m *model) redoesSource(q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn) bool {
-	return x.cannotRedo(r) == "" && slices.ContainsFunc(r.Redo, func(name string) bool {
+	return m.cannotRedo(x, r) == "" && slices.ContainsFunc(r.Redo, func(name string) bool {
 		meansParent := x.parent != nil && x.parent.call == name
 		return meansParent || m.isOfSource(q, x, cmp.Or(x.lastNamed(name), x.lastTimeout(name)))
 	})

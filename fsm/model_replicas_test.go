@@ -96,6 +96,7 @@ func (c *comparison) logActions() map[string]func(*rapid.T) {
 		"calls 2":      c.retryCalls,
 		"sagas":        c.runSagas,
 		"clean-up":     c.loseCleanUp,
+		"doubt":        c.commitInDoubt,
 		"resends":      c.resendOrders,
 		"prompt stops": c.stopCalls,
 		"poison":       c.expireLeases,

@@ -25,7 +25,7 @@ func (m *model) returnAll(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *fsmpb.Res
 		for name, q := range m.queues {
 			if p == nil && q.id == r.Receipt.GetQueue() || p != nil && name == c.Queue {
 				x, isPlain := q.find(r.Receipt.GetNumber()), r.Error == "" && r.GetDelayS() == 0 && !r.Dead && r.Queue == "" && r.Wait == nil
-				isPlain = isPlain && r.Restart == nil && !r.Stopped && r.Pause == nil
+				isPlain = isPlain && r.Restart == nil && !r.Stopped && r.Pause == nil && r.Body == nil
 				if _, code := m.received(q, r.Receipt); code == CodeMessageNotLeased && isPlain && (p == nil || x.unconfirmed) {
 					m.endAttempt(q, x, r, true) // it has expired on its way
 				}
@@ -57,7 +57,7 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 	if x != nil && m.unmetCondition(x, r.Receipt.GetVersion(), r.OnlyFailed) != "" {
 		return &fsmpb.ReturnedMessage{Error: &fsmpb.Error{Code: m.unmetCondition(x, r.Receipt.GetVersion(), r.OnlyFailed)}}
 	}
-	to, byID := q, r.Receipt.GetDelivery() == 0 && r.Receipt.GetQueue() == 0
+	to, byID := q, r.Receipt.GetDelivery() == 0 && r.Receipt.GetQueue() == 0 && r.Receipt.GetNumber() != 0
 	first, read, isRunning := m.sent, 0, x != nil && x.receivedMS != 0
 	if x != nil && m.mustRead(x, r, byID) {
 		read = x.weight() - len(x.content)
@@ -107,6 +107,8 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 		}
 	case by != nil && m.bringsSteps(q, x, r.Queue) && by.lacks(fsmpb.Verb_RECEIVE, r.Queue) != nil:
 		return &fsmpb.ReturnedMessage{Error: by.lacks(fsmpb.Verb_RECEIVE, r.Queue).Error}
+	case x.needsForce && !r.Force:
+		code = CodeCompensationsHeld
 	case m.redoesSource(q, x, r) && m.lacksSource(by, fsmpb.Verb_MANAGE, x) != nil:
 		return &fsmpb.ReturnedMessage{Error: m.lacksSource(by, fsmpb.Verb_MANAGE, x).Error}
 	case byID:
@@ -214,6 +216,9 @@ func (m *model) applyReturn(q, to *modelQueue, x *modelMessage, r *fsmpb.Message
 	m.note("a child that was given up gets no retry", getsNoRetry)
 	x.output = ""
 	switch {
+	case getsNoRetry && m.mustCleanUpItself(x):
+		m.kill(q, x, shorten(givenUpError+r.Error, MaxErrorBytes))
+		return
 	case x.isReplaced(), getsNoRetry:
 		x.recordFailure(m.now, r.Error)
 		m.cancelReplaced(q, x)

@@ -186,6 +186,9 @@ func (m *model) stepEnds(x *modelMessage, step *fsmpb.Step) {
 	}
 	m.note("a commit succeeds despite a stop", x.stop != nil && step.Error == "")
 	m.note("a commit gives up after a stop", x.stop != nil && step.Error != "")
+	if step.Error == "" {
+		m.keepDoubtful(x)
+	}
 	x.committed = step.Error == ""
 	if !x.committed {
 		m.declineCommit(x)
@@ -219,6 +222,9 @@ func (m *model) reviewCommit(x *modelMessage) (failure string) {
 	}
 	for _, e := range x.itemsOf(call) {
 		failure = cmp.Or(failure, e.Error)
+	}
+	if failure == "" {
+		m.keepDoubtful(x)
 	}
 	x.committed = failure == ""
 	m.note("a call commits", x.committed)
@@ -272,7 +278,7 @@ func (m *model) undone(q *modelQueue, x *modelMessage, name string) *fsmpb.Compe
 	if !q.isEdition2() {
 		return c
 	}
-	c.Reason = x.stop.reason
+	c.Reason = x.shownStop().GetReason()
 	saved := x.lastNamed(name)
 	if saved == nil {
 		return c
@@ -306,8 +312,7 @@ func (m *model) rollBack(q *modelQueue, x *modelMessage) {
 	}
 	m.moved += m.moveCost(x)
 	for _, e := range x.compensations() {
-		to := m.queues[e.Queue]
-		if to == nil || m.isTaken(q, e.Queue, e.AtMs) || to.storesNothing() || to.isTemporary() || to.settings.Fifo != 0 && to.invalid(jobOfCompensation(e)) != "" {
+		if m.blocksCompensation(q, e) {
 			m.warn(WarnRollbackBlocked, e.Queue)
 			m.kill(q, x, fmt.Sprintf(rollbackBlockedError, e.Queue))
 			return
@@ -323,20 +328,31 @@ func (m *model) rollBack(q *modelQueue, x *modelMessage) {
 		to := m.queues[e.Queue]
 		m.note("a compensation goes to a full queue", uint64(len(to.messages)) >= to.settings.MaxLength)
 		n := jobOfCompensation(e)
-		n.Content = encode(&fsmpb.Content{Body: e.Value, Compensates: m.undone(q, x, e.Name)})
 		holds := m.groupToHold(q, to, x, n)
-		sent := m.push(*e.Sender, to, n, "", nil, nil)
+		sent := m.sendCompensation(q, x, e, n)
 		sent.holds = holds
-		m.protect(to, m.now)
-		sent.kept, e.Child = true, sent.number
 		if q.isEdition2() && x.key != "" {
 			sent.reserves = modelReservation{q.id, q.inGroup(x.group, x.key)}
 			m.noteReservation(to, sent)
 		}
 	}
-	x.place, x.rolledBack = place, true
+	x.place, x.rolledBack, x.isUndone = place, true, m.level >= 7
 	q.rolledBack++
 	m.endStopped(q, x)
+}
+
+func (m *model) blocksCompensation(q *modelQueue, e *fsmpb.Step) bool {
+	to := m.queues[e.Queue]
+	return to == nil || m.isTaken(q, e.Queue, e.AtMs) || to.storesNothing() || to.isTemporary() || to.settings.Fifo != 0 && to.invalid(jobOfCompensation(e)) != ""
+}
+
+func (m *model) sendCompensation(q *modelQueue, x *modelMessage, e *fsmpb.Step, n *fsmpb.NewMessage) *modelMessage {
+	to := m.queues[e.Queue]
+	n.Content = encode(&fsmpb.Content{Body: e.Value, Compensates: m.undone(q, x, e.Name)})
+	sent := m.push(*e.Sender, to, n, "", nil, nil)
+	m.protect(to, m.now)
+	sent.kept, e.Child = true, sent.number
+	return sent
 }
 
 // forgetWorkerIfDead runs before a job leaves the dead ones. Only a child still knows whether its

@@ -40,6 +40,8 @@ type modelFlow struct {
 	restarts uint32
 
 	committed, rolledBack bool
+	isUndone              bool          // it has rolled back at a level at which its children learn that
+	needsForce            bool          // it is a compensation that a commit has kept, and nobody has returned it
 	catchesStop           bool          // its commit was declined, and it has nothing to undo
 	hasFailed             bool          // an uncaught failure has stopped it
 	read                  []*fsmpb.Step // some run has read the sends among these records
@@ -172,7 +174,7 @@ func (m *model) mustRead(x *modelMessage, r *fsmpb.MessageReturn, byID bool) boo
 	case r.Restart != nil:
 		return true
 	case r.Wait.GetKind() == callEntry:
-		return x.lastNamed(r.Wait.Name) != nil
+		return r.Wait.Stoppable && m.level >= 7 || x.lastNamed(r.Wait.Name) != nil
 	case r.Wait.GetKind() == signalEntry:
 		return len(x.unseen()) > 0
 	case r.Stopped:
@@ -255,7 +257,11 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 		return nil
 	case err != nil:
 		return err
+	case m.level >= 7 && x.swallowsStop(r.Wait):
+		m.kill(q, x, fmt.Sprintf(stopSwallowedError, w.name))
+		return nil
 	}
+	w.stoppable = w.stoppable && !m.cleansUpWith(x, r.Wait)
 	before := slices.Clone(x.entries)
 	stops := w.stoppable && x.mustStop()
 	hasCome := slices.ContainsFunc(x.unseen(), func(e *fsmpb.Step) bool {
@@ -277,7 +283,7 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 	} else if hasDelay && !hasCome && !stops && !m.hasRoom(x, 1, len(w.name)) {
 		return &fsmpb.Error{Code: invalidStep}
 	}
-	m.adviseSwallowedStop(x, r.Wait)
+	m.advise(x.swallowsStop(r.Wait), WarnStopSwallowed, w.name)
 	if q.hasRate() && !q.isWorkflow() {
 		m.warn(WarnRateCountsRuns, w.name)
 	}
@@ -411,6 +417,9 @@ func (x *modelMessage) blame(name string, signal uint32) {
 }
 
 func (m *model) voidCause(x *modelMessage) {
+	if m.keepsSignal(x) {
+		x.cause = nil
+	}
 	if x.cause.GetKind() == callEntry {
 		m.voidCall(x, x.cause)
 		x.cause = nil

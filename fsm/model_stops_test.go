@@ -187,6 +187,7 @@ func (m *model) endStopped(q *modelQueue, x *modelMessage) {
 
 // endCall wakes a parent after its last child. A stop stays pending if all children have succeeded.
 func (m *model) endCall(q *modelQueue, x *modelMessage) {
+	m.declineUnseenCommit(x)
 	if m.rollBackIfDue(q, x) {
 		return
 	}
@@ -244,7 +245,7 @@ func (m *model) interruptCall(q *modelQueue, x *modelMessage) {
 		case !ends:
 			m.stop(in, child, reason, by)
 		case child.has(stopEntry): // it is cleaning up
-		case child.place == "leased" || pauses && child.counted || child.open > 0:
+		case child.place == "leased" || (pauses || m.mustCleanUpItself(child)) && child.counted || child.open > 0:
 			m.note("a timeout stops a child that does not run", pauses && w.timedOut)
 			m.note("a prompt stop gives up a running child", !w.timedOut)
 			hadStop := child.stop != nil && !child.givenUp
@@ -273,6 +274,8 @@ func (m *model) release(parent *modelMessage, number uint64) {
 		m.stop(q, x, "parent_ended", "")
 	case m.hasFailedCleanUp(x):
 		m.note("a child whose clean-up has failed outlasts its parent", true)
+	case m.level >= 7 && x.place == "dead" && x.began && !x.isSaga() && (!parent.isUndone || x.stop != nil):
+		m.note("a dead child with steps outlasts its parent", true)
 	case x.isAwaited() || x.place == "dead":
 		m.note("a bound child ends with its parent", true)
 		m.discard(q, x)

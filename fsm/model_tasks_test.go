@@ -212,6 +212,9 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 	case c.Return == nil:
 		m.cancel(q, x, c.Cancel, "")
 		return ""
+	case x.needsForce && !c.Return.Force:
+		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnCompensationInDoubt}), t.Warned+1
+		return CodeCompensationsHeld
 	case (x.wait != nil && !m.extendsWait(x, c) || x.waitsFor != 0 || x.awaitsKey()) && c.Return.Queue == "" && !c.Return.Dead:
 		return jobWaits
 	}

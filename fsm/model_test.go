@@ -93,6 +93,7 @@ type modelQueue struct {
 
 	inPeriod   modelDeliveries
 	pause      *fsmpb.JobPause
+	plainPause *fsmpb.JobPause // of its jobs without a group
 	groupRates map[string]*modelGroupRate
 	reviewFrom uint64 // the groups from this hash on have not seen the new settings; 0: all have
 

@@ -28,6 +28,7 @@ func (x *modelMessage) rank() int32 {
 // warn adds a warning, or names to the one with this code.
 func (m *model) warn(code string, names ...string) {
 	switch i := slices.IndexFunc(m.warnings, func(w *fsmpb.Warning) bool { return w.Code == code }); {
+	case m.level >= 7 && slices.Contains(RetiredWarnings, code):
 	case i < 0:
 		m.warnings = append(m.warnings, &fsmpb.Warning{Code: code, Names: names})
 	default:
@@ -108,6 +109,7 @@ func (m *model) setTry(x *modelMessage, c *fsmpb.Try) string {
 	}
 	next := proto.CloneOf(c)
 	next.ReplayMs = 0 // only the records of its options keep it
+	next.Attempts = cmp.Or(c.Attempts, x.tries[i].Attempts)
 	if before := x.tries[i]; c.Error == "" && c.Count > before.Count {
 		next.RaisedIn = x.deliveries
 	} else if c.Error == "" && c.Count == before.Count {

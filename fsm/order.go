@@ -56,10 +56,10 @@ func (q *queue) takeTurn(g *group) {
 // nextTurn returns the place of the group that delivers next. It returns false if no group can deliver.
 func (s *state) nextTurn(q *queue) (best store.Turn, found bool) {
 	if len(q.rec.Turns) == 0 { // only messages without a group
-		return best, q.plain.rec.Ready > 0
+		return best, plainReady(q.rec) > 0
 	}
 	s.sortGroups(q)
-	if found = q.plain.rec.Ready > 0; found {
+	if found = plainReady(q.rec) > 0; found {
 		best = store.Turn{Priority: s.first(q, &q.plain).priority, Held: q.plain.rec.Held, Served: q.plain.rec.Turn}
 	}
 	limit := q.rec.Settings.GetMaxLeasedPerGroup()
@@ -218,10 +218,10 @@ func (s *state) ownDeliverable(q *queue) int64 {
 		}
 		room = min(room, allowed)
 	}
-	if room > 0 && q.plain.rec.Ready == 0 && q.rec.Settings.GetMaxLeasedPerGroup() > 0 {
+	if room > 0 && plainReady(q.rec) == 0 && q.rec.Settings.GetMaxLeasedPerGroup() > 0 {
 		if _, ok := s.nextTurn(q); !ok {
 			return 0
 		}
 	}
-	return int64(min(room, q.plain.rec.Ready+q.rec.Grouped))
+	return int64(min(room, plainReady(q.rec)+q.rec.Grouped))
 }

@@ -19,7 +19,7 @@ const maxQuietPause = time.Hour
 
 // pauseBy applies the request of a job whose receipt is valid. The latest end wins.
 func (s *state) pauseBy(q *queue, m *message, c *fsmpb.PauseRequest) {
-	if c.Group && m.group == "" {
+	if c.Group && m.group == "" && !s.hasLevel(cleanUpLevel) {
 		s.warn(WarnPauseWithoutGroup)
 		return
 	}
@@ -36,6 +36,8 @@ func (s *state) pauseBy(q *queue, m *message, c *fsmpb.PauseRequest) {
 	s.touch(q)
 	switch {
 	case length == 0:
+	case c.Group && m.group == "":
+		s.pausePlain(q, pause)
 	case c.Group:
 		s.pauseGroup(q, hashOfGroup(m.group), pause)
 	case pause.UntilMs > q.rec.Pause.GetUntilMs():
@@ -44,12 +46,40 @@ func (s *state) pauseBy(q *queue, m *message, c *fsmpb.PauseRequest) {
 	}
 }
 
-// awaitPause ends the pause of a queue, or sets the timer for that.
+// pausePlain pauses the jobs without a group. A limiter has no record of them, so each member gets the pause.
+func (s *state) pausePlain(q *queue, pause *fsmpb.JobPause) {
+	for _, one := range q.selfOrMembers() {
+		if pause.UntilMs > one.rec.PlainPause.GetUntilMs() {
+			s.touch(one)
+			one.rec.PlainPause = pause
+			s.awaitPause(one)
+		}
+	}
+}
+
+func (q *queue) selfOrMembers() []*queue {
+	if l := q.asLimiter(); l != nil {
+		return l.members
+	}
+	return []*queue{q}
+}
+
+// plainReady returns how many ready jobs without a group a queue can deliver.
+func plainReady(q *fsmpb.Queue) uint64 {
+	if q.PlainPause != nil {
+		return 0
+	}
+	return q.Plain.GetReady()
+}
+
+// awaitPause ends the pauses of a queue and of its jobs without a group, or sets the timer for that.
 func (s *state) awaitPause(q *queue) {
-	if until := q.rec.Pause.GetUntilMs(); until > s.now {
-		s.schedule(q, store.DueRate, until)
-	} else {
-		q.rec.Pause = nil
+	for _, pause := range [...]**fsmpb.JobPause{&q.rec.Pause, &q.rec.PlainPause} {
+		if until := (*pause).GetUntilMs(); until > s.now {
+			s.schedule(q, store.DueRate, until)
+		} else {
+			*pause = nil
+		}
 	}
 }
 
@@ -90,6 +120,12 @@ func (s *state) blockGroup(q *queue, hash uint64, isBlocked bool) {
 // liftPauses ends all pauses that jobs have asked for. A timer reaches the groups.
 func (s *state) liftPauses(q *queue) {
 	q.rec.Pause = nil
+	for _, one := range q.selfOrMembers() {
+		if one.rec.PlainPause != nil {
+			s.touch(one)
+			one.rec.PlainPause = nil
+		}
+	}
 	if q.rec.GroupRates.GetPaused() > 0 {
 		q.rec.GroupRates.Lifts++
 		s.beginReview(q)
@@ -97,5 +133,5 @@ func (s *state) liftPauses(q *queue) {
 }
 
 func (q *queue) hasPause() bool {
-	return q.rec.Settings.GetPaused() != 0 || q.rec.Pause != nil || q.rec.GroupRates.GetPaused() > 0
+	return q.rec.Settings.GetPaused() != 0 || q.rec.Pause != nil || q.rec.PlainPause != nil || q.rec.GroupRates.GetPaused() > 0
 }

@@ -27,6 +27,7 @@ func (s *scenario) stepCommand(verb string, args []string, a arguments) string {
 		return s.save(queue, &fsmpb.VisibilityChange{Receipt: job, VisibilityTimeoutS: 30, Renewal: true, Step: step, Send: s.sendsOf(a), Pause: s.pauseOf(a)})
 	case "try":
 		try := &fsmpb.Try{Name: name, Count: uint32(s.number(a, "count", 1)), Error: a.options["error"], ReplayMs: replayMS}
+		try.Attempts = uint32(s.number(a, "attempts", 0))
 		return s.save(queue, &fsmpb.VisibilityChange{Receipt: job, VisibilityTimeoutS: 30, Renewal: true, Try: try, Rollback: s.rollbackOf(a)})
 	case "stop":
 		stop := &fsmpb.SignalMessage{Queue: queue, Job: job, Value: name, Stop: true}

@@ -105,7 +105,7 @@ func (s *state) parentChanges(m *message, c *change) {
 	case c.ends():
 		s.adviseDeadChildren(m)
 		s.removeFromList(s.parentsIn(c.from), m.number)
-		s.endFamily(m.number, 0)
+		s.endFamily(m.number, &fsmpb.Family{RolledBack: m.phase == sagaRolledBack && s.hasLevel(cleanUpLevel)})
 		m.links = 0
 	case c.moves():
 		s.removeFromList(s.parentsIn(c.from), m.number)
@@ -114,9 +114,9 @@ func (s *state) parentChanges(m *message, c *change) {
 	}
 }
 
-// endFamily sets the timer that releases the children of a parent, from the number next on.
-func (s *state) endFamily(parent, next uint64) {
-	s.batch.Set(store.FamilyKey(parent), s.encode(&fsmpb.Family{Next: next}))
+// endFamily sets the timer that releases the children of a parent.
+func (s *state) endFamily(parent uint64, family *fsmpb.Family) {
+	s.batch.Set(store.FamilyKey(parent), s.encode(family))
 	s.addDue(store.Due{At: s.now, Kind: store.DueFamily, Owner: parent})
 }
 
@@ -132,16 +132,18 @@ func (s *state) linkedChildren(parent, from uint64, most int) (children []uint64
 
 // familyDue releases up to maxDuePerTurn children of a parent that has ended.
 func (s *state) familyDue(parent uint64) (handled int) {
-	children := s.linkedChildren(parent, s.family(parent).Next, s.budget.duePerTurn+1)
+	family := s.family(parent)
+	children := s.linkedChildren(parent, family.Next, s.budget.duePerTurn+1)
 	s.withdrawn = 0
 	for i, number := range children {
 		if i+s.withdrawn >= s.budget.duePerTurn {
-			s.endFamily(parent, number)
+			family.Next = number
+			s.endFamily(parent, family)
 			return i + s.withdrawn
 		}
 		link := s.link(parent, number)
 		s.batch.Delete(store.LinkKey(parent, number))
-		s.release(link, number)
+		s.release(link, number, family.RolledBack)
 	}
 	s.batch.Delete(store.FamilyKey(parent))
 	return max(1, len(children)+s.withdrawn)
@@ -149,7 +151,7 @@ func (s *state) familyDue(parent uint64) (handled int) {
 
 // release ends a bound child whose link is removed. One that has begun is stopped, so that it can
 // clean up. Dead letters stay for their handler, and so does a child that an operator has redone.
-func (s *state) release(link *fsmpb.Link, number uint64) {
+func (s *state) release(link *fsmpb.Link, number uint64, hasRolledBack bool) {
 	if !link.Bound {
 		return
 	}
@@ -160,7 +162,7 @@ func (s *state) release(link *fsmpb.Link, number uint64) {
 			m.forbidRetry()
 		}
 		s.stopJob(q, &m, stopText(stopByParent, ""))
-	case m.child == openChild || m.state == dead && !s.awaitsRetry(q, &m):
+	case m.child == openChild || m.state == dead && !s.staysDead(q, &m, hasRolledBack):
 		s.discardChild(q, &m)
 	}
 }

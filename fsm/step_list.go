@@ -76,7 +76,7 @@ func (s *state) orphansDue(list uint64) (handled int) {
 	for _, number := range numbers {
 		s.batch.Delete(store.ChildKey(list, number))
 		if hasParents {
-			s.endFamily(number, 0)
+			s.endFamily(number, &fsmpb.Family{})
 		}
 	}
 	if len(numbers) < s.budget.duePerTurn {

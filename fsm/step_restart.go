@@ -94,7 +94,7 @@ func (s *state) clearTurn(q *queue, m *message) {
 	if m.links > 0 {
 		s.adviseDeadChildren(m)
 		for _, child := range s.linkedChildren(m.number, 0, int(m.links)) {
-			s.release(s.removeLink(q, m, child), child)
+			s.release(s.removeLink(q, m, child), child, false)
 		}
 	}
 	if m.failed {

@@ -198,10 +198,10 @@ func (s *state) continueCall(q *queue, number uint64) {
 	s.enter(q, &m, delayed, s.now)
 }
 
-// timeOutChild stops a child that runs, waits or cleans up, and cancels any other one.
+// timeOutChild stops a child that runs, waits or has to clean up, and cancels any other one.
 func (s *state) timeOutChild(q *queue, m *message, text string) {
 	isBetweenRuns := m.began && m.state == ready && m.attempts == 0
-	canCleanUp := m.stop == stopRecorded || m.counted && (m.waitsOn != noWait || isBetweenRuns)
+	canCleanUp := m.stop == stopRecorded || m.counted && (m.waitsOn != noWait || isBetweenRuns || s.needsCleanUp(q, m))
 	if m.state != leased && !canCleanUp && m.waitsOn != onChildren {
 		s.finish(q, m, cancelled, "")
 		return

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -87,7 +88,7 @@ func (s *state) setTry(q *queue, m *message, c *fsmpb.Try) *fsmpb.Error {
 	} else if c.Count > t.Count {
 		t.RaisedIn = m.deliveries
 	}
-	t.Count, t.Error, t.Cancelled = c.Count, c.Error, c.Cancelled
+	t.Count, t.Error, t.Cancelled, t.Attempts = c.Count, c.Error, c.Cancelled, cmp.Or(c.Attempts, t.Attempts)
 	m.handled = m.source != "" // the step may undo the job, even if it is never saved
 	if m.triesBytes > maxTriesBytes {
 		t.Error = shorten(t.Error, shortTryErrorBytes)

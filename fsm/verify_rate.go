@@ -26,8 +26,8 @@ func (v *queueVerifier) groupRates() {
 	v.counts(v.name, "groups with a rate", all.GetCount(), n)
 	v.counts(v.name, "paused groups", all.GetPaused(), paused)
 	v.counts(v.name, "lines of groups", all.GetLines(), lines)
-	if pause := v.q.rec.Pause; pause != nil {
-		v.wakesBy(store.DueRate, pause.UntilMs)
+	if until := earliest(v.q.rec.Pause.GetUntilMs(), v.q.rec.PlainPause.GetUntilMs()); until != 0 {
+		v.wakesBy(store.DueRate, until)
 	}
 	if all.GetReviewFrom() != 0 {
 		v.wakesBy(store.DueGroupRate, v.s.now)

@@ -52,7 +52,7 @@ func (v *View) why(by *caller, q *fsmpb.Queue, job *fsmpb.PeekedMessage) *fsmpb.
 	r.Queue.BlockedBy, r.Queue.Limiter = v.f.blocker(q.Name), v.limiterInfo(q)
 	if r.Blocker == "" {
 		r.Ahead = v.countAhead(q, &m)
-		deliverable := q.Plain.GetReady() + q.Grouped
+		deliverable := plainReady(q) + q.Grouped
 		r.Others = deliverable - min(deliverable, g.GetReady())
 	}
 	if number := r.Job; number != 0 {
@@ -97,6 +97,8 @@ func (v *View) blocker(q *fsmpb.Queue, g *fsmpb.Group, m *message, job *fsmpb.Pe
 		return reason(BlockedByJobPause, q.Pause.UntilMs, q.Pause.Job)
 	case len(groupRate.GetHolders()) > 0:
 		return reason(BlockedByFIFO, 0, groupRate.Holders[0].Number)
+	case m.group == "" && q.PlainPause != nil:
+		return reason(BlockedByGroupPause, q.PlainPause.UntilMs, q.PlainPause.Job)
 	case g.GetPaused():
 		return reason(BlockedByGroupPause, groupRate.GetPause().GetUntilMs(), groupRate.GetPause().GetJob())
 	case roomBesideTargets(q) == 0:

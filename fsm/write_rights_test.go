@@ -199,7 +199,7 @@ var writes = []write{
 	{"source: result of a child", "receive:dead send:other receive:pay", letterRuns +
 		"!call dead r2 check to=other children=1; delete other m2;" + stepsSentHome, "cancelled saved-in=dead\n"},
 	{"source: blame a signal", "receive:dead receive:pay", "update-queue dead dead-letters=;" + letterRuns +
-		"signal pay m1 veto; !return dead r2 dead=yes failed-step=veto failed-signal=2;" + stepsAtHome, "void"},
+		"signal pay m1 veto; signal pay m1 veto; !return dead r2 dead=yes failed-step=veto failed-signal=2;" + stepsAtHome, "void"},
 	{"source: signal before a move through a third queue", "send:dead send:pay", jobDied +
 		"!signal dead name:k go; return dead m1 to=other; return other m1 to=pay; steps pay m1", countsFromDead},
 	{"source: redo in a move through a third queue", "manage:dead send:other receive:other manage:pay",

@@ -221,7 +221,7 @@ func (s *Server) deleteAndSend(ctx context.Context, r *request, in *wire.Deletio
 		return nil, err
 	}
 	sent := result.GetDelete().GetSent()
-	isUncommitted := len(sent) == 0 && len(result.GetDelete().GetWarnings()) > 0
+	isUncommitted := len(sent) == 0 && len(result.GetDelete().GetErrors()) > 0 // the job is dead or rolled back instead
 	if err := apierror.CheckResults(len(sent), len(send)); err != nil && !isUncommitted {
 		return nil, err
 	}

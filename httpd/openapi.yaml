@@ -1723,7 +1723,7 @@ paths:
         ReturnMessage:
           response: ReturnedMessage
           codes:
-            [busy, disk_low, has_parent, invalid_step, job_not_dead, job_waits, key_taken, limit_reached, message_not_found, message_too_long,
+            [busy, compensations_held, disk_low, has_parent, invalid_step, job_not_dead, job_waits, key_taken, limit_reached, message_not_found, message_too_long,
              job_changed, queue_full, receipt_superseded, set_expired, set_not_found, set_sealed, task_running, wrong_state]
         ReturnMessageBatch: {response: BatchResult, codes: [disk_low, message_too_long]}
         PeekMessage: {response: PeekedMessages, codes: [limit_reached, message_not_found]}
@@ -1842,6 +1842,7 @@ paths:
             - `job_stopped`: The job is stopped, so no try with `OnRollback` or `Commit` can begin. Return the job with `Stopped`.
             - `stop_too_late`: The stop has `BeforeCommit`, and the commit of the job has begun or succeeded. The job continues.
             - `compensations_held`: The job to cancel holds compensations or is in its commit. Stop it, or use `Force`. Or the job to stop is a compensation.
+              Or the job to retry is a compensation whose job has committed, which needs `Force`.
             - `task_running`: The queue has another task that has not ended. Wait for it or cancel it.
             - `set_sealed`: The `Set` is sealed, so only follow-up jobs and children of its members can join it.
             - `set_expired`: The `Set` got neither a member nor its seal for a day.
@@ -4539,6 +4540,7 @@ components:
         Name: {$ref: '#/components/schemas/StepName'}
         Count: {type: integer, minimum: 0, description: 'The number of this try. It is required if there is only `Name`, and 0 removes the counter.'}
         Error: {type: string, maxLength: 4096, description: 'The last failure of the step, if it cannot be saved yet.'}
+        Attempts: {type: integer, minimum: 1, description: 'The most tries that the step gets. After an expired lease, its last try runs alone. It needs a delivery with `Level`.'}
         Cancelled: {type: boolean, description: 'The handler has cancelled the step, and has gone on without it. It needs a delivery with `Level`.'}
         OnRollback: {$ref: '#/components/schemas/OnRollback'}
         Commit: {$ref: '#/components/schemas/Commit'}
@@ -4558,7 +4560,7 @@ components:
       maxItems: 100
       description: |
         The steps and timed-out waits that run again, and the calls whose failed children do, whatever has
-        followed them. Only for dead jobs and dead letters, and not with `ReceiptHandle` or `Dead`.
+        followed them. The name of the signal of which the job has died drops that signal. Only for dead jobs and dead letters, and not with `ReceiptHandle` or `Dead`.
         A step from the source of a dead letter needs the right `manage` there.
       items: {$ref: '#/components/schemas/StepName'}
 
@@ -4605,7 +4607,7 @@ components:
 
     RetryKeepsSignals:
       type: boolean
-      description: The retry keeps the signal of which the job has died. Not with `ReceiptHandle` or `Dead`.
+      description: The retry keeps the signal of which the job has died, even if a newer one has its name. Not with `ReceiptHandle` or `Dead`.
 
     UnreadOfFailure:
       type: array
@@ -4774,7 +4776,7 @@ components:
       maximum: 2100
       description: |
         Only with `FailedStep`: the job dies of a signal with that name, which has this position in `Steps`, counted from 1. A retry
-        makes the signal void, whatever follows it, unless the retry has `KeepSignals`.
+        makes the signal void if `Redo` names it, or if a newer signal corrects it and the retry lacks `KeepSignals`.
     SignalMessage:
       type: object
       additionalProperties: false

@@ -19,8 +19,8 @@ func (r *rig) pauses() {
 	p.send(renewalFrame, 2, plain, pauseOf("all", 9))
 	p.expect(2, fsm.CodeInvalid)
 	for range 2 { // the session knows the repeats
-		p.send(renewalFrame, 3, plain, pauseOf("group", 9))
-		p.expectWarning(3, fsm.WarnPauseWithoutGroup)
+		p.send(renewalFrame, 3, plain, pauseOf("group", 600))
+		p.expect(3, "")
 		p.send(renewalFrame, 4, grouped, pauseOf("group", secondsOfYear))
 		p.expectWarning(4, fsm.WarnPauseShortened)
 		p.send(returnFrame, 5, plain, pauseOf("queue", secondsOfYear))
@@ -32,7 +32,7 @@ func (r *rig) pauses() {
 	r.shows(r.do("GET", "/v1/queues/"+r.queue, ""), `{"ready":2,"demand":1}`)
 	gauges := r.queueGauges()
 	left := gauges["pause_end_timestamp_seconds"] - float64(r.node.Now().Unix())
-	if gauges["paused"] != 0 || gauges["paused_groups"] != 1 || left < 80_000 || left > 90_000 {
+	if gauges["paused"] != 0 || gauges["paused_groups"] != 2 || left < 80_000 || left > 90_000 {
 		r.t.Errorf("the metrics of the pauses: %v", gauges)
 	}
 

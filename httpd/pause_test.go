@@ -95,10 +95,7 @@ func TestJobPauseWithBadInput(t *testing.T) {
 		} {
 			a.rejectsWith(c.send(a, receipt, pause), 400, fsm.CodeInvalid, detail)
 		}
-		a.expectCode(c.send(a, receipt, pauseOf("group", 9)), fsm.WarnPauseWithoutGroup)
 		a.expectNoPause()
-
-		_, receipt = a.startJob("q", "")
 		a.expectCode(c.send(a, receipt, pauseOf("queue", secondsOfYear)), fsm.WarnPauseShortened)
 		a.shows(a.do("GET", "/v1/queues/q", ""), `{"pause":{"until":"2027-01-16T08:00:00Z"}}`)
 	})

@@ -15,13 +15,13 @@ func newDeadMailbox(t *testing.T) *checkout {
 	return c
 }
 
-func TestRetryCanKeepTheUnreadableSignal(t *testing.T) {
+func TestRetryKeepsTheUnreadableSignal(t *testing.T) {
 	c := newDeadMailbox(t)
-	c.warns(c.byID("ReturnMessage"), "signal_dropped")
+	c.shows(c.byID("ReturnMessage", `"Redo":["message"]`), `{"Warnings":null}`)
 	c.showsJob(c.receive(), `"Steps":[{"Value":"read"},{"Voided":"..."},{"Value":"later"}]`)
 
 	c = newDeadMailbox(t)
-	c.shows(c.byID("ReturnMessage", `"KeepSignals":true`), `{"Warnings":null}`)
+	c.shows(c.byID("ReturnMessage"), `{"Warnings":null}`)
 	c.showsJob(c.receive(), `"Steps":[{"Value":"read"},{"Value":"unreadable","Voided":null},{"Value":"later"}]`)
 }
 

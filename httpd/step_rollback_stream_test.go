@@ -97,7 +97,7 @@ func (r *rig) endBeforeTheCommit() {
 	p.expectWarning(5, "stop_after_commit")
 	p.send(`{$T,"DeleteMessage":[{"Number":6,$Q,"ReceiptHandle":%q,"Send":[{"Queue":%q,"MessageBody":"x"}]}]}`,
 		receipt, refunds)
-	p.expectWarning(6, "not_committed")
+	p.expect(6, "")
 
 	for _, test := range []struct {
 		force bool

@@ -173,7 +173,7 @@ func TestDeleteBeforeTheCommitSendsNoFollowUps(t *testing.T) {
 	c.charge()
 	request := fmt.Sprintf(`{"Action":"DeleteMessage","ReceiptHandle":%q,
 		"Send":[{"Queue":"refunds","MessageBody":"follow-up"}]}`, c.receipt)
-	first := c.shows(c.keyed("q", request, "key"), `{"Sent":null,"Warnings":[{"Code":"not_committed"}]}`)
+	first := c.shows(c.keyed("q", request, "key"), `{"Sent":null,"Warnings":null}`)
 	c.expectReplay(first, c.keyed("q", request, "key"))
 	c.expectError(c.do("POST", "/v1/queue/q", request), 409, "compensations_held")
 	c.is(`"State":"dead","Rollback":{"State":"held"}`, 0)
@@ -192,7 +192,7 @@ func TestRollbackWaitsForItsQueue(t *testing.T) {
 	c.charge()
 	c.returnAs("ready", `"DelaySeconds":0`)
 	c.must("DELETE", "/v1/queues/refunds", "")
-	c.warns(c.byID("StopMessage"), "rollback_blocked")
+	c.shows(c.byID("StopMessage"), `{"Warnings":null}`)
 	c.must("POST", "/v1/queues", `{"name":"refunds"}`)
 	c.is(`"State":"dead"`, 0)
 	c.shows(c.byID("StopMessage"), `{"Warnings":null}`)

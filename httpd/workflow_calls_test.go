@@ -76,7 +76,8 @@ func TestEmptyListOfUnreadSignalsCounts(t *testing.T) {
 		h := handle(t, a.showsJob(a.receiveCounting(), `"Steps":[{"Name":"message","Value":"2","Sent":1}]`))
 		return a.action("q", "DeleteMessage", `"ReceiptHandle":%q%s`, h, fields)
 	}
-	a.shows(finish(`,"UnreadSignals":null`), `{"Warnings":[{"Code":"signals_not_reported"}]}`)
+	a.shows(finish(`,"UnreadSignals":null`), `{}`)
+	a.shows(a.action("q", "PeekMessage", `"MessageId":%q`, id), `{"Messages":[{"State":"dead"}]}`)
 	a.shows(a.action("q", "ReturnMessage", `"MessageId":%q`, id), `{"State":"ready"}`)
 	a.shows(finish(`,"UnreadSignals":[]`), `{}`)
 	a.expectStored("q", 0)

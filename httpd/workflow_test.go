@@ -3,10 +3,12 @@ package httpd
 import (
 	"net/http/httptest"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
@@ -85,8 +87,8 @@ func TestEveryWarningIsDocumented(t *testing.T) {
 	text, err := os.ReadFile("../docs/api.md")
 	noError(t, err)
 	for code := range wire.WarningTexts {
-		if !strings.Contains(string(text), "| `"+code+"` |") {
-			t.Errorf("docs/api.md lacks the warning %s", code)
+		if isListed := strings.Contains(string(text), "| `"+code+"` |"); isListed == slices.Contains(fsm.RetiredWarnings, code) {
+			t.Errorf("docs/api.md must list the warning %s exactly if the present level gives it", code)
 		}
 	}
 }

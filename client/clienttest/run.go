@@ -3,6 +3,7 @@ package clienttest
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -67,8 +68,8 @@ func Run(ctx context.Context, d client.Delivery, job func(context.Context, clien
 		a.Sent = append(a.Sent, sent...)
 		if returned.Wait != nil {
 			var ends []client.StepEntry
-			ends, o.Err = w.endWait(returned, o)
-			saved, returned = append(saved, ends...), client.ReturnOptions{}
+			ends, o.Err = w.endWait(returned, o, saved)
+			saved, returned = append(saved, ends...), client.ReturnOptions{Dead: errors.Is(o.Err, errStopSwallowed)}
 		}
 		d.Steps = append(d.Steps, saved...)
 		if o.Err == nil {

@@ -1,6 +1,7 @@
 package clienttest
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -64,4 +65,35 @@ func (w *world) recordStop(ends client.StepKind, name string) client.StepEntry {
 	reason := w.stopError.Reason
 	w.stop = nil
 	return client.StepEntry{Kind: client.KindStop, Name: name, Ends: ends, Value: reason, Time: time.Now()}
+}
+
+var errStopSwallowed = errors.New("stop_swallowed")
+
+// swallowsStop reports whether the wait that the stop has ended has timed out since.
+func (w *world) swallowsStop(name string) (hasLooped bool) {
+	isStopped := false
+	for _, e := range w.job.Steps {
+		if e.Name == name {
+			hasLooped = hasLooped || isStopped && (e.Kind == client.KindSleep || e.Kind == client.KindTimeout)
+			isStopped = isStopped || e.Kind == client.KindStop
+		}
+	}
+	return hasLooped
+}
+
+// cleansUp reports whether no stop ends a call. That holds for the first call after a failure, and for
+// further calls before the next wait to queues that were new then.
+func cleansUp(entries []client.StepEntry, wait *client.JobWait) bool {
+	var isHandling, isKnown, wasKnown bool
+	for _, e := range entries {
+		switch {
+		case e.Error != "", e.Kind == client.KindTimeout:
+			isHandling, wasKnown = true, isKnown
+		case e.Kind == client.KindSleep, e.Kind == client.KindSignal:
+			isHandling = false
+		case e.Kind == client.KindCall:
+			isHandling, isKnown = isHandling && !wasKnown, isKnown || e.Queue == wait.Queue
+		}
+	}
+	return isHandling && wait.Kind == client.KindCall
 }

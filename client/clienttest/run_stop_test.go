@@ -64,3 +64,35 @@ func TestRunFollowsRestarts(t *testing.T) {
 		}
 	}
 }
+
+func TestStopSparesTheCallsOfACleanUp(t *testing.T) {
+	pages := func(ctx context.Context, d client.Delivery) error {
+		for _, call := range [][2]string{{"page 0", "pages"}, {"refund", "refunds"}, {"release", "seats"}, {"page 1", "pages"}} {
+			_, err := client.CallWithin[any](ctx, d, call[0], call[1], client.Message{Body: "1"}, time.Hour)
+			if err != nil && (call[0] != "page 0" || !client.IsFailure(err)) {
+				return err
+			}
+		}
+		return nil
+	}
+	a := clienttest.Run(t.Context(), client.Delivery{Body: "1"}, pages, clienttest.WithStop("refund", ""),
+		clienttest.WithChildren("page 0", clienttest.ErrTimeout), clienttest.WithChildren("refund", 1), clienttest.WithChildren("release", 1))
+	if !a.Stopped || len(a.Children) != 3 {
+		t.Errorf("the job has sent %d children, and ends with %v", len(a.Children), a.Err)
+	}
+}
+
+func TestLoopThatSwallowsItsStopIsDead(t *testing.T) {
+	remind := func(ctx context.Context, d client.Delivery) error {
+		for range 3 {
+			if _, err := client.WaitFor[string](ctx, d, "answer", time.Hour); !client.IsFailure(err) {
+				return err
+			}
+		}
+		return nil
+	}
+	a := clienttest.Run(t.Context(), client.Delivery{Body: "1"}, remind, clienttest.WithStop("answer", ""))
+	if !a.Dead || !strings.Contains(fmt.Sprint(a.Err), "stop_swallowed") {
+		t.Errorf("dead is %t, and the error %v", a.Dead, a.Err)
+	}
+}

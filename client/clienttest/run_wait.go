@@ -56,15 +56,17 @@ type world struct {
 	compensations map[string]client.Message // by the name of their step or call
 }
 
-// endWait returns the entries that a cluster would add by the end of a wait.
-func (w *world) endWait(o client.ReturnOptions, run dryrun.Outcome) ([]client.StepEntry, error) {
+// endWait returns the entries that a cluster would add by the end of a wait. saved has those of this run.
+func (w *world) endWait(o client.ReturnOptions, run dryrun.Outcome, saved []client.StepEntry) ([]client.StepEntry, error) {
 	e := client.StepEntry{Kind: o.Wait.Kind, Name: o.Wait.Name, Time: time.Now(), ReplayMs: run.ReplayMs}
 	names := append([]string{e.Name}, o.Wait.OtherNames...)
 	next := slices.IndexFunc(w.signals, func(s signal) bool { return slices.Contains(names, s.name) })
 	switch {
 	case w.stop.reach(names...) && w.rollbackState().canRollBack():
 		return nil, dryrun.ErrStopped
-	case w.stop.reach(names...) && run.Stoppable:
+	case run.Stoppable && w.swallowsStop(e.Name):
+		return nil, fmt.Errorf("%w: the job has got its stop at %q, but keeps repeating that wait", errStopSwallowed, e.Name)
+	case w.stop.reach(names...) && run.Stoppable && !cleansUp(slices.Concat(w.job.Steps, saved), o.Wait):
 		e = w.recordStop(e.Kind, e.Name)
 		e.OtherNames, e.ReplayMs = append(e.OtherNames, names[1:]...), run.ReplayMs
 		return []client.StepEntry{e}, nil

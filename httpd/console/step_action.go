@@ -182,6 +182,10 @@ func (c *change) adaptRetry(a *action, q *queue) {
 		if m != nil && m.IsCommitUnknown() {
 			a.Text += " The commit " + m.commitName() + " runs again, although an earlier try may have taken effect."
 		}
+		if m != nil && m.isInDoubt() {
+			a.Text += " This job is a compensation whose job has committed. It undoes the step " + m.Content.Compensates.Step + "."
+			a.Confirm, c.fields["Force"], c.command = forceWord, true, append(c.command, "--force")
+		}
 		if m != nil && m.retryQueue() != q.Name {
 			c.place, c.result = "in "+m.Source, "ready again in "+m.Source
 		}
@@ -190,7 +194,7 @@ func (c *change) adaptRetry(a *action, q *queue) {
 		a.Text += " A dead letter goes back to the queue in which it has died."
 	}
 	if mayHaveSignals || a.in.Has("signals") {
-		c.askToKeepSignals(a, "If a job has died of a signal, drop that signal", "Keep it, because the handler can now read it")
+		c.askToKeepSignals(a, "If a job has died of a signal, let a newer one with that name correct it", "Keep it in any case")
 	}
 	choices := []pair{{"skip", "If another job with the same key is open or done, leave the job dead"}, {"force", "Run it anyway, although that may repeat work"}}
 	if mayHaveKey && a.page.Cluster.Level >= versionLevel && a.ask(field{Name: "rival", Label: "Keys", Value: "skip", Choices: choices}) == "force" {

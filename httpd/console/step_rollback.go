@@ -33,6 +33,12 @@ func (m *message) commitName() string { return `"` + m.Rollback.GetCommit() + `"
 // StillUndoes reports whether the job is a compensation that has not finished.
 func (m *message) StillUndoes() bool { return m.Content.GetCompensates() != nil && !m.IsFinished() }
 
+// isInDoubt reports whether a commit has stored the job as a dead compensation, so that its retry needs force.
+func (m *message) isInDoubt() bool {
+	isNewest := len(m.Failures) == 1 && m.Failures[0].Delivery == 0
+	return m.StillUndoes() && m.State == fsmpb.MessageState_DEAD && isNewest
+}
+
 // needsForce reports whether the cluster refuses a plain cancel.
 func (m *message) needsForce() bool {
 	return m.isCommitting() || m.isHeld() && m.Rollback.Compensations > 0 || m.MustRollBack()
@@ -62,10 +68,10 @@ func (m *message) AboutRollback() string {
 	return holds + " until its commit. A stop rolls it back."
 }
 
-// AboutCompensations says what has become of them, in the words before the name of a queue.
-func (m *message) AboutCompensations() string {
+// AboutCompensations says what has become of one, in the words before the name of a queue.
+func (m *message) AboutCompensations(e *entry) string {
 	switch {
-	case m.IsRolledBack():
+	case e.Child != 0, m.IsRolledBack():
 		return "sent to"
 	case m.IsFinished() || m.Rollback.GetState() == fsmpb.RollbackState_COMMITTED:
 		return "dropped and never sent to"

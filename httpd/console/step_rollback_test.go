@@ -24,6 +24,11 @@ func checkout(stateAndPhase string) *fsmpb.PeekedMessage {
 			{Kind: kindSignal, Name: "message", Sent: 1, AtMs: 4},
 		},
 	}
+	if phase == "IN_DOUBT" { // the refund instead
+		content, _ := (&fsmpb.Content{Compensates: &fsmpb.Compensated{Step: "charge"}}).MarshalVT()
+		job.Rollback, job.Steps, job.Message = nil, nil, &fsmpb.Message{Content: content}
+		job.Failures = []*fsmpb.Failure{{Error: "job_committed: ..."}}
+	}
 	if strings.HasPrefix(phase, "COMMIT") {
 		job.Rollback.Commit = "ship"
 		job.Steps = append(job.Steps, &fsmpb.Step{Kind: fsmpb.StepKind_COMMIT, Name: "ship", AtMs: 5})
@@ -105,6 +110,8 @@ func TestOnlyAnInformedUserForces(t *testing.T) {
 		{"DEAD HELD", "retry&only=yes&signals=keep", "retry q 2f --keep-signals", ""},
 		{"DEAD HELD", "retry&rival=force", "retry q 2f --force", ""},
 		{"DEAD HELD", "retry&only=yes", "retry q 2f", ""},
+		{"DEAD IN_DOUBT", "retry&only=yes", "", "Type force"},
+		{"DEAD IN_DOUBT", "retry&only=yes&typed=force", "retry q 2f --force", ""},
 		{"READY HELD", "signal&name=go", "signal q 2f go", ""},
 	} {
 		p, command := pageOfJob(checkout(c.job), fsmpb.Verb_MANAGE), ""

@@ -77,7 +77,7 @@ func (g *generator) control(at place) *instruction {
 	case at.hasStops && g.oneIn(5):
 		return g.stoppedWait(at)
 	case at.hasMessages && g.oneIn(4):
-		return g.guarded(at, func(at place) *instruction { return g.add("message", at) })
+		return g.guarded(at, g.message)
 	case at.hasMessages && g.oneIn(8):
 		return g.post(at)
 	case g.oneIn(40):
@@ -95,16 +95,29 @@ func (g *generator) guarded(at place, inner func(place) *instruction) *instructi
 	return in
 }
 
+// message returns a wait for a message. All of these have one name, and a job is dead if it keeps
+// repeating its stopped wait, so only one of them is stoppable.
+func (g *generator) message(at place) *instruction {
+	in := g.add("message", at)
+	in.Unstoppable = at.hasStops && (g.hasStoppableMessage || at.loops > 0)
+	g.hasStoppableMessage = true
+	return in
+}
+
 func (g *generator) stoppedWait(at place) *instruction {
 	switch g.IntN(3) {
 	case 0:
-		return g.stuckCall(at, byParent)
+		in, wait := g.add("loop", at), g.add("wait", at) // after a wait, no call counts as a clean-up
+		wait.Unstoppable = true
+		in.Times, in.Do = 1, []*instruction{wait, g.stuckCall(at, byParent)}
+		return in
 	case 1:
 		in := g.instruction("signal", at)
 		in.Timeout, in.Late, in.Stopper = false, true, byOperator
 		return in
 	}
 	in := g.add("loop", at) // the stop must end the second of two waits with one name
+	at.loops++
 	in.Times, in.Do = 2, []*instruction{g.instruction("wait", at), g.add("stop", at)}
 	return in
 }

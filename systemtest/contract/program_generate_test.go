@@ -52,6 +52,7 @@ type instruction struct {
 // place is what surrounds an instruction.
 type place struct {
 	depth      int
+	loops      int
 	isCaught   bool // the job or an ancestor catches a failure, so the operator never sees it
 	isParallel bool
 
@@ -92,6 +93,8 @@ type generator struct {
 	*rand.Rand
 	program
 	queues programQueues
+
+	hasStoppableMessage bool
 }
 
 func generate(seed uint64, queues programQueues) *program {
@@ -147,6 +150,8 @@ func (g *generator) instruction(op string, at place) *instruction {
 	if at.hasStops && (op == "wait" || op == "signal" || op == "call") {
 		// A stop in one branch would hide the failure of another one from the operator.
 		in.Unstoppable = g.oneIn(4) || at.isParallel && !at.isCaught
+		// A job is dead if it repeats its stopped wait twice.
+		in.Unstoppable = in.Unstoppable || at.loops > 1 && op != "call"
 	}
 	switch op {
 	case "signal":
@@ -159,6 +164,7 @@ func (g *generator) instruction(op string, at place) *instruction {
 	case "if":
 		in.Do, in.Else = g.block(at, 1+g.IntN(2)), g.block(at, g.IntN(2))
 	case "loop":
+		at.loops++
 		in.Times, in.Do = 2, g.block(at, 1+g.IntN(2))
 	case "try":
 		in.Else = append(g.block(at, g.IntN(2)), g.step(at))

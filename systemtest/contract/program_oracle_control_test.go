@@ -98,6 +98,10 @@ func (j *plainJob) message(in *instruction, state int) (int, bool) {
 }
 
 func (j *plainJob) call(in *instruction, suffix string, state int) (int, bool) {
+	if j.cleansUp(in.Name + suffix) {
+		passed := *in
+		passed.Unstoppable, in = true, &passed
+	}
 	if j.takesStop(in) {
 		return 0, false
 	}
@@ -119,6 +123,27 @@ func (j *plainJob) call(in *instruction, suffix string, state int) (int, bool) {
 		j.cause = causeChildTimeout
 	}
 	return state, ok || in.Errors
+}
+
+// cleansUp reports whether the node has taken a call for a clean-up, which no stop ends. It must if
+// only steps lie between a failure and the call, and must not after a later sleep. Otherwise that
+// depends on when signals have come, so the records decide.
+func (j *plainJob) cleansUp(name string) bool {
+	may, must := false, false
+	for _, r := range j.stored.Steps {
+		switch {
+		case r.Name == name:
+			isStopped := slices.ContainsFunc(j.records(name), func(r client.StepEntry) bool { return r.Kind == client.KindStop })
+			j.expect(!must || !isStopped, "a stop has skipped the clean-up %s", name)
+			return may && !isStopped
+		case r.Voided != nil, r.Kind == client.KindStep && r.Error == "":
+		case r.Error != "", r.Kind == client.KindTimeout:
+			may, must = true, true
+		default:
+			may, must = may && r.Kind != client.KindSleep, false
+		}
+	}
+	return false
 }
 
 // missedItsStop reports whether the timeout of its call has cancelled a child before its wait. A

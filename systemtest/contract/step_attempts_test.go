@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
@@ -15,6 +16,8 @@ func TestSystemWorkerStepsAttempts(t *testing.T) {
 		check{name: "a failing neighbour adds no try", run: neighbourAddsNoTry},
 		check{name: "a time limit before a step uses no try", run: earlierTimeLimitUsesNoTry},
 		check{name: "a crash uses a try", run: crashUsesTry},
+		check{name: "the last try runs alone after a crash", run: lastTryRunsAlone},
+		check{name: "a dead letter's first step is recorded", run: retryStaysWithTheDeadLetterHandler},
 		check{name: "a snooze uses no try", run: snoozeUsesNoTry},
 		check{name: "a stop uses no try", run: stopUsesNoTry},
 	)
@@ -52,6 +55,39 @@ func crashUsesTry(s *scene) {
 	s.ends("job", 1)
 	s.counts("run job pay", 1)
 	s.hasEntries("job", "step:pay! step:undo")
+}
+
+// The neighbour keeps the second worker busy, so it puts the lone job off.
+func lastTryRunsAlone(s *scene) {
+	s.createForSteps(0)
+	s.send(flow("job", step("pay", s.untilReleased()).with("attempts", 2)))
+	first := s.start(options{visibility: 4})
+	s.prints(nodes.Timeout, "run job pay")
+	must(s.T, first.Kill())
+	s.send(s.waiting("neighbour"))
+	s.logs(s.start(options{slots: 2}), "must run alone")
+	s.release()
+	s.ends("job", 1)
+	s.counts("run job pay", 2)
+}
+
+func retryStaysWithTheDeadLetterHandler(s *scene) {
+	s.createForSteps(1)
+	source := s.queue + "-source"
+	_, err := s.admin.CreateQueue(s.Context(), source, client.QueueSettings{DeadLetterQueue: s.queue})
+	must(s.T, err)
+	sent, err := s.admin.Send(s.Context(), source, client.Message{Body: flow("job", step("refund", "snooze"))})
+	must(s.T, err)
+	_, err = s.admin.Return(s.Context(), source, client.ByID(sent.MessageID), client.ReturnOptions{Dead: true})
+	must(s.T, err)
+	s.start(options{})
+	s.prints(nodes.Timeout, "run job refund")
+	_, err = s.admin.Return(s.Context(), s.queue, client.ByID(sent.MessageID), client.ReturnOptions{})
+	must(s.T, err)
+	_, err = s.admin.PeekOne(s.Context(), source, client.ByID(sent.MessageID))
+	if !hasCode(err, client.CodeMessageNotFound) {
+		s.Errorf("the dead letter has returned to its source: %v", err)
+	}
 }
 
 func snoozeUsesNoTry(s *scene) {

@@ -2,7 +2,10 @@
 
 package contract
 
-import "github.com/fastqueue/fastqueue/systemtest/torture/nodes"
+import (
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
+)
 
 func timeLimitUsesAttemptsOfStep(s *scene) {
 	s.createForSteps(0)
@@ -51,7 +54,7 @@ func retryRepeatsBothFailures(s *scene) {
 	}
 }
 
-func retrySkipsUnfitSignal(s *scene) {
+func redoSkipsUnfitSignal(s *scene) {
 	s.createForSteps(0)
 	s.send(flow("job", step("charge"), waitFor("go"), waitFor("go")),
 		flow("past", s.released(waitFor("go")), step("ship"), waitFor("end"))) // its code changes
@@ -60,7 +63,8 @@ func retrySkipsUnfitSignal(s *scene) {
 	s.signal("past", "go", "{")
 	s.start(options{})
 	s.dies(nodes.Timeout, "job", "invalid_step")
-	s.retry("job")
+	_, err := s.admin.Redo(s.Context(), s.queue, client.ByID(s.ids["job"]), []string{"go"}, client.ReturnOptions{})
+	must(s.T, err)
 	s.waits("job", "go")
 	s.signal("job", "go", "2")
 	s.ends("job", 1)

@@ -31,7 +31,7 @@ func TestSystemWorkerSteps(t *testing.T) {
 		check{name: "8 a last failure waits for other steps", run: lastFailureWaits},
 		check{name: "8 two last failures", run: retryRepeatsBothFailures},
 		check{name: "8 saved steps keep their order", run: savedStepsKeepOrder, applies: withOneLoop},
-		check{name: "9 a signal that does not fit", run: retrySkipsUnfitSignal},
+		check{name: "9 a signal that does not fit", run: redoSkipsUnfitSignal},
 		check{name: "10 stop", run: stopBetweenSteps},
 		check{name: "10 time limit", run: timeLimitIsForEachRun},
 		check{name: "11 a change that reaches the newest record", run: codeChangesDuringWait},

@@ -82,10 +82,10 @@ code is 3, or 7 if it returned some of the messages.`,
 	f.BoolVar(&o.dead, "dead", false, "end the attempts: the messages stay in the queue, but no consumer receives them")
 	f.StringVar(&o.to, "to", "", "queue to which the messages move")
 	f.StringArrayVar(&o.redo, "redo", nil,
-		"name of a step, timed-out wait or call with failed children that a dead job runs again; can be given several times")
+		"name of a step, timed-out wait or call with failed children that a dead job runs again, or of a signal that it drops; can be given several times")
 	f.StringArrayVar(&o.redoCalls, "redo-call", nil,
 		"name of a call whose children a dead job all runs again, also the successful ones; can be given several times")
-	f.BoolVar(&o.keepSignals, "keep-signals", false, "let a dead job read the signal of which it has died again, instead of dropping it")
+	f.BoolVar(&o.keepSignals, "keep-signals", false, "let a dead job read the signal of which it has died again, even if a newer one has its name")
 	f.BoolVar(&o.force, "force", false, "retry a dead job although that may repeat or undo work, as when a newer job with its key is open or done")
 	f.StringVar(&o.body, "body", "", "corrected body with which one job is retried")
 	f.StringVar(&o.bodyFile, "body-file", "", "file with that body, or - for standard input")

@@ -33,7 +33,8 @@ type NewTry struct {
 	Count decode.Integer  `json:"Count"`
 	Error decode.FreeText `json:"Error"`
 
-	Cancelled bool `json:"Cancelled"` // the handler has gone on without the step
+	Cancelled bool           `json:"Cancelled"` // the handler has gone on without the step
+	Attempts  decode.Integer `json:"Attempts"`  // the most tries that the step gets
 	RollbackOptions
 	replayTime
 }
@@ -50,12 +51,19 @@ func (in *NewTry) encode(prefix string) (*fsmpb.Try, error) {
 	if err != nil {
 		return nil, err
 	}
+	attempts, err := in.Attempts.Between(prefix+"Attempts", 1, math.MaxInt64, 0)
+	if err != nil {
+		return nil, err
+	}
 	replayMs, err := in.encodeReplayMs(prefix)
 	if err != nil {
 		return nil, err
 	}
 	reason, err := in.Error.Within(prefix+"Error", fsm.MaxErrorBytes)
-	return &fsmpb.Try{Name: in.Name, Count: uint32(count), Error: reason, ReplayMs: replayMs, Cancelled: in.Cancelled}, err
+	return &fsmpb.Try{
+		Name: in.Name, Count: uint32(count), Error: reason, ReplayMs: replayMs, Cancelled: in.Cancelled,
+		Attempts: uint32(min(attempts, math.MaxInt32)),
+	}, err
 }
 
 // TryView is the JSON of a counter in a delivery.

@@ -18,61 +18,34 @@ type Warning struct {
 // WarningTexts has the sentences for each code.
 var WarningTexts = map[string]string{
 	fsm.WarnUnreadSignals: "The job is done, but has left signals unread: {names}. They are lost.",
-	fsm.WarnSignalsUnreported: "The job is dead instead of done, because it has got sends as signals, and the delete has no UnreadSignals. " +
-		"Retry it with a worker that reports them.",
 	fsm.WarnPostponed: "The job waits for room for its children in {names}. " +
 		"It runs again after a delay, without using an attempt.",
 	fsm.WarnOldPayload: "A child of the call {names} continues with its old payload, although its item has changed, because its saved " +
 		"steps fit only that. To correct a child that dies of it, edit the payload of the parent.",
 	fsm.WarnFailureStays: "The retry does not run {names} again, because the job continued after that failure. " +
 		"If the job dies of it, retry with --redo {first}.",
-	fsm.WarnRateCountsRuns: "After the wait {names}, the job counts for the rate of its queue again, and can stall halfway. " +
-		"Finish the upgrade of the cluster, so that a rate counts a job once.",
 	fsm.WarnLimiterNeedsGroup: "The job has no group, so it has run without a limit: the limiter {names} limits only groups. " +
 		"Send the job with a group, or give the limiter max_leased or a rate for all jobs.",
-	fsm.WarnGroupNotInherited: "The jobs for {names} have no group, so the limits for each group do not apply to them. " +
-		"Finish the upgrade of the cluster, so that they get the group of their sender.",
-	fsm.WarnChildrenContinue: "The children of the call {names} continue without their parent, " +
-		"because the call began before the upgrade of the cluster was finished. To end them, cancel them, too.",
-	fsm.WarnChildBeginsAgain: "A child of the call {names} begins again and repeats its saved steps, because it is gone " +
-		"or a dead-letter worker has received it. Finish the upgrade of the cluster, so that this needs --redo.",
-	fsm.WarnParentFinished: "The job is a child whose parent in {names} has finished, and may have compensated for its failure. " +
-		"It runs again, because its call began before the upgrade of the cluster was finished.",
-	fsm.WarnDeadLetterReturned: "The dead letter returns to {names}, although its dead-letter handler has saved steps, " +
-		"which may have undone its work. Finish the upgrade of the cluster, so that a retry repeats that handler instead.",
 
 	fsm.WarnJobStopped: "The job is stopped, and rolls back at the end of this run.",
-	fsm.WarnNotCommitted: "The job is dead instead of done, because its handler has ended before a commit. It keeps its compensations, " +
-		"and has sent no follow-up jobs. A saved step cannot become the commit, so this job needs a new last step with commit. " +
-		"To roll back instead of returning, a handler gives up.",
 	fsm.WarnCompensationSpared: "The job was not cancelled, because it is a compensation that still has to undo a step, such as a refund. " +
 		"Let it finish, or delete it by its ID or with force.",
+	fsm.WarnCompensationInDoubt: "The job was not retried, because it is a compensation whose job has committed. " +
+		"If its step had an effect that must be undone, retry it with force.",
 	fsm.WarnRerunTooLate: "The finished job was removed before the task could rerun it, because of keep_finished, max_finished, " +
 		"a full quota or low disk space.",
 	fsm.WarnCompensationsHeld: "The job was not cancelled, because it holds compensations or is in its commit. " +
 		"Stop it to roll it back, or cancel it with force to drop them.",
-	fsm.WarnRollbackBlocked: "The job is dead and keeps its compensations, because the queue {names} is missing or cannot take one. " +
-		"Create that queue as it was, and stop the job again.",
 	fsm.WarnCompensationChanged: "The compensation of {names} differs from that of its first try, which stays. " +
 		"Build its payload from turn_id, the job's payload and saved steps.",
-	fsm.WarnCompensationDropped: "The commit drops the compensation of {names}, which has failed but may have had an effect. " +
-		"If your handler has taken another way, such as a second bank, undo the failed one in a step before the commit.",
 	fsm.WarnStopAfterCommit: "The job is not rolled back, because its commit {names} has begun or succeeded. The stop stays pending, " +
 		"and ends the first stoppable wait or call after the commit. Force rolls back only a job that is dead with commit_unknown.",
 	fsm.WarnAlreadyStopped: "This stop changes nothing, because the job has already got a stop at {names}. " +
 		"If its handler has caught that and goes on, cancel the job. With on_rollback, no handler can swallow a stop.",
 	fsm.WarnStopIgnored: "The job is done although it was stopped, because only a wait or call gets a stop. " +
 		"A step with on_rollback or commit does not begin after a stop.",
-	fsm.WarnStopSkipsCall: "A stop has ended the call {names} before it began or finished, and the handler had caught a failure before. " +
-		"If that call cleans up, it is lost. Use on_rollback, or turn off stoppable for the call.",
-	fsm.WarnChildNotCleanedUp: "The timeout of the call {names} has cancelled a child with saved steps, which had no chance to clean up. " +
-		"Give that call or the child's steps on_rollback.",
-	fsm.WarnDeadChildrenEnd: "The dead children {names} have saved steps, and are cancelled because their parent has ended or restarted. " +
-		"To undo such steps, use on_rollback.",
 	fsm.WarnKeyHasTwoJobs: "The key names two jobs. This request has reached the older one, and its replacement {names} begins afterwards. " +
 		"To replace a job that has steps, stop it before you send the new one.",
-	fsm.WarnSignalDropped: "The retry has dropped the signal {names}, which the handler could not read. Peek at the job to see its value. " +
-		"If corrected code can read such a signal, retry with --keep-signals.",
 	fsm.WarnSendsDropped: "The cancel or stop has dropped confirmed sends that the job had got as signals and left unread: {count}. " +
 		"After a cancel with --keep-signals, such sends start a new job.",
 	fsm.WarnOwnKeyDropped: "The job that was sent to {names} is dropped as a duplicate of its sender.",
@@ -83,17 +56,31 @@ var WarningTexts = map[string]string{
 	fsm.WarnKeyHasMoreJobs:      "The cancel has left the open job {names}, which has the same deduplication key.",
 	fsm.WarnSetMissing:          "The set {names} does not exist, so the new jobs were sent without it.",
 	fsm.WarnDuplicateOutsideSet: "The set {names} does not wait for the job of which a new one is a duplicate.",
-	fsm.WarnDeadLetterTried: "The dead letter returns to {names} and continues after its saved steps, although a dead-letter handler " +
-		"has received it. If that handler may have undone a step, as with a refund, cancel the job.",
 	fsm.WarnStepsHidden: "A dead-letter handler in {names} cannot see the job's steps, because whoever set dead_letter_queue could not " +
 		"receive there. If the handler needs them, set it again as a caller with that permission.",
-	fsm.WarnStopSwallowed: "The job has got its stop at {names}, but keeps repeating that wait. Let the stop leave the loop, or cancel the job. " +
-		"If the wait is part of a clean-up, turn off stoppable for it.",
 
-	fsm.WarnPauseShortened:    "The pause ends after a day, which is the limit. For a longer one, use the queue setting paused.",
-	fsm.WarnPauseWithoutGroup: "The job has asked to pause its group, but has none, so other jobs continue. Give the jobs a group, or pause the queue.",
+	fsm.WarnPauseShortened: "The pause ends after a day, which is the limit. For a longer one, use the queue setting paused.",
 	fsm.WarnLongPause: "The job has paused its queue for {count} minutes, so no worker gets a job from it. " +
 		"To end the pause early, run fastqueue queue resume.",
+
+	// Only level 6 gives these.
+	fsm.WarnRateCountsRuns:      "After the wait {names}, the job counts for the rate of its queue again.",
+	fsm.WarnGroupNotInherited:   "The jobs for {names} have no group, so the limits for each group do not apply to them.",
+	fsm.WarnChildrenContinue:    "The children of the call {names} continue without their parent.",
+	fsm.WarnChildBeginsAgain:    "A child of the call {names} begins again and repeats its saved steps.",
+	fsm.WarnParentFinished:      "The child runs again, although its parent in {names} has finished.",
+	fsm.WarnDeadLetterReturned:  "The dead letter returns to {names}, although its dead-letter handler has saved steps.",
+	fsm.WarnDeadLetterTried:     "The dead letter returns to {names}, although a dead-letter handler has received it.",
+	fsm.WarnSignalsUnreported:   "The job is dead, because it has got sends as signals, and the delete has no UnreadSignals.",
+	fsm.WarnNotCommitted:        "The job is dead with its compensations, because its handler has ended before a commit.",
+	fsm.WarnRollbackBlocked:     "The job is dead with its compensations, because the queue {names} cannot take one.",
+	fsm.WarnCompensationDropped: "The commit drops the compensation of {names}, which has failed but may have had an effect.",
+	fsm.WarnSignalDropped:       "The retry has dropped the signal {names}, which --keep-signals would have kept.",
+	fsm.WarnStopSkipsCall:       "A stop has ended the call {names}, which may have cleaned up after a failure.",
+	fsm.WarnStopSwallowed:       "The job has got its stop at {names}, but keeps repeating that wait.",
+	fsm.WarnChildNotCleanedUp:   "The timeout of the call {names} has cancelled a child with saved steps.",
+	fsm.WarnDeadChildrenEnd:     "The dead children {names} have saved steps, and are cancelled with their parent.",
+	fsm.WarnPauseWithoutGroup:   "The job has asked to pause its group, but has none, so other jobs continue.",
 }
 
 // WarningOf adds the sentences to a warning. It returns an empty one for nil.

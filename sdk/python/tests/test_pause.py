@@ -84,12 +84,13 @@ def test_other_groups_go_on(fastqueue_client):
     assert len(calls) == queue.details()["paused_groups"] == 1
 
 
-@pytest.mark.parametrize(("scope", "code"), [("group", "pause_without_group"), ("queue", "pause_shortened")])
-def test_pause_of_a_year_for_a_job_without_a_group(queue, warnings, scope, code):
+@pytest.mark.parametrize("scope", ["group", "queue"])
+def test_pause_of_a_year_for_a_job_without_a_group(queue, warnings, scope):
     job = queue.send(1)
     with working(queue, lambda job: RetryAfter(365 * 86_400, pause=scope)):
         eventually(lambda: job.status().state == "delayed")
-    assert warnings(code) and ("pause" in queue.details()) == (scope == "queue")
+    assert warnings("pause_shortened") and ("pause" in queue.details()) == (scope == "queue")
+    assert queue.details().get("paused_groups", 0) == (scope == "group")
 
 
 @pytest.mark.parametrize("scope", [True, "", "all", ["queue"]])

@@ -10,7 +10,7 @@ from fastqueue.testing import working
 
 
 @pytest.mark.parametrize(("keep", "items"), [(True, [0.5, 3]), (False, [3])])
-def test_retry_keeps_a_message_that_did_not_fit(connect, queue, keep, items, warnings):
+def test_retry_keeps_a_message_that_did_not_fit(connect, queue, keep, items):
     def corrected(job):
         read = []
         with suppress(SignalTimeout):
@@ -20,11 +20,10 @@ def test_retry_keeps_a_message_that_did_not_fit(connect, queue, keep, items, war
 
     handle = connect().queue("jobs").send_many([1, 0.5, 3], key="ada", if_exists="signal")[0]
     queue.work(lambda job: job.wait_for("message", 0, result=int), until_empty=True)
-    assert "keep_signals" in handle.status().reason
-    handle.retry(keep_signals=keep)
+    assert "--redo" in handle.status().reason
+    handle.retry(redo=() if keep else "message")
     with working(queue, corrected):
         assert handle.result(PATIENCE) == items
-    assert bool(warnings("signal_dropped")) != keep
 
 
 @pytest.mark.parametrize(("keep", "items"), [(True, [3, 4]), (False, [])])
@@ -60,7 +59,7 @@ def carrier_down():
 
 
 @pytest.mark.parametrize("has_option", [True, False])
-def test_timeout_of_a_retrying_child_refunds_or_warns(fastqueue_client, fastqueue_node, has_option, warnings):
+def test_timeout_of_a_retrying_child_refunds_or_keeps_it_dead(fastqueue_client, fastqueue_node, has_option):
     app, refunds = App("shop", retry_delay=3600), []
     refund = app.job(lambda job: refunds.append(job.data), name="refund")
 
@@ -73,7 +72,7 @@ def test_timeout_of_a_retrying_child_refunds_or_warns(fastqueue_client, fastqueu
     with working(app):
         trip.send(1)
         fastqueue_node.advance(601, timeout=PATIENCE)
-    assert (refunds, bool(warnings("child_not_cleaned_up"))) == ([7] * has_option, not has_option)
+    assert (refunds, book.queue.details()["dead"]) == ([7] * has_option, int(not has_option))
 
 
 @pytest.mark.parametrize("has_option", [True, False])

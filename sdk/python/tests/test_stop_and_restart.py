@@ -5,11 +5,12 @@ import json
 import logging
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 
 import pytest
 from conftest import PATIENCE, eventually
 
-from fastqueue import InvalidError, StepFailed, Stopped, testing
+from fastqueue import ChildFailed, InvalidError, StepFailed, Stopped, testing
 from fastqueue._steps._flow import Flow
 from fastqueue.testing import working
 
@@ -195,3 +196,25 @@ def test_endless_loop_can_be_stopped(queue):
 def test_bad_restart_makes_the_job_dead(handler, reason):
     error = testing.run(handler, 1, died_in="orders").error
     assert error.reason.startswith("invalid_step: ") and reason in error.reason
+
+
+def test_stop_spares_the_calls_of_a_clean_up():
+    def handle(job):
+        for page in range(3):
+            try:
+                job.call(f"page {page}", "pages", page)
+            except ChildFailed:
+                job.call("refund", "refunds", page)
+                job.call("release", "seats", page)
+
+    run = testing.run(handle, 1, stop_at="refund", children={"page 0": [OSError("down")], "refund": [1], "release": [1]})
+    assert ([one.queue for one in run.children], run.error.name) == (["pages", "refunds", "seats"], "page 1")
+
+
+def test_loop_that_swallows_its_stop_is_dead():
+    def handle(job):
+        for _ in range(3):
+            with suppress(Stopped):
+                job.wait("remind", 60)
+
+    assert "stop_swallowed" in str(testing.run(handle, 1, stop_at="remind").error)

@@ -63,6 +63,7 @@ export interface RollbackFields {
 export interface Try extends RollbackFields, ReplayTime {
   Name: string;
   Count?: number;
+  Attempts?: number;
   Error?: string;
   /** A handler in another language has cancelled the step. */
   Cancelled?: true;

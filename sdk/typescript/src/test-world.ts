@@ -134,12 +134,15 @@ export class World {
       ReplayMs: Wait.ReplayMs,
       Time: new Date().toISOString(),
     };
+    if (Wait.Stoppable && this.#swallowsStop(Wait.Name)) {
+      return { Error: `stop_swallowed: The job has got its stop at "${Wait.Name}", but keeps repeating that wait.`, Dead: true };
+    }
     const signal = Wait.Kind === "signal" ? this.#takeSignal(Wait) : undefined;
     if (signal && signal.value !== timedOut) {
       this.entries.push({ ...entry, Name: signal.name, Value: signalAction(signal.name, signal.value).body });
       return;
     }
-    const isStopped = !signal && this.#recordStop(Wait.Kind, Wait, Wait.Stoppable === true);
+    const isStopped = !signal && this.#recordStop(Wait.Kind, Wait, Wait.Stoppable === true && !this.#cleansUp(Wait));
     const end = this.mustRollBack ? { Stopped: true as const } : this.#mark(Wait.Name, Wait);
     if (end || isStopped) return end;
     if (Wait.Kind === "call") {
@@ -151,6 +154,22 @@ export class World {
       const Time = new Date(Date.parse(entry.Time) + 1000 * DelaySeconds).toISOString();
       this.entries.push({ ...entry, Kind: Wait.Kind === "sleep" ? "sleep" : "timeout", Began: entry.Time, Time });
     }
+  }
+
+  #swallowsStop(name: string): boolean {
+    const ends = this.entries.filter(({ Name, Kind }) => Name === name && ["stop", "sleep", "timeout"].includes(Kind));
+    return this.#allowsRollback && ends.slice(0, -1).some(({ Kind }) => Kind === "stop");
+  }
+
+  /** No stop ends the first call after a failure, nor further calls before the next wait to queues that were new then. */
+  #cleansUp(wait: Wait): boolean {
+    let [cleansUp, isKnown, wasKnown] = [false, false, false];
+    for (const { Kind, Error: error, Queue } of this.entries) {
+      if (error || Kind === "timeout") [cleansUp, wasKnown] = [true, isKnown];
+      else if (Kind === "sleep" || Kind === "signal" || (Kind === "call" && wasKnown)) cleansUp = false;
+      isKnown ||= Kind === "call" && Queue === wait.Queue;
+    }
+    return cleansUp && wait.Kind === "call";
   }
 
   /** A signal does not overtake a stop that has come before a step. */

@@ -162,3 +162,28 @@ test.for([
   const { followUps } = await run((job) => job.send("mails", 1, { key: "k", ifExists }), 0);
   expect(followUps).toEqual([{ queue: "mails", data: 1, key: "k", ...shown }]);
 });
+
+test("a stop spares the calls of a clean-up", async ({ expect }) => {
+  const pages = async (job) => {
+    await job.call("page 0", "pages", 0).catch(async (error) => {
+      if (!isFailure(error)) throw error;
+      await job.call("refund", "refunds", 0);
+      await job.call("release", "seats", 0);
+    });
+    await job.call("page 1", "pages", 1);
+  };
+  const children = { "page 0": [new Error("down")], refund: [1], release: [1] };
+  expect(await run(pages, 1, { stop: { at: "refund" }, children })).toMatchObject({ stopped: true, error: { step: "page 1" } });
+});
+
+test("a loop that swallows its stop is dead", async ({ expect }) => {
+  const remind = async (job) => {
+    for (let turn = 0; turn < 3; turn++) {
+      await job.wait("remind", 60).catch((error) => {
+        if (!isFailure(error)) throw error;
+      });
+    }
+  };
+  const { state, error } = await run(remind, 1, { stop: { at: "remind" } });
+  expect([state, error.message]).toEqual(["dead", expect.stringContaining("stop_swallowed")]);
+});

@@ -47,7 +47,7 @@ test("other groups go on, and a resume needs no new worker", async (t) => {
 });
 
 test.for([
-  ["pause_without_group", limited("group")],
+  ["pause_shortened", new RetryAfter(365 * 86_400, { pause: "group" })],
   ["pause_shortened", new RetryAfter(365 * 86_400, { pause: "queue" })],
 ])("the worker logs %s", async ([code, error], t) => {
   const queue = await newQueue();

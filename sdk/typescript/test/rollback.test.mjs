@@ -128,9 +128,9 @@ test("a retry and a cancel can keep confirmed sends", async (t) => {
   });
   await working(t, app);
   const [misfit] = await cart.sendMany([{ data: 1 }, { data: 0.5 }]);
-  await t.expect(misfit.result()).rejects.toThrow("keepSignals");
+  await t.expect(misfit.result()).rejects.toThrow("--redo");
   result = z.number();
-  await misfit.retry({ keepSignals: true });
+  await misfit.retry();
   t.expect(await misfit.result()).toBe(1.5);
 
   const [bad] = await cart.sendMany([-9, 1, 20].map((data) => ({ data })));

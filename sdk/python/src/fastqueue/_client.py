@@ -50,7 +50,7 @@ class JobHandle(JobCalls[Out]):
 
         By default, saved steps stay, except for a failure of which the job has just died. `redo` names up to 100 steps that
         run again, or calls whose failed children do. It raises ConflictError unless the job is dead or an idle dead letter.
-        `redo_calls` repeats all children of calls. `keep_signals` keeps a signal that did not fit, for corrected code.
+        `redo_calls` repeats all children of calls. `keep_signals` keeps a signal that did not fit, even if a newer one has come.
         `force` retries although that may repeat or undo work, as when a newer job with the key is open or done.
         """
         self._queue._api.run(self._retry(redo, redo_calls, keep_signals, force))

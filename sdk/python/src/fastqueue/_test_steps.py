@@ -113,11 +113,29 @@ class Rehearsal:
             raise invalid_step(f'call "{names[0]}" was rejected: {refusal.detail}')
         if self.stop and (refusal or self.must_roll_back()):
             raise self.stop
-        if not (self._is_stop_pending and is_stoppable):
+        if is_stoppable and self._swallows_stop(names[0]):
+            raise fatal(f'stop_swallowed: the job has got its stop at "{names[0]}", but keeps repeating that wait')
+        if not (self._is_stop_pending and is_stoppable) or (wait and kind == "call" and self._cleans_up(wait["Queue"])):
             return False
         self._stop_at, self._is_stop_pending = None, False
         self._add("stop", Name=names[0], Ends=kind, Value=self._stop_reason, **replay_time(wait or {}))
         return True
+
+    def _swallows_stop(self, name: str) -> bool:
+        ends = [one["Kind"] for one in self.entries if one["Name"] == name and one["Kind"] in ("stop", "sleep", "timeout")]
+        return "stop" in ends[:-1] and self._allows_rollbacks
+
+    def _cleans_up(self, queue: str) -> bool:
+        """No stop ends the first call after a failure, nor further calls before the next wait to queues that were new then."""
+        cleans_up = is_known = was_known = False
+        for one in self.entries:
+            if "Error" in one or one["Kind"] == "timeout":
+                cleans_up, was_known = True, is_known
+            elif one["Kind"] in ("sleep", "signal"):
+                cleans_up = False
+            elif one["Kind"] == "call":
+                cleans_up, is_known = cleans_up and not was_known, is_known or one["Queue"] == queue
+        return cleans_up
 
     def restart(self, unread_signals: Sequence[int]) -> bool:
         """Returns False if a stop takes the place of the restart."""

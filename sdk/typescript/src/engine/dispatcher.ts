@@ -383,7 +383,7 @@ export class Dispatcher {
   #pauseDeliveries({ id, runner, message }: Offer, pause: Pause): void {
     const group = message.SystemAttributes.MessageGroupId;
     const apply = (other: Offer) => {
-      const isInGroup = group && other.message.SystemAttributes.MessageGroupId === group;
+      const isInGroup = other.message.SystemAttributes.MessageGroupId === group;
       if (other.runner === runner && (pause.Scope === "queue" || isInGroup)) withdraw(other);
     };
     runner.logPause?.(message, pause);

@@ -399,7 +399,8 @@ export class Flow {
     }
     const label = labelOf(noun, name);
     if (!(error instanceof InvalidError)) return this.#finish({ error, step: label });
-    const advice = blame.FailedSignal ? "\nA retry drops this signal, unless it has keepSignals (--keep-signals)." : "";
+    const remedy = "\nA retry keeps this signal, unless a newer one corrects it. To drop it, retry with --redo and its name.";
+    const advice = blame.FailedSignal ? remedy : "";
     return this.#finish({ error: invalidStep(`${label}: ${error.message.replace(/^invalid\w*: /, "")}${advice}`), blame });
   }
 

@@ -82,7 +82,8 @@ export class StepRunner {
     if (obstacle) throw this.#owner.finish(obstacle);
     const tries = new Tries(name, attempts, this.#host, this.#write);
     const earlier = tries.earlierFailure();
-    if (!earlier && (tries.areCounted || step.marks)) await this.#beginTry(step, tries);
+    // A try keeps the retry of a dead letter in its queue.
+    if (!earlier && (tries.areCounted || step.marks || this.#host.job.diedIn)) await this.#beginTry(step, tries);
     const result = earlier ? { error: fatal(earlier) } : await this.#callStep(name, run, step);
     if (step.isSpoiled) throw new RunEnded();
     const outcome: StepOutcome = { Name: name };

@@ -66,7 +66,8 @@ export class Tries {
   }
 
   begin(fields: (RollbackFields & ReplayTime) | undefined): Promise<void> {
-    return this.#write({ Try: { Name: this.#name, Count: this.areCounted ? ++this.#count : undefined, ...fields } });
+    const counter = this.areCounted ? { Count: ++this.#count, Attempts: this.#limit } : { Count: fields ? undefined : 0 };
+    return this.#write({ Try: { Name: this.#name, ...counter, ...fields } });
   }
 
   /** Undoes `begin` in a run that has ended. A failed write must not replace that end. */

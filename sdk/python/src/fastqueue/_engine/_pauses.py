@@ -14,7 +14,7 @@ _LOG_PAUSE = 60  # seconds between two lines about the pauses of a queue
 
 
 class Pauses:
-    """The lock of the gate guards it. A key is None for the queue, a group, or a job without a group.
+    """The lock of the gate guards it. A key is None for the queue, a group, or "" for the jobs without one.
 
     The deletes and returns of affected jobs wait for the answer. During a failover they could
     otherwise overtake the pause, which would then have a stale receipt.
@@ -26,7 +26,7 @@ class Pauses:
         self._logged = -math.inf
 
     def affecting(self, job: Job[Any]) -> list[object]:
-        return [key for key in (None, job.group or job) if key in self.open]
+        return [key for key in (None, job.group or "") if key in self.open]
 
     def close(self, key: object) -> None:
         self.open[key] -= 1

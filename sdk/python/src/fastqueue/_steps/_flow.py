@@ -282,7 +282,8 @@ class Flow:
                 return restore_step_value(entry["Name"], text, function)
             return codec.decode(text) if text else codec.missing()
         except InvalidError as error:
-            advice = ". To keep it for corrected code, retry the job with keep_signals=True" if entry["Kind"] == "signal" else ""
+            remedy = ". A retry keeps this signal, unless a newer one corrects it. To drop it, retry with --redo and its name"
+            advice = remedy if entry["Kind"] == "signal" else ""
             end = invalid_step(f'the value of {entry["Kind"]} "{entry["Name"]}" does not fit: {error}{advice}')
             with self.lock:
                 if entry["Kind"] == "signal" and not self._misfit and not self._was_further():

@@ -138,7 +138,8 @@ class Step:
                 flow.changes.held.add(self)
         self._has_begun = self._has_value = self._is_logged = False
         self._sends: Sends | None = None
-        self._tries = TryCounter(flow, name, attempts, try_fields) if attempts or try_fields or name in flow.tries else None
+        has_tries = attempts or try_fields or name in flow.tries or flow.job.died_in
+        self._tries = TryCounter(flow, name, attempts, try_fields) if has_tries else None
         self.writers: set[Any] = set()  # the sessions and transactions of SQLAlchemy that it has used
         if (end := self._obstacle()) is not None:
             flow.end(end)

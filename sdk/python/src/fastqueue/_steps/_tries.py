@@ -54,7 +54,7 @@ class TryCounter:
         return None
 
     def must_count(self) -> bool:
-        return bool(self._attempts or self._options)
+        return bool(self._attempts or self._options or self._job.died_in)  # a try keeps the retry of a dead letter in its queue
 
     def is_last(self) -> bool:
         """Reports whether the try that has just failed was the last of the step's attempts."""
@@ -115,6 +115,8 @@ class TryCounter:
             done()
 
         fields = {"Name": self._name, "Count": self._count, **({"Error": error} if error else {})}
+        if self._attempts:
+            fields["Attempts"] = self._attempts
         if is_cancelled:
             fields["Cancelled"] = True
         if options and not self._attempts:

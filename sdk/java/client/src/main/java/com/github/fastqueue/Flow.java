@@ -392,7 +392,9 @@ final class Flow {
       String kind = entry.text("Kind");
       boolean isDropped = kind.equals("signal") && misfit == null && !wasFurther();
       String problem = kind + " \"" + entry.text("Name") + "\" cannot be read. " + e.getMessage();
-      String advice = "\nA retry drops this signal, unless it has keepSignals (--keep-signals).";
+      String advice =
+          "\nA retry keeps this signal, unless a newer one corrects it."
+              + " To drop it, retry with --redo and its name.";
       End end = End.invalid(isDropped ? problem + advice : problem);
       if (isDropped) {
         misfitFields =

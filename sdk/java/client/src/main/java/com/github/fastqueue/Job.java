@@ -363,7 +363,7 @@ public final class Job {
    * Until then, it waits like {@link #wait(String, Duration)}. The nth wait with a name gets the
    * nth signal or timeout, so a late signal goes to the next one.
    *
-   * @param type of the value. One that does not fit makes the job dead, and a retry drops it
+   * @param type of the value. One that does not fit makes the job dead
    * @param timeout null means forever
    */
   public <T> T waitFor(String name, Class<T> type, Duration timeout) {

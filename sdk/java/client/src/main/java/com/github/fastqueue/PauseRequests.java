@@ -54,18 +54,18 @@ final class PauseRequests {
   private void log(Job job, String scope, long seconds) {
     boolean isGroup = scope.equals("group");
     synchronized (Gate.GATE) {
-      if ((isGroup && job.group().isEmpty()) || Clock.now() < loggedAt + LOG_INTERVAL_SECONDS) {
+      if (Clock.now() < loggedAt + LOG_INTERVAL_SECONDS) {
         return;
       }
       loggedAt = Clock.now();
     }
-    String what = isGroup ? "the group " + job.group().orElseThrow() : "its queue";
+    String what = isGroup ? "the group " + job.group().orElse("(none)") : "its queue";
     Log.info(job + " pauses " + what + " for " + seconds + " s");
   }
 
   private void answered(Job job, String scope, FastQueueException error) {
     synchronized (Gate.GATE) {
-      if (error == null && (scope.equals("queue") || job.group().isPresent())) {
+      if (error == null) {
         slots.returnUnbegun(one -> scope.equals("queue") || one.job.group().equals(job.group()));
       }
       unanswered--;

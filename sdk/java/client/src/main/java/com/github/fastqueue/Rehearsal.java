@@ -139,7 +139,12 @@ final class Rehearsal implements Host {
         throw refusal.error() instanceof GiveUp invalid ? invalid : stop;
       }
     }
-    if (isStopPending && wait.flag("Stoppable")) {
+    if (wait.flag("Stoppable") && swallowsStop(name)) {
+      String reason = "stop_swallowed: the job has got its stop at \"%s\", but repeats that wait";
+      throw new GiveUp(reason.formatted(name)).fromLibrary();
+    }
+    boolean cleansUp = kind.equals("call") && cleansUp(flow.called.get(0).queue.name());
+    if (isStopPending && wait.flag("Stoppable") && !cleansUp) {
       recordStop(kind, names);
     } else if (kind.equals("sleep")) {
       add("sleep", name, Map.of());
@@ -243,6 +248,35 @@ final class Rehearsal implements Host {
     for (Map<String, Object> entry : entries.subList(from, entries.size())) {
       entry.put("ReplayMs", request.number("ReplayMs"));
     }
+  }
+
+  private boolean swallowsStop(String name) {
+    return entries.stream()
+        .filter(entry -> entry.get("Name").equals(name))
+        .map(entry -> entry.get("Kind"))
+        .dropWhile(kind -> !kind.equals("stop"))
+        .anyMatch(kind -> kind.equals("sleep") || kind.equals("timeout"));
+  }
+
+  /**
+   * No stop ends the first call after a failure, nor further calls before the next wait to queues
+   * that were new then.
+   */
+  private boolean cleansUp(String queue) {
+    boolean cleansUp = false;
+    boolean isKnown = false;
+    boolean wasKnown = false;
+    for (Map<String, Object> entry : entries) {
+      Object kind = entry.get("Kind");
+      if (entry.containsKey("Error") || kind.equals("timeout")) {
+        cleansUp = true;
+        wasKnown = isKnown;
+      } else if (kind.equals("sleep") || kind.equals("signal") || (kind.equals("call") && wasKnown)) {
+        cleansUp = false;
+      }
+      isKnown |= kind.equals("call") && queue.equals(entry.get("Queue"));
+    }
+    return cleansUp;
   }
 
   private boolean canRollBack() {

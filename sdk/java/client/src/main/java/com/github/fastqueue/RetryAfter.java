@@ -42,7 +42,7 @@ public class RetryAfter extends RuntimeException {
     return this;
   }
 
-  /** Like {@link #pauseQueue}, for the job's group. A job without a group pauses nothing. */
+  /** Like {@link #pauseQueue}, for the job's group. The jobs without a group count as one. */
   public RetryAfter pauseGroup() {
     pauseScope = "group";
     return this;

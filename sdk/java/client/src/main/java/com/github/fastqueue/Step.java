@@ -185,7 +185,8 @@ final class Step<T> {
     if (earlier != null) {
       return saveFailure(new GiveUp(earlier).fromLibrary(), !tries.hasKeptDecision());
     }
-    end = tries.needsCounter() || rollback.isUsed() ? countTry() : null;
+    // A try keeps the retry of a dead letter in its queue.
+    end = tries.needsCounter() || rollback.isUsed() || job.diedIn().isPresent() ? countTry() : null;
     if (end != null) {
       return end;
     }

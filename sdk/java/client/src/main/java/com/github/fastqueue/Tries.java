@@ -58,10 +58,11 @@ final class Tries {
     var counter = new LinkedHashMap<String, Object>(replayTime);
     counter.put("Name", name);
     if (!needsCounter()) {
-      return job.host.saveOptions(job, counter, options);
+      return options.isUsed() ? job.host.saveOptions(job, counter, options) : writeCount();
     }
     count++;
     counter.put("Count", count);
+    counter.put("Attempts", attempts);
     Flow.End end = options.isUsed() ? job.host.saveOptions(job, counter, options) : writeCount();
     canTakeBack = end == null;
     return end;
@@ -117,7 +118,11 @@ final class Tries {
   }
 
   private Flow.End writeCount() {
-    return job.host.saveTry(job, Map.of("Name", name, "Count", count), false);
+    var counter = new LinkedHashMap<String, Object>(Map.of("Name", name, "Count", count));
+    if (needsCounter()) {
+      counter.put("Attempts", attempts);
+    }
+    return job.host.saveTry(job, counter, false);
   }
 
   /** Reports whether nobody has counted some tries. A saved step resets the job's attempts. */

@@ -125,7 +125,8 @@ class PauseTest {
   @Test
   void missingGroupStaleReceiptAndAYearAreSafe(FastQueue client) throws Exception {
     var jobs = client.textQueue("jobs").create();
-    jobs.sendMany(List.of("no group", "stale", "year"));
+    jobs.send("no group");
+    List.of("stale", "year").forEach(text -> jobs.send(text, o -> o.group(text)));
     Handler<String, String> handler =
         (text, job) -> {
           if (text.equals("stale")) {
@@ -137,7 +138,6 @@ class PauseTest {
     try (var warnings = new Warnings();
         var worker = new Worker().add(jobs, handler).start()) {
       until("the last job has run", () -> count(jobs, "delayed") == 2);
-      assertEquals(1, warnings.with("pause_without_group").size());
       assertEquals(1, warnings.with("pause_shortened").size());
     }
   }

@@ -198,4 +198,27 @@ class StopAndRestartTest extends WorkflowFixture {
     assertEquals("restart", sent.result(PATIENCE));
     assertEquals("restart", TestRun.of(jobs, handler).stopAt("restart", null).run("a").result());
   }
+
+  @Test
+  void stopSparesACleanUpCallAndEndsALoopThatSwallowsIt() {
+    Handler<String, String> handler =
+        (text, job) -> {
+          try {
+            job.waitFor("approval", String.class, DAY);
+          } catch (SignalTimeout e) {
+            job.call("refund", mails, text);
+          }
+          for (int turn = 0; turn < 3; turn++) {
+            try {
+              job.wait("remind", DAY);
+            } catch (Stopped e) {
+              job.progress("stopped");
+            }
+          }
+          return text;
+        };
+    var result = TestRun.of(jobs, handler).children("refund", "ok").stopAt("refund", null).run("a");
+    assertEquals(1, result.children().size());
+    assertTrue(result.error().orElseThrow().getMessage().contains("stop_swallowed"));
+  }
 }

@@ -109,8 +109,8 @@ class WorkflowRepairTest extends WorkflowFixture {
   void retryCanKeepASignalThatDidNotFit() {
     var cart = jobs.sendMany(List.of("1", "half"), WorkflowRepairTest::asSignal).get(0);
     Support.drain(jobs, (text, job) -> "" + job.waitFor("message", Integer.class, DAY));
-    assertContains(deathOf(cart), "keepSignals");
-    cart.retryWith(RetryOptions::keepSignals);
+    assertContains(deathOf(cart), "--redo");
+    cart.retry();
     assertEquals(
         "wrong_state", Support.assertFails(FastQueueException.Conflict.class, cart::retry).code());
     Support.drain(jobs, (text, job) -> job.waitFor("message", String.class, DAY));
@@ -181,7 +181,7 @@ class WorkflowRepairTest extends WorkflowFixture {
       order.stop(null);
     }
     until("the shipment is logged", () -> !warnings.with("stop_ignored").isEmpty());
-    until("the skipped refund is logged", () -> !warnings.with("stop_skips_call").isEmpty());
+    until("the refund is called despite the stop", () -> Support.count(mails, "ready") == 1);
   }
 
   @Test
