@@ -74,6 +74,7 @@ def in_model(hint, value):
         (*in_model(float | None, math.nan), "payload.x would not arrive"),
         (float | None, math.inf, "cannot be JSON"),
         (list[int], iter(["a"]), "payload would not arrive"),
+        (list[User], iter([1]), "payload would not arrive"),
         (set[str], [SecretStr("hush")], "payload would arrive as asterisks"),
         (str | UUID, ID, "payload would arrive as str"),
         (Mail | dict, {"to": "a"}, "payload would arrive as Mail"),
