@@ -3,7 +3,7 @@
 import pytest
 from conftest import PATIENCE
 
-from fastqueue import App, InvalidError, JobFailedError, testing
+from fastqueue import App, Client, InvalidError, JobFailedError, testing
 
 RESULTS = {"large": "x" * 300_000, "object": object()}
 
@@ -22,10 +22,11 @@ def test_only_a_reader_fails(fastqueue_client, name, why):
             reads.send().result(PATIENCE)
 
 
-def test_typed_result_and_a_generator_make_the_job_dead():
+def test_typed_result_text_and_a_generator_make_the_job_dead():
     @App("a").job
     def report(job) -> str:
         return RESULTS["large"]
 
     assert "result too large" in str(testing.run(report, None).error)
+    assert "result too large" in str(testing.run(lambda job: RESULTS["large"], "", queue=Client().queue("jobs", text=True)).error)
     assert "invalid_result" in str(testing.run(lambda job: (one for one in "ab"), None).error)

@@ -64,3 +64,13 @@ def test_step_keeps_unset_fields(result):
         return Patch(name="Ada")
 
     assert testing.run(lambda job: job.step("load", load, result=result).model_dump(exclude_unset=True), 1).result == {"name": "Ada"}
+
+
+def test_restart_keeps_the_unset_fields_of_its_new_payload(fastqueue_client):
+    @App("a").job
+    def update(job: Job[Patch]):
+        return job.restart(Patch(email="a@example.org")) if job.data.name else job.data.model_dump(exclude_unset=True)
+
+    with testing.working(update):
+        assert update.send(Patch(name="Ada")).result(PATIENCE) == {"email": "a@example.org"}
+    assert testing.run(update, Patch(name="Ada")).result == {"email": "a@example.org"}

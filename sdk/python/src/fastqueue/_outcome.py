@@ -112,7 +112,7 @@ def _result_text(value: object, results: Codec) -> str:
         reason = f"result too large: it has {size} bytes, and the limit is {_MAX_RESULT_BYTES}"
     except InvalidError as error:
         reason = f"invalid_result: {error}"
-    if results.has_type or isinstance(value, NOT_RUN):
+    if results.has_type or results.is_text or isinstance(value, NOT_RUN):
         raise fatal(reason)
     return unsaved_text(reason)
 

@@ -34,6 +34,7 @@ from ._test_rollback import as_delivered, saved_values
 from ._test_steps import Rehearsal, Signals
 from ._threads import to_thread
 from ._values._codec import Codec
+from ._values._notes import with_notes
 from ._work_options import count
 
 
@@ -303,9 +304,10 @@ def _restart(restart: Mapping[str, Any], job: _TestJob, host: Rehearsal, limit: 
         return {}
     if len(job.run.restarts) == limit:
         raise invalid(f"The job restarts more than {limit} times. End its loop with stop_at, or raise max_restarts.")
-    job.run.restarts.append(job._payloads.decode(restart["MessageBody"]))
+    body = with_notes(restart["MessageBody"], restart.get("Meta"))
+    job.run.restarts.append(job._payloads.decode(body))
     job.run.follow_ups += job.follow_ups[: len(restart.get("Send", ()))]
-    return {"Body": restart["MessageBody"], "Failures": [], "Uncounted": False, "Restarts": len(job.run.restarts)}
+    return {"Body": body, "Failures": [], "Uncounted": False, "Restarts": len(job.run.restarts)}
 
 
 def _end_wait(fields: Mapping[str, Any], codecs: tuple[Codec, Codec], run: Run, host: Rehearsal) -> None:

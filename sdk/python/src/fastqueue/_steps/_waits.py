@@ -16,6 +16,7 @@ from .._outcome import RESTART, Outcome, as_fields, closing_fields
 from .._sends import queues_of, targets_of
 from .._sets import note_follow_up
 from .._values._codec import Codec
+from .._values._notes import META_ATTRIBUTE
 from ._call_items import OneItem, as_messages, item_body, match_bodies, match_items, meta_of
 from ._flow import FEWER_CHILDREN, Entry, Flow
 from ._rollback import RollbackOptions, rollback_fields
@@ -135,7 +136,9 @@ def restart(flow: Flow, data: object) -> NoReturn:
         flow.check_level()
         if not (stop := _take(flow, "restart", "restart")):
             try:
-                fields = entry(str(flow.job._payloads.encode(data)), {}) | closing_fields(flow.job)
+                fields = entry(flow.job._payloads.encode(data), {}) | closing_fields(flow.job)
+                if attributes := fields.pop("MessageAttributes", None):
+                    fields["Meta"] = attributes[META_ATTRIBUTE]
             except InvalidError as error:
                 flow.reject(f"the job cannot restart: {error}")
             end = Outcome("ReturnMessage", as_fields({"Restart": fields}), queues_of(fields), wait=RESTART)
