@@ -13,14 +13,6 @@ _FOR_EACH_ROLLBACK = ("rollback_blocked", "dead_children_cancelled")
 _given: set[Hashable] = set()
 
 
-def mistake(code: str, text: str, topic: Hashable = None, *, at: object = None, can_raise: bool = True) -> None:
-    warn_once(f"{text} [{code}]", (code, topic or text))
-
-
-def warn(code: str, text: str, job: Any, at: object) -> None:
-    mistake(code, text, job.queue)
-
-
 def warn_once(text: str, topic: Hashable = None) -> None:
     """Logs only the first warning about a topic, which by default is the text."""
     topic = text if topic is None else topic
