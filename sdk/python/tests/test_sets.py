@@ -1,6 +1,7 @@
 """Sets in handlers that are retried, and their members."""
 
 import json
+from contextlib import suppress
 from dataclasses import dataclass
 
 import pytest
@@ -27,7 +28,8 @@ def test_fan_out_survives_a_crash_after_any_call(connect, queue, calls_before_cr
     for _ in range(calls_before_crash):
         next(first)
     for member in range(3) if members_end else ():
-        queue.job(key=f"upload/{member}").cancel()
+        with suppress(NotFoundError):  # The first run has not sent all members.
+            queue.job(queue.job(key=f"upload/{member}").status().id).cancel()  # A cancel by key would free the key.
     list(fan_out())
     if not members_end:
         assert reports.details()["message_count"] == 0
