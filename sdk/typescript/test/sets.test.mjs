@@ -24,7 +24,7 @@ test.for(crashes)("a fan-out survives a crash after $calls calls (members end: $
   const [reports, rows] = [await newQueue(), await newQueue()];
   const first = fanOut(reports, rows);
   for (let i = 0; i < calls; i++) await first.next();
-  for (const member of membersEnd ? [0, 1, 2] : []) await rows.job({ key: `row/${member}` }).cancel();
+  if (membersEnd) await rows.work(() => {}, { untilEmpty: true });
   for await (const _ of fanOut(reports, rows));
   if (!membersEnd) t.expect((await reports.details()).messageCount).toBe(0);
   startWorker(t, rows, () => {});
