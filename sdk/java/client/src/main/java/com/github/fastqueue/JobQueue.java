@@ -140,13 +140,10 @@ public final class JobQueue<I, O> {
   public List<JobHandle<O>> sendMany(Collection<? extends I> items, Consumer<SendOptions> options) {
     List<Outgoing> messages =
         Message.<I>all(items, options).stream().map(m -> outgoing(m.data(), m.options())).toList();
-    if (messages.size() > 1
-        && messages.get(0).sharesKeyWith(messages.get(1))
-        && !"signal".equals(messages.get(0).option("IfExists"))) {
-      String text =
-          "sendMany gives all jobs the same key, so the queue %s keeps only one of them."
-              + " Use sendMessages to give each job its own key.";
-      client.settings.once.warn("shared key", name, text.formatted(name));
+    if (messages.stream().anyMatch(m -> m.isLostBehind(messages.get(0)))) {
+      throw Errors.invalid(
+          "sendMany gives one key to different payloads, so only the first would run."
+              + " Use sendMessages to give each job its own key.");
     }
     return new Sender<>(this).many(messages);
   }

@@ -3,6 +3,7 @@ package com.github.fastqueue;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Consumer;
 
 /** A message that is about to be sent. The node checks the ranges of its options. */
@@ -75,9 +76,13 @@ final class Outgoing {
     return option("MessageDeduplicationId") != null && !"signal".equals(option("IfExists"));
   }
 
-  boolean sharesKeyWith(Outgoing other) {
-    Object key = option("MessageDeduplicationId");
-    return key != null && key.equals(other.option("MessageDeduplicationId"));
+  /** Reports whether the cluster would drop this message as a duplicate of another payload. */
+  boolean isLostBehind(Outgoing first) {
+    return isDeduplicated()
+        && !replaces()
+        && option("MessageDeduplicationId").equals(first.option("MessageDeduplicationId"))
+        && Objects.equals(option("MessageGroupId"), first.option("MessageGroupId"))
+        && !body.equals(first.body);
   }
 
   /** Returns a new map with the fields of the API. */

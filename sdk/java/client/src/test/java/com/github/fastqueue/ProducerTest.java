@@ -204,14 +204,12 @@ class ProducerTest {
   }
 
   @Test
-  void oneKeyForManyJobsGetsAWarning() {
-    try (var warnings = new Warnings()) {
-      jobs.sendMany(List.of("a"), o -> o.key("one"));
-      jobs.sendMany(List.of("a", "b"));
-      assertEquals(List.of(), warnings.with("sendMessages"));
-      assertTrue(jobs.sendMany(List.of("a", "b"), o -> o.key("two")).get(1).duplicate());
-      jobs.sendMany(List.of("a", "b"), o -> o.key("three"));
-      assertEquals(1, warnings.with("sendMessages").size());
-    }
+  void oneKeyForDifferentPayloadsIsRefused() {
+    List<String> two = List.of("a", "b");
+    assertFails(Invalid.class, () -> jobs.sendMany(two, o -> o.key("k")), "one key");
+    assertEquals(0L, jobs.details().get("message_count"));
+    assertTrue(jobs.sendMany(List.of("a", "a"), o -> o.key("k")).get(1).duplicate());
+    jobs.sendMany(two, o -> o.key("newest").ifExists(SendOptions.IfExists.REPLACE));
+    jobs.sendMany(two, o -> o.key("cart").ifExists(SendOptions.IfExists.SIGNAL));
   }
 }
