@@ -29,7 +29,7 @@ func TestMemoryOfLargeRequests(t *testing.T) {
 		"deletes":           {repeat(`{"Action":"DeleteMessageBatch","Entries":[`, `{}`, `]}`), elements},
 		"changes":           {repeat(`{"Action":"ChangeMessageVisibilityBatch","Entries":[`, `{}`, `]}`), elements},
 		"receipt handles":   {repeat(`{"Action":"ReceiveMessage","DeleteReceiptHandles":[`, `""`, `]}`), elements},
-		"system attributes": {repeat(`{"Action":"ReceiveMessage","SystemAttributeNames":[`, `""`, `]}`), "must be an array of at most 12 elements"},
+		"system attributes": {repeat(`{"Action":"ReceiveMessage","SystemAttributeNames":[`, `""`, `]}`), "must be an array of at most 13 elements"},
 		"unknown fields":    {names.String(), fields},
 	} {
 		t.Run(name, func(t *testing.T) {
