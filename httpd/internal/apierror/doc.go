@@ -1,2 +1,2 @@
-// Package apierror has the HTTP status, the text and the JSON of each error code (error.go).
+// Package apierror has the HTTP status, the text and the JSON of each error code (error.go), and fills in their details (explain.go).
 package apierror
