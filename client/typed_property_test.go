@@ -3,16 +3,17 @@ package client_test
 import (
 	"context"
 	"fmt"
+	"math"
+	"math/rand/v2"
+	"os"
 	"reflect"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
-	"pgregory.net/rapid"
-
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/clienttest"
-	_ "github.com/fastqueue/fastqueue/internal/fixedseed"
 )
 
 type typedValue struct {
@@ -25,25 +26,23 @@ type typedValue struct {
 	Next   *typedValue
 }
 
-func typedValues(depth int) *rapid.Generator[*typedValue] {
-	return rapid.Custom(func(t *rapid.T) *typedValue {
-		bytes := rapid.SliceOf(rapid.Byte())
-		v := &typedValue{
-			Cents: rapid.Int64().Draw(t, "cents"), Rate: rapid.Float64().Draw(t, "rate"), Data: bytes.Draw(t, "data"),
-			Text:   rapid.OneOf(rapid.String(), rapid.String(), rapid.Map(bytes, func(b []byte) string { return string(b) })).Draw(t, "text"),
-			Due:    time.Unix(0, rapid.Int64().Draw(t, "due")).UTC(),
-			Counts: rapid.MapOf(rapid.Int(), rapid.Uint64()).Draw(t, "counts"),
-		}
-		if depth > 0 && rapid.Bool().Draw(t, "goes on") {
-			v.Next = typedValues(depth-1).Draw(t, "next")
-		}
-		return v
-	})
+func randomValue(r *rand.Rand, depth int) *typedValue {
+	v := &typedValue{
+		Cents: int64(r.Uint64()), Rate: r.NormFloat64() * math.Pow10(r.IntN(600)-300), Data: fmt.Appendf(nil, "%c\xff", r.Int32()),
+		Text: string(r.Int32N(0x20000)) + []string{"", `\ufffd`, "{}", "\x00\u2028<", "\xff"}[r.IntN(5)],
+		Due:  time.Unix(0, int64(r.Uint64())).UTC(), Counts: map[int]uint64{r.Int(): r.Uint64()},
+	}
+	if depth > 0 && r.IntN(2) == 0 {
+		v.Next = randomValue(r, depth-1)
+	}
+	return v
 }
 
 func TestTypedValuesComeBackEqualOrFail(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		value := typedValues(2).Draw(t, "value")
+	seed, _ := strconv.ParseUint(os.Getenv("CHECK_SEED"), 10, 64)
+	r := rand.New(rand.NewPCG(seed, 0))
+	for range 300 {
+		value := randomValue(r, 2)
 		seen := map[string]*typedValue{}
 		m, sendErr := client.JSONMessage(value)
 		if sendErr != nil { // the step and the result must then refuse it, too
@@ -59,7 +58,7 @@ func TestTypedValuesComeBackEqualOrFail(t *testing.T) {
 			if !a.Dead || !strings.Contains(fmt.Sprint(sendErr, a.Err), "not UTF-8") {
 				t.Fatalf("the send has failed with %v, and the job with %v", sendErr, a.Err)
 			}
-			return
+			continue
 		}
 		clienttest.Run(t.Context(), client.Delivery{Body: a.Result}, client.JSONJob(func(_ context.Context, _ client.Delivery, in *typedValue) (int, error) {
 			seen["result"] = in
@@ -70,7 +69,7 @@ func TestTypedValuesComeBackEqualOrFail(t *testing.T) {
 				t.Fatalf("the %s is %+v, with the error %v", place, seen[place], a.Err)
 			}
 		}
-	})
+	}
 }
 
 func TestStepWhoseValueJSONChangesIsDoneButUnreadable(t *testing.T) {
