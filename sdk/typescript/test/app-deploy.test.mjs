@@ -162,7 +162,7 @@ test("small API keys work after export and apply", async (t) => {
   const narrow = shop(name, await keyThatCan(`receive ${name}.report`)).app;
   await t.expect(narrow.work()).rejects.toThrow("receive shop.mail");
   await working(t, narrow, { only: ["report"] });
-  t.expect(await (await worker.report.send()).result({ timeout: 20 })).toBe(undefined);
+  t.expect(await (await worker.report.send()).result({ timeout: 20 })).toBe(1);
   worker.app.log = "";
   await working(t, worker.app);
   t.expect(worker.app.log).toMatch(/^fastqueue: working on .*\n$/);
