@@ -35,7 +35,7 @@ const explanations: Record<Cause, string> = {
 export interface Task {
   queue: string;
   payload: Pick<Codec, "decode" | "encode" | "withoutSchema" | "hasSchema">;
-  result: Pick<Codec, "encode" | "hasSchema">;
+  result: Pick<Codec, "encode" | "hasSchema" | "isText">;
   /** In a child process, the worker applies the schema of the result. */
   isCheckedByWorker?: boolean;
   app?: AppRules | undefined;
@@ -410,7 +410,7 @@ export class Attempt implements Job {
       throw invalid(`result too large: it has ${size} bytes, and the limit is ${maxResultBytes}. Store it elsewhere.`, "invalid_result");
     } catch (error) {
       const reason = hasCode(error, "invalid_result") && unencodableReason(error);
-      if (!reason || this.#task.result.hasSchema) throw final(error);
+      if (!reason || this.#task.result.hasSchema || this.#task.result.isText) throw final(error);
       return { text: markerOf(reason) };
     }
   }

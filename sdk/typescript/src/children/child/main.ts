@@ -117,7 +117,7 @@ function codecsOfWorker(setup: QueueSetup): Pick<Task, "payload" | "result" | "i
   };
   return {
     payload: setup.hasPayloadSchema ? { hasSchema: true, decode, encode, withoutSchema: () => payload } : payload,
-    result: setup.hasResultSchema ? { hasSchema: true, encode: (value) => result.encode(value) } : result,
+    result: setup.hasResultSchema ? { hasSchema: true, isText: setup.isText, encode: (value) => result.encode(value) } : result,
     isCheckedByWorker: setup.hasResultSchema,
   };
 }
