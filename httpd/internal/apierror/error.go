@@ -256,8 +256,7 @@ var Explanations = map[string]explanation{
 	fsm.CodeCompensationsHeld: {http.StatusConflict, "The job holds compensations or is in its commit. Nothing was changed. " +
 		"Stop it to roll it back, or cancel it with force to drop its compensations."},
 	fsm.CodeIsCompensation: {http.StatusConflict, "The job is a compensation, such as a refund, which a stop could cancel. Let it finish, or use force."},
-	fsm.CodeJobCommitted: {http.StatusConflict, "The job is a compensation, such as a refund, whose job has committed. Nothing was changed. " +
-		"If its step had an effect that must be undone, retry it with force. Otherwise delete it."},
+	fsm.CodeJobCommitted:   {http.StatusConflict, "The job is a compensation whose job has committed. To undo its step anyway, use force. Otherwise delete it."},
 	fsm.CodeStillCommits: {http.StatusConflict, `The commit "{name}" can still take effect, because the job is not dead. Nothing was changed. ` +
 		"Wait for the job's end, or make it dead first. Then make sure that the commit had no effect."},
 	fsm.CodeNotDead: {http.StatusConflict, "Only a dead job can redo a step, or a dead letter that neither runs nor waits. " +

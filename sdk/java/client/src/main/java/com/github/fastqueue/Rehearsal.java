@@ -271,7 +271,9 @@ final class Rehearsal implements Host {
       if (entry.containsKey("Error") || kind.equals("timeout")) {
         cleansUp = true;
         wasKnown = isKnown;
-      } else if (kind.equals("sleep") || kind.equals("signal") || (kind.equals("call") && wasKnown)) {
+      } else if (kind.equals("sleep")
+          || kind.equals("signal")
+          || (kind.equals("call") && wasKnown)) {
         cleansUp = false;
       }
       isKnown |= kind.equals("call") && queue.equals(entry.get("Queue"));
