@@ -25,7 +25,7 @@ class PauseTest {
     return new RetryAfter(HOUR, "rate_limited");
   }
 
-  private static long count(JobQueue<?, ?> queue, String name) {
+  static long count(JobQueue<?, ?> queue, String name) {
     return Fields.of(queue.details()).number(name);
   }
 

@@ -217,7 +217,8 @@ class StopAndRestartTest extends WorkflowFixture {
           }
           return text;
         };
-    var result = TestRun.of(jobs, handler).children("refund", "ok").stopAt("refund", null).run("a");
+    var result =
+        TestRun.of(jobs, handler).children("refund", List.of("ok")).stopAt("refund", null).run("a");
     assertEquals(1, result.children().size());
     assertTrue(result.error().orElseThrow().getMessage().contains("stop_swallowed"));
   }

@@ -181,7 +181,7 @@ class WorkflowRepairTest extends WorkflowFixture {
       order.stop(null);
     }
     until("the shipment is logged", () -> !warnings.with("stop_ignored").isEmpty());
-    until("the refund is called despite the stop", () -> Support.count(mails, "ready") == 1);
+    until("the refund is called despite the stop", () -> PauseTest.count(mails, "ready") == 1);
   }
 
   @Test
