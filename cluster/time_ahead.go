@@ -30,14 +30,14 @@ func timeAhead(r *replica.Replica) time.Duration {
 // TimeProblem describes TimeAheadMs for operators.
 func (v View) TimeProblem() string {
 	return "The time of the cluster is " + formatAhead(time.Duration(v.TimeAheadMs)*time.Millisecond) +
-		" ahead of the clocks of its nodes, so schedules and SQS signatures can fail: see FastQueueTimeAhead in docs/operations.md."
+		" ahead of the clocks of its nodes, so schedules and SQS signatures can fail: see FastQueueTimeAhead in docs/alerts.md."
 }
 
 // logTimeAhead logs a time that is ahead, unless it did so recently. warned is the time of the last message.
 func (n *Node) logTimeAhead(r *replica.Replica, warned *time.Time) {
 	if ahead := timeAhead(r); ahead > 0 && time.Since(*warned) >= timeAheadRepeat {
 		*warned = time.Now()
-		n.log.Error("the time of the cluster is ahead of the clocks of its nodes; see FastQueueTimeAhead in docs/operations.md",
+		n.log.Error("the time of the cluster is ahead of the clocks of its nodes; see FastQueueTimeAhead in docs/alerts.md",
 			"by", formatAhead(ahead))
 	}
 }

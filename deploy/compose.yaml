@@ -18,7 +18,7 @@ x-node: &node
     - --http-addr=0.0.0.0:9080
     - --cluster-addr=0.0.0.0:9081
     # Everybody on this machine can create a user. Remove this line before you publish HAProxy's port to a network, because
-    # every user can use every queue.
+    # every client could then register and create queues.
     - --registration=open
     # The traffic does not leave this machine. Use --tls-cert and --tls-key instead if HAProxy runs on another one.
     - --plain-http

@@ -30,27 +30,3 @@ func TestSamplesShowTheConfirmations(t *testing.T) {
 		}
 	}
 }
-
-// TestEveryAlertHasARunbook looks in docs/operations.md for an entry with the severity, the cause
-// and the fix of each alert.
-func TestEveryAlertHasARunbook(t *testing.T) {
-	document := fixture.RepositoryFile(t, "docs/operations.md")
-	alerts := regexp.MustCompile(`(?s)- alert: (\w+)\s.*?severity: (\w+).*?docs/operations\.md#(\w+)`).
-		FindAllStringSubmatch(fixture.RepositoryFile(t, "deploy/prometheus/alerts.yaml"), -1)
-	for _, a := range alerts {
-		name, severity, anchor := a[1], a[2], a[3]
-		if anchor != strings.ToLower(name) {
-			t.Errorf("the runbook of %s is %s", name, anchor)
-		}
-		_, entry, _ := strings.Cut(document, "\n### "+name+"\n")
-		entry, _, _ = strings.Cut(entry, "\n### ")
-		for _, part := range []string{"- **Symptom (" + severity + "):** ", "- **Cause:** ", "- **Fix:** "} {
-			if !strings.Contains(entry, part) {
-				t.Errorf("the entry of %s in docs/operations.md has no %q", name, part)
-			}
-		}
-	}
-	if documented := strings.Count(document, "\n### FastQueue"); len(alerts) == 0 || documented != len(alerts) {
-		t.Errorf("docs/operations.md has entries for %d alerts, and alerts.yaml has %d alerts", documented, len(alerts))
-	}
-}

@@ -134,7 +134,9 @@ tests:
             exp_annotations:
               summary: Only 1 voters are up, and they are not a quorum
               description: Clients cannot send or receive messages until a majority of the voters is up.
-              runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueueinsufficientvoters
+              cause: Several nodes are down or unreachable.
+              fix: Follow FastQueueNoLeader. If their disks are lost, restore the cluster from the remaining node (docs/operations.md#two-of-three-nodes-are-lost).
+              runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/alerts.md#fastqueueinsufficientvoters
     promql_expr_test:
       - expr: sum by (alertname, severity) (ALERTS{alertstate="firing"})
         eval_time: 15m
@@ -171,8 +173,10 @@ tests:
           - exp_labels: {job: fastqueue, peer: n2, severity: warning}
             exp_annotations:
               summary: n2 lags the leader by 1m 10s
-              description: If another node fails, writes must wait for this one.
-              runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuefollowerlag
+              description: A node is more than 10 seconds behind the leader. If another node fails, writes must wait for this one.
+              cause: The node's disk or CPU is too slow.
+              fix: Look for other programs that use the machine. Replace a node that lags for hours.
+              runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/alerts.md#fastqueuefollowerlag
     promql_expr_test:
       - expr: sum by (alertname, severity) (ALERTS{alertstate="firing"})
         eval_time: 13m
@@ -309,13 +313,17 @@ tests:
           - exp_labels: {job: fastqueue, instance: n2, severity: warning}
             exp_annotations:
               summary: n2 has 7.451GiB of free disk space
-              description: Below its disk reserve, a node transfers its leadership. If a majority of the nodes is below, sends are rejected.
-              runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuedisklow
+              description: A node's free disk space is below twice `--disk-reserve`.
+              cause: A queue grows or keeps many finished jobs, or other files fill the disk.
+              fix: "`fastqueue queue list --usage` shows the largest queues. Start more workers, purge a queue, or enlarge the disk. If `fastqueue_queue_finished_jobs` is high, lower that queue's `keep_finished` or `max_finished`. The space returns within a minute, unless a backup is being downloaded."
+              runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/alerts.md#fastqueuedisklow
           - exp_labels: {job: fastqueue, instance: n3, severity: warning}
             exp_annotations:
               summary: n3 has 3.725GiB of free disk space
-              description: Below its disk reserve, a node transfers its leadership. If a majority of the nodes is below, sends are rejected.
-              runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuedisklow
+              description: A node's free disk space is below twice `--disk-reserve`.
+              cause: A queue grows or keeps many finished jobs, or other files fill the disk.
+              fix: "`fastqueue queue list --usage` shows the largest queues. Start more workers, purge a queue, or enlarge the disk. If `fastqueue_queue_finished_jobs` is high, lower that queue's `keep_finished` or `max_finished`. The space returns within a minute, unless a backup is being downloaded."
+              runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/alerts.md#fastqueuedisklow
     promql_expr_test:
       - expr: sum by (alertname, instance, severity) (ALERTS{alertstate="firing"})
         eval_time: 80m
@@ -349,8 +357,10 @@ tests:
           - exp_labels: {job: fastqueue, queue: full, severity: warning}
             exp_annotations:
               summary: full is 85% full
-              description: If the queue is full, sends fail with 429 queue_full.
-              runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuequeuenearlimit
+              description: A queue has reached 80% of its `max_length`. When it is full, sends fail with 429 `queue_full`.
+              cause: Producers are faster than workers, or many jobs are dead, delayed or waiting.
+              fix: Start more workers, retry or delete dead jobs, or raise the limit with `fastqueue queue update QUEUE --max-length N`.
+              runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/alerts.md#fastqueuequeuenearlimit
     promql_expr_test:
       - expr: sum by (alertname, queue, severity) (ALERTS{alertstate="firing"})
         eval_time: 20m
@@ -614,9 +624,11 @@ tests:
         exp_alerts:
           - exp_labels: {job: a, queue: fetch, full_queue: ads.parse, limit: max_bytes, prefix: ads., severity: warning}
             exp_annotations:
-              summary: Jobs of fetch wait for room in ads.parse
-              description: The limit is max_bytes of the quota "ads.". No job is lost.
-              runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuequeueblocked
+              summary: Jobs of fetch wait for room in ads.parse, whose limit is max_bytes of the quota "ads."
+              description: Jobs cannot send their follow-up jobs or child jobs, because the target queue is full. No job is lost.
+              cause: The full queue has too few workers, is paused, holds dead jobs, or is blocked itself. Or queues send to each other in a cycle.
+              fix: Follow `blocked by` in `fastqueue queue list` to the last full queue. Start its workers, retry or delete its dead jobs, or raise the limit that the alert names. In a cycle, raise the limit or cancel jobs.
+              runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/alerts.md#fastqueuequeueblocked
 
   - name: lost results and notices, and quotas that are forgotten or overrun
     interval: 1m

@@ -41,7 +41,7 @@ func (s *Store) noteDamage(what string, cause error) error {
 	}
 	err := fmt.Errorf("%s in %s is damaged: %w", what, s.dir, cause)
 	if s.damage.Swap(&err) == nil {
-		s.o.Logger.Error("the state has a damaged file: see docs/operations.md#fastqueuefiledamaged",
+		s.o.Logger.Error("the state has a damaged file: see docs/operations.md#a-node-reports-a-damaged-file",
 			"error", err)
 	}
 	return err

@@ -68,7 +68,7 @@ func TestSystemDamagedFileRunbook(t *testing.T) {
 	}
 	s.await("fastqueue cluster status", "Damaged file on n1")
 
-	s.follow(runbookOf(t, "docs/operations.md", "FastQueueFileDamaged", 1)...)
+	s.follow(runbookOf(t, "docs/operations.md", "Replace a node", 1)...)
 	s.await("fastqueue cluster status --wait", "Healthy. 3 of 3 voters up")
 	s.run("", backUp+" && fastqueue restore --check "+file)
 	s.await("fastqueue receive jobs", body)

@@ -67,9 +67,9 @@ func TestSystemRestoreOneQueueRunbook(t *testing.T) {
 	r.Bash("fastqueue queue purge billing.jobs --yes && fastqueue send search.jobs newer")
 
 	commands := "cd " + r.Home + "; trap 'jobs -p | xargs -r kill' EXIT\n"
-	blocks := harness.BlocksOf(t, "docs/restore-one-queue.md")
-	for _, block := range blocks {
-		commands += block.Text + "\n"
+	steps := runbookOf(t, "docs/backups.md", "Restore one queue", 4)
+	for _, step := range steps {
+		commands += step.commands + "\n"
 	}
 	ports := strings.NewReplacer("127.0.0.1:9180", fixture.FreeAddress(t), "127.0.0.1:9181", fixture.FreeAddress(t))
 	if out := r.Bash(ports.Replace(commands)); !strings.HasSuffix(out, "3 of 3 messages are back") {
@@ -78,7 +78,7 @@ func TestSystemRestoreOneQueueRunbook(t *testing.T) {
 	if after := contents(); !slices.Equal(after, before[1:]) {
 		t.Errorf("the queue has\n%q\nand had\n%q", after, before)
 	}
-	if out := r.Bash("cd " + r.Home + "\n" + blocks[2].Text); out != "2 of 3 messages are back" {
+	if out := r.Bash("cd " + r.Home + "\n" + steps[2].commands); out != "2 of 3 messages are back" {
 		t.Errorf("with a key that is taken, the commands print %s", out)
 	}
 	if aside := harness.ReadText(t, filepath.Join(r.Home, "set-aside.jsonl")); !strings.Contains(aside, sent[0].MessageID) {

@@ -16,7 +16,7 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
-// TestSystemTimeAhead starts a node once with a clock that is a year ahead, and follows FastQueueTimeAhead in docs/operations.md.
+// TestSystemTimeAhead starts a node once with a clock that is a year ahead, and follows FastQueueTimeAhead in docs/alerts.md.
 func TestSystemTimeAhead(t *testing.T) {
 	t.Parallel()
 	binary, clockFile := filepath.Join(t.TempDir(), "fastqueue"), filepath.Join(t.TempDir(), "clock")

@@ -152,10 +152,11 @@ update:
   image: ""
 
 jobs:
-  # For the pods that must end: those of the Jobs and of a restore.
+  # For the pods that must end: those of the Jobs and of a restore. With a service mesh, give them a native sidecar or none.
   podAnnotations: {}
   podLabels: {}
   # Whether an install without config waits for the nodes. Default: true if Helm generates the password and the certificate.
+  # "helm --wait" does not see the nodes' pods.
   waitForNodes:
 
 # Only for "helm template --show-only templates/restore.yaml", as in the guide.

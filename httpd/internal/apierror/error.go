@@ -311,7 +311,7 @@ var Explanations = map[string]explanation{
 	auth.CodeTooManyAttempts: {http.StatusTooManyRequests, "Too many wrong passwords came from this address. Retry later."},
 
 	cluster.CodeAdvanceRunning: {http.StatusTooManyRequests, "Another request is advancing the clock. Retry later, or give each test its own node."},
-	cluster.CodeDamaged:        {http.StatusTooManyRequests, "This node has a damaged file, so nobody could restore its backup. Use another node, and see docs/operations.md#fastqueuefiledamaged."},
+	cluster.CodeDamaged:        {http.StatusTooManyRequests, "This node has a damaged file, so nobody could restore its backup. Use another node, and see docs/operations.md#a-node-reports-a-damaged-file."},
 	cluster.CodeBackupRunning:  {http.StatusTooManyRequests, "This node is writing another backup. Retry later or use another node."},
 
 	cluster.CodeNoLeader:        {http.StatusServiceUnavailable, "No leader accepted the request ({reason}). A leader needs a majority of the voters. Retry later."},

@@ -26,7 +26,7 @@ const (
 
 // unreadDamage flips a bit in a cold backlog on the leader, and then has the leader pass on its
 // state. The damage must reach neither a backup nor another node, the status must name the node,
-// and the repair of "FastQueueFileDamaged" in docs/operations.md must restore all messages.
+// and the repair of "Replace a node" in docs/operations.md must restore all messages.
 type unreadDamage struct {
 	kind
 	// byJoin lets a snapshot for a new node find the damage, instead of a backup. Replacing a
