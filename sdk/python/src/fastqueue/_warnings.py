@@ -7,9 +7,7 @@ from ._log_context import current_job
 from ._net._calls import log
 
 _MAX_REMEMBERED = 10_000
-_FOR_EACH_JOB = ("unread_signals", "failure_stays", "not_committed", "child_not_cleaned_up", "signal_dropped", "sends_dropped")
-_FOR_EACH_STOP = ("stop_ignored", "stop_skips_call", "stop_after_commit", "already_stopped")
-_FOR_EACH_ROLLBACK = ("rollback_blocked", "dead_children_cancelled")
+_FOR_EACH_JOB = ("unread_signals", "failure_stays", "sends_dropped", "stop_ignored", "stop_after_commit", "already_stopped")
 _given: set[Hashable] = set()
 
 
@@ -34,7 +32,7 @@ def log_node_warnings(response: Mapping[str, Any], queue: str, job: str) -> None
             text += f" ({', '.join(warning['Names'])})"
         if code == "job_stopped":
             log.info("%s", text)
-        elif code in _FOR_EACH_JOB + _FOR_EACH_STOP + _FOR_EACH_ROLLBACK:
+        elif code in _FOR_EACH_JOB:
             log.warning("%s", text)
         else:
             warn_once(text, (queue, code))

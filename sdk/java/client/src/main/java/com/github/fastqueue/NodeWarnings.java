@@ -8,13 +8,10 @@ final class NodeWarnings {
   private static final Set<String> FOR_EACH_JOB =
       Set.of(
           "unread_signals",
-          "signal_dropped",
           "sends_dropped",
-          "not_committed",
           "already_stopped",
           "stop_after_commit",
-          "stop_ignored",
-          "child_not_cleaned_up");
+          "stop_ignored");
 
   private NodeWarnings() {}
 
