@@ -76,7 +76,7 @@ type QueueDetails struct {
 	Pause        *JobPause `json:"pause,omitzero"`         // nil unless a job has paused the queue
 	PausedGroups int64     `json:"paused_groups,omitzero"` // groups that jobs have paused
 
-	// docs/console-reference.md has the rules for these fields.
+	// httpd/openapi.yaml has the rules for these fields.
 	Hung         int64     `json:"hung,omitzero"`          // leased jobs that have made no progress for long
 	HungSince    time.Time `json:"hung_since,omitzero"`    // the last progress of the job that has hung longest
 	FailingSince time.Time `json:"failing_since,omitzero"` // zero unless retries fail and no job succeeds

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the files of a release, which docs/install.md lists. It needs Go, Python, Node.js, Maven, helm and buildah. The same source and
+# Builds the files of a release, which docs/install.md installs. It needs Go, Python, Node.js, Maven, helm and buildah. The same source and
 # the same versions of these programs always give the same binaries, archives, packages and libraries.
 #
 #   scripts/release.sh dist                # all platforms

@@ -161,7 +161,8 @@ func TestSystemSingleSignOn(t *testing.T) {
 	s := &signOn{browser: startBrowser(t), dir: t.TempDir()}
 	guide, err := os.ReadFile("../../docs/single-sign-on.md")
 	s.must(err)
-	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(string(guide), -1) {
+	forPeople, _, _ := strings.Cut(string(guide), "\n## Give a pod access") // TestSystemKubernetesServiceAccounts runs the rest
+	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(forPeople, -1) {
 		s.guide = append(s.guide, block[1])
 	}
 	s.check(len(s.guide) == 2, s.guide)

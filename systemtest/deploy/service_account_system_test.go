@@ -28,13 +28,13 @@ type accounts struct {
 	token string // path of the workers' file
 }
 
-// TestSystemKubernetesServiceAccounts runs the commands of docs/service-accounts.md, and then a worker of each kind with its tokens.
+// TestSystemKubernetesServiceAccounts runs the commands for pods in docs/single-sign-on.md, and then a worker of each kind with its tokens.
 func TestSystemKubernetesServiceAccounts(t *testing.T) {
 	t.Parallel()
 	k := kubernetes.Start(t)
 	k.Kubectl("create", "serviceaccount", "node")
 	c := harness.StartCluster(t, 1, "--kubernetes-url="+k.URL, "--kubernetes-credentials="+k.Credentials("node"))
-	a := &accounts{Page: harness.OpenPageAt(t, "docs/service-accounts.md", c.Members[0]), k: k, admin: c.Client(0)}
+	a := &accounts{Page: harness.OpenPageAt(t, "docs/single-sign-on.md#Give a pod access without an API key", c.Members[0]), k: k, admin: c.Client(0)}
 	a.Env, a.token = append(a.Env, k.Env...), filepath.Join(a.Home, "token")
 	printed, compared := "", 0
 	for _, b := range a.Blocks {

@@ -35,9 +35,19 @@ func OpenPageAt(t *testing.T, path string, n *Node) *Page {
 	return p
 }
 
+// BlocksOf returns the code blocks of a page. With a path such as "docs/workers.md#Run a shell script", it returns those of one section.
 func BlocksOf(t *testing.T, path string) (blocks []Example) {
 	t.Helper()
-	for _, b := range regexp.MustCompile("(?s)```(\\w+)\n(.*?)```").FindAllStringSubmatch(fixture.RepositoryFile(t, path), -1) {
+	path, heading, inSection := strings.Cut(path, "#")
+	text := fixture.RepositoryFile(t, path)
+	if inSection {
+		var found bool
+		if _, text, found = strings.Cut(text, "\n## "+heading+"\n"); !found {
+			t.Fatalf("%s has no section %q", path, heading)
+		}
+		text, _, _ = strings.Cut(text, "\n## ")
+	}
+	for _, b := range regexp.MustCompile("(?s)```(\\w+)\n(.*?)```").FindAllStringSubmatch(text, -1) {
 		blocks = append(blocks, Example{b[1], strings.TrimSpace(b[2])})
 	}
 	return blocks

@@ -14,14 +14,14 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
-// leaveAmazon opens docs/sqs-backlog.md. A second cluster has the role of Amazon.
+// leaveAmazon opens the section of docs/sqs.md about a backlog. A second cluster has the role of Amazon.
 func leaveAmazon(t *testing.T) (r *terminal, amazon *cluster) {
 	project := once(t, "leave_sqs", func(dir string) {
 		pipInstall(t, dir, repository+"/sdk/python", "--requirement", repository+"/systemtest/libraries/testdata/leave_sqs/requirements.txt")
 	})
 	amazon = startCluster(t, harness.Program(t), 1)
-	r = openTerminal(t, startCluster(t, harness.Program(t), 1), project+"/venv", "docs/sqs-backlog.md")
-	r.write("leave_sqs.py", strings.Replace(r.block("# leave_sqs.py"), "QUIET_SECONDS = 120", "QUIET_SECONDS = 1", 1))
+	r = openTerminal(t, startCluster(t, harness.Program(t), 1), project+"/venv", "docs/sqs.md#Leave Amazon with a backlog")
+	r.write("leave_sqs.py", strings.Replace(harness.ReadText(t, repository+"/docs/examples/sqs/leave_sqs.py"), "QUIET_SECONDS = 120", "QUIET_SECONDS = 1", 1))
 	r.write("shop.py", harness.ReadText(t, "testdata/leave_sqs/shop.py"))
 	r.run(`FASTQUEUE_URL=$1 FASTQUEUE_TOKEN=$2 fastqueue auth api-key create aws --can 'manage *' --sqs >amazon.env
 		export $(<amazon.env) AWS_ENDPOINT_URL=$1 AWS_DEFAULT_REGION=eu-central-1 AWS_EC2_METADATA_DISABLED=true \

@@ -133,7 +133,7 @@ func compileTypeScript(t *testing.T, paths ...string) {
 func TestSystemQuickExamplesOnlyInPython(t *testing.T) {
 	t.Parallel()
 	var all []snippet
-	for _, page := range append(guides(t), "logs.md") {
+	for _, page := range append(guides(t), "console.md") {
 		for _, s := range snippetsOf(t, page) {
 			if s.isOnlyInPython() {
 				all = append(all, s)

@@ -20,7 +20,6 @@ var withoutLibraryCall = map[string]string{
 	"rollback.md":          "its checkout needs a bank and a carrier",
 	"workflow-patterns.md": "steps.md shows the calls in all languages",
 	"testing-workflows.md": "its example is a test, which those of the Python library run",
-	"tracing.md":           "the libraries trace by themselves",
 }
 
 // guides returns the feature guides that have snippets.
@@ -54,7 +53,7 @@ func TestGuides(t *testing.T) {
 
 	var blocks []commandBlock
 	var workers []snippet // they run until they are stopped
-	for _, page := range append(guides(t), "workers.md", "on-call.md") {
+	for _, page := range append(guides(t), "workers.md#Run a shell script", "on-call.md") {
 		for _, b := range commandBlocks(t, page) {
 			if strings.Contains(b.commands, "--follow") {
 				workers = append(workers, snippet{page: page, code: map[string]string{"sh": b.commands}, output: b.output})

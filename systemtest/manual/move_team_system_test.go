@@ -14,13 +14,15 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
+const moveATeam = "multi-tenancy.md#Move a team to a new cluster"
+
 // TestSystemMoveATeamGuide moves a team with a waiting workflow, a delayed job, a schedule and a topic.
 func TestSystemMoveATeamGuide(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	old, next := harness.StartCluster(t, 1), harness.NewCluster(t, harness.Program(t), 1)
 	from, to := old.Members[0], next.Members[0]
-	p := harness.OpenPageAt(t, "docs/move-a-team.md", from)
+	p := harness.OpenPageAt(t, "docs/"+moveATeam, from)
 	keys := map[string]string{}
 	for _, team := range []string{"ads", "billing"} {
 		p.Bash(strings.ReplaceAll(`fastqueue queue create TEAM.events --topic
@@ -48,7 +50,7 @@ fastqueue send TEAM.mails later --delay 1h`, "TEAM", team))
 	must(t, as("ads", from).Work(ctx, "ads.orders", client.WorkerOptions{Limit: 1}, order))
 
 	var blocks []string
-	for _, b := range commandBlocks(t, "move-a-team.md") {
+	for _, b := range commandBlocks(t, moveATeam) {
 		blocks = append(blocks, strings.ReplaceAll(b.commands, "/var/lib/fastqueue", to.DataDir+" --node-name "+to.Name))
 	}
 	if len(blocks) != 8 {

@@ -28,6 +28,7 @@ func TestSystemMultiTenancyGuide(t *testing.T) {
 	const reached, marked = `The quota "ads." has`, `marked the quota "ads." as full`
 	rejections := []string{"", reached, reached, reached, marked, marked, ""}
 	blocks := commandBlocks(t, "multi-tenancy.md")
+	blocks = blocks[:len(blocks)-len(commandBlocks(t, moveATeam))] // the last section has its own test
 	if len(blocks) != len(rejections) {
 		t.Fatalf("the guide has %d blocks of commands, want %d", len(blocks), len(rejections))
 	}

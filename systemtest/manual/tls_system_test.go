@@ -54,13 +54,13 @@ func TestSystemDocumentedCertificates(t *testing.T) {
 	fixture.VerifyStrictly(t, filepath.Join(dir, "ca.pem"), filepath.Join(dir, "worker.pem"))
 }
 
-// TestSystemRepairedAuthority follows the reference with an authority that has no key usage.
+// TestSystemRepairedAuthority follows docs/security.md with an authority that has no key usage.
 func TestSystemRepairedAuthority(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	old := regexp.MustCompile(`-addext keyUsage=\S+`).ReplaceAllString(documentedCertificates(t), "")
-	_, repair, _ := strings.Cut(fixture.RepositoryFile(t, "docs/security-reference.md"), "\nopenssl req")
-	repair, _, _ = strings.Cut(repair, "```")
+	_, repair, _ := strings.Cut(fixture.RepositoryFile(t, "docs/security.md"), "`openssl req")
+	repair, _, _ = strings.Cut(repair, "`")
 	script := exec.Command("sh", "-ec", old+`
 		if openssl verify -x509_strict -CAfile ca.pem tls.pem; then exit 1; fi
 		openssl req`+repair)

@@ -17,11 +17,11 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
-// TestSystemWebhooksPage runs docs/webhooks.md, whose application checks the signatures with the library of Standard Webhooks. Then the
+// TestSystemWebhooksPage runs the webhook of docs/workers.md, which checks the signatures with the library of Standard Webhooks. Then the
 // application is killed amid a backlog and stays down for a minute, and its secret is replaced.
 func TestSystemWebhooksPage(t *testing.T) {
 	t.Parallel()
-	p := harness.OpenPage(t, "docs/webhooks.md")
+	p := harness.OpenPage(t, "docs/workers.md#Post jobs to a webhook")
 	if len(p.Blocks) != 6 {
 		t.Fatalf("the page has other blocks: %q", p.Blocks)
 	}

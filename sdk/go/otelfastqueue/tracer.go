@@ -2,7 +2,7 @@
 //
 //	c, err := client.New(client.Config{URLs: urls, APIKey: key, Tracer: otelfastqueue.NewTracer(nil)})
 //
-// The tracer ignores the global propagator. It always uses the message attributes traceparent and tracestate. docs/tracing.md in
+// The tracer ignores the global propagator. It always uses the message attributes traceparent and tracestate. docs/console.md in
 // the repository describes the spans and their limits.
 package otelfastqueue
 
