@@ -214,7 +214,7 @@ mistake_site() { mistake_links; }
 # Airflow then does not know the URL scheme.
 cases+=(airflow)
 expected[airflow]='No such transport: fastqueue'
-mistake_airflow() { sed -i '/^export CELERY_LOADER=/d' docs/celery-applications.md; }
+mistake_airflow() { sed -i '/^export CELERY_LOADER=/d' docs/celery.md; }
 cases+=(node_versions)
 expected[node_versions]='FAIL .*mistake'
 mistake_node_versions() {

@@ -211,7 +211,7 @@ step_relay() {
   system_tests '^TestSystemRelay' '^$'
 }
 
-# Runs a DAG with Apache Airflow and docs/celery-applications.md, and kills the leader.
+# Runs a DAG with Apache Airflow and docs/celery.md, and kills the leader.
 step_airflow() {
   local pins=systemtest/libraries/testdata/airflow/requirements.txt lock
   locked need_python

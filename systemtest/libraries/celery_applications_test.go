@@ -15,7 +15,7 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
-const applicationsGuide = "docs/celery-applications.md"
+const applicationsGuide = "docs/celery.md"
 
 // TestSystemCeleryApplications runs the guide with Flower, celery-exporter and an application that lacks the import.
 func TestSystemCeleryApplications(t *testing.T) {
@@ -26,7 +26,7 @@ func TestSystemCeleryApplications(t *testing.T) {
 	r.write("vendor.py", harness.ReadText(t, "testdata/packaged/vendor.py"))
 	r.write("cli.py", "from src.cli import cli\ncli()") // the exporter's package has no script
 	r.run(r.block("pip install"))
-	r.run(r.block("api-key create shop") + "\nunset FASTQUEUE_TOKEN")
+	r.run(r.block("'manage shop.*'") + "\nunset FASTQUEUE_TOKEN")
 	r.run(r.block("CELERY_RESULT_BACKEND"))
 
 	r.run("celery --app vendor call vendor.add --args '[1, 2]'")

@@ -13,15 +13,14 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/systemtest/fixture"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
-// TestSystemPythonRecipes runs the web servers of docs/python-reference.md, and sends SIGTERM during a job.
+// TestSystemPythonRecipes runs the web servers of testdata/web_servers.txt, and sends SIGTERM during a job.
 func TestSystemPythonRecipes(t *testing.T) {
 	t.Parallel()
-	guide := fixture.RepositoryFile(t, "docs/python-reference.md")
+	guide := harness.ReadText(t, "testdata/web_servers.txt")
 	// The job goes on until the worker has noticed the stop, however slow the machine is.
 	const untilReleased = `while not __import__("os").path.exists("released"): `
 	for _, recipe := range []struct {

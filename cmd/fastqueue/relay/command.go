@@ -55,7 +55,23 @@ A row that can never be sent stays in the table, with the reason in its column "
 FIFO queue, a rejected row holds up its group. If a queue is full, or the cluster or the database is down, the relay waits.
 
 The relay needs the right "send" for the queues. Other users of the machine can see flags, so give the password of the database
-with --postgres-password-file, $PGPASSWORD or ~/.pgpass. The other PG variables work, too.`
+with --postgres-password-file, $PGPASSWORD or ~/.pgpass. The other PG variables work, too. The URL takes the parameters of psql,
+and those of Prisma and node-postgres. The relay rejects a parameter that asks for a protection that it cannot give.
+
+A row needs only "queue" and "body". These columns are optional:
+  message_group  the group of the job, which a FIFO queue requires
+  priority       the priority of the job; NULL for a FIFO queue
+  delay_seconds  the delay, from the time when the relay sends the row; NULL for a FIFO queue
+  attributes     a JSON object with up to 10 strings, such as {"source": "shop"}
+
+"attributes" can also have the object "fastqueue.options", with these fields of a send: MessageDeduplicationId, IfExists, ReadyAt
+and KeepSeconds. Such a row is sent in its own request, which is slower than a batch.
+
+With Action in that object, the row acts on the job that MessageDeduplicationId names, and takes none of the other columns or
+attributes. If the queue's keys belong to groups, add MessageGroupId. The actions are:
+  signal  sends the body as the signal that the field Name names; without a job, the row is rejected
+  stop    stops the job with the body as the reason, and takes BeforeCommit; without a job, it does nothing
+  cancel  deletes the job; without a job, it does nothing`
 
 func NewCommand() *cobra.Command {
 	var o relayOptions

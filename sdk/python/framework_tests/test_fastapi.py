@@ -5,8 +5,9 @@ from project import PATIENCE, Guide, addition, eventually
 from shop_checks import Shop
 
 GUIDE = Guide("docs/app-fastapi.md")
-MIGRATE, RUN, SERVE_AND_WORK, TEST, SYNC = GUIDE.commands
+MIGRATE, RUN, TEST, SYNC = GUIDE.commands
 SERVE, WORK, RELAY = RUN.splitlines()
+SERVE_AND_WORK = "uvicorn combined:api"
 
 
 @pytest.fixture
@@ -14,6 +15,7 @@ def site(project, postgres):
     project.env["DATABASE_URL"] = postgres.url
     for name, code in GUIDE.files.items():
         project.write(name, code)
+    project.write("combined.py", addition("fastapi_combined.py"))
     project.run("createdb shop")
     project.run(MIGRATE)
     return project

@@ -203,6 +203,7 @@ def test_guide():
         worker.terminate()
 
     save(programs)
+    assert python("plain.py") == programs[-1][2]
     assert "3 passed" in python("-m", "pytest", "test_jobs.py")
     assert "create schedule shop.report\n" in python("-m", "fastqueue", "sync", "jobs:app", "--prune")
     reader = """

@@ -31,7 +31,7 @@ class WorkOptions(TypedDict, total=False):
     time_limit: float | timedelta | None
     """Seconds after which a job is told to end. Two seconds later, its attempt has failed. A thread cannot be
     interrupted, so its handler may go on beside the retry. Call `job.check()` in long loops, or use `processes`,
-    whose child is killed after one second. 0 means no limit, and logs a warning. Default: none."""
+    whose child is killed after one second. It must be above 0. Default: none."""
     keep_slot: bool
     """Whether a job that was cancelled or has lost its lease counts towards the concurrency until its handler returns
     or reaches the time limit. Use it if the concurrency protects a resource, such as a GPU.

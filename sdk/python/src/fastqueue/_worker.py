@@ -68,6 +68,11 @@ class Worker:
     A handler that returns has succeeded, and its value is the result. One that raises has failed, and the settings of its queue decide
     on the next attempt. Ordinary functions run in threads, and async functions in the event loop. The connection has a thread of its own.
     WorkerOptions can make the queues share their slots or child processes, and wrap all handlers in middleware.
+
+    Inside a web server, give the queues `handle_signals=False`, and call `stop` when the server shuts down. In an async server,
+    start `run_async` as a task, and await it after `stop`. With gunicorn, never start a worker during the import, because threads do not
+    survive the fork. Start a thread with `run` in the hook post_worker_init, and stop and join it in worker_exit. Set
+    graceful_timeout above the longest request plus `drain_time`, and timeout above twice `drain_time`.
     """
 
     def __init__(self, **options: Unpack[WorkerOptions]) -> None:

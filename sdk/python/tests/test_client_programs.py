@@ -8,11 +8,10 @@ from pathlib import Path
 from conftest import PATIENCE
 
 
-def test_programs_of_the_guide(fastqueue_client, tmp_path, monkeypatch):
-    guide = (Path(__file__).parents[3] / "docs/python-reference.md").read_text()
-    guide = re.sub(r"(?s)## Inside a web server.*?\n## ", "## ", guide)  # systemtest/libraries runs those
-    programs = re.findall(r"```python\n(# (\w+\.py)\n.*?)```(?:\n```text\n(.*?)```)?", guide, re.DOTALL)
-    assert len(programs) == guide.count("```python")
+def test_programs_with_a_client(fastqueue_client, tmp_path, monkeypatch):
+    text = (Path(__file__).parent / "testdata/client_programs.txt").read_text()
+    programs = re.findall(r"```python\n(# (\w+\.py)\n.*?)```(?:\n```text\n(.*?)```)?", text, re.DOTALL)
+    assert len(programs) == text.count("```python")
     for code, name, _ in programs:
         (tmp_path / name).write_text(code)
 
