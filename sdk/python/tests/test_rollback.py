@@ -176,7 +176,7 @@ def test_run_can_have_its_own_id():
     assert testing.run(charge, 1, id="order-2").compensations[0].data == "order-2"
 
 
-@pytest.mark.parametrize("code", ["rollback_blocked", "dead_children_cancelled"])
+@pytest.mark.parametrize("code", ["stop_after_commit", "failure_stays"])
 def test_warning_is_logged_for_each_job(code, warnings):
     for id in "12":
         log_node_warnings({"Warnings": [{"Code": code, "Detail": ""}]}, "orders", id)

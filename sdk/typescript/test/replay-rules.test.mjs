@@ -114,6 +114,7 @@ test("a retry neither repeats the clean-up nor ships", async ({ expect }) => {
 });
 
 const stamped = (at) => [1, 2].map((id) => ({ to: { id }, at: at + id }));
+const grid = (at) => ["a1", "a2", "b1"].map(([language, size]) => ({ language, size, at }));
 const planned = (...ids) => ids.map((id) => ({ plan: 1, id }));
 
 test.for([
@@ -124,6 +125,7 @@ test.for([
   [["ada"], ["eve"], true],
   [planned(1, 2), planned(3, 4), true],
   [stamped(0), stamped(9), false],
+  [grid(5), grid(6), false],
   [["ada", "bob"], ["bob", "ada"], false],
   [["ada", "bob"], [], false],
 ])("changed items get no results of others: %j, then %j", async ([first, later, isRefused], { expect }) => {
@@ -184,4 +186,13 @@ test("a step after the handler's return is an error", async ({ expect }) => {
     late = job;
   });
   await expect(late.step("pay", nothing).then()).rejects.toThrow(/step "pay": It comes too late/);
+});
+
+test("a step keeps the errors in its value", async ({ expect }) => {
+  const failure = Object.assign(new TypeError("declined"), { at: new Date(0) });
+  const handler = async (job) => {
+    const [, { reason }] = await job.step("all", () => Promise.allSettled([1, Promise.reject(failure)]));
+    return [reason instanceof Error, String(reason), +reason.at];
+  };
+  expect((await run(handler, 1)).result).toEqual([true, "TypeError: declined", 0]);
 });

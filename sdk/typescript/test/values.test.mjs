@@ -82,7 +82,6 @@ test.for([
   ["Infinity", { toJSON: () => [Infinity] }],
   ["an invalid Date", new Date("x")],
   ["an instance of RegExp", [/a/]],
-  ["an instance of Error", [new Error("a")]],
   ["a Promise", [Promise.resolve()]],
   ["Rename that field", { constructor: at }],
   ["one of the 10 attributes", at, { attributes: Object.fromEntries([..."abcdefghij"].map((name) => [name, name])) }],

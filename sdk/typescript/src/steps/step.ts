@@ -21,7 +21,7 @@ export type Saved<T> = 0 extends 1 & T
 /** The type of a payload or of a step's value when it comes back. An instance of another class is its fields, or its toJSON value. */
 export type Kept<T> = 0 extends 1 & T
   ? T
-  : T extends Json | Date | ArrayBufferView | { searchParams: unknown; toJSON(): string }
+  : T extends Json | Date | Error | ArrayBufferView | { searchParams: unknown; toJSON(): string }
     ? T
     : T extends { toJSON(): infer Plain }
       ? Kept<Plain>
