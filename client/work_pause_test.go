@@ -106,9 +106,9 @@ func TestPauseWithBadInputWarns(t *testing.T) {
 			s.reaches(client.Delayed)
 			stop()
 			wantEqual(s, "notes", s.logged("pause_shortened", s.id), 1)
-			wantEqual(s, "paused", s.isPaused(), scope == "queue")
-			checked(s.c.Send(s.Context(), s.queue, client.Message{Body: "no group"}))
-			wantEqual(s, "deliveries", len(s.receiveNow()), 0)
+			wantEqual(s, "jobs without a group are paused by the "+scope, s.isPaused(), true)
+			checked(s.c.Send(s.Context(), s.queue, client.Message{Body: "grouped", Group: "a"}))
+			wantEqual(s, "a group goes on", len(s.receiveNow()) == 1, scope == "group")
 		})
 	}
 }

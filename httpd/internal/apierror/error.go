@@ -264,7 +264,7 @@ var Explanations = map[string]explanation{
 	fsm.CodeJobChanged: {http.StatusConflict, "The job has moved on since you looked at it, and is {name} now. " +
 		"Nothing was changed. Look at it again."},
 	fsm.CodeNotFailed: {http.StatusConflict, "A retry takes only a dead job, a dead letter or a job in its retry delay, and this job is {name}. " +
-		`Nothing was changed. To start it now, end its wait or take it from its worker, use "fastqueue return" with its ID.`},
+		`Nothing was changed. "fastqueue return" with its ID starts it now, takes it from its worker, or makes its wait time out.`},
 	fsm.CodeEditOfRunning: {http.StatusConflict, "The body cannot change while a worker has the job. Nothing was changed. " +
 		"Wait until the attempt has ended, or make the job dead first."},
 	fsm.CodeEditOfWaiting: {http.StatusConflict, "The job waits for a time, a signal or other jobs, and a retry would end that wait. " +
