@@ -8,7 +8,8 @@ info:
   version: v1
   license: {name: Apache-2.0}
   description: |
-    FastQueue is a replicated job queue. Every node of a cluster accepts every request.
+    FastQueue is a replicated job queue. Every node of a cluster, except a standby, accepts every request. A node that
+    is about to stop sends `Connection: close`. Send the next request to another node.
 
     **Try it here:** send `POST /v1/auth/login` with your username and password, copy the `access_token` from the
     response, click **Authorize** and paste the token under `bearer`. Then create a queue, send a message and receive
@@ -16,10 +17,37 @@ info:
 
     **Writes:** a 2xx response means that a majority of the nodes has written the change to disk.
 
+    **Reads:** a read includes every write that succeeded before it, and needs a leader. With `consistency=stale`, the node
+    returns what it knows, which on a healthy node is usually less than half a second old.
+
     **Errors:** every error response has a `code` for programs and a `detail` that explains it. If a write fails,
     `outcome` says whether it had an effect:
     - `not_applied`: the request had no effect. You can send it again.
     - `unknown`: the request may have had an effect. Check before you send it again.
+
+    **Retries:** retry after status 429, 503 and 507, and when the connection breaks. Wait for the seconds in `Retry-After`,
+    with random jitter of up to 50 % either way. After `overloaded`, do not try all other nodes at once. A broken
+    connection means that the outcome is unknown.
+
+    | Request | After an unknown outcome |
+    |---|---|
+    | Send, signal or stop with an `Idempotency-Key`, or return by ID with a `Return-Idempotency-Key` | Send it again with the same key, and as the same caller. |
+    | Send or signal without a key | Send it again if two copies are better than none. |
+    | Receive | Receive again. Messages from the lost response return when their visibility timeout expires. |
+    | Delete messages | Send it again. `message_not_found` means that the message is deleted, or has moved to another queue. `receipt_superseded` means that another consumer has it, and `compensations_held` that the job is not done because it has not committed. |
+    | Return messages | Send it again. By its receipt handle, a message returns only once. By its ID, it also returns from a new lease. |
+    | Extend a lease, save a step, seal a set, update a queue, set rights, reset a password | Send it again. |
+    | Create a queue, a set or a user | Send it again. `queue_exists`, `set_exists` or `user_exists` means that the first request succeeded. |
+    | Delete something | Send it again. Status 404 means that the first request succeeded. |
+    | Purge a queue | Send it again. This also deletes messages that arrived in the meantime. |
+    | Create an API key or a join token | List them, delete the one that you do not know, and create another. |
+    | Refresh tokens | Send it again within 10 seconds. After that, log in. |
+    | Change your password | Log in with the new password. If that fails, send it again. |
+    | Transfer the leadership | Look at `GET /v1/cluster`. |
+
+    Each API key is a caller of its own, so a send that you retry with a new API key is stored again. All tokens of one user,
+    or of one subject of a trusted issuer, are the same caller. A receipt handle has its effect once, whoever sends it.
+    To avoid unknown outcomes, delete an old API key only a few minutes after you have replaced it.
 
     Every response has the header `X-Request-Id`. It identifies the request in the logs of the nodes. You can
     set your own with 1 to 128 letters, digits, `-`, `_` and `.`.
@@ -29,7 +57,8 @@ info:
     `IfExists`, `Continues`, `OverflowOwnQueue`, `Result`, `Ended`, `IfVersion`, `Overflow`, `UnreadSignals`, `History`, `sqs` and `key` of an
     API key, and `Force` and `KeepSignals` of a delete must match exactly.
 
-    If a request that ignores unknown fields spells a field in
+    Most requests reject unknown fields. `SendMessage`, `ReceiveMessage`, `DeleteMessage` and a few others ignore them, and
+    list them in the response header `Ignored-Fields`. If a request that ignores unknown fields spells a field in
     two ways, only its exact names count. A whole number can be `600` or `600.0`, but not `"600"`. A
     byte-order mark is ignored, and so are line ends around a password. Responses have times in UTC. Every
     path that accepts `GET` also accepts `HEAD`.
@@ -366,6 +395,9 @@ paths:
         `audience` or the claims of a rule, their streams and console logins end. A cluster can have 16
         issuers.
 
+        Tokens need `exp`, and a signature with RSA, ECDSA or EdDSA. Nodes find the signing keys at `url` with OpenID Connect
+        discovery. If the issuer is down, the keys in the memory of a node still work.
+
         A node fetches the signing keys again when no key fits a token or its copy is
         older than five minutes, but at most every five seconds. Until then, a token whose key may be newer
         gets `issuer_unavailable`. The issuer has 10 seconds for each response. A request waits 3 seconds for
@@ -683,6 +715,10 @@ paths:
         Changes only the settings in the request. A new `visibility_timeout` applies to later receives, and the settings
         for retries apply to later failures. If `max_length` is less than the current number of messages, the queue
         keeps its messages but rejects new ones until it is short enough.
+
+        If a shorter `retention` would delete waiting messages, immediately or before their delay ends, the update fails with their
+        number. To confirm 12 messages, repeat it with `"delete_up_to": 12`, or with a higher number if more are about to expire.
+        The check reads about 200,000 messages. Beyond that, it asks for the confirmation in any case.
       requestBody:
         required: true
         content:
@@ -864,6 +900,7 @@ paths:
       description: |
         Lists each connected worker process once, in no particular order. A process is all subscriptions with the same caller
         and `Worker`, or with the same session if they have no name. Only queues that you may look at count.
+        Replicas need different host names, or they count as one process.
         With `consistency=stale`, the list needs no leader.
       parameters:
         - $ref: '#/components/parameters/Limit'
@@ -979,7 +1016,9 @@ paths:
       summary: Show the last 24 hours
       description: >-
         Returns one sample for each minute, from oldest to newest. The last minute is incomplete. Each node keeps its own samples,
-        also across a restart. They reach back less far with many busy queues.
+        also across a restart. They take at most 32 MiB of memory, so they reach back less far if more than 80 queues are
+        always busy. Wait and run times are accurate to about 12 %. The samples lack the events of up to two minutes before a crash,
+        and of the time that a node has caught up from a snapshot. A new or restored node starts without samples.
       parameters:
         - name: queue
           in: query
@@ -1593,6 +1632,9 @@ paths:
             nothing. Keys are valid for 10 minutes if they are among the latest 10,000 keys of a user, and otherwise for at least
             2 minutes. The header also protects a delete with follow-up jobs. Other actions ignore it. A key
             is printable UTF-8, and is compared byte by byte.
+
+            A key belongs to one caller and one queue. A request that failed as a whole is not remembered, so you can retry it
+            with the same key. If a batch succeeds in part, send the rest with a new key.
           schema: {type: string, minLength: 1, maxLength: 128, pattern: '^[^\x00-\x1f\x7f]+$'}
         - name: FastQueue-Features
           in: header
@@ -2318,7 +2360,9 @@ components:
     Force:
       name: force
       in: query
-      description: Whether to delete compensations and `once` keys, too. Otherwise, a queue that holds any stays as it is.
+      description: |
+        Whether to delete compensations, jobs in their commit and `once` keys, too. Otherwise, a queue that holds any stays as it is.
+        The check reads about two million started, delayed or finished jobs. Beyond that, the request needs `force` in any case.
       schema: {type: string, enum: ['true', 'false'], default: 'false'}
     QueueName:
       name: name
@@ -2558,10 +2602,12 @@ components:
       maxItems: 50
       items: {type: string, pattern: '^((look|send|receive|manage) ([A-Za-z0-9._-]{0,80}\*?|@registered)|backup|admin)$'}
       description: |
-        What a user or an API key can do. A pattern is the name of a queue, or the start of names followed by `*`.
+        What a user or an API key can do. A pattern is the name of a queue, or the start of names followed by `*`,
+        or `@registered` for the queues of self-registered users. To move messages into another queue, or to name it as the
+        `dead_letter_queue`, you also need `send` there. Dead letters go back to their source without it.
         - `look PATTERN`: See the settings and numbers of queues.
-        - `send PATTERN`: Look, send messages, cancel them by `MessageDeduplicationId`, read your own ones, and use sets.
-        - `receive PATTERN`: Look, read messages, and receive and delete them.
+        - `send PATTERN`: Look, send messages and signals, cancel messages by `MessageDeduplicationId`, read your own ones, and use sets.
+        - `receive PATTERN`: Look, read messages, receive and delete them, and subscribe to a topic.
         - `manage PATTERN`: All of the above. Create, change, purge and delete queues, and change any of their messages.
         - `backup`: Download a backup.
         - `admin`: Everything. API keys cannot have this right.
@@ -2707,7 +2753,7 @@ components:
             Claims with patterns, which must all match. A pattern can have one `*`. A list matches if one of its items does, and
             `a.b` names a nested claim. `email` does not match if `email_verified` is there and is not true.
             Only `email` and `upn` ignore the case of A to Z. With `login`, a token of another client (`azp`) matches only rules
-            that name this client.
+            that name this client. Use only claims that people cannot choose themselves.
         can: {$ref: '#/components/schemas/Rights'}
     Issuer:
       type: object
@@ -2829,7 +2875,7 @@ components:
         name:
           type: string
           pattern: '^[A-Za-z0-9_-][A-Za-z0-9._-]{0,79}$'
-          description: 1 to 80 letters, digits, `-`, `_` and `.`. The first one cannot be a dot.
+          description: 1 to 80 letters, digits, `-`, `_` and `.`. The first one cannot be a dot. Only the name of a FIFO queue can end with `.fifo`.
         defaults: {$ref: '#/components/schemas/Defaults'}
         # openapi_requests: begin. Generated from scripts/settings. DO NOT EDIT.
         <<: &settings
@@ -3496,7 +3542,8 @@ components:
           description: |
             Seconds since the oldest ready message was first ready, or 0 if there is none. A retry keeps the
             age. It starts again when a message enters a dead-letter queue, and when a return by ID revives
-            the message or changes its delay.
+            the message or changes its delay. With very many groups, or more than 100 ready messages that were delayed or
+            have a key, the age can come from a sample and be too low.
         created: {type: string, format: date-time}
         modified: {type: string, format: date-time, description: When the settings were last updated.}
         bytes: {type: integer, format: int64, description: 'The size of all jobs, as a quota counts it.'}
@@ -3572,7 +3619,7 @@ components:
 
     LimiterState:
       type: object
-      description: The state of a limiter. Only the limiter itself and its members have it.
+      description: The state of a limiter. Only the limiter itself and its members have it. The limiter's own counters are always 0.
       required: [leased, ready]
       properties:
         leased: {type: integer, description: The leased jobs of all members.}
@@ -3643,7 +3690,8 @@ components:
       maxLength: 80
       description: |
         The queue whose job this message continues, on which you need the right `receive`. The message passes `full`, can fill
-        the quota of that queue to five times its `max_bytes`, and another quota or a `max_length` twice.
+        the quota of that queue to five times its `max_bytes`, and another quota or a `max_length` twice. It gets no room in quotas
+        if that queue does not exist. On a low disk, it counts as a follow-up job if all messages of the request name the same queue.
     OverflowOwnQueue:
       type: boolean
       description: |
@@ -3709,7 +3757,7 @@ components:
       maxLength: 1024
       description: |
         A text of up to 1 KiB that `PeekMessage` shows until the job ends or is returned without a wait.
-        Without it, the previous text stays.
+        Without it, the previous text stays. Each report is a write, so send at most one a second.
     TypedAttribute:
       type: object
       additionalProperties: false
@@ -3923,11 +3971,14 @@ components:
       description: |
         The `Version` that a peek has shown. If the job has moved on since, nothing changes, and the request fails with `job_changed`.
         A stop or a signal ignores new steps of the same attempt, unless one is a commit. Only with an ID or a key.
+        The version changes with the state of the job, with each attempt, edit, saved step, signal, stop and rerun, and when a commit
+        begins. For a `Filter`, set `SinceBefore` to the time at which you looked.
     OnlyFailed:
       type: boolean
       description: |
         Makes the return a retry, which takes only a dead job, a dead letter that neither runs nor waits, or a job in its retry delay.
         It fails with `wrong_state` for any other job, and a `Filter` selects no other. Not with `ReceiptHandle`.
+        Without it, a return also starts a scheduled job, ends a wait, and takes a job from its worker.
     ForcedRetry:
       type: boolean
       description: |
@@ -4171,14 +4222,16 @@ components:
           type: integer
           description: |
             For one message, from 0 to 20: how long to wait until the job is finished or dead. The response then has the job in
-            its current state. The job must be kept.
+            its current state. The job must be kept. If it has not ended, ask again with its `MessageId`, because a deduplication
+            key can name a newer job by then.
         WaitFor:
           type: string
           description: |
             For one message: `end`, which is the default, or `key` to wait until a message has the `MessageDeduplicationId`.
+            With `end`, a missing job gets `message_not_found` immediately.
         MaxNumberOfMessages: {type: integer, minimum: 1, maximum: 1000, default: 100}
         After: {type: string, description: The `Next` of the previous response.}
-        Explain: {type: boolean, description: 'For one message, without a wait: adds `Why` if it is ready or delayed.'}
+        Explain: {type: boolean, description: 'For one message, without a wait: adds `Why` if it is ready or delayed. That costs more than a plain peek, so do not poll with it.'}
     SampleMessages:
       type: object
       additionalProperties: false
@@ -4216,8 +4269,8 @@ components:
             match the error of a failed step or child job, after `has failed:`.
         Attributes: {$ref: '#/components/schemas/MessageAttributes'}
         Text: {type: string, minLength: 1, description: 'A part of the body, with the same upper and lower case.'}
-        MinAttempts: {type: integer, minimum: 1, maximum: 2147483647}
-        SentBefore: {type: string, format: date-time}
+        MinAttempts: {type: integer, minimum: 1, maximum: 2147483647, description: 'The message has had at least this many attempts.'}
+        SentBefore: {type: string, format: date-time, description: 'The message was sent before this time.'}
         SentAfter: {type: string, format: date-time, description: Includes this time.}
         Set:
           type: string
@@ -4390,7 +4443,7 @@ components:
       type: object
       required: [Kind, Name, Time]
       properties:
-        Kind: {type: string, enum: [step, sleep, signal, timeout, call, child, stop, compensation, commit]}
+        Kind: {type: string, enum: [step, sleep, signal, timeout, call, child, stop, compensation, commit], description: 'What the entry records.'}
         Name: {type: string}
         Time: {type: string, format: date-time, description: When the entry was saved.}
         Value: {type: string, description: 'Of a step, a signal, a child or a compensation. A peek shows it only with the right `receive`.'}
@@ -4441,7 +4494,7 @@ components:
       required: [Kind, Name]
       description: What a delayed job waits for. Without a deadline, the job has no `Until`.
       properties:
-        Kind: {type: string, enum: [sleep, signal, call]}
+        Kind: {type: string, enum: [sleep, signal, call], description: 'Whether the job waits for a time, a signal or its children.'}
         Name: {type: string}
         Children: {type: integer, description: The number of items of a call.}
         Open: {type: integer, description: The children that have not ended.}
@@ -4672,7 +4725,31 @@ components:
       type: object
       required: [Code, Detail]
       properties:
-        Code: {type: string, description: One of the codes in `docs/api.md`. Later versions can add codes.}
+        Code:
+          type: string
+          description: |
+            The kind of warning. Later versions can add codes.
+            - `unread_signals`: The job is done, and no successor gets the signals that came since its delivery or that `UnreadSignals` lists. `Names` has the signals.
+            - `children_postponed`: The job is delayed, because its children have no room. `Names` has their queue.
+            - `child_keeps_payload`: A revived child has another payload than its item now has. Only an edit of the parent changes that payload. `Names` has the call.
+            - `failure_stays`: A retry repeats nothing, and these failures or timeouts stay. Use `Redo`. `Names` has the steps, calls and waits.
+            - `job_stopped`: The job is stopped, and rolls back at the end of this run.
+            - `compensation_changed`: A later try has another compensation. The first one stays. `Names` has the step or call.
+            - `compensations_held`: A task has not cancelled a job that holds compensations or is in its commit.
+            - `stop_after_commit`: The stop rolls nothing back, because the commit has begun. `Names` has the commit.
+            - `already_stopped`: The stop changes nothing, because the job has already got one. `Names` says where the job got it.
+            - `stop_ignored`: The job is done although a stop was pending.
+            - `key_has_two_jobs`: A signal or stop by key has reached a job for which a replacement waits. `Names` has the replacement's ID.
+            - `sends_dropped`: A cancel, or the stop of a job that has not begun, has dropped unread sends as signals. `Names` has their number.
+            - `key_taken`: A bulk retry has skipped a job, because another job with its key is open or done. `Force` retries it.
+            - `newer_job_has_key`: A retry has revived a job whose deduplication key a newer job has used. `Names` has the newer job's ID.
+            - `steps_hidden`: The job's steps are void in its dead-letter queue. `Names` has that queue.
+            - `limiter_needs_group`: A job without a group is done, and the limiter of its queue has only limits for groups. `Names` has the limiter.
+            - `long_pause`: The job has paused its queue for more than an hour. `Names` has the minutes.
+            - `pause_shortened`: The pause ends after a day, although the job has asked for more.
+            - `compensation_spared`: A bulk stop, or a bulk delete without `Force`, has skipped a compensation.
+            - `job_committed`: A bulk retry without `Force` has skipped a compensation whose job has committed.
+            - `rerun_too_late`: A finished job was removed before a task could rerun it.
         Detail: {type: string, description: 'What has happened, and how to avoid it.'}
         Names: {type: array, items: {type: string}, description: 'Up to 10 signals, steps, calls, queues or job IDs, or a count.'}
 
@@ -4722,7 +4799,7 @@ components:
           description: '`sleep` needs `DelaySeconds`, `signal` and `call` take it as a timeout, and `call` needs `Queue` and `Children`.'
         Name: {$ref: '#/components/schemas/StepName'}
         Queue: {$ref: '#/components/schemas/QueueName'}
-        Children: {type: array, minItems: 1, maxItems: 500, items: {$ref: '#/components/schemas/Child'}}
+        Children: {type: array, minItems: 1, maxItems: 500, items: {$ref: '#/components/schemas/Child'}, description: 'The child jobs of a call. The job is ready when all of them have ended.'}
         Postpone: {type: boolean, description: 'If the children have no room, delay the job instead of failing with `queue_full`.'}
         Progress: {$ref: '#/components/schemas/Progress'}
         OtherNames: {type: array, maxItems: 15, items: {$ref: '#/components/schemas/StepName'}, description: Further signals that end the wait.}
@@ -4754,7 +4831,7 @@ components:
         The latest end wins.
       required: [Scope, Seconds]
       properties:
-        Scope: {type: string, enum: [queue, group]}
+        Scope: {type: string, enum: [queue, group], description: 'Whether to pause the whole queue, or only the group of the job.'}
         Seconds:
           type: integer
           minimum: 0
@@ -4808,7 +4885,9 @@ components:
         Error: {type: string, description: 'The text of the newest failure is complete. Others have up to 256 bytes.'}
     BatchResult:
       type: object
-      description: Each entry of the request is in one of the two lists.
+      description: |
+        Each entry of the request is in one of the two lists. An invalid entry makes the whole request fail. An entry fails alone if
+        it cannot join its `Set`, or conflicts with the settings of the queue, such as a `Priority` in a FIFO queue.
       required: [Successful, Failed]
       properties:
         Successful: {type: array, items: {$ref: '#/components/schemas/BatchSuccess'}}

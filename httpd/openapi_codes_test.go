@@ -5,17 +5,14 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 )
 
-// TestEveryCodeIsDocumented compares the error codes and their statuses with openapi.yaml and
-// docs/errors.md.
+// TestEveryCodeIsDocumented compares the error codes and their statuses with openapi.yaml.
 func TestEveryCodeIsDocumented(t *testing.T) {
-	text := readDocs(t, "errors.md")
 	documented := statusesOfCodes(t)
 	statuses := map[string]int{}
 	for code, x := range apierror.Explanations {
@@ -23,10 +20,6 @@ func TestEveryCodeIsDocumented(t *testing.T) {
 	}
 	for _, code := range slices.Sorted(maps.Keys(statuses)) {
 		status := statuses[code]
-		row := "| " + strconv.Itoa(status) + " | `" + code + "` | "
-		if !strings.Contains(text, row) {
-			t.Errorf("docs/errors.md has no row %q", row)
-		}
 		elsewhere := code == apierror.CodeNotFound || code == apierror.CodeMethodNotAllowed // of no operation
 		if !elsewhere && documented[code] != status {
 			t.Errorf("openapi.yaml has %s with status %d, want %d", code, documented[code], status)
@@ -35,16 +28,6 @@ func TestEveryCodeIsDocumented(t *testing.T) {
 	}
 	for code := range documented {
 		t.Errorf("openapi.yaml has %s, which does not exist", code)
-	}
-	for _, line := range strings.Split(text, "\n") { // and nothing that does not exist
-		cells := strings.Split(line, " | ")
-		if len(cells) < 3 || !strings.HasPrefix(cells[1], "`") {
-			continue
-		}
-		status, err := strconv.Atoi(strings.TrimPrefix(cells[0], "| "))
-		if code := strings.Trim(cells[1], "`"); err == nil && statuses[code] != status {
-			t.Errorf("docs/errors.md: %s has status %d", line, statuses[code])
-		}
 	}
 }
 

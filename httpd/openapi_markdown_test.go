@@ -42,14 +42,14 @@ func curlRequest(command string) (x exchange, ok bool) {
 	return x, true
 }
 
-// TestExamplesOfTheMarkdown compares the curl commands of docs/api.md and the responses below them
+// TestExamplesOfTheMarkdown compares the curl commands of docs/api.md and sdk/steps-over-http.md, and the responses below them,
 // with openapi.yaml. An example can leave out its response if an earlier
 // example has shown one of the same schema.
 func TestExamplesOfTheMarkdown(t *testing.T) {
 	c := documentOf(t)
 	shown := map[string]bool{}
 	responses := map[*openapi3.Schema][]byte{}
-	blocks := blocksOf(readDocs(t, "api.md"))
+	blocks := blocksOf(readDocs(t, "api.md") + readDocs(t, "../sdk/steps-over-http.md"))
 	for i, b := range blocks {
 		x, ok := curlRequest(b.text)
 		if b.language != "sh" || !ok {
@@ -136,20 +136,20 @@ func examplesOfTheDocument(t *testing.T) string {
 	return string(text)
 }
 
-// TestMarkdownNamesEverything checks that docs/api.md contains every path and action, and
-// docs/errors.md every field of an error.
-func TestMarkdownNamesEverything(t *testing.T) {
-	c, text := documentOf(t), readDocs(t, "api.md")
+// TestDocumentExplainsEveryOperation checks that openapi.yaml has words for every operation and action, and
+// docs/errors.md for every field of an error.
+func TestDocumentExplainsEveryOperation(t *testing.T) {
+	c := documentOf(t)
 	for path, item := range c.doc.Paths.Map() {
-		for method := range item.Operations() {
-			if path != metrics.PatternOf(messagePath) && !mentions(text, method+" "+path) {
-				t.Errorf("docs/api.md does not have `%s %s`", method, path)
+		for method, op := range item.Operations() {
+			if op.Summary == "" {
+				t.Errorf("openapi.yaml has no summary of `%s %s`", method, path)
 			}
 		}
 	}
 	for _, act := range actions() {
-		if !mentions(text, act.name) {
-			t.Errorf("docs/api.md does not have the action %s", act.name)
+		if !mentions(c.doc.Paths.Value(metrics.PatternOf(messagePath)).Post.Description, act.name) {
+			t.Errorf("openapi.yaml does not explain the action %s", act.name)
 		}
 	}
 	for field := range c.doc.Components.Schemas["Error"].Value.Properties {
@@ -160,9 +160,9 @@ func TestMarkdownNamesEverything(t *testing.T) {
 }
 
 // TestEveryFieldIsExplained checks that each parameter has a description in openapi.yaml. A field
-// can instead appear in an example or in docs/api.md.
+// can instead appear in an example.
 func TestEveryFieldIsExplained(t *testing.T) {
-	c, text := documentOf(t), examplesOfTheDocument(t)+readDocs(t, "api.md")
+	c, text := documentOf(t), examplesOfTheDocument(t)
 	for _, item := range c.doc.Paths.Map() {
 		for _, op := range item.Operations() {
 			for _, p := range op.Parameters {

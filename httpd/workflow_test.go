@@ -2,7 +2,6 @@ package httpd
 
 import (
 	"net/http/httptest"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -84,11 +83,10 @@ func TestRetentionSparesOnlyTheRunningJobOfAWorker(t *testing.T) {
 }
 
 func TestEveryWarningIsDocumented(t *testing.T) {
-	text, err := os.ReadFile("../docs/api.md")
-	noError(t, err)
+	text := documentOf(t).doc.Components.Schemas["JobWarning"].Value.Properties["Code"].Value.Description
 	for code := range wire.WarningTexts {
-		if isListed := strings.Contains(string(text), "| `"+code+"` |"); isListed == slices.Contains(fsm.RetiredWarnings, code) {
-			t.Errorf("docs/api.md must list the warning %s exactly if the present level gives it", code)
+		if isListed := strings.Contains(text, "- `"+code+"`: "); isListed == slices.Contains(fsm.RetiredWarnings, code) {
+			t.Errorf("openapi.yaml must list the warning %s exactly if the present level gives it", code)
 		}
 	}
 }

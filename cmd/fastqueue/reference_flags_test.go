@@ -41,13 +41,28 @@ func (r flagRow) item() string {
 	return "- `--" + r.name + "` (`" + r.value + "`): " + r.usage
 }
 
+func (p *referencePage) writeCommands() {
+	var items []string
+	for _, c := range newRootCommand().Commands() {
+		var names []string
+		for _, sub := range c.Commands() {
+			if sub.IsAvailableCommand() {
+				names = append(names, backquoted(sub.Name()))
+			}
+		}
+		if c.IsAvailableCommand() {
+			items = append(items, "- "+backquoted(c.Name())+strings.TrimSuffix(" ("+strings.Join(names, ", ")+")", " ()")+": "+c.Short)
+		}
+	}
+	p.writeList("## Commands", sortedItems(items))
+}
+
 func (p *referencePage) writeFlags() {
 	var ofClients pflag.FlagSet
 	new(cli.Connection).AddFlags(&ofClients)
 	new(cli.Output).AddFlags(&ofClients)
 	var nodes, clients []string
-	root := newRootCommand()
-	for row, commands := range commandsByFlag(root) {
+	for row, commands := range commandsByFlag(newRootCommand()) {
 		if f := ofClients.Lookup(row.name); f != nil && rowOfFlag(f) == row {
 			clients = append(clients, row.item())
 			continue
@@ -58,8 +73,6 @@ func (p *referencePage) writeFlags() {
 	}
 	p.writeList("### Nodes", sortedItems(nodes))
 	p.writeList("### Clients", sortedItems(clients))
-	const onlyTyped = "- **Only on the command line:** "
-	p.lines[p.find(onlyTyped)] = onlyTyped + "`" + strings.Join(cli.CommandLineFlags(root), "`, `") + "`."
 }
 
 // sortedItems sorts a list by the names of its flags, and adds the empty line that ends it.

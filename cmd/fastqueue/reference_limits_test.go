@@ -9,6 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/text/language"
+	"golang.org/x/text/message"
+	"golang.org/x/text/number"
+
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
@@ -69,7 +73,7 @@ var limitRows = map[string]string{
 	"Users;":                    "MaxUsers MaxAPIKeys",
 	"Trusted issuers":           "MaxIssuers MaxJoinKeys",
 	"Name of a user":            "MaxUserNameBytes=MaxAPIKeyNameBytes",
-	"Rights":                    "MaxRights MaxIssuerRules",
+	"Permissions":               "MaxRights MaxIssuerRules",
 	"Expiry":                    "MaxAPIKeyDays MaxJoinKeySeconds",
 	"Logins":                    "MaxLoginsPerUser",
 	"Access token":              "AccessTokenLife RefreshTokenLife",
@@ -100,11 +104,12 @@ var streamLimitRows = map[string]string{
 
 // unlistedLimits are the exported constants of fsm/limits.go that have no row.
 var unlistedLimits = []string{
-	"MinRetention", "MaxTraceHeaderBytes", "MaxSubscriptionWait", // in the text of reference.md, sqs-reference.md and stream.md
+	"MinRetention", "MaxTraceHeaderBytes", "MaxSubscriptionWait", // in the text of reference.md, sqs.md and stream.md
 	"MaxTaskMessages", "MaxTaskBytes", "MaxIndexedKeys", "MaxSessionResults", "MaxSessionsPerMember", // users do not meet them
 }
 
 // TestReferenceLimits compares the figures in the tables of limits with the code, and finds limits without a row.
+// With -rewrite, it changes the figures instead.
 func TestReferenceLimits(t *testing.T) {
 	values, public := limitValues(t)
 	listed := slices.Clone(unlistedLimits)
@@ -114,6 +119,8 @@ func TestReferenceLimits(t *testing.T) {
 		for start, constants := range rows {
 			i := p.find("| " + start)
 			checked[i] = true
+			cell := cellsOf(p.lines[i])[1]
+			p.lines[i] = strings.Replace(p.lines[i], "| "+cell+" |", "| "+withFigures(cell, strings.Fields(constants), values)+" |", 1)
 			figures, want := figuresOf(cellsOf(p.lines[i])[1]), strings.Fields(constants)
 			if len(figures) != len(want) {
 				t.Fatalf("%s needs a figure for each of %v in:\n%s", p.path, want, p.lines[i])
@@ -131,6 +138,7 @@ func TestReferenceLimits(t *testing.T) {
 				t.Errorf("limitRows lacks this row of %s:\n%s", p.path, line)
 			}
 		}
+		p.finish()
 	}
 	for _, name := range public {
 		if !slices.Contains(listed, name) {
@@ -197,9 +205,25 @@ var figureUnits = map[string]int64{
 	"KiB": 1 << 10, "MiB": 1 << 20, "s": int64(time.Second), "min": int64(time.Minute), "h": int64(time.Hour), "days": int64(24 * time.Hour),
 }
 
+var figurePattern = regexp.MustCompile(`(\d+(?:,\d{3})*(?:\.\d+)?)(?: (\w+))?`)
+
+// withFigures puts the values of constants into a text such as "1,000, with 1 MiB". Each figure keeps its unit.
+func withFigures(text string, constants []string, values map[string]int64) string {
+	return figurePattern.ReplaceAllStringFunc(text, func(figure string) string {
+		if len(constants) == 0 {
+			return figure
+		}
+		name, _, _ := strings.Cut(constants[0], "=")
+		constants = constants[1:]
+		m := figurePattern.FindStringSubmatch(figure)
+		n := float64(values[name]) / float64(max(1, figureUnits[m[2]]))
+		return message.NewPrinter(language.English).Sprint(number.Decimal(n)) + figure[len(m[1]):]
+	})
+}
+
 // figuresOf returns the values in a text such as "1,000, with 1 MiB".
 func figuresOf(text string) (figures []int64) {
-	for _, m := range regexp.MustCompile(`(\d+(?:,\d{3})*(?:\.\d+)?)(?: (\w+))?`).FindAllStringSubmatch(text, -1) {
+	for _, m := range figurePattern.FindAllStringSubmatch(text, -1) {
 		n, _ := strconv.ParseFloat(strings.ReplaceAll(m[1], ",", ""), 64)
 		figures = append(figures, int64(n*float64(max(1, figureUnits[m[2]]))))
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write docs/reference.md and docs/metrics.md from the code")
+var rewrite = flag.Bool("rewrite", false, "write the generated pages of the manual from the code")
 
 // byHand stands for a cell that the code does not know. The page keeps what it has there.
 const byHand = "TODO"
@@ -18,6 +18,7 @@ const byHand = "TODO"
 // TestReference compares docs/reference.md and docs/metrics.md with the program. With -rewrite, it changes the pages instead.
 func TestReference(t *testing.T) {
 	p := readReference(t, "reference.md")
+	p.writeCommands()
 	p.writeFlags()
 	p.writeSecrets()
 	p.writeExitCodes()

@@ -19,8 +19,8 @@ const chartPath = "docs/images/comparison.svg"
 
 // resourcesPath is the page for the longest table, and resourcesLink leads there from the benchmark page.
 const (
-	resourcesPath = "docs/measurements/resources.md"
-	resourcesLink = "[A page of its own](measurements/resources.md) has the range of the rounds, CPU time, memory and disk writes of each load.\n"
+	resourcesPath = "scripts/compare/README.md"
+	resourcesLink = "[The method](../scripts/compare/README.md#spread-and-resources) has the range of the rounds, CPU time, memory and disk writes of each load.\n"
 )
 
 // write draws the chart, shows it in the README, and writes all measurements into the benchmark page.

@@ -31,8 +31,6 @@ var outputs = []struct{ template, file string }{
 	{"openapi_requests", "httpd/openapi.yaml"},
 	{"openapi_details", "httpd/openapi.yaml"},
 	{"openapi_example", "httpd/openapi.yaml"},
-	{"setting_example", "docs/api.md"},
-	{"setting_names", "docs/api.md"},
 	{"setting_table", "docs/reference.md"},
 }
 

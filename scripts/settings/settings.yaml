@@ -195,7 +195,7 @@ settings:
     doc: Whether the messages of each group are delivered in order, one after the other. A failing
       message blocks its group until it is dead. Each message needs a group, and cannot have its own
       priority, delay or start time.
-    guide: fairness.md
+    guide: limits-and-pause.md
     notes:
       api: The group is the `MessageGroupId`.
     flag: deliver each group in order, one message after the other; each message then needs a group
@@ -356,7 +356,7 @@ settings:
       in `limited_by`. Only `max_leased`, `max_leased_per_group`, `max_per_second`, `max_per_period`,
       `max_per_period_per_group`, `rate_period`, `paused` and `tags` can then differ from their
       defaults.
-    guide: api-rate-limits.md
+    guide: limits-and-pause.md
     flag: store nothing, and apply the limits to all queues together that join with --limited-by
 
   - name: limited_by
@@ -365,6 +365,6 @@ settings:
       limits still apply. Joining needs the `send` permission on the limiter. An empty name means
       none.
     flag: limiter whose limits this queue shares with others; its own limits still apply
-    guide: api-rate-limits.md
+    guide: limits-and-pause.md
     label: Limiter
     hint: "The queue shares the limits of this limiter with its other members. Empty: none."

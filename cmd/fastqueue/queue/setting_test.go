@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/getkin/kin-openapi/openapi3"
+
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/internal/retired"
@@ -19,7 +21,10 @@ func TestQueueSettingsHaveOneName(t *testing.T) {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
 		apiFields[name] = true
 	}
-	documentation := fixture.RepositoryFile(t, "docs/api.md")
+	document, err := openapi3.NewLoader().LoadFromData([]byte(fixture.RepositoryFile(t, "httpd/openapi.yaml")))
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, setting := range fsm.QueueSettings {
 		name, flag := setting.Name, strings.ReplaceAll(setting.Name, "_", "-")
 		if !apiFields[name] {
@@ -29,8 +34,9 @@ func TestQueueSettingsHaveOneName(t *testing.T) {
 		if !hasFlag && name != "paused" { // "queue pause" sets it
 			t.Errorf("setting %s: queue create and queue update need the flag --%s", name, flag)
 		}
-		if isDescribed := strings.Contains(documentation, "`"+name+"`"); isDescribed == retired.IsSetting(name) {
-			t.Errorf("setting %s: docs/api.md must describe it unless it is retired", name)
+		field := document.Components.Schemas["NewQueue"].Value.Properties[name]
+		if isDescribed := field != nil && field.Value.Description != ""; isDescribed == retired.IsSetting(name) {
+			t.Errorf("setting %s: httpd/openapi.yaml must describe it unless it is retired", name)
 		}
 	}
 }

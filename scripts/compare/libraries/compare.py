@@ -1,4 +1,4 @@
-"""Compares the libraries for TypeScript and Python with BullMQ, Celery, Absurd and DBOS. docs/benchmarks.md describes the method."""
+"""Compares the libraries for TypeScript and Python with BullMQ, Celery, Absurd and DBOS. scripts/compare/README.md describes the method."""
 
 import argparse
 import re

@@ -1,4 +1,4 @@
-"""Compares the Java library with JobRunr and with the Go client. docs/benchmarks.md describes the method."""
+"""Compares the Java library with JobRunr and with the Go client. scripts/compare/README.md describes the method."""
 
 from functools import partial
 
