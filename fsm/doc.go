@@ -129,7 +129,7 @@
 // # Glossary
 //
 // These words have a special meaning in this package and its store. The words that users see are
-// in docs/glossary.md.
+// in docs/job-lifecycle.md.
 //
 //   - A job runs "alone" (in isolation) if it is a suspected poison job. Its worker then runs no
 //     other job, so that a crash shows which job is at fault (isolation.go, pushed.go).

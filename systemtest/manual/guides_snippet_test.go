@@ -44,7 +44,12 @@ func snippetsOf(t *testing.T, page string) (all []snippet) {
 	t.Helper()
 	var languages []string
 	code := map[string]string{}
-	for _, b := range append(harness.BlocksOf(t, "docs/"+page), harness.Example{}) {
+	blocks := harness.BlocksOf(t, "docs/"+page)
+	if strings.HasPrefix(apiSection, page+"#") {
+		handlers := harness.BlocksOf(t, "docs/"+apiSection)
+		blocks = slices.DeleteFunc(blocks, func(b harness.Example) bool { return slices.Contains(handlers, b) })
+	}
+	for _, b := range append(blocks, harness.Example{}) {
 		if slices.Contains(snippetLanguages, b.Language) {
 			languages, code[b.Language] = append(languages, b.Language), b.Text
 		} else if len(languages) > 0 {

@@ -14,13 +14,15 @@ import (
 
 // withoutLibraryCall has the guides that need no snippets, and the reason. Their blocks run in other tests.
 var withoutLibraryCall = map[string]string{
-	"api-rate-limits.md":   "its handlers need an API, which TestSystemHandlerGuides provides",
 	"batch-handlers.md":    "its handlers need a model, which TestSystemHandlerGuides provides",
 	"outbox.md":            "its send is an INSERT",
 	"rollback.md":          "its checkout needs a bank and a carrier",
 	"workflow-patterns.md": "steps.md shows the calls in all languages",
 	"testing-workflows.md": "its example is a test, which those of the Python library run",
 }
+
+// apiSection has handlers that need an API, which TestSystemHandlerGuides provides. So its blocks are no snippets.
+const apiSection = "limits-and-pause.md#Respect an API's 429"
 
 // guides returns the feature guides that have snippets.
 func guides(t *testing.T) []string {

@@ -17,8 +17,8 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
-// handlerGuides has the page of each app. testdata/handlers has what the pages call "your code".
-var handlerGuides = map[string]string{"chat": "api-rate-limits.md", "search": "batch-handlers.md"}
+// handlerGuides has the page or section of each app. testdata/handlers has what the pages call "your code".
+var handlerGuides = map[string]string{"chat": apiSection, "search": "batch-handlers.md"}
 
 const springFrame = `import com.github.fastqueue.*;
 import com.github.fastqueue.spring.*;
