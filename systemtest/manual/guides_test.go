@@ -18,7 +18,9 @@ var withoutLibraryCall = map[string]string{
 	"outbox.md":            "its send is an INSERT",
 	"rollback.md":          "its checkout needs a bank and a carrier",
 	"workflow-patterns.md": "steps.md shows the calls in all languages",
-	"testing-workflows.md": "its example is a test, which those of the Python library run",
+	"testing.md":           "its example is a test, which those of the Python library run",
+	"changing-code.md":     "its guards need two versions of a handler",
+	"workflow-repairs.md":  "its commands need a dead job",
 }
 
 // apiSection has handlers that need an API, which TestSystemHandlerGuides provides. So its blocks are no snippets.

@@ -11,7 +11,7 @@ DAY = timedelta(days=1)
 
 
 def test_example_of_the_guide(fastqueue_node, fastqueue_client):
-    guide = (Path(__file__).parents[3] / "docs/testing-workflows.md").read_text()
+    guide = (Path(__file__).parents[3] / "docs/testing.md").read_text()
     names = {"__name__": __name__}
     exec(re.search(r"(?s)```python\n(.*?)```", guide)[1], names)
     names["test_trial_expires"](fastqueue_node, fastqueue_client)
