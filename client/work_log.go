@@ -19,7 +19,8 @@ func (d *Delivery) withLabel(ctx context.Context, queue string) context.Context 
 }
 
 // LogHandler adds job_id, job_queue, job_attempt and job_group to the records that are logged with
-// the context of a job or step, as by slog.InfoContext.
+// the context of a job or step, as by slog.InfoContext. Create next yourself, because slog.SetDefault
+// deadlocks with any wrapper around the built-in handler of slog.
 func LogHandler(next slog.Handler) slog.Handler { return logHandler{next} }
 
 type logHandler struct{ slog.Handler }

@@ -35,8 +35,6 @@ edit sdk/python/src/fastqueue/_version.py "/^__version__/ s/\".*\"/\"$python_ver
 edit deploy/helm/fastqueue/Chart.yaml "/^(version|appVersion):/ s/$form/$version/"
 edit deploy/kubernetes.yaml "s/(fastqueue:v)$form/\\1$version/"
 edit sdk/java/pom.xml "/<revision>/ s/$form/$version/"
-for file in docs/java.md docs/spring.md; do
-  edit "$file" "/<artifactId>fastqueue-/,/<version>/ s/$form/$version/"
-done
+edit docs/java.md "/<artifactId>fastqueue-/,/<version>/ s/$form/$version/"
 edit docs/install.md "s/(fastqueue[-:]v?|chart-|client-|starter-|amd64-|version )$form/\\1$version/g
   s/(fastqueue(_server)?)-[^ ]*-py3/\\1-$python_version-py3/"

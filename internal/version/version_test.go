@@ -29,8 +29,7 @@ func copies(number, python string) map[string][]string {
 		"deploy/helm/fastqueue/Chart.yaml":     {"\nversion: " + number + "\n", "\nappVersion: v" + number + "\n"},
 		"deploy/kubernetes.yaml":               {`image: "fastqueue:v` + number + `"`},
 		"sdk/java/pom.xml":                     {"<revision>" + number + "</revision>"},
-		"docs/java.md":                         {"client</artifactId>\n  <version>" + number + "</version>"},
-		"docs/spring.md":                       {"starter</artifactId>\n      <version>" + number + "</version>"},
+		"docs/java.md":                         {"client</artifactId>\n  <version>" + number + "</version>", "starter</artifactId>\n      <version>" + number + "</version>"},
 		"docs/install.md": {"fastqueue-v" + number + "-linux", "fastqueue:v" + number + "\n", "fastqueue-" + number + ".tgz",
 			"fastqueue-chart-" + number + ".tgz", "fastqueue-" + python + "-py3", "fastqueue-client-" + number, "starter-" + number},
 	}

@@ -181,7 +181,7 @@ step_system_slow() {
   system_tests . "$own_step_names" "${own_step_folders[@]/#/:!}"
 }
 
-# Installs the jars of a release in a project outside the checkout, and runs docs/spring.md with Spring Boot 3 and 4.
+# Installs the jars of a release in a project outside the checkout, and runs docs/java.md with Spring Boot 3 and 4.
 step_spring() {
   locked need_java
   locked need_postgresql
@@ -199,7 +199,7 @@ step_kubernetes() {
 }
 
 # Runs "fastqueue relay" and docs/outbox.md with PostgreSQL, and kills the relay, the leader and the database.
-# It also runs TypeScript's database libraries, and the projects of docs/app-express.md and docs/app-nestjs.md.
+# It also runs TypeScript's database libraries, and the projects of docs/app-express.md.
 step_relay() {
   locked need curl
   locked need_java

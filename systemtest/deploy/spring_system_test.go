@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -78,7 +79,7 @@ class OutboxTest extends ImagesTest {
   }
 }`
 
-// TestSystemSpringGuide installs the jars of a release, and runs the first job of the README and the project of docs/spring.md
+// TestSystemSpringGuide installs the jars of a release, and runs the first job of the README and the project of docs/java.md
 // outside the checkout.
 func TestSystemSpringGuide(t *testing.T) {
 	t.Parallel()
@@ -89,7 +90,7 @@ func TestSystemSpringGuide(t *testing.T) {
 		"com/github/fastqueue/Job.java", "com/github/fastqueue/spring/FastQueueListener.java",
 		"com/github/fastqueue/Job.html", "com/github/fastqueue/spring/FastQueueListener.html")
 
-	pom := codeOf(t, "docs/spring.md", "xml")[0]
+	pom := codeOf(t, "docs/java.md", "xml")[0]
 	boot3 := regexp.MustCompile(`<boot3.version>(.*)<`).FindStringSubmatch(fixture.RepositoryFile(t, "sdk/java/spring-boot-starter/pom.xml"))[1]
 	t.Run("Boot 3 with JPA", func(t *testing.T) {
 		old := regexp.MustCompile(`<version>4\.[\d.]+</version>(\s*</parent>)`)
@@ -161,7 +162,11 @@ func runSpringGuide(t *testing.T, maven, pom, database string) {
 	pom = strings.Replace(pom, "</dependencies>", fmt.Sprintf(dependency, "postgresql", "postgresql")+
 		fmt.Sprintf(dependency, "springframework.boot", "spring-boot-starter-"+database)+
 		fmt.Sprintf(dependency, "springframework.boot", "spring-boot-starter-test")+"</dependencies>", 1)
-	sources := append(codeOf(t, "docs/spring.md", "java"), readersTests,
+	sources := slices.DeleteFunc(codeOf(t, "docs/java.md", "java"), func(source string) bool {
+		return !strings.HasPrefix(source, "// src/") // GuideTest.java runs the programs without Spring
+	})
+	sources = append(sources, readersTests,
+		harness.ReadText(t, "testdata/spring/Invoices.java"), harness.ReadText(t, "testdata/spring/Logs.java"),
 		"// src/main/java/shop/UploadTwice.java\n"+uploadTwice)
 	dir := mavenProject(t, pom, sources...)
 	shop := in(dir)
@@ -175,13 +180,13 @@ func runSpringGuide(t *testing.T, maven, pom, database string) {
 
 	app := harness.StartProcess(t, "shop", "java", env, []string{"-XX:TieredStopAtLevel=1", "-jar", shop.run("echo $PWD/target/*.jar"), "b.png", "b.png"})
 	app.Says("rolled back")
-	shop.prints(codeOf(t, "docs/spring.md", "sh")[0], codeOf(t, "docs/spring.md", "text")[0])
+	shop.prints(codeOf(t, "docs/java.md", "sh")[0], codeOf(t, "docs/java.md", "text")[0])
 	shop.prints(`fastqueue wait shop.invoice "$(fastqueue send shop.invoice '"17"')"`, `"invoice-17"`)
 	shop.run("fastqueue queue update resize --max-attempts 8")
-	shop.prints(codeOf(t, "docs/spring.md", "sh")[1], "update queue resize: max_attempts: 8 -> 5")
+	shop.prints(codeOf(t, "docs/java.md", "sh")[1], "update queue resize: max_attempts: 8 -> 5")
 	shop.run("fastqueue queue update resize --max-attempts 9")
-	shop.prints(codeOf(t, "docs/spring.md", "sh")[2], "update queue resize", "  max_attempts: 9 -> 5")
-	shop.prints(codeOf(t, "docs/spring.md", "sh")[3], "resize: checked 0 of 0 jobs that have begun, and 0 failed.",
+	shop.prints(codeOf(t, "docs/java.md", "sh")[2], "update queue resize", "  max_attempts: 9 -> 5")
+	shop.prints(codeOf(t, "docs/java.md", "sh")[3], "resize: checked 0 of 0 jobs that have begun, and 0 failed.",
 		"The check has passed.")
 	shop.run("fastqueue schedule run reports")
 	app.Says("the nightly report")

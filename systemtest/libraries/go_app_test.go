@@ -27,7 +27,7 @@ func TestSystemGoGuide(t *testing.T) {
 	}
 	stop(t, worker)
 
-	files := map[string]string{}
+	files := map[string]string{"options.go": fixture.RepositoryFile(t, "systemtest/libraries/testdata/go_guide/options.go")}
 	for _, block := range blocks { // each begins with a comment that names its file
 		name := strings.TrimSuffix(strings.Fields(block)[1], ",")
 		files[name] += strings.Replace(block, "run(ctx);", "command(ctx);", 1)

@@ -5,7 +5,6 @@ package libraries
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -23,22 +22,19 @@ func codeIn(text, language string) (blocks []string) {
 	return blocks
 }
 
-// TestSystemGoReference runs the commands, the programs and the test of docs/go-reference.md in a module of their own.
-func TestSystemGoReference(t *testing.T) {
+// TestSystemGoClient runs a worker, a producer and tests that use the client without App, in a module of their own.
+func TestSystemGoClient(t *testing.T) {
 	t.Parallel()
-	guide, dir := fixture.RepositoryFile(t, "docs/go-reference.md"), t.TempDir()
-	names, programs := []string{"main.go", "send/main.go", "main_test.go"}, codeIn(guide, "go")
-	if len(programs) != len(names) {
-		t.Fatalf("docs/go-reference.md has %d programs, want %q", len(programs), names)
-	}
-	for i, name := range names {
-		must(t, os.MkdirAll(filepath.Join(dir, filepath.Dir(name)), 0o755))
-		must(t, os.WriteFile(filepath.Join(dir, name), []byte(programs[i]), 0o644))
-	}
+	dir := t.TempDir()
+	must(t, os.CopyFS(dir, os.DirFS("testdata/go_client")))
 	dev := startDev(t, fixture.FreeDevPort(t), t.TempDir())
 
 	// "go run" would not pass the signal on.
-	commands := strings.NewReplacer("/src/fastqueue", repository, "go run .", "go build && exec ./worker").Replace(codeIn(guide, "sh")[0])
+	commands := `go mod init worker
+		go mod edit -replace github.com/fastqueue/fastqueue=` + repository + `
+		go mod tidy
+		fastqueue queue create emails --max-attempts 3
+		go build && exec ./worker`
 	worker := dev.paste(t, dir, commands)
 	must(t, nodes.Until(t.Context(), nodes.CatchUpTimeout, "the queue exists", func() error {
 		_, err := dev.api.Send(t.Context(), "emails", client.Message{Body: "nobody"})

@@ -31,6 +31,9 @@ func TestSystemRelayExpressGuide(t *testing.T) {
 			commands = append(commands, strings.Split(block.Text, "\n"))
 			continue
 		}
+		if block.Language == "ts" { // TestSystemRelayNestJSGuide runs these
+			continue
+		}
 		name := strings.Fields(block.Text)[1] // each file begins with a comment that names it
 		must(t, os.WriteFile(filepath.Join(dir, name), []byte(block.Text), 0o644))
 	}

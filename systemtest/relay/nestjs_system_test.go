@@ -15,7 +15,7 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
-// TestSystemRelayNestJSGuide builds and runs both projects of docs/app-nestjs.md.
+// TestSystemRelayNestJSGuide builds and runs the NestJS and Next.js projects of docs/app-express.md.
 func TestSystemRelayNestJSGuide(t *testing.T) {
 	t.Parallel()
 	dir := installProject(t, "nestjs")
@@ -28,12 +28,8 @@ func followNestJS(t *testing.T, p *guideProject) {
 	p.Env = append(p.Env, "DATABASE_URL="+db.URL(), "PATH="+db.Bin+":"+os.Getenv("PATH"))
 	p.write("src/jobs.ts", "src/reminders.service.ts", "src/orders.controller.ts", "src/main.ts", "src/orders.test.ts")
 	p.run("node_modules/.bin/tsc -p tsconfig.nest.json && node --test dist/orders.test.js")
-	for _, line := range strings.Split(p.blocks["sh"], "\n") {
-		// The reader has a node already, so the relay of the section "Deploy" stands in for dev.
-		if !strings.Contains(line, "fastqueue dev --postgres") {
-			p.run(line)
-		}
-	}
+	p.run(`psql "$DATABASE_URL" -c "CREATE TABLE orders (id serial, paid bool); CREATE TABLE mails (order_id int PRIMARY KEY)"`)
+	p.run(`node_modules/.bin/fastqueue relay --print-schema | psql "$DATABASE_URL"`)
 	p.start("relay", `node_modules/.bin/fastqueue relay --postgres "$DATABASE_URL" --allow-cancel`)
 	server := p.start("server", "node dist/main.js")
 	server.Says("working on")
@@ -78,11 +74,11 @@ func followNextJS(t *testing.T, p *guideProject) {
 	}
 }
 
-// guideProject is a folder with the files of docs/app-nestjs.md, and a node.
+// guideProject is a folder with the TypeScript files of docs/app-express.md and testdata/nestjs_files, and a node.
 type guideProject struct {
 	*harness.Reader
 	dir, address string
-	// blocks has each file under its name, and the commands under "sh".
+	// blocks has each file under its name.
 	blocks map[string]string
 }
 
@@ -91,15 +87,17 @@ func openGuideProject(t *testing.T, dir string) *guideProject {
 	host, port, err := net.SplitHostPort(p.address)
 	must(t, err)
 	p.Env = append(p.Env, "HOST="+host, "PORT="+port)
-	for _, block := range harness.BlocksOf(t, "docs/app-nestjs.md") {
-		name := block.Language
-		if name == "ts" {
-			name = strings.Fields(block.Text)[1] // each file begins with a comment that names it
+	add := func(text string) { p.blocks[strings.Fields(text)[1]] = text } // each file begins with a comment that names it
+	for _, block := range harness.BlocksOf(t, "docs/app-express.md") {
+		if block.Language == "ts" {
+			add(block.Text)
 		}
-		p.blocks[name] = block.Text
 	}
-	if len(p.blocks) != 8 {
-		t.Fatalf("the page has %d blocks, and this test runs 8", len(p.blocks))
+	for _, name := range []string{"orders.test.ts", "route.ts", "worker.mts"} {
+		add(harness.ReadText(t, filepath.Join("testdata/nestjs_files", name)))
+	}
+	if len(p.blocks) != 7 {
+		t.Fatalf("the page and testdata have %d files, and this test runs 7", len(p.blocks))
 	}
 	return p
 }

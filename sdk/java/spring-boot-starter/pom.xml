@@ -123,7 +123,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
           <systemPropertyVariables>
-            <fastqueue.guide>${project.basedir}/../../../docs/spring-reference.md</fastqueue.guide>
+            <fastqueue.guide>${project.basedir}/../../../docs/java.md</fastqueue.guide>
           </systemPropertyVariables>
           <excludes>
             <!-- "check.sh heap" runs it by name. -->

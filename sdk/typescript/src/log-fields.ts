@@ -8,7 +8,10 @@ const key = Symbol.for("fastqueue.logFields");
 /** All copies of the package share the storage. It slows every promise, so it exists only on demand. */
 const shared = globalThis as { [key]?: AsyncLocalStorage<Fields> };
 
-/** Returns a function that gives the fields of the running job, as in `pino({ mixin: logFields() })`. */
+/**
+ * Returns a function that gives the fields of the running job, as in `pino({ mixin: logFields() })`.
+ * Call it at the top level of a module, because it applies only to jobs that begin later.
+ */
 export function logFields(...none: never[]): () => Fields {
   if (none.length > 0) throw invalid("Call logFields, and pass on its result, as in pino({ mixin: logFields() }).");
   shared[key] ??= new AsyncLocalStorage();

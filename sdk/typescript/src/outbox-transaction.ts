@@ -30,7 +30,11 @@ interface Prisma8Transaction {
   execute(plan: never): PromiseLike<unknown>;
 }
 
-/** A PostgreSQL transaction of pg, Kysely, Drizzle, postgres.js, TypeORM or Prisma. */
+/**
+ * A PostgreSQL transaction: the `tx` of Kysely, Drizzle, postgres.js, TypeORM or Prisma, a client of pg after BEGIN,
+ * or any object with `query(text, values)`. With TypeORM's DataSource, or with a client of pg or Drizzle's `tx` outside
+ * its transaction, the row commits by itself. The library's own schema, as from `withSchema`, does not apply: use `table`.
+ */
 export type OutboxTransaction =
   OutboxConnection | KyselyTransaction | DrizzleTransaction | PostgresJsTransaction | PrismaTransaction | Prisma8Transaction;
 

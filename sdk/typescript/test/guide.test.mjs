@@ -1,4 +1,4 @@
-// The programs of the manual's TypeScript pages, with the package from its tarball.
+// The programs of docs/typescript.md, with the package from its tarball.
 
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
@@ -6,8 +6,7 @@ import { join } from "node:path";
 import { test } from "vitest";
 import { newFolder, root, startProcess } from "./helpers.mjs";
 
-const pages = ["typescript-reference.md", "typescript.md"];
-const guide = pages.map((page) => readFileSync(join(root, "../../docs", page), "utf8")).join("");
+const guide = readFileSync(join(root, "../../docs/typescript.md"), "utf8");
 const blocks = [...guide.matchAll(/^```ts\n(.*?)^```\n(?:```text\n(.*?)^```)?/gms)].map(([, code, output = ""], i) => {
   return { code, output, name: code.match(/^\/\/ (\w+)\.mts/)?.[1] ?? `example${i}${code.includes('"vitest"') ? ".test" : ""}` };
 });
@@ -51,8 +50,9 @@ test("the examples have correct types and print what the guide shows", async (t)
     for (const { child } of workers) child.kill("SIGTERM");
     for (const worker of workers.splice(0)) await worker.succeeds();
   };
-  await run(examples[0]); // the worker of the next one
-  await Promise.all(examples.slice(1).map(run));
+  const creator = examples.find(({ code }) => code.includes("resize.create(")); // the next example sends to its queue
+  await run(creator);
+  await Promise.all(examples.filter((example) => example !== creator).map(run));
   await stopWorkers();
   await startProcess(t, ["out/main.mjs", "sync", "--prune"], { cwd }).succeeds();
   const typo = startProcess(t, ["out/main.mjs", "snyc"], { cwd });

@@ -103,7 +103,7 @@
               </excludes>
               <jvm>${boot4.java}</jvm>
               <systemPropertyVariables>
-                <fastqueue.guide>${project.basedir}/../../../../docs/spring-reference.md</fastqueue.guide>
+                <fastqueue.guide>${project.basedir}/../../../../docs/java.md</fastqueue.guide>
               </systemPropertyVariables>
             </configuration>
           </execution>

@@ -23,7 +23,10 @@ export interface RecordedActions {
 /** @internal The recordings that run. */
 export const recordings = new Set<TestSend[]>();
 
-/** Runs a function, and returns what the Apps of this process send meanwhile. Nothing reaches a node or an outbox. */
+/**
+ * Runs a function, and returns what the Apps of this process send meanwhile. Nothing reaches a node or an outbox.
+ * It covers the whole process, so do not run such tests concurrently in one file.
+ */
 export async function recording(run: () => unknown): Promise<Recording & RecordedActions> {
   if (typeof run !== "function") throw invalid("recording takes a function, as in await recording(() => checkout()).");
   const sent: TestSend[] = [];

@@ -12,6 +12,9 @@ import java.util.function.Consumer;
  * <p>It replays a sample of those jobs. No step runs, but <b>the code outside steps does.</b> Run
  * it in a process of its own: until {@link #close}, all clients of the JVM drop their writes, and
  * no worker starts.
+ *
+ * <p>It does not notice a queue whose handler you have removed. A job with steps in parallel
+ * threads can fail wrongly, if one thread reaches its wait before another reaches its saved step.
  */
 public final class DeployCheck implements AutoCloseable {
   private static final AtomicInteger OPEN_CHECKS = new AtomicInteger();

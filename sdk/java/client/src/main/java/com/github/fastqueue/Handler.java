@@ -15,7 +15,10 @@ public interface Handler<I, O> {
    */
   O handle(I data, Job job) throws Exception;
 
-  /** Returns a handler for a method without a result. */
+  /**
+   * Returns a handler for a method without a result. It discards any value, so an unfinished future
+   * goes unnoticed.
+   */
   static <I, O> Handler<I, O> of(WithoutResult<I> handler) {
     return (data, job) -> {
       handler.handle(data, job);

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Compiles and runs each program of docs/java.md. */
+/** Compiles and runs the programs of docs/java.md without Spring, and those in resources/guide. */
 @ExtendWith(FastQueueExtension.class)
 class GuideTest {
   private static final Pattern PROGRAM =
@@ -45,10 +45,9 @@ class GuideTest {
 
   @Test
   void programsDoWhatTheGuideSays(TestNode node) throws Exception {
-    compile(Files.readString(Path.of("../../../docs/java.md")));
-    assertEquals(
-        Set.of("Jobs", "Work", "Send", "Publish", "Checkout", "TimedWork", "JobsTest"),
-        outputs.keySet());
+    String page = Files.readString(Path.of("../../../docs/java.md"));
+    compile(page.substring(page.indexOf("\n## Without Spring\n")));
+    assertEquals(Set.of("Jobs", "Work", "Send", "Publish"), outputs.keySet());
     for (String name :
         List.of("Work", "TimedWork")) { // one at a time, so that each must run the jobs
       Process worker = start(node, name);
@@ -58,7 +57,7 @@ class GuideTest {
       assertEquals(name.equals("TimedWork"), output(worker).contains(" took "));
     }
     assertEquals(outputs.get("Publish"), output(start(node, "Publish")));
-    assertEquals(outputs.get("Checkout"), output(start(node, "Checkout")));
+    assertEquals("charge lamp\nrefund lamp\n", output(start(node, "Checkout")));
     node.reset();
     assertEquals(3, runTests("JobsTest", node.client()));
   }
@@ -66,6 +65,10 @@ class GuideTest {
   private void compile(String guide) throws IOException {
     var arguments =
         new ArrayList<>(List.of("-proc:none", "-cp", System.getProperty("java.class.path")));
+    arguments.addAll(List.of("-d", folder.toString()));
+    for (String name : List.of("Checkout", "TimedWork", "JobsTest")) {
+      arguments.add("src/test/resources/guide/" + name + ".java");
+    }
     for (MatchResult program : PROGRAM.matcher(guide).results().toList()) {
       outputs.put(program.group(2), program.group(3));
       arguments.add(

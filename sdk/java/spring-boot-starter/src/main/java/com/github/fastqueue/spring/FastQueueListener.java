@@ -16,6 +16,23 @@ import java.lang.annotation.Target;
  *
  * <p><b>A job can run twice,</b> so write it so that this does no harm. The texts of this
  * annotation can have placeholders, such as {@code "${resize.concurrency:8}"}.
+ *
+ * <p>Beans of the type {@code Middleware} wrap the method in the order of {@code @Order}. Each
+ * listener has its own connection and slots. To share slots, use a {@code Worker}.
+ *
+ * <p>The application's mapper reads the payload, unless you declare a {@code Codec} bean. A payload
+ * never chooses a class, so use {@code JsonTypeInfo.Id.NAME} for subtypes.
+ *
+ * <p>In the threads of the method and its steps, but not in those of {@code @Async}:
+ *
+ * <ul>
+ *   <li>An interrupt rolls back the open transactions. Later ones can commit although the job runs
+ *       again, so call {@code job.check()} between a slow call and a transaction.
+ *   <li>A rollback undoes each {@code job.send} inside its transaction. A {@code RetryTemplate}
+ *       repeats such a send, unless each try has its own transaction.
+ *   <li>If you call {@code setRollbackOnly()} and return, the job is done. Throw to get a retry.
+ *   <li>If {@code afterCommit} throws, the retry repeats the committed writes.
+ * </ul>
  */
 @Documented
 @Retention(RetentionPolicy.RUNTIME)
@@ -37,7 +54,8 @@ public @interface FastQueueListener {
 
   /**
    * Passes up to this many jobs to one call. The method then takes a {@code List} of payloads, a
-   * {@code List<Job>} or both, and returns nothing or a list with a result or exception for each.
+   * {@code List<Job>} or both, and returns nothing or a list with a result or exception for each. A
+   * {@code @Transactional} batch has one transaction, which commits if you return exceptions.
    *
    * @return a number from 1 to 1,000
    */

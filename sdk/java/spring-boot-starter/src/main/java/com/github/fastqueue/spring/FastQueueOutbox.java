@@ -32,6 +32,10 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  *
  * <p>It inserts rows into the table of {@code fastqueue relay --print-schema}, and makes no request
  * to the cluster. <b>The rows wait until {@code fastqueue relay} sends them.</b>
+ *
+ * <p>The bean uses the primary data source, so construct your own outbox for another one. In a
+ * transactional event listener, send in the phase {@code BEFORE_COMMIT}. After the commit, a send
+ * throws, and Spring only logs that exception.
  */
 public final class FastQueueOutbox {
   private static final Set<String> FIELDS_WITH_A_COLUMN =

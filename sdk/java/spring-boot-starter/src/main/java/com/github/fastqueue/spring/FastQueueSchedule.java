@@ -22,7 +22,8 @@ import java.lang.annotation.Target;
 public @interface FastQueueSchedule {
   /**
    * The planned times: the five fields of crontab, the six fields of Spring if the seconds are 0,
-   * or a name such as {@code "@daily"}.
+   * or a name such as {@code "@daily"}. Six fields cannot have {@code W}, {@code #}, a last day of
+   * the week, or days of the week together with a day of the month.
    *
    * @return the expression, or {@code "-"} to delete the schedule
    */
