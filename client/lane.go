@@ -16,7 +16,7 @@ const (
 	pollStep = time.Second / 300
 )
 
-// lanes bounds the connections of a client (docs/producers.md). Waits have their own lane, so they hold up no send.
+// lanes bounds the connections of a client (sdk/producers.md). Waits have their own lane, so they hold up no send.
 type lanes struct {
 	http         *http.Client
 	calls, waits chan struct{}             // a token for each one under way

@@ -76,7 +76,7 @@ func (c *Client) noteNode() {
 	}
 }
 
-// foreignError returns the Error for a response that does not come from a node (docs/producers.md).
+// foreignError returns the Error for a response that does not come from a node (sdk/producers.md).
 func (c *Client) foreignError(response *http.Response, why string) *Error {
 	e := responseError(response.StatusCode, response.Header,
 		&stream.Problem{Code: CodeBadResponse, Detail: "the response does not come from FastQueue: " + why})

@@ -100,7 +100,7 @@ func (o WorkerOptions) withDefaults() WorkerOptions {
 // If jobs are short, Work also receives the messages that it can start within the next 100 ms. It
 // returns those that do not start within a second, so that other workers can run them. If the process
 // crashes, no job that had not begun is dead. After a lost lease, the last attempt of a job waits until no other
-// job runs in the process, so a job that crashes it dies alone. See docs/worker-contract.md.
+// job runs in the process, so a job that crashes it dies alone. See sdk/worker-contract.md.
 //
 // When ctx ends, Work receives no more messages, gives jobs the drain time to finish, and returns
 // nil. A job uses no attempt if it returns the *exec.ExitError of a child within a second of that, because a stop signal

@@ -970,7 +970,7 @@ paths:
       summary: Open the stream
       description: |
         Upgrades to a WebSocket with the subprotocol `fastqueue.v1`, on which a program sends messages and gets jobs.
-        `docs/stream.md` in the repository describes its frames. Each operation needs the right that its request needs.
+        `sdk/stream.md` in the repository describes its frames. Each operation needs the right that its request needs.
       parameters:
         - name: session
           in: query

@@ -91,7 +91,7 @@ var limitRows = map[string]string{
 	"Memory for request bodies": "BodyBytes ResponseBytes maxQueuedBytes",
 }
 
-// streamLimitRows is the same for some rows of docs/stream.md.
+// streamLimitRows is the same for some rows of sdk/stream.md.
 var streamLimitRows = map[string]string{
 	"Frame":                     "MaxBodyBytes MaxFrameOperations MaxBodyFields",
 	"Length of `session`":       "minSessionBytes MaxClientSessionBytes",
@@ -113,7 +113,7 @@ var unlistedLimits = []string{
 func TestReferenceLimits(t *testing.T) {
 	values, public := limitValues(t)
 	listed := slices.Clone(unlistedLimits)
-	for name, rows := range map[string]map[string]string{"limits.md": limitRows, "stream.md": streamLimitRows} {
+	for name, rows := range map[string]map[string]string{"limits.md": limitRows, "../sdk/stream.md": streamLimitRows} {
 		p := readReference(t, name)
 		checked := map[int]bool{}
 		for start, constants := range rows {

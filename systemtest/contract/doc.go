@@ -1,4 +1,4 @@
-// Package contract checks the worker contract (docs/worker-contract.md) for every kind of worker, with real nodes.
+// Package contract checks the worker contract (sdk/worker-contract.md) for every kind of worker, with real nodes.
 //
 // # The program of a worker
 //

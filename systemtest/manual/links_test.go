@@ -16,14 +16,14 @@ var (
 	linkPattern    = regexp.MustCompile(`\]\(([^)\s#]*)#?([^)\s]*)\)`)
 	pathPattern    = regexp.MustCompile("`((?:auth|client|cluster|cmd|deploy|docs|fsm|httpd|scripts|systemtest)/[^` *]*)`")
 	headingPattern = regexp.MustCompile(`(?m)^#+ (.*)$|<a id="([^"]+)">`)
-	mentionPattern = regexp.MustCompile(`\b(docs/[\w/-]+\.md)(?:#([\w-]+))?`)
+	mentionPattern = regexp.MustCompile(`\b((?:docs|sdk)/[\w/-]+\.md)(?:#([\w-]+))?`)
 )
 
 // TestDocumentsNameExistingFiles follows the links in all documents, and looks for the files and folders that they name.
 func TestDocumentsNameExistingFiles(t *testing.T) {
 	t.Parallel()
 	var documents []string
-	for _, pattern := range []string{"*.md", "docs/*.md", "docs/decisions/*.md", "docs/measurements/*.md", "docs/examples/*/*.md", "deploy/*.md", "scripts/*/*.md", "sdk/README.md", "sdk/*/README.md", "client/*.md", "systemtest/*/*.md"} {
+	for _, pattern := range []string{"*.md", "docs/*.md", "docs/decisions/*.md", "docs/measurements/*.md", "docs/examples/*/*.md", "deploy/*.md", "scripts/*/*.md", "sdk/*.md", "sdk/*/README.md", "client/*.md", "systemtest/*/*.md"} {
 		found, err := filepath.Glob(filepath.Join("../..", pattern))
 		if err != nil {
 			t.Fatal(err)
@@ -69,7 +69,7 @@ func TestCodeNamesExistingPages(t *testing.T) {
 	found := 0
 	for path, text := range texts {
 		for line := range strings.Lines(text) {
-			if !strings.Contains(line, "docs/") { // much faster than the pattern
+			if !strings.Contains(line, ".md") { // much faster than the pattern
 				continue
 			}
 			for _, mention := range mentionPattern.FindAllStringSubmatch(line, -1) {

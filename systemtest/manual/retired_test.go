@@ -14,7 +14,7 @@ var retiredOption = regexp.MustCompile("(?i)edition(s\\b|[ =:(]+[12]\\b|`)|`work
 
 func TestOnlyTheUpgradePageNamesRetiredOptions(t *testing.T) {
 	t.Parallel()
-	for _, pattern := range []string{"README.md", "docs/*.md", "docs/decisions/*.md", "docs/examples/*/[^.]*.*", "sdk/*/README.md", "client/README.md"} {
+	for _, pattern := range []string{"README.md", "docs/*.md", "docs/decisions/*.md", "docs/examples/*/[^.]*.*", "sdk/*.md", "sdk/*/README.md", "client/README.md"} {
 		pages, err := filepath.Glob(filepath.Join("../..", pattern))
 		must(t, err)
 		if len(pages) == 0 {

@@ -1,4 +1,4 @@
-// Package producers checks the producer contract (docs/producers.md) for every library.
+// Package producers checks the producer contract (sdk/producers.md) for every library.
 //
 // # The driver of a library
 //

@@ -10,7 +10,7 @@ import (
 	"github.com/fastqueue/fastqueue/client/internal/retry"
 )
 
-// vigil is the state with which a link leaves a silent node in time for the leases of its workers (docs/stream.md#a-silent-node).
+// vigil is the state with which a link leaves a silent node in time for the leases of its workers (sdk/stream.md#a-silent-node).
 type vigil struct {
 	probed    bool               // since the latest frame
 	endSearch context.CancelFunc // nil: no search for another node is under way

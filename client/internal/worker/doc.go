@@ -1,4 +1,4 @@
-// Package worker decides when the jobs of a queue run (docs/worker-contract.md).
+// Package worker decides when the jobs of a queue run (sdk/worker-contract.md).
 //
 // A Worker has the slots, asks for jobs, and watches their leases and time limits. It also forms
 // batches, shares slots with other queues, and lets a suspected poison job run alone. It knows

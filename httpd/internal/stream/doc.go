@@ -1,4 +1,4 @@
-// Package stream serves the WebSocket protocol of docs/stream.md. Most of its tests need a whole
+// Package stream serves the WebSocket protocol of sdk/stream.md. Most of its tests need a whole
 // server, so they are in package httpd.
 //
 //	hub.go            Hub, its Options and the handshake; start here

@@ -27,7 +27,7 @@ import (
 	"github.com/fastqueue/fastqueue/internal/rawframe"
 )
 
-// streamProtocol is the subprotocol of the WebSocket, which names the version of docs/stream.md.
+// streamProtocol is the subprotocol of the WebSocket, which names the version of sdk/stream.md.
 const streamProtocol = "fastqueue.v1"
 
 // minSessionBytes keeps the clients of one caller from choosing the same session by accident.

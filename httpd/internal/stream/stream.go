@@ -37,7 +37,7 @@ const (
 // errMove ends a stream whose client should connect again, to any node.
 var errMove = &fsm.Error{Code: apierror.CodeMove}
 
-// stream is the WebSocket of one client (docs/stream.md). One goroutine reads it. Each subscription has a goroutine that writes its
+// stream is the WebSocket of one client (sdk/stream.md). One goroutine reads it. Each subscription has a goroutine that writes its
 // jobs, and another one exists while there are results to write.
 type stream struct {
 	pushing sync.RWMutex // pushes share it (see pause.go). Take it before mu

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// FramesOfTheDocument returns the examples in docs/stream.md. root is the path of the repository.
+// FramesOfTheDocument returns the examples in sdk/stream.md. root is the path of the repository.
 func FramesOfTheDocument(t testing.TB, root string) (frames []string) {
-	page, err := os.ReadFile(root + "/docs/stream.md")
+	page, err := os.ReadFile(root + "/sdk/stream.md")
 	if err != nil {
 		t.Fatal(err)
 	}

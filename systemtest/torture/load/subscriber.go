@@ -11,7 +11,7 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
-// subscriber gets pushed jobs from one queue. It speaks the protocol of docs/stream.md itself, because client.Work hides when it asks
+// subscriber gets pushed jobs from one queue. It speaks the protocol of sdk/stream.md itself, because client.Work hides when it asks
 // for jobs and what happens to their leases. It deletes and returns jobs with its Go client, so on another connection.
 type subscriber struct {
 	*worker

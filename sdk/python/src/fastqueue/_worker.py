@@ -63,7 +63,7 @@ class Assignment:
 
 
 class Worker:
-    """Runs the jobs of several queues, and keeps the contract of docs/worker-contract.md.
+    """Runs the jobs of several queues, and keeps the contract of sdk/worker-contract.md.
 
     A handler that returns has succeeded, and its value is the result. One that raises has failed, and the settings of its queue decide
     on the next attempt. Ordinary functions run in threads, and async functions in the event loop. The connection has a thread of its own.

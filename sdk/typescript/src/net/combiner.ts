@@ -1,4 +1,4 @@
-// Sends that overlap share a request, which costs far more than a message. docs/producers.md has the rule.
+// Sends that overlap share a request, which costs far more than a message. sdk/producers.md has the rule.
 
 import { clearTimeout, setTimeout } from "../clock.js";
 import { FastQueueError, InvalidError, UnavailableError, UpgradeError } from "../errors.js";

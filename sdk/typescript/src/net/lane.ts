@@ -2,7 +2,7 @@ import { clearTimeout, setTimeout } from "../clock.js";
 
 export const laneWidth = 64;
 
-/** Bounds the calls that are under way, and so the connections (docs/producers.md). It keeps the order of arrival. */
+/** Bounds the calls that are under way, and so the connections (sdk/producers.md). It keeps the order of arrival. */
 export class Lane {
   readonly #line = new Set<() => void>();
   /** A new iterator would have to skip all entries that were deleted before. */

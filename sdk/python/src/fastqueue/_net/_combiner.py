@@ -1,4 +1,4 @@
-"""Sends that overlap in an event loop share a request, which costs far more than a message. docs/producers.md has the rule."""
+"""Sends that overlap in an event loop share a request, which costs far more than a message. sdk/producers.md has the rule."""
 
 import asyncio
 import contextvars

@@ -1,4 +1,4 @@
-"""Bounds the calls that are under way, and so the connections (docs/producers.md)."""
+"""Bounds the calls that are under way, and so the connections (sdk/producers.md)."""
 
 import asyncio
 import concurrent.futures

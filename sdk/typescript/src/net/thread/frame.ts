@@ -31,7 +31,7 @@ export function parseFrame(text: string): Frame {
   return skimJobs(text) ?? JSON.parse(text);
 }
 
-/** Reads a text frame, or a binary one as docs/stream.md describes it under "Raw bodies". Throws if the frame is malformed. */
+/** Reads a text frame, or a binary one as sdk/stream.md describes it under "Raw bodies". Throws if the frame is malformed. */
 export function readFrame(data: Buffer, isBinary: boolean): [Frame, FrameText] {
   if (!isBinary) {
     const text = String(data);

@@ -23,7 +23,7 @@ const stepsPerLease = 10;
 /** A node allows 1,000 subscriptions. */
 const maxMembers = 500;
 
-/** Keeps one connection to any node (docs/stream.md), until its last member leaves or the cluster rejects it. */
+/** Keeps one connection to any node (sdk/stream.md), until its last member leaves or the cluster rejects it. */
 export class Stream {
   readonly writes = new Writes(() => this.link?.flushSoon());
   link: Link | undefined;

@@ -11,7 +11,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Lets sends that overlap share a request, which costs far more than a message. docs/producers.md
+ * Lets sends that overlap share a request, which costs far more than a message. sdk/producers.md
  * has the rule.
  *
  * <p>The first caller of a batch makes the request in its own thread. If it is interrupted, the

@@ -6,7 +6,7 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonPrimitive;
 import java.nio.ByteBuffer;
 
-/** Reads the binary frames of a node, which docs/stream.md describes under "Raw bodies". */
+/** Reads the binary frames of a node, which sdk/stream.md describes under "Raw bodies". */
 final class RawFrame {
   private RawFrame() {}
 
