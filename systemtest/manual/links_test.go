@@ -23,7 +23,7 @@ var (
 func TestDocumentsNameExistingFiles(t *testing.T) {
 	t.Parallel()
 	var documents []string
-	for _, pattern := range []string{"*.md", "docs/*.md", "docs/decisions/*.md", "docs/measurements/*.md", "docs/examples/*/*.md", "deploy/*.md", "scripts/*/*.md", "sdk/*.md", "sdk/*/README.md", "client/*.md", "systemtest/*/*.md"} {
+	for _, pattern := range []string{"*.md", "docs/*.md", "docs/decisions/*.md", "docs/examples/*/*.md", "deploy/*.md", "scripts/*/*.md", "sdk/*.md", "sdk/*/README.md", "client/*.md", "systemtest/*/*.md"} {
 		found, err := filepath.Glob(filepath.Join("../..", pattern))
 		if err != nil {
 			t.Fatal(err)

@@ -1,5 +1,9 @@
-// Package scale has the benchmarks of docs/scale.md. They run real nodes with very many queues, workers, sets or messages, each node in
-// a cgroup that limits its memory. They need the build tag "system", Linux, and the right to create cgroups.
+// Package scale has benchmarks that run real nodes with very many queues, workers, sets or messages, each node in
+// a cgroup that limits its memory. They need the build tag "system", Linux, root and a limit of 20,000 open files.
+// Each of these commands takes 10 to 15 minutes:
+//
+//	scripts/go.sh test -tags system -run xxx -bench 'Queues$|Workers|Sets|Limit' -benchtime 1x -timeout 0 ./systemtest/scale
+//	scripts/go.sh test -tags system -run xxx -bench Messages -benchtime 1x -timeout 0 ./systemtest/scale -messages 100000000 -nodes 1
 //
 // A benchmark fails if a node exits or if anything is missing. It prints the cost of each step, and never fails because of it.
 // The first three below run with a tenth of the size and with all of it.

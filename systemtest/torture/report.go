@@ -73,7 +73,7 @@ func readRecords(paths []string) (all []*trial.Result, err error) {
 	return all, nil
 }
 
-// writeReport writes the table of docs/measurements/faults.md. It counts only faults that took effect.
+// writeReport writes a table of the faults and their pauses. It counts only faults that took effect.
 func writeReport(out io.Writer, results []*trial.Result) error {
 	text := "| Fault | What happens | wal | bolt | Median pause | Longest pause |\n|---|---|--:|--:|--:|--:|\n"
 	for _, f := range fault.All() {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Kind is a kind of violation. It starts with the number of the guarantee in docs/measurements/faults.md.
+// Kind is a kind of violation. It starts with the number of the guarantee in systemtest/torture/README.md.
 type Kind string
 
 // The violations that a history can show.
