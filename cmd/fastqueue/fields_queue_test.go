@@ -152,6 +152,9 @@ func (f fieldTest) applyQueue() {
 		want["dead_letter_queue"] = fmt.Sprint(f.name, "-", update)
 		entry := maps.Clone(want)
 		entry["name"] = f.name
+		if update { // a file cannot exchange a topic in one step
+			f.apply(map[string][]any{"queues": {settingValues{"name": f.name, "fifo": want["fifo"], "topics": []string{"topic-false", "topic-true"}}}})
+		}
 		f.apply(map[string][]any{"queues": {entry, settingValues{"name": want["dead_letter_queue"], "fifo": true}}})
 		f.wantSettings(want)
 	}
