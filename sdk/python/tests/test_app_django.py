@@ -118,3 +118,31 @@ app.work(until_empty=True)
 print(job.result(0), sys.modules.keys() & {"django", "asgiref", "sqlalchemy"})
 """
     assert python("-c", program).stdout == "0 set()\n"
+
+
+def test_send_on_commit_waits_for_all_databases_and_outlasts_a_failed_hook():
+    program = """
+import contextlib, django, fastqueue.testing, settings
+settings.DATABASES["other"] = settings.DATABASES["default"] | {"NAME": "other"}
+django.setup()
+from django.db.transaction import atomic, on_commit, set_rollback
+mail = fastqueue.App("a").remote("mail", str)
+with fastqueue.testing.recording() as sent:
+    for rolls_back in True, False:
+        with atomic("other"):
+            with atomic():
+                mail.send_on_commit(f"both {rolls_back}")
+            mail.send_on_commit(f"other {rolls_back}")
+            set_rollback(rolls_back, "other")
+    with contextlib.suppress(ZeroDivisionError), atomic():
+        on_commit(lambda: mail.send("earlier hook"))
+        on_commit(lambda: 1 / 0)
+        mail.send_on_commit("first")
+        with atomic():
+            mail.send_on_commit("savepoint")
+            set_rollback(True)
+        on_commit(lambda: mail.send("skipped hook"))
+        mail.send_on_commit("second")
+print(*sent.of(mail), sep=", ")
+"""
+    assert python("-c", program).stdout == "both False, other False, earlier hook, first, second\n"

@@ -3,7 +3,7 @@ import math
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import UTC, datetime, time
 from decimal import Decimal
 from typing import Annotated, Any, TypedDict
 from uuid import UUID
@@ -11,9 +11,9 @@ from zoneinfo import ZoneInfo
 
 import pytest
 from conftest import PATIENCE
-from pydantic import AfterValidator, BaseModel, Field, PlainSerializer, SecretStr, create_model
+from pydantic import AfterValidator, BaseModel, Field, PlainSerializer, SecretStr, create_model, field_serializer
 
-from fastqueue import App, InvalidError, JobFailedError
+from fastqueue import App, InvalidError, JobFailedError, testing
 from fastqueue._values._codec import Codec
 from fastqueue.testing import working
 
@@ -65,11 +65,10 @@ def in_model(hint, value):
         (*in_model(Decimal | str, "00710"), "payload.x would arrive as Decimal"),
         (Open, Open(token=SecretStr("hush")), "payload.token would arrive as asterisks"),
         (list[Row], [{"id": ID, "code": "00710"}], "payload[0].code would arrive as Decimal"),
-        (dict, {"id": ID, "a": in_model(SecretStr, "hush")[1]}, "payload.id would arrive as str"),
+        (dict, {"id": ID, "a": in_model(SecretStr, "hush")[1]}, "payload.a would arrive as asterisks"),
         (dict[str, Decimal | str], {1: "00710"}, "payload[1] would not arrive"),
         (dict, {1: "a", "1": "b"}, "payload[1] would not arrive"),
         (Row, {"more": 1, "id": ID, "code": "00710"}, "payload.code would arrive as Decimal"),
-        (*in_model(Any, b"hush"), "payload.x would arrive as str"),
         (*in_model(Annotated[int, AfterValidator(lambda n: n * 100)], 1), "payload.x would arrive with another value"),
         (*in_model(float | None, math.nan), "payload.x would not arrive"),
         (float | None, math.inf, "cannot be JSON"),
@@ -78,11 +77,9 @@ def in_model(hint, value):
         (set[str], [SecretStr("hush")], "payload would arrive as asterisks"),
         (str | UUID, ID, "payload would arrive as str"),
         (Mail | dict, {"to": "a"}, "payload would arrive as Mail"),
-        (dict, {"a": [Mail("a")]}, "payload.a[0] would arrive as dict"),
-        (dict, {1: "a"}, "payload[1] would not arrive"),
         (float, 2**53 + 1, "payload would arrive with another value"),
         (Stamped, Stamped(), "payload.stamp would arrive with another value"),
-        (dict, {"user": ID, "owner": ID}, "payload.user would arrive as str"),
+        (list[str | UUID] | dict[str, Any], [ID], "payload[0] would arrive as str"),
         (datetime | str, "2030-01-01T00:00:00.000Z", "payload would arrive as datetime"),
         (UUID | str, ID.hex, "payload would arrive as UUID"),
     ],
@@ -176,3 +173,64 @@ def test_only_spaces_can_surround_a_payload():
     assert [codec.decode(text) for text in ("[1]", " [1]", "[1]\r\n", "\ufeff[1]")] == [[1]] * 4
     with pytest.raises(InvalidError, match="not JSON"):
         codec.decode("[1][2]")
+
+
+LOOSE = {"total": Decimal("9.5"), "id": ID, "at": datetime(2030, 1, 1, tzinfo=UTC), "more": [{1: Mail("a")}, (1, {2})]}
+
+
+@pytest.mark.parametrize("what", ["payload", "result"])
+@pytest.mark.parametrize(
+    ("kind", "value"),
+    [(dict, LOOSE), (dict, {1: ID}), (dict[str, Any] | list[str] | None, LOOSE), (list, [LOOSE]), in_model(dict[str, object], LOOSE)],
+)
+def test_untyped_parts_are_plain_json(what, kind, value):
+    assert Codec(what, kind).encode(value) == Codec(what).encode(value)
+
+
+class Rounded(BaseModel):
+    amount: Decimal
+    at: Annotated[datetime, PlainSerializer(lambda at: at.isoformat(timespec="seconds"))]
+
+    @field_serializer("amount")
+    def in_cents(self, amount):
+        return f"{amount:.2f}"
+
+
+def test_own_serializer_can_round():
+    text = Codec("payload", Rounded).encode(Rounded(amount=Decimal(10) / 3, at=datetime(2030, 1, 1, microsecond=7)))
+    assert json.loads(text) == {"amount": "3.33", "at": "2030-01-01T00:00:00"}
+
+
+BERLIN = ZoneInfo("Europe/Berlin")
+TWICE = datetime(2030, 10, 27, 2, 30, fold=1, tzinfo=BERLIN)
+
+
+@dataclass(frozen=True)
+class Meeting:
+    at: tuple[datetime, ...]
+    daily: time
+    rooms: dict[datetime, set[datetime]]
+
+
+MEETING = Meeting((TWICE,), time(9, tzinfo=BERLIN), {TWICE: {TWICE}})
+
+
+@pytest.mark.parametrize(("kind", "value"), [(Meeting, MEETING), (time, MEETING.daily), in_model(list[datetime], [TWICE])])
+def test_payload_and_step_keep_a_zone(fastqueue_client, kind, value):
+    def plan(job):
+        def load():
+            return value
+
+        load.__annotations__ = {"return": kind}
+        return [repr(one) for one in (job.data, job.step("hinted", load), job.step("typed", lambda: value, result=kind))]
+
+    queue = fastqueue_client.queue("jobs", payload=kind).create(max_attempts=1, keep_finished=60)
+    with working(queue, plan):
+        assert queue.send(value).result(PATIENCE) == [repr(value)] * 3
+
+
+def test_time_with_a_zone_is_refused_where_it_would_arrive_naive():
+    with testing.recording(), pytest.raises(InvalidError, match="without its time zone"):
+        App("a").remote("plan", time).send(MEETING.daily, key="k", if_exists="signal")
+    with pytest.raises(InvalidError, match="without its time zone"):
+        Codec("result", Meeting).encode(MEETING)

@@ -1,6 +1,7 @@
 """A random value of a random type passes through a payload, a step and a result unchanged, or is refused before the effect."""
 
 import enum
+import json
 import math
 import os
 import random
@@ -42,12 +43,12 @@ SCALARS = {
 }
 
 
-def generate(r, depth):
-    """Returns a type and a value of it."""
+def generate(r, depth, untyped):
+    """Returns a type and a value of it. `untyped` makes the parts that have the type Any."""
     if depth == 0:
         kind = r.choice(list(SCALARS))
         return kind, SCALARS[kind](r)
-    (a, x), (b, y) = generate(r, depth - 1), generate(r, r.randrange(depth))
+    (a, x), (b, y) = generate(r, depth - 1, untyped), generate(r, r.randrange(depth), untyped)
     match r.randrange(11):
         case 0:
             return list[a | None], [x, None]
@@ -56,7 +57,7 @@ def generate(r, depth):
         case 2:
             return dict[str, a], {r.choice(TEXTS): x}
         case 3:
-            return dict[str, Any], {"x": x, r.choice(["y", 1]): y}
+            return dict[str, Any], {"x": untyped(x), r.choice(["y", 1]): untyped(y)}
         case 4:
             return list[a | b], [x, y]
         case 5:
@@ -64,7 +65,7 @@ def generate(r, depth):
         case 7:
             return tuple[a, b], (x, y)
         case 8:
-            key, one = generate(r, 0)
+            key, one = generate(r, 0, untyped)
             return r.choice([(dict[key, a], {one: x}), (set[key], {one})])
         case 6 if depth == 1:
             kind = create_model("Model", __config__=ConfigDict(strict=True), x=(a, ...), y=(r.choice([b, b | a]), ...))
@@ -73,9 +74,14 @@ def generate(r, depth):
     return kind, kind(x, y)
 
 
-def cases():
+def as_json(value):
+    """The untyped parts of a payload or result are JSON by contract."""
+    return json.loads(json.dumps(value, default=repr, skipkeys=True))
+
+
+def cases(untyped=lambda value: value):
     first = int(os.environ.get("CHECK_SEED", "1")) * 1000
-    return ((seed, *generate(random.Random(seed), seed % 4)) for seed in range(first, first + 500))
+    return ((seed, *generate(random.Random(seed), seed % 4, untyped)) for seed in range(first, first + 500))
 
 
 def as_lists(value):
@@ -94,7 +100,7 @@ def test_typed_value_comes_back_equal_or_is_not_sent():
         seen[:] = job.data, job.step("typed", lambda: job.data, result=kind)
         return seen[1]
 
-    for seed, kind, value in cases():
+    for seed, kind, value in cases(as_json):
         try:
             run = testing.run(partial(handle, kind=kind), value, queue=client.queue("jobs", payload=kind, result=kind))
         except InvalidError:

@@ -1,7 +1,7 @@
 """The value of a step comes back with its types, in the first run and in a replay."""
 
 import enum
-from collections import defaultdict
+from collections import Counter, OrderedDict, defaultdict
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
@@ -12,6 +12,7 @@ from uuid import UUID
 from zoneinfo import ZoneInfo
 
 import pytest
+from pydantic import BaseModel, Field
 
 from fastqueue import App, InvalidError, JobFailedError, testing
 
@@ -41,6 +42,7 @@ VALUE = {
     7: (UUID(int=7), b"\xff", {1}, frozenset([(1, None)])),
     (date.min, 2.5): [time(7), timedelta(days=-1, microseconds=1), datetime(2030, 1, 1, tzinfo=UTC)],
     None: datetime(2030, 10, 27, 2, 30, fold=1, tzinfo=ZoneInfo("Europe/Berlin")),
+    "dicts": [Counter("aab"), OrderedDict(b=1), defaultdict(list, a=[1]), time(9, tzinfo=ZoneInfo("Europe/Berlin"))],
     Decimal(1): [{"n": Decimal(n), "m": None if n % 3 else (n,)} for n in range(5000)],
 }
 
@@ -125,3 +127,58 @@ def test_record_without_types_reads_as_plain_json(queue):
     job.signal("go")
     queue.work(lambda job: [job.step("s", load), job.wait_for("go", None)][0], until_empty=True)
     assert job.result(0) == {"price": "9.50"}
+
+
+def test_only_the_member_without_a_type_fails():
+    value = returned(lambda: {"id": UUID(int=7), "row": Doc(Decimal(1)), "all": {Color.RED}})
+    assert value["id"] == UUID(int=7)
+    for name, kind in ("row", "Doc"), ("all", "Color"):
+        with pytest.raises(InvalidError, match=f"class {kind}.*result="):
+            bool(value[name])
+
+
+Color = enum.Enum("Color", "RED")
+
+
+class Cat(BaseModel):
+    name: str
+
+
+class Dog(BaseModel):
+    name: str
+
+
+class Owner(BaseModel):
+    pet: Cat | Dog
+
+
+class Aliased(BaseModel):
+    user_id: int = Field(serialization_alias="userId")
+
+
+def corrected(queue, value, result):
+    """Saves a step without a type, and reads it with one."""
+    job, seen = queue.send(1), []
+    queue.work(lambda job: [job.step("s", lambda: value), job.wait_for("go", None)], until_empty=True)
+    job.signal("go")
+    queue.work(lambda job: [seen.append(job.step("s", pytest.fail, result=result)), job.wait_for("go", None)], until_empty=True)
+    return seen[0]
+
+
+@pytest.mark.parametrize(
+    ("kind", "value"), [(Cat | Dog, Dog(name="a")), (list[Cat | Dog], [Dog(name="a"), Cat(name="b")]), (Aliased, Aliased(user_id=1))]
+)
+def test_advice_works_for_this_job_and_for_new_ones(queue, kind, value):
+    def load():
+        return value
+
+    assert corrected(queue, value, kind) == returned(load, result=kind) == value
+    load.__annotations__ = {"return": kind}
+    assert returned(load) == value
+
+
+def test_class_that_would_change_comes_back_only_as_json(queue):
+    owner = Owner(pet=Dog(name="a"))
+    with pytest.raises(InvalidError, match=r"Literal.*result=object"):
+        bool(corrected(queue, owner, Owner))
+    assert corrected(queue, owner, object) == {"pet": {"name": "a"}}

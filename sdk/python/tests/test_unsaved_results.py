@@ -1,5 +1,7 @@
 """A job whose untyped result cannot be stored is done, and only a reader of that result gets an error."""
 
+from uuid import UUID
+
 import pytest
 from conftest import PATIENCE
 
@@ -30,3 +32,13 @@ def test_typed_result_text_and_a_generator_make_the_job_dead():
     assert "result too large" in str(testing.run(report, None).error)
     assert "result too large" in str(testing.run(lambda job: RESULTS["large"], "", queue=Client().queue("jobs", text=True)).error)
     assert "invalid_result" in str(testing.run(lambda job: (one for one in "ab"), None).error)
+
+
+def test_result_that_would_arrive_changed_leaves_the_job_done(fastqueue_client):
+    @App("a").job
+    def charge(job) -> str | UUID:
+        return UUID(int=7)
+
+    with testing.working(charge), pytest.raises(InvalidError, match=r"result was not saved.*would arrive as str"):
+        (job := charge.send()).result(PATIENCE)
+    assert job.status().state == "done"

@@ -10,6 +10,7 @@ from ._errors import invalid
 from ._settings import check_names
 from ._values._codec import utf8_size
 from ._values._notes import META_ATTRIBUTE, Noted
+from ._values._zones import check_without_notes
 
 In = TypeVar("In")
 
@@ -100,8 +101,10 @@ def entry(body: str, options: SendOptions) -> dict[str, Any]:
         if value is not None:
             fields[_FIELDS[name]] = _value(name, value)
     if isinstance(body, Noted):
+        if fields.get("IfExists") == "signal":
+            check_without_notes(body, "payload")
         if len(attributes := fields.get("MessageAttributes", {})) >= MAX_ATTRIBUTES:
-            raise invalid(f"A model with unset fields needs one of the {MAX_ATTRIBUTES} attributes for their names. Send fewer attributes.")
+            raise invalid(f"Time zones and unset fields need one of the {MAX_ATTRIBUTES} attributes. Send fewer attributes.")
         fields["MessageAttributes"] = attributes | {META_ATTRIBUTE: body.packed()}
     if fields.get("IfExists", "ignore") not in ("ignore", "once") and "MessageDeduplicationId" not in fields:  # FIFO queues can make keys
         raise invalid("if_exists needs a key, which names the older job.")

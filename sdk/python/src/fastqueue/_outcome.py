@@ -106,7 +106,7 @@ def with_unread_signals(job: "Job[Any]", outcome: Outcome) -> Outcome:
 def _result_text(value: object, results: Codec) -> str:
     """Without a type, nothing has promised a result, and most callers read none. So the job is done, and only a reader gets the error."""
     try:
-        text = results.encode(value)
+        text = results.encode(value, may_drop=not isinstance(value, NOT_RUN))
         if (size := utf8_size(text, "result")) <= _MAX_RESULT_BYTES:
             return text
         reason = f"result too large: it has {size} bytes, and the limit is {_MAX_RESULT_BYTES}"

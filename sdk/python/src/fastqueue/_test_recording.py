@@ -8,7 +8,7 @@ from datetime import datetime
 from typing import Any, Literal, NoReturn
 from uuid import uuid4
 
-from ._databases._backlog import PendingSend
+from ._databases._on_commit import CommitHook
 from ._databases._transactions import atomic
 from ._errors import invalid
 from ._message import _FIELDS
@@ -98,7 +98,7 @@ class Recording(Sequence[FollowUp]):
         """Django's TestCase never commits, so a send counts once it waits for nothing else."""
         for connection in atomic(of_test=True):
             for _, hook, *_ in () if connection in atomic() else connection.run_on_commit:
-                if isinstance(hook, PendingSend) and hook.recording is self:
+                if isinstance(hook, CommitHook) and hook.send.recording is self:
                     hook()
         return self._sends
 

@@ -72,7 +72,7 @@ def _item_type(hint: Any, is_item: bool = False) -> Any:
 class DeadPayloads(Codec):
     """The body of a notice is the payload of the dead job. The other fields are attributes."""
 
-    def encode(self, value: object, *, is_exact: bool = False) -> str:
+    def encode(self, value: object, *, is_exact: bool = False, may_drop: bool = False) -> str:
         if not isinstance(value, Dead):
             raise invalid(f"The payload of {self.queue} must be a Dead, such as Dead(doc, error=...).", "invalid_payload")
         return super().encode(value.payload)

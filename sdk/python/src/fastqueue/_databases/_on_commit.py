@@ -3,6 +3,7 @@
 import asyncio
 import os
 import sys
+from functools import partial
 from typing import TYPE_CHECKING, Any
 from weakref import WeakKeyDictionary
 
@@ -10,7 +11,7 @@ from .._errors import invalid
 from ._backlog import PendingSend, is_behind
 from ._django import connections
 from ._sessions import has_outer_transaction, raise_if_aborted, running_hooks
-from ._transactions import check_send, is_immediate, refuse
+from ._transactions import atomic, check_send, is_immediate, refuse
 
 if TYPE_CHECKING:
     from .._operations import QueueCalls
@@ -38,12 +39,45 @@ def in_transaction(alias: str) -> Any:
     return None
 
 
-def send_on_commit(queue: "QueueCalls[Any, Any]", fields: dict[str, Any], database: Any) -> None:
+class CommitHook:
+    """Notes the commit of one database. The hook of the last one sends."""
+
+    def __init__(self, send: PendingSend, waiting: set[str], alias: str) -> None:
+        self.send, self._waiting, self._alias = send, waiting, alias
+
+    def __call__(self) -> None:
+        self._waiting.discard(self._alias)
+        if not self._waiting:
+            self.send()
+
+
+def after_commits(databases: list[Any], send: PendingSend) -> None:
+    """Sends when the transactions of all these connections of Django are committed."""
+    waiting = {database.alias for database in databases}
+    for database in databases:
+        database.on_commit(CommitHook(send, waiting, database.alias))
+        vars(database).setdefault("run_and_clear_commit_hooks", partial(_run_hooks, database))
+
+
+def _run_hooks(database: Any) -> None:
+    """After a hook has failed, Django skips the others. Ours must still run. They keep their turn, because a job can need a hook."""
+    hooks = list(database.run_on_commit)
+    try:
+        type(database).run_and_clear_commit_hooks(database)
+    except BaseException:
+        for _, hook, *_ in hooks:
+            if isinstance(hook, CommitHook):
+                hook()
+        raise
+
+
+def send_on_commit(queue: "QueueCalls[Any, Any]", fields: dict[str, Any], database: Any, *, awaits_others: bool = True) -> None:
     send = PendingSend(queue, fields)
+    others = atomic() if awaits_others and not is_immediate.get() else []
     if not isinstance(database, str):
         _add_to_session(getattr(database, "sync_session", database), send)
-    elif connection := in_transaction(database):
-        connection.on_commit(send)
+    elif opened := [one for one in (in_transaction(database), *(one for one in others if one.alias != database)) if one]:
+        after_commits(opened, send)
     else:
         check_send(queue.name, fields.get("Action"))  # the transaction can be that of another database
         send.api.run(send.send() if is_behind(queue) else send.attempt())

@@ -37,7 +37,7 @@ def send_to_outbox(queue: QueueCalls[Any, Any], fields: dict[str, Any], database
     elif hasattr(database, "dialect"):  # a Connection does not report its commit
         queue._recording._add(queue, fields)
     else:
-        send_on_commit(queue, fields, database)
+        send_on_commit(queue, fields, database, awaits_others=False)
 
 
 async def insert_async(insert: Callable[[Any], None], database: Any, blocking_name: str) -> None:

@@ -278,8 +278,8 @@ class Flow:
         if entry["Kind"] == "signal" and entry.get("Sent") and self.job._payloads.is_text:
             text = json.dumps(text)
         try:
-            if isinstance(text, Noted) and not codec.has_type:
-                return restore_step_value(entry["Name"], text, function)
+            if isinstance(text, Noted):
+                return restore_step_value(entry["Name"], text, codec, function)
             return codec.decode(text) if text else codec.missing()
         except InvalidError as error:
             remedy = ". A retry keeps this signal, unless a newer one corrects it. To drop it, retry with --redo and its name"

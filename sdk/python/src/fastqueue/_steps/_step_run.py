@@ -27,7 +27,7 @@ from .._sends import Sends
 from .._step import StepOptions
 from .._values._codec import utf8_size
 from .._values._notes import Noted
-from .._values._step_value import encode_step_value
+from .._values._step_value import encode_step_value, encode_typed_value
 from .._values._unsaved import NOT_RUN
 from ._flow import CLEAN_UP, MAX_NAME_BYTES, End, Entry, Flow, invalid_step, waker
 from ._rollback import RollbackOptions, rollback_fields
@@ -483,7 +483,7 @@ class Step:
         try:
             check_sends()
             has_own_types = not (self._codec.has_type or isinstance(value, NOT_RUN))
-            text = encode_step_value(value, self._function) if has_own_types else self._codec.encode(value)
+            text = encode_step_value(value, self._function) if has_own_types else encode_typed_value(value, self._codec)
             size = utf8_size(text, "value")
         except Exception as error:  # also from the validators of a type
             return invalid_step(

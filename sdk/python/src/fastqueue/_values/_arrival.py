@@ -5,7 +5,7 @@ import math
 import types
 import typing
 from collections import deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any, NoReturn
 
@@ -16,8 +16,10 @@ from ._plain import SCALARS, SavedAsId
 Path = tuple[Any, ...]  # the name and the type of the whole value, and then keys and indexes
 
 ASTERISKS = "**********"  # what Pydantic writes for a secret
+_AS_ASTERISKS = "arrive as asterisks. Give the field a serializer, or use str"
 _SEQUENCES = (list, tuple, deque)
 _SETS = (set, frozenset)
+_UNTYPED = (Any, object, dict, list, tuple, Mapping, Sequence)  # without arguments, they say nothing about their parts
 
 
 def is_equal(sent: Any, read: Any) -> bool:
@@ -31,9 +33,10 @@ def check_arrival(sent: Any, read: Any, path: Path, is_exact: bool) -> None:
     """Raises InvalidError for a part that has its declared type, and would arrive changed.
 
     Unless `is_exact`, a part of another type is converted, such as a dict to a dataclass, and undeclared fields are left out.
+    The parts of a payload or result that have no type are JSON by contract.
     """
     if hasattr(sent, "get_secret_value") and not is_equal(sent, read) and sent.get_secret_value() != read:
-        _reject(path, "arrive as asterisks. Give the field a serializer, or use str")
+        _reject(path, _AS_ASTERISKS)
     if isinstance(sent, Iterator) or (isinstance(sent, float) and not math.isfinite(sent) and read is None):
         _reject(path, "not arrive, because JSON has no iterators, NaN or infinity")
     if isinstance(sent, _SEQUENCES) and isinstance(read, _SEQUENCES) and len(sent) == len(read):
@@ -42,10 +45,12 @@ def check_arrival(sent: Any, read: Any, path: Path, is_exact: bool) -> None:
     elif _is_record(sent) and _is_record(read):
         _check_record(sent, read, path, is_exact)
     elif isinstance(sent, Mapping) and isinstance(read, Mapping):
+        if sent.keys() != read.keys() and len(sent) == len(read) and _is_untyped(path, of_keys=True):
+            read = dict(zip(sent, read.values(), strict=True))
         for key, before in sent.items():
             if key in read:
                 check_arrival(before, read[key], (*path, key), is_exact)
-            elif is_exact or {dict, Mapping, Any} & set(_kinds_at(path)):
+            elif is_exact or {dict, Mapping, Any, ...} & set(_kinds_at(path)):
                 _reject((*path, key), "not arrive under this key. Declare the type of the keys, as in dict[int, str]")
     elif not is_equal(sent, read) and not isinstance(sent, SavedAsId):
         _check_unequal(sent, read, path, is_exact)
@@ -70,6 +75,25 @@ def _parts(value: Any) -> Mapping[Any, Any]:
     return {name: getattr(value, name, None) for name in names} | dict(value.model_extra or {})
 
 
+def _members(value: Any) -> Iterator[Any]:
+    """Yields a value and all that is inside it."""
+    yield value
+    for part in value if isinstance(value, _SEQUENCES + _SETS) else _parts(value).values():
+        yield from _members(part)
+
+
+def _has_secret(value: Any) -> bool:
+    return any(hasattr(one, "get_secret_value") for one in _members(value))
+
+
+def _has_serializer(kind: Any, name: str) -> bool:
+    if not (own := getattr(kind, "__pydantic_decorators__", None)):
+        return False
+    notes = getattr(kind.__pydantic_fields__.get(name), "metadata", ())
+    is_annotated = any(type(one).__name__ in ("PlainSerializer", "WrapSerializer") for one in notes)
+    return is_annotated or any({name, "*"} & set(one.info.fields) for one in own.field_serializers.values())
+
+
 def _check_record(sent: Any, read: Any, path: Path, is_exact: bool) -> None:
     if sent.__class__ is not type(read) and (is_exact or not isinstance(sent, type(read)) or sent.__class__ in _kinds_at(path)):
         _reject(path, f"arrive as {type(read).__name__}. In a union, give each class a Literal field with its name")
@@ -77,13 +101,19 @@ def _check_record(sent: Any, read: Any, path: Path, is_exact: bool) -> None:
     for name, after in _parts(read).items():
         if name not in getattr(read, "model_fields_set", (name,)) and not is_equal(before.get(name), after):
             _reject((*path, name), "arrive as its default. Use the same alias for serialization and validation")
-        check_arrival(before.get(name, after), after, (*path, name), is_exact)
+        part = before.get(name, after)
+        may_round = _has_serializer(type(read), name) and not _has_secret(part)
+        if not (may_round and list(map(type, _members(part))) == list(map(type, _members(after)))):
+            check_arrival(part, after, (*path, name), is_exact)
 
 
 def _check_unequal(sent: Any, read: Any, path: Path, is_exact: bool) -> None:
     if isinstance(sent, datetime) and isinstance(read, datetime) and sent.isoformat() == read.isoformat():
         return  # == fails in the hour that comes twice.
-    if type(sent) is type(read) or {type(sent), type(read)} == {int, float}:
+    if _is_untyped(path):
+        if _has_secret(sent) and ASTERISKS in repr(read):
+            _reject(path, _AS_ASTERISKS)
+    elif type(sent) is type(read) or {type(sent), type(read)} == {int, float}:
         both_nan = not is_equal(sent, sent) and not is_equal(read, read)
         if not both_nan and sent.__class__.__eq__ is not object.__eq__:
             _reject(path, "arrive with another value. Check its type, serializer and validator")
@@ -101,12 +131,26 @@ def _check_unequal(sent: Any, read: Any, path: Path, is_exact: bool) -> None:
                 check_arrival(before[name], after[name], (*path, name), is_exact)
 
 
-def _kinds_at(path: Path, value: Any = None) -> Iterator[Any]:
-    """Yields the classes that the hints allow at a path. A Literal counts only if it has the value, and a TypedDict only for a dict."""
+def _is_untyped(path: Path, *, of_keys: bool = False) -> bool:
+    """The value of a step must not change even there, because the same handler continues with it."""
+    hints = _hints_at(path)
+    if of_keys:
+        mappings = [hint for hint in hints if (typing.get_origin(hint) or hint) in (Any, object, dict, Mapping)]
+        hints = [(*typing.get_args(hint), Any)[0] for hint in mappings] or [...]
+    return path[0] != "value" and all(hint in (Any, object) for hint in hints)
+
+
+def _hints_at(path: Path) -> list[Any]:
+    """An ellipsis stands for an unknown hint."""
     hints = list(_choices(path[1]))
     for step in path[2:]:
         hints = [choice for hint in hints for choice in _choices(_hint_inside(hint, step))]
-    for hint in hints:
+    return hints or [...]
+
+
+def _kinds_at(path: Path, value: Any = None) -> Iterator[Any]:
+    """Yields the classes that the hints allow at a path. A Literal counts only if it has the value, and a TypedDict only for a dict."""
+    for hint in _hints_at(path):
         kind = typing.get_origin(hint) or hint
         if hasattr(kind, "__required_keys__"):
             yield from [dict] if isinstance(value, dict) else []
@@ -119,14 +163,22 @@ def _choices(hint: Any) -> Iterator[Any]:
     if origin in (typing.Union, types.UnionType, typing.Annotated, typing.Required, typing.NotRequired):
         for argument in arguments[:1] if origin is typing.Annotated else arguments:
             yield from _choices(argument)
+    elif type(hint).__name__ == "TypeAliasType":
+        yield from _choices(hint.__value__)
     elif hint is not type(None):
         yield getattr(hint, "__supertype__", hint)
 
 
 def _hint_inside(hint: Any, step: Any) -> Any:
+    """Returns NoneType if a value of this hint has no such part, as for the other choices of a union."""
     origin, arguments = typing.get_origin(hint), typing.get_args(hint)
-    if origin is tuple and ... not in arguments:
-        return dict(enumerate(arguments)).get(step, Any)
+    is_other = origin in (*_SEQUENCES, Sequence) if isinstance(step, str) else origin is dict and arguments[:1] == (str,)
+    if is_other or origin is typing.Literal:
+        return type(None)
+    if origin is tuple and arguments and ... not in arguments:
+        return dict(enumerate(arguments)).get(step, type(None))
     if arguments:
         return arguments[0 if origin is tuple else -1]
-    return field_hints(hint).get(step, Any)
+    is_open = (origin or hint) in _UNTYPED or getattr(hint, "model_config", {}).get("extra") == "allow"
+    fields = field_hints(hint)
+    return (fields | dict(enumerate(fields.values())) if hasattr(hint, "_fields") else fields).get(step, Any if is_open else type(None))

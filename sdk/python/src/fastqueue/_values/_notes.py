@@ -42,7 +42,7 @@ def with_notes(text: str, packed: Any) -> str:
         return text
 
 
-def _parts(value: Any) -> Iterable[tuple[Any, Any]]:
+def parts_of(value: Any) -> Iterable[tuple[Any, Any]]:
     if isinstance(value, list | tuple):
         return enumerate(value)
     if isinstance(value, dict):
@@ -54,7 +54,7 @@ def _parts(value: Any) -> Iterable[tuple[Any, Any]]:
 
 def unset_fields(value: Any) -> dict[str, Any]:
     """Returns a tree like the value, in which each Pydantic model lists its unset fields under "*"."""
-    tree: dict[str, Any] = {str(key): inner for key, part in _parts(value) if type(part) not in _LEAVES and (inner := unset_fields(part))}
+    tree: dict[str, Any] = {str(key): inner for key, part in parts_of(value) if type(part) not in _LEAVES and (inner := unset_fields(part))}
     if hasattr(value, "__pydantic_fields_set__") and (unset := vars(value).keys() - value.__pydantic_fields_set__):
         tree["*"] = sorted(unset)
     return tree
@@ -64,5 +64,5 @@ def restore_unset_fields(value: Any, tree: Any) -> None:
     if isinstance(tree, dict):
         if hasattr(value, "__pydantic_fields_set__") and isinstance(names := tree.get("*"), list):
             value.__pydantic_fields_set__.difference_update(map(str, names))
-        for key, part in _parts(value) if tree.keys() - {"*"} or isinstance(value, dict) else ():
+        for key, part in parts_of(value) if tree.keys() - {"*"} or isinstance(value, dict) else ():
             restore_unset_fields(part, tree.get(str(key)))

@@ -2,20 +2,24 @@
 
 import base64
 import json
+from collections import Counter, OrderedDict, defaultdict
 from collections.abc import Callable
 from contextlib import suppress
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
+from functools import partial
 from typing import Any
 from uuid import UUID
 from zoneinfo import ZoneInfo
 
+from .._errors import InvalidError
 from .._hints import evaluated, signature_of
-from ._arrival import ASTERISKS
+from ._arrival import ASTERISKS, is_equal
 from ._codec import Codec, utf8_size
 from ._notes import Noted
 from ._plain import SCALARS, SavedAsId, plain, plain_or_id
 from ._unsaved import Unsaved, unsaved_text
+from ._zones import zone_of
 
 _JSON = Codec("value")
 _COLLECTIONS: dict[str, type] = {kind.__name__: kind for kind in (list, tuple, set, frozenset)}
@@ -28,34 +32,53 @@ _TEXTS: dict[str, tuple[type, Callable[[str], object]]] = {
     "UUID": (UUID, UUID),
     "bytes": (bytes, base64.b64decode),
 }
-_RESTORED = {dict, *_COLLECTIONS.values(), *(kind for kind, _ in _TEXTS.values())}
+_DICTS: dict[str, type] = {kind.__name__: kind for kind in (Counter, OrderedDict, defaultdict, dict)}
+_FACTORIES: dict[str, type] = _COLLECTIONS | _DICTS | {kind.__name__: kind for kind in (int, float, str, bool, Decimal)}
+_RESTORED = {*_DICTS.values(), *_COLLECTIONS.values(), *(kind for kind, _ in _TEXTS.values())}
 
 
 def encode_step_value(value: object, function: object) -> str:
     """The step is done, so a value that cannot be saved raises nothing. The methods of the user's classes can raise any error."""
     classes: dict[type, bool] = {}
+    text = unsaved_text(type(value).__name__)
     with suppress(Exception):
         data, types = _split(value, classes)
+        utf8_size(written := _JSON.encode(data), "value")
+        lost = sorted(kind.__name__ for kind, is_lost in classes.items() if is_lost)
+        text = Noted.of(written, types=types, lost=lost) if lost else Noted.of(written, types=types) if types else written
+    with suppress(Exception):
+        if classes and (codec := _hinted_codec(function)):
+            return Noted.of(codec.encode(value, is_exact=True), hinted=True)
+    return text
+
+
+def encode_typed_value(value: object, codec: Codec) -> str:
+    """Where the JSON alone would change a value, as for `Cat | Dog`, the notes can still name its classes."""
+    try:
+        return codec.encode(value)
+    except InvalidError:
         with suppress(Exception):
-            if classes and (codec := _hinted_codec(function)):
-                return Noted.of(codec.encode(value, is_exact=True), hinted=True)
-        utf8_size(text := _JSON.encode(data), "value")
-        if not (lost := next((kind for kind, is_lost in classes.items() if is_lost), None)):
-            return Noted.of(text, types=types) if types else text
-        if ASTERISKS not in text:
-            return Noted.of(text, lost=lost.__name__)
-    return unsaved_text(type(value).__name__)
+            text = encode_step_value(value, None)
+            if isinstance(text, Noted) and codec.accepts(value) and is_equal(restore_step_value("", text, codec, None), value):
+                return text
+        raise
 
 
-def restore_step_value(step: str, text: Noted, function: object) -> Any:
-    """Raises InvalidError if the value does not fit a hint that has changed."""
-    notes = text.notes
-    if "hinted" in notes and (codec := _hinted_codec(function)):
-        return codec.decode(text)
-    if "hinted" in notes or "lost" in notes:
-        problem = f'Step "{step}" is done, but no return hint of its function gives the class {notes.get("lost", "of its value")}'
-        return Unsaved(f"{problem}. Give the step result=TYPE, with which this job can continue, too.", "invalid_value")
-    return _joined(_JSON.decode(text), notes.get("types"))
+def restore_step_value(step: str, text: Noted, codec: Codec, function: object) -> Any:
+    """Raises InvalidError if the value does not fit a type that has changed. A class that no type names is an Unsaved."""
+    notes, lost = text.notes, text.notes.get("lost", ())
+    typed = codec if codec.has_type else _hinted_codec(function) if "hinted" in notes or lost else None
+    classes = [kind for kind in typed.classes() if kind.__name__ in lost] if typed and lost else []
+    if typed and not classes and (codec.has_type or "hinted" in notes):
+        return typed.decode(text)
+    if "hinted" in notes:
+        return _without_type(step, "of its value")
+    return _joined(_JSON.decode(text), notes.get("types"), partial(_joined_class, step, classes))
+
+
+def _without_type(step: str, name: str) -> Unsaved:
+    problem = f'Step "{step}" is done, but no return hint of its function gives the class {name}'
+    return Unsaved(f"{problem}. Give the step result=TYPE, with which this job can continue, too.", "invalid_value")
 
 
 def _hinted_codec(function: Any) -> Codec | None:
@@ -85,10 +108,23 @@ def _split(value: Any, classes: dict[type, bool]) -> tuple[Any, Any]:
             return [data for data, _ in parts], [name, *types] if base is not list or any(types) else None
     for name, (base, _) in _TEXTS.items():
         if issubclass(kind, base):
-            if name == "datetime" and isinstance(value.tzinfo, ZoneInfo) and value.tzinfo.key:
-                return plain(value), ["zoned", value.tzinfo.key, value.fold]
+            if zone := zone_of(value):
+                return plain(value), ["zoned", *zone]
             return base64.b64encode(value).decode() if base is bytes else plain(value), name
-    return value, None
+    return _split_class(value) if classes[kind] else (value, None)
+
+
+def _split_class(value: Any) -> tuple[Any, Any]:
+    """The types are the name of the class, and either the notes with which it comes back equal, or the reason why it cannot."""
+    if ASTERISKS in (text := _JSON.encode(value)):
+        raise ValueError("a secret is masked")
+    for by_name in False, True:
+        try:
+            exact = Codec("value", type(value), by_name=by_name).encode(value, is_exact=True)
+            return json.loads(exact), ["class", type(value).__name__, by_name, getattr(exact, "notes", {})]
+        except InvalidError as error:
+            reason = str(error)
+    return json.loads(text), ["changed", type(value).__name__, reason]
 
 
 def _split_dict(value: dict[Any, Any], classes: dict[type, bool]) -> tuple[Any, Any]:
@@ -103,19 +139,48 @@ def _split_dict(value: dict[Any, Any], classes: dict[type, bool]) -> tuple[Any, 
             raise ValueError("two keys have the same text")
         data[text], part_type = _split(part, classes)
         types += (key_type, part_type)
+    name = next(name for name, base in _DICTS.items() if isinstance(value, base))
+    if isinstance(value, defaultdict):  # With another factory, a missing key raises KeyError.
+        return data, [name, next((one for one, kind in _FACTORIES.items() if kind is value.default_factory), None), ["dict", *types]]
+    if name != "dict":
+        return data, [name, None, ["dict", *types]]
     return data, ["dict", *types] if any(types) else None
 
 
-def _joined(data: Any, types: Any) -> Any:
+def _joined(data: Any, types: Any, join_class: Callable[[Any, Any], Any]) -> Any:
+    join = partial(_joined, join_class=join_class)
     match types:
         case None:
             return data
         case ["zoned", zone, fold]:
             return datetime.fromisoformat(data).replace(tzinfo=ZoneInfo(zone), fold=fold)
+        case ["zoned", zone]:
+            return time.fromisoformat(data).replace(tzinfo=ZoneInfo(zone))
         case ["json", inner]:
-            return _joined(json.loads(data), inner)
+            return join(json.loads(data), inner)
+        case ["class" | "changed", *_]:
+            return join_class(data, types)
         case ["dict", *inner]:
-            return dict(zip(map(_joined, data, inner[::2]), map(_joined, data.values(), inner[1::2]), strict=True))
+            return _collected(dict, list(zip(map(join, data, inner[::2]), map(join, data.values(), inner[1::2]), strict=True)))
+        case [name, factory, inner] if name in _DICTS:
+            return _collected(partial(defaultdict, _FACTORIES.get(factory)) if name == "defaultdict" else _DICTS[name], join(data, inner))
         case [name, *inner]:
-            return _COLLECTIONS[name](map(_joined, data, inner))
+            return _collected(_COLLECTIONS[name], list(map(join, data, inner)))
     return _TEXTS[types][1](data)
+
+
+def _collected(kind: Callable[[Any], Any], parts: Any) -> Any:
+    try:
+        return kind(parts)
+    except InvalidError as error:  # An Unsaved can be no key, and no member of a set.
+        return Unsaved(str(error), "invalid_value")
+
+
+def _joined_class(step: str, classes: list[type], data: Any, types: Any) -> Any:
+    name = types[1]
+    if types[0] == "changed":
+        problem = f'Step "{step}" is done, but its {name} cannot be restored: {types[2]}'
+        return Unsaved(f"{problem} With result=object, this job can continue with the plain JSON.", "invalid_value")
+    if len(found := [kind for kind in classes if kind.__name__ == name]) != 1:
+        return _without_type(step, name)
+    return Codec("value", found[0], by_name=types[2]).decode(Noted.of(json.dumps(data), **types[3]))

@@ -3,7 +3,7 @@
 import json
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
-from functools import cached_property, partial
+from functools import cached_property
 from typing import Any
 
 from django.apps import apps
@@ -17,6 +17,7 @@ from django.utils import timezone
 
 from .._client import Queue
 from .._databases._backlog import PendingSend
+from .._databases._on_commit import after_commits
 from .._errors import AuthError, FastQueueError, InvalidError, NotFoundError
 from .._message import SendOptions
 from .._net._calls import Call
@@ -72,7 +73,7 @@ class Backend(BaseTaskBackend):
             task_enqueued.send_robust(type(self), task_result=result)
 
         if transactions:
-            _after_commits(transactions, _PendingTask(queue, fields, send))
+            after_commits(transactions, _PendingTask(queue, fields, send))
         else:
             send()
         return result
@@ -140,16 +141,3 @@ class _PendingTask(PendingSend):
     def attempt(self) -> Call[None]:
         self._send(self.idempotency_key)
         yield from ()
-
-
-def _after_commits(databases: list[Any], call: Callable[[], None]) -> None:
-    """Calls a function when the transactions of all these databases are committed."""
-    waiting = {database.alias for database in databases}
-
-    def committed(alias: str) -> None:
-        waiting.discard(alias)
-        if not waiting:
-            call()
-
-    for database in databases:
-        database.on_commit(partial(committed, database.alias))
