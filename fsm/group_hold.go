@@ -13,9 +13,61 @@ import (
 // compensation that has not finished. A held group delivers nothing, like a paused one.
 //
 // A compensation in that very group holds it only while it is dead. Otherwise it is first in line.
+//
+// A compensation would wait forever for a child in the group that it holds. So such a child gets a
+// priority, and a held group delivers while its first ready job has that priority.
 
 // undoPriority puts a compensation before the other jobs of its FIFO group, which have no priority.
 const undoPriority = 1
+
+// passingPriority lets the child of a compensation run in a held group.
+const passingPriority = 2
+
+// passesHold reports whether a ready job with this rank runs in a held group. That includes one that
+// resumes, because it has begun and stands before such a child.
+func passesHold(rank int8) bool { return rank >= passingPriority }
+
+// isBlocked reports whether the pause or the holders in r keep a group from delivering. r can be nil.
+func (g *group) isBlocked(r *fsmpb.GroupRate) bool {
+	return r.GetPause() != nil || len(r.GetHolders()) > 0 && (len(g.rec.First) == 0 || !passesHold(g.at(0).priority))
+}
+
+// reviewPassing runs when a job has entered or left the ready jobs of its group.
+func (s *state) reviewPassing(q *queue, g *group, item readyMessage) {
+	if q.isFIFO() && passesHold(item.priority) {
+		q.setBlocked(g, g.isBlocked(s.groupRate(q, g.hash)))
+	}
+}
+
+func hasHolder(holders []*fsmpb.Receipt, number uint64) bool {
+	return slices.ContainsFunc(holders, func(h *fsmpb.Receipt) bool { return h.Number == number })
+}
+
+// priorityOfChild returns passingPriority if a child works for a compensation, at any depth, and must pass a hold.
+// That is the hold of this compensation, or of one that may in turn wait for it. Otherwise it returns 0.
+func (s *state) priorityOfChild(c *call, n *fsmpb.NewMessage) int32 {
+	if !c.to.isFIFO() {
+		return 0
+	}
+	holders := s.groupRate(c.to, hashOfGroup(n.Group)).GetHolders()
+	if len(holders) == 0 {
+		return 0
+	}
+	if c.root == nil {
+		in, root := s.rootOf(c.from, c.parent)
+		c.root, c.isRootUndo = root, root.kept && s.content(in, root.number).Holds != nil
+	}
+	if c.isRootUndo && (hasHolder(holders, c.root.number) || slices.ContainsFunc(holders, s.mayWaitForGroup)) {
+		return passingPriority
+	}
+	return 0
+}
+
+// mayWaitForGroup reports whether a holder waits for children, or lives in a FIFO group.
+func (s *state) mayWaitForGroup(h *fsmpb.Receipt) bool {
+	in, m := s.locate(s.byID[h.Queue], h.Number)
+	return in != nil && (m.waitsOn == onChildren || in.isFIFO() && !m.hasDied())
+}
 
 // groupToHold returns the group that a compensation of m will hold, or nil. It holds none if it has
 // to wait in another held group, because the two groups could then wait for each other.
@@ -59,7 +111,7 @@ func (s *state) holdGroup(q *queue, hash, number uint64, in *queue) {
 	r := cmp.Or(s.groupRate(q, hash), &fsmpb.GroupRate{})
 	r.Holders = slices.DeleteFunc(r.Holders, func(h *fsmpb.Receipt) bool { return h.Number == number })
 	r.Holders = append(r.Holders, &fsmpb.Receipt{Queue: in.rec.Id, Number: number})
-	s.blockGroup(q, hash, true)
+	s.blockGroup(q, hash, r)
 	s.reviewGroup(q, hash, r)
 }
 
@@ -68,7 +120,7 @@ func (s *state) releaseGroup(q *queue, hash uint64, these func(*fsmpb.Receipt) b
 	if r := s.groupRate(q, hash); slices.ContainsFunc(r.GetHolders(), these) {
 		s.touch(q)
 		r.Holders = slices.DeleteFunc(r.Holders, these)
-		s.blockGroup(q, hash, r.Pause != nil || len(r.Holders) > 0)
+		s.blockGroup(q, hash, r)
 		s.reviewGroup(q, hash, r)
 	}
 }

@@ -14,6 +14,7 @@ type claimRun struct {
 	*driver
 	*rand.Rand
 	how        fsmpb.IfExists
+	dead       []*fsmpb.Receipt
 	held       []*fsmpb.Receipt
 	deliveries map[uint64]*fsmpb.Delivery
 	callsLeft  int
@@ -62,6 +63,8 @@ func (r *claimRun) work() {
 	switch {
 	case r.IntN(10) == 0:
 		end.Error = "crash"
+	case r.how == fsmpb.IfExists_ONCE && d.Message.Parent != nil && r.IntN(8) == 0:
+		end.Dead, r.dead = true, append(r.dead, &fsmpb.Receipt{Number: receipt.Number})
 	case d.Message.Key == "" && !d.Message.Claimed:
 		end.Claim = &fsmpb.Claim{Key: contentOf(d.Message.Content).Body, IfExists: r.how}
 	case d.StepCount == 0 && r.callsLeft > 0 && r.IntN(2) == 0:
@@ -108,6 +111,9 @@ func TestClaimedWorkEnds(t *testing.T) {
 				r.send()
 			case step < 60 && r.IntN(10) == 0:
 				r.disturb()
+			case step%500 == 0 && len(r.dead) > 0: // A duplicate without a parent waits for the operator.
+				r.apply(&fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: &fsmpb.DeleteMessage{Queue: "q", Receipts: r.dead}}})
+				r.dead = nil
 			case len(r.held) > 0 && r.IntN(3) > 0:
 				r.work()
 			case len(r.held) == 0 && step > 2000: // A cancel can interrupt the chain that wakes the duplicates.

@@ -76,6 +76,10 @@ func (m *model) appendCall(c modelCall) *fsmpb.Error {
 
 func (m *model) sendChild(c modelCall, index uint32, item *fsmpb.NewMessage) *modelMessage {
 	set, _ := m.setToJoin(c.by, item.Set, c.parent)
+	if m.mustPassHold(c, item.Group) {
+		item = proto.CloneOf(item)
+		item.Priority = 2
+	}
 	child := m.push(c.by.id, c.to, item, "", set, nil)
 	child.borrowed = m.borrowers[c.to]
 	m.await(c, index, c.to, child)

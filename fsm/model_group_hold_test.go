@@ -3,6 +3,7 @@ package fsm
 import (
 	"cmp"
 	"maps"
+	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
@@ -18,6 +19,31 @@ type modelGroup struct {
 // holders returns the queues of the jobs that hold a group, by their numbers.
 func (g modelGroup) holders() map[uint64]*modelQueue {
 	return cmp.Or(g.queue.groupRates[g.name], &modelGroupRate{}).holders
+}
+
+// isHeld reports whether a group has holders, and no ready job that passes them.
+func (q *modelQueue) isHeld(group string) bool {
+	passes := func(x *modelMessage) bool { return x.group == group && x.place == "ready" && x.rank() >= 2 }
+	return len(modelGroup{q, group}.holders()) > 0 && !slices.ContainsFunc(q.messages, passes)
+}
+
+// mustPassHold reports whether a child in a group works for a compensation that could otherwise wait forever.
+func (m *model) mustPassHold(c modelCall, group string) bool {
+	root := c.parent
+	for root.isAwaited() {
+		_, parent := m.locate(root.parent.number)
+		if parent == nil {
+			break
+		}
+		root = parent
+	}
+	for number := range (modelGroup{c.to, group}).holders() {
+		in, x := m.locate(number)
+		if root.holds.queue != nil && x != nil && (x == root || x.open > 0 || in.settings.Fifo != 0 && !x.hasDied()) {
+			return true
+		}
+	}
+	return false
 }
 
 // groupToHold returns the group that the next new job holds, which is the compensation n of x.

@@ -10,7 +10,7 @@ import (
 )
 
 func (q *modelQueue) isPaused(group string) bool {
-	return group == "" && q.plainPause != nil || q.groupRates[group] != nil && (q.groupRates[group].pause != nil || len(q.groupRates[group].holders) > 0)
+	return group == "" && q.plainPause != nil || q.groupRates[group] != nil && (q.groupRates[group].pause != nil || q.isHeld(group))
 }
 
 // pauseBy follows a successful write with a receipt. c can be nil.

@@ -18,7 +18,7 @@ func (s *state) next(q *queue, last *group) (*group, message, bool) {
 		return s.nextToDrain(q)
 	}
 	g := last
-	if g == nil || !q.isFIFO() || g.rec.Ready == 0 || g.rec.Limited {
+	if g == nil || !q.isFIFO() || g.rec.Ready == 0 || g.rec.Limited || g.rec.Paused {
 		turn, ok := s.nextTurn(q)
 		if !ok {
 			return nil, message{}, false

@@ -88,7 +88,7 @@ func (s *state) pauseGroup(q *queue, hash uint64, pause *fsmpb.JobPause) {
 	r, lifts := cmp.Or(s.groupRate(q, hash), &fsmpb.GroupRate{}), q.rec.GroupRates.Lifts
 	if r.Pause == nil {
 		q.rec.GroupRates.Paused++
-		s.blockGroup(q, hash, true)
+		s.blockGroup(q, hash, &fsmpb.GroupRate{Pause: pause})
 	}
 	if r.Lifts != lifts || pause.UntilMs > r.Pause.GetUntilMs() {
 		r.Pause, r.Lifts = pause, lifts
@@ -101,20 +101,27 @@ func (s *state) reviewPause(q *queue, hash uint64, r *fsmpb.GroupRate) {
 	if r.Pause != nil && (r.Pause.UntilMs <= s.now || r.Lifts != q.rec.GroupRates.Lifts) {
 		r.Pause, r.Lifts = nil, 0
 		q.rec.GroupRates.Paused--
-		s.blockGroup(q, hash, len(r.Holders) > 0)
+		s.blockGroup(q, hash, r)
 	}
 }
 
-// blockGroup records whether a group has a pause or holders (group_hold.go).
-func (s *state) blockGroup(q *queue, hash uint64, isBlocked bool) {
-	if g := s.group(q, hash); g.rec.Ready+g.rec.Held > 0 && g.rec.Paused != isBlocked {
-		if g.rec.Paused = isBlocked; isBlocked {
-			q.rec.PausedReady += g.rec.Ready
-		} else {
-			q.rec.PausedReady -= g.rec.Ready
-		}
-		q.change(g)
+// blockGroup applies a change of the pause or the holders (group_hold.go) of a group.
+func (s *state) blockGroup(q *queue, hash uint64, r *fsmpb.GroupRate) {
+	if g := s.group(q, hash); g.rec.Ready+g.rec.Held > 0 {
+		q.setBlocked(g, g.isBlocked(r))
 	}
+}
+
+func (q *queue) setBlocked(g *group, isBlocked bool) {
+	if g.rec.Paused == isBlocked {
+		return
+	}
+	if g.rec.Paused = isBlocked; isBlocked {
+		q.rec.PausedReady += g.rec.Ready
+	} else {
+		q.rec.PausedReady -= g.rec.Ready
+	}
+	q.change(g)
 }
 
 // liftPauses ends all pauses that jobs have asked for. A timer reaches the groups.

@@ -160,6 +160,7 @@ func (s *scenario) whyLine(why *fsmpb.WaitReason) string {
 	}
 	if why.Job != 0 {
 		line += fmt.Sprintf(": %s %s %s", s.nameOf(why.Job), strings.ToLower(why.JobState.String()), why.JobError)
+		line = strings.TrimSpace(line) + markIf(why.JobQueue != "", " in "+why.JobQueue)
 	}
 	return strings.TrimSpace(line) + "\n"
 }

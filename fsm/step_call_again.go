@@ -136,7 +136,7 @@ func (s *state) callAgain(c *call, position uint16, earlier *fsmpb.Step) *fsmpb.
 		case f.continues == nil:
 			e.Children[i] = s.nextNumber
 			a := s.admitChild(c, i, n)
-			a.claimed = s.hasLevel(claimsLevel) // An operator has asked for this child, so it is no duplicate.
+			a.claimed = s.hasLevel(claimsLevel) && f.mustNotClaim()
 			s.push(c.by.id, c.to, n, a)
 			if f.in != nil {
 				s.discardChild(f.in, &f.child)

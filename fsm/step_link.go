@@ -99,6 +99,28 @@ func (s *state) locateParent(p *fsmpb.Parent) (*queue, message) {
 	return s.locate(s.queues[p.GetQueue()], p.GetNumber())
 }
 
+// waitingParent returns the parent that waits for m. Otherwise it returns no queue.
+func (s *state) waitingParent(q *queue, m *message) (*queue, message) {
+	if m.child != openChild {
+		return nil, message{}
+	}
+	key, named := store.ChildKey(q.rec.Steps.GetChildList(), m.number), &fsmpb.Parent{}
+	s.decode(key, s.storedRecord(key), named)
+	return s.locateParent(named)
+}
+
+// rootOf returns the topmost job that waits for m through its children, or m itself.
+func (s *state) rootOf(q *queue, m *message) (*queue, *message) {
+	for range maxCycleSearch {
+		in, parent := s.waitingParent(q, m)
+		if in == nil {
+			break
+		}
+		q, m = in, &parent
+	}
+	return q, m
+}
+
 // parentChanges follows a job with links to another queue, or leaves its links to a timer.
 func (s *state) parentChanges(m *message, c *change) {
 	switch {

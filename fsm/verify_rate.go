@@ -43,7 +43,7 @@ func (v *queueVerifier) limitOfGroup(name string, g *group) {
 			return // groupRates reports it
 		}
 	}
-	if g.rec.Paused != (r.Pause != nil || len(r.Holders) > 0) {
+	if g.rec.Paused != g.isBlocked(r) {
 		v.report("%s has two records that disagree about its pause", name)
 	}
 	if g.rec.Limited && !r.Limited {

@@ -56,9 +56,12 @@ func (v *View) why(by *caller, q *fsmpb.Queue, job *fsmpb.PeekedMessage) *fsmpb.
 		r.Others = deliverable - min(deliverable, g.GetReady())
 	}
 	if number := r.Job; number != 0 {
-		r.Job = 0
-		if other, _ := v.follow(by, q, number); other != nil && other.Queue == "" {
-			r.Job, r.JobState = number, other.State
+		in, name := q, r.JobQueue
+		if r.Job, r.JobQueue = 0, ""; name != "" {
+			in = get(v, store.QueueKey(name), &fsmpb.Queue{})
+		}
+		if other, _ := v.follow(by, in, number); other != nil && other.Queue == "" {
+			r.Job, r.JobQueue, r.JobState = number, name, other.State
 			if n := len(other.Failures); n > 0 {
 				r.JobError = shorten(other.Failures[n-1].Error, maxOlderErrorBytes)
 			}
@@ -95,8 +98,8 @@ func (v *View) blocker(q *fsmpb.Queue, g *fsmpb.Group, m *message, job *fsmpb.Pe
 		return reason(BlockedByQueuePause, 0, 0)
 	case q.Pause != nil:
 		return reason(BlockedByJobPause, q.Pause.UntilMs, q.Pause.Job)
-	case len(groupRate.GetHolders()) > 0:
-		return reason(BlockedByFIFO, 0, groupRate.Holders[0].Number)
+	case len(groupRate.GetHolders()) > 0 && !passesHold(m.rank()):
+		return v.holderOfGroup(q, groupRate.Holders[0])
 	case m.group == "" && q.PlainPause != nil:
 		return reason(BlockedByGroupPause, q.PlainPause.UntilMs, q.PlainPause.Job)
 	case g.GetPaused():
@@ -119,6 +122,22 @@ func (v *View) blocker(q *fsmpb.Queue, g *fsmpb.Group, m *message, job *fsmpb.Pe
 		return reason(BlockedByRate, nextStart, 0)
 	}
 	return cmp.Or(v.limiterBlocker(q, g), reason("", 0, 0))
+}
+
+// holderOfGroup returns the reason for a job of q whose group is held.
+func (v *View) holderOfGroup(q *fsmpb.Queue, h *fsmpb.Receipt) *fsmpb.WaitReason {
+	r := &fsmpb.WaitReason{Blocker: BlockedByFIFO, Job: h.Number}
+	if h.Queue == q.Id {
+		return r
+	}
+	lower, upper := store.Queues()
+	v.scan(lower, upper, func(_, value []byte) bool {
+		if other := new(fsmpb.Queue); decode(value, other) == nil && other.Id == h.Queue {
+			r.JobQueue = other.Name
+		}
+		return r.JobQueue == ""
+	})
+	return r
 }
 
 // mayDrain reports whether a stalled queue can deliver a job on the way to the end of another one.

@@ -20,7 +20,7 @@ func (s *Server) why(r *request, job *fsmpb.PeekedMessage, reason *fsmpb.WaitRea
 	if reason.Blocker != "" {
 		why := &wire.Why{Cause: reason.Blocker, Blocked: true, Until: wire.TimestampOrNull(reason.UntilMs)}
 		if why.Detail = aboutBlocker(job, reason, s.node.Now()); reason.Job != 0 {
-			why.ID = fsm.MessageID(reason.Job)
+			why.ID, why.Queue = fsm.MessageID(reason.Job), reason.JobQueue
 		}
 		switch reason.Blocker {
 		case fsm.BlockedByLimiter:
@@ -231,6 +231,9 @@ func aboutOtherJob(r *fsmpb.WaitReason, unknown string) string {
 	state := wire.StateName(r.JobState)
 	if line, _, _ := strings.Cut(r.JobError, "\n"); line != "" {
 		state += fmt.Sprintf(" after the error %.80q", line)
+	}
+	if r.JobQueue != "" {
+		return fmt.Sprintf("job %x in %s, which holds the group for a rollback and is %s", r.Job, r.JobQueue, state)
 	}
 	return fmt.Sprintf("job %x, which is %s", r.Job, state)
 }

@@ -4646,7 +4646,7 @@ components:
         Detail: {type: string, description: An explanation for people. Its wording can change.}
         Until: {type: string, format: date-time, description: 'When the cause ends, if that is known.'}
         MessageId: {type: string, description: 'The job in its way, if you may see that job.'}
-        Queue: {type: string, description: 'The queue whose jobs occupy its workers, the queue that has no room, or the limiter.'}
+        Queue: {type: string, description: 'The queue whose jobs occupy its workers, the queue that has no room, the limiter, or the queue of the job that holds its group.'}
         Limit:
           type: string
           description: |

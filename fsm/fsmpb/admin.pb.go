@@ -5681,11 +5681,12 @@ type WaitReason struct {
 	UntilMs       int64                  `protobuf:"varint,2,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"` // when it ends; 0: unknown
 	Job           uint64                 `protobuf:"varint,3,opt,name=job,proto3" json:"job,omitempty"`                        // number of the job in the way; 0: none, or the caller may not see it
 	JobState      MessageState           `protobuf:"varint,4,opt,name=job_state,json=jobState,proto3,enum=fastqueue.fsm.MessageState" json:"job_state,omitempty"`
-	JobError      string                 `protobuf:"bytes,5,opt,name=job_error,json=jobError,proto3" json:"job_error,omitempty"` // its newest one
-	Ahead         uint64                 `protobuf:"varint,6,opt,name=ahead,proto3" json:"ahead,omitempty"`                      // ready jobs of its group that come first, up to MaxCountedAhead
-	Others        uint64                 `protobuf:"varint,7,opt,name=others,proto3" json:"others,omitempty"`                    // ready jobs of the other groups that can deliver
-	Queue         *QueueInfo             `protobuf:"bytes,8,opt,name=queue,proto3" json:"queue,omitempty"`                       // with the long polls
-	Limit         string                 `protobuf:"bytes,9,opt,name=limit,proto3" json:"limit,omitempty"`                       // with the blocker "limiter": which limit of the limiter, as in LimiterInfo
+	JobError      string                 `protobuf:"bytes,5,opt,name=job_error,json=jobError,proto3" json:"job_error,omitempty"`  // its newest one
+	Ahead         uint64                 `protobuf:"varint,6,opt,name=ahead,proto3" json:"ahead,omitempty"`                       // ready jobs of its group that come first, up to MaxCountedAhead
+	Others        uint64                 `protobuf:"varint,7,opt,name=others,proto3" json:"others,omitempty"`                     // ready jobs of the other groups that can deliver
+	Queue         *QueueInfo             `protobuf:"bytes,8,opt,name=queue,proto3" json:"queue,omitempty"`                        // with the long polls
+	Limit         string                 `protobuf:"bytes,9,opt,name=limit,proto3" json:"limit,omitempty"`                        // with the blocker "limiter": which limit of the limiter, as in LimiterInfo
+	JobQueue      string                 `protobuf:"bytes,10,opt,name=job_queue,json=jobQueue,proto3" json:"job_queue,omitempty"` // of job, if that holds the group from another queue
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5779,6 +5780,13 @@ func (x *WaitReason) GetQueue() *QueueInfo {
 func (x *WaitReason) GetLimit() string {
 	if x != nil {
 		return x.Limit
+	}
+	return ""
+}
+
+func (x *WaitReason) GetJobQueue() string {
+	if x != nil {
+		return x.JobQueue
 	}
 	return ""
 }
@@ -9101,7 +9109,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"PeekResult\x12>\n" +
 	"\bmessages\x18\x01 \x03(\v2\".fastqueue.fsm.admin.PeekedMessageR\bmessages\x125\n" +
 	"\x04next\x18\x02 \x01(\v2!.fastqueue.fsm.admin.PeekPositionR\x04next\x121\n" +
-	"\x03why\x18\x03 \x01(\v2\x1f.fastqueue.fsm.admin.WaitReasonR\x03why\"\xa4\x02\n" +
+	"\x03why\x18\x03 \x01(\v2\x1f.fastqueue.fsm.admin.WaitReasonR\x03why\"\xc7\x02\n" +
 	"\n" +
 	"WaitReason\x12\x18\n" +
 	"\ablocker\x18\x01 \x01(\tR\ablocker\x12\x19\n" +
@@ -9112,7 +9120,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05ahead\x18\x06 \x01(\x04R\x05ahead\x12\x16\n" +
 	"\x06others\x18\a \x01(\x04R\x06others\x124\n" +
 	"\x05queue\x18\b \x01(\v2\x1e.fastqueue.fsm.admin.QueueInfoR\x05queue\x12\x14\n" +
-	"\x05limit\x18\t \x01(\tR\x05limit\"\xd5\x06\n" +
+	"\x05limit\x18\t \x01(\tR\x05limit\x12!\n" +
+	"\tjob_queue\x18\n" +
+	" \x01(\tB\x04\x88\xb5\x18\aR\bjobQueue\"\xd5\x06\n" +
 	"\rPeekedMessage\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x120\n" +
 	"\amessage\x18\x02 \x01(\v2\x16.fastqueue.fsm.MessageR\amessage\x121\n" +

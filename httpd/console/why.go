@@ -35,6 +35,9 @@ func (m *message) Why() *why {
 func (m *message) linkFor(w *wire.Why) (text, address string) {
 	q, group := m.Queue, "group:"+m.Message.Group
 	if number, ok := fsm.ParseMessageID(w.ID); ok && number != 0 {
+		if w.Queue != "" {
+			return "Open job " + shortID(number), link("/queue/message", "name", w.Queue, "id", shortID(number))
+		}
 		return "Open job " + shortID(number), q.Link("/message", "id", shortID(number))
 	}
 	if w.Queue != "" && w.Cause == "workers_busy" {

@@ -160,7 +160,7 @@ type Why struct {
 	Detail  string     `json:"Detail"`
 	Until   *Timestamp `json:"Until,omitempty"`
 	ID      string     `json:"MessageId,omitempty"` // of the job in its way
-	Queue   string     `json:"Queue,omitempty"`     // another queue that occupies its workers, is full, or is its limiter
+	Queue   string     `json:"Queue,omitempty"`     // another queue that occupies its workers, is full, is its limiter, or has the job in its way
 	Limit   string     `json:"Limit,omitempty"`     // which limit of the limiter is reached
 }
 

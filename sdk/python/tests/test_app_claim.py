@@ -44,7 +44,7 @@ def test_duplicate_of_a_remote_gets_the_first_result(job):
 def test_child_waits_for_the_first_job_without_a_slot():
     app, charged = App("shop"), []
 
-    @app.job(concurrency=1, max_attempts=1, key=str, if_exists="ignore")
+    @app.job(concurrency=1, max_attempts=1, key=str, if_exists="once")
     def charge(job: Job[int]) -> str:
         job.step("charge", charged.append, job.data)
         return str(job.wait_for("paid", 600)) if job.data == 1 else "free"
