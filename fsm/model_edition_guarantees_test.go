@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -99,6 +100,12 @@ func (w *editionWitness) review() {
 	peek := &fsmpb.PeekMessages{Queue: "refunds", Filter: &fsmpb.MessageFilter{}, Limit: 1_000}
 	for _, p := range (&driver{fsm: w.f}).query(&fsmpb.Query{Op: &fsmpb.Query_PeekMessages{PeekMessages: peek}}).GetPeek().GetMessages() {
 		if p.State == dead && w.f.Level() < keysLevel {
+			continue
+		}
+		if p.State == dead && strings.HasPrefix(p.Failures[0].Error, WarnCompensationInDoubt) { // it waits for an operator
+			if o := w.order(contentOf(p.Message.Content).Compensates.GetJob()); !o.atCarrier {
+				w.t.Fatalf("%+v has a refund in doubt, but no commit", o)
+			}
 			continue
 		}
 		w.refunds = append(w.refunds, p.Number)

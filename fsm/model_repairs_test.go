@@ -156,6 +156,7 @@ func (c *comparison) repairRarely(t *rapid.T, queue string, x *modelMessage) boo
 		c.say(t, updateQueue(&fsmpb.UpdateQueue{Name: queue, KeepFinishedS: new(uint32(60))}))
 		c.say(t, &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: &fsmpb.DeleteMessage{Queue: queue, Receipts: []*fsmpb.Receipt{id}}}})
 		c.say(t, returnJobs(queue, &fsmpb.MessageReturn{Receipt: id, Rerun: true}))
+		c.say(t, returnJobs(queue, &fsmpb.MessageReturn{Receipt: id, Rerun: true}))
 		if rarely(t, "too late", 3) {
 			all := &fsmpb.CreateTask{Queue: queue, Filter: &fsmpb.MessageFilter{State: cancelled.Enum()}, Return: &fsmpb.MessageReturn{Rerun: true}}
 			c.runTask(t, all, purgeQueue(queue))

@@ -213,6 +213,7 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 		m.cancel(q, x, c.Cancel, "")
 		return ""
 	case x.needsForce && !c.Return.Force:
+		m.note(WarnCompensationInDoubt, true)
 		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnCompensationInDoubt}), t.Warned+1
 		return CodeCompensationsHeld
 	case (x.wait != nil && !m.extendsWait(x, c) || x.waitsFor != 0 || x.awaitsKey()) && c.Return.Queue == "" && !c.Return.Dead:
