@@ -35,7 +35,7 @@ func (m *model) featuresOf(q *modelQueue, x *modelMessage) []jobFeature {
 		{"replacement", x.waitsFor != 0 || x.position != 0 && x.restarts == 0},
 		{"set", x.member != nil},
 		{"copy", x.topic != ""},
-		{"priority", x.priority != 0 && (o.Fifo == 0 || x.priority != undoPriority)}, // only the cluster gives that one
+		{"priority", x.priority != 0 && (o.Fifo == 0 || x.priority != undoPriority && x.priority != passingPriority)}, // the cluster gives those
 		{"dead", x.place == "dead"},
 		{"dead letter", x.source != ""},
 		{"returned by ID", x.returnedByID},
