@@ -158,7 +158,7 @@ func TestCommitWaitsForARunningCharge(t *testing.T) {
 				go func() {
 					charge <- d.Do(ctx, "charge", func(context.Context) error {
 						close(began)
-						time.Sleep(100 * time.Millisecond) // in which a commit would begin
+						time.Sleep(100 * time.Millisecond) // A commit would begin meanwhile.
 						isCharged.Store(declined == nil)
 						return declined
 					}, client.OnRollback(s.queue+"-refunds", refund))
@@ -236,7 +236,7 @@ func TestStepOutlastsTheWaitOfItsSibling(t *testing.T) {
 				_ = d.Do(ctx, "upload", func(ctx context.Context) error {
 					runs.Add(1)
 					begin()
-					time.Sleep(100 * time.Millisecond) // in which the wait cancels its group
+					time.Sleep(100 * time.Millisecond) // The wait cancels its group meanwhile.
 					return ctx.Err()
 				})
 			})

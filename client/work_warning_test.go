@@ -18,7 +18,7 @@ func TestJobWaitsForAGoroutineThatHasRunAStep(t *testing.T) {
 			go func() {
 				_ = d.Do(ctx, "first", func(context.Context) error {
 					close(began)
-					time.Sleep(100 * time.Millisecond) // in which the handler returns
+					time.Sleep(100 * time.Millisecond) // The handler returns meanwhile.
 					return nil
 				})
 				_ = d.Do(ctx, "second", func(context.Context) error { hasRun.Store(true); return nil })
