@@ -43,7 +43,7 @@ func onlyChild[T any](values []T, err error) (value T, _ error) {
 // order. If some have failed, it returns the other results, too, and the error joins a *ChildFailedError for each.
 //
 // Every run must give the same messages, so compute them in a step. If their order differs, the results follow it. If
-// the list changes otherwise, the job is dead, unless the unchanged fields tell the items apart.
+// the list changes otherwise, the job is dead, unless a field that identifies each item is unchanged.
 func CallMany[T any](ctx context.Context, d Delivery, name, queue string, children []Message) ([]T, error) {
 	return CallManyWithin[T](ctx, d, name, queue, children, Forever)
 }

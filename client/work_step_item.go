@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -35,12 +34,7 @@ func shortHash(text string) string {
 
 // itemsMeta returns the StepEntry.Meta of the call of a list, with which a replay recognizes its items.
 func itemsMeta(items []Message) string {
-	meta := callMeta{[]string{}}
-	for _, c := range columnsOf(items) {
-		meta.Columns = append(meta.Columns, c.digest)
-	}
-	meta.Columns = meta.Columns[:min(len(meta.Columns), maxColumns)]
-	text, _ := json.Marshal(meta) // strings cannot fail
+	text, _ := json.Marshal(callMeta{columnsOf(items)}) // strings cannot fail
 	return string(text)
 }
 
@@ -48,33 +42,9 @@ type callMeta struct {
 	Columns []string `json:"columns"`
 }
 
-// column is a field that differs between the items of a call.
-type column struct {
-	digest   string
-	values   []string
-	distinct int
-}
-
-// areRecognized reports whether the unchanged columns tell the items apart. While an ID stays the
-// same, other fields can change, as a timestamp does.
-func (m callMeta) areRecognized(items []Message) bool {
-	rows := make([]string, len(items))
-	for _, c := range columnsOf(items) {
-		for i, value := range c.values {
-			if slices.Contains(m.Columns, c.digest) {
-				rows[i] += strconv.Quote(value)
-			}
-		}
-	}
-	return rows[0] != "" && countDistinct(rows) == len(items)
-}
-
-func countDistinct(values []string) int {
-	return len(slices.Compact(slices.Sorted(slices.Values(values))))
-}
-
-// columnsOf returns the columns with the most values first.
-func columnsOf(items []Message) (found []column) {
+// columnsOf returns a digest for each field that has a different value in each item, such as an ID.
+// While such a field stays the same, the others can change, as a timestamp does.
+func columnsOf(items []Message) []string {
 	columns := map[jsontext.Pointer][]string{}
 	for i, item := range items {
 		d := jsontext.NewDecoder(strings.NewReader(item.Body))
@@ -88,14 +58,14 @@ func columnsOf(items []Message) (found []column) {
 			}
 		}
 	}
+	digests := []string{}
 	for _, path := range slices.Sorted(maps.Keys(columns)) {
 		values := columns[path]
-		if n := countDistinct(values); len(values) == len(items) && n >= min(2, len(items)) {
-			found = append(found, column{shortHash(fmt.Sprintf("%q%q", path, values)), values, n})
+		if len(digests) < maxColumns && len(slices.Compact(slices.Sorted(slices.Values(values)))) == len(items) {
+			digests = append(digests, shortHash(fmt.Sprintf("%q%q", path, values)))
 		}
 	}
-	slices.SortStableFunc(found, func(a, b column) int { return b.distinct - a.distinct })
-	return found
+	return digests
 }
 
 // matchItems compares the items of a call with its entry. If they are the same in any order, it
@@ -118,7 +88,7 @@ func (f *flow) matchItems(call *StepEntry, items []Message) ([]int, error) {
 	if len(items) == 0 || json.Unmarshal([]byte(call.Meta), &saved) != nil || !slices.ContainsFunc(f.children[call.Name], isForOtherItem) {
 		return nil, nil
 	}
-	if saved.areRecognized(items) {
+	if slices.ContainsFunc(columnsOf(items), func(digest string) bool { return slices.Contains(saved.Columns, digest) }) {
 		return nil, nil
 	}
 	return nil, f.end(invalidStep("call %q has other items than in an earlier run. "+adviceForItems, call.Name))

@@ -115,7 +115,7 @@ func TestCallKeepsResultsWithTheirItems(t *testing.T) {
 		"fewer items":     {`"ada" "bob"`, `"ada"`, []any{1, 2}, held},
 		"more items":      {`"ada"`, `"eve" "tom"`, []any{1}, held},
 		"other IDs":       {`{"id":1,"k":0} {"id":2,"k":0}`, `{"id":3,"k":0} {"id":4,"k":0}`, []any{1, 2}, held},
-		"a grid":          {`["a",1,5] ["a",2,5] ["b",1,5]`, `["a",1,6] ["a",2,6] ["b",1,6]`, []any{1, 2, 3}, "[1 2 3]"},
+		"similar users":   {`["a",1,1] ["a",2,2] ["b",1,3]`, `["a",1,4] ["a",2,5] ["b",1,6]`, []any{1, 2, 3}, held},
 		"half a grid":     {`["a",1] ["a",2] ["b",1]`, `["a",3] ["a",4] ["b",3]`, []any{1, 2, 3}, held},
 		"another order":   {`"ada" "bob"`, `"bob" "ada"`, []any{1, 2}, "[2 1]"},
 		"timestamps":      {`{"u":{"id":1},"at":5} {"u":{"id":2},"at":6}`, `{"at":7,"u":{"id":1}} {"at":8,"u":{"id":2}}`, []any{1, 2}, "[1 2]"},

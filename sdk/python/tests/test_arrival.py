@@ -201,6 +201,19 @@ def test_own_serializer_can_round():
     assert json.loads(text) == {"amount": "3.33", "at": "2030-01-01T00:00:00"}
 
 
+class InCents(BaseModel):
+    amount: int
+
+    @field_serializer("amount")
+    def _cents(self, amount):
+        return amount * 100
+
+
+def test_own_serializer_cannot_change_the_unit():
+    with pytest.raises(InvalidError, match="another value"):
+        Codec("payload", InCents).encode(InCents(amount=5))
+
+
 BERLIN = ZoneInfo("Europe/Berlin")
 TWICE = datetime(2030, 10, 27, 2, 30, fold=1, tzinfo=BERLIN)
 

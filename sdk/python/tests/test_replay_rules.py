@@ -165,7 +165,7 @@ def test_retry_neither_repeats_the_clean_up_nor_ships(fastqueue_client, queue, i
         (["ada"], ["eve"], True),
         ([{"plan": 1, "id": 1}, {"plan": 1, "id": 2}], [{"plan": 1, "id": 3}, {"plan": 1, "id": 4}], True),
         ([{"to": {"id": 1}, "at": 1}, {"to": {"id": 2}, "at": 2}], [{"to": {"id": 1}, "at": 3}, {"to": {"id": 2}, "at": 4}], False),
-        ([["a", 1, 5], ["a", 2, 5], ["b", 1, 5]], [["a", 1, 6], ["a", 2, 6], ["b", 1, 6]], False),
+        ([["a", 1, 1], ["a", 2, 2], ["b", 1, 3]], [["a", 1, 4], ["a", 2, 5], ["b", 1, 6]], True),
         (["ada", "bob"], ["bob", "ada"], False),
         (["ada", "bob"], [], False),
     ],

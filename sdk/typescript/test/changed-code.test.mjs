@@ -41,7 +41,7 @@ test.for([
   ["a compensation of the step", { Steps: [record("compensation", "pay"), charged] }],
 ])("with %s, steps begin", async ([, fields], { expect }) => {
   const { writes } = await deliver((job) => pay(job).then(() => job.step("ship", nothing)), fields);
-  expect(writes.map(({ Step }) => Step.Name)).toEqual(["pay", "ship"]);
+  expect(writes.flatMap(({ Step }) => Step?.Name ?? [])).toEqual(["pay", "ship"]);
 });
 
 test("an early return, and a wait whose timeout is void, are allowed", async ({ expect }) => {

@@ -114,7 +114,7 @@ test("a retry neither repeats the clean-up nor ships", async ({ expect }) => {
 });
 
 const stamped = (at) => [1, 2].map((id) => ({ to: { id }, at: at + id }));
-const grid = (at) => ["a1", "a2", "b1"].map(([language, size]) => ({ language, size, at }));
+const users = (first) => ["a1", "a2", "b1"].map(([language, plan], i) => ({ language, plan, id: first + i }));
 const planned = (...ids) => ids.map((id) => ({ plan: 1, id }));
 
 test.for([
@@ -125,7 +125,7 @@ test.for([
   [["ada"], ["eve"], true],
   [planned(1, 2), planned(3, 4), true],
   [stamped(0), stamped(9), false],
-  [grid(5), grid(6), false],
+  [users(1), users(4), true],
   [["ada", "bob"], ["bob", "ada"], false],
   [["ada", "bob"], [], false],
 ])("changed items get no results of others: %j, then %j", async ([first, later, isRefused], { expect }) => {
@@ -191,8 +191,9 @@ test("a step after the handler's return is an error", async ({ expect }) => {
 test("a step keeps the errors in its value", async ({ expect }) => {
   const failure = Object.assign(new TypeError("declined"), { at: new Date(0) });
   const handler = async (job) => {
-    const [, { reason }] = await job.step("all", () => Promise.allSettled([1, Promise.reject(failure)]));
-    return [reason instanceof Error, String(reason), +reason.at];
+    const failures = [failure, new DOMException("late", "TimeoutError")];
+    const [{ reason }, timeout] = await job.step("all", () => Promise.allSettled(failures.map((one) => Promise.reject(one))));
+    return [reason instanceof Error, String(reason), +reason.at, timeout.reason.name];
   };
-  expect((await run(handler, 1)).result).toEqual([true, "TypeError: declined", 0]);
+  expect((await run(handler, 1)).result).toEqual([true, "TypeError: declined", 0, "TimeoutError"]);
 });

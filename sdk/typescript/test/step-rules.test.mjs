@@ -11,6 +11,7 @@ const fail = () => Promise.reject("jam");
 const snooze = () => Promise.reject(new RetryAfter(5));
 const pay = (work, attempts) => (job) => job.step("pay", work, { attempts });
 const tried = (Count, reason) => ({ Try: { Name: "pay", Count, Error: reason } });
+const began = (Count, Attempts) => ({ Try: { Name: "pay", Count, Attempts } });
 const failed = (reason) => ({ Step: { Name: "pay", Error: reason, Technical: true } });
 const saved = (Name) => ({ Kind: "step", Name, Value: `"${Name}"` });
 const manySteps = (length) => Array.from({ length }, (_, i) => saved(`s${i}`));
@@ -29,16 +30,16 @@ test("only a step with attempts is counted, and uncounted attempts of the job st
   const attributes = { ApproximateReceiveCount: "3" };
   const writesOf = async (attempts, fields) => (await deliver(pay(fail, attempts), { attributes, ...fields })).writes;
   expect(await writesOf(undefined)).toEqual([]);
-  expect(await writesOf(2)).toEqual([tried(1)]);
-  expect(await writesOf(2, { Tries: [tried(1).Try] })).toEqual([tried(2), failed("jam")]);
+  expect(await writesOf(2)).toEqual([began(1, 2)]);
+  expect(await writesOf(2, { Tries: [tried(1).Try] })).toEqual([began(2, 2), failed("jam")]);
   expect(await writesOf(2, { Tries: [tried(2).Try] })).toEqual([failed(expect.stringMatching(/^attempts_used: /))]);
   expect(await writesOf(undefined, { Tries: [tried(0, "held").Try] })).toEqual([{ Step: { Name: "pay", Error: "held" } }]);
-  expect(await writesOf(2, { Uncounted: true })).toEqual([tried(1), failed("jam")]);
+  expect(await writesOf(2, { Uncounted: true })).toEqual([began(1, 2), failed("jam")]);
   expect(await writesOf(2, { Uncounted: true, Failures: [{ Error: "process_died: x" }] })).toEqual([failed("process_died: x")]);
 });
 
 test("a try is taken back after a snooze, a stop before its start, and the failure of a step that it awaits", async ({ expect }) => {
-  const writes = [tried(1), tried(0)];
+  const writes = [began(1, 1), tried(0)];
   expect((await deliver(pay(snooze, 1))).writes).toEqual(writes);
   expect((await deliver(pay(fail, 1), {}, (written) => written.length > 0)).writes).toEqual(writes);
   const follows = (job) => {

@@ -156,7 +156,7 @@ test("a schema converts a value in every run, and bad input makes the job dead",
   }
 });
 
-test("a retry voids a signal that does not fit, unless the job is past its wait", async (t) => {
+test("a redo voids a signal that does not fit, and a retry keeps it", async (t) => {
   const queue = await newQueue();
   let schema = z.number();
   startWorker(t, queue, async (job) => {
@@ -165,13 +165,14 @@ test("a retry voids a signal that does not fit, unless the job is past its wait"
     await job.waitFor("close", 600);
   });
   const job = await queue.send(0);
-  const diesAndIsRetried = async () => {
+  const diesAndIsRetried = async (fields) => {
     t.expect((await failure(job.result())).reason).toMatch(/^invalid_step: wait "vote"/);
-    await request("POST", `/queue/${queue.name}`, { Action: "ReturnMessage", MessageId: job.id });
+    await request("POST", `/queue/${queue.name}`, { Action: "ReturnMessage", MessageId: job.id, ...fields });
     return (await job.status()).steps.filter((entry) => entry.voided).map((entry) => entry.value);
   };
   for (const vote of [1, "two", 3]) await job.signal("vote", vote);
-  t.expect(await diesAndIsRetried()).toEqual(["two"]);
+  t.expect(await diesAndIsRetried()).toEqual([]);
+  t.expect(await diesAndIsRetried({ Redo: ["vote"] })).toEqual(["two"]);
   const { steps } = await until(() => job.status().then((status) => status.waiting?.name === "close" && status));
   t.expect(steps.at(-1).value).toEqual([1, 3]);
   schema = z.string();

@@ -62,7 +62,7 @@ export function matchItems(call: WireEntry, ends: WireEntry[], children: Items, 
   const recorded = unlessThrown(() => new Set<unknown>([...JSON.parse(Meta).columns]));
   const hasResults = ends.some(({ Value }) => Value && Value !== "null");
   const hasChanged = !hasSameCount || ends.some(({ Index = 0 }) => hashes[Index] !== Hashes[Index]);
-  if (!recorded || !hasResults || !hasChanged || areRecognized(bodies, recorded)) return {};
+  if (!recorded || !hasResults || !hasChanged || columnsOf(bodies).some((one) => recorded.has(one))) return {};
   return { change: `Its items have changed since the call was made, so they would get the results of others. ${advice}` };
 }
 
@@ -70,7 +70,7 @@ export function matchItems(call: WireEntry, ends: WireEntry[], children: Items, 
 export function metaOf(children: Items, payload: Codec): string | undefined {
   const bodies = bodiesOf(children, payload);
   const items = payload.hasSchema ? bodies?.map(hashOf) : undefined;
-  return bodies && JSON.stringify({ columns: [...columnsOf(bodies).keys()].slice(0, maxColumns), items });
+  return bodies && JSON.stringify({ columns: columnsOf(bodies).slice(0, maxColumns), items });
 }
 
 function bodiesOf(children: Items, payload: Codec): string[] | undefined {
@@ -78,15 +78,11 @@ function bodiesOf(children: Items, payload: Codec): string[] | undefined {
   return unlessThrown(() => Array.from(children, ({ data }) => (plain.encode(data) as Stored).text));
 }
 
-/** Reports whether the unchanged fields tell the items apart, as the IDs of [{ id: 1, at: 17 }, { id: 2, at: 17 }] do. */
-function areRecognized(bodies: string[], recorded: Set<unknown>): boolean {
-  const unchanged = [...columnsOf(bodies)].filter(([digest]) => recorded.has(digest)).map(([, values]) => values);
-  const rows = new Set(bodies.map((_, i) => JSON.stringify(unchanged.map((values) => values[i]))));
-  return unchanged.includes(bodies) || (unchanged.length > 0 && rows.size === bodies.length);
-}
-
-/** Returns the bodies, and each field that differs between the items, by their digests. Those with the most values come first. */
-function columnsOf(bodies: string[]): Map<string, unknown[]> {
+/**
+ * Returns a digest of the whole list, and one of each field that tells the items apart, with the shortest paths first.
+ * So if the IDs of [{ id: 1, at: 17 }, { id: 2, at: 17 }] stay, a replay recognizes the items despite their new times.
+ */
+function columnsOf(bodies: string[]): string[] {
   const columns = new Map<string, unknown[]>();
   const visit = (value: unknown, path: string): void => {
     if (value && typeof value === "object") for (const [key, inner] of Object.entries(value)) visit(inner, `${path}/${key}`);
@@ -94,11 +90,8 @@ function columnsOf(bodies: string[]): Map<string, unknown[]> {
     else columns.set(path, [value]);
   };
   for (const body of bodies) visit(untyped(body), "");
-  const telling = [...columns]
-    .map(([path, values]) => ({ path, values, count: new Set(values).size }))
-    .filter(({ values, count }) => values.length === bodies.length && count >= Math.min(2, bodies.length))
-    .sort((a, b) => b.count - a.count || a.path.length - b.path.length);
-  return new Map([{ path: null, values: bodies }, ...telling].map(({ path, values }) => [hashOf(JSON.stringify([path, values])), values]));
+  const telling = [...columns].filter(([, values]) => new Set(values).size === bodies.length).sort(([a], [b]) => a.length - b.length);
+  return [bodies, ...telling].map((one) => hashOf(JSON.stringify(one)));
 }
 
 /** Returns the stored index of each hash, if all have one. Equal hashes keep their order. */

@@ -32,7 +32,7 @@ register("Set", (items: unknown[]) => new Set(items));
 register("Map", (pairs: [unknown, unknown][]) => new Map(pairs));
 register("bytes", (text: string) => new Uint8Array(Buffer.from(text, "base64")));
 register("Buffer", (json: Buffer) => Buffer.from(json));
-register("Error", (fields: object) => Object.assign(new Error(), fields));
+register("Error", ({ name, message, ...others }: Error) => Object.assign(new Error(message), name === "Error" ? {} : { name }, others));
 
 function register<Json>(name: string, deserialize: (json: Json) => unknown): void {
   const serialize = (part: object) => (name === "bytes" ? String(part) : part);
@@ -139,14 +139,15 @@ class Copier {
       if (kinds.isUint8Array(part)) return marked("bytes", Object(Buffer.from(part).toString("base64")));
       return kinds.isTypedArray(part) ? part : marked(kind, copyItems(part as Iterable<unknown>));
     }
-    const names = kind === "Error" ? [...new Set(["name", "message", ...Object.keys(part)])] : Object.keys(part);
+    const isError = kind === "Error" || kind === "DOMException";
+    const names = isError ? [...new Set(["name", "message", ...Object.keys(part)])] : Object.keys(part);
     if (kind !== "Object" && names.length === 0) lose(`an instance of ${kind}`);
     const copy: Record<string, unknown> = {};
     for (const name of names) {
       const field = this.copy(part[name as never], name);
       if (field !== undefined) copy[reservedName.test(name) ? `$${name}` : name] = field;
     }
-    return kind === "Error" ? marked(kind, copy) : copy;
+    return isError ? marked("Error", copy) : copy;
   }
 }
 

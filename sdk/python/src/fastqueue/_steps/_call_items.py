@@ -41,26 +41,22 @@ def _scalars(value: Any, path: tuple[object, ...] = ()) -> Iterator[tuple[tuple[
         yield path, value
 
 
-def _columns(bodies: list[str]) -> dict[str, Sequence[object]]:
-    """Returns the bodies, and each field that differs between the items, by their digests. Those with the most values come first."""
+def _columns(bodies: list[str]) -> list[str]:
+    """Returns a digest of the whole list, and one of each field that tells the items apart, with the shortest paths first.
+
+    So if the IDs of [{"id": 1, "at": 17}, {"id": 2, "at": 17}] stay, a replay recognizes the items despite their new times.
+    """
     columns: dict[tuple[object, ...], list[object]] = defaultdict(list)
     with suppress(ValueError):  # The queue takes text.
         for body in bodies:
             for path, value in _scalars(json.loads(body)):
                 columns[path].append(value)
-    counts = {path: len(set(values)) for path, values in columns.items() if len(values) == len(bodies)}
-    paths = sorted((path for path in counts if counts[path] >= min(2, len(bodies))), key=lambda path: (-counts[path], len(path)))
-    return {item_hash(json.dumps(bodies)): bodies} | {item_hash(json.dumps([path, columns[path]])): columns[path] for path in paths}
-
-
-def _are_recognized(bodies: list[str], recorded: set[str]) -> bool:
-    """Reports whether the unchanged fields tell the items apart, as the IDs of [{"id": 1, "at": 17}, {"id": 2, "at": 17}] do."""
-    unchanged = [values for digest, values in _columns(bodies).items() if digest in recorded]
-    return len(set(zip(*unchanged, strict=True))) == len(bodies) or item_hash(json.dumps(bodies)) in recorded
+    telling = [[path, columns[path]] for path in sorted(columns, key=len) if len(set(columns[path])) == len(bodies)]
+    return [item_hash(json.dumps(one)) for one in (bodies, *telling)]
 
 
 def meta_of(bodies: list[str]) -> str:
-    return json.dumps({"columns": list(_columns(bodies))[:_MAX_COLUMNS]})
+    return json.dumps({"columns": _columns(bodies)[:_MAX_COLUMNS]})
 
 
 def _recorded_columns(call: Entry) -> set[str] | None:
@@ -115,6 +111,6 @@ def match_bodies(flow: Flow, call: Entry, bodies: list[str]) -> list[int] | None
     ends, columns = flow.children[name], _recorded_columns(call)
     has_results = any(end.get("Value") not in (None, "", "null") for end in ends)
     has_changed = len(hashes) != len(recorded) or any(hashes[end["Index"]] != recorded[end["Index"]] for end in ends)
-    if has_results and has_changed and columns is not None and not _are_recognized(bodies, columns):
+    if has_results and has_changed and columns is not None and columns.isdisjoint(_columns(bodies)):
         flow.reject(f'the items of call "{name}" have changed since an earlier run. {_ADVICE}')
     return None

@@ -94,6 +94,15 @@ def _has_serializer(kind: Any, name: str) -> bool:
     return is_annotated or any({name, "*"} & set(one.info.fields) for one in own.field_serializers.values())
 
 
+def _is_settled(read: Any, name: str) -> bool:
+    """Reports whether a second trip keeps a field, as after rounding. A serializer that turns euros into cents has changed its meaning."""
+    try:
+        again = read.__pydantic_validator__.validate_json(read.__pydantic_serializer__.to_json(read, by_alias=True))
+    except ValueError:
+        return False
+    return is_equal(getattr(again, name, None), getattr(read, name, None))
+
+
 def _check_record(sent: Any, read: Any, path: Path, is_exact: bool) -> None:
     if sent.__class__ is not type(read) and (is_exact or not isinstance(sent, type(read)) or sent.__class__ in _kinds_at(path)):
         _reject(path, f"arrive as {type(read).__name__}. In a union, give each class a Literal field with its name")
@@ -102,7 +111,7 @@ def _check_record(sent: Any, read: Any, path: Path, is_exact: bool) -> None:
         if name not in getattr(read, "model_fields_set", (name,)) and not is_equal(before.get(name), after):
             _reject((*path, name), "arrive as its default. Use the same alias for serialization and validation")
         part = before.get(name, after)
-        may_round = _has_serializer(type(read), name) and not _has_secret(part)
+        may_round = _has_serializer(type(read), name) and not _has_secret(part) and _is_settled(read, name)
         if not (may_round and list(map(type, _members(part))) == list(map(type, _members(after)))):
             check_arrival(part, after, (*path, name), is_exact)
 

@@ -7,6 +7,7 @@ import java.security.NoSuchAlgorithmException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -63,11 +64,11 @@ final class CallItems {
     return positions;
   }
 
-  /** Reports whether the call has recorded its columns, and they do not identify these items. */
+  /** Reports whether the call has recorded its columns, and none of them is unchanged. */
   private static boolean hasOtherItems(Fields call, List<String> bodies) {
     return Json.untyped(call.text("Meta")) instanceof Map<?, ?> meta
         && meta.get("columns") instanceof List<?> columns
-        && !ItemColumns.recognize(bodies, columns);
+        && Collections.disjoint(columns, ItemColumns.digests(bodies));
   }
 
   /** A retry can correct the items that have failed, because those have no result yet. */
