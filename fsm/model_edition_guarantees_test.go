@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -101,7 +102,7 @@ func (w *editionWitness) review() {
 		if p.State == dead && w.f.Level() < keysLevel {
 			continue
 		}
-		if p.State == dead && p.Attempts == 0 { // it waits for an operator
+		if len(p.Failures) > 0 && strings.HasPrefix(p.Failures[0].Error, WarnCompensationInDoubt) { // it waits for an operator
 			if o := w.order(contentOf(p.Message.Content).Compensates.GetJob()); !o.atCarrier {
 				w.t.Fatalf("%+v has a refund in doubt, but no commit", o)
 			}
