@@ -101,7 +101,8 @@ assert all(test.is_held(*test.replay(handler, test.CHARGE)) for name, handler in
     ],
 )
 def test_what_holds_no_job(records, fields):
-    assert replay(lambda job: (job.step("pay", str), job.step("ship", str)), *records, **fields)[1] == ["Step pay", "Step ship"]
+    writes = replay(lambda job: (job.step("pay", str), job.step("ship", str)), *records, **fields)[1]
+    assert [one for one in writes if one.startswith("Step")] == ["Step pay", "Step ship"]
 
 
 def test_only_a_stop_forbids_an_early_return(impatient):

@@ -97,7 +97,7 @@ def test_cancel_of_a_step_with_earlier_tries_is_marked():
 
     worker = RecordingWorker()
     worker.run(handle, Tries=[TRIED])
-    assert worker.events[-1] == {"Try": TRIED | {"Cancelled": True}}
+    assert worker.events[-1] == {"Try": TRIED | {"Attempts": 3, "Cancelled": True}}
 
 
 def test_wait_for_a_signal_refuses_unsent_follow_ups():
