@@ -181,7 +181,9 @@ func failuresAreMarked(s *scene) {
 	if _, err := s.node.Client.Send(s.Context(), "missing", client.Message{Body: "x"}); err == nil {
 		s.Fatal("sent to a missing queue")
 	}
-	s.must(s.node.Client.SendBatch(s.Context(), s.q, []client.Message{{Body: "x", Delay: time.Hour}, {Body: "x", Set: "missing"}}))
+	if _, err := s.node.Client.SendBatch(s.Context(), s.q, []client.Message{{Body: "x", Delay: time.Hour}, {Body: "x", Set: "missing"}}); err == nil {
+		s.Fatal("sent to a missing set")
+	}
 	marked(s.recorder.Ended()[0], client.CodeQueueNotFound)
 	marked(s.recorder.Ended()[1], client.CodeSetNotFound)
 
