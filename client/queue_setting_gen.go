@@ -40,6 +40,7 @@ type QueueDetails struct {
 	Edition              int64             `json:"edition,omitzero"`
 	Limiter              bool              `json:"limiter"`
 	LimitedBy            string            `json:"limited_by"`
+	Interruptible        bool              `json:"interruptible"`
 
 	Published    int64        `json:"published,omitzero"`      // messages that a topic has accepted
 	Unheard      int64        `json:"unheard,omitzero"`        // those of them that found no subscriber
@@ -220,6 +221,11 @@ type QueueSettings struct {
 	// limits still apply. Joining needs the send permission on the limiter. An empty name means
 	// none. Default: none.
 	LimitedBy string `json:"limited_by,omitzero"`
+	// Whether a stop interrupts a running job and cancels it. A replacement, the timeout of a call
+	// and the end of the parent then do the same, and a replacement begins only after the old
+	// handler has exited. Jobs that have registered a compensation or a commit are not interrupted.
+	// Default: false.
+	Interruptible bool `json:"interruptible,omitzero"`
 }
 
 // QueueUpdate changes the settings of a queue. nil means no change.
@@ -343,4 +349,8 @@ type QueueUpdate struct {
 	// limits still apply. Joining needs the send permission on the limiter. An empty name means
 	// none.
 	LimitedBy *string `json:"limited_by,omitzero"`
+	// Whether a stop interrupts a running job and cancels it. A replacement, the timeout of a call
+	// and the end of the parent then do the same, and a replacement begins only after the old
+	// handler has exited. Jobs that have registered a compensation or a commit are not interrupted.
+	Interruptible *bool `json:"interruptible,omitzero"`
 }

@@ -53,7 +53,10 @@ func (s *state) sendDuringRun(by *caller, q *queue, m *message, jobs []*fsmpb.Qu
 		s.enter(q, m, leased, s.now)
 	}
 	sent := s.sendChecked(by, room, jobs)
-	*m = s.listed(q, m.number)
+	wasStopped := m.stop != noStop
+	if *m = s.listed(q, m.number); !wasStopped && m.isInterrupted(q) { // a job that sends its own successor means to finish
+		m.withdrawStop()
+	}
 	return sent, nil
 }
 

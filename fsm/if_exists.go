@@ -16,6 +16,7 @@ import (
 //     job is cancelled (see stateAfter). Its follow-up jobs cannot replace the new job.
 //   - A job with steps is never replaced, because nobody would undo them. If it gets its first entry after the send, it goes on, and
 //     the new job waits until it ends, dies or moves. With the setting workflow, it does so whenever the older job has steps.
+//   - In an interruptible queue, the older job is also stopped (interruption.go).
 //
 // A send replaces only the one job that its key names. Sends without IfExists, moves and operators can leave other open jobs with
 // that key, which go on. ONCE and AS_SIGNAL have files of their own.
@@ -69,7 +70,7 @@ func (s *state) takeOver(q *queue, m *message, how fsmpb.IfExists, a admission, 
 	mayAwaitKey := q.reservesKeys() || a.older != nil && (a.older.state == dead || a.older.awaitsKey())
 	switch older := a.older; {
 	case older == nil || older.state == dead:
-	case older.outlastsReplacement():
+	case older.outlastsReplacement() && !older.endsAtOnce(q):
 		m.waitsFor = older.number
 	default:
 		if m.waitsFor = older.waitsFor; how == fsmpb.IfExists_UPDATE {
@@ -99,8 +100,7 @@ func (s *state) takeOver(q *queue, m *message, how fsmpb.IfExists, a admission, 
 		return readyAt
 	}
 	running := s.listed(q, m.waitsFor)
-	running.replacedBy = m.number
-	s.storeState(q, &running)
+	s.markReplaced(q, &running, m.number)
 	m.dueMS = max(readyAt, s.now)
 	return s.now + untilLeaseEnds
 }
@@ -125,9 +125,9 @@ func (s *state) freeKey(q *queue, text string) {
 }
 
 // endWait lets the job that waits for the lease of an older one go on. It may have been cancelled or returned in the meantime.
-func (s *state) endWait(q *queue, older *message) {
+func (s *state) endWait(q *queue, older *message, outcome fsmpb.MessageState) {
 	m, ok := s.stored(q, older.replacedBy)
-	if older.hasSteps() {
+	if isInterrupted := outcome == cancelled && older.isInterruptible(q); older.hasSteps() && !isInterrupted {
 		older.replacedBy = 0
 	}
 	if !ok || m.waitsFor != older.number {

@@ -34,9 +34,9 @@ func (s *state) jobChanges(m *message, c *change) {
 		s.parentChanges(m, c)
 	}
 	if c.outcome != continues || c.moves() {
-		s.stopsRunningIn(c.from, m)
+		s.stopsRunningIn(c.from, m, c.outcome)
 	}
-	if c.outcome == done && m.hasPendingStop() {
+	if c.outcome == done && m.hasPendingStop() && !m.isInterruptible(c.from) {
 		s.adviseIgnoredStop(c.from, m)
 	}
 	if m.shared > 0 && m.waitsFor != 0 && c.ends() {
@@ -61,9 +61,9 @@ func (s *state) jobChanges(m *message, c *change) {
 }
 
 // stopsRunningIn is the part of jobChanges for a job that ends, dies or moves.
-func (s *state) stopsRunningIn(q *queue, m *message) {
+func (s *state) stopsRunningIn(q *queue, m *message, outcome fsmpb.MessageState) {
 	if m.replacedBy != 0 {
-		s.endWait(q, m)
+		s.endWait(q, m, outcome)
 	}
 	s.wakeKeyWaiter(q, m)
 	s.wakeDuplicate(q, m.number, s.nextNumber)

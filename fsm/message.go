@@ -180,7 +180,7 @@ func (s *state) applyChangeVisibility(by *caller, c *fsmpb.ChangeVisibility) *fs
 	}
 	result := &fsmpb.DeleteResult{Errors: make([]*fsmpb.Error, len(c.Changes))}
 	for i, change := range c.Changes {
-		result.Errors[i] = s.changeVisibility(by, q, change, result)
+		result.Errors[i] = s.changeVisibility(by, q, change, i, result)
 		if result.Errors[i].Code == "" {
 			s.addWarnings(result, i)
 		}
@@ -192,7 +192,8 @@ func (s *state) applyChangeVisibility(by *caller, c *fsmpb.ChangeVisibility) *fs
 	return &fsmpb.Result{Value: &fsmpb.Result_ChangeVisibility{ChangeVisibility: result}}
 }
 
-func (s *state) changeVisibility(by *caller, q *queue, c *fsmpb.VisibilityChange, result *fsmpb.DeleteResult) *fsmpb.Error {
+// changeVisibility applies the change at a position of its command.
+func (s *state) changeVisibility(by *caller, q *queue, c *fsmpb.VisibilityChange, position int, result *fsmpb.DeleteResult) *fsmpb.Error {
 	m, err := s.received(q, c.Receipt)
 	switch {
 	case err != nil && (c.Step != nil || c.Try != nil): // a step that was not stored must not count as saved
@@ -229,6 +230,9 @@ func (s *state) changeVisibility(by *caller, q *queue, c *fsmpb.VisibilityChange
 		s.expire(q, &m, &fsmpb.MessageReturn{Error: LeaseExpired, DelayS: new(uint32)})
 	} else {
 		s.enter(q, &m, leased, until)
+	}
+	if m.state == leased && m.isInterrupted(q) {
+		result.Interrupt = append(result.Interrupt, uint32(position))
 	}
 	if isSave := c.Step != nil || c.Try != nil; !isSave {
 		s.warnings = nil

@@ -34,6 +34,7 @@ var QueueSettings = []QueueSetting{
 	{Name: "workflow", Switch: true, Max: 1},
 	{Name: "edition", Implied: true, Min: 1, Max: 2, Default: defaultEdition},
 	{Name: "limiter", Fixed: true, Switch: true, Max: 1},
+	{Name: "interruptible", Switch: true, Max: 1},
 }
 
 // The defaults other than 0. Times are seconds.

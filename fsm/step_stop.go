@@ -9,7 +9,7 @@ import (
 
 // A stop is a cancel that the handler can catch. It is pending until the job is in a stoppable wait
 // or call, and is then recorded as the end of that one. So every replay finds it in the same place,
-// no step is interrupted, and the waits of a compensation work as usual.
+// no step is interrupted, and the waits of a compensation work as usual. See interruption.go for the exception.
 
 // stopByParent is the reason for a child whose parent has ended.
 const stopByParent = "parent_ended"
@@ -107,6 +107,8 @@ func (s *state) stopJob(q *queue, m *message, text string) {
 	m.catchesStop = m.catchesStop && reachesHandler
 	switch {
 	case s.rollBackIfDue(q, m):
+	case m.endsAtOnce(q):
+		s.finishStopped(q, m)
 	case !isFirst || m.state != delayed || !m.hasPendingStop() || m.waitsOn != noWait && !m.stoppable:
 		s.storeState(q, m)
 	case m.waitsOn == noWait: // a retry delay
@@ -141,8 +143,12 @@ func (s *state) hasFailedChild(q *queue, m *message) bool {
 
 // holdsBack delays a job with a recorded stop instead of delivering it to a worker that knows no
 // stops. That worker would pass the wait, although another one may have compensated already.
-// Likewise, a worker that knows no rollbacks would ship without a commit.
+// Likewise, a worker that knows no rollbacks would ship without a commit. An interrupted job is cancelled.
 func (s *state) holdsBack(q *queue, m *message, c *fsmpb.ReceiveMessage) bool {
+	if m.isInterrupted(q) { // a wait or a restart has passed its stop by
+		s.finishStopped(q, m)
+		return true
+	}
 	if m.isSaga() && m.output == waitsForNewerWorker {
 		m.output = ""
 	}

@@ -2,6 +2,7 @@ package httpd
 
 import (
 	"context"
+	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -25,6 +26,7 @@ func (s *Server) changeMessageVisibility(ctx context.Context, r *request) (any, 
 	}
 	out := deletedMessageOf(changed) // a step has sends and warnings, too
 	out.statement = statement{"Visibility timeout changed successfully"}
+	out.Interrupt = len(changed.Interrupt) > 0
 	return out, nil
 }
 
@@ -44,7 +46,12 @@ func (s *Server) changeMessageVisibilityBatch(ctx context.Context, r *request) (
 	if err != nil {
 		return nil, err
 	}
-	return wire.BatchResponseOf(ids, changed.Errors, changed.Warnings...), nil
+	var out wire.BatchResponse
+	for i, e := range changed.Errors {
+		interrupt := slices.Contains(changed.Interrupt, uint32(i))
+		out.Add(wire.BatchSuccess{ID: ids[i], Warnings: wire.WarningsOf(changed.Warnings, i), Interrupt: interrupt}, fsm.ErrorOf(e))
+	}
+	return out, nil
 }
 
 // changeVisibility proposes all changes as one command. It returns an error for each change, with
@@ -187,10 +194,12 @@ type deletedMessage struct {
 	statement
 	Sent     []wire.SentMessage `json:"Sent,omitempty"` // for each follow-up job, in the same order
 	Warnings []wire.Warning     `json:"Warnings,omitempty"`
+
+	Interrupt bool `json:"Interrupt,omitzero"` // only for ChangeMessageVisibility: the job should end
 }
 
 func deletedMessageOf(r *fsmpb.DeleteResult) deletedMessage {
-	return deletedMessage{statement{"Message deleted successfully"}, wire.SentFollowUps(r.Sent), wire.WarningsOf(r.Warnings, 0)}
+	return deletedMessage{statement: statement{"Message deleted successfully"}, Sent: wire.SentFollowUps(r.Sent), Warnings: wire.WarningsOf(r.Warnings, 0)}
 }
 
 // deleteAndSend deletes a message and sends its follow-up jobs, or does nothing.

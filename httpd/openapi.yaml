@@ -688,6 +688,7 @@ paths:
                 on_dead: ""
                 limiter: false
                 limited_by: ""
+                interruptible: false
                 # openapi_example: end
                 ready: 1
                 leased: 1
@@ -2918,6 +2919,7 @@ components:
           sqs_attributes: {$ref: '#/components/schemas/SQSAttributes'}
           on_dead: {$ref: '#/components/schemas/OnDead'}
           limited_by: {$ref: '#/components/schemas/LimitedBy'}
+          interruptible: {$ref: '#/components/schemas/Interruptible'}
         fifo:
           type: boolean
           description: >-
@@ -3197,6 +3199,13 @@ components:
         The existing limiter whose limits this queue shares with up to 99 others. The queue's own
         limits still apply. Joining needs the `send` permission on the limiter. An empty name means
         none. The default is none.
+    Interruptible:
+      type: boolean
+      description: >-
+        Whether a stop interrupts a running job and cancels it. A replacement, the timeout of a call
+        and the end of the parent then do the same, and a replacement begins only after the old
+        handler has exited. Jobs that have registered a compensation or a commit are not
+        interrupted. The default is false.
         # openapi_requests: end
     History:
       type: object
@@ -3346,7 +3355,7 @@ components:
          max_leased_per_group, max_per_second, max_per_period, max_per_period_per_group,
          rate_period, fifo, deduplication_window, deduplicate_content, deduplicate_per_group,
          keep_finished, max_finished, fresh_attempts, topic, topics, delete_when_idle, tags,
-         sqs_attributes, on_dead, limiter, limited_by,
+         sqs_attributes, on_dead, limiter, limited_by, interruptible,
          ready, leased, delayed, dead, finished, waiting, oldest_message_age, created, modified,
          bytes, finished_bytes, stalled, held_back, demand]
       properties:
@@ -3530,6 +3539,13 @@ components:
             The existing limiter whose limits this queue shares with up to 99 others. The queue's
             own limits still apply. Joining needs the `send` permission on the limiter. An empty
             name means none.
+        interruptible:
+          type: boolean
+          description: >-
+            Whether a stop interrupts a running job and cancels it. A replacement, the timeout of a
+            call and the end of the parent then do the same, and a replacement begins only after the
+            old handler has exited. Jobs that have registered a compensation or a commit are not
+            interrupted.
       # openapi_details: end
         ready: {type: integer, description: Messages that consumers can receive now.}
         leased: {type: integer, description: Messages that a consumer has received but not deleted.}
@@ -3940,6 +3956,13 @@ components:
           items: {$ref: '#/components/schemas/SentMessage'}
         warning: {$ref: '#/components/schemas/Warning'}
         Warnings: {$ref: '#/components/schemas/JobWarnings'}
+        Interrupt: {$ref: '#/components/schemas/Interrupt'}
+    Interrupt:
+      type: boolean
+      enum: [true]
+      description: |
+        Only after a change of the visibility, in an `interruptible` queue. The job is stopped or replaced, and you still have its lease.
+        End its work, and renew the lease until then. Then return it with `Stopped`, or delete it if it has succeeded anyway.
     TaskRate:
       type: integer
       minimum: 0
@@ -4548,12 +4571,12 @@ components:
       description: Only for a job that was stopped or has rolled back.
       properties:
         Reason: {type: string, description: 'The reason of the stop, or of the failure that has caused a rollback.'}
-        By: {type: string, description: 'Who has stopped the job. Empty for a timeout, or the end of its parent.'}
+        By: {type: string, description: 'Who has stopped the job. Empty for a timeout, a replacement, or the end of its parent.'}
         Recorded: {type: boolean, enum: [true], description: 'The stop has ended a wait, a call or a restart.'}
 
     Stopped:
       type: boolean
-      description: Ends the job as `cancelled`, because its handler has not caught a stop. Only with `ReceiptHandle`.
+      description: Ends the job as `cancelled`, because its handler was interrupted or has not caught a stop. Only with `ReceiptHandle`.
 
     Claim:
       type: object
@@ -4738,7 +4761,7 @@ components:
             - `compensations_held`: A task has not cancelled a job that holds compensations or is in its commit.
             - `stop_after_commit`: The stop rolls nothing back, because the commit has begun. `Names` has the commit.
             - `already_stopped`: The stop changes nothing, because the job has already got one. `Names` says where the job got it.
-            - `stop_ignored`: The job is done although a stop was pending.
+            - `stop_ignored`: The job is done although a stop was pending. Not in an `interruptible` queue.
             - `key_has_two_jobs`: A signal or stop by key has reached a job for which a replacement waits. `Names` has the replacement's ID.
             - `sends_dropped`: A cancel, or the stop of a job that has not begun, has dropped unread sends as signals. `Names` has their number.
             - `key_taken`: A bulk retry has skipped a job, because another job with its key is open or done. `Force` retries it.
@@ -4903,6 +4926,7 @@ components:
         Until: {type: string, format: date-time, description: 'The end of the delay, if the message is delayed.'}
         Queue: {type: string, description: 'The queue in which the message is now, if it has moved.'}
         Warnings: {$ref: '#/components/schemas/JobWarnings'}
+        Interrupt: {$ref: '#/components/schemas/Interrupt'}
     BatchFailure:
       type: object
       required: [Id, Code, Message]

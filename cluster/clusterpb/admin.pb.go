@@ -916,7 +916,8 @@ type Worker struct {
 	Queue         string                 `protobuf:"bytes,7,opt,name=queue,proto3" json:"queue,omitempty"`
 	Pool          string                 `protobuf:"bytes,8,opt,name=pool,proto3" json:"pool,omitempty"` // names the subscriptions of a process that share slots. Empty: it has its own
 	PoolSlots     int64                  `protobuf:"varint,9,opt,name=pool_slots,json=poolSlots,proto3" json:"pool_slots,omitempty"`
-	Caller        string                 `protobuf:"bytes,10,opt,name=caller,proto3" json:"caller,omitempty"` // name of its user, API key or subject
+	Caller        string                 `protobuf:"bytes,10,opt,name=caller,proto3" json:"caller,omitempty"`      // name of its user, API key or subject
+	Draining      bool                   `protobuf:"varint,11,opt,name=draining,proto3" json:"draining,omitempty"` // it takes no more jobs of the queue, and still has some
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1019,6 +1020,13 @@ func (x *Worker) GetCaller() string {
 		return x.Caller
 	}
 	return ""
+}
+
+func (x *Worker) GetDraining() bool {
+	if x != nil {
+		return x.Draining
+	}
+	return false
 }
 
 // ListCallers asks any member for its busiest callers.
@@ -1271,7 +1279,7 @@ const file_cluster_clusterpb_admin_proto_rawDesc = "" +
 	"\aworkers\x18\x01 \x03(\v2\x1f.fastqueue.cluster.admin.WorkerR\aworkers\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x1d\n" +
 	"\n" +
-	"all_queues\x18\x03 \x01(\bR\tallQueues\"\xec\x01\n" +
+	"all_queues\x18\x03 \x01(\bR\tallQueues\"\x88\x02\n" +
 	"\x06Worker\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -1284,7 +1292,8 @@ const file_cluster_clusterpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"pool_slots\x18\t \x01(\x03R\tpoolSlots\x12\x16\n" +
 	"\x06caller\x18\n" +
-	" \x01(\tR\x06caller\"\r\n" +
+	" \x01(\tR\x06caller\x12\x1a\n" +
+	"\bdraining\x18\v \x01(\bR\bdraining\"\r\n" +
 	"\vListCallers\"S\n" +
 	"\x11ListCallersResult\x12>\n" +
 	"\acallers\x18\x01 \x03(\v2$.fastqueue.cluster.admin.CallerUsageR\acallers\"\xd1\x01\n" +

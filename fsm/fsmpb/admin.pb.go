@@ -1509,6 +1509,7 @@ type UpdateQueue struct {
 	LiftPauses           bool                   `protobuf:"varint,33,opt,name=lift_pauses,json=liftPauses,proto3" json:"lift_pauses,omitempty"` // that jobs have asked for
 	Edition              *uint32                `protobuf:"varint,34,opt,name=edition,proto3,oneof" json:"edition,omitempty"`
 	LimitedBy            *string                `protobuf:"bytes,35,opt,name=limited_by,json=limitedBy,proto3,oneof" json:"limited_by,omitempty"`
+	Interruptible        *uint32                `protobuf:"varint,36,opt,name=interruptible,proto3,oneof" json:"interruptible,omitempty"`
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -1786,6 +1787,13 @@ func (x *UpdateQueue) GetLimitedBy() string {
 		return *x.LimitedBy
 	}
 	return ""
+}
+
+func (x *UpdateQueue) GetInterruptible() uint32 {
+	if x != nil && x.Interruptible != nil {
+		return *x.Interruptible
+	}
+	return 0
 }
 
 type TopicList struct {
@@ -3239,7 +3247,8 @@ func (x *CheckLeases) GetReceipts() []*Receipt {
 
 type LostLeases struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Positions     []uint32               `protobuf:"varint,1,rep,packed,name=positions,proto3" json:"positions,omitempty"`
+	Positions     []uint32               `protobuf:"varint,1,rep,packed,name=positions,proto3" json:"positions,omitempty"` // in CheckLeases.receipts
+	Interrupt     []uint32               `protobuf:"varint,2,rep,packed,name=interrupt,proto3" json:"interrupt,omitempty"` // positions of the jobs that are still leased, and should end
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3277,6 +3286,13 @@ func (*LostLeases) Descriptor() ([]byte, []int) {
 func (x *LostLeases) GetPositions() []uint32 {
 	if x != nil {
 		return x.Positions
+	}
+	return nil
+}
+
+func (x *LostLeases) GetInterrupt() []uint32 {
+	if x != nil {
+		return x.Interrupt
 	}
 	return nil
 }
@@ -8737,7 +8753,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\"[\n" +
 	"\vCreateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
-	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\xdd\x0f\n" +
+	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\xa0\x10\n" +
 	"\vUpdateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\"\n" +
 	"\n" +
@@ -8781,7 +8797,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"liftPauses\x12\x1d\n" +
 	"\aedition\x18\" \x01(\rH\x19R\aedition\x88\x01\x01\x12\"\n" +
 	"\n" +
-	"limited_by\x18# \x01(\tH\x1aR\tlimitedBy\x88\x01\x01B\r\n" +
+	"limited_by\x18# \x01(\tH\x1aR\tlimitedBy\x88\x01\x01\x12/\n" +
+	"\rinterruptible\x18$ \x01(\rB\x04\x88\xb5\x18\aH\x1bR\rinterruptible\x88\x01\x01B\r\n" +
 	"\v_max_lengthB\x17\n" +
 	"\x15_visibility_timeout_sB\x0f\n" +
 	"\r_max_attemptsB\x10\n" +
@@ -8811,7 +8828,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\b_on_deadB\n" +
 	"\n" +
 	"\b_editionB\r\n" +
-	"\v_limited_by\"!\n" +
+	"\v_limited_byB\x10\n" +
+	"\x0e_interruptible\"!\n" +
 	"\tTopicList\x12\x14\n" +
 	"\x05names\x18\x01 \x03(\tR\x05names\"!\n" +
 	"\x0fDeleteIdleQueue\x12\x0e\n" +
@@ -8922,10 +8940,11 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"W\n" +
 	"\vCheckLeases\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x122\n" +
-	"\breceipts\x18\x02 \x03(\v2\x16.fastqueue.fsm.ReceiptR\breceipts\"*\n" +
+	"\breceipts\x18\x02 \x03(\v2\x16.fastqueue.fsm.ReceiptR\breceipts\"N\n" +
 	"\n" +
 	"LostLeases\x12\x1c\n" +
-	"\tpositions\x18\x01 \x03(\rR\tpositions\"\xe3\x01\n" +
+	"\tpositions\x18\x01 \x03(\rR\tpositions\x12\"\n" +
+	"\tinterrupt\x18\x02 \x03(\rB\x04\x88\xb5\x18\aR\tinterrupt\"\xe3\x01\n" +
 	"\n" +
 	"ListQueues\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12\x14\n" +

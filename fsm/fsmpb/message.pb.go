@@ -2833,6 +2833,7 @@ type DeleteResult struct {
 	Errors        []*Error               `protobuf:"bytes,1,rep,name=errors,proto3" json:"errors,omitempty"` // one for each receipt. An empty code means success
 	Sent          []*SendResult          `protobuf:"bytes,2,rep,name=sent,proto3" json:"sent,omitempty"`     // one for each follow-up job
 	Warnings      []*Warning             `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Interrupt     []uint32               `protobuf:"varint,10,rep,packed,name=interrupt,proto3" json:"interrupt,omitempty"` // positions of the changes whose jobs should end
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2884,6 +2885,13 @@ func (x *DeleteResult) GetSent() []*SendResult {
 func (x *DeleteResult) GetWarnings() []*Warning {
 	if x != nil {
 		return x.Warnings
+	}
+	return nil
+}
+
+func (x *DeleteResult) GetInterrupt() []uint32 {
+	if x != nil {
+		return x.Interrupt
 	}
 	return nil
 }
@@ -3308,6 +3316,7 @@ type QueueSettings struct {
 	Edition              uint32                 `protobuf:"varint,32,opt,name=edition,proto3" json:"edition,omitempty"`                                                             // 0: the first one. See fsm/edition.go
 	Limiter              uint32                 `protobuf:"varint,33,opt,name=limiter,proto3" json:"limiter,omitempty"`                                                             // 1: it stores nothing, and limits its members. Never changes
 	LimitedBy            string                 `protobuf:"bytes,34,opt,name=limited_by,json=limitedBy,proto3" json:"limited_by,omitempty"`                                         // the name of an existing limiter. Empty: none
+	Interruptible        uint32                 `protobuf:"varint,35,opt,name=interruptible,proto3" json:"interruptible,omitempty"`                                                 // 1: see fsm/interruption.go
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -3578,6 +3587,13 @@ func (x *QueueSettings) GetLimitedBy() string {
 		return x.LimitedBy
 	}
 	return ""
+}
+
+func (x *QueueSettings) GetInterruptible() uint32 {
+	if x != nil {
+		return x.Interruptible
+	}
+	return 0
 }
 
 type Tag struct {
@@ -5859,11 +5875,13 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\thas_tries\x18\x12 \x01(\bR\bhasTries\x12(\n" +
 	"\x05tries\x18\x13 \x03(\v2\x12.fastqueue.fsm.TryR\x05tries\x12!\n" +
 	"\fheld_signals\x18\x14 \x01(\rR\vheldSignals\x12\x1a\n" +
-	"\brestarts\x18\x15 \x01(\rR\brestarts\"\x9f\x01\n" +
+	"\brestarts\x18\x15 \x01(\rR\brestarts\"\xc3\x01\n" +
 	"\fDeleteResult\x12,\n" +
 	"\x06errors\x18\x01 \x03(\v2\x14.fastqueue.fsm.ErrorR\x06errors\x12-\n" +
 	"\x04sent\x18\x02 \x03(\v2\x19.fastqueue.fsm.SendResultR\x04sent\x122\n" +
-	"\bwarnings\x18\x03 \x03(\v2\x16.fastqueue.fsm.WarningR\bwarnings\"J\n" +
+	"\bwarnings\x18\x03 \x03(\v2\x16.fastqueue.fsm.WarningR\bwarnings\x12\"\n" +
+	"\tinterrupt\x18\n" +
+	" \x03(\rB\x04\x88\xb5\x18\aR\tinterrupt\"J\n" +
 	"\fReturnResult\x12:\n" +
 	"\bmessages\x18\x01 \x03(\v2\x1e.fastqueue.fsm.ReturnedMessageR\bmessages\"\x87\x02\n" +
 	"\x0fReturnedMessage\x12*\n" +
@@ -5895,7 +5913,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\fR\x04name\x12!\n" +
 	"\frequest_hash\x18\x03 \x01(\fR\vrequestHash\x12\x16\n" +
-	"\x06result\x18\x04 \x01(\fR\x06result\"\xfb\t\n" +
+	"\x06result\x18\x04 \x01(\fR\x06result\"\xa7\n" +
+	"\n" +
 	"\rQueueSettings\x12\x1d\n" +
 	"\n" +
 	"max_length\x18\x01 \x01(\x04R\tmaxLength\x120\n" +
@@ -5935,7 +5954,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\aedition\x18  \x01(\rR\aedition\x12\x18\n" +
 	"\alimiter\x18! \x01(\rR\alimiter\x12\x1d\n" +
 	"\n" +
-	"limited_by\x18\" \x01(\tR\tlimitedBy\"/\n" +
+	"limited_by\x18\" \x01(\tR\tlimitedBy\x12*\n" +
+	"\rinterruptible\x18# \x01(\rB\x04\x88\xb5\x18\aR\rinterruptible\"/\n" +
 	"\x03Tag\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value\"\xc1\x0f\n" +

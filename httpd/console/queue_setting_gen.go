@@ -20,6 +20,10 @@ var settingRows = []setting{
 		Help: "The delay stops doubling here. The default rises with a longer retry delay.",
 	},
 	{
+		Name: "interruptible", Label: "Interruptible",
+		Help: "A stop or a replacement interrupts the running job.",
+	},
+	{
 		Section: "Limits", Name: "max_per_second", Label: "Deliveries per second",
 		Help: "0 means no limit.",
 	},

@@ -3,7 +3,7 @@
 
 sections:
   - title: Attempts
-    names: [visibility_timeout, max_attempts, retry_delay, max_retry_delay]
+    names: [visibility_timeout, max_attempts, retry_delay, max_retry_delay, interruptible]
   - title: Limits
     names: [max_per_second, max_per_period, max_per_period_per_group, rate_period, max_leased,
       max_leased_per_group, limited_by, max_length, max_message_bytes]
@@ -368,3 +368,12 @@ settings:
     guide: limits-and-pause.md
     label: Limiter
     hint: "The queue shares the limits of this limiter with its other members. Empty: none."
+
+  - name: interruptible
+    value: {type: switch}
+    doc: Whether a stop interrupts a running job and cancels it. A replacement, the timeout of a call
+      and the end of the parent then do the same, and a replacement begins only after the old handler
+      has exited. Jobs that have registered a compensation or a commit are not interrupted.
+    flag: let a stop or a replacement interrupt the running job
+    label: Interruptible
+    hint: A stop or a replacement interrupts the running job.

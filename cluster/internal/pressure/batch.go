@@ -40,6 +40,9 @@ func (r Rejections) Result(rest *fsmpb.Result) *fsmpb.Result {
 	}
 	if c := whole.GetChangeVisibility(); c != nil {
 		c.Errors = completed(r, c.Errors, diskLow())
+		for i, position := range c.Interrupt {
+			c.Interrupt[i] = r.inBatch(position)
+		}
 	}
 	if m := whole.GetReturn(); m != nil {
 		m.Messages = completed(r, m.Messages, &fsmpb.ReturnedMessage{Error: diskLow()})
@@ -56,6 +59,16 @@ func (r Rejections) Part(p *fsmpb.Part) *fsmpb.Part {
 // PartResults turns the results for Part into those of all operations.
 func (r Rejections) PartResults(rest []*fsmpb.OperationResult) []*fsmpb.OperationResult {
 	return completed(r, rest, &fsmpb.OperationResult{Error: diskLow()})
+}
+
+// inBatch turns a position among the accepted writes into one among all.
+func (r Rejections) inBatch(position uint32) uint32 {
+	for i := uint32(0); i <= position; i++ {
+		if r[i] {
+			position++
+		}
+	}
+	return position
 }
 
 func accepted[T any](rejected Rejections, items []T) (rest []T) {

@@ -32,4 +32,5 @@ var settingUsages = map[string]string{
 	"on_dead":                  "queue that gets a notice of each job that dies here; the dead job stays",
 	"limiter":                  "store nothing, and apply the limits to all queues together that join with --limited-by",
 	"limited_by":               "limiter whose limits this queue shares with others; its own limits still apply",
+	"interruptible":            "let a stop or a replacement interrupt the running job",
 }

@@ -145,6 +145,7 @@ func specialSettings(q *client.QueueDetails) (settings [][2]string) {
 	add("max per period", fmt.Sprintf("%d in %s", q.MaxPerPeriod, period), q.MaxPerPeriod > 0)
 	add("max per period per group", fmt.Sprintf("%d in %s", q.MaxPerPeriodPerGroup, period), q.MaxPerPeriodPerGroup > 0)
 	add("fresh attempts", "for dead letters that arrive here", q.FreshAttempts)
+	add("interruptible", "a stop or a replacement interrupts the running job", q.Interruptible)
 	add("on dead", "a notice goes to "+q.OnDead, q.OnDead != "")
 	number("pending notices", q.PendingNotices, 0)
 	number("dropped notices", q.DroppedNotices, 0)

@@ -16,11 +16,12 @@ const goroutineBytes = 16 << 10
 // shortestLeaderWait lets a node that was suspended hear from its leader again.
 const shortestLeaderWait = 250 * time.Millisecond
 
-// heartbeat is the JSON of Heartbeat. It shows that the client is alive, and asks which of its jobs it has lost.
+// heartbeat is the JSON of Heartbeat. It shows that the client is alive, and asks which of its jobs it has lost or should interrupt.
 type heartbeat struct {
 	numbered
 	Queue   string                     `json:"QueueName"`
 	Handles decode.BoundedList[string] `json:"ReceiptHandles"`
+	Worker  string                     `json:"Worker"`
 }
 
 // heartbeat responds from the state of this node if that is current and finds nothing wrong. Otherwise it asks the leader, because the
@@ -47,7 +48,7 @@ func (w *writes) heartbeat(in *heartbeat) {
 		if contact.Silence < time.Since(st.opened) {
 			wait = min(wait, max(contact.Election-contact.Silence, shortestLeaderWait))
 		}
-	} else if result, err := st.caller.ReadStale(st.ctx, query); err == nil && len(result.GetLostLeases().GetPositions()) == 0 {
+	} else if result, err := st.caller.ReadStale(st.ctx, query); err == nil && isAllWell(result.GetLostLeases()) {
 		st.succeed(in.Number)
 		return
 	}
@@ -71,10 +72,15 @@ func (w *writes) heartbeat(in *heartbeat) {
 			if lost := result.GetLostLeases().GetPositions(); len(lost) > 0 {
 				b = append(append(b, `,"Lost":`...), wire.Encoded(lost)...)
 			}
+			if interrupt := result.GetLostLeases().GetInterrupt(); len(interrupt) > 0 {
+				b = append(append(b, `,"Interrupt":`...), wire.Encoded(interrupt)...)
+			}
 			return append(b, '}')
 		})
 	}()
 }
+
+func isAllWell(l *fsmpb.LostLeases) bool { return len(l.GetPositions())+len(l.GetInterrupt()) == 0 }
 
 func (st *stream) hasSubscription() bool {
 	st.mu.Lock()

@@ -185,6 +185,13 @@ export interface QueueSettings {
    * none. Default: none.
    */
   limitedBy?: string;
+  /**
+   * Whether a stop interrupts a running job and cancels it. A replacement, the timeout of a call
+   * and the end of the parent then do the same, and a replacement begins only after the old handler
+   * has exited. Jobs that have registered a compensation or a commit are not interrupted.
+   * Default: false.
+   */
+  interruptible?: boolean;
 }
 
 /** Options that programs may still name. */
@@ -281,6 +288,7 @@ export const settingNames = [
   "onDead",
   "limiter",
   "limitedBy",
+  "interruptible",
 ];
 
 /** @internal The names that `update` accepts. */

@@ -137,6 +137,11 @@ class QueueSettings(TypedDict, total=False):
     """The existing limiter whose limits this queue shares with up to 99 others. The queue's own
     limits still apply. Joining needs the `send` permission on the limiter. An empty name means
     none. Default: none."""
+    interruptible: bool
+    """Whether a stop interrupts a running job and cancels it. A replacement, the timeout of a call
+    and the end of the parent then do the same, and a replacement begins only after the old handler
+    has exited. Jobs that have registered a compensation or a commit are not interrupted.
+    Default: False."""
 
 
 class QueueUpdate(QueueSettings, total=False):

@@ -340,6 +340,16 @@ public final class QueueSettings {
     return put("limited_by", name);
   }
 
+  /**
+   * Whether a stop interrupts a running job and cancels it. A replacement, the timeout of a call
+   * and the end of the parent then do the same, and a replacement begins only after the old handler
+   * has exited. Jobs that have registered a compensation or a commit are not interrupted. Default:
+   * false.
+   */
+  public QueueSettings interruptible(boolean isOn) {
+    return put("interruptible", isOn);
+  }
+
   /** Accepts only 2, and has no effect. */
   public QueueSettings edition(int edition) {
     RetiredOptions.checkEdition(edition);

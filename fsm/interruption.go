@@ -1,0 +1,42 @@
+package fsm
+
+import "github.com/fastqueue/fastqueue/fsm/fsmpb"
+
+// In an interruptible queue, a stop needs no wait to take effect, and a replacement is a stop. What follows depends on the job:
+//
+//   - If it is leased, its worker learns of the stop with a heartbeat, and keeps the lease until the handler has exited. So the
+//     job holds its key, its group and its parent for as long as it runs. Any end of that run but a delete or a wait cancels it.
+//   - If it waits, the stop ends the wait as in other queues, and the clean-up is not interrupted.
+//   - If it is between two runs, it is cancelled, because the next run would only be interrupted.
+//
+// Only the job's own queue decides this, so a parent cannot interrupt the work of another team.
+
+// stopByReplacement is the reason for a job that a newer one has replaced.
+const stopByReplacement = "replaced"
+
+// isInterruptible reports whether these rules apply to a job of q. Sagas and dead letters have their own rules for stops.
+func (m *message) isInterruptible(q *queue) bool {
+	return q.rec.Settings.GetInterruptible() != 0 && !m.isSaga() && m.source == ""
+}
+
+// isInterrupted reports whether a job should end its run, and must not begin another one.
+func (m *message) isInterrupted(q *queue) bool { return m.hasPendingStop() && m.isInterruptible(q) }
+
+// endsAtOnce reports whether a stop cancels a job without its handler.
+func (m *message) endsAtOnce(q *queue) bool {
+	return m.isInterruptible(q) && (m.state == ready || m.state == delayed) && m.waitsOn == noWait && m.stop != stopRecorded
+}
+
+// isInterruptedRun reports whether r ends the run of an interrupted job. r is nil if the lease has expired.
+func isInterruptedRun(q *queue, m *message, r *fsmpb.MessageReturn) bool {
+	return m.isInterrupted(q) && !isID(r.GetReceipt())
+}
+
+// markReplaced lets a job know the replacement that waits for its end, and stores its state.
+func (s *state) markReplaced(q *queue, m *message, newer uint64) {
+	if m.replacedBy = newer; m.isInterruptible(q) && (m.state == leased || m.waitsOn != noWait) {
+		s.stopJob(q, m, stopText(stopByReplacement, ""))
+	} else {
+		s.storeState(q, m)
+	}
+}
