@@ -6,6 +6,8 @@ import (
 	"errors"
 	"slices"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client/internal/joboutput"
 )
 
 // Message is a message to send.
@@ -139,7 +141,7 @@ func (c *Client) delete(ctx context.Context, queue, receiptHandle string, with *
 	if err != nil {
 		return err
 	}
-	e = e.withUnread(with.unread)
+	e = e.withUnread(with.unread).withOutput(with.output)
 	if len(with.followUps) == 0 && with.unread != nil {
 		return c.unbatched(ctx, operation{queue, deleteMessage, true}, e)
 	}
@@ -213,16 +215,18 @@ func (r *call) deleted(err error) error {
 // attempt fails at once. It fails with status 409 if the message was returned or is dead, and with
 // 404 if another consumer has it. Concurrent calls for one queue share requests.
 func (c *Client) ChangeVisibility(ctx context.Context, queue, receiptHandle string, visibility time.Duration) error {
-	return c.changeLease(ctx, operation{queue, changeVisibility, true}, receiptHandle, visibility, nil)
+	return c.changeLease(ctx, operation{queue, changeVisibility, true}, receiptHandle, visibility, nil, joboutput.Part{})
 }
 
 // ReportProgress is ChangeVisibility, and stores a text that PeekOne and Wait show while the message is leased. In a job of Work, use
 // Delivery.SetProgress.
 func (c *Client) ReportProgress(ctx context.Context, queue, receiptHandle string, visibility time.Duration, progress string) error {
-	return c.changeLease(ctx, operation{queue, changeVisibility, true}, receiptHandle, visibility, &progress)
+	return c.changeLease(ctx, operation{queue, changeVisibility, true}, receiptHandle, visibility, &progress, joboutput.Part{})
 }
 
-func (c *Client) changeLease(ctx context.Context, o operation, receiptHandle string, visibility time.Duration, progress *string) error {
+func (c *Client) changeLease(
+	ctx context.Context, o operation, receiptHandle string, visibility time.Duration, progress *string, output joboutput.Part,
+) error {
 	e, err := newEntry("ReceiptHandle", receiptHandle)
 	if err != nil {
 		return err
@@ -234,7 +238,7 @@ func (c *Client) changeLease(ctx context.Context, o operation, receiptHandle str
 		}
 		e = append(append(e, ','), field...)
 	}
-	return c.one(ctx, o, "", e).Err
+	return c.one(ctx, o, "", e.withOutput(output)).Err
 }
 
 // single carries out an operation for one message with a request of its own.

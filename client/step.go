@@ -192,7 +192,7 @@ func (c *Client) saveStep(ctx context.Context, o operation, receiptHandle string
 	}
 	e, _ = e.withText("Error", strings.ToValidUTF8(s.Error, "\uFFFD")) // it is UTF-8
 	e = e.withFlag("NoEffect", s.hadNoEffect).withFlag("Technical", s.isTechnical).withFlag("Parallel", s.isParallel)
-	e = append(e.withReplayMs(s.replayMs), '}')
+	e = append(e.withReplayMs(s.replayMs), '}').withOutput(s.output)
 	if len(sends) == 0 {
 		return c.named(ctx, ByReceipt(receiptHandle), o, e).Err
 	}

@@ -164,7 +164,7 @@ func cutBody(m *Message) (body string) {
 }
 
 // peekOnStream waits for a message on the stream. It returns false if the wait must use HTTP.
-func (c *Client) peekOnStream(ctx context.Context, queue string, in peekRequest) (messages []Peeked, ok bool, err error) {
+func (c *Client) peekOnStream(ctx context.Context, queue string, in peekRequest) (messages []peekedJob, ok bool, err error) {
 	s := c.streams
 	text, err := json.Marshal(in)
 	if err != nil {

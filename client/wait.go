@@ -37,7 +37,7 @@ func (c *Client) Wait(ctx context.Context, queue string, m Ref, o WaitOptions) (
 		if err == nil {
 			in = peekRequest{MessageID: job.MessageID} // the key can be free when the job has ended
 		}
-		return job, job.HasEnded(), err
+		return job.Peeked, job.HasEnded(), err
 	})
 }
 
@@ -51,9 +51,9 @@ func (c *Client) WaitForKey(ctx context.Context, queue string, m Ref) (Peeked, e
 		in.Wait, in.WaitFor = wait, "key"
 		job, err := c.peekWaiting(ctx, queue, in)
 		if e, ok := errors.AsType[*Error](err); ok && e.Code == CodeMessageNotFound {
-			return job, false, nil
+			return job.Peeked, false, nil
 		}
-		return job, true, err
+		return job.Peeked, true, err
 	})
 }
 
@@ -99,7 +99,7 @@ func await[T any](ctx context.Context, onProgress func(T), look func(wait int64)
 }
 
 // peekWaiting waits once for a message: on the stream if possible, and otherwise with a request.
-func (c *Client) peekWaiting(ctx context.Context, queue string, in peekRequest) (Peeked, error) {
+func (c *Client) peekWaiting(ctx context.Context, queue string, in peekRequest) (peekedJob, error) {
 	if c.streams != nil && queue != "" {
 		if messages, ok, err := c.peekOnStream(ctx, queue, in); ok {
 			return onlyMessage(messages, err)

@@ -28,6 +28,11 @@ var (
 	ErrDrained = worker.ErrDrained
 	// ErrTimeLimit is the cause with which the context of a job ends after WorkerOptions.TimeLimit.
 	ErrTimeLimit = worker.ErrTimeLimit
+	// ErrInterrupted is the cause with which the context of a job ends after a stop in an
+	// interruptible queue. The job keeps its slot and its lease until it returns, so a replacement
+	// cannot overlap it. If it returns nil, it is done. After any error, it is Cancelled: only
+	// Middleware sees that error, and the attempt has not failed.
+	ErrInterrupted = worker.ErrInterrupted
 )
 
 // WorkerOptions are the options of Work. The zero value runs one job at a time.
@@ -61,6 +66,12 @@ type WorkerOptions struct {
 	// reaches its TimeLimit. Use it if Concurrency protects a resource, such as a GPU. By default, another job gets
 	// the slot after two seconds.
 	KeepSlot bool
+	// IgnoreAlone lets a job take an ordinary slot although it may have crashed a worker. Use it if
+	// each job runs in a process of its own. By default, its last attempt waits for all other jobs.
+	IgnoreAlone bool
+	// IgnoreInterrupts lets a stopped job of an interruptible queue run to its end. Use it if work
+	// could go on after the handler has returned, as in another service. See ErrInterrupted.
+	IgnoreInterrupts bool
 	// Limit ends Work after this number of messages, or when the queue has had none for the time of Wait. If other
 	// workers or the limits of the queue hold its messages, Work waits two more seconds. 0 means no limit.
 	Limit int
@@ -88,7 +99,7 @@ func (o WorkerOptions) withDefaults() WorkerOptions {
 // returns nil, Work deletes the message. If it returns an error or panics, Work returns the message with
 // the reason, and the settings of the queue decide when the next attempt begins and how many there are.
 // A job can decide itself with RetryAfter and GiveUp, and send follow-up messages with Delivery.Send.
-// Delivery.SetProgress and Delivery.SetResult tell those who Wait for it.
+// Delivery.SetProgress and Delivery.SetResult tell those who Wait for it, and Delivery.Output takes its live output.
 //
 // In a FIFO queue, the jobs of a group run one after the other. Each one begins when the last message is
 // deleted.

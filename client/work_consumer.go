@@ -43,7 +43,7 @@ func (c *Client) newConsumer(
 	w.Worker = worker.New(ctx, w, worker.Options{
 		Queue: queue, Name: w.name, Concurrency: o.Concurrency, Limit: o.Limit, UntilEmpty: o.UntilEmpty, KeepSlot: o.KeepSlot,
 		Wait: o.Wait, VisibilityTimeout: o.VisibilityTimeout, DrainTime: o.DrainTime, TimeLimit: o.TimeLimit,
-		Throttle: o.Throttle, OnError: o.OnError, RequestTimeout: c.timeout, Batch: batch,
+		Throttle: o.Throttle, OnError: o.OnError, RequestTimeout: c.timeout, Batch: batch, IgnoreInterrupts: o.IgnoreInterrupts,
 	})
 	return w
 }

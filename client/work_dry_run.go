@@ -28,11 +28,13 @@ func dryRun(ctx context.Context, attempt *dryAttempt, d Delivery, run func(conte
 	returned := withoutPanic(run)(j.withLabel(ctx, ""), j.Delivery)
 	host.pause(returned)
 	wait, err := j.flowIfAny().outcome(returned)
+	j.made.live.Load().Close()
 	unread := j.unreadSignals()
 	followUps, result, unfit := j.final()
 	j.made.mu.Lock()
 	defer j.made.mu.Unlock()
 	o := dryrun.Outcome{Progress: *progress, Saved: host.saved, Sent: host.sent, Pause: string(host.paused)}
+	o.Output = j.unconfirmedOutput().Text
 	switch {
 	case err == errReplay:
 		o.Again = true

@@ -101,6 +101,8 @@ type flow struct {
 	ended      *runEnded         // nil: the run goes on
 	spoiled    bool              // a running step has done what a replay would skip, so it must not be saved
 
+	mutedUntil int // the index in delivered of the entry before which output is dropped; -1: none
+
 	outboxes  map[string]*outbox // of the running steps, by goroutineID
 	raised    map[string]int     // the number of follow-up messages when the handler got each failure or stop
 	isStopped bool               // the handler has got a *StoppedError
@@ -166,7 +168,7 @@ func newFlow(d *Delivery) *flow {
 	if f.isDeadLetter {
 		f.maxEntries, f.maxBytes = maxDeadLetterSteps, maxDeadLetterStepsBytes
 	}
-	f.left.L = &f.mu
+	f.left.L, f.mutedUntil = &f.mu, f.lastPassedBefore()
 	for i := range d.Steps {
 		e := &d.Steps[i]
 		if e.Kind != KindSignal && e.Kind != KindStop {

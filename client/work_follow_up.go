@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fastqueue/fastqueue/client/internal/joboutput"
 	"github.com/fastqueue/fastqueue/client/internal/retry"
 )
 
@@ -42,6 +43,7 @@ type ending struct {
 
 	try      *stepTry        // is saved instead of step, which has not run yet
 	rollback rollbackOptions // of the try or call
+	output   joboutput.Part  // of a delete
 }
 
 func (e *ending) hasFollowUps() bool { return len(e.followUps) > 0 && !e.wait.is(KindCall) }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fastqueue/fastqueue/client/internal/joboutput"
 	"github.com/fastqueue/fastqueue/client/internal/worker"
 )
 
@@ -28,7 +29,8 @@ func (w *consumer) newJob(m *pushedJob) *job {
 	j := &job{pushedJob: *m, worker: w} // in one slice, a long job would keep the bodies of the others in memory
 	j.output, j.made.host, j.LastAttempt = &j.made, j, j.LastAttempt || j.Confirm
 	j.lease = worker.Job{
-		Runner: j, ID: j.MessageID, Receipt: j.ReceiptHandle, Confirm: j.Confirm, Alone: j.Alone, SkippedMs: j.skippedMs,
+		Runner: j, ID: j.MessageID, Receipt: j.ReceiptHandle, Confirm: j.Confirm, SkippedMs: j.skippedMs,
+		Alone: j.Alone && !w.o.IgnoreAlone,
 	}
 	return j
 }
@@ -64,6 +66,10 @@ func (w *consumer) ended(j *job, err error) {
 	} else {
 		wait, err = j.flowIfAny().outcome(err)
 	}
+	if err != nil && j.lease.IsInterrupted() {
+		wait, err = newSuspension(KindStop, ""), nil
+	}
+	j.made.live.Load().Close()
 	cause := j.lease.EndContext()
 	followUps, result, unfit := j.final()
 	if err == nil && wait == nil {
@@ -125,6 +131,9 @@ func (j *job) Abandon(cause error) {
 	w := j.worker
 	hang := fmt.Errorf("%w, and has not returned", cause)
 	ended := j.begunFlow().earlyEnd(hang)
+	if j.lease.IsInterrupted() && (ended == nil || ended.wait == nil) {
+		ended = &runEnded{wait: newSuspension(KindStop, "")}
+	}
 	if ended == nil || cause == ErrLeaseLost {
 		w.failed(j, hang, cause)
 		return
@@ -140,11 +149,13 @@ func (j *job) Abandon(cause error) {
 func (j *job) Renew(ctx context.Context) error {
 	length := j.worker.o.VisibilityTimeout
 	c, o, progress := j.worker.c, operation{j.worker.queue, renewLease, true}, j.made.unsent()
-	err := c.changeLease(ctx, o, j.ReceiptHandle, length, progress)
-	if progress != nil && isInvalid(err) {
-		err = c.changeLease(ctx, o, j.ReceiptHandle, length, nil)
+	output := j.made.live.Load().Next(time.Now())
+	err := c.changeLease(ctx, o, j.ReceiptHandle, length, progress, output)
+	if (progress != nil || output.Text != "") && isInvalid(err) {
+		err = c.changeLease(ctx, o, j.ReceiptHandle, length, nil, joboutput.Part{})
 	}
 	if err == nil {
+		j.made.live.Load().Confirm(output)
 		j.made.sent(progress)
 	}
 	return err
@@ -152,6 +163,9 @@ func (j *job) Renew(ctx context.Context) error {
 
 // HasNewProgress implements worker.Runner.
 func (j *job) HasNewProgress() bool { return j.made.unsent() != nil }
+
+// HasDueOutput implements worker.Runner.
+func (j *job) HasDueOutput(now time.Time) bool { return j.made.live.Load().IsDue(now) }
 
 // PausedTime implements worker.Runner.
 func (j *job) PausedTime(now time.Time) time.Duration {

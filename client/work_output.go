@@ -3,9 +3,12 @@ package client
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"unicode/utf8"
+
+	"github.com/fastqueue/fastqueue/client/internal/joboutput"
 )
 
 // jobOutput is what a job of Work has produced so far.
@@ -17,8 +20,9 @@ type jobOutput struct {
 	own       *string   // the latest progress of the handler; nil: none in this run
 	history   *[]string // gets every progress; nil unless it is a dry run
 
-	host stepHost             // nil: a test has created the delivery
-	flow atomic.Pointer[flow] // nil: the job has not used steps
+	host stepHost                         // nil: a test has created the delivery
+	flow atomic.Pointer[flow]             // nil: the job has not used steps
+	live atomic.Pointer[joboutput.Buffer] // nil: the job has not asked for Delivery.Output
 
 	wantsRetry atomic.Bool // the middleware's latest call of next has returned a RetryAfter
 	isInBatch  bool
@@ -66,13 +70,14 @@ func (d *Delivery) SetResult(result string) {
 }
 
 // SetProgress sets the text that PeekOne and Wait show while a job of Work runs. It does not block, and the worker stores the latest text
-// at most once a second. It returns an error if the text is not UTF-8 or has more than MaxProgressBytes.
+// at most once a second. Of a longer text, it keeps the last MaxProgressBytes. It returns an error if the text is not UTF-8.
 //
 // SetProgress panics for a message of Receive. Use ReportProgress instead.
 func (d *Delivery) SetProgress(progress string) error {
-	if err := checkText("progress", progress, MaxProgressBytes); err != nil {
+	if err := checkText("progress", progress, len(progress)); err != nil {
 		return err
 	}
+	progress = strings.ToValidUTF8(progress[max(0, len(progress)-MaxProgressBytes):], "")
 	d.write("SetProgress", "use ReportProgress", func(o *jobOutput) {
 		o.progress, o.own = &progress, &progress
 		if o.history != nil {

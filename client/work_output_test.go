@@ -90,13 +90,18 @@ func TestRejectedProgressCostsNoLease(t *testing.T) {
 
 func TestInvalidProgressIsAnError(t *testing.T) {
 	var d Delivery
-	for progress, want := range map[string]string{strings.Repeat("x", MaxProgressBytes+1): "1025 bytes", "\xff": "UTF-8"} {
-		if err := d.SetProgress(progress); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v, want %q", err, want)
-		}
+	if err := d.SetProgress("\xff"); err == nil || !strings.Contains(err.Error(), "UTF-8") {
+		t.Errorf("got %v, want an error about UTF-8", err)
 	}
-	if err := d.SetProgress(strings.Repeat("x", MaxProgressBytes)); err != nil {
-		t.Error(err)
+}
+
+func TestLongProgressKeepsItsEnd(t *testing.T) {
+	var d Delivery
+	if err := d.SetProgress(strings.Repeat("€", 400) + "end"); err != nil {
+		t.Fatal(err)
+	}
+	if got, _ := d.output.ownProgress(); got != strings.Repeat("€", 340)+"end" {
+		t.Errorf("the progress is %q, want the last 1,023 bytes", got)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 func (w *consumer) deleteSoon(j *job, result string) {
 	if s := w.c.streams; s != nil && j.unreadSignals() == nil {
 		fields, _ := deleteEntry(j.ReceiptHandle, result) // both are UTF-8
+		fields = fields.withOutput(j.unconfirmedOutput())
 		l, _ := s.Submit(&stream.Request{Queue: w.queue, Action: deleteMessage, Fields: fields, Done: func(r *stream.Request) {
 			s.CloseWrite(r)
 			switch {
@@ -76,12 +77,16 @@ func (w *consumer) returnMessage(j *job, o ReturnOptions, cause error) {
 			more = more.withUnread(j.unreadSignals())
 		}
 	}
-	w.requestReturn(j, o, more)
+	w.requestReturn(j, o, more.withOutput(j.unconfirmedOutput()))
 	w.Settled()
 }
 
 // ReturnUnused implements worker.Runner.
 func (j *job) ReturnUnused(delay *time.Duration) {
+	if j.lease.IsInterrupted() {
+		j.worker.requestReturn(j, ReturnOptions{}, entry(`,"Stopped":true`))
+		return
+	}
 	j.worker.requestReturn(j, ReturnOptions{Delay: delay, NotBegun: true}, nil)
 }
 

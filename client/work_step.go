@@ -170,6 +170,7 @@ func (f *flow) beginStep(ctx context.Context, name string, o rollbackOptions) (*
 		return nil, f.end(err)
 	}
 	f.running++
+	f.mutedUntil = -1
 	f.entries += 1 + entries
 	f.unfinished = append(f.unfinished, unfinishedStep{name, ctx})
 	return nil, nil

@@ -59,10 +59,7 @@ func (j *job) saveStep(s stepOutcome, sends []FollowUp) error {
 	if len(sends) > 0 {
 		return j.saveAndSend(&ending{step: &s, followUps: sends, overflow: true})
 	}
-	w := j.worker
-	return j.store("save", s.Name, func(o operation) error {
-		return w.c.saveStep(j.saveContext(), o, j.ReceiptHandle, w.o.VisibilityTimeout, s)
-	})
+	return j.store("save", s.Name, func(operation) error { return j.requestSave(s, nil) })
 }
 
 // saveAndSend saves a step or a try with its messages, which get the same care as follow-up messages.

@@ -3,6 +3,8 @@ package client
 import (
 	"errors"
 	"slices"
+
+	"github.com/fastqueue/fastqueue/client/internal/joboutput"
 )
 
 // A failure is technical unless a handler has decided to give up, or a deadline has passed. A worker
@@ -15,6 +17,7 @@ type stepOutcome struct {
 	hadNoEffect bool  // it is the GiveUp of a commit
 	isParallel  bool  // see flow.isParallel
 	replayMs    int64 // see StepEntry.ReplayMs
+	output      joboutput.Part
 }
 
 // isDecision reports whether a decision or a deadline has made err the end of its job.

@@ -4,7 +4,7 @@ import "slices"
 
 // suspension is the end of a run that is neither a success nor a failure: a wait or a call, or else
 // Wait.Kind is KindRestart, or KindStop for a stop that the handler has returned. A stop without a name
-// comes from errJobStopped.
+// comes from errJobStopped or an interruption.
 type suspension struct {
 	ReturnOptions
 	isStoppable bool
@@ -41,8 +41,7 @@ func (w *consumer) requestEnd(j *job, e *ending) error {
 		o := operation{w.queue, renewLease, true}
 		return w.c.saveTry(j.saveContext(), o, j.ReceiptHandle, w.o.VisibilityTimeout, *e.try, e.rollback)
 	case e.step != nil:
-		o := operation{w.queue, renewLease, true}
-		return w.c.saveStep(j.saveContext(), o, j.ReceiptHandle, w.o.VisibilityTimeout, *e.step, e.followUps...)
+		return j.requestSave(*e.step, e.followUps)
 	case e.wait.is(KindRestart):
 		return w.requestRestart(j, e)
 	case e.wait.is(KindStop):
@@ -50,6 +49,7 @@ func (w *consumer) requestEnd(j *job, e *ending) error {
 	case e.wait.is(kindClaim):
 		return w.returnWith(j, entry(e.wait.body))
 	case e.wait == nil:
+		e.output = j.unconfirmedOutput()
 		return w.c.delete(j.endContext(), w.queue, j.ReceiptHandle, e)
 	}
 	o, wait := e.wait.ReturnOptions, *e.wait.Wait
@@ -66,7 +66,7 @@ func (w *consumer) requestEnd(j *job, e *ending) error {
 	if err != nil {
 		return err
 	}
-	if fields, err = fields.withWaitAnd(&wait, options); err != nil {
+	if fields, err = fields.withOutput(j.unconfirmedOutput()).withWaitAnd(&wait, options); err != nil {
 		return err
 	}
 	if e.rollback.isSet() {
@@ -126,5 +126,6 @@ func (w *consumer) returnWith(j *job, field entry) error {
 	if err != nil {
 		return err
 	}
-	return w.c.unbatched(j.endContext(), operation{w.queue, returnMessage, true}, append(receipt, field...))
+	fields := append(receipt, field...).withOutput(j.unconfirmedOutput())
+	return w.c.unbatched(j.endContext(), operation{w.queue, returnMessage, true}, fields)
 }

@@ -37,7 +37,7 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
       parts["stream"] = "apierror decode metrics quota traffic wire"
 
       # package below client/internal -> the others there that it may import
-      hidden["apphook"] = hidden["batchcall"] = hidden["dryrun"] = hidden["jsoncheck"] = hidden["retry"] = ""
+      hidden["apphook"] = hidden["batchcall"] = hidden["dryrun"] = hidden["joboutput"] = hidden["jsoncheck"] = hidden["retry"] = ""
       hidden["stream"] = "retry"
       hidden["worker"] = "apphook batchcall retry stream"
 

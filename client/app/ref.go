@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"iter"
 
 	"github.com/fastqueue/fastqueue/client"
 )
@@ -34,6 +35,15 @@ func (r Ref[Out]) Result(ctx context.Context) (out Out, err error) {
 	return client.JSONResult[Out](ctx, c, r.queue.name, r.ref.OrEnded())
 }
 
+// Output follows what the job writes to client.Delivery.Output, as client.Client.Output does.
+func (r Ref[Out]) Output(ctx context.Context, after int64) iter.Seq2[client.OutputChunk, error] {
+	c, err := r.queue.app.Client()
+	if err != nil {
+		return func(yield func(client.OutputChunk, error) bool) { yield(client.OutputChunk{}, err) }
+	}
+	return c.Output(ctx, r.queue.name, r.ref.OrEnded(), after)
+}
+
 // Status returns the job's state, progress and failures.
 func (r Ref[Out]) Status(ctx context.Context) (client.Peeked, error) {
 	c, err := r.queue.app.Client()
@@ -53,7 +63,8 @@ func (r Ref[Out]) CancelWith(ctx context.Context, o client.CancelOptions) error 
 	})
 }
 
-// Stop rolls the job back. Without compensations, it ends the job at its next wait or call.
+// Stop rolls the job back. Without compensations, it ends the job at its next wait or call,
+// or at once in an interruptible queue.
 func (r Ref[Out]) Stop(ctx context.Context, reason string) error {
 	return r.StopWith(ctx, client.StopOptions{Reason: reason})
 }

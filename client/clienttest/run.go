@@ -19,6 +19,7 @@ type Attempt struct {
 	RetryAfter *time.Duration     // the wait that the job has chosen with client.RetryAfter; nil: none
 	Result     string             // only if the job is done
 	Progress   []string           // all that it has reported, also in replays
+	Output     string             // what it has written to Delivery.Output, as readers would see it
 	FollowUps  []client.FollowUp  // only if the job is done
 	Steps      []client.StepEntry // its entries. A sleep or a timeout has Began, and the Time at which it would end
 	Children   []client.FollowUp  // all that its calls have sent
@@ -60,13 +61,15 @@ func Run(ctx context.Context, d client.Delivery, job func(context.Context, clien
 	}
 	var a Attempt
 	run := dryrun.NewAttempt(&w)
-	for {
-		o := runOnce(ctx, run, d, job)
+	for hasWaited := false; ; {
+		o := runOnce(ctx, run, withAwaitedSignal(d, hasWaited), job)
 		returned, _ := o.Return.(client.ReturnOptions)
 		saved, _ := o.Saved.([]client.StepEntry)
 		sent, _ := o.Sent.([]client.FollowUp)
 		a.Sent = append(a.Sent, sent...)
-		if returned.Wait != nil {
+		a.Output += o.Output
+		hasWaited = returned.Wait != nil
+		if hasWaited {
 			var ends []client.StepEntry
 			ends, o.Err = w.endWait(returned, o, saved)
 			saved, returned = append(saved, ends...), client.ReturnOptions{Dead: errors.Is(o.Err, errStopSwallowed)}
@@ -99,6 +102,15 @@ func Run(ctx context.Context, d client.Delivery, job func(context.Context, clien
 }
 
 const countAttribute = "ApproximateReceiveCount"
+
+// withAwaitedSignal marks the signal that has ended a wait, as a cluster does for the next run.
+func withAwaitedSignal(d client.Delivery, hasWaited bool) client.Delivery {
+	if last := len(d.Steps) - 1; hasWaited && d.Steps[last].Kind == client.KindSignal {
+		d.Steps = slices.Clone(d.Steps)
+		d.Steps[last].Awaited = true
+	}
+	return d
+}
 
 func runOnce(ctx context.Context, run dryrun.Run, d client.Delivery, job func(context.Context, client.Delivery) error) dryrun.Outcome {
 	ctx, cancel := context.WithCancel(ctx)

@@ -16,6 +16,7 @@ type Outcome struct {
 	Meta      string   // likewise
 	Result    string
 	Progress  []string
+	Output    string
 	FollowUps any // []client.FollowUp
 
 	Sent      any    // []client.FollowUp, from the saved steps

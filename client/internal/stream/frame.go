@@ -19,6 +19,7 @@ type Result struct {
 	Duplicate bool           `json:"Duplicate"`
 	State     string         `json:"State"`
 	Lost      []int          `json:"Lost"`
+	Interrupt []int          `json:"Interrupt"`
 	Messages  jsontext.Value `json:"Messages"`
 	Warnings  jsontext.Value `json:"Warnings"`
 	Error     *Error         `json:"Error"`
@@ -37,6 +38,7 @@ var ErrBodyRange = errors.New("a binary frame of the node lacks a part that it n
 type nodeFrame struct {
 	Time         int64    `json:"Time"`
 	RawBodies    bool     `json:"RawBodies"` // only in the first frame
+	MaxLevel     int      `json:"MaxLevel"`  // likewise
 	Results      []Result `json:"Results"`
 	Subscription uint64   `json:"Subscription"`
 	jobs         Jobs

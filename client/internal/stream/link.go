@@ -46,6 +46,7 @@ type Link struct {
 	ws       *websocket.Conn
 	node     uint32 // index of its address
 	id       string // request ID for the log of the node
+	maxLevel int    // of the node
 	as       *identity
 	raw      *rawframe.Writer[string] // Only the writing goroutine uses it. It is nil if the node takes no binary frames.
 	received bytes.Buffer
@@ -106,7 +107,7 @@ func (s *Session) Open(ctx context.Context, ws *websocket.Conn, h Handshake) (*L
 		l.Discard()
 		return nil, err
 	}
-	l.time, l.clock = hello.Time, linkClock{h.Began, hello.Time}
+	l.time, l.clock, l.maxLevel = hello.Time, linkClock{h.Began, hello.Time}, hello.MaxLevel
 	if hello.RawBodies {
 		l.raw = &rawframe.Writer[string]{}
 	}

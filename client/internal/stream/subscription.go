@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"sync/atomic"
 	"time"
+
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Subscription gets the jobs of a queue on one link.
@@ -80,8 +82,13 @@ func (l *Link) appendCredits(b []byte) []byte {
 	return list.end(b)
 }
 
-// Heartbeat shows the node that the worker is alive. done gets the positions of the handles whose leases are lost.
-func (u *Subscription) Heartbeat(handles []string, done func(lost []int, err *Error)) {
+// namedHeartbeatLevel is the MaxLevel from which a node takes the worker's name in a heartbeat.
+const namedHeartbeatLevel = 7
+
+// Heartbeat shows a node that the worker is alive, and asks which of its jobs must end. It also
+// works after the subscription and its link have ended, as in a drain. If the session has no link,
+// Heartbeat only begins to connect.
+func (u *Subscription) Heartbeat(worker string, handles []string, done func(*Request)) {
 	fields := []byte(`"ReceiptHandles":[`)
 	for i, h := range handles {
 		if i > 0 {
@@ -89,13 +96,16 @@ func (u *Subscription) Heartbeat(handles []string, done func(lost []int, err *Er
 		}
 		fields = strconv.AppendQuote(fields, h) // handles are ASCII
 	}
-	l := u.link
-	l.s.mu.Lock()
-	defer l.s.mu.Unlock()
-	if !l.retired {
-		l.add(&Request{
-			Queue: u.request.Queue, Action: heartbeat, Fields: append(fields, ']'), number: l.s.nextNumber(false),
-			Done: func(r *Request) { done(r.Result.Lost, r.Err) },
-		})
+	fields = append(fields, ']')
+	s := u.link.s
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.link == nil {
+		s.connectSoon()
+		return
 	}
+	if len(handles) > 0 && s.link.maxLevel >= namedHeartbeatLevel {
+		fields, _ = jsontext.AppendQuote(append(fields, `,"Worker":`...), worker) // it is UTF-8
+	}
+	s.link.add(&Request{Queue: u.request.Queue, Action: heartbeat, Fields: fields, number: s.nextNumber(false), Done: done})
 }

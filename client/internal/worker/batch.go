@@ -54,7 +54,7 @@ func (b *batcher) kindOf(j *Job) batchKind {
 func (b *batcher) advance() {
 	w, now := b.w, time.Now()
 	isStopping, isHeldUp := w.Receiving.Err() != nil, !process.wantsJobs(w)
-	w.returnWaitingIf(func(j *Job) bool { return isHeldUp || j.lost || j.Confirm && w.isHalfOver(j, now) })
+	w.returnWaitingIf(func(j *Job) bool { return isHeldUp || j.lost || j.IsInterrupted() || j.Confirm && w.isHalfOver(j, now) })
 	byKind := map[batchKind][]*Job{}
 	for _, j := range w.waiting {
 		kind := b.kindOf(j)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client/internal/batchcall"
@@ -18,12 +19,13 @@ type Runner interface {
 	Abandon(cause error)
 	// ReturnUnused returns the message of a job that has not begun. delay can be nil.
 	ReturnUnused(delay *time.Duration)
-	// Renew extends the lease, and stores the progress.
+	// Renew extends the lease, and stores the progress and the output.
 	Renew(ctx context.Context) error
 
 	// The worker can hold its mutex while it calls these methods.
 
 	HasNewProgress() bool
+	HasDueOutput(now time.Time) bool
 	PausedTime(now time.Time) time.Duration // It does not count for the time limit.
 	Group() string
 	ReceiveCount() int
@@ -54,6 +56,9 @@ type Job struct {
 	lost      bool // its lease
 	hasWaited bool // for its batch, so long that it may have been cancelled
 	isLong    bool // the host knows that it runs long
+	isFailing bool // its latest renewal has failed, so output must wait for renewAt
+
+	interrupted atomic.Bool
 
 	blockedSaves int16           // steps that wait for room for their messages
 	batch        *batchcall.Call // nil: it runs by itself, or still waits
@@ -67,6 +72,9 @@ func (j *Job) Context() context.Context { return j.ctx }
 
 // Began returns when the job began.
 func (j *Job) Began() time.Time { return j.began }
+
+// IsInterrupted reports whether a node has said that the job is stopped, but still leased.
+func (j *Job) IsInterrupted() bool { return j.interrupted.Load() }
 
 // signalDelay is how much later than its child a process can notice a signal for both.
 const signalDelay = 300 * time.Millisecond

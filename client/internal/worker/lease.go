@@ -153,7 +153,7 @@ func (j *Job) end(cause error, giveUpAt time.Time) {
 	}
 }
 
-// checkLease renews a lease after half of its time or for new progress, and ends the job just before it expires. The caller holds the mutex.
+// checkLease renews a lease after half of its time or for new progress or output, and ends the job just before it expires. The caller holds the mutex.
 func (w *Worker) checkLease(j *Job, now time.Time) {
 	over := j.leased.Add(w.o.VisibilityTimeout)
 	switch {
@@ -161,7 +161,8 @@ func (w *Worker) checkLease(j *Job, now time.Time) {
 	case now.Add(watchStep).After(over):
 		w.lose(j, errors.New("no node has confirmed the renewal in time"))
 	case j.renewAt.IsZero():
-	case now.After(j.renewAt), now.Sub(j.reported) >= progressPause && j.Runner.HasNewProgress():
+	case now.After(j.renewAt), now.Sub(j.reported) >= progressPause && j.Runner.HasNewProgress(),
+		!j.isFailing && j.Runner.HasDueOutput(now):
 		j.renewAt, j.reported = time.Time{}, now
 		go func() {
 			ctx, cancel := context.WithDeadline(w.Requests, over)
@@ -220,6 +221,7 @@ func (w *Worker) renewed(j *Job, err error) {
 		w.lose(j, err)
 	}
 	again := err != nil && !j.over && !j.lost
+	j.isFailing = again
 	if again {
 		j.renewAt = time.Now().Add(min(w.o.VisibilityTimeout/10, longestLeasePause))
 		w.held++ // Work waits for OnError
@@ -231,13 +233,18 @@ func (w *Worker) renewed(j *Job, err error) {
 	}
 }
 
-// heartbeat asks the node which jobs are cancelled. It reports whether it has sent anything.
+// heartbeat asks the node which jobs are cancelled or stopped. It reports whether it has sent anything.
 func (w *Worker) heartbeat(now time.Time, isDue bool) bool {
 	w.mu.Lock()
-	u := w.source
+	u, isDue := w.latest, isDue && w.source != nil
 	var jobs []*Job
 	for _, j := range w.running {
 		if !j.began.IsZero() && !j.over && !j.lost && now.Sub(j.began) >= busyHeartbeat/2 {
+			jobs = append(jobs, j)
+		}
+	}
+	for _, j := range w.waiting { // for their batch
+		if !j.lost && now.Sub(j.arrived) >= longestAhead {
 			jobs = append(jobs, j)
 		}
 	}
@@ -251,7 +258,7 @@ func (w *Worker) heartbeat(now time.Time, isDue bool) bool {
 		for i, j := range some {
 			handles[i] = j.Receipt
 		}
-		u.Heartbeat(handles, func(lost []int, err *stream.Error) { w.heard(some, lost, err) })
+		u.Heartbeat(w.o.Name, handles, func(r *stream.Request) { w.heard(some, &r.Result, r.Err) })
 		jobs = jobs[len(some):]
 	}
 	return true
@@ -261,7 +268,7 @@ func (w *Worker) heartbeat(now time.Time, isDue bool) bool {
 type heartbeatError struct{ error }
 
 // heard handles the result of a heartbeat.
-func (w *Worker) heard(jobs []*Job, lost []int, err *stream.Error) {
+func (w *Worker) heard(jobs []*Job, result *stream.Result, err *stream.Error) {
 	isFinal := err != nil && (err.Code == "forbidden" || err.Code == "queue_not_found")
 	if isFinal {
 		w.stop(heartbeatError{w.host.Explain(err)})
@@ -275,9 +282,15 @@ func (w *Worker) heard(jobs []*Job, lost []int, err *stream.Error) {
 			w.o.OnError(fmt.Errorf("heartbeat for %s, will connect again: %w", w.o.Queue, w.host.Explain(err)))
 		}()
 	}
-	for _, i := range lost {
+	for _, i := range result.Lost {
 		if i >= 0 && i < len(jobs) {
 			w.lose(jobs[i], errors.New("the message was cancelled, or another worker has it"))
+		}
+	}
+	for _, i := range result.Interrupt {
+		if i >= 0 && i < len(jobs) && !jobs[i].over && !jobs[i].lost && !w.o.IgnoreInterrupts {
+			jobs[i].interrupted.Store(true)
+			jobs[i].cancel(ErrInterrupted) // It keeps its slot and its lease until it returns.
 		}
 	}
 	for _, j := range jobs {

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -83,7 +84,7 @@ const maxSlots = 100_000
 func (w *Worker) setSource(u *stream.Subscription) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.source = u
+	w.source, w.latest = u, cmp.Or(u, w.latest)
 }
 
 // credit returns how many jobs a subscription may push in all for the free slots, and how many more the worker can begin soon.

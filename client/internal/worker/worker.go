@@ -16,16 +16,17 @@ import (
 
 // The causes with which the context of a job ends. Package client explains them.
 var (
-	ErrLeaseLost = errors.New("the lease of the message was lost")
-	ErrDrained   = errors.New("the worker is stopping, and the job took too long")
-	ErrTimeLimit = errors.New("the job has reached its time limit")
+	ErrLeaseLost   = errors.New("the lease of the message was lost")
+	ErrDrained     = errors.New("the worker is stopping, and the job took too long")
+	ErrTimeLimit   = errors.New("the job has reached its time limit")
+	ErrInterrupted = errors.New("the job was stopped or replaced")
 )
 
 // Options has the settings of a worker, without defaults. client.WorkerOptions explains most of them.
 type Options struct {
 	Queue, Name                                   string
 	Concurrency, Limit                            int
-	UntilEmpty, KeepSlot                          bool
+	UntilEmpty, KeepSlot, IgnoreInterrupts        bool
 	Wait, VisibilityTimeout, DrainTime, TimeLimit time.Duration
 	Throttle                                      func() int
 	OnError                                       func(error)
@@ -79,6 +80,7 @@ type Worker struct {
 	left     int                  // messages until the limit of the worker
 	jobTime  time.Duration        // moving average; 0: unknown
 	source   *stream.Subscription // nil: none
+	latest   *stream.Subscription // It stays after its end, for the heartbeats of a drain.
 
 	throttled bool // Throttle has taken slots since the latest check
 	pausing   int  // requests for a pause that the node has not answered
