@@ -32,8 +32,8 @@ interface Prisma8Transaction {
 
 /**
  * A PostgreSQL transaction: the `tx` of Kysely, Drizzle, postgres.js, TypeORM or Prisma, a client of pg after BEGIN,
- * or any object with `query(text, values)`. With TypeORM's DataSource, or with a client of pg or Drizzle's `tx` outside
- * its transaction, the row commits by itself. The library's own schema, as from `withSchema`, does not apply: use `table`.
+ * or any object with `query(text, values)`. An object that shows that it has no transaction is refused. Older clients
+ * of pg do not show that. The library's own schema, as from `withSchema`, does not apply: use `table`.
  */
 export type OutboxTransaction =
   OutboxConnection | KyselyTransaction | DrizzleTransaction | PostgresJsTransaction | PrismaTransaction | Prisma8Transaction;
@@ -52,9 +52,25 @@ export function driverOf(db: OutboxTransaction): Driver | undefined {
   if (has<PostgresJsTransaction>(db, "unsafe")) return postgresJsDriver(db);
   if (has<PrismaTransaction>(db, "$executeRawUnsafe")) return prismaDriver(db);
   if (has<Prisma8Transaction>(db, "execute") && typeof db.raw?.sql === "function") return prisma8Driver(db);
-  // Neither pg nor TypeORM shows for certain whether a transaction is open.
-  if (has<OutboxConnection>(db, "query")) return { execute: (text, values) => db.query(text, values) };
-  return undefined;
+  if (!has<OutboxConnection>(db, "query")) return undefined;
+  const remedy = isIdle(db) ? 'the client after client.query("BEGIN")' : typeOrmRemedy(db);
+  return { execute: (text, values) => db.query(text, values), remedy };
+}
+
+/** Reports whether a client of pg is outside a transaction. A busy one may be running a BEGIN that nobody has awaited. */
+function isIdle(client: unknown): boolean {
+  return Object(client).readyForQuery === true && Object(client).getTransactionStatus?.() === "I";
+}
+
+/** A DataSource is asked for its manager, because typeorm-transactional puts the current transaction there. */
+function typeOrmRemedy(db: object): string | undefined {
+  const { queryRunner, dataSource, connection } = Object(db);
+  const source = dataSource ?? connection ?? db;
+  if (typeof source.createQueryRunner !== "function") return undefined;
+  const runner = "isTransactionActive" in db ? db : (queryRunner ?? source.manager?.queryRunner);
+  // TypeORM does not know of a BEGIN in plain SQL, but its client of pg does.
+  const mayBeOpen = runner?.isTransactionActive || (runner?.databaseConnection && !isIdle(runner.databaseConnection));
+  return mayBeOpen ? undefined : "the manager of dataSource.transaction(async (manager) => ...)";
 }
 
 function has<T>(db: unknown, method: keyof T): db is T {
@@ -76,7 +92,7 @@ function drizzleDriver(db: DrizzleTransaction): Driver {
   return {
     // Drizzle takes parameters only from an SQLWrapper.
     execute: (sql, params) => db.execute({ getSQL: () => ({ toQuery: () => ({ sql, params }) }) } as never),
-    remedy: "rollback" in db ? undefined : "the tx of db.transaction(async (tx) => ...)",
+    remedy: "rollback" in db && !isIdle(Object(db).session?.client) ? undefined : "the tx of db.transaction(async (tx) => ...)",
   };
 }
 

@@ -13,6 +13,8 @@ export interface WireWarning {
   Names?: string[];
 }
 
+/** These notes say what has become of one job, so each job gets its own line. */
+const forEachJob = ["unread_signals", "failure_stays", "sends_dropped", "stop_ignored", "stop_after_commit", "already_stopped"];
 const maxRemembered = 10_000;
 const given = new WeakMap<object, Set<string>>();
 
@@ -60,6 +62,7 @@ export function rejectSilence(): void {
 export function logWarnings(job: string, warnings: WireWarning[] | undefined, warn: Warn): void {
   for (const { Code, Detail, Names = [] } of warnings ?? []) {
     const names = Names.length > 0 ? ` (${Names.join(", ")})` : "";
-    if (Code !== "job_stopped") warn(`job ${job}: ${Code}${names}: ${Detail}`, Code); // that code is a part of the worker's protocol
+    const once = forEachJob.includes(Code) ? undefined : Code;
+    if (Code !== "job_stopped") warn(`job ${job}: ${Code}${names}: ${Detail}`, once); // that code is a part of the worker's protocol
   }
 }

@@ -94,6 +94,8 @@ test("the outbox refuses a database without a transaction, and accepts what it c
     { executeQuery: insert, isTransaction: false },
     { $executeRawUnsafe: insert, $connect: nothing },
     { ...prisma8, runtime: nothing },
+    { query: insert, readyForQuery: true, getTransactionStatus: () => "I" },
+    { query: insert, createQueryRunner: nothing, manager: {} },
   ];
   for (const db of pools) await expect(order.sendToOutbox(db, 1)).rejects.toThrow("got no transaction");
   expect(insert).not.toHaveBeenCalled();

@@ -188,6 +188,27 @@ test("a step after the handler's return is an error", async ({ expect }) => {
   await expect(late.step("pay", nothing).then()).rejects.toThrow(/step "pay": It comes too late/);
 });
 
+test("the errors in a step's value keep their built-in class, cause and members", async ({ expect }) => {
+  const errors = [new TypeError("a", { cause: new Error("b") }), new AggregateError([new Error("c")]), new Error("d", { cause: /e/ })];
+  const read = [];
+  await run(async (job) => read.push(...(await job.step("s", () => errors))), 1);
+  expect([read[0] instanceof TypeError, read[0].cause.message, read[1].errors[0].message, read[2].cause]).toEqual([true, "b", "c", "/e/"]);
+});
+
+test("a getter that a step cannot save fails only a handler that reads it", async ({ expect }) => {
+  class Cart {
+    at = new Date(7);
+    get total() {
+      return 5;
+    }
+  }
+  const load = async (job) => (await job.step("s", () => ({ carts: [new Cart()] }))).carts[0];
+  const reads = await run(async (job) => (await load(job)).total ?? 0, 1);
+  expect([reads.state, reads.error?.message]).toEqual(["dead", expect.stringContaining('"total", which is a getter')]);
+  const forwards = await run(async (job) => job.send("q", [await load(job), { ...(await job.step("t", () => new Cart())) }]), 1);
+  expect(forwards.followUps[0].data).toEqual([{ at: new Date(7) }, { at: new Date(7) }]);
+});
+
 test("a step keeps the errors in its value", async ({ expect }) => {
   const failure = Object.assign(new TypeError("declined"), { at: new Date(0) });
   const handler = async (job) => {

@@ -250,7 +250,7 @@ export class Flow {
     const attempts = checkNumber("attempts", options.attempts ?? Infinity, 1, Infinity);
     const seconds = options.timeout ?? Infinity;
     if (seconds !== Infinity) checkNumber("timeout", seconds, 0.001, longestTimer);
-    const codec = new Codec("value", false, options.result);
+    const codec = new Codec("value", false, options.result, { notesGetters: true });
     const marks = marksOf(options, this.#host.payload);
     this.#host.observer?.reach(name, marks);
     const entry = this.#entries.take("step", name);

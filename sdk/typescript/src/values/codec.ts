@@ -16,6 +16,8 @@ interface Traits {
   hasTypes?: boolean;
   /** The reader can have a schema with more fields. */
   isPartial?: boolean;
+  /** Without a schema, the reader gets an error for a getter of a class, instead of undefined. */
+  notesGetters?: boolean;
 }
 
 /** Unlike await, this stays synchronous if it can, so that concurrent sends keep their order. */
@@ -156,9 +158,10 @@ export class Codec {
   }
 
   #write(value: unknown): Stored {
+    const notesGetters = this.#traits.notesGetters && !this.#schema;
     let stored: Stored;
     try {
-      stored = this.isText ? { text: checkText(`With the option text, the ${this.#what}`, value) } : write(value);
+      stored = this.isText ? { text: checkText(`With the option text, the ${this.#what}`, value) } : write(value, notesGetters);
     } catch (error) {
       if (hasCode(error, "invalid_payload")) throw error; // of a number that the job has received
       if (error instanceof LossError) throw this.#invalid(`The ${this.#what} ${error.message}`);

@@ -1,7 +1,8 @@
 // Writes a value as plain JSON, and its types as a text beside it.
 
-import { types as kinds } from "node:util";
+import { inspect, types as kinds } from "node:util";
 import { deflateRawSync, inflateRawSync } from "node:zlib";
+import { gettersField, gettersOf, withLostGetters } from "./lost-getters.js";
 import { SuperJSON } from "./superjson.js";
 
 /** A value as the cluster stores it. */
@@ -18,12 +19,11 @@ const maxPlainTypes = 1000;
 const maxUnpackedBytes = 16 << 20;
 /** Deeper values take the slow way, which notices a circle. */
 const maxQuickDepth = 50;
+const errorTypes = [Error, AggregateError, EvalError, RangeError, ReferenceError, SyntaxError, TypeError, URIError];
 
 /** superjson refuses these names, so they get one more $ while it runs. */
 const reservedName = /^\$*(__proto__|constructor|prototype)$/;
 const escapedName = /(?<=[{,]")\$(?=\$*(__proto__|constructor|prototype)":)/g;
-// In a for-in loop, this is much faster than getOwnPropertyDescriptor.
-const { __lookupGetter__: getterOf } = Object(Object.prototype);
 
 /** superjson needs quadratic time to restore the members of a Set or Map, so it gets marked arrays instead. */
 const marks = new WeakMap<object, string>();
@@ -32,7 +32,11 @@ register("Set", (items: unknown[]) => new Set(items));
 register("Map", (pairs: [unknown, unknown][]) => new Map(pairs));
 register("bytes", (text: string) => new Uint8Array(Buffer.from(text, "base64")));
 register("Buffer", (json: Buffer) => Buffer.from(json));
-register("Error", ({ name, message, ...others }: Error) => Object.assign(new Error(message), name === "Error" ? {} : { name }, others));
+register("instance", withLostGetters);
+register("Error", ({ name, message, ...others }: Error) => {
+  const type = errorTypes.find((one) => one.name === name);
+  return Object.assign(Reflect.construct(Error, [message], type ?? Error), type ? {} : { name }, others);
+});
 
 function register<Json>(name: string, deserialize: (json: Json) => unknown): void {
   const serialize = (part: object) => (name === "bytes" ? String(part) : part);
@@ -45,10 +49,12 @@ function marked(name: string, part: object): object {
 }
 
 /** Throws if a part of the value would be lost. The text is undefined where that of JSON.stringify is. */
-export function write(value: unknown): Stored {
-  if (isPlain(value, 0)) return { text: JSON.stringify(value) };
-  const copier = new Copier();
-  const copy = copier.copy(value, "");
+export function write(value: unknown, notesGetters = false): Stored {
+  const reader = new PlainReader();
+  const read = reader.read(value, 0);
+  if (reader.isPlain) return { text: JSON.stringify(read) };
+  const copier = new Copier(notesGetters);
+  const copy = copier.copy(read, "");
   if (copy === undefined) return write(undefined);
   const { json, meta } = superjson.serialize(copy as never);
   const text = JSON.stringify(json).replace(escapedName, "");
@@ -69,26 +75,56 @@ export function restore({ text, types = "" }: Stored): unknown {
     const isPacked = types.startsWith(packedPrefix);
     const values = JSON.parse(isPacked ? String(inflateRawSync(Buffer.from(tree, "base64"), { maxOutputLength: maxUnpackedBytes })) : tree);
     const value = superjson.deserialize({ json: JSON.parse(text), meta: { values, v: 1 } }, { inPlace: true });
-    const again = write(value).text;
+    const again = write(value, true).text;
     return again === text || again === text.replace(/("(?:[^"\\]|\\.)*")|\s+/g, "$1") ? value : undefined;
   } catch {
     return undefined;
   }
 }
 
-/** Reports whether JSON.stringify loses nothing. It runs none of the user's getters, proxies and methods. */
-function isPlain(part: unknown, depth: number): boolean {
-  if (typeof part === "string") return true;
-  if (typeof part !== "object") return typeof part === "number" ? Number.isFinite(part) : typeof part !== "bigint";
-  if (part === null) return true;
-  if (depth === maxQuickDepth || kinds.isProxy(part)) return false;
-  if (Array.isArray(part)) {
-    for (let i = 0; i < part.length; i++) if (part[i] === undefined || !isPlain(part[i], depth + 1)) return false;
-    return true;
+/** Finds out whether JSON.stringify loses nothing. It copies what it reads, which is faster than a search for getters. */
+class PlainReader {
+  isPlain = true;
+
+  /** Returns an equal value, in which no getter runs a second time. It runs none of the user's proxies and methods. */
+  read(part: unknown, depth: number): unknown {
+    if (typeof part !== "object") {
+      if (typeof part === "number" ? !Number.isFinite(part) : typeof part === "bigint") this.isPlain = false;
+      return part;
+    }
+    if (part === null) return part;
+    if (depth < maxQuickDepth && !kinds.isProxy(part)) {
+      if (Array.isArray(part)) return this.#readItems(part, depth + 1);
+      const isLiteral = part.constructor === Object && !("toJSON" in part) && !(Symbol.toStringTag in part);
+      if (isLiteral) return this.#readFields({ ...part }, depth + 1);
+    }
+    this.isPlain = false;
+    return part;
   }
-  if (part.constructor !== Object || "toJSON" in part || Symbol.toStringTag in part) return false;
-  for (const name in part) if (getterOf.call(part, name) || !isPlain(part[name as never], depth + 1)) return false;
-  return true;
+
+  #readItems(items: unknown[], depth: number): unknown[] {
+    let copy = items;
+    for (let i = 0; i < items.length && this.isPlain; i++) {
+      if (typeof items[i] === "string") continue;
+      const item = this.read(items[i], depth);
+      if (item === undefined) this.isPlain = false;
+      if (item === items[i]) continue;
+      if (copy === items) copy = [...items];
+      copy[i] = item;
+    }
+    return copy;
+  }
+
+  #readFields(copy: Record<string, unknown>, depth: number): object {
+    for (const name in copy) {
+      const field = copy[name];
+      if (typeof field === "string") continue;
+      const read = this.read(field, depth);
+      if (read !== field) copy[name] = read;
+      if (!this.isPlain) break;
+    }
+    return copy;
+  }
 }
 
 /** Its message continues a sentence that begins with the name of the value. */
@@ -102,6 +138,8 @@ function lose(name: string, advice = ", which JSON does not have. Use null, a st
 class Copier {
   beyondJson: string | undefined;
   readonly #parents = new Set<object>();
+
+  constructor(readonly notesGetters: boolean) {}
 
   copy(part: unknown, name: string): unknown {
     const { toJSON } = Object(part);
@@ -122,9 +160,20 @@ class Copier {
     if (typeof part !== "object" || part === null) return part;
     if (this.#parents.has(part)) lose("itself, in a circular structure", ". Pass only the fields that the reader needs.");
     this.#parents.add(part);
-    const copy = this.#copyObject(part);
-    this.#parents.delete(part);
-    return copy;
+    try {
+      return this.#copyObject(part);
+    } finally {
+      this.#parents.delete(part);
+    }
+  }
+
+  /** A cause can be anything, such as a Response. Its text is better than the loss of the whole value. */
+  #copyCause(cause: unknown): unknown {
+    try {
+      return this.copy(cause, "cause");
+    } catch {
+      return inspect(cause, { depth: 0 });
+    }
   }
 
   #copyObject(part: object): unknown {
@@ -140,14 +189,16 @@ class Copier {
       return kinds.isTypedArray(part) ? part : marked(kind, copyItems(part as Iterable<unknown>));
     }
     const isError = kind === "Error" || kind === "DOMException";
-    const names = isError ? [...new Set(["name", "message", ...Object.keys(part)])] : Object.keys(part);
+    const names = isError ? [...new Set(["name", "message", ...Object.keys(part), "cause", "errors"])] : Object.keys(part);
     if (kind !== "Object" && names.length === 0) lose(`an instance of ${kind}`);
     const copy: Record<string, unknown> = {};
     for (const name of names) {
-      const field = this.copy(part[name as never], name);
+      const field = isError && name === "cause" ? this.#copyCause(part[name as never]) : this.copy(part[name as never], name);
       if (field !== undefined) copy[reservedName.test(name) ? `$${name}` : name] = field;
     }
-    return isError ? marked("Error", copy) : copy;
+    if (isError) return marked("Error", copy);
+    const getters = this.notesGetters ? gettersOf(part) : [];
+    return getters.length > 0 ? marked("instance", { ...copy, [gettersField]: getters }) : copy;
   }
 }
 

@@ -32,6 +32,15 @@ export const transactions: Record<string, Transact> = {
     );
     client.release();
   },
+  async "pg-unawaited"(body) {
+    const client = await pool.connect();
+    void client.query("BEGIN");
+    await body(client).then(
+      () => client.query("COMMIT"),
+      () => client.query("ROLLBACK"),
+    );
+    client.release();
+  },
   kysely: (body) => kysely.transaction().execute((tx) => body(tx)),
   drizzle: (body) => drizzleDb.transaction((tx) => body(tx)),
   "drizzle-savepoint": (body) => drizzleDb.transaction((outer) => outer.transaction((tx) => body(tx))),
@@ -47,11 +56,23 @@ export const transactions: Record<string, Transact> = {
     );
     await runner.release();
   },
+  async "typeorm-sql"(body) {
+    const runner = dataSource.createQueryRunner();
+    await runner.query("BEGIN");
+    await body(runner.manager).then(
+      () => runner.query("COMMIT"),
+      () => runner.query("ROLLBACK"),
+    );
+    await runner.release();
+  },
   prisma: (body) => prisma.$transaction((tx) => body(tx)),
   "prisma-extended": (body) => prisma.$extends({}).$transaction((tx) => body(tx)),
 };
 
 export const pools: Record<string, OutboxTransaction> = {
+  "pg-client": await pool.connect(),
+  "drizzle-ended": await drizzle(await pool.connect()).transaction(async (tx) => tx),
+  "typeorm-runner": dataSource.createQueryRunner(),
   kysely,
   drizzle: drizzleDb,
   "postgres.js": sql,

@@ -40,13 +40,9 @@ for (const [name, transact] of Object.entries(transactions)) {
 for (const [name, db] of Object.entries(pools)) {
   const before = await countRows();
   const cancel = () => review.job("none").viaOutbox(db, { table }).cancel();
-  // TypeORM can have a transaction that its objects do not show.
-  if (name.startsWith("typeorm")) await cancel();
-  else {
-    await assert.rejects(review.sendToOutbox(db, name, { table }), /got no transaction/, name);
-    await assert.rejects(cancel(), /got no transaction/, name);
-  }
-  assert.equal(await countRows(), before + Number(name.startsWith("typeorm")), name);
+  await assert.rejects(review.sendToOutbox(db, name, { table }), /got no transaction/, name);
+  await assert.rejects(cancel(), /got no transaction/, name);
+  assert.equal(await countRows(), before, name);
 }
 await assert.rejects(review.sendToOutbox(pool, "pg", { table }), /pool\.connect/);
 
