@@ -31,7 +31,7 @@ export {
   WaitTimeoutError,
 } from "./errors.js";
 export { type DurableJob, GiveUp, type Job, type JobFailure, RetryAfter, type RetryAfterOptions, type WorkflowJob } from "./job.js";
-export { type CancelOptions, JobHandle, type JobState, type JobStatus } from "./job-handle.js";
+export { type CancelOptions, JobHandle, type JobState, type JobStatus, type OutputChunk, type OutputOptions } from "./job-handle.js";
 export { JobSet, type SetStatus } from "./job-set.js";
 export type { Lifespan } from "./lifespan.js";
 export { logFields } from "./log-fields.js";

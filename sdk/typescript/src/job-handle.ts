@@ -1,5 +1,6 @@
 import { type Action, cancelAction, signalAction, stopAction } from "./actions.js";
-import { checkIdempotencyKey, checkOptions, checkStepName, checkSwitch } from "./check.js";
+import { checkIdempotencyKey, checkNumber, checkOptions, checkStepName, checkSwitch } from "./check.js";
+import { performance } from "./clock.js";
 import { type Compensated, compensatedOf, type WireCompensated } from "./compensated.js";
 import { hasCode, invalid, JobFailedError } from "./errors.js";
 import type { Http } from "./net/http.js";
@@ -49,6 +50,23 @@ export interface JobStatus {
   compensates?: Compensated;
 }
 
+/** A piece of what a job has written with `job.output`. */
+export interface OutputChunk {
+  /** Counts from 1, and rises after each run that has failed or was cut off. Unlike `job.attempt`, it never falls. */
+  attempt: number;
+  /** How many bytes were lost before this chunk. */
+  missing: number;
+  /** It can be empty if bytes are missing. */
+  text: string;
+  /** The option `after` that continues behind this chunk. */
+  end: number;
+}
+
+export interface OutputOptions extends WaitOptions {
+  /** The `end` of the last chunk that you have. Default: 0, which reads from the start. */
+  after?: number | undefined;
+}
+
 export interface CancelOptions {
   /** Deletes even a job that holds compensations, which are then never sent. Default: false. */
   force?: boolean | undefined;
@@ -71,6 +89,8 @@ export interface Peeked {
   Attempts: number;
   Progress?: string;
   Result?: string;
+  Output?: { Attempt: number; Missing?: number; Text?: string; End: number }[];
+  OutputEnded?: boolean;
   KeepSeconds?: number;
   Failures?: { Error: string; Received: string; Failed: string }[];
   Sent?: string;
@@ -194,6 +214,33 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
     return (done.Result ? this.#source.result.decode(done.Result) : this.#source.result.decodeMissing()) as Out;
   }
 
+  /**
+   * Follows the output of a kept job until the job has ended, whichever way. It does not follow a replacement.
+   * It needs the same permission as `result`, and the timeout is for the whole iteration.
+   */
+  async *output(options: OutputOptions = {}): AsyncGenerator<OutputChunk, void, undefined> {
+    checkOptions(options, ["after", "timeout", "signal"]);
+    const { after = 0, ...waitOptions } = options;
+    const began = performance.now();
+    const what = this.id ? `Job ${this.id}` : "The job";
+    let position = checkNumber("after", after, 0, Number.MAX_SAFE_INTEGER);
+    let name = this.#name;
+    let page: Peeked | undefined;
+    const look = async (wait: number, deadline: number, signal?: AbortSignal) => {
+      const isLate = page && performance.now() - began >= 1000 * (options.timeout ?? Infinity);
+      const job = await this.#peek(name, wait, deadline, signal, position);
+      name = { MessageId: job.MessageId };
+      return job.OutputEnded || (job.Output?.length && !isLate) ? job : undefined;
+    };
+    while (!page?.OutputEnded) {
+      page = await waitFor(this.#source.http.waits, what, waitOptions, look, undefined, page && began);
+      for (const { Attempt: attempt, Missing: missing = 0, Text: text = "", End: end } of page.Output ?? []) {
+        position = end;
+        yield { attempt, missing, text, end };
+      }
+    }
+  }
+
   /** Deletes the job and tells its worker, or returns false if it is finished. This needs the right manage, or send while it has its key. */
   cancel(options: CancelOptions | undefined): Promise<boolean>;
   /** Deletes the job as above. This form also fits where a callback gets an event or an error. */
@@ -256,6 +303,7 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
    * Asks the job to end, or returns false if it is finished. Its current or next wait or call throws
    * StoppedError, so the handler can clean up. A job that has never begun is cancelled.
    * A job that holds compensations rolls back instead, whatever its handler does.
+   * In an `interruptible` queue, `job.signal` of a running job aborts.
    * The reason has up to 256 bytes. This needs the same rights as `cancel`.
    */
   async stop(
@@ -329,9 +377,9 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
     logWarnings(job, Warnings, this.#source.warn);
   }
 
-  async #peek(name: JobName, wait: number, deadline: number, signal?: AbortSignal): Promise<Peeked> {
+  async #peek(name: JobName, wait: number, deadline: number, signal?: AbortSignal, OutputAfter?: number): Promise<Peeked> {
     const { http, path } = this.#source;
-    const body = { Action: "PeekMessage", ...checked(name), WaitTimeSeconds: wait || undefined };
+    const body = { Action: "PeekMessage", ...checked(name), WaitTimeSeconds: wait || undefined, OutputAfter };
     const call = { method: "POST", path, body, expect: "Messages", isRead: true, wait, deadline, signal } as const;
     return (await http.call<{ Messages: [Peeked] }>(call)).Messages[0];
   }

@@ -40,12 +40,21 @@ export interface Job<In = unknown, Sent = In> extends Steps {
   readonly sent: Date;
   /**
    * Aborts if the job is cancelled, loses its lease, or reaches its time limit or the end of the drain time.
+   * In an `interruptible` queue, it also aborts at a stop or a replacement, with the code job_stopped. The job then
+   * keeps its lease until the handler ends. Any error cancels the job, and a returned value makes it done.
    * Inside a step with a timeout, this is a signal of that step, which also aborts at the timeout.
    */
   readonly signal: AbortSignal;
 
-  /** Reports progress, as often as you like. The first 1,024 bytes are stored. */
+  /** Reports progress, as often as you like. The last 1,024 bytes are stored. */
   progress(text: string): void;
+
+  /**
+   * Appends text to the job's live output, which `handle.output` reads. It never waits, so a job that keeps writing
+   * more than 64 KiB a second loses older text. A replay does not repeat what it has written before its saved steps.
+   * To pass on a stream, call its `setEncoding("utf8")` first.
+   */
+  output(text: string): void;
 
   /**
    * Adds one of up to 500 follow-up jobs. The cluster sends them in the step that finishes this job, and only if the handler succeeds.

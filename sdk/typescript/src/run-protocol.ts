@@ -86,9 +86,13 @@ export interface Rejection {
 
 export type Pause = { Scope: "queue" | "group"; Seconds: number };
 
+/** A piece of a run's output. Offset is the number of bytes before it, including dropped ones. */
+export type Output = { Offset: number; Text: string };
+
 /** What a running job asks of its worker. A child process needs the last two for the schemas of the queue. */
 export type Call =
   | { type: "progress"; text: string }
+  | { type: "output"; output: Output }
   | { type: "log"; text: string; once?: string }
   | { type: "isStopping"; step: string }
   /** The function of a step with a timeout begins, or has ended if ms is undefined. */

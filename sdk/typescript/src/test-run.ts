@@ -89,6 +89,8 @@ export interface TestRun<Out = unknown> {
   pause?: "queue" | "group";
   /** Each text of `job.progress`, also in replays. */
   progress: string[];
+  /** The text of `job.output`, if there is any. As in production, a replay does not repeat it. */
+  output?: string;
   /** The jobs of `job.send` with their options. A failed attempt has only those of saved steps and restarts. */
   followUps: TestSend[];
   /** How often the job has restarted, if at all. */
@@ -169,13 +171,14 @@ async function runJob(first: unknown, data: unknown, given: TestRunOptions, join
   const world = new World(options);
   const warn = warnOnce(options.queue?.parts.connection?.logger, queue);
   const message = messageOf(MessageBody, { ...options, attributes: MessageAttributes });
-  const attempt = () => replay(task, message, world, warn, options.signal);
-  const { ending, error, progress } = await (declared?.owner.lifespan.during(attempt) ?? attempt());
+  const written: Written = { progress: [] };
+  const attempt = () => replay(task, message, world, warn, options.signal, written);
+  const { ending, error } = await (declared?.owner.lifespan.during(attempt) ?? attempt());
   const { followUps, restarts, sent: children } = world;
   const steps = entriesOf(world.entries);
   const done = {
     error,
-    progress,
+    ...written,
     steps,
     children,
     followUps,
@@ -219,15 +222,23 @@ function failureOf(
   return { state: "dead", ...kept, error: isCommitting ? fatal(`commit_unknown: ${fields.Error}`) : error };
 }
 
-type Replayed = Pick<TestRun, "error" | "progress"> & { ending: Ending | undefined };
+type Written = Pick<TestRun, "progress" | "output">;
+type Replayed = Pick<TestRun, "error"> & { ending: Ending | undefined };
 
 /** The save of the last running step ends its run like a stop of the worker, and the next run finds the entries. */
-async function replay(task: Task, message: Pushed, world: World, warn: Warn, signal: AbortSignal | undefined): Promise<Replayed> {
-  const progress: string[] = [];
+async function replay(
+  task: Task,
+  message: Pushed,
+  world: World,
+  warn: Warn,
+  signal: AbortSignal | undefined,
+  written: Written,
+): Promise<Replayed> {
   for (;;) {
     let saves = 0;
     const channel: Channel = (call) => {
-      if (call.type === "progress") progress.push(call.text);
+      if (call.type === "progress") written.progress.push(call.text);
+      if (call.type === "output") written.output = (written.output ?? "") + call.output.Text;
       if (call.type === "log") warn(call.text, call.once);
       if (call.type === "pauseDeliveries" && world.pause !== "queue") world.pause = call.pause.Scope;
       if (call.type === "isStopping") return world.stopsBefore(call.step);
@@ -243,19 +254,19 @@ async function replay(task: Task, message: Pushed, world: World, warn: Warn, sig
     const ending = await attempt.run();
     ignoreAbort?.();
     const end = await attempt.flow?.outcome();
-    if (!end || "error" in end) return { ending, error: attempt.thrown, progress };
+    if (!end || "error" in end) return { ending, error: attempt.thrown };
     const { Restart, Stopped } = end.fields;
-    if (Stopped || world.mustRollBack || (Restart && world.rollback.canRollBack)) return { ending, error: undefined, progress };
+    if (Stopped || world.mustRollBack || (Restart && world.rollback.canRollBack)) return { ending, error: undefined };
     if (Restart && message.SystemAttributes.DeadLetterQueueSource) {
       const error = invalidStep("A dead letter cannot restart.");
-      return { ending: { action: "ReturnMessage", fields: { Dead: true } }, error, progress };
+      return { ending: { action: "ReturnMessage", fields: { Dead: true } }, error };
     }
     if (Restart && world.restart(Restart)) {
       const Attributes = { ...message.Attributes, [typesAttribute]: Restart.Meta ?? "" };
       message = { ...message, Body: Restart.MessageBody, Attributes, Failures: [], Uncounted: false };
     }
     const fields = await world.endWait(end.fields);
-    if (fields) return { ending: { action: "ReturnMessage", fields }, error: fields.Error && fatal(fields.Error), progress };
+    if (fields) return { ending: { action: "ReturnMessage", fields }, error: fields.Error && fatal(fields.Error) };
     message.SystemAttributes.ApproximateReceiveCount = "1";
   }
 }

@@ -22,12 +22,19 @@ const graceMs = 2000;
 /** Spaces the looks of all waits outside their lane. */
 const pollStepMs = 1000 / 300;
 
-/** Calls look until it returns a value. */
-export async function waitFor<T>(lane: Lane, what: string, options: WaitOptions, look: Look<T>, advise = () => checkWorker): Promise<T> {
+/** Calls look until it returns a value. With `since`, it continues a wait that has begun then, and has had a response. */
+export async function waitFor<T>(
+  lane: Lane,
+  what: string,
+  options: WaitOptions,
+  look: Look<T>,
+  advise = () => checkWorker,
+  since?: number,
+): Promise<T> {
   checkOptions(options, ["timeout", "signal"]);
   const { signal } = options;
   checkSignal(signal);
-  if (!signal) return poll(lane, what, options, look, advise);
+  if (!signal) return poll(lane, what, options, look, advise, since);
   if (signal.aborted) throw signal.reason;
   const own = new AbortController(); // each request adds a listener
   return new Promise((resolve, reject) => {
@@ -35,23 +42,23 @@ export async function waitFor<T>(lane: Lane, what: string, options: WaitOptions,
       reject(signal.reason);
       own.abort();
     });
-    poll(lane, what, options, (wait, deadline) => look(wait, deadline, own.signal), advise)
+    poll(lane, what, options, (wait, deadline) => look(wait, deadline, own.signal), advise, since)
       .finally(ignore)
       .then(resolve, reject);
   });
 }
 
 /** The first look is short, because only a response lets the wait outlive an outage. */
-async function poll<T>(lane: Lane, what: string, options: WaitOptions, look: Look<T>, advise: () => string): Promise<T> {
-  const end = performance.now() + 1000 * checkNumber("timeout", options.timeout ?? Infinity, 0, Infinity);
-  let responded: number | undefined;
+async function poll<T>(lane: Lane, what: string, options: WaitOptions, look: Look<T>, advise: () => string, since?: number): Promise<T> {
+  const end = (since ?? performance.now()) + 1000 * checkNumber("timeout", options.timeout ?? Infinity, 0, Infinity);
+  let responded = since && performance.now();
   for (;;) {
     const isInLane = await lane.enter(Math.min(100 + lane.waiting * pollStepMs, end - performance.now()));
     const began = performance.now();
     const wait = isInLane ? Math.max(0, Math.min(responded ? 20 : 1, Math.floor((end - began + 50) / 1000))) : 0;
     let advice: string;
     try {
-      const value = await look(wait, end + graceMs);
+      const value = await look(wait, Math.max(end, since ? began : 0) + graceMs);
       if (value !== undefined) return value;
       responded = performance.now();
       advice = advise();

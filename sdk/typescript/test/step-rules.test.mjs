@@ -116,7 +116,7 @@ test("the error for a limit has a remedy that works", async ({ expect }) => {
 
 test("a wait carries the progress, and a delete the unread signals", async ({ expect }) => {
   const waits = (job) => {
-    job.progress("€".repeat(400));
+    job.progress(`old${"€".repeat(400)}`);
     return job.wait("nap", 1);
   };
   expect((await deliver(waits)).Wait.Progress).toBe("€".repeat(341));

@@ -24,8 +24,8 @@ async function connect(t, handler, { visibilityTimeout = 600, stallMs = 0 } = {}
     deleteError: undefined,
     hears: (action) => until(() => frames.find((frame) => frame[action]?.length)?.[action].shift()),
     answer: (operation, error) => say({ Results: [{ Number: operation.Number, Error: error }] }),
-    push: (subscription, id) =>
-      say({ Subscription: subscription.Number, Messages: [{ MessageId: id, ReceiptHandle: id, Body: "1", SystemAttributes: {} }] }),
+    push: (subscription, id, Level) =>
+      say({ Subscription: subscription.Number, Level, Messages: [{ MessageId: id, ReceiptHandle: id, Body: "1", SystemAttributes: {} }] }),
   };
   socket.on("message", (data) => {
     const frame = JSON.parse(data);
@@ -98,4 +98,27 @@ test("progress is sent again after a failed renewal", async (t) => {
   const again = await node.hears("RenewLease");
   node.answer(again);
   t.expect(again.Progress).toBe("half");
+});
+
+test("output is sent again after a failed renewal, and the delete carries the rest", async (t) => {
+  const go = new AbortController();
+  const node = await connect(t, async (job) => {
+    job.output("€\ud800");
+    await once(go.signal, "abort");
+    job.output("last");
+  });
+  node.push(await node.hears("Subscribe"), "job", 7);
+  node.answer(await node.hears("RenewLease"), { status: 409, code: "session_expired", outcome: "unknown", detail: "Too late." });
+  const again = await node.hears("RenewLease");
+  t.expect(again.Output).toEqual({ Offset: 0, Text: "€\ufffd" });
+  node.answer(again);
+  go.abort();
+  const { Offset, Text } = (await node.hears("DeleteMessage")).Output;
+  t.expect(Buffer.from("€\ufffdlast").subarray(Offset).toString()).toBe(Text);
+});
+
+test("a cluster at level 6 gets no output", async (t) => {
+  const node = await connect(t, (job) => job.output("text"));
+  node.push(await node.hears("Subscribe"), "job");
+  t.expect(await node.hears("DeleteMessage")).not.toHaveProperty("Output");
 });

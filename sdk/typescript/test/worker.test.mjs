@@ -174,10 +174,10 @@ test("a job reports progress, and is told of its cancellation", async (t) => {
   let told;
   startWorker(t, queue, (job) => {
     job.progress("first");
-    job.progress(`x${"ü".repeat(1000)}`);
+    job.progress(`${"ü".repeat(1000)}x`);
     return untilAborted(job).catch((error) => (told = error));
   });
-  await until(async () => (await handle.status()).progress === `x${"ü".repeat(511)}`);
+  await until(async () => (await handle.status()).progress === `${"ü".repeat(511)}x`);
   await handle.cancel();
   t.expect((await until(() => told)).code).toBe("lease_lost");
 });

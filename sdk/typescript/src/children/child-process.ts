@@ -184,7 +184,7 @@ export class Child {
     if (message?.fastqueue === "uncaught") this.#uncaught = message.reason;
     if (this.#hasExited) {
       if (message?.fastqueue === "end" && this.#current) this.#current.reported = { ending: message.ending };
-      if (message?.fastqueue === "call" && ["decided", "checkResult", "pauseDeliveries"].includes(message.call.type))
+      if (message?.fastqueue === "call" && ["decided", "checkResult", "pauseDeliveries", "output"].includes(message.call.type))
         this.#serve(message.call).catch(() => {});
       return;
     }

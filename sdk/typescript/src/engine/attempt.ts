@@ -20,6 +20,7 @@ import { describeLazy } from "../values/lazy.js";
 import type { Stored } from "../values/types.js";
 import { asksForPause, fatal, isUsersGiveUp, verdictOf } from "../verdict.js";
 import { type AppRules, needsClaim, payloadOf } from "./app-rules.js";
+import { OutputWriter } from "./output.js";
 import { cutProgress, progressText } from "./progress.js";
 import { type Call, type Cause, type Ending, leaseLost, type Pushed, type ReturnFields } from "./protocol.js";
 
@@ -29,6 +30,7 @@ const explanations: Record<Cause, string> = {
   lease_lost: leaseLost.detail,
   time_limit: "The job has reached its time limit.",
   worker_stopping: "The worker is stopping, and the drain time is over.",
+  job_stopped: "The job was stopped or replaced.",
 };
 
 /** What a worker does with the jobs of a queue. */
@@ -80,6 +82,8 @@ export class Attempt implements Job {
   #runBegan = 0;
   #sentPauses: Set<RetryAfter> | undefined;
   #progress: string | undefined;
+  #output: OutputWriter | undefined;
+  #hasEnded = false;
 
   constructor(task: Task, message: Pushed, channel: Channel) {
     this.id = message.MessageId;
@@ -169,6 +173,14 @@ export class Attempt implements Job {
     Object.defineProperty(this, "progress", { value, writable: true, configurable: true });
   }
 
+  get output(): Job["output"] {
+    return this.#writeOutput.bind(this);
+  }
+
+  set output(value) {
+    Object.defineProperty(this, "output", { value, writable: true, configurable: true });
+  }
+
   get send(): Job["send"] {
     return this.#addFollowUp.bind(this);
   }
@@ -229,7 +241,10 @@ export class Attempt implements Job {
       message: this.#message,
       payload: this.#task.payload,
       trace: this.#trace,
-      channel: this.#channel,
+      channel: (call) => {
+        if (call.type === "save") this.#output?.flush();
+        return this.#channel(call);
+      },
       followUps: () => this.#followUps,
       told: () => this.#told,
       hasThrown: () => this.#hasThrown,
@@ -241,6 +256,12 @@ export class Attempt implements Job {
   #report(text: string): void {
     this.#progress = progressText(text);
     this.#channel({ type: "progress", text: this.#progress });
+  }
+
+  #writeOutput(text: string): void {
+    if (this.#hasEnded || !this.#message.Level || this.#flow?.isMuted) return;
+    this.#output ??= new OutputWriter((output) => this.#channel({ type: "output", output }));
+    this.#output.write(progressText(text));
   }
 
   #addFollowUp(queue: string | { name: string }, data: unknown, options: SendOptions = {}): void {
@@ -344,6 +365,8 @@ export class Attempt implements Job {
       await this.#flow.sendCleanUp(thrown);
       return await this.#endSteps(this.#flow, thrown, hasGivenUp);
     } finally {
+      this.#hasEnded = true;
+      this.#output?.flush();
       trace?.end();
     }
   }
@@ -425,6 +448,7 @@ export class Attempt implements Job {
   }
 
   #returnFields(error: unknown): ReturnFields {
+    if (this.#told?.code === "job_stopped") return { Stopped: true };
     if (error instanceof GiveUp) return { Error: reasonOf(error.reason), Dead: true };
     if (this.#told?.code === "worker_stopping") return {};
     if (error instanceof RetryAfter) return { Error: error.reason ? reasonOf(error.reason) : undefined, DelaySeconds: error.seconds };

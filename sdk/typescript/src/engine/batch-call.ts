@@ -47,9 +47,10 @@ export class BatchCall {
     const attempt = new Attempt({ ...task, handler: (job) => this.join(index, job) }, message, channel);
     this.#attempts.push(attempt);
     const tell = (cause: Cause) => {
-      if (cause === "lease_lost") this.leave(index);
+      const isForOneJob = cause === "lease_lost" || cause === "job_stopped";
+      if (isForOneJob) this.leave(index);
       const isNeeded = this.#jobs.size < this.#attempts.length || [...this.#jobs.values()].some(Boolean);
-      if (cause !== "lease_lost" || !isNeeded) for (const one of this.#attempts) one.tell(cause);
+      if (!isForOneJob || !isNeeded) for (const one of this.#attempts) one.tell(cause);
     };
     const run = async () => {
       const ending = await attempt.run();

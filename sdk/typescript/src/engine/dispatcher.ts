@@ -98,6 +98,8 @@ export interface Offer extends Cell {
   isParked?: boolean;
   /** It waits for room, and the other queues of its Worker can use its shared slot to make some. */
   hasLentSlot?: boolean;
+  /** Its end must be a message, because the state "done" could overtake its output. */
+  hasOutput?: boolean;
   timer: NodeJS.Timeout | undefined;
 }
 
@@ -412,7 +414,8 @@ export class Dispatcher {
       if (call.type === "save") return this.#save(offer, call);
       if (call.type === "stepTimeout") return this.#pauseLimit(offer, call.step, call.ms);
       if (call.type === "pauseDeliveries") return this.#pauseDeliveries(offer, call.pause);
-      if (call.type === "decided") return this.#post({ ...call, worker: runner.id, id });
+      if (call.type === "output") offer.hasOutput = true;
+      if (call.type === "decided" || call.type === "output") return this.#post({ ...call, worker: runner.id, id });
       if (call.type === "log") return this.#post({ ...call, worker: runner.id });
       if (call.type !== "progress") return undefined;
       if (!progress) {
@@ -459,7 +462,7 @@ export class Dispatcher {
           ? (Confirm && !ending.isUnexpected) || ending.fields.Wait?.Children || ending.fields.Restart
           : Confirm || ending?.fields.Send),
     );
-    if (ending || keepsSlot) {
+    if (ending || keepsSlot || offer.hasOutput) {
       ending ??= { action: "DeleteMessage", fields: {} };
       this.#post({ type: "end", worker: runner.id, id, ending, keepsSlot, jobMs: runner.jobMs });
     } else {

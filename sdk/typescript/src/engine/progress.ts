@@ -13,10 +13,9 @@ export class Progress {
     this.#text = Buffer.from(memory, headerBytes);
   }
 
-  /** Cuts a longer text after a whole character. */
   write(text: string): void {
     Atomics.add(this.#header, 0, 1);
-    Atomics.store(this.#header, 1, this.#text.write(text));
+    Atomics.store(this.#header, 1, this.#text.write(cutProgress(text)));
     Atomics.add(this.#header, 0, 1);
   }
 
@@ -35,10 +34,17 @@ export class Progress {
   }
 }
 
-/** Returns the part of a text that a node stores. */
+/** Returns the end of a text, as much as a node stores. */
 export function cutProgress(text: string): string {
-  const bytes = Buffer.allocUnsafe(maxProgressBytes);
-  return bytes.toString("utf8", 0, bytes.write(text));
+  if (3 * text.length <= maxProgressBytes) return text;
+  const bytes = Buffer.from(text.slice(-maxProgressBytes));
+  return bytes.toString("utf8", endOfCharacter(bytes, Math.max(0, bytes.length - maxProgressBytes)));
+}
+
+/** Moves a position in UTF-8 forward until it is between two characters. */
+export function endOfCharacter(bytes: Buffer, position: number): number {
+  while (((bytes[position] ?? 0) & 0xc0) === 0x80) position++;
+  return position;
 }
 
 /** JavaScript can pass any value as the progress. An object without a text of its own becomes JSON. */

@@ -3,7 +3,7 @@
 
 import { performance } from "../clock.js";
 import type { Failure } from "../errors.js";
-import type { Ending, Pause, StepWrite, Unsaved } from "../run-protocol.js";
+import type { Ending, Output, Pause, StepWrite, Unsaved } from "../run-protocol.js";
 import type { Settings } from "../settings.js";
 
 export type * from "../run-protocol.js";
@@ -38,7 +38,7 @@ export function withdraw(cell: Cell): void {
   for (const state of [State.offered, State.reserved, State.confirmed]) changeState(cell, state, State.returned);
 }
 
-const causes: Cause[] = ["lease_lost", "time_limit", "worker_stopping"];
+const causes: Cause[] = ["lease_lost", "time_limit", "worker_stopping", "job_stopped"];
 
 /**
  * A job in a child process has a second number: the ID of that process, or a negative one for the cause of its kill.
@@ -124,7 +124,7 @@ export interface Sharing {
 export const notBegun: Ending = { action: "ReturnMessage", fields: { NotBegun: true } };
 
 /** Why a job is told to end. It is the code of the error in job.signal.reason. */
-export type Cause = "lease_lost" | "time_limit" | "worker_stopping";
+export type Cause = "lease_lost" | "time_limit" | "worker_stopping" | "job_stopped";
 
 /** To the stream's thread. */
 export type Command =
@@ -143,6 +143,7 @@ export type Command =
   | { type: "postpone"; worker: number; id: number; seconds: number }
   | { type: "log"; worker: number; text: string; once?: string }
   | { type: "progress"; worker: number; id: number; memory: SharedArrayBuffer }
+  | { type: "output"; worker: number; id: number; output: Output }
   | { type: "resume"; worker: number }
   | { type: "stop"; worker: number; drainMs: number; isSignal: boolean }
   | { type: "exit"; finished: Int32Array };

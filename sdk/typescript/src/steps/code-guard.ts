@@ -53,6 +53,12 @@ function newestRecord({ Steps = [], SystemAttributes }: Pushed, queue: string): 
   return newest;
 }
 
+/** Returns the records that earlier runs have saved or waited for. Those runs have written the output before them. */
+export function recordsToPass({ Steps = [], SystemAttributes }: Pushed, queue: string): Set<WireEntry> {
+  const isPassed = ({ Kind, Awaited }: WireEntry) => Awaited || ["step", "sleep", "call", "timeout", "stop"].includes(Kind);
+  return new Set(SystemAttributes.DeadLetterQueueSource ? [] : Steps.filter((entry) => isValidIn(queue, entry) && isPassed(entry)));
+}
+
 /** Reports whether a record is the compensation or commit of the step or call with this name. */
 const isOptionOf = (record: WireEntry, name: string): boolean => optionKinds.includes(record.Kind) && record.Name === name;
 

@@ -11,7 +11,7 @@ import type { Schema } from "../values/schema.js";
 import { Watched } from "../watched.js";
 import { checkChildren, matchItems, metaOf } from "./call-items.js";
 import { decode, failureOf, resultOf, resultsAtStop } from "./call-results.js";
-import { CodeGuard } from "./code-guard.js";
+import { CodeGuard, recordsToPass } from "./code-guard.js";
 import { Entries, fewerChildren, unreadSignals, unreadStop } from "./entries.js";
 import { ReplayOrder } from "./replay-order.js";
 import { type Marks, marksOf, Rollback } from "./rollback.js";
@@ -71,6 +71,8 @@ export class Flow {
   readonly #order: ReplayOrder;
   readonly #runner: StepRunner;
   readonly #guard: CodeGuard;
+  /** It is emptied when something new begins. */
+  readonly #toPass: Set<WireEntry>;
   /** With an observer, the first event that the guard would have held. */
   #earlyEvent: string | undefined;
   /** The steps that run, and a call or restart that is being encoded. */
@@ -100,6 +102,7 @@ export class Flow {
       },
     });
     this.#guard = new CodeGuard(host.message, host.job, host.runBegan);
+    this.#toPass = recordsToPass(host.message, host.job.queue);
     this.#runner = new StepRunner(host, this.#entries, this.siblings, {
       rollback: this.rollback,
       end: () => this.#end,
@@ -110,6 +113,11 @@ export class Flow {
 
   get hasSaved(): boolean {
     return this.#runner.hasSaved;
+  }
+
+  /** The handler repeats code whose output an earlier run has written. */
+  get isMuted(): boolean {
+    return this.#toPass.size > 0;
   }
 
   get currentStep(): RunningStep | undefined {
@@ -301,6 +309,7 @@ export class Flow {
 
   /** Begins what has no record, once the guard allows that. */
   #beginNew<T>(noun: Noun, names: Names, begin: () => Promise<T>): Promise<T> {
+    this.#toPass.clear();
     if (!this.#guard.mustWait(noun, names)) return begin();
     const event = `${labelOf(noun, names[0])} is new`;
     this.#guard.beginHold();
@@ -363,6 +372,7 @@ export class Flow {
       this.#host.channel({ type: "log", text: `job ${this.#host.job.id}: ${text}`, once: label });
     }
     this.#guard.reach(entry);
+    this.#toPass.delete(entry);
     const parked = this.#host.observer?.replay?.(entry);
     if (parked) return parked;
     return noun === "step" || !this.#order.isIdle || this.#guard.missingBefore(entry).length > 0 ? this.#order.turnOf(entry) : undefined;
@@ -549,6 +559,7 @@ export class Flow {
     }
     const stop = this.#entries.takeStop("call", name);
     if (stop) {
+      if (made) this.#toPass.delete(made);
       const order = made && matchItems(made, ends, children, target.payload).order;
       return this.#throwStop("call", stop, made && resultsAtStop(made, order, target.result, this.#entries));
     }

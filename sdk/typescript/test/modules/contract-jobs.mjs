@@ -83,6 +83,29 @@ const actions = {
     print(`history ${name} ${lastAttempt} ${failures.length} ${diedIn ?? "-"} ${error ?? "-"}`);
     throw new Error(`failure-${failures.length + 1}`);
   },
+  output: (job, _name, text) => job.output(`${text}\n`),
+  spill(job, name, text) {
+    actions.output(job, name, text);
+    throw new Error("spilled");
+  },
+  async chatter(job, name, file) {
+    let count = 0;
+    const writeLine = () => existsSync(file) || job.output(`${++count}\n`);
+    await until(job, name, writeLine, 10);
+    job.output("last\n");
+  },
+  flood(job, _name, count) {
+    for (let i = 0; i < Number(count); i++) job.output(`${"€".repeat(341)}\n`);
+    job.output("last\n");
+  },
+  async persist(job, name, seconds) {
+    await until(job, name, () => false).catch(() => sleep(1000 * seconds));
+    print(`left ${name}`);
+  },
+  async linger(job, name, seconds) {
+    await actions.persist(job, name, seconds);
+    throw new Error("lingered");
+  },
   async report(job, name, file) {
     let count = 0;
     const reportOnce = () => {

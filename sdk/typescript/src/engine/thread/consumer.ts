@@ -3,6 +3,7 @@ import { backoff } from "../../net/response.js";
 import type { FrameText, Receipt } from "../../net/thread/frame.js";
 import type { Subscriber } from "../../net/thread/link.js";
 import type { Member, Stream } from "../../net/thread/stream.js";
+import { clusterLevel } from "../../run-protocol.js";
 import { type Command, type Notice, type Plan, toWall } from "../protocol.js";
 import { Leases } from "./leases.js";
 import type { Pool, Sharer } from "./pool.js";
@@ -101,6 +102,9 @@ export class Consumer implements Member, Subscriber, Sharer {
         break;
       case "progress":
         this.#leases.watchProgress(command.id, command.memory);
+        break;
+      case "output":
+        this.#leases.addOutput(command.id, command.output);
         break;
       case "capacity":
         this.#capacity = command.slots;
@@ -241,11 +245,13 @@ export class Consumer implements Member, Subscriber, Sharer {
     do {
       const jobs = running.splice(0, 1000);
       const handles = jobs.map((job) => job.handle);
-      link.heartbeat(this.#plan.queue, handles, (lost, failure) => {
+      const Worker = jobs.length > 0 && link.maxLevel >= clusterLevel ? workerName() : undefined;
+      link.heartbeat({ QueueName: this.#plan.queue, ReceiptHandles: handles, Worker }, ({ Lost = [], Interrupt = [] }, failure) => {
         const isGone = failure?.code === "queue_not_found";
-        for (const job of isGone ? jobs : lost.map((i) => jobs[i])) {
+        for (const job of isGone ? jobs : Lost.map((i) => jobs[i])) {
           if (job) this.#leases.lose(job, "it was cancelled, or another worker has it");
         }
+        for (const job of Interrupt.map((i) => jobs[i])) if (job) this.#leases.interrupt(job);
         if (failure && (isGone || failure.code === "forbidden")) this.fail(failure);
       });
     } while (running.length > 0);

@@ -3,6 +3,7 @@ import { describe, type Failure, toError } from "../../errors.js";
 import type { Receipt } from "../../net/thread/frame.js";
 import type { Writes } from "../../net/thread/writes.js";
 import { logWarnings, type Warn } from "../../warnings.js";
+import { OutputBuffer } from "../output.js";
 import { Progress } from "../progress.js";
 import {
   type Cause,
@@ -14,6 +15,7 @@ import {
   leaseLost,
   type Notice,
   notBegun,
+  type Output,
   type Plan,
   State,
   stateOf,
@@ -46,9 +48,14 @@ const longestWaitMs = 800;
 const hangMs = 2000;
 /** How long a job in a child process can react to its signal. */
 const killMs = 500;
+/** The same after an interruption, which leaves the job its lease. */
+const interruptedKillMs = 10_000;
 /** An unexpected error this close to the stop signal uses no attempt. */
 const nearSignalMs = 1000;
 const progressPauseMs = 1000;
+/** Output gathers for this time, and until the next check. */
+const outputPauseMs = 100;
+const outputBytesPerSecond = 64 << 10;
 /** A job is told this long before its lease expires. */
 const leaseMarginMs = 150;
 /** A receipt handle works until another worker has the job, so the last write is retried even after a short lease. */
@@ -56,6 +63,7 @@ const shortestRetryMs = 60_000;
 
 const plainDelete: Ending = { action: "DeleteMessage", fields: {} };
 const unused: Ending = { action: "ReturnMessage", fields: {} };
+const stopped: Ending = { action: "ReturnMessage", fields: { Stopped: true } };
 const overTime: Ending = {
   action: "ReturnMessage",
   fields: { Error: "time_limit: The job has reached its time limit, and has not returned." },
@@ -80,6 +88,10 @@ export interface Lease extends Cell {
   unsent: string | undefined;
   /** The latest progress that was taken from the handler. */
   ownProgress?: string;
+  /** The output that no node has confirmed, and when a renewal may carry it. */
+  output?: OutputBuffer;
+  outputAt?: number;
+  interruptedAt?: number;
   /** With a clock, this thread tells the job of its time limit. */
   clock?: RunClock;
   isLongRun?: true;
@@ -186,7 +198,7 @@ export class Leases {
   confirm(id: number): void {
     const job = this.#jobs.get(id);
     if (!job) return;
-    this.#renew(job, undefined, (failure) => {
+    this.#renew(job, {}, (failure) => {
       if (failure) {
         this.#owner.log(`job ${job.messageId} cannot begin its last attempt: ${describe(failure)}`);
         this.#returnUnused(job, State.reserved);
@@ -200,7 +212,7 @@ export class Leases {
   renewWaiting(id: number): void {
     const job = this.#jobs.get(id);
     if (!job || job.renewAt === Infinity) return;
-    this.#renew(job, undefined, (failure) => {
+    this.#renew(job, {}, (failure) => {
       if (failure) this.#renewed(job, failure);
       else this.#owner.notify({ type: "confirmed", id, leased: toWall(job.leased) });
     });
@@ -209,6 +221,14 @@ export class Leases {
   watchProgress(id: number, memory: SharedArrayBuffer): void {
     const job = this.#jobs.get(id);
     if (job) job.progress = new Progress(memory);
+  }
+
+  addOutput(id: number, output: Output): void {
+    const job = this.#jobs.get(id) ?? this.#abandoned.get(id);
+    if (!job) return;
+    job.output ??= new OutputBuffer();
+    if (job.output.isEmpty) job.outputAt = Math.max(job.outputAt ?? 0, performance.now() + outputPauseMs);
+    job.output.add(output);
   }
 
   decide(id: number, ending: Ending): void {
@@ -231,10 +251,12 @@ export class Leases {
   #renewWith(job: Lease, more: object, done: OnResult): void {
     const { leaseMs } = this.#plan;
     const asked = performance.now();
-    const fields = this.#fields(job, { VisibilityTimeout: leaseMs / 1000, ...more });
+    const Output = job.output?.peek();
+    const fields = this.#fields(job, { VisibilityTimeout: leaseMs / 1000, ...more, Output });
     const deadline = asked + Math.max(leaseMs, shortestRetryMs);
     this.#writes.add("RenewLease", fields, deadline, (failure, warnings) => {
       if (!failure) {
+        if (Output) job.output?.confirm(Output);
         job.leased = Math.max(job.leased, asked);
         job.renewAt = Math.max(job.renewAt, asked + leaseMs / 2);
       }
@@ -271,6 +293,7 @@ export class Leases {
     if (!this.#jobs.delete(id)) this.#abandoned.delete(id);
     this.unsettled++;
     if (keepsSlot) this.#keptSlots++;
+    if (job.interruptedAt && ending.action === "ReturnMessage" && !ending.fields.Wait && !ending.fields.Restart) ending = stopped;
     if (ending.action === "ReturnMessage" && ending.isUnexpected) this.#settleFailed(job, ending, keepsSlot);
     else this.#settle(job, ending, keepsSlot);
   }
@@ -288,6 +311,14 @@ export class Leases {
     this.#owner.log(`job ${job.messageId} has lost its lease: ${why}`);
     if (job.full) job.full.retryAt = 0;
     else if (this.#plan.children) this.#killIfDue(job, job.lostAt);
+  }
+
+  /** Unlike a lost job, this one keeps its slot and its lease until it ends, so that it cannot overlap its successor. */
+  interrupt(job: Lease): void {
+    if (job.interruptedAt) return;
+    job.interruptedAt = performance.now();
+    withdraw(job);
+    this.#owner.notify({ type: "tell", id: job.id, cause: "job_stopped" });
   }
 
   beginNoMore(): void {
@@ -377,7 +408,10 @@ export class Leases {
     if (job.renewAt === Infinity) return;
     const progress = now - job.reported >= progressPauseMs ? (job.progress?.take() ?? job.unsent) : undefined;
     if (progress !== undefined) [job.reported, job.unsent, job.ownProgress] = [now, progress, progress];
-    if (progress !== undefined || now >= job.renewAt) this.#renew(job, progress, (failure) => this.#renewed(job, failure));
+    const Output = now >= (job.outputAt ?? Infinity) ? job.output?.peek(outputBytesPerSecond) : undefined;
+    if (Output) job.outputAt = now + Math.max(outputPauseMs, (1000 * Buffer.byteLength(Output.Text)) / outputBytesPerSecond);
+    if (progress === undefined && !Output && now < job.renewAt) return;
+    this.#renew(job, { Progress: progress, Output }, (failure) => this.#renewed(job, failure));
   }
 
   /** The application's thread reports the attempt when the child has exited. */
@@ -386,6 +420,7 @@ export class Leases {
     if (now >= (job.lostAt ?? Infinity) + killMs || now + leaseMarginMs >= job.leased + this.#plan.leaseMs) cause = "lease_lost";
     else if (this.#overTimeMs(job, now) >= killMs) cause = "time_limit";
     else if (now >= this.#giveUpAt - hangMs + killMs) cause = "worker_stopping";
+    else if (now >= (job.interruptedAt ?? Infinity) + interruptedKillMs) cause = "job_stopped";
     else return;
     const pid = claimProcess(job, cause);
     if (pid) killTree(pid);
@@ -426,14 +461,16 @@ export class Leases {
     this.#owner.settled(true);
   }
 
-  #renew(job: Lease, Progress: string | undefined, done: (failure: Failure | undefined) => void): void {
+  #renew(job: Lease, news: { Progress?: string; Output?: Output }, done: (failure: Failure | undefined) => void): void {
     const { leaseMs } = this.#plan;
     const asked = performance.now();
     job.renewAt = Infinity;
-    this.#writes.add("RenewLease", this.#fields(job, { VisibilityTimeout: leaseMs / 1000, Progress }), job.leased + leaseMs, (failure) => {
+    this.#writes.add("RenewLease", this.#fields(job, { VisibilityTimeout: leaseMs / 1000, ...news }), job.leased + leaseMs, (failure) => {
       if (!failure) job.leased = asked;
-      if (!failure && Progress !== undefined) job.unsent = undefined;
+      if (!failure && news.Progress !== undefined) job.unsent = undefined;
+      if (!failure && news.Output) job.output?.confirm(news.Output);
       job.renewAt = failure ? performance.now() + Math.min(leaseMs / 10, 1000) : asked + leaseMs / 2;
+      if (failure && job.output) job.outputAt = job.renewAt;
       if (this.#jobs.has(job.id)) done(failure);
     });
   }
@@ -481,7 +518,8 @@ export class Leases {
       this.#lastError = error;
     }
     const deadline = performance.now() + Math.max(this.#plan.leaseMs, shortestRetryMs);
-    const fields = this.#fields(job, ending === plainDelete ? undefined : ending.fields);
+    const more = ending === plainDelete ? undefined : ending.fields;
+    const fields = this.#fields(job, job.output ? { ...more, Output: job.output.peek() } : more);
     this.#writes.add(ending.action, fields, deadline, (failure, warnings) => {
       if (warnings) logWarnings(job.messageId, warnings, this.#owner.log);
       if (failure && isRejected(ending, failure)) {

@@ -7,6 +7,8 @@ import { networkFailure, notFastQueue, readObject, responseFailure } from "../re
 export interface Opened {
   socket: WebSocket;
   time: number;
+  /** The highest level that the node supports. */
+  maxLevel: number;
   wire: { readonly bytesRead: number };
 }
 
@@ -40,7 +42,8 @@ export function dial(url: string, session: string, authorization: string, settin
       if (!time) return fail(notFastQueue(url));
       clearTimeout(timer);
       socket.pause();
-      resolve({ socket, time, wire });
+      const maxLevel = Number(/"MaxLevel": ?(\d+)/.exec(String(data))?.[1] ?? 0);
+      resolve({ socket, time, maxLevel, wire });
     });
   });
 }

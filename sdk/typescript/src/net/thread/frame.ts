@@ -15,7 +15,7 @@ export interface FrameText {
 
 export interface Frame {
   Time: number;
-  Results?: { Number: number; Error?: WireError; Lost?: number[]; Warnings?: WireWarning[] }[];
+  Results?: { Number: number; Error?: WireError; Lost?: number[]; Interrupt?: number[]; Warnings?: WireWarning[] }[];
   Subscription?: number;
   Messages?: Receipt[];
 }

@@ -31,11 +31,14 @@ interface Subscription {
   credit: string;
 }
 
-type Heard = (lost: number[], failure: Failure | undefined) => void;
+/** The positions of the jobs that have lost their leases, and of those that should end. */
+type Positions = { Lost?: number[]; Interrupt?: number[] };
+type Heard = (positions: Positions, failure: Failure | undefined) => void;
 
 /** One connection. Its subscriptions and heartbeats end with it. */
 export class Link {
   readonly ended: Promise<Failure>;
+  readonly maxLevel: number;
   readonly #url: string;
   readonly #socket: WebSocket;
   readonly #writes: Writes;
@@ -52,7 +55,8 @@ export class Link {
   /** Why the link takes no more operations. It closes when the earlier ones have results. */
   #leaving: Failure | undefined;
 
-  constructor({ url, socket, wire, asked, time }: Connection, writes: Writes, timeoutMs: number) {
+  constructor({ url, socket, wire, asked, time, maxLevel }: Connection, writes: Writes, timeoutMs: number) {
+    this.maxLevel = maxLevel;
     this.#url = url;
     this.#socket = socket;
     this.#wire = wire;
@@ -87,10 +91,10 @@ export class Link {
     if (this.#subscriptions.has(number)) this.#add("Unsubscribe", { Number: number });
   }
 
-  heartbeat(queue: string | undefined, handles: string[], heard: Heard): void {
+  heartbeat(fields: { QueueName?: string; ReceiptHandles: string[]; Worker?: string }, heard: Heard): void {
     const number = this.#writes.newNumber();
     this.#heartbeats.set(number, heard);
-    this.#add("Heartbeat", { Number: number, QueueName: queue, ReceiptHandles: handles });
+    this.#add("Heartbeat", { Number: number, ...fields });
   }
 
   /** Sends all that gathers during this turn of the event loop, and the credits that have changed. */
@@ -110,7 +114,7 @@ export class Link {
     this.#bytesRead = this.#wire.bytesRead;
     this.#silentMs = !isArriving && (this.#leaving || this.#awaitsResults()) ? before + elapsedMs : 0;
     // The response to this heartbeat needs neither a disk nor the leader.
-    if (before < stepMs && this.#silentMs >= stepMs && this.isUsable) this.heartbeat(undefined, [], () => {});
+    if (before < stepMs && this.#silentMs >= stepMs && this.isUsable) this.heartbeat({ ReceiptHandles: [] }, () => {});
     if (this.#silentMs > this.#timeoutMs) this.dropSilent();
   }
 
@@ -180,17 +184,17 @@ export class Link {
     for (const result of frame.Results ?? []) {
       const failure = result.Error && wireFailure(result.Error);
       if (failure && (failure.status === 401 || (failure.status === 503 && failure.code !== "overloaded"))) this.#leave(failure);
-      if (!this.#writes.finish(result.Number, failure, result.Warnings)) this.#finish(result.Number, result.Lost ?? [], failure);
+      if (!this.#writes.finish(result.Number, failure, result.Warnings)) this.#finish(result.Number, result, failure);
     }
     if (this.#leaving && this.#subscriptions.size === 0 && !this.#awaitsResults()) this.#socket.terminate();
   }
 
-  #finish(number: number, lost: number[], failure: Failure | undefined): void {
+  #finish(number: number, positions: Positions, failure: Failure | undefined): void {
     const heard = this.#heartbeats.get(number);
     const subscription = this.#subscriptions.get(number);
     this.#heartbeats.delete(number);
     this.#subscriptions.delete(number);
-    heard?.(lost, failure);
+    heard?.(positions, failure);
     subscription?.subscriber.unsubscribed(failure === this.#leaving || failure?.status === 401 ? undefined : failure);
   }
 
