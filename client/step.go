@@ -68,8 +68,8 @@ type StepEntry struct {
 	// Parallel says that the entry belongs to a parallel branch. Until a replay reaches it,
 	// it holds anything new that the handler has asked for before it got a newer entry.
 	Parallel bool `json:"Parallel,omitzero"`
-	// Awaited says that a wait has got this signal, and that the job has saved nothing since. Until
-	// a replay gets it, it holds a new wait for a signal.
+	// Awaited says that a wait has got this signal. Until a replay gets it, it holds a new wait for a
+	// signal. A newer entry ends that, unless the job can still roll back a step before the signal.
 	Awaited bool `json:"Awaited,omitzero"`
 	// Meta is what the library knows of a step's value or a call's items beyond their JSON.
 	Meta string `json:"Meta,omitempty"`

@@ -238,7 +238,13 @@ func (f *flow) save(s stepOutcome, sends []FollowUp) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.attempt, f.names[s.Name], f.technical[s.Name] = 1, true, s.isTechnical
-	f.newest, f.awaited, f.tried, f.lastRead, f.passed = nil, nil, nil, 0, len(f.delivered)
+	f.tried, f.lastRead, f.passed = nil, 0, len(f.delivered)
+	if f.committing != "" || !slices.ContainsFunc(f.delivered, isOption) {
+		f.awaited = nil
+	}
+	if f.newest != f.awaited {
+		f.newest = nil
+	}
 	f.findUnreached()
 	return nil
 }

@@ -4489,7 +4489,9 @@ components:
         Awaited:
           type: boolean
           enum: [true]
-          description: A wait has got this signal, and the job has saved nothing since. Until a replay gets it, it holds a new wait for a signal.
+          description: |
+            A wait has got this signal. Until a replay gets it, it holds a new wait for a signal. A newer entry removes this mark,
+            unless the job can still roll back a step that came before the signal.
         Meta: {$ref: '#/components/schemas/StepMeta'}
         Voided:
           type: string

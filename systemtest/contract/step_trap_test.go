@@ -14,6 +14,7 @@ func TestSystemWorkerStepsObviousPrograms(t *testing.T) {
 	runLibraryChecks(t,
 		check{name: "9 a question before its wait", run: unsentQuestionIsInvalid},
 		check{name: "11 a renamed wait", run: renamedWaitIsHeld},
+		check{name: "11 a renamed wait behind a new step", run: renamedWaitBehindANewStepIsHeld},
 		check{name: "11 a skipped wait", run: skippedWaitIsNotHeld},
 		check{name: "11 a renamed step with a used try", run: renamedTriedStepIsHeld},
 		check{name: "15 a refund before a failure", run: refundGoesOutWithTheFailure},
@@ -46,15 +47,44 @@ func renamedWaitIsHeld(s *scene) {
 	s.dies(nodes.Timeout, "early", "code_changed")
 }
 
+// The new step is saved in the same run as the wait, or in an earlier one.
+func renamedWaitBehindANewStepIsHeld(s *scene) {
+	s.createForSteps(1)
+	charge := s.childQueue().charge()
+	deploy := func(added ...any) op { return s.released(added...).orElse(waitFor("approval")) }
+	s.send(
+		flow("same", charge, deploy(step("screen"), waitFor("sign-off"))),
+		flow("later", charge, deploy(step("screen"), wait("pause", 0), waitFor("sign-off"))),
+	)
+	s.start(options{})
+	s.waits("same", "approval")
+	s.waits("later", "approval")
+	s.release()
+	s.signal("same", "approval", "")
+	s.signal("later", "approval", "")
+	s.dies(nodes.Timeout, "same", "code_changed")
+	s.dies(nodes.Timeout, "later", "code_changed")
+}
+
 // The handler waits only while the order is unpaid.
 func skippedWaitIsNotHeld(s *scene) {
 	s.createForSteps(1)
-	s.send(flow("job", s.released().orElse(waitFor("paid")), step("ship")))
+	charge, paid := s.childQueue().charge(), s.released().orElse(waitFor("paid"))
+	s.send(
+		flow("plain", paid, step("ship"), waitFor("delivered")),
+		flow("committed", charge, paid, ship(), waitFor("delivered")),
+		flow("undoable", paid, charge, waitFor("delivered")),
+	)
 	s.start(options{})
-	s.waits("job", "paid")
+	jobs := []string{"plain", "committed", "undoable"}
+	for _, job := range jobs {
+		s.waits(job, "paid")
+	}
 	s.release()
-	s.signal("job", "paid", "")
-	s.ends("job", 0)
+	for _, job := range jobs {
+		s.signal(job, "paid", "")
+		s.waits(job, "delivered")
+	}
 }
 
 func renamedTriedStepIsHeld(s *scene) {

@@ -44,8 +44,9 @@ func isOption(e *fsmpb.Step) bool {
 	return e.Kind == fsmpb.StepKind_COMPENSATION || e.Kind == fsmpb.StepKind_COMMIT
 }
 
-// awaitedSignal returns the signal that a wait has got last, or nil if the job has saved something
-// newer. Until a replay has got this signal, too, it must not wait for another one.
+// awaitedSignal returns the signal that a wait has got last, or nil. Until a replay has got this
+// signal, too, it must not wait for another one. A newer record ends that unless a rollback is at
+// stake, because a skipped wait and a later one look the same as a new step and a renamed wait.
 func awaitedSignal(all []*fsmpb.Step) (awaited *fsmpb.Step) {
 	var newest uint32 // the entries that the job had with its newest other record
 	for i, e := range all {
@@ -57,8 +58,21 @@ func awaitedSignal(all []*fsmpb.Step) (awaited *fsmpb.Step) {
 			awaited = e
 		}
 	}
-	if awaited.GetReadAfter() < newest {
+	if awaited == nil || awaited.ReadAfter < newest && !preventsRollback(all, awaited) {
 		return nil
 	}
 	return awaited
+}
+
+// preventsRollback reports whether a job would undo the steps before a signal if it waited for that signal again, in vain.
+// That ends with a commit, and with a retry, timeout or stop, after which the handler can take another path.
+func preventsRollback(all []*fsmpb.Step, signal *fsmpb.Step) (canUndo bool) {
+	for i, e := range all {
+		isOlder, hasTurned := i < int(signal.ReadAfter), e.Kind == fsmpb.StepKind_TIMEOUT || e.Kind == fsmpb.StepKind_STOP
+		if e.VoidMs > signal.AtMs || e.VoidMs == 0 && (e.Kind == fsmpb.StepKind_COMMIT || hasTurned && !isOlder) {
+			return false
+		}
+		canUndo = canUndo || isOlder && e.Kind == fsmpb.StepKind_COMPENSATION
+	}
+	return canUndo
 }

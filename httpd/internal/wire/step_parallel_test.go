@@ -46,6 +46,7 @@ func TestWhichSignalAReplayMustGet(t *testing.T) {
 	signal := func(name string, readAfter uint32) *entry {
 		return &entry{Name: name, Kind: fsmpb.StepKind_SIGNAL, ReadAfter: readAfter}
 	}
+	undo := &entry{Name: "charge", Kind: fsmpb.StepKind_COMPENSATION}
 	for name, test := range map[string]struct {
 		entries []*entry
 		want    string
@@ -58,6 +59,12 @@ func TestWhichSignalAReplayMustGet(t *testing.T) {
 		"a void step follows":    {[]*entry{signal("a", 1), {Name: "ship", VoidMs: 1}}, "a"},
 		"another one follows":    {[]*entry{signal("a", 1), signal("b", 2), signal("c", 0)}, "b"},
 		"a call was repeated":    {[]*entry{{Kind: fsmpb.StepKind_CALL, RepeatedAfter: 2}, signal("a", 2)}, ""},
+		"it prevents a rollback": {[]*entry{undo, signal("a", 2), {Name: "screen"}}, "a"},
+		"the job has committed":  {[]*entry{undo, signal("a", 2), {Kind: fsmpb.StepKind_COMMIT}}, ""},
+		"a later compensation":   {[]*entry{signal("a", 1), undo}, ""},
+		"a later timeout":        {[]*entry{undo, signal("a", 2), {Kind: fsmpb.StepKind_TIMEOUT}}, ""},
+		"an earlier timeout":     {[]*entry{undo, {Kind: fsmpb.StepKind_TIMEOUT}, signal("a", 3), {Name: "screen"}}, "a"},
+		"a redo":                 {[]*entry{undo, {Name: "plan", VoidMs: 1}, signal("a", 3), {Name: "plan"}}, ""},
 		"a retry has dropped it": {[]*entry{{Kind: fsmpb.StepKind_SIGNAL, Name: "a", ReadAfter: 1, VoidMs: 1}}, ""},
 	} {
 		got := ""

@@ -52,6 +52,18 @@ def test_skipped_wait_holds_no_step_or_sleep():
     assert "Wait" in replay(lambda job: job.wait_for("other", 1), record("signal", "approval"))[0]
 
 
+@pytest.mark.parametrize(("undo", "commit", "held"), [(True, False, True), (True, True, False), (False, False, False)])
+def test_new_step_hides_no_renamed_wait_from_a_job_that_can_roll_back(undo, commit, held):
+    def handle(job):
+        job.step("charge", str, **(UNDO if undo else {}))
+        job.step("screen", str, commit=commit)
+        job.wait_for("sign-off", 60)
+
+    compensations = [record("compensation", "charge", Queue="refunds")] if undo else []
+    fields, _ = replay(handle, *compensations, CHARGE, APPROVAL)
+    assert (fields.get("Error", "").startswith("code_changed"), "Wait" in fields) == (held, not held)
+
+
 def test_wait_of_another_branch_lets_the_signal_be_read():
     async def handle(job):
         async def wait(name):

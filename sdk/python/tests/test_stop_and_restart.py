@@ -74,7 +74,7 @@ def test_stop_waits_for_the_steps_of_other_threads(monkeypatch):
     def handle(job):
         with ThreadPoolExecutor() as pool:
             if job.has("nap"):
-                job._steps().changes.note_save()  # or else the step would be held until the wait has found its stop
+                job._steps().changes.note_save(False)  # or else the step would be held until the wait has found its stop
                 pool.submit(job.step, "charge", lambda: began.set() or release.wait(PATIENCE))
                 began.wait(PATIENCE)
             try:

@@ -26,6 +26,18 @@ test("a renamed wait is held, but a skipped one holds no step or sleep", async (
   expect((await after((job) => Promise.all([job.waitFor("payment", 60), slow(job)]))).Wait.Name).toBe("payment");
 });
 
+test("a new step hides no renamed wait from a job that can roll back", async ({ expect }) => {
+  const refund = { Kind: "compensation", Name: "charge", Queue: "refunds" };
+  const handler = (commit) => async (job) => {
+    await job.step("charge", nothing);
+    await job.step("screen", nothing, { commit });
+    await job.waitFor("sign-off", 60);
+  };
+  expect((await deliver(handler(false), { Steps: [refund, charged, approval] })).Error).toMatch(/^code_changed/);
+  expect((await deliver(handler(true), { Steps: [refund, charged, approval] })).Wait.Name).toBe("sign-off");
+  expect((await deliver(handler(false), { Steps: [charged, approval] })).Wait.Name).toBe("sign-off");
+});
+
 test("check finds the renamed wait of a job that has got its signal", async ({ expect }) => {
   const [client, shipped] = [newClient(), []];
   const name = `shop-${Date.now()}`;

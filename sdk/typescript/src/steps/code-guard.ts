@@ -160,10 +160,11 @@ export class CodeGuard {
     this.#parallel = this.#parallel.filter((one) => !excused.includes(one));
   }
 
-  /** The new record is newer than all others. */
-  noteSave(): void {
+  /** The new record is newer than all others. But the signal stays while a timeout could undo the steps before it. */
+  noteSave(hasCommitted: boolean): void {
     if (this.#quietSince === undefined) this.#parallel = [];
-    this.#signal = this.read = undefined;
+    if (hasCommitted || !this.#message.Steps?.some(({ Kind }) => Kind === "compensation")) this.#signal = undefined;
+    this.read = undefined;
     this.#passNewest();
   }
 

@@ -303,7 +303,7 @@ export class Flow {
     const work = this.#track("step", step.name, this.#runner.run(step, run, attempts, codec));
     return work.finally(() => {
       this.siblings.end(step);
-      if (this.hasSaved) this.#guard.noteSave();
+      if (this.hasSaved) this.#guard.noteSave(this.rollback.commit !== undefined);
     });
   }
 

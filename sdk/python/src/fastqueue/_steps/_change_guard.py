@@ -117,6 +117,7 @@ class ChangeGuard:
         self.signal = next((one for one in records if one.get("Awaited") and _is_valid_in(job.queue, one)), None)
         """The signal that an earlier run has got last, until the replay has got it."""
         self._is_signal_due = False
+        self._has_compensation = any(one["Kind"] == "compensation" for one in records)
         self.read: int | None = None
         """The position of the signal that this run has got last, unless a step or call has followed."""
         self._passed = 0  # the highest rank of a record that the handler has got
@@ -182,9 +183,11 @@ class ChangeGuard:
             self._passed = max(self._passed, self._ranks[id(entry)])
             self._find_record()
 
-    def note_save(self) -> None:
-        """The new record is newer than all others."""
-        self._newest, self.signal, self.read, self._passed = None, None, None, len(self._ranks)
+    def note_save(self, has_committed: bool) -> None:
+        """The new record is newer than all others. But the signal stays while a timeout could undo the steps before it."""
+        self._newest, self.read, self._passed = None, None, len(self._ranks)
+        if has_committed or not self._has_compensation:
+            self.signal = None
         if self.record:
             self._find_record()
 

@@ -358,7 +358,7 @@ class Flow:
 
     def note_save(self, name: str, is_failure: bool) -> None:
         self.has_saved = True
-        self.changes.note_save()
+        self.changes.note_save(self.rollback.commit is not None)
         self.order.add(name)
         self.names.add(name)
         self._first_failure = (self._first_failure or name) if is_failure else None

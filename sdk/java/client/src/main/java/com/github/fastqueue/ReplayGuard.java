@@ -301,8 +301,14 @@ final class ReplayGuard {
     return !tried.isEmpty() && !flow.hasSaved && !hasEnteredRedone;
   }
 
+  /** A save excuses the signal, unless a timeout could undo the steps before it. */
   private boolean isBeforeSignal() {
-    return awaited != null && !flow.hasSaved && !hasEnteredRedone && flow.waits.isUnread(awaited);
+    if (awaited == null || hasEnteredRedone || !flow.waits.isUnread(awaited)) {
+      return false;
+    }
+    return !flow.hasSaved
+        || (flow.rollback.canRollBack()
+            && entries.stream().anyMatch(one -> one.text("Kind").equals("compensation")));
   }
 
   private boolean isBeforeNewest() {
