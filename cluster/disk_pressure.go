@@ -56,6 +56,7 @@ func (n *Node) logDiskStage(before pressure.Stage) pressure.Stage {
 
 // proposeUnderPressure is Propose for those writes of a command that the stage allows.
 func (n *Node) proposeUnderPressure(ctx context.Context, stage pressure.Stage, c *fsmpb.Command) (*fsmpb.Result, error) {
+	pressure.DropOutputOfCommand(c)
 	rejected := n.judgeWrites(stage, c.Principal, pressure.OfCommand(c))
 	// Workers create their queues when they start, and must learn that these exist.
 	if !rejected.Any() || n.FSM().HasQueue(c.GetCreateQueue().GetName()) {
@@ -71,6 +72,7 @@ func (n *Node) proposeUnderPressure(ctx context.Context, stage pressure.Stage, c
 // partUnderPressure returns the operations that the stage allows, and a function that adds the
 // errors of the others to their results. If it allows none, it returns nil and calls done.
 func (n *Node) partUnderPressure(stage pressure.Stage, by *fsmpb.Principal, p *fsmpb.Part, done fsm.PartDone) (*fsmpb.Part, fsm.PartDone) {
+	pressure.DropOutputOfPart(p)
 	rejected := n.judgeWrites(stage, by, pressure.OfPart(p))
 	if rejected.All() {
 		go done(nil, false, errDiskLow())

@@ -97,6 +97,10 @@ const (
 	MaxWaitNames       = 16  // of the signals for which a job waits at once
 	MaxStopReasonBytes = 256
 
+	MaxOutputBytes      = 1 << 20   // a job keeps this much of its newest output
+	MaxOutputWriteBytes = 256 << 10 // output in one write. A response has about as much
+	MaxOutputPosition   = 1<<53 - 1 // exact in every JSON parser
+
 	MaxResultBytes   = 256 << 10
 	MaxProgressBytes = 1 << 10
 	MaxKeep          = maxKeepSeconds * time.Second // of a finished job

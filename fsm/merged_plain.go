@@ -22,6 +22,7 @@ func (s *state) applyPlain(by *caller, queue string, o *fsmpb.Operation, out *fs
 		if err != nil {
 			return false
 		}
+		s.appendOutput(q, o.Delete, o.Output)
 		options := &fsmpb.DeleteMessage{Overflow: o.Overflow, UnreadSignals: o.UnreadSignals, AllRead: o.AllRead}
 		if err := s.deleteMessage(q, o.Delete, o.Result, options); err.GetCode() == CodeTooManyCopies {
 			out.Error = reject(CodeTooManyCopies) // see isPutOff

@@ -17,6 +17,7 @@ func (s *state) applyDeleteMessage(by *caller, c *fsmpb.DeleteMessage) *fsmpb.Re
 	if err != nil {
 		return &fsmpb.Result{Error: err}
 	}
+	s.appendOutput(q, only(c.Receipts), c.Output)
 	if len(c.Send) > 0 {
 		return s.deleteAndSend(by, q, c)
 	}
@@ -194,6 +195,7 @@ func (s *state) applyChangeVisibility(by *caller, c *fsmpb.ChangeVisibility) *fs
 
 // changeVisibility applies the change at a position of its command.
 func (s *state) changeVisibility(by *caller, q *queue, c *fsmpb.VisibilityChange, position int, result *fsmpb.DeleteResult) *fsmpb.Error {
+	s.appendOutput(q, c.Receipt, c.Output)
 	m, err := s.received(q, c.Receipt)
 	switch {
 	case err != nil && (c.Step != nil || c.Try != nil): // a step that was not stored must not count as saved

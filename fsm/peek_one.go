@@ -27,6 +27,9 @@ func (v *View) peekOne(by *caller, c *fsmpb.PeekMessages) *fsmpb.QueryResult {
 	if err := storesNothing(q); err != nil {
 		return &fsmpb.QueryResult{Error: err}
 	}
+	if c.OutputAfter != nil {
+		return v.peekOutput(by, q, c)
+	}
 	m, err := v.named(by, q, c)
 	if err != nil {
 		return &fsmpb.QueryResult{Error: err}

@@ -40,6 +40,7 @@ func (v *queueVerifier) message(key []byte, content *fsmpb.Message) {
 	v.steps(m)
 	v.wait(m, content)
 	v.tries(m)
+	v.output(m)
 	v.family(m)
 }
 
@@ -114,7 +115,7 @@ func (v *queueVerifier) finished(m *message) {
 	v.messages[m.state]++
 	v.failures(m)
 	j := m.finishedJob()
-	v.must(j.flags.state() == m.state && (j.flags&hasFailures != 0) == m.failed && (j.flags&hasEntries != 0) == (m.entries > 0), m, "has flags that do not fit its state")
+	v.must(j.flags.state() == m.state && (j.flags&hasFailures != 0) == m.failed && (j.flags&hasEntries != 0) == m.hasEntriesOrOutput(), m, "has flags that do not fit its state")
 	v.must(j.until <= v.q.rec.Finished.GetLastMs(), m, "expires after the last finished job")
 	if value, _ := v.Get(j.key(v.id, finishedLine)); len(value) > len(j.value()) {
 		j.bytes = uint32(readFinishedBytes(v, v.id, m))

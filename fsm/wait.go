@@ -2,7 +2,7 @@ package fsm
 
 import "github.com/fastqueue/fastqueue/fsm/fsmpb"
 
-// A caller can wait for the end of a job or a set, or for a deduplication key. The leader holds its query, and runs it again when a batch
+// A caller can wait for the end of a job or a set, for output, or for a deduplication key. The leader holds its query, and runs it again when a batch
 // has changed its subject. Waiting is no part of the state.
 
 // Subject is what a query waits for: the number of a job, or a deduplication key or the name of a set. Equal names in different
@@ -15,17 +15,18 @@ type Subject struct {
 // Changes says which waits a batch may have ended.
 type Changes struct {
 	Subjects []Subject
-	All      bool // a queue was purged, or keeps its jobs for a shorter time
+	Outputs  []uint64 // the numbers of the jobs with new output
+	All      bool     // a queue was purged, or keeps its jobs for a shorter time
 }
 
 // publishChanges reports the changes of a batch that is committed.
 func (f *FSM) publishChanges() {
 	c := &f.state.changes
-	if f.options.OnChange != nil && (c.All || len(c.Subjects) > 0) {
+	if f.options.OnChange != nil && (c.All || len(c.Subjects)+len(c.Outputs) > 0) {
 		f.options.OnChange(*c)
 	}
 	clear(c.Subjects)
-	c.Subjects, c.All = c.Subjects[:0], false
+	c.Subjects, c.Outputs, c.All = c.Subjects[:0], c.Outputs[:0], false
 }
 
 // SubjectOf returns what a query waits for. One for the end of a job must name it by its number, because its key can be free by then.
@@ -50,5 +51,5 @@ func (f *FSM) Look(q *fsmpb.Query) (result *fsmpb.QueryResult, isOver bool) {
 	case m.KeepS == 0:
 		return &fsmpb.QueryResult{Error: reject(CodeNotKept)}, true
 	}
-	return result, false
+	return result, len(result.GetPeek().GetOutput()) > 0
 }

@@ -59,7 +59,7 @@ func (s *Server) changeMessageVisibilityBatch(ctx context.Context, r *request) (
 func (s *Server) changeVisibility(ctx context.Context, r *request, changes []wire.VisibilityChange, field func(i int, name string) string) (*fsmpb.DeleteResult, error) {
 	handles := make([]string, len(changes))
 	command := &fsmpb.ChangeVisibility{Queue: r.queue}
-	stepBytes := 0
+	stepBytes, outputBytes := 0, 0
 	for i, c := range changes {
 		if err := decode.Required(field(i, "ReceiptHandle"), c.Handle); err != nil {
 			return nil, err
@@ -74,6 +74,10 @@ func (s *Server) changeVisibility(ctx context.Context, r *request, changes []wir
 		handles[i] = c.Handle
 		command.Changes = append(command.Changes, change)
 		stepBytes += len(change.Step.GetValue()) + len(change.Step.GetError()) + len(change.Try.GetError()) + change.Rollback.SizeVT()
+		outputBytes += len(change.Output.GetText())
+	}
+	if err := wire.CheckOutputBytes(outputBytes); err != nil {
+		return nil, err
 	}
 	if stepBytes > fsm.MaxMessageBytes {
 		return nil, apierror.Invalid("Entries", "have at most %d bytes of Step.Value and Step.Error together; these have %d",
@@ -120,6 +124,10 @@ func (s *Server) deleteMessage(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	output, err := in.Output.Encode("Output", in.Handle)
+	if err != nil {
+		return nil, err
+	}
 	if task, err := in.Task(in.MessageName); err != nil {
 		return nil, err
 	} else if task != nil && len(in.Send) > 0 {
@@ -132,9 +140,11 @@ func (s *Server) deleteMessage(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	if len(in.Send) > 0 {
-		return s.deleteAndSend(ctx, r, &in, cancel)
+		return s.deleteAndSend(ctx, r, &in, cancel, output)
 	}
-	command := &fsmpb.DeleteMessage{Results: wire.ResultsOf(in.Result), UnreadSignals: in.Unread, AllRead: in.Unread.IsEmptyList(), Cancel: cancel}
+	command := &fsmpb.DeleteMessage{
+		Results: wire.ResultsOf(in.Result), UnreadSignals: in.Unread, AllRead: in.Unread.IsEmptyList(), Cancel: cancel, Output: output,
+	}
 	deleted, err := s.deleteNamed(ctx, r, []wire.MessageName{in.MessageName}, command)
 	if err != nil {
 		return nil, err
@@ -203,7 +213,7 @@ func deletedMessageOf(r *fsmpb.DeleteResult) deletedMessage {
 }
 
 // deleteAndSend deletes a message and sends its follow-up jobs, or does nothing.
-func (s *Server) deleteAndSend(ctx context.Context, r *request, in *wire.Deletion, cancel *fsmpb.Cancel) (any, error) {
+func (s *Server) deleteAndSend(ctx context.Context, r *request, in *wire.Deletion, cancel *fsmpb.Cancel, output *fsmpb.Output) (any, error) {
 	o, err := in.Send.Encode(in.MessageName, in.Result, s.node)
 	if err != nil {
 		return nil, err
@@ -223,7 +233,7 @@ func (s *Server) deleteAndSend(ctx context.Context, r *request, in *wire.Deletio
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{
 		DeleteMessage: &fsmpb.DeleteMessage{
 			Queue: r.queue, Receipts: receipts, Results: wire.ResultsOf(in.Result), Send: send, IdempotencyKey: key, Overflow: in.Overflow,
-			UnreadSignals: in.Unread, AllRead: in.Unread.IsEmptyList(), Cancel: cancel,
+			UnreadSignals: in.Unread, AllRead: in.Unread.IsEmptyList(), Cancel: cancel, Output: output,
 		},
 	}})
 	if err != nil {

@@ -32,6 +32,9 @@ func (s *Server) peekMessage(_ context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if after := query.GetPeekMessages().OutputAfter; after != nil {
+		return wire.PeekedOutput(r.ctx, s.responses, r.caller.ID, *after, found, &r.held)
+	}
 	out, err := wire.Peeked(r.ctx, s.responses, r.caller.ID, found, &r.held)
 	if err == nil && found.GetWhy() != nil {
 		out.Messages[0].Why, err = s.why(r, found.Messages[0], found.Why)
@@ -41,6 +44,9 @@ func (s *Server) peekMessage(_ context.Context, r *request) (any, error) {
 
 // peek runs a query for messages.
 func (s *Server) peek(ctx context.Context, by *auth.Caller, query *fsmpb.Query) (*fsmpb.PeekResult, error) {
+	if query.GetPeekMessages().OutputAfter != nil && !s.node.HasLevel(fsm.OutputLevel) { // an older leader would ignore the field
+		return nil, &fsm.Error{Code: fsm.CodeUpgradeUnfinished}
+	}
 	result, err := readWaiting(ctx, by, query)
 	if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == fsm.CodeMessageNotFound && query.WaitMs > 0 {
 		e.Code = apierror.CodeNoJobToWaitFor

@@ -1,6 +1,7 @@
 package httpd
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -61,7 +62,7 @@ func (s *Server) returnMessageBatch(ctx context.Context, r *request) (any, error
 func (s *Server) returnNamed(ctx context.Context, r *request, returns []wire.MessageReturn, field func(i int, name string) string) ([]*fsmpb.ReturnedMessage, error) {
 	names := make([]wire.MessageName, len(returns))
 	command := &fsmpb.ReturnMessage{Queue: r.queue}
-	errorBytes, children, childBytes, stepBytes := 0, 0, 0, 0
+	errorBytes, children, childBytes, stepBytes, outputBytes := 0, 0, 0, 0, 0
 	for i, m := range returns {
 		one, err := m.Encode(func(name string) string { return field(i, name) }, s.node)
 		if err != nil {
@@ -82,11 +83,12 @@ func (s *Server) returnNamed(ctx context.Context, r *request, returns []wire.Mes
 			stepBytes += len(name)
 		}
 		stepBytes += len(one.Wait.GetProgress()) + one.Wait.GetRollback().SizeVT() + one.Unread.SizeVT()
+		outputBytes += len(one.Output.GetText())
 		if children += len(one.Wait.GetChildren()); children > fsm.MaxBatchEntries {
 			return nil, apierror.Invalid("Entries", "have at most %d children together", fsm.MaxBatchEntries)
 		}
 	}
-	if err := wire.CheckSize(childBytes); err != nil {
+	if err := cmp.Or(wire.CheckSize(childBytes), wire.CheckOutputBytes(outputBytes)); err != nil {
 		return nil, err
 	}
 	if errorBytes > fsm.MaxMessageBytes {

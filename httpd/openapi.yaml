@@ -55,7 +55,7 @@ info:
     **Requests:** bodies are JSON objects in UTF-8. A field that is `null` counts as absent. Another letter case or
     separator, such as `delay_seconds` for `DelaySeconds`, means the same field. Only `ReadyAt`, `KeepSeconds`, `Set`,
     `IfExists`, `Continues`, `OverflowOwnQueue`, `Result`, `Ended`, `IfVersion`, `Overflow`, `UnreadSignals`, `History`, `sqs` and `key` of an
-    API key, and `Force` and `KeepSignals` of a delete must match exactly.
+    API key, and `Force`, `KeepSignals` and `Output` of a delete must match exactly.
 
     Most requests reject unknown fields. `SendMessage`, `ReceiveMessage`, `DeleteMessage` and a few others ignore them, and
     list them in the response header `Ignored-Fields`. If a request that ignores unknown fields spells a field in
@@ -1769,7 +1769,7 @@ paths:
             [busy, compensations_held, disk_low, has_parent, invalid_step, job_not_dead, job_waits, key_taken, limit_reached, message_not_found, message_too_long,
              job_changed, queue_full, receipt_superseded, set_expired, set_not_found, set_sealed, task_running, wrong_state]
         ReturnMessageBatch: {response: BatchResult, codes: [disk_low, message_too_long]}
-        PeekMessage: {response: PeekedMessages, codes: [limit_reached, message_not_found]}
+        PeekMessage: {response: Peeked, codes: [limit_reached, message_not_found]}
         SampleMessages: {response: SampledMessages, codes: [limit_reached]}
         SignalMessage: {response: SignalledMessage, codes: [disk_low, idempotency_key_reused, job_changed, key_taken, limit_reached, message_not_found, queue_full]}
         StopMessage:
@@ -1790,7 +1790,7 @@ paths:
                   - $ref: '#/components/schemas/DeletedMessage'
                   - $ref: '#/components/schemas/ReturnedMessage'
                   - $ref: '#/components/schemas/BatchResult'
-                  - $ref: '#/components/schemas/PeekedMessages'
+                  - $ref: '#/components/schemas/Peeked'
                   - $ref: '#/components/schemas/SampledMessages'
                   - $ref: '#/components/schemas/SignalledMessage'
               examples:
@@ -3774,6 +3774,18 @@ components:
       description: |
         A text of up to 1 KiB that `PeekMessage` shows until the job ends or is returned without a wait.
         Without it, the previous text stays. Each report is a write, so send at most one a second.
+    Output:
+      type: object
+      additionalProperties: false
+      required: [Offset]
+      description: |
+        Text for the job's live output. Only with `ReceiptHandle`. The node skips the bytes that it already has, and counts a gap as
+        missing, so a repeat is harmless. If the receipt is the latest one, the text is added even if the rest of the write is rejected.
+        A job keeps its newest 1 MiB. From half of a quota's `max_bytes`, and while the disks are low, new text counts as missing.
+        The entries of a batch can have 1 MiB together.
+      properties:
+        Offset: {type: integer, minimum: 0, description: 'The bytes of UTF-8 that this delivery has produced before `Text`, including dropped ones.'}
+        Text: {type: string, maxLength: 262144, description: Up to 256 KiB.}
     TypedAttribute:
       type: object
       additionalProperties: false
@@ -3931,6 +3943,7 @@ components:
           description: |
             The sends that the cancelled job has got as signals and not read start a successor. It cannot be combined with `Send`,
             and has no effect with `ReceiptHandle`.
+        Output: {$ref: '#/components/schemas/Output'}
         UnreadSignals:
           type: array
           maxItems: 1000
@@ -4030,6 +4043,7 @@ components:
         Step: {$ref: '#/components/schemas/SavedStep'}
         Try: {$ref: '#/components/schemas/NewTry'}
         Pause: {$ref: '#/components/schemas/PauseRequest'}
+        Output: {$ref: '#/components/schemas/Output'}
         Send: {$ref: '#/components/schemas/SendsOfRun'}
     VisibilityTimeout:
       type: integer
@@ -4063,6 +4077,7 @@ components:
         FailedSignal: {$ref: '#/components/schemas/FailedSignal'}
         NotBegun: {$ref: '#/components/schemas/NotBegun'}
         Pause: {$ref: '#/components/schemas/PauseRequest'}
+        Output: {$ref: '#/components/schemas/Output'}
         Filter: {$ref: '#/components/schemas/MessageFilter'}
         PerSecond: {$ref: '#/components/schemas/TaskRate'}
         MaxNumberOfMessages: {$ref: '#/components/schemas/TaskMaximum'}
@@ -4181,6 +4196,7 @@ components:
         Step: {$ref: '#/components/schemas/SavedStep'}
         Try: {$ref: '#/components/schemas/NewTry'}
         Pause: {$ref: '#/components/schemas/PauseRequest'}
+        Output: {$ref: '#/components/schemas/Output'}
         Send: {$ref: '#/components/schemas/SendsOfRun'}
     ReturnMessageBatch:
       type: object
@@ -4218,6 +4234,7 @@ components:
         FailedSignal: {$ref: '#/components/schemas/FailedSignal'}
         NotBegun: {$ref: '#/components/schemas/NotBegun'}
         Pause: {$ref: '#/components/schemas/PauseRequest'}
+        Output: {$ref: '#/components/schemas/Output'}
         Redo: {$ref: '#/components/schemas/Redo'}
         Restart: {$ref: '#/components/schemas/Restart'}
         Stopped: {$ref: '#/components/schemas/Stopped'}
@@ -4252,6 +4269,11 @@ components:
           description: |
             For one message: `end`, which is the default, or `key` to wait until a message has the `MessageDeduplicationId`.
             With `end`, a missing job gets `message_not_found` immediately.
+        OutputAfter:
+          type: integer
+          description: |
+            For one job: returns only its output after this position. Begin with 0, and continue with the `End` of the last chunk until
+            `OutputEnded`. It needs the same permissions as the result. With `WaitTimeSeconds`, the response also comes as soon as there is such output.
         MaxNumberOfMessages: {type: integer, minimum: 1, maximum: 1000, default: 100}
         After: {type: string, description: The `Next` of the previous response.}
         Explain: {type: boolean, description: 'For one message, without a wait: adds `Why` if it is ready or delayed. That costs more than a plain peek, so do not poll with it.'}
@@ -4377,6 +4399,9 @@ components:
       properties:
         paused: {type: boolean}
         per_second: {type: integer, minimum: 0, maximum: 1000000, description: 0 means no limit.}
+    Peeked:
+      description: The second form is for `OutputAfter`.
+      oneOf: [{$ref: '#/components/schemas/PeekedMessages'}, {$ref: '#/components/schemas/PeekedOutput'}]
     PeekedMessages:
       type: object
       required: [Messages]
@@ -4392,6 +4417,28 @@ components:
           description: |
             There may be more messages. Send this as `After` to get them. A request examines up to 10,000 messages, so
             `Messages` can be empty.
+    PeekedOutput:
+      type: object
+      required: [Messages]
+      properties:
+        Messages: {type: array, minItems: 1, maxItems: 1, items: {$ref: '#/components/schemas/JobOutput'}}
+    JobOutput:
+      type: object
+      required: [MessageId, State, Output]
+      properties:
+        MessageId: {type: string}
+        State: {type: string, enum: [ready, delayed, leased, dead, done, cancelled, expired]}
+        Queue: {type: string, description: 'Where the job is now, if it has moved. Read what it writes in a dead-letter queue through that queue.'}
+        Output: {type: array, description: About 256 KiB at most., items: {$ref: '#/components/schemas/OutputChunk'}}
+        OutputEnded: {type: boolean, description: 'The job is finished or dead, and nothing follows these chunks.'}
+    OutputChunk:
+      type: object
+      required: [Attempt, Missing, Text, End]
+      properties:
+        Attempt: {type: integer, description: 'Begins at 1, rises after each run that has failed or was cut off, and never falls.'}
+        Missing: {type: integer, description: The bytes that were lost before `Text`.}
+        Text: {type: string, description: It can be empty if `Missing` is not 0.}
+        End: {type: integer, description: The `OutputAfter` for what follows.}
     SampledMessages:
       type: object
       required: [MessageIds, Waiting, Others, Dead]

@@ -28,7 +28,7 @@ var requestTypes = map[string]any{
 	"ReturnMessage": wire.ReturnRequest{}, "ReturnMessageBatch": wire.BatchOf[wire.ReturnEntry]{}, "ReturnEntry": wire.ReturnEntry{}, "NewSet": newSet{},
 	"NewIssuer": newIssuer{}, "SavedStep": wire.SavedStep{}, "Wait": wire.JobWait{}, "Child": wire.SendFields{}, "SignalMessage": wire.SignalRequest{},
 	"NewTry": wire.NewTry{}, "StopMessage": wire.StopRequest{}, "Restart": wire.Restart{}, "Claim": wire.Claim{}, "QuotaChange": quotaChange{},
-	"PauseRequest": wire.PauseRequest{}, "Declarations": plan.Declarations{},
+	"PauseRequest": wire.PauseRequest{}, "Output": wire.Output{}, "Declarations": plan.Declarations{},
 	"DeclaredQueue": object{{"name", ""}, {"app", ""}, {"defaults", ""}, {"if_exists", ""}}.target(), // the other fields are those of NewQueue
 }
 
@@ -51,6 +51,7 @@ var responseTypes = map[string]any{
 	"Step": wire.StepView{}, "Waiting": wire.WaitingView{}, "Parent": wire.ParentView{}, "SignalledMessage": signalledMessage{},
 	"Try": wire.TryView{}, "JobWarning": wire.Warning{}, "Stop": wire.StopView{}, "Rollback": wire.RollbackView{},
 	"JobPause": wire.JobPause{}, "Compensated": wire.CompensatedView{}, "Why": wire.Why{},
+	"PeekedOutput": wire.OutputResponse{}, "JobOutput": wire.JobOutput{}, "OutputChunk": wire.OutputChunk{},
 	"LimiterState": limiterView{}, "LimiterMember": limiterMemberView{}, "Deployment": deploymentView{},
 }
 

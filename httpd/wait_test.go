@@ -21,6 +21,8 @@ func TestWaits(t *testing.T) {
 		{"requests that cannot wait", endingEarly((*rig).rejectedWaits)},
 		{"requests for sets", endingEarly((*rig).waitsForSets)},
 		{"results on a stream", endingEarly((*rig).resultsOnAStream)},
+		{"output over HTTP", endingEarly((*rig).waitsForOutput)},
+		{"output on a stream", endingEarly((*rig).outputOnAStream)},
 		{"end of a stream", endingEarly((*rig).peeksOfAStreamThatEnds)},
 		{"number of waits", endingEarly((*rig).numberOfWaits)},
 		{"drain", endingEarly((*rig).waitsOfADrainingNode)}, // last, because it cannot be undone

@@ -136,6 +136,13 @@ func (all *waits) wake(c fsm.Changes) {
 	for _, subject := range c.Subjects {
 		all.mark(all.bySubject[subject])
 	}
+	for _, number := range c.Outputs {
+		for _, w := range all.bySubject[fsm.Subject{Number: number}] {
+			if w.Query.GetPeekMessages().OutputAfter != nil { // the others would read the whole job each time
+				all.mark([]*Wait{w})
+			}
+		}
+	}
 	if c.All {
 		for _, some := range all.bySubject {
 			all.mark(some)

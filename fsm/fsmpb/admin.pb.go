@@ -4155,11 +4155,12 @@ type PeekMessages struct {
 	Filter        *MessageFilter         `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`  // absent: all messages match
 	After         *PeekPosition          `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`    // PeekResult.next of the previous page. Absent: the first page
 	Limit         uint32                 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`
-	Key           string                 `protobuf:"bytes,6,opt,name=key,proto3" json:"key,omitempty"`                      // the deduplication key of the only message to read
-	Group         string                 `protobuf:"bytes,7,opt,name=group,proto3" json:"group,omitempty"`                  // of the key, if keys belong to groups
-	ForKey        bool                   `protobuf:"varint,8,opt,name=for_key,json=forKey,proto3" json:"for_key,omitempty"` // a wait is for the key to be taken, and not for the end of its job
-	Ended         bool                   `protobuf:"varint,9,opt,name=ended,proto3" json:"ended,omitempty"`                 // as in Receipt
-	Explain       bool                   `protobuf:"varint,10,opt,name=explain,proto3" json:"explain,omitempty"`            // with a number or a key: asks for PeekResult.why
+	Key           string                 `protobuf:"bytes,6,opt,name=key,proto3" json:"key,omitempty"`                                            // the deduplication key of the only message to read
+	Group         string                 `protobuf:"bytes,7,opt,name=group,proto3" json:"group,omitempty"`                                        // of the key, if keys belong to groups
+	ForKey        bool                   `protobuf:"varint,8,opt,name=for_key,json=forKey,proto3" json:"for_key,omitempty"`                       // a wait is for the key to be taken, and not for the end of its job
+	Ended         bool                   `protobuf:"varint,9,opt,name=ended,proto3" json:"ended,omitempty"`                                       // as in Receipt
+	Explain       bool                   `protobuf:"varint,10,opt,name=explain,proto3" json:"explain,omitempty"`                                  // with a number or a key: asks for PeekResult.why
+	OutputAfter   *uint64                `protobuf:"varint,20,opt,name=output_after,json=outputAfter,proto3,oneof" json:"output_after,omitempty"` // with a number or a key: asks for PeekResult.output
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4262,6 +4263,13 @@ func (x *PeekMessages) GetExplain() bool {
 		return x.Explain
 	}
 	return false
+}
+
+func (x *PeekMessages) GetOutputAfter() uint64 {
+	if x != nil && x.OutputAfter != nil {
+		return *x.OutputAfter
+	}
+	return 0
 }
 
 // FindJobs looks for a job in all queues in which the caller may see it. A key finds at most one job in each queue, as with
@@ -5631,10 +5639,13 @@ func (x *AuditList) GetMore() bool {
 }
 
 type PeekResult struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Messages      []*PeekedMessage       `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"`
-	Next          *PeekPosition          `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"` // absent: there are no more messages
-	Why           *WaitReason            `protobuf:"bytes,3,opt,name=why,proto3" json:"why,omitempty"`   // absent: the message is neither ready nor delayed
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Messages []*PeekedMessage       `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"`
+	Next     *PeekPosition          `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"` // absent: there are no more messages
+	Why      *WaitReason            `protobuf:"bytes,3,opt,name=why,proto3" json:"why,omitempty"`   // absent: the message is neither ready nor delayed
+	// With PeekMessages.output_after. The only message then has just its number, state, queue and keep_s.
+	Output        []*OutputChunk `protobuf:"bytes,10,rep,name=output,proto3" json:"output,omitempty"`
+	OutputEnded   bool           `protobuf:"varint,11,opt,name=output_ended,json=outputEnded,proto3" json:"output_ended,omitempty"` // the job has ended, and nothing follows these chunks
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5688,6 +5699,20 @@ func (x *PeekResult) GetWhy() *WaitReason {
 		return x.Why
 	}
 	return nil
+}
+
+func (x *PeekResult) GetOutput() []*OutputChunk {
+	if x != nil {
+		return x.Output
+	}
+	return nil
+}
+
+func (x *PeekResult) GetOutputEnded() bool {
+	if x != nil {
+		return x.OutputEnded
+	}
+	return false
 }
 
 // WaitReason says why a job has not been delivered. See fsm/why.go.
@@ -9001,7 +9026,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x14\n" +
 	"\x05queue\x18\x04 \x01(\tR\x05queue\x12\x16\n" +
-	"\x06newest\x18\x05 \x01(\bR\x06newest\"\xb8\x02\n" +
+	"\x06newest\x18\x05 \x01(\bR\x06newest\"\xf7\x02\n" +
 	"\fPeekMessages\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12:\n" +
@@ -9013,7 +9038,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\afor_key\x18\b \x01(\bR\x06forKey\x12\x14\n" +
 	"\x05ended\x18\t \x01(\bR\x05ended\x12\x18\n" +
 	"\aexplain\x18\n" +
-	" \x01(\bR\aexplain\"`\n" +
+	" \x01(\bR\aexplain\x12,\n" +
+	"\foutput_after\x18\x14 \x01(\x04B\x04\x88\xb5\x18\aH\x00R\voutputAfter\x88\x01\x01B\x0f\n" +
+	"\r_output_after\"`\n" +
 	"\bFindJobs\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x14\n" +
@@ -9123,12 +9150,15 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x0fself_registered\x18\x0e \x01(\bB\x04\x88\xb5\x18\aR\x0eselfRegistered\"[\n" +
 	"\tAuditList\x12:\n" +
 	"\arecords\x18\x01 \x03(\v2 .fastqueue.fsm.admin.AuditRecordR\arecords\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\xb6\x01\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\x99\x02\n" +
 	"\n" +
 	"PeekResult\x12>\n" +
 	"\bmessages\x18\x01 \x03(\v2\".fastqueue.fsm.admin.PeekedMessageR\bmessages\x125\n" +
 	"\x04next\x18\x02 \x01(\v2!.fastqueue.fsm.admin.PeekPositionR\x04next\x121\n" +
-	"\x03why\x18\x03 \x01(\v2\x1f.fastqueue.fsm.admin.WaitReasonR\x03why\"\xc7\x02\n" +
+	"\x03why\x18\x03 \x01(\v2\x1f.fastqueue.fsm.admin.WaitReasonR\x03why\x128\n" +
+	"\x06output\x18\n" +
+	" \x03(\v2\x1a.fastqueue.fsm.OutputChunkB\x04\x88\xb5\x18\aR\x06output\x12'\n" +
+	"\foutput_ended\x18\v \x01(\bB\x04\x88\xb5\x18\aR\voutputEnded\"\xc7\x02\n" +
 	"\n" +
 	"WaitReason\x12\x18\n" +
 	"\ablocker\x18\x01 \x01(\tR\ablocker\x12\x19\n" +
@@ -9589,15 +9619,16 @@ var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(*Set)(nil),               // 124: fastqueue.fsm.admin.Set
 	(*JobPause)(nil),          // 125: fastqueue.fsm.JobPause
 	(*NewMessage)(nil),        // 126: fastqueue.fsm.NewMessage
-	(*Message)(nil),           // 127: fastqueue.fsm.Message
-	(*Failure)(nil),           // 128: fastqueue.fsm.Failure
-	(*Waiting)(nil),           // 129: fastqueue.fsm.Waiting
-	(*Step)(nil),              // 130: fastqueue.fsm.Step
-	(*Stop)(nil),              // 131: fastqueue.fsm.Stop
-	(*Rollback)(nil),          // 132: fastqueue.fsm.Rollback
-	(*QueueTopics)(nil),       // 133: fastqueue.fsm.QueueTopics
-	(*Burst)(nil),             // 134: fastqueue.fsm.Burst
-	(*Warning)(nil),           // 135: fastqueue.fsm.Warning
+	(*OutputChunk)(nil),       // 127: fastqueue.fsm.OutputChunk
+	(*Message)(nil),           // 128: fastqueue.fsm.Message
+	(*Failure)(nil),           // 129: fastqueue.fsm.Failure
+	(*Waiting)(nil),           // 130: fastqueue.fsm.Waiting
+	(*Step)(nil),              // 131: fastqueue.fsm.Step
+	(*Stop)(nil),              // 132: fastqueue.fsm.Stop
+	(*Rollback)(nil),          // 133: fastqueue.fsm.Rollback
+	(*QueueTopics)(nil),       // 134: fastqueue.fsm.QueueTopics
+	(*Burst)(nil),             // 135: fastqueue.fsm.Burst
+	(*Warning)(nil),           // 136: fastqueue.fsm.Warning
 }
 var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
 	90,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
@@ -9693,48 +9724,49 @@ var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
 	79,  // 90: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
 	66,  // 91: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
 	78,  // 92: fastqueue.fsm.admin.PeekResult.why:type_name -> fastqueue.fsm.admin.WaitReason
-	120, // 93: fastqueue.fsm.admin.WaitReason.job_state:type_name -> fastqueue.fsm.MessageState
-	82,  // 94: fastqueue.fsm.admin.WaitReason.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	127, // 95: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
-	120, // 96: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
-	128, // 97: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
-	129, // 98: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
-	130, // 99: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
-	131, // 100: fastqueue.fsm.admin.PeekedMessage.stop:type_name -> fastqueue.fsm.Stop
-	132, // 101: fastqueue.fsm.admin.PeekedMessage.rollback:type_name -> fastqueue.fsm.Rollback
-	82,  // 102: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
-	92,  // 103: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
-	91,  // 104: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	112, // 105: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
-	88,  // 106: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
-	133, // 107: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
-	87,  // 108: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
-	86,  // 109: fastqueue.fsm.admin.QueueInfo.blocked_by:type_name -> fastqueue.fsm.admin.Blocker
-	125, // 110: fastqueue.fsm.admin.QueueInfo.pause:type_name -> fastqueue.fsm.JobPause
-	85,  // 111: fastqueue.fsm.admin.QueueInfo.hung:type_name -> fastqueue.fsm.admin.HungJobs
-	83,  // 112: fastqueue.fsm.admin.QueueInfo.limiter:type_name -> fastqueue.fsm.admin.LimiterInfo
-	84,  // 113: fastqueue.fsm.admin.LimiterInfo.members:type_name -> fastqueue.fsm.admin.LimiterMember
-	0,   // 114: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
-	34,  // 115: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
-	134, // 116: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
-	122, // 117: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
-	122, // 118: fastqueue.fsm.admin.Task.cannot_move_steps:type_name -> fastqueue.fsm.Error
-	135, // 119: fastqueue.fsm.admin.Task.warning:type_name -> fastqueue.fsm.Warning
-	110, // 120: fastqueue.fsm.admin.Task.can:type_name -> fastqueue.fsm.Right
-	110, // 121: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
-	101, // 122: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
-	110, // 123: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
-	97,  // 124: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
-	113, // 125: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
-	110, // 126: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
-	96,  // 127: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
-	102, // 128: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
-	108, // 129: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
-	130, // [130:130] is the sub-list for method output_type
-	130, // [130:130] is the sub-list for method input_type
-	130, // [130:130] is the sub-list for extension type_name
-	130, // [130:130] is the sub-list for extension extendee
-	0,   // [0:130] is the sub-list for field type_name
+	127, // 93: fastqueue.fsm.admin.PeekResult.output:type_name -> fastqueue.fsm.OutputChunk
+	120, // 94: fastqueue.fsm.admin.WaitReason.job_state:type_name -> fastqueue.fsm.MessageState
+	82,  // 95: fastqueue.fsm.admin.WaitReason.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	128, // 96: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
+	120, // 97: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
+	129, // 98: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
+	130, // 99: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
+	131, // 100: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
+	132, // 101: fastqueue.fsm.admin.PeekedMessage.stop:type_name -> fastqueue.fsm.Stop
+	133, // 102: fastqueue.fsm.admin.PeekedMessage.rollback:type_name -> fastqueue.fsm.Rollback
+	82,  // 103: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
+	92,  // 104: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
+	91,  // 105: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	112, // 106: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
+	88,  // 107: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
+	134, // 108: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
+	87,  // 109: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
+	86,  // 110: fastqueue.fsm.admin.QueueInfo.blocked_by:type_name -> fastqueue.fsm.admin.Blocker
+	125, // 111: fastqueue.fsm.admin.QueueInfo.pause:type_name -> fastqueue.fsm.JobPause
+	85,  // 112: fastqueue.fsm.admin.QueueInfo.hung:type_name -> fastqueue.fsm.admin.HungJobs
+	83,  // 113: fastqueue.fsm.admin.QueueInfo.limiter:type_name -> fastqueue.fsm.admin.LimiterInfo
+	84,  // 114: fastqueue.fsm.admin.LimiterInfo.members:type_name -> fastqueue.fsm.admin.LimiterMember
+	0,   // 115: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
+	34,  // 116: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
+	135, // 117: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
+	122, // 118: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
+	122, // 119: fastqueue.fsm.admin.Task.cannot_move_steps:type_name -> fastqueue.fsm.Error
+	136, // 120: fastqueue.fsm.admin.Task.warning:type_name -> fastqueue.fsm.Warning
+	110, // 121: fastqueue.fsm.admin.Task.can:type_name -> fastqueue.fsm.Right
+	110, // 122: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
+	101, // 123: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
+	110, // 124: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
+	97,  // 125: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
+	113, // 126: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
+	110, // 127: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
+	96,  // 128: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
+	102, // 129: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
+	108, // 130: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
+	131, // [131:131] is the sub-list for method output_type
+	131, // [131:131] is the sub-list for method input_type
+	131, // [131:131] is the sub-list for extension type_name
+	131, // [131:131] is the sub-list for extension extendee
+	0,   // [0:131] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_admin_proto_init() }
@@ -9774,6 +9806,7 @@ func file_fsm_fsmpb_admin_proto_init() {
 		(*Query_ListQuotas)(nil),
 		(*Query_CountLosses)(nil),
 	}
+	file_fsm_fsmpb_admin_proto_msgTypes[61].OneofWrappers = []any{}
 	file_fsm_fsmpb_admin_proto_msgTypes[64].OneofWrappers = []any{}
 	file_fsm_fsmpb_admin_proto_msgTypes[66].OneofWrappers = []any{
 		(*QueryResult_User)(nil),

@@ -163,6 +163,7 @@ type Operation struct {
 	Signal         *SignalMessage         `protobuf:"bytes,12,opt,name=signal,proto3" json:"signal,omitempty"`
 	UnreadSignals  []uint32               `protobuf:"varint,13,rep,packed,name=unread_signals,json=unreadSignals,proto3" json:"unread_signals,omitempty"` // of delete
 	AllRead        bool                   `protobuf:"varint,14,opt,name=all_read,json=allRead,proto3" json:"all_read,omitempty"`                          // of delete
+	Output         *Output                `protobuf:"bytes,20,opt,name=output,proto3" json:"output,omitempty"`                                            // of delete
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -293,6 +294,13 @@ func (x *Operation) GetAllRead() bool {
 		return x.AllRead
 	}
 	return false
+}
+
+func (x *Operation) GetOutput() *Output {
+	if x != nil {
+		return x.Output
+	}
+	return nil
 }
 
 type MergedResult struct {
@@ -536,7 +544,7 @@ var File_fsm_fsmpb_merged_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_merged_proto_rawDesc = "" +
 	"\n" +
-	"\x16fsm/fsmpb/merged.proto\x12\rfastqueue.fsm\x1a\x17fsm/fsmpb/message.proto\x1a\x14fsm/fsmpb/step.proto\"9\n" +
+	"\x16fsm/fsmpb/merged.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x14fsm/fsmpb/step.proto\"9\n" +
 	"\x06Merged\x12)\n" +
 	"\x05parts\x18\x02 \x03(\v2\x13.fastqueue.fsm.PartR\x05partsJ\x04\b\x01\x10\x02\"\xa7\x01\n" +
 	"\x04Part\x12\x18\n" +
@@ -547,7 +555,7 @@ const file_fsm_fsmpb_merged_proto_rawDesc = "" +
 	"operations\x18\x03 \x03(\v2\x18.fastqueue.fsm.OperationR\n" +
 	"operations\x12\x14\n" +
 	"\x05queue\x18\x04 \x01(\tR\x05queue\x12\x14\n" +
-	"\x05after\x18\x05 \x03(\x04R\x05after\"\xd1\x04\n" +
+	"\x05after\x18\x05 \x03(\x04R\x05after\"\x86\x05\n" +
 	"\tOperation\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x12-\n" +
@@ -564,7 +572,8 @@ const file_fsm_fsmpb_merged_proto_rawDesc = "" +
 	"\boverflow\x18\v \x01(\bR\boverflow\x124\n" +
 	"\x06signal\x18\f \x01(\v2\x1c.fastqueue.fsm.SignalMessageR\x06signal\x12%\n" +
 	"\x0eunread_signals\x18\r \x03(\rR\runreadSignals\x12\x19\n" +
-	"\ball_read\x18\x0e \x01(\bR\aallRead\"H\n" +
+	"\ball_read\x18\x0e \x01(\bR\aallRead\x123\n" +
+	"\x06output\x18\x14 \x01(\v2\x15.fastqueue.fsm.OutputB\x04\x88\xb5\x18\aR\x06output\"H\n" +
 	"\fMergedResult\x128\n" +
 	"\aresults\x18\x01 \x03(\v2\x1e.fastqueue.fsm.OperationResultR\aresults\"\xcc\x02\n" +
 	"\x0fOperationResult\x12*\n" +
@@ -612,10 +621,11 @@ var file_fsm_fsmpb_merged_proto_goTypes = []any{
 	(*QueuedMessage)(nil),    // 10: fastqueue.fsm.QueuedMessage
 	(*IdempotencyKey)(nil),   // 11: fastqueue.fsm.IdempotencyKey
 	(*SignalMessage)(nil),    // 12: fastqueue.fsm.SignalMessage
-	(*Error)(nil),            // 13: fastqueue.fsm.Error
-	(*ReturnedMessage)(nil),  // 14: fastqueue.fsm.ReturnedMessage
-	(*SendResult)(nil),       // 15: fastqueue.fsm.SendResult
-	(*Warning)(nil),          // 16: fastqueue.fsm.Warning
+	(*Output)(nil),           // 13: fastqueue.fsm.Output
+	(*Error)(nil),            // 14: fastqueue.fsm.Error
+	(*ReturnedMessage)(nil),  // 15: fastqueue.fsm.ReturnedMessage
+	(*SendResult)(nil),       // 16: fastqueue.fsm.SendResult
+	(*Warning)(nil),          // 17: fastqueue.fsm.Warning
 }
 var file_fsm_fsmpb_merged_proto_depIdxs = []int32{
 	1,  // 0: fastqueue.fsm.Merged.parts:type_name -> fastqueue.fsm.Part
@@ -627,16 +637,17 @@ var file_fsm_fsmpb_merged_proto_depIdxs = []int32{
 	10, // 6: fastqueue.fsm.Operation.follow_ups:type_name -> fastqueue.fsm.QueuedMessage
 	11, // 7: fastqueue.fsm.Operation.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
 	12, // 8: fastqueue.fsm.Operation.signal:type_name -> fastqueue.fsm.SignalMessage
-	4,  // 9: fastqueue.fsm.MergedResult.results:type_name -> fastqueue.fsm.OperationResult
-	13, // 10: fastqueue.fsm.OperationResult.error:type_name -> fastqueue.fsm.Error
-	14, // 11: fastqueue.fsm.OperationResult.returned:type_name -> fastqueue.fsm.ReturnedMessage
-	15, // 12: fastqueue.fsm.OperationResult.sent:type_name -> fastqueue.fsm.SendResult
-	16, // 13: fastqueue.fsm.OperationResult.warnings:type_name -> fastqueue.fsm.Warning
-	14, // [14:14] is the sub-list for method output_type
-	14, // [14:14] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	13, // 9: fastqueue.fsm.Operation.output:type_name -> fastqueue.fsm.Output
+	4,  // 10: fastqueue.fsm.MergedResult.results:type_name -> fastqueue.fsm.OperationResult
+	14, // 11: fastqueue.fsm.OperationResult.error:type_name -> fastqueue.fsm.Error
+	15, // 12: fastqueue.fsm.OperationResult.returned:type_name -> fastqueue.fsm.ReturnedMessage
+	16, // 13: fastqueue.fsm.OperationResult.sent:type_name -> fastqueue.fsm.SendResult
+	17, // 14: fastqueue.fsm.OperationResult.warnings:type_name -> fastqueue.fsm.Warning
+	15, // [15:15] is the sub-list for method output_type
+	15, // [15:15] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_merged_proto_init() }
@@ -644,6 +655,7 @@ func file_fsm_fsmpb_merged_proto_init() {
 	if File_fsm_fsmpb_merged_proto != nil {
 		return
 	}
+	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_message_proto_init()
 	file_fsm_fsmpb_step_proto_init()
 	type x struct{}

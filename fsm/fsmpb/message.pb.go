@@ -973,6 +973,7 @@ type DeleteMessage struct {
 	UnreadSignals  []uint32               `protobuf:"varint,7,rep,packed,name=unread_signals,json=unreadSignals,proto3" json:"unread_signals,omitempty"` // positions from 1, for a successor (fsm/step_successor.go)
 	AllRead        bool                   `protobuf:"varint,8,opt,name=all_read,json=allRead,proto3" json:"all_read,omitempty"`                          // the worker has reported an empty unread_signals
 	Cancel         *Cancel                `protobuf:"bytes,9,opt,name=cancel,proto3" json:"cancel,omitempty"`                                            // for IDs and keys
+	Output         *Output                `protobuf:"bytes,20,opt,name=output,proto3" json:"output,omitempty"`                                           // of the only receipt
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -1070,6 +1071,13 @@ func (x *DeleteMessage) GetCancel() *Cancel {
 	return nil
 }
 
+func (x *DeleteMessage) GetOutput() *Output {
+	if x != nil {
+		return x.Output
+	}
+	return nil
+}
+
 // ChangeVisibility changes when leases expire.
 type ChangeVisibility struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1134,6 +1142,7 @@ type VisibilityChange struct {
 	Send               []*QueuedMessage       `protobuf:"bytes,7,rep,name=send,proto3" json:"send,omitempty"`                                                          // with step, in a command with one change
 	Rollback           *RollbackOptions       `protobuf:"bytes,8,opt,name=rollback,proto3" json:"rollback,omitempty"`                                                  // of try
 	Pause              *PauseRequest          `protobuf:"bytes,9,opt,name=pause,proto3" json:"pause,omitempty"`
+	Output             *Output                `protobuf:"bytes,20,opt,name=output,proto3" json:"output,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -1231,6 +1240,13 @@ func (x *VisibilityChange) GetPause() *PauseRequest {
 	return nil
 }
 
+func (x *VisibilityChange) GetOutput() *Output {
+	if x != nil {
+		return x.Output
+	}
+	return nil
+}
+
 // ReturnMessage ends attempts without deleting their messages. By their IDs, messages also return from
 // other states. A node uses it without a principal and a queue to return messages whose response did not
 // reach the client.
@@ -1321,6 +1337,7 @@ type MessageReturn struct {
 	OnlyFailed    bool    `protobuf:"varint,30,opt,name=only_failed,json=onlyFailed,proto3" json:"only_failed,omitempty"` // rejects a job that is no failure. See fsm/version.go
 	Force         bool    `protobuf:"varint,31,opt,name=force,proto3" json:"force,omitempty"`                             // only with an ID or a key: retries a job although that may repeat or undo work
 	Claim         *Claim  `protobuf:"bytes,35,opt,name=claim,proto3" json:"claim,omitempty"`                              // only with the receipt of a delivery, and with no option but delay_s
+	Output        *Output `protobuf:"bytes,40,opt,name=output,proto3" json:"output,omitempty"`                            // only with the receipt of a delivery
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1516,6 +1533,204 @@ func (x *MessageReturn) GetClaim() *Claim {
 	return nil
 }
 
+func (x *MessageReturn) GetOutput() *Output {
+	if x != nil {
+		return x.Output
+	}
+	return nil
+}
+
+// Output is text that a handler has written. See fsm/output.go.
+type Output struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Offset        uint64                 `protobuf:"varint,1,opt,name=offset,proto3" json:"offset,omitempty"` // the bytes that the delivery has written before it
+	Text          []byte                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`      // valid UTF-8
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Output) Reset() {
+	*x = Output{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Output) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Output) ProtoMessage() {}
+
+func (x *Output) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Output.ProtoReflect.Descriptor instead.
+func (*Output) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *Output) GetOffset() uint64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *Output) GetText() []byte {
+	if x != nil {
+		return x.Text
+	}
+	return nil
+}
+
+// OutputChunk is text of one attempt without a gap.
+type OutputChunk struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Attempt       uint32                 `protobuf:"varint,1,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	End           uint64                 `protobuf:"varint,2,opt,name=end,proto3" json:"end,omitempty"` // the bytes that the job has written up to here, including lost ones
+	Text          []byte                 `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OutputChunk) Reset() {
+	*x = OutputChunk{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OutputChunk) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OutputChunk) ProtoMessage() {}
+
+func (x *OutputChunk) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OutputChunk.ProtoReflect.Descriptor instead.
+func (*OutputChunk) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *OutputChunk) GetAttempt() uint32 {
+	if x != nil {
+		return x.Attempt
+	}
+	return 0
+}
+
+func (x *OutputChunk) GetEnd() uint64 {
+	if x != nil {
+		return x.End
+	}
+	return 0
+}
+
+func (x *OutputChunk) GetText() []byte {
+	if x != nil {
+		return x.Text
+	}
+	return nil
+}
+
+// OutputPage is a record with a job's output. The page 0 has the newest text, and lists the others.
+type OutputPage struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Chunks        []*OutputChunk         `protobuf:"bytes,1,rep,name=chunks,proto3" json:"chunks,omitempty"`
+	Weight        uint32                 `protobuf:"varint,2,opt,name=weight,proto3" json:"weight,omitempty"`          // of chunks
+	Dropped       uint64                 `protobuf:"varint,3,opt,name=dropped,proto3" json:"dropped,omitempty"`        // the number of old pages that are deleted
+	Ends          []uint64               `protobuf:"varint,4,rep,packed,name=ends,proto3" json:"ends,omitempty"`       // of the pages from dropped + 1 on
+	Weights       []uint32               `protobuf:"varint,5,rep,packed,name=weights,proto3" json:"weights,omitempty"` // likewise
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OutputPage) Reset() {
+	*x = OutputPage{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OutputPage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OutputPage) ProtoMessage() {}
+
+func (x *OutputPage) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OutputPage.ProtoReflect.Descriptor instead.
+func (*OutputPage) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *OutputPage) GetChunks() []*OutputChunk {
+	if x != nil {
+		return x.Chunks
+	}
+	return nil
+}
+
+func (x *OutputPage) GetWeight() uint32 {
+	if x != nil {
+		return x.Weight
+	}
+	return 0
+}
+
+func (x *OutputPage) GetDropped() uint64 {
+	if x != nil {
+		return x.Dropped
+	}
+	return 0
+}
+
+func (x *OutputPage) GetEnds() []uint64 {
+	if x != nil {
+		return x.Ends
+	}
+	return nil
+}
+
+func (x *OutputPage) GetWeights() []uint32 {
+	if x != nil {
+		return x.Weights
+	}
+	return nil
+}
+
 // Claim asks for the deduplication key of a job that was sent without one. See fsm/key_claim.go.
 type Claim struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1527,7 +1742,7 @@ type Claim struct {
 
 func (x *Claim) Reset() {
 	*x = Claim{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[14]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1539,7 +1754,7 @@ func (x *Claim) String() string {
 func (*Claim) ProtoMessage() {}
 
 func (x *Claim) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[14]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1552,7 +1767,7 @@ func (x *Claim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Claim.ProtoReflect.Descriptor instead.
 func (*Claim) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{14}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Claim) GetKey() string {
@@ -1592,7 +1807,7 @@ type Wait struct {
 
 func (x *Wait) Reset() {
 	*x = Wait{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1604,7 +1819,7 @@ func (x *Wait) String() string {
 func (*Wait) ProtoMessage() {}
 
 func (x *Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1617,7 +1832,7 @@ func (x *Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wait.ProtoReflect.Descriptor instead.
 func (*Wait) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{15}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Wait) GetKind() StepKind {
@@ -1729,7 +1944,7 @@ type RollbackOptions struct {
 
 func (x *RollbackOptions) Reset() {
 	*x = RollbackOptions{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1741,7 +1956,7 @@ func (x *RollbackOptions) String() string {
 func (*RollbackOptions) ProtoMessage() {}
 
 func (x *RollbackOptions) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1754,7 +1969,7 @@ func (x *RollbackOptions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackOptions.ProtoReflect.Descriptor instead.
 func (*RollbackOptions) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{16}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RollbackOptions) GetOnRollback() *QueuedMessage {
@@ -1782,7 +1997,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1794,7 +2009,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1807,7 +2022,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{17}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *PauseRequest) GetGroup() bool {
@@ -1835,7 +2050,7 @@ type JobPause struct {
 
 func (x *JobPause) Reset() {
 	*x = JobPause{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1847,7 +2062,7 @@ func (x *JobPause) String() string {
 func (*JobPause) ProtoMessage() {}
 
 func (x *JobPause) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1860,7 +2075,7 @@ func (x *JobPause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobPause.ProtoReflect.Descriptor instead.
 func (*JobPause) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{18}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *JobPause) GetUntilMs() int64 {
@@ -1888,7 +2103,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1900,7 +2115,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1913,7 +2128,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{19}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Cancel) GetForce() bool {
@@ -1940,7 +2155,7 @@ type UnreadSignals struct {
 
 func (x *UnreadSignals) Reset() {
 	*x = UnreadSignals{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1952,7 +2167,7 @@ func (x *UnreadSignals) String() string {
 func (*UnreadSignals) ProtoMessage() {}
 
 func (x *UnreadSignals) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1965,7 +2180,7 @@ func (x *UnreadSignals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnreadSignals.ProtoReflect.Descriptor instead.
 func (*UnreadSignals) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{20}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *UnreadSignals) GetPositions() []uint32 {
@@ -1989,7 +2204,7 @@ type Restart struct {
 
 func (x *Restart) Reset() {
 	*x = Restart{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2001,7 +2216,7 @@ func (x *Restart) String() string {
 func (*Restart) ProtoMessage() {}
 
 func (x *Restart) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2014,7 +2229,7 @@ func (x *Restart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restart.ProtoReflect.Descriptor instead.
 func (*Restart) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{21}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Restart) GetBody() string {
@@ -2069,7 +2284,7 @@ type SignalMessage struct {
 
 func (x *SignalMessage) Reset() {
 	*x = SignalMessage{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2081,7 +2296,7 @@ func (x *SignalMessage) String() string {
 func (*SignalMessage) ProtoMessage() {}
 
 func (x *SignalMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2094,7 +2309,7 @@ func (x *SignalMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignalMessage.ProtoReflect.Descriptor instead.
 func (*SignalMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{22}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SignalMessage) GetQueue() string {
@@ -2172,7 +2387,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2184,7 +2399,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2197,7 +2412,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{23}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Receipt) GetQueue() uint64 {
@@ -2273,7 +2488,7 @@ type Error struct {
 
 func (x *Error) Reset() {
 	*x = Error{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2285,7 +2500,7 @@ func (x *Error) String() string {
 func (*Error) ProtoMessage() {}
 
 func (x *Error) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2298,7 +2513,7 @@ func (x *Error) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Error.ProtoReflect.Descriptor instead.
 func (*Error) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{24}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Error) GetCode() string {
@@ -2373,7 +2588,7 @@ type SendResult struct {
 
 func (x *SendResult) Reset() {
 	*x = SendResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2385,7 +2600,7 @@ func (x *SendResult) String() string {
 func (*SendResult) ProtoMessage() {}
 
 func (x *SendResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2398,7 +2613,7 @@ func (x *SendResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendResult.ProtoReflect.Descriptor instead.
 func (*SendResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{25}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SendResult) GetQueue() uint64 {
@@ -2455,7 +2670,7 @@ type SendException struct {
 
 func (x *SendException) Reset() {
 	*x = SendException{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2467,7 +2682,7 @@ func (x *SendException) String() string {
 func (*SendException) ProtoMessage() {}
 
 func (x *SendException) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2480,7 +2695,7 @@ func (x *SendException) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendException.ProtoReflect.Descriptor instead.
 func (*SendException) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{26}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *SendException) GetIndex() uint32 {
@@ -2522,7 +2737,7 @@ type ReceiveResult struct {
 
 func (x *ReceiveResult) Reset() {
 	*x = ReceiveResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2534,7 +2749,7 @@ func (x *ReceiveResult) String() string {
 func (*ReceiveResult) ProtoMessage() {}
 
 func (x *ReceiveResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2547,7 +2762,7 @@ func (x *ReceiveResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReceiveResult.ProtoReflect.Descriptor instead.
 func (*ReceiveResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{27}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ReceiveResult) GetQueue() uint64 {
@@ -2653,7 +2868,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2665,7 +2880,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2678,7 +2893,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{28}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Delivery) GetNumber() uint64 {
@@ -2840,7 +3055,7 @@ type DeleteResult struct {
 
 func (x *DeleteResult) Reset() {
 	*x = DeleteResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2852,7 +3067,7 @@ func (x *DeleteResult) String() string {
 func (*DeleteResult) ProtoMessage() {}
 
 func (x *DeleteResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2865,7 +3080,7 @@ func (x *DeleteResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteResult.ProtoReflect.Descriptor instead.
 func (*DeleteResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{29}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *DeleteResult) GetErrors() []*Error {
@@ -2905,7 +3120,7 @@ type ReturnResult struct {
 
 func (x *ReturnResult) Reset() {
 	*x = ReturnResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2917,7 +3132,7 @@ func (x *ReturnResult) String() string {
 func (*ReturnResult) ProtoMessage() {}
 
 func (x *ReturnResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2930,7 +3145,7 @@ func (x *ReturnResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReturnResult.ProtoReflect.Descriptor instead.
 func (*ReturnResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{30}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ReturnResult) GetMessages() []*ReturnedMessage {
@@ -2955,7 +3170,7 @@ type ReturnedMessage struct {
 
 func (x *ReturnedMessage) Reset() {
 	*x = ReturnedMessage{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2967,7 +3182,7 @@ func (x *ReturnedMessage) String() string {
 func (*ReturnedMessage) ProtoMessage() {}
 
 func (x *ReturnedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2980,7 +3195,7 @@ func (x *ReturnedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReturnedMessage.ProtoReflect.Descriptor instead.
 func (*ReturnedMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{31}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ReturnedMessage) GetError() *Error {
@@ -3051,7 +3266,7 @@ type Scope struct {
 
 func (x *Scope) Reset() {
 	*x = Scope{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3063,7 +3278,7 @@ func (x *Scope) String() string {
 func (*Scope) ProtoMessage() {}
 
 func (x *Scope) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3076,7 +3291,7 @@ func (x *Scope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scope.ProtoReflect.Descriptor instead.
 func (*Scope) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{32}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Scope) GetId() uint64 {
@@ -3163,7 +3378,7 @@ type StoredResults struct {
 
 func (x *StoredResults) Reset() {
 	*x = StoredResults{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3175,7 +3390,7 @@ func (x *StoredResults) String() string {
 func (*StoredResults) ProtoMessage() {}
 
 func (x *StoredResults) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3188,7 +3403,7 @@ func (x *StoredResults) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredResults.ProtoReflect.Descriptor instead.
 func (*StoredResults) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{33}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *StoredResults) GetBornMs() int64 {
@@ -3224,7 +3439,7 @@ type StoredResult struct {
 
 func (x *StoredResult) Reset() {
 	*x = StoredResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3236,7 +3451,7 @@ func (x *StoredResult) String() string {
 func (*StoredResult) ProtoMessage() {}
 
 func (x *StoredResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3249,7 +3464,7 @@ func (x *StoredResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredResult.ProtoReflect.Descriptor instead.
 func (*StoredResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{34}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *StoredResult) GetNumber() uint64 {
@@ -3323,7 +3538,7 @@ type QueueSettings struct {
 
 func (x *QueueSettings) Reset() {
 	*x = QueueSettings{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3335,7 +3550,7 @@ func (x *QueueSettings) String() string {
 func (*QueueSettings) ProtoMessage() {}
 
 func (x *QueueSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3348,7 +3563,7 @@ func (x *QueueSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueSettings.ProtoReflect.Descriptor instead.
 func (*QueueSettings) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{35}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *QueueSettings) GetMaxLength() uint64 {
@@ -3606,7 +3821,7 @@ type Tag struct {
 
 func (x *Tag) Reset() {
 	*x = Tag{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3618,7 +3833,7 @@ func (x *Tag) String() string {
 func (*Tag) ProtoMessage() {}
 
 func (x *Tag) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3631,7 +3846,7 @@ func (x *Tag) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tag.ProtoReflect.Descriptor instead.
 func (*Tag) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{36}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Tag) GetName() string {
@@ -3704,13 +3919,14 @@ type Queue struct {
 	FullTargetWatch *FullTargetWatch `protobuf:"bytes,52,opt,name=full_target_watch,json=fullTargetWatch,proto3" json:"full_target_watch,omitempty"` // absent: no look since the latest write to a full target
 	PlainPause      *JobPause        `protobuf:"bytes,60,opt,name=plain_pause,json=plainPause,proto3" json:"plain_pause,omitempty"`                  // of the messages without a group. Absent: none
 	KeyUse          KeyUse           `protobuf:"varint,65,opt,name=key_use,json=keyUse,proto3,enum=fastqueue.fsm.KeyUse" json:"key_use,omitempty"`
+	HadOutput       bool             `protobuf:"varint,70,opt,name=had_output,json=hadOutput,proto3" json:"had_output,omitempty"` // one of its jobs has stored output since the last purge
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Queue) Reset() {
 	*x = Queue{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3722,7 +3938,7 @@ func (x *Queue) String() string {
 func (*Queue) ProtoMessage() {}
 
 func (x *Queue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3735,7 +3951,7 @@ func (x *Queue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Queue.ProtoReflect.Descriptor instead.
 func (*Queue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{37}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Queue) GetId() uint64 {
@@ -4109,6 +4325,13 @@ func (x *Queue) GetKeyUse() KeyUse {
 	return KeyUse_NO_JOB_YET
 }
 
+func (x *Queue) GetHadOutput() bool {
+	if x != nil {
+		return x.HadOutput
+	}
+	return false
+}
+
 // FullTargetWatch is the result of the latest look at the full targets of a queue. See fsm/limiter_target.go.
 type FullTargetWatch struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4120,7 +4343,7 @@ type FullTargetWatch struct {
 
 func (x *FullTargetWatch) Reset() {
 	*x = FullTargetWatch{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4132,7 +4355,7 @@ func (x *FullTargetWatch) String() string {
 func (*FullTargetWatch) ProtoMessage() {}
 
 func (x *FullTargetWatch) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4145,7 +4368,7 @@ func (x *FullTargetWatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FullTargetWatch.ProtoReflect.Descriptor instead.
 func (*FullTargetWatch) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{38}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *FullTargetWatch) GetJobs() uint64 {
@@ -4174,7 +4397,7 @@ type Limiter struct {
 
 func (x *Limiter) Reset() {
 	*x = Limiter{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4186,7 +4409,7 @@ func (x *Limiter) String() string {
 func (*Limiter) ProtoMessage() {}
 
 func (x *Limiter) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4199,7 +4422,7 @@ func (x *Limiter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Limiter.ProtoReflect.Descriptor instead.
 func (*Limiter) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{39}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Limiter) GetLine() []*Ticket {
@@ -4236,7 +4459,7 @@ type Ticket struct {
 
 func (x *Ticket) Reset() {
 	*x = Ticket{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4248,7 +4471,7 @@ func (x *Ticket) String() string {
 func (*Ticket) ProtoMessage() {}
 
 func (x *Ticket) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4261,7 +4484,7 @@ func (x *Ticket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ticket.ProtoReflect.Descriptor instead.
 func (*Ticket) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{40}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Ticket) GetMember() uint64 {
@@ -4306,7 +4529,7 @@ type Notices struct {
 
 func (x *Notices) Reset() {
 	*x = Notices{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4318,7 +4541,7 @@ func (x *Notices) String() string {
 func (*Notices) ProtoMessage() {}
 
 func (x *Notices) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4331,7 +4554,7 @@ func (x *Notices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notices.ProtoReflect.Descriptor instead.
 func (*Notices) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{41}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Notices) GetFirst() uint64 {
@@ -4382,7 +4605,7 @@ type QueueTopics struct {
 
 func (x *QueueTopics) Reset() {
 	*x = QueueTopics{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4394,7 +4617,7 @@ func (x *QueueTopics) String() string {
 func (*QueueTopics) ProtoMessage() {}
 
 func (x *QueueTopics) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4407,7 +4630,7 @@ func (x *QueueTopics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueTopics.ProtoReflect.Descriptor instead.
 func (*QueueTopics) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{42}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *QueueTopics) GetBlocking() []string {
@@ -4451,7 +4674,7 @@ type KeyIndex struct {
 
 func (x *KeyIndex) Reset() {
 	*x = KeyIndex{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4463,7 +4686,7 @@ func (x *KeyIndex) String() string {
 func (*KeyIndex) ProtoMessage() {}
 
 func (x *KeyIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4476,7 +4699,7 @@ func (x *KeyIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyIndex.ProtoReflect.Descriptor instead.
 func (*KeyIndex) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{43}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *KeyIndex) GetOpen() uint64 {
@@ -4522,7 +4745,7 @@ type GroupRates struct {
 
 func (x *GroupRates) Reset() {
 	*x = GroupRates{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4534,7 +4757,7 @@ func (x *GroupRates) String() string {
 func (*GroupRates) ProtoMessage() {}
 
 func (x *GroupRates) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4547,7 +4770,7 @@ func (x *GroupRates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRates.ProtoReflect.Descriptor instead.
 func (*GroupRates) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{44}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *GroupRates) GetCount() uint64 {
@@ -4608,7 +4831,7 @@ type GroupRate struct {
 
 func (x *GroupRate) Reset() {
 	*x = GroupRate{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4620,7 +4843,7 @@ func (x *GroupRate) String() string {
 func (*GroupRate) ProtoMessage() {}
 
 func (x *GroupRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4633,7 +4856,7 @@ func (x *GroupRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRate.ProtoReflect.Descriptor instead.
 func (*GroupRate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{45}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *GroupRate) GetRecent() []*Burst {
@@ -4701,7 +4924,7 @@ type FinishedJobs struct {
 
 func (x *FinishedJobs) Reset() {
 	*x = FinishedJobs{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4713,7 +4936,7 @@ func (x *FinishedJobs) String() string {
 func (*FinishedJobs) ProtoMessage() {}
 
 func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4726,7 +4949,7 @@ func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobs.ProtoReflect.Descriptor instead.
 func (*FinishedJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{46}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *FinishedJobs) GetCount() uint64 {
@@ -4789,7 +5012,7 @@ type Burst struct {
 
 func (x *Burst) Reset() {
 	*x = Burst{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4801,7 +5024,7 @@ func (x *Burst) String() string {
 func (*Burst) ProtoMessage() {}
 
 func (x *Burst) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4814,7 +5037,7 @@ func (x *Burst) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Burst.ProtoReflect.Descriptor instead.
 func (*Burst) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{47}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Burst) GetLastMs() int64 {
@@ -4854,7 +5077,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4866,7 +5089,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4879,7 +5102,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{48}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Group) GetName() string {
@@ -4991,7 +5214,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5003,7 +5226,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5016,7 +5239,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{49}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Message) GetSentMs() int64 {
@@ -5134,7 +5357,7 @@ type QueueGroup struct {
 
 func (x *QueueGroup) Reset() {
 	*x = QueueGroup{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5146,7 +5369,7 @@ func (x *QueueGroup) String() string {
 func (*QueueGroup) ProtoMessage() {}
 
 func (x *QueueGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5159,7 +5382,7 @@ func (x *QueueGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueGroup.ProtoReflect.Descriptor instead.
 func (*QueueGroup) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{50}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *QueueGroup) GetQueue() uint64 {
@@ -5186,7 +5409,7 @@ type Failures struct {
 
 func (x *Failures) Reset() {
 	*x = Failures{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5198,7 +5421,7 @@ func (x *Failures) String() string {
 func (*Failures) ProtoMessage() {}
 
 func (x *Failures) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5211,7 +5434,7 @@ func (x *Failures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failures.ProtoReflect.Descriptor instead.
 func (*Failures) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{51}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Failures) GetFailures() []*Failure {
@@ -5237,7 +5460,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5249,7 +5472,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5262,7 +5485,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{52}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Failure) GetDelivery() uint32 {
@@ -5335,7 +5558,7 @@ type Content struct {
 
 func (x *Content) Reset() {
 	*x = Content{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5347,7 +5570,7 @@ func (x *Content) String() string {
 func (*Content) ProtoMessage() {}
 
 func (x *Content) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5360,7 +5583,7 @@ func (x *Content) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Content.ProtoReflect.Descriptor instead.
 func (*Content) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{53}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Content) GetBody() string {
@@ -5406,7 +5629,7 @@ type Compensated struct {
 
 func (x *Compensated) Reset() {
 	*x = Compensated{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5418,7 +5641,7 @@ func (x *Compensated) String() string {
 func (*Compensated) ProtoMessage() {}
 
 func (x *Compensated) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5431,7 +5654,7 @@ func (x *Compensated) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Compensated.ProtoReflect.Descriptor instead.
 func (*Compensated) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{54}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Compensated) GetQueue() string {
@@ -5485,7 +5708,7 @@ type SavedValue struct {
 
 func (x *SavedValue) Reset() {
 	*x = SavedValue{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5497,7 +5720,7 @@ func (x *SavedValue) String() string {
 func (*SavedValue) ProtoMessage() {}
 
 func (x *SavedValue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5510,7 +5733,7 @@ func (x *SavedValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SavedValue.ProtoReflect.Descriptor instead.
 func (*SavedValue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{55}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *SavedValue) GetValue() string {
@@ -5535,7 +5758,7 @@ type Attribute struct {
 
 func (x *Attribute) Reset() {
 	*x = Attribute{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5547,7 +5770,7 @@ func (x *Attribute) String() string {
 func (*Attribute) ProtoMessage() {}
 
 func (x *Attribute) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5560,7 +5783,7 @@ func (x *Attribute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attribute.ProtoReflect.Descriptor instead.
 func (*Attribute) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{56}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Attribute) GetName() string {
@@ -5687,7 +5910,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x05tries\x18\t \x01(\bR\x05tries\x12\x1c\n" +
 	"\trollbacks\x18\n" +
 	" \x01(\bR\trollbacksB\x17\n" +
-	"\x15_visibility_timeout_s\"\xfa\x02\n" +
+	"\x15_visibility_timeout_s\"\xaf\x03\n" +
 	"\rDeleteMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x122\n" +
 	"\breceipts\x18\x02 \x03(\v2\x16.fastqueue.fsm.ReceiptR\breceipts\x120\n" +
@@ -5697,10 +5920,11 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\boverflow\x18\x06 \x01(\bR\boverflow\x12%\n" +
 	"\x0eunread_signals\x18\a \x03(\rR\runreadSignals\x12\x19\n" +
 	"\ball_read\x18\b \x01(\bR\aallRead\x12-\n" +
-	"\x06cancel\x18\t \x01(\v2\x15.fastqueue.fsm.CancelR\x06cancel\"c\n" +
+	"\x06cancel\x18\t \x01(\v2\x15.fastqueue.fsm.CancelR\x06cancel\x123\n" +
+	"\x06output\x18\x14 \x01(\v2\x15.fastqueue.fsm.OutputB\x04\x88\xb5\x18\aR\x06output\"c\n" +
 	"\x10ChangeVisibility\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x129\n" +
-	"\achanges\x18\x02 \x03(\v2\x1f.fastqueue.fsm.VisibilityChangeR\achanges\"\xae\x03\n" +
+	"\achanges\x18\x02 \x03(\v2\x1f.fastqueue.fsm.VisibilityChangeR\achanges\"\xe3\x03\n" +
 	"\x10VisibilityChange\x120\n" +
 	"\areceipt\x18\x01 \x01(\v2\x16.fastqueue.fsm.ReceiptR\areceipt\x120\n" +
 	"\x14visibility_timeout_s\x18\x02 \x01(\rR\x12visibilityTimeoutS\x12\x18\n" +
@@ -5710,12 +5934,13 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x03try\x18\x06 \x01(\v2\x12.fastqueue.fsm.TryR\x03try\x120\n" +
 	"\x04send\x18\a \x03(\v2\x1c.fastqueue.fsm.QueuedMessageR\x04send\x12:\n" +
 	"\brollback\x18\b \x01(\v2\x1e.fastqueue.fsm.RollbackOptionsR\brollback\x121\n" +
-	"\x05pause\x18\t \x01(\v2\x1b.fastqueue.fsm.PauseRequestR\x05pauseB\v\n" +
+	"\x05pause\x18\t \x01(\v2\x1b.fastqueue.fsm.PauseRequestR\x05pause\x123\n" +
+	"\x06output\x18\x14 \x01(\v2\x15.fastqueue.fsm.OutputB\x04\x88\xb5\x18\aR\x06outputB\v\n" +
 	"\t_progress\"\xa5\x01\n" +
 	"\rReturnMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x126\n" +
 	"\areturns\x18\x02 \x03(\v2\x1c.fastqueue.fsm.MessageReturnR\areturns\x12F\n" +
-	"\x0fidempotency_key\x18\x03 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\"\xaa\x06\n" +
+	"\x0fidempotency_key\x18\x03 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\"\xdf\x06\n" +
 	"\rMessageReturn\x120\n" +
 	"\areceipt\x18\x01 \x01(\v2\x16.fastqueue.fsm.ReceiptR\areceipt\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1c\n" +
@@ -5743,10 +5968,25 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\vonly_failed\x18\x1e \x01(\bB\x04\x88\xb5\x18\aR\n" +
 	"onlyFailed\x12\x1a\n" +
 	"\x05force\x18\x1f \x01(\bB\x04\x88\xb5\x18\aR\x05force\x120\n" +
-	"\x05claim\x18# \x01(\v2\x14.fastqueue.fsm.ClaimB\x04\x88\xb5\x18\aR\x05claimB\n" +
+	"\x05claim\x18# \x01(\v2\x14.fastqueue.fsm.ClaimB\x04\x88\xb5\x18\aR\x05claim\x123\n" +
+	"\x06output\x18( \x01(\v2\x15.fastqueue.fsm.OutputB\x04\x88\xb5\x18\aR\x06outputB\n" +
 	"\n" +
 	"\b_delay_sB\a\n" +
-	"\x05_body\"[\n" +
+	"\x05_body\"@\n" +
+	"\x06Output\x12\x1c\n" +
+	"\x06offset\x18\x01 \x01(\x04B\x04\x88\xb5\x18\aR\x06offset\x12\x18\n" +
+	"\x04text\x18\x02 \x01(\fB\x04\x88\xb5\x18\aR\x04text\"_\n" +
+	"\vOutputChunk\x12\x1e\n" +
+	"\aattempt\x18\x01 \x01(\rB\x04\x88\xb5\x18\aR\aattempt\x12\x16\n" +
+	"\x03end\x18\x02 \x01(\x04B\x04\x88\xb5\x18\aR\x03end\x12\x18\n" +
+	"\x04text\x18\x03 \x01(\fB\x04\x88\xb5\x18\aR\x04text\"\xbe\x01\n" +
+	"\n" +
+	"OutputPage\x128\n" +
+	"\x06chunks\x18\x01 \x03(\v2\x1a.fastqueue.fsm.OutputChunkB\x04\x88\xb5\x18\aR\x06chunks\x12\x1c\n" +
+	"\x06weight\x18\x02 \x01(\rB\x04\x88\xb5\x18\aR\x06weight\x12\x1e\n" +
+	"\adropped\x18\x03 \x01(\x04B\x04\x88\xb5\x18\aR\adropped\x12\x18\n" +
+	"\x04ends\x18\x04 \x03(\x04B\x04\x88\xb5\x18\aR\x04ends\x12\x1e\n" +
+	"\aweights\x18\x05 \x03(\rB\x04\x88\xb5\x18\aR\aweights\"[\n" +
 	"\x05Claim\x12\x16\n" +
 	"\x03key\x18\x01 \x01(\tB\x04\x88\xb5\x18\aR\x03key\x12:\n" +
 	"\tif_exists\x18\x02 \x01(\x0e2\x17.fastqueue.fsm.IfExistsB\x04\x88\xb5\x18\aR\bifExists\"\xf3\x03\n" +
@@ -5958,7 +6198,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\rinterruptible\x18# \x01(\rB\x04\x88\xb5\x18\aR\rinterruptible\"/\n" +
 	"\x03Tag\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xc1\x0f\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xe6\x0f\n" +
 	"\x05Queue\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x128\n" +
@@ -6025,7 +6265,9 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x11full_target_watch\x184 \x01(\v2\x1e.fastqueue.fsm.FullTargetWatchB\x04\x88\xb5\x18\aR\x0ffullTargetWatch\x12>\n" +
 	"\vplain_pause\x18< \x01(\v2\x17.fastqueue.fsm.JobPauseB\x04\x88\xb5\x18\aR\n" +
 	"plainPause\x124\n" +
-	"\akey_use\x18A \x01(\x0e2\x15.fastqueue.fsm.KeyUseB\x04\x88\xb5\x18\aR\x06keyUse\"G\n" +
+	"\akey_use\x18A \x01(\x0e2\x15.fastqueue.fsm.KeyUseB\x04\x88\xb5\x18\aR\x06keyUse\x12#\n" +
+	"\n" +
+	"had_output\x18F \x01(\bB\x04\x88\xb5\x18\aR\thadOutput\"G\n" +
 	"\x0fFullTargetWatch\x12\x18\n" +
 	"\x04jobs\x18\x01 \x01(\x04B\x04\x88\xb5\x18\aR\x04jobs\x12\x1a\n" +
 	"\x05stuck\x18\x02 \x01(\bB\x04\x88\xb5\x18\aR\x05stuck\"b\n" +
@@ -6203,7 +6445,7 @@ func file_fsm_fsmpb_message_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_message_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
+var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
 var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(Verb)(0),                // 0: fastqueue.fsm.Verb
 	(IfExists)(0),            // 1: fastqueue.fsm.IfExists
@@ -6223,55 +6465,58 @@ var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(*VisibilityChange)(nil), // 15: fastqueue.fsm.VisibilityChange
 	(*ReturnMessage)(nil),    // 16: fastqueue.fsm.ReturnMessage
 	(*MessageReturn)(nil),    // 17: fastqueue.fsm.MessageReturn
-	(*Claim)(nil),            // 18: fastqueue.fsm.Claim
-	(*Wait)(nil),             // 19: fastqueue.fsm.Wait
-	(*RollbackOptions)(nil),  // 20: fastqueue.fsm.RollbackOptions
-	(*PauseRequest)(nil),     // 21: fastqueue.fsm.PauseRequest
-	(*JobPause)(nil),         // 22: fastqueue.fsm.JobPause
-	(*Cancel)(nil),           // 23: fastqueue.fsm.Cancel
-	(*UnreadSignals)(nil),    // 24: fastqueue.fsm.UnreadSignals
-	(*Restart)(nil),          // 25: fastqueue.fsm.Restart
-	(*SignalMessage)(nil),    // 26: fastqueue.fsm.SignalMessage
-	(*Receipt)(nil),          // 27: fastqueue.fsm.Receipt
-	(*Error)(nil),            // 28: fastqueue.fsm.Error
-	(*SendResult)(nil),       // 29: fastqueue.fsm.SendResult
-	(*SendException)(nil),    // 30: fastqueue.fsm.SendException
-	(*ReceiveResult)(nil),    // 31: fastqueue.fsm.ReceiveResult
-	(*Delivery)(nil),         // 32: fastqueue.fsm.Delivery
-	(*DeleteResult)(nil),     // 33: fastqueue.fsm.DeleteResult
-	(*ReturnResult)(nil),     // 34: fastqueue.fsm.ReturnResult
-	(*ReturnedMessage)(nil),  // 35: fastqueue.fsm.ReturnedMessage
-	(*Scope)(nil),            // 36: fastqueue.fsm.Scope
-	(*StoredResults)(nil),    // 37: fastqueue.fsm.StoredResults
-	(*StoredResult)(nil),     // 38: fastqueue.fsm.StoredResult
-	(*QueueSettings)(nil),    // 39: fastqueue.fsm.QueueSettings
-	(*Tag)(nil),              // 40: fastqueue.fsm.Tag
-	(*Queue)(nil),            // 41: fastqueue.fsm.Queue
-	(*FullTargetWatch)(nil),  // 42: fastqueue.fsm.FullTargetWatch
-	(*Limiter)(nil),          // 43: fastqueue.fsm.Limiter
-	(*Ticket)(nil),           // 44: fastqueue.fsm.Ticket
-	(*Notices)(nil),          // 45: fastqueue.fsm.Notices
-	(*QueueTopics)(nil),      // 46: fastqueue.fsm.QueueTopics
-	(*KeyIndex)(nil),         // 47: fastqueue.fsm.KeyIndex
-	(*GroupRates)(nil),       // 48: fastqueue.fsm.GroupRates
-	(*GroupRate)(nil),        // 49: fastqueue.fsm.GroupRate
-	(*FinishedJobs)(nil),     // 50: fastqueue.fsm.FinishedJobs
-	(*Burst)(nil),            // 51: fastqueue.fsm.Burst
-	(*Group)(nil),            // 52: fastqueue.fsm.Group
-	(*Message)(nil),          // 53: fastqueue.fsm.Message
-	(*QueueGroup)(nil),       // 54: fastqueue.fsm.QueueGroup
-	(*Failures)(nil),         // 55: fastqueue.fsm.Failures
-	(*Failure)(nil),          // 56: fastqueue.fsm.Failure
-	(*Content)(nil),          // 57: fastqueue.fsm.Content
-	(*Compensated)(nil),      // 58: fastqueue.fsm.Compensated
-	(*SavedValue)(nil),       // 59: fastqueue.fsm.SavedValue
-	(*Attribute)(nil),        // 60: fastqueue.fsm.Attribute
-	(*Step)(nil),             // 61: fastqueue.fsm.Step
-	(*Try)(nil),              // 62: fastqueue.fsm.Try
-	(StepKind)(0),            // 63: fastqueue.fsm.StepKind
-	(*Warning)(nil),          // 64: fastqueue.fsm.Warning
-	(*QueueSteps)(nil),       // 65: fastqueue.fsm.QueueSteps
-	(*Parent)(nil),           // 66: fastqueue.fsm.Parent
+	(*Output)(nil),           // 18: fastqueue.fsm.Output
+	(*OutputChunk)(nil),      // 19: fastqueue.fsm.OutputChunk
+	(*OutputPage)(nil),       // 20: fastqueue.fsm.OutputPage
+	(*Claim)(nil),            // 21: fastqueue.fsm.Claim
+	(*Wait)(nil),             // 22: fastqueue.fsm.Wait
+	(*RollbackOptions)(nil),  // 23: fastqueue.fsm.RollbackOptions
+	(*PauseRequest)(nil),     // 24: fastqueue.fsm.PauseRequest
+	(*JobPause)(nil),         // 25: fastqueue.fsm.JobPause
+	(*Cancel)(nil),           // 26: fastqueue.fsm.Cancel
+	(*UnreadSignals)(nil),    // 27: fastqueue.fsm.UnreadSignals
+	(*Restart)(nil),          // 28: fastqueue.fsm.Restart
+	(*SignalMessage)(nil),    // 29: fastqueue.fsm.SignalMessage
+	(*Receipt)(nil),          // 30: fastqueue.fsm.Receipt
+	(*Error)(nil),            // 31: fastqueue.fsm.Error
+	(*SendResult)(nil),       // 32: fastqueue.fsm.SendResult
+	(*SendException)(nil),    // 33: fastqueue.fsm.SendException
+	(*ReceiveResult)(nil),    // 34: fastqueue.fsm.ReceiveResult
+	(*Delivery)(nil),         // 35: fastqueue.fsm.Delivery
+	(*DeleteResult)(nil),     // 36: fastqueue.fsm.DeleteResult
+	(*ReturnResult)(nil),     // 37: fastqueue.fsm.ReturnResult
+	(*ReturnedMessage)(nil),  // 38: fastqueue.fsm.ReturnedMessage
+	(*Scope)(nil),            // 39: fastqueue.fsm.Scope
+	(*StoredResults)(nil),    // 40: fastqueue.fsm.StoredResults
+	(*StoredResult)(nil),     // 41: fastqueue.fsm.StoredResult
+	(*QueueSettings)(nil),    // 42: fastqueue.fsm.QueueSettings
+	(*Tag)(nil),              // 43: fastqueue.fsm.Tag
+	(*Queue)(nil),            // 44: fastqueue.fsm.Queue
+	(*FullTargetWatch)(nil),  // 45: fastqueue.fsm.FullTargetWatch
+	(*Limiter)(nil),          // 46: fastqueue.fsm.Limiter
+	(*Ticket)(nil),           // 47: fastqueue.fsm.Ticket
+	(*Notices)(nil),          // 48: fastqueue.fsm.Notices
+	(*QueueTopics)(nil),      // 49: fastqueue.fsm.QueueTopics
+	(*KeyIndex)(nil),         // 50: fastqueue.fsm.KeyIndex
+	(*GroupRates)(nil),       // 51: fastqueue.fsm.GroupRates
+	(*GroupRate)(nil),        // 52: fastqueue.fsm.GroupRate
+	(*FinishedJobs)(nil),     // 53: fastqueue.fsm.FinishedJobs
+	(*Burst)(nil),            // 54: fastqueue.fsm.Burst
+	(*Group)(nil),            // 55: fastqueue.fsm.Group
+	(*Message)(nil),          // 56: fastqueue.fsm.Message
+	(*QueueGroup)(nil),       // 57: fastqueue.fsm.QueueGroup
+	(*Failures)(nil),         // 58: fastqueue.fsm.Failures
+	(*Failure)(nil),          // 59: fastqueue.fsm.Failure
+	(*Content)(nil),          // 60: fastqueue.fsm.Content
+	(*Compensated)(nil),      // 61: fastqueue.fsm.Compensated
+	(*SavedValue)(nil),       // 62: fastqueue.fsm.SavedValue
+	(*Attribute)(nil),        // 63: fastqueue.fsm.Attribute
+	(*Step)(nil),             // 64: fastqueue.fsm.Step
+	(*Try)(nil),              // 65: fastqueue.fsm.Try
+	(StepKind)(0),            // 66: fastqueue.fsm.StepKind
+	(*Warning)(nil),          // 67: fastqueue.fsm.Warning
+	(*QueueSteps)(nil),       // 68: fastqueue.fsm.QueueSteps
+	(*Parent)(nil),           // 69: fastqueue.fsm.Parent
 }
 var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	5,  // 0: fastqueue.fsm.Principal.subject:type_name -> fastqueue.fsm.Subject
@@ -6281,86 +6526,90 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	1,  // 4: fastqueue.fsm.NewMessage.if_exists:type_name -> fastqueue.fsm.IfExists
 	10, // 5: fastqueue.fsm.NewMessage.omitted:type_name -> fastqueue.fsm.OmittedContent
 	9,  // 6: fastqueue.fsm.QueuedMessage.message:type_name -> fastqueue.fsm.NewMessage
-	27, // 7: fastqueue.fsm.ReceiveMessage.delete:type_name -> fastqueue.fsm.Receipt
-	27, // 8: fastqueue.fsm.DeleteMessage.receipts:type_name -> fastqueue.fsm.Receipt
+	30, // 7: fastqueue.fsm.ReceiveMessage.delete:type_name -> fastqueue.fsm.Receipt
+	30, // 8: fastqueue.fsm.DeleteMessage.receipts:type_name -> fastqueue.fsm.Receipt
 	11, // 9: fastqueue.fsm.DeleteMessage.send:type_name -> fastqueue.fsm.QueuedMessage
 	8,  // 10: fastqueue.fsm.DeleteMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	23, // 11: fastqueue.fsm.DeleteMessage.cancel:type_name -> fastqueue.fsm.Cancel
-	15, // 12: fastqueue.fsm.ChangeVisibility.changes:type_name -> fastqueue.fsm.VisibilityChange
-	27, // 13: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
-	61, // 14: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
-	62, // 15: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
-	11, // 16: fastqueue.fsm.VisibilityChange.send:type_name -> fastqueue.fsm.QueuedMessage
-	20, // 17: fastqueue.fsm.VisibilityChange.rollback:type_name -> fastqueue.fsm.RollbackOptions
-	21, // 18: fastqueue.fsm.VisibilityChange.pause:type_name -> fastqueue.fsm.PauseRequest
-	17, // 19: fastqueue.fsm.ReturnMessage.returns:type_name -> fastqueue.fsm.MessageReturn
-	8,  // 20: fastqueue.fsm.ReturnMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	27, // 21: fastqueue.fsm.MessageReturn.receipt:type_name -> fastqueue.fsm.Receipt
-	19, // 22: fastqueue.fsm.MessageReturn.wait:type_name -> fastqueue.fsm.Wait
-	25, // 23: fastqueue.fsm.MessageReturn.restart:type_name -> fastqueue.fsm.Restart
-	24, // 24: fastqueue.fsm.MessageReturn.unread:type_name -> fastqueue.fsm.UnreadSignals
-	21, // 25: fastqueue.fsm.MessageReturn.pause:type_name -> fastqueue.fsm.PauseRequest
-	18, // 26: fastqueue.fsm.MessageReturn.claim:type_name -> fastqueue.fsm.Claim
-	1,  // 27: fastqueue.fsm.Claim.if_exists:type_name -> fastqueue.fsm.IfExists
-	63, // 28: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
-	9,  // 29: fastqueue.fsm.Wait.children:type_name -> fastqueue.fsm.NewMessage
-	20, // 30: fastqueue.fsm.Wait.rollback:type_name -> fastqueue.fsm.RollbackOptions
-	11, // 31: fastqueue.fsm.RollbackOptions.on_rollback:type_name -> fastqueue.fsm.QueuedMessage
-	11, // 32: fastqueue.fsm.Restart.send:type_name -> fastqueue.fsm.QueuedMessage
-	27, // 33: fastqueue.fsm.SignalMessage.job:type_name -> fastqueue.fsm.Receipt
-	8,  // 34: fastqueue.fsm.SignalMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	6,  // 35: fastqueue.fsm.Error.missing:type_name -> fastqueue.fsm.Right
-	28, // 36: fastqueue.fsm.SendResult.error:type_name -> fastqueue.fsm.Error
-	30, // 37: fastqueue.fsm.SendResult.exceptions:type_name -> fastqueue.fsm.SendException
-	28, // 38: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
-	32, // 39: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
-	28, // 40: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
-	53, // 41: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
-	56, // 42: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
-	61, // 43: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
-	62, // 44: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
-	28, // 45: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
-	29, // 46: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
-	64, // 47: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
-	35, // 48: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
-	28, // 49: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
-	2,  // 50: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
-	64, // 51: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
-	38, // 52: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
-	40, // 53: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
-	40, // 54: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
-	39, // 55: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
-	52, // 56: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
-	51, // 57: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
-	50, // 58: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
-	51, // 59: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
-	48, // 60: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
-	47, // 61: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
-	65, // 62: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
-	46, // 63: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
-	45, // 64: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
-	22, // 65: fastqueue.fsm.Queue.pause:type_name -> fastqueue.fsm.JobPause
-	43, // 66: fastqueue.fsm.Queue.limiter:type_name -> fastqueue.fsm.Limiter
-	42, // 67: fastqueue.fsm.Queue.full_target_watch:type_name -> fastqueue.fsm.FullTargetWatch
-	22, // 68: fastqueue.fsm.Queue.plain_pause:type_name -> fastqueue.fsm.JobPause
-	3,  // 69: fastqueue.fsm.Queue.key_use:type_name -> fastqueue.fsm.KeyUse
-	44, // 70: fastqueue.fsm.Limiter.line:type_name -> fastqueue.fsm.Ticket
-	51, // 71: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
-	22, // 72: fastqueue.fsm.GroupRate.pause:type_name -> fastqueue.fsm.JobPause
-	44, // 73: fastqueue.fsm.GroupRate.line:type_name -> fastqueue.fsm.Ticket
-	27, // 74: fastqueue.fsm.GroupRate.holders:type_name -> fastqueue.fsm.Receipt
-	66, // 75: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
-	1,  // 76: fastqueue.fsm.Message.if_exists:type_name -> fastqueue.fsm.IfExists
-	54, // 77: fastqueue.fsm.Message.holds:type_name -> fastqueue.fsm.QueueGroup
-	56, // 78: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
-	60, // 79: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
-	58, // 80: fastqueue.fsm.Content.compensates:type_name -> fastqueue.fsm.Compensated
-	59, // 81: fastqueue.fsm.Compensated.values:type_name -> fastqueue.fsm.SavedValue
-	82, // [82:82] is the sub-list for method output_type
-	82, // [82:82] is the sub-list for method input_type
-	82, // [82:82] is the sub-list for extension type_name
-	82, // [82:82] is the sub-list for extension extendee
-	0,  // [0:82] is the sub-list for field type_name
+	26, // 11: fastqueue.fsm.DeleteMessage.cancel:type_name -> fastqueue.fsm.Cancel
+	18, // 12: fastqueue.fsm.DeleteMessage.output:type_name -> fastqueue.fsm.Output
+	15, // 13: fastqueue.fsm.ChangeVisibility.changes:type_name -> fastqueue.fsm.VisibilityChange
+	30, // 14: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
+	64, // 15: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
+	65, // 16: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
+	11, // 17: fastqueue.fsm.VisibilityChange.send:type_name -> fastqueue.fsm.QueuedMessage
+	23, // 18: fastqueue.fsm.VisibilityChange.rollback:type_name -> fastqueue.fsm.RollbackOptions
+	24, // 19: fastqueue.fsm.VisibilityChange.pause:type_name -> fastqueue.fsm.PauseRequest
+	18, // 20: fastqueue.fsm.VisibilityChange.output:type_name -> fastqueue.fsm.Output
+	17, // 21: fastqueue.fsm.ReturnMessage.returns:type_name -> fastqueue.fsm.MessageReturn
+	8,  // 22: fastqueue.fsm.ReturnMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
+	30, // 23: fastqueue.fsm.MessageReturn.receipt:type_name -> fastqueue.fsm.Receipt
+	22, // 24: fastqueue.fsm.MessageReturn.wait:type_name -> fastqueue.fsm.Wait
+	28, // 25: fastqueue.fsm.MessageReturn.restart:type_name -> fastqueue.fsm.Restart
+	27, // 26: fastqueue.fsm.MessageReturn.unread:type_name -> fastqueue.fsm.UnreadSignals
+	24, // 27: fastqueue.fsm.MessageReturn.pause:type_name -> fastqueue.fsm.PauseRequest
+	21, // 28: fastqueue.fsm.MessageReturn.claim:type_name -> fastqueue.fsm.Claim
+	18, // 29: fastqueue.fsm.MessageReturn.output:type_name -> fastqueue.fsm.Output
+	19, // 30: fastqueue.fsm.OutputPage.chunks:type_name -> fastqueue.fsm.OutputChunk
+	1,  // 31: fastqueue.fsm.Claim.if_exists:type_name -> fastqueue.fsm.IfExists
+	66, // 32: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
+	9,  // 33: fastqueue.fsm.Wait.children:type_name -> fastqueue.fsm.NewMessage
+	23, // 34: fastqueue.fsm.Wait.rollback:type_name -> fastqueue.fsm.RollbackOptions
+	11, // 35: fastqueue.fsm.RollbackOptions.on_rollback:type_name -> fastqueue.fsm.QueuedMessage
+	11, // 36: fastqueue.fsm.Restart.send:type_name -> fastqueue.fsm.QueuedMessage
+	30, // 37: fastqueue.fsm.SignalMessage.job:type_name -> fastqueue.fsm.Receipt
+	8,  // 38: fastqueue.fsm.SignalMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
+	6,  // 39: fastqueue.fsm.Error.missing:type_name -> fastqueue.fsm.Right
+	31, // 40: fastqueue.fsm.SendResult.error:type_name -> fastqueue.fsm.Error
+	33, // 41: fastqueue.fsm.SendResult.exceptions:type_name -> fastqueue.fsm.SendException
+	31, // 42: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
+	35, // 43: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
+	31, // 44: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
+	56, // 45: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
+	59, // 46: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
+	64, // 47: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
+	65, // 48: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
+	31, // 49: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
+	32, // 50: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
+	67, // 51: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
+	38, // 52: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
+	31, // 53: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
+	2,  // 54: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
+	67, // 55: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
+	41, // 56: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
+	43, // 57: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
+	43, // 58: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
+	42, // 59: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
+	55, // 60: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
+	54, // 61: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
+	53, // 62: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
+	54, // 63: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
+	51, // 64: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
+	50, // 65: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
+	68, // 66: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
+	49, // 67: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
+	48, // 68: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
+	25, // 69: fastqueue.fsm.Queue.pause:type_name -> fastqueue.fsm.JobPause
+	46, // 70: fastqueue.fsm.Queue.limiter:type_name -> fastqueue.fsm.Limiter
+	45, // 71: fastqueue.fsm.Queue.full_target_watch:type_name -> fastqueue.fsm.FullTargetWatch
+	25, // 72: fastqueue.fsm.Queue.plain_pause:type_name -> fastqueue.fsm.JobPause
+	3,  // 73: fastqueue.fsm.Queue.key_use:type_name -> fastqueue.fsm.KeyUse
+	47, // 74: fastqueue.fsm.Limiter.line:type_name -> fastqueue.fsm.Ticket
+	54, // 75: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
+	25, // 76: fastqueue.fsm.GroupRate.pause:type_name -> fastqueue.fsm.JobPause
+	47, // 77: fastqueue.fsm.GroupRate.line:type_name -> fastqueue.fsm.Ticket
+	30, // 78: fastqueue.fsm.GroupRate.holders:type_name -> fastqueue.fsm.Receipt
+	69, // 79: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
+	1,  // 80: fastqueue.fsm.Message.if_exists:type_name -> fastqueue.fsm.IfExists
+	57, // 81: fastqueue.fsm.Message.holds:type_name -> fastqueue.fsm.QueueGroup
+	59, // 82: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
+	63, // 83: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
+	61, // 84: fastqueue.fsm.Content.compensates:type_name -> fastqueue.fsm.Compensated
+	62, // 85: fastqueue.fsm.Compensated.values:type_name -> fastqueue.fsm.SavedValue
+	86, // [86:86] is the sub-list for method output_type
+	86, // [86:86] is the sub-list for method input_type
+	86, // [86:86] is the sub-list for extension type_name
+	86, // [86:86] is the sub-list for extension extendee
+	0,  // [0:86] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_message_proto_init() }
@@ -6374,11 +6623,11 @@ func file_fsm_fsmpb_message_proto_init() {
 	file_fsm_fsmpb_message_proto_msgTypes[8].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[11].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[13].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[15].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[27].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[49].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[55].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[56].OneofWrappers = []any{
+	file_fsm_fsmpb_message_proto_msgTypes[18].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[30].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[52].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[58].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[59].OneofWrappers = []any{
 		(*Attribute_StringValue)(nil),
 		(*Attribute_BinaryValue)(nil),
 	}
@@ -6388,7 +6637,7 @@ func file_fsm_fsmpb_message_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_message_proto_rawDesc), len(file_fsm_fsmpb_message_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   57,
+			NumMessages:   60,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

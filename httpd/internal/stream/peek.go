@@ -43,11 +43,7 @@ func (st *stream) awaitPeek(number uint64, query *fsmpb.Query) {
 	defer st.hub.Polls.Release(st.caller.ID, 1)
 	var held quota.HeldMemory
 	defer held.Release()
-	var found wire.PeekResponse
-	result, err := st.hub.Peek(st.ctx, &st.caller, query)
-	if err == nil {
-		found, err = wire.Peeked(st.ctx, st.hub.Responses, st.caller.ID, result, &held)
-	}
+	messages, err := st.peeked(query, &held)
 	if !st.take(1) {
 		return
 	}
@@ -57,9 +53,23 @@ func (st *stream) awaitPeek(number uint64, query *fsmpb.Query) {
 	}
 	defer st.closeOperation()
 	b := append(st.beginFrame(make([]byte, 0, held.Text+80)), `,"Results":[{"Number":`...)
-	b = append(append(strconv.AppendUint(b, number, 10), `,"Messages":`...), wire.Encoded(found.Messages)...)
+	b = append(append(strconv.AppendUint(b, number, 10), `,"Messages":`...), wire.Encoded(messages)...)
 	st.write(append(b, "}]}"...))
 	if st.hub.Node.Draining() { // its next wait would end at once, too
 		st.end(errMove)
 	}
+}
+
+// peeked runs a query, and returns the field Messages of its result.
+func (st *stream) peeked(query *fsmpb.Query, held *quota.HeldMemory) (any, error) {
+	result, err := st.hub.Peek(st.ctx, &st.caller, query)
+	if err != nil {
+		return nil, err
+	}
+	if after := query.GetPeekMessages().OutputAfter; after != nil {
+		found, err := wire.PeekedOutput(st.ctx, st.hub.Responses, st.caller.ID, *after, result, held)
+		return found.Messages, err
+	}
+	found, err := wire.Peeked(st.ctx, st.hub.Responses, st.caller.ID, result, held)
+	return found.Messages, err
 }

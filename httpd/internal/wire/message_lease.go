@@ -18,6 +18,7 @@ type VisibilityChange struct {
 	Try               *NewTry        `json:"Try"`
 	Send              FollowUps      `json:"Send"`
 	Pause             *PauseRequest  `json:"Pause"`
+	Output            *Output        `json:"Output"`
 }
 
 // Change validates the request. The receipt is added later. field returns the name of a field for error messages.
@@ -33,6 +34,9 @@ func (c *VisibilityChange) Change(field func(name string) string, clock Clock) (
 	out := &fsmpb.VisibilityChange{VisibilityTimeoutS: uint32(seconds), Progress: c.Progress}
 	if err == nil {
 		out.Pause, err = c.Pause.encode(field, c.Handle)
+	}
+	if err == nil {
+		out.Output, err = c.Output.Encode(field("Output"), c.Handle)
 	}
 	switch {
 	case err != nil:
@@ -83,6 +87,7 @@ type Deletion struct {
 	Send     FollowUps `json:"Send"`
 	Overflow bool      `json:"Overflow,case:strict"` // follow-up jobs may fill a queue to twice its max_length
 	Unread   Positions `json:"UnreadSignals,case:strict"`
+	Output   *Output   `json:"Output,case:strict"`
 
 	Force       bool `json:"Force,case:strict"`       // drops compensations
 	KeepSignals bool `json:"KeepSignals,case:strict"` // unread sends start a successor

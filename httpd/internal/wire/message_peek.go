@@ -25,6 +25,8 @@ type OnePeek struct {
 	Ended   bool           `json:"Ended"`
 	Wait    decode.Integer `json:"WaitTimeSeconds"`
 	WaitFor string         `json:"WaitFor"`
+
+	OutputAfter decode.Integer `json:"OutputAfter"`
 }
 
 func (in *OnePeek) name() MessageName {
@@ -41,6 +43,13 @@ func (in *OnePeek) Single(queue string) (*fsmpb.Query, error) {
 	}
 	q := &fsmpb.PeekMessages{Queue: queue, Key: in.Key, Group: in.Group, Ended: in.Ended, ForKey: in.WaitFor == "key"}
 	q.Number, _ = fsm.ParseMessageID(in.ID)
+	if in.OutputAfter.Given {
+		after, err := in.OutputAfter.Between("OutputAfter", 0, fsm.MaxOutputPosition, 0)
+		if err != nil {
+			return nil, err
+		}
+		q.OutputAfter = new(uint64(after))
+	}
 	wait, err := in.Wait.Between("WaitTimeSeconds", 0, int64(fsm.MaxWait.Seconds()), 0)
 	switch {
 	case in.WaitFor != "" && in.WaitFor != "end" && !q.ForKey:
@@ -69,6 +78,8 @@ func (in *PeekRequest) Query(queue string) (*fsmpb.Query, error) {
 		return nil, apierror.Invalid("Filter", "not be given with MessageId, MessageDeduplicationId or MessageGroupId. Filter.MessageGroupId selects the messages of a group")
 	case in.Explain && (one == MessageName{} || in.Wait.Given):
 		return nil, apierror.Invalid("Explain", "be given only with the MessageId or MessageDeduplicationId of one message, and not with WaitTimeSeconds")
+	case in.OutputAfter.Given && (one == MessageName{} || in.Explain):
+		return nil, apierror.Invalid("OutputAfter", "be given only with the MessageId or MessageDeduplicationId of one job, and not with Explain")
 	case one != MessageName{}:
 		query, err := in.Single(queue)
 		if err == nil {

@@ -38,7 +38,8 @@ type MessageReturn struct {
 	RedoCalls   redoNames `json:"RedoCalls"`     // their successful children run again, too
 	KeepSignals bool      `json:"KeepSignals"`   // a retry keeps the signal of which the job has died
 
-	Pause *PauseRequest `json:"Pause"`
+	Pause  *PauseRequest `json:"Pause"`
+	Output *Output       `json:"Output"`
 
 	OnlyFailed bool `json:"OnlyFailed"` // rejects a job that is neither dead nor in its back-off
 	Force      bool `json:"Force"`      // retries a job although that may repeat or undo work
@@ -195,6 +196,9 @@ func (m *MessageReturn) Options(field func(name string) string, clock Clock) (*f
 		return nil, err
 	}
 	if err := m.addSteps(out, field, clock); err != nil {
+		return nil, err
+	}
+	if out.Output, err = m.Output.Encode(field("Output"), m.Handle); err != nil {
 		return nil, err
 	}
 	return out, m.addEdit(out, field)
