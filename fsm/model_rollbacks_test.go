@@ -288,13 +288,13 @@ func (m *model) undone(q *modelQueue, x *modelMessage, name string) *fsmpb.Compe
 		outcomes = x.itemsOf(saved)
 	}
 	for _, e := range outcomes {
-		value := e.LateValue
+		value, meta := e.LateValue, ""
 		if e.Error == "" {
-			value = &e.Value
+			value, meta = &e.Value, e.Meta
 		}
 		m.note("a compensation learns the value of a step", value != nil && !c.IsCall)
 		m.note("a compensation learns the value of a child", value != nil && c.IsCall)
-		c.Values = append(c.Values, &fsmpb.SavedValue{Value: value})
+		c.Values = append(c.Values, &fsmpb.SavedValue{Value: value, Meta: meta})
 	}
 	return c
 }

@@ -4774,6 +4774,7 @@ components:
         Step: {type: string, description: The name of the step or call to undo.}
         Reason: {type: string, description: 'The reason of the stop, or of the failure that has caused the rollback.'}
         Value: {type: string, description: 'The saved value of the step, or of the only child of the call. It is absent if no success was saved.'}
+        Meta: {type: string, description: The `Meta` that the step has saved with its value.}
         Values:
           type: array
           items: {type: string, nullable: true}

@@ -5702,6 +5702,7 @@ func (x *Compensated) GetValues() []*SavedValue {
 type SavedValue struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Value         *string                `protobuf:"bytes,1,opt,name=value,proto3,oneof" json:"value,omitempty"` // absent: it has not succeeded
+	Meta          string                 `protobuf:"bytes,2,opt,name=meta,proto3" json:"meta,omitempty"`         // of a step
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5739,6 +5740,13 @@ func (*SavedValue) Descriptor() ([]byte, []int) {
 func (x *SavedValue) GetValue() string {
 	if x != nil && x.Value != nil {
 		return *x.Value
+	}
+	return ""
+}
+
+func (x *SavedValue) GetMeta() string {
+	if x != nil {
+		return x.Meta
 	}
 	return ""
 }
@@ -6385,10 +6393,11 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x04step\x18\x03 \x01(\tR\x04step\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x17\n" +
 	"\ais_call\x18\x05 \x01(\bR\x06isCall\x121\n" +
-	"\x06values\x18\x06 \x03(\v2\x19.fastqueue.fsm.SavedValueR\x06values\"1\n" +
+	"\x06values\x18\x06 \x03(\v2\x19.fastqueue.fsm.SavedValueR\x06values\"K\n" +
 	"\n" +
 	"SavedValue\x12\x19\n" +
-	"\x05value\x18\x01 \x01(\tH\x00R\x05value\x88\x01\x01B\b\n" +
+	"\x05value\x18\x01 \x01(\tH\x00R\x05value\x88\x01\x01\x12\x18\n" +
+	"\x04meta\x18\x02 \x01(\tB\x04\x88\xb5\x18\aR\x04metaB\b\n" +
 	"\x06_value\"\x8f\x01\n" +
 	"\tAttribute\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +

@@ -79,6 +79,7 @@ type CompensatedView struct {
 	Step   string    `json:"Step"`
 	Reason string    `json:"Reason"`
 	Value  *string   `json:"Value,omitzero"`   // of the step, or of the only child of a call
+	Meta   string    `json:"Meta,omitzero"`    // of the step
 	Values []*string `json:"Values,omitempty"` // of each child of a call; null: it has failed
 }
 
@@ -89,7 +90,7 @@ func CompensatedOf(c *fsmpb.Compensated) *CompensatedView {
 	}
 	out := &CompensatedView{Queue: c.Queue, ID: fsm.MessageID(c.Job), Step: c.Step, Reason: c.Reason}
 	if len(c.Values) == 1 {
-		out.Value = c.Values[0].Value
+		out.Value, out.Meta = c.Values[0].Value, c.Values[0].Meta
 	}
 	if c.IsCall {
 		for _, saved := range c.Values {
