@@ -57,7 +57,7 @@ def generate(r, depth, untyped):
         case 2:
             return dict[str, a], {r.choice(TEXTS): x}
         case 3:
-            return dict[str, Any], {"x": untyped(x), r.choice(["y", 1]): untyped(y)}
+            return dict[str, Any], {"x": untyped(x), "y": untyped({r.choice(["y", 1]): y})}
         case 4:
             return list[a | b], [x, y]
         case 5:
@@ -68,9 +68,9 @@ def generate(r, depth, untyped):
             key, one = generate(r, 0, untyped)
             return r.choice([(dict[key, a], {one: x}), (set[key], {one})])
         case 6 if depth == 1:
-            kind = create_model("Model", __config__=ConfigDict(strict=True), x=(a, ...), y=(r.choice([b, b | a]), ...))
+            kind = create_model(f"Model{r.getrandbits(32)}", __config__=ConfigDict(strict=True), x=(a, ...), y=(r.choice([b, b | a]), ...))
             return kind, kind.model_construct(x=x, y=y)
-    kind = make_dataclass("Record", [("x", a), ("y", b)])
+    kind = make_dataclass(f"Record{r.getrandbits(32)}", [("x", a), ("y", b)])
     return kind, kind(x, y)
 
 
@@ -111,19 +111,22 @@ def test_typed_value_comes_back_equal_or_is_not_sent():
     assert outcomes["equal"] > 300 and outcomes["refused"] > 10, outcomes
 
 
-@pytest.mark.parametrize("has_hint", [False, True])
-def test_step_value_comes_back_equal_or_cannot_be_read(has_hint):
+@pytest.mark.parametrize("declared_in", [None, "return", "result"])
+def test_step_value_comes_back_equal_or_cannot_be_read(declared_in):
     outcomes, seen = Counter(), []
     for seed, kind, value in cases():
 
         def load(value=value):
             return value
 
-        load.__annotations__ = {"return": kind} if has_hint else {}
-        assert testing.run(lambda job, load=load: seen.append(job.step("s", load)), None).error is None
+        def handle(job, load=load, result=kind if declared_in == "result" else None):
+            seen.append(job.step("s", load, result=result))
+
+        load.__annotations__ = {"return": kind} if declared_in == "return" else {}
+        assert testing.run(handle, None).error is None, (seed, kind)
         try:
-            assert seen[-1] == value, (seed, kind)
+            assert seen[-1] == value or (declared_in == "result" and as_lists(seen[-1]) == as_lists(value)), (seed, kind)
             outcomes["equal"] += 1
         except InvalidError:
             outcomes["unreadable"] += 1
-    assert outcomes["equal"] > (350 if has_hint else 200) and outcomes["unreadable"] > 10, outcomes
+    assert outcomes["equal"] > (350 if declared_in else 200) and outcomes["unreadable"] > 10, outcomes

@@ -2,11 +2,20 @@
 
 from contextlib import suppress
 from dataclasses import replace
+from datetime import date
+from decimal import Decimal
 
 import pytest
 from conftest import PATIENCE
+from pydantic import BaseModel, Field
 
 from fastqueue import App, Compensates, GiveUp, testing
+
+FEE = {"amount": Decimal("9.50"), 7: (date.min, "9.50")}
+
+
+class Tax(BaseModel):
+    due: Decimal = Field(alias="taxDue")
 
 
 def book(job):
@@ -18,6 +27,8 @@ def book(job):
 def trip(job):
     undo = ("shop.undo", None)
     job.step("hotel", lambda: {"reference": 77}, on_rollback=undo)
+    job.step("fee", lambda: FEE, on_rollback=undo)
+    job.step("tax", lambda: Tax(taxDue=Decimal("9.50")), result=Tax, on_rollback=undo)
     job.step("note", lambda: None, on_rollback=undo)
     job.call("flight", "shop.book", "flight", on_rollback=undo)
     job.call_many("extras", "shop.book", ["bus", "car"], return_errors=True, on_rollback=undo)
@@ -30,6 +41,8 @@ def wanted(job_id):
     common = Compensates(queue="shop.trip", job_id=job_id, reason="too late")
     return [
         replace(common, step="hotel", has_value=True, value={"reference": 77}),
+        replace(common, step="fee", has_value=True, value=FEE),
+        replace(common, step="tax", has_value=True, value={"taxDue": Decimal("9.50")}),
         replace(common, step="note", has_value=True),
         replace(common, step="flight", has_value=True, value="FLIGHT", values=["FLIGHT"]),
         replace(common, step="extras", values=["BUS", None]),

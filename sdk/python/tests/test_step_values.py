@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 from functools import partial
-from typing import NamedTuple
+from typing import Any, NamedTuple
 from unittest import mock
 from uuid import UUID
 from zoneinfo import ZoneInfo
@@ -80,6 +80,38 @@ def test_classes_come_from_the_return_hint():
 
     assert repr(returned(partial(load, Decimal(1)))) == repr(load(Decimal(1)))
     assert returned(partial(lambda: Doc(Decimal(1))), result=Doc) == Doc(Decimal(1))
+
+
+@dataclass
+class Charge:
+    id: UUID
+    raw: dict[str, Any]
+
+
+class Reply(BaseModel):
+    raw: Any
+    token: str = Field("", exclude=True)
+
+
+RAW = {"amount": Decimal("9.50"), "lines": {1: [{date.min}]}, "at": VALUE[None]}
+
+
+@pytest.mark.parametrize(
+    ("kind", "value"),
+    [(dict[str, Any], RAW), (dict[str, Any], {"a": b"\xff"}), (Charge, Charge(UUID(int=7), RAW)), (Reply, Reply(raw=RAW))],
+)
+def test_parts_under_any_keep_their_types(kind, value):
+    def load():
+        return value
+
+    assert repr(returned(load, result=kind)) == repr(value)
+    load.__annotations__ = {"return": kind}
+    assert repr(returned(load)) == repr(value)
+
+
+def test_notes_leave_out_an_excluded_field():
+    assert returned(lambda: Reply(raw=RAW, token="secret"), result=Reply).model_dump() == {"raw": RAW}
+    assert returned(lambda: Reply(raw=RAW, token="secret"), result=Reply).token == ""
 
 
 def test_wrong_hint_changes_no_value():

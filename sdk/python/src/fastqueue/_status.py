@@ -6,6 +6,8 @@ from dataclasses import dataclass, field, fields
 from datetime import datetime
 from typing import Any, Generic, Literal, Self, TypeVar
 
+from ._values._notes import with_notes
+from ._values._step_value import without_classes
 from ._values._unsaved import unsaved_in
 
 Out = TypeVar("Out")
@@ -16,9 +18,10 @@ def _time(text: str | None) -> datetime | None:
     return datetime.fromisoformat(text) if text else None
 
 
-def _saved(step: str | None, text: str | None) -> Any:
+def _saved(step: str | None, text: str | None, meta: str | None = None) -> Any:
     """Reads the value of a step, or without one, the result of a child job."""
-    return _value(text) if (unsaved := unsaved_in(step, text or "")) is None else unsaved
+    unsaved = unsaved_in(step, text or "")
+    return without_classes(_value(text), with_notes(text or "", meta)) if unsaved is None else unsaved
 
 
 def _value(text: str | None) -> Any:
@@ -126,7 +129,8 @@ class Compensates:
     """What a job of on_rollback undoes: the step or call `step` of the job `job_id` in `queue`. `reason` is why that job has rolled back.
 
     `has_value` is False if no success was saved. The step may still have had its effect.
-    `value` is the plain JSON that the step has saved, or the result of the only child of a call, or else None.
+    `value` is what the step has saved, with types such as Decimal, but with a dict for each object of your own classes.
+    For a call with one child, it is the plain JSON of that result, and otherwise None.
     `values` is None for a step. For a call, it has the result of each child, and None for a failed one.
     """
 
@@ -148,7 +152,7 @@ class Compensates:
             step=shown["Step"],
             reason=shown["Reason"],
             has_value="Value" in shown,
-            value=_saved(None if "Values" in shown else shown["Step"], shown.get("Value")),
+            value=_saved(None if "Values" in shown else shown["Step"], shown.get("Value"), shown.get("Meta")),
             values=[_saved(None, text) for text in shown["Values"]] if "Values" in shown else None,
         )
 

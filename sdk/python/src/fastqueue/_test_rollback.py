@@ -8,7 +8,8 @@ from ._status import Compensates
 from ._steps._flow import Entry
 from ._steps._step_host import Refusal
 from ._values._codec import Codec
-from ._values._unsaved import Unsaved, unsaved_text
+from ._values._notes import Noted
+from ._values._step_value import encode_step_value, for_compensation
 
 
 def saved_values(name: str, records: Sequence[Entry]) -> dict[str, Any]:
@@ -16,7 +17,7 @@ def saved_values(name: str, records: Sequence[Entry]) -> dict[str, Any]:
     ends = [one for one in records if one["Name"] == name and one["Kind"] in ("step", "child")]
     texts = [None if "Error" in one else one.get("Value", "") for one in ends]
     fields: dict[str, Any] = {"Values": texts} if ends and ends[0]["Kind"] == "child" else {}
-    return fields | ({"Value": texts[0]} if len(texts) == 1 and texts[0] is not None else {})
+    return fields | ({"Value": texts[0], "Meta": ends[0].get("Meta")} if len(texts) == 1 and texts[0] is not None else {})
 
 
 def replay_time(fields: Mapping[str, Any]) -> dict[str, Any]:
@@ -28,7 +29,8 @@ def as_delivered(given: Compensates) -> dict[str, Any]:
     encode = Codec("value").encode
     fields: dict[str, Any] = {"Queue": given.queue, "MessageId": given.job_id, "Step": given.step, "Reason": given.reason}
     if given.has_value or given.value is not None:
-        fields["Value"] = unsaved_text("object") if isinstance(given.value, Unsaved) else encode(given.value)
+        text = Noted.of(for_compensation(encode_step_value(given.value, None), given.value))
+        fields |= {"Value": str(text), "Meta": text.packed()}
     if given.values is not None:
         fields["Values"] = list(map(encode, given.values))
     return fields

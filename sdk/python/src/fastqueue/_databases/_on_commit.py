@@ -11,7 +11,7 @@ from .._errors import invalid
 from ._backlog import PendingSend, is_behind
 from ._django import connections
 from ._sessions import has_outer_transaction, raise_if_aborted, running_hooks
-from ._transactions import atomic, check_send, is_immediate, refuse
+from ._transactions import atomic, check_send, is_immediate, on_commit, refuse
 
 if TYPE_CHECKING:
     from .._operations import QueueCalls
@@ -55,7 +55,7 @@ def after_commits(databases: list[Any], send: PendingSend) -> None:
     """Sends when the transactions of all these connections of Django are committed."""
     waiting = {database.alias for database in databases}
     for database in databases:
-        database.on_commit(CommitHook(send, waiting, database.alias))
+        on_commit(database, CommitHook(send, waiting, database.alias))
         vars(database).setdefault("run_and_clear_commit_hooks", partial(_run_hooks, database))
 
 
@@ -71,7 +71,7 @@ def _run_hooks(database: Any) -> None:
         raise
 
 
-def send_on_commit(queue: "QueueCalls[Any, Any]", fields: dict[str, Any], database: Any, *, awaits_others: bool = True) -> None:
+def send_on_commit(queue: "QueueCalls[Any, Any]", fields: dict[str, Any], database: Any, *, awaits_others: bool) -> None:
     send = PendingSend(queue, fields)
     others = atomic() if awaits_others and not is_immediate.get() else []
     if not isinstance(database, str):

@@ -12,7 +12,7 @@ from .._endings import fatal
 from .._errors import InTransactionError
 from .._log_context import current_job
 from ._django import connections, has_manual_transaction, without_autocommit
-from ._sessions import context_has_writes, watch_sessions
+from ._sessions import context_writers, has_rolled_back, watch_sessions, written_transactions
 
 _COMMIT_HOOKS = ("run_and_clear_commit_hooks", "captureOnCommitCallbacks")
 is_immediate = ContextVar("fastqueue_immediately", default=False)
@@ -52,7 +52,7 @@ def check_send(queue: str, action: str | None = None) -> None:
     frames = (frame for frame, _ in traceback.walk_stack(sys._getframe()))
     if (opened := django_transactions()) and not any(frame.f_code.co_name in _COMMIT_HOOKS for frame in frames):
         using = f'"{opened[0].alias}"'
-    elif context_has_writes():
+    elif context_writers():
         using = "session"
     else:
         return
@@ -74,14 +74,36 @@ def refuse(queue: str, problem: str) -> NoReturn:
     raise InTransactionError(text)
 
 
+class _EarlierSavepoints(set[str]):
+    """Django drops a hook with the savepoints of its atomic blocks. This adds those of transaction.savepoint, whose names have a count."""
+
+    count = 0
+
+    def __contains__(self, name: object) -> bool:
+        number = str(name).rpartition("_x")[2]
+        return super().__contains__(name) or (number.isdigit() and int(number) <= self.count)
+
+
+def on_commit(connection: Any, hook: Callable[[], object]) -> None:
+    """Like the method of Django's connection, but a savepoint_rollback also drops the hook."""
+    connection.on_commit(hook)
+    if connection.in_atomic_block:
+        blocks, *rest = connection.run_on_commit.pop()
+        savepoints = _EarlierSavepoints(blocks)
+        savepoints.count = connection.savepoint_state
+        connection.run_on_commit.append((savepoints, *rest))
+
+
 def watch_rollback() -> Callable[[], bool] | None:
-    """Inside Django's atomic blocks, returns a function that reports whether one of them has been rolled back."""
-    if is_immediate.get() or not (opened := atomic()):
+    """Inside Django's atomic blocks or after a write of SQLAlchemy, returns a function that reports whether that was rolled back."""
+    if is_immediate.get():
         return None
+    if not (opened := atomic()):
+        return partial(has_rolled_back, written) if (written := written_transactions()) else None
     hooks: dict[Any, Callable[[], object]] = {}  # by connection, until its commit
     for connection in opened:
         hooks[connection] = partial(hooks.pop, connection, None)
-        connection.on_commit(hooks[connection])
+        on_commit(connection, hooks[connection])
         if connection not in atomic(of_test=True):  # first, because a hook that fails skips the later ones
             connection.run_on_commit.insert(0, connection.run_on_commit.pop())
     return lambda: any(all(entry[1] is not hook for entry in one.run_on_commit) for one, hook in list(hooks.items()))

@@ -27,7 +27,7 @@ from .._sends import Sends
 from .._step import StepOptions
 from .._values._codec import utf8_size
 from .._values._notes import Noted
-from .._values._step_value import encode_step_value, encode_typed_value
+from .._values._step_value import encode_step_value, encode_typed_value, for_compensation
 from .._values._unsaved import NOT_RUN
 from ._flow import CLEAN_UP, MAX_NAME_BYTES, End, Entry, Flow, invalid_step, waker
 from ._rollback import RollbackOptions, rollback_fields
@@ -494,6 +494,8 @@ class Step:
             return invalid_step(f'the value of step "{self._name}" has {size} bytes, and the limit is {_MAX_VALUE_BYTES}. {advice}')
         if value is not None:
             self._entry["Value"] = text
+        if self._flow.rollback.options[self._name].on_rollback:
+            text = for_compensation(text, value)
         if isinstance(text, Noted):
             self._entry["Meta"] = text.packed()
         return None

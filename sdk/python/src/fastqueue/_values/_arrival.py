@@ -5,7 +5,7 @@ import math
 import types
 import typing
 from collections import deque
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any, NoReturn
 
@@ -73,6 +73,14 @@ def _parts(value: Any) -> Mapping[Any, Any]:
         return {one.name: getattr(value, one.name, None) for one in dataclasses.fields(value) if one.init or one.compare}
     names = [name for name, field in value.__class__.model_fields.items() if not field.exclude]
     return {name: getattr(value, name, None) for name in names} | dict(value.model_extra or {})
+
+
+def retyped_parts(sent: Any, read: Any, describe: Callable[[Any], list[Any]]) -> Any:
+    """Returns a tree like the value, which describes each part that has arrived with another type or other keys."""
+    before, after = (dict(enumerate(one)) if isinstance(one, list | tuple) else _parts(one) for one in (sent, read))
+    if type(sent) is not type(read) or before.keys() != after.keys() or (isinstance(sent, _SETS) and sent != read):
+        return describe(sent)
+    return {str(key): inner for key, part in before.items() if (inner := retyped_parts(part, after[key], describe))}
 
 
 def _members(value: Any) -> Iterator[Any]:

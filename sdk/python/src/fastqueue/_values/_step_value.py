@@ -3,7 +3,7 @@
 import base64
 import json
 from collections import Counter, OrderedDict, defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
@@ -14,12 +14,12 @@ from zoneinfo import ZoneInfo
 
 from .._errors import InvalidError
 from .._hints import evaluated, signature_of
-from ._arrival import ASTERISKS, is_equal
+from ._arrival import ASTERISKS, is_equal, retyped_parts
 from ._codec import Codec, utf8_size
-from ._notes import Noted
+from ._notes import Noted, parts_of
 from ._plain import SCALARS, SavedAsId, plain, plain_or_id
-from ._unsaved import Unsaved, unsaved_text
-from ._zones import zone_of
+from ._unsaved import NOT_RUN, Unsaved, unsaved_text
+from ._zones import with_leaves, zone_of
 
 _JSON = Codec("value")
 _COLLECTIONS: dict[str, type] = {kind.__name__: kind for kind in (list, tuple, set, frozenset)}
@@ -48,20 +48,29 @@ def encode_step_value(value: object, function: object) -> str:
         text = Noted.of(written, types=types, lost=lost) if lost else Noted.of(written, types=types) if types else written
     with suppress(Exception):
         if classes and (codec := _hinted_codec(function)):
-            return Noted.of(codec.encode(value, is_exact=True), hinted=True)
+            with suppress(InvalidError):
+                return Noted.of(codec.encode(value, is_exact=True), hinted=True)
+            if is_equal(restore_step_value("", hinted := _with_untyped_parts(value, codec, is_exact=True), codec, None), value):
+                return Noted.of(hinted, hinted=True)
     return text
 
 
 def encode_typed_value(value: object, codec: Codec) -> str:
-    """Where the JSON alone would change a value, as for `Cat | Dog`, the notes can still name its classes."""
+    """Raises InvalidError only for a value that lacks its declared type. Notes restore what the JSON alone would change."""
     try:
         return codec.encode(value)
     except InvalidError:
-        with suppress(Exception):
-            text = encode_step_value(value, None)
-            if isinstance(text, Noted) and codec.accepts(value) and is_equal(restore_step_value("", text, codec, None), value):
-                return text
-        raise
+        if isinstance(value, NOT_RUN) or not codec.accepts(value):
+            raise
+    with suppress(Exception):
+        return _with_untyped_parts(value, codec)
+    return Noted.of(encode_step_value(value, None), own=True)  # as for `Cat | Dog`
+
+
+def _with_untyped_parts(value: object, codec: Codec, *, is_exact: bool = False) -> Noted:
+    """Writes the parts under Any as plain JSON, as in a payload, and notes each one that this changes."""
+    text = codec.for_payloads().encode(value, is_exact=is_exact)
+    return Noted.of(text, parts=retyped_parts(value, codec.decode(text), lambda part: list(_split(part, {}))))
 
 
 def restore_step_value(step: str, text: Noted, codec: Codec, function: object) -> Any:
@@ -69,11 +78,40 @@ def restore_step_value(step: str, text: Noted, codec: Codec, function: object) -
     notes, lost = text.notes, text.notes.get("lost", ())
     typed = codec if codec.has_type else _hinted_codec(function) if "hinted" in notes or lost else None
     classes = [kind for kind in typed.classes() if kind.__name__ in lost] if typed and lost else []
-    if typed and not classes and (codec.has_type or "hinted" in notes):
-        return typed.decode(text)
+    has_own_types = classes or ("own" in notes and not codec.accepts(object()))
+    if typed and not has_own_types and (codec.has_type or "hinted" in notes):
+        join = partial(_joined, join_class=partial(_joined_class, step, typed.classes() if notes.get("parts") else ()))
+        return with_leaves(typed.decode(text), notes.get("parts"), lambda _, part: join(*part))
     if "hinted" in notes:
         return _without_type(step, "of its value")
     return _joined(_JSON.decode(text), notes.get("types"), partial(_joined_class, step, classes))
+
+
+def for_compensation(text: str, value: object) -> str:
+    """A compensation does not know the classes of a value. So this notes the types of the fields that JSON writes as strings."""
+    with suppress(Exception):
+        if fields := _string_types(value):
+            return Noted.of(text, strings=fields)
+    return text
+
+
+def _string_types(value: Any) -> Any:
+    if isinstance(value, date | time | timedelta | Decimal | UUID):
+        return [_split(value, {})[1]]
+    parts = parts_of(value.model_dump(by_alias=True) if hasattr(value, "model_fields_set") else value)
+    return {str(key): inner for key, part in parts if (inner := _string_types(part))}
+
+
+def without_classes(data: Any, text: str) -> Any:
+    """Restores the types in the JSON of a step, but leaves each object of the user's classes a dict."""
+    notes, join = getattr(text, "notes", {}), partial(_joined, join_class=lambda fields, _: fields)
+
+    def restore(part: Any, types: list[Any]) -> Any:
+        with suppress(ValueError, ArithmeticError):  # A serializer can have chosen another format.
+            return join(part, types[0]) if isinstance(part, str) else part
+        return part
+
+    return with_leaves(join(data, notes.get("types")), notes.get("strings"), restore)
 
 
 def _without_type(step: str, name: str) -> Unsaved:
@@ -176,7 +214,7 @@ def _collected(kind: Callable[[Any], Any], parts: Any) -> Any:
         return Unsaved(str(error), "invalid_value")
 
 
-def _joined_class(step: str, classes: list[type], data: Any, types: Any) -> Any:
+def _joined_class(step: str, classes: Iterable[type], data: Any, types: Any) -> Any:
     name = types[1]
     if types[0] == "changed":
         problem = f'Step "{step}" is done, but its {name} cannot be restored: {types[2]}'

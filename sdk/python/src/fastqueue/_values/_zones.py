@@ -1,6 +1,6 @@
 """JSON has only the offset of a datetime, and not even that of a time with a ZoneInfo. So the notes name their zones."""
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from datetime import datetime, time
 from typing import Any
 from zoneinfo import ZoneInfo
@@ -41,21 +41,32 @@ def check_without_notes(text: str, what: str) -> None:
 
 def with_zones(value: Any, tree: Any) -> Any:
     """Returns a value that was just read, with its zones. Raises ValueError for an unknown one."""
-    if isinstance(tree, list) and isinstance(value, datetime | time):
-        try:
-            zoned = value.replace(tzinfo=ZoneInfo(tree[0]), fold=int(tree[1:] == [1]))
-        except (LookupError, TypeError, OSError):
-            raise ValueError("This machine does not know a time zone of the value. Install or update tzdata.") from None
-        return zoned if zoned.utcoffset() == value.utcoffset() else value  # A serializer or validator can have converted it.
+    return with_leaves(value, tree, _zoned)
+
+
+def _zoned(value: Any, zone: list[Any]) -> Any:
+    if not isinstance(value, datetime | time):
+        return value
+    try:
+        zoned = value.replace(tzinfo=ZoneInfo(zone[0]), fold=int(zone[1:] == [1]))
+    except (LookupError, TypeError, OSError):
+        raise ValueError("This machine does not know a time zone of the value. Install or update tzdata.") from None
+    return zoned if zoned.utcoffset() == value.utcoffset() else value  # A serializer or validator can have converted it.
+
+
+def with_leaves(value: Any, tree: Any, restore: Callable[[Any, list[Any]], Any]) -> Any:
+    """Replaces each part of a value that was just read, for which the tree has a list."""
+    if isinstance(tree, list):
+        return restore(value, tree)
     if not tree or not isinstance(tree, dict):
         return value
     if isinstance(value, set | frozenset):
-        return type(value)(with_zones(one, tree.get(f"key {one}")) for one in value)
-    parts = [(key, with_zones(part, tree.get(str(key)))) for key, part in parts_of(value)]
+        return type(value)(with_leaves(one, tree.get(f"key {one}"), restore) for one in value)
+    parts = [(key, with_leaves(part, tree.get(str(key)), restore)) for key, part in parts_of(value)]
     if isinstance(value, dict):
         value.clear()
         for key, part in parts:
-            value[with_zones(key, tree.get(f"key {key}"))] = part
+            value[with_leaves(key, tree.get(f"key {key}"), restore)] = part
     elif isinstance(value, list | tuple):
         return getattr(value, "_make", type(value))(part for _, part in parts)
     else:

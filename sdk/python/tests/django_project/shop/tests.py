@@ -114,6 +114,23 @@ class InTestTransaction(TestCase):
         for handler in send_all, lambda job: job.step("send", send_all, job):
             assert [one.data for one in testing.run(handler, 1).follow_ups] == [1, 3]
 
+    def test_rollback_to_a_savepoint_drops_only_the_later_jobs(self):
+        def send_all(send):
+            with transaction.atomic():
+                send(1)
+                savepoint = transaction.savepoint()
+                with transaction.atomic():
+                    send(2)
+                transaction.savepoint_rollback(savepoint)
+                send(3)
+                transaction.savepoint_rollback(transaction.savepoint())
+
+        with testing.recording() as sent:
+            send_all(receipt.send_on_commit)
+            assert sent.of(receipt) == [1, 3]
+        run = testing.run(lambda job: send_all(lambda data: job.send(receipt, data)), 1)
+        assert [one.data for one in run.follow_ups] == [1, 3]
+
     def test_transaction_belongs_inside_a_step(self):
         def create():
             return Order.objects.create().pk
@@ -176,6 +193,18 @@ class InTestTransaction(TestCase):
             assert os.environ == before
             with self.assertRaisesRegex(InvalidError, "can be a real cluster"):
                 receipt.send(1)
+
+
+class WithTwoDatabases(TransactionTestCase):
+    databases = "__all__"
+
+    def test_send_follows_only_the_database_that_it_names(self):
+        with testing.recording() as sent, transaction.atomic():
+            with transaction.atomic(using="other"):
+                receipt.send_on_commit(1, using="other")
+                receipt.send_on_commit(2)
+            transaction.set_rollback(True)
+        assert sent.of(receipt) == [1]
 
 
 class WithCommits(TransactionTestCase):
