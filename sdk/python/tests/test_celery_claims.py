@@ -48,6 +48,11 @@ def test_task_that_keeps_the_gil_beyond_its_lease_runs_once(node, tmp_path):
             assert (tmp_path / name).read_text() == "x"
 
 
+def written(path):
+    """A task creates its file before it writes to it."""
+    return path.exists() and path.read_text()
+
+
 def unread_bytes(pipe):
     return struct.unpack("i", fcntl.ioctl(pipe, termios.FIONREAD, bytes(4)))[0]
 
@@ -67,7 +72,7 @@ def test_task_in_the_pipe_of_a_process_is_not_sent_again_by_a_stop(node, tmp_pat
             process.send_signal(signal.SIGTERM)
             eventually(lambda: unread_bytes(pipe) > task_bytes)  # Celery has told the process to end
         os.kill(child, signal.SIGCONT)
-        eventually((tmp_path / "runs").exists)
+        eventually(lambda: written(tmp_path / "runs"))
         os.kill(child, signal.SIGKILL)  # it would wait 30 s for Celery to read its result
         process.wait(PATIENCE)
     assert (queue.details()["dead"], queue.details()["message_count"]) == (1, 1)
@@ -81,7 +86,7 @@ def test_task_that_loses_its_worker_is_a_dead_letter_and_prefetched_ones_run(nod
         running = app.tasks["until_once"].delay(str(tmp_path / "go"))
         prefetched = [app.tasks["add"].delay(1, b) for b in range(3)]
         with worker(node, prefix, *flags) as process:
-            eventually(lambda: (tmp_path / "go.runs").exists() and queue.details()["leased"] == 4)
+            eventually(lambda: written(tmp_path / "go.runs") and queue.details()["leased"] == 4)
             if stop == signal.SIGQUIT:
                 process.send_signal(stop)
                 process.wait(PATIENCE)

@@ -28,6 +28,7 @@ class Scene:
         self.sizes: list[int] = []
         self.is_mock = False
         self.batch_actions: list[str] = []  # "lose" or a status, for each attempt of a batch
+        self._handlers: list[object] = []  # asyncio drops a handler whose client has gone, and its connection stays open
         self.open = asyncio.Event()
         self.open.set()
         self.server = self.run(asyncio.start_server(self._serve, "127.0.0.1", 0))
@@ -66,6 +67,7 @@ class Scene:
         return jobs
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        self._handlers.append(asyncio.current_task())
         with closing(writer), suppress(OSError, EOFError, asyncio.CancelledError):
             while response := await self._respond(*await read_message(reader)):
                 writer.write(response.replace(b"X-Request-Id", b"Other") if self.is_mock else response)
