@@ -44,6 +44,9 @@ type Options[In any] struct {
 	DeadLetterQueue string `queue:"dead_letter_queue" for:"job"`
 	FreshAttempts   bool   `queue:"fresh_attempts"`
 
+	// Interruptible lets a stop or a replacement end the context of a running job. See client.ErrInterrupted.
+	Interruptible bool `queue:"interruptible"`
+
 	// LimitedBy is a result of DefineLimiter, or the full name of a limiter that another program
 	// creates. The job type shares the limits of that limiter, and its own limits still apply.
 	LimitedBy Limiter `queue:"limited_by"`
