@@ -55,6 +55,13 @@
 //	             run a job of a random program; likewise
 //	report FILE  report the progress "1", "2" and so on, about 1,000 times a second, until the file exists. Then report "last",
 //	             print "reported NAME", and run until the worker ends the job
+//	output TEXT  write TEXT and a newline as live output, and succeed
+//	spill TEXT   like output, but fail
+//	chatter FILE write the lines "1", "2" and so on as output, about 100 a second, until the file exists. Then write the
+//	             line "last", and succeed
+//	flood N      write N lines of 341 times "€" as output at once, then the line "last", and succeed
+//	linger N     run until told to end, print "told NAME", go on for N seconds whatever happens, print "left NAME", and fail
+//	persist N    like linger, but succeed
 //
 // If the worker tells a job to end during sleep, wait or report, the job prints "told NAME" and fails.
 //
@@ -64,7 +71,8 @@
 // If each job has processes of its own, block has a grandchild and prints its ID after PID. Such a worker also has the action
 // "leave": succeed, and leave a child that keeps standard input open for a minute without reading it, with its ID after PID.
 //
-// The jobs of "receive --post" run in application_test.go, and PID is that of the worker. They have no actions spawn and report.
+// The jobs of "receive --post" run in application_test.go, and PID is that of the worker. They have no action spawn, and none from
+// report on.
 //
 // # Batches
 //

@@ -92,6 +92,13 @@ func act(ctx context.Context, d client.Delivery, name, text string) error {
 		return d.Restart(ctx, argument)
 	case "progress":
 		return d.SetProgress(argument)
+	case "output", "spill", "chatter", "flood":
+		return writeOutput(ctx, d.Output(), action, argument)
+	case "linger":
+		return linger(ctx, name, seconds(argument))
+	case "persist":
+		_ = linger(ctx, name, seconds(argument))
+		return nil
 	case "ok":
 		return nil
 	case "fail":
