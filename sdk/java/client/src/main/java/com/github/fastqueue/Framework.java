@@ -1,5 +1,6 @@
 package com.github.fastqueue;
 
+import java.lang.System.Logger.Level;
 import java.util.List;
 import java.util.concurrent.Callable;
 
@@ -7,6 +8,11 @@ import java.util.concurrent.Callable;
  * Tells a client about the transactions of an application. It is for frameworks, such as Spring.
  */
 public interface Framework {
+  /** Writes to the library's log, which escapes control characters and indents further lines. */
+  static void log(Level level, String text) {
+    Log.write(level, text);
+  }
+
   /** Reports whether this thread has a transaction whose writes a rollback can still undo. */
   boolean isInTransaction();
 

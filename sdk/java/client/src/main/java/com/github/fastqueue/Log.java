@@ -14,20 +14,24 @@ final class Log {
 
   private Log() {}
 
+  static void write(Level level, String text) {
+    LOGGER.log(level, escape(text));
+  }
+
   static void debug(String text) {
-    LOGGER.log(Level.DEBUG, escape(text));
+    write(Level.DEBUG, text);
   }
 
   static void info(String text) {
-    LOGGER.log(Level.INFO, escape(text));
+    write(Level.INFO, text);
   }
 
   static void warn(String text) {
-    LOGGER.log(Level.WARNING, escape(text));
+    write(Level.WARNING, text);
   }
 
   static void error(String text) {
-    LOGGER.log(Level.ERROR, escape(text));
+    write(Level.ERROR, text);
   }
 
   /** A logger prints an error as it is, so one with an unsafe message becomes part of the text. */

@@ -1,6 +1,7 @@
 package com.github.fastqueue.spring;
 
 import com.github.fastqueue.FastQueueException;
+import com.github.fastqueue.Framework;
 import java.lang.System.Logger.Level;
 import java.util.ArrayList;
 import java.util.List;
@@ -12,8 +13,6 @@ import java.util.function.BooleanSupplier;
  * its topic, and the settings of a queue's bean must win over the defaults of its listener.
  */
 final class ClusterSetup implements AutoCloseable {
-  private static final System.Logger LOG = System.getLogger("fastqueue");
-
   private final BooleanSupplier hasStarted;
   private final ThreadLocal<Boolean> isInTask = ThreadLocal.withInitial(() -> false);
 
@@ -63,7 +62,7 @@ final class ClusterSetup implements AutoCloseable {
       if (!tolerates(e)) {
         throw e;
       }
-      LOG.log(Level.WARNING, "Queues and schedules wait for the cluster. " + e.getMessage());
+      Framework.log(Level.WARNING, "Queues and schedules wait for the cluster. " + e.getMessage());
       return false;
     } finally {
       isInTask.remove();
@@ -99,7 +98,7 @@ final class ClusterSetup implements AutoCloseable {
         }
         done.add(task);
       } catch (RuntimeException e) {
-        LOG.log(Level.ERROR, "A queue or schedule cannot be set up: " + e.getMessage());
+        Framework.log(Level.ERROR, "A queue or schedule cannot be set up: " + e.getMessage());
       }
     }
     synchronized (this) {

@@ -1,5 +1,6 @@
 package com.github.fastqueue.spring;
 
+import com.github.fastqueue.Framework;
 import com.github.fastqueue.Job;
 import java.lang.System.Logger.Level;
 import java.util.ArrayDeque;
@@ -13,7 +14,6 @@ final class JobScope implements AutoCloseable {
   /** Names no type of spring-tx, which an application can lack. */
   private record Transaction(BooleanSupplier hasEnded, Runnable rollBack) {}
 
-  private static final System.Logger LOG = System.getLogger("fastqueue");
   private static final ThreadLocal<JobScope> CURRENT = new ThreadLocal<>();
 
   String listener; // also the name of its own transaction; null in a plain Worker
@@ -69,7 +69,7 @@ final class JobScope implements AutoCloseable {
   /** An interrupt that is still set shows that the code may not have noticed it. */
   private void warnOfLateCommit() {
     if (hasCommittedAfterInterrupt && Thread.currentThread().isInterrupted()) {
-      LOG.log(
+      Framework.log(
           Level.WARNING,
           job()
               + " has committed a transaction after its interrupt, and a retry would repeat these"

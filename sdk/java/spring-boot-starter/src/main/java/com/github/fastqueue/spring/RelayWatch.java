@@ -1,5 +1,6 @@
 package com.github.fastqueue.spring;
 
+import com.github.fastqueue.Framework;
 import java.lang.System.Logger.Level;
 import java.util.List;
 import java.util.concurrent.ScheduledExecutorService;
@@ -11,8 +12,6 @@ import org.springframework.scheduling.concurrent.CustomizableThreadFactory;
 
 /** Warns if no relay sends the rows of an outbox. It follows one row at a time, with one query. */
 final class RelayWatch implements AutoCloseable {
-  private static final System.Logger LOG = System.getLogger("fastqueue");
-
   private final int patienceSeconds;
   private final String advice;
   private final AtomicBoolean isFollowing = new AtomicBoolean();
@@ -44,14 +43,14 @@ final class RelayWatch implements AutoCloseable {
   private void check(OutboxTable.Row row) {
     try {
       if (!row.table().waiting(List.of(row.id())).isEmpty()) {
-        LOG.log(
+        Framework.log(
             Level.WARNING,
             "A job for the queue %s is still in the outbox %s after %s seconds. %s"
                 .formatted(row.queue(), row.table().quotedName(), patienceSeconds, advice));
       }
       isFollowing.set(false);
     } catch (RuntimeException e) {
-      LOG.log(Level.DEBUG, "Cannot check whether a relay sends the rows of the outbox", e);
+      Framework.log(Level.DEBUG, "Cannot check whether a relay sends the rows of the outbox: " + e);
     }
   }
 }

@@ -1,6 +1,7 @@
 package com.github.fastqueue.spring;
 
 import com.github.fastqueue.FastQueueException;
+import com.github.fastqueue.Framework;
 import com.github.fastqueue.Worker;
 import java.lang.System.Logger.Level;
 import java.util.Optional;
@@ -20,7 +21,6 @@ import java.util.function.BooleanSupplier;
 final class Supervisor {
   static final long RESTART_DELAY_MILLIS = 5000;
 
-  private static final System.Logger LOG = System.getLogger("fastqueue");
   private static final long POLL_MILLIS = 100;
 
   private final Listener listener;
@@ -153,7 +153,8 @@ final class Supervisor {
       if (Thread.interrupted()) {
         throw new InterruptedException();
       }
-      LOG.log(Level.ERROR, "The queue " + queue() + " cannot be created again: " + e.getMessage());
+      Framework.log(
+          Level.ERROR, "The queue " + queue() + " cannot be created again: " + e.getMessage());
     }
   }
 
@@ -161,7 +162,7 @@ final class Supervisor {
   private void runWorker() throws InterruptedException {
     try (Worker next = listener.newWorker()) {
       worker = next.start();
-      LOG.log(Level.INFO, listener + " listens to the queue " + queue());
+      Framework.log(Level.INFO, listener + " listens to the queue " + queue());
       started.complete(null);
       hasStarted = true;
       awaitEnd(next);

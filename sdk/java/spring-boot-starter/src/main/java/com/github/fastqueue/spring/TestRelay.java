@@ -1,6 +1,7 @@
 package com.github.fastqueue.spring;
 
 import com.github.fastqueue.FastQueueException;
+import com.github.fastqueue.Framework;
 import com.github.fastqueue.TestNode;
 import java.lang.System.Logger.Level;
 import java.util.HashMap;
@@ -26,7 +27,6 @@ final class TestRelay implements SmartInitializingSingleton, AutoCloseable {
     }
   }
 
-  private static final System.Logger LOG = System.getLogger("fastqueue");
   private static final int POLL_MILLIS = 100;
   private static final Set<String> FINAL_CODES =
       Set.of("message_not_found", "stop_too_late", "compensations_held");
@@ -133,7 +133,7 @@ final class TestRelay implements SmartInitializingSingleton, AutoCloseable {
   }
 
   private void reject(OutboxTable.Row row, String error) {
-    LOG.log(Level.ERROR, "The test node has rejected a row of the outbox: " + error);
+    Framework.log(Level.ERROR, "The test node has rejected a row of the outbox: " + error);
     row.table().reject(row.id(), error);
     if (row.action() == null) {
       rejectedSends.put(JobKey.of(row), row.id());
@@ -142,7 +142,7 @@ final class TestRelay implements SmartInitializingSingleton, AutoCloseable {
 
   private void warnOfRetry(RuntimeException error) {
     if (!timer.isShutdown() && loggedErrors.add(error.getClass())) {
-      LOG.log(Level.WARNING, "The test relay will try again: " + error);
+      Framework.log(Level.WARNING, "The test relay will try again: " + error);
     }
   }
 }
