@@ -125,7 +125,6 @@ record BatchHandling<I>(
           () -> handler.handle(Collections.unmodifiableList(data), List.copyOf(jobs));
       var results = (List<?>) host.callHandler(jobs, run);
       cancellation.checkReturn();
-      Handling.logLateReturn(jobs.get(0), "its batch", cancellation.cause());
       if (results != null && results.size() != jobs.size()) {
         String text = "invalid_result: The handler has returned %s results for %s jobs.";
         throw new IllegalStateException(text.formatted(results.size(), jobs.size()));

@@ -54,7 +54,6 @@ final class Handling<I, O> {
     if (job.close(true)) {
       return job.usedFlow().ending();
     }
-    logLateReturn(job, "the handler", job.cancellation.cause());
     if (job.wantsRetry) {
       throw new IllegalStateException(
           "swallowed_retry: middleware has caught the job's RetryAfter. Throw the error again.");
@@ -76,16 +75,6 @@ final class Handling<I, O> {
     flow.guard.checkFailure(error);
     flow.failureSends.save(error);
     return !flow.hasEnded();
-  }
-
-  /** Only the user's code knows whether it has finished, so this names each such job. */
-  static void logLateReturn(Job job, String what, String cause) {
-    if (cause != null && !cause.equals(JobCancelled.LEASE_LOST)) {
-      String text =
-          "%s: %s has returned after an interrupt (%s), which counts as a success."
-              + " If its work is not done, let the InterruptedException pass";
-      Log.warn(text.formatted(job, what, cause));
-    }
   }
 
   static <I> I payload(JobQueue<I, ?> queue, Job job) {

@@ -244,7 +244,6 @@ final class Step<T> {
           };
       Object value = job.host.callStep(job, sends.repeatable(timed));
       job.cancellation.checkReturn();
-      timer.warnIfLate();
       return value;
     } catch (Throwable error) {
       failure = error;

@@ -37,12 +37,6 @@ final class StepTimer {
     return ended.getCount() > 0 ? cancellation.cause() : null;
   }
 
-  /** Call it after a success. */
-  void warnIfLate() {
-    String cause = cancellation.cause() != null ? cancellation.cause() : job.cancellation.cause();
-    Handling.logLateReturn(job, "step \"" + name + "\"", cause);
-  }
-
   /** Marks an error if the timeout has come before it. */
   Throwable explain(Throwable error) {
     String cause = cancellation.cause();

@@ -4,6 +4,7 @@ import static com.github.fastqueue.Support.assertContains;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.logging.Logger;
 import org.junit.jupiter.api.Test;
 
@@ -32,7 +33,7 @@ class MiddlewareAndLogsTest extends WorkflowFixture {
   }
 
   @Test
-  void returnAfterAnInterruptIsLoggedButNoError() {
+  void returnAfterACaughtInterruptIsASuccess() {
     Job.Action hang =
         () -> {
           try {
@@ -53,9 +54,8 @@ class MiddlewareAndLogsTest extends WorkflowFixture {
         };
     worker.add(jobs, handler).add(mails, handler, o -> o.timeLimit(Duration.ofMillis(100))).start();
     assertEquals("a", jobs.send("a", Support::keep).result(Support.PATIENCE));
-    assertEquals(1, warnings.with("step \"pay\" has returned after an interrupt").size());
     assertEquals("b", mails.send("b", Support::keep).result(Support.PATIENCE));
-    assertEquals(2, warnings.with("has returned after an interrupt").size());
+    assertEquals(List.of("interrupted", "interrupted"), events);
   }
 
   @Test
