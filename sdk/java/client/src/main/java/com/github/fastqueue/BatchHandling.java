@@ -81,6 +81,7 @@ record BatchHandling<I>(
       Map<Job, Ending> endings = attempt(jobs, errors);
       jobs.get(0).host.pauseFor(errors);
       errors.forEach((job, error) -> endings.put(job, Ending.afterError(job, error)));
+      errors.keySet().removeIf(job -> job.isInterrupted); // a stop is no failure in a trace
       return endings;
     } finally {
       spans.forEach(span -> span.getValue().end(errors.get(span.getKey())));

@@ -38,13 +38,14 @@ final class Cancellation {
     return cause;
   }
 
-  /** The first cause counts. */
+  /** The first cause counts, but a stopped job that goes on is told again for any other cause. */
   synchronized void tell(String why) {
-    if (cause == null && --untold == 0) {
+    boolean isFirst = cause == null && --untold == 0;
+    if (isFirst || (JobCancelled.STOPPED.equals(cause) && !why.equals(cause))) {
       cause = why;
       threads.stream().distinct().forEach(Thread::interrupt);
       told.countDown();
-      if (batch != null) {
+      if (batch != null && (isFirst || batch.cause != null)) {
         batch.tell(why);
       }
     }

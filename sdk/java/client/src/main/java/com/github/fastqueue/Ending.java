@@ -145,10 +145,11 @@ record Ending(
     return ending.with(Map.of("FailedStep", uncaught));
   }
 
-  /** Reports whether the handler has let the job's stop pass, which is no failure. */
+  /** Reports whether an error is the job's stop or follows its interruption, and so no failure. */
   static boolean isStop(Job job, Throwable error) {
     Flow flow = job.usedFlow();
-    return flow != null && !flow.hasEnded() && Reason.chain(error).contains(flow.stopped);
+    return job.isInterrupted
+        || (flow != null && !flow.hasEnded() && Reason.chain(error).contains(flow.stopped));
   }
 
   boolean isDone() {

@@ -74,6 +74,7 @@ final class Flow {
   final Set<Step<?>> unfinishedUndoable = ConcurrentHashMap.newKeySet();
 
   volatile boolean hasSaved;
+  volatile boolean hasRunningStep; // for the loop, which must not wait for the lock
 
   /**
    * The latest step, wait or call has met another one. So it is also true at the end of each step
@@ -117,7 +118,6 @@ final class Flow {
   private String firstFailure; // of those that are being saved in a row
   private boolean isClosed;
   private boolean hasReturned;
-  private volatile boolean hasRunningStep; // for the loop, which must not wait for the lock
   private boolean endsOnlyForReplay;
   private volatile End ended;
   private volatile End misfit; // for a signal that does not fit

@@ -52,4 +52,7 @@ interface Host {
   default void afterFollowUp(Runnable drop) {}
 
   default void progressed(String text) {}
+
+  /** Takes output that counts, which has no lone surrogates. */
+  default void wrote(Job job, String text) {}
 }

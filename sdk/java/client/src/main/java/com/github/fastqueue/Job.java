@@ -17,8 +17,12 @@ import java.util.function.Consumer;
  *
  * <p><b>The worker interrupts the handler's thread</b> when the job is cancelled, or when its
  * lease, time limit or drain time is over. A job that ignores this loses its slot after two
- * seconds. A handler or step that returns while this interrupt is still set has not finished, as if
- * it had thrown. If its work is done, it can clear the interrupt with {@link Thread#interrupted}.
+ * seconds. In a queue that is {@linkplain QueueSettings#interruptible interruptible}, a stop or a
+ * replacement interrupts it, too. The job then keeps its slot and its lease until its handler has
+ * ended, and any exception cancels it.
+ *
+ * <p>A handler or step that returns while this interrupt is still set has not finished, as if it
+ * had thrown. If its work is done, it can clear the interrupt with {@link Thread#interrupted}.
  *
  * <p>A job with steps saves its progress, and waits without a worker. <b>After a failure or a wait,
  * its handler runs again from the first line,</b> and only saved steps are skipped.
@@ -68,12 +72,16 @@ public final class Job {
   /** The response to a write has said that a rollback waits for the end of this run. */
   volatile boolean mustRollBack;
 
+  /** The cluster has asked this run to end, because its job is stopped or replaced. */
+  volatile boolean isInterrupted;
+
+  volatile OutputBuffer output; // null until the run writes something
   volatile double beganAt; // when this run's handler was called
 
   private final JobQueue<?, ?> queue;
   private final Object lock =
       new Object(); // for the fields below, because steps can run in threads
-  private boolean isClosed;
+  private volatile boolean isClosed;
   private boolean hasReturned;
   private volatile Flow flow;
 
@@ -217,11 +225,29 @@ public final class Job {
     check();
   }
 
-  /** Shows the first 1,024 bytes of a text in the job's status. It does not block. */
+  /** Shows the last 1,024 bytes of a text in the job's status. It does not block. */
   public void progress(String text) {
-    progress = Text.cut(String.valueOf(text), MAX_PROGRESS_BYTES);
+    progress = Text.tail(String.valueOf(text), MAX_PROGRESS_BYTES);
     hasProgress = true;
     host.progressed(progress);
+  }
+
+  /**
+   * Adds a text to the job's live output, which {@link JobHandle#output()} follows. It adds no line
+   * break, never blocks, and works in any thread until the handler has ended.
+   *
+   * <p>The worker sends up to 64 KiB a second, and drops the oldest text once 256 KiB wait. A job
+   * keeps its newest 1 MiB. A replay does not repeat what came before the job's newest step or
+   * wait.
+   */
+  public void output(String text) {
+    String given = String.valueOf(text);
+    boolean isOver = isClosed && (flow == null || !flow.hasRunningStep);
+    boolean isMuted = message.has("Steps") && flow().guard.isMuted();
+    // A cluster that is too old for steps takes no output either.
+    if (!given.isEmpty() && !isOver && !isMuted && delivery.allowsSteps()) {
+      host.wrote(this, Text.size(given) < 0 ? given.replaceAll("\\p{Cs}", "\ufffd") : given);
+    }
   }
 
   /**
@@ -504,6 +530,15 @@ public final class Job {
 
   Optional<String> system(String name) {
     return message.part("SystemAttributes").flatMap(all -> all.optional(name));
+  }
+
+  OutputBuffer openOutput() {
+    synchronized (lock) {
+      if (output == null) {
+        output = new OutputBuffer();
+      }
+      return output;
+    }
   }
 
   /** Returns null unless the run has used steps. */

@@ -2,10 +2,13 @@ package com.github.fastqueue;
 
 import java.time.Duration;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /**
  * A job, as its producer sees it.
@@ -13,6 +16,9 @@ import java.util.function.Consumer;
  * @param <O> the type of its result
  */
 public final class JobHandle<O> {
+  /** The chunks of one response, and the position after them. */
+  private record Page(List<OutputChunk> chunks, long end, boolean hasJobEnded, boolean isLast) {}
+
   private final JobQueue<?, O> queue;
   private final Api api;
   private final boolean duplicate;
@@ -51,12 +57,12 @@ public final class JobHandle<O> {
    * @throws FastQueueException.NotFound if it has ended and is not kept
    */
   public JobStatus status() {
-    return JobStatus.of(peek(0, Clock.NEVER));
+    return JobStatus.of(peek(Map.of(), 0, Clock.NEVER));
   }
 
   /** Asks the cluster for what {@link Job#compensates} returns in the job. */
   public Optional<Compensates> compensates() {
-    return Compensates.of(peek(0, Clock.NEVER), api.settings.codec);
+    return Compensates.of(peek(Map.of(), 0, Clock.NEVER), api.settings.codec);
   }
 
   /** Like {@link #result(Duration)}, but it waits forever. */
@@ -75,13 +81,13 @@ public final class JobHandle<O> {
     var isKept = new AtomicBoolean(true);
     Api.Look look =
         (wait, deadline) -> {
-          Fields job = peek(wait, deadline);
+          Fields job = peek(Map.of(), wait, deadline);
           isKept.set(job.number("KeepSeconds") > 0);
           return JobStatus.of(job).hasEnded() ? job : null;
         };
     Fields peeked;
     try {
-      peeked = api.await("Job " + (id.isEmpty() ? key : id), timeout, look);
+      peeked = api.await(subject(), timeout, look);
     } catch (FastQueueException.WaitTimeout e) {
       // A node rejects the wait for such a job only if it is for a second or more.
       throw isKept.get()
@@ -93,6 +99,31 @@ public final class JobHandle<O> {
       throw new FastQueueException.JobFailed(status);
     }
     return UnsavedValue.decodeNow("The result of " + this, peeked.text("Result"), queue.results);
+  }
+
+  /** Like {@link #output(long, Duration)}, from the start and without a timeout. */
+  public Iterable<OutputChunk> output() {
+    return output(0, null);
+  }
+
+  /**
+   * Follows what a {@linkplain SendOptions#keep kept} job writes with {@link Job#output}, until it
+   * has ended in any way. It does not follow a replacement. Only the loop makes requests, so you
+   * can leave that at any time. It needs the same permissions as {@link #result}.
+   *
+   * @param after 0, or the {@link OutputChunk#end} of the last chunk that you have
+   * @param timeout for the whole loop, which throws {@link FastQueueException.WaitTimeout} if the
+   *     job has not ended by then. Null means forever
+   */
+  public Iterable<OutputChunk> output(long after, Duration timeout) {
+    return () -> {
+      double deadline = Api.deadline(timeout);
+      var start = new Page(List.of(), after, false, false);
+      return Stream.iterate(
+              start, Objects::nonNull, page -> page.isLast ? null : nextPage(page, deadline))
+          .flatMap(page -> page.chunks.stream())
+          .iterator();
+    };
   }
 
   /**
@@ -231,6 +262,27 @@ public final class JobHandle<O> {
     return "job " + (id.isEmpty() ? key : id) + " in " + queue.name();
   }
 
+  private String subject() {
+    return "Job " + (id.isEmpty() ? key : id);
+  }
+
+  private Page nextPage(Page page, double deadline) {
+    boolean isFirst = page.chunks.isEmpty();
+    if (!isFirst && !page.hasJobEnded && Clock.now() >= deadline) {
+      throw new FastQueueException.WaitTimeout(subject()); // the job may never pause its output
+    }
+    Api.Look look =
+        (wait, until) -> {
+          Fields job = peek(Map.of("OutputAfter", page.end), wait, until);
+          return job.flag("OutputEnded") || !job.list("Output").isEmpty() ? job : null;
+        };
+    Fields job = api.await(subject(), deadline, isFirst ? Clock.LONG_AGO : Clock.now(), look);
+    List<OutputChunk> chunks = job.list("Output").stream().map(OutputChunk::of).toList();
+    long end = chunks.isEmpty() ? page.end : chunks.get(chunks.size() - 1).end();
+    boolean hasEnded = !List.of("delayed", "ready", "leased").contains(job.text("State"));
+    return new Page(chunks, end, hasEnded, job.flag("OutputEnded"));
+  }
+
   private void sendSignal(Map<String, Object> signal, boolean byKey, String idempotencyKey) {
     Map<String, Object> fields = naming(byKey);
     fields.remove("Ended");
@@ -295,12 +347,12 @@ public final class JobHandle<O> {
   }
 
   private String namedByKey() {
-    return sendPeek(true, 0, Clock.NEVER).text("MessageId");
+    return sendPeek(true, Map.of(), 0, Clock.NEVER).text("MessageId");
   }
 
-  private Fields peek(int wait, double deadline) {
+  private Fields peek(Map<String, Object> more, int wait, double deadline) {
     try {
-      Fields peeked = sendPeek(false, wait, deadline);
+      Fields peeked = sendPeek(false, more, wait, deadline);
       id = peeked.text("MessageId"); // the key can be free when the job has ended
       return peeked;
     } catch (FastQueueException e) {
@@ -313,8 +365,9 @@ public final class JobHandle<O> {
     }
   }
 
-  private Fields sendPeek(boolean byKey, int wait, double deadline) {
+  private Fields sendPeek(boolean byKey, Map<String, Object> more, int wait, double deadline) {
     Map<String, Object> fields = naming(byKey);
+    fields.putAll(more);
     fields.put("Action", "PeekMessage");
     if (wait > 0) {
       fields.put("WaitTimeSeconds", wait);

@@ -37,6 +37,10 @@ final class Lease {
     return !isOver && leased < Clock.NEVER;
   }
 
+  boolean hasProgressDue(double now) {
+    return !job.progress.equals(shown) && now - reported >= 1;
+  }
+
   void end(String cause, double giveUp) {
     giveUpAt = Math.min(giveUpAt, giveUp);
     job.cancellation.tell(cause);

@@ -9,6 +9,7 @@ import java.util.function.Consumer;
 final class Receipts {
   static final double SETTLE_TIME = 300; // seconds for a delete, a return or the save of a step
 
+  private static final int DRAINING_LEVEL = 7; // from which a heartbeat can name its worker
   private static final Set<String> GONE =
       Set.of("message_not_found", "receipt_superseded", "message_not_leased");
 
@@ -38,30 +39,46 @@ final class Receipts {
         job,
         ending.action(),
         ending.fields().isEmpty() ? "" : Json.more(ending.withUnreadSignals(job).fields()),
+        job.output == null ? null : job.output.all(),
         Clock.now() + SETTLE_TIME,
         done);
   }
 
+  /** The save of a step takes all output, because no replay writes that again. */
   void renew(
       Job job, Map<String, Object> more, double deadline, Consumer<FastQueueException> done) {
-    write(
-        job,
-        "RenewLease",
-        ",\"VisibilityTimeout\":" + visibility + Json.more(more),
-        deadline,
-        done);
+    OutputBuffer.Piece output = null;
+    if (job.output != null) {
+      output = more.containsKey("Step") ? job.output.all() : job.output.duePiece(Clock.now());
+    }
+    String fields = ",\"VisibilityTimeout\":" + visibility + Json.more(more);
+    write(job, "RenewLease", fields, output, deadline, done);
   }
 
+  /** The worker's name keeps it in the node's lists while it drains. */
   void heartbeat(List<Lease> leases, Consumer<Fields> done) {
     List<String> handles =
         leases.stream().map(lease -> lease.job.message.text("ReceiptHandle")).toList();
-    session.heartbeat(queue + Json.more(Map.of("ReceiptHandles", handles)), done);
+    boolean isNamed = !leases.isEmpty() && session.maxLevel() >= DRAINING_LEVEL;
+    String worker = isNamed ? Json.more(Map.of("Worker", Shift.PROCESS)) : "";
+    session.heartbeat(queue + worker + Json.more(Map.of("ReceiptHandles", handles)), done);
   }
 
   private void write(
-      Job job, String action, String more, double deadline, Consumer<FastQueueException> done) {
+      Job job,
+      String action,
+      String more,
+      OutputBuffer.Piece output,
+      double deadline,
+      Consumer<FastQueueException> done) {
     String fields =
         queue + ",\"ReceiptHandle\":\"" + job.message.text("ReceiptHandle") + "\"" + more;
+    if (output != null) {
+      fields +=
+          ",\"Output\":" + Json.write(Map.of("Offset", output.offset(), "Text", output.text()));
+      Consumer<FastQueueException> confirm = error -> job.output.finish(output, error == null);
+      done = confirm.andThen(done);
+    }
     session.write(new Writes.Write(job, action, fields, deadline, done));
   }
 }

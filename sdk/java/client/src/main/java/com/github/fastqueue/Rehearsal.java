@@ -23,6 +23,8 @@ final class Rehearsal implements Host {
   private final List<Map<String, Object>> entries = new CopyOnWriteArrayList<>();
   private final Map<Object, Map<String, Object>> tries = new ConcurrentHashMap<>();
   private final List<String> progress = new CopyOnWriteArrayList<>();
+  private final StringBuilder output = new StringBuilder();
+  private int savedOutput; // its length at the newest record, after which a replay writes again
   private final List<Outgoing> children = new ArrayList<>();
   private final List<Outgoing> sent = new CopyOnWriteArrayList<>();
   private String stopAt; // null without a stop, or once it is recorded
@@ -104,8 +106,14 @@ final class Rehearsal implements Host {
     progress.add(text);
   }
 
+  @Override
+  public synchronized void wrote(Job job, String text) {
+    output.append(text);
+  }
+
   List<Map<String, Object>> beginRun() {
     hasNewEntries = false;
+    output.setLength(savedOutput);
     return entries;
   }
 
@@ -183,6 +191,7 @@ final class Rehearsal implements Host {
     isCommitted = false;
     hasRestartedWithStop = isStopPending;
     sent.addAll(followUps);
+    savedOutput = output.length();
     entries.clear();
     tries.clear();
     return true;
@@ -216,7 +225,8 @@ final class Rehearsal implements Host {
             .map(StepEntry::of)
             .filter(entry -> !isCommitted || !entry.kind().equals("compensation"))
             .toList(),
-        children.stream().map(TestRun.Sent::of).toList());
+        children.stream().map(TestRun.Sent::of).toList(),
+        output.toString());
   }
 
   /** Saves the options of a step or call. Returns null, or how the run must end instead. */
@@ -311,6 +321,7 @@ final class Rehearsal implements Host {
           break;
         }
         add("signal", signal.name(), value(values, signal.value()));
+        entries.get(entries.size() - 1).put("Awaited", true);
         return;
       }
     }
@@ -366,9 +377,11 @@ final class Rehearsal implements Host {
   private void add(String kind, String name, Map<String, Object> fields) {
     var entry = new HashMap<>(fields);
     entry.putAll(Map.of("Kind", kind, "Name", name, "Time", Instant.now().toString()));
+    entries.forEach(older -> older.remove("Awaited"));
     entries.add(entry);
     if (!kind.equals("compensation") && !kind.equals("commit")) {
       hasNewEntries = true;
+      savedOutput = output.length();
     }
   }
 }

@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CancellationException;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 
 /**
  * Holds a job whose handler no longer matches its records.
@@ -74,6 +75,7 @@ final class ReplayGuard {
   private long pauseMillis = 100; // what the run has left for threads that are a moment late
   private boolean hasEnteredRedone;
   private boolean holdsSignalWait;
+  private volatile boolean isLive; // its output counts from now on
   private double advancedAt; // when the replay has last passed a record, or begun a hold
   private String firstHeld; // the label of the first new thing that came early, or null
 
@@ -164,6 +166,28 @@ final class ReplayGuard {
   /** Reports whether something new waits for the replay. Needs the lock. */
   boolean isHolding() {
     return firstHeld != null && isBehind(holdsSignalWait);
+  }
+
+  /** Reports whether the run still repeats code whose output an earlier run has delivered. */
+  boolean isMuted() {
+    if (!isLive && !flow.locked(this::isRepeating)) {
+      isLive = true;
+    }
+    return !isLive;
+  }
+
+  private boolean isRepeating() {
+    boolean hasNews = flow.hasRunningStep || flow.hasSaved || flow.hasEnded();
+    Set<Fields> ends = Set.copyOf(flow.waits.unreadEnds());
+    Predicate<Fields> isAhead =
+        one ->
+            switch (one.text("Kind")) {
+              case "step", "call" -> !flow.hasEntered(one.text("Name")) && !FailureSends.owns(one);
+              case "signal" -> one.flag("Awaited") && flow.waits.isUnread(one);
+              default -> ends.contains(one);
+            };
+    return !hasNews
+        && entries.stream().filter(one -> isValidIn(job.queue(), one)).anyMatch(isAhead);
   }
 
   /** Reports whether the job has a record that a replay must reach. */

@@ -81,6 +81,11 @@ final class Saves implements Host {
   }
 
   @Override
+  public void wrote(Job job, String text) {
+    job.openOutput().add(text);
+  }
+
+  @Override
   public void separateGroups() {
     options.byGroup = true;
   }

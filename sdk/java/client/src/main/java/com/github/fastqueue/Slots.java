@@ -563,7 +563,8 @@ final class Slots {
       if (now - lease.began - lease.job.pauses.seconds() >= options.timeLimit) {
         lease.end(JobCancelled.TIME_LIMIT, now + HANG_TIME);
       }
-      boolean hasNews = !lease.job.progress.equals(lease.shown) && now - lease.reported >= 1;
+      OutputBuffer output = lease.job.output;
+      boolean hasNews = lease.hasProgressDue(now) || (output != null && output.isDue(now));
       if (now + Shift.TICK > lease.leased + options.visibility) {
         lose(lease, "no node has renewed its lease in time");
       } else if (now > lease.renewAt || (hasNews && lease.renewAt < Clock.NEVER)) {
@@ -605,12 +606,13 @@ final class Slots {
 
   void renew(Lease lease) {
     double now = Clock.now();
-    String progress = lease.job.progress;
+    boolean reports = lease.hasProgressDue(now);
+    String progress = reports ? lease.job.progress : lease.shown;
     lease.renewAt = Clock.NEVER;
-    lease.reported = now;
+    lease.reported = reports ? now : lease.reported;
     receipts.renew(
         lease.job,
-        progress.equals(lease.shown) ? Map.of() : Map.of("Progress", progress),
+        reports ? Map.of("Progress", progress) : Map.of(),
         lease.leased + options.visibility,
         error -> {
           synchronized (GATE) {
@@ -660,8 +662,7 @@ final class Slots {
 
   private void heard(List<Lease> leases, Fields result) {
     FastQueueException error = Link.errorOf(result);
-    List<Lease> lost =
-        result.texts("Lost").stream().map(i -> leases.get(Integer.parseInt(i))).toList();
+    List<Lease> lost = atPositions(leases, result.texts("Lost"));
     isConfirmed |= error == null;
     if (error != null && (error.status == 403 || error.status == 404)) {
       lost = error.status == 404 ? leases : lost;
@@ -669,6 +670,21 @@ final class Slots {
     }
     synchronized (GATE) {
       lost.forEach(lease -> lose(lease, "it was cancelled or another worker has it"));
+      atPositions(leases, result.texts("Interrupt")).forEach(this::interrupt);
+    }
+  }
+
+  private static List<Lease> atPositions(List<Lease> leases, List<String> positions) {
+    return positions.stream().map(i -> leases.get(Integer.parseInt(i))).toList();
+  }
+
+  /** A running job keeps its slot and its lease, so that its successor cannot overlap with it. */
+  private void interrupt(Lease lease) {
+    if (lease.isHeld() && !lease.hasBegun()) {
+      settle(lease, Ending.STOPPED);
+    } else if (lease.isHeld()) {
+      lease.job.isInterrupted = true;
+      lease.job.cancellation.tell(JobCancelled.STOPPED);
     }
   }
 

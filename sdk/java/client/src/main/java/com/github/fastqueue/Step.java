@@ -246,7 +246,7 @@ final class Step<T> {
       job.cancellation.checkReturn();
       return value;
     } catch (Throwable error) {
-      failure = error;
+      failure = job.isInterrupted ? null : error;
       throw error;
     } finally {
       timer.stop();

@@ -46,6 +46,7 @@ public final class TestRun<I, O> {
    *     restarts remain. A rollback adds the compensations
    * @param steps the entries of its steps, waits and calls since the last restart
    * @param children the jobs that its calls have sent
+   * @param output what it has written with {@link Job#output}, without the repeats of replays
    */
   public record Result<O>(
       O result,
@@ -53,7 +54,8 @@ public final class TestRun<I, O> {
       List<String> progress,
       List<Sent> followUps,
       List<StepEntry> steps,
-      List<Sent> children) {
+      List<Sent> children,
+      String output) {
     /** Reports whether the job has rolled back. {@link #error} then has the cause. */
     public boolean rolledBack() {
       return steps.stream().anyMatch(StepEntry::isRollback);

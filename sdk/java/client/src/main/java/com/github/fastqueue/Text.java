@@ -40,4 +40,19 @@ final class Text {
     }
     return new String(bytes, 0, end, UTF_8);
   }
+
+  /** Returns the end of a text, without lone surrogates. */
+  static String tail(String text, int maxBytes) {
+    byte[] bytes = text.substring(Math.max(text.length() - maxBytes - 1, 0)).getBytes(UTF_8);
+    int start = nextCharacter(bytes, Math.max(bytes.length - maxBytes, 0), bytes.length);
+    return new String(bytes, start, bytes.length - start, UTF_8);
+  }
+
+  /** Returns the first position from a given one at which a character begins, or the end. */
+  static int nextCharacter(byte[] bytes, int position, int end) {
+    while (position < end && (bytes[position] & 0xC0) == 0x80) {
+      position++;
+    }
+    return position;
+  }
 }

@@ -16,6 +16,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -157,12 +158,7 @@ final class ContractWorker {
           Thread.sleep(50);
         }
       }
-      case "block" -> {
-        new CompletableFuture<Void>()
-            .completeOnTimeout(null, Long.parseLong(argument), TimeUnit.SECONDS)
-            .join();
-        boolean unused = Thread.interrupted(); // the work is done, even if it was told to end
-      }
+      case "block" -> block(argument);
       case "follow" -> job.send(first, name + "-next ok");
       case "continue" -> job.send(first, name + "-next ok", o -> o.key(name));
       case "send" -> {
@@ -177,6 +173,22 @@ final class ContractWorker {
         run(JsonParser.parseString(argument));
         say("end");
       }
+      case "output" -> job.output(argument + "\n");
+      case "spill" -> {
+        job.output(argument + "\n");
+        throw new IOException("spilled");
+      }
+      case "chatter" -> chatter(Path.of(argument));
+      case "flood" -> {
+        IntStream.range(0, Integer.parseInt(argument))
+            .forEach(i -> job.output("€".repeat(341) + "\n"));
+        job.output("last\n");
+      }
+      case "linger" -> {
+        linger(argument);
+        throw new IOException("lingered");
+      }
+      case "persist" -> linger(argument);
       case "result", "large", "binary" -> {}
       default -> throw new IllegalArgumentException(action);
     }
@@ -198,6 +210,31 @@ final class ContractWorker {
     var retry = words[2].equals("snooze") ? new RetryAfter(delay) : new RetryAfter(delay, reason);
     RetryAfter pause = words[1].equals("group") ? retry.pauseGroup() : retry.pauseQueue();
     throw words[2].equals("nested") ? new IllegalStateException("other", pause) : pause;
+  }
+
+  private static void block(String seconds) {
+    new CompletableFuture<Void>()
+        .completeOnTimeout(null, Long.parseLong(seconds), TimeUnit.SECONDS)
+        .join();
+    boolean unused = Thread.interrupted(); // the work is done, even if it was told to end
+  }
+
+  /** It asks the job, because the thread of a batch is interrupted only with its last job. */
+  private void linger(String seconds) {
+    while (!job.cancelled()) {
+      LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(10));
+    }
+    say("told");
+    block(seconds);
+    say("left");
+  }
+
+  private void chatter(Path file) throws InterruptedException {
+    for (int i = 1; !Files.exists(file); i++) {
+      job.output(i + "\n");
+      Thread.sleep(10);
+    }
+    job.output("last\n");
   }
 
   private void spawn(String seconds) throws Exception {
