@@ -53,7 +53,7 @@ export class FakeRollback {
       const texts = outcomes.map(({ Value = "", Error: failure }) => (failure ? null : Value));
       const Value = texts.length === 1 ? (texts[0] ?? undefined) : undefined;
       const Values = records.some(({ Kind }) => Kind === "call") ? texts : undefined;
-      const wire = { ...job, Step, Value, Values };
+      const wire = { ...job, Step, Value, Values, Meta: Values ? undefined : outcomes[0]?.Meta };
       return Object.defineProperty(sent, "compensates", { value: compensatedOf(wire, decodeOrKeep) });
     });
   }

@@ -21,6 +21,7 @@ import { unsavedValue } from "./steps/unsaved-value.js";
 import type { TestSend } from "./test-send.js";
 import { testId, World } from "./test-world.js";
 import { Codec } from "./values/codec.js";
+import { write } from "./values/types.js";
 import { fatal } from "./verdict.js";
 import { type Warn, warnOnce } from "./warnings.js";
 
@@ -300,6 +301,15 @@ function messageOf(Body: string, options: Omit<TestRunOptions, "queue">): Pushed
 
 function toWire(given: Partial<Compensated>): WireCompensated {
   const { queue = "test", jobId = testId(1), step = "", reason = "", value, hasValue = value !== undefined, values } = given;
-  const Value = hasValue ? (JSON.stringify(value) ?? "") : undefined;
-  return { Queue: queue, MessageId: jobId, Step: step, Reason: reason, Value, Values: values?.map((one) => JSON.stringify(one) ?? null) };
+  const { text = "", types: Meta } = write(value, true);
+  const Value = hasValue ? text : undefined;
+  return {
+    Queue: queue,
+    MessageId: jobId,
+    Step: step,
+    Reason: reason,
+    Value,
+    Meta,
+    Values: values?.map((one) => JSON.stringify(one) ?? null),
+  };
 }

@@ -2,7 +2,7 @@
 
 import { test, vi } from "vitest";
 import { z } from "zod";
-import { App } from "../dist/index.js";
+import { App, GiveUp } from "../dist/index.js";
 import { hashOf } from "../dist/steps/call-items.js";
 import { run } from "../dist/testing.js";
 import { appWith, fail, nothing } from "./app-helpers.mjs";
@@ -113,4 +113,18 @@ test.for([
   await vi.waitUntil(async () => !(await app.drain().then(states)).some((state) => state === "delayed" || state === "ready"), 60_000);
   expect(await states()).toEqual(["done", "done", "dead"]);
   for (const job of [jobs[0], jobs[2]]) await expect(job.result()).rejects.toThrow(reason);
+});
+
+test("a compensation gets the value of its step with its types, with a node and without", async ({ expect }) => {
+  const app = appWith();
+  const seen = [];
+  const refund = app.job("refund", (job) => void seen.push(job.compensates.value));
+  const order = app.job("order", async (job) => {
+    await job.step("charge", () => typed, { onRollback: [refund, 1] });
+    throw new GiveUp("no stock");
+  });
+  await order.send(1);
+  await vi.waitUntil(() => app.drain().then(() => seen.length === 1), 60_000);
+  await run(refund, 1, { compensates: (await run(order, 1)).compensations[0].compensates });
+  expect(seen).toEqual([typed, typed]);
 });

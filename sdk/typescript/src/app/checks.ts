@@ -10,7 +10,7 @@ import type { JobOptions } from "./options.js";
 const isText = (value: unknown) => typeof value === "string" && value !== "";
 const isNamed = (value: unknown) => isText(value) || isText(Object(value).name);
 const isTexts = (value: unknown) => typeof value === "object" && Object.values(value ?? [0]).every((one) => typeof one === "string");
-const switches = "fifo freshAttempts deduplicateContent deduplicatePerGroup keepSlot byGroup reload prune";
+const switches = "fifo interruptible freshAttempts deduplicateContent deduplicatePerGroup keepSlot byGroup reload prune";
 const kinds: [options: string, expected: string, fits: (value: unknown) => boolean][] = [
   [switches, "true or false", (value) => typeof value === "boolean"],
   ["key group", "a function of the payload", (value) => typeof value === "function"],

@@ -17,9 +17,9 @@ export function resultOf(codec: Codec, end: WireEntry): unknown {
 }
 
 /** Reads a value for a compensation, which must run even if a child's result is no JSON. */
-export function decodeOrKeep(text: string, step: string): unknown {
+export function decodeOrKeep(text: string, step: string, types?: string): unknown {
   try {
-    return unsavedValue(step, text) ?? new Codec("value", false).decode(text);
+    return unsavedValue(step, text) ?? new Codec("value", false).decode(text, types);
   } catch {
     return text;
   }
