@@ -99,6 +99,22 @@ def steps(job, name, action, argument):
             job.progress("last")
             say(f"reported {name}")
             yield 600
+        case "output":
+            job.output(argument + "\n")
+        case "spill":
+            job.output(argument + "\n")
+            raise RuntimeError(argument)
+        case "chatter":
+            for i in itertools.takewhile(lambda _: not os.path.exists(argument), itertools.count(1)):
+                job.output(f"{i}\n")
+                yield 0.01
+            job.output("last\n")
+        case "flood":
+            for _ in range(int(argument)):
+                job.output("€" * 341 + "\n")
+            job.output("last\n")
+        case "linger" | "persist":
+            yield 600
         case _:
             assert action == "ok"
     return None
@@ -131,7 +147,16 @@ def act_in_thread(job, name, action, argument):
         return end.value
     except JobCancelled:
         say(f"told {name}")
-        raise
+        if action not in ("linger", "persist"):
+            raise
+    time.sleep(int(argument))
+    return leave(name, action)
+
+
+def leave(name: str, action: str) -> None:
+    say(f"left {name}")
+    if action == "linger":
+        raise RuntimeError("the job was told to end")
 
 
 async def hang(seconds):
@@ -166,7 +191,10 @@ async def act_in_loop(job, name, action, argument):
         return end.value
     except asyncio.CancelledError:
         say(f"told {name}")
-        raise
+        if action not in ("linger", "persist"):
+            raise
+    await hang(int(argument))
+    return leave(name, action)
 
 
 async def batch(jobs: list[Job[str]]):

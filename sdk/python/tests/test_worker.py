@@ -255,12 +255,12 @@ assert signal.getsignal(signal.SIGTERM) is own
 
 def test_long_progress_is_cut(queue):
     seen = threading.Event()
-    with working(queue, lambda job: job.progress("x" + "ü" * 1000) or seen.wait(PATIENCE)):
+    with working(queue, lambda job: job.progress("ü" * 1000 + "x") or seen.wait(PATIENCE)):
         job = queue.send(1)
         eventually(lambda: job.status().progress or job.status().has_ended)
         progress = job.status().progress
         seen.set()
-    assert progress == "x" + "ü" * 511
+    assert progress == "ü" * 511 + "x"
 
 
 @pytest.mark.parametrize(("by_signal", "state"), [(True, "ready"), (False, "dead")])

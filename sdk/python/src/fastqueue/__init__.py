@@ -32,6 +32,7 @@ from ._job import Failure, Job
 from ._log_context import add_job_fields, add_job_to_logs
 from ._message import Message, SendOptions
 from ._outbox_handle import AsyncOutboxHandle, OutboxHandle
+from ._output import OutputChunk
 from ._queue_settings import QueueSettings, QueueUpdate
 from ._settings import ClientOptions
 from ._status import Compensates, FoundJob, JobStatus, Parent, SetCounts, SetStatus, StepEntry, StopRequest, Waiting
@@ -72,6 +73,7 @@ __all__ = [
     "Message",
     "NotFoundError",
     "OutboxHandle",
+    "OutputChunk",
     "Parent",
     "Queue",
     "QueueFullError",

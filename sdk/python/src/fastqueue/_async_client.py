@@ -12,8 +12,9 @@ from ._databases._sessions import watch_sessions
 from ._message import Message, SendOptions
 from ._net._calls import Api
 from ._newest_last import newest_last
-from ._operations import In, JobCalls, Out, QueueCalls, Timeout
+from ._operations import In, JobCalls, Out, OutputReader, QueueCalls, Timeout
 from ._outbox_handle import AsyncOutboxHandle
+from ._output import OutputChunk
 from ._queue_settings import QueueSettings, QueueUpdate
 from ._search import Members, find
 from ._sets import SetCalls
@@ -36,6 +37,17 @@ class AsyncJobHandle(JobCalls[Out]):
         If `if_exists` has cancelled the job, the error has the ID of the newer one in `replaced_by`.
         """
         return await self._queue._api.run_async(self._result(timeout))
+
+    async def output(self, after: int = 0, timeout: Timeout = None) -> AsyncIterator[OutputChunk]:
+        """Yields what a kept job writes with `job.output`, until it has ended in any way. `result` then tells how.
+
+        `after` is the `end` of the last chunk that you have. It does not follow a newer job that replaces this one.
+        If the job has not ended after `timeout` seconds, it raises WaitTimeoutError. By default, it waits forever.
+        """
+        reader = OutputReader(self, after, timeout)
+        while not reader.has_ended:
+            for chunk in await self._queue._api.run_async(reader.read()):
+                yield chunk
 
     async def signal(self, name: str, value: object = None, *, idempotency_key: str | None = None) -> None:
         """Stores a signal in the job, for its `job.wait_for`. An early signal stays until a wait takes it.
@@ -70,7 +82,7 @@ class AsyncJobHandle(JobCalls[Out]):
     async def stop(self, reason: str = "", *, force: bool = False, before_commit: bool = False) -> bool:
         """Like cancel, but the handler can clean up: its current or next wait or call raises Stopped.
 
-        Steps are never interrupted, and a job that has never run is cancelled. `reason` has up to
+        Only an `interruptible` queue interrupts a running handler. A job that has never run is cancelled. `reason` has up to
         256 bytes, and is empty by default. Returns False if the job has already finished.
         A job with compensations rolls back instead. If it is dead during its commit, that needs `force`.
         With `before_commit`, a job whose commit has begun goes on, and this raises ConflictError with the code "stop_too_late".

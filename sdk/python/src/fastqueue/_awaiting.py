@@ -22,7 +22,7 @@ UNFINISHED = (CoroutineType, asyncio.Future)
 dropped_sends: ContextVar[list[str] | None] = ContextVar("dropped_sends", default=None)
 
 _NOT_AWAITABLE = re.compile(r"can't be (used in 'await' expression|awaited)$")
-_AWAITED_METHOD = re.compile(r"await\s+(\w+)\.(send|progress|check|sleep|has|step|wait|wait_for|wait_any|call|call_many)\(")
+_AWAITED_METHOD = re.compile(r"await\s+(\w+)\.(send|progress|output|check|sleep|has|step|wait|wait_for|wait_any|call|call_many)\(")
 _ASYNC_FORMS = {"step": "job.step_async", "sleep": "asyncio.sleep"}
 
 

@@ -15,6 +15,7 @@ _UNKNOWN_PAUSE_SECONDS = 30
 LEASE_LOST = "the job was cancelled, or has lost its lease"
 TIME_LIMIT = "the job has reached its time limit"
 DRAINED = "the worker is stopping, and the job took too long"
+INTERRUPTED = "the job was stopped or replaced"
 
 
 def _seconds_in_header(text: str) -> float:

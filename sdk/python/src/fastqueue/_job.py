@@ -13,12 +13,13 @@ from typing import Any, Generic, Literal, NoReturn, TypeVar, TypeVarTuple, Unpac
 
 from . import _clock as time
 from . import _tracing
-from ._endings import ChildFailed, JobCancelled, fatal
+from ._endings import INTERRUPTED, ChildFailed, JobCancelled, fatal
 from ._engine._run_clock import RunClock
 from ._errors import InvalidError, invalid
 from ._message import Message, SendOptions, entry, seconds
 from ._operations import QueueCalls, Timeout, checked_name
 from ._outcome import Outcome
+from ._output import OutputBuffer
 from ._reason import causes
 from ._sends import Sends
 from ._sets import note_follow_up
@@ -26,7 +27,7 @@ from ._status import Compensates, SetCounts
 from ._step import OnRollback, StepOptions
 from ._steps import _waits
 from ._steps._call_items import OneItem
-from ._steps._flow import Flow
+from ._steps._flow import REQUIRED_LEVEL, Flow
 from ._steps._rollback import RollbackOptions
 from ._steps._step_host import StepHost
 from ._steps._step_run import Step, start_async
@@ -41,7 +42,7 @@ Arguments = TypeVarTuple("Arguments")
 
 NO_STEPS = "invalid_step: a batch handler has no steps, waits, calls or restarts. Use job.send, or @app.job"
 _MAX_PROGRESS_BYTES = 1024
-_creating = threading.Lock()  # steps can begin in several threads
+_creating = threading.RLock()  # steps can begin in several threads
 
 
 @dataclass(frozen=True)
@@ -68,10 +69,12 @@ class Job(Generic[In]):
         "_interrupt",
         "_is_abandoned",
         "_is_final",
+        "_is_interrupted",
         "_is_stopped",
         "_link",
         "_manual_transactions",
         "_message",
+        "_output",
         "_paused_by",
         "_payloads",
         "_pid",
@@ -102,9 +105,11 @@ class Job(Generic[In]):
         self._task: asyncio.Task[Any] | None = None  # of an async handler
         self._is_abandoned = False  # it has hung, so its attempt has ended without it
         self._is_final = False  # if it hangs, it is dead, even with attempts left
+        self._is_interrupted = False  # unless it succeeds or waits, it is cancelled
         self._is_stopped = False  # a node has told the worker that a rollback waits for this run
         self._paused_by: tuple[object, ...] = ()
         self._progress: str | None = None
+        self._output: OutputBuffer | None = None
         self._sends: Sends | None = None  # outside steps
         self._run_clock: RunClock | None = None
         self._batch: Job[Any] | None = None  # while it runs in one
@@ -192,7 +197,7 @@ class Job(Generic[In]):
 
     @property
     def cancelled(self) -> bool:
-        """True if the job must end: it was cancelled, or its lease, time limit or drain time is over.
+        """True if the job must end: it was cancelled or interrupted, or its lease, time limit or drain time is over.
 
         Inside a step, it is also true after the timeout of that step.
         """
@@ -220,13 +225,29 @@ class Job(Generic[In]):
         self.check()
 
     def progress(self, text: str) -> None:
-        """Shows the first 1,024 bytes of a text in the status of the job. It does not block, so call it as often as you like."""
+        """Shows the last 1,024 bytes of a text in the status of the job. It does not block, so call it as often as you like."""
         if isinstance(text, (dict, list, tuple)):
             with suppress(TypeError, ValueError):
                 text = json.dumps(text, ensure_ascii=False, default=str)
-        self._progress = str(text).encode(errors="replace")[:_MAX_PROGRESS_BYTES].decode(errors="ignore")
+        self._progress = str(text).encode(errors="replace")[-_MAX_PROGRESS_BYTES:].decode(errors="ignore")
         if self._link:
             self._link("progress", self._progress)
+
+    def output(self, text: str) -> None:
+        """Appends a text to the output of the job, which `handle.output` follows. It adds no newline, and does not block.
+
+        A worker sends 64 KiB a second and buffers 256 KiB, and the job keeps its newest 1 MiB. Readers learn how much is missing.
+        Outside steps, a replay writes nothing until it has passed the newest step or wait of the earlier runs.
+        """
+        self._check_process()
+        if not isinstance(text, str):
+            raise invalid(f"job.output takes a str, but got {type(text).__name__}. Decode bytes, as with text=True for a subprocess.")
+        if self._message.get("Steps") and not self._batch and self._steps().is_replaying():
+            return
+        if self._link:
+            self._link("output", str.__str__(text))
+        else:
+            self._buffer_output(text)
 
     def send(self, queue: QueueCalls[Next, Any] | str, data: Next, **options: Unpack[SendOptions]) -> None:
         """Adds a follow-up job. The cluster sends it in the step that finishes this job, and only if the handler returns.
@@ -481,9 +502,15 @@ class Job(Generic[In]):
         """
         return name in self._steps().names
 
+    def _buffer_output(self, text: str) -> None:
+        if self._message.get("Level", 0) >= REQUIRED_LEVEL:
+            with _creating:
+                self._output = self._output or OutputBuffer()
+            self._output.write(text)
+
     def _check_process(self) -> None:
         if os.getpid() != self._pid:
-            raise invalid("job.send, steps, waits and calls work only in the process of the handler. Return the data to it.")
+            raise invalid("job.send, job.output, steps, waits and calls work only in the process of the handler. Return the data to it.")
 
     def _steps(self) -> Flow:
         self._check_process()
@@ -532,8 +559,9 @@ class Job(Generic[In]):
                 self._host.pause(self, fields["_pause_scope"], math.ceil(fields["delay"]))
 
     def _tell(self, cause: str) -> None:
-        """Tells the handler to end. The first cause counts."""
-        if self._cause is None:
+        """Tells the handler to end. The first cause counts, but an interruption gives way to those that set a deadline."""
+        self._is_interrupted |= cause == INTERRUPTED
+        if self._cause in (None, INTERRUPTED) and cause != self._cause:
             self._cause = cause
             if self._told:
                 self._told.set()

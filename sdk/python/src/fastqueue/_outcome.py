@@ -141,6 +141,9 @@ def after_error(job: "Job[Any]", error: BaseException) -> Outcome | None:
     _django.prepare_retry(error)
     if job._cause == LEASE_LOST:
         return None
+    if job._is_interrupted:
+        log.info("Job %s in %s is cancelled, because it was stopped or replaced", job.id, job.queue)
+        return UNUSED  # The slots make it STOPPED, but not for the other jobs of a batch.
     if isinstance(error, ClaimKey):
         return Outcome("ReturnMessage", as_fields(error.fields))
     flow = job._steps() if "Steps" in job._message else job._flow

@@ -108,7 +108,7 @@ class Run:
     `restarts` has the payload of each restart, and `steps` the entries of the steps, waits and calls since
     the last one. `children` has the jobs that its calls have sent, without their options.
     `compensations` has the jobs of on_rollback: sent if the job has `rolled_back`, and otherwise still held.
-    `pause` is "queue" or "group" if a RetryAfter has paused it.
+    `pause` is "queue" or "group" if a RetryAfter has paused it. `output` is all that it has written with `job.output`.
     """
 
     result: Any = None
@@ -121,6 +121,7 @@ class Run:
     rolled_back: bool = False
     compensations: list[FollowUp] = field(default_factory=list)
     pause: str | None = None
+    output: str = ""
 
 
 class _TestJob(Job[Any]):
@@ -136,6 +137,8 @@ class _TestJob(Job[Any]):
     def _record(self, kind: str, value: Any) -> None:
         if kind == "progress":
             self.run.progress.append(value)
+        elif kind == "output":
+            self.run.output += value
 
     def _add_follow_up(self, step: Step | None, fields: dict[str, Any], codec: Codec, options: SendOptions) -> bool:
         is_in_step = super()._add_follow_up(step, fields, codec, options)
@@ -261,6 +264,8 @@ def _run(handler: Handler[In, Out], data: object, options: RunOptions, wait: Wai
                 run.result = results.decode(fields["Result"]) if fields.get("Result") else results.missing()
                 run.follow_ups += job.follow_ups
                 break
+            else:
+                run.output = run.output[: host.saved_output]  # Only a test replays here, and the rest comes again.
         except Exception as error:
             explain_surplus_await(error, job)
             _end_with(error, job, host)

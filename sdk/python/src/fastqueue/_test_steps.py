@@ -44,6 +44,7 @@ class Rehearsal:
         self.max_attempts = max_attempts
         self.until_empty = False
         self.entries: list[Entry] = []
+        self.saved_output = 0  # its length at the latest save
         self.tries: dict[str, Entry] = {}
         self._new_tries: dict[str, Entry] = {}  # written by the current run
         self._children = children
@@ -81,7 +82,7 @@ class Rehearsal:
     def _begin(self, fields: Mapping[str, Any]) -> Refusal | None:
         return self.rollback.begin(fields, bool(self.stop), self._allows_rollbacks)
 
-    def save(self, job: Job[Any], step: str, is_unexpected: bool, done: Saved) -> None:
+    def save(self, job: Any, step: str, is_unexpected: bool, done: Saved) -> None:
         fields = json.loads("{" + step + "}")
         if "Try" in fields:
             if refusal := self._begin(fields["Try"]):
@@ -93,6 +94,7 @@ class Rehearsal:
         else:
             fields["Step"].pop("Parallel", None)  # the code of a test never changes between its runs
             self._add("step", **fields["Step"], Sent=len(fields.get("Send", ())))
+            self.saved_output = len(job.run.output)
             self.rollback.end(fields["Step"]["Name"], "NoEffect" not in fields["Step"])
             for tries in self.tries, self._new_tries:
                 tries.pop(fields["Step"]["Name"], None)
@@ -161,7 +163,7 @@ class Rehearsal:
         elif signal := next((one for one in self._signals if one[0] in names), None):
             self._signals.remove(signal)
             if signal[1] is not TIMED_OUT:
-                self._add("signal", Name=signal[0], Value=signal[1] or "")
+                self._add("signal", Name=signal[0], Value=signal[1] or "", Awaited=True)
             elif has_timeout:
                 self._add("timeout", Name=name, **replay_time(wait))
             else:

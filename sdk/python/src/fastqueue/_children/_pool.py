@@ -192,9 +192,9 @@ def _after_death(lease: Lease, end: str) -> Outcome | None:
     if job._decided and job._cause != LEASE_LOST:
         log.warning("The process of job %s in %s %s, after its steps had ended the run", job.id, job.queue, end)
         return job._decided
-    if job._cause in (LEASE_LOST, DRAINED):
+    if job._cause in (LEASE_LOST, DRAINED) or job._is_interrupted:
         log.warning("The process of job %s in %s was killed: %s", job.id, job.queue, job._cause)
-        return UNUSED if job._cause == DRAINED else None
+        return None if job._cause == LEASE_LOST else UNUSED
     killed = f"time_limit: {TIME_LIMIT}, and its process was killed"
     if job._run_clock and (step := job._run_clock.killed_for):
         killed = f'time_limit: step "{step}" has not ended after its timeout, and its process was killed'

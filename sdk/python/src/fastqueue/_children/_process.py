@@ -91,6 +91,8 @@ class Process:
                 self.owes_begin = False
             elif kind == "progress":
                 job._progress = value
+            elif kind == "output":
+                job._buffer_output(value)
             elif kind == "decided":
                 job._decided = value
             elif kind == "pause":

@@ -7,7 +7,7 @@ from inspect import isawaitable
 from typing import Any
 
 from .._awaiting import UNFINISHED, check_sends, finished
-from .._endings import DRAINED, LEASE_LOST, fatal
+from .._endings import DRAINED, INTERRUPTED, LEASE_LOST, TIME_LIMIT, fatal
 from .._forks import EndsForks
 from .._job import NO_STEPS, Job
 from .._outcome import DELETE, Failed, Outcome, after_error, after_return
@@ -29,7 +29,8 @@ class Batch(Job[list[Job[Any]]]):
 
     def _end_with_last_job(self) -> None:
         if all(job._cause for job in self.data):
-            self._tell(next((str(job._cause) for job in self.data if job._cause != LEASE_LOST), LEASE_LOST))
+            causes = {job._cause for job in self.data}
+            self._tell(next((one for one in (TIME_LIMIT, DRAINED, INTERRUPTED) if one in causes), LEASE_LOST))
 
     def _request_pauses(self, error: BaseException) -> None:
         for job in self.data:

@@ -22,6 +22,7 @@ from .._operations import In, Out
 from .._outcome import Failed, Outcome, after_error, after_return
 from .._reason import decision_of
 from .._steps._step_run import send_clean_up
+from .._steps._step_timeout import spare_thread
 from .._values._codec import Codec
 from ._shape import can_be_middleware, takes_a_job
 
@@ -47,9 +48,13 @@ def checked_middleware(given: object) -> tuple[Middleware, ...]:
 
 
 def cancel_when_told(job: Job[Any], task: asyncio.Task[Any]) -> None:
+    def cancel(cause: str | None) -> None:
+        spare_thread(job, task)
+        task.cancel(cause)
+
     def interrupt() -> None:
         with suppress(RuntimeError):  # the loop is closed
-            task.get_loop().call_soon_threadsafe(task.cancel, job._cause)
+            task.get_loop().call_soon_threadsafe(cancel, job._cause)
 
     job._interrupt, job._task = interrupt, task
     if job.cancelled:

@@ -59,7 +59,7 @@ def _moment(entry: Entry, field: str) -> float:
     return datetime.fromisoformat(entry[field]).timestamp() if field in entry else 0
 
 
-def _is_valid_in(queue: str, record: Entry) -> bool:
+def is_valid_in(queue: str, record: Entry) -> bool:
     return "Voided" not in record and (record.get("SavedIn") or queue) == queue
 
 
@@ -68,7 +68,7 @@ def _newest(records: Iterable[Entry], queue: str) -> Entry | None:
     newest, highest = None, 0
     for count, one in enumerate(records, 1):
         rank = one.get("RepeatedAfter", count)
-        if one["Kind"] in (*_WORK, "timeout", "stop") and _is_valid_in(queue, one) and rank > highest:
+        if one["Kind"] in (*_WORK, "timeout", "stop") and is_valid_in(queue, one) and rank > highest:
             newest, highest = one, rank
     return newest
 
@@ -113,8 +113,8 @@ class ChangeGuard:
         self._newest = _newest(records, job.queue)  # until the replay has reached it
         tried = [] if job.died_in else _tried_steps(flow.tries.values(), self._newest or {})
         self._ranks = {id(one): one.get("RepeatedAfter", count) for count, one in enumerate([*records, *tried], 1)}
-        self._parallel = [one for one in records if one.get("Parallel") and _is_valid_in(job.queue, one)] + tried
-        self.signal = next((one for one in records if one.get("Awaited") and _is_valid_in(job.queue, one)), None)
+        self._parallel = [one for one in records if one.get("Parallel") and is_valid_in(job.queue, one)] + tried
+        self.signal = next((one for one in records if one.get("Awaited") and is_valid_in(job.queue, one)), None)
         """The signal that an earlier run has got last, until the replay has got it."""
         self._is_signal_due = False
         self._has_compensation = any(one["Kind"] == "compensation" for one in records)

@@ -7,6 +7,7 @@ import threading
 from collections import defaultdict, deque
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
+from functools import cached_property
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
 from .._endings import ChildFailed, GiveUp, JobCancelled, RunEnded, SignalTimeout, StepFailed, Stopped, fatal
@@ -20,7 +21,7 @@ from .._values._notes import Noted, with_notes
 from .._values._step_value import restore_step_value
 from .._values._unsaved import unsaved_in
 from .._warnings import warn_once
-from ._change_guard import ChangeGuard, is_counted
+from ._change_guard import ChangeGuard, is_counted, is_valid_in
 from ._replay_order import ReplayOrder
 from ._rollback import Rollback
 from ._step_host import SAVED_BUT_STOPPED, Refusal, Saved
@@ -166,6 +167,22 @@ class Flow:
             if entry["Kind"] in ("step", "call") and "Voided" not in entry and entry["Name"] not in self._used:
                 found.append((position, entry))
         return found
+
+    @cached_property
+    def _furthest_records(self) -> list[Entry]:
+        """How far the earlier runs have come. Code may skip an older record, and a signal can be older than its wait."""
+        own = [one for one in self.job._message["Steps"] if is_valid_in(self.job.queue, one)]
+        passed = [one for one in own if one["Kind"] in ("step", "call", "sleep", "timeout", "stop")]
+        return passed[-1:] + [one for one in own if one.get("Awaited")]
+
+    def is_replaying(self) -> bool:
+        """Reports whether the handler only repeats what an earlier run has done."""
+        if self.running or self.has_saved or self.cancelled or self.ended:
+            return False
+        return any(
+            one["Name"] not in self._used if one["Kind"] in ("step", "call") else any(one is end for _, end in self._unread(one["Kind"]))
+            for one in self._furthest_records
+        )
 
     def noted(self, error: Error) -> Error:
         """Returns a failure or stop that the handler is about to get."""

@@ -28,6 +28,12 @@ def _awaits_thread(value: object) -> bool:
     return False
 
 
+def spare_thread(job: "Job[Any]", task: asyncio.Task[Any]) -> None:
+    """An interrupted job must not overlap with its successor. So a task in asyncio.to_thread gets its cancellation after that call."""
+    if job._is_interrupted and _awaits_thread(task.get_coro()) and (awaited := getattr(task, "_fut_waiter", None)):
+        awaited.cancel = lambda *_, **__: False
+
+
 async def delaying_cancel(flow: "Flow", call: Coroutine[Any, Any, Any], has_options: bool) -> Any:
     """Lets a step finish if its branch is cancelled because another branch waits, as a TaskGroup does.
 
@@ -41,6 +47,7 @@ async def delaying_cancel(flow: "Flow", call: Coroutine[Any, Any, Any], has_opti
         while not (task.done() or flow.job._cause) and (is_spared or (has_options and _awaits_thread(call))):
             with suppress(asyncio.CancelledError):
                 await asyncio.wait([task], timeout=POLL_SECONDS)
+        spare_thread(flow.job, task)
         if not task.cancel(*error.args[:1]) and not is_spared:
             raise
     return await task

@@ -72,7 +72,7 @@ def _run(backend: Backend, result: TaskResult, job: Job[Any]) -> object:
     except BaseException as error:
         job._request_pauses(error)
         decision = decision_of(error)
-        if job._cause in (LEASE_LOST, DRAINED) or (decision and not decision.is_failure):
+        if job._cause in (LEASE_LOST, DRAINED) or job._is_interrupted or (decision and not decision.is_failure):
             raise
         reason = reason_of(_cause(job, error))
         if not job._is_final:
