@@ -62,10 +62,9 @@ func (s sender[In]) SendToOutbox(ctx context.Context, tx Tx, in In, o ...SendOpt
 		for _, column := range []string{"MessageBody", "MessageGroupId", "Priority", "DelaySeconds", "MessageAttributes"} {
 			delete(options, column)
 		}
-		_, err := tx.ExecContext(ctx, "INSERT INTO "+outboxTable+
-			" (queue, body, message_group, priority, delay_seconds, attributes) VALUES ($1, $2, nullif($3, ''), $4, $5, $6)",
+		return insertRow(ctx, tx,
+			"(queue, body, message_group, priority, delay_seconds, attributes) VALUES ($1, $2, nullif($3, ''), $4, $5, $6)",
 			s.name, m.Body, m.Group, m.Priority, delay, string(convert[json.RawMessage](attributes)))
-		return err
 	})
 }
 

@@ -68,7 +68,6 @@ func (r OutboxRef) insert(ctx context.Context, a apphook.Action) error {
 	}
 	options := actionOptions{Key: a.Key, Action: a.Kind, Name: a.Name, BeforeCommit: a.BeforeCommit}
 	attributes := convert[json.RawMessage](map[string]any{"fastqueue.options": options})
-	_, err := r.tx.ExecContext(ctx, "INSERT INTO "+outboxTable+" (queue, body, attributes) VALUES ($1, $2, $3)",
+	return insertRow(ctx, r.tx, "(queue, body, attributes) VALUES ($1, $2, $3)",
 		a.Queue, cmp.Or(a.Value, a.Reason), string(attributes))
-	return err
 }

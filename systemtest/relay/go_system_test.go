@@ -93,3 +93,37 @@ func TestSystemRelayGoRecognizesPgxPool(t *testing.T) {
 		t.Errorf("a pool gives the error %v", err)
 	}
 }
+
+func TestSystemRelayGoNeedsTransactionOnConnection(t *testing.T) {
+	t.Parallel()
+	db, ctx := harness.StartPostgres(t), t.Context()
+	db.CreateOutbox()
+	review := app.Remote[int, app.None](app.New("shop"), "review", reviewOptions)
+	pool, err := sql.Open("pgx", db.URL())
+	must(t, err)
+	defer pool.Close()
+	conn, err := pool.Conn(ctx)
+	must(t, err)
+	defer conn.Close()
+	pgxPool, err := pgxpool.New(ctx, db.URL())
+	must(t, err)
+	defer pgxPool.Close()
+	pooled, err := pgxPool.Acquire(ctx)
+	must(t, err)
+	defer pooled.Release()
+
+	connections := []app.Tx{conn, app.Outbox(conn.ExecContext), app.Outbox(db.Connect().Exec), app.Outbox(pooled.Exec)}
+	for n, tx := range connections {
+		job := review.ByKey(reviewKey(n)).ViaOutbox(tx)
+		for _, err := range []error{review.SendToOutbox(ctx, tx, n), job.Cancel(ctx)} {
+			if err == nil || !strings.Contains(err.Error(), "no transaction") {
+				t.Errorf("connection %d gives the error %v", n, err)
+			}
+		}
+		_, err := tx.ExecContext(ctx, "BEGIN")
+		must(t, errors.Join(err, review.SendToOutbox(ctx, tx, n), job.Cancel(ctx)))
+		_, err = tx.ExecContext(ctx, "COMMIT")
+		must(t, err)
+	}
+	db.Await("SELECT count(*) FROM fastqueue_outbox", strconv.Itoa(2*len(connections)))
+}
