@@ -142,7 +142,7 @@ func (c *Client) delete(ctx context.Context, queue, receiptHandle string, with *
 		return err
 	}
 	e = e.withUnread(with.unread).withOutput(with.output)
-	if len(with.followUps) == 0 && with.unread != nil {
+	if len(with.followUps) == 0 && (with.unread != nil || with.output.Text != "") {
 		return c.unbatched(ctx, operation{queue, deleteMessage, true}, e)
 	}
 	if len(with.followUps) == 0 {
