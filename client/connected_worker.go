@@ -19,6 +19,8 @@ type Worker struct {
 	Caller string `json:"caller,omitempty"`
 	// Release is the end of a Name such as host/4711@v1.2.3.
 	Release string `json:"release,omitempty"`
+	// Draining means that it takes no more jobs, and still runs some. It stays listed for up to three seconds after the last one.
+	Draining bool `json:"draining,omitzero"`
 }
 
 // MissingNode is a node whose workers or callers are not in a list.
@@ -63,13 +65,16 @@ type WorkerProcess struct {
 	Caller string `json:"caller,omitempty"`
 	// Release is the end of a Name such as host/4711@v1.2.3.
 	Release string `json:"release,omitempty"`
+	// Draining means that it takes no more jobs, and still runs some. It stays listed for up to three seconds after the last one.
+	Draining bool `json:"draining,omitzero"`
 }
 
 // ProcessQueue is a queue from which a process gets jobs.
 type ProcessQueue struct {
-	Name    string `json:"name"`
-	Slots   int64  `json:"slots"` // jobs of this queue that the process can run at a time
-	Running int64  `json:"running"`
+	Name     string `json:"name"`
+	Slots    int64  `json:"slots"` // jobs of this queue that the process can run at a time
+	Running  int64  `json:"running"`
+	Draining bool   `json:"draining,omitzero"` // the process takes no more jobs of this queue
 }
 
 // WorkerProcessList has the worker processes of a cluster.

@@ -13,8 +13,8 @@ type StopRequest struct {
 }
 
 // Stop is a Cancel that lets the job clean up, and returns the ID of that job. The current or next
-// wait or call of the job returns a *StoppedError with the reason, which can be empty. Steps are
-// never interrupted, and a job that was never delivered is cancelled. A second stop changes nothing.
+// wait or call of the job returns a *StoppedError with the reason, which can be empty. A running job is
+// interrupted only in an Interruptible queue. A job that was never delivered is cancelled, and a second stop changes nothing.
 // A job that holds compensations rolls back instead (see OnRollback).
 //
 // ByKey needs the right send, and ByID the right manage. Stop fails with CodeMessageNotFound if the

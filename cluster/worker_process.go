@@ -19,13 +19,15 @@ type Process struct {
 	Slots, Running int64    // shared slots count once
 	SinceMs        int64    // start of its oldest subscription
 	Queues         []ProcessQueue
+	Draining       bool // in all of its queues
 }
 
 // ProcessQueue is what a process does for one queue. Its slots can be shared with other queues.
 type ProcessQueue struct {
-	Name    string `json:"name"`
-	Slots   int64  `json:"slots"`
-	Running int64  `json:"running"`
+	Name     string `json:"name"`
+	Slots    int64  `json:"slots"`
+	Running  int64  `json:"running"`
+	Draining bool   `json:"draining,omitzero"`
 }
 
 // ProcessList is a part of the worker processes.
@@ -76,11 +78,16 @@ func processOf(subscriptions []*Worker) *Process {
 	slices.Sort(p.Nodes)
 	p.Nodes = slices.Compact(p.Nodes)
 	p.Slots, p.Running = slotsOf(subscriptions)
+	p.Draining = allDrain(subscriptions)
 	for _, name := range slices.Sorted(maps.Keys(byQueue)) {
 		slots, running := slotsOf(byQueue[name])
-		p.Queues = append(p.Queues, ProcessQueue{name, slots, running})
+		p.Queues = append(p.Queues, ProcessQueue{name, slots, running, allDrain(byQueue[name])})
 	}
 	return p
+}
+
+func allDrain(subscriptions []*Worker) bool {
+	return !slices.ContainsFunc(subscriptions, func(w *Worker) bool { return !w.Draining })
 }
 
 // slotsOf returns how many jobs the subscriptions of a process can run together, and how many they run.

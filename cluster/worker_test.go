@@ -74,7 +74,7 @@ func TestProcessesOfAllNodes(t *testing.T) {
 		for after, more := "", true; more; {
 			page := c.nodes[0].Processes(c.t.Context(), can, after, processes)
 			for _, p := range page.Processes {
-				want := fmt.Sprintf("%04d [n0 n1 n2] 5 5 [{jobs 5 5}] []", seen)
+				want := fmt.Sprintf("%04d [n0 n1 n2] 5 5 [{jobs 5 5 false}] []", seen)
 				if got := fmt.Sprintf("%s %v %d %d %v %v", p.ID, p.Nodes, p.Slots, p.Running, p.Queues, page.Missing); got != want {
 					c.t.Fatalf("got %s, want %s", got, want)
 				}

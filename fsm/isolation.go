@@ -25,14 +25,18 @@ func (s *state) isolatedUntil(q *queue, m *message) int64 {
 	if m.attempts <= 1 || !s.isolatesEarly(q, m) {
 		return 0
 	}
-	failures := s.earlierFailures(q, m)
+	return m.endOfIsolation(s.earlierFailures(q, m), func() []*fsmpb.Try { return s.tries(q, m) })
+}
+
+// endOfIsolation is isolatedUntil for a job with these earlier failures and tries.
+func (m *message) endOfIsolation(failures []*fsmpb.Failure, tries func() []*fsmpb.Try) int64 {
 	n := len(failures)
-	if n == 0 || failures[n-1].Error != LeaseExpired {
+	if m.attempts <= 1 || n == 0 || failures[n-1].Error != LeaseExpired {
 		return 0
 	}
 	last, isSecond := failures[n-1], m.attempts > 2 && n > 1 && failures[n-2].Error == LeaseExpired
 	hasOneTryLeft := func(t *fsmpb.Try) bool { return t.Count+1 == t.Attempts && t.Error == "" }
-	if !isSecond && !slices.ContainsFunc(s.tries(q, m), hasOneTryLeft) {
+	if !isSecond && !slices.ContainsFunc(tries(), hasOneTryLeft) {
 		return 0
 	}
 	spread := uint64((longestIsolation - shortestIsolation).Milliseconds())

@@ -28,8 +28,8 @@ func (m *model) adviseAbandoned(x *modelMessage) {
 }
 
 // adviseIgnoredStop runs for a job that is done. A saga needs no clean-up from its children.
-func (m *model) adviseIgnoredStop(x *modelMessage) {
-	if !x.mustStop() || x.isSaga() {
+func (m *model) adviseIgnoredStop(q *modelQueue, x *modelMessage) {
+	if !x.mustStop() || x.isSaga() || q.interrupts(x) {
 		return
 	}
 	parent, _ := m.tieOf(x)

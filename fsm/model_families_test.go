@@ -98,12 +98,13 @@ func (m *model) familyDue(parent *modelMessage) int {
 
 // modelReport is the end of a child, which its parent learns after the command.
 type modelReport struct {
-	child         *modelMessage
-	value, reason string
-	ranIn         string // empty: it was purged
-	isLate        bool   // the child has reported its death before
-	isUnseen      bool   // it was never delivered
-	isTechnical   bool   // nobody has decided on its death
+	child           *modelMessage
+	value, reason   string
+	ranIn           string // empty: it was purged
+	isLate          bool   // the child has reported its death before
+	isUnseen        bool   // it was never delivered
+	isTechnical     bool   // nobody has decided on its death
+	isInterruptible bool
 }
 
 // childEnds reports the end of a child in q, which is nil after a purge. Without a reason, the child
@@ -112,7 +113,7 @@ func (m *model) childEnds(q *modelQueue, x *modelMessage, value, reason string) 
 	if x.parent == nil {
 		return
 	}
-	r := modelReport{x, value, reason[:min(len(reason), 512)], cmp.Or(x.source, m.nameOf(q)), x.parent.knows, m.level >= 7 && q != nil && x.deliveries == 0 && reason != "dead", false}
+	r := modelReport{x, value, reason[:min(len(reason), 512)], cmp.Or(x.source, m.nameOf(q)), x.parent.knows, m.level >= 7 && q != nil && x.deliveries == 0 && reason != "dead", false, q.interrupts(x)}
 	if !r.isLate || reason == "" && !x.cleanedUp {
 		m.reports = append(m.reports, r)
 	}
@@ -162,7 +163,7 @@ func (m *model) tell(q *modelQueue, x *modelMessage, r modelReport) {
 		if x.wait.timedOut {
 			r.reason = "timeout"
 		}
-		if c := r.child; r.ranIn != "" && c.began && !c.has(stopEntry) && !c.isSaga() && !x.isSaga() {
+		if c := r.child; r.ranIn != "" && c.began && !c.has(stopEntry) && !c.isSaga() && !x.isSaga() && !r.isInterruptible {
 			x.abandonedIn = x.wait.name
 		}
 	}

@@ -59,7 +59,7 @@ func (m *model) finish(q *modelQueue, x *modelMessage, how, result string) {
 	m.reviewHolder(q, nil, x, false)
 	m.freeUnique(q, x.number)
 	q.messages = slices.DeleteFunc(q.messages, func(o *modelMessage) bool { return o == x })
-	m.endWait(q, x)
+	m.endWait(q, x, how == "cancelled")
 	m.makeWay(q, x)
 	m.leaveShared(q, x)
 	m.adviseDeadChildren(x)
@@ -71,7 +71,7 @@ func (m *model) finish(q *modelQueue, x *modelMessage, how, result string) {
 	}
 	m.adviseAbandoned(x)
 	if x.wait = nil; how == "done" {
-		m.adviseIgnoredStop(x)
+		m.adviseIgnoredStop(q, x)
 		m.childEnds(q, x, result, "")
 	} else {
 		m.childEnds(q, x, "", how)

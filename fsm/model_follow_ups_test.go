@@ -113,7 +113,12 @@ func (m *model) sendInRun(by *modelCaller, q *modelQueue, x *modelMessage, jobs 
 	if x.place != "leased" {
 		m.hold(q, x, "leased", 0)
 	}
-	return m.sendEach(by, q, x, c.Send), nil
+	wasStopped := x.stop != nil
+	sent := m.sendEach(by, q, x, c.Send)
+	if !wasStopped && q.hasInterrupted(x) { // it has replaced itself
+		x.stop, x.held, x.late = nil, nil, 0
+	}
+	return sent, nil
 }
 
 // cannotSend returns the first job that x cannot send. ending is x if that is deleted, or else nil. With overflow, a

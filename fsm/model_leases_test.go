@@ -53,6 +53,11 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 		if bytes > 0 && bytes+size > m.budget.receiveBytes {
 			break
 		}
+		if q.hasInterrupted(x) {
+			m.endStopped(q, x)
+			last = nil
+			continue
+		}
 		isTooNew := x.isSaga() && !c.Rollbacks
 		isHeldBack := isTooNew || x.has(stopEntry) && x.source == "" && !c.Tries
 		if !isHeldBack && !m.takesShare(q, x, shares) {
@@ -231,6 +236,9 @@ func (m *model) changeVisibility(by *modelCaller, q *modelQueue, changes []*fsmp
 				m.renew(q, x, c.VisibilityTimeoutS)
 			} else {
 				m.lease(q, x, c.VisibilityTimeoutS, true)
+			}
+			if x.place == "leased" && q.hasInterrupted(x) {
+				all.Interrupt = append(all.Interrupt, uint32(i))
 			}
 			if c.Step == nil && c.Try == nil {
 				m.warnings = nil

@@ -69,7 +69,8 @@ func (m *model) wantLimiters(t *rapid.T, f *FSM) {
 
 // wantLimiterReasons checks that the jobs of a member name a limiter or a full target exactly if that holds them back.
 func (m *model) wantLimiterReasons(t *rapid.T, f *FSM, q *modelQueue) {
-	for number, why := range explainAll(f, m.nameOf(q)) {
+	reasons, _ := explainAll(f, m.nameOf(q))
+	for number, why := range reasons {
 		limits, isRight := m.limitsFor(q, q.find(number)), true
 		switch why.Blocker {
 		case "":

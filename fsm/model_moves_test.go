@@ -62,7 +62,7 @@ func (m *model) move(from, to *modelQueue, x *modelMessage, died bool) {
 	m.note("a dead letter moves to a second dead-letter queue", died && from != to && x.source != "")
 	if x.replacedBy != 0 && (died || from != to) {
 		x.joined = false
-		m.endWait(from, x)
+		m.endWait(from, x, false)
 	}
 	if died || from != to {
 		m.makeWay(from, x)

@@ -90,7 +90,7 @@ func (m *model) existing(q *modelQueue, n *fsmpb.NewMessage, parent *modelMessag
 // replace lets the new job x replace an older one. It returns for how long x is delayed. wait is its own delay.
 func (m *model) replace(q *modelQueue, older, x *modelMessage, how fsmpb.IfExists, wait int64) int64 {
 	older.replacedBy, x.waitsFor = x.number, older.waitsFor
-	if older.place == "leased" || older.hasSteps() && older.waitsFor == 0 {
+	if older.place == "leased" || older.hasSteps() && older.waitsFor == 0 && !q.cancelsAtOnce(older) {
 		x.waitsFor = older.number
 	} else {
 		if how == fsmpb.IfExists_UPDATE {
@@ -109,6 +109,7 @@ func (m *model) replace(q *modelQueue, older, x *modelMessage, how fsmpb.IfExist
 		return wait
 	}
 	q.find(x.waitsFor).replacedBy, x.dueMS = x.number, m.now+wait
+	m.stopReplaced(q, q.find(x.waitsFor))
 	return untilLeaseEnds
 }
 
@@ -120,8 +121,8 @@ func (m *model) cancelReplaced(q *modelQueue, x *modelMessage) *modelQueue {
 }
 
 // endWait lets the job go on that waits for one that has ended.
-func (m *model) endWait(q *modelQueue, ended *modelMessage) {
-	if ended.hasSteps() {
+func (m *model) endWait(q *modelQueue, ended *modelMessage, isCancelled bool) {
+	if ended.hasSteps() && !(isCancelled && q.interrupts(ended)) {
 		ended.replacedBy = 0
 	}
 	for _, x := range q.messages {

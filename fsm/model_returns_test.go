@@ -164,6 +164,16 @@ func (m *model) endAttempt(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 		m.rollBack(q, x)
 		return q, ""
 	}
+	if q.hasInterrupted(x) {
+		m.note("an interrupted run ends without Stopped", true)
+		m.refund(q, x, r)
+		if failed {
+			x.recordFailure(m.now, x.explained(r.Error))
+			x.failures[len(x.failures)-1].UntilMs = 0
+		}
+		m.endStopped(q, x)
+		return q, ""
+	}
 	if x.isReplaced() {
 		m.applyReturn(q, q, x, r, false)
 		return q, ""
@@ -194,9 +204,9 @@ func (m *model) endAttempt(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 // applyReturn is the part of endAttempt that cannot fail.
 func (m *model) applyReturn(q, to *modelQueue, x *modelMessage, r *fsmpb.MessageReturn, died bool) {
 	m.refund(q, x, r)
-	if detail, ok := strings.CutPrefix(r.Error, "code_changed:"); ok && x.misfits {
+	if reason := x.explained(r.Error); reason != r.Error {
 		r = proto.CloneOf(r)
-		r.Error = "code_changed: " + editAsCause + detail
+		r.Error = reason
 	}
 	if died && x.commits() {
 		r = proto.CloneOf(r)
@@ -254,6 +264,14 @@ func (m *model) applyReturn(q, to *modelQueue, x *modelMessage, r *fsmpb.Message
 		x.failures[len(x.failures)-1].BacksOff = true
 	}
 	m.leaveNote(q, to, x, died)
+}
+
+// explained adds to an error that an edit may have caused it.
+func (x *modelMessage) explained(reason string) string {
+	if detail, ok := strings.CutPrefix(reason, "code_changed:"); ok && x.misfits {
+		return "code_changed: " + editAsCause + detail
+	}
+	return reason
 }
 
 // recordFailure keeps the last ten failures, one for each delivery.

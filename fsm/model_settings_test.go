@@ -38,6 +38,7 @@ var settingValues = map[string][]uint64{
 	"keep_finished":            {0, 60, 2, 7_200},
 	"max_finished":             {0, 3, 1, 0},
 	"fresh_attempts":           {0, 1},
+	"interruptible":            {0, 0, 1, 0},
 	"delete_when_idle":         {0, 0, 0, 0, uint64(MinIdle.Seconds())},
 	"workflow":                 {1, 0},
 	"edition":                  {2, 1},
@@ -62,6 +63,9 @@ func (s *speaker) settings(t *rapid.T, name string) *fsmpb.QueueSettings {
 			t.Fatalf("add the setting %s to settingValues", setting.Name)
 		}
 		setting.Put(o, int64(one(t, setting.Name, values)))
+	}
+	if s.model.level < 7 {
+		o.Interruptible = 0
 	}
 	if oneIn(t, "subscriber", 2) {
 		o.Topics = s.topics(t)
@@ -124,6 +128,9 @@ func (s *speaker) update(t *rapid.T, name string) *fsmpb.UpdateQueue {
 		if !setting.Fixed && rarely(t, setting.Name, n) {
 			setting.Put(u, setting.Of(o))
 		}
+	}
+	if s.model.level < 7 {
+		u.Interruptible = nil
 	}
 	if rarely(t, "dead_letter_queue", max(3, n)) {
 		u.DeadLetterQueue = &o.DeadLetterQueue

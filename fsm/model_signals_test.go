@@ -151,7 +151,7 @@ func (m *model) toSignal(q *modelQueue, c *fsmpb.SignalMessage) (*modelQueue, *m
 		if earlier := q.awaitedWorkflow(x, r); earlier != nil {
 			return q, earlier, ""
 		}
-		if running := q.find(x.waitsFor); running != nil && byKey {
+		if running := q.find(x.waitsFor); running != nil && byKey && (running.stop == nil || !q.interrupts(running)) {
 			if !m.shares(running, x, c) {
 				x = running
 			}

@@ -130,7 +130,9 @@ func (m *model) stop(q *modelQueue, x *modelMessage, reason, by string) {
 	x.catchesStop = x.catchesStop && x.place != "dead" && !cancels
 	m.note("a second stop", x.stop != nil)
 	if x.stop != nil {
-		m.rollBackIfDue(q, x)
+		if !m.rollBackIfDue(q, x) && q.cancelsAtOnce(x) {
+			m.endStopped(q, x)
+		}
 		return
 	}
 	if x.place != "leased" && !x.began && len(x.failures) == 0 && !x.hasDied() {
@@ -143,6 +145,9 @@ func (m *model) stop(q *modelQueue, x *modelMessage, reason, by string) {
 	x.stop = &modelStop{reason, by, x.restarts}
 	switch {
 	case m.rollBackIfDue(q, x):
+	case q.cancelsAtOnce(x):
+		m.note("a stop cancels a job between two runs", true)
+		m.endStopped(q, x)
 	case x.place != "delayed" || !x.mustStop():
 	case x.wait == nil:
 		m.note("a stop ends a retry delay", true)
@@ -268,7 +273,7 @@ func (m *model) interruptCall(q *modelQueue, x *modelMessage) {
 func (m *model) release(parent *modelMessage, number uint64) {
 	switch q, x := m.locate(number); {
 	case !parent.ties[number].bound || x == nil || x.source != "":
-	case x.isAwaited() && (x.counted || x.isSaga()) && (x.began || x.place == "leased"):
+	case x.isAwaited() && (x.counted || x.isSaga() || q.interrupts(x)) && (x.began || x.place == "leased"):
 		m.note("the end of a parent stops a bound child", true)
 		x.givenUp = x.givenUp || !x.began
 		m.stop(q, x, "parent_ended", "")

@@ -187,22 +187,24 @@ func (m *model) wantClientUses(t *rapid.T, f *FSM) {
 	}
 }
 
-// wantLeases checks that a lease is lost exactly if it cannot be renewed.
+// wantLeases checks that a lease is lost exactly if it cannot be renewed, and which jobs are interrupted.
 func (m *model) wantLeases(t *rapid.T, f *FSM, receipts []*fsmpb.Receipt) {
 	v := f.View()
 	defer v.Close()
 	admin := &caller{can: []*fsmpb.Right{{Verb: fsmpb.Verb_ADMIN}}}
 	receipts = receipts[max(0, len(receipts)-100):]
 	for name, q := range m.queues {
-		var want []uint32
+		var want, interrupted []uint32
 		for i, r := range receipts {
 			if x, _ := m.received(q, r); x == nil || x.receivedMS == 0 {
 				want = append(want, uint32(i))
+			} else if q.hasInterrupted(x) {
+				interrupted = append(interrupted, uint32(i))
 			}
 		}
 		got := v.checkLeases(admin, &fsmpb.CheckLeases{Queue: name, Receipts: receipts})
-		if fmt.Sprint(got.GetLostLeases().GetPositions()) != fmt.Sprint(want) {
-			t.Fatalf("of %v in queue %s, %v are lost; the model says %v", receipts, name, got, want)
+		if l := got.GetLostLeases(); !slices.Equal(l.GetPositions(), want) || !slices.Equal(l.GetInterrupt(), interrupted) {
+			t.Fatalf("%v in queue %s get %v; in the model, %v are lost and %v interrupted", receipts, name, got, want, interrupted)
 		}
 	}
 }

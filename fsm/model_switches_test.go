@@ -214,7 +214,7 @@ func (m *model) updateSwitches(q *modelQueue, c *fsmpb.UpdateQueue) {
 		{&next.DelayS, c.DelayS}, {&next.RetentionS, c.RetentionS}, {&next.Paused, c.Paused},
 		{&next.MaxPerSecond, c.MaxPerSecond}, {&next.MaxMessageBytes, c.MaxMessageBytes},
 		{&next.MaxPerPeriod, c.MaxPerPeriod}, {&next.MaxPerPeriodPerGroup, c.MaxPerPeriodPerGroup},
-		{&next.RatePeriodS, c.RatePeriodS}, {&next.FreshAttempts, c.FreshAttempts},
+		{&next.RatePeriodS, c.RatePeriodS}, {&next.FreshAttempts, c.FreshAttempts}, {&next.Interruptible, c.Interruptible},
 		{&next.WaitTimeS, c.WaitTimeS}, {&next.Workflow, c.Workflow}, {&next.Edition, c.Edition},
 	} {
 		if change.from != nil {

@@ -39,7 +39,11 @@ func (c *comparison) wantTrueReasons(t *rapid.T, f *FSM, next int) {
 		t.Fatalf("entry %d delivers %v, but no long poll would have asked", next+1, delivered)
 	}
 	takesAny := receive.Max > 0 && receive.Tries && receive.Rollbacks
-	for number, why := range explainAll(f, receive.Queue) {
+	reasons, hasStops := explainAll(f, receive.Queue)
+	for number, why := range reasons {
+		if hasStops && why.Queue.Settings.Interruptible != 0 { // the receive can cancel the next job
+			takesAny = false
+		}
 		c.model.note("a job waits because of: "+why.Blocker, true)
 		isFirst := why.Blocker == "" && why.Ahead+why.Others == 0
 		switch {
@@ -53,16 +57,17 @@ func (c *comparison) wantTrueReasons(t *rapid.T, f *FSM, next int) {
 	}
 }
 
-// explainAll returns the reasons of the first ready and delayed jobs of a queue.
-func explainAll(f *FSM, queue string) map[uint64]*fsmpb.WaitReason {
+// explainAll returns the reasons of the first ready and delayed jobs of a queue, and whether a ready one is stopped.
+func explainAll(f *FSM, queue string) (_ map[uint64]*fsmpb.WaitReason, hasStops bool) {
 	v := f.View()
 	defer v.Close()
 	by, all := &caller{can: []*fsmpb.Right{{Verb: fsmpb.Verb_RECEIVE, Pattern: queue}}}, map[uint64]*fsmpb.WaitReason{}
 	for _, state := range []fsmpb.MessageState{ready, delayed} {
 		list := &fsmpb.PeekMessages{Queue: queue, Filter: &fsmpb.MessageFilter{State: &state}, Limit: 50}
 		for _, m := range v.peek(by, list).GetPeek().GetMessages() {
+			hasStops = hasStops || state == ready && m.Stop != nil
 			all[m.Number] = v.peek(by, &fsmpb.PeekMessages{Queue: queue, Number: m.Number, Explain: true}).GetPeek().GetWhy()
 		}
 	}
-	return all
+	return all, hasStops
 }

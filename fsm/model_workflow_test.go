@@ -86,7 +86,11 @@ func (x *modelMessage) stopsRunning() {
 func (m *model) postpone(q *modelQueue, x *modelMessage, target string) {
 	delay := min(30, uint32(1)<<min(x.postponed, 5))
 	x.began = x.began || q.isWorkflow() && !x.isReplaced()
-	m.applyReturn(q, q, x, &fsmpb.MessageReturn{DelayS: &delay, NotBegun: x.postponed > 0}, false)
+	if r := (&fsmpb.MessageReturn{DelayS: &delay, NotBegun: x.postponed > 0}); q.hasInterrupted(x) {
+		m.endAttempt(q, x, r, true)
+	} else {
+		m.applyReturn(q, q, x, r, false)
+	}
 	m.warnings = nil
 	if x.place == "delayed" {
 		x.postponed++

@@ -135,7 +135,7 @@ func (s *scenario) clientSessions() string {
 	return out.String()
 }
 
-// checkLeases prints the receipts whose leases are lost.
+// checkLeases prints the receipts whose leases are lost, and those of interrupted jobs.
 func (s *scenario) checkLeases(queue string, names []string) string {
 	r := s.fsm.Query(&fsmpb.Query{Principal: s.caller, Op: &fsmpb.Query_CheckLeases{CheckLeases: &fsmpb.CheckLeases{Queue: queue, Receipts: s.named(names)}}})
 	if r.Error != nil {
@@ -145,7 +145,11 @@ func (s *scenario) checkLeases(queue string, names []string) string {
 	for _, i := range r.GetLostLeases().Positions {
 		lost = append(lost, names[i])
 	}
-	return fmt.Sprintf("lost %v\n", lost)
+	out := fmt.Sprintf("lost %v", lost)
+	for _, i := range r.GetLostLeases().Interrupt {
+		out += " interrupt " + names[i]
+	}
+	return out + "\n"
 }
 
 // pushedMarks shows what a pushed receive adds to a delivery.

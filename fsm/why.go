@@ -16,6 +16,7 @@ const (
 	BlockedByKey          = "key"
 	BlockedByWait         = "wait" // for a time, a signal or children
 	BlockedByBackoff      = "retry_delay"
+	BlockedByIsolation    = "isolation" // a busy worker has put off a job that must run alone
 	BlockedByDelay        = "delay"
 	BlockedByQueuePause   = "queue_paused"
 	BlockedByJobPause     = "paused_by_job"
@@ -92,6 +93,8 @@ func (v *View) blocker(q *fsmpb.Queue, g *fsmpb.Group, m *message, job *fsmpb.Pe
 		return reason(BlockedByWait, job.UntilMs, 0)
 	case m.state == delayed && n > 0 && job.Failures[n-1].UntilMs == m.at:
 		return reason(BlockedByBackoff, m.at, 0)
+	case m.state == delayed && v.runsAloneNext(limits, *m, job.Failures):
+		return reason(BlockedByIsolation, m.at, 0)
 	case m.state == delayed:
 		return reason(BlockedByDelay, m.at, 0)
 	case q.Settings.GetPaused() != 0:
@@ -122,6 +125,17 @@ func (v *View) blocker(q *fsmpb.Queue, g *fsmpb.Group, m *message, job *fsmpb.Pe
 		return reason(BlockedByRate, nextStart, 0)
 	}
 	return cmp.Or(v.limiterBlocker(q, g), reason("", 0, 0))
+}
+
+// runsAloneNext reports whether the next delivery of a pushed job will have Alone, as in pushed.
+func (v *View) runsAloneNext(q *queue, m message, failures []*fsmpb.Failure) bool {
+	if m.attempts++; isLastAttempt(q, &m) {
+		return m.unconfirmed && m.hasLostLease(failures)
+	}
+	tries := func() []*fsmpb.Try {
+		return get(v, store.StepKey(q.rec.Id, m.number, store.TriesSlot), &fsmpb.Tries{}).GetTries()
+	}
+	return m.unconfirmed && m.counted && v.now() < m.endOfIsolation(failures, tries)
 }
 
 // holderOfGroup returns the reason for a job of q whose group is held.

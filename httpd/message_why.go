@@ -51,6 +51,8 @@ func (s *Server) why(r *request, job *fsmpb.PeekedMessage, reason *fsmpb.WaitRea
 	}
 	neighbour, running := busiestNeighbour(processes, q.Name)
 	switch {
+	case len(processes) > 0 && !slices.ContainsFunc(processes, func(p *cluster.Process) bool { return !p.Draining }):
+		return &wire.Why{Cause: "no_workers", Detail: "All workers of its queue are draining, and take no more jobs."}, nil
 	case running > q.Leased:
 		detail := "The workers of its queue are busy with " + jobs(running) + " of " + neighbour + "."
 		return &wire.Why{Cause: "workers_busy", Queue: neighbour, Detail: detail}, nil
@@ -182,6 +184,9 @@ func aboutBlocker(job *fsmpb.PeekedMessage, r *fsmpb.WaitReason, now time.Time) 
 		return fmt.Sprintf("It waits for %s %q.", waitKinds[job.Waiting.GetKind()], job.Waiting.GetName())
 	case fsm.BlockedByBackoff:
 		return fmt.Sprintf("Its last attempt has failed, and the next one is due in %s.", left)
+	case fsm.BlockedByIsolation:
+		return fmt.Sprintf("It has lost a lease, so it must run alone in a worker, in case it crashes that. "+
+			"A busy worker has put it off for another %s. An idle worker would run it.", left)
 	case fsm.BlockedByDelay:
 		return fmt.Sprintf("It is delayed for another %s.", left)
 	case fsm.BlockedByQueuePause:

@@ -870,7 +870,7 @@ paths:
       tags: [Queues]
       summary: List the connected workers of a queue
       description: |
-        Lists the subscriptions to the queue on the streams of all nodes, in no particular order. Consumers that receive with
+        Lists the subscriptions to the queue on the streams of all nodes, and the workers that drain, in no particular order. Consumers that receive with
         requests are not connected. The list waits at most two seconds for a node. With `consistency=stale`,
         the list needs no leader.
       parameters:
@@ -3275,11 +3275,12 @@ components:
         name: {type: string, description: 'The `Worker` of its subscriptions, such as the host and the process ID. It can be empty.'}
         nodes: {type: array, items: {type: string}, description: The nodes that have its streams.}
         slots: {type: integer, description: Jobs that it can run at a time. Slots that its queues share count once.}
-        running: {type: integer, description: 'Slots in use. For shared slots, the number can be two seconds old.'}
+        running: {type: integer, description: Slots in use. The number can be two seconds old.}
         since: {type: string, format: date-time, description: The start of its oldest subscription.}
         queues: {type: array, items: {$ref: '#/components/schemas/WorkerQueue'}}
         caller: {type: string, description: 'The name of its user, API key or subject. Only for admins.'}
         release: {type: string, description: 'The release in `name`, such as `v1.2.3` in `host/4711@v1.2.3`. It is missing if there is none.'}
+        draining: {$ref: '#/components/schemas/Draining'}
     WorkerQueue:
       type: object
       required: [name, slots, running]
@@ -3287,6 +3288,12 @@ components:
         name: {type: string}
         slots: {type: integer, description: Jobs of this queue that the process can run at a time.}
         running: {type: integer, description: Slots that jobs of this queue use.}
+        draining: {$ref: '#/components/schemas/Draining'}
+    Draining:
+      type: boolean
+      enum: [true]
+      description: |
+        The worker takes no more jobs, and still runs some, so `slots` equals `running`. It stays listed for up to three seconds after the last one.
     Workers:
       type: object
       required: [workers, missing_nodes]
@@ -3305,6 +3312,7 @@ components:
         since: {type: string, format: date-time, description: 'The start of the subscription, which is new whenever its stream moves.'}
         caller: {type: string, description: 'The name of its user, API key or subject. Only for admins.'}
         release: {type: string, description: 'The release in `name`, such as `v1.2.3` in `host/4711@v1.2.3`. It is missing if there is none.'}
+        draining: {$ref: '#/components/schemas/Draining'}
     Callers:
       type: object
       required: [callers, missing_nodes]
@@ -4712,7 +4720,7 @@ components:
           type: string
           description: |
             With `Blocked`: `cluster_paused`, `queue_paused`, `paused_by_job`, `group_paused`, `rate`, `group_rate`, `max_leased`,
-            `max_leased_per_group`, `fifo`, `key`, `quota`, `limiter`, `full_target`, `delay`, `retry_delay` or `wait`.
+            `max_leased_per_group`, `fifo`, `key`, `quota`, `limiter`, `full_target`, `delay`, `retry_delay`, `isolation` or `wait`.
             Otherwise `no_workers`, `workers_busy`, `workers_blocked`, `jobs_ahead` or `next`. Later versions can add causes.
         Blocked: {type: boolean, description: 'No receive would get the job now, so more workers would not help.'}
         Detail: {type: string, description: An explanation for people. Its wording can change.}

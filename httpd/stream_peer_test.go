@@ -32,6 +32,7 @@ type peerResult struct {
 	Number    int
 	MessageID string `json:"MessageId"`
 	Lost      []int
+	Interrupt []int
 	State     string
 	Sent      []any
 	Messages  []any

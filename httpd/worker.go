@@ -12,14 +12,15 @@ import (
 
 // workerView is the JSON of a connected worker.
 type workerView struct {
-	ID      string         `json:"id"`
-	Name    string         `json:"name"`
-	Node    string         `json:"node"`
-	Slots   int64          `json:"slots"`
-	Running int64          `json:"running"`
-	Since   wire.Timestamp `json:"since"`
-	Caller  string         `json:"caller,omitempty"`
-	Release string         `json:"release,omitempty"`
+	ID       string         `json:"id"`
+	Name     string         `json:"name"`
+	Node     string         `json:"node"`
+	Slots    int64          `json:"slots"`
+	Running  int64          `json:"running"`
+	Since    wire.Timestamp `json:"since"`
+	Caller   string         `json:"caller,omitempty"`
+	Release  string         `json:"release,omitempty"`
+	Draining bool           `json:"draining,omitzero"`
 }
 
 // workerList is the response to GET /v1/queues/{name}/workers.
@@ -56,7 +57,7 @@ func (s *Server) listWorkers(ctx context.Context, r *request) (any, error) {
 	for _, w := range workers {
 		_, release := history.SplitWorker(w.Name)
 		out.Workers = append(out.Workers, workerView{w.Id, w.Name, w.Node, w.Slots, w.Running,
-			wire.TimestampOf(w.SinceMs), callerShownTo(me.GetCaller(), w.Caller), release})
+			wire.TimestampOf(w.SinceMs), callerShownTo(me.GetCaller(), w.Caller), release, w.Draining})
 	}
 	return pageOf(r, p, out, next), nil
 }
@@ -73,15 +74,16 @@ func addMissing(all, more []cluster.MissingNode) []cluster.MissingNode {
 
 // processView is the JSON of a worker process.
 type processView struct {
-	ID      string                 `json:"id"`
-	Name    string                 `json:"name"`
-	Nodes   []string               `json:"nodes"`
-	Slots   int64                  `json:"slots"`
-	Running int64                  `json:"running"`
-	Since   wire.Timestamp         `json:"since"`
-	Queues  []cluster.ProcessQueue `json:"queues"`
-	Caller  string                 `json:"caller,omitempty"`
-	Release string                 `json:"release,omitempty"`
+	ID       string                 `json:"id"`
+	Name     string                 `json:"name"`
+	Nodes    []string               `json:"nodes"`
+	Slots    int64                  `json:"slots"`
+	Running  int64                  `json:"running"`
+	Since    wire.Timestamp         `json:"since"`
+	Queues   []cluster.ProcessQueue `json:"queues"`
+	Caller   string                 `json:"caller,omitempty"`
+	Release  string                 `json:"release,omitempty"`
+	Draining bool                   `json:"draining,omitzero"`
 }
 
 // processList is the response to GET /v1/workers.
@@ -112,7 +114,7 @@ func (s *Server) listProcesses(ctx context.Context, r *request) (any, error) {
 	for _, w := range processes {
 		_, release := history.SplitWorker(w.Name)
 		out.Workers = append(out.Workers, processView{w.ID, w.Name, w.Nodes, w.Slots, w.Running,
-			wire.TimestampOf(w.SinceMs), w.Queues, callerShownTo(me.GetCaller(), w.Caller), release})
+			wire.TimestampOf(w.SinceMs), w.Queues, callerShownTo(me.GetCaller(), w.Caller), release, w.Draining})
 	}
 	return pageOf(r, p, out, next), nil
 }

@@ -82,7 +82,7 @@ func (r *rig) processes() {
 	p.expectJobs(1)
 	p.send(`{"Heartbeat":[{"Number":3,$Q,"ReceiptHandles":[%q]}]}`, p.jobs[0].ReceiptHandle)
 	p.expect(3, "")
-	expect("a/1 [n1] 1/4 [{processes 4 1} {processes-2 4 0}]")
+	expect("a/1 [n1] 1/4 [{processes 4 1 false} {processes-2 4 0 false}]")
 	p.send(`{"Heartbeat":[{"Number":4,$Q}]}`)
 	p.expect(4, "")
 
@@ -93,15 +93,102 @@ func (r *rig) processes() {
 	stranger.expect(1, fsm.CodeForbidden)
 	subscribe(r.dial(), 1, other, `"Slots":7`)
 	subscribe(r.dial(), 1, other, `"Slots":8`)
-	expect(" [n1] 0/7 [{processes-2 7 0}]", " [n1] 0/8 [{processes-2 8 0}]",
-		"a/1 [n1] 0/1 [{processes 1 0}]", "a/1 [n1] 0/6 [{processes 4 0} {processes-2 6 0}]")
+	expect(" [n1] 0/7 [{processes-2 7 0 false}]", " [n1] 0/8 [{processes-2 8 0 false}]",
+		"a/1 [n1] 0/1 [{processes 1 0 false}]", "a/1 [n1] 0/6 [{processes 4 0 false} {processes-2 6 0 false}]")
 	if pages := r.follow("/v1/workers?limit=3", "workers", "id"); len(pages) != 2 {
 		r.t.Errorf("the pages are %q", pages)
 	}
-	r.as(key, func() { expect("a/1 [n1] 0/1 [{processes 1 0}]", "a/1 [n1] 0/4 [{processes 4 0}]") })
+	r.as(key, func() { expect("a/1 [n1] 0/1 [{processes 1 0 false}]", "a/1 [n1] 0/4 [{processes 4 0 false}]") })
 
 	for i, wrong := range []string{`"Pool":"1"`, `"PoolSlots":1`, `"Pool":"1","PoolSlots":0`, `"PoolSlots":1,"Pool":"` + strings.Repeat("x", 65) + `"`} {
 		subscribe(p, 10+i, r.queue, wrong)
 		p.expect(10+i, fsm.CodeInvalid)
 	}
+}
+
+// workers describes the workers of the queue.
+func (r *rig) workers() string {
+	r.t.Helper()
+	var list struct{ Workers []cluster.Process }
+	noError(r.t, json.Unmarshal([]byte(r.must("GET", "/v1/queues/"+r.queue+"/workers", "").body), &list))
+	var got []string
+	for _, w := range list.Workers {
+		got = append(got, fmt.Sprintf("%s %d/%d %t", w.Name, w.Running, w.Slots, w.Draining))
+	}
+	return strings.Join(got, ", ")
+}
+
+func (r *rig) expectWorkers(want string) {
+	r.t.Helper()
+	if got := r.workers(); got != want {
+		r.t.Fatalf("the workers are %q, want %q", got, want)
+	}
+}
+
+func (r *rig) drainingWorkers() {
+	const subscribe = `{"Subscribe":[{"Number":%d,$Q,"VisibilityTimeout":600,"Worker":"m/1","Slots":4}]}`
+	const heartbeat = `{"Heartbeat":[{"Number":%d,$Q,"Worker":%q,"ReceiptHandles":[%q]}]}`
+	r.fill(1)
+	p := r.dial()
+	p.send(subscribe, 1)
+	p.expectJobs(1)
+	job := p.jobs[0].ReceiptHandle
+	p.send(`{"Unsubscribe":[{"Number":1}]}`)
+	p.expect(1, "")
+	r.expectWorkers("m/1 1/1 true")
+	if body := r.must("GET", "/v1/workers", "").body; strings.Count(body, `"draining":true`) != 2 {
+		r.t.Errorf("the process or its queue is not draining: %s", body)
+	}
+	waiting := r.sendTo(r.queue, "")
+	r.showsJob(r.action(r.queue, "PeekMessage", `"MessageId":%q,"Explain":true`, waiting), `"Why":{"Cause":"no_workers"}`)
+	r.until("a silent worker leaves the list", func() bool { return r.workers() == "" })
+
+	moved := r.dial()
+	moved.send(heartbeat, 1, "stranger", "no receipt")
+	moved.expect(1, "")
+	moved.send(heartbeat, 2, strings.Repeat("x", fsm.MaxWorkerBytes+1), job)
+	moved.expect(2, fsm.CodeInvalid)
+	r.expectWorkers("")
+	moved.send(heartbeat, 3, "m/1", job)
+	moved.expect(3, "")
+	r.expectWorkers("m/1 1/1 true")
+	moved.send(subscribe, 4)
+	moved.expectJobs(1)
+	r.expectWorkers("m/1 1/4 false")
+}
+
+// withheldCredit has a worker that runs one job alone.
+func (r *rig) withheldCredit() {
+	r.fill(1)
+	p := r.dial()
+	p.send(`{"Subscribe":[{"Number":1,$Q,"VisibilityTimeout":600,"Worker":"m/1","Slots":4}]}`)
+	p.expectJobs(1)
+	p.send(`{"SetCredit":[{"Number":1,"Credit":1}]}`)
+	p.send(`{"Heartbeat":[{"Number":2,$Q,"ReceiptHandles":[%q]}]}`, p.jobs[0].ReceiptHandle)
+	p.expect(2, "")
+	r.expectWorkers("m/1 1/4 false")
+}
+
+func (r *rig) interruptions() {
+	r.must("PATCH", "/v1/queues/"+r.queue, `{"interruptible":true}`)
+	const keyed = `,"MessageDeduplicationId":"main","IfExists":"replace"`
+	r.fill(1)
+	r.sendTo(r.queue, keyed)
+	p := r.dial()
+	p.send(`{"Subscribe":[{"Number":1,$Q,"VisibilityTimeout":600,"Slots":3}]}`)
+	p.expectJobs(2)
+	other, replaced := p.jobs[0].ReceiptHandle, p.jobs[1].ReceiptHandle
+	r.sendTo(r.queue, keyed)
+	p.send(`{"Heartbeat":[{"Number":2,$Q,"ReceiptHandles":[%q,%q]}]}`, other, replaced)
+	if got := p.expect(2, ""); !slices.Equal(got.Interrupt, []int{1}) || got.Lost != nil {
+		r.t.Errorf("the heartbeat has the result %+v", got)
+	}
+	const change = `"ReceiptHandle":%q,"VisibilityTimeout":600`
+	r.shows(r.action(r.queue, "ChangeMessageVisibility", change, other), `{"Interrupt":null}`)
+	r.shows(r.action(r.queue, "ChangeMessageVisibility", change, replaced), `{"Interrupt":true}`)
+	batch := r.action(r.queue, "ChangeMessageVisibilityBatch", `"Entries":[{"Id":"a",`+change+`},{"Id":"b",`+change+`}]`, other, replaced)
+	r.shows(batch, `{"Successful":[{"Id":"a","Interrupt":null},{"Id":"b","Interrupt":true}]}`)
+	p.expectJobs(2)
+	r.shows(r.action(r.queue, "ReturnMessage", `"ReceiptHandle":%q,"Stopped":true`, replaced), `{"State":"cancelled"}`)
+	p.expectJobs(3)
 }

@@ -29,6 +29,8 @@ func (m *message) AboutStop() string {
 		return "The job has died, so it keeps the stop for its retry."
 	case m.Stop.GetRecorded():
 		return "The handler can now clean up."
+	case m.Queue.Settings.GetInterruptible() != 0 && m.Rollback == nil && m.Waiting == nil:
+		return "Its queue is interruptible, so the job is cancelled. A running handler is interrupted first, and can still succeed."
 	case m.Stop != nil:
 		return "The stop is pending until a wait or call takes it. A call first lets its children end."
 	}

@@ -21,6 +21,9 @@ func (a *action) stopOfMany(q *queue) change {
 	a.Cancel, a.Danger = "Keep them", true
 	a.Text = "A job that holds compensations rolls back, and one that was never delivered is cancelled. " +
 		"A compensation itself is skipped. In any other job, the current or next wait or call raises Stopped."
+	if q.Settings.GetInterruptible() != 0 {
+		a.Text += " The queue is interruptible, so a job that does not wait is interrupted and cancelled."
+	}
 	if reason := a.askForStopReason(); reason != "" {
 		c.fields["Reason"], c.command = reason, append(c.command, "--reason", reason)
 	}

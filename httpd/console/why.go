@@ -69,7 +69,7 @@ func (m *message) linkFor(w *wire.Why) (text, address string) {
 			return "Show the running jobs", q.Link("", "q", "state:leased")
 		}
 		return "Show the workers", q.Link("/workers")
-	case "no_workers":
+	case "no_workers", fsm.BlockedByIsolation:
 		return "Show all workers", link("/workers")
 	}
 	return "", ""

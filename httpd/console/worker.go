@@ -18,6 +18,7 @@ type worker struct {
 	Callers        []string
 	Slots, Running int64
 	SinceMs        int64 // its oldest subscription
+	Draining       bool  // in all of its subscriptions
 
 	Leases    int
 	HeardMs   int64 // its last receive or renewal
@@ -42,6 +43,7 @@ func workers(p *page) (any, error) {
 	var total worker
 	for _, c := range connected.Workers {
 		w := cmp.Or(byName[c.Name], &worker{Name: c.Name})
+		w.Draining = c.Draining && (w.Draining || len(w.Nodes) == 0)
 		w.Slots, w.Running, w.SinceMs = w.Slots+c.Slots, w.Running+c.Running, min(cmp.Or(w.SinceMs, c.SinceMs), c.SinceMs)
 		if i, found := slices.BinarySearch(w.Nodes, c.Node); !found {
 			w.Nodes = slices.Insert(w.Nodes, i, c.Node)

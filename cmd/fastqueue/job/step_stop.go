@@ -20,9 +20,9 @@ const stopLong = `Stop a job so that its handler can clean up, and print the ID 
 
 A job that holds compensations (on_rollback) rolls back, unless its commit has begun. In other jobs,
 the current or next wait or call raises Stopped, after its children have been stopped. If the
-handler does not catch that, the job is cancelled. Steps are never interrupted, so a job without
-another wait runs to its end. A job that was never delivered is cancelled at once, and a dead job
-keeps the stop for its retry. A second stop changes nothing. A compensation itself needs --force.
+handler does not catch that, the job is cancelled. A job without another wait runs to its end,
+unless its queue is --interruptible. A job that was never delivered is cancelled at once, and a dead
+job keeps the stop for its retry. A second stop changes nothing. A compensation itself needs --force.
 
 The command does not wait for the clean-up. To cancel a job without one, use "fastqueue delete".
 

@@ -22,7 +22,8 @@ func newQueueWorkersCommand() *cobra.Command {
 		Long: `List the connected workers of a queue, also idle ones. Without a queue, list each worker process once, with its queues.
 
 A worker is connected while it gets its jobs on the stream, as "fastqueue receive --follow --exec" and the Go client do. The
-list lacks consumers that receive with HTTP requests. SINCE begins again whenever a stream moves, every 10 to 20 minutes.`,
+list lacks consumers that receive with HTTP requests. SINCE begins again whenever a stream moves, every 10 to 20 minutes.
+A worker that is shutting down has "draining" as its SLOTS, until its jobs have ended.`,
 		Example: `  fastqueue queue workers
   fastqueue queue workers jobs --callers
   fastqueue queue workers jobs -o json`,
@@ -45,7 +46,7 @@ list lacks consumers that receive with HTTP requests. SINCE begins again wheneve
 		return out.Print(c.OutOrStdout(), list, func(t *tabwriter.Writer) {
 			fmt.Fprintln(t, "WORKER\tRUNNING\tSLOTS\tNODE\tSINCE"+callerCell(withCallers, "CALLER"))
 			for _, w := range list.Workers {
-				fmt.Fprintf(t, "%s\t%d\t%d\t%s\t%s%s\n", shownWorker(w.Name), w.Running, w.Slots, w.Node,
+				fmt.Fprintf(t, "%s\t%d\t%s\t%s\t%s%s\n", shownWorker(w.Name), w.Running, slotsCell(w.Slots, w.Draining), w.Node,
 					cli.ShownTime(&w.Since), callerCell(withCallers, w.Caller))
 			}
 		})
@@ -53,6 +54,13 @@ list lacks consumers that receive with HTTP requests. SINCE begins again wheneve
 	c.Flags().BoolVar(&withCallers, "callers", false, "add a column with the user or API key of each worker, which only admins see")
 	cli.ShareSetting(c.Flags(), "callers") // a number in FASTQUEUE_CALLERS is for "bench"
 	return c
+}
+
+func slotsCell(slots int64, isDraining bool) string {
+	if isDraining {
+		return "draining"
+	}
+	return fmt.Sprint(slots)
 }
 
 // callerCell returns the optional last cell of a row.
@@ -79,7 +87,7 @@ func listProcesses(c *cobra.Command, api *client.Client, out *cli.Output, withCa
 			for _, q := range w.Queues {
 				queues = append(queues, q.Name)
 			}
-			fmt.Fprintf(t, "%s\t%d\t%d\t%s\t%s\t%s%s\n", shownWorker(w.Name), w.Running, w.Slots,
+			fmt.Fprintf(t, "%s\t%d\t%s\t%s\t%s\t%s%s\n", shownWorker(w.Name), w.Running, slotsCell(w.Slots, w.Draining),
 				strings.Join(queues, ","), strings.Join(w.Nodes, ","), cli.ShownTime(&w.Since), callerCell(withCallers, w.Caller))
 		}
 	})

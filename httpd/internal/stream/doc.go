@@ -10,7 +10,8 @@
 //	poll.go           one long poll, and the credit that it reserves
 //	pause.go          keeps older jobs from following the result of a pause
 //	poll_overlap.go   gives a busy subscription a second poll if the nodes are distant
-//	heartbeat.go      tells a worker which jobs it has lost
+//	heartbeat.go      tells a worker which jobs it has lost or should interrupt
+//	held.go           counts the jobs of a worker, and lists it while it drains
 //	peek.go           reads a message or waits for it
 //	patient.go        delays deletes that nobody waits for, so that they share a log entry
 //	result.go         encodes results and jobs

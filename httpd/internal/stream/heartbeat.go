@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
@@ -21,7 +22,7 @@ type heartbeat struct {
 	numbered
 	Queue   string                     `json:"QueueName"`
 	Handles decode.BoundedList[string] `json:"ReceiptHandles"`
-	Worker  string                     `json:"Worker"`
+	Worker  string                     `json:"Worker"` // for the lists, if the stream has no subscription
 }
 
 // heartbeat responds from the state of this node if that is current and finds nothing wrong. Otherwise it asks the leader, because the
@@ -32,7 +33,11 @@ func (w *writes) heartbeat(in *heartbeat) {
 		st.fail(in.Number, invalidQueueName(in.Queue))
 		return
 	}
-	st.noteHeld(in.Queue, len(in.Handles), w.deadline.Add(-wire.RequestTime))
+	if len(in.Worker) > fsm.MaxWorkerBytes {
+		st.fail(in.Number, errLongWorker)
+		return
+	}
+	isListed := st.noteHeld(in.Queue, len(in.Handles), w.deadline.Add(-wire.RequestTime))
 	if len(in.Handles) == 0 && contact.Silence < contact.Election && st.hasSubscription() { // its long polls check the credential
 		st.answerIdle(f, in.Number)
 		return
@@ -49,7 +54,7 @@ func (w *writes) heartbeat(in *heartbeat) {
 			wait = min(wait, max(contact.Election-contact.Silence, shortestLeaderWait))
 		}
 	} else if result, err := st.caller.ReadStale(st.ctx, query); err == nil && isAllWell(result.GetLostLeases()) {
-		st.succeed(in.Number)
+		st.answerHeartbeat(in, nil, isListed)
 		return
 	}
 	if !f.held.Grow(f.held.N + goroutineBytes + int64(len(in.Handles))*wire.FieldBytes) {
@@ -67,17 +72,25 @@ func (w *writes) heartbeat(in *heartbeat) {
 			st.fail(in.Number, err)
 			return
 		}
-		st.respond(1, func(b []byte) []byte {
-			b = beginResult(b, in.Number)
-			if lost := result.GetLostLeases().GetPositions(); len(lost) > 0 {
-				b = append(append(b, `,"Lost":`...), wire.Encoded(lost)...)
-			}
-			if interrupt := result.GetLostLeases().GetInterrupt(); len(interrupt) > 0 {
-				b = append(append(b, `,"Interrupt":`...), wire.Encoded(interrupt)...)
-			}
-			return append(b, '}')
-		})
+		st.answerHeartbeat(in, result.GetLostLeases(), isListed)
 	}()
+}
+
+// answerHeartbeat writes the result of a heartbeat whose leases have been checked. leases can be nil.
+func (st *stream) answerHeartbeat(in *heartbeat, leases *fsmpb.LostLeases, isListed bool) {
+	if jobs := len(in.Handles) - len(leases.GetPositions()); jobs > 0 && !isListed {
+		st.noteDraining(in, jobs)
+	}
+	st.respond(1, func(b []byte) []byte {
+		b = beginResult(b, in.Number)
+		if lost := leases.GetPositions(); len(lost) > 0 {
+			b = append(append(b, `,"Lost":`...), wire.Encoded(lost)...)
+		}
+		if interrupt := leases.GetInterrupt(); len(interrupt) > 0 {
+			b = append(append(b, `,"Interrupt":`...), wire.Encoded(interrupt)...)
+		}
+		return append(b, '}')
+	})
 }
 
 func isAllWell(l *fsmpb.LostLeases) bool { return len(l.GetPositions())+len(l.GetInterrupt()) == 0 }

@@ -67,8 +67,8 @@ type stream struct {
 	changed       sync.Cond // signals that open is lower, or that a subscription or the stream has ended
 	open          int       // operations without a written result, except subscriptions
 	subscriptions map[uint64]*subscription
-	held          map[string]heldJobs // for each queue of a subscription with shared slots
-	results       *bytes.Buffer       // that wait for the writer; nil: none
+	held          map[string]*heldJobs // for each queue for which the worker is listed
+	results       *bytes.Buffer        // that wait for the writer; nil: none
 	resultCount   int
 	resultMemory  quota.Holding
 	overdue       *time.Timer // not nil: the results are held back

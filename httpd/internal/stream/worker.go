@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
@@ -19,7 +18,7 @@ import (
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
-// workerIndex has the subscriptions of this node by queue. The leader asks for the
+// workerIndex has the subscriptions of this node by queue, also draining ones. The leader asks for the
 // workers of each idle temporary queue, so that question must not cost a walk over all streams.
 // The zero value is ready to use.
 type workerIndex struct {
@@ -85,9 +84,12 @@ func (h *Hub) Workers(queue, after string) iter.Seq[*cluster.Worker] {
 				w.Queue, w.Pool, w.PoolSlots = u.queue, u.pool, u.poolSlots
 			}
 			u.st.mu.Lock()
-			w.Running = u.running()
+			w.Running, w.Draining = u.running(), u.draining
 			u.st.mu.Unlock()
-			if !yield(w) {
+			if w.Draining { // it has no free slot
+				w.Slots = w.Running
+			}
+			if w.Slots > 0 && !yield(w) {
 				return
 			}
 		}
@@ -116,60 +118,6 @@ func (u *subscription) checkRight(ctx context.Context, read func(context.Context
 	check := &fsmpb.CheckPrincipal{Right: &fsmpb.Right{Verb: fsmpb.Verb_RECEIVE, Pattern: u.queue}}
 	_, err := read(ctx, &fsmpb.Query{Op: &fsmpb.Query_CheckPrincipal{CheckPrincipal: check}})
 	return err
-}
-
-// heldLife is how long the jobs of a heartbeat count. A worker that still has jobs sends the next one after a second.
-const heldLife = 2 * time.Second
-
-// frozenAfter is the silence after which a worker runs nothing, although it has used up its credit.
-const frozenAfter = 10 * time.Second
-
-// heldJobs counts the jobs that the latest heartbeats have named for a queue.
-type heldJobs struct {
-	count int64
-	at    time.Time
-}
-
-// running returns the slots in use. The credit shows them, unless other queues can use it up. Hold the mutex of the stream.
-func (u *subscription) running() int64 {
-	used := min(max(0, u.slots-(u.credit-u.pushed)), u.slots)
-	switch held := u.st.held[u.queue]; {
-	case time.Since(time.UnixMilli(u.st.heardMS.Load())) > frozenAfter:
-	case u.pool == "":
-		return used
-	case time.Since(held.at) < heldLife:
-		return min(used, held.count)
-	}
-	return 0
-}
-
-// noteHeld records the jobs of a heartbeat if the queue shares slots. Several heartbeats of one frame add up.
-func (st *stream) noteHeld(queue string, jobs int, frameTime time.Time) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	held, shares := st.held[queue]
-	if !shares {
-		return
-	}
-	if !held.at.Equal(frameTime) {
-		held = heldJobs{at: frameTime}
-	}
-	held.count += int64(jobs)
-	st.held[queue] = held
-}
-
-// watchHeld begins or ends the counting for a queue, after a subscription with shared slots has begun or ended. Hold the mutex.
-func (st *stream) watchHeld(queue string) {
-	for _, u := range st.subscriptions {
-		if u.queue == queue && u.pool != "" {
-			if st.held == nil {
-				st.held = map[string]heldJobs{}
-			}
-			st.held[queue] = heldJobs{}
-			return
-		}
-	}
-	delete(st.held, queue)
 }
 
 // processID identifies the process of a subscription, and is the same on all nodes. A process can have several sessions, so its
