@@ -1,9 +1,12 @@
 import { checkNumber, checkOptions } from "./check.js";
 import type { Compensated } from "./compensated.js";
 import { invalid } from "./errors.js";
+import { verdictKey } from "./give-up.js";
 import type { SendOptions } from "./message.js";
 import type { SetCounts } from "./set-members.js";
 import type { Saved, SignalOptions, Steps, StopOptions, ValueOptions } from "./steps/step.js";
+
+export { GiveUp } from "./give-up.js";
 
 type Named<Value> = { name: string; value: Value };
 
@@ -100,9 +103,6 @@ export interface Target<Data> {
   send(data: Data): unknown;
 }
 
-/** @internal All copies of the package share this key. */
-export const verdictKey = Symbol.for("fastqueue.verdict");
-
 export interface RetryAfterOptions {
   /** Also stops the deliveries of the job's queue or group for that time, up to a day. */
   pause: "queue" | "group" | undefined;
@@ -154,19 +154,5 @@ export class RetryAfter extends Error {
   /** @internal */
   get [verdictKey](): string {
     return "RetryAfter";
-  }
-}
-
-/** Throw this to make the job dead at once, because another attempt would fail, too. */
-export class GiveUp extends Error {
-  override name = "GiveUp";
-
-  constructor(readonly reason: string | Error = "the job gave up") {
-    super(reason instanceof Error ? reason.message : reason);
-  }
-
-  /** @internal */
-  get [verdictKey](): string {
-    return "GiveUp";
   }
 }

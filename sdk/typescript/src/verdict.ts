@@ -1,15 +1,11 @@
-import { GiveUp, RetryAfter, verdictKey } from "./job.js";
+import { fatal, fatalKey, GiveUp, verdictKey } from "./give-up.js";
+import { RetryAfter } from "./job.js";
 import { membersOf } from "./reason.js";
 
 /** Ends the search in errors that never end. */
 const maxErrors = 100_000;
 
-const fatalKey = Symbol.for("fastqueue.fatal");
-
-/** Returns a GiveUp that the library has decided. It neither rolls back nor says that a commit had no effect. */
-export function fatal(reason: string | Error): GiveUp {
-  return Object.defineProperty(new GiveUp(reason), fatalKey, {});
-}
+export { fatal };
 
 export function isUsersGiveUp(thrown: unknown): boolean {
   const verdict = verdictOf(thrown);

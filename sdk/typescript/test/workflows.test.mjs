@@ -25,7 +25,7 @@ test("a crash of a child process counts, also beside a wait", async (t) => {
   t.expect((await failure((await queue.send("crashBesideWait")).result())).reason).toMatch(/^process_died/);
 });
 
-test("unread signals are logged once for a queue", async (t) => {
+test("unread signals are logged for each job", async (t) => {
   const queue = await newQueue({ maxAttempts: 3 });
   const jobs = await queue.sendMany([{ data: 1 }, { data: 2 }]);
   for (const job of jobs) await job.signal("vote");
@@ -33,7 +33,7 @@ test("unread signals are logged once for a queue", async (t) => {
   for (const job of jobs) await job.result();
   await stop();
   const count = (pattern) => logs.filter((line) => pattern.test(line)).length;
-  t.expect(count(/unread_signals.*vote/)).toBe(1);
+  t.expect(count(/unread_signals.*vote/)).toBe(2);
 });
 
 test("a call keeps its progress, and its items match the hashes of the node", async (t) => {

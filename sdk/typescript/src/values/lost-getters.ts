@@ -3,7 +3,7 @@
 
 import { types } from "node:util";
 import { invalid } from "../errors.js";
-import { fatal } from "../verdict.js";
+import { fatal } from "../give-up.js";
 
 export const gettersField = "$getters";
 
