@@ -119,4 +119,4 @@ def test_handle_is_saved_as_its_id(kind):
 
     assert testing.run(handle, {"id": "17"}).result == {"jobs": ["17"]}
     run = testing.run(handle, {"key": "k"})
-    assert "has no ID" in run.error.reason if kind else "its value was not saved" in repr(run.result)
+    assert "has no ID" in run.error.reason if kind == dict[str, list[str]] else "its value was not saved" in repr(run.result)
