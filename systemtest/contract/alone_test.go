@@ -17,9 +17,10 @@ import (
 func TestSystemLoneJobSharesTheProcess(t *testing.T) {
 	t.Parallel()
 	runChecks(t,
-		check{name: "beside a long job", run: loneJobsWaitForLongJob},
-		check{name: "many", run: manyLoneJobsLetOthersRun},
-		check{name: "overlapping jobs", run: loneJobRunsBetweenOverlappingJobs},
+		check{name: "beside a long job", run: loneJobsWaitForLongJob, applies: ofLibrary},
+		check{name: "many", run: manyLoneJobsLetOthersRun, applies: ofLibrary},
+		check{name: "overlapping jobs", run: loneJobRunsBetweenOverlappingJobs, applies: ofLibrary},
+		check{name: "commands and requests take free slots", run: retriesTakeFreeSlots, applies: func(v variant) bool { return !v.isLibrary }},
 	)
 }
 
@@ -103,4 +104,18 @@ func loneJobRunsBetweenOverlappingJobs(s *scene) {
 	expire()
 	s.dies(3*time.Minute, "lone", "no_paper")
 	s.ranOnce("lone")
+}
+
+// Such jobs do not run in the process of the worker, so none runs alone.
+func retriesTakeFreeSlots(s *scene) {
+	s.create(client.QueueSettings{MaxAttempts: 2})
+	expire := s.crashed(s.waiting("retry1"), s.waiting("retry2"))
+	s.send(s.waiting("long"))
+	s.start(options{slots: 3})
+	s.begins("long")
+	expire()
+	s.begins("retry1")
+	s.begins("retry2")
+	s.release()
+	s.leaves(0)
 }

@@ -47,7 +47,7 @@ func cancelledJobLosesItsSlot(s *scene) {
 		if anyRuns(pids) {
 			s.Error("the child of the cancelled job is still running")
 		}
-	} else if !s.posts {
+	} else if !s.posts && !s.hasProcesses {
 		s.logs(w, "has not returned")
 	}
 }

@@ -53,7 +53,7 @@ func onlyBegunJobsDie(s *scene, settings client.QueueSettings) {
 // Rule 2.
 func TestSystemJobFailsAlone(t *testing.T) {
 	t.Parallel()
-	runChecks(t, check{name: "a crash", run: crashKillsOneJob})
+	runChecks(t, check{name: "a crash", run: crashKillsOneJob, applies: ofLibrary})
 }
 
 func panicFailsOneAttempt(s *scene) {

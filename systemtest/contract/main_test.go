@@ -78,7 +78,7 @@ var (
 
 // execHasResults lets an older program run the other cases.
 var execHasResults = sync.OnceValue(func() bool {
-	return *execProgram == "" || exec.Command(*execProgram, "receive", "--result", "--help").Run() == nil
+	return *execProgram == "" || exec.Command(*execProgram, "receive", "--result", "--keep-output", "--help").Run() == nil
 })
 
 func built(name string) string { return filepath.Join(harness.Scratch(), name) }

@@ -15,11 +15,13 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/torture/nodes"
 )
 
+func withQueues(v variant) bool { return v.isLibrary || v.hasProcesses }
+
 // Rule 12.
 func TestSystemQueuesShareSlots(t *testing.T) {
 	t.Parallel()
 	runChecks(t,
-		check{name: "five queues with four slots", run: fourSlotsRunFourJobs, applies: ofLibrary},
+		check{name: "five queues with four slots", run: fourSlotsRunFourJobs, applies: withQueues},
 		check{name: "waiting is free", run: waitingForASlotUsesNothing, applies: ofLibrary},
 	)
 }

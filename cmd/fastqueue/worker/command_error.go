@@ -4,19 +4,15 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"os/exec"
 	"strings"
 	"sync"
-	"time"
 )
 
 const (
 	maxErrorLines = 10
-	maxReason     = 150                    // bytes of the last line before the status
-	maxErrorText  = 2 << 10                // bytes of these lines
-	lastOutput    = 100 * time.Millisecond // how long to wait for output if children of the command still run
+	maxReason     = 150     // bytes of the last line before the status
+	maxErrorText  = 2 << 10 // bytes of these lines
 )
 
 // commandError is the error of a command that did not exit with 0.
@@ -39,13 +35,9 @@ func (e *commandError) Error() string {
 	return strings.TrimSuffix(last+" ("+e.status+")\n"+others, "\n")
 }
 
-// withOutput adds the last lines of standard error to the error of a command.
-func withOutput(err error, stderr *errorOutput) error {
-	e, ok := errors.AsType[*exec.ExitError](err)
-	switch {
-	case !ok:
-		return err
-	case e.Exited():
+// withOutput adds the last lines of standard error to the exit status of a command.
+func withOutput(e *exec.ExitError, stderr *errorTail) error {
+	if e.Exited() {
 		return &commandError{fmt.Sprintf("exit code %d", e.ExitCode()), stderr.lines()}
 	}
 	return &commandError{strings.ReplaceAll(e.Error(), ":", ""), stderr.lines()} // such as "signal killed"
@@ -60,46 +52,23 @@ func withoutOutput(err error) string {
 	return err.Error()
 }
 
-// errorOutput copies the standard error of a command and remembers its end. A command can leave
-// children that still write.
-type errorOutput struct {
-	to    io.Writer
-	ended chan struct{}
-
+// errorTail remembers the end of the standard error of a command, whose children can still write.
+type errorTail struct {
 	mu   sync.Mutex
 	tail []byte
 }
 
-// newErrorOutput returns the file for the command, which the caller must close.
-func newErrorOutput(to io.Writer) (*errorOutput, *os.File, error) {
-	r, w, err := os.Pipe()
-	if err != nil {
-		return nil, nil, fmt.Errorf("standard error of the command: %w", err)
-	}
-	o := &errorOutput{to: to, ended: make(chan struct{})}
-	go func() {
-		defer close(o.ended)
-		defer r.Close()
-		_, _ = io.Copy(o, r) // the command continues if nobody reads its output
-	}()
-	return o, w, nil
-}
-
 // Write implements io.Writer.
-func (o *errorOutput) Write(p []byte) (int, error) {
+func (o *errorTail) Write(p []byte) (int, error) {
 	o.mu.Lock()
+	defer o.mu.Unlock()
 	o.tail = append(o.tail, p...)
 	o.tail = o.tail[max(0, len(o.tail)-maxErrorText):]
-	o.mu.Unlock()
-	return o.to.Write(p)
+	return len(p), nil
 }
 
-// lines returns the last lines after the command has ended.
-func (o *errorOutput) lines() string {
-	select {
-	case <-o.ended:
-	case <-time.After(lastOutput):
-	}
+// lines returns the last lines.
+func (o *errorTail) lines() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	text := o.tail

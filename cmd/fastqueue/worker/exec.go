@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,30 +28,25 @@ type jobCount struct {
 	running, done, failed, stopped atomic.Int64
 }
 
-// dyingCommands counts the commands that have lost their lease and wait for SIGKILL. Work gives their slots away after two
-// seconds, but no more commands than --concurrency may run.
-type dyingCommands struct{ count atomic.Int64 }
-
-type jobFunc = func(context.Context, *client.Delivery) error
-
-func (c *dyingCommands) watch(run jobFunc) jobFunc {
-	return func(ctx context.Context, d *client.Delivery) error {
-		ended := make(chan struct{})
-		defer close(ended)
-		defer context.AfterFunc(ctx, func() {
-			if context.Cause(ctx) == client.ErrLeaseLost {
-				c.count.Add(1)
-				<-ended
-				c.count.Add(-1)
-			}
-		})()
-		return run(ctx, d)
+// ended counts a job, and returns the error with which it returns to its queue.
+func (c *jobCount) ended(err error, isHurried bool) error {
+	switch {
+	case err == nil:
+		c.done.Add(1)
+	case isHurried: // the attempt does not count, because the user has stopped it
+		c.stopped.Add(1)
+		return client.RetryAfter(0, nil)
+	case errors.Is(err, errSharedStop):
+		return client.RetryAfter(0, nil)
+	case !errors.Is(err, client.ErrInterrupted):
+		c.failed.Add(1)
 	}
+	return err
 }
 
 // work runs the command or posts a request for messages until it is stopped, or without --follow
 // until there are no more.
-func (o *receiveOptions) work(c *cobra.Command, api *client.Client, queue string) error {
+func (o *receiveOptions) work(c *cobra.Command, api *client.Client, queues []string) error {
 	if o.follow || o.untilEmpty {
 		cli.BufferErrors(c)
 	}
@@ -62,28 +58,32 @@ func (o *receiveOptions) work(c *cobra.Command, api *client.Client, queue string
 		VisibilityTimeout: o.visibility.Value,
 		TimeLimit:         o.timeLimit,
 		DrainTime:         max(o.drainTime, 1), // 0 would be the default
-		OnError:           func(err error) { failures.add(withoutOutput(err)) },
+		// A job runs in another process, so it cannot crash the worker. A command always ends after SIGKILL, but a request
+		// can go on in the application when the worker has left it.
+		IgnoreAlone:      true,
+		KeepSlot:         o.target == nil,
+		IgnoreInterrupts: o.target != nil,
+		OnError:          func(err error) { failures.add(withoutOutput(err)) },
 	}
 	if wanted.UntilEmpty = o.untilEmpty; !o.follow && !o.untilEmpty {
 		wanted.Limit = o.max
 	}
 	var count jobCount
 	settled := make(chan struct{})
-	r := &runner{c: c, command: o.command, queue: queue, result: o.result, timeLimit: o.timeLimit,
+	r := &runner{c: c, command: o.command, result: o.result, keepOutput: o.keepOutput, giveUpCode: o.giveUpCode, timeLimit: o.timeLimit,
 		hurry: cli.Hurried(c.Context()), stopping: c.Context().Done(), settled: settled}
 	defer r.guard.close()
-	var dying dyingCommands
-	run, jobs := dying.watch(r.run), "commands"
-	wanted.Throttle = func() int { return o.concurrency - int(dying.count.Load()) }
+	run, jobs := r.run, "commands"
 	if o.target != nil {
 		p := &poster{target: o.target, log: failures.add, hurry: r.hurry, isSharedStop: r.hasJustStopped,
-			settings: func(ctx context.Context) (client.QueueDetails, error) { return api.Queue(ctx, queue) }}
+			settings: func(ctx context.Context) (client.QueueDetails, error) { return api.Queue(ctx, queues[0]) }}
 		ctx, cancel := context.WithCancel(c.Context())
 		var warning sync.WaitGroup
 		defer warning.Wait()
 		defer cancel()
 		warning.Go(func() { p.warnOfSingleAttempt(ctx) })
-		run, jobs = p.run, "requests"
+		run = func(ctx context.Context, _ string, d *client.Delivery) error { return p.run(ctx, d) }
+		jobs = "requests"
 		wanted.Throttle = func() int { return p.outage.slots(time.Now(), o.concurrency) }
 	}
 	untold := context.AfterFunc(c.Context(), func() {
@@ -91,23 +91,20 @@ func (o *receiveOptions) work(c *cobra.Command, api *client.Client, queue string
 		tellStopping(c, count.running.Load(), o.drainTime)
 	})
 	defer untold()
-	err := api.Work(c.Context(), queue, wanted, func(ctx context.Context, d client.Delivery) error {
-		count.running.Add(1)
-		defer count.running.Add(-1)
-		err := run(ctx, &d)
-		switch {
-		case err == nil:
-			count.done.Add(1)
-		case isClosed(r.hurry): // the attempt does not count, because the user has stopped it
-			count.stopped.Add(1)
-			return client.RetryAfter(0, nil)
-		case errors.Is(err, errSharedStop):
-			return client.RetryAfter(0, nil)
-		default:
-			count.failed.Add(1)
-		}
-		return err
-	})
+	var handlers []client.Handler
+	for _, queue := range queues {
+		handlers = append(handlers, client.Handler{Queue: queue, Job: func(ctx context.Context, d client.Delivery) error {
+			if o.keepOutput && d.Output() == io.Discard {
+				failures.add(fmt.Sprintf("message %s waits and keeps its attempts, because the cluster is too old for --keep-output: "+
+					"finish its upgrade, or leave the flag out", d.MessageID))
+				return client.RetryAfter(time.Minute, nil)
+			}
+			count.running.Add(1)
+			defer count.running.Add(-1)
+			return count.ended(run(ctx, queue, &d), isClosed(r.hurry))
+		}})
+	}
+	err := api.WorkQueues(c.Context(), wanted, handlers...)
 	if err == nil && count.stopped.Load() > 0 {
 		return fmt.Errorf("stopped the %s at once; their messages will be received again", jobs)
 	}

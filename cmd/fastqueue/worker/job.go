@@ -21,6 +21,7 @@ import (
 const (
 	jobKillDelay   = 10 * time.Second      // between SIGTERM and SIGKILL
 	limitKillDelay = time.Second           // the same after the time limit; client.Work waits for two seconds
+	killedTime     = 4 * time.Second       // for the kernel to end killed processes; zombies can stay forever
 	jobPoll        = 50 * time.Millisecond // between two checks whether all processes of a job have ended
 	// sharedStopTime is how far apart a worker and its job can notice a signal that was sent to both.
 	sharedStopTime = time.Second
@@ -37,44 +38,44 @@ var (
 // runner runs the jobs of --exec. Each has its own process group, so Ctrl-C reaches only the worker, and the worker can stop a
 // command with all its children.
 type runner struct {
-	c         *cobra.Command
-	command   string
-	queue     string
-	result    bool            // the output of a kept job is its result
-	timeLimit time.Duration   // 0: none
-	hurry     <-chan struct{} // closed by the second signal
-	stopping  <-chan struct{} // closed by the first one
-	settled   <-chan struct{} // closed sharedStopTime after the first one
-	guard     guard
+	c          *cobra.Command
+	command    string
+	keepOutput bool            // the output of a command is also that of its job
+	giveUpCode int             // 0: none
+	result     bool            // the output of a kept job is its result
+	timeLimit  time.Duration   // 0: none
+	hurry      <-chan struct{} // closed by the second signal
+	stopping   <-chan struct{} // closed by the first one
+	settled    <-chan struct{} // closed sharedStopTime after the first one
+	guard      guard
 }
 
-// run runs the job of one message. A result that cannot be stored ends its attempts, because the next one would do the work again for nothing.
-func (r *runner) run(ctx context.Context, d *client.Delivery) error {
-	if !r.result || !d.IsKept() {
-		return r.execute(ctx, d, cli.Unprotected(r.c.OutOrStdout()))
-	}
-	output, file, err := newResultOutput()
+// run runs the job of one message.
+func (r *runner) run(ctx context.Context, queue string, d *client.Delivery) error {
+	output, err := r.newCommandOutput(d)
 	if err != nil {
 		return err
 	}
-	err = r.execute(ctx, d, file)
-	file.Close()
-	if err != nil {
-		return err
+	err = r.execute(ctx, queue, d, output)
+	output.end(err != nil)
+	if exit, ok := err.(*exec.ExitError); ok { // the error of a stopped command is wrapped
+		if err = withOutput(exit, &output.errorTail); exit.ExitCode() == r.giveUpCode {
+			err = client.GiveUp(err)
+		}
 	}
-	result, err := output.result()
-	if err != nil {
-		return client.GiveUp(err)
+	if output.result != nil {
+		var result string
+		result, err = output.result.take(err)
+		d.SetResult(result)
 	}
-	d.SetResult(result)
-	return nil
+	return err
 }
 
 // execute runs the command. If it is stopped, execute returns when all its processes have ended. A command that ends by itself can leave
 // processes in the background.
-func (r *runner) execute(ctx context.Context, d *client.Delivery, stdout io.Writer) error {
+func (r *runner) execute(ctx context.Context, queue string, d *client.Delivery, output *commandOutput) error {
 	began := time.Now()
-	cmd, input, stderr, err := r.start(d, stdout)
+	cmd, input, err := r.start(queue, d, output)
 	if err != nil {
 		return fmt.Errorf("start command: %w", err)
 	}
@@ -98,7 +99,7 @@ func (r *runner) execute(ctx context.Context, d *client.Delivery, stdout io.Writ
 			return nil
 		}
 		if !r.isSharedStop(err) {
-			return withOutput(err, stderr)
+			return err
 		}
 		cause = errSharedStop
 		exited <- err
@@ -111,41 +112,42 @@ func (r *runner) execute(ctx context.Context, d *client.Delivery, stdout io.Writ
 	if r.timeLimit > 0 {
 		delay = min(delay, r.timeLimit-time.Since(began)+limitKillDelay)
 	}
-	r.endGroup(group, delay)
-	if err := <-exited; err != nil {
+	r.endGroup(group, delay, exited)
+	if cause == client.ErrInterrupted { // the next job may need the locks and ports of this one
+		r.awaitGroup(group, killedTime, exited)
+	}
+	switch err := <-exited; {
+	case err != nil:
 		return fmt.Errorf("%w: %w", cause, err)
+	case cause == client.ErrInterrupted: // the command has finished its work anyway
+		return nil
 	}
 	return cause
 }
 
 // start starts the shell, which waits for the first line of its input.
-func (r *runner) start(d *client.Delivery, stdout io.Writer) (cmd *exec.Cmd, input *os.File, stderr *errorOutput, err error) {
-	stderr, errorFile, err := newErrorOutput(cli.Unprotected(r.c.ErrOrStderr()))
-	if err != nil {
-		return nil, nil, nil, err
-	}
-	defer errorFile.Close() // the command has its own copies
+func (r *runner) start(queue string, d *client.Delivery, output *commandOutput) (cmd *exec.Cmd, input *os.File, err error) {
 	progressFile, err := newProgressFile(d.SetProgress)
 	if err != nil {
-		return nil, nil, nil, err
+		return nil, nil, err
 	}
-	defer progressFile.Close()
+	defer progressFile.Close() // the command has its own copies
 	inputFile, input, err := os.Pipe()
 	if err != nil {
-		return nil, nil, nil, err
+		return nil, nil, err
 	}
 	defer inputFile.Close()
 	cmd = exec.Command("sh", "-c", awaitGuard+r.command)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = inputFile, stdout, errorFile
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = inputFile, output.stdout, output.pipes[0].file
 	cmd.ExtraFiles = []*os.File{progressFile}
-	cmd.Env = jobEnvironment(os.Environ(), r.queue, d)
+	cmd.Env = jobEnvironment(os.Environ(), queue, d)
 	cmd.SysProcAttr = cli.ChildAttributes()
 	cmd.WaitDelay = lastOutput
 	if err := cmd.Start(); err != nil {
 		input.Close()
-		return nil, nil, nil, err
+		return nil, nil, err
 	}
-	return cmd, input, stderr, nil
+	return cmd, input, nil
 }
 
 // isSharedStop reports whether a command has failed because the signal that stops the worker has also reached it, as under systemd. A
@@ -179,13 +181,24 @@ func hasStopSignal(err error) bool {
 }
 
 // endGroup sends SIGTERM to all processes of a job, and SIGKILL to those that are left after a delay or the second signal.
-func (r *runner) endGroup(group int, delay time.Duration) {
-	killAt := time.Now().Add(delay)
-	for signal := syscall.SIGTERM; !isClosed(r.hurry) && time.Now().Before(killAt); signal = 0 {
-		if syscall.Kill(-group, signal) != nil {
-			break
-		}
-		time.Sleep(jobPoll)
+func (r *runner) endGroup(group int, delay time.Duration, exited <-chan error) {
+	if !isClosed(r.hurry) {
+		_ = syscall.Kill(-group, syscall.SIGTERM)
 	}
+	r.awaitGroup(group, delay, exited)
 	_ = syscall.Kill(-group, syscall.SIGKILL) // usually no process is left
+}
+
+// awaitGroup returns when a job has no processes, after a time, or after the second signal. exited has a value once the shell has ended.
+func (r *runner) awaitGroup(group int, limit time.Duration, exited <-chan error) {
+	for end := time.Now().Add(limit); !isClosed(r.hurry) && time.Now().Before(end); time.Sleep(jobPoll) {
+		// As the first process of a container, the worker inherits the children of the shell, and must collect them.
+		for collects := len(exited) > 0; collects; {
+			pid, _ := syscall.Wait4(-group, nil, syscall.WNOHANG, nil)
+			collects = pid > 0
+		}
+		if syscall.Kill(-group, 0) != nil {
+			return
+		}
+	}
 }

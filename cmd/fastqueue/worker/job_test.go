@@ -4,19 +4,22 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"os/exec"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/clienttest"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
 func testRunner(t *testing.T, command string) *runner {
-	r := &runner{c: &cobra.Command{}, command: command, queue: "jobs"}
+	r := &runner{c: &cobra.Command{}, command: command}
 	r.c.SetOut(&bytes.Buffer{})
 	t.Cleanup(r.guard.close)
 	return r
@@ -24,15 +27,15 @@ func testRunner(t *testing.T, command string) *runner {
 
 // run runs the command once, with a guard of its own.
 func (o *receiveOptions) run(ctx context.Context, c *cobra.Command, queue string, d *client.Delivery, hurry <-chan struct{}) error {
-	r := &runner{c: c, command: o.command, queue: queue, hurry: hurry}
+	r := &runner{c: c, command: o.command, hurry: hurry}
 	defer r.guard.close()
-	return r.run(ctx, d)
+	return r.run(ctx, queue, d)
 }
 
 func TestCommandGetsExactlyTheBody(t *testing.T) {
 	for _, body := range []string{"x", "\n\n a\\\nb\x00\n", strings.Repeat("long\n", 200_000)} {
 		r := testRunner(t, "cat")
-		err := r.run(t.Context(), &client.Delivery{Body: body})
+		err := r.run(t.Context(), "jobs", &client.Delivery{Body: body})
 		if got := r.c.OutOrStdout().(*bytes.Buffer).String(); err != nil || got != body {
 			t.Errorf("error %v, input %.20q with %d bytes, want %.20q with %d", err, got, len(got), body, len(body))
 		}
@@ -57,7 +60,7 @@ func TestWhichFailuresBelongToAStop(t *testing.T) {
 	} {
 		r := testRunner(t, test.command)
 		r.stopping, r.settled = test.stopping, test.settled
-		if err := r.run(t.Context(), &client.Delivery{}); err == nil || errors.Is(err, errSharedStop) != test.want {
+		if err := r.run(t.Context(), "jobs", &client.Delivery{}); err == nil || errors.Is(err, errSharedStop) != test.want {
 			t.Errorf("%+v: error %v", test, err)
 		}
 	}
@@ -86,6 +89,39 @@ func TestGuardEndsItsGroups(t *testing.T) {
 		_ = jobs[i].Process.Kill()
 		if err := jobs[i].Wait(); jobs[i].ProcessState.Sys().(syscall.WaitStatus).Signal() != want {
 			t.Errorf("job %d ended with %v, want %v", i, err, want)
+		}
+	}
+}
+
+func TestOnlyTheNamedExitCodeGivesUp(t *testing.T) {
+	for command, givesUp := range map[string]bool{"exit 65": true, "exit 1": false, "kill -KILL $$": false} {
+		r := testRunner(t, "echo red >&2; "+command)
+		r.c.SetErr(&bytes.Buffer{})
+		r.giveUpCode = 65
+		outcome := clienttest.Run(t.Context(), client.Delivery{}, func(ctx context.Context, d client.Delivery) error { return r.run(ctx, "jobs", &d) })
+		if outcome.Dead != givesUp || !strings.HasPrefix(fmt.Sprint(outcome.Err), "red (") {
+			t.Errorf("%s: %+v", command, outcome)
+		}
+	}
+}
+
+// The shell ends at once, and its child only some time later.
+func TestInterruptedCommandEndsWithItsLastProcess(t *testing.T) {
+	for trap, wantsError := range map[string]bool{"": true, "trap 'exit 0' TERM": false} {
+		t.Chdir(t.TempDir())
+		r := testRunner(t, trap+`
+			(trap 'sleep 0.5; : >left; exit' TERM; : >began; while :; do sleep 0.05; done) >/dev/null 2>&1 &
+			wait`)
+		ctx, interrupt := context.WithCancelCause(t.Context())
+		go func() {
+			for ctx.Err() == nil && !cli.FileExists("began") {
+				time.Sleep(10 * time.Millisecond)
+			}
+			interrupt(client.ErrInterrupted)
+		}()
+		err := r.run(ctx, "jobs", &client.Delivery{})
+		if (err != nil) != wantsError || wantsError && !errors.Is(err, client.ErrInterrupted) || !cli.FileExists("left") {
+			t.Errorf("%q: error %v; the child has ended: %t", trap, err, cli.FileExists("left"))
 		}
 	}
 }

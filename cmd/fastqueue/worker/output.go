@@ -1,13 +1,12 @@
 package worker
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"strings"
-	"syscall"
+	"sync"
 	"time"
 	"unicode/utf8"
 
@@ -17,6 +16,9 @@ import (
 
 // progressDescriptor is the descriptor of the first extra file of a process. Some shells can only redirect to one digit.
 const progressDescriptor = "3"
+
+// reasonTime is how long a failed job waits for the end of its standard error.
+const reasonTime = 500 * time.Millisecond
 
 // newProgressFile returns the file to which a command writes its progress. The caller must close it.
 func newProgressFile(report func(string) error) (*os.File, error) {
@@ -31,7 +33,8 @@ func newProgressFile(report func(string) error) (*os.File, error) {
 	return w, nil
 }
 
-// readProgress reports each line that is not empty, and shortens long ones. A carriage return also ends a line, as in progress meters.
+// readProgress reports each line that is not empty, or at least the end of a long one, which is all that a job keeps.
+// A carriage return also ends a line, as in progress meters.
 func readProgress(r io.Reader, report func(string) error) {
 	var line []byte
 	for chunk := make([]byte, client.MaxProgressBytes); ; {
@@ -43,10 +46,10 @@ func readProgress(r io.Reader, report func(string) error) {
 		for _, b := range text {
 			switch ends := b == '\n' || b == '\r'; {
 			case ends && len(line) > 0:
-				_ = report(strings.ToValidUTF8(string(line), "?")) // it is valid and short enough
+				_ = report(strings.ToValidUTF8(string(line), "?")) // it is valid
 				line = line[:0]
-			case !ends && len(line) < client.MaxProgressBytes:
-				line = append(line, b)
+			case !ends:
+				line = append(line[max(0, len(line)-2*client.MaxProgressBytes):], b)
 			}
 		}
 		if err != nil {
@@ -55,67 +58,100 @@ func readProgress(r io.Reader, report func(string) error) {
 	}
 }
 
-// resultOutput collects the standard output of a command. It stores one byte more than a result can have, and discards the rest.
-type resultOutput struct {
-	pipe     *os.File
-	text     bytes.Buffer  // belongs to collect until complete is closed
-	complete chan struct{} // closed when text has all that the command has written
+// commandOutput passes the output of one command to the worker's own output, and to the job.
+type commandOutput struct {
+	stdout     io.Writer     // for the command
+	pipes      []*outputPipe // for standard error, and perhaps for standard output
+	isRequired bool          // the job must not end before the pipes are copied
+	errorTail  errorTail
+	result     *resultOutput // nil: the job gets no result
 }
 
-// newResultOutput returns the file for the command, which the caller must close.
-func newResultOutput() (*resultOutput, *os.File, error) {
-	r, w, err := os.Pipe()
-	if err != nil {
-		return nil, nil, fmt.Errorf("standard output of the command: %w", err)
-	}
-	o := &resultOutput{pipe: r, complete: make(chan struct{})}
-	go o.collect()
-	return o, w, nil
-}
-
-func (o *resultOutput) collect() {
-	defer o.pipe.Close()
-	rest := &io.LimitedReader{R: o.pipe, N: client.MaxResultBytes + 1}
-	_, err := o.text.ReadFrom(rest)
-	if errors.Is(err, os.ErrDeadlineExceeded) { // on a busy machine, the end of the result can still be in the pipe
-		_ = o.pipe.SetReadDeadline(time.Time{})
-		rest.R = unread{o.pipe}
-		_, _ = o.text.ReadFrom(rest)
-	}
-	close(o.complete)
-	_, _ = io.Copy(io.Discard, o.pipe) // the command and its children must not block
-}
-
-// result returns the output after the command has ended. It does not wait for children that the command has left in the background.
-func (o *resultOutput) result() (string, error) {
-	select {
-	case <-o.complete:
-	case <-time.After(lastOutput):
-		_ = o.pipe.SetReadDeadline(time.Now()) // it fails if collect has ended
-		<-o.complete
+// newCommandOutput returns the output for the command of a job. The caller must call end.
+func (r *runner) newCommandOutput(d *client.Delivery) (*commandOutput, error) {
+	o := &commandOutput{stdout: cli.Unprotected(r.c.OutOrStdout()), isRequired: r.keepOutput}
+	targets := []tee{{&o.errorTail, cli.Unprotected(r.c.ErrOrStderr())}}
+	if r.keepOutput {
+		targets[0] = append(tee{&wholeCharacters{to: d.Output()}}, targets[0]...)
 	}
 	switch {
-	case o.text.Len() > client.MaxResultBytes:
-		return "", fmt.Errorf("result too large: the command has printed more than %s, so store its output elsewhere and print the address", cli.DataSize(client.MaxResultBytes))
-	case !utf8.Valid(o.text.Bytes()):
-		return "", errors.New("result not valid: the command must print text in UTF-8, so encode binary data, for example with base64")
+	case r.result && d.IsKept():
+		o.result = &resultOutput{otherwise: o.stdout}
+		targets = append(targets, tee{o.result})
+	case r.keepOutput && !r.result:
+		targets = append(targets, tee{&wholeCharacters{to: d.Output()}, o.stdout})
 	}
-	return o.text.String(), nil
+	for _, to := range targets {
+		pipe, err := newOutputPipe(to)
+		if err != nil {
+			o.end(false)
+			return nil, err
+		}
+		o.pipes = append(o.pipes, pipe)
+	}
+	if len(o.pipes) > 1 {
+		o.stdout = o.pipes[1].file
+	}
+	return o, nil
 }
 
-// unread reads what a pipe holds now, and ends instead of waiting for more.
-type unread struct{ pipe *os.File }
+// end waits for the last output of a command that has exited. If only the reason of a failure needs
+// standard error, a blocked log collector delays the job by at most reasonTime.
+func (o *commandOutput) end(hasFailed bool) {
+	for _, pipe := range o.pipes {
+		pipe.end()
+	}
+	for i, pipe := range o.pipes {
+		if i > 0 || o.isRequired {
+			<-pipe.complete
+		} else if hasFailed {
+			select {
+			case <-pipe.complete:
+			case <-time.After(reasonTime):
+			}
+		}
+	}
+}
 
-func (u unread) Read(p []byte) (n int, err error) {
-	raw, err := u.pipe.SyscallConn()
-	if err == nil {
-		err = raw.Read(func(fd uintptr) bool {
-			n, _ = syscall.Read(int(fd), p) // the pipe does not block
-			return true
-		})
+// resultOutput collects the standard output of a command. Output that does not become a result goes to another writer.
+type resultOutput struct {
+	mu         sync.Mutex
+	otherwise  io.Writer
+	text       []byte
+	isPassedOn bool // the output can no longer become a result
+}
+
+// Write implements io.Writer.
+func (o *resultOutput) Write(p []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.text = append(o.text, p...); o.isPassedOn || len(o.text) > client.MaxResultBytes {
+		o.passOn()
 	}
-	if n <= 0 {
-		return 0, io.EOF
+	return len(p), nil
+}
+
+// passOn gives up the result. The caller holds the mutex.
+func (o *resultOutput) passOn() {
+	_, _ = o.otherwise.Write(o.text) // as in a tee
+	o.text, o.isPassedOn = o.text[:0], true
+}
+
+// take returns the result of a command that has ended with err. A result that cannot be stored ends
+// the attempts of the job, because the next one would do the work again for nothing.
+func (o *resultOutput) take(err error) (string, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	result := ""
+	switch {
+	case err != nil:
+	case o.isPassedOn:
+		err = client.GiveUp(fmt.Errorf("result too large: the command has printed more than %s, so store its output elsewhere and print the address", cli.DataSize(client.MaxResultBytes)))
+	case !utf8.Valid(o.text):
+		err = client.GiveUp(errors.New("result not valid: the command must print text in UTF-8, so encode binary data, for example with base64"))
+	default:
+		result, o.text = string(o.text), nil
 	}
-	return n, err
+	o.passOn()
+	return result, err
 }

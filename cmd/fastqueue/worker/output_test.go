@@ -1,36 +1,60 @@
 package worker
 
 import (
+	"bytes"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/fastqueue/fastqueue/client"
 )
 
 func TestLinesOfProgress(t *testing.T) {
 	var got []string
-	long := "x" + strings.Repeat("ä", 5000)
-	readProgress(strings.NewReader("a\r\n\n1%\r2%\n"+long+"\n\xff\nlast"), func(line string) error {
+	long := "x" + strings.Repeat("ä", 5000) + "newest"
+	readProgress(strings.NewReader("a\r\n\n1%\r2%\n\xff\n"+long+"\nlast"), func(line string) error {
 		got = append(got, line)
 		return nil
 	})
-	if want := []string{"a", "1%", "2%", long[:client.MaxProgressBytes-1] + "?", "?", "last"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+	if len(got) != 6 || !slices.Equal(slices.Delete(slices.Clone(got), 4, 5), []string{"a", "1%", "2%", "?", "last"}) {
+		t.Fatalf("got %q", got)
+	}
+	if end := got[4]; !strings.HasSuffix(end, long[len(long)-client.MaxProgressBytes:]) || len(end) > 3*client.MaxProgressBytes || !utf8.ValidString(end) {
+		t.Errorf("the long line has become %q", end)
 	}
 }
 
 // The file stays open, as it does if a command leaves a child in the background.
 func TestResultIsCompleteAndBounded(t *testing.T) {
 	for _, size := range []int{0, client.MaxResultBytes, 20 * client.MaxResultBytes} {
-		o, file, err := newResultOutput()
+		var printed bytes.Buffer
+		o := &resultOutput{otherwise: &printed}
+		pipe, err := newOutputPipe(tee{o})
 		must(t, err)
-		_, err = file.Write(make([]byte, size))
+		child, err := syscall.Dup(int(pipe.file.Fd()))
 		must(t, err)
-		result, err := o.result()
-		if fits := size <= client.MaxResultBytes; fits != (err == nil) || fits && len(result) != size || o.text.Len() > client.MaxResultBytes+1 {
-			t.Errorf("%d bytes of output: result of %d bytes, %d in memory, error %v", size, len(result), o.text.Len(), err)
+		_, err = pipe.file.Write(make([]byte, size))
+		must(t, err)
+		pipe.end()
+		<-pipe.complete
+		result, err := o.take(nil)
+		fits := size <= client.MaxResultBytes
+		if fits != (err == nil) || fits && len(result) != size || len(result)+printed.Len() != size || cap(o.text) > 2*client.MaxResultBytes {
+			t.Errorf("%d bytes of output: result of %d bytes, %d printed, %d in memory, error %v", size, len(result), printed.Len(), cap(o.text), err)
 		}
-		must(t, file.Close())
+		must(t, syscall.Close(child))
+	}
+}
+
+func TestTwoStreamsDoNotSplitACharacter(t *testing.T) {
+	var job strings.Builder
+	first, second := &wholeCharacters{to: &job}, &wholeCharacters{to: &job}
+	for _, b := range []byte("ä€😀\xff") {
+		_, _ = tee{first, second}.Write([]byte{b})
+	}
+	if want := "ää€€😀😀\xff\xff"; job.String() != want {
+		t.Errorf("the job gets %q, want %q", job.String(), want)
 	}
 }

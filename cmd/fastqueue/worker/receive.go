@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -34,6 +35,8 @@ type receiveOptions struct {
 	secretFile  string
 	target      *webTarget // made from the two above
 	result      bool
+	keepOutput  bool
+	giveUpCode  int
 	concurrency int
 	timeLimit   time.Duration
 	drainTime   time.Duration
@@ -49,7 +52,10 @@ Run a worker
 With --exec, the command runs CMD with sh for each message and gives it the body on standard input. If CMD exits with 0, the
 message is deleted. Otherwise the attempt has failed, and the exit code and the last lines of standard error are stored as the
 reason. The settings of the queue decide when the next attempt begins and how many there are. The worker extends the lease while
-CMD runs. A message can be received twice, so CMD must be able to run twice for the same message.
+CMD runs. A message can be received twice, so CMD must be able to run twice for the same message. If CMD exits with
+--give-up-code, the job is dead without another attempt.
+
+With --follow or --until-empty, --exec takes several queues. They take turns for the slots of --concurrency.
 
 When you stop the worker with SIGTERM or Ctrl-C, it waits up to --job-drain-time for its jobs. Then it stops them, and their
 messages are ready again. Press Ctrl-C a second time to stop them at once. If the worker is killed, its jobs end too. Without
@@ -60,14 +66,20 @@ jobs, such as retries, or for a paused queue. The exit code tells whether jobs f
 
 After --time-limit, the processes of a job get SIGTERM, and SIGKILL one second later. The attempt has failed.
 
+If a job is cancelled, its processes get SIGTERM, and SIGKILL ten seconds later. That also happens if a job of an interruptible queue
+is stopped or replaced. Its replacement begins when all these processes have ended. The job is then cancelled, unless CMD exits with 0.
+
+With --keep-output, the job also stores what CMD prints, and "fastqueue wait --follow" shows it. With --result, it stores only
+standard error. To keep the exact order of both streams, add 2>&1 to CMD.
+
 With --result, the standard output of CMD is the result of a job that is kept, which "fastqueue wait" prints. If it has more than
-256 KiB or is not UTF-8, the job is dead at once. The output of other jobs is printed as usual. To report progress, CMD writes lines
-such as: echo "page 3 of 20" >&$FASTQUEUE_PROGRESS_FD. The worker stores the latest line once a second, up to 1 KiB of it.
+256 KiB or is not UTF-8, the job is dead at once. The worker prints all output that is not a result. To report progress, CMD writes
+lines such as: echo "page 3 of 20" >&$FASTQUEUE_PROGRESS_FD. The worker stores the latest line once a second, or its last 1 KiB.
 
 CMD inherits the variables of the worker, except its credentials for FastQueue: user name, password, tokens and API key,
 also if a variable names their file. It also gets these:
 
-  FASTQUEUE_QUEUE               name of the queue
+  FASTQUEUE_QUEUE               name of the queue of the message
   FASTQUEUE_MESSAGE_ID          ID of the message
   FASTQUEUE_RECEIVE_COUNT       number of times that the message was received, 1 for the first attempt
   FASTQUEUE_LAST_ATTEMPT        true if the job is dead when this attempt fails, or empty
@@ -98,7 +110,7 @@ A terminal shows control characters of messages as escapes such as \u001b. Files
 func NewReceiveCommand() *cobra.Command {
 	var o receiveOptions
 	c := &cobra.Command{
-		Use:   "receive QUEUE",
+		Use:   "receive QUEUE...",
 		Short: "Receive messages and print them, or run a command or post a request for each",
 		Long:  receiveLong,
 		Example: `  fastqueue receive jobs --wait 20s --delete
@@ -106,9 +118,10 @@ func NewReceiveCommand() *cobra.Command {
   fastqueue receive jobs --follow --exec './handle-job "$FASTQUEUE_MESSAGE_ID"' --concurrency 4
   fastqueue receive jobs --until-empty --exec ./handle-job
   fastqueue receive resize --follow --exec ./resize --result
+  fastqueue receive builds builds-gpu --follow --exec ./build --concurrency 4 --keep-output --give-up-code 1
   fastqueue receive jobs --follow --post http://127.0.0.1:8000/jobs --webhook-secret-file webhook-secret`,
-		Args: cobra.ExactArgs(1),
-		RunE: func(c *cobra.Command, args []string) error { return o.receive(c, args[0]) },
+		Args: cobra.MinimumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error { return o.receive(c, args) },
 	}
 	f := c.Flags()
 	o.to.AddFlags(f)
@@ -125,6 +138,8 @@ func NewReceiveCommand() *cobra.Command {
 	cli.IgnoreSetting(f, "post") // "config show" would print the secrets in the URL
 	f.StringVar(&o.secretFile, "webhook-secret-file", "", "file with the secret that signs the requests of --post (or $"+cli.WebhookSecretVariable+")")
 	f.BoolVar(&o.result, "result", false, "store the standard output of --exec commands as the result of jobs that are kept")
+	f.BoolVar(&o.keepOutput, "keep-output", false, "also store what --exec commands print as the live output of their jobs")
+	f.IntVar(&o.giveUpCode, "give-up-code", 0, "exit code, 1 to 255, with which a command of --exec makes its job dead without a retry (default: none)")
 	f.IntVar(&o.concurrency, "concurrency", 1, "number of jobs of --exec or --post that run at the same time")
 	f.DurationVar(&o.timeLimit, "time-limit", 0, "how long a job of --exec or --post can run before it is stopped and has failed (default: no limit; 1m with --post)")
 	f.DurationVar(&o.drainTime, "job-drain-time", client.DefaultDrainTime, "how long jobs of --exec or --post can continue after SIGTERM or Ctrl-C")
@@ -133,12 +148,14 @@ func NewReceiveCommand() *cobra.Command {
 
 // validate returns an error for flags that are out of range or contradict each other. Variables and
 // the configuration file may set flags that have no effect here.
-func (o *receiveOptions) validate(f *pflag.FlagSet) error {
+func (o *receiveOptions) validate(f *pflag.FlagSet, queues []string) error {
 	if err := o.validatePost(f); err != nil {
 		return err
 	}
-	if !f.Changed("exec") && cli.IsTyped(f.Lookup("result")) {
-		return errors.New("--result has no effect without --exec")
+	for _, name := range []string{"result", "keep-output", "give-up-code"} {
+		if !f.Changed("exec") && cli.IsTyped(f.Lookup(name)) {
+			return fmt.Errorf("--%s has no effect without --exec", name)
+		}
 	}
 	for _, name := range []string{"concurrency", "time-limit", "job-drain-time", "until-empty"} {
 		if !f.Changed("exec") && !f.Changed("post") && cli.IsTyped(f.Lookup(name)) {
@@ -167,6 +184,12 @@ func (o *receiveOptions) validate(f *pflag.FlagSet) error {
 		return errors.New("--delete does not work with --exec, which deletes a message when its command succeeds")
 	case (o.command != "" || o.url != "") && o.visibility.Given && o.visibility.Value < 2*time.Second:
 		return fmt.Errorf("--visibility-timeout %s: use at least 2s with --exec or --post, which extend the lease", o.visibility.Value)
+	case len(queues) > 1 && (o.command == "" || o.url != "" || !o.follow && !o.untilEmpty):
+		return errors.New("several queues need --exec, and --follow or --until-empty")
+	case len(slices.Compact(slices.Sorted(slices.Values(queues)))) < len(queues):
+		return errors.New("a queue is named twice: name each queue once")
+	case o.giveUpCode < 0 || o.giveUpCode > 255 || o.giveUpCode == 0 && cli.IsTyped(f.Lookup("give-up-code")):
+		return fmt.Errorf("--give-up-code %d: use 1 to 255", o.giveUpCode)
 	case o.concurrency < 1:
 		return fmt.Errorf("--concurrency %d: use 1 or more", o.concurrency)
 	case o.timeLimit < 0:
@@ -177,8 +200,8 @@ func (o *receiveOptions) validate(f *pflag.FlagSet) error {
 	return nil
 }
 
-func (o *receiveOptions) receive(c *cobra.Command, queue string) error {
-	if err := o.validate(c.Flags()); err != nil {
+func (o *receiveOptions) receive(c *cobra.Command, queues []string) error {
+	if err := o.validate(c.Flags(), queues); err != nil {
 		return cli.Usage(err)
 	}
 	if o.url != "" {
@@ -193,13 +216,27 @@ func (o *receiveOptions) receive(c *cobra.Command, queue string) error {
 		return err
 	}
 	defer api.Close()
-	return o.create.Try(c.Context(), api, queue, func() error { return o.receiveFrom(c, api, queue) })
+	if len(queues) == 1 {
+		return o.create.Try(c.Context(), api, queues[0], func() error { return o.receiveFrom(c, api, queues[0]) })
+	}
+	for _, queue := range queues { // a missing queue would stop jobs that the others have begun
+		err := o.create.Try(c.Context(), api, queue, func() error {
+			if _, err := api.Queue(c.Context(), queue); cli.HasCode(err, client.CodeQueueNotFound) {
+				return fmt.Errorf("receive from %s: %w", queue, err)
+			}
+			return nil // the worker outlasts an outage, and reports other errors
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return o.work(c, api, queues)
 }
 
 func (o *receiveOptions) receiveFrom(c *cobra.Command, api *client.Client, queue string) error {
 	switch {
 	case o.command != "" || o.url != "":
-		return o.work(c, api, queue)
+		return o.work(c, api, []string{queue})
 	case o.follow:
 		return cli.KeepFollowing(c, func() error {
 			_, err := o.receiveOnce(c, api, queue)

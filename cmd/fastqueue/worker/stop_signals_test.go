@@ -30,7 +30,7 @@ func TestSecondSignalWithoutJobs(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer api.Close()
-	if err := (&receiveOptions{command: "true", follow: true}).work(c, api, "jobs"); err != nil {
+	if err := (&receiveOptions{command: "true", follow: true}).work(c, api, []string{"jobs"}); err != nil {
 		t.Error(err)
 	}
 }
@@ -44,7 +44,7 @@ func TestJobIsStoppedWithItsChildren(t *testing.T) {
 		result := make(chan error, 1)
 		r := testRunner(t, fixture.StubbornJob(path))
 		r.hurry = hurry
-		go func() { result <- r.run(ctx, &client.Delivery{}) }()
+		go func() { result <- r.run(ctx, "jobs", &client.Delivery{}) }()
 		pids := fixture.StubbornProcesses(t, path)
 		if asked {
 			end(client.ErrDrained)
@@ -67,7 +67,7 @@ func TestDrainLimitStopsTheChildrenOfAJob(t *testing.T) {
 	r := testRunner(t, `sh -c 'trap "" TERM; echo $PPID $$ >`+path+`.new; mv `+path+`.new `+path+`; while :; do sleep 0.05; done' & wait`)
 	hurry := make(chan struct{})
 	r.hurry = hurry
-	go func() { result <- r.run(ctx, &client.Delivery{}) }()
+	go func() { result <- r.run(ctx, "jobs", &client.Delivery{}) }()
 	pids := fixture.StubbornProcesses(t, path)
 	end(client.ErrDrained)
 	fixture.WaitGone(t, pids[:1])

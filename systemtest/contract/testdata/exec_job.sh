@@ -9,6 +9,7 @@ case $action in
     (sleep "$argument" & echo "begin $name $$ $!"; wait)
     exit
     ;;
+  linger | persist) trap 'echo "told $name"; sleep "$argument"; echo "left $name"; [ "$action" = persist ]; exit $?' TERM ;;
   leave)
     exec 3<&0
     sleep 60 <&3 &
@@ -16,7 +17,7 @@ case $action in
     exit
     ;;
 esac
-echo "begin $name $$"
+printf '\nbegin %s %s\n' "$name" $$ # the worker prints a result that it cannot store, which has no line end
 case $action in
   ok) ;;
   fail) echo "$argument" >&2; exit 1 ;;
@@ -38,5 +39,18 @@ case $action in
     echo "reported $name"
     sleep 600 & wait
     ;;
+  output) echo "$argument" >&2 ;;
+  spill) echo "$argument" >&2; exit 1 ;;
+  chatter)
+    n=0
+    until [ -e "$argument" ]; do
+      n=$((n + 1))
+      echo $n >&2
+      [ $((n % 5)) != 0 ] || sleep 0.05
+    done
+    echo last >&2
+    ;;
+  flood) yes "$(printf '%0341d' 0 | sed 's/0/€/g')" | head -n "$argument" >&2; echo last >&2 ;;
+  linger | persist) sleep 600 & wait ;;
   *) echo "unknown action $action" >&2; exit 1 ;;
 esac
