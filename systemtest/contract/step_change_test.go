@@ -34,6 +34,7 @@ func TestSystemWorkerStepsDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
 	runChecksOn(t, startClusterOf(t, release.Program(t, release.Latest), 1),
 		check{name: "steps wait for the level", run: stepsWaitForTheLevel, applies: ofLibrary},
+		check{name: "--keep-output waits for the level", run: keptOutputWaitsForTheLevel, applies: withProcesses},
 	)
 }
 

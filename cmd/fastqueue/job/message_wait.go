@@ -14,6 +14,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/job/follow"
 )
 
 const waitLong = `Wait until a job has ended, and print its result.
@@ -24,6 +25,9 @@ own jobs. The wait continues if a node fails or the job moves to another queue.
 Files and pipes get the exact bytes of the result. A terminal shows control characters as escapes such as \u001b, and the state and
 progress of the job while it runs. With --output json, the command prints the whole job, also if it has no result.
 
+With --follow, the command prints the live output of the job to standard error, from its beginning, also if the job has ended. It says
+when a new attempt begins, and how much output is missing. A terminal shows the output without its colors.
+
 The exit code is 0 if the job is done, 9 if it is dead, 10 if it was cancelled or has expired, and 11 after --timeout.`
 
 func NewWaitCommand() *cobra.Command {
@@ -31,11 +35,13 @@ func NewWaitCommand() *cobra.Command {
 	var key keyFlag
 	var group string
 	var timeout timeoutFlag
+	var follows bool
 	c := cli.NewAPICommand(&cobra.Command{
 		Use:   "wait QUEUE [ID]",
 		Short: "Wait for a job and print its result",
 		Long:  waitLong,
 		Example: `  fastqueue wait resize 2f
+  fastqueue wait builds 2f --follow
   fastqueue wait reports --key nightly --timeout 10m > report.txt`,
 		Args: cobra.RangeArgs(1, 2),
 		PreRunE: func(c *cobra.Command, args []string) error {
@@ -49,7 +55,7 @@ func NewWaitCommand() *cobra.Command {
 			return cli.Usage(cmp.Or(err, timeout.check()))
 		},
 	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
-		w := jobWait{queue: args[0], timeout: time.Duration(timeout)}
+		w := jobWait{queue: args[0], timeout: time.Duration(timeout), follows: follows}
 		_, jobs := key.named(args[1:], group)
 		switch w.job = jobs[0]; {
 		case key.key == "":
@@ -71,6 +77,8 @@ func NewWaitCommand() *cobra.Command {
 	key.add(c.Flags())
 	c.Flags().StringVar(&group, "group", "", "group of --key, if each group has its own keys")
 	timeout.add(c.Flags())
+	c.Flags().BoolVar(&follows, "follow", false, "print the output of the job to standard error while it runs")
+	cli.IgnoreSetting(c.Flags(), "follow") // FASTQUEUE_FOLLOW is for workers
 	return c
 }
 
@@ -94,6 +102,7 @@ type jobWait struct {
 	job     client.Ref
 	name    []string      // the arguments of "fastqueue wait" for the job
 	timeout time.Duration // 0: none
+	follows bool          // the output of the job
 }
 
 // wait returns the job when it has ended.
@@ -101,11 +110,17 @@ func (w *jobWait) wait(c *cobra.Command, api *client.Client) (client.Peeked, err
 	ctx, cancel := withLimit(c.Context(), w.timeout)
 	defer cancel()
 	var o client.WaitOptions
-	if line := newProgressLine(c.ErrOrStderr()); line != nil {
+	if line := newProgressLine(c.ErrOrStderr()); line != nil && !w.follows {
 		defer line.clear()
 		o.OnProgress = func(job client.Peeked) { line.show(jobProgress(&job)) }
 	}
-	job, err := api.Wait(ctx, w.queue, w.job, o)
+	var job client.Peeked
+	var err error
+	if w.follows {
+		job, err = follow.Job(ctx, api, w.queue, w.job, c.ErrOrStderr())
+	} else {
+		job, err = api.Wait(ctx, w.queue, w.job, o)
+	}
 	switch {
 	case err == nil:
 		return job, nil
@@ -121,7 +136,11 @@ func (w *jobWait) wait(c *cobra.Command, api *client.Client) (client.Peeked, err
 
 // again returns the command that continues the wait.
 func (w *jobWait) again(c *cobra.Command) string {
-	return commandLine(c, append([]string{"wait", w.queue}, w.name...)...)
+	words := append([]string{"wait", w.queue}, w.name...)
+	if w.follows {
+		words = append(words, "--follow")
+	}
+	return commandLine(c, words...)
 }
 
 // print prints the result of a job that has ended, or returns why it has none.
@@ -151,9 +170,9 @@ func (w *jobWait) print(c *cobra.Command, out *cli.Output, job *client.Peeked) (
 	case job.RolledBack():
 		return cli.WithExitCode(fmt.Errorf("job %s was cancelled and %s", id, rollbackText(job)), cli.ExitCancelled)
 	case job.ReplacedBy != "":
-		newer := shortID(job.ReplacedBy)
+		newer := jobWait{queue: w.queue, name: []string{shortID(job.ReplacedBy)}, follows: w.follows}
 		return cli.WithExitCode(fmt.Errorf("job %s was replaced by job %s. To wait for that one: %s",
-			id, newer, commandLine(c, "wait", w.queue, newer)), cli.ExitCancelled)
+			id, newer.name[0], newer.again(c)), cli.ExitCancelled)
 	case job.State == client.Expired:
 		return cli.WithExitCode(fmt.Errorf("job %s has expired: it was not done within the retention of its queue", id), cli.ExitCancelled)
 	default:
