@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bytes"
+	"encoding/csv"
 	"errors"
 	"fmt"
 	"os"
@@ -17,10 +19,10 @@ const (
 // chartPath is the place of the chart in the repository.
 const chartPath = "docs/images/comparison.svg"
 
-// resourcesPath is the page for the longest table, and resourcesLink leads there from the benchmark page.
+// resourcesPath is the file for the longest table, and resourcesLink leads there from the benchmark page.
 const (
-	resourcesPath = "scripts/compare/README.md"
-	resourcesLink = "[The method](../scripts/compare/README.md#spread-and-resources) has the range of the rounds, CPU time, memory and disk writes of each load.\n"
+	resourcesPath = "scripts/compare/resources.csv"
+	resourcesLink = "[resources.csv](../scripts/compare/resources.csv) has the range of the rounds, CPU time, memory and disk writes of each load.\n"
 )
 
 // write draws the chart, shows it in the README, and writes all measurements into the benchmark page.
@@ -36,14 +38,14 @@ func write(tree string, r *results, c circumstances) error {
 	)
 }
 
-// writePages writes the tables. In a tree without the page for resources, the benchmark page gets all.
+// writePages writes the tables.
 func writePages(tree string, r *results, c circumstances) error {
-	page := filepath.Join(tree, "docs", "benchmarks.md")
-	err := replace(filepath.Join(tree, resourcesPath), resourceTable(r).String())
-	if errors.Is(err, os.ErrNotExist) {
-		return replace(page, measurements(r, c))
-	}
-	return errors.Join(err, replace(page, reportWith(r, c, resourcesLink)))
+	var resources bytes.Buffer
+	return errors.Join(
+		replace(filepath.Join(tree, "docs", "benchmarks.md"), reportWith(r, c, resourcesLink)),
+		csv.NewWriter(&resources).WriteAll(resourceTable(r).rows),
+		os.WriteFile(filepath.Join(tree, resourcesPath), resources.Bytes(), 0o644),
+	)
 }
 
 // headline returns the chart and how it was measured, as Markdown.

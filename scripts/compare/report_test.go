@@ -59,13 +59,16 @@ func TestOnlyTablesWithFailuresHaveTheirColumn(t *testing.T) {
 
 func TestDocumentsGetEachFigureOnce(t *testing.T) {
 	tree := t.TempDir()
-	if err := os.MkdirAll(filepath.Join(tree, "docs", "images"), 0o755); err != nil {
-		t.Fatal(err)
+	for _, name := range []string{chartPath, resourcesPath} {
+		if err := os.MkdirAll(filepath.Join(tree, filepath.Dir(name)), 0o755); err != nil {
+			t.Fatal(err)
+		}
 	}
 	documents := map[string][]string{
 		"README.md":          {"FastQueue 14,000; NATS 10,000", "](" + chartPath + ")", "`run.sh --write`", "Xeon, 2 CPUs"},
 		chartPath:            {">14,000<", ">10,000<"},
-		"docs/benchmarks.md": {"14,000", "10,000 (1.4×)", "`run.sh --write` on Xeon, 2 CPUs", "9.00 ms", "12,000-20,000", "| HTTP ", "restart s", "7,777", " 41 |", " 17 |"},
+		"docs/benchmarks.md": {"14,000", "10,000 (1.4×)", "`run.sh --write` on Xeon, 2 CPUs", "9.00 ms", "| HTTP ", "restart s", "7,777", " 41 |", " 17 |"},
+		resourcesPath:        {"12,000-20,000"},
 	}
 	for name := range documents {
 		if err := os.WriteFile(filepath.Join(tree, name), []byte(documentBegin+documentEnd), 0o644); err != nil {
