@@ -74,9 +74,9 @@ build_archive() {
 
 build_chart
 scripts/licenses.sh >"$out/LICENSES.txt"
-scripts/release_site.sh "$out"
 scripts/release_libraries.sh "$out"
 scripts/release_java.sh "$out"
+scripts/release_site.sh "$out"
 for platform in "${platforms[@]}"; do
   os=${platform%/*} arch=${platform#*/}
   # The settings of this machine must not change the result.

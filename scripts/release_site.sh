@@ -17,7 +17,9 @@ trap 'rm -rf "$work"' EXIT
 
 tools=$(scripts/site/install.sh)
 scripts/copy_manual.sh "$work/manual"
-"$tools/bin/python" scripts/site/build.py "$version" "$work/manual" "$work/$name"
+[[ -e $out/fastqueue-client-$version-javadoc.jar ]] || scripts/release_java.sh "$out"
+scripts/site/libraries.sh "$out" "$work/libraries"
+"$tools/bin/python" scripts/site/build.py "$version" "$work/manual" "$work/libraries" "$work/$name"
 tar --create --sort=name --mtime="@${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}" \
   --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX --directory="$work" "$name" |
   gzip --no-name >"$out/$name.tar.gz"

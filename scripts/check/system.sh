@@ -149,6 +149,7 @@ step_site() {
   locked need_chromium
   locked need_python
   locked need_node
+  locked need_java
   sdk/python/check.sh install
   tools=$(scripts/site/install.sh)
   "$linters/ruff" check scripts/site

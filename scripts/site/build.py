@@ -56,12 +56,20 @@ def navigation(manual: Path) -> list[object]:
     return [{name: entries} for name, entries in sections.items() if entries]
 
 
-def build(version: str, manual: Path, out: Path) -> None:
+def library_navigation(libraries: Path) -> list[object]:
+    """Makes a section with an entry for each folder that libraries.sh has generated."""
+    starts = sorted(libraries.glob("*/index.*"))
+    entries = [{one.parent.name: f"libraries/{one.relative_to(libraries)}"} for one in starts]
+    return [{"Library APIs": entries}] if entries else []
+
+
+def build(version: str, manual: Path, libraries: Path, out: Path) -> None:
     with TemporaryDirectory() as directory:
         work = Path(directory)
         write_pages(manual, work / "docs")
         config = (HERE / "config.yaml").read_text("utf-8")
-        config += f"site_name: FastQueue {version}\nnav: {json.dumps(navigation(manual))}\n"
+        sections = navigation(manual) + library_navigation(libraries)
+        config += f"site_name: FastQueue {version}\nnav: {json.dumps(sections)}\n"
         (work / "mkdocs.yml").write_text(config, "utf-8")
         zensical = [sys.executable, "-m", "zensical", "build", "--strict"]
         subprocess.run(zensical, cwd=work, check=True)
@@ -70,6 +78,7 @@ def build(version: str, manual: Path, out: Path) -> None:
         # This page works only at the root of a web server.
         (site / "404.html").unlink()
         add_assets(site)
+        shutil.copytree(libraries, site / "libraries")
         if problems := list(broken_links(site)):
             sys.exit("\n".join(problems))
         # This comes after the check, so that a page cannot pass it with a link to raw Markdown.
@@ -78,6 +87,6 @@ def build(version: str, manual: Path, out: Path) -> None:
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 4:
-        sys.exit("usage: build.py VERSION MANUAL_DIRECTORY NEW_DIRECTORY")
-    build(sys.argv[1], Path(sys.argv[2]).resolve(), Path(sys.argv[3]))
+    if len(sys.argv) != 5:
+        sys.exit("usage: build.py VERSION MANUAL_DIRECTORY LIBRARIES_DIRECTORY NEW_DIRECTORY")
+    build(sys.argv[1], Path(sys.argv[2]).resolve(), Path(sys.argv[3]), Path(sys.argv[4]))

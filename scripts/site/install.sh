@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Installs the site's generator into a virtual environment that all clones share, and prints its path.
+# Installs the site's generators into a virtual environment that all clones share, and prints its path.
 set -euo pipefail
 cd "$(dirname "$0")"
 # shellcheck source=scripts/check/environment.sh
 source ../check/environment.sh
 
-key=$({ python3 -VV && command -v python3 && cat requirements.txt npm-packages.txt; } | cksum)
+key=$({ python3 -VV && command -v python3 && cat requirements.txt npm-packages.txt install.sh; } | cksum)
 tools=$CHECK_CACHE/site/${key// /-}
 mkdir -p "$tools"
 exec 9<"$CHECK_CACHE/site"
@@ -17,6 +17,7 @@ if [[ ! -e $tools/installed ]]; then
   "$tools/bin/pip" check # fails if a dependency has no pin
   mkdir "$tools/npm"
   grep '^[^#]' npm-packages.txt | (cd "$tools/npm" && xargs npm pack --loglevel error >/dev/null)
+  npm install --prefix "$tools" --ignore-scripts --no-audit --no-fund --loglevel error "$tools"/npm/typedoc-*.tgz typescript@5.9.3
   touch "$tools/installed"
 fi >&2
 echo "$tools"

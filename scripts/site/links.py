@@ -1,4 +1,4 @@
-"""Checks the links of the finished site."""
+"""Checks the links of the finished site, except inside the libraries' generated pages."""
 
 from collections.abc import Iterator
 from html.parser import HTMLParser
@@ -24,7 +24,8 @@ class Page(HTMLParser):
 
 def broken_links(site: Path) -> Iterator[str]:
     files = {path for path in site.rglob("*") if path.is_file()}
-    pages = {path: Page(path) for path in sorted(files) if path.suffix == ".html"}
+    own = (path for path in sorted(files) if not path.is_relative_to(site / "libraries"))
+    pages = {path: Page(path) for path in own if path.suffix == ".html"}
     for path, page in pages.items():
         name = path.relative_to(site)
         for tag, href in sorted(page.links):

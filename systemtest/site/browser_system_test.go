@@ -153,4 +153,13 @@ func TestSystemSiteInBrowser(t *testing.T) {
 	b.do(chromedp.Navigate(root + "docs/index.html"))
 	b.click("article a", "changelog")
 	b.until(`$$('h1')[0].innerText.startsWith('Changelog')`)
+
+	b.click(".md-tabs a", "Library APIs")
+	b.until(`document.body.innerText.includes('func (c *Client) Send(')`)
+	for page, text := range map[string]string{"Python/fastqueue.html": "keep_slot", "TypeScript/modules/index.html": "JobHandle",
+		"Java/allclasses-index.html": "SendOptions", "Spring/allclasses-index.html": "FastQueueListener"} {
+		contains(t, harness.ReadText(t, site+"/libraries/"+page), text)
+		language, _, _ := strings.Cut(page, "/")
+		contains(t, harness.ReadText(t, site+"/index.html"), "libraries/"+language+"/index.html")
+	}
 }

@@ -36,7 +36,7 @@ func buildSite(t *testing.T, files fstest.MapFS) (string, error) {
 	manual, site := t.TempDir(), t.TempDir()+"/site"
 	harness.Must(t, os.CopyFS(manual, files))
 	build := exec.Command("bash", "-ec", `tools=$(./install.sh); "$tools/bin/python" build.py "$@"`,
-		"bash", "1.2.3", manual, site)
+		"bash", "1.2.3", manual, t.TempDir(), site)
 	build.Dir = "../../scripts/site"
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w\n%s", err, out)
