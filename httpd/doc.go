@@ -17,6 +17,7 @@
 // Each package in the folder internal may import only those that follow it in this list:
 //
 //	stream     the WebSocket protocol; stream.go connects it to Server
+//	sample     chooses the jobs that "check" replays, for all libraries
 //	wire       the JSON of messages, and the limits of bodies
 //	decode     parses JSON and checks names
 //	metrics    the counters that metrics_page.go serves
