@@ -288,6 +288,25 @@ func TestSyncRefusesARenameThatLosesEvents(t *testing.T) {
 	}
 }
 
+func TestSyncRefusesARenameThatLiftsALimit(t *testing.T) {
+	limiter := func(name string) string {
+		return jobType(name, `,"limiter":true,"max_per_period":9,"rate_period":86400`)
+	}
+	pay := func(limiter string) string { return jobType("pay", `,"limited_by":"`+limiter+`"`) }
+	for _, before := range []string{"plan", "send", "work"} { // new programs can start before the sync
+		a, renamed := newStateAPI(t), []string{limiter("psp"), pay("shop.psp")}
+		a.deploy("sync", "", limiter("bank"), pay("shop.bank"))
+		a.deploy(before, `,"needs":["shop.pay"]`, renamed...)
+		a.rejectsWith(a.do("POST", deploymentsPath, declarations("sync", "", renamed...)), 409, confirmationNeeded, "instead of shop.bank")
+		a.queueHas("shop.pay", `{"limited_by":"shop.bank"}`)
+
+		a.deploy("prune", "", renamed...)
+		a.queueHas("shop.pay", `{"limited_by":"shop.psp"}`)
+		a.deploy("sync", "", limiter("bank"), pay("shop.bank"))                  // the rollback of that deploy
+		a.deploy("sync", "", limiter("bank"), limiter("card"), pay("shop.card")) // both limiters stay, so this is no rename
+	}
+}
+
 func TestSenderFailsOnlyForWhatItNeeds(t *testing.T) {
 	a := newStateAPI(t)
 	queues := []string{jobType("paid", `,"topic":true`), jobType("mail", ""), jobType("ship", `,"topics":["shop.paid"]`)}

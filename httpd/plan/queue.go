@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/internal/retired"
 )
 
@@ -151,6 +152,9 @@ func (p *planner) match(q *Queue, have *LiveQueue) *update {
 		p.matchFile(q, u)
 	}
 	p.matchSubscriptions(q, u)
+	if p.Mode == Sync || p.Mode == Preview {
+		p.refuseRenamedLimiter(q, have.text("limited_by"))
+	}
 	tags := q.wantedTags()
 	if p.Mode == Work { // several applications can listen to one queue
 		delete(tags, appTag)
@@ -163,6 +167,18 @@ func (p *planner) match(q *Queue, have *LiveQueue) *update {
 		u.tag(stateTag, synced)
 	}
 	return u
+}
+
+// refuseRenamedLimiter refuses to exchange a limiter that an App no longer declares for one that it adds.
+func (p *planner) refuseRenamedLimiter(q *Queue, old string) {
+	added := q.text("limited_by")
+	live := p.cluster.Queues[added]
+	isNew := p.declared[added] != nil && (live == nil || live.Tags[stateTag] == created)
+	if isNew && q.isOfItsApp(old) && p.declared[old] == nil && !slices.Contains(p.Remote, old) {
+		p.refuse(q.Name, "limited_by", apierror.CodeStrandsJobs, "%s would be limited by %s instead of %s, and the new limiter lacks "+
+			"the used rates, the pauses and the members of other apps. Keep the old name. To exceed the limit until all members have "+
+			"moved and a rate period has passed, run this with prune", q.Name, added, old)
+	}
 }
 
 // isRemoved reports whether a setting that is not declared returns to its default. Without Prune it stays, because the rollback of

@@ -248,7 +248,7 @@ var Explanations = map[string]explanation{
 	fsm.CodeJobStopped:       {http.StatusConflict, "The job is stopped, so no step with on_rollback or commit can begin. Return the job with Stopped."},
 	fsm.CodeStopTooLate: {http.StatusConflict, `The job cannot be rolled back, because its commit "{name}" has begun or succeeded. ` +
 		"Nothing was changed, and the job continues."},
-	CodeStrandsJobs: {http.StatusConflict, "The sync would rename a job type with open jobs, or a topic. Keep the old name, or use prune."},
+	CodeStrandsJobs: {http.StatusConflict, "The sync would rename a job type with open jobs, a topic or a limiter. Keep the old name, or use prune."},
 	fsm.CodeDeletesMessages: {http.StatusConflict, "The new settings of {name} would delete waiting messages: up to {count}. " +
 		"To confirm, repeat the update with delete_up_to, or make it once with \"fastqueue queue update {name} --delete-up-to {count}\" and the settings."},
 	fsm.CodeNeedsForce: {http.StatusConflict, "The queue may hold compensations, which would never run, or once keys, whose jobs a repeated send would run again. " +
