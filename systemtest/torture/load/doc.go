@@ -16,6 +16,7 @@
 //	paused-*    let a job pause its queue or group, and keep sending and receiving
 //	died-*      let a job die, and die again in a dead-letter queue with fresh attempts
 //	repaired-*  correct the body of a dead job, finish it among others, and rerun them all
+//	claimed-*   let two jobs that were sent without a key claim the same one
 //	full-*      send follow-up jobs into a full queue, with and without Overflow
 //	team-*      fill a quota, lower it, and drain the queue with a follow-up job
 //	pipeline.*  pass growing jobs through three stages, which fill twice their quota and must drain

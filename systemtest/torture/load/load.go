@@ -237,6 +237,7 @@ func (l *Load) workers() (all []*worker, err error) {
 		{min(l.o.Topics, 2), func(w *worker) func(context.Context) { return w.withTopic(w.newLeaver().step) }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.drainTeam }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.overflowOwnQueue }},
+		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.fromStepsLevel(w.claimKeys) }},
 	}
 	pipelines := []role{{min(l.o.Scenarios, 1), func(w *worker) func(context.Context) { return w.newPipeline().step }}}
 	pauses := []role{{4 * min(l.o.Scenarios, 1), func(w *worker) func(context.Context) { return w.pauseByJob }}}

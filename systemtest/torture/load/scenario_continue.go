@@ -25,7 +25,11 @@ func (w *worker) overflowOwnQueue(ctx context.Context) {
 // continueJob sends without the Go client, which lacks these fields. A full queue is no error.
 func (s *sqsScenario) continueJob(body string, overflows bool) {
 	const entry = `{"Id":"1","MessageBody":%q,"Continues":%q,"OverflowOwnQueue":%t}`
-	text := fmt.Sprintf(`{"Action":"SendMessageBatch","Entries":[`+entry+`]}`, body, s.name, overflows)
+	s.post(fmt.Sprintf(`{"Action":"SendMessageBatch","Entries":[`+entry+`]}`, body, s.name, overflows), &struct{}{})
+}
+
+// post sends an action of the HTTP API to a random node.
+func (s *sqsScenario) post(text string, out any) {
 	url := s.w.nodes[s.w.random.IntN(len(s.w.nodes))].URL() + "/v1/queue/" + s.name
 	s.do(func(ctx context.Context, _ *client.Client) error {
 		ctx, cancel := context.WithTimeout(ctx, client.DefaultTimeout)
@@ -35,6 +39,6 @@ func (s *sqsScenario) continueJob(body string, overflows bool) {
 			return err
 		}
 		r.Header.Set("Authorization", "Bearer "+s.key.Key)
-		return s.exchange(r, &struct{}{})
+		return s.exchange(r, out)
 	})
 }

@@ -167,6 +167,14 @@ func (l *Load) finishSets(ctx context.Context) error {
 	w := &worker{Load: l, api: l.allNodes, random: rand.New(rand.NewPCG(l.o.Seed, 0))}
 	return nodes.Until(ctx, drainLimit, "all members of sets have ended", func() error {
 		w.serveSets(ctx)
+		for set, err := range l.allNodes.Sets(ctx) { // one with a cancelled member ends a little later
+			if err != nil {
+				return err
+			}
+			if set.Queue == setMessagesQueue && set.Status == "sealed" {
+				return fmt.Errorf("set %s has not ended", set.Name)
+			}
+		}
 		// membersQueue comes twice, because a late delete in the other queue can send it a follow-up job.
 		for _, name := range []string{membersQueue, mortalMembersQueue, membersQueue, setMessagesQueue} {
 			q, err := l.allNodes.Queue(ctx, name)
