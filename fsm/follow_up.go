@@ -112,9 +112,10 @@ func (s *state) replace(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Res
 	}
 	unread := s.unreadNames(q, &m, receipt, c.UnreadSignals)
 	if isID(receipt) {
-		s.adviseDroppedSends(q, &m)
+		s.cancel(q, &m, nil, resultOf(c, 0))
+	} else {
+		s.finish(q, &m, done, resultOf(c, 0))
 	}
-	s.finish(q, &m, endBy(receipt), resultOf(c, 0))
 	result := &fsmpb.DeleteResult{Errors: []*fsmpb.Error{{}}, Sent: s.sendChecked(by, room, c.Send)}
 	if lost := s.passOn(q, h); m.hasSends {
 		s.warnOfUnread(lost)

@@ -15,7 +15,8 @@ import (
 // A compensation in that very group holds it only while it is dead. Otherwise it is first in line.
 //
 // A compensation would wait forever for a child in the group that it holds. So such a child gets a
-// priority, and a held group delivers while its first ready job has that priority.
+// priority, and a held group delivers while its first ready job has that priority. The group's timer
+// gives it to any other job for which a holder waits, as through a FIFO group that the job's parent blocks.
 
 // undoPriority puts a compensation before the other jobs of its FIFO group, which have no priority.
 const undoPriority = 1
@@ -67,6 +68,56 @@ func (s *state) priorityOfChild(c *call, n *fsmpb.NewMessage) int32 {
 func (s *state) mayWaitForGroup(h *fsmpb.Receipt) bool {
 	in, m := s.locate(s.byID[h.Queue], h.Number)
 	return in != nil && (m.waitsOn == onChildren || in.isFIFO() && !m.hasDied())
+}
+
+// breakCycles lets the ready jobs of a held group pass if one of its holders waits for them.
+func (s *state) breakCycles(q *queue, hash uint64) {
+	isNeeded := map[uint64]bool{}
+	for _, h := range s.groupRate(q, hash).GetHolders() {
+		if s.mayWaitForGroup(h) {
+			isNeeded[h.Number] = true
+		}
+	}
+	if len(isNeeded) == 0 {
+		return
+	}
+	for _, m := range s.awaitableIn(q, hash) {
+		if m.priority != passingPriority && s.blocksHolder(q, &m, isNeeded) {
+			s.leave(q, &m)
+			stored := s.content(q, m.number)
+			m.priority, stored.Priority = passingPriority, passingPriority
+			s.replaceContent(q, &m, stored)
+			s.enter(q, &m, ready, 0)
+		}
+	}
+}
+
+// awaitableIn returns the children and compensations among the first ready jobs of a group.
+func (s *state) awaitableIn(q *queue, hash uint64) (all []message) {
+	g := s.group(q, hash)
+	for _, item := range s.scanReady(q, g, readyMessage{priority: maxRank}, maxCycleSearch) {
+		if m := s.messageOf(q, g, item); m.child == openChild || m.kept {
+			all = append(all, m)
+		}
+	}
+	return all
+}
+
+// blocksHolder reports whether a holder waits for m, through parents and FIFO groups. known has the earlier answers.
+func (s *state) blocksHolder(q *queue, m *message, known map[uint64]bool) bool {
+	if blocks, ok := known[m.number]; ok || len(known) > maxCycleSearch {
+		return blocks
+	}
+	known[m.number] = false
+	throughGroup := func(in *queue, hash uint64) bool {
+		return in != nil && slices.ContainsFunc(s.awaitableIn(in, hash), func(o message) bool { return s.blocksHolder(in, &o, known) })
+	}
+	in, parent := s.waitingParent(q, m)
+	held := s.content(q, m.number).Holds
+	known[m.number] = in != nil && s.blocksHolder(in, &parent, known) ||
+		q.isFIFO() && q.holds(m) && throughGroup(q, hashOfGroup(m.group)) ||
+		held != nil && throughGroup(s.byID[held.Queue], held.Hash)
+	return known[m.number]
 }
 
 // groupToHold returns the group that a compensation of m will hold, or nil. It holds none if it has

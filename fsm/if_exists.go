@@ -82,7 +82,7 @@ func (s *state) takeOver(q *queue, m *message, how fsmpb.IfExists, a admission, 
 		if how == fsmpb.IfExists_UPDATE && older.state == ready {
 			m.readyMS, m.left = s.firstReadyMS(q, older), s.group(q, hashOfGroup(older.group))
 		}
-		older.replacedBy = m.number
+		older.replacedBy, m.guestOf = m.number, s.joinAsGuest(q, m, s.setsOf(older))
 		s.finish(q, older, cancelled, "")
 	}
 	s.freeKey(q, keyText(q.rec.Settings, m.group, a.key))
@@ -134,6 +134,9 @@ func (s *state) endWait(q *queue, older *message, outcome fsmpb.MessageState) {
 		return
 	}
 	s.leave(q, &m)
+	if outcome == cancelled {
+		m.guestOf = s.joinAsGuest(q, &m, s.setsOf(older))
+	}
 	if q.reservesKeys() { // a dead job or a compensation can still be in its way
 		m.waitsFor = 0
 		s.enter(q, &m, delayed, s.now)

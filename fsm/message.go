@@ -46,14 +46,6 @@ func resultOf(c *fsmpb.DeleteMessage, i int) string {
 	return c.Results[i]
 }
 
-// endBy returns the state in which a delete with this receipt leaves a job.
-func endBy(r *fsmpb.Receipt) fsmpb.MessageState {
-	if isID(r) {
-		return cancelled
-	}
-	return done
-}
-
 // deleteMessage deletes a message by its latest receipt, its ID or its key. The lease may have expired,
 // and the message may be dead. A key for ended jobs also removes a kept one. c can be nil.
 func (s *state) deleteMessage(q *queue, r *fsmpb.Receipt, result string, c *fsmpb.DeleteMessage) *fsmpb.Error {
@@ -87,10 +79,10 @@ func (s *state) deleteMessage(q *queue, r *fsmpb.Receipt, result string, c *fsmp
 	} else if isKey(given) {
 		s.adviseOtherJob(q, &m, given)
 	}
-	if isID(r) && m.hasSends {
+	if isID(r) {
 		s.cancel(q, &m, c.GetCancel(), result)
 	} else {
-		s.finish(q, &m, endBy(r), result)
+		s.finish(q, &m, done, result)
 	}
 	s.countEnd(q, &m, &q.activity.Deleted)
 	return noError

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"slices"
+	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
@@ -121,6 +122,8 @@ func (m *model) callAgain(c modelCall, void *fsmpb.Step) *fsmpb.Error {
 		switch {
 		case r.action != "revive":
 			child = m.sendChild(c, i, items[i])
+			freesKey := r.action == "cancel" && r.child.once && r.child.stop == nil
+			child.claimed = m.level >= claimsLevel && !freesKey && !strings.HasPrefix(r.record.Error, "dead: key_taken:")
 			if r.action == "cancel" {
 				m.dropChild(r.in, r.child)
 			}

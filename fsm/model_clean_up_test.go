@@ -90,6 +90,11 @@ func (x *modelMessage) unreadSends() []*fsmpb.Step {
 func (m *model) cancel(q *modelQueue, x *modelMessage, how *fsmpb.Cancel, result string) {
 	unread := x.unreadSends()
 	m.advise(len(unread) > 0 && !how.GetKeepSignals(), WarnSendsDropped, fmt.Sprint(len(unread)))
+	for _, member := range x.memberships() {
+		if x.place == "leased" && member.end == "" {
+			m.awaitQuiet(member.member)
+		}
+	}
 	m.finish(q, x, "cancelled", result)
 	if how.GetKeepSignals() {
 		m.note("a cancel keeps unread sends", len(unread) > 0)

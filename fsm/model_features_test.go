@@ -24,15 +24,16 @@ type jobFeature struct {
 func (m *model) featuresOf(q *modelQueue, x *modelMessage) []jobFeature {
 	o, runs := q.settings, x.place == "leased"
 	sends := func(e *fsmpb.Step) bool { return e.Kind == stepEntry && e.Sent > 0 }
+	hasKey := !x.claimsKey || x.parent == nil && !x.isNotice // only a claim can give those a key
 	return []jobFeature{
 		{"step", x.has(stepEntry)},
 		{"wait", x.wait != nil && x.wait.kind != callEntry},
 		{"signal", x.has(signalEntry)},
 		{"parent", x.has(callEntry)},
 		{"child", x.parent != nil},
-		{"key", x.key != ""},
-		{"replaced", x.replacedBy != 0},
-		{"replacement", x.waitsFor != 0 || x.position != 0 && x.restarts == 0},
+		{"key", hasKey && x.key != ""},
+		{"replaced", hasKey && x.replacedBy != 0},
+		{"replacement", hasKey && (x.waitsFor != 0 || x.position != 0 && x.restarts == 0)},
 		{"set", x.member != nil},
 		{"copy", x.topic != ""},
 		{"priority", x.priority != 0 && (o.Fifo == 0 || x.priority != undoPriority && x.priority != passingPriority)}, // the cluster gives those
@@ -55,8 +56,8 @@ func (m *model) featuresOf(q *modelQueue, x *modelMessage) []jobFeature {
 		{"timeout of a call", x.deadlineMS() != 0},
 		{"restart", x.restarts > 0},
 		{"saga", x.isSaga()},
-		{"sent signal", x.hasSends()},
-		{"once", x.once},
+		{"sent signal", hasKey && x.hasSends()},
+		{"once", hasKey && x.once},
 		{"on_dead", x.place == "dead" && o.OnDead != ""},
 		{"notice", x.isNotice},
 		{"fifo", o.Fifo != 0},

@@ -59,6 +59,9 @@ func (m *model) finish(q *modelQueue, x *modelMessage, how, result string) {
 	m.reviewHolder(q, nil, x, false)
 	m.freeUnique(q, x.number)
 	q.messages = slices.DeleteFunc(q.messages, func(o *modelMessage) bool { return o == x })
+	if next := q.find(x.replacedBy); how == "cancelled" && next != nil && next.waitsFor == x.number {
+		m.passSets(x, next)
+	}
 	m.endWait(q, x, how == "cancelled")
 	m.makeWay(q, x)
 	m.leaveShared(q, x)

@@ -27,16 +27,19 @@ func (q *modelQueue) isHeld(group string) bool {
 	return len(modelGroup{q, group}.holders()) > 0 && !slices.ContainsFunc(q.messages, passes)
 }
 
+// rootOf returns the topmost job that waits for x through its children, or x itself.
+func (m *model) rootOf(x *modelMessage) *modelMessage {
+	if x.isAwaited() {
+		if _, parent := m.locate(x.parent.number); parent != nil {
+			return m.rootOf(parent)
+		}
+	}
+	return x
+}
+
 // mustPassHold reports whether a child in a group works for a compensation that could otherwise wait forever.
 func (m *model) mustPassHold(c modelCall, group string) bool {
-	root := c.parent
-	for root.isAwaited() {
-		_, parent := m.locate(root.parent.number)
-		if parent == nil {
-			break
-		}
-		root = parent
-	}
+	root := m.rootOf(c.parent)
 	for number := range (modelGroup{c.to, group}).holders() {
 		in, x := m.locate(number)
 		if root.holds.queue != nil && x != nil && (x == root || x.open > 0 || in.settings.Fifo != 0 && !x.hasDied()) {
@@ -44,6 +47,36 @@ func (m *model) mustPassHold(c modelCall, group string) bool {
 		}
 	}
 	return false
+}
+
+// breakCycles follows what the holders of a group wait for, and lets the ready jobs pass that it finds in this group.
+func (m *model) breakCycles(g modelGroup) {
+	var awaited []*modelMessage
+	for number := range g.holders() {
+		if _, x := m.locate(number); x != nil && !(x.hasDied() && x.open == 0) {
+			awaited = append(awaited, x)
+		}
+	}
+	for i := 0; i < len(awaited); i++ {
+		for _, o := range m.jobs() {
+			if !slices.Contains(awaited, o) && m.waitsOn(awaited[i], o) {
+				awaited = append(awaited, o)
+			}
+		}
+	}
+	for _, x := range g.queue.messages {
+		if x.group == g.name && x.place == "ready" && x.priority != 2 && slices.Contains(awaited, x) {
+			x.priority = 2
+			m.put(g.queue, x, "ready", 0)
+		}
+	}
+}
+
+// waitsOn reports whether o is a child of x, or blocks or holds the FIFO group in which x is ready.
+func (m *model) waitsOn(x, o *modelMessage) bool {
+	q, _ := m.locate(x.number)
+	isHead := q.settings.Fifo != 0 && q.find(o.number) != nil && o.group == x.group && q.holds(o)
+	return o.isAwaited() && o.parent.number == x.number || x.place == "ready" && (isHead || o.holds == modelGroup{q, x.group})
 }
 
 // groupToHold returns the group that the next new job holds, which is the compensation n of x.

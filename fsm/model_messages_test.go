@@ -77,8 +77,15 @@ func (m *model) send(by *modelCaller, q *modelQueue, messages []*fsmpb.NewMessag
 
 // pushWithKey is push for a message that takes its key, if it has one.
 func (m *model) pushWithKey(sender uint64, q *modelQueue, n *fsmpb.NewMessage, set *modelSet, older *modelMessage) *modelMessage {
-	x, key, window := m.push(sender, q, n, q.ownKey(n), set, older), q.keyOf(n), uint32(0)
-	x.once, x.kept = n.IfExists == sendOnce, n.IfExists == sendAsSignal
+	x := m.push(sender, q, n, q.ownKey(n), set, older)
+	m.takeKeyOf(q, x, n)
+	return x
+}
+
+// takeKeyOf gives a job the key of its send or claim.
+func (m *model) takeKeyOf(q *modelQueue, x *modelMessage, n *fsmpb.NewMessage) {
+	key, window := q.keyOf(n), uint32(0)
+	x.once, x.kept = n.IfExists == sendOnce, x.kept || n.IfExists == sendAsSignal
 	if n.IfExists == byWindow || x.once {
 		window = q.settings.DeduplicationWindowS
 	}
@@ -87,7 +94,6 @@ func (m *model) pushWithKey(sender uint64, q *modelQueue, n *fsmpb.NewMessage, s
 	}
 	m.freeKeys(q, func(k *modelKey) bool { return k.text == key })
 	m.takeKey(q, key, x.number, window)
-	return x
 }
 
 // push stores a new message. set can be nil, and so can the older job that it replaces.
@@ -205,6 +211,8 @@ func (m *model) messagesDue(d store.Due) (left int, more bool) {
 			}
 		} else if first.wait != nil {
 			left += m.waitDue(q, first)
+		} else if first.awaitsKey() && first.firstJob() != 0 {
+			m.lookAtFirst(q, first)
 		} else if first.awaitsKey() {
 			m.lookAtKey(q, first)
 		} else if first.mustRollBack() {
@@ -222,6 +230,9 @@ func (m *model) messagesDue(d store.Due) (left int, more bool) {
 // clear deletes all messages and finished jobs of a queue and frees its keys.
 func (m *model) clear(q *modelQueue) {
 	for _, t := range m.setsByID() {
+		if t.openIn(q) > 0 && q.count("leased") > 0 {
+			m.awaitQuiet(t)
+		}
 		m.changeMember(t, func() {
 			for _, x := range q.messages {
 				if member := x.in(t); member != nil && x.place != "dead" {

@@ -103,6 +103,7 @@ func (m *model) replace(q *modelQueue, older, x *modelMessage, how fsmpb.IfExist
 		if how == fsmpb.IfExists_UPDATE && older.place == "ready" { // it also keeps the age, and the turn of its group
 			x.readyMS, x.joined = older.firstReadyMS(), x.group == older.group
 		}
+		m.passSets(older, x)
 		m.finish(q, older, "cancelled", "")
 	}
 	if x.waitsFor == 0 {

@@ -30,7 +30,7 @@ func (m *model) put(q *modelQueue, x *modelMessage, place string, at int64) {
 
 // holds reports whether a message is one of those that a group cannot have at the same time in a FIFO queue.
 func (q *modelQueue) holds(x *modelMessage) bool {
-	return x.place == "leased" || q.settings.Fifo != 0 && x.place == "delayed" && x.deliveries > 0
+	return x.place == "leased" || q.settings.Fifo != 0 && x.place == "delayed" && x.deliveries > 0 && !x.awaitsKey()
 }
 
 // held counts the messages that each group holds.

@@ -112,13 +112,14 @@ func (m *model) retry(q, to *modelQueue, x *modelMessage, r *fsmpb.MessageReturn
 			x.lastTimeout(name).VoidMs = m.now
 		case e.Kind == callEntry:
 			m.moved += x.weight() - len(x.content)
+			isLate := slices.ContainsFunc(x.itemsOf(e), func(item *fsmpb.Step) bool { return item.LateValue != nil })
 			m.voidCall(x, e)
 			for _, item := range x.itemsOf(e) {
 				if item.VoidMs == 0 && slices.Contains(r.RedoCalls, name) {
 					item.Value, item.Error, item.VoidMs, e.VoidMs = "", "redone", m.now, m.now
 				}
 			}
-			e.Redo = e.VoidMs != 0
+			e.Redo = e.Redo || e.VoidMs != 0 || isLate
 		case e.Error != "" || !meansParent:
 			e.VoidMs = cmp.Or(e.VoidMs, m.now)
 		}

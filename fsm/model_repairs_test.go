@@ -94,6 +94,7 @@ func (m *model) rerun(by *modelCaller, q *modelQueue, id *fsmpb.Receipt) *fsmpb.
 		again = m.pushWithKey(x.sender, q, n, nil, nil)
 	} else { // also where a send would get the hash of its body
 		again = m.push(x.sender, q, n, "", nil, nil)
+		again.claimed = m.level >= claimsLevel
 		if m.level >= repairsLevel {
 			x.rerunAs = again.number
 		}

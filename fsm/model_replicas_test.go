@@ -88,6 +88,7 @@ func (c *comparison) logActions() map[string]func(*rapid.T) {
 		"fail jobs":    c.failJobs,
 		"finish jobs":  c.finishJobs,
 		"name jobs":    c.nameJobs,
+		"claims":       c.claimKeys,
 		"flows":        c.runFlows,
 		"flows 2":      c.runFlows,
 		"flows 3":      c.runFlows,

@@ -140,6 +140,7 @@ func (q *modelQueue) successorOf(x *modelMessage) *modelMessage {
 
 // makeWay runs when a job ends, dies or moves. Whoever waits for it looks again at once.
 func (m *model) makeWay(q *modelQueue, x *modelMessage) {
+	defer m.wakeDuplicate(q, x.number, m.sent+1)
 	if waiter := q.successorOf(x); waiter != nil {
 		m.hold(q, waiter, "delayed", 0)
 	}

@@ -28,6 +28,8 @@ func (m *model) returnAll(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *fsmpb.Res
 				isPlain = isPlain && r.Restart == nil && !r.Stopped && r.Pause == nil && r.Body == nil
 				if _, code := m.received(q, r.Receipt); code == CodeMessageNotLeased && isPlain && (p == nil || x.unconfirmed) {
 					m.endAttempt(q, x, r, true) // it has expired on its way
+					r = proto.CloneOf(r)
+					r.Claim = nil // its next delivery claims again
 				}
 				returned = m.returnOne(m.identify(p), q, r)
 			}
@@ -68,6 +70,9 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 	if x != nil && r.Body != nil {
 		read += len(x.content) + len(*r.Body)
 	}
+	if x != nil && r.Claim != nil {
+		read += len(x.content)
+	}
 	if x != nil && x.receivedMS != 0 && r.Wait.GetKind() == signalEntry {
 		if next := q.sharingWith(x); next != nil {
 			read += next.weight() - len(next.content)
@@ -80,7 +85,7 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 		}
 	}()
 	switch other := m.queues[r.Queue]; {
-	case (byID || by == nil) && (r.Stopped || r.Restart != nil), r.Body != nil && (!byID || by == nil || r.Dead),
+	case (byID || by == nil) && (r.Stopped || r.Restart != nil || r.Claim != nil), r.Body != nil && (!byID || by == nil || r.Dead),
 		byID && (r.Wait != nil || r.Pause != nil), len(r.Redo) > 0 && (!byID || r.Dead):
 		code = CodeInvalid
 	case read > 0 && m.moved > 0 && m.moved+read > m.budget.movedBytes:
@@ -101,6 +106,8 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 			code = err.Code
 			return &fsmpb.ReturnedMessage{Error: err}
 		}
+	case r.Claim != nil:
+		code = m.claim(by, q, x, r)
 	case r.Wait != nil:
 		if err := m.beginWait(by, q, x, r); err != nil {
 			return &fsmpb.ReturnedMessage{Error: err}

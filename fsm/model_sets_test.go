@@ -263,6 +263,22 @@ func (m *model) addGuest(t *modelSet, x *modelMessage) {
 	}
 }
 
+// passSets lets the sets of a job count its replacement, which can be nil.
+func (m *model) passSets(x, replacement *modelMessage) {
+	for _, member := range x.memberships() {
+		if replacement != nil && member.end == "" {
+			m.addGuest(member.member, replacement)
+		}
+	}
+}
+
+// awaitQuiet gives the worker of a cancelled member time to end it. t can be nil.
+func (m *model) awaitQuiet(t *modelSet) {
+	if t != nil && t.final == nil && m.level >= keysLevel {
+		t.QuietMs = m.now + 15_000
+	}
+}
+
 // changeMemberships is changeMember for all sets of a job.
 func (m *model) changeMemberships(x *modelMessage, change func()) {
 	for _, member := range x.memberships() {
@@ -316,6 +332,11 @@ func (m *model) mustEnd(t *modelSet) bool {
 // tryToEnd ends a sealed set without open members. If it cannot send its message, it tries again later.
 func (m *model) tryToEnd(t *modelSet) {
 	if !m.mustEnd(t) {
+		return
+	}
+	if t.QuietMs > m.now {
+		m.note("a set waits for a cancelled member that may still run", true)
+		m.planSet(t, t.QuietMs)
 		return
 	}
 	if code := m.sendSetMessage(t); code != "" {
@@ -394,7 +415,7 @@ func (m *model) wantSets(t *rapid.T, f *FSM) {
 	var expired int64
 	for name, want := range m.sets {
 		got := v.getSet(&caller{can: []*fsmpb.Right{{Verb: fsmpb.Verb_ADMIN}}}, &fsmpb.GetSet{Name: name}).GetSet()
-		complete := want.SealedMs != 0 && want.counts()["open"] == 0 && (want.EndedMs != 0 || want.DueMs == 0 || want.DueMs > m.now)
+		complete := want.SealedMs != 0 && want.counts()["open"] == 0 && (want.EndedMs != 0 || want.QuietMs <= m.now && (want.DueMs == 0 || want.DueMs > m.now))
 		if want.HasMessage && (got.GetMessage() != 0) != (complete && got.GetError() == nil) || got.GetMessage() != want.Message {
 			t.Fatalf("the set is %v, and its members are %v", got, want.counts())
 		}

@@ -44,7 +44,7 @@ const (
 	finishedCounters = "finished in %d: %d with %d notes, %d to trim, %d trimmed; %d members"
 	noticeOfQueue    = "notice of %d: %x"
 	controlOfJob     = "control of %d/%d: stop %x, rollback %x, given up %v, deadline %d, %d restarts, content %.200q"
-	messageExtras    = "extras of %d/%d: sender %d, keep %d, joined %q, member of %d, progress %q"
+	messageExtras    = "extras of %d/%d: sender %d, keep %d, joined %q, member of %d, progress %q, key %q, claimed %v"
 )
 
 // state formats the model as sorted lines, one for each item.
@@ -78,7 +78,7 @@ func (m *model) state() string {
 			if x.member != nil {
 				set = x.member.Id
 			}
-			lines = append(lines, fmt.Sprintf(messageExtras, q.id, x.number, x.sender, keep, x.set, set, x.output))
+			lines = append(lines, fmt.Sprintf(messageExtras, q.id, x.number, x.sender, keep, x.set, set, x.output, x.key, x.claimed))
 			lines = append(lines, fmt.Sprintf(controlOfJob, q.id, x.number,
 				encode(x.shownStop()), encode(x.shownRollback()), x.givenUp, x.deadlineMS(), x.restarts, x.content))
 			if x.unconfirmed && x.place == "leased" {
@@ -332,7 +332,7 @@ func (s *stored) addMessage(queue, number uint64, content *fsmpb.Message) {
 	if !m.stored {
 		m = readySinceSent(number, content)
 	}
-	s.note(messageExtras, queue, number, content.Sender, m.keep, content.Set, m.set, m.output)
+	s.note(messageExtras, queue, number, content.Sender, m.keep, content.Set, m.set, m.output, content.Key, content.Claimed)
 	s.note(controlOfJob, queue, number, encode(m.shownStop()), encode(m.shownRollback()), m.mustEnd, m.deadlineMS, m.restarts, content.Content)
 	if w := m.waiting(); w != nil {
 		s.note(waitOfJob, queue, number, encode(w), m.isEndless())

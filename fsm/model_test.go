@@ -158,6 +158,9 @@ type modelMessage struct {
 	waitsFor   uint64 // the leased job that it has replaced
 	dueMS      int64  // while it waits: the end of its own delay
 
+	claimed   bool // it runs without a key
+	claimsKey bool // it has got its key from a claim
+
 	keepsKey bool             // while it is dead
 	reserves modelReservation // of a compensation
 

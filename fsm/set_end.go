@@ -21,6 +21,18 @@ const (
 	longestSetRetry = 60_000
 )
 
+// cancelGraceMS is how long a cancelled job can run: its worker learns of the cancel within 2 seconds, and kills a command 10 seconds later.
+const cancelGraceMS = 15_000
+
+// awaitQuiet runs before running members of sets are cancelled, so that no message of a set arrives while they still work.
+func (s *state) awaitQuiet(sets ...*set) {
+	for _, t := range sets {
+		if s.hasLevel(keysLevel) {
+			t.rec.QuietMs = s.now + cancelGraceMS
+		}
+	}
+}
+
 // hasExpired reports whether a set has ended without its seal. It sends no message, and goes on counting the members that it has.
 func hasExpired(t *fsmpb.Set) bool { return t.EndedMs != 0 && t.SealedMs == 0 }
 
@@ -49,6 +61,10 @@ func (s *state) endSets() {
 // tryToEnd sends the message of a set that is complete. If the queue rejects it, a timer tries again.
 func (s *state) tryToEnd(t *set) {
 	if !isComplete(t.rec) {
+		return
+	}
+	if t.rec.QuietMs > s.now {
+		s.scheduleSet(t, t.rec.QuietMs)
 		return
 	}
 	err := s.sendSetMessage(t)

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// A send to a set can be a duplicate, or become a signal. The set then counts the job that does the
-// work, as a guest. That job can be in other sets, too, as a photo can be in two albums. A guest is
-// not delivered with the name of the set, and no filter by that name finds it.
+// A send to a set can be a duplicate, become a signal, or be replaced. The set then counts the job that
+// does the work, as a guest. That job can be in other sets, too, as a photo can be in two albums. A guest
+// is not delivered with the name of the set, and no filter by that name finds it.
 
 // setsOf returns the sets that count a job, beginning with its own.
 func (s *state) setsOf(m *message) (all []*set) {
@@ -24,14 +24,19 @@ func (s *state) setsOf(m *message) (all []*set) {
 
 // addGuest lets sets count a job, unless it has finished or they count it already.
 func (s *state) addGuest(q *queue, number uint64, sets ...*set) {
-	m, ok := s.find(q, number)
-	if !ok || !s.hasLevel(keysLevel) {
-		return
+	if m, ok := s.find(q, number); ok {
+		if ids := s.joinAsGuest(q, &m, sets); ids != m.guestOf {
+			s.changeState(q, &m, func() { m.guestOf = ids })
+		}
 	}
-	all := s.setsOf(&m)
+}
+
+// joinAsGuest lets sets count a job, and returns its new value of guestOf.
+func (s *state) joinAsGuest(q *queue, m *message, sets []*set) string {
+	all := s.setsOf(m)
 	before := len(all)
 	for _, t := range sets {
-		if t == nil || slices.Contains(all, t) {
+		if t == nil || slices.Contains(all, t) || !s.hasLevel(keysLevel) {
 			continue
 		}
 		all = append(all, t)
@@ -41,7 +46,7 @@ func (s *state) addGuest(q *queue, number uint64, sets ...*set) {
 		}
 	}
 	if len(all) == before {
-		return
+		return m.guestOf
 	}
 	var ids []byte // without the sets that are over
 	for _, t := range all {
@@ -49,5 +54,5 @@ func (s *state) addGuest(q *queue, number uint64, sets ...*set) {
 			ids = binary.BigEndian.AppendUint64(ids, t.rec.Id)
 		}
 	}
-	s.changeState(q, &m, func() { m.guestOf = string(ids) })
+	return string(ids)
 }

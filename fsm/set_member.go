@@ -117,6 +117,9 @@ func (s *state) cancelMembers(q *queue) {
 		i, _ := t.openIn(q)
 		n := t.rec.Open[i].Count
 		t.rec.Cancelled += n
+		if q.rec.Leased > 0 {
+			s.awaitQuiet(t)
+		}
 		s.countOpen(t, q, -int64(n))
 	}
 }

@@ -363,6 +363,7 @@ type Set struct {
 	Message        uint64         `protobuf:"varint,20,opt,name=message,proto3" json:"message,omitempty"`                                     // number of the message that it has sent
 	Tasks          []uint64       `protobuf:"varint,21,rep,packed,name=tasks,proto3" json:"tasks,omitempty"`                                  // only in the result of DeleteSet
 	SelfRegistered bool           `protobuf:"varint,23,opt,name=self_registered,json=selfRegistered,proto3" json:"self_registered,omitempty"` // copied from its queue, which it can outlive
+	QuietMs        int64          `protobuf:"varint,24,opt,name=quiet_ms,json=quietMs,proto3" json:"quiet_ms,omitempty"`                      // it does not end earlier, because a cancelled member may still run
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -558,6 +559,13 @@ func (x *Set) GetSelfRegistered() bool {
 	return false
 }
 
+func (x *Set) GetQuietMs() int64 {
+	if x != nil {
+		return x.QuietMs
+	}
+	return 0
+}
+
 // OpenMembers is the number of open members that a set has in one queue. It is not 0.
 type OpenMembers struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -633,7 +641,7 @@ const file_fsm_fsmpb_set_proto_rawDesc = "" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\"K\n" +
 	"\aSetList\x12,\n" +
 	"\x04sets\x18\x01 \x03(\v2\x18.fastqueue.fsm.admin.SetR\x04sets\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\x9b\x05\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xbc\x05\n" +
 	"\x03Set\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -663,7 +671,8 @@ const file_fsm_fsmpb_set_proto_rawDesc = "" +
 	"\x05error\x18\x13 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x12\x18\n" +
 	"\amessage\x18\x14 \x01(\x04R\amessage\x12\x14\n" +
 	"\x05tasks\x18\x15 \x03(\x04R\x05tasks\x12-\n" +
-	"\x0fself_registered\x18\x17 \x01(\bB\x04\x88\xb5\x18\aR\x0eselfRegistered\"9\n" +
+	"\x0fself_registered\x18\x17 \x01(\bB\x04\x88\xb5\x18\aR\x0eselfRegistered\x12\x1f\n" +
+	"\bquiet_ms\x18\x18 \x01(\x03B\x04\x88\xb5\x18\aR\aquietMs\"9\n" +
 	"\vOpenMembers\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\x04R\x05queue\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05countB*Z(github.com/fastqueue/fastqueue/fsm/fsmpbb\x06proto3"
