@@ -218,3 +218,24 @@ func TestSchedulesWaitForDiskSpace(t *testing.T) {
 		}
 	})
 }
+
+func TestLowDisksDropOutput(t *testing.T) {
+	t.Parallel()
+	withFillingDisks(t, func(c *fullCluster) {
+		renewal := func(offset uint64, text string) *fsmpb.VisibilityChange {
+			return &fsmpb.VisibilityChange{Receipt: c.receipts[0], VisibilityTimeoutS: 60, Output: &fsmpb.Output{Offset: offset, Text: []byte(text)}}
+		}
+		c.leave(400_000)
+		c.propose(1, changeCommand(admin, renewal(0, "one")))
+		if got := c.mergeMarks(&fsmpb.Part{Queue: "q", Operations: []*fsmpb.Operation{{Change: renewal(3, "two")}}}); got != "." {
+			c.t.Errorf("a renewal with output gets %q", got)
+		}
+		c.leave(roomy)
+		c.propose(1, changeCommand(admin, renewal(6, "three")))
+		peek := &fsmpb.PeekMessages{Queue: "q", Number: c.receipts[0].Number, OutputAfter: new(uint64)}
+		found, err := c.nodes[1].Read(c.t.Context(), &fsmpb.Query{Principal: admin, Op: &fsmpb.Query_PeekMessages{PeekMessages: peek}})
+		if chunks := found.GetPeek().GetOutput(); len(chunks) != 1 || string(chunks[0].Text) != "three" || chunks[0].End != 11 {
+			c.t.Errorf("the output is %v, %v", chunks, err)
+		}
+	})
+}

@@ -50,6 +50,8 @@
 // The function finish ends a message. A job that is kept stays as a finished job with its result (finished.go), and callers can
 // wait for that (wait.go). A set counts its members on every way out, and sends a message after the last one (set.go).
 //
+// A worker can append output to its job (output.go), which callers read and wait for (output_read.go).
+//
 // A job can have durable steps (step.go). It then waits as a delayed message (step_wait.go), for a time, a signal (step_signal.go)
 // or child jobs (step_call.go, step_child.go). All its runs and children are one job (workflow.go).
 //

@@ -99,7 +99,6 @@ const (
 
 	MaxOutputBytes      = 1 << 20   // a job keeps this much of its newest output
 	MaxOutputWriteBytes = 256 << 10 // output in one write. A response has about as much
-	MaxOutputPosition   = 1<<53 - 1 // exact in every JSON parser
 
 	MaxResultBytes   = 256 << 10
 	MaxProgressBytes = 1 << 10

@@ -12,7 +12,7 @@ import (
 
 func newBytes(n *fsmpb.NewMessage) int64 { return int64(100 + len(n.Content)) }
 
-func (x *modelMessage) bytes() int64 { return int64(100 + x.weight()) }
+func (x *modelMessage) bytes() int64 { return int64(100 + x.weight() + x.live.bytes) }
 
 // replacedBytes returns what the replacement of a job, which can be nil, frees at once.
 func (x *modelMessage) replacedBytes() int64 {

@@ -97,6 +97,7 @@ func (s *speaker) command(t *rapid.T) *fsmpb.Command {
 	if len(s.epochs) > 0 && draw(t, "session", 0, 2) == 0 {
 		c.Session = s.numbered(t)
 	}
+	s.addOutput(t, c)
 	s.said = append(s.said, c)
 	return c
 }

@@ -118,6 +118,7 @@ func (m *model) leaveNote(from, to *modelQueue, x *modelMessage, died bool) {
 	x.keepS = new(from.keeps(x))
 	note := modelMessage{number: x.number, content: x.content, sender: x.sender, keepS: x.keepS, diedHere: died}
 	note.name = m.nameIn(from, x)
+	note.live.end = x.live.end
 	if died {
 		for _, f := range x.failures {
 			note.failures = append(note.failures, proto.CloneOf(f))

@@ -22,6 +22,7 @@ func (s *speaker) ifExists(t *rapid.T, key string) fsmpb.IfExists {
 // say adds an entry with one command of the admin, a moment later.
 func (c *comparison) say(t *rapid.T, command *fsmpb.Command) {
 	command.Principal = c.speaker.users[0]
+	c.speaker.addOutput(t, command)
 	c.speaker.now += one(t, "pause", []int64{0, 10, 300, 1_000})
 	c.add(c.speaker.now, []*fsmpb.Command{command})
 }

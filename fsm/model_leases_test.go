@@ -87,6 +87,7 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 		bytes += size
 		x.borrowed = x.borrowed || q.stalledAbove != 0
 		m.note("a stalled queue delivers the job that has grown", q.draining == x)
+		x.live.deliver()
 		x.deliveries++
 		x.cleanedUp, x.counted = x.source != "" && (x.parent != nil || x.began), c.Tries
 		x.attempts++
@@ -192,6 +193,7 @@ func (m *model) lease(q *modelQueue, x *modelMessage, seconds uint32, returned b
 // leaseExpires fails an attempt. But the last one of a pushed job that was not confirmed ends like a return without an error.
 func (m *model) leaseExpires(q *modelQueue, x *modelMessage, returned bool) (code string) {
 	if x.unconfirmed && q.isLast(x) {
+		x.live.continues = true
 		_, code = m.endAttempt(q, x, &fsmpb.MessageReturn{}, true)
 	} else {
 		r := &fsmpb.MessageReturn{Error: "lease_expired", DelayS: new(uint32)}
@@ -212,6 +214,7 @@ func (m *model) changeVisibility(by *modelCaller, q *modelQueue, changes []*fsmp
 	all := &fsmpb.DeleteResult{}
 	for i, c := range changes {
 		m.warnings = nil
+		m.writeOutput(q, c.Receipt, c.Output)
 		x, code := m.received(q, c.Receipt)
 		if x != nil && x.receivedMS == 0 {
 			code = CodeMessageNotLeased

@@ -143,7 +143,7 @@ func commandOf(p *fsmpb.Principal, queue string, o *fsmpb.Operation) *fsmpb.Comm
 	case o.Delete != nil:
 		c.Op = &fsmpb.Command_DeleteMessage{DeleteMessage: &fsmpb.DeleteMessage{
 			Queue: queue, Receipts: []*fsmpb.Receipt{r}, Results: []string{o.Result}, Send: o.FollowUps, IdempotencyKey: o.IdempotencyKey,
-			Overflow: o.Overflow, UnreadSignals: o.UnreadSignals, AllRead: o.AllRead,
+			Overflow: o.Overflow, UnreadSignals: o.UnreadSignals, AllRead: o.AllRead, Output: o.Output,
 		}}
 	case o.Return != nil:
 		c.Op = &fsmpb.Command_ReturnMessage{ReturnMessage: &fsmpb.ReturnMessage{Queue: queue, Returns: []*fsmpb.MessageReturn{o.Return}}}

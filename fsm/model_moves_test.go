@@ -47,7 +47,7 @@ func (q *modelQueue) canMoveTo(to *modelQueue) bool {
 
 // moveCost counts a small message as its share of the bytes.
 func (m *model) moveCost(x *modelMessage) int {
-	return max(x.weight(), m.budget.movedBytes/m.budget.moved)
+	return max(x.weight()+x.live.bytes, m.budget.movedBytes/m.budget.moved)
 }
 
 // cannotMove reports whether the current entry has no budget left for a message.

@@ -71,6 +71,7 @@ func (m *model) countGroupRate(q *modelQueue, group string) {
 
 // refund forgets the latest delivery of a job that has not begun, unless the settings may have changed since.
 func (m *model) refund(q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn) {
+	x.live.continues = x.live.continues || r.NotBegun
 	if !r.NotBegun || r.Error != "" || q.changedMS >= x.receivedMS {
 		return
 	}

@@ -57,7 +57,7 @@ func (m *model) rerun(by *modelCaller, q *modelQueue, id *fsmpb.Receipt) *fsmpb.
 	case m.cannotMove(x):
 		return fails("busy")
 	}
-	m.moved += max(x.weight(), m.budget.movedBytes/m.budget.moved)
+	m.moved += m.moveCost(x)
 	if err := m.lacksSource(by, fsmpb.Verb_MANAGE, x); err != nil {
 		return &fsmpb.ReturnedMessage{Error: err.Error}
 	}

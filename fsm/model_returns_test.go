@@ -24,6 +24,7 @@ func (m *model) returnAll(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *fsmpb.Res
 		returned := &fsmpb.ReturnedMessage{Error: &fsmpb.Error{Code: CodeMessageNotFound}}
 		for name, q := range m.queues {
 			if p == nil && q.id == r.Receipt.GetQueue() || p != nil && name == c.Queue {
+				m.writeOutput(q, r.Receipt, r.Output)
 				x, isPlain := q.find(r.Receipt.GetNumber()), r.Error == "" && r.GetDelayS() == 0 && !r.Dead && r.Queue == "" && r.Wait == nil
 				isPlain = isPlain && r.Restart == nil && !r.Stopped && r.Pause == nil && r.Body == nil
 				if _, code := m.received(q, r.Receipt); code == CodeMessageNotLeased && isPlain && (p == nil || x.unconfirmed) {

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -63,7 +64,7 @@ func (m *model) state() string {
 			members += t.openIn(q)
 		}
 		lines = append(lines, fmt.Sprintf(finishedCounters, q.id, len(q.finished), notes, q.toTrim, q.trimmed, members))
-		lines = slices.Concat(lines, q.jobLines(), q.rateLines(), q.flowLines(), q.topicLines(), q.limiterLines())
+		lines = slices.Concat(lines, q.jobLines(), q.rateLines(), q.flowLines(), q.topicLines(), q.limiterLines(), q.outputLines())
 		for _, n := range q.notices {
 			lines = append(lines, fmt.Sprintf(noticeOfQueue, q.id, encode(n)))
 		}
@@ -247,6 +248,9 @@ func (s *stored) add(key, value []byte) {
 		if key[0] == 's' && m.replacement != (replacement{}) {
 			s.note(replacementOfJob, queue, number, m.position, m.replacedBy, m.waitsFor, m.dueMS)
 		}
+		if key[0] == 's' && m.live.end != 0 {
+			s.addOutput(queue, m)
+		}
 		if key[0] == 's' && m.state > dead {
 			s.addFinished(queue, m, decoded(s.t, content, &fsmpb.Message{}))
 		}
@@ -317,7 +321,7 @@ func (s *stored) addFinished(queue uint64, m message, content *fsmpb.Message) {
 	failures, _ := s.r.Get(store.FailuresKey(queue, m.number))
 	large, _ := s.r.Get(store.OutputKey(queue, m.number))
 	x := modelMessage{
-		number: m.number, sender: m.sender + content.Sender, place: placeOf(m.state), sinceMS: m.since, atMS: m.at,
+		number: m.number, sender: cmp.Or(m.sender, content.Sender), place: placeOf(m.state), sinceMS: m.since, atMS: m.at,
 		diedHere: m.flags&diedHere != 0, output: m.output + string(large), failures: decoded(s.t, failures, &fsmpb.Failures{}).Failures,
 	}
 	s.lines = append(s.lines, x.finishedLine(queue))

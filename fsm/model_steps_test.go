@@ -318,7 +318,7 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 	default:
 		m.hold(q, x, "delayed", int64(*r.DelayS)*1000)
 	}
-	steps := x.bytes() - JobOverhead - int64(len(x.content))
+	steps := int64(x.weight() - len(x.content))
 	if from := uint64(max(2, m.openBytes(q)/(5*(steps+256)))); q.waiting() >= from && m.mayHold(q, from) {
 		q.holdsFrom = from
 	}
@@ -327,6 +327,7 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 
 // endRun ends a delivery with a wait or a restart.
 func (m *model) endRun(q *modelQueue, x *modelMessage) {
+	x.live.continues = true
 	x.recordFailure(m.now, "")
 	m.advances(q, x)
 	x.attempts, x.firstMS, x.receivedMS, x.postponed, x.unconfirmed = 0, 0, 0, 0, false

@@ -182,6 +182,7 @@ type modelMessage struct {
 	features uint64 // one bit for each feature that the job has ever had, see featuresOf
 
 	modelFlow
+	live modelOutput
 
 	borrowed bool // it has needed a share, or has run in a stalled queue
 }

@@ -166,6 +166,7 @@ func (m *model) queueCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result {
 		if err := by.lacks(fsmpb.Verb_MANAGE, named); err != nil && op.DeleteMessage.Cancel.GetForce() {
 			return err
 		}
+		m.writeOutput(q, only(op.DeleteMessage.Receipts), op.DeleteMessage.Output)
 		if len(op.DeleteMessage.Send) > 0 {
 			return m.deleteAndSend(by, q, op.DeleteMessage)
 		}

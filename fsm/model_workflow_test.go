@@ -86,6 +86,7 @@ func (x *modelMessage) stopsRunning() {
 func (m *model) postpone(q *modelQueue, x *modelMessage, target string) {
 	delay := min(30, uint32(1)<<min(x.postponed, 5))
 	x.began = x.began || q.isWorkflow() && !x.isReplaced()
+	x.live.continues = true
 	if r := (&fsmpb.MessageReturn{DelayS: &delay, NotBegun: x.postponed > 0}); q.hasInterrupted(x) {
 		m.endAttempt(q, x, r, true)
 	} else {

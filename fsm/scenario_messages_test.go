@@ -186,6 +186,7 @@ func (s *scenario) named(names []string) (receipts []*fsmpb.Receipt) {
 
 func (s *scenario) deleteMessages(queue string, names []string, a arguments) string {
 	c := &fsmpb.DeleteMessage{Queue: queue, Receipts: s.named(names), Results: s.results(a), Cancel: cancelOptions(a)}
+	c.Output = s.outputOf(a)
 	c.UnreadSignals, c.AllRead = unreadOf(a), a.options["unread"] == "none"
 	r := s.apply(&fsmpb.Command{Principal: s.caller, Op: &fsmpb.Command_DeleteMessage{DeleteMessage: c}})
 	if r.Error != nil {
@@ -211,6 +212,7 @@ func (s *scenario) changeVisibility(queue string, names []string, a arguments) s
 	c := &fsmpb.ChangeVisibility{Queue: queue}
 	for _, r := range s.named(names) {
 		c.Changes = append(c.Changes, &fsmpb.VisibilityChange{Receipt: r, VisibilityTimeoutS: *s.seconds(a, "visibility"), Renewal: a.options["renewal"] == "true"})
+		c.Changes[len(c.Changes)-1].Output = s.outputOf(a)
 		if progress, ok := a.options["progress"]; ok {
 			c.Changes[len(c.Changes)-1].Progress = &progress
 		}
@@ -245,6 +247,7 @@ func (s *scenario) returnMessages(queue string, names []string, a arguments) str
 		if a.options["unread"] != "" {
 			r.Unread = &fsmpb.UnreadSignals{Positions: unreadOf(a)}
 		}
+		r.Output = s.outputOf(a)
 		r.NotBegun, r.Pause = a.options["not-begun"] == "true", s.pauseOf(a)
 	}
 	if key := a.options["once"]; key != "" {

@@ -24,7 +24,7 @@ func (s *scenario) stepCommand(verb string, args []string, a arguments) string {
 		step := &fsmpb.Step{Name: name, Value: value, Error: a.options["error"], NoEffect: a.options["no-effect"] == "true"}
 		step.Technical, step.ReplayMs = a.options["technical"] == "true", replayMS
 		step.Parallel, step.Meta = a.options["parallel"] == "true", a.options["meta"]
-		return s.save(queue, &fsmpb.VisibilityChange{Receipt: job, VisibilityTimeoutS: 30, Renewal: true, Step: step, Send: s.sendsOf(a), Pause: s.pauseOf(a)})
+		return s.save(queue, &fsmpb.VisibilityChange{Receipt: job, VisibilityTimeoutS: 30, Renewal: true, Step: step, Send: s.sendsOf(a), Pause: s.pauseOf(a), Output: s.outputOf(a)})
 	case "try":
 		try := &fsmpb.Try{Name: name, Count: uint32(s.number(a, "count", 1)), Error: a.options["error"], ReplayMs: replayMS}
 		try.Attempts = uint32(s.number(a, "attempts", 0))
@@ -36,7 +36,7 @@ func (s *scenario) stepCommand(verb string, args []string, a arguments) string {
 	case "restart":
 		restart := &fsmpb.Restart{Body: name, Meta: a.options["meta"], Send: s.sendsOf(a), UnreadSignals: unreadOf(a)}
 		restart.Unreported = a.options["unread"] == "unknown"
-		c := returnJobs(queue, &fsmpb.MessageReturn{Receipt: job, Restart: restart})
+		c := returnJobs(queue, &fsmpb.MessageReturn{Receipt: job, Restart: restart, Output: s.outputOf(a)})
 		c.Principal = s.caller
 		r := s.apply(c)
 		if r.Error != nil {
@@ -64,7 +64,7 @@ func (s *scenario) stepCommand(verb string, args []string, a arguments) string {
 		}}))
 		w.Children[i].Group = a.options["group"]
 	}
-	c := &fsmpb.ReturnMessage{Queue: queue, Returns: []*fsmpb.MessageReturn{{Receipt: job, Wait: w, DelayS: s.seconds(a, "delay")}}}
+	c := &fsmpb.ReturnMessage{Queue: queue, Returns: []*fsmpb.MessageReturn{{Receipt: job, Wait: w, DelayS: s.seconds(a, "delay"), Output: s.outputOf(a)}}}
 	first := s.fsm.state.nextNumber
 	r := s.apply(&fsmpb.Command{Principal: s.caller, Op: &fsmpb.Command_ReturnMessage{ReturnMessage: c}})
 	for number := first; number < s.fsm.state.nextNumber && len(w.Children) < 10; number++ {

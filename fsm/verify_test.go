@@ -96,6 +96,7 @@ send bound waits
 send bound cancelled name=parent
 receive bound max=2
 try bound r8 charge
+change-visibility bound r8 visibility=30s output=paged fill=3000
 call bound r8 labels to=parts children=2
 call bound r9 labels to=parts children=1
 create-queue noticed on-dead=missing
@@ -185,7 +186,7 @@ func TestVerifyFindsDamageOfEveryRecord(t *testing.T) {
 		if len(key) > 2 {
 			s.finds("", records{key[:2]: value})
 		}
-		if strings.Contains("DEKNReghimrstvwx", key[:1]) {
+		if strings.Contains("DEKLNReghimrstvwx", key[:1]) {
 			s.finds("of the deleted", records{key[:1] + "\x01" + key[2:]: value})
 		}
 	}

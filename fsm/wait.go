@@ -21,6 +21,11 @@ type Changes struct {
 
 // publishChanges reports the changes of a batch that is committed.
 func (f *FSM) publishChanges() {
+	if counts := &f.state.newOutput; *counts != (outputCounts{}) {
+		f.storedOutput.Add(counts.stored)
+		f.missingOutput.Add(counts.missing)
+		*counts = outputCounts{}
+	}
 	c := &f.state.changes
 	if f.options.OnChange != nil && (c.All || len(c.Subjects)+len(c.Outputs) > 0) {
 		f.options.OnChange(*c)

@@ -141,7 +141,7 @@ func TestUnclearPeeksAndNamesAreRejected(t *testing.T) {
 		`ReturnMessage","MessageId":"1","ReceiptHandle":"x"`:                             "MessageId must not be given with ReceiptHandle. Name the message with one of them.",
 		`ReturnMessage","MessageId":"1","Error":"x"`:                                     "Error must be given only with ReceiptHandle, because only the consumer of a message can fail an attempt.",
 		`DeleteMessageBatch","Entries":[{"Id":"a","MessageId":"1","ReceiptHandle":"x"}]`: "Entries[0].MessageId must not be given with ReceiptHandle. Name the message with one of them.",
-		`ChangeMessageVisibility","MessageId":"1","VisibilityTimeout":5`:                 "MessageId is not a field of this request. Allowed fields: Action, ReceiptHandle, VisibilityTimeout, Progress, Step, Try, Send, Pause.",
+		`ChangeMessageVisibility","MessageId":"1","VisibilityTimeout":5`:                 "MessageId is not a field of this request. Allowed fields: Action, ReceiptHandle, VisibilityTimeout, Progress, Step, Try, Send, Pause, Output.",
 	} {
 		if r := a.do("POST", "/v1/queue/q", `{"Action":"`+request+`}`); r.status != 400 || r.text("detail") != want {
 			t.Errorf("%s:\n got %d %s\nwant %s", request, r.status, r.body, want)

@@ -41,6 +41,7 @@ func TestLimitsInSentences(t *testing.T) {
 		"Sets stay for 7 days":                                           fsm.SetLifetime == 7*24*time.Hour,
 		"nor its seal for a day":                                         fsm.SetIdleTime == 24*time.Hour,
 		"in up to 256 KiB":                                               fsm.MaxResultBytes == 256<<10,
+		"A job keeps its newest 1 MiB":                                   fsm.MaxOutputBytes == 1<<20,
 		"A text of up to 1 KiB":                                          fsm.MaxProgressBytes == 1<<10,
 		"For one message, from 0 to 20":                                  fsm.MaxWait == 20*time.Second,
 		"can have 16 KiB together":                                       fsm.MaxSetBytes == 16<<10,

@@ -67,8 +67,9 @@ func journey(p *page) (any, error) {
 	if m == nil {
 		return nil, err
 	}
+	output, outputErr := m.newestOutput()
 	if m.MovedTo() != "" { // the content may be gone
-		return map[string]any{"Moved": m}, nil
+		return map[string]any{"Moved": m, "Output": output}, outputErr
 	}
 	sender, err := p.senderOf(m.Message.Sender)
 	// A record has the time of the first request that it counts, which can be a minute earlier.
@@ -99,8 +100,8 @@ func journey(p *page) (any, error) {
 	}
 	return map[string]any{
 		"Message": m, "Steps": steps, "Lanes": l, "Death": death, "Failure": m.leadingFailure(death),
-		"Undoing": m.undoing(), "ByHand": byHand,
-	}, cmp.Or(err, auditErr)
+		"Undoing": m.undoing(), "ByHand": byHand, "Output": output,
+	}, cmp.Or(err, outputErr, auditErr)
 }
 
 // senderOf names who sent a message. Only admins may know the names of others.

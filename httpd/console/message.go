@@ -269,6 +269,8 @@ func downloadBody(p *page) (any, error) {
 		return nil, invalid("The job has no such entry.")
 	case p.Query.Has("entry"):
 		p.download(fmt.Sprintf("%s-entry-%d.txt", m.ID(), position), []byte(m.Steps[position].Value))
+	case p.Query.Get("part") == "output":
+		return nil, m.downloadOutput()
 	case p.Query.Get("part") == "result":
 		p.download(m.ID()+"-result.txt", []byte(m.Result))
 	default:
