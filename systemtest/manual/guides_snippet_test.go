@@ -35,7 +35,7 @@ func snippets(t *testing.T) (all []snippet) {
 		}
 		all = append(all, slices.DeleteFunc(found, snippet.isOnlyInPython)...)
 	}
-	return all
+	return append(all, snippetsOf(t, outputSection)...)
 }
 
 func (s snippet) isOnlyInPython() bool { return len(s.code) == 1 }
@@ -49,6 +49,7 @@ func snippetsOf(t *testing.T, page string) (all []snippet) {
 		handlers := harness.BlocksOf(t, "docs/"+apiSection)
 		blocks = slices.DeleteFunc(blocks, func(b harness.Example) bool { return slices.Contains(handlers, b) })
 	}
+	page, _, _ = strings.Cut(page, "#")
 	for _, b := range append(blocks, harness.Example{}) {
 		if slices.Contains(snippetLanguages, b.Language) {
 			languages, code[b.Language] = append(languages, b.Language), b.Text

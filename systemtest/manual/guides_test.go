@@ -15,6 +15,8 @@ import (
 // withoutLibraryCall has the guides that need no snippets, and the reason. Their blocks run in other tests.
 var withoutLibraryCall = map[string]string{
 	"batch-handlers.md":    "its handlers need a model, which TestSystemHandlerGuides provides",
+	"long-jobs.md":         "its commands need machines, and snippets adds outputSection",
+	"agents.md":            "its example is a web application in Python",
 	"outbox.md":            "its send is an INSERT",
 	"rollback.md":          "its checkout needs a bank and a carrier",
 	"workflow-patterns.md": "steps.md shows the calls in all languages",
@@ -25,6 +27,9 @@ var withoutLibraryCall = map[string]string{
 
 // apiSection has handlers that need an API, which TestSystemHandlerGuides provides. So its blocks are no snippets.
 const apiSection = "limits-and-pause.md#Respect an API's 429"
+
+// outputSection has the only snippet of its page.
+const outputSection = "long-jobs.md#Write and read output in code"
 
 // guides returns the feature guides that have snippets.
 func guides(t *testing.T) []string {
