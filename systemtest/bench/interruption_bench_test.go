@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -14,13 +13,6 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
-)
-
-const (
-	outputJobs   = 1000
-	outputLines  = 150 // of each job
-	warmUpLines  = 30  // these do not count
-	lineInterval = 100 * time.Millisecond
 )
 
 // delays collects durations from many goroutines.
@@ -59,56 +51,6 @@ func startBuilds(b *testing.B, slots int, handler func(context.Context, client.D
 		}
 	})
 	return connect(2)
-}
-
-// BenchmarkLiveOutput measures how long a line takes to its reader, while 1,000 jobs each write 10 lines
-// of 80 bytes a second. A line counts from its planned time. It needs -benchtime 1x.
-func BenchmarkLiveOutput(b *testing.B) {
-	for _, readers := range []int{100, outputJobs} {
-		b.Run(fmt.Sprint("readers=", readers), func(b *testing.B) {
-			api := startBuilds(b, outputJobs, writeLines)
-			var lines delays
-			var reading sync.WaitGroup
-			for i := range outputJobs {
-				sent, err := api.Send(b.Context(), "builds", client.Message{Body: "build"})
-				must(b, err)
-				if i%(outputJobs/readers) == 0 {
-					reading.Go(func() { readLines(b, api, sent.MessageID, &lines) })
-				}
-			}
-			reading.Wait()
-			lines.report(b)
-		})
-	}
-}
-
-func writeLines(_ context.Context, d client.Delivery) error {
-	planned := time.Now().Add(rand.N(lineInterval))
-	for range outputLines {
-		planned = planned.Add(lineInterval)
-		time.Sleep(time.Until(planned))
-		fmt.Fprintf(d.Output(), "%079d\n", planned.UnixNano())
-	}
-	return nil
-}
-
-func readLines(b *testing.B, api *client.Client, id string, into *delays) {
-	count := 0
-	for chunk, err := range api.Output(b.Context(), "builds", client.ByID(id), 0) {
-		if err != nil || chunk.Missing > 0 {
-			b.Errorf("job %s: %d bytes are missing: %v", id, chunk.Missing, err)
-			return
-		}
-		for line := range strings.FieldsSeq(chunk.Text) {
-			planned, _ := strconv.ParseInt(line, 10, 64)
-			if count++; count > warmUpLines {
-				into.add(time.Since(time.Unix(0, planned)))
-			}
-		}
-	}
-	if count != outputLines {
-		b.Errorf("job %s has %d lines, want %d", id, count, outputLines)
-	}
 }
 
 // BenchmarkReplacedBuild measures the time from the send of a replacement until the running job is
