@@ -47,11 +47,13 @@ func TestKeyNamesItsNewestJob(t *testing.T) {
 		{"forgotten after the window", tell(func(s *story) { s.lookUp("", 5) }), WrongJob},
 		{"found after its end", tell(func(s *story) { s.lookUp("a", 25) }), WrongJob},
 		{"a cancel misses it", tell(func(s *story) { cancel(s, 5, Rejected).Code = client.CodeMessageNotFound }), WrongJob},
-		{"the older job is found", tell(func(s *story) { s.named("b", 2, ""); s.lookUp("a", 5); cancel(s, 6, OK) }), WrongJob},
-		{"the older job is found after a cancel", tell(func(s *story) {
+		{"the older job is found", tell(func(s *story) { s.named("b", 2, ""); s.lookUp("a", 5); cancel(s, 6, OK).MayBeOld = true }), WrongJob},
+		{"a cancel leaves the older job", tell(func(s *story) { s.named("b", 2, ""); cancel(s, 6, OK) }), WrongJob},
+		{"a cancel takes both jobs", func(s *story) { s.named("a", 0, ""); s.named("b", 2, ""); cancel(s, 6, OK).MayBeOld = true }, ""},
+		{"the older job is found after a cancel during an upgrade", tell(func(s *story) {
 			s.named("b", 2, "")
 			s.lookUp("b", 5)
-			cancel(s, 6, OK)
+			cancel(s, 6, OK).MayBeOld = true
 			s.lookUp("a", 7)
 		}), ""},
 		{"a cancel takes the older job", func(s *story) {

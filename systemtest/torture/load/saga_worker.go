@@ -140,7 +140,7 @@ func (r sagaRun) record(kind client.StepKind, name string, wait func() (string, 
 
 func (r sagaRun) awaitAnswer(ctx context.Context) error {
 	timeout := history.WaitTime
-	if r.plan == atAnswer || r.plan == nowhere {
+	if r.plan == atAnswer || r.plan == nowhere || r.plan == atBooking { // no stop ends the first call after a timeout
 		timeout = client.Forever
 	}
 	return r.record(client.KindSignal, atAnswer, func() (string, error) {
