@@ -59,6 +59,7 @@ type Cases struct {
 	StepPurchases, CallPurchases PurchaseCases
 
 	Limiters LimiterCases
+	Builds   BuildCases
 
 	LostRaces int // an operator's action was refused, because a worker or another operator came first
 }
@@ -131,7 +132,7 @@ func (c Cases) counts(level uint32) []caseCount {
 		{"replayed stops (I38)", c.ReplayedStops},
 		{"actions that lost a race (I44)", c.LostRaces},
 	}
-	return slices.Concat(all, ofSteps, c.StepPurchases.counts("steps"), c.CallPurchases.counts("calls"))
+	return slices.Concat(all, ofSteps, c.StepPurchases.counts("steps"), c.CallPurchases.counts("calls"), c.Builds.counts())
 }
 
 // Missing returns the names of the cases of a cluster level that have not occurred.

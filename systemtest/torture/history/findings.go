@@ -100,6 +100,9 @@ const (
 	LimiterLost  Kind = "I43 job of a member lost"
 
 	StaleAction Kind = "I44 action on a job that had moved on"
+
+	OutputWrong   Kind = "I45 line of output repeated, out of order or lost"
+	BuildsOverlap Kind = "I46 builds of one key overlap"
 )
 
 // Finding is one violation of a guarantee.
@@ -157,6 +160,7 @@ func (h *History) Findings() (findings []Finding, undecided []string) {
 	c.checkPurchases()
 	c.checkJobPauses()
 	c.checkLimiters()
+	c.checkBuilds()
 	c.checkOperations()
 	h.cases = c.cases
 	return append(c.findings, h.seen...), c.undecided

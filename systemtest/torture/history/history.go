@@ -51,6 +51,9 @@ type History struct {
 
 	purchases map[string]*Purchase // by message ID
 
+	builds       []*Build
+	buildOutputs []*BuildOutput
+
 	publishes   map[string]*Publish // by body
 	subscribers []*Subscriber
 	temporaries []*Temporary

@@ -242,7 +242,7 @@ func (l *Load) workers() (all []*worker, err error) {
 	pipelines := []role{{min(l.o.Scenarios, 1), func(w *worker) func(context.Context) { return w.newPipeline().step }}}
 	pauses := []role{{4 * min(l.o.Scenarios, 1), func(w *worker) func(context.Context) { return w.pauseByJob }}}
 	races := []role{{4 * min(l.o.Scenarios, 1), func(w *worker) func(context.Context) { return w.fromStepsLevel(w.raceOperators) }}}
-	for _, r := range slices.Concat(roles, l.shopRoles(), l.sagaRoles(), pipelines, l.purchaseRoles(), pauses, l.limiterRoles(), races) {
+	for _, r := range slices.Concat(roles, l.shopRoles(), l.sagaRoles(), pipelines, l.purchaseRoles(), pauses, l.limiterRoles(), races, l.buildRoles()) {
 		for range r.n {
 			w := &worker{Load: l, number: len(all), random: rand.New(rand.NewPCG(l.o.Seed, uint64(len(all)+1)))}
 			if err := w.connect(); err != nil {

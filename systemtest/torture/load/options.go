@@ -29,7 +29,7 @@ type Options struct {
 	// Rates that of workers with a rate for each group.
 	Named, Replacers, Rates int
 	// Steps is the number of workers that run jobs with steps, and of those that send them. They wait for history.StepsLevel.
-	// With any, a fixed number of other workers send, run and retry orders, sagas, purchases and inboxes.
+	// With any, a fixed number of other workers send, run and retry orders, sagas, purchases, inboxes and builds.
 	Steps int
 	// Topics is the number of workers that send to a topic, of those whose queues subscribe to it, and of those that
 	// keep a temporary queue.

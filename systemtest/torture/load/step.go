@@ -39,6 +39,7 @@ type stepWorker struct {
 	mortal bool
 	api    *client.Client
 	line   *lifeline
+	shift  context.Context // stop ends it
 	stop   context.CancelFunc
 	cutOff sync.Once // counts the kill when it ends the first handler
 }
@@ -72,7 +73,7 @@ func (w *worker) runSteps(ctx context.Context, mortal bool, handlers func(*stepW
 	}
 	ctx, stop := context.WithTimeout(ctx, shift+w.upTo(shift))
 	defer stop()
-	s := &stepWorker{Load: w.Load, mortal: mortal, api: api, line: line, stop: stop}
+	s := &stepWorker{Load: w.Load, mortal: mortal, api: api, line: line, shift: ctx, stop: stop}
 	if mortal { // also while it is idle, receives or renews a lease
 		defer time.AfterFunc(w.upTo(2*shift), s.kill).Stop()
 	}
