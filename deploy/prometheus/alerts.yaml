@@ -404,7 +404,7 @@ groups:
           summary: "{{ $labels.queue }} has {{ $value | humanize }} dead messages"
           description: Jobs have used up their attempts, or a worker has given up on them.
           cause: The jobs are invalid, the handler has a bug, or another service was down.
-          fix: "`fastqueue peek QUEUE --state dead` shows the errors. Fix the cause, and retry or delete the jobs (docs/failed-jobs.md). To outlast longer outages, raise `max_attempts` and `max_retry_delay`."
+          fix: "`fastqueue peek QUEUE --state dead` shows the errors. Fix the cause, and run `fastqueue retry QUEUE --state dead`, or delete the jobs (docs/failed-jobs.md). To outlast longer outages, raise `max_attempts` and `max_retry_delay`."
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/alerts.md#fastqueuedeadmessages
 
       # Some rollbacks are normal, such as those of declined cards, and their number grows with the traffic.
