@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/fastqueue/fastqueue/client"
 )
 
 var moneyOrders = flag.Int("orders", 1000, "orders of each test of the money")
@@ -85,6 +87,9 @@ func (d *badDay) audit() (b balance) {
 		}
 		// A charge that was tried under two names has two compensations with the same key.
 		holdsRefund[strings.Trim(job.Body, `"`)] = refunds == 1 || refunds == 2 && d.beganUnderRename(job)
+	}
+	for _, child := range d.messages(d.t, fulfilQueue, client.Filter{State: "dead"}) {
+		holdsRefund[strings.Trim(child.Body, `"`)] = false // an operator sees it, but its program has no compensation
 	}
 	for order, a := range d.services.accounts() {
 		withdrawn, _ := d.withdrawn.Load(order)
