@@ -51,7 +51,7 @@ func startBadDay(t *testing.T, versions shopVersions) *badDay {
 	for queue, attempts := range map[string]int64{checkoutQueue: 3, refundQueue: 0, fulfilQueue: 3} {
 		_, err := d.admin.UpdateQueue(t.Context(), queue, client.QueueUpdate{
 			MaxAttempts: &attempts, VisibilityTimeout: new(int64(4)),
-			RetryDelay: new(int64(1)), MaxRetryDelay: new(int64(1)),
+			RetryDelay: new(int64(1)), MaxRetryDelay: new(int64(1)), KeepFinished: new(int64(3600)),
 		})
 		must(t, err)
 	}

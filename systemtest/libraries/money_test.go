@@ -5,6 +5,7 @@ package libraries
 import (
 	"flag"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -56,7 +57,8 @@ func requireBalance(t *testing.T, l shopLanguage) {
 	}
 }
 
-// Programs that clean up in an except block lose no refund either. The last one shows that the audit would find a loss.
+// Programs that clean up in an except block lose no refund of a saved charge. Only on_rollback also covers a charge
+// whose job is stopped before it could save the step. The last program shows that the audit would find a loss.
 func TestSystemMoneyInPythonExceptBlocks(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"send_after_stop", "call_after_failure", "child_times_out", "forgets_the_refund"} {
@@ -64,17 +66,34 @@ func TestSystemMoneyInPythonExceptBlocks(t *testing.T) {
 			p := pythonShop.build(t, fmt.Sprintf("from except_blocks import app, %s\napp.job(%[1]s, name='checkout')\n", name))
 			d := startBadDay(t, shopVersions{first: p, second: p})
 			d.run(300)
-			if found := d.audit(); found.vanished > 0 != (name == "forgets_the_refund") {
-				t.Errorf("%d refunds are lost: %+v", found.vanished, found)
+			lost := slices.DeleteFunc(d.audit().vanished, func(order string) bool { return !d.hasSavedCharge(order) })
+			if len(lost) > 0 != (name == "forgets_the_refund") {
+				t.Errorf("these orders have lost their refunds: %v", lost)
 			}
 		})
 	}
 }
 
+// hasSavedCharge reports whether a finished job of an order has the step "charge".
+func (d *badDay) hasSavedCharge(order string) bool {
+	for _, queue := range []string{checkoutQueue, fulfilQueue} {
+		for _, state := range []client.State{client.Done, client.Cancelled} {
+			for _, listed := range d.messages(d.t, queue, client.Filter{State: state, Text: `"` + order + `"`}) {
+				job, err := d.admin.Wait(d.t.Context(), queue, client.ByID(listed.MessageID), client.WaitOptions{})
+				must(d.t, err)
+				if slices.ContainsFunc(job.Steps, func(s client.StepEntry) bool { return s.Name == "charge" }) {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}
+
 // balance counts the charged orders by their outcome.
 type balance struct {
 	shipped, refunded, held int
-	vanished                int // neither shipped nor refunded, and no job is left
+	vanished                []string // neither shipped nor refunded, and no job is left
 	wrong                   []string
 }
 
@@ -105,7 +124,7 @@ func (d *badDay) audit() (b balance) {
 		default:
 			b.wrong = append(b.wrong, fmt.Sprintf("%s has %+v", order, a))
 			if a == (account{charges: 1}) && !isDead {
-				b.vanished++
+				b.vanished = append(b.vanished, order)
 			}
 		}
 	}
