@@ -54,6 +54,9 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 			break
 		}
 		if q.hasInterrupted(x) {
+			if visibility == 0 && len(received) > 0 {
+				break
+			}
 			m.endStopped(q, x)
 			last = nil
 			continue

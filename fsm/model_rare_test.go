@@ -130,3 +130,22 @@ func TestStopWithoutAJobIsNotAudited(t *testing.T) {
 		}
 	})
 }
+
+// A return that is invalid does not take back the attempt of a pushed FIFO job whose lease has expired.
+func TestInvalidReturnAfterExpiredLease(t *testing.T) {
+	compareScript(t, func(t *rapid.T, c *comparison, say func(*fsmpb.Command) *fsmpb.Result) {
+		create, job, push := createQueue("q"), sendWithKey("q", "k", byWindow), receive("q", 1)
+		create.GetCreateQueue().Settings.Fifo, job.GetSendMessage().Messages[0].Group = 1, "g"
+		push.GetReceiveMessage().Pushed, push.GetReceiveMessage().VisibilityTimeoutS = true, new(uint32(1))
+		say(create)
+		say(job)
+		receipt := only(receiptsOf(say(push).GetReceive()))
+
+		c.speaker.now += 1_000
+		say(returnJobs("q", &fsmpb.MessageReturn{Receipt: receipt, Rerun: true}))
+		say(returnJobs("q", &fsmpb.MessageReturn{Receipt: receipt, Redo: []string{"a"}}))
+		if d := only(say(push).GetReceive().GetDeliveries()); d.GetCount() != 2 {
+			t.Fatalf("the delivery is %v, want the second attempt", d)
+		}
+	})
+}
