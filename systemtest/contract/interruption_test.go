@@ -103,7 +103,11 @@ func interruptedJobIsDone(s *scene) {
 	s.begins("job")
 	s.stopJob("job")
 	s.prints(toldTime, "told job")
-	s.ends("job", 0)
+	if s.isLibrary {
+		s.ends("job", 0)
+	} else { // after SIGTERM, the exit code 0 does not say that the work is done
+		s.isCancelled("job")
+	}
 	s.counts("begin job", 1)
 }
 

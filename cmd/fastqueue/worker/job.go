@@ -116,13 +116,10 @@ func (r *runner) execute(ctx context.Context, queue string, d *client.Delivery, 
 	if cause == client.ErrInterrupted { // the next job may need the locks and ports of this one
 		r.awaitGroup(group, killedTime, exited)
 	}
-	switch err := <-exited; {
-	case err != nil:
+	if err := <-exited; err != nil {
 		return fmt.Errorf("%w: %w", cause, err)
-	case cause == client.ErrInterrupted: // the command has finished its work anyway
-		return nil
 	}
-	return cause
+	return cause // many programs exit with 0 after SIGTERM, although their work is not done
 }
 
 // start starts the shell, which waits for the first line of its input.

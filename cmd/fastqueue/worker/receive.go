@@ -67,7 +67,7 @@ jobs, such as retries, or for a paused queue. The exit code tells whether jobs f
 After --time-limit, the processes of a job get SIGTERM, and SIGKILL one second later. The attempt has failed.
 
 If a job is cancelled, its processes get SIGTERM, and SIGKILL ten seconds later. That also happens if a job of an interruptible queue
-is stopped or replaced. Its replacement begins when all these processes have ended. The job is then cancelled, unless CMD exits with 0.
+is stopped or replaced. Its replacement begins when all these processes have ended. The job is then cancelled, even if CMD exits with 0.
 
 With --keep-output, the job also stores what CMD prints, and "fastqueue wait --follow" shows it. With --result, it stores only
 standard error. To keep the exact order of both streams, add 2>&1 to CMD.
