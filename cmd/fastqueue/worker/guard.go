@@ -10,7 +10,8 @@ import (
 )
 
 // guardScript kills the process groups of running jobs when the worker dies. It reads "+ PGID" when a job starts and "- PGID" when
-// it ends. The end of its input means that the worker has exited, also after SIGKILL.
+// it ends. The end of its input means that the worker has exited, also after SIGKILL. pkill reaches the other groups of a
+// job's session. A container may lack pkill, but there all processes end with the worker.
 const guardScript = `trap '' HUP INT QUIT TERM
 groups=' '
 while read -r change group; do
@@ -20,9 +21,9 @@ while read -r change group; do
   esac
 done
 [ "$groups" = ' ' ] && exit
-for group in $groups; do kill -s TERM -- "-$group"; done
+for group in $groups; do pkill -TERM -s "$group" || kill -s TERM -- "-$group"; done
 sleep 1
-for group in $groups; do kill -s KILL -- "-$group"; done`
+for group in $groups; do pkill -KILL -s "$group"; kill -s KILL -- "-$group"; done`
 
 // guard is a process that ends the running jobs if the worker dies. The kernel can signal only the direct children of a process that
 // dies. The zero value is ready, and starts its process with the first job.

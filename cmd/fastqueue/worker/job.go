@@ -15,7 +15,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
 const (
@@ -35,7 +34,7 @@ var (
 	errSharedStop = errors.New("stopped together with the worker")
 )
 
-// runner runs the jobs of --exec. Each has its own process group, so Ctrl-C reaches only the worker, and the worker can stop a
+// runner runs the jobs of --exec. Each has its own session, so Ctrl-C reaches only the worker, and the worker can stop a
 // command with all its children.
 type runner struct {
 	c          *cobra.Command
@@ -79,7 +78,7 @@ func (r *runner) execute(ctx context.Context, queue string, d *client.Delivery, 
 	if err != nil {
 		return fmt.Errorf("start command: %w", err)
 	}
-	group := cmd.Process.Pid
+	group := cmd.Process.Pid // also the ID of its session
 	defer r.guard.remove(group)
 	if err := r.guard.add(group); err != nil {
 		input.Close()
@@ -112,9 +111,9 @@ func (r *runner) execute(ctx context.Context, queue string, d *client.Delivery, 
 	if r.timeLimit > 0 {
 		delay = min(delay, r.timeLimit-time.Since(began)+limitKillDelay)
 	}
-	r.endGroup(group, delay, exited)
+	r.endSession(group, delay, exited)
 	if cause == client.ErrInterrupted { // the next job may need the locks and ports of this one
-		r.awaitGroup(group, killedTime, exited)
+		r.awaitSession(group, killedTime, exited)
 	}
 	if err := <-exited; err != nil {
 		return fmt.Errorf("%w: %w", cause, err)
@@ -138,7 +137,7 @@ func (r *runner) start(queue string, d *client.Delivery, output *commandOutput) 
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = inputFile, output.stdout, output.pipes[0].file
 	cmd.ExtraFiles = []*os.File{progressFile}
 	cmd.Env = jobEnvironment(os.Environ(), queue, d)
-	cmd.SysProcAttr = cli.ChildAttributes()
+	cmd.SysProcAttr = sessionAttributes()
 	cmd.WaitDelay = lastOutput
 	if err := cmd.Start(); err != nil {
 		input.Close()
@@ -175,27 +174,4 @@ func hasStopSignal(err error) bool {
 		signal = status.Signal()
 	}
 	return slices.Contains([]syscall.Signal{syscall.SIGTERM, syscall.SIGINT}, signal)
-}
-
-// endGroup sends SIGTERM to all processes of a job, and SIGKILL to those that are left after a delay or the second signal.
-func (r *runner) endGroup(group int, delay time.Duration, exited <-chan error) {
-	if !isClosed(r.hurry) {
-		_ = syscall.Kill(-group, syscall.SIGTERM)
-	}
-	r.awaitGroup(group, delay, exited)
-	_ = syscall.Kill(-group, syscall.SIGKILL) // usually no process is left
-}
-
-// awaitGroup returns when a job has no processes, after a time, or after the second signal. exited has a value once the shell has ended.
-func (r *runner) awaitGroup(group int, limit time.Duration, exited <-chan error) {
-	for end := time.Now().Add(limit); !isClosed(r.hurry) && time.Now().Before(end); time.Sleep(jobPoll) {
-		// As the first process of a container, the worker inherits the children of the shell, and must collect them.
-		for collects := len(exited) > 0; collects; {
-			pid, _ := syscall.Wait4(-group, nil, syscall.WNOHANG, nil)
-			collects = pid > 0
-		}
-		if syscall.Kill(-group, 0) != nil {
-			return
-		}
-	}
 }

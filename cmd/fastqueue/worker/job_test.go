@@ -105,13 +105,13 @@ func TestOnlyTheNamedExitCodeGivesUp(t *testing.T) {
 	}
 }
 
-// The shell ends at once, and its child only some time later.
+// The shell ends at once, and its child only some time later. With "set -m", that child has another process group.
 func TestInterruptedCommandEndsWithItsLastProcess(t *testing.T) {
-	for trap, wantsError := range map[string]bool{"": true, "trap 'exit 0' TERM": false} {
+	const child = `(trap 'sleep 0.5; : >left; exit' TERM; : >began; for i in $(seq 600); do sleep 0.05; done) >/dev/null 2>&1 & wait`
+	t.Setenv("CHILD", child)
+	for _, command := range []string{child, "trap 'exit 0' TERM; " + child, `bash -c "set -m; $CHILD" 2>/dev/null`} {
 		t.Chdir(t.TempDir())
-		r := testRunner(t, trap+`
-			(trap 'sleep 0.5; : >left; exit' TERM; : >began; while :; do sleep 0.05; done) >/dev/null 2>&1 &
-			wait`)
+		r := testRunner(t, command)
 		ctx, interrupt := context.WithCancelCause(t.Context())
 		go func() {
 			for ctx.Err() == nil && !cli.FileExists("began") {
@@ -120,8 +120,8 @@ func TestInterruptedCommandEndsWithItsLastProcess(t *testing.T) {
 			interrupt(client.ErrInterrupted)
 		}()
 		err := r.run(ctx, "jobs", &client.Delivery{})
-		if (err != nil) != wantsError || wantsError && !errors.Is(err, client.ErrInterrupted) || !cli.FileExists("left") {
-			t.Errorf("%q: error %v; the child has ended: %t", trap, err, cli.FileExists("left"))
+		if !errors.Is(err, client.ErrInterrupted) || !cli.FileExists("left") {
+			t.Errorf("%q: error %v; the child has ended: %t", command, err, cli.FileExists("left"))
 		}
 	}
 }

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"bytes"
+	"os/exec"
 	"slices"
 	"strings"
 	"syscall"
@@ -56,5 +57,22 @@ func TestTwoStreamsDoNotSplitACharacter(t *testing.T) {
 	}
 	if want := "ää€€😀😀\xff\xff"; job.String() != want {
 		t.Errorf("the job gets %q, want %q", job.String(), want)
+	}
+}
+
+// A filter that adds timestamps gets the last lines only when the command exits.
+func TestOutputOfSlowFilterIsComplete(t *testing.T) {
+	var text strings.Builder
+	pipe, err := newOutputPipe(tee{&text})
+	must(t, err)
+	filter := exec.Command("sh", "-c", "for line in 1 2 3 4 5 6 7 8; do echo $line; sleep 0.05; done")
+	filter.Stdout = pipe.file
+	must(t, filter.Start())
+	pipe.end()
+	<-pipe.complete
+	got := text.String()
+	must(t, filter.Wait())
+	if got != "1\n2\n3\n4\n5\n6\n7\n8\n" {
+		t.Errorf("the job gets %q", got)
 	}
 }

@@ -5,14 +5,19 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync/atomic"
 	"syscall"
 	"time"
 	"unicode/utf8"
 )
 
 const (
-	// lastOutput is how long to wait for the end of a pipe that children of a command keep open.
+	// lastOutput is how long to wait for standard output that the job does not need, if children of the command keep it open.
 	lastOutput = 100 * time.Millisecond
+	// A child such as a filter can still pass on output of the command. So a pipe is read until it
+	// has been silent for quietTime, but no longer than lateOutput.
+	quietTime  = time.Second
+	lateOutput = 10 * time.Second
 	// maxPipeBytes is the most that a pipe can hold with the default settings of Linux.
 	maxPipeBytes = 1 << 20
 )
@@ -22,6 +27,7 @@ const (
 type outputPipe struct {
 	file, reader *os.File      // the command writes to file
 	complete     chan struct{} // closed after end, when all output of the command is copied
+	ended        atomic.Pointer[time.Time]
 }
 
 func newOutputPipe(to tee) (*outputPipe, error) {
@@ -33,7 +39,7 @@ func newOutputPipe(to tee) (*outputPipe, error) {
 	go func() {
 		defer r.Close()
 		// On a busy machine, the last output can still be in the pipe after the deadline.
-		if _, err := io.Copy(to, r); errors.Is(err, os.ErrDeadlineExceeded) {
+		if _, err := io.Copy(to, p); errors.Is(err, os.ErrDeadlineExceeded) {
 			_ = r.SetReadDeadline(time.Time{})
 			_, _ = io.Copy(to, io.LimitReader(unread{r}, maxPipeBytes))
 		}
@@ -46,7 +52,16 @@ func newOutputPipe(to tee) (*outputPipe, error) {
 // end tells the pipe that its command has exited.
 func (p *outputPipe) end() {
 	p.file.Close()
-	_ = p.reader.SetReadDeadline(time.Now().Add(lastOutput)) // it fails if the copy has ended
+	p.ended.Store(new(time.Now()))
+	_ = p.reader.SetReadDeadline(time.Now().Add(quietTime)) // it fails if the copy has ended
+}
+
+// Read implements io.Reader.
+func (p *outputPipe) Read(b []byte) (int, error) {
+	if ended := p.ended.Load(); ended != nil {
+		_ = p.reader.SetReadDeadline(time.Now().Add(min(quietTime, lateOutput-time.Since(*ended))))
+	}
+	return p.reader.Read(b)
 }
 
 // unread reads what a pipe holds now, and ends instead of waiting for more.
