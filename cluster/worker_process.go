@@ -19,7 +19,7 @@ type Process struct {
 	Slots, Running int64    // shared slots count once
 	SinceMs        int64    // start of its oldest subscription
 	Queues         []ProcessQueue
-	Draining       bool // in all of its queues
+	Draining       bool // The process takes no new jobs from any of its queues.
 }
 
 // ProcessQueue is what a process does for one queue. Its slots can be shared with other queues.

@@ -46,7 +46,7 @@ type Link struct {
 	ws       *websocket.Conn
 	node     uint32 // index of its address
 	id       string // request ID for the log of the node
-	maxLevel int    // of the node
+	maxLevel int    // the highest level that the node supports
 	as       *identity
 	raw      *rawframe.Writer[string] // Only the writing goroutine uses it. It is nil if the node takes no binary frames.
 	received bytes.Buffer

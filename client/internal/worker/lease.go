@@ -243,7 +243,7 @@ func (w *Worker) heartbeat(now time.Time, isDue bool) bool {
 			jobs = append(jobs, j)
 		}
 	}
-	for _, j := range w.waiting { // for their batch
+	for _, j := range w.waiting { // these jobs wait for their batch
 		if !j.lost && now.Sub(j.arrived) >= longestAhead {
 			jobs = append(jobs, j)
 		}

@@ -20,7 +20,7 @@ import (
 const (
 	jobKillDelay   = 10 * time.Second      // between SIGTERM and SIGKILL
 	limitKillDelay = time.Second           // the same after the time limit; client.Work waits for two seconds
-	killedTime     = 4 * time.Second       // for the kernel to end killed processes; zombies can stay forever
+	killedTime     = 4 * time.Second       // The kernel gets this long to end killed processes, because zombies can stay forever.
 	jobPoll        = 50 * time.Millisecond // between two checks whether all processes of a job have ended
 	// sharedStopTime is how far apart a worker and its job can notice a signal that was sent to both.
 	sharedStopTime = time.Second

@@ -60,8 +60,8 @@ func readProgress(r io.Reader, report func(string) error) {
 
 // commandOutput passes the output of one command to the worker's own output, and to the job.
 type commandOutput struct {
-	stdout     io.Writer     // for the command
-	pipes      []*outputPipe // for standard error, and perhaps for standard output
+	stdout     io.Writer     // The command writes its standard output here.
+	pipes      []*outputPipe // The first has standard error. A second one has standard output.
 	isRequired bool          // the job must not end before the pipes are copied
 	errorTail  errorTail
 	result     *resultOutput // nil: the job gets no result
