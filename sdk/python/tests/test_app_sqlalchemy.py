@@ -54,50 +54,21 @@ def test_send_follows_commits_and_savepoints(engine):
     assert [(one.data, one.options) for one in sent] == [(1, {"delay": 5}), (2, {})]
 
 
-@pytest.mark.parametrize("in_step", [False, True])
-@pytest.mark.parametrize("write", ["add", "flush", "statement"])
-def test_follow_up_goes_with_the_writes_before_it(engine, write, in_step):
-    def send_all(job):
-        def order(number):
-            owner.execute(text("INSERT INTO orders VALUES (NULL)")) if write == "statement" else owner.add(Order())
-            if write == "flush":
-                owner.flush()
-            job.send(receipt, number)
-
-        with engine.connect() if write == "statement" else Session(engine) as owner:
-            order(0)
-            with immediately():
-                job.send(receipt, 1)
-            owner.rollback()
-            owner.scalar(select(Order.id))
-            job.send(receipt, 2)  # A read is no reason to drop it.
-            owner.rollback()
-            order(3)
-            with owner.begin_nested():
-                order(4)
-            with owner.begin_nested() as savepoint:
-                with owner.begin_nested():
-                    order(0)
-                savepoint.rollback()
-            owner.begin_nested()
-            order(5)
-            owner.commit()
-            order(0)
-
-    run = testing.run(lambda job: job.step("s", send_all, job) if in_step else send_all(job), 1)
-    assert run.error is None and [one.data for one in run.follow_ups] == [1, 2, 3, 4, 5]
-
-
-def test_failed_commit_drops_a_follow_up(engine):
+def test_follow_up_is_sent_although_its_session_never_commits(engine):
     def handle(job):
-        with engine.connect() as connection, pytest.raises(IntegrityError):
-            connection.execute(text("PRAGMA foreign_keys = ON"))
-            connection.execute(text("CREATE TABLE lines (of REFERENCES orders DEFERRABLE INITIALLY DEFERRED)"))
-            connection.execute(text("INSERT INTO lines VALUES (7)"))
-            job.send(receipt, 1)
-            connection.commit()
+        with Session(engine) as session:
+            if session.execute(text("UPDATE orders SET id = 2 WHERE id = 1")).rowcount == 0:
+                job.send(receipt, 1)
+        with Session(engine) as session:
+            try:
+                for _ in range(2):
+                    session.execute(text("INSERT INTO orders VALUES (1)"))
+            except IntegrityError:
+                job.send(receipt, 2)
+                session.rollback()
 
-    assert testing.run(handle, 1) == testing.Run()
+    run = testing.run(handle, 1)
+    assert run.error is None and [one.data for one in run.follow_ups] == [1, 2]
 
 
 def test_async_session(engine, fastqueue_client):

@@ -3,10 +3,9 @@
 import re
 import sys
 import traceback
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from contextlib import suppress
 from contextvars import ContextVar
-from itertools import islice
 from typing import Any
 from weakref import WeakSet, ref
 
@@ -19,7 +18,6 @@ _MAX_WRITERS = 8  # of one thread or task; a loop can use any number of sessions
 # and a weak reference. The tuple never changes, because new tasks and a worker's threads inherit it.
 _writers = ContextVar[tuple[tuple[object, ref[Any]], ...]]("fastqueue_writers", default=())
 _outer = WeakSet[Any]()  # transactions around a session that has ended its own, as in tests
-_committed = WeakSet[Any]()  # transactions and savepoints of sessions and connections
 _had_error = WeakSet[Any]()  # connections
 _is_watching = False
 
@@ -42,9 +40,6 @@ def watch_sessions() -> None:
         _is_watching = True
         event.listen(engine.Engine, "handle_error", _note_error)
         event.listen(engine.Engine, "after_cursor_execute", _note_statement)
-        event.listen(engine.Engine, "commit", _note_commit)
-        event.listen(engine.Engine, "release_savepoint", _note_release)
-        event.listen(orm.Session, "after_commit", _note_release)
         # Any listener for do_orm_execute would break yield_per before SQLAlchemy 2.0.50.
         for name in "after_attach", "loaded_as_persistent":
             event.listen(orm.Session, name, _note_writer)
@@ -84,35 +79,10 @@ def has_writes(writers: Iterable[Any]) -> bool:
     return False
 
 
-def context_writers() -> list[Any]:
-    """Returns the writers of this job, task or thread whose changes are not committed."""
-    return [one for job, writer in _writers.get() if job is current_job.get() and (one := writer()) and has_writes([one])]
-
-
-def written_transactions() -> list[Any]:
-    """Returns the transactions and savepoints on which those changes depend."""
-    return [one for writer in context_writers() for one in _transactions_of(writer if hasattr(writer, "dirty") else writer.connection)]
-
-
-def _transactions_of(owner: Any) -> Iterator[Any]:
-    """Yields the open savepoints of a session or connection, and its transaction."""
-    savepoint = owner.get_nested_transaction()
-    while savepoint:
-        yield savepoint
-        savepoint = getattr(savepoint, "_previous_nested", None) or getattr(savepoint, "parent", None)
-    yield from filter(None, [owner.get_transaction()])
-
-
-def has_rolled_back(transactions: list[Any]) -> bool:
-    return any(not one.is_active and one not in _committed for one in transactions)
-
-
-def _note_commit(connection: Any) -> None:
-    _committed.update(_transactions_of(connection))
-
-
-def _note_release(owner: Any, *_: object) -> None:
-    _committed.update(islice(_transactions_of(owner), 1))
+def context_has_writes() -> bool:
+    """Like has_writes, for what this job, task or thread has used."""
+    known = _writers.get()
+    return bool(known) and has_writes(filter(None, (writer() for job, writer in known if job is current_job.get())))
 
 
 def has_outer_transaction(session: Any) -> bool:
@@ -133,7 +103,6 @@ def running_hooks(session: Any) -> set[str]:
 def _note_error(context: Any) -> None:
     if context.connection is not None:
         _had_error.add(context.connection)
-        _committed.difference_update(_transactions_of(context.connection))  # the event "commit" comes before the statement
 
 
 def _connections(transaction: Any) -> set[tuple[Any, ...]]:

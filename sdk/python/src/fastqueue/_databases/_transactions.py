@@ -12,7 +12,7 @@ from .._endings import fatal
 from .._errors import InTransactionError
 from .._log_context import current_job
 from ._django import connections, has_manual_transaction, without_autocommit
-from ._sessions import context_writers, has_rolled_back, watch_sessions, written_transactions
+from ._sessions import context_has_writes, watch_sessions
 
 _COMMIT_HOOKS = ("run_and_clear_commit_hooks", "captureOnCommitCallbacks")
 is_immediate = ContextVar("fastqueue_immediately", default=False)
@@ -52,7 +52,7 @@ def check_send(queue: str, action: str | None = None) -> None:
     frames = (frame for frame, _ in traceback.walk_stack(sys._getframe()))
     if (opened := django_transactions()) and not any(frame.f_code.co_name in _COMMIT_HOOKS for frame in frames):
         using = f'"{opened[0].alias}"'
-    elif context_writers():
+    elif context_has_writes():
         using = "session"
     else:
         return
@@ -95,11 +95,9 @@ def on_commit(connection: Any, hook: Callable[[], object]) -> None:
 
 
 def watch_rollback() -> Callable[[], bool] | None:
-    """Inside Django's atomic blocks or after a write of SQLAlchemy, returns a function that reports whether that was rolled back."""
-    if is_immediate.get():
+    """Inside Django's atomic blocks, returns a function that reports whether one of them has been rolled back."""
+    if is_immediate.get() or not (opened := atomic()):
         return None
-    if not (opened := atomic()):
-        return partial(has_rolled_back, written) if (written := written_transactions()) else None
     hooks: dict[Any, Callable[[], object]] = {}  # by connection, until its commit
     for connection in opened:
         hooks[connection] = partial(hooks.pop, connection, None)
