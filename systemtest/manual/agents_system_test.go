@@ -74,6 +74,9 @@ func TestSystemAgentOfTheGuide(t *testing.T) {
 	if got := p.run("curl -fsS -H 'Last-Event-ID: 20' " + url + "/answers/" + id); strings.Contains(got, "weather") || !strings.Contains(got, "Lisbon") {
 		t.Errorf("a browser that reconnects after the first turn gets %s", got)
 	}
+	if got := p.run("curl -sS -o /dev/null -w '%{http_code}' " + url + "/answers/" + id[:len(id)-4] + "ffff"); got != "404" {
+		t.Errorf("an unknown ID has the status %s", got)
+	}
 
 	must(t, worker.Kill())
 	large := strings.Replace(p.Blocks[0].Text, `job.step(f"search-`, `large_step(job, f"search-`, 1)

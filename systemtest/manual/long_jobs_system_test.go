@@ -20,7 +20,8 @@ const gatedBuild = `read -r step commit
 note() { echo "$1 $step $commit on $MACHINE" | tee -a notes; }
 trap 'sleep 1; note left; exit 1' TERM
 note began
-[ "$commit" != red ] || exit 1
+[ "$commit" != red ] || exit 2
+[ "$commit" != killed ] || kill -KILL $$
 until [ -e "$step-$commit" ]; do sleep 0.1; done
 `
 
@@ -119,6 +120,7 @@ func TestSystemBuildServiceOfTheGuide(t *testing.T) {
 	if harness.Refusal(t, red, "fastqueue peek"); strings.Count(red.Output(), "began") != 2 { // the reason repeats it
 		t.Errorf("the red build has not run exactly once:\n%s", red.Output())
 	}
+	push("killed").Says("output of attempt 2\nbegan compile killed")
 	old, next := push("old"), push("next")
 	s.replaces("compile old on machine.build-1", "compile next on machine.build-1")
 	harness.Refusal(t, old, "was replaced")
@@ -149,7 +151,7 @@ func TestSystemBuildWorkflowOfTheGuide(t *testing.T) {
 	s.save("ci.sh", gatedBuild)
 	s.run("touch compile-old compile-next")
 	first := s.machine("build-1")
-	s.start("workflows", "python -m fastqueue work ci:app")
+	workflows := s.start("workflows", "python -m fastqueue work ci:app")
 	push := func(commit string) string {
 		return s.run(`python -c 'from ci import build; print(build.send({"branch": "main", "commit": "` + commit + `"}).id)'`)
 	}
@@ -166,8 +168,24 @@ func TestSystemBuildWorkflowOfTheGuide(t *testing.T) {
 	}
 
 	must(t, first.Kill())
-	s.machine("build-2")
+	second := s.machine("build-2")
 	s.notes("began test next on machine.build-2")
 	s.save("test-next", "")
 	s.run("fastqueue wait ci.build " + id + " --timeout 1m")
+
+	// The machine's queue is deleted between the two steps.
+	id = push("late")
+	s.notes("began compile late on machine.build-2")
+	workflows.MustSignal(syscall.SIGTERM)
+	workflows.MustWait()
+	second.MustSignal(syscall.SIGTERM)
+	s.save("compile-late", "")
+	second.MustWait()
+	s.run("fastqueue queue delete machine.build-2 --force --yes")
+	s.machine("build-3")
+	s.start("workflows", "python -m fastqueue work ci:app")
+	s.notes("began test late on machine.build-3")
+
+	s.run("fastqueue stop machine.build-3 --state leased --yes")
+	s.start("wait", "fastqueue wait ci.build "+id).Says(`is dead: restart 1, ChildFailed: child 0 of call "test" has failed: cancelled`)
 }
