@@ -71,7 +71,8 @@ func (s *state) mayWaitForGroup(h *fsmpb.Receipt) bool {
 }
 
 // breakCycles lets the ready jobs of a held group pass if one of its holders waits for them.
-func (s *state) breakCycles(q *queue, hash uint64) {
+// It returns its work: the jobs that it reads in this group, and a whole turn if it searches beyond them.
+func (s *state) breakCycles(q *queue, hash uint64) (work int) {
 	isNeeded := map[uint64]bool{}
 	for _, h := range s.groupRate(q, hash).GetHolders() {
 		if s.mayWaitForGroup(h) {
@@ -79,10 +80,15 @@ func (s *state) breakCycles(q *queue, hash uint64) {
 		}
 	}
 	if len(isNeeded) == 0 {
-		return
+		return 0
 	}
-	for _, m := range s.awaitableIn(q, hash) {
-		if m.priority != passingPriority && s.blocksHolder(q, &m, isNeeded) {
+	awaitable, read := s.awaitableIn(q, hash)
+	for _, m := range awaitable {
+		if m.priority == passingPriority {
+			continue
+		}
+		work = s.budget.duePerTurn
+		if s.blocksHolder(q, &m, isNeeded) {
 			s.leave(q, &m)
 			stored := s.content(q, m.number)
 			m.priority, stored.Priority = passingPriority, passingPriority
@@ -90,17 +96,19 @@ func (s *state) breakCycles(q *queue, hash uint64) {
 			s.enter(q, &m, ready, 0)
 		}
 	}
+	return work + read
 }
 
-// awaitableIn returns the children and compensations among the first ready jobs of a group.
-func (s *state) awaitableIn(q *queue, hash uint64) (all []message) {
+// awaitableIn returns the children and compensations among the first ready jobs of a group, and how many jobs it has read.
+func (s *state) awaitableIn(q *queue, hash uint64) (all []message, read int) {
 	g := s.group(q, hash)
 	for _, item := range s.scanReady(q, g, readyMessage{priority: maxRank}, maxCycleSearch) {
+		read++
 		if m := s.messageOf(q, g, item); m.child == openChild || m.kept {
 			all = append(all, m)
 		}
 	}
-	return all
+	return all, read
 }
 
 // blocksHolder reports whether a holder waits for m, through parents and FIFO groups. known has the earlier answers.
@@ -110,7 +118,11 @@ func (s *state) blocksHolder(q *queue, m *message, known map[uint64]bool) bool {
 	}
 	known[m.number] = false
 	throughGroup := func(in *queue, hash uint64) bool {
-		return in != nil && slices.ContainsFunc(s.awaitableIn(in, hash), func(o message) bool { return s.blocksHolder(in, &o, known) })
+		if in == nil {
+			return false
+		}
+		awaitable, _ := s.awaitableIn(in, hash)
+		return slices.ContainsFunc(awaitable, func(o message) bool { return s.blocksHolder(in, &o, known) })
 	}
 	in, parent := s.waitingParent(q, m)
 	held := s.content(q, m.number).Holds

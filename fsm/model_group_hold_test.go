@@ -49,6 +49,23 @@ func (m *model) mustPassHold(c modelCall, group string) bool {
 	return false
 }
 
+// costOfCycles returns what breakCycles counts for the budget of timers.
+func (m *model) costOfCycles(g modelGroup) int {
+	mayWait, read, search := false, 0, 0
+	for number := range g.holders() {
+		in, x := m.locate(number)
+		mayWait = mayWait || x != nil && (x.open > 0 || in.settings.Fifo != 0 && !x.hasDied())
+	}
+	for _, x := range g.queue.messages {
+		if mayWait && x.group == g.name && x.place == "ready" {
+			if read++; x.priority != 2 && (x.isAwaited() || x.kept) {
+				search = m.budget.duePerTurn
+			}
+		}
+	}
+	return min(read, 1000) + search
+}
+
 // breakCycles follows what the holders of a group wait for, and lets the ready jobs pass that it finds in this group.
 func (m *model) breakCycles(g modelGroup) {
 	var awaited []*modelMessage

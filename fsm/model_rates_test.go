@@ -171,6 +171,7 @@ func (m *model) groupRatesDue(q *modelQueue) (work int, more bool) {
 		}
 		m.lookAtGroup(q, first)
 		m.forgetPurgedHolders(modelGroup{q, first})
+		work += m.costOfCycles(modelGroup{q, first})
 		m.breakCycles(modelGroup{q, first})
 	}
 	return work, false

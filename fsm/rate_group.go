@@ -149,7 +149,7 @@ func (s *state) groupRatesDue(q *queue) (handled int, more bool) {
 		}
 		s.reviewGroup(q, first.number, s.groupRate(q, first.number))
 		s.releaseGroup(q, first.number, s.isPurged)
-		s.breakCycles(q, first.number)
+		handled += s.breakCycles(q, first.number)
 	}
 }
 
