@@ -223,8 +223,8 @@ type QueueSettings struct {
 	LimitedBy string `json:"limited_by,omitzero"`
 	// Whether a stop interrupts a running job and cancels it. A replacement, the timeout of a call
 	// and the end of the parent then do the same, and a replacement begins only after the old
-	// handler has exited. Jobs that have registered a compensation or a commit are not interrupted.
-	// Default: false.
+	// handler has exited. Jobs that have registered a compensation or a commit are not interrupted,
+	// and their children only by a stop of their own. Default: false.
 	Interruptible bool `json:"interruptible,omitzero"`
 }
 
@@ -351,6 +351,7 @@ type QueueUpdate struct {
 	LimitedBy *string `json:"limited_by,omitzero"`
 	// Whether a stop interrupts a running job and cancels it. A replacement, the timeout of a call
 	// and the end of the parent then do the same, and a replacement begins only after the old
-	// handler has exited. Jobs that have registered a compensation or a commit are not interrupted.
+	// handler has exited. Jobs that have registered a compensation or a commit are not interrupted,
+	// and their children only by a stop of their own.
 	Interruptible *bool `json:"interruptible,omitzero"`
 }

@@ -10,13 +10,21 @@ import "github.com/fastqueue/fastqueue/fsm/fsmpb"
 //   - If it is between two runs, it is cancelled, because the next run would only be interrupted.
 //
 // Only the job's own queue decides this, so a parent cannot interrupt the work of another team.
+//
+// A saga must know what its children have done, or a refund could overtake its charge. So they and their own children are
+// shielded: they follow the rules of other queues until somebody stops that very job.
 
 // stopByReplacement is the reason for a job that a newer one has replaced.
 const stopByReplacement = "replaced"
 
 // isInterruptible reports whether these rules apply to a job of q. Sagas and dead letters have their own rules for stops.
 func (m *message) isInterruptible(q *queue) bool {
-	return q.rec.Settings.GetInterruptible() != 0 && !m.isSaga() && m.source == ""
+	return q.rec.Settings.GetInterruptible() != 0 && !m.isSaga() && m.source == "" && !m.shielded
+}
+
+// shieldsChildren reports whether a call works for a saga. Its own options make its job one only after the call.
+func (s *state) shieldsChildren(c *call) bool {
+	return s.hasLevel(cleanUpLevel) && (c.Rollback != nil || c.parent.isSaga() || c.parent.shielded)
 }
 
 // isInterrupted reports whether a job should end its run, and must not begin another one.

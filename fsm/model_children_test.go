@@ -92,6 +92,7 @@ func (m *model) await(c modelCall, index uint32, q *modelQueue, child *modelMess
 	if c.from.isWorkflow() {
 		child.parent.call = c.Name
 	}
+	child.shielded = m.level >= 7 && (c.Rollback != nil || c.parent.isSaga() || c.parent.shielded)
 	c.parent.open++
 	m.relativeArrives(q, child)
 }

@@ -4,7 +4,7 @@ package fsm
 
 // interrupts reports whether a stop needs no wait of a job. q is nil after a purge.
 func (q *modelQueue) interrupts(x *modelMessage) bool {
-	return q != nil && q.settings.Interruptible != 0 && !x.isSaga() && x.source == ""
+	return q != nil && q.settings.Interruptible != 0 && !x.isSaga() && x.source == "" && !x.shielded
 }
 
 func (q *modelQueue) hasInterrupted(x *modelMessage) bool { return q.interrupts(x) && x.mustStop() }

@@ -37,6 +37,7 @@ type modelFlow struct {
 
 	stop     *modelStop // nil: none
 	givenUp  bool       // by its parent, so it gets no retry
+	shielded bool       // it works for a saga, and nobody has stopped it directly
 	restarts uint32
 
 	committed, rolledBack bool

@@ -72,6 +72,7 @@ func (m *model) stopMessage(by *modelCaller, named *modelQueue, c *fsmpb.SignalM
 	if m.comesTooLate(q, x, c) {
 		return coded(CodeStopTooLate), false
 	}
+	x.shielded = false
 	m.adviseStop(x)
 	m.adviseKey(q, x, c.Job)
 	m.stop(q, x, c.Value, by.name)
@@ -118,6 +119,7 @@ func (m *model) stopForTask(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code
 		m.note("a bulk stop skips a commit", true)
 		return CodeStopTooLate
 	}
+	x.shielded = false
 	m.adviseStop(x)
 	m.stop(q, x, t.Create.Stop.Value, t.CreatedBy)
 	m.note("a bulk stop rolls back", x.rolledBack)

@@ -203,7 +203,7 @@ func (s *state) revive(c *call, f *failedItem, n *fsmpb.NewMessage) {
 		m.set, content.SetId, content.Set = set.rec.Id, set.rec.Id, set.rec.Name
 		s.join(set, q)
 	}
-	m.child, m.cleanedUp = openChild, false
+	m.child, m.cleanedUp, m.shielded = openChild, false, s.shieldsChildren(c)
 	if !m.mustRollBack() {
 		m.withdrawStop() // for example by the timeout of the earlier call
 	}

@@ -19,6 +19,7 @@ const (
 	cleanUpBit // cleanUp follows those
 	editedBit
 	keepsInputBit
+	shieldedBit
 )
 
 func bitIf(isSet bool, bit uint64) uint64 {
@@ -34,7 +35,7 @@ func (w *workflow) appendWorkflow(b []byte) []byte {
 		bitIf(w.cleanedUp, cleanedUpBit) | bitIf(hasCounters, countersBit) | bitIf(w.resumes, resumesBit) |
 		bitIf(w.overdue, overdueBit) | bitIf(w.handled, handledBit) | bitIf(w.binds, bindsBit) |
 		bitIf(w.hasControl(), controlBit) | bitIf(w.cleanUp != cleanUp{}, cleanUpBit) |
-		bitIf(w.edited, editedBit) | bitIf(w.keepsInput, keepsInputBit)
+		bitIf(w.edited, editedBit) | bitIf(w.keepsInput, keepsInputBit) | bitIf(w.shielded, shieldedBit)
 	for _, v := range [...]uint64{
 		flags, uint64(w.entries), uint64(w.signals), uint64(w.seen), uint64(w.buckets), uint64(w.cause), uint64(w.items), uint64(w.open),
 		uint64(w.stepBytes), uint64(w.signalBytes), uint64(w.progressIn), uint64(w.waitMS),
@@ -64,7 +65,7 @@ func (w *workflow) cutWorkflow(b []byte) (rest []byte, ok bool) {
 	*w = workflow{
 		began: v[0]&beganBit != 0, child: childState(v[0] >> 1 & 3), cleanedUp: v[0]&cleanedUpBit != 0,
 		resumes: v[0]&resumesBit != 0, overdue: v[0]&overdueBit != 0, handled: v[0]&handledBit != 0, binds: v[0]&bindsBit != 0,
-		edited: v[0]&editedBit != 0, keepsInput: v[0]&keepsInputBit != 0,
+		edited: v[0]&editedBit != 0, keepsInput: v[0]&keepsInputBit != 0, shielded: v[0]&shieldedBit != 0,
 		entries: uint16(v[1]), signals: uint16(v[2]), seen: uint16(v[3]), buckets: uint16(v[4]), cause: uint16(v[5]),
 		stepBytes: uint32(v[8]), signalBytes: uint32(v[9]), progressIn: uint32(v[10]),
 		suspension: suspension{waitsOn: waitKind(v[0] >> 3 & 7), items: uint16(v[6]), open: uint16(v[7]), waitMS: int64(v[11])},

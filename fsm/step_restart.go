@@ -103,5 +103,5 @@ func (s *state) clearTurn(q *queue, m *message) {
 	s.storeTries(q, m, nil)
 	s.deleteSlots(q, m.number, &m.workflow)
 	next := control{restarts: m.restarts + 1, once: m.once}
-	m.workflow = workflow{began: true, child: m.child, progressIn: m.progressIn, suspension: m.nextTurn(), control: next}
+	m.workflow = workflow{began: true, child: m.child, shielded: m.shielded, progressIn: m.progressIn, suspension: m.nextTurn(), control: next}
 }

@@ -15,6 +15,8 @@ type workflow struct {
 	handled bool // it has saved or tried a step, or has waited, in this dead-letter queue
 	binds   bool // the children of its latest call end with it
 
+	shielded bool // it works for a saga (see interruption.go)
+
 	edited     bool // its body has changed since it saved an entry (see repair.go)
 	keepsInput bool // none of its restarts has changed its body or dropped a send
 

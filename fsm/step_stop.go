@@ -87,6 +87,7 @@ func (s *state) prepareStop(q *queue, m *message, c *fsmpb.SignalMessage) *fsmpb
 	if c.BeforeCommit && m.commitName != "" {
 		return &fsmpb.Error{Code: CodeStopTooLate, Queue: m.commitName}
 	}
+	m.shielded = false
 	return nil
 }
 

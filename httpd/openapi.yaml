@@ -3205,7 +3205,7 @@ components:
         Whether a stop interrupts a running job and cancels it. A replacement, the timeout of a call
         and the end of the parent then do the same, and a replacement begins only after the old
         handler has exited. Jobs that have registered a compensation or a commit are not
-        interrupted. The default is false.
+        interrupted, and their children only by a stop of their own. The default is false.
         # openapi_requests: end
     History:
       type: object
@@ -3553,7 +3553,7 @@ components:
             Whether a stop interrupts a running job and cancels it. A replacement, the timeout of a
             call and the end of the parent then do the same, and a replacement begins only after the
             old handler has exited. Jobs that have registered a compensation or a commit are not
-            interrupted.
+            interrupted, and their children only by a stop of their own.
       # openapi_details: end
         ready: {type: integer, description: Messages that consumers can receive now.}
         leased: {type: integer, description: Messages that a consumer has received but not deleted.}

@@ -373,7 +373,8 @@ settings:
     value: {type: switch}
     doc: Whether a stop interrupts a running job and cancels it. A replacement, the timeout of a call
       and the end of the parent then do the same, and a replacement begins only after the old handler
-      has exited. Jobs that have registered a compensation or a commit are not interrupted.
+      has exited. Jobs that have registered a compensation or a commit are not interrupted, and
+      their children only by a stop of their own.
     flag: let a stop or a replacement interrupt the running job
     label: Interruptible
     hint: A stop or a replacement interrupts the running job.

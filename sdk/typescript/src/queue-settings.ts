@@ -188,8 +188,8 @@ export interface QueueSettings {
   /**
    * Whether a stop interrupts a running job and cancels it. A replacement, the timeout of a call
    * and the end of the parent then do the same, and a replacement begins only after the old handler
-   * has exited. Jobs that have registered a compensation or a commit are not interrupted.
-   * Default: false.
+   * has exited. Jobs that have registered a compensation or a commit are not interrupted, and their
+   * children only by a stop of their own. Default: false.
    */
   interruptible?: boolean;
 }

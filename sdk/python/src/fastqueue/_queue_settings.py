@@ -140,8 +140,8 @@ class QueueSettings(TypedDict, total=False):
     interruptible: bool
     """Whether a stop interrupts a running job and cancels it. A replacement, the timeout of a call
     and the end of the parent then do the same, and a replacement begins only after the old handler
-    has exited. Jobs that have registered a compensation or a commit are not interrupted.
-    Default: False."""
+    has exited. Jobs that have registered a compensation or a commit are not interrupted, and their
+    children only by a stop of their own. Default: False."""
 
 
 class QueueUpdate(QueueSettings, total=False):
